@@ -3,6 +3,7 @@
 // matter what happened to them meanwhile.
 
 import {
+  type FileEntry,
   idToBytes,
   type Manifest,
   type OfferId,
@@ -100,12 +101,11 @@ export class Destination {
     await this.#checkFolders()
     const listed = await this.#readList()
     const inTheWay: string[] = []
-    for (const [index, { name, bytes }] of manifest.files.entries()) {
+    for (const [index, { name }] of manifest.files.entries()) {
       this.#options.signal.throwIfAborted()
       const { path } = this.#files[index] as TargetFile
       const entry = await this.#disk.look(path)
-      const isWhole = entry?.kind === 'file' && entry.bytes === bytes && (await this.#adopt(index))
-      if (isWhole) continue
+      if (await this.#adopt(index, entry)) continue
       if (entry !== undefined && !this.#mayReplace(path, entry)) inTheWay.push(name)
       else {
         if (entry !== undefined) this.#replaced.push(index)
@@ -147,7 +147,7 @@ export class Destination {
       } catch (error) {
         if (!isMissing(error)) throw error
         // Another program may have fetched the same file.
-        if (await this.#adopt(index)) return
+        if (await this.#adopt(index, await this.#disk.look(file.path))) return
         throw new UsageError(`${file.draft} was removed during the fetch: fetch again`)
       }
       // A file of one piece is complete at once.
@@ -187,7 +187,7 @@ export class Destination {
     if (total > 1) await this.#disk.sync(draft)
     const entry = await this.#disk.look(path)
     // Another program may have fetched the same file.
-    if (entry !== undefined && (await this.#adopt(index))) await this.#disk.remove(draft)
+    if (await this.#adopt(index, entry)) await this.#disk.remove(draft)
     else if (entry === undefined || this.#mayReplace(path, entry)) {
       await this.#disk.rename(draft, path)
       await this.#remember(path)
@@ -224,7 +224,9 @@ export class Destination {
   }
 
   /** Takes a file that is there as it should be. @returns whether it is. */
-  async #adopt(index: number): Promise<boolean> {
+  async #adopt(index: number, entry: DiskEntry | undefined): Promise<boolean> {
+    const { bytes } = this.#options.manifest.files[index] as FileEntry
+    if (entry?.kind !== 'file' || entry.bytes !== bytes) return false
     const file = this.#files[index] as TargetFile
     const [first, end] = this.pieces.rangeOf(index)
     const foundBefore = this.#foundBytes

@@ -81,3 +81,12 @@ t.test('a node that cannot send pieces says so at once', async (t) => {
   const paths = { group: 'G', paths: ['/a'] }
   t.throws(() => new Share(new MemoryDisk(), ada, paths), /messageBytesMax of at least 66560/)
 })
+
+t.test('a longer file that begins like the offered one is replaced', async (t) => {
+  for (const bytes of [0, 2, MIB, 2 * MIB + 1]) {
+    const { simulation, mine, offer } = await start(t, { '/a': new Uint8Array(bytes) })
+    await mine.write('/in/a', 0, new Uint8Array(bytes + 1))
+    await simulation.runUntil(offer.fetch({ to: '/in', overwrite: true }))
+    t.equal(mine.files.get('/in/a')?.content.length, bytes)
+  }
+})
