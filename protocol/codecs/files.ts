@@ -27,9 +27,13 @@ const KEY_START = 'lyre/files/'
 const ID = /^[0-9a-f]{64}$/
 const KEY = /^lyre\/files\/([0-9a-f]{32})\/(.+)$/s
 /** Live values have a limit together, and offers of peers are copied into own values. */
-const TITLE_LENGTH_MAX = 100
+export const TITLE_LENGTH_MAX = 100
 
-const TYPES = ['ask', 'pieces', 'request', 'part', 'refusal', 'cancel', 'taken'] as const
+const TYPES = ['ask', 'pieces', 'request', 'part', 'refusal', 'cancel', 'taken', 'problem'] as const
+const PROBLEMS = ['other', 'damaged', 'too-large', 'in-the-way', 'no-rights', 'unsafe'] as const
+
+/** Why a node has not got an offer. */
+export type FilesProblem = (typeof PROBLEMS)[number]
 
 /** The SHA-256 of a manifest: 64 lower-case hexadecimal digits. */
 export type OfferId = string
@@ -74,6 +78,7 @@ export interface OfferValue {
 /** A message between two nodes. */
 export type FilesMessage =
   | { readonly type: 'ask'; readonly id: OfferId }
+  | { readonly type: 'problem'; readonly id: OfferId; readonly problem: FilesProblem }
   | { readonly type: 'pieces'; readonly id: OfferId; readonly bits: Uint8Array }
   | {
       readonly type: 'request' | 'refusal' | 'cancel' | 'taken'
@@ -130,6 +135,13 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
   return { files, hashes: new Uint8Array(reader.rest()) }
 }
 
+/** Users agree to the sizes in an offer. @throws WireError if the manifest has other ones (files.md 2.7). */
+export function checkSizes({ files }: Manifest, offer: Pick<OfferValue, 'files' | 'bytes'>): void {
+  const total = files.reduce((sum, { bytes }) => sum + bytes, 0)
+  if (files.length === offer.files && total === offer.bytes) return
+  throw new WireError('files.md 2.7', 'the files are not those that were offered')
+}
+
 /** The key of the live value of an offer. */
 export function offerKey(series: SeriesId, group: string): string {
   return `${KEY_START}${series}/${group}`
@@ -167,6 +179,7 @@ export function isNewer(one: OfferValue, other: OfferValue): boolean {
 export function encodeFilesMessage(message: FilesMessage): Frames {
   const writer = new Writer().u8(1 + TYPES.indexOf(message.type)).bytes(idToBytes(message.id))
   if ('piece' in message) writer.u32(message.piece)
+  if (message.type === 'problem') writer.u8(PROBLEMS.indexOf(message.problem))
   if (message.type === 'part') {
     return [writer.u32(message.offset).u32(message.size).finish(), message.content]
   }
@@ -186,6 +199,7 @@ export function decodeFilesMessage([head, content, ...others]: Frames): FilesMes
   const id = bytesToId(reader.bytes(HASH_BYTES))
   let message: FilesMessage
   if (type === 'ask') message = { type, id }
+  else if (type === 'problem') message = { type, id, problem: PROBLEMS[reader.u8()] ?? 'other' }
   else if (type === 'pieces') message = { type, id, bits: content as Uint8Array }
   else {
     const piece = reader.u32()

@@ -30,6 +30,8 @@ const NEVER = Number.POSITIVE_INFINITY
 export type FetchEffect =
   /** Ask a holder which pieces it has. */
   | { readonly type: 'ask'; readonly uuid: Uuid }
+  /** Report that a holder has sent wrong data. */
+  | { readonly type: 'damaged'; readonly uuid: Uuid }
   | { readonly type: 'request' | 'cancel'; readonly uuid: Uuid; readonly piece: number }
   /** Write a correct piece, then call handleWritten(). */
   | { readonly type: 'write'; readonly piece: number; readonly bytes: Uint8Array }
@@ -168,6 +170,7 @@ export class PieceFetcher {
       this.#writing.set(piece, bytes)
       this.#effects.push({ type: 'write', piece, bytes })
     } else {
+      this.#effects.push({ type: 'damaged', uuid })
       this.#release(holder, piece)
       this.#rest(holder, now)
     }

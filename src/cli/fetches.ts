@@ -101,7 +101,7 @@ export class Fetches {
       }
       const { bytes: here, total } = running.progress
       const percent = Math.floor((100 * here) / Math.max(1, total))
-      if (!signal.aborted) complain(error instanceof Error ? error.message : String(error))
+      if (!signal.aborted) complain(clean(error instanceof Error ? error.message : String(error)))
       else if (here > 0) {
         say(`${percent} % of ${clean(name)} is here: the same command goes on from there`)
       }

@@ -61,7 +61,7 @@ function share(
   if (group === undefined) throw new UsageError('name the group that gets the files: --group GROUP')
   return visit({ ...settings, name }, surroundings, async (visit) => {
     const { lyre, signal, say, complain } = visit
-    lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(text))
+    lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(clean(text)))
     const share = await read(visit, { group, as, paths })
     await lyre.start({ signal })
     if (share.leftOut.length > 0) {
@@ -175,7 +175,9 @@ class HolderReport {
     }
     if (rival !== undefined && rival.uuid !== this.#rival) {
       const who = clean(rival.name)
-      complain(`another node called ${who} offers other files as ${name}: use --as or --name`)
+      complain(
+        `another node called ${who} offers other files as ${clean(name)}: use --as or --name`,
+      )
     }
     this.#rival = rival?.uuid
   }

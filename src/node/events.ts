@@ -10,8 +10,8 @@ export interface WarningEvent {
   /**
    * `nobody-heard`: the node has had no peer for `lonelyAfterMs`. It is emitted again only after a peer has entered.
    * `interface-awaited`: start() waits for an interface (option `awaitInterface`). `outsider`: a node was found that cannot talk
-   * with this one because of the network key; it is emitted once for each address, for at most 16. `offer-failed`: a handler of `offers()`
-   * in `lyre/files` failed.
+   * with this one because of the network key; it is emitted once for each address, for at most 16. `offer-failed`: this node or a peer has
+   * a problem with an offer of `lyre/files`.
    */
   readonly code: 'nobody-heard' | 'interface-awaited' | 'outsider' | 'offer-failed'
   /** The problem in a sentence. */

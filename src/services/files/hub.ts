@@ -6,6 +6,7 @@ import {
   encodeFilesMessage,
   FILES_CHANNEL,
   type FilesMessage,
+  type FilesProblem,
   groupOfOffer,
   isNewer,
   type OfferId,
@@ -21,7 +22,8 @@ import type { Channel } from '../channels/channel.ts'
 import type { Destination } from './destination.ts'
 import { OfferEndedError } from './errors.ts'
 import type { Holding } from './holding.ts'
-import { Transfer, type TransferOptions } from './transfer.ts'
+import { FileWarnings } from './problems.ts'
+import { Transfer, type TransferOptions, type TransferPeers } from './transfer.ts'
 import { Uploads } from './uploads.ts'
 
 /** How often a node says at most how many pieces it has. */
@@ -49,6 +51,7 @@ export interface HolderRecord {
 /** All offers that one node makes, fetches or knows. Keys are those of the live values. */
 export class FilesHub {
   readonly lyre: Lyre
+  readonly warnings: FileWarnings
   readonly #channel: Channel
   readonly #uploads: Uploads
   readonly #holdings = new Map<string, Holding>()
@@ -69,6 +72,7 @@ export class FilesHub {
   /** @throws UsageError if the node cannot send pieces. */
   constructor(lyre: Lyre) {
     this.lyre = lyre
+    this.warnings = new FileWarnings(lyre)
     this.#channel = lyre.channel(FILES_CHANNEL)
     this.#check()
     this.#uploads = new Uploads(lyre, this.#channel, (uuid, id) => this.#find(uuid, id))
@@ -217,7 +221,15 @@ export class FilesHub {
     options: TransferOptions,
   ): Promise<void> {
     signal.throwIfAborted()
-    const transfer = new Transfer(this.lyre, (uuid, message) => this.#send(uuid, message), options)
+    const peers: TransferPeers = {
+      send: (uuid, message) => this.#send(uuid, message),
+      blame: (uuid) => {
+        this.#send(uuid, { type: 'problem', id: version.id, problem: 'damaged' })
+        const piece = `a piece of ${version.name} from ${this.#nameOf(uuid)}`
+        this.warnings.warn(`${piece} arrived damaged, and is requested again`)
+      },
+    }
+    const transfer = new Transfer(this.lyre, peers, options)
     const abort = () => transfer.fail(signal.reason)
     signal.addEventListener('abort', abort)
     this.#transfers.set(transfer, { key, version })
@@ -230,6 +242,17 @@ export class FilesHub {
       this.#transfers.delete(transfer)
       signal.removeEventListener('abort', abort)
     }
+  }
+
+  /** Tells the publisher of a version why this node has not got it. */
+  report(key: string, id: OfferId, problem: FilesProblem): void {
+    for (const { peer, value } of this.holders(key, id)) {
+      if (value.source) this.#send(peer.uuid, { type: 'problem', id, problem })
+    }
+  }
+
+  #nameOf(uuid: Uuid): string {
+    return this.lyre.peer(uuid)?.name ?? uuid
   }
 
   #handleValue(peer: Peer, key: string, value: unknown): void {
@@ -282,7 +305,10 @@ export class FilesHub {
     if (message.type === 'request') this.#uploads.handleRequest(uuid, message)
     else if (message.type === 'cancel') this.#uploads.handleCancel(uuid, message)
     else if (message.type === 'taken') this.#uploads.handleTaken(uuid)
-    else if (message.type === 'ask') {
+    else if (message.type === 'problem') {
+      const name = this.#find(uuid, id)?.value.name
+      if (name !== undefined) this.warnings.handleProblem(this.#nameOf(uuid), name, message.problem)
+    } else if (message.type === 'ask') {
       const bits = this.#find(uuid, id)?.held.bits
       // It changes while more pieces arrive, and the message may have to wait.
       if (bits !== undefined) this.#send(uuid, { type: 'pieces', id, bits: bits.slice() })

@@ -1,6 +1,7 @@
 // Offers of peers in a group.
 
 import {
+  checkSizes,
   decodeManifest,
   groupOfOffer,
   idToBytes,
@@ -12,11 +13,13 @@ import {
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { manifestPiece } from '../../../protocol/files/piece-table.ts'
 import type { Peer } from '../../../protocol/index.ts'
-import { TimeoutError, UsageError } from '../../errors.ts'
+import { TimeoutError } from '../../errors.ts'
 import type { Disk } from '../../host.ts'
 import { Destination } from './destination.ts'
+import { OfferEndedError, TooLargeError } from './errors.ts'
 import { Fetch, type FetchProgress } from './fetch.ts'
 import type { FilesHub } from './hub.ts'
+import { explain, problemOf } from './problems.ts'
 
 /** 16 GiB. */
 const BYTES_MAX = 17_179_869_184
@@ -92,12 +95,18 @@ export class Offer {
 
   /**
    * Fetches all files, from all peers that have them. Then this node serves them to others, until it stops.
-   * @throws UsageError if a file is in the way, or the offer is too large; OfferEndedError if there is a newer version; the signal's
+   * @throws UsageError if a file is in the way, the folder is forbidden, or the offer is too large or unsafe; OfferEndedError if there is a newer version; the signal's
    * reason; TimeoutError if the node stops.
    */
   async fetch(options: FetchOptions): Promise<FetchedFile[]> {
     const signal = this.#endingWith(options.signal)
-    return this.#hub.inTurn(this.#key, () => this.#fetch({ ...options, signal }))
+    try {
+      return await this.#hub.inTurn(this.#key, () => this.#fetch({ ...options, signal }))
+    } catch (error) {
+      if (signal.aborted || error instanceof OfferEndedError) throw error
+      this.#hub.report(this.#key, this.id, problemOf(error))
+      throw explain(error, { name: this.name, to: options.to })
+    }
   }
 
   /** Ends serving what fetch() has written. */
@@ -107,13 +116,13 @@ export class Offer {
 
   async #fetch(options: FetchOptions & { readonly signal: AbortSignal }): Promise<FetchedFile[]> {
     const { to: folder, signal, onProgress, overwrite = false, bytesMax = BYTES_MAX } = options
-    const { encoded, decoded } = await this.#load(signal)
-    const total = decoded.files.reduce((sum, { bytes }) => sum + bytes, 0)
+    const total = this.bytes
     if (total > bytesMax) {
-      throw new UsageError(
+      throw new TooLargeError(
         `${this.name} has ${total} bytes, and the limit is ${bytesMax}: set bytesMax (--max)`,
       )
     }
+    const { encoded, decoded } = await this.#load(signal)
     const holders = this.peers.length
     const destination = new Destination(this.#disk, {
       folder,
@@ -155,7 +164,9 @@ export class Offer {
       },
     }
     await this.#hub.fetch(this.#key, { version: this.#version, signal }, options)
-    this.#manifest = { encoded, decoded: decodeManifest(encoded) }
+    const decoded = decodeManifest(encoded)
+    checkSizes(decoded, this)
+    this.#manifest = { encoded, decoded }
     return this.#manifest
   }
 

@@ -6,6 +6,7 @@ import {
   type OfferId,
   type OfferValue,
   offerKey,
+  TITLE_LENGTH_MAX,
 } from '../../../protocol/codecs/files.ts'
 import type { Peer } from '../../../protocol/index.ts'
 import { UsageError } from '../../errors.ts'
@@ -77,6 +78,9 @@ export class Share {
       ...options
     }: PublishOptions & { readonly group: string; readonly paths: readonly string[] },
   ) {
+    if ((options.name?.length ?? 0) > TITLE_LENGTH_MAX) {
+      throw new UsageError(`the name of an offer has at most ${TITLE_LENGTH_MAX} characters`)
+    }
     this.#disk = disk
     this.#hub = filesOf(lyre)
     this.group = group
@@ -187,7 +191,8 @@ export class Share {
     const snapshot = await this.#sources.read(state, this.#options)
     if (snapshot === undefined) return false
     if (this.#isClosed) return true
-    const { manifest, held, read } = snapshot
+    const { manifest, held } = snapshot
+    const read = (piece: number) => snapshot.read(piece).catch((error) => void this.#warn(error))
     const { name: from, stableId } = this.#hub.lyre
     const series = this.#disk.hash(new TextEncoder().encode(`${stableId ?? from}\0${name}`))
     const key = offerKey(bytesToId(series).slice(0, 32), this.group)
@@ -200,7 +205,7 @@ export class Share {
       manifest,
       held,
       read,
-      value: { id, name, from: from.slice(0, 100), ...size, ...now },
+      value: { id, name, from: from.slice(0, TITLE_LENGTH_MAX), ...size, ...now },
     }
     this.#hub.add(this.#holding)
     this.#offered = state.fingerprint
@@ -236,7 +241,11 @@ export class Share {
       if (this.#hasRested(fingerprint, begunAt)) await this.#offer(state)
     } catch (error) {
       // Programs remove a file for a moment when they save it. The former version stays on offer.
-      if (this.#hasRested(fingerprint, begunAt)) this.#warn(error, fingerprint)
+      if (this.#hasRested(fingerprint, begunAt)) {
+        // One warning is enough.
+        this.#offered = fingerprint
+        this.#warn(error)
+      }
     }
     this.#isAwake = false
     const ms = Math.max(LOOK_MS, (this.#clock.now() - begunAt) / LOOK_SHARE)
@@ -253,10 +262,8 @@ export class Share {
     return fingerprint !== this.#offered && now - this.#seenAt >= CHANGE_MS
   }
 
-  #warn(error: unknown, fingerprint: string): void {
-    // Once is enough.
-    this.#offered = fingerprint
+  #warn(error: unknown): void {
     const text = `${this.name}: ${error instanceof Error ? error.message : String(error)}`
-    this.#hub.lyre.emit('warning', { type: 'warning', code: 'offer-failed', text, causes: [] })
+    this.#hub.warnings.warn(text)
   }
 }

@@ -51,7 +51,7 @@ export interface SourceState {
 export interface Snapshot {
   readonly manifest: Uint8Array
   readonly held: PieceSet
-  /** Reads a piece. @returns undefined if the file has changed. */
+  /** Reads a piece. @returns undefined if the file has changed. @throws if the disk fails. */
   read(piece: number): Promise<Uint8Array | undefined>
 }
 
@@ -136,8 +136,11 @@ export class Sources {
     const pieces = new PieceTable(manifest)
     const read = async (piece: number) => {
       const { file, offset, bytes } = pieces.placeOf(piece)
-      const content = await this.#disk.read(files[file]?.path ?? '', offset, bytes)
-      return isEqual(this.#disk.hash(content), pieces.hashOf(piece)) ? content : undefined
+      const { path, version } = files[file] as SourceFile
+      const content = await this.#disk.read(path, offset, bytes)
+      if (isEqual(this.#disk.hash(content), pieces.hashOf(piece))) return content
+      if ((await this.#disk.look(path))?.version !== version) return undefined
+      throw new Error(`${path} is damaged on the disk: replace it with a good copy`)
     }
     return { manifest: encoded, held: PieceSet.full(pieces.count), read }
   }

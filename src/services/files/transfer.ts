@@ -20,6 +20,13 @@ export interface TransferOptions {
   readonly cancel?: () => void
 }
 
+/** How a transfer reaches holders. */
+export interface TransferPeers {
+  send(uuid: Uuid, message: FilesMessage): void
+  /** Reports that a holder has sent a damaged piece. */
+  blame(uuid: Uuid): void
+}
+
 /** A transfer from all holders of an offer. */
 export class Transfer {
   readonly id: OfferId
@@ -27,7 +34,7 @@ export class Transfer {
   /** Resolves when all pieces are written. */
   readonly done: Promise<void>
   readonly #lyre: Lyre
-  readonly #send: (uuid: Uuid, message: FilesMessage) => void
+  readonly #peers: TransferPeers
   readonly #options: TransferOptions
   readonly #fetcher: PieceFetcher
   #resolve = () => {}
@@ -37,15 +44,11 @@ export class Transfer {
   /** Pieces that the disk does not have yet. */
   readonly #writes = new Set<Promise<void>>()
 
-  constructor(
-    lyre: Lyre,
-    send: (uuid: Uuid, message: FilesMessage) => void,
-    options: TransferOptions,
-  ) {
+  constructor(lyre: Lyre, peers: TransferPeers, options: TransferOptions) {
     this.id = options.id
     this.isManifest = options.isManifest
     this.#lyre = lyre
-    this.#send = send
+    this.#peers = peers
     this.#options = options
     const seed = Number.parseInt(lyre.uuid.slice(0, 8), 16)
     this.#fetcher = new PieceFetcher({ ...options, seed })
@@ -98,7 +101,8 @@ export class Transfer {
     if (this.#isOver) return
     const { id, write } = this.#options
     for (let next = this.#fetcher.pollEffect(); next; next = this.#fetcher.pollEffect()) {
-      if (next.type === 'ask') this.#send(next.uuid, { type: 'ask', id })
+      if (next.type === 'ask') this.#peers.send(next.uuid, { type: 'ask', id })
+      else if (next.type === 'damaged') this.#peers.blame(next.uuid)
       else if (next.type === 'write') {
         const { piece, bytes } = next
         const written = write(piece, bytes).then(
@@ -114,7 +118,7 @@ export class Transfer {
         this.#writes.add(written)
       } else {
         const piece = this.isManifest ? MANIFEST_PIECE : next.piece
-        this.#send(next.uuid, { type: next.type, id, piece })
+        this.#peers.send(next.uuid, { type: next.type, id, piece })
       }
     }
     this.#cancelTimer()

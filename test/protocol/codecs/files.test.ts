@@ -4,6 +4,7 @@ import t from 'tap'
 import { conflictIn, isFileName } from '../../../protocol/codecs/file-names.ts'
 import {
   bytesToId,
+  checkSizes,
   decodeFilesMessage,
   decodeManifest,
   encodeFilesMessage,
@@ -182,7 +183,9 @@ t.test(
       [{ type: 'refusal', id: ID, piece: 1 }, [Uint8Array.of(5, ...id, 0, 0, 0, 1)]],
       [{ type: 'cancel', id: ID, piece: 1 }, [Uint8Array.of(6, ...id, 0, 0, 0, 1)]],
       [{ type: 'taken', id: ID, piece: 1 }, [Uint8Array.of(7, ...id, 0, 0, 0, 1)]],
+      [{ type: 'problem', id: ID, problem: 'no-rights' }, [Uint8Array.of(8, ...id, 4)]],
     ]
+    t.match(decodeFilesMessage([Uint8Array.of(8, ...id, 99)]), { problem: 'other' })
     const refused = { name: 'WireError', rule: 'files.md 3.1' }
     for (const [message, frames] of messages) {
       t.same(encodeFilesMessage(message), frames)
@@ -199,3 +202,10 @@ t.test(
     }
   },
 )
+
+t.test('a manifest with more than was offered is refused (files.md 2.7)', async (t) => {
+  const manifest = { files: [{ name: 'a', bytes: 2 }], hashes: new Uint8Array(32) }
+  t.doesNotThrow(() => checkSizes(manifest, { files: 1, bytes: 2 }))
+  t.throws(() => checkSizes(manifest, { files: 1, bytes: 1 }), { rule: 'files.md 2.7' })
+  t.throws(() => checkSizes(manifest, { files: 0, bytes: 2 }), { rule: 'files.md 2.7' })
+})

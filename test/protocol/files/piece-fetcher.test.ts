@@ -40,7 +40,7 @@ t.test('a piece is written only if its hash is right (files.md 2.1 and 4.1)', as
   fetcher.handleHolder('a', 1, 0)
   t.same(take(), [{ type: 'request', uuid: 'a', piece: 0 }])
   fetcher.handlePart('a', { piece: 0, offset: 0, size: 2, content: Uint8Array.of(6, 6) }, 0)
-  t.same(take(), [])
+  t.same(take(), [{ type: 'damaged', uuid: 'a' }])
   fetcher.handleTimeout(1_000)
   t.same(take(), [{ type: 'request', uuid: 'a', piece: 0 }])
   fetcher.handlePart('a', { piece: 0, offset: 0, size: 2, content: Uint8Array.of(5, 6) }, 0)

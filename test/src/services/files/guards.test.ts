@@ -6,6 +6,7 @@ import type { Offer } from '../../../../src/services/files/offer.ts'
 import { Share } from '../../../../src/services/files/share.ts'
 import { watchOffers } from '../../../../src/services/files/watch.ts'
 import { MemoryDisk } from '../../../support/disk.ts'
+import { failure } from '../../../support/files.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
 const MIB = 1_048_576
@@ -89,4 +90,58 @@ t.test('a longer file that begins like the offered one is replaced', async (t) =
     await simulation.runUntil(offer.fetch({ to: '/in', overwrite: true }))
     t.equal(mine.files.get('/in/a')?.content.length, bytes)
   }
+})
+
+/** The texts of the warnings that a node emits from now on. */
+function warningsOf(lyre: Lyre): string[] {
+  const texts: string[] = []
+  lyre.on('warning', ({ text }) => texts.push(text))
+  return texts
+}
+
+t.test('both sides learn why a fetch failed, the publisher once', async (t) => {
+  const { simulation, ada, mine, offer } = await start(t, { '/a': Uint8Array.of(1, 2) })
+  const warnings = warningsOf(ada)
+  const fail = (options, why) => simulation.runUntil(t.rejects(offer.fetch(options), why))
+  await fail({ to: '/in', bytesMax: 1 }, /the limit is 1/)
+  await fail({ to: '/in', bytesMax: 1 }, /the limit is 1/)
+  await mine.write('/in/a', 0, Uint8Array.of(3))
+  await fail({ to: '/in' }, /other files/)
+  mine.write = () => Promise.reject(failure('EACCES'))
+  await fail({ to: '/root' }, /may not write into .root: change its permissions/)
+  await simulation.run(1_000)
+  t.match(warnings, [/^bob has not got a: it is larger/, /in the way/, /may not write/])
+})
+
+t.test('both sides learn of a piece that arrived damaged, and it is sent again', async (t) => {
+  const { simulation, ada, bob, theirs, mine, offer } = await start(t, { '/a': Uint8Array.of(1) })
+  const warnings = [ada, bob].map(warningsOf)
+  const { hash } = theirs
+  theirs.hash = (bytes) => {
+    theirs.hash = hash
+    const checked = hash(bytes)
+    bytes.fill(9)
+    return checked
+  }
+  await simulation.runUntil(offer.fetch({ to: '/in' }))
+  t.match(warnings, [[/^bob .* damaged/], [/^a piece of a from ada arrived damaged/]])
+  t.same(mine.files.get('/in/a')?.content, Uint8Array.of(1))
+})
+
+t.test('a publisher learns that its disk has damaged a file', async (t) => {
+  const content = Uint8Array.of(1)
+  const { simulation, ada, offer } = await start(t, { '/a': content })
+  const warnings = warningsOf(ada)
+  content.fill(9)
+  const fetched = offer.fetch({ to: '/in' })
+  await simulation.run(5_000)
+  t.same(warnings, ['a: /a is damaged on the disk: replace it with a good copy'])
+  content.fill(1)
+  await simulation.runUntil(fetched)
+})
+
+t.test('a name that peers would ignore is refused', async (t) => {
+  const { nodes } = await startNodes(t, { name: 'ada' })
+  const options = { group: 'G', paths: ['/a'], name: 'x'.repeat(101) }
+  t.throws(() => new Share(new MemoryDisk(), nodes[0], options), /at most 100 characters/)
 })
