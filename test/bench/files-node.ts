@@ -1,0 +1,67 @@
+/** One node of `npm run bench:files`: `files-node.js share|fetch PATH`. It reports to its parent. */
+
+import { createLyre } from 'lyre'
+import { offers, publish } from 'lyre/files'
+
+/** What a node says when it is ready, after each piece, when it has everything, and when it is asked. */
+export interface FilesReport {
+  readonly event: 'ready' | 'checked' | 'piece' | 'done' | 'asked'
+  /** How much of the file it has. */
+  readonly heldBytes: number
+  /** The most memory that it has needed beyond that of the idle node. */
+  readonly memoryBytes: number
+  /** How long the fetch took. */
+  readonly ms: number
+  /** The times from a whisper to its answer, before and during the fetch. */
+  readonly idleTripsMs: readonly number[]
+  readonly busyTripsMs: readonly number[]
+}
+
+const [role, path = '', whispers] = process.argv.slice(2)
+const lyre = createLyre({ name: role, interface: 'eth0' })
+await lyre.start()
+const idleBytes = process.memoryUsage.rss()
+const trips = { idleTripsMs: [] as number[], busyTripsMs: [] as number[] }
+let heldBytes = 0
+let begunAt = 0
+
+function report(event: FilesReport['event']): void {
+  const memoryBytes = process.resourceUsage().maxRSS * 1_024 - idleBytes
+  const ms = performance.now() - begunAt
+  process.send?.({ event, heldBytes, memoryBytes, ms, ...(event === 'done' && trips) })
+}
+
+async function whisper(times: number[], isOver: () => boolean): Promise<void> {
+  const [peer] = await lyre.waitForPeers(1)
+  while (!isOver()) {
+    const sentAt = performance.now()
+    lyre.whisper(peer!, 'ping')
+    await new Promise((resolve) => lyre.once('whisper', resolve))
+    times.push(performance.now() - sentAt)
+    await new Promise((resolve) => setTimeout(resolve, 23))
+  }
+}
+
+process.on('message', () => report('asked')).once('disconnect', () => process.exit())
+if (role === 'share') {
+  lyre.on('whisper', ({ peer, content }) => lyre.whisper(peer, content))
+  await publish(lyre, 'BENCH', [path])
+  report('ready')
+} else {
+  if (whispers) await whisper(trips.idleTripsMs, () => trips.idleTripsMs.length === 20)
+  offers(lyre, 'BENCH', async (offer) => {
+    begunAt = performance.now()
+    if (whispers) void whisper(trips.busyTripsMs, () => heldBytes === offer.bytes)
+    let isChecked = false
+    await offer.fetch({
+      to: path,
+      onProgress({ bytes, isChecking }) {
+        if (isChecking) return
+        heldBytes = bytes
+        report(isChecked ? 'piece' : 'checked')
+        isChecked = true
+      },
+    })
+    report('done')
+  })
+}

@@ -1,0 +1,152 @@
+/**
+ * Measures files between machines in network namespaces: `npm run bench:files -- [speed] [whispers] [swarm]`. It needs 10 GiB in the
+ * temporary folder. Prints medians of the rounds.
+ */
+
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { randomInt } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import type { FilesReport } from './files-node.ts'
+
+const MIB = 2 ** 20
+const GIB = 2 ** 30
+const ROUNDS = 3
+const RECEIVERS = 8
+const NODE = fileURLToPath(new URL('./files-node.js', import.meta.url))
+
+const { LYRE_NETWORK_IS_PRIVATE } = process.env
+if (LYRE_NETWORK_IS_PRIVATE !== 'yes') throw new Error('run this by npm run bench:files')
+const folder = mkdtempSync(join(tmpdir(), 'lyre-'))
+process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
+setTimeout(() => process.exit(1), 1_200_000).unref()
+
+const shell = (line: string) => execFileSync('sh', ['-ec', line], { cwd: folder, encoding: 'utf8' })
+const on = (machine: number) => `nsenter --net=/run/netns/m${machine}`
+const limit = (rate: string) => shell(`${on(0)} tc qdisc replace dev eth0 root ${rate}`)
+
+function quantile(values: readonly number[], part = 0.5): number {
+  return values.toSorted((one, other) => one - other)[Math.floor(values.length * part)] as number
+}
+
+/** What a machine has sent, with the headers of TCP. */
+function sentBy(machine: number): number {
+  return JSON.parse(shell(`${on(machine)} ip -j -s link show eth0`))[0].stats64.tx.bytes
+}
+
+function start(machine: number, ...args: string[]): ChildProcess {
+  const command = [`--net=/run/netns/m${machine}`, process.execPath, NODE, ...args]
+  return spawn('nsenter', command, { cwd: folder, stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
+}
+
+function until(node: ChildProcess, event: FilesReport['event'], bytes = 0): Promise<FilesReport> {
+  if (event === 'asked') node.send('report')
+  return new Promise((resolve) => {
+    node.on('message', (report: FilesReport) => {
+      if (report.event === event && report.heldBytes >= bytes) resolve(report)
+    })
+  })
+}
+
+async function kill(node: ChildProcess): Promise<void> {
+  node.kill('SIGKILL')
+  await once(node, 'exit')
+}
+
+/** @param args more arguments of the receiver. */
+async function oneToOne(file: string, ...args: string[]): Promise<[FilesReport, FilesReport]> {
+  const publisher = start(0, 'share', file)
+  await until(publisher, 'ready')
+  const receiver = start(1, 'fetch', 'to', ...args)
+  const [got, sent] = [await until(receiver, 'done'), await until(publisher, 'asked')]
+  await Promise.all([publisher, receiver].map(kill))
+  shell(`cmp ${file} to/${file}; rm -r to`)
+  return [got, sent]
+}
+
+/** Both write the file to the disk, and wait for it. */
+async function speed(): Promise<Record<string, number>> {
+  limit('tbf rate 1gbit burst 128k latency 10ms')
+  const listener = spawn('sh', ['-c', `${on(1)} nc -dnvl 9000 >copy; sync copy`], { cwd: folder })
+  await once(listener.stderr, 'data')
+  const begunAt = performance.now()
+  shell(`${on(0)} nc -N 10.9.0.2 9000 <large`)
+  await once(listener, 'exit')
+  const ms = performance.now() - begunAt
+  shell('rm copy')
+  const [got, sent] = await oneToOne('large')
+  return {
+    'nc, MB/s': GIB / ms / 1e3,
+    'Lyre, of nc': ms / got.ms,
+    'more memory at the publisher, MB': sent.memoryBytes / 1e6,
+    'more memory at the receiver, MB': got.memoryBytes / 1e6,
+  }
+}
+
+/** On a slow link, the delay of a whisper shows how many parts were in front of it. */
+async function whispers(): Promise<Record<string, number>> {
+  limit('tbf rate 20mbit burst 4k latency 2s')
+  const [{ idleTripsMs, busyTripsMs, ms }] = await oneToOne('small', 'whispers')
+  // A packet of 1,514 bytes has 1,448 of content.
+  const partMs = (65_536 * 8 * (1_514 / 1_448)) / 20_000
+  const parts = (part: number) => (quantile(busyTripsMs, part) - quantile(idleTripsMs)) / partMs
+  return {
+    'parts in front, median': parts(0.5),
+    'parts in front, 99th percentile': parts(0.99),
+    'use of the link': (512 * partMs) / ms,
+  }
+}
+
+/** Each receiver is killed once at a random moment, and so is the publisher. */
+async function swarm(): Promise<Record<string, number>> {
+  limit('pfifo')
+  const machines = Array.from({ length: RECEIVERS + 1 }, (_, machine) => machine)
+  const before = machines.map(sentBy)
+  let publisher = start(0, 'share', 'large')
+  await until(publisher, 'ready')
+  const receive = async (machine: number) => {
+    const killed = start(machine, 'fetch', `to${machine}`)
+    const had = await until(killed, 'piece', randomInt(GIB))
+    await kill(killed)
+    if (machine === 1) {
+      await kill(publisher)
+      publisher = start(0, 'share', 'large')
+    }
+    const node = start(machine, 'fetch', `to${machine}`)
+    const [found, done] = await Promise.all([until(node, 'checked'), until(node, 'done')])
+    if (found.heldBytes < had.heldBytes) throw new Error('written pieces were lost')
+    return { node, memoryBytes: Math.max(had.memoryBytes, done.memoryBytes) }
+  }
+  const receivers = await Promise.all(machines.slice(1).map(receive))
+  await Promise.all([publisher, ...receivers.map(({ node }) => node)].map(kill))
+  shell('for to in to?; do cmp large $to/large; rm -r $to; done')
+  const sent = machines.map((machine) => sentBy(machine) - before[machine]!)
+  return {
+    'the publisher sent, GiB': sent[0]! / GIB,
+    'all sent, of 8 GiB': sent.reduce((sum, bytes) => sum + bytes) / RECEIVERS / GIB,
+    'most memory more, MB': Math.max(...receivers.map(({ memoryBytes }) => memoryBytes)) / 1e6,
+  }
+}
+
+shell(`head -c ${GIB} /dev/urandom >large; head -c ${32 * MIB} large >small; sync large`)
+shell('ip link add name switch up type bridge forward_delay 0')
+for (let machine = 0; machine <= RECEIVERS; machine++) {
+  shell(`ip netns add m${machine}
+    ip link add name port${machine} up master switch type veth peer name eth0 netns m${machine}
+    ip -n m${machine} addr add 10.9.0.${machine + 1}/24 brd + dev eth0
+    ip -n m${machine} link set eth0 up`)
+}
+const chosen = process.argv.slice(2)
+for (const [name, measure] of Object.entries({ speed, whispers, swarm })) {
+  if (chosen.length > 0 && !chosen.includes(name)) continue
+  const rounds: Record<string, number>[] = []
+  for (let round = 0; round < ROUNDS; round++) rounds.push(await measure())
+  for (const figure of Object.keys(rounds[0]!)) {
+    const values = rounds.map((round) => round[figure]!)
+    const all = values.map((value) => value.toPrecision(4)).join(', ')
+    console.log(`${name}: ${figure}: ${quantile(values).toPrecision(4)} (${all})`)
+  }
+}
