@@ -7,8 +7,10 @@ import { Queue } from '../structures/queue.ts'
 /** Above this, the limits for requests count. */
 const BYTES_MAX = 4_194_304
 /** If fewer bytes than the first wait on the way, the window grows. If more than the second do, it shrinks. */
-const WAITING_MIN = PART_BYTES
-const WAITING_MAX = 2 * PART_BYTES
+const WAITING_MIN = 0.9 * PART_BYTES
+const WAITING_MAX = 1.25 * PART_BYTES
+/** Times vary this much without any queue, because both sides also hash pieces. */
+const NOISE_MS = 1
 /** How much of a part the window changes with each answer. */
 const STEP = 1 / 2
 /** How long the shortest time counts. A peer that moves to a slower network has a longer one. */
@@ -31,7 +33,7 @@ export class Pace {
 
   /** Whether another part may be sent. */
   get isOpen(): boolean {
-    return this.#sentBytes < this.#window
+    return this.#sentBytes + PART_BYTES <= this.#window
   }
 
   handleSent(bytes: number, now: number): void {
@@ -49,7 +51,7 @@ export class Pace {
     this.#shortestMs = Math.min(this.#shortestMs, now - at)
     const shortestMs = Math.min(this.#shortestMs, this.#formerMs)
     // The rest of the window is what the network can carry at once.
-    const waitingBytes = this.#window * (1 - shortestMs / (now - at || 1))
+    const waitingBytes = this.#window * (1 - (shortestMs + NOISE_MS) / (now - at || 1))
     if (waitingBytes < WAITING_MIN) this.#window = Math.min(BYTES_MAX, this.#window + bytes * STEP)
     else if (waitingBytes > WAITING_MAX) {
       this.#window = Math.max(PART_BYTES, this.#window - bytes * STEP)

@@ -38,7 +38,7 @@ async function whisper(times: number[], isOver: () => boolean): Promise<void> {
     lyre.whisper(peer!, 'ping')
     await new Promise((resolve) => lyre.once('whisper', resolve))
     times.push(performance.now() - sentAt)
-    await new Promise((resolve) => setTimeout(resolve, 23))
+    await new Promise((resolve) => setTimeout(resolve, 50 * Math.random()))
   }
 }
 

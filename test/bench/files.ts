@@ -77,10 +77,11 @@ async function speed(): Promise<Record<string, number>> {
   await once(listener, 'exit')
   const ms = performance.now() - begunAt
   shell('rm copy')
-  const [got, sent] = await oneToOne('large')
+  const [got, sent] = await oneToOne('large', 'whispers')
   return {
     'nc, MB/s': GIB / ms / 1e3,
     'Lyre, of nc': ms / got.ms,
+    'delay of whispers, median, ms': quantile(got.busyTripsMs) - quantile(got.idleTripsMs),
     'more memory at the publisher, MB': sent.memoryBytes / 1e6,
     'more memory at the receiver, MB': got.memoryBytes / 1e6,
   }

@@ -35,7 +35,7 @@ t.test('parts use the whole link, and delay others little (files.md 5.1)', async
   for (const bytesPerMs of [1_000, 10_000, 100_000]) {
     const { delayMs, use } = send(bytesPerMs)
     const parts = delayMs / (PART / bytesPerMs + 2)
-    t.ok(parts < 4.5, `${bytesPerMs} bytes/ms: a part waits for ${parts}, with itself`)
+    t.ok(parts <= 3, `${bytesPerMs} bytes/ms: a part waits for ${parts}, with itself`)
     t.ok(use > 0.95, `${bytesPerMs} bytes/ms: ${use}`)
   }
   // The network became slower after a second.
