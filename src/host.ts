@@ -281,6 +281,8 @@ export interface Disk {
   list(folder: string): Promise<readonly string[]>
   /** Reads up to this many bytes, fewer only at the end of the file. */
   read(path: string, offset: number, bytes: number): Promise<Uint8Array>
+  /** Takes back a result of read() that is not needed any more. Its bytes change from now on. */
+  release(content: Uint8Array): void
   /** Writes into a file. The file and its folders are created if needed. */
   write(path: string, offset: number, content: Uint8Array): Promise<void>
   /** Writes into a file that has to exist. */

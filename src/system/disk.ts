@@ -22,6 +22,10 @@ const NO_LINK = constants.O_NOFOLLOW ?? 0
 const RENAMES_MAX = 10
 const RENAME_MS = 50
 
+/** Reads of this size use released memory. New memory for each would pile up until the garbage collector runs. */
+const SPARE_BYTES = 1_048_576
+const spare: WeakRef<ArrayBufferLike>[] = []
+
 /** The disks of this machine. */
 export const systemDisk: Disk = {
   hash: (bytes) => new Uint8Array(createHash('sha256').update(bytes).digest()),
@@ -42,7 +46,8 @@ export const systemDisk: Disk = {
   list: (folder) => readdir(folder),
   read: (path, offset, bytes) =>
     withFile(path, constants.O_RDONLY, async (file) => {
-      const content = new Uint8Array(bytes)
+      const used = bytes === SPARE_BYTES ? spare.pop()?.deref() : undefined
+      const content = new Uint8Array(used ?? new ArrayBuffer(bytes))
       let done = 0
       while (done < bytes) {
         const { bytesRead } = await file.read(content, done, bytes - done, offset + done)
@@ -51,6 +56,9 @@ export const systemDisk: Disk = {
       }
       return content.subarray(0, done)
     }),
+  release({ buffer }) {
+    if (buffer.byteLength === SPARE_BYTES) spare.push(new WeakRef(buffer))
+  },
   async write(path, offset, content) {
     const flags = constants.O_WRONLY | constants.O_CREAT | NO_LINK
     try {

@@ -56,6 +56,11 @@ export class MemoryDisk implements Disk {
     return file.content.slice(offset, offset + bytes)
   }
 
+  /** Spoils the bytes, so that a test notices if they are still used. */
+  release(content: Uint8Array): void {
+    content.fill(0xee)
+  }
+
   async write(path: string, offset: number, content: Uint8Array): Promise<void> {
     if (this.isFull) throw failure('ENOSPC')
     const file = this.files.get(path) ?? { content: new Uint8Array(), version: 0 }

@@ -272,6 +272,7 @@ export class Destination {
       const content = await this.#readFrom(path, piece).catch(() => undefined)
       if (content === undefined) continue
       await this.write(piece, content)
+      this.#disk.release(content)
       this.#foundBytes += content.length
       onCheck(this.#foundBytes)
     }
@@ -282,6 +283,7 @@ export class Destination {
     const { signal, onCheck } = this.#options
     signal.throwIfAborted()
     const content = await this.#readFrom(path, piece).catch(() => undefined)
+    if (content !== undefined) this.#disk.release(content)
     this.#foundBytes += content?.length ?? 0
     onCheck(this.#foundBytes)
     return content !== undefined

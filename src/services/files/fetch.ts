@@ -74,6 +74,10 @@ export class Fetch implements Holding {
     return content
   }
 
+  release(content: Uint8Array): void {
+    this.#disk.release(content)
+  }
+
   async run(
     signal: AbortSignal,
     onProgress: ((progress: FetchProgress) => void) | undefined,

@@ -14,4 +14,6 @@ export interface Holding {
   readonly value: OfferValue
   /** Reads a piece that is held. @returns undefined if it is not what it was. */
   read(piece: number): Promise<Uint8Array | undefined>
+  /** Takes back a result of read() that the peer has received. */
+  release(content: Uint8Array): void
 }

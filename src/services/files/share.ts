@@ -205,6 +205,7 @@ export class Share {
       manifest,
       held,
       read,
+      release: (content) => this.#disk.release(content),
       value: { id, name, from: from.slice(0, TITLE_LENGTH_MAX), ...size, ...now },
     }
     this.#hub.add(this.#holding)

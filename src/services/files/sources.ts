@@ -154,6 +154,7 @@ export class Sources {
     for (let offset = 0; offset < bytes; offset += PIECE_BYTES) {
       const content = await this.#disk.read(path, offset, Math.min(PIECE_BYTES, bytes - offset))
       hashes.push(this.#disk.hash(content))
+      this.#disk.release(content)
       report(content.length)
     }
     const after = await this.#disk.look(path)

@@ -32,6 +32,8 @@ interface OpenRequest extends Request {
 /** What is on its way to one peer. */
 interface Traffic {
   readonly pace: Pace
+  /** What to do when each part on its way is taken. Until then the node may have to send it again. */
+  readonly untaken: (() => void)[]
   /** Lets the next part go, if one waits. */
   wake: () => void
 }
@@ -81,6 +83,7 @@ export class Uploads {
   handleTaken(uuid: Uuid): void {
     const traffic = this.#traffic.get(uuid)
     traffic?.pace.handleTaken(this.#lyre.clock.now())
+    traffic?.untaken.shift()?.()
     traffic?.wake()
   }
 
@@ -138,6 +141,8 @@ export class Uploads {
       const part = content.subarray(offset, offset + PART_BYTES)
       traffic.pace.handleSent(part.length, this.#lyre.clock.now())
       const size = content.length
+      const isLast = offset + part.length === size && request.piece !== MANIFEST_PIECE
+      traffic.untaken.push(() => isLast && this.#find(uuid, request.id)?.release(content))
       this.#say(uuid, { type: 'part', ...request, offset, size, content: part })
     }
   }
@@ -145,7 +150,7 @@ export class Uploads {
   #trafficWith(uuid: Uuid): Traffic {
     let traffic = this.#traffic.get(uuid)
     if (traffic === undefined) {
-      traffic = { pace: new Pace(), wake: () => {} }
+      traffic = { pace: new Pace(), untaken: [], wake: () => {} }
       this.#traffic.set(uuid, traffic)
     }
     return traffic
