@@ -2,6 +2,7 @@
 // and messages in one direction, as fast as the other node takes them. Both send whispers of two frames: a word and its content.
 
 import { type Lyre, type Peer, TimeoutError, text, UsageError } from '../index.ts'
+import { peersOf } from '../pipe/commands.ts'
 import { ARGUMENTS, type Verb, withChoice } from './environment.ts'
 import {
   integer,
@@ -14,7 +15,7 @@ import {
 } from './settings.ts'
 import type { Surroundings } from './surroundings.ts'
 import { tableOf } from './table.ts'
-import { peersOf, type Visit, visit } from './visit.ts'
+import { type Visit, visit } from './visit.ts'
 import { clean } from './words.ts'
 
 /** The flags of `lyre bench`. */

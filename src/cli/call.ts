@@ -1,9 +1,10 @@
 // `lyre call`: calls a method of a service, prints what it returns, and leaves.
 
 import { TimeoutError, UsageError } from '../index.ts'
+import { peersOf } from '../pipe/commands.ts'
+import { parseData, valueToJson } from '../pipe/json.ts'
 import { CallError, service, use } from '../services/index.ts'
 import type { Verb } from './environment.ts'
-import { parseData, valueToJson } from './json.ts'
 import {
   type NodeSettings,
   parsePatience,
@@ -13,7 +14,7 @@ import {
   withNetwork,
 } from './settings.ts'
 import type { Surroundings } from './surroundings.ts'
-import { peersOf, type Visit, visit } from './visit.ts'
+import { type Visit, visit } from './visit.ts'
 import { clean, showValue } from './words.ts'
 
 /** The flags of `lyre call`. */

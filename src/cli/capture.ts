@@ -3,7 +3,7 @@
 
 import { createReadStream } from 'node:fs'
 import { UsageError, type WireEvent, type ZreMessage } from '../index.ts'
-import { formatLine, type JsonFrame, type JsonLine, jsonFrame } from './json.ts'
+import { formatLine, type JsonFrame, type JsonLine, jsonFrame } from '../pipe/json.ts'
 import { type BadLine, isBlank, readLines } from './lines.ts'
 
 /** The fields of every line except the first. */

@@ -2,6 +2,7 @@
 // a program gets all rooms at once. chat.ts starts and stops the node.
 
 import { type Lyre, type LyreEvent, type OverrunEvent, type Peer, UsageError } from '../index.ts'
+import { eventToJson, formatLine, type JsonLine } from '../pipe/json.ts'
 import {
   companyOf,
   describeCompany,
@@ -21,7 +22,6 @@ import {
   parseCommand,
 } from './commands.ts'
 import type { Completion } from './editor.ts'
-import { eventToJson, formatLine, type JsonLine } from './json.ts'
 import { Presence } from './presence.ts'
 import { ROOM_LINES_MAX, Rooms } from './rooms.ts'
 import { colourDepth, type Terminal } from './terminal.ts'

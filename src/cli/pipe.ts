@@ -4,17 +4,11 @@
 // The format is documented in docs/guide/command-line.md.
 
 import type { Readable } from 'node:stream'
-import { type Lyre, TimeoutError, UsageError, type ValueOptions } from '../index.ts'
+import { type Lyre, TimeoutError, UsageError } from '../index.ts'
+import { type CommandReply, runCommand } from '../pipe/commands.ts'
+import { eventToJson, formatLine } from '../pipe/json.ts'
 import type { Verb } from './environment.ts'
 import { serveMetrics } from './exporter.ts'
-import {
-  contentFromJson,
-  eventToJson,
-  formatLine,
-  type JsonLine,
-  peerValueToJson,
-  valueFromJson,
-} from './json.ts'
 import { type BadLine, isBlank, readLines } from './lines.ts'
 import { Output } from './output.ts'
 import {
@@ -28,7 +22,7 @@ import {
   withNetwork,
 } from './settings.ts'
 import type { Surroundings } from './surroundings.ts'
-import { peersOf, REAL_NETWORK } from './visit.ts'
+import { REAL_NETWORK } from './visit.ts'
 
 /** The longest message of a node has 64 MiB. As base64, it fits into a line of this size. */
 const LINE_BYTES_MAX = 100_000_000
@@ -128,11 +122,13 @@ async function obey(
   }
 }
 
-type Reply = JsonLine | 'stop' | undefined
-
 /** Executes a line. @returns what to write about it. */
-function answer(lyre: Lyre, line: string | BadLine, signal: AbortSignal): Reply | Promise<Reply> {
-  const fail = (error: unknown): Reply => {
+function answer(
+  lyre: Lyre,
+  line: string | BadLine,
+  signal: AbortSignal,
+): CommandReply | Promise<CommandReply> {
+  const fail = (error: unknown): CommandReply => {
     if (!(error instanceof UsageError || error instanceof TimeoutError)) throw error
     const quoted = typeof line === 'string' ? line : line.beginning
     const cut = quoted.length > QUOTE_LENGTH_MAX ? `${quoted.slice(0, QUOTE_LENGTH_MAX)}…` : quoted
@@ -141,127 +137,18 @@ function answer(lyre: Lyre, line: string | BadLine, signal: AbortSignal): Reply 
   try {
     if (typeof line !== 'string') throw new UsageError(line.message)
     if (isBlank(line)) return undefined
-    const command = parse(line)
-    if (command.verb !== 'waitForPeers') return execute(lyre, command)
-    return waitForPeers(lyre, command.fields, signal).catch(fail)
+    const reply = runCommand(lyre, parse(line), signal)
+    return reply instanceof Promise ? reply.catch(fail) : reply
   } catch (error) {
     return fail(error)
   }
 }
 
-async function waitForPeers(
-  lyre: Lyre,
-  { waitForPeers: count, group, timeoutMs }: JsonLine,
-  signal: AbortSignal,
-): Promise<Reply> {
-  const options = { group, timeoutMs, signal } as Parameters<Lyre['waitForPeers']>[1]
+function parse(line: string): unknown {
   try {
-    const peers = await lyre.waitForPeers(count as number, options)
-    return { reply: 'waitForPeers', peers }
-  } catch (error) {
-    if (signal.aborted) return 'stop'
-    throw error
-  }
-}
-
-/** The keys of each command. */
-const COMMANDS: Readonly<Record<string, readonly string[]>> = {
-  join: ['join'],
-  leave: ['leave'],
-  shout: ['shout', 'content'],
-  whisper: ['whisper', 'content'],
-  set: ['set'],
-  values: ['values'],
-  waitForPeers: ['waitForPeers'],
-  peers: ['peers'],
-  diagnostics: ['diagnostics'],
-  stop: ['stop'],
-}
-/** Optional keys of commands. */
-const OPTIONAL: Readonly<Record<string, readonly string[]>> = {
-  set: ['value', 'group', 'keepMs'],
-  waitForPeers: ['group', 'timeoutMs'],
-}
-
-interface Command {
-  readonly verb: string
-  /** The value of the verb, if it is a text. */
-  readonly object: string
-  readonly fields: JsonLine
-}
-
-/** @throws UsageError if the line is no command. */
-function parse(line: string): Command {
-  let value: unknown
-  try {
-    value = JSON.parse(line)
+    return JSON.parse(line)
   } catch (error) {
     const remedy = 'a command is one line; with jq, use -c'
     throw new UsageError(`not JSON: ${(error as Error).message}; ${remedy}`)
   }
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw new UsageError('a command is a JSON object, such as {"join":"CHAT"}')
-  }
-  const command: JsonLine = { ...value }
-  const keys = Object.keys(command)
-  const verb = Object.keys(COMMANDS).find((name) => keys.includes(name))
-  if (verb === undefined) {
-    throw new UsageError(`no such command; the commands are ${Object.keys(COMMANDS).join(', ')}`)
-  }
-  const needed = COMMANDS[verb] ?? []
-  const optional = OPTIONAL[verb] ?? []
-  const isKnown = (key: string) => needed.includes(key) || optional.includes(key)
-  if (!needed.every((key) => keys.includes(key)) || !keys.every(isKnown)) {
-    const more = optional.length > 0 ? `, and optionally ${optional.join(' and ')}` : ''
-    throw new UsageError(`the keys of this command are ${needed.join(' and ')}${more}`)
-  }
-  const object = command[verb]
-  if (verb === 'waitForPeers') return { verb, object: '', fields: command }
-  if (verb === 'peers' || verb === 'diagnostics' || verb === 'stop') {
-    if (object !== true) throw new UsageError(`this command is {"${verb}":true}`)
-    return { verb, object: '', fields: command }
-  }
-  if (verb === 'values' && object === true) return { verb, object: '', fields: command }
-  if (typeof object !== 'string') throw new UsageError(`the value of "${verb}" has to be a text`)
-  return { verb, object, fields: command }
-}
-
-function execute(lyre: Lyre, { verb, object, fields }: Command): Reply {
-  const { content, value } = fields
-  switch (verb) {
-    case 'join':
-      lyre.join(object)
-      return undefined
-    case 'leave':
-      lyre.leave(object)
-      return undefined
-    case 'shout':
-      return { reply: verb, group: object, count: lyre.shout(object, contentFromJson(content)) }
-    case 'whisper':
-      return whisper(lyre, object, contentFromJson(content))
-    case 'set':
-      // The node checks the options.
-      lyre.set(object, valueFromJson(value), fields as ValueOptions)
-      return undefined
-    case 'values':
-      return { reply: verb, values: lyre.values(object || undefined).map(peerValueToJson) }
-    case 'peers':
-      return { reply: verb, peers: lyre.peers() }
-    case 'diagnostics':
-      return { reply: verb, diagnostics: lyre.diagnostics() }
-    default:
-      return 'stop'
-  }
-}
-
-/** Sends a whisper. If the peer is not here, the count is 0, as in the API. If several peers have the name, it is an error. */
-function whisper(lyre: Lyre, to: string, content: (string | Uint8Array)[]): JsonLine {
-  const peers = peersOf(lyre, to)
-  const [peer, ...others] = peers
-  if (others.length > 0) {
-    const uuids = peers.map(({ uuid }) => uuid).join(', ')
-    throw new UsageError(`${peers.length} peers have this name; use one of their uuids: ${uuids}`)
-  }
-  if (peer === undefined) return { reply: 'whisper', to, count: 0 }
-  return { reply: 'whisper', to, uuid: peer.uuid, count: lyre.whisper(peer, content) }
 }

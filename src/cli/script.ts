@@ -3,9 +3,9 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { type Lyre, type LyreEvent, type OverrunEvent, text } from '../index.ts'
+import { eventToJson, formatLine, type JsonLine } from '../pipe/json.ts'
 import { COMPANIONS, STAGE } from './companion.ts'
 import type { CompanionProcesses } from './companion-processes.ts'
-import { eventToJson, formatLine, type JsonLine } from './json.ts'
 import { Output } from './output.ts'
 import { colourDepth } from './terminal.ts'
 import { hintsOf, Words } from './words.ts'

@@ -1,8 +1,9 @@
 // `lyre send`: sends one whisper or one shout, and leaves. Its exit code says whether the message arrived.
 
 import { type Diagnostics, type Lyre, type Peer, TimeoutError, UsageError } from '../index.ts'
+import { peersOf } from '../pipe/commands.ts'
+import type { JsonLine } from '../pipe/json.ts'
 import { type Verb, withChoice } from './environment.ts'
-import type { JsonLine } from './json.ts'
 import { defaultName } from './person.ts'
 import {
   integer,
@@ -15,7 +16,7 @@ import {
   withNetwork,
 } from './settings.ts'
 import type { Surroundings } from './surroundings.ts'
-import { peersOf, type Visit, visit } from './visit.ts'
+import { type Visit, visit } from './visit.ts'
 import { isVisitor } from './visitors.ts'
 import { clean } from './words.ts'
 

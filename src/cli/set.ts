@@ -1,7 +1,7 @@
 // `lyre set`: says a live value to all peers. The value lives as long as its node, so the command runs until a signal arrives.
 
+import { parseData, valueToJson } from '../pipe/json.ts'
 import type { Verb } from './environment.ts'
-import { parseData, valueToJson } from './json.ts'
 import { readLines } from './lines.ts'
 import { defaultName } from './person.ts'
 import {

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import type { Plan, Progress } from '../../sim/index.ts'
-import type { JsonLine } from './json.ts'
+import type { JsonLine } from '../pipe/json.ts'
 import type { Seeds } from './sim-settings.ts'
 import { type Ending, figure, instant, type Outcome, seconds, speedOf } from './sim-words.ts'
 

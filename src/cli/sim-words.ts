@@ -7,7 +7,7 @@ import {
   type Progress,
   type Verdict,
 } from '../../sim/index.ts'
-import type { JsonLine } from './json.ts'
+import type { JsonLine } from '../pipe/json.ts'
 import type { Order } from './sim-settings.ts'
 import { clean } from './words.ts'
 

@@ -1,8 +1,8 @@
 // `lyre values`: lists the live values of all peers, or shows each change.
 
 import type { PeerValue } from '../index.ts'
+import { eventToJson, peerValueToJson } from '../pipe/json.ts'
 import type { Verb } from './environment.ts'
-import { eventToJson, peerValueToJson } from './json.ts'
 import {
   type NodeSettings,
   parsePatience,

@@ -7,13 +7,12 @@ import {
   createLyre,
   type Lyre,
   type LyreOptions,
-  type Peer,
   TimeoutError,
   UsageError,
 } from '../index.ts'
+import { formatLine, type JsonLine } from '../pipe/json.ts'
 import { wrapLine } from './columns.ts'
 import { serveMetrics } from './exporter.ts'
-import { formatLine, type JsonLine } from './json.ts'
 import { Output } from './output.ts'
 import { type NodeSettings, nodeOptions } from './settings.ts'
 import type { Network, Surroundings } from './surroundings.ts'
@@ -213,10 +212,4 @@ export function follow(lyre: Lyre, group: string): void {
   } catch (error) {
     if (!(error instanceof UsageError)) throw error
   }
-}
-
-/** The peer with this uuid or stable id, or all peers with this name. */
-export function peersOf(lyre: Lyre, to: string): Peer[] {
-  const known = lyre.peer(to) ?? lyre.peerByStableId(to)
-  return known === undefined ? lyre.peersByName(to) : [known]
 }

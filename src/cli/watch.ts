@@ -2,8 +2,8 @@
 // peer is in, or only those of --group.
 
 import { type Lyre, type LyreEvent, type OverrunEvent, type Trace, text } from '../index.ts'
+import { eventToJson } from '../pipe/json.ts'
 import type { Verb } from './environment.ts'
-import { eventToJson } from './json.ts'
 import {
   type NodeSettings,
   withGroups,

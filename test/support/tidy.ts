@@ -31,7 +31,7 @@ const LAYERS: readonly Layer[] = [
   },
   {
     files: /^src\/cli\/sim[^/]*\.ts$/,
-    may: /^(src\/cli\/.*|src\/index\.ts|sim\/index\.ts|commander|node:.*)$/,
+    may: /^(src\/(cli|pipe)\/.*|src\/index\.ts|sim\/index\.ts|commander|node:.*)$/,
     says: 'lyre sim uses the public API and that of lyre/sim: what it cannot do is a gap in them',
   },
   {
@@ -41,27 +41,32 @@ const LAYERS: readonly Layer[] = [
   },
   {
     files: /^src\/cli\//,
-    may: /^(src\/cli\/.*|src\/index\.ts|src\/services\/(files\/)?index\.ts|package\.json|commander|node:.*)$/,
+    may: /^(src\/(cli|pipe)\/.*|src\/index\.ts|src\/services\/(files\/)?index\.ts|package\.json|commander|node:.*)$/,
     says: 'the command uses the public API only: what it cannot do is a gap in that',
   },
   {
+    files: /^src\/pipe\//,
+    may: /^src\/(pipe\/.*|index\.ts)$/,
+    says: 'commands and events as JSON use the public API only',
+  },
+  {
     files: /^src\/index\.ts$/,
-    may: /^(protocol\/.*|src\/(?!cli\/).*|eventemitter3)$/,
+    may: /^(protocol\/.*|src\/(?!(cli|pipe)\/).*|eventemitter3)$/,
     says: 'index.ts joins a Lyre to src/system/; the command is above it',
   },
   {
     files: /^src\/services\/files\/index\.ts$/,
-    may: /^src\/(?!cli\/|index\.ts$).*$|^protocol\//,
+    may: /^src\/(?!(cli|pipe)\/|index\.ts$).*$|^protocol\//,
     says: 'the entry lyre/files joins its service to the disks of src/system/; the command is above it',
   },
   {
     files: /^src\/services\/documents\//,
-    may: /^(protocol\/.*|src\/(?!cli\/|system\/|index\.ts$).*|eventemitter3|yjs|y-protocols\/awareness|@automerge\/automerge-repo)$/,
+    may: /^(protocol\/.*|src\/(?!(cli|pipe)\/|system\/|index\.ts$).*|eventemitter3|yjs|y-protocols\/awareness|@automerge\/automerge-repo)$/,
     says: 'an adapter imports what src/ imports, and the package that it is for',
   },
   {
     files: /^src\//,
-    may: /^(protocol\/.*|src\/(?!cli\/|system\/|index\.ts$).*|eventemitter3)$/,
+    may: /^(protocol\/.*|src\/(?!(cli|pipe)\/|system\/|index\.ts$).*|eventemitter3)$/,
     says: 'src/ imports protocol/, src/ and eventemitter3; what it runs on is a Host from host.ts',
   },
   {
@@ -71,7 +76,7 @@ const LAYERS: readonly Layer[] = [
   },
   {
     files: /^sim\//,
-    may: /^(sim\/.*|protocol\/.*|src\/(?!cli\/|system\/|index\.ts$).*)$/,
+    may: /^(sim\/.*|protocol\/.*|src\/(?!(cli|pipe)\/|system\/|index\.ts$).*)$/,
     says: 'sim/ imports protocol/ and src/: what it stands on is virtual',
   },
   {
@@ -112,7 +117,7 @@ const LINES_MAX = 600
 
 /** Whether a file must get time, random numbers and everything external from the Host. */
 export function isPure(path: string): boolean {
-  return /^(protocol|src|sim)\//.test(path) && !/^src\/(system|cli)\//.test(path)
+  return /^(protocol|src|sim)\//.test(path) && !/^src\/(system|cli|pipe)\//.test(path)
 }
 
 /** Finds forbidden imports. */

@@ -1,8 +1,8 @@
 /** Events and content as lines of JSON. */
 
 import t from 'tap'
-import { contentFromJson, eventToJson, formatLine } from '../../../src/cli/json.ts'
 import { type LyreEvent, type OverrunEvent, type Peer, UsageError } from '../../../src/index.ts'
+import { contentFromJson, eventToJson, formatLine } from '../../../src/pipe/json.ts'
 
 const uuid = '0123456789abcdef0123456789abcdef'
 const endpoint = 'tcp://192.0.2.1:49152'
