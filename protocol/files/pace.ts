@@ -7,10 +7,10 @@ import { Queue } from '../structures/queue.ts'
 /** Above this, the limits for requests count. */
 const BYTES_MAX = 4_194_304
 /** If fewer bytes than the first wait on the way, the window grows. If more than the second do, it shrinks. */
-const WAITING_MIN = 0.9 * PART_BYTES
+const WAITING_MIN = 0.6 * PART_BYTES
 const WAITING_MAX = 1.25 * PART_BYTES
 /** Times vary this much without any queue, because both sides also hash pieces. */
-const NOISE_MS = 1
+const NOISE_MS = 1.4
 /** How much of a part the window changes with each answer. */
 const STEP = 1 / 2
 /** How long the shortest time counts. A peer that moves to a slower network has a longer one. */
