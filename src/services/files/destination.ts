@@ -51,23 +51,25 @@ export class Destination {
   readonly held: PieceSet
   readonly pieces: PieceTable
   readonly #disk: Disk
-  readonly #options: DestinationOptions
+  readonly #options: Omit<DestinationOptions, 'former'>
   readonly #files: TargetFile[]
   readonly #listPath: string
   /** The files that have their final names, by path, and what the disk says about each. */
   readonly #versions = new Map<string, string>()
+  /** The same for all earlier fetches, because the last one may have failed before it replaced a file. */
+  readonly #formerVersions: ReadonlyMap<string, string>
   #listBytes = 0
   /** Pieces that are not in the list yet, and the write that adds them. */
   #unlisted: number[] = []
   #listing: Promise<void> | undefined
   /** How many bytes check() has found so far. */
   #foundBytes = 0
-  /** Drafts of an earlier version that are longer than the new one. */
-  readonly #useless: string[] = []
+  /** Drafts of an earlier version whose files are shorter now, or gone. */
+  #useless: string[] = []
   /** Files that will be replaced, and may have some of the same pieces. */
   readonly #replaced: number[] = []
 
-  constructor(disk: Disk, options: DestinationOptions) {
+  constructor(disk: Disk, { former, ...options }: DestinationOptions) {
     const { folder, manifest } = options
     const series = options.series.slice(0, 8)
     this.#disk = disk
@@ -81,6 +83,8 @@ export class Destination {
       const total = end - first
       return { path, draft: `${path}.${series}.part`, total, missing: total }
     })
+    this.#formerVersions = new Map(former && [...former.#formerVersions, ...former.#versions])
+    if (former !== undefined) this.#useless = former.#draftsExcept(new Set(this.paths))
   }
 
   /** The paths of all files. */
@@ -123,7 +127,6 @@ export class Destination {
   /** Prepares the files. Those that need no more pieces get their names. */
   async begin(): Promise<void> {
     for (const path of this.#useless) await this.#disk.remove(path)
-    await this.#options.former?.discard(new Set(this.paths))
     if (this.#listBytes === 0) {
       await this.#disk.remove(this.#listPath)
       await this.#list(this.#found())
@@ -163,12 +166,12 @@ export class Destination {
     await this.#disk.remove(this.#listPath)
   }
 
-  /** Removes the drafts of files that the next version does not have. */
-  async discard(paths: ReadonlySet<string>): Promise<void> {
-    for (const { path, draft, total, missing } of this.#files) {
+  /** The drafts of files that the next version does not have. */
+  #draftsExcept(paths: ReadonlySet<string>): string[] {
+    return this.#files.flatMap(({ path, draft, total, missing }) => {
       const hasDraft = missing < total && !this.#versions.has(path)
-      if (hasDraft && !paths.has(path)) await this.#disk.remove(draft)
-    }
+      return hasDraft && !paths.has(path) ? [draft] : []
+    })
   }
 
   /** Reads a piece. @returns undefined if it is not there any more. */
@@ -197,9 +200,7 @@ export class Destination {
   /** Whether nothing is lost if a file is replaced. */
   #mayReplace(path: string, { kind, bytes, version }: DiskEntry): boolean {
     if (kind !== 'file') return false
-    const { overwrite, former } = this.#options
-    if (overwrite || bytes === 0) return true
-    return former !== undefined && former.#versions.get(path) === version
+    return this.#options.overwrite || bytes === 0 || this.#formerVersions.get(path) === version
   }
 
   async #remember(path: string): Promise<void> {

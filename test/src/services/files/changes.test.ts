@@ -158,3 +158,17 @@ t.test('a file that appears during the fetch is not replaced, unless it is the s
   t.same(mine.files.get('/in/b')?.content, Uint8Array.of(1))
   t.match([...mine.files.keys()].sort(), [/pieces$/, '/in/a', '/in/b', /part$/])
 })
+
+t.test('a version replaces the files of an earlier one if the one between failed', async (t) => {
+  const { simulation, theirs, mine, seen, offer } = await start(t)
+  await simulation.runUntil(offer.fetch({ to: '/in' }))
+  await theirs.write('/b', 0, Uint8Array.of(8))
+  await simulation.runUntil(() => seen.length === 2)
+  mine.isFull = true
+  const ended = t.rejects((seen[1] as Offer).fetch({ to: '/in' }), OfferEndedError)
+  await theirs.write('/b', 0, Uint8Array.of(9))
+  await simulation.runUntil(ended)
+  mine.isFull = false
+  await simulation.runUntil((seen[2] as Offer).fetch({ to: '/in' }))
+  t.ok(isSame(mine, theirs, 'b'))
+})
