@@ -127,6 +127,8 @@ export class Destination {
   /** Prepares the files. Those that need no more pieces get their names. */
   async begin(): Promise<void> {
     for (const path of this.#useless) await this.#disk.remove(path)
+    // After a full disk this runs again, and new drafts have the same names.
+    this.#useless = []
     if (this.#listBytes === 0) {
       await this.#disk.remove(this.#listPath)
       await this.#list(this.#found())

@@ -145,3 +145,17 @@ t.test('a name that peers would ignore is refused', async (t) => {
   const options = { group: 'G', paths: ['/a'], name: 'x'.repeat(101) }
   t.throws(() => new Share(new MemoryDisk(), nodes[0], options), /at most 100 characters/)
 })
+
+t.test('a full disk does not cost the pieces that were copied from the former file', async (t) => {
+  const { simulation, bob, mine, offer } = await start(t, { '/a': new Uint8Array(3 * MIB) })
+  const series = bob.values()[0]?.key.split('/')[2]?.slice(0, 8)
+  await mine.write('/in/a', 0, new Uint8Array(4 * MIB))
+  await mine.write(`/in/a.${series}.part`, 0, new Uint8Array(4 * MIB))
+  const { change } = mine
+  mine.change = () => {
+    mine.change = change
+    return Promise.reject(failure('ENOSPC'))
+  }
+  await simulation.runUntil(offer.fetch({ to: '/in', overwrite: true }))
+  t.equal(mine.files.get('/in/a')?.content.length, 3 * MIB)
+})
