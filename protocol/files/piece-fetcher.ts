@@ -344,6 +344,8 @@ export class PieceFetcher {
   }
 
   #rest(holder: Holder, now: number): void {
+    // All open requests may fail for the same reason.
+    if (holder.restsUntil > now) return
     const ms = Math.min(REST_MAX_MS, REST_MIN_MS * 2 ** holder.failureCount++)
     holder.restsUntil = now + ms
   }

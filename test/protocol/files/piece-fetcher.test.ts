@@ -219,3 +219,10 @@ t.test('a slow holder does not delay the end (files.md 4.7)', async (t) => {
     { type: 'request', uuid: 'fast', piece: 0 },
   ])
 })
+
+t.test('requests that fail together are one failure (files.md 4.5)', async (t) => {
+  const { fetcher } = create(list(64, 1))
+  fetcher.handleHolder('a', 64, 0)
+  for (let piece = 0; piece < 64; piece++) fetcher.handleRefusal('a', piece, 0)
+  t.equal(fetcher.pollTimeout(), 1_000)
+})
