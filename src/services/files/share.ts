@@ -236,8 +236,10 @@ export class Share {
   async #look(): Promise<void> {
     const begunAt = this.#clock.now()
     let fingerprint = ''
+    let lookedAt: number | undefined
     try {
       const state = await this.#sources.look()
+      lookedAt = this.#clock.now()
       fingerprint = state.fingerprint
       if (this.#hasRested(fingerprint, begunAt)) await this.#offer(state)
     } catch (error) {
@@ -249,7 +251,7 @@ export class Share {
       }
     }
     this.#isAwake = false
-    const ms = Math.max(LOOK_MS, (this.#clock.now() - begunAt) / LOOK_SHARE)
+    const ms = Math.max(LOOK_MS, ((lookedAt ?? this.#clock.now()) - begunAt) / LOOK_SHARE)
     if (!this.#isClosed && this.#hub.lyre.peers().length > 0) this.#lookLater(ms)
   }
 

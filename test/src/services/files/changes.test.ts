@@ -172,3 +172,18 @@ t.test('a version replaces the files of an earlier one if the one between failed
   await simulation.runUntil((seen[2] as Offer).fetch({ to: '/in' }))
   t.ok(isSame(mine, theirs, 'b'))
 })
+
+t.test('a version that takes long to read does not delay the next one', async (t) => {
+  const { simulation, bob, theirs, seen } = await start(t)
+  const { read } = theirs
+  theirs.read = async (...place) => {
+    theirs.read = read
+    await new Promise<void>((resolve) => void bob.clock.schedule(10_000, resolve))
+    return theirs.read(...place)
+  }
+  await theirs.write('/b', 0, Uint8Array.of(8))
+  await simulation.runUntil(() => seen.length === 2)
+  await theirs.write('/b', 0, Uint8Array.of(9))
+  await simulation.run(10_000)
+  t.equal(seen.length, 3)
+})
