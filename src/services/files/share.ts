@@ -188,7 +188,8 @@ export class Share {
   /** @returns whether the files could be read before they changed again. */
   async #offer(state: SourceState): Promise<boolean> {
     const { name = titleOf(state.files) } = this.#options
-    const snapshot = await this.#sources.read(state, this.#options)
+    const isFirst = this.#holding === undefined
+    const snapshot = await this.#sources.read(state, isFirst ? this.#options : {})
     if (snapshot === undefined) return false
     if (this.#isClosed) return true
     const { manifest, held } = snapshot

@@ -187,3 +187,19 @@ t.test('a version that takes long to read does not delay the next one', async (t
   await simulation.run(10_000)
   t.equal(seen.length, 3)
 })
+
+t.test('the signal of publish() does not affect later versions', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
+  const disk = new MemoryDisk({ '/a': Uint8Array.of(1) })
+  const timeout = new AbortController()
+  const share = new Share(disk, nodes[0] as Lyre, {
+    group: 'G',
+    paths: ['/a'],
+    signal: timeout.signal,
+  })
+  await simulation.runUntil(share.open())
+  timeout.abort()
+  await disk.write('/a', 1, Uint8Array.of(2))
+  await simulation.run(10_000)
+  t.equal(share.bytes, 2)
+})
