@@ -177,6 +177,12 @@ export class Share {
     return this.#holding && this.#hub.has(this.#holding) ? this.#holding.value : undefined
   }
 
+  /** Whether this node has published again under the same name. */
+  get #isReplaced(): boolean {
+    const own = this.#holding
+    return own !== undefined && !this.#hub.has(own) && this.#hub.own(own.key)?.source === true
+  }
+
   /** A newer version that a peer has. */
   get #newer(): OfferValue | undefined {
     const own = this.#value
@@ -191,6 +197,7 @@ export class Share {
     const isFirst = this.#holding === undefined
     const snapshot = await this.#sources.read(state, isFirst ? this.#options : {})
     if (snapshot === undefined) return false
+    if (this.#isReplaced) this.close()
     if (this.#isClosed) return true
     const { manifest, held } = snapshot
     const read = (piece: number) => snapshot.read(piece).catch((error) => void this.#warn(error))
@@ -201,7 +208,7 @@ export class Share {
     const size = { files: state.files.length, bytes: state.bytes, pieces: held.total }
     const now = { at: this.#clock.wall(), source: true, held: held.size, full: false }
     if (this.#holding?.key !== key) this.#withdraw()
-    this.#holding = {
+    const holding: Holding = {
       key,
       manifest,
       held,
@@ -209,7 +216,8 @@ export class Share {
       release: (content) => this.#disk.release(content),
       value: { id, name, from: from.slice(0, TITLE_LENGTH_MAX), ...size, ...now },
     }
-    this.#hub.add(this.#holding)
+    this.#hub.add(holding)
+    this.#holding = holding
     this.#offered = state.fingerprint
     this.#leftOut = state.leftOut
     this.#outdo()

@@ -203,3 +203,18 @@ t.test('the signal of publish() does not affect later versions', async (t) => {
   await simulation.run(10_000)
   t.equal(share.bytes, 2)
 })
+
+t.test('a share that was replaced does not return when its file changes', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
+  const disk = new MemoryDisk({ '/old/a': Uint8Array.of(1), '/new/a': Uint8Array.of(2) })
+  const shares = ['/old/a', '/new/a'].map(
+    (path) => new Share(disk, nodes[0] as Lyre, { group: 'G', paths: [path] }),
+  )
+  for (const share of shares) await simulation.runUntil(share.open())
+  await disk.write('/old/a', 0, Uint8Array.of(3))
+  await simulation.run(10_000)
+  t.same(
+    shares.map(({ files }) => files),
+    [0, 1],
+  )
+})
