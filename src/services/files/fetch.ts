@@ -113,6 +113,7 @@ export class Fetch implements Holding {
       await this.#destination.end()
       // The program may stop its node now, and the publisher wants to know.
       this.#hub.say(this)
+      this.#hub.trim()
     } catch (error) {
       this.#hub.remove(this)
       throw error

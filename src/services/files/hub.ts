@@ -28,6 +28,8 @@ import { Uploads } from './uploads.ts'
 
 /** How often a node says at most how many pieces it has. */
 const SAY_MS = 1_000
+/** How many fetched offers a node serves. Each takes one of its live values. */
+const FETCHED_MAX = 64
 /** The key of a live value has at most 255 bytes, and the series is in it. */
 const GROUP_BYTES_MAX = 255 - offerKey('0'.repeat(32), '').length
 
@@ -110,7 +112,17 @@ export class FilesHub {
   add(holding: Holding): void {
     const { key, value } = holding
     this.lyre.set(key, value, { group: groupOfOffer(key) })
+    // The order of the map says which holding is the oldest.
+    this.#holdings.delete(key)
     this.#holdings.set(key, holding)
+  }
+
+  /** Ends serving the oldest fetched offers if there are too many. */
+  trim(): void {
+    const fetched = [...this.#holdings.values()].filter(
+      ({ held, value }) => held.isComplete && !value.source,
+    )
+    for (const holding of fetched.slice(0, -FETCHED_MAX)) this.remove(holding)
   }
 
   /** Says soon that a holding has changed. */

@@ -94,7 +94,7 @@ export class Offer {
   }
 
   /**
-   * Fetches all files, from all peers that have them. Then this node serves them to others, until it stops.
+   * Fetches all files, from all peers that have them. Then this node serves them to others, until it stops or has fetched 64 later offers.
    * @throws UsageError if a file is in the way, the folder is forbidden, or the offer is too large or unsafe; OfferEndedError if there is a newer version; the signal's
    * reason; TimeoutError if the node stops.
    */

@@ -218,3 +218,20 @@ t.test('a share that was replaced does not return when its file changes', async 
     [0, 1],
   )
 })
+
+t.test('a node fetches more offers than it can have live values', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
+  const [ada, bob] = nodes as [Lyre, Lyre]
+  const disk = new MemoryDisk({ '/a': Uint8Array.of(1) })
+  const seen: Offer[] = []
+  watchOffers(new MemoryDisk(), bob, 'G', (offer) => seen.push(offer))
+  for (let index = 0; index < 260; index++) {
+    const share = new Share(disk, ada, { group: 'G', paths: ['/a'], name: `${index}` })
+    await simulation.runUntil(share.open())
+    await simulation.runUntil(() => seen.length > index)
+    await simulation.runUntil((seen[index] as Offer).fetch({ to: '/in' }))
+    share.close()
+  }
+  t.equal(bob.ownValues().length, 64)
+  t.match(bob.ownValues().at(-1), { value: { name: '259' } })
+})
