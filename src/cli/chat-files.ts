@@ -50,12 +50,14 @@ export class ChatFiles {
   constructor(lyre: Lyre, options: ChatFilesOptions) {
     this.#lyre = lyre
     this.#options = options
+    this.#showWarnings()
   }
 
   /** Continues with another node, which has to offer the same files again. */
   enter(lyre: Lyre): void {
     if (lyre === this.#lyre) return
     this.#lyre = lyre
+    this.#showWarnings()
     this.#rooms = new Map()
     this.#question = undefined
     for (const sent of this.#sent) this.#run(this.#publish(sent))
@@ -103,6 +105,13 @@ export class ChatFiles {
     if (yes === undefined) this.#options.notice('nothing is saved')
     else for (const offer of question.offers) this.#run(this.#save(offer, question.folder))
     return true
+  }
+
+  /** The chat reads events(), which does not have the warnings about files. */
+  #showWarnings(): void {
+    this.#lyre.on('warning', ({ code, text }) => {
+      if (code === 'offer-failed') this.#options.notice(clean(text))
+    })
   }
 
   async #publish(sent: SentFiles): Promise<Share> {

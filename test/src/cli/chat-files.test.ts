@@ -59,3 +59,14 @@ t.test('files stay on offer when a person changes their name', async (t) => {
   chat.files.leave('CHAT')
   t.same(eva.lyre.ownValues(), [], 'a person who leaves a room takes the files back')
 })
+
+t.test('the sender learns why a file was not saved', async (t) => {
+  const folder = t.testdir({ a: 'new', bob: { a: 'mine' } })
+  const [ada, bob] = await createChats(t)
+  ada.files.send('CHAT', join(folder, 'a'))
+  await ada.shows('offers a')
+  bob.files.get('CHAT', join(folder, 'bob'))
+  await bob.shows('y or n')
+  bob.files.answer('y')
+  await ada.shows('bob has not got a: other files are in the way')
+})
