@@ -46,6 +46,8 @@ export class ChatFiles {
   #rooms = new Map<string, Set<Offer>>()
   /** What the person was asked, and has not answered. */
   #question: Question | undefined
+  /** The places of saved offers. A later version replaces the files there. */
+  readonly #saved = new Set<string>()
 
   constructor(lyre: Lyre, options: ChatFilesOptions) {
     this.#lyre = lyre
@@ -59,6 +61,7 @@ export class ChatFiles {
     this.#lyre = lyre
     this.#showWarnings()
     this.#rooms = new Map()
+    this.#saved.clear()
     this.#question = undefined
     for (const sent of this.#sent) this.#run(this.#publish(sent))
   }
@@ -129,9 +132,12 @@ export class ChatFiles {
       notice(`nobody offers new files in ${clean(group)}; /send FILE offers one`)
       return
     }
-    for (const { name, from, files, bytes } of found) {
+    for (const offer of found) {
+      const { name, from, files, bytes } = offer
+      const isSaved = this.#saved.has(placeOf(offer, folder))
+      const caution = isSaved ? '; it replaces the one that you saved' : ''
       const count = files === 1 ? '' : `${files} files, `
-      notice(`${clean(name)}: ${count}${sizeOf(bytes)}, from ${clean(from)}`)
+      notice(`${clean(name)}: ${count}${sizeOf(bytes)}, from ${clean(from)}${caution}`)
     }
     this.#question = { group, folder, offers: found }
     notice(`save this in ${clean(folder)}? y or n; /get FOLDER chooses another folder`)
@@ -175,6 +181,7 @@ export class ChatFiles {
       cancel()
     }
     this.#rooms.get(offer.group)?.delete(offer)
+    this.#saved.add(placeOf(offer, folder))
     notice(`${name} is in ${clean(folder)}`)
   }
 
@@ -183,6 +190,10 @@ export class ChatFiles {
       this.#options.notice(clean(error instanceof Error ? error.message : String(error)))
     })
   }
+}
+
+function placeOf({ group, from, name }: Offer, folder: string): string {
+  return JSON.stringify([group, from, name, folder])
 }
 
 /** Terminals put quotes or backslashes into the name of a file that is dragged there. */

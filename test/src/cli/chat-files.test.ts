@@ -15,7 +15,7 @@ function open(lyre: Lyre) {
     notice: (line) => lines.add(line),
     say: (group, line) => lines.add(`${group}: ${line}`),
   })
-  return { files, shows: (part: string) => lines.next(part, (line) => line.includes(part)) }
+  return { lyre, files, shows: (part: string) => lines.next(part, (line) => line.includes(part)) }
 }
 
 async function createChats(t: Test) {
@@ -69,4 +69,19 @@ t.test('the sender learns why a file was not saved', async (t) => {
   await bob.shows('y or n')
   bob.files.answer('y')
   await ada.shows('bob has not got a: other files are in the way')
+})
+
+t.test('the question says that a file replaces one with the same name', async (t) => {
+  const folder = t.testdir({ one: { a: '1' }, two: { a: '2' } })
+  const [ada, bob] = await createChats(t)
+  ada.files.send('CHAT', join(folder, 'one/a'))
+  await ada.shows('offers a')
+  bob.files.get('CHAT', folder)
+  await bob.shows('y or n')
+  bob.files.answer('y')
+  await bob.shows('a is in')
+  ada.files.send('CHAT', join(folder, 'two/a'))
+  await new Promise((resolve) => bob.lyre.once('value', resolve))
+  bob.files.get('CHAT', folder)
+  t.match(await bob.shows('from ada'), 'it replaces the one that you saved')
 })
