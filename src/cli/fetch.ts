@@ -62,8 +62,10 @@ function fetch(
     offers(lyre, group, (offer) => {
       if (names.length > 0 && !names.includes(offer.name)) return
       if (settings.from !== undefined && settings.from !== offer.from) return
-      found.push(offer)
+      // Each offer would keep its manifest in memory for as long as the command watches.
+      if (!settings.watch) found.push(offer)
       if (list !== true) fetches.add(offer)
+      else if (settings.watch) show(visit, offer)
     })
     await lyre.start({ signal })
     if (settings.watch) {
@@ -76,7 +78,8 @@ function fetch(
     while (found.length === 0 && network.now < lateAt) await pause(POLL_MS)
     if (found.length === 0) {
       const called = names.length === 0 ? '' : ` called ${clean(names.join(' or '))}`
-      const why = `nothing${called} is offered to ${clean(group)}: start lyre share there`
+      const by = settings.from === undefined ? '' : ` by ${clean(settings.from)} (--from)`
+      const why = `nothing${called} is offered to ${clean(group)}${by}: start lyre share there`
       complain(`${why}, or wait longer with --wait while it reads large files`)
       return 1
     }

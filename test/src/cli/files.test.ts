@@ -65,3 +65,12 @@ t.test('sizes, times and speeds are short', async (t) => {
   })
   t.same(speeds, [0, 10, 10, 0])
 })
+
+t.test('--from is named if nothing matches, and --list --watch shows offers', async (t) => {
+  const node = ['--group', 'G', ...(await network())]
+  const { errors } = await lyre(['fetch', '--list', '--from', 'eve', '--wait', '1ms', ...node])
+  t.match(errors, 'nothing is offered to G by eve (--from)')
+  const list = callCommand(t, ['fetch', '--list', '--watch', ...node])
+  callCommand(t, ['share', join(t.testdir({ a: 'x' }), 'a'), '--name', 'ada', ...node])
+  await list.next('a: 1 file, 1 byte, from ada')
+})
