@@ -56,14 +56,15 @@ export class FileWarnings {
     this.warn(`${peer} has not got ${offer}: ${REASONS[problem]}`)
   }
 
-  warn(text: string): void {
+  /** @param topic warnings with the same one count as repetitions. */
+  warn(text: string, topic = text): void {
     const now = this.#lyre.clock.now()
     if (now >= this.#forgetAt) {
       this.#recent.clear()
       this.#forgetAt = now + QUIET_MS
     }
-    if (this.#recent.has(text) || this.#recent.size === WARNINGS_MAX) return
-    this.#recent.add(text)
+    if (this.#recent.has(topic) || this.#recent.size === WARNINGS_MAX) return
+    this.#recent.add(topic)
     this.#lyre.emit('warning', { type: 'warning', code: 'offer-failed', text, causes: [] })
   }
 }

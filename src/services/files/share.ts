@@ -200,7 +200,8 @@ export class Share {
     if (this.#isReplaced) this.close()
     if (this.#isClosed) return true
     const { manifest, held } = snapshot
-    const read = (piece: number) => snapshot.read(piece).catch((error) => void this.#warn(error))
+    const read = (piece: number) =>
+      snapshot.read(piece).catch((error) => void this.#warn(error, `reading ${name}`))
     const { name: from, stableId } = this.#hub.lyre
     const series = this.#disk.hash(new TextEncoder().encode(`${stableId ?? from}\0${name}`))
     const key = offerKey(bytesToId(series).slice(0, 32), this.group)
@@ -274,8 +275,8 @@ export class Share {
     return fingerprint !== this.#offered && now - this.#seenAt >= CHANGE_MS
   }
 
-  #warn(error: unknown): void {
+  #warn(error: unknown, topic?: string): void {
     const text = `${this.name}: ${error instanceof Error ? error.message : String(error)}`
-    this.#hub.warnings.warn(text)
+    this.#hub.warnings.warn(text, topic)
   }
 }

@@ -159,3 +159,16 @@ t.test('a full disk does not cost the pieces that were copied from the former fi
   await simulation.runUntil(offer.fetch({ to: '/in', overwrite: true }))
   t.equal(mine.files.get('/in/a')?.content.length, 3 * MIB)
 })
+
+t.test('files that cannot be read cause one warning', async (t) => {
+  const files = { '/a': Uint8Array.of(1), '/b': Uint8Array.of(2) }
+  const { simulation, ada, theirs, offer } = await start(t, files)
+  const warnings = warningsOf(ada)
+  const { read } = theirs
+  theirs.read = (path) => Promise.reject(new Error(`cannot read ${path}`))
+  const fetched = offer.fetch({ to: '/in' })
+  await simulation.run(5_000)
+  t.equal(warnings.length, 1)
+  theirs.read = read
+  await simulation.runUntil(fetched)
+})
