@@ -56,7 +56,7 @@ function fetch(
   if (to === undefined && !list) throw new UsageError('name the folder for the files: --to FOLDER')
   return visit({ ...settings, name }, surroundings, async (visit) => {
     const { lyre, network, signal, say, complain, pause } = visit
-    lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(clean(text)))
+    lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(clean(text), []))
     const found: Offer[] = []
     const fetches = new Fetches(visit, settings, to ?? '')
     offers(lyre, group, (offer) => {

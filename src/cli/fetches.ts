@@ -26,8 +26,12 @@ export interface FetchSettings extends NodeSettings {
 const TICK_MS = 1_000
 /** After this time without a piece, the user learns why nothing happens. */
 const WAITING_MS = 10_000
+/** So many fetches wait for a holder to return. Peers can invent offers without end. */
+const ORPHANS_MAX = 64
 
 interface RunningFetch {
+  readonly offer: Offer
+  readonly giveUp: AbortController
   readonly name: string
   progress: FetchProgress
   /** When the last piece came. */
@@ -43,7 +47,8 @@ export class Fetches {
   readonly #to: string
   readonly #progress: Progress
   readonly #running = new Set<RunningFetch>()
-  readonly #ended: Promise<boolean>[] = []
+  readonly #pending = new Set<Promise<void>>()
+  #hasFailed = false
   #cancelTick = () => {}
   #wasChecking = true
 
@@ -55,13 +60,21 @@ export class Fetches {
   }
 
   add(offer: Offer): void {
-    this.#ended.push(this.#fetch(offer))
+    const orphans = [...this.#running].filter((running) => running.offer.peers.length === 0)
+    for (const { name, giveUp } of orphans.slice(0, -ORPHANS_MAX)) {
+      giveUp.abort(new Error(`no peer has ${name} any more`))
+    }
+    const pending = this.#fetch(offer).then((isComplete) => {
+      this.#pending.delete(pending)
+      this.#hasFailed ||= !isComplete
+    })
+    this.#pending.add(pending)
   }
 
   /** @returns whether all of them succeeded. */
   async done(): Promise<boolean> {
-    for (let index = 0; index < this.#ended.length; index++) await this.#ended[index]
-    return (await Promise.all(this.#ended)).every((isComplete) => isComplete)
+    for (const pending of this.#pending) await pending
+    return !this.#hasFailed
   }
 
   async #fetch(offer: Offer): Promise<boolean> {
@@ -70,13 +83,21 @@ export class Fetches {
     const { id, name, bytes } = offer
     const state = { holders: 0, isDiskFull: false, isChecking: true }
     const progress = { bytes: 0, total: bytes, ...state }
-    const running: RunningFetch = { name, progress, movedAt: network.now, said: undefined }
+    const giveUp = new AbortController()
+    const running: RunningFetch = {
+      offer,
+      giveUp,
+      name,
+      progress,
+      movedAt: network.now,
+      said: undefined,
+    }
     this.#running.add(running)
     if (this.#running.size === 1) this.#tick()
     try {
       const fetched = await offer.fetch({
         to: this.#to,
-        signal,
+        signal: AbortSignal.any([signal, giveUp.signal]),
         overwrite,
         bytesMax: max,
         onProgress: (next) => {
@@ -101,7 +122,8 @@ export class Fetches {
       }
       const { bytes: here, total } = running.progress
       const percent = Math.floor((100 * here) / Math.max(1, total))
-      if (!signal.aborted) complain(clean(error instanceof Error ? error.message : String(error)))
+      if (!signal.aborted)
+        complain(clean(error instanceof Error ? error.message : String(error)), [])
       else if (here > 0) {
         say(`${percent} % of ${clean(name)} is here: the same command goes on from there`)
       }
@@ -125,8 +147,8 @@ export class Fetches {
   /** Says once why nothing happens. */
   #explain(running: RunningFetch): void {
     const { network, say, tell } = this.#visit
-    const { bytes, total, isDiskFull, isChecking } = running.progress
-    const isWaiting = !isChecking && network.now - running.movedAt >= WAITING_MS
+    const { bytes, total, holders, isDiskFull, isChecking } = running.progress
+    const isWaiting = (!isChecking || holders === 0) && network.now - running.movedAt >= WAITING_MS
     const state = isDiskFull ? 'full' : isWaiting ? 'waiting' : undefined
     if (state === running.said) return
     running.said = state

@@ -61,7 +61,7 @@ function share(
   if (group === undefined) throw new UsageError('name the group that gets the files: --group GROUP')
   return visit({ ...settings, name }, surroundings, async (visit) => {
     const { lyre, signal, say, complain } = visit
-    lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(clean(text)))
+    lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(clean(text), []))
     const share = await read(visit, { group, as, paths })
     await lyre.start({ signal })
     if (share.leftOut.length > 0) {

@@ -85,7 +85,7 @@ export async function visit(
       return act({
         ...stage,
         lyre,
-        complain: (why) => stage.complain(why, hintsOf(lyre.diagnostics())),
+        complain: (why, hints = hintsOf(lyre.diagnostics())) => stage.complain(why, hints),
         find: (options) => find(lyre, { ...options, network, signal: stage.signal }),
       })
     })

@@ -23,6 +23,7 @@ import type { Destination } from './destination.ts'
 import { OfferEndedError } from './errors.ts'
 import type { Holding } from './holding.ts'
 import { FileWarnings } from './problems.ts'
+import { RecentMap } from './recent-map.ts'
 import { Transfer, type TransferOptions, type TransferPeers } from './transfer.ts'
 import { Uploads } from './uploads.ts'
 
@@ -30,6 +31,8 @@ import { Uploads } from './uploads.ts'
 const SAY_MS = 1_000
 /** How many fetched offers a node serves. Each takes one of its live values. */
 const FETCHED_MAX = 64
+/** Of so many offers a node remembers the files that a new version may replace. */
+const DESTINATIONS_MAX = 1_024
 /** The key of a live value has at most 255 bytes, and the series is in it. */
 const GROUP_BYTES_MAX = 255 - offerKey('0'.repeat(32), '').length
 
@@ -64,7 +67,7 @@ export class FilesHub {
   /** The last fetch of each key. */
   readonly #fetches = new Map<string, Promise<unknown>>()
   /** Where the last fetch of each key has written. */
-  readonly #destinations = new Map<string, Destination>()
+  readonly #destinations = new RecentMap<string, Destination>(DESTINATIONS_MAX)
   /** Paths that are being written, and the keys of their offers. */
   readonly #claimed = new Map<string, string>()
   /** Holdings that have changed a moment ago. */

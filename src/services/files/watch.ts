@@ -7,6 +7,9 @@ import type { Lyre } from '../../node/lyre.ts'
 import { OfferEndedError } from './errors.ts'
 import { filesOf } from './hub.ts'
 import { Offer } from './offer.ts'
+import { RecentMap } from './recent-map.ts'
+
+const KNOWN_MAX = 16_384
 
 /** As offers(), with the files on `disk`. */
 export function watchOffers(
@@ -18,7 +21,7 @@ export function watchOffers(
   const hub = filesOf(lyre)
   hub.join(group)
   /** The last version of each offer that the handler got. */
-  const known = new Map<string, OfferId>()
+  const known = new RecentMap<string, OfferId>(KNOWN_MAX)
   const handle = async (offer: Offer) => {
     try {
       await handler(offer)

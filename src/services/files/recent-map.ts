@@ -1,0 +1,17 @@
+// A map for things that peers can invent without end.
+
+/** Forgets the entry that was set longest ago when it has too many. */
+export class RecentMap<Key, Value> extends Map<Key, Value> {
+  readonly #sizeMax: number
+
+  constructor(sizeMax: number) {
+    super()
+    this.#sizeMax = sizeMax
+  }
+
+  override set(key: Key, value: Value): this {
+    this.delete(key)
+    if (this.size === this.#sizeMax) this.delete(this.keys().next().value as Key)
+    return super.set(key, value)
+  }
+}
