@@ -17,6 +17,7 @@ import { clean } from './words.ts'
 const LOOK_MS = 1_500
 /** How often a person learns how far a long transfer is. */
 const SAY_MS = 10_000
+const OFFERS_MAX = 256
 
 interface SentFiles {
   readonly group: string
@@ -118,8 +119,24 @@ export class ChatFiles {
   }
 
   async #publish(sent: SentFiles): Promise<Share> {
-    sent.share = await publish(this.#lyre, sent.group, [sent.path])
-    return sent.share
+    const lyre = this.#lyre
+    const share = await publish(lyre, sent.group, [sent.path])
+    sent.share = share
+    const { notice } = this.#options
+    if (share.leftOut.length > 0)
+      notice(`left out, because only files are sent: ${clean(share.leftOut.join(', '), 200)}`)
+    let said: string[] = []
+    const look = (): void => {
+      if (share.id === undefined) lyre.off('value', look)
+      const lines = share.holders.flatMap(({ peer, progress, isDiskFull }) => {
+        if (isDiskFull) return `the disk of ${peer.name} is full: ${share.name} waits`
+        return progress === 1 ? `${peer.name} has ${share.name}` : []
+      })
+      for (const line of lines) if (!said.includes(line)) notice(clean(line))
+      said = lines
+    }
+    lyre.on('value', look)
+    return share
   }
 
   async #ask(group: string, typed: string): Promise<void> {
@@ -150,7 +167,13 @@ export class ChatFiles {
       found = new Set<Offer>()
       this.#rooms.set(group, found)
       const room = found
-      offers(this.#lyre, group, (offer) => room.add(offer))
+      offers(this.#lyre, group, (offer) => {
+        for (const old of room) {
+          const isReplaced = old.from === offer.from && old.name === offer.name
+          if (isReplaced || room.size >= OFFERS_MAX) room.delete(old)
+        }
+        room.add(offer)
+      })
       await new Promise<void>((done) => void this.#lyre.clock.schedule(LOOK_MS, done))
     }
     return [...found].filter(({ peers }) => peers.length > 0)
@@ -187,7 +210,9 @@ export class ChatFiles {
 
   #run(work: Promise<unknown>): void {
     work.catch((error: unknown) => {
-      this.#options.notice(clean(error instanceof Error ? error.message : String(error)))
+      const message = error instanceof Error ? error.message : String(error)
+      // A chat has no such flag.
+      this.#options.notice(clean(message.replace(/, or set overwrite.*/, ': /get FOLDER')))
     })
   }
 }

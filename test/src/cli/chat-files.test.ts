@@ -37,6 +37,7 @@ t.test('a file that one person sends is saved after a question', async (t) => {
   bob.files.get('CHAT', '')
   await bob.shows(`a b.txt is in ${to}`)
   t.equal(readFileSync(join(to, 'a b.txt'), 'utf8'), 'hello')
+  await ada.shows('bob has a b.txt')
   bob.files.get('CHAT', to)
   await bob.shows('nobody offers new files in CHAT')
 })
