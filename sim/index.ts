@@ -26,6 +26,13 @@ export type {
 } from '../src/host.ts'
 export type { Lyre } from '../src/node/lyre.ts'
 export type { Action } from '../src/node/simulation-hooks.ts'
+export type {
+  LastingFault,
+  Moment,
+  MomentKind,
+  NodeCondition,
+  NodeFacts,
+} from '../src/observation/moments.ts'
 export type { WireEvent } from '../src/observation/wire.ts'
 export type { NetworkKey } from '../src/security/network-key.ts'
 export type { Collector, CollectorEvents, CollectorOptions } from '../src/services/log/collector.ts'

@@ -5,6 +5,7 @@
 import { LOG_LEVELS, type LogLevel } from '../protocol/index.ts'
 import { UsageError } from '../src/errors.ts'
 import type { LyreOptions } from '../src/node/options.ts'
+import type { Moment } from '../src/observation/moments.ts'
 import type { WireEvent } from '../src/observation/wire.ts'
 import type { Collector } from '../src/services/log/collector.ts'
 import type { LogLine } from '../src/services/log/lines.ts'
@@ -15,6 +16,7 @@ import type { HostileProgram } from './hostile-program.ts'
 import { Interceptor } from './interceptor.ts'
 import type { Finding } from './judge/findings.ts'
 import { Judge } from './judge/judge.ts'
+import { Narrator } from './narrator.ts'
 import { checkKeys } from './options.ts'
 import { Random } from './random.ts'
 import type { RunNetwork } from './run-networks.ts'
@@ -92,6 +94,8 @@ export interface Watch {
   trace?(line: string): void
   /** Receives the events of the option `wire` of all nodes. */
   wire?(event: WireEvent): void
+  /** Receives what happens, in words for people. serveRun() of `lyre/web` shows it. */
+  moment?(moment: Moment): void
   /** Receives the logs of all nodes, if the plan has `log`. */
   log?(line: LogLine): void
 }
@@ -260,6 +264,7 @@ class RunInProgress {
   readonly #watch: Watch
   readonly #simulation: Simulation
   readonly #judge: Judge
+  readonly #narrator: Narrator | undefined
   readonly #applicationFaults: ApplicationFaults
   readonly #runNodes: RunNodes
   readonly #workload: ReturnType<typeof createWorkload>
@@ -283,7 +288,9 @@ class RunInProgress {
     const routed = this.#workload.subnets.length === 1
     this.#simulation = new Simulation({ seed, fidelity, links: linksOf(faults, false), routed })
     const hasShortQueues = plan.workload === 'flap' || plan.workload === 'flood'
-    const { trace, wire } = this.#told()
+    const { trace, wire, moment } = this.#told()
+    this.#narrator = moment && new Narrator(moment)
+    if (this.#narrator !== undefined) this.#simulation.observe(this.#narrator)
     const networks = this.#networks()
     const judgeOptions = { faults, nodeCount: nodes, hasShortQueues, networks, trace }
     this.#judge = new Judge(this.#simulation, judgeOptions)
@@ -393,8 +400,8 @@ class RunInProgress {
   }
 
   /** Wraps callbacks, so that they get nothing after the end of the run. */
-  #told(): Pick<Watch, 'trace' | 'wire'> {
-    const { trace, wire } = this.#watch
+  #told(): Pick<Watch, 'trace' | 'wire' | 'moment'> {
+    const { trace, wire, moment } = this.#watch
     const until =
       <Told>(tell: (told: Told) => void) =>
       (told: Told) => {
@@ -402,6 +409,7 @@ class RunInProgress {
       }
     return {
       ...(trace !== undefined && { trace: until((line: string) => trace.call(this.#watch, line)) }),
+      ...(moment !== undefined && { moment: until(moment.bind(this.#watch)) }),
       ...(wire !== undefined && {
         wire: until((event: WireEvent) => wire.call(this.#watch, event)),
       }),
@@ -470,6 +478,7 @@ class RunInProgress {
   }
 
   #tell(): void {
+    this.#narrator?.look(this.#simulation.now)
     const { progress } = this.#watch
     if (progress === undefined) return
     progress({
