@@ -9,23 +9,30 @@ import { createRequire } from 'node:module'
 import { basename, dirname, join, relative } from 'node:path'
 import { minify_sync } from 'terser'
 import ts from 'typescript'
+import { buildWeb } from './web/build.mjs'
 
 const { version, exports, peerDependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
 
 const sources = ['protocol', 'src', 'sim'].flatMap((folder) =>
-  ts.sys.readDirectory(folder, ['.ts']),
+  ts.sys.readDirectory(folder, ['.ts'], ['**/*.d.ts']),
 )
 for (const path of sources) {
   const target = `dist/${relative('.', path).replace(/ts$/, 'js')}`
   mkdirSync(dirname(target), { recursive: true })
   writeFileSync(target, shrink(toCommonJs(readFileSync(path, 'utf8'))))
 }
+buildWeb()
 // npm makes it executable when it installs Lyre, and not when a linked checkout is built again.
 chmodSync('dist/src/cli/main.js', 0o755)
 // Says which kind of module the files below it are. The command reads its version there.
 writeFileSync(
   'dist/package.json',
-  JSON.stringify({ type: 'commonjs', sideEffects: false, version }),
+  JSON.stringify({
+    type: 'commonjs',
+    sideEffects: false,
+    version,
+    imports: { '#built': './web/built.js' },
+  }),
 )
 
 writeFileSync('dist/.npmignore', innerDeclarations().join('\n'))
@@ -64,6 +71,8 @@ function innerDeclarations() {
     }
   }
   for (const { types } of Object.values(exports)) if (types !== undefined) visit(join(types))
+  // The types of /lyre.js.
+  visit(join('dist/web/client/index.d.ts'))
   return ts.sys
     .readDirectory('dist', ['.d.ts'])
     .map((path) => relative('.', path))

@@ -9,7 +9,7 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 
 const SOURCES = ['package.json', 'build.mjs', 'tsconfig.json', 'tsconfig.build.json']
-const FOLDERS = ['protocol', 'src', 'sim']
+const FOLDERS = ['protocol', 'src', 'sim', 'web']
 /** The build writes it last. */
 const BUILT = 'dist/sim/index.d.mts'
 

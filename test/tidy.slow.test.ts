@@ -85,6 +85,9 @@ t.test('imports in a wrong direction are found', async (t) => {
     ['src/cli/sim.ts', '../node/lyre.ts'],
     ['src/node/lyre.ts', '../../sim/index.ts'],
     ['sim/host.ts', 'node:net'],
+    ['web/page/main.tsx', '../../src/web/server.ts'],
+    ['src/web/shared/data.ts', 'node:buffer'],
+    ['src/node/lyre.ts', '../web/index.ts'],
     ['sim/simulation.ts', '../src/index.ts'],
     ['sim/simulation.ts', '../src/system/index.ts'],
     ['sim/trace.ts', 'node:net'],
@@ -260,7 +263,7 @@ t.test('rules without a test, and references to missing rules, are found', async
 
 t.test('the tree is tidy', async (t) => {
   const files = readTree('')
-  const code = files.filter(({ path }) => /\.(ts|mjs)$/.test(path))
+  const code = files.filter(({ path }) => /\.(tsx?|mjs)$/.test(path))
   const pages = files.filter(({ path }) => path.endsWith('.md'))
   const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   t.ok(code.length > 0 && pages.length > 0, 'there is a tree to read')
@@ -289,7 +292,7 @@ function readTree(folder: string): File[] {
     const path = join(folder, entry.name)
     if (NOT_OURS.test(entry.name)) return []
     if (entry.isDirectory()) return readTree(path)
-    const ours = entry.isFile() && /\.(ts|mjs|md|json)$|(^|\/)\.[a-z]+(rc)?$|^\.ci\//.test(path)
+    const ours = entry.isFile() && /\.(tsx?|mjs|md|json)$|(^|\/)\.[a-z]+(rc)?$|^\.ci\//.test(path)
     return ours ? [{ path, text: readFileSync(join(ROOT, path), 'utf8') }] : []
   })
 }

@@ -7,8 +7,8 @@ import type { AddressInfo } from 'node:net'
 import type { Writable } from 'node:stream'
 import { type Lyre, NetworkError, registerMetrics, UsageError } from '../index.ts'
 
-/** The address at which metrics are served. */
-export interface MetricsPlace {
+/** The address of an HTTP server. */
+export interface HttpPlace {
   readonly host: string
   /** 0 means any free port. */
   readonly port: number
@@ -16,7 +16,7 @@ export interface MetricsPlace {
 
 /** The flags about metrics. */
 export interface MetricsSettings {
-  readonly metrics?: MetricsPlace
+  readonly metrics?: HttpPlace
   readonly inTheClear?: boolean
 }
 

@@ -26,6 +26,7 @@ const VERBS: Readonly<Record<string, VerbEntry>> = {
   chat: { what: 'talk with others in groups', load: () => import('./chat-options.ts') },
   peers: { what: 'list the peers in the network', load: () => import('./peers.ts') },
   watch: { what: 'show events as they happen', load: () => import('./watch.ts') },
+  web: { what: 'show the network on a page, and let phones join', load: () => import('./web.ts') },
   trace: {
     what: 'show the messages between a node of its own and its peers',
     load: () => import('./trace.ts'),
@@ -77,6 +78,7 @@ Examples:
   lyre demo
   lyre chat --name ada
   lyre peers
+  lyre web
   lyre send --to ada 'the soup is ready'
   lyre watch --json | jq
   lyre trace --peer ada

@@ -4,7 +4,7 @@ import { basename, relative } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
 import type { LogLevel, LyreOptions } from '../index.ts'
 import { SharedFlag } from './environment.ts'
-import type { MetricsPlace, MetricsSettings } from './exporter.ts'
+import type { HttpPlace, MetricsSettings } from './exporter.ts'
 import { type KeySettings, withKey } from './key-file.ts'
 
 /** Flags of the command line and their variables. */
@@ -148,7 +148,7 @@ export function withMetrics(command: Command): Command {
     command,
     '--metrics <place>',
     'serve metrics for Prometheus at [HOST:]PORT; needs the package prom-client',
-    parseMetrics,
+    parsePlace,
   )
 }
 
@@ -170,7 +170,7 @@ function shared<Value>(
 }
 
 /** Collects the values of a flag that can be given several times. */
-function listed(text: string, others: readonly string[] = []): readonly string[] {
+export function listed(text: string, others: readonly string[] = []): readonly string[] {
   return [...others, text]
 }
 
@@ -262,7 +262,8 @@ export function parsePorts(text: string): { readonly from: number; readonly to: 
   )
 }
 
-function parseMetrics(text: string): MetricsPlace {
+/** The address of an HTTP server. */
+export function parsePlace(text: string): HttpPlace {
   const [, bracketed, host = bracketed ?? '127.0.0.1', digits = ''] =
     /^(?:(?:\[([0-9a-f:.%]+)\]|([^:[\]]+)):)?(\d{1,5})$/i.exec(text) ?? []
   const port = Number(digits)

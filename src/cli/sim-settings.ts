@@ -15,7 +15,8 @@ import {
 } from '../../sim/index.ts'
 import { LOG_LEVELS, type LogLevel } from '../index.ts'
 import { decodeText } from './decoding.ts'
-import { integer, ownCommand, parseDuration, withJson } from './settings.ts'
+import type { HttpPlace } from './exporter.ts'
+import { integer, ownCommand, parseDuration, parsePlace, withJson } from './settings.ts'
 
 /** The flags of `lyre sim` and of `lyre sim replay`. */
 export interface SimSettings {
@@ -37,6 +38,9 @@ export interface SimSettings {
   /** A folder for the logs of all nodes. Nodes log if it or `logLevel` is given. */
   readonly log?: string
   readonly logLevel?: LogLevel
+  readonly web?: true
+  /** Where to serve the page. */
+  readonly listen?: HttpPlace
   readonly until?: number
   readonly twice?: true
   readonly jobs?: number
@@ -119,6 +123,8 @@ export function withPlan(command: Command): Command {
 /** Adds the flags that a run from a seed and a repeated run have in common. */
 export function withWatch(command: Command): Command {
   return withJson(command, 'write the result as JSON in the last line')
+    .option('--web', 'show the run on a page, until Ctrl-C')
+    .option('--listen <place>', 'with --web: [HOST:]PORT of the page', parsePlace)
     .option('--until <time>', 'stop at this virtual time: 13m, 90s or 00:13:08.5', parseInstant)
     .option('--trace [file]', 'write everything that happens as JSON (default to standard output)')
     .option('--trace-zre <file>', 'save all messages between nodes, for lyre trace show')

@@ -4,6 +4,7 @@
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
 import {
   type LogLine,
+  type Moment,
   type Plan,
   type Progress,
   run,
@@ -21,6 +22,8 @@ export interface Task {
   readonly wired: boolean
   /** Whether to send the logs of all nodes. */
   readonly logged: boolean
+  /** Whether to send the moments for the page. */
+  readonly narrated: boolean
 }
 
 /** A message from the thread. */
@@ -30,7 +33,7 @@ export type Told =
   | { readonly type: LinesType; readonly text: string }
   | { readonly type: 'verdict'; readonly verdict: Verdict }
 
-type LinesType = 'lines' | 'capture' | 'log'
+type LinesType = 'lines' | 'capture' | 'log' | 'moments'
 
 /** Time between two reports of progress. */
 const PROGRESS_GAP_MS = 100
@@ -46,11 +49,12 @@ export function playPlans(): void {
   port.on('message', (task: Task) => void play(task))
 }
 
-async function play({ plan, untilMs, traced, wired, logged }: Task): Promise<void> {
+async function play({ plan, untilMs, traced, wired, logged, narrated }: Task): Promise<void> {
   let toldAt = 0
   const lines = new Lines('lines')
   const capture = new Lines('capture')
   const log = new Lines('log')
+  const moments = new Lines('moments')
   const verdict = await run(
     plan,
     {
@@ -58,6 +62,7 @@ async function play({ plan, untilMs, traced, wired, logged }: Task): Promise<voi
         const now = performance.now()
         if (now - toldAt < PROGRESS_GAP_MS) return
         toldAt = now
+        moments.flush()
         tell({ type: 'progress', progress })
       },
       wallMs: () => performance.now(),
@@ -66,6 +71,9 @@ async function play({ plan, untilMs, traced, wired, logged }: Task): Promise<voi
       }),
       ...(wired && {
         wire: (event: WireEvent) => capture.add(captureLine(captured(event, CONTENT_BYTES))),
+      }),
+      ...(narrated && {
+        moment: (moment: Moment) => moments.add(`${JSON.stringify(moment)}\n`),
       }),
       ...(logged && {
         log: (line: LogLine) => log.add(`${JSON.stringify(line)}\n`),
@@ -76,6 +84,7 @@ async function play({ plan, untilMs, traced, wired, logged }: Task): Promise<voi
   lines.flush()
   capture.flush()
   log.flush()
+  moments.flush()
   tell({ type: 'verdict', verdict })
 }
 

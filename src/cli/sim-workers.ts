@@ -15,6 +15,8 @@ export interface Audience {
   capture?(text: string): Promise<void> | undefined
   /** Lines of --log, in the same way. */
   log?(text: string): Promise<void> | undefined
+  /** Lines of --web, in the same way. */
+  moments?(text: string): Promise<void> | undefined
 }
 
 /** The number of processor cores. */

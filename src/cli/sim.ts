@@ -13,6 +13,7 @@ import { join } from 'node:path'
 import type { Writable } from 'node:stream'
 import { type Progress, reproOf, UsageError, type Verdict } from '../../sim/index.ts'
 import { formatLine, type JsonLine } from '../pipe/json.ts'
+import type { RunServer } from '../web/index.ts'
 import { Bar } from './bar.ts'
 import { CONTENT_BYTES, captureHead } from './capture.ts'
 import { type Verb, withChoice } from './environment.ts'
@@ -62,7 +63,7 @@ const REPROS_MAX = 1_000
 
 /** Adds the flags of `lyre sim` and of `lyre sim replay`, and what they do. */
 export function declare(verb: Verb): void {
-  withChoice(verb, ['seeds'], ['seed', 'trace', 'traceZre', 'log', 'until'])
+  withChoice(verb, ['seeds'], ['seed', 'trace', 'traceZre', 'log', 'until', 'web'])
   withWatch(withPlan(verb))
     .usage('[options] | replay [options] <file>')
     .addHelpText(
@@ -72,6 +73,7 @@ ${SIM_WORDS}
 
 Examples:
   lyre sim
+  lyre sim --web
   lyre sim --nodes 100 --seed 42 --hours 24 --faults loss=0.1,pause,crash
   lyre sim --seeds 1..500 --jobs 2 --budget 8m --json
   lyre sim --seed 7 --faults pause --log logs && lyre log stats logs
@@ -89,6 +91,7 @@ Exit codes: 0: no fault was found; 1: Lyre broke a promise; 2: wrong usage;
     `
 Examples:
   lyre sim replay repro-42-I6.json
+  lyre sim replay repro-42-I6.json --web
   lyre sim replay repro-42-I6.json --until 00:13:08 --trace history.ndjson`,
   )
   again.performs((settings: SimSettings, surroundings, file: string) =>
@@ -99,7 +102,7 @@ Examples:
 /** @throws UsageError */
 async function simulate(settings: SimSettings, surroundings: Surroundings): Promise<number> {
   const { seeds, repro } = settings
-  const alone = (['seed', 'trace', 'traceZre', 'log', 'until'] as const).find(
+  const alone = (['seed', 'trace', 'traceZre', 'log', 'until', 'web'] as const).find(
     (name) => settings[name] !== undefined,
   )
   if (seeds !== undefined && alone !== undefined) {
@@ -131,6 +134,7 @@ class SimRunner {
   readonly #aborted: Promise<undefined>
   readonly #beganAt = performance.now()
   #crew: WorkerPool | undefined
+  #page: RunServer | undefined
 
   constructor(settings: SimSettings, { output, errors, signal, file }: Surroundings) {
     this.#file = file
@@ -163,6 +167,7 @@ class SimRunner {
     const { plan } = order
     this.#crew = new WorkerPool(this.#file, 1)
     this.#say(headline(plan))
+    await this.#openPage(headline(plan))
     const endMs = Math.min(plan.ms, untilMs)
     const outcome = await this.#play(order, twice, (progress) => {
       const speed = progress.virtualMs / (performance.now() - this.#beganAt)
@@ -179,7 +184,27 @@ class SimRunner {
     this.#say(coloured(describeOutcome(order, outcome, repro)))
     this.#tell({ ...jsonOf(order, outcome, repro), rssBytesMax: rssBytesMax() })
     await this.#written()
+    await this.#keepPage(outcome)
     return this.#code([endingOf(outcome)])
+  }
+
+  async #openPage(title: string): Promise<void> {
+    const { web, listen } = this.#settings
+    if (!web) return
+    const { serveRun } = await import('../web/index.ts')
+    this.#page = await serveRun(title, listen)
+    this.#say(`the run is at ${this.#page.url}`)
+    this.#tell({ event: 'web', url: this.#page.url })
+  }
+
+  /** Serves the page until a signal arrives. */
+  async #keepPage(outcome: Outcome): Promise<void> {
+    const page = this.#page
+    if (page === undefined) return
+    page.end({ ...(outcome.type === 'ended' && outcome.verdict), verdict: endingOf(outcome) })
+    if (outcome.type !== 'interrupted') this.#say(`it stays at ${page.url} until Ctrl-C`)
+    await this.#aborted
+    await page.close()
   }
 
   /** Plays a run for each seed, several at the same time. @returns the exit code. */
@@ -251,6 +276,9 @@ class SimRunner {
       progress: watch,
       lines: to(trace),
       capture: to(this.#capture),
+      moments: async (text: string) => {
+        for (const line of text.trimEnd().split('\n')) this.#page?.moment(JSON.parse(line))
+      },
       log: async (text: string) => {
         archive?.addTexts(text.trimEnd().split('\n'))
       },
@@ -258,7 +286,8 @@ class SimRunner {
     const play = (audience: Audience, first: boolean): Promise<Verdict> | undefined => {
       const logged = first && archive !== undefined
       const told = { traced: first && trace !== undefined, wired: first && wired, logged }
-      return this.#crew?.play({ plan, untilMs, ...told }, audience)
+      const narrated = first && this.#page !== undefined
+      return this.#crew?.play({ plan, untilMs, narrated, ...told }, audience)
     }
     try {
       const verdict = await Promise.race([play(audience, true), this.#aborted])

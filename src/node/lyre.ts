@@ -33,6 +33,7 @@ import { type Content, type ContentLimits, framesOf } from './content.ts'
 import { EventStream, type LyreEvent, type OverrunEvent } from './events.ts'
 import { lendClock, type NodeClock } from './node-clock.ts'
 import type { LyreOptions } from './options.ts'
+import { origins } from './origins.ts'
 import { Pump } from './pump.ts'
 import { checkLogLevel, resolveOptions, type Settings } from './settings.ts'
 import type { SimulationHooks } from './simulation-hooks.ts'
@@ -77,6 +78,7 @@ export class Lyre extends ValueNode {
     this.clock = lendClock(host.clock, woke)
     const settings = resolveOptions(options)
     this.#settings = settings
+    origins.set(this, { host, settings })
     const { messageBytesMax, messageFramesMax } = settings.limits
     this.#channelLimits = { messageBytesMax, messageFramesMax: messageFramesMax - 1 }
     const drawUuid = () => createUuid(host.random(16))

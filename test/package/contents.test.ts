@@ -15,9 +15,9 @@ const ALLOWED = [
   /^docs\/recording\.svg$/,
   /^(docs\/guide|protocol\/(codecs|peers))\/[a-z0-9-]+\.md$/,
   /^docs\/monitoring\/[a-z]+\.(json|yml)$/,
-  /^examples\/[a-z-]+\.(ts|service)$/,
-  /^dist\/(src|protocol|sim)\/([a-z]+\/){0,2}[a-z-]+\.(js|d\.ts)$/,
-  /^dist\/((src|src\/services|src\/services\/files|protocol|sim)\/index\.(mjs|d\.mts)|package\.json)$/,
+  /^examples\/[a-z-]+\.(ts|service|html)$/,
+  /^dist\/(src|protocol|sim|web)\/([a-z]+\/){0,2}[a-z-]+\.(js|d\.ts)$/,
+  /^dist\/((src|src\/services|src\/services\/files|src\/web|protocol|sim)\/index\.(mjs|d\.mts)|package\.json)$/,
   /^dist\/src\/services\/documents\/(yjs|automerge)\.(mjs|d\.mts)$/,
 ]
 
@@ -51,6 +51,7 @@ t.test('the package has only files for users, and none without a source', async 
   }
   const sources = packed
     .filter((path) => /^dist\/.*\.(js|d\.ts)$/.test(path))
+    .map((path) => (path === 'dist/web/built.js' ? 'web/build.mjs' : path))
     .map((path) => path.replace(/^dist\/(.*?)\.(js|d\.ts)$/, '$1.ts'))
   t.same(
     sources.filter((path) => !existsSync(join(ROOT, path))),

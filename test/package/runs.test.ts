@@ -20,7 +20,7 @@ const FILES = {
   'dynamic.cjs': `import('lyre').then(require('./conversation.cjs').tell)`,
   'both.mjs': `import { createRequire } from 'node:module'
     const require = createRequire(import.meta.url)
-    for (const name of ['lyre', 'lyre/protocol', 'lyre/services', 'lyre/files', 'lyre/sim']) {
+    for (const name of ['lyre', 'lyre/protocol', 'lyre/services', 'lyre/files', 'lyre/web', 'lyre/sim']) {
       const [imported, required] = [await import(name), require(name)]
       const names = Object.keys(imported)
       console.log(names.length > 0 && names.every((key) => imported[key] === required[key]))
@@ -102,7 +102,7 @@ for (const command of [[process.execPath], ...commandsIn(LYRE_OTHER_NODEJS)]) {
     )
     quiet(t, await run(commonjs, command, ['sim.cjs']), 'function function\n', 'other entries')
     const both = await run(module, command, ['both.mjs'])
-    quiet(t, both, 'true\n'.repeat(5), 'import and require() give the same module')
+    quiet(t, both, 'true\n'.repeat(6), 'import and require() give the same module')
   })
 
   t.test(`the command works on ${name}`, { buffered: true }, async (t) => {

@@ -213,7 +213,14 @@ t.test('AbortSignal has the type of DOM or of @types/node', async (t) => {
 })
 
 t.test('each value that require() returns has a type', async (t) => {
-  for (const entry of ['lyre', 'lyre/protocol', 'lyre/services', 'lyre/files', 'lyre/sim']) {
+  for (const entry of [
+    'lyre',
+    'lyre/protocol',
+    'lyre/services',
+    'lyre/files',
+    'lyre/web',
+    'lyre/sim',
+  ]) {
     const keys = `console.log(JSON.stringify(Object.keys(require('${entry}'))))`
     const names: string[] = JSON.parse(await succeed(project, process.execPath, ['-e', keys]))
     t.ok(names.length > 0)
@@ -226,4 +233,26 @@ t.test('each value that require() returns has a type', async (t) => {
     ])
     t.equal(stdout, '', entry)
   }
+})
+
+t.test('a page gets the types of /lyre.js as the guide says', async (t) => {
+  write(project, {
+    'page.mts': `import { join, service, text, use } from '/lyre.js'
+      const lyre = await join({ name: 'ada' })
+      lyre.on('shout', ({ peer, content }) => lyre.whisper(peer, text(content)))
+      // @ts-expect-error
+      use(lyre, service<{ set(on: boolean): void }>('lamp')).set('on')
+      // @ts-expect-error
+      lyre.on('enter', ({ content }) => content)`,
+  })
+  const paths = { '/lyre.js': ['./node_modules/lyre/dist/web/client/index.d.ts'] }
+  const options = {
+    paths,
+    module: 'esnext',
+    moduleResolution: 'bundler',
+    lib: ['es2022', 'dom'],
+    types: [],
+  }
+  const { code, stdout } = await compile(TYPESCRIPT, options, ['page.mts'])
+  t.same({ code, stdout }, { code: 0, stdout: '' })
 })

@@ -31,7 +31,7 @@ const LAYERS: readonly Layer[] = [
   },
   {
     files: /^src\/cli\/sim[^/]*\.ts$/,
-    may: /^(src\/(cli|pipe)\/.*|src\/index\.ts|sim\/index\.ts|commander|node:.*)$/,
+    may: /^(src\/(cli|pipe)\/.*|src\/(web\/)?index\.ts|sim\/index\.ts|commander|node:.*)$/,
     says: 'lyre sim uses the public API and that of lyre/sim: what it cannot do is a gap in them',
   },
   {
@@ -41,8 +41,18 @@ const LAYERS: readonly Layer[] = [
   },
   {
     files: /^src\/cli\//,
-    may: /^(src\/(cli|pipe)\/.*|src\/index\.ts|src\/services\/(files\/)?index\.ts|package\.json|commander|node:.*)$/,
+    may: /^(src\/(cli|pipe)\/.*|src\/(web\/)?index\.ts|src\/services\/(files\/)?index\.ts|package\.json|commander|node:.*)$/,
     says: 'the command uses the public API only: what it cannot do is a gap in that',
+  },
+  {
+    files: /^src\/web\/[^/]+$/,
+    may: /^(protocol\/.*|src\/(?!cli\/).*|#built|node:.*)$/,
+    says: 'the web server stands on src/ and node:*; the command is above it',
+  },
+  {
+    files: /^(web\/.*\.tsx?|src\/web\/shared\/.*)$/,
+    may: /^(web\/.*|protocol\/.*|src\/(web\/shared\/|(?!(cli|pipe|web|system)\/|index\.ts$)).*|eventemitter3|preact(\/hooks)?|d3-force)$/,
+    says: 'code for browsers imports nothing that needs Node.js',
   },
   {
     files: /^src\/pipe\//,
@@ -51,22 +61,22 @@ const LAYERS: readonly Layer[] = [
   },
   {
     files: /^src\/index\.ts$/,
-    may: /^(protocol\/.*|src\/(?!(cli|pipe)\/).*|eventemitter3)$/,
+    may: /^(protocol\/.*|src\/(?!(cli|pipe|web)\/).*|eventemitter3)$/,
     says: 'index.ts joins a Lyre to src/system/; the command is above it',
   },
   {
     files: /^src\/services\/files\/index\.ts$/,
-    may: /^src\/(?!(cli|pipe)\/|index\.ts$).*$|^protocol\//,
+    may: /^src\/(?!(cli|pipe|web)\/|index\.ts$).*$|^protocol\//,
     says: 'the entry lyre/files joins its service to the disks of src/system/; the command is above it',
   },
   {
     files: /^src\/services\/documents\//,
-    may: /^(protocol\/.*|src\/(?!(cli|pipe)\/|system\/|index\.ts$).*|eventemitter3|yjs|y-protocols\/awareness|@automerge\/automerge-repo)$/,
+    may: /^(protocol\/.*|src\/(?!(cli|pipe|web)\/|system\/|index\.ts$).*|eventemitter3|yjs|y-protocols\/awareness|@automerge\/automerge-repo)$/,
     says: 'an adapter imports what src/ imports, and the package that it is for',
   },
   {
     files: /^src\//,
-    may: /^(protocol\/.*|src\/(?!(cli|pipe)\/|system\/|index\.ts$).*|eventemitter3)$/,
+    may: /^(protocol\/.*|src\/(?!(cli|pipe|web)\/|system\/|index\.ts$).*|eventemitter3)$/,
     says: 'src/ imports protocol/, src/ and eventemitter3; what it runs on is a Host from host.ts',
   },
   {
@@ -76,7 +86,7 @@ const LAYERS: readonly Layer[] = [
   },
   {
     files: /^sim\//,
-    may: /^(sim\/.*|protocol\/.*|src\/(?!(cli|pipe)\/|system\/|index\.ts$).*)$/,
+    may: /^(sim\/.*|protocol\/.*|src\/(?!(cli|pipe|web)\/|system\/|index\.ts$).*)$/,
     says: 'sim/ imports protocol/ and src/: what it stands on is virtual',
   },
   {
@@ -117,7 +127,7 @@ const LINES_MAX = 600
 
 /** Whether a file must get time, random numbers and everything external from the Host. */
 export function isPure(path: string): boolean {
-  return /^(protocol|src|sim)\//.test(path) && !/^src\/(system|cli|pipe)\//.test(path)
+  return /^(protocol|src|sim)\//.test(path) && !/^src\/((system|cli|pipe)\/|web\/[^/]+$)/.test(path)
 }
 
 /** Finds forbidden imports. */
@@ -232,10 +242,10 @@ export function checkScripts(
 /** Finds source files that are never imported, and files of protocol/ without a test in test/protocol/. */
 export function checkOrphans(files: readonly File[]): string[] {
   const sources = files.filter(({ path }) =>
-    /^(protocol|src|sim|test\/support)\/.*\.ts$/.test(path),
+    /^(protocol|src|sim|test\/support)\/.*(?<!\.d)\.ts$/.test(path),
   )
   const entries = files.filter(({ path }) =>
-    /^((protocol|sim|src|src\/services|src\/services\/files)\/index|src\/cli\/main|src\/services\/documents\/(yjs|automerge))\.ts$/.test(
+    /^((protocol|sim|src|src\/services|src\/services\/files|src\/web)\/index|src\/cli\/main|src\/services\/documents\/(yjs|automerge))\.ts$/.test(
       path,
     ),
   )

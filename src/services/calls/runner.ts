@@ -175,9 +175,10 @@ export class Runner {
   }
 }
 
-function invoke(
+/** Calls the handler of a method. @throws CallError if there is none. */
+export function invoke(
   { handlers }: ServedService,
-  { service, method }: IncomingCall,
+  { service, method }: Pick<IncomingCall, 'service' | 'method'>,
   { args, context }: { readonly args: unknown; readonly context: CallContext },
 ): unknown {
   const handler = (handlers as Readonly<Record<string, unknown>>)[method]
@@ -218,7 +219,8 @@ function isPromise(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as PromiseLike<unknown> | undefined)?.then === 'function'
 }
 
-function isStream(value: unknown): value is AsyncIterable<unknown> {
+/** Whether a handler has returned a stream. */
+export function isStream(value: unknown): value is AsyncIterable<unknown> {
   const iterate = (value as AsyncIterable<unknown> | undefined | null)?.[Symbol.asyncIterator]
   return typeof iterate === 'function'
 }

@@ -118,7 +118,7 @@ export function servers(lyre: Lyre): Server[] {
 }
 
 /** An object that has every method except `then`, so that an async function can return it. */
-function remote(
+export function remote(
   service: Service<object>,
   {
     timeoutMs = 30_000,

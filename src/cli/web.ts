@@ -1,0 +1,97 @@
+// `lyre web`: serves a page that shows the network, and lets browsers take part.
+
+import { serveWeb, type WebServer } from '../web/index.ts'
+import type { Verb } from './environment.ts'
+import type { HttpPlace } from './exporter.ts'
+import { defaultName } from './person.ts'
+import {
+  integer,
+  listed,
+  type NodeSettings,
+  parsePath,
+  parsePlace,
+  withGroups,
+  withJson,
+  withName,
+  withNetwork,
+} from './settings.ts'
+import type { Surroundings } from './surroundings.ts'
+import { isColoured } from './terminal.ts'
+import { follow, visit } from './visit.ts'
+import { warningLines } from './words.ts'
+
+/** The flags of `lyre web`. */
+interface WebSettings extends NodeSettings {
+  readonly lan?: true
+  readonly listen?: HttpPlace
+  readonly app?: string
+  readonly token?: string
+  readonly alias?: readonly string[]
+  readonly peersMax?: number
+}
+
+/** Adds the flags of `lyre web`, and what it does. */
+export function declare(verb: Verb): void {
+  verb
+    .option('--lan', 'let phones and other machines open the page')
+    .option('--listen <place>', '[HOST:]PORT of the page (default 127.0.0.1:5680)', parsePlace)
+    .option('--app <path>', 'also serve a page or a folder of your own, at /app/', parsePath)
+    .option('--token <secret>', 'the secret in the link (default random)')
+    .option('--alias <name>', 'another name under which browsers reach this machine', listed)
+    .option('--peers-max <n>', 'how many tabs can join (default 32)', integer(0, 500))
+    .option('--in-the-clear', 'serve the page of a sealed network to other machines')
+  withNetwork(withJson(withGroups(withName(verb, 'public name (default web@host)')))).addHelpText(
+    'after',
+    `
+The page shows what is shouted in each --group, by default in all groups. Its
+chat begins in the first one, by default in CHAT. Everybody who has the link can
+do what a node can do.
+
+Examples:
+  lyre web
+  lyre web --lan
+  lyre web --lan --app page.html`,
+  )
+  verb.performs(web)
+}
+
+function web(settings: WebSettings, surroundings: Surroundings): Promise<number> {
+  const { name = defaultName('web'), lan, listen, group, alias: aliases } = settings
+  const { app, token, peersMax, inTheClear } = settings
+  const host = lan && (listen?.host ?? '127.0.0.1') === '127.0.0.1' ? '0.0.0.0' : listen?.host
+  return visit({ ...settings, name }, surroundings, async ({ lyre, signal, output, say, tell }) => {
+    const place = { host, port: listen?.port, aliases, token, inTheClear }
+    const server = await serveWeb(lyre, { ...place, app, peersMax, room: group?.[0] })
+    try {
+      if (group === undefined) lyre.on('join', (event) => follow(lyre, event.group))
+      lyre.on('warning', (warning) => warning.afterGoodbye || say(warningLines(warning).join('\n')))
+      await lyre.start({ signal })
+      tell({ event: 'web', time: Date.now(), url: server.url, joinUrl: server.joinUrl })
+      // say() would break the lines of links and of the code.
+      if (!settings.json) output.write(`${describe(server, app !== undefined).join('\n')}\n`)
+      if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
+      return 0
+    } finally {
+      await server.close()
+    }
+  })
+}
+
+function describe({ url, joinUrl, code }: WebServer, hasApp: boolean): string[] {
+  const links = [`the network is at ${url}`, ...(hasApp ? [`your page is at ${joinUrl}`] : [])]
+  if (code === undefined)
+    return [...links, 'only this machine can open it; --lan lets phones in. Ctrl-C ends this']
+  return [...drawCode(code), ...links, 'scan the code with a phone to join. Ctrl-C ends this']
+}
+
+/** Two rows in each line. Without colours, the code is right on a dark terminal. */
+function drawCode(rows: readonly string[]): string[] {
+  return rows.flatMap((row, index) => {
+    if (index % 2 === 1) return []
+    const cells = Array.from(
+      row,
+      (top, at) => '█▀▄ '[2 * Number(top) + Number(rows[index + 1]?.[at] ?? 0)],
+    )
+    return isColoured() ? `\x1b[97;40m${cells.join('')}\x1b[0m` : cells.join('')
+  })
+}

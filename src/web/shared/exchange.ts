@@ -1,0 +1,37 @@
+// What a tab and its server exchange. docs/adr/0015 describes the rules.
+
+/** The server-sent events for all tabs of a browser. */
+export const EVENTS_PATH = '/lyre/events'
+/** Tabs post their commands here. */
+export const POST_PATH = '/lyre/post'
+/** How often the server asks tabs whether they are awake. */
+export const BEAT_MS = 1_000
+/** The most characters of the commands in one post. */
+export const POST_LENGTH_MAX = 4_194_304
+
+/** A command, a reply or an event. */
+export type TabLine = Readonly<Record<string, unknown>>
+
+/** The body of a post. To send it twice does no harm. */
+export interface TabPost {
+  /** A random text that the tab has chosen. */
+  readonly tab: string
+  /** Whether the server may not know the tab yet. */
+  readonly isNew: boolean
+  /** The stream that carries the lines for the tab. */
+  readonly stream: string
+  /** How often the tab has begun to listen. Each time it may have missed lines. */
+  readonly attempt: number
+  /** The number of the last line that the tab has received. */
+  readonly seen: number
+  /** The number of the first command. The others follow it. */
+  readonly first: number
+  readonly commands: readonly TabLine[]
+  /** Whether the tab leaves after these commands. */
+  readonly isLast: boolean
+}
+
+/** The data of a server-sent event: a beat, or a line for one tab. */
+export type StreamData =
+  | { readonly stream: string }
+  | { readonly tab: string; readonly number: number; readonly line: TabLine }

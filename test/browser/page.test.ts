@@ -1,0 +1,153 @@
+/** The page in a real browser. */
+
+import { execFileSync } from 'node:child_process'
+import { join } from 'node:path'
+import axe from 'axe-core'
+import t from 'tap'
+import { text } from '../../src/index.ts'
+import { serve, service } from '../../src/services/index.ts'
+import { openBrowser, openSite, shows, type } from '../support/browser.ts'
+import { run, startCommand } from '../support/command.ts'
+import { createNode } from '../support/nodes.ts'
+
+const PHONE = { width: 320, height: 640 }
+
+async function barriersOf(page) {
+  await page.evaluate(axe.source)
+  const { violations } = await page.evaluate('axe.run({ preload: false })')
+  const isTooWide = await page.evaluate('document.documentElement.scrollWidth > innerWidth')
+  return [
+    ...violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`),
+    ...(isTooWide ? ['too wide'] : []),
+  ]
+}
+
+t.test('a node appears, stops answering, recovers and vanishes', async (t) => {
+  const { server, flags, open } = await openSite(t)
+  const page = await open(server.url)
+  const lamp = startCommand(t, ['pipe', '--name', 'lamp', '--group', 'HALL', ...flags])
+  await shows(page, 'Nodes', 'lamp HALL')
+  lamp.process.kill('SIGSTOP')
+  await shows(page, 'Nodes', 'lamp not answering')
+  lamp.process.kill('SIGCONT')
+  await shows(page, 'Nodes', 'lamp HALL')
+  lamp.end()
+  await shows(page, 'Events', 'lamp left')
+  await page.getByRole('button', { name: 'lamp' }).waitFor({ state: 'detached' })
+  t.equal(await page.locator('h1').textContent(), '2 nodes on this network')
+})
+
+t.test('a keyboard reaches the details of a node, and a group filters the list', async (t) => {
+  const { ada, server, open } = await openSite(t)
+  ada.lyre.join('HALL')
+  ada.lyre.set('temperature', 21.5)
+  serve(ada.lyre, service('lamp'), {})
+  const page = await open(server.url)
+  await shows(page, 'Nodes', 'ada HALL')
+  for (const key of ['Tab', 'Tab', 'Tab', 'Tab', 'ArrowDown', 'ArrowUp', 'Enter'])
+    await page.keyboard.press(key)
+  await shows(page, 'Details', /temperature21.5.*lamp.*HALL.*tcp:.*Round trip.*Queueempty/)
+  t.same(await barriersOf(page), [])
+  await page.keyboard.press('Escape')
+  t.equal(await page.locator('button:focus').textContent(), 'ada HALL')
+  await page.getByRole('button', { name: 'HALL 1' }).click()
+  await shows(page, 'Nodes', /^In HALLada HALL$/)
+})
+
+t.test('two tabs chat with a terminal, and a closed tab leaves', async (t) => {
+  const { ada, server, flags, open } = await openSite(t)
+  const terminal = startCommand(t, ['chat', '--name', 'carol', ...flags])
+  const [bob, eve] = [await open(server.url), await open(server.url)]
+  for (const [name, page] of Object.entries({ bob, eve })) {
+    await type(page, 'Your name', name)
+    await terminal.next(`${name} joins CHAT`)
+  }
+  terminal.type('soup?')
+  for (const page of [bob, eve]) await shows(page, 'Chat', /carol.*soup\?/)
+  await type(bob, 'Message', 'yes, please')
+  t.match(await terminal.next('yes, please'), 'bob')
+  await bob.getByRole('button', { name: /^eve/ }).click()
+  await bob.getByRole('button', { name: 'Write to it' }).click()
+  await type(bob, 'Message', 'psst')
+  await shows(eve, 'Chat', /only to you.*psst/)
+  await eve.close({ runBeforeUnload: true })
+  t.match(await ada.next('exit', 'eve'), { cause: 'goodbye' })
+})
+
+t.test('markup of a peer stays text, and each view is accessible', async (t) => {
+  const { host, server, beaconPort, open } = await openSite(t)
+  const markup = `<img src=x onerror=alert(1)></script>"'${'W'.repeat(150)}\u202e`
+  host.lyre.join('CHAT')
+  const page = await open(server.url)
+  await type(page, 'Your name', 'bob')
+  const { lyre } = createNode(t, { beaconPort, name: markup, headers: { [markup]: markup } })
+  lyre.join(markup)
+  lyre.set(markup, markup)
+  await lyre.start()
+  await lyre.waitForPeers(2, { group: 'CHAT' })
+  lyre.shout('CHAT', markup)
+  await page.locator('.nodes button', { hasText: '<img' }).click()
+  for (const region of ['Chat', 'Events', 'Details']) await shows(page, region, markup.slice(0, -1))
+  t.equal(await page.locator('main img').count(), 0)
+  t.notMatch(await page.locator('main').textContent(), '\u202e')
+  await page.emulateMedia({ colorScheme: 'dark' })
+  t.same(await barriersOf(page), [], 'dark')
+  await page.emulateMedia({ colorScheme: 'light' })
+  await page.setViewportSize(PHONE)
+  for (const name of ['Map', 'Nodes', 'Events', 'Chat']) {
+    await page.getByRole('navigation').getByRole('button', { name }).click()
+    await shows(page, name, '<img')
+    t.same(await barriersOf(page), [], `${name} on a phone`)
+  }
+})
+
+t.test(
+  'a phone that scans the code is in the chat, and one without the token is not',
+  async (t) => {
+    // The server takes this spelling of loopback for an address in a LAN.
+    const { ada, server, open } = await openSite(t, { host: '127.1' })
+    const stranger = await open(server.url.replace(/#.*/, ''))
+    await stranger.getByText('this link is incomplete').waitFor()
+    const page = await open(server.url)
+    await page.getByRole('button', { name: 'Add a phone' }).click()
+    const path = join(t.testdir(), 'code.png')
+    await page.getByRole('img', { name: 'QR code' }).screenshot({ path })
+    const scanned = execFileSync('zbarimg', ['--quiet', '--raw', '--nodbus', path], {
+      encoding: 'utf8',
+    })
+    const phone = await (await openBrowser(t)).open(scanned.trim())
+    await phone.setViewportSize(PHONE)
+    await type(phone, 'Your name', 'bob')
+    t.match(await ada.next('join', 'bob'), { group: 'CHAT' })
+  },
+)
+
+t.test('the example page talks with a node', async (t) => {
+  const { ada, server, open } = await openSite(t, { app: 'examples/page.html' })
+  ada.lyre.join('CHAT')
+  const page = await open(server.joinUrl)
+  await page.getByText('ada is here').waitFor()
+  await type(page, 'Message', 'hello')
+  t.equal(text((await ada.next('shout', 'my page')).content), 'hello')
+})
+
+t.test('a failed run can be stepped through from its repro file', async (t) => {
+  const plan = '--seed 3 --nodes 12 --minutes 2 --faults partition,crash,pause --calm 1ms --json'
+  const { lines } = await run(t, 'sim', ...plan.split(' '), '--repro', t.testdir())
+  const { repro, finding } = JSON.parse(lines.at(-1))
+  const replay = startCommand(t, ['sim', 'replay', repro, '--web', '--listen', '0', '--json'])
+  const page = await (await openBrowser(t)).open(JSON.parse(await replay.next('"web"')).url)
+  t.match(JSON.parse(await replay.next('"verdict"')), { same: true })
+  await page.getByRole('button', { name: 'Go to the failure' }).click()
+  await shows(page, 'Events', `Only ${finding.node}`)
+  await shows(page, 'Details', 'Its peers')
+  const events = page.locator('.events li')
+  const [last, before] = await events.allTextContents()
+  await page.getByRole('button', { name: 'Previous event' }).click()
+  await events.first().filter({ hasText: before }).waitFor()
+  await page.getByRole('button', { name: 'Next event' }).click()
+  await events.first().filter({ hasText: last }).waitFor()
+  t.same(await barriersOf(page), [])
+  replay.process.kill('SIGINT')
+  t.equal(await replay.exited, 1)
+})

@@ -1,0 +1,111 @@
+/** Tabs and their nodes, in virtual time. */
+
+import t from 'tap'
+import { Tabs } from '../../../src/web/tabs.ts'
+import { startNodes, tell } from '../../support/simulation.ts'
+
+/** A tab that has met ada. It answers each beat while it is awake. */
+async function start(t, options = {}) {
+  const { simulation, nodes } = await startNodes(
+    t,
+    { name: 'host', ...options },
+    { name: 'ada', ...options },
+  )
+  const [lyre, ada] = nodes
+  ada.requirePeer(lyre)
+  const tabs = new Tabs({ clock: lyre.clock, lyre, peersMax: 1, scene: () => ({}) })
+  const tab = { isAwake: true, stream: '', lines: [] }
+  const post = (fields) =>
+    tabs.handlePost({
+      tab: 'a',
+      stream: tab.stream,
+      attempt: 0,
+      seen: tab.lines.length,
+      commands: [],
+      ...fields,
+    })
+  tabs.addStream((event) => {
+    const { stream, line } = JSON.parse(event.slice('data:'.length))
+    if (line) tab.lines.push(line)
+    else if (tab.stream && tab.isAwake) post({})
+    tab.stream ||= stream
+  })
+  post({ isNew: true, first: 1, commands: [{ start: { name: 'tab' } }, { join: 'G' }] })
+  await simulation.runUntil(() => ada.peersInGroup('G').length === 1)
+  const story = []
+  for (const type of ['enter', 'evasive', 'exit', 'whisper'])
+    ada.on(type, (event) => event.peer.name === 'tab' && story.push(tell(event)))
+  return { simulation, ada, tab, post, story }
+}
+
+t.test('a sleeping tab is evasive after 5 seconds, and gone after 30', async (t) => {
+  const { simulation, tab, post, story } = await start(t)
+  await simulation.run(60_000)
+  tab.isAwake = false
+  for (const [ms, count] of [
+    [4_500, 0],
+    [3_000, 1],
+    [22_000, 1],
+    [3_000, 2],
+  ]) {
+    await simulation.run(ms)
+    t.equal(story.length, count)
+  }
+  await simulation.run(60_000)
+  t.same(story, ['evasive', 'exit expired'])
+  t.throws(() => post({}), { status: 410 })
+})
+
+t.test('a tab that wakes in time gets what was said meanwhile', async (t) => {
+  const { simulation, ada, tab, story } = await start(t)
+  tab.isAwake = false
+  await simulation.run(10_000)
+  ada.shout('G', 'hello')
+  await simulation.run(12_000)
+  tab.isAwake = true
+  await simulation.run(60_000)
+  t.same(
+    tab.lines.flatMap(({ content = [] }) => content),
+    ['hello'],
+  )
+  t.same(story, ['evasive'])
+})
+
+t.test('a flood waits at its sender until the tab has read', async (t) => {
+  const { simulation, ada, tab } = await start(t)
+  const count = () => tab.lines.filter(({ event }) => event === 'shout').length
+  for (let index = 0; index < 100; index++) ada.shout('G', 'x'.repeat(100_000))
+  await simulation.run(900)
+  t.ok(count() < 30)
+  await simulation.run(30_000)
+  t.equal(count(), 100)
+})
+
+t.test(
+  'without beacons a tab meets the peers of its server, and a repeated post runs once',
+  async (t) => {
+    const { simulation, post, story } = await start(t, { beacon: false })
+    await simulation.run(1_000)
+    const whisper = { first: 3, commands: [{ whisper: 'ada', content: 'hi' }] }
+    t.same([post(whisper), post(whisper)], [3, 3])
+    await simulation.run(1_000)
+    t.same(story, ['whisper hi'])
+  },
+)
+
+t.test('wrong commands and one tab too many get an error', async (t) => {
+  const { simulation, tab, post } = await start(t)
+  post({ first: 3, commands: [null, { call: null }, { serve: 1 }, { stop: true }] })
+  await simulation.run(1)
+  post({ tab: 'b', isNew: true, first: 1, commands: [{ start: {} }] })
+  const errors = tab.lines.flatMap(({ error }) => error?.text ?? [])
+  t.equal(errors.length, 5)
+  t.match(errors.at(-1), '--peers-max')
+})
+
+t.test('a tab learns of a message that is too large for it', async (t) => {
+  const { simulation, ada, tab } = await start(t)
+  ada.shout('G', new Uint8Array(17_000_000))
+  await simulation.run(2_000)
+  t.same(tab.lines.at(-1), { event: 'overrun', count: 1 })
+})

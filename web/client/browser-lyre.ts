@@ -1,0 +1,267 @@
+// A tab as a node. The server runs the real node, so methods that change something return promises.
+
+import { EventEmitter } from 'eventemitter3'
+import { hasBytes } from '../../protocol/codecs/plain-data.ts'
+import type { Peer, PeerValue } from '../../protocol/index.ts'
+import { NetworkError, UsageError } from '../../src/errors.ts'
+import type { Content } from '../../src/node/content.ts'
+import {
+  EventStream,
+  type LyreEvent,
+  type LyreEvents,
+  type OverrunEvent,
+} from '../../src/node/events.ts'
+import { CallError } from '../../src/services/calls/errors.ts'
+import type { ValueOptions } from '../../src/services/values/value-node.ts'
+import type { CallStep } from '../../src/web/shared/call-bridge.ts'
+import { toBase64 } from '../../src/web/shared/data.ts'
+import type { TabLine } from '../../src/web/shared/exchange.ts'
+import { Connection } from './connection.ts'
+import { PeerBook } from './peer-book.ts'
+import { callsOf, TabCalls } from './tab-calls.ts'
+
+const STREAM_LIMITS = { eventsMax: 10_000, eventBytesMax: 33_554_432 }
+/** How long stop() waits for earlier commands. */
+const LINGER_MS = 3_000
+
+/** Who a tab is. */
+export interface JoinOptions {
+  /** Default: the first six digits of its uuid. */
+  readonly name?: string | undefined
+  readonly headers?: Readonly<Record<string, string>> | undefined
+  readonly groups?: readonly string[] | undefined
+}
+
+/** The events of a node, and two more. */
+export type BrowserEvents = LyreEvents & {
+  /** A message was too large for a tab. */
+  overrun: (event: OverrunEvent) => void
+  /** The connection to the server broke or came back. With a `refusal`, it stays broken and the node stops. */
+  connection: (event: {
+    readonly isConnected: boolean
+    readonly refusal: string | undefined
+  }) => void
+}
+
+/** Create it with join(). */
+export class BrowserLyre extends EventEmitter<BrowserEvents> {
+  readonly #options: JoinOptions
+  readonly #connection: Connection
+  readonly #book = new PeerBook()
+  readonly #calls = new TabCalls((command) => this.#connection.request(command))
+  readonly #streams = new Set<EventStream>()
+  /** The groups and values, to say them again after a long sleep. */
+  readonly #groups: Set<string>
+  readonly #values = new Map<string, TabLine>()
+  #self = { uuid: '', name: '' }
+  /** Lines that wait until the caller of join() has added its handlers. */
+  #early: TabLine[] | undefined = []
+  #isConnected = true
+  #stopped: Promise<void> | undefined
+
+  private constructor(options: JoinOptions) {
+    super()
+    this.#options = options
+    this.#groups = new Set(options.groups)
+    callsOf.set(this, this.#calls)
+    this.#connection = new Connection({
+      line: (line) => this.#early?.push(line) ?? this.#read(line),
+      forgotten: (error) => this.#return(error),
+      status: (isConnected, refusal) => this.#setStatus(isConnected, refusal),
+    })
+  }
+
+  /** Makes this tab a peer. @throws UsageError if an option is wrong, or if the server refuses. */
+  static async join(options: JoinOptions = {}): Promise<BrowserLyre> {
+    if (typeof options !== 'object' || !Array.isArray(options.groups ?? [])) {
+      throw new UsageError("join() takes options such as { name: 'ada', groups: ['CHAT'] }")
+    }
+    const lyre = new BrowserLyre(options)
+    try {
+      await lyre.#start()
+    } catch (error) {
+      await lyre.stop()
+      throw error
+    }
+    setTimeout(() => lyre.#readEarly())
+    return lyre
+  }
+
+  /** It changes when the tab returns after its peers have given it up. */
+  get uuid(): string {
+    return this.#self.uuid
+  }
+
+  get name(): string {
+    return this.#self.name
+  }
+
+  async join(group: string): Promise<void> {
+    await this.#insist({ join: group })
+    this.#groups.add(group)
+  }
+
+  async leave(group: string): Promise<void> {
+    await this.#insist({ leave: group })
+    this.#groups.delete(group)
+  }
+
+  /** Sends to all peers in a group. Await it in a loop. @returns for how many peers it was queued. */
+  shout(group: string, content: Content): Promise<number> {
+    return this.#send({ shout: group }, content)
+  }
+
+  /** Sends to a peer, its uuid or its unique name. @returns 1, or 0 if it is not here. */
+  whisper(peer: Peer | string, content: Content): Promise<number> {
+    return this.#send({ whisper: typeof peer === 'string' ? peer : peer.uuid }, content)
+  }
+
+  /** Says a live value: JSON data or a Uint8Array. Undefined takes it back. */
+  async set(key: string, value: unknown, options: ValueOptions = {}): Promise<void> {
+    const command = { ...options, set: key, value: structuredClone(toJson(value)) }
+    if (hasBytes(command.value))
+      throw new UsageError('a value is a Uint8Array, or JSON data without one')
+    await this.#insist(command)
+    if (value === undefined) this.#values.delete(key)
+    else this.#values.set(key, command)
+  }
+
+  /** What peers say with set(): the values of `key`, or all. */
+  values(key?: string): PeerValue[] {
+    return this.#book.values().filter((each) => key === undefined || each.key === key)
+  }
+
+  peers(): Peer[] {
+    return [...this.#book.peers.values()]
+  }
+
+  peer(uuid: string): Peer | undefined {
+    return this.#book.peers.get(uuid)
+  }
+
+  peersByName(name: string): Peer[] {
+    return this.peers().filter((peer) => peer.name === name)
+  }
+
+  peersInGroup(group: string): Peer[] {
+    return this.peers().filter(({ groups }) => groups.includes(group))
+  }
+
+  ownGroups(): string[] {
+    return [...this.#groups]
+  }
+
+  /** Waits until at least `count` peers are here, or in `group`. @throws TimeoutError after `timeoutMs`. */
+  async waitForPeers(
+    count: number,
+    options: { readonly group?: string; readonly timeoutMs?: number } = {},
+  ): Promise<Peer[]> {
+    const { peers } = await this.#insist<{ peers: Peer[] }>({ ...options, waitForPeers: count })
+    this.#readEarly()
+    return peers
+  }
+
+  /** All events from now on, for `for await`. The loop ends after `stop`, or when the signal is aborted. */
+  events({
+    signal,
+  }: {
+    readonly signal?: AbortSignal | undefined
+  } = {}): AsyncIterableIterator<LyreEvent | OverrunEvent> {
+    const stream = new EventStream(STREAM_LIMITS, (ended) => this.#streams.delete(ended))
+    this.#streams.add(stream)
+    signal?.addEventListener('abort', () => stream.end())
+    if (signal?.aborted || this.#stopped) stream.end()
+    return stream
+  }
+
+  /** Sends what waits, and leaves the network. Closing the tab also leaves it. */
+  stop(): Promise<void> {
+    this.#stopped ??= this.#stop()
+    return this.#stopped
+  }
+
+  async #stop(): Promise<void> {
+    const ran = this.#connection.settled()
+    await Promise.race([ran, new Promise((resolve) => setTimeout(resolve, LINGER_MS))])
+    this.#calls.bridge.reset(
+      new CallError('stop', 'this node stopped before the call was answered'),
+    )
+    await this.#connection.close()
+    for (const line of this.#book.farewells('stop')) this.#read(line)
+    this.#tell({ type: 'stop' })
+    for (const stream of this.#streams) stream.end()
+  }
+
+  async #start(): Promise<void> {
+    const { name = this.name || undefined, headers } = this.#options
+    const started = this.#connection.request<Peer>({ start: { name, headers } })
+    const commands = [...this.ownGroups().map((join) => ({ join })), ...this.#values.values()]
+    const said = commands.map((command) => this.#connection.request(command))
+    this.#calls.announceAll()
+    const [self] = await Promise.all([started, ...said])
+    this.#self = self
+  }
+
+  /** The node of this tab is gone. A new one takes its place. */
+  #return(error: Error): void {
+    if (this.#stopped) return
+    this.#readEarly()
+    this.#calls.bridge.reset(error)
+    this.#start().catch(
+      ({ message }: Error) => message === error.message || this.#setStatus(false, message),
+    )
+    for (const line of this.#book.farewells('link')) this.#read(line)
+  }
+
+  #setStatus(isConnected: boolean, refusal: string | undefined): void {
+    if (refusal !== undefined) void this.stop()
+    else if (isConnected === this.#isConnected || this.#stopped) return
+    this.#isConnected = isConnected
+    this.emit('connection', { isConnected, refusal })
+  }
+
+  /** Sends a command that does no harm twice, again to the next node if this one is gone. */
+  async #insist<Result>(command: TabLine): Promise<Result> {
+    for (;;) {
+      try {
+        return await this.#connection.request(command)
+      } catch (error) {
+        if (!(error instanceof NetworkError)) throw error
+      }
+    }
+  }
+
+  async #send(command: TabLine, content: Content): Promise<number> {
+    const reply = this.#connection.request<{ count: number }>({
+      ...command,
+      content: [content].flat().map(toJson),
+    })
+    return (await reply).count
+  }
+
+  #readEarly(): void {
+    const lines = this.#early ?? []
+    this.#early = undefined
+    for (const line of lines) this.#read(line)
+  }
+
+  #read(line: TabLine): void {
+    const { call } = line
+    const event = call === undefined ? this.#book.read(line) : undefined
+    if (call !== undefined) this.#calls.bridge.handleStep(call as CallStep)
+    if (event !== undefined) this.#tell(event)
+  }
+
+  #tell(event: LyreEvent): void {
+    try {
+      for (const stream of this.#streams) stream.push(event)
+      this.emit(event.type, event as never)
+    } catch (error) {
+      reportError(error)
+    }
+  }
+}
+
+function toJson(value: unknown): unknown {
+  return value instanceof Uint8Array ? { base64: toBase64(value) } : value
+}

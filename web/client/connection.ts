@@ -1,0 +1,213 @@
+// The connection of a tab to its server. It numbers commands and lines, so that a broken request loses and doubles nothing.
+
+import { NetworkError, UsageError } from '../../src/errors.ts'
+import { type ErrorData, errorFromData } from '../../src/web/shared/data.ts'
+import {
+  POST_LENGTH_MAX,
+  POST_PATH,
+  type TabLine,
+  type TabPost,
+} from '../../src/web/shared/exchange.ts'
+import { SILENCE_MS, type StreamNews } from './event-reader.ts'
+import { findToken, listen } from './listen.ts'
+
+const COMMANDS_MAX = 100_000
+/** Posts are short, because each one is also a sign of life. Browsers send no more than 64 KiB for a tab that closes. */
+const BATCH_LENGTH = 20_000
+/** A post that is slower than this is sent again. */
+const CHARACTERS_PER_MS = 50
+
+export interface ConnectionHandlers {
+  /** An event, or a step of a call. */
+  line?(line: TabLine): void
+  /** The server has forgotten this tab. The connection begins again. */
+  forgotten?(error: Error): void
+  /** @param refusal why the connection has ended for good. */
+  status(isConnected: boolean, refusal: string | undefined): void
+}
+
+/** All that the server knows under one id. */
+class Session {
+  readonly id = crypto.getRandomValues(new Uint32Array(6)).join('')
+  /** The commands that the server has not confirmed, as JSON. */
+  readonly commands: string[] = []
+  readonly replies = new Map<
+    unknown,
+    { resolve(result: never): void; reject(error: Error): void }
+  >()
+  first = 1
+  seen = 0
+  isNew = true
+}
+
+export class Connection {
+  readonly #token = findToken()
+  readonly #handlers: ConnectionHandlers
+  readonly #closing = new AbortController()
+  #session = new Session()
+  /** Empty while there is none. */
+  #stream = ''
+  #attempt = 0
+  #endListening = (): void => {}
+  #timer: number | undefined
+  #isPosting = false
+  #isDue = false
+  readonly #open = new Set<Promise<unknown>>()
+
+  constructor(handlers: ConnectionHandlers) {
+    this.#handlers = handlers
+    const { signal } = this.#closing
+    addEventListener('pagehide', () => void this.#leave(), { signal })
+    addEventListener('pageshow', ({ persisted }) => persisted && this.#beginAgain(), { signal })
+    this.#listen()
+  }
+
+  /** Sends a command, after all earlier ones. */
+  request<Result>(command: TabLine): Promise<Result> {
+    const reply = new Promise<Result>((resolve, reject) => {
+      this.#closing.signal.throwIfAborted()
+      const { commands, replies, first } = this.#session
+      const json = JSON.stringify(command)
+      if (json.length > POST_LENGTH_MAX) {
+        throw new UsageError(
+          `a tab sends at most ${POST_LENGTH_MAX} characters at once, not ${json.length}`,
+        )
+      }
+      if (replies.size >= COMMANDS_MAX) throw new UsageError('too many commands wait: await them')
+      replies.set(first + commands.length, { resolve, reject })
+      commands.push(json)
+      void this.#post()
+    })
+    this.#open.add(reply)
+    return reply.finally(() => this.#open.delete(reply))
+  }
+
+  /** Resolves when all commands so far have their replies. */
+  async settled(): Promise<void> {
+    await Promise.allSettled(this.#open)
+  }
+
+  async close(reason: Error = new UsageError('this tab has left: join() again')): Promise<void> {
+    if (this.#closing.signal.aborted) return
+    this.#closing.abort(reason)
+    for (const { reject } of this.#session.replies.values()) reject(reason)
+    await this.#leave()
+  }
+
+  async #leave(): Promise<void> {
+    this.#stopListening()
+    await this.#fetch(true).catch(() => {})
+  }
+
+  #stopListening(): void {
+    clearTimeout(this.#timer)
+    this.#endListening()
+    this.#stream = ''
+  }
+
+  #listen(): void {
+    this.#stopListening()
+    this.#attempt++
+    this.#endListening = listen(this.#token, this.#session.id, (json) =>
+      this.#hear(JSON.parse(json)),
+    )
+    this.#expectNews()
+  }
+
+  /** A phone may end the shared worker without a word. */
+  #expectNews(): void {
+    clearTimeout(this.#timer)
+    this.#timer = setTimeout(() => this.#listen(), 2 * SILENCE_MS)
+  }
+
+  #hear(news: StreamNews): void {
+    this.#expectNews()
+    const session = this.#session
+    if ('stream' in news) {
+      this.#stream = news.stream
+      this.#handlers.status(true, undefined)
+    } else if (!('tab' in news)) this.#break(news.refusal)
+    else if (news.number === session.seen + 1) {
+      session.seen++
+      session.isNew = false
+      const { to, result, error } = news.line
+      const reply = session.replies.get(to)
+      session.replies.delete(to)
+      if (to === undefined) this.#handlers.line?.(news.line)
+      else if (error === undefined) reply?.resolve(result as never)
+      else reply?.reject(errorFromData(error as ErrorData))
+    }
+    void this.#post()
+  }
+
+  #break(refusal: string | undefined): void {
+    this.#stream = ''
+    if (refusal !== undefined) void this.close(new UsageError(refusal))
+    this.#handlers.status(false, refusal)
+  }
+
+  #beginAgain(): void {
+    const error = new NetworkError('the connection to the server was lost')
+    for (const { reject } of this.#session.replies.values()) reject(error)
+    this.#session = new Session()
+    this.#listen()
+    this.#handlers.forgotten?.(error)
+  }
+
+  /** One post is on its way at a time. If it fails, the next beat repeats it. */
+  async #post(): Promise<void> {
+    this.#isDue = true
+    if (this.#isPosting) return
+    this.#isPosting = true
+    // Commands of the same turn go together.
+    await Promise.resolve()
+    while (this.#isDue && this.#stream !== '') {
+      this.#isDue = false
+      await this.#exchange().catch(() => {})
+    }
+    this.#isPosting = false
+  }
+
+  async #exchange(): Promise<void> {
+    const session = this.#session
+    const response = await this.#fetch(false)
+    const text = await response.text()
+    if (session !== this.#session || this.#stream === '') return
+    if (response.status === 410) this.#beginAgain()
+    else if (!response.ok) this.#break(response.status < 500 ? text : undefined)
+    else {
+      const { length } = session.commands.splice(0, Number(text) + 1 - session.first)
+      session.first += length
+      session.isNew = false
+      if (length > 0 && session.commands.length > 0) this.#isDue = true
+    }
+  }
+
+  #fetch(isLast: boolean): Promise<Response> {
+    const { id: tab, commands, first, seen, isNew } = this.#session
+    const batch: string[] = []
+    let length = 0
+    for (const json of commands) {
+      length += json.length + 1
+      if (length > BATCH_LENGTH && (isLast || batch.length > 0)) break
+      batch.push(json)
+    }
+    const head: Omit<TabPost, 'commands'> = {
+      tab,
+      isNew,
+      stream: this.#stream,
+      attempt: this.#attempt,
+      seen,
+      first,
+      isLast,
+    }
+    const body = `${JSON.stringify(head).slice(0, -1)},"commands":[${batch.join()}]}`
+    return fetch(POST_PATH, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${this.#token}` },
+      body,
+      keepalive: isLast,
+      signal: AbortSignal.timeout(SILENCE_MS + Math.ceil(body.length / CHARACTERS_PER_MS)),
+    })
+  }
+}

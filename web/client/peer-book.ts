@@ -1,0 +1,80 @@
+// The peers and live values that a tab knows. It turns lines of the server into the events that programs in Node.js get.
+
+import type { Peer, PeerValue } from '../../protocol/index.ts'
+import type { LyreEvent } from '../../src/node/events.ts'
+import { bytesIn } from '../../src/web/shared/data.ts'
+import type { TabLine } from '../../src/web/shared/exchange.ts'
+
+/** The fields that lines can have. */
+interface EventLine extends Omit<Peer, 'groups' | 'state'> {
+  readonly event: LyreEvent['type'] | 'heard' | 'overrun'
+  readonly time: number
+  readonly group: string
+  readonly content?: readonly unknown[]
+  readonly key: string
+  readonly value: unknown
+  readonly ageMs?: number
+}
+
+export class PeerBook {
+  readonly peers = new Map<string, Peer>()
+  readonly #values = new Map<string, { peer: Peer; key: string; value: unknown; at: number }>()
+
+  values(): PeerValue[] {
+    return Array.from(this.#values.values(), ({ at, ...known }) => {
+      return { ...known, ageMs: Date.now() - at, isOld: !this.peers.has(known.peer.uuid) }
+    })
+  }
+
+  read(line: TabLine): LyreEvent | undefined {
+    const {
+      event: type,
+      time: _,
+      uuid,
+      name,
+      endpoint,
+      headers,
+      ...fields
+    } = line as unknown as EventLine
+    if (type === 'warning' || type === 'overrun') return { type, ...fields } as unknown as LyreEvent
+    if (type === 'value') return this.#readValue(uuid, fields)
+    if (type === 'enter')
+      this.peers.set(uuid, { uuid, name, endpoint, headers, groups: [], state: 'entered' })
+    let peer = this.peers.get(uuid)
+    if (peer === undefined) return undefined
+    const { group, content } = fields
+    if (type === 'join') peer = { ...peer, groups: [...peer.groups, group] }
+    if (type === 'leave') peer = { ...peer, groups: peer.groups.filter((each) => each !== group) }
+    if (type === 'evasive' || type === 'silent') peer = { ...peer, state: type }
+    if (type === 'heard') peer = { ...peer, state: 'entered' }
+    if (type === 'exit') this.peers.delete(uuid)
+    else this.peers.set(uuid, peer)
+    if (type === 'heard') return undefined
+    return { type, peer, ...fields, ...(content && { content: content.map(frameOf) }) } as LyreEvent
+  }
+
+  /** The lines that end all values and peers. */
+  farewells(cause: 'link' | 'stop'): TabLine[] {
+    return [
+      ...this.values().map(({ peer: { uuid }, key }) => ({ event: 'value', uuid, key })),
+      ...Array.from(this.peers.keys(), (uuid) => ({ event: 'exit', uuid, cause, lost: 0 })),
+    ]
+  }
+
+  #readValue(
+    uuid: string,
+    { key, value: json, ageMs = 0 }: Pick<EventLine, 'key' | 'value' | 'ageMs'>,
+  ): LyreEvent | undefined {
+    const former = this.#values.get(uuid + key)
+    const peer = this.peers.get(uuid) ?? former?.peer
+    if (peer === undefined) return undefined
+    const value = bytesIn(json, 'base64')
+    if (value === undefined) this.#values.delete(uuid + key)
+    else this.#values.set(uuid + key, { peer, key, value, at: Date.now() - ageMs })
+    return { type: 'value', peer, key, value, previous: former?.value }
+  }
+}
+
+function frameOf(json: unknown): unknown {
+  return typeof json === 'string' ? new TextEncoder().encode(json) : bytesIn(json, 'base64')
+}

@@ -1,0 +1,141 @@
+// The chat of this tab: its node, whom it writes to, and what was said.
+
+import { type BrowserLyre, join, type Peer, text } from '../client/index.ts'
+import { label, plain } from './words.ts'
+
+const LINES_MAX = 300
+const FRAME_BYTES_MAX = 16_000
+/** After it has joined, a tab meets those that were there before. They are no news. */
+const MEETING_MS = 3_000
+
+export interface ChatLine {
+  readonly id: number
+  readonly at: number
+  readonly kind: 'own' | 'other' | 'notice'
+  readonly who?: string
+  /** The group, or that it was private. */
+  readonly where?: string
+  readonly text: string
+  /** Why an own line has not arrived. */
+  problem?: string
+}
+
+export class ChatSession {
+  lyre: BrowserLyre | undefined
+  readonly lines: ChatLine[] = []
+  room = ''
+  /** Set while the person whispers. */
+  partner: Pick<Peer, 'uuid' | 'name'> | undefined
+  unread = 0
+  isJoining = false
+  error = ''
+  #count = 0
+  readonly #update: () => void
+
+  constructor(update: () => void) {
+    this.#update = update
+    const [name, room] =
+      remembered((storage) => JSON.parse(storage.getItem('lyre-chat') ?? '[]')) ?? []
+    if (name !== undefined) void this.join(name, room)
+  }
+
+  async join(name: string, room: string): Promise<void> {
+    if (this.isJoining) return
+    this.#change({ isJoining: true, room, error: '' })
+    try {
+      const lyre = await join({ name, groups: [room] })
+      this.#follow(lyre)
+      this.#change({ lyre, isJoining: false })
+    } catch (error) {
+      this.#change({ error: (error as Error).message, isJoining: false })
+    }
+  }
+
+  async enter(room: string): Promise<void> {
+    const former = this.room
+    this.#change({ room, partner: undefined })
+    if (room === former) return
+    try {
+      await this.lyre?.join(room)
+      if (this.room !== former) await this.lyre?.leave(former)
+    } catch (error) {
+      this.room = former
+      this.#add({ kind: 'notice', text: (error as Error).message })
+    }
+  }
+
+  whisperTo(partner: ChatSession['partner']): void {
+    this.#change({ partner })
+  }
+
+  async say(said: string): Promise<void> {
+    const { lyre, partner, room } = this
+    const where = partner ? `only to ${label(partner.name)}` : label(room)
+    const line = this.#add({ kind: 'own', who: 'You', where, text: said, problem: 'Sending…' })
+    try {
+      const count = await (partner ? lyre?.whisper(partner.uuid, said) : lyre?.shout(room, said))
+      const receivers = lyre
+        ?.peers()
+        .filter(({ uuid, groups }) => (partner ? uuid === partner.uuid : groups.includes(room)))
+      line.problem = count && receivers?.some(isReader) ? '' : 'No one is there to read it'
+    } catch (error) {
+      line.problem = `May not have arrived: ${(error as Error).message}`
+    }
+    this.#update()
+  }
+
+  #follow(lyre: BrowserLyre): void {
+    const joinedAt = Date.now()
+    const notice = (peer: Peer, what: string): void => {
+      const isNews = Date.now() - joinedAt > MEETING_MS && isReader(peer)
+      if (isNews) this.#add({ kind: 'notice', who: label(peer.name), text: what })
+    }
+    lyre.on('shout', ({ peer, group, content }) => this.#hear(peer, label(group), content))
+    lyre.on('whisper', ({ peer, content }) => this.#hear(peer, 'only to you', content))
+    lyre.on('join', ({ peer, group }) => group === this.room && notice(peer, 'joined'))
+    lyre.on('leave', ({ peer, group }) => group === this.room && notice(peer, 'left'))
+    lyre.on(
+      'exit',
+      ({ peer, cause }) =>
+        cause !== 'stop' && peer.groups.includes(this.room) && notice(peer, 'left'),
+    )
+    lyre.on('connection', ({ refusal = '' }) => this.#change({ error: refusal }))
+    lyre.on('stop', () => this.#change({ lyre: undefined, partner: undefined }))
+  }
+
+  #hear(peer: Peer, where: string, content: readonly Uint8Array[]): void {
+    const said = plain(text(content.map((frame) => frame.subarray(0, FRAME_BYTES_MAX)))).trim()
+    const who = label(peer.name)
+    this.unread++
+    this.#add({ kind: 'other', who, where, text: said.replace(/^\/me\b/, () => who) })
+  }
+
+  #add(fields: Omit<ChatLine, 'id' | 'at'>): ChatLine {
+    const line = { id: ++this.#count, at: Date.now(), ...fields }
+    if (this.lines.push(line) > LINES_MAX) this.lines.shift()
+    this.#update()
+    return line
+  }
+
+  #change(changes: Partial<ChatSession>): void {
+    const { lyre, room } = Object.assign(this, changes)
+    remembered((storage) =>
+      storage.setItem('lyre-chat', JSON.stringify(lyre ? [lyre.name, room] : [])),
+    )
+    this.#update()
+  }
+}
+
+/** Visitors, such as the node of `lyre web`, only look around. */
+function isReader({ headers }: Peer): boolean {
+  return !('lyre-visitor' in headers)
+}
+
+/** A tab that is loaded again stays in the chat, unless the user has forbidden storage. */
+function remembered<Result>(act: (storage: Storage) => Result): Result | undefined {
+  try {
+    return act(sessionStorage)
+  } catch {
+    return undefined
+  }
+}

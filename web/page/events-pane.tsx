@@ -1,0 +1,55 @@
+// The list of events, the latest first.
+
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import type { SceneEvent } from '../../src/web/shared/scene.ts'
+import { IconButton, type PaneProps, Scroller } from './parts.tsx'
+import { clockTime, label, plain, runTime } from './words.ts'
+
+export function EventsPane({ viewer, scene }: PaneProps): VNode {
+  const [held, setHeld] = useState<readonly SceneEvent[]>()
+  const { withMessages, node, group } = viewer
+  const events = (held ?? scene.events).filter(({ kind }) => withMessages || kind !== 'message')
+  const subject =
+    node === undefined ? group : (scene.nodes.find(({ id }) => id === node)?.name ?? 'one node')
+  const [latest] = events
+  return (
+    <section class="events" aria-label="Events">
+      <div class="title">
+        <h2>{subject === undefined ? 'What happens' : `Only ${label(subject, 20)}`}</h2>
+        <label>
+          <input
+            type="checkbox"
+            checked={withMessages}
+            onChange={() => viewer.change({ withMessages: !withMessages })}
+          />
+          Messages
+        </label>
+        {!scene.run && (
+          <IconButton
+            name={held ? 'play' : 'pause'}
+            title={held ? 'Show new events' : 'Hold the list'}
+            onClick={() => setHeld(held ? undefined : scene.events)}
+          />
+        )}
+      </div>
+      <p class="spoken" aria-live="polite">
+        {!viewer.isPlaying && latest && `${latest.who ?? ''} ${latest.text}`}
+      </p>
+      <Scroller name="Latest events">
+        <ol>
+          {events.map(({ id, at, kind, who, text, quote }) => (
+            <li key={id} class={kind}>
+              <time>{scene.run ? runTime(at) : clockTime(at)}</time>
+              <p>
+                {who !== undefined && <bdi>{label(who, 40)}</bdi>} {plain(text)}{' '}
+                {quote !== undefined && <q dir="auto">{plain(quote)}</q>}
+              </p>
+            </li>
+          ))}
+        </ol>
+        {latest === undefined && <p class="empty">Nothing has happened yet.</p>}
+      </Scroller>
+    </section>
+  )
+}

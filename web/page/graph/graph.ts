@@ -1,0 +1,212 @@
+// The moving picture of the network. It draws frames only while something moves.
+
+import type { Scene, SceneEvent, SceneLink } from '../../../src/web/shared/scene.ts'
+import { label } from '../words.ts'
+import { groupKey, Layout, type Spot } from './layout.ts'
+import { Painter, type Point, type Stroke } from './painter.ts'
+
+const PULSE_MS = 1_100
+const QUOTE_MS = 3_000
+const PULSES_MAX = 12
+const QUOTES_MAX = 2
+/** With more nodes, only those that matter have a name. */
+const NAMES_MAX = 60
+
+const LINKS: Readonly<Record<SceneLink[2], Stroke>> = {
+  up: { colour: 'faint' },
+  weak: { colour: 'warn', dash: [6, 4] },
+  cut: { colour: 'bad', dash: [2, 4] },
+}
+
+/** The chosen node and group, and the node of this tab. */
+type Focus = Readonly<Partial<Record<'node' | 'group' | 'own', string | undefined>>>
+
+export class Graph {
+  readonly #canvas: HTMLCanvasElement
+  readonly #layout = new Layout()
+  readonly #stillness = matchMedia('(prefers-reduced-motion: reduce)')
+  #scene: Scene | undefined
+  #focus: Focus = {}
+  #pointed: string | undefined
+  #pulses: { readonly event: SceneEvent; readonly begunAt: number }[] = []
+  #isDue = false
+
+  constructor(canvas: HTMLCanvasElement, choose: (node: string | undefined) => void) {
+    this.#canvas = canvas
+    const point = (id: string | undefined): void => {
+      this.#pointed = id
+      canvas.classList.toggle('pointing', id !== undefined)
+      this.#drawSoon()
+    }
+    canvas.onclick = (event) => choose(this.#nodeAt(event))
+    canvas.onpointermove = (event) => point(this.#nodeAt(event))
+    canvas.onpointerleave = () => point(undefined)
+    matchMedia('(prefers-color-scheme: dark)').onchange = () => this.#drawSoon()
+    new ResizeObserver(() => this.#scene && this.show(this.#scene, this.#focus)).observe(canvas)
+  }
+
+  show(scene: Scene, focus: Focus): void {
+    const lastId = this.#scene?.events[0]?.id ?? Number.POSITIVE_INFINITY
+    const begunAt = performance.now()
+    this.#pulses = this.#pulses.filter(
+      (pulse) => begunAt - pulse.begunAt < (pulse.event.quote ? QUOTE_MS : PULSE_MS),
+    )
+    const news = scene.events
+      .filter(({ id }) => id > lastId)
+      .slice(0, PULSES_MAX - this.#pulses.length)
+    this.#pulses.unshift(...news.map((event) => ({ event, begunAt })))
+    this.#scene = scene
+    this.#focus = focus
+    const { clientWidth, clientHeight } = this.#canvas
+    if (clientHeight === 0) return
+    this.#layout.arrange(scene, focus.group, clientWidth / clientHeight)
+    this.#drawSoon()
+  }
+
+  #nodeAt({ offsetX, offsetY }: MouseEvent): string | undefined {
+    let nearest: string | undefined
+    let reach = this.#layout.radius + 16
+    for (const { node, left, top } of this.#layout.spots.values()) {
+      const distance = Math.hypot(left - offsetX, top - offsetY)
+      if (node === undefined || distance > reach) continue
+      nearest = node.id
+      reach = distance
+    }
+    return nearest
+  }
+
+  #drawSoon(): void {
+    if (this.#isDue) return
+    this.#isDue = true
+    requestAnimationFrame(() => {
+      this.#isDue = false
+      if (this.#draw()) this.#drawSoon()
+    })
+  }
+
+  /** @returns whether something still moves. */
+  #draw(): boolean {
+    const isStill = this.#stillness.matches
+    const now = performance.now()
+    const painter = new Painter(this.#canvas)
+    this.#layout.advance(this.#canvas.clientWidth, this.#canvas.clientHeight, isStill)
+    const { spots, radius, isMoving } = this.#layout
+    const moving = this.#pulses.filter(({ begunAt }) => !isStill && now - begunAt < PULSE_MS)
+    const quoted = this.#pulses.filter(
+      ({ event, begunAt }) => event.quote && now - begunAt < QUOTE_MS,
+    )
+    this.#drawLines(painter)
+    for (const { event, begunAt } of moving)
+      this.#drawPulse(painter, event, (now - begunAt) / PULSE_MS)
+    this.#drawSpots(painter)
+    const quotes = new Map(
+      quoted
+        .slice(0, QUOTES_MAX)
+        .reverse()
+        .map(({ event }) => [spots.get(event.node ?? ''), event.quote ?? '']),
+    )
+    for (const [spot, quote] of quotes) {
+      if (spot)
+        painter.plate(
+          label(quote, 32),
+          { left: spot.left, top: spot.top - radius - 20 },
+          { ground: 'ink', colour: 'page', size: 12 },
+        )
+    }
+    return isMoving || moving.length + quoted.length > 0
+  }
+
+  #drawLines(painter: Painter): void {
+    const { spots, memberships } = this.#layout
+    const active = this.#pointed ?? this.#focus.node ?? ''
+    const ends = (links: readonly SceneLink[]): [Spot, Spot][] =>
+      links.flatMap(([one, other]) =>
+        spots.has(one) && spots.has(other) ? [[spots.get(one)!, spots.get(other)!]] : [],
+      )
+    for (const [state, stroke] of Object.entries(LINKS)) {
+      const links = this.#scene?.links.filter((link) => link[2] === state) ?? []
+      const weight = (state === 'up' ? 1 : 3) * (this.#scene?.run ? 2.5 : 1)
+      painter.lines(ends(links), {
+        ...stroke,
+        alpha: Math.min(0.7, weight / Math.sqrt(links.length)) / (active ? 2 : 1),
+      })
+      painter.lines(ends(links.filter((link) => link.includes(active))), stroke)
+    }
+    const pairs = memberships.map(({ source, target }) => [source, target] as const)
+    painter.lines(pairs, { colour: 'accent', alpha: 0.35, width: pairs.length > NAMES_MAX ? 1 : 2 })
+    painter.lines(
+      pairs.filter(([{ node }]) => node?.id === active),
+      { colour: 'accent', width: 2 },
+    )
+  }
+
+  #drawSpots(painter: Painter): void {
+    const { radius } = this.#layout
+    const spots = [...this.#layout.spots.values()]
+    const { node: chosen, own } = this.#focus
+    for (const spot of spots) {
+      if (spot.node === undefined) continue
+      painter.node(spot, spot.node, radius)
+      if (spot.node.id === chosen) painter.circle(spot, radius + 5, { colour: 'ink', width: 2 })
+    }
+    for (const spot of spots) {
+      if (spot.node === undefined)
+        painter.plate(label(spot.name, 16), spot, {
+          ground: 'tint',
+          colour: 'accent',
+          size: radius < 6 ? 9 : 12,
+        })
+    }
+    for (const isNeeded of [true, false]) {
+      for (const spot of spots) {
+        const { node } = spot
+        if (node === undefined || [chosen, own, this.#pointed].includes(node.id) !== isNeeded)
+          continue
+        const matters =
+          isNeeded || node.kind !== 'program' || !['here', 'gone'].includes(node.condition)
+        if (matters || spots.length <= NAMES_MAX)
+          painter.name(
+            label(node.name, 20) + (node.id === own ? ' (you)' : ''),
+            spot,
+            radius,
+            isNeeded,
+          )
+      }
+    }
+  }
+
+  /** A ring spreads from the node, and a message travels to its receivers. @param part of the time, from 0 to 1. */
+  #drawPulse(painter: Painter, { node = '', peer, group, kind }: SceneEvent, part: number): void {
+    const { spots, radius } = this.#layout
+    const from = spots.get(node)
+    if (from === undefined) return
+    const colour = kind === 'fault' ? 'bad' : kind === 'trouble' ? 'warn' : 'accent'
+    painter.circle(from, radius + 14 * part, { colour, alpha: 0.6 * (1 - part), width: 2 })
+    if (kind !== 'message') return
+    const travel = (one: Point, other: Point, way: number): void => {
+      const at = {
+        left: one.left + (other.left - one.left) * way,
+        top: one.top + (other.top - one.top) * way,
+      }
+      painter.circle(at, Math.max(1.5, radius / 3.5), { colour })
+    }
+    const via = group === undefined ? undefined : spots.get(groupKey(group))
+    if (via !== undefined && part < 0.5) {
+      travel(from, via, 2 * part)
+      return
+    }
+    // In a run, a message travels only along the contacts that the picture has.
+    const { run, links = [] } = this.#scene ?? {}
+    const reached =
+      run && new Set(links.filter((link) => link[2] !== 'cut' && link.includes(node)).flat())
+    for (const [id, to] of spots) {
+      if (reached?.has(id) === false) continue
+      const isMember =
+        to.node?.kind !== 'host' &&
+        to.node?.condition === 'here' &&
+        to.node.groups.includes(group ?? '')
+      if (to !== from && (id === peer || isMember))
+        travel(via ?? from, to, via ? 2 * part - 1 : part)
+    }
+  }
+}

@@ -1,0 +1,158 @@
+// Finds a place for each node. In a real network, members gather around their groups. In a run, each machine keeps its place, so that
+// the eye can follow the contacts.
+
+import {
+  forceCollide,
+  forceLink,
+  forceManyBody,
+  forceSimulation,
+  forceX,
+  forceY,
+  type SimulationNodeDatum,
+} from 'd3-force'
+import { membersOf, type Scene, type SceneNode } from '../../../src/web/shared/scene.ts'
+import { groupsOf } from '../words.ts'
+
+/** More groups than these would hide the nodes. The others are among the filters. */
+const GROUPS_MAX = 12
+const RING_MAX = 40
+const GOLDEN_ANGLE = Math.PI * (3 - Math.sqrt(5))
+
+/** A node or a group in the picture. */
+export interface Spot extends SimulationNodeDatum {
+  name: string
+  /** Undefined for a group. */
+  node: SceneNode | undefined
+  x: number
+  y: number
+  /** Its place on the canvas. */
+  left: number
+  top: number
+}
+
+export function groupKey(group: string): string {
+  return `group ${group}`
+}
+
+export class Layout {
+  spots = new Map<string, Spot>()
+  memberships: { readonly source: Spot; readonly target: Spot }[] = []
+  /** The size of a node, in pixels. */
+  radius = 10
+  readonly #forces = forceSimulation<Spot>().stop().alphaDecay(0.03)
+  #shape = ''
+
+  get isMoving(): boolean {
+    return this.#forces.alpha() > 0.01
+  }
+
+  /** @param aspect the width of the canvas divided by its height. */
+  arrange(scene: Scene, group: string | undefined, aspect: number): void {
+    const nodes = membersOf(scene.nodes, group)
+    const largest =
+      group === undefined ? groupsOf(nodes, GROUPS_MAX).map(([name]) => name) : [group]
+    const former = this.spots
+    this.spots = new Map()
+    this.memberships = []
+    const place = (key: string, name: string, node?: SceneNode, near?: Spot): Spot => {
+      const { x, y } = onSpiral(this.spots.size + 1, near ? 4 : 50)
+      const spot = former.get(key) ?? {
+        x: x + (near?.x ?? 0),
+        y: y + (near?.y ?? 0),
+        left: 0,
+        top: 0,
+      }
+      const placed = Object.assign(spot, { name, node })
+      this.spots.set(key, placed)
+      return placed
+    }
+    if (!scene.run) for (const name of largest) place(groupKey(name), name)
+    for (const node of nodes) {
+      const groups =
+        node.kind === 'host'
+          ? []
+          : node.groups.flatMap((name) => this.spots.get(groupKey(name)) ?? [])
+      const source = place(node.id, node.name, node, groups[0])
+      for (const target of groups) this.memberships.push({ source, target })
+    }
+    const shape = [
+      aspect.toFixed(1),
+      this.memberships.length,
+      ...[...this.spots.keys()].sort(),
+    ].join()
+    if (scene.run) this.#seat()
+    else if (shape !== this.#shape)
+      this.#shake(aspect, Math.abs(former.size - this.spots.size) > former.size / 3)
+    this.#shape = shape
+  }
+
+  /** Moves the nodes a little, or to their final places, and fits them into the canvas. */
+  advance(width: number, height: number, isAtOnce: boolean): void {
+    if (this.isMoving) this.#forces.tick(isAtOnce ? 150 : 1)
+    const spots = [...this.spots.values()]
+    const [across, down] = [extentOf(spots.map(({ x }) => x)), extentOf(spots.map(({ y }) => y))]
+    const [wide, high] = [
+      Math.max(1, width - 70 - width / 12) / across.size,
+      Math.max(1, height - 90) / down.size,
+    ]
+    const scale = Math.min(wide, high, 1.9)
+    this.radius = Math.max(3, Math.min(15, 10 * scale))
+    for (const spot of spots) {
+      spot.left = width / 2 + (spot.x - across.middle) * Math.min(wide, 1.25 * scale)
+      spot.top = height / 2 - 4 + (spot.y - down.middle) * Math.min(high, 1.25 * scale)
+    }
+  }
+
+  #seat(): void {
+    const { size } = this.spots
+    const radius = Math.max(160, 8 * size)
+    for (const [index, spot] of [...this.spots.values()].entries()) {
+      const angle = (2 * Math.PI * index) / size
+      Object.assign(
+        spot,
+        size > RING_MAX
+          ? onSpiral(index + 0.5, 28)
+          : { x: radius * Math.sin(angle), y: -radius * Math.cos(angle) },
+      )
+    }
+    this.#forces.alpha(0)
+  }
+
+  #shake(aspect: number, isNew: boolean): void {
+    const pull = ({ node }: Spot): number =>
+      node?.kind === 'host' && this.spots.size > 8 ? 0.5 : 0.06
+    const stretch = Math.sqrt(Math.max(0.4, Math.min(2.5, aspect)))
+    this.#forces
+      .force('members', null)
+      .nodes([...this.spots.values()])
+      .force('members', forceLink(this.memberships).distance(70))
+      .force(
+        'apart',
+        forceManyBody<Spot>().strength(({ node }) => (node && node.kind !== 'host' ? -220 : -600)),
+      )
+      .force(
+        'room',
+        forceCollide<Spot>(({ node }) => (node ? 20 : 50)),
+      )
+      .force(
+        'x',
+        forceX<Spot>().strength((spot) => pull(spot) / stretch),
+      )
+      .force(
+        'y',
+        forceY<Spot>().strength((spot) => pull(spot) * stretch),
+      )
+      .alpha(isNew ? 1 : Math.max(0.3, this.#forces.alpha()))
+    if (isNew) this.#forces.tick(60)
+  }
+}
+
+function onSpiral(index: number, gap: number): { x: number; y: number } {
+  const [distance, angle] = [gap * Math.sqrt(index), index * GOLDEN_ANGLE]
+  return { x: distance * Math.cos(angle), y: distance * Math.sin(angle) }
+}
+
+function extentOf(values: readonly number[]): { middle: number; size: number } {
+  const [least, most] = [Math.min(...values), Math.max(...values)]
+  return { middle: (least + most) / 2, size: Math.max(1, most - least) }
+}

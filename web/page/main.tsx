@@ -1,0 +1,29 @@
+// Starts the page.
+
+import { render } from 'preact'
+import { ChatSession } from './chat-session.ts'
+import { Page } from './page.tsx'
+import { Viewer } from './viewer.ts'
+
+let isDue = false
+const viewer = new Viewer(update)
+const chat = new ChatSession(update)
+
+/** Draws the page again, once for all changes of a turn. */
+function update(): void {
+  if (isDue) return
+  isDue = true
+  requestAnimationFrame(() => {
+    isDue = false
+    render(<Page viewer={viewer} chat={chat} />, document.getElementById('page')!)
+  })
+}
+
+// A link with a new token differs only in its fragment, for which browsers load nothing.
+addEventListener('hashchange', () => location.reload())
+addEventListener(
+  'keydown',
+  ({ key }) =>
+    key === 'Escape' && !document.querySelector('dialog[open]') && viewer.choose(undefined),
+)
+update()

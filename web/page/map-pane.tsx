@@ -1,0 +1,110 @@
+// The picture of the network, with its filters and its legend.
+
+import type { VNode } from 'preact'
+import { useEffect, useRef } from 'preact/hooks'
+import { Graph } from './graph/graph.ts'
+import { Dot, type PaneProps } from './parts.tsx'
+import { CONDITIONS, groupsOf, label } from './words.ts'
+
+const FILTERS_MAX = 60
+
+export function MapPane(props: PaneProps): VNode {
+  const { viewer, chat, scene } = props
+  const canvas = useRef<HTMLCanvasElement>(null)
+  const graph = useRef<Graph | null>(null)
+  const { node, group } = viewer
+  const own = chat.lyre?.uuid
+  useEffect(() => {
+    graph.current ??= new Graph(canvas.current!, (id) => viewer.choose(id))
+    graph.current.show(scene, { node, group, own })
+  }, [scene.nodes, scene.links, scene.events, node, group, own])
+  const groups = groupsOf(scene.nodes, FILTERS_MAX)
+  if (group !== undefined && !groups.some(([name]) => name === group)) groups.push([group, 0])
+  const faults = scene.run?.faults ?? []
+  return (
+    <section class="map" aria-label="Map">
+      <fieldset class="filters" aria-label="Show a group">
+        <button
+          type="button"
+          aria-pressed={group === undefined}
+          onClick={() => viewer.change({ group: undefined })}
+        >
+          All groups
+        </button>
+        {groups.map(([name, count]) => (
+          <button
+            key={name}
+            type="button"
+            aria-pressed={name === group}
+            onClick={() => viewer.change({ group: name === group ? undefined : name })}
+          >
+            <bdi>{label(name, 24)}</bdi> <span>{count}</span>
+          </button>
+        ))}
+      </fieldset>
+      {scene.run && (
+        <p class="faults" title={faults.join('\n')}>
+          {faults.join(' · ') || <small>The network has no fault now</small>}
+        </p>
+      )}
+      <div class="picture">
+        <canvas
+          ref={canvas}
+          role="img"
+          aria-label="The nodes and their groups. The list of nodes has the same."
+        />
+        {!scene.run && scene.nodes.length === 1 && (
+          <p class="alone">
+            No other node is here yet. Join the chat, or start <code>lyre chat</code> on any machine
+            nearby.
+          </p>
+        )}
+      </div>
+      <Legend {...props} />
+    </section>
+  )
+}
+
+function Legend({ scene: { run } }: PaneProps): VNode {
+  const conditions = run
+    ? (['here', 'asleep', 'crashed', 'gone'] as const)
+    : (['here', 'evasive', 'silent'] as const)
+  return (
+    <ul class="legend" aria-label="Legend">
+      {conditions.map((condition) => (
+        <li key={condition}>
+          <Dot condition={condition} />
+          {CONDITIONS[condition]}
+        </li>
+      ))}
+      {!run && (
+        <li>
+          <Dot kind="browser" />
+          browser
+        </li>
+      )}
+      {!run && (
+        <li>
+          <span class="line member" />
+          in a group
+        </li>
+      )}
+      <li>
+        <span class="line" />
+        {run ? 'connected' : 'seen from here'}
+      </li>
+      {run && (
+        <li>
+          <span class="line weak" />
+          unheard
+        </li>
+      )}
+      {run && (
+        <li>
+          <span class="line cut" />
+          cut
+        </li>
+      )}
+    </ul>
+  )
+}

@@ -1,0 +1,149 @@
+// The list of nodes, or the details of one. It has everything that the picture shows, also for keyboards and screen readers.
+
+import { Fragment, type VNode } from 'preact'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { membersOf, type SceneNode } from '../../src/web/shared/scene.ts'
+import { Dot, IconButton, type PaneProps, Scroller } from './parts.tsx'
+import { CONDITIONS, inOrder, label, plain } from './words.ts'
+
+/** A longer list gets a search field. */
+const SHORT_LIST = 10
+
+export function NodesPane(props: PaneProps): VNode {
+  const { viewer, scene, chat } = props
+  const [search, setSearch] = useState('')
+  const [current, setCurrent] = useState<string>()
+  const chosen = viewer.node
+  useLayoutEffect(() => {
+    document.getElementById(chosen === undefined ? `node-${current}` : 'details')?.focus()
+    if (chosen !== undefined) setCurrent(chosen)
+  }, [chosen])
+  // In a real network, the nodes that need attention come first.
+  const rank = ({ condition }: SceneNode): number =>
+    Number(scene.run !== null || condition === 'here' || condition === 'gone')
+  const nodes = membersOf(scene.nodes, viewer.group)
+    .filter(({ name }) => name.toLowerCase().includes(search.toLowerCase()))
+    .sort((one, other) => rank(one) - rank(other) || inOrder(one.name, other.name))
+  const tabStop = nodes.find(({ id }) => id === current) ?? nodes[0]
+  return (
+    <section class="nodes" aria-label="Nodes">
+      {chosen !== undefined ? (
+        <Details key={chosen} {...props} />
+      ) : (
+        <>
+          <div class="title">
+            <h2>{viewer.group === undefined ? 'Who is here' : `In ${label(viewer.group)}`}</h2>
+          </div>
+          {(scene.nodes.length > SHORT_LIST || search !== '') && (
+            <input
+              type="search"
+              aria-label="Find a node"
+              placeholder="Find a node"
+              value={search}
+              onInput={({ currentTarget }) => setSearch(currentTarget.value)}
+            />
+          )}
+          <ul class="scroll">
+            {nodes.map((node) => (
+              <li key={node.id}>
+                <button
+                  type="button"
+                  id={`node-${node.id}`}
+                  tabIndex={node === tabStop ? 0 : -1}
+                  onFocus={() => setCurrent(node.id)}
+                  onKeyDown={moveFocus}
+                  onClick={() => viewer.choose(node.id)}
+                >
+                  <Dot {...node} />
+                  <bdi>{label(node.name)}</bdi>{' '}
+                  <small class={node.condition}>
+                    {node.id === chat.lyre?.uuid ? 'you' : summaryOf(node)}
+                  </small>
+                </button>
+              </li>
+            ))}
+            {nodes.length === 0 && <li class="empty">No such node is here.</li>}
+          </ul>
+        </>
+      )}
+    </section>
+  )
+}
+
+function summaryOf({ kind, condition, groups }: SceneNode): string {
+  if (condition !== 'here') return CONDITIONS[condition]
+  return kind === 'host' ? 'serves this page' : plain(groups.join(', '), 80)
+}
+
+/** Arrow keys move in the list, so that Tab leaves it at once. */
+function moveFocus(event: KeyboardEvent): void {
+  const item = (event.target as Element).parentElement!
+  const targets: Readonly<Record<string, Element | null | undefined>> = {
+    ArrowDown: item.nextElementSibling,
+    ArrowUp: item.previousElementSibling,
+    Home: item.parentElement?.firstElementChild,
+    End: item.parentElement?.lastElementChild,
+  }
+  if (!(event.key in targets)) return
+  event.preventDefault()
+  targets[event.key]?.querySelector('button')?.focus()
+}
+
+function Details({ viewer, chat, scene }: PaneProps): VNode {
+  const node = scene.nodes.find(({ id }) => id === viewer.node)
+  const name = useRef('')
+  name.current = node?.name ?? name.current
+  const { id = '', kind = 'program', condition = 'gone' } = node ?? {}
+  const whisper = (): void => {
+    chat.whisperTo({ uuid: id, name: name.current })
+    viewer.change({ pane: 'chat' })
+    requestAnimationFrame(() => document.querySelector<HTMLElement>('.chat input')?.focus())
+  }
+  return (
+    <>
+      <div class="title">
+        <h2 id="details" tabIndex={-1}>
+          <bdi>{label(name.current, 255)}</bdi>
+        </h2>
+        <IconButton
+          name="close"
+          title="Back to all nodes"
+          onClick={() => viewer.choose(undefined)}
+        />
+      </div>
+      <Scroller name="Details" class="details">
+        <p>
+          <Dot kind={kind} condition={condition} /> {CONDITIONS[condition]}
+          {!scene.run && condition !== 'gone' && id !== chat.lyre?.uuid && (
+            <button type="button" onClick={whisper}>
+              Write to it
+            </button>
+          )}
+        </p>
+        {Object.entries(scene.details ?? {})
+          .filter(([, rows]) => rows.length > 0)
+          .map(([heading, rows]) => (
+            <Fragment key={heading}>
+              <h3>{heading}</h3>
+              {rows.every(([, text]) => text === '') ? (
+                <ul>
+                  {rows.map(([key]) => (
+                    <li key={key}>{label(key, 255)}</li>
+                  ))}
+                </ul>
+              ) : (
+                <dl>
+                  {rows.map(([key, text]) => (
+                    <div key={key}>
+                      <dt>{plain(key)}</dt>
+                      <dd>{plain(text)}</dd>
+                    </div>
+                  ))}
+                </dl>
+              )}
+            </Fragment>
+          ))}
+      </Scroller>
+    </>
+  )
+}

@@ -1,0 +1,94 @@
+// The frame of the page: its head, the panes, and the bar that chooses a pane on a small screen.
+
+import type { VNode } from 'preact'
+import { ChatPane } from './chat-pane.tsx'
+import { EventsPane } from './events-pane.tsx'
+import { Invite } from './invite.tsx'
+import { MapPane } from './map-pane.tsx'
+import { NodesPane } from './nodes-pane.tsx'
+import { Icon, type PaneProps } from './parts.tsx'
+import { TimePane } from './time-pane.tsx'
+import type { Pane } from './viewer.ts'
+import { CONDITIONS, counted } from './words.ts'
+
+const PANES: Readonly<Record<Pane, string>> = {
+  map: 'Map',
+  nodes: 'Nodes',
+  events: 'Events',
+  chat: 'Chat',
+}
+
+export function Page({ viewer, chat }: Omit<PaneProps, 'scene'>): VNode {
+  const { scene, refusal, isConnected, pane } = viewer
+  if (scene === undefined || refusal !== undefined) {
+    return (
+      <main class="waiting">
+        <img src="/lyre/icon.svg" alt="Lyre" width="48" height="48" />
+        <h1>{refusal === undefined ? 'Connecting…' : 'This page cannot be opened'}</h1>
+        <p role="alert" class="sentence">
+          {refusal}
+        </p>
+      </main>
+    )
+  }
+  const props = { viewer, chat, scene }
+  if (pane === 'chat') chat.unread = 0
+  return (
+    <>
+      <Head {...props} />
+      <main
+        class={`panes show-${pane} ${scene.run ? 'run' : 'live'} ${isConnected ? '' : 'stale'}`}
+      >
+        <MapPane {...props} />
+        <TimePane {...props} />
+        <NodesPane {...props} />
+        <EventsPane {...props} />
+        {!scene.run && <ChatPane {...props} />}
+      </main>
+      <nav aria-label="Views">
+        {(Object.keys(PANES) as Pane[])
+          .filter((each) => each !== 'chat' || !scene.run)
+          .map((each) => (
+            <button
+              key={each}
+              type="button"
+              aria-current={each === pane}
+              onClick={() => viewer.change({ pane: each })}
+            >
+              <Icon name={each} />
+              {PANES[each]}
+              {each === 'chat' && chat.unread > 0 && (
+                <span class="badge">{Math.min(99, chat.unread)}</span>
+              )}
+            </button>
+          ))}
+      </nav>
+    </>
+  )
+}
+
+function Head({ viewer, scene: { nodes, run, invitation } }: PaneProps): VNode {
+  const count = (wanted: string): number =>
+    nodes.filter(({ condition }) => condition === wanted).length
+  const problems = (['evasive', 'silent', 'asleep', 'crashed'] as const)
+    .filter((condition) => count(condition) > 0)
+    .map((condition) => `${count(condition)} ${CONDITIONS[condition]}`)
+  const status = viewer.isConnected
+    ? problems.join(', ')
+    : 'No connection to the server. Trying again…'
+  const present = counted(nodes.length - count('gone'), 'node')
+  return (
+    <header>
+      <img src="/lyre/icon.svg" alt="Lyre" width="32" height="32" />
+      <div>
+        <h1>
+          {run ? `Simulation of ${counted(nodes.length, 'node')}` : `${present} on this network`}
+        </h1>
+        <p role="status" aria-live={run ? 'off' : 'polite'} class={status && 'warn'}>
+          {status || (run?.title ?? 'Nearby programs that talk directly')}
+        </p>
+      </div>
+      {!run && <Invite invitation={invitation} />}
+    </header>
+  )
+}

@@ -1,0 +1,72 @@
+// Small parts that several panes use.
+
+import type { ComponentChildren, VNode } from 'preact'
+import type { SceneNode } from '../../src/web/shared/scene.ts'
+import type { ChatSession } from './chat-session.ts'
+import type { PageScene, Viewer } from './viewer.ts'
+
+export interface PaneProps {
+  readonly viewer: Viewer
+  readonly chat: ChatSession
+  readonly scene: PageScene
+}
+
+const ICONS = {
+  map: 'M12 3a2.5 2.5 0 1 0 .01 0M5 16a2.5 2.5 0 1 0 .01 0M19 16a2.5 2.5 0 1 0 .01 0M10.5 8l-4 8M13.5 8l4 8M8 18.5h8',
+  nodes: 'M4 6h1M9 6h11M4 12h1M9 12h11M4 18h1M9 18h11',
+  events: 'M3 12h4l3-7 4 14 3-7h4',
+  chat: 'M4 5h16v11H10l-4 4v-4H4z',
+  phone: 'M9 3h6a2 2 0 0 1 2 2v14a2 2 0 0 1-2 2H9a2 2 0 0 1-2-2V5a2 2 0 0 1 2-2M11 18h2',
+  close: 'M6 6l12 12M18 6L6 18',
+  send: 'M12 19V5M6 11l6-6 6 6',
+  play: 'M8 5l11 7-11 7z',
+  pause: 'M9 5v14M15 5v14',
+  back: 'M17 6l-6 6 6 6M7 6v12',
+  next: 'M7 6l6 6-6 6M17 6v12',
+} as const
+
+export function Icon({ name }: { readonly name: keyof typeof ICONS }): VNode {
+  return (
+    <svg class="icon" viewBox="0 0 24 24" aria-hidden="true">
+      <path d={ICONS[name]} />
+    </svg>
+  )
+}
+
+export function IconButton({
+  name,
+  title,
+  onClick,
+}: {
+  readonly name: keyof typeof ICONS
+  readonly title: string
+  readonly onClick: () => void
+}): VNode {
+  return (
+    <button type="button" class="round" aria-label={title} title={title} onClick={onClick}>
+      <Icon name={name} />
+    </button>
+  )
+}
+
+/** The mark of a node, as in the picture. */
+export function Dot({
+  kind = 'program',
+  condition = 'here',
+}: Partial<Pick<SceneNode, 'kind' | 'condition'>>): VNode {
+  return <span class={`dot ${kind} ${condition}`} />
+}
+
+/** A part that scrolls, also by keyboard. */
+export function Scroller(props: {
+  readonly name: string
+  readonly class?: string
+  readonly children: ComponentChildren
+}): VNode {
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: Safari scrolls by keyboard only what has the focus.
+    <section class={`scroll ${props.class ?? ''}`} aria-label={props.name} tabIndex={0}>
+      {props.children}
+    </section>
+  )
+}

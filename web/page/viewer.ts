@@ -1,0 +1,93 @@
+// What the person looks at, and the latest scene for it.
+
+import type { PageFacts, Scene, SceneQuery } from '../../src/web/shared/scene.ts'
+import { Connection } from '../client/connection.ts'
+
+/** A small screen shows one pane at a time. */
+export type Pane = 'map' | 'nodes' | 'events' | 'chat'
+export type PageScene = Scene & PageFacts
+type RunPlace = Pick<SceneQuery, 'at' | 'step' | 'move'>
+
+const REFRESH_MS = 200
+
+export class Viewer {
+  scene: PageScene | undefined
+  isConnected = true
+  refusal: string | undefined
+  pane: Pane = location.search === '?chat' ? 'chat' : 'map'
+  node: string | undefined
+  group: string | undefined
+  withMessages = true
+  /** In a run: whether its time passes, and how much faster than real time. */
+  isPlaying = true
+  speed = 5
+  /** Where the person wants to go in the run. */
+  #wanted: RunPlace[] = []
+  #place: RunPlace = { at: 0 }
+  #hurry = (): void => {}
+  readonly #update: () => void
+
+  constructor(update: () => void) {
+    this.#update = update
+    void this.#follow(
+      new Connection({ status: (isConnected, refusal) => this.change({ isConnected, refusal }) }),
+    )
+  }
+
+  change(changes: Partial<Viewer>): void {
+    Object.assign(this, changes)
+    this.#update()
+    this.#hurry()
+  }
+
+  choose(node: string | undefined): void {
+    this.change({ node, ...(node !== undefined && { pane: 'nodes' }) })
+  }
+
+  goTo(at: number, isPlaying = false): void {
+    this.#wanted = [{ at }]
+    this.change({ isPlaying })
+  }
+
+  step(move: 1 | -1): void {
+    this.#wanted.push({ move })
+    this.change({ isPlaying: false })
+  }
+
+  async #follow(connection: Connection): Promise<void> {
+    let askedAt = performance.now()
+    while (this.refusal === undefined) {
+      const rested = new Promise<void>((resolve) => {
+        this.#hurry = resolve
+        setTimeout(resolve, REFRESH_MS)
+      })
+      const { node, group, withMessages } = this
+      const place = this.#nextPlace(Math.min(performance.now() - askedAt, 5 * REFRESH_MS))
+      askedAt = performance.now()
+      const scene: SceneQuery = { node, group, withMessages, ...place }
+      // The server sends the parts that have changed.
+      const changes = await connection.request<PageScene>({ scene }).catch(() => undefined)
+      if (changes !== undefined) this.#show({ ...this.scene, ...changes }, place)
+      if (this.#wanted.length === 0) await rested
+      // A hidden tab gets no frames, and so asks for nothing.
+      await new Promise(requestAnimationFrame)
+    }
+  }
+
+  #nextPlace(passedMs: number): RunPlace {
+    const run = this.scene?.run
+    const wanted = this.#wanted.shift()
+    if (wanted !== undefined) return wanted.move ? { ...wanted, step: run?.step } : wanted
+    return run && this.isPlaying ? { at: run.at + this.speed * passedMs } : this.#place
+  }
+
+  #show(scene: PageScene, place: RunPlace): void {
+    const { run, timeline } = scene
+    // Most moments of a run are messages.
+    if (run && this.scene === undefined) this.withMessages = false
+    if (run?.result && run.at >= timeline.toAt && this.#wanted.length === 0) this.isPlaying = false
+    this.#place = place.move ? { step: run?.step } : place
+    this.scene = scene
+    this.#update()
+  }
+}

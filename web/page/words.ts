@@ -1,0 +1,56 @@
+// Texts for people.
+
+import type { NodeCondition } from '../../src/observation/moments.ts'
+import type { SceneNode } from '../../src/web/shared/scene.ts'
+
+export const CONDITIONS: Readonly<Record<NodeCondition, string>> = {
+  here: 'online',
+  evasive: 'quiet',
+  silent: 'not answering',
+  asleep: 'asleep',
+  crashed: 'crashed',
+  gone: 'gone',
+}
+
+const collator = new Intl.Collator('en', { numeric: true })
+export const inOrder: (one: string, other: string) => number = collator.compare
+
+/** A text of a peer, without characters that would reverse or cover the text around it. */
+export function plain(text: string, lengthMax = 4_000): string {
+  const cut =
+    text.length > lengthMax ? `${text.slice(0, lengthMax - 1).replace(/\p{Cs}$/u, '')}…` : text
+  return cut
+    .replace(/(?![\n\t])[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu, '')
+    .replace(/(\p{M}{4})\p{M}+/gu, '$1')
+}
+
+/** The name of a node or a group in one line. */
+export function label(name: string, lengthMax = 60): string {
+  return plain(name, lengthMax).replace(/\s+/g, ' ').trim() || '(no name)'
+}
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}
+
+/** The time of day. */
+export function clockTime(at: number): string {
+  return new Date(at).toTimeString().slice(0, 8)
+}
+
+/** The time since a run began: 13:07.412. */
+export function runTime(at: number, withMs = true): string {
+  const hours = Math.floor(at / 3_600_000)
+  return (hours > 0 ? `${hours}:` : '') + new Date(at).toISOString().slice(14, withMs ? 23 : 19)
+}
+
+/** The groups with the number of their members, by name. The host is left out, because it may follow all groups. */
+export function groupsOf(nodes: readonly SceneNode[], countMax: number): [string, number][] {
+  const counts = new Map<string, number>()
+  for (const { groups, kind, condition } of nodes) {
+    if (kind === 'host' || condition === 'gone') continue
+    for (const group of groups) counts.set(group, (counts.get(group) ?? 0) + 1)
+  }
+  const largest = [...counts].sort((one, other) => other[1] - one[1]).slice(0, countMax)
+  return largest.sort(([one], [other]) => inOrder(one, other))
+}
