@@ -27,12 +27,7 @@ chmodSync('dist/src/cli/main.js', 0o755)
 // Says which kind of module the files below it are. The command reads its version there.
 writeFileSync(
   'dist/package.json',
-  JSON.stringify({
-    type: 'commonjs',
-    sideEffects: false,
-    version,
-    imports: { '#built': './web/built.js' },
-  }),
+  JSON.stringify({ type: 'commonjs', sideEffects: false, version }),
 )
 
 writeFileSync('dist/.npmignore', innerDeclarations().join('\n'))
@@ -142,6 +137,8 @@ function withoutExport(statement, exported) {
 
 /** Where a bundler makes an ES module of Lyre there is no `require` for what Node.js brings, but this function of `process`. */
 function load(from) {
+  // dist/package.json hides the `imports` of the package. Only src/web/ uses them.
+  if (from === '#built') return "require('../../web/built.js')"
   const required = `require('${from}')`
   return from.startsWith('node:')
     ? `process.getBuiltinModule?.('${from}') ?? ${required}`
