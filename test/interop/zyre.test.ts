@@ -2,6 +2,7 @@
 
 import t, { type Test } from 'tap'
 import { createLyre, type LyreEvent, type LyreOptions, text } from '../../dist/src/index.js'
+import { serveWeb } from '../../dist/src/web/index.js'
 import { type Child, startChild } from '../support/child.ts'
 import { eventually, Heard } from '../support/heard.ts'
 import { freePort } from '../support/nodes.ts'
@@ -249,4 +250,30 @@ t.test('the contact continues when zyre.js counts modulo 65,535', async (t) => {
   t.equal(wrongCount, 0)
   t.notOk(ours.story.includes('exit'))
   t.equal(ours.lyre.diagnostics().counters['wrong-sequence'], undefined)
+})
+
+t.test('a browser tab enters and exits like any node', async (t) => {
+  const { ours, theirs } = await pair(t, { first: 'lyre' })
+  const { url } = await serveWeb(ours.lyre, { port: 0 })
+  const tab = {
+    tab: 'a'.repeat(16),
+    isNew: true,
+    seen: 0,
+    first: 1,
+    commands: [{ start: { name: 'tab' } }],
+  }
+  const post = (isLast: boolean) =>
+    fetch(`${url}lyre/post`, {
+      method: 'POST',
+      headers: { authorization: 'Bearer none' },
+      body: JSON.stringify({ ...tab, isLast }),
+    })
+  await eventually('the tab enters', async () => {
+    // Each post keeps the tab awake.
+    await (await post(false)).text()
+    return theirs.heard.items.some(({ name }) => name === 'tab')
+  })
+  const { uuid } = await theirs.next('enter', { name: 'tab' })
+  await post(true)
+  t.match(await theirs.next('exit'), { uuid })
 })
