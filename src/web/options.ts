@@ -1,5 +1,6 @@
 // The options of a web server, and what a program gets for them.
 
+import { isIPv6 } from 'node:net'
 import { UsageError } from '../errors.ts'
 
 /** Where a page is served, and to whom. */
@@ -43,6 +44,8 @@ export interface WebServer {
 }
 
 const isText = (value: unknown): value is string => typeof value === 'string' && value !== ''
+const isName = (value: unknown): boolean =>
+  isText(value) && (isIPv6(value) || !/\/|:\d*$/.test(value))
 const isUpTo = (max: number, value: unknown): boolean =>
   Number.isInteger(value) && Number(value) >= 0 && Number(value) <= max
 
@@ -53,7 +56,10 @@ const RULES: Readonly<Record<keyof WebOptions, readonly [string, (value: unknown
     '16 to 128 letters, digits, - and _',
     (value) => isText(value) && /^[\w-]{16,128}$/.test(value),
   ],
-  aliases: ['a list of names', (value) => Array.isArray(value) && value.every(isText)],
+  aliases: [
+    'a list of names or addresses, without a scheme or a port',
+    (value) => Array.isArray(value) && value.every(isName),
+  ],
   inTheClear: ['true or false', (value) => typeof value === 'boolean'],
   app: ['the path of a page or a folder', isText],
   room: ['the name of a group', isText],

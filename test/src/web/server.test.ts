@@ -108,6 +108,8 @@ t.test('a server that cannot open says why, and one that can ends with its node'
   const { lyre, server } = await start(t)
   await t.rejects(serveWeb(lyre, { port: server.port }), { name: 'NetworkError' })
   await t.rejects(serveWeb(lyre, { token: 'short' }), /token has to be 16/)
+  for (const alias of ['http://box.test', 'box.test:8080'])
+    await t.rejects(serveWeb(lyre, { port: 0, aliases: [alias] }), /without a scheme or a port/)
   await t.rejects(serveWeb(lyre, { prot: 1 }), /no option prot/)
   await t.rejects(serveWeb(lyre, { app: t.testdir() }), /there is no page/)
   await lyre.stop()
