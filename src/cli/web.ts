@@ -1,5 +1,6 @@
 // `lyre web`: serves a page that shows the network, and lets browsers take part.
 
+import type { Lyre } from '../index.ts'
 import { serveWeb, type WebServer } from '../web/index.ts'
 import type { Verb } from './environment.ts'
 import type { HttpPlace } from './exporter.ts'
@@ -63,7 +64,7 @@ function web(settings: WebSettings, surroundings: Surroundings): Promise<number>
     const place = { host, port: listen?.port, aliases, token, inTheClear }
     const server = await serveWeb(lyre, { ...place, app, peersMax, room: group?.[0] })
     try {
-      if (group === undefined) lyre.on('join', (event) => follow(lyre, event.group))
+      if (group === undefined) lyre.on('join', (event) => followOrMakeRoom(lyre, event.group))
       lyre.on('warning', (warning) => warning.afterGoodbye || say(warningLines(warning).join('\n')))
       await lyre.start({ signal })
       tell({ event: 'web', time: Date.now(), url: server.url, joinUrl: server.joinUrl })
@@ -75,6 +76,15 @@ function web(settings: WebSettings, surroundings: Surroundings): Promise<number>
       await server.close()
     }
   })
+}
+
+/** A node can be in a limited number of groups. At the limit, it leaves those without peers. */
+function followOrMakeRoom(lyre: Lyre, group: string): void {
+  follow(lyre, group)
+  const own = lyre.ownGroups()
+  if (own.includes(group)) return
+  for (const each of own) if (lyre.peersInGroup(each).length === 0) lyre.leave(each)
+  follow(lyre, group)
 }
 
 function describe({ url, joinUrl, code }: WebServer, hasApp: boolean): string[] {

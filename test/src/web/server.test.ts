@@ -9,7 +9,7 @@ import { FILES } from '#built'
 import { createNetworkKey } from '../../../src/index.ts'
 import { serveWeb } from '../../../src/web/index.ts'
 import { callCommand, network } from '../../support/command.ts'
-import { createNodes } from '../../support/nodes.ts'
+import { createNodes, freePort } from '../../support/nodes.ts'
 
 const POST = JSON.stringify({ tab: 'a'.repeat(16), isNew: true, seen: 0, first: 1, commands: [] })
 /** The server takes this spelling of loopback for an address in a LAN. */
@@ -123,4 +123,18 @@ t.test('lyre web prints a code and a link, until Ctrl-C', async (t) => {
   t.match(await ask(url, '/lyre.js'), { status: 200 })
   web.process.kill('SIGINT')
   t.equal(await web.exited, 0)
+})
+
+t.test('lyre web follows a new group after many others have come and gone', async (t) => {
+  const beaconPort = await freePort()
+  const [{ lyre }] = await createNodes(t, ['ada'], { beaconPort })
+  callCommand(t, ['web', '--listen', '0', '--interface', '127.0.0.1', '--port', String(beaconPort)])
+  await lyre.waitForPeers(1)
+  for (let job = 0; job < 5_000; job++) {
+    lyre.join(`job ${job}`)
+    lyre.leave(`job ${job}`)
+    await lyre.drained()
+  }
+  lyre.join('HALL')
+  await t.resolves(lyre.waitForPeers(1, { group: 'HALL', timeoutMs: 20_000 }))
 })
