@@ -85,7 +85,7 @@ export class ChatSession {
   }
 
   #follow(lyre: BrowserLyre): void {
-    const joinedAt = Date.now()
+    let joinedAt = Date.now()
     const notice = (peer: Peer, what: string): void => {
       const isNews = Date.now() - joinedAt > MEETING_MS && isReader(peer)
       if (isNews) this.#add({ kind: 'notice', who: label(peer.name), text: what })
@@ -94,11 +94,14 @@ export class ChatSession {
     lyre.on('whisper', ({ peer, content }) => this.#hear(peer, 'only to you', content))
     lyre.on('join', ({ peer, group }) => group === this.room && notice(peer, 'joined'))
     lyre.on('leave', ({ peer, group }) => group === this.room && notice(peer, 'left'))
-    lyre.on(
-      'exit',
-      ({ peer, cause }) =>
-        cause !== 'stop' && peer.groups.includes(this.room) && notice(peer, 'left'),
-    )
+    lyre.on('exit', ({ peer, cause }) => {
+      if (cause === 'stop') return
+      // A tab that was away loses all peers in one turn, even its server. Their exits are no news.
+      if (lyre.peers().length === 0) {
+        joinedAt = Date.now()
+        this.#add({ kind: 'notice', text: 'The connection was lost. You may have missed messages' })
+      } else if (peer.groups.includes(this.room)) queueMicrotask(() => notice(peer, 'left'))
+    })
     lyre.on('connection', ({ refusal = '' }) => this.#change({ error: refusal }))
     lyre.on('stop', () => this.#change({ lyre: undefined, partner: undefined }))
   }
@@ -118,10 +121,11 @@ export class ChatSession {
   }
 
   #change(changes: Partial<ChatSession>): void {
-    const { lyre, room } = Object.assign(this, changes)
-    remembered((storage) =>
-      storage.setItem('lyre-chat', JSON.stringify(lyre ? [lyre.name, room] : [])),
-    )
+    const { lyre, room, isJoining } = Object.assign(this, changes)
+    if (!isJoining)
+      remembered((storage) =>
+        storage.setItem('lyre-chat', JSON.stringify(lyre ? [lyre.name, room] : [])),
+      )
     this.#update()
   }
 }
