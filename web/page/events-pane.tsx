@@ -1,7 +1,7 @@
 // The list of events, the latest first.
 
 import type { VNode } from 'preact'
-import { useState } from 'preact/hooks'
+import { useLayoutEffect, useState } from 'preact/hooks'
 import type { SceneEvent } from '../../src/web/shared/scene.ts'
 import { IconButton, type PaneProps, Scroller } from './parts.tsx'
 import { clockTime, label, plain, runTime } from './words.ts'
@@ -9,6 +9,7 @@ import { clockTime, label, plain, runTime } from './words.ts'
 export function EventsPane({ viewer, scene }: PaneProps): VNode {
   const [held, setHeld] = useState<readonly SceneEvent[]>()
   const { withMessages, node, group } = viewer
+  useLayoutEffect(() => setHeld(undefined), [node, group])
   const events = (held ?? scene.events).filter(({ kind }) => withMessages || kind !== 'message')
   const subject =
     node === undefined ? group : (scene.nodes.find(({ id }) => id === node)?.name ?? 'one node')

@@ -7,6 +7,8 @@ import { Painter, type Point, type Stroke } from './painter.ts'
 
 const PULSE_MS = 1_100
 const QUOTE_MS = 3_000
+/** Events this long before the end of the timeline are not shown as they travel. */
+const STALE_MS = 6_000
 const PULSES_MAX = 12
 const QUOTES_MAX = 2
 /** With more nodes, only those that matter have a name. */
@@ -29,6 +31,7 @@ export class Graph {
   #focus: Focus = {}
   #pointed: string | undefined
   #pulses: { readonly event: SceneEvent; readonly begunAt: number }[] = []
+  #lastId: number | undefined
   #isDue = false
 
   constructor(canvas: HTMLCanvasElement, choose: (node: string | undefined) => void) {
@@ -46,14 +49,11 @@ export class Graph {
   }
 
   show(scene: Scene, focus: Focus): void {
-    const lastId = this.#scene?.events[0]?.id ?? Number.POSITIVE_INFINITY
     const begunAt = performance.now()
     this.#pulses = this.#pulses.filter(
       (pulse) => begunAt - pulse.begunAt < (pulse.event.quote ? QUOTE_MS : PULSE_MS),
     )
-    const news = scene.events
-      .filter(({ id }) => id > lastId)
-      .slice(0, PULSES_MAX - this.#pulses.length)
+    const news = this.#takeNews(scene).slice(0, PULSES_MAX - this.#pulses.length)
     this.#pulses.unshift(...news.map((event) => ({ event, begunAt })))
     this.#scene = scene
     this.#focus = focus
@@ -61,6 +61,13 @@ export class Graph {
     if (clientHeight === 0) return
     this.#layout.arrange(scene, focus.group, clientWidth / clientHeight)
     this.#drawSoon()
+  }
+
+  /** A change of the filter also brings old events into a scene. Only a run can go back in time. */
+  #takeNews({ events, run, timeline }: Scene): SceneEvent[] {
+    const lastId = this.#lastId ?? Number.POSITIVE_INFINITY
+    this.#lastId = run ? events[0]?.id : Math.max(this.#lastId ?? 0, events[0]?.id ?? 0)
+    return events.filter(({ id, at }) => id > lastId && (run || timeline.toAt - at < STALE_MS))
   }
 
   #nodeAt({ offsetX, offsetY }: MouseEvent): string | undefined {

@@ -1,0 +1,36 @@
+/** The events on the page, when a person chooses a node. */
+
+import t from 'tap'
+import { openSite, shows } from '../support/browser.ts'
+
+t.test('a held list follows the choice of a node', async (t) => {
+  const { ada, server, open } = await openSite(t)
+  ada.lyre.join('HALL')
+  const page = await open(server.url)
+  await shows(page, 'Events', 'ada joined HALL')
+  await page.getByRole('button', { name: 'Hold the list' }).click()
+  await page.getByRole('button', { name: /^host/ }).click()
+  await t.resolves(shows(page, 'Events', /Only host.*Nothing has happened/))
+})
+
+t.test('the map does not show an old message again when a choice ends', async (t) => {
+  const { host, ada, server, open } = await openSite(t)
+  host.lyre.join('HALL')
+  await ada.next('join', 'host')
+  ada.lyre.whisper(host.lyre.uuid, 'older')
+  ada.lyre.shout('HALL', 'old')
+  await host.next('shout', 'ada')
+  const page = await open(server.url)
+  await page.locator('.events q').waitFor()
+  await page.evaluate(
+    'drawn = new Set(); void (CanvasRenderingContext2D.prototype.fillText = (text) => drawn.add(text))',
+  )
+  await page.getByRole('button', { name: /^host/ }).click()
+  await page.locator('.events q').waitFor({ state: 'detached' })
+  await page.evaluate(() => new Promise((resolve) => setTimeout(resolve, 300)))
+  await page.keyboard.press('Escape')
+  await page.locator('.events q').waitFor()
+  ada.lyre.shout('HALL', 'new')
+  await page.waitForFunction(() => drawn.has('new'))
+  t.notOk(await page.evaluate(() => drawn.has('old')))
+})
