@@ -91,14 +91,17 @@ export class Layout {
     if (this.isMoving) this.#forces.tick(isAtOnce ? 150 : 1)
     const spots = [...this.spots.values()]
     const [across, down] = [extentOf(spots.map(({ x }) => x)), extentOf(spots.map(({ y }) => y))]
+    // Few nodes are drawn large, and need more room at the edge.
+    const margin = spots.length > 8 ? Math.min(90, height / 4) : 90
     const [wide, high] = [
       Math.max(1, width - 70 - width / 12) / across.size,
-      Math.max(1, height - 90) / down.size,
+      Math.max(1, height - margin) / down.size,
     ]
     const scale = Math.min(wide, high, 1.9)
+    const widening = Math.max(1.25, width / height / 1.5)
     this.radius = Math.max(3, Math.min(15, 10 * scale))
     for (const spot of spots) {
-      spot.left = width / 2 + (spot.x - across.middle) * Math.min(wide, 1.25 * scale)
+      spot.left = width / 2 + (spot.x - across.middle) * Math.min(wide, widening * scale)
       spot.top = height / 2 - 4 + (spot.y - down.middle) * Math.min(high, 1.25 * scale)
     }
   }
