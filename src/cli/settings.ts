@@ -262,9 +262,15 @@ export function parsePorts(text: string): { readonly from: number; readonly to: 
   )
 }
 
-/** The address of an HTTP server. */
+/** The address of an HTTP server. The host is loopback unless the text names one. */
 export function parsePlace(text: string): HttpPlace {
-  const [, bracketed, host = bracketed ?? '127.0.0.1', digits = ''] =
+  const { host = '127.0.0.1', port } = parseHostAndPort(text)
+  return { host, port }
+}
+
+/** Parses `[HOST:]PORT`. */
+export function parseHostAndPort(text: string): { host: string | undefined; port: number } {
+  const [, bracketed, host = bracketed, digits = ''] =
     /^(?:(?:\[([0-9a-f:.%]+)\]|([^:[\]]+)):)?(\d{1,5})$/i.exec(text) ?? []
   const port = Number(digits)
   if (digits !== '' && port <= 65_535) return { host, port }

@@ -137,6 +137,7 @@ class SimRunner {
   #page: RunServer | undefined
 
   constructor(settings: SimSettings, { output, errors, signal, file }: Surroundings) {
+    if (settings.listen && !settings.web) throw new UsageError('--listen needs --web')
     this.#file = file
     const { trace, traceZre, log, json = false } = settings
     this.#settings = settings

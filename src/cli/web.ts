@@ -3,14 +3,13 @@
 import type { Lyre } from '../index.ts'
 import { serveWeb, type WebServer } from '../web/index.ts'
 import type { Verb } from './environment.ts'
-import type { HttpPlace } from './exporter.ts'
 import { defaultName } from './person.ts'
 import {
   integer,
   listed,
   type NodeSettings,
+  parseHostAndPort,
   parsePath,
-  parsePlace,
   withGroups,
   withJson,
   withName,
@@ -19,12 +18,13 @@ import {
 import type { Surroundings } from './surroundings.ts'
 import { isColoured } from './terminal.ts'
 import { follow, visit } from './visit.ts'
+import { isVisitor } from './visitors.ts'
 import { warningLines } from './words.ts'
 
 /** The flags of `lyre web`. */
 interface WebSettings extends NodeSettings {
   readonly lan?: true
-  readonly listen?: HttpPlace
+  readonly listen?: ReturnType<typeof parseHostAndPort>
   readonly app?: string
   readonly token?: string
   readonly alias?: readonly string[]
@@ -35,7 +35,11 @@ interface WebSettings extends NodeSettings {
 export function declare(verb: Verb): void {
   verb
     .option('--lan', 'let phones and other machines open the page')
-    .option('--listen <place>', '[HOST:]PORT of the page (default 127.0.0.1:5680)', parsePlace)
+    .option(
+      '--listen <place>',
+      '[HOST:]PORT of the page (default 127.0.0.1:5680)',
+      parseHostAndPort,
+    )
     .option('--app <path>', 'also serve a page or a folder of your own, at /app/', parsePath)
     .option('--token <secret>', 'the secret in the link (default random)')
     .option('--alias <name>', 'another name under which browsers reach this machine', listed)
@@ -59,7 +63,7 @@ Examples:
 function web(settings: WebSettings, surroundings: Surroundings): Promise<number> {
   const { name = defaultName('web'), lan, listen, group, alias: aliases } = settings
   const { app, token, peersMax, inTheClear } = settings
-  const host = lan && (listen?.host ?? '127.0.0.1') === '127.0.0.1' ? '0.0.0.0' : listen?.host
+  const host = listen?.host ?? (lan && '0.0.0.0')
   return visit({ ...settings, name }, surroundings, async ({ lyre, signal, output, say, tell }) => {
     const place = { host, port: listen?.port, aliases, token, inTheClear }
     const server = await serveWeb(lyre, { ...place, app, peersMax, room: group?.[0] })
@@ -69,7 +73,7 @@ function web(settings: WebSettings, surroundings: Surroundings): Promise<number>
       await lyre.start({ signal })
       tell({ event: 'web', time: Date.now(), url: server.url, joinUrl: server.joinUrl })
       // say() would break the lines of links and of the code.
-      if (!settings.json) output.write(`${describe(server, app !== undefined).join('\n')}\n`)
+      if (!settings.json) output.write(`${describe(server, settings).join('\n')}\n`)
       if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
       return 0
     } finally {
@@ -78,17 +82,22 @@ function web(settings: WebSettings, surroundings: Surroundings): Promise<number>
   })
 }
 
-/** A node can be in a limited number of groups. At the limit, it leaves those without peers. */
+/** A node can be in a limited number of groups. At the limit, it leaves those that have only visitors. */
 function followOrMakeRoom(lyre: Lyre, group: string): void {
   follow(lyre, group)
   const own = lyre.ownGroups()
   if (own.includes(group)) return
-  for (const each of own) if (lyre.peersInGroup(each).length === 0) lyre.leave(each)
+  for (const each of own) if (lyre.peersInGroup(each).every(isVisitor)) lyre.leave(each)
   follow(lyre, group)
 }
 
-function describe({ url, joinUrl, code }: WebServer, hasApp: boolean): string[] {
-  const links = [`the network is at ${url}`, ...(hasApp ? [`your page is at ${joinUrl}`] : [])]
+function describe({ url, joinUrl, code }: WebServer, { app, lan }: WebSettings): string[] {
+  const links = [`the network is at ${url}`, ...(app ? [`your page is at ${joinUrl}`] : [])]
+  if (lan && (code === undefined || url.startsWith('http://127.')))
+    return [
+      ...links,
+      'phones cannot reach this address: check the network and --listen. Ctrl-C ends this',
+    ]
   if (code === undefined)
     return [...links, 'only this machine can open it; --lan lets phones in. Ctrl-C ends this']
   return [...drawCode(code), ...links, 'scan the code with a phone to join. Ctrl-C ends this']

@@ -8,7 +8,7 @@ import t from 'tap'
 import { FILES } from '#built'
 import { createNetworkKey } from '../../../src/index.ts'
 import { serveWeb } from '../../../src/web/index.ts'
-import { callCommand, network } from '../../support/command.ts'
+import { callCommand, network, run } from '../../support/command.ts'
 import { createNodes, freePort } from '../../support/nodes.ts'
 
 const POST = JSON.stringify({ tab: 'a'.repeat(16), isNew: true, seen: 0, first: 1, commands: [] })
@@ -137,4 +137,17 @@ t.test('lyre web follows a new group after many others have come and gone', asyn
   }
   lyre.join('HALL')
   await t.resolves(lyre.waitForPeers(1, { group: 'HALL', timeoutMs: 20_000 }))
+})
+
+t.test('--lan does not widen the host that --listen names', async (t) => {
+  const web = callCommand(t, ['web', '--lan', '--listen', '127.0.0.1:0', ...(await network())])
+  t.match(await web.next('the network is at'), /127\.0\.0\.1:\d+\/$/)
+  await t.resolves(web.next('phones cannot reach'))
+})
+
+t.test('lyre sim refuses --listen without --web', async (t) => {
+  t.match(await run(t, 'sim', '--listen', '0', '--nodes', '2', '--minutes', '1'), {
+    code: 2,
+    errors: /--listen needs --web/,
+  })
 })
