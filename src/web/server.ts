@@ -60,7 +60,11 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
     clock,
     lyre,
     peersMax,
-    scene: (query) => ({ ...subject.scene(query), invitation: invite(), room }),
+    scene: (query) => ({
+      ...subject.scene(query),
+      invitation: invite(),
+      room: lyre && peersMax > 0 ? room : null,
+    }),
   })
   const site = { tabs, token, app, names: [host, ...aliases] }
   server.on('request', (request, response) => void answer(site, request, response))

@@ -33,3 +33,26 @@ t.test('a tab that was away says so, and not that the others left', async (t) =>
   t.match(notices.at(-1), 'You may have missed messages')
   t.notMatch(notices.join(), 'left')
 })
+
+t.test('a line to a node that has left is marked as not sent', async (t) => {
+  const { ada, server, open } = await openSite(t)
+  const page = await open(server.url)
+  await type(page, 'Your name', 'bob')
+  await ada.next('enter', 'bob')
+  await page.getByRole('button', { name: /^ada/ }).click()
+  await page.getByRole('button', { name: 'Write to it' }).click()
+  await ada.lyre.stop()
+  await shows(page, 'Events', 'ada left')
+  await type(page, 'Message', 'still there?')
+  await t.resolves(shows(page, 'Chat', 'Not sent: ada is not here'))
+})
+
+t.test('a page that takes no peers offers no chat', async (t) => {
+  const { server, open } = await openSite(t, { peersMax: 0 })
+  const page = await open(`${server.url}?chat`)
+  await shows(page, 'Nodes', 'ada')
+  t.equal(await page.getByRole('textbox').count(), 0)
+  await page.setViewportSize({ width: 390, height: 780 })
+  await shows(page, 'Map', 'All groups')
+  t.same(await page.locator('nav button').allTextContents(), ['Map', 'Nodes', 'Events'])
+})

@@ -8,8 +8,10 @@ import { clockTime, groupsOf, label } from './words.ts'
 
 const ROOMS_MAX = 100
 
-export function ChatPane(props: PaneProps): VNode {
-  const { chat, scene } = props
+type ChatProps = PaneProps & { readonly firstRoom: string }
+
+export function ChatPane(props: ChatProps): VNode {
+  const { chat, firstRoom } = props
   const { lyre, partner, room } = chat
   const field = useRef<HTMLInputElement>(null)
   const submit = (event: Event): void => {
@@ -19,7 +21,7 @@ export function ChatPane(props: PaneProps): VNode {
     input.focus()
     if (typed === '' || chat.isJoining) return
     input.value = ''
-    void (chat.lyre ? chat.say(typed) : chat.join(typed, scene.room))
+    void (chat.lyre ? chat.say(typed) : chat.join(typed, firstRoom))
     document.querySelector('.conversation')?.scrollTo(0, 0)
   }
   return (
@@ -75,10 +77,10 @@ export function ChatPane(props: PaneProps): VNode {
   )
 }
 
-function Rooms({ chat, scene }: PaneProps): VNode {
+function Rooms({ chat, scene, firstRoom }: ChatProps): VNode {
   const { partner, room } = chat
   const rooms = new Set([
-    scene.room,
+    firstRoom,
     ...groupsOf(scene.nodes, ROOMS_MAX).map(([name]) => name),
     room,
   ])

@@ -77,7 +77,10 @@ export class ChatSession {
       const receivers = lyre
         ?.peers()
         .filter(({ uuid, groups }) => (partner ? uuid === partner.uuid : groups.includes(room)))
-      line.problem = count && receivers?.some(isReader) ? '' : 'No one is there to read it'
+      // A node that returns under the same name may be another person.
+      if (partner && !count)
+        line.problem = `Not sent: ${label(partner.name)} is not here. If it returns, choose it again`
+      else line.problem = count && receivers?.some(isReader) ? '' : 'No one is there to read it'
     } catch (error) {
       line.problem = `May not have arrived: ${(error as Error).message}`
     }

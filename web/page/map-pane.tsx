@@ -55,8 +55,8 @@ export function MapPane(props: PaneProps): VNode {
         />
         {!scene.run && scene.nodes.length === 1 && (
           <p class="alone">
-            No other node is here yet. Join the chat, or start <code>lyre chat</code> on any machine
-            nearby.
+            No other node is here yet. {scene.room === null ? 'Start' : 'Join the chat, or start'}{' '}
+            <code>lyre chat</code> on any machine nearby.
           </p>
         )}
       </div>
@@ -85,13 +85,19 @@ function Legend({ scene: { run } }: PaneProps): VNode {
       )}
       {!run && (
         <li>
+          <Dot kind="host" />
+          this page
+        </li>
+      )}
+      {!run && (
+        <li>
           <span class="line member" />
           in a group
         </li>
       )}
       <li>
         <span class="line" />
-        {run ? 'connected' : 'seen from here'}
+        {run ? 'connected' : 'seen by this page'}
       </li>
       {run && (
         <li>

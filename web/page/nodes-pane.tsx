@@ -114,7 +114,7 @@ function Details({ viewer, chat, scene }: PaneProps): VNode {
       <Scroller name="Details" class="details">
         <p>
           <Dot kind={kind} condition={condition} /> {CONDITIONS[condition]}
-          {!scene.run && condition !== 'gone' && id !== chat.lyre?.uuid && (
+          {scene.room !== null && condition !== 'gone' && id !== chat.lyre?.uuid && (
             <button type="button" onClick={whisper}>
               Write to it
             </button>

@@ -19,7 +19,7 @@ const PANES: Readonly<Record<Pane, string>> = {
 }
 
 export function Page({ viewer, chat }: Omit<PaneProps, 'scene'>): VNode {
-  const { scene, refusal, isConnected, pane } = viewer
+  const { scene, refusal, isConnected } = viewer
   if (scene === undefined || refusal !== undefined) {
     return (
       <main class="waiting">
@@ -32,6 +32,9 @@ export function Page({ viewer, chat }: Omit<PaneProps, 'scene'>): VNode {
     )
   }
   const props = { viewer, chat, scene }
+  const { room } = scene
+  const panes = (Object.keys(PANES) as Pane[]).filter((each) => each !== 'chat' || room !== null)
+  const pane = panes.includes(viewer.pane) ? viewer.pane : 'map'
   if (pane === 'chat') chat.unread = 0
   return (
     <>
@@ -43,25 +46,23 @@ export function Page({ viewer, chat }: Omit<PaneProps, 'scene'>): VNode {
         <TimePane {...props} />
         <NodesPane {...props} />
         <EventsPane {...props} />
-        {!scene.run && <ChatPane {...props} />}
+        {room !== null && <ChatPane {...props} firstRoom={room} />}
       </main>
       <nav aria-label="Views">
-        {(Object.keys(PANES) as Pane[])
-          .filter((each) => each !== 'chat' || !scene.run)
-          .map((each) => (
-            <button
-              key={each}
-              type="button"
-              aria-current={each === pane}
-              onClick={() => viewer.change({ pane: each })}
-            >
-              <Icon name={each} />
-              {PANES[each]}
-              {each === 'chat' && chat.unread > 0 && (
-                <span class="badge">{Math.min(99, chat.unread)}</span>
-              )}
-            </button>
-          ))}
+        {panes.map((each) => (
+          <button
+            key={each}
+            type="button"
+            aria-current={each === pane}
+            onClick={() => viewer.change({ pane: each })}
+          >
+            <Icon name={each} />
+            {PANES[each]}
+            {each === 'chat' && chat.unread > 0 && (
+              <span class="badge">{Math.min(99, chat.unread)}</span>
+            )}
+          </button>
+        ))}
       </nav>
     </>
   )

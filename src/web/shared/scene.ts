@@ -103,8 +103,8 @@ export interface Invitation {
 export interface PageFacts {
   /** Null if only this machine can open the page. */
   readonly invitation: Invitation | null
-  /** The group in which the chat begins. */
-  readonly room: string
+  /** The group in which the chat begins. Null if tabs cannot be peers. */
+  readonly room: string | null
 }
 
 /** Whether an event is about the chosen node, or else about the chosen group. @param members the ids in that group. */
