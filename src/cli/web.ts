@@ -1,6 +1,6 @@
 // `lyre web`: serves a page that shows the network, and lets browsers take part.
 
-import type { Lyre } from '../index.ts'
+import type { Lyre, Peer } from '../index.ts'
 import { serveWeb, type WebServer } from '../web/index.ts'
 import type { Verb } from './environment.ts'
 import { defaultName } from './person.ts'
@@ -68,7 +68,8 @@ function web(settings: WebSettings, surroundings: Surroundings): Promise<number>
     const place = { host, port: listen?.port, aliases, token, inTheClear }
     const server = await serveWeb(lyre, { ...place, app, peersMax, room: group?.[0] })
     try {
-      if (group === undefined) lyre.on('join', (event) => followOrMakeRoom(lyre, event.group))
+      if (group === undefined)
+        lyre.on('join', (event) => followOrMakeRoom(lyre, event.peer, event.group))
       lyre.on('warning', (warning) => warning.afterGoodbye || say(warningLines(warning).join('\n')))
       await lyre.start({ signal })
       tell({ event: 'web', time: Date.now(), url: server.url, joinUrl: server.joinUrl })
@@ -83,7 +84,9 @@ function web(settings: WebSettings, surroundings: Surroundings): Promise<number>
 }
 
 /** A node can be in a limited number of groups. At the limit, it leaves those that have only visitors. */
-function followOrMakeRoom(lyre: Lyre, group: string): void {
+function followOrMakeRoom(lyre: Lyre, peer: Peer, group: string): void {
+  // Two nodes that followed each other would join and leave without end.
+  if (isVisitor(peer)) return
   follow(lyre, group)
   const own = lyre.ownGroups()
   if (own.includes(group)) return

@@ -151,3 +151,18 @@ t.test('lyre sim refuses --listen without --web', async (t) => {
     errors: /--listen needs --web/,
   })
 })
+
+t.test('lyre web does not follow another visitor into a group', async (t) => {
+  const beaconPort = await freePort()
+  const [ada] = await createNodes(t, ['ada'], { beaconPort })
+  const headers = { 'lyre-visitor': 'yes' }
+  const [{ lyre: visitor }] = await createNodes(t, ['visitor'], { beaconPort, headers })
+  visitor.join('EMPTY')
+  const flags = ['--interface', '127.0.0.1', '--port', String(beaconPort)]
+  const web = callCommand(t, ['web', '--name', 'web', '--listen', '0', ...flags])
+  await web.next('the network is at')
+  await visitor.waitForPeers(2)
+  ada.lyre.join('HALL')
+  const [peer] = await ada.lyre.waitForPeers(1, { group: 'HALL' })
+  t.same(peer.groups, ['HALL'])
+})
