@@ -8,7 +8,6 @@ import {
   createPrivateKey,
   createPublicKey,
   diffieHellman,
-  generateKeyPairSync,
   getCiphers,
   type JsonWebKey,
   type KeyObject,
@@ -95,12 +94,9 @@ const record: Cipher = {
 /** The form in which Node.js uses our secret keys. To make it from the bytes takes longer than using it. */
 const privateKeys = new WeakMap<Uint8Array, KeyObject>()
 
+/** Not generateKeyPairSync(): on Node.js 20, a garbage collection during the export of such a key freezes the process. */
 function createKeyPair(): KeyPair {
-  const { privateKey } = generateKeyPairSync('x25519')
-  const { x = '', d = '' } = privateKey.export({ format: 'jwk' })
-  const secretKey = fromBase64(d)
-  privateKeys.set(secretKey, privateKey)
-  return { publicKey: fromBase64(x), secretKey }
+  return keyPairOf(randomFillSync(new Uint8Array(32)))
 }
 
 function keyPairOf(given: Uint8Array): KeyPair {

@@ -1,5 +1,6 @@
 /** The system's ciphers give the same bytes as another implementation, and the sessions of libzmq. */
 
+import { spawnSync } from 'node:child_process'
 import t from 'tap'
 import { loadCiphers } from '../../../src/system/ciphers.ts'
 import { testCiphers } from '../../support/ciphers.ts'
@@ -37,3 +38,26 @@ t.test('boxes, records and hashes are the same', async (t) => {
   }
   t.same(ciphers.prove(pattern(32), pattern(9)), testCiphers.prove(pattern(32), pattern(9)))
 })
+
+t.test(
+  'a garbage collection during the export of a new key does not freeze the process',
+  async (t) => {
+    // Node.js sets `crv` on the object that it exports to, while it holds the lock of the key.
+    const program = `
+    const { loadCiphers } = await import('${new URL('../../../src/system/ciphers.ts', import.meta.url)}')
+    const ciphers = await loadCiphers()
+    Object.defineProperty(Object.prototype, 'crv', {
+      set(value) {
+        gc()
+        Object.defineProperty(this, 'crv', { value, enumerable: true })
+      },
+    })
+    for (let count = 0; count < 3; count++) ciphers.createKeyPair()`
+    const flags = ['--expose-gc', '--import=tsx', '--input-type=module', '--eval', program]
+    const { status } = spawnSync(process.execPath, flags, {
+      timeout: 120_000,
+      killSignal: 'SIGKILL',
+    })
+    t.equal(status, 0)
+  },
+)
