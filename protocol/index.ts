@@ -119,6 +119,13 @@ export {
   parseLocation,
 } from './codecs/gossip.ts'
 export {
+  JSON_BYTES_MAX,
+  JSON_DEPTH_MAX,
+  type JsonSize,
+  jsonExcess,
+  measureJson,
+} from './codecs/json-size.ts'
+export {
   collectorOf,
   decodeLog,
   decodeSource,

@@ -32,7 +32,7 @@ import { Values } from '../services/values/values.ts'
 import { type Content, type ContentLimits, framesOf } from './content.ts'
 import { EventStream, type LyreEvent, type OverrunEvent } from './events.ts'
 import { lendClock, type NodeClock } from './node-clock.ts'
-import type { LyreOptions } from './options.ts'
+import type { LyreLimits, LyreOptions } from './options.ts'
 import { origins } from './origins.ts'
 import { Pump } from './pump.ts'
 import { checkLogLevel, resolveOptions, type Settings } from './settings.ts'
@@ -124,6 +124,11 @@ export class Lyre extends ValueNode {
   /** An id that stays the same over all starts with the same `state` folder: 32 hexadecimal digits. Undefined without `state`. */
   get stableId(): string | undefined {
     return this.#identity?.id
+  }
+
+  /** The option `limits`, with all defaults. Libraries on this node keep to them. */
+  get limits(): LyreLimits {
+    return { ...this.#settings.limits }
   }
 
   /** The endpoint that peers connect to, `tcp://HOST:PORT`. Undefined unless started. */

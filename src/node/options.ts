@@ -231,4 +231,9 @@ export interface LyreLimits {
   readonly eventsMax: number
   /** Bytes of memory of these events, about, for each stream. Default: 33,554,432 (32 MiB). */
   readonly eventBytesMax: number
+  /**
+   * Bytes of JSON in the arguments or the result of one call. Binary data in them does not count. The JSON may have one value for
+   * each 16 of these bytes. Default: 16,777,216 (16 MiB, and 1,048,576 values).
+   */
+  readonly jsonBytesMax: number
 }

@@ -60,6 +60,7 @@ t.test('each option has its documented default', async (t) => {
       logBytesMax: 1_048_576,
       eventsMax: 10_000,
       eventBytesMax: 33_554_432,
+      jsonBytesMax: 16_777_216,
     },
   })
 })
