@@ -1,6 +1,7 @@
 // The answers to commands that list something: rooms, people, and the own node.
 
 import type { Lyre, Peer } from '../index.ts'
+import type { Outcome } from './deliveries.ts'
 import type { Presence } from './presence.ts'
 import type { Rooms } from './rooms.ts'
 import { isVisitor } from './visitors.ts'
@@ -88,17 +89,7 @@ function listed(names: readonly string[]): string {
 }
 
 /** Says whether the messages of a program have arrived. */
-export function describeOutcome({
-  sent,
-  unheard,
-  lost,
-}: {
-  readonly sent: number
-  /** Messages that nobody received. */
-  readonly unheard: number
-  /** Messages to single peers that may not have arrived. */
-  readonly lost: number
-}): string {
+export function describeOutcome({ sent, unheard, lost }: Outcome): string {
   const messages = sent === 1 ? 'your message' : `your ${sent} messages`
   if (unheard === sent) return `${messages} reached nobody`
   if (unheard > 0) return `${unheard} of ${messages} reached nobody`

@@ -1,8 +1,9 @@
 // `lyre chat`: a node and a terminal, from start to end. conversation.ts has the lines in between.
 
 import { createLyre, type Lyre, TimeoutError } from '../index.ts'
-import { companyOf, describeOutcome } from './answers.ts'
+import { describeOutcome } from './answers.ts'
 import { type ChatEvent, Conversation } from './conversation.ts'
+import { unreadCounts } from './deliveries.ts'
 import { serveMetrics } from './exporter.ts'
 import { History } from './history.ts'
 import { defaultName, withIdentity } from './person.ts'
@@ -226,8 +227,8 @@ class Chat {
 
   async #awaitCompany(): Promise<void> {
     const lyre = this.#lyre
-    const [group] = this.#options.groups
-    const poll = () => (companyOf(lyre, group).length > 0 ? true : undefined)
+    const [group = ''] = this.#options.groups
+    const poll = () => (lyre.peersInGroup(group).length > 0 ? true : undefined)
     const { signal } = this.#left
     try {
       await find(lyre, { signal, timeoutMs: COMPANY_TIMEOUT_MS, poll })
@@ -239,23 +240,15 @@ class Chat {
   /** Waits until others have read our messages. @returns whether somebody got each message. */
   async #reportOutcome(): Promise<boolean> {
     const { signal } = this.#options
-    const { sent, unheard } = this.#conversation.counts
-    if (sent === 0) return true
+    const { deliveries } = this.#conversation
+    if (deliveries.outcome.sent === 0) return true
     const deadline = performance.now() + CONFIRM_TIMEOUT_MS
-    while (this.#openCount() > 0 && performance.now() < deadline && !signal.aborted) {
+    const isOpen = () => unreadCounts(this.#lyre).some(([, count]) => count > 0)
+    while (isOpen() && performance.now() < deadline && !signal.aborted) {
       await pause(CONFIRM_INTERVAL_MS, signal).catch(() => undefined)
     }
-    const lost = this.#lyre.diagnostics().messages.lost + this.#openCount()
-    this.#conversation.notice(describeOutcome({ sent, unheard, lost }))
-    return unheard + lost === 0
-  }
-
-  /** How many messages others have not read yet. Some nodes never confirm what they read. */
-  #openCount(): number {
-    const { peers } = this.#lyre.diagnostics()
-    return peers.reduce(
-      (sum, { waiting, unconfirmed, confirms }) => sum + waiting + (confirms ? unconfirmed : 0),
-      0,
-    )
+    for (const [uuid, count] of unreadCounts(this.#lyre)) deliveries.settle(uuid, count)
+    this.#conversation.notice(describeOutcome(deliveries.outcome))
+    return deliveries.isDelivered
   }
 }

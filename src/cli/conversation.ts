@@ -21,6 +21,7 @@ import {
   HELP,
   parseCommand,
 } from './commands.ts'
+import { Deliveries } from './deliveries.ts'
 import type { Completion } from './editor.ts'
 import { Presence } from './presence.ts'
 import { ROOM_LINES_MAX, Rooms } from './rooms.ts'
@@ -50,6 +51,7 @@ export interface ConversationOptions {
 }
 
 export class Conversation {
+  readonly deliveries = new Deliveries()
   readonly #options: ConversationOptions
   readonly #rooms = new Rooms()
   readonly #presence = new Presence()
@@ -64,8 +66,6 @@ export class Conversation {
   readonly #returning = new Map<string, Set<string>>()
   #whisperer: string | undefined
   #namesakeReported = false
-  #sentCount = 0
-  #unheardCount = 0
 
   /** @throws UsageError if the transcript cannot be written. */
   constructor(lyre: Lyre, options: ConversationOptions) {
@@ -89,6 +89,8 @@ export class Conversation {
     this.#lyre = lyre
     this.#words = this.#wordsOf(lyre)
     this.#files.enter(lyre)
+    // Not in handleEvent(), which misses events if the reader is slow.
+    lyre.on('exit', ({ peer, lost }) => this.deliveries.settle(peer.uuid, lost))
     for (const group of lyre.ownGroups()) this.#rooms.add(group)
     const { uuid, name, endpoint, headers } = lyre
     if (this.#options.json) {
@@ -104,11 +106,6 @@ export class Conversation {
   close(): void {
     this.#transcript?.close()
     this.#transcript = undefined
-  }
-
-  /** How many messages were sent, and how many of them nobody received. */
-  get counts(): { readonly sent: number; readonly unheard: number } {
-    return { sent: this.#sentCount, unheard: this.#unheardCount }
   }
 
   /** Shows a line of the command itself. */
@@ -304,16 +301,17 @@ export class Conversation {
   }
 
   #shout(said: string, group = this.#rooms.current): void {
-    this.#sentCount++
     if (group === undefined) {
-      this.#unheardCount++
+      this.deliveries.add([])
       this.notice(NO_GROUP)
       return
     }
+    // Visitors are not announced, but they read messages as all members do.
+    const members = this.#lyre.peersInGroup(group)
     this.#lyre.shout(group, said)
+    this.deliveries.add(members)
     this.#echo(this.#words.own(said, { group }), group)
-    if (companyOf(this.#lyre, group).length > 0) return
-    this.#unheardCount++
+    if (members.length > 0) return
     // A program gets this at its end.
     if (this.#options.interactive) this.notice(`nobody else is in ${clean(group)}`)
   }
@@ -372,10 +370,9 @@ export class Conversation {
   #whisperTo(rest: string, company: string): void {
     const peer = this.#findPeer(rest, { usage: '/whisper NAME TEXT', company })
     if (peer === undefined) {
-      this.#sentCount++
-      this.#unheardCount++
+      this.deliveries.add([])
     } else {
-      const { text } = findAddressees(rest, this.#addressees())
+      const { text } = this.#findAddressees(rest)
       if (text === '') this.notice('type the message, too: /whisper NAME TEXT')
       else this.#whisper(peer, text)
     }
@@ -386,7 +383,7 @@ export class Conversation {
     line: string,
     { usage, company }: { readonly usage: string; readonly company: string },
   ): Peer | undefined {
-    const { peers } = findAddressees(line, this.#addressees())
+    const { peers } = this.#findAddressees(line)
     const [peer, ...others] = peers
     if (others.length > 0) {
       const names = peers.map((each) => this.#words.nameOf(each)).join(', ')
@@ -415,13 +412,13 @@ export class Conversation {
   }
 
   #whisper(peer: Peer, text: string): void {
-    this.#sentCount++
     const name = this.#words.nameOf(peer)
     if (this.#lyre.whisper(peer, text) === 0) {
-      this.#unheardCount++
+      this.deliveries.add([])
       this.notice(`${name} has just left and did not get this`)
       return
     }
+    this.deliveries.add([peer])
     this.#echo(this.#words.own(text, { peer }))
     if (peer.state !== 'entered') {
       this.notice(`${name} is ${peer.state} and may get this later, or never`)
@@ -538,8 +535,15 @@ export class Conversation {
     this.#display?.prompt(this.#words.prompt(current, this.#rooms.list()))
   }
 
-  #addressees(): Addressee[] {
-    return companyOf(this.#lyre).map((peer) => ({ peer, handle: this.#words.nameOf(peer) }))
+  /** People come first, because a visitor such as `lyre send` often has the name of its user. */
+  #findAddressees(line: string): ReturnType<typeof findAddressees> {
+    const people = findAddressees(line, this.#addressees())
+    if (people.peers.length > 0) return people
+    return findAddressees(line, this.#addressees(this.#lyre.peers()))
+  }
+
+  #addressees(peers = companyOf(this.#lyre)): Addressee[] {
+    return peers.map((peer) => ({ peer, handle: this.#words.nameOf(peer) }))
   }
 
   #wordsOf(lyre: Lyre): Words {

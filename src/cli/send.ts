@@ -107,14 +107,15 @@ async function send(
 /** Finds the recipients. If there are too few, it reports that and returns none. */
 async function recipients(
   { lyre, find, complain }: Visit,
-  { to, group = [], count, wait = WAIT_MS }: SendSettings,
+  { to, group = [], count = 1, wait = WAIT_MS }: SendSettings,
 ): Promise<Peer[]> {
   const [room = ''] = group
+  // Any member can read a message. A larger --count waits for certain nodes, and a visitor must not take the place of one.
   const fitting = () =>
     to === undefined
-      ? lyre.peersInGroup(room).filter((peer) => count === undefined || !isVisitor(peer))
+      ? lyre.peersInGroup(room).filter((peer) => count === 1 || !isVisitor(peer))
       : peersOf(lyre, to)
-  const poll = () => (fitting().length >= (count ?? 1) ? fitting() : undefined)
+  const poll = () => (fitting().length >= count ? fitting() : undefined)
   try {
     const peers = await find({ timeoutMs: wait, poll })
     if (to === undefined || peers.length === 1) return peers
@@ -123,7 +124,7 @@ async function recipients(
   } catch (error) {
     if (!(error instanceof TimeoutError)) throw error
     if (to === undefined) {
-      complain(`group ${clean(room)} has ${fitting().length} of ${count ?? 1} peers`)
+      complain(`group ${clean(room)} has ${fitting().length} of ${count} peers`)
       return []
     }
     const others = lyre.peers().map(({ name }) => clean(name))

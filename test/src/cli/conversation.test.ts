@@ -194,6 +194,20 @@ t.test('nodes that only visit are not announced', async (t) => {
   t.notMatch(lines.items.join('\n'), /eve (enters|joins|exits)/)
 })
 
+t.test('a message that only a visitor has read is delivered', async (t) => {
+  const beaconPort = await freePort()
+  const visitor = createNode(t, { name: 'eye', beaconPort, headers: { 'lyre-visitor': 'yes' } })
+  visitor.lyre.join('CHAT')
+  await visitor.lyre.start()
+  const { type, shows, end, exited } = await startChat(t, { beaconPort, interactive: false })
+  await type('hello')
+  await type('/whisper eye psst')
+  end()
+  await shows('your 2 messages have arrived')
+  t.equal(await exited, 0)
+  t.equal(text((await visitor.next('whisper')).content), 'psst')
+})
+
 t.test('messages in another room wait there and are counted', async (t) => {
   const { type, shows, bob, lines } = await startPair(t, { groups: ['CHAT', 'OPS'], bell: true })
   bob.lyre.join('OPS')

@@ -71,6 +71,9 @@ t.test('lyre peers counts a visitor, and lyre send --count does not', async (t) 
     text: 'ada, eye have read it',
   })
   t.same(heard, ['yes'], 'lyre send is a visitor itself')
+  watch.join('OPS')
+  const one = await lyre(['send', '--group', 'OPS', '--count', '1', 'hello'], { simulation })
+  t.match(one, { code: 0, text: 'eye has read it' }, '--count 1 is the default')
 })
 
 t.test('watch shows events, also in groups joined later', async (t) => {
