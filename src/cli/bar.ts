@@ -1,6 +1,7 @@
 // A progress bar at the bottom of a terminal. It goes to standard error, so that a pipe from standard output only has the result.
 
 import type { WriteStream } from 'node:tty'
+import { control } from './controls.ts'
 
 const WIDTH_MAX = 30
 const WIDTH_MIN = 8
@@ -29,12 +30,12 @@ export class Bar {
     if (this.#stream === undefined) return
     this.#isDrawn = true
     const line = lineOf(share, facts, (this.#stream.columns || COLUMNS) - FREE)
-    this.#stream.write(`\r${line}\x1b[K`)
+    this.#stream.write(control('\r') + line + control('\x1b[K'))
   }
 
   /** Removes the bar. */
   clear(): void {
-    if (this.#isDrawn) this.#stream?.write('\r\x1b[K')
+    if (this.#isDrawn) this.#stream?.write(control('\r\x1b[K'))
     this.#isDrawn = false
   }
 }

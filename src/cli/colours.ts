@@ -1,6 +1,8 @@
 // Gives each person a colour: the same one every time, and different from those of the others while there are enough. All colours
 // can be read on black and on white: their contrast to both is at least 3.3.
 
+import { styled } from './controls.ts'
+
 /** Of the 256: red, azure, green, ochre, magenta, teal, violet, orange, olive, pink, sea green, indigo, brown, mauve. */
 export const PALETTE = [160, 33, 28, 136, 164, 31, 99, 166, 64, 198, 29, 62, 94, 132] as const
 /** The colours of terminals with 16 colours. */
@@ -22,7 +24,7 @@ export class Colours {
   /** @param person a uuid or a stable id. */
   paint(person: string, text: string): string {
     const code = this.#codes[this.#indexFor(person)]
-    return code === undefined ? text : `\x1b[${code}m${text}\x1b[39m`
+    return code === undefined ? text : styled(text, code, 39)
   }
 
   /** Makes the colour of somebody who has left available to others. */

@@ -1,6 +1,8 @@
 // How many columns of a terminal a text takes, and where it breaks into rows: before words, if possible. East Asian characters
 // and emoji take two columns; marks that combine with the character before them take none.
 
+import { STYLE } from './controls.ts'
+
 const segmenter = new Intl.Segmenter(undefined, { granularity: 'grapheme' })
 
 /** The first and last code points of East Asian characters that take two columns, after UAX 11. */
@@ -84,10 +86,6 @@ export function breakRows(
   return { rows: [...rows, { text: '', width: 0 }], row: row + 1, column: 0 }
 }
 
-const ESCAPE = '\\u001b'
-/** An escape sequence for a colour or a weight. */
-const STYLE = new RegExp(`(${ESCAPE}\\[[\\d;]*m)`, 'g')
-
 /** A text without the escape sequences for its colours and weights. */
 export function withoutStyles(text: string): string {
   return text.replaceAll(STYLE, '')
@@ -105,8 +103,9 @@ export function wrapLine(
   let wrapped = ''
   let position = 0
   let next = 0
-  for (const part of line.split(STYLE)) {
-    if (part.startsWith('\u001b')) {
+  for (const [index, part] of line.split(STYLE).entries()) {
+    // Texts and styles take turns.
+    if (index % 2 === 1) {
       wrapped += part
       continue
     }

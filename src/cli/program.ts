@@ -3,6 +3,7 @@
 
 import { CommanderError } from 'commander'
 import manifest from '../../package.json' with { type: 'json' }
+import { guard } from './controls.ts'
 import { type Call, Verb } from './environment.ts'
 import { nameFlag } from './settings.ts'
 import type { Surroundings } from './surroundings.ts'
@@ -93,6 +94,8 @@ Exit codes: 0 it worked, 1 it failed, 2 it was used wrongly. lyre sim has more.`
 /** Runs the command with these arguments. @returns the exit code. */
 export async function call(args: readonly string[], surroundings: Surroundings): Promise<number> {
   const { output, errors } = surroundings
+  guard(output, { isData: !('isTTY' in output && output.isTTY === true) })
+  guard(errors, { isData: false })
   let failure: NodeJS.ErrnoException | undefined
   const fail = (error: Error) => {
     failure ??= error

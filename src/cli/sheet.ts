@@ -2,6 +2,7 @@
 
 import { Colours } from './colours.ts'
 import { textWidth } from './columns.ts'
+import { styled } from './controls.ts'
 import { fill } from './table.ts'
 import { colourDepth } from './terminal.ts'
 import { clean } from './words.ts'
@@ -45,12 +46,12 @@ export class Sheet {
   }
 
   dim(text: string): string {
-    return this.#depth === 1 ? text : `\x1b[2m${text}\x1b[22m`
+    return this.#depth === 1 ? text : styled(text, 2, 22)
   }
 
   /** Applies one of the 16 colours. */
   paint(colour: number, text: string): string {
-    return this.#depth === 1 ? text : `\x1b[${colour}m${text}\x1b[39m`
+    return this.#depth === 1 ? text : styled(text, colour, 39)
   }
 
   #time(at: number): string {

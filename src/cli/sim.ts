@@ -16,6 +16,7 @@ import { formatLine, type JsonLine } from '../pipe/json.ts'
 import type { RunServer } from '../web/index.ts'
 import { Bar } from './bar.ts'
 import { CONTENT_BYTES, captureHead } from './capture.ts'
+import { styled } from './controls.ts'
 import { type Verb, withChoice } from './environment.ts'
 import { Archive, hasLogs, ROTATION } from './log-archive.ts'
 import { Output } from './output.ts'
@@ -405,7 +406,7 @@ function reasonOf(error: unknown): string {
 function coloured(text: string): string {
   if (!isColoured()) return text
   const word = Object.values(WORDS).find((one) => text.startsWith(one)) ?? ''
-  return `\x1b[${word === WORDS.passed ? 32 : 31}m${word}\x1b[39m${text.slice(word.length)}`
+  return styled(word, word === WORDS.passed ? 32 : 31, 39) + text.slice(word.length)
 }
 
 /** The largest amount of memory that the process and its threads had at any time. */

@@ -5,6 +5,7 @@ import type { ReadStream, WriteStream } from 'node:tty'
 import { UsageError } from '../index.ts'
 import type { ColourDepth } from './colours.ts'
 import { breakRows, textWidth, wrapLine } from './columns.ts'
+import { control, visible } from './controls.ts'
 import { type Action, type Completion, Editor, type Key } from './editor.ts'
 import { readLines } from './lines.ts'
 import { Output } from './output.ts'
@@ -33,8 +34,8 @@ export interface Prompt {
 }
 
 const CLEAR_DOWN = '\x1b[J'
-const PASTE_ON = '\x1b[?2004h'
-const PASTE_OFF = '\x1b[?2004l'
+const PASTE_ON = control('\x1b[?2004h')
+const PASTE_OFF = control('\x1b[?2004l')
 /** The typed text takes at most this many rows and half of the screen. If it is longer, the part around the cursor is shown. */
 const INPUT_ROWS_MAX = 8
 /** Printed lines are drawn once a turn, or when they have this many characters. */
@@ -123,7 +124,7 @@ export class Terminal {
 
   /** Rings the bell. Does nothing for a program. */
   ring(): void {
-    if (this.interactive) this.#output.write('\x07')
+    if (this.interactive) this.#output.write(control('\x07'))
   }
 
   /** Clears the screen. Does nothing for a program. */
@@ -243,14 +244,14 @@ class Screen {
 
   /** Clears the screen and draws the prompt at its top. */
   clear(): void {
-    this.#output.write('\x1b[2J\x1b[H')
+    this.#output.write(control('\x1b[2J\x1b[H'))
     this.#drawn = undefined
     this.#schedule()
   }
 
   /** Candidates in columns, as shells show them. */
   #list(candidates: readonly string[]): void {
-    const shown = candidates.slice(0, CANDIDATES_MAX)
+    const shown = candidates.slice(0, CANDIDATES_MAX).map(visible)
     const width = Math.max(...shown.map(textWidth)) + 2
     const count = Math.max(1, Math.floor(this.#columns / width))
     const rows: string[] = []
@@ -321,7 +322,7 @@ class Screen {
     const above = widths.slice(0, row).reduce((sum, width) => sum + taken(width), 0)
     const within = reflows() ? Math.floor(column / columns) : 0
     const up = above + within
-    return `${up === 0 ? '' : `\x1b[${up}A`}\r${CLEAR_DOWN}`
+    return control(`${up === 0 ? '' : `\x1b[${up}A`}\r${CLEAR_DOWN}`)
   }
 
   #drawInput(prompt: Prompt): string {
@@ -329,7 +330,7 @@ class Screen {
     const columns = Math.max(2, this.#columns - 1)
     const { text, cursor, search } = this.#editor
     const { plain, styled } = search === undefined ? prompt : searchPrompt(search)
-    const typed = plain + text.replaceAll('\n', '⏎').replaceAll('\t', '⇥')
+    const typed = visible(plain + text)
     const { rows, row, column } = breakRows(typed, { columns, cursor: plain.length + cursor })
     const half = Math.floor((this.#stdout.rows || 24) / 2)
     const count = Math.max(1, Math.min(INPUT_ROWS_MAX, half))
@@ -341,7 +342,7 @@ class Screen {
     this.#drawn = { widths: shown.map(({ width }) => width), row: row - first, column }
     const up = shown.length - 1 - this.#drawn.row
     const right = column === 0 ? '' : `\x1b[${column}C`
-    return `${lines.join('\n')}${up === 0 ? '' : `\x1b[${up}A`}\r${right}`
+    return lines.join('\n') + control(`${up === 0 ? '' : `\x1b[${up}A`}\r${right}`)
   }
 }
 

@@ -4,6 +4,7 @@ import { closeSync, fstatSync, openSync, writeSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { UsageError } from '../index.ts'
 import { withoutStyles } from './columns.ts'
+import { visible } from './controls.ts'
 import { formatTime } from './words.ts'
 
 /** Limits what peers can write to the disk. */
@@ -47,7 +48,7 @@ export class Transcript {
     if (this.#ended) return
     const time = formatTime({ at, now: 0 })
     const lines = withoutStyles(shown).split('\n')
-    const bytes = Buffer.from(lines.map((line) => `${time} ${line}\n`).join(''))
+    const bytes = Buffer.from(lines.map((line) => `${time} ${visible(line)}\n`).join(''))
     this.#leftBytes -= bytes.length
     try {
       if (this.#leftBytes < 0) throw new Error('it is full')

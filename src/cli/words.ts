@@ -14,6 +14,7 @@ import {
   type WarningEvent,
 } from '../index.ts'
 import { type ColourDepth, Colours } from './colours.ts'
+import { styled } from './controls.ts'
 import { personOf } from './presence.ts'
 import type { RoomSummary } from './rooms.ts'
 import type { Prompt } from './terminal.ts'
@@ -187,11 +188,11 @@ export class Words {
   }
 
   #bold(part: string): string {
-    return this.#coloured ? `\x1b[1m${part}\x1b[22m` : part
+    return this.#coloured ? styled(part, 1, 22) : part
   }
 
   #dim(part: string): string {
-    return this.#coloured ? `\x1b[2m${part}\x1b[22m` : part
+    return this.#coloured ? styled(part, 2, 22) : part
   }
 }
 

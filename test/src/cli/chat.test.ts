@@ -112,3 +112,20 @@ t.test('the line being typed is redrawn after a resize', { skip }, async (t) => 
     content: ['日本語 and some words that take a row and more of thirty columns'],
   })
 })
+
+t.test('Tab completes a group without obeying its control characters', { skip }, async (t) => {
+  const { chat, shows, ends, keys, bob } = await startSession(t)
+  const group = 'K1\x1b]0;title\x07\x9b2J\u202e'
+  for (const join of [group, 'K2\x1b[8m']) bob.send({ join })
+  bob.send({ shout: 'CHAT', content: 'joined' })
+  await shows('bob two: joined')
+  keys('/join K\t')
+  await shows('K2\ufffd[8m')
+  keys('1\t')
+  await ends('CHAT> /join K1\ufffd]0;title\ufffd\ufffd2J\ufffd')
+  keys('\r')
+  await bob.next('join', { group })
+  const output = chat.lines.items.join('')
+  for (const raw of ['\x1b]', '\x07', '\x9b', '\u202e', '\x1b[8m']) t.notOk(output.includes(raw))
+  t.ok(output.includes('\r\x1b[J'), 'the prompt is still redrawn')
+})

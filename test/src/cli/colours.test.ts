@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { Colours, PALETTE } from '../../../src/cli/colours.ts'
+import { styled } from '../../../src/cli/controls.ts'
 
 const uuid = (number: number) => number.toString(16).padStart(8, '0').padEnd(32, '0')
 const colourOf = (colours: Colours, number: number) =>
@@ -18,7 +19,7 @@ t.test('each uuid keeps its colour, and peers that are here differ', async (t) =
 })
 
 t.test('a terminal may have few colours or none', async (t) => {
-  t.equal(new Colours(4).paint(uuid(1), 'ada'), '\x1b[32mada\x1b[39m')
+  t.equal(new Colours(4).paint(uuid(1), 'ada'), styled('ada', 32, 39))
   t.equal(new Colours(1).paint(uuid(1), 'ada'), 'ada')
 })
 

@@ -1,0 +1,51 @@
+// Keeps foreign text from controlling the terminal. Standard output and standard error spell out every control character, except
+// those that the command has marked as its own. So a verb needs no care to be safe, but needs control() to move the cursor.
+
+import { randomBytes } from 'node:crypto'
+import type { Writable } from 'node:stream'
+
+/**
+ * Stands before each control character of our own. It is random and never leaves the process, so no peer or file can contain it.
+ * It consists of control characters, which take no columns.
+ */
+const MARK = String.fromCharCode(...randomBytes(12).map((byte) => 0x80 + (byte % 32)))
+/** C0, DEL and C1, without tab and line feed. */
+const CONTROLS = '\\x00-\\x08\\x0b-\\x1f\\x7f-\\x9f'
+/** Characters that change the direction of writing, and the line separators of Unicode. */
+const LAYOUT = '\\u061c\\u200e\\u200f\\u2028-\\u202e\\u2066-\\u2069'
+const UNSAFE = new RegExp(`[${CONTROLS}${LAYOUT}]`, 'g')
+const IN_TEXT = new RegExp(`${MARK}([^])|[${CONTROLS}${LAYOUT}]`, 'g')
+const IN_DATA = new RegExp(`${MARK}([^])|[${CONTROLS}]`, 'g')
+
+/** Matches the results of styled(), around their text. */
+export const STYLE = new RegExp(`((?:${MARK})?\\x1b\\[[\\d;]*m)`, 'g')
+
+/** Lets control characters pass to the terminal. @param sequence must not contain foreign text. */
+export function control(sequence: string): string {
+  return sequence.replaceAll(UNSAFE, `${MARK}$&`)
+}
+
+/** A text between two parameters of SGR, such as 1 and 22 for bold. */
+export function styled(text: string, on: number | string, off: number): string {
+  return `${MARK}\x1b[${on}m${text}${MARK}\x1b[${off}m`
+}
+
+/** Replaces each character that a terminal would obey with one that it shows, so that positions in the text stay the same. */
+export function visible(text: string): string {
+  return text.replaceAll('\n', '⏎').replaceAll('\t', '⇥').replaceAll(UNSAFE, '\ufffd')
+}
+
+/**
+ * Makes a stream spell out control characters as `\u001b`. Lines of JSON keep their meaning, because JSON spells them the same way.
+ * @param options `isData`: a program reads the stream, so it gets the marks for the direction of writing as they are.
+ */
+export function guard(stream: Writable, { isData }: { readonly isData: boolean }): void {
+  const write = stream.write.bind(stream) as (...args: readonly unknown[]) => boolean
+  const pattern = isData ? IN_DATA : IN_TEXT
+  stream.write = (chunk: unknown, ...rest: readonly unknown[]) =>
+    write(typeof chunk === 'string' ? chunk.replace(pattern, spell) : chunk, ...rest)
+}
+
+function spell(character: string, own: string | undefined): string {
+  return own ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+}
