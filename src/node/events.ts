@@ -11,9 +11,21 @@ export interface WarningEvent {
    * `nobody-heard`: the node has had no peer for `lonelyAfterMs`. It is emitted again only after a peer has entered.
    * `interface-awaited`: start() waits for an interface (option `awaitInterface`). `outsider`: a node was found that cannot talk
    * with this one because of the network key; it is emitted once for each address, for at most 16. `offer-failed`: this node or a peer has
-   * a problem with an offer of `lyre/files`.
+   * a problem with an offer of `lyre/files`. `no-interface`: the machine has no usable interface; the node joins when one comes.
+   * `state-unwritten`: the folder of the option `state` cannot be written. `stop-hook-failed`: a hook of beforeStop() threw or ran
+   * out of time. `document-refused`: a message of a peer about a shared document exceeds a limit. `handler-failed`: a handler of a
+   * service has thrown; it is emitted at most once a minute for each method.
    */
-  readonly code: 'nobody-heard' | 'interface-awaited' | 'outsider' | 'offer-failed'
+  readonly code:
+    | 'nobody-heard'
+    | 'interface-awaited'
+    | 'outsider'
+    | 'offer-failed'
+    | 'no-interface'
+    | 'state-unwritten'
+    | 'stop-hook-failed'
+    | 'document-refused'
+    | 'handler-failed'
   /** The problem in a sentence. */
   readonly text: string
   /** Possible causes, the likeliest first. Empty if the node sees none. */
