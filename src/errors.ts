@@ -1,19 +1,38 @@
 // The errors that an application can get. Mistakes of peers are WireErrors, which the node handles itself.
 
+import { hideSecrets } from './security/secrets.ts'
+
+/** An error that never repeats a key or a token, also not in its cause. */
+class DiscreetError extends Error {
+  constructor(message?: string, options?: { readonly cause?: unknown }) {
+    super(message === undefined ? message : hideSecrets(String(message)), options)
+    hideSecretsIn(options?.cause)
+  }
+}
+
+/** Errors of the system have their argument in `message`, `stack`, `path`, `dest` or `hostname`. */
+function hideSecretsIn(cause: unknown): void {
+  if (typeof cause !== 'object' || cause === null) return
+  for (const name of Object.getOwnPropertyNames(cause)) {
+    const value: unknown = Reflect.get(cause, name)
+    if (typeof value === 'string') Reflect.set(cause, name, hideSecrets(value))
+  }
+}
+
 /** An argument or option is wrong, or the call is not possible now. The call changed nothing. */
-export class UsageError extends Error {
+export class UsageError extends DiscreetError {
   override readonly name = 'UsageError'
   readonly code = 'ERR_LYRE_USAGE'
 }
 
 /** The operating system refused, for example because a port is in use. `cause` is its error. */
-export class NetworkError extends Error {
+export class NetworkError extends DiscreetError {
   override readonly name = 'NetworkError'
   readonly code = 'ERR_LYRE_NETWORK'
 }
 
 /** `timeoutMs` passed, or the node stopped, before the awaited event happened. */
-export class TimeoutError extends Error {
+export class TimeoutError extends DiscreetError {
   override readonly name = 'TimeoutError'
   readonly code = 'ERR_LYRE_TIMEOUT'
 }
@@ -25,7 +44,7 @@ export class TimeoutError extends Error {
 export type PairingFailure = 'wrong-code' | 'several' | 'ended' | 'guesses'
 
 /** Two machines did not pair. No key was given away. */
-export class PairingError extends Error {
+export class PairingError extends DiscreetError {
   override readonly name = 'PairingError'
   readonly code = 'ERR_LYRE_PAIRING'
   readonly reason: PairingFailure

@@ -124,6 +124,7 @@ export type {
   PairingOptions,
   PairWithOptions,
 } from './security/pairing.ts'
+export { hideSecrets } from './security/secrets.ts'
 export type {
   Channel,
   ChannelEvents,

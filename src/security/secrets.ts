@@ -1,0 +1,67 @@
+// Finds keys and tokens in the text of a message. People put them where a path or another argument belongs, and errors repeat
+// arguments. Secrets have no marks, so this goes by their look: they are random, and names and paths are made of words.
+
+const HIDDEN = '[hidden: may be a secret]'
+
+/** A value behind a label that says what it is. */
+const LABELLED =
+  /((?:secret-key\s*=\s*[\\"'“”]*)|token=|Bearer )(?!\[hidden:)[^\s"'“”\\][^\s"'“”]*/gi
+/** Base64 and hexadecimal digits as tools print them: full lines, and a last one of any length. */
+const WRAPPED =
+  /(?<![\w+/])[A-Za-z\d+/]{60,76}(?:(?:\r?\n| |\\n)[A-Za-z\d+/]{60,76}){2,64}(?:(?:\r?\n| |\\n)[A-Za-z\d+/=]+)?/g
+/** 32 bytes or more. Uuids have 16. */
+const HEX = /[\da-f]{64}[\da-f]*/gi
+/** The characters of Z85 and of both kinds of base64, and the backslash by which shells escape them. */
+const RUN = /[\w.:+=^!/*?&<>()[\]{}@%$#\\-]+/g
+/** A word, a part of a path or an address in one case, or the marks between such parts. */
+const READABLE =
+  /(?<![^-_./\\:])(?:[a-z\d]+|[A-Z\d]+)(?![^-_./\\:])|[A-Z]?[a-z]{3}[a-z]*|[-_./\\:]/g
+/** The tokens that the web server draws: 16 bytes as base64url. */
+const TOKEN = /(?<![\w-])[\w-]{21}[AQgw](?![\w-])/
+
+/** The form of a secret that stands alone: a token, or 32 bytes as Z85 or base64. A message may add a mark. */
+const ALONE = /^(?:[\w-]+|.{40}|.{43}=)[.:]?$/
+/** Few paths have these. */
+const SYMBOL = /[+=^!*?&<>()[\]{}@%$#]/
+
+const RUN_LENGTH_MIN = 16
+/** How much noise makes a secret. The random part of the name of a temporary folder has up to 6. */
+const NOISE_MIN = { anywhere: 13, alone: 7, token: 2 }
+
+/**
+ * Replaces everything in a text that may be a network key or the token of a page. The messages of Lyre's errors have passed it.
+ * @param known secrets to replace whatever they look like.
+ */
+export function hideSecrets(text: string, known: readonly string[] = []): string {
+  return known
+    .reduce((rest, secret) => (secret === '' ? rest : rest.replaceAll(secret, HIDDEN)), text)
+    .replace(LABELLED, `$1${HIDDEN}`)
+    .replace(WRAPPED, HIDDEN)
+    .replace(RUN, (run) => (isRandom(run) ? HIDDEN + markAfter(run) : run))
+    .replace(HEX, HIDDEN)
+}
+
+/** Whether a text without spaces has a part that looks random. */
+export function isRandom(run: string): boolean {
+  if (run.length < RUN_LENGTH_MIN || !/[a-z]/.test(run) || !/[A-Z]/.test(run)) return false
+  const [token = ''] = TOKEN.exec(run) ?? []
+  const noiseMin = ALONE.test(run) ? NOISE_MIN.alone : NOISE_MIN.anywhere
+  return noiseOf(run) >= noiseMin || noiseOf(token) >= NOISE_MIN.token
+}
+
+/** The full stop or colon of the message. The 40 characters of a key can end with one, too. */
+function markAfter(run: string): string {
+  return run.length !== 40 && /[.:]$/.test(run) ? run.slice(-1) : ''
+}
+
+/** The noise of the noisiest part of a text. Unreadable characters add to it, and readable ones take some away. */
+function noiseOf(text: string): number {
+  let most = 0
+  let noise = 0
+  for (const character of text.replace(READABLE, (part) => ' '.repeat(part.length))) {
+    if (character === ' ') noise = Math.max(0, noise - 0.5)
+    else noise += SYMBOL.test(character) ? 2 : 1
+    most = Math.max(most, noise)
+  }
+  return most
+}
