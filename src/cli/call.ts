@@ -1,12 +1,23 @@
 // `lyre call`: calls a method of a service, prints what it returns, and leaves.
 
+import { isUtf8 } from 'node:buffer'
+import { createReadStream } from 'node:fs'
+import { addAbortSignal } from 'node:stream'
 import { TimeoutError, UsageError } from '../index.ts'
 import { peersOf } from '../pipe/commands.ts'
-import { parseData, valueToJson } from '../pipe/json.ts'
+import { dataFromJson, valueToJson } from '../pipe/data.ts'
+import { GrowingBytes } from '../pipe/growing-bytes.ts'
+import { LINE_BYTES_MAX, parseJson } from '../pipe/json-reader.ts'
+import { encodeJson, piecesOf } from '../pipe/json-writer.ts'
+import { parseData } from '../pipe/typed-data.ts'
 import { CallError, service, use } from '../services/index.ts'
+import { decodeStream } from './decoding.ts'
 import type { Verb } from './environment.ts'
+import { type JsonLimitSettings, limitsOf, withJsonLimit } from './json-limit.ts'
+import { withoutMark } from './lines.ts'
 import {
   type NodeSettings,
+  parsePath,
   parsePatience,
   parseText,
   withJson,
@@ -18,7 +29,9 @@ import { type Visit, visit } from './visit.ts'
 import { clean, showValue } from './words.ts'
 
 /** The flags of `lyre call`. */
-interface CallSettings extends NodeSettings {
+interface CallSettings extends NodeSettings, JsonLimitSettings {
+  /** A file with the arguments, or - for standard input. */
+  readonly args?: string
   /** Name or uuid of the peer to call. */
   readonly peer?: string
   /** Milliseconds, by default 30,000. */
@@ -30,24 +43,31 @@ type AnyService = Readonly<Record<string, (...args: readonly unknown[]) => Async
 
 const TIMEOUT_MS = 30_000
 const FIND_MS = 5_000
+/** More than showValue() shows. */
+const SHOWN_LENGTH_MAX = 65_536
 
 /** Adds the flags of `lyre call`, and what it does. */
 export function declare(verb: Verb): void {
   verb
     .argument('<method>', 'the service and its method, such as lamp.set')
     .argument('[arguments...]', 'JSON, or else text')
+    .option('--args <file>', 'read the arguments as a JSON array; - is standard input', parsePath)
     .option('--peer <peer>', 'call the peer with this name or uuid (default: any)', parseText)
     .option('--timeout <duration>', 'how long to wait for the answer (default 30s)', parsePatience)
+  withJsonLimit(verb, 'the arguments or the result')
   withNetwork(withJson(withName(verb))).addHelpText(
     'after',
     `
 If the method returns a stream, each value is a line, until Ctrl-C. lyre services
 lists what there is to call. The exit code is 1 if the call failed.
+An object needs single quotes around it in sh. cmd.exe and PowerShell remove its
+double quotes: use --args there. In that file, {"base64":"..."} is bytes.
 
 Examples:
   lyre call lamp.set true
   lyre call lamp.level --peer kitchen
-  lyre call printer.print '{"copies":2}' 'a text'`,
+  lyre call printer.print "a text" 2
+  lyre call printer.print --args job.json`,
   )
   verb.performs(callMethod)
 }
@@ -59,11 +79,20 @@ function callMethod(
   words: readonly string[],
 ): Promise<number> {
   // Names of services may contain dots.
-  const [, name = '', method = ''] = /^(.+)\.([^.]+)$/.exec(target) ?? []
-  if (method === '') throw new UsageError('name the method with its service, such as lamp.set')
-  return visit(settings, surroundings, async (visit) => {
+  const dot = target.lastIndexOf('.')
+  const [name, method] = [target.slice(0, Math.max(0, dot)), target.slice(dot + 1)]
+  if (name === '' || method === '')
+    throw new UsageError('name the method with its service, such as lamp.set')
+  if (settings.args !== undefined && words.length > 0) {
+    throw new UsageError('give the arguments either on the command line or with --args')
+  }
+  return visit({ ...settings, options: limitsOf(settings) }, surroundings, async (visit) => {
     const { lyre, signal, output, say, tell, complain } = visit
     const { peer: wanted, timeout: timeoutMs = TIMEOUT_MS } = settings
+    const args =
+      settings.args === undefined
+        ? parseWords(words, surroundings, visit)
+        : await readArguments(settings.args, surroundings, visit)
     const definition = service<AnyService>(name)
     const options = { timeoutMs, findMs: FIND_MS, signal }
     // From this call on, the node takes part.
@@ -72,9 +101,9 @@ function callMethod(
     try {
       const peer = wanted === undefined ? undefined : await findPeer(visit, wanted)
       const remote = use(lyre, definition, { ...options, peer })
-      for await (const value of remote[method]?.(...words.map(parseData)) ?? []) {
-        say(showValue(value))
-        tell({ reply: 'value', value: valueToJson(value) })
+      for await (const value of remote[method]?.(...args) ?? []) {
+        if (settings.json) tell({ reply: 'value', value: valueToJson(value) })
+        else say(showResult(value))
         await output.ready()
       }
       return 0
@@ -84,6 +113,62 @@ function callMethod(
       return 1
     }
   })
+}
+
+function parseWords(
+  words: readonly string[],
+  { errors }: Surroundings,
+  { lyre }: Visit,
+): unknown[] {
+  return words.map((word, index) => {
+    const { value, warning } = parseData(word, lyre.limits.jsonBytesMax)
+    if (warning !== undefined) errors.write(`lyre: argument ${index + 1} ${warning}\n`)
+    return value
+  })
+}
+
+/** @throws UsageError if the file cannot be read, or has no array. */
+async function readArguments(
+  file: string,
+  { input }: Surroundings,
+  { lyre, signal }: Visit,
+): Promise<unknown[]> {
+  const { jsonBytesMax } = lyre.limits
+  const bytesMax = Math.max(LINE_BYTES_MAX, jsonBytesMax)
+  const json = new GrowingBytes()
+  try {
+    const stream = addAbortSignal(signal, file === '-' ? input : createReadStream(file))
+    for await (const chunk of decodeStream(stream, 'it')) {
+      json.add(chunk)
+      if (json.length > bytesMax) throw new UsageError(`it has more than ${bytesMax} bytes`)
+    }
+    const args = parseJson(asText(json.bytes), jsonBytesMax)
+    if (Array.isArray(args)) return args.map(dataFromJson)
+    throw new UsageError('it has to be an array, such as [{"copies":2}]')
+  } catch (error) {
+    signal.throwIfAborted()
+    // The message of the system repeats the path, which may be a secret in the wrong place.
+    const { message, syscall, code } = error as NodeJS.ErrnoException
+    const why = error instanceof SyntaxError ? `it is not JSON: ${message}` : message
+    throw new UsageError(`the file of --args cannot be read: ${syscall ? code : clean(why)}`)
+  }
+}
+
+/** @throws UsageError unless it is UTF-8. */
+function asText(bytes: Uint8Array): Uint8Array {
+  if (!isUtf8(bytes)) throw new UsageError('it is not UTF-8: save it as UTF-8')
+  return withoutMark(bytes)
+}
+
+/** A result for a person. Only the beginning of a long one becomes text. */
+function showResult(value: unknown): string {
+  if (typeof value === 'string' || value instanceof Uint8Array) return showValue(value)
+  let text = ''
+  for (const piece of piecesOf(encodeJson(valueToJson(value) ?? null, '', ''))) {
+    text += piece
+    if (text.length > SHOWN_LENGTH_MAX) break
+  }
+  return showValue(text)
 }
 
 /** @throws TimeoutError if the peer is not there, UsageError if several have the name. */

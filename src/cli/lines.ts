@@ -2,6 +2,7 @@
 // fast writer has to wait.
 
 import { isUtf8 } from 'node:buffer'
+import { GrowingBytes } from '../pipe/growing-bytes.ts'
 import { decodeStream } from './decoding.ts'
 
 const LINE_FEED = 0x0a
@@ -31,25 +32,36 @@ export async function* readLines(
   lineBytesMax: number,
   name = 'standard input',
 ): AsyncGenerator<(string | BadLine)[], void> {
-  let parts: Uint8Array[] = []
+  for await (const lines of readByteLines(input, lineBytesMax, name)) {
+    yield lines.map((line) => (line instanceof Uint8Array ? decoder.decode(line) : line))
+  }
+}
+
+/** Like readLines(), but the lines stay UTF-8, which takes no room in the heap. */
+export async function* readByteLines(
+  input: AsyncIterable<Uint8Array>,
+  lineBytesMax: number,
+  name = 'standard input',
+): AsyncGenerator<(Uint8Array | BadLine)[], void> {
+  let kept = new GrowingBytes()
   let bytes = 0
   const take = (part: Uint8Array) => {
-    const fitted = bytes <= lineBytesMax
     bytes += part.length
-    // Of a line that is too long, only the beginning is kept.
-    if (bytes <= lineBytesMax) parts.push(part)
-    else if (fitted) parts = [beginning([...parts, part])]
+    // Of a line that is too long, only the beginning is needed.
+    if (bytes <= lineBytesMax || kept.length < BEGINNING_BYTES_MAX) kept.add(part)
   }
   const finish = () => {
-    const line = bytes > lineBytesMax ? tooLong(lineBytesMax, parts) : decode(parts)
-    parts = []
+    const line = withoutMark(kept.bytes)
+    const isLong = bytes > lineBytesMax
+    kept = new GrowingBytes()
     bytes = 0
-    return line
+    if (isLong) return badLine(`this line is too long: the limit is ${lineBytesMax} bytes`, line)
+    return isUtf8(line) ? line : badLine('this line is not UTF-8', line)
   }
   let isReturned = false
   for await (const chunk of decodeStream(input, name)) {
     if (chunk.length === 0) continue
-    const lines: (string | BadLine)[] = []
+    const lines: (Uint8Array | BadLine)[] = []
     // A line feed behind a carriage return ends the same line, even if it comes later.
     let start = isReturned && chunk[0] === LINE_FEED ? 1 : 0
     let [feed, turn] = [-1, -1]
@@ -76,23 +88,18 @@ function find(chunk: Uint8Array, byte: number, start: number): number {
   return index < 0 ? chunk.length : index
 }
 
-/** Removes a byte-order mark at the beginning of a line, because joined files have one in the middle. */
 const decoder = new TextDecoder('utf-8')
 
-function decode(parts: readonly Uint8Array[]): string | BadLine {
-  const bytes = Buffer.concat(parts)
-  return isUtf8(bytes) ? decoder.decode(bytes) : badLine('this line is not UTF-8', parts)
+/** Removes a byte-order mark at the beginning of a line, because joined files have one in the middle. */
+export function withoutMark(line: Uint8Array): Uint8Array {
+  return line[0] === 0xef && line[1] === 0xbb && line[2] === 0xbf ? line.subarray(3) : line
 }
 
-function tooLong(lineBytesMax: number, parts: readonly Uint8Array[]): BadLine {
-  return badLine(`this line is too long: the limit is ${lineBytesMax} bytes`, parts)
+/** The beginning of a line, for an error message. */
+export function beginningOf(line: Uint8Array): string {
+  return decoder.decode(line.subarray(0, BEGINNING_BYTES_MAX))
 }
 
-function badLine(message: string, parts: readonly Uint8Array[]): BadLine {
-  return { message, beginning: decoder.decode(beginning(parts)) }
-}
-
-function beginning(parts: readonly Uint8Array[]): Uint8Array {
-  const bytes = parts.reduce((sum, part) => sum + part.length, 0)
-  return Buffer.concat(parts, Math.min(bytes, BEGINNING_BYTES_MAX))
+function badLine(message: string, line: Uint8Array): BadLine {
+  return { message, beginning: beginningOf(line) }
 }

@@ -5,12 +5,15 @@
 
 import type { Readable } from 'node:stream'
 import { type Lyre, TimeoutError, UsageError } from '../index.ts'
-import { type CommandReply, runCommand } from '../pipe/commands.ts'
-import { eventToJson, formatLine } from '../pipe/json.ts'
+import { type CommandReply, NODE_COMMANDS, runCommand } from '../pipe/commands.ts'
+import { eventToJson } from '../pipe/json.ts'
+import { LINE_BYTES_MAX, parseJson } from '../pipe/json-reader.ts'
+import { checkCommand } from '../pipe/shapes.ts'
 import type { Verb } from './environment.ts'
 import { serveMetrics } from './exporter.ts'
-import { type BadLine, isBlank, readLines } from './lines.ts'
-import { Output } from './output.ts'
+import { type JsonLimitSettings, limitsOf, withJsonLimit } from './json-limit.ts'
+import { JsonOutput } from './json-output.ts'
+import { type BadLine, beginningOf, readByteLines } from './lines.ts'
 import {
   type NodeSettings,
   nodeOptions,
@@ -24,16 +27,27 @@ import {
 import type { Surroundings } from './surroundings.ts'
 import { REAL_NETWORK } from './visit.ts'
 
-/** The longest message of a node has 64 MiB. As base64, it fits into a line of this size. */
-const LINE_BYTES_MAX = 100_000_000
+const SPACE = 0x20
 /** Longer bad lines are cut in error messages. */
 const QUOTE_LENGTH_MAX = 200
 /** At the end of input, slow peers have this long to read what is queued for them. */
 const LINGER_MS = 10_000
 
+/** The flags of `lyre pipe`. */
+interface PipeSettings extends NodeSettings, JsonLimitSettings {}
+
+/** What commands work on. */
+interface Session {
+  readonly lyre: Lyre
+  readonly output: JsonOutput
+  readonly jsonBytesMax: number
+  /** Aborted when the verb has to leave. */
+  readonly signal: AbortSignal
+}
+
 /** Adds the flags of `lyre pipe`, and what it does. */
 export function declare(verb: Verb): void {
-  withMetrics(withHeaders(withGroups(withName(verb))))
+  withJsonLimit(withMetrics(withHeaders(withGroups(withName(verb)))), 'a command or a call')
   withNetwork(withJson(verb, 'accepted and not needed: it always writes JSON')).addHelpText(
     'after',
     `
@@ -50,20 +64,20 @@ and stops.
 
 Examples:
   lyre pipe --group CHAT
-  lyre pipe --interface 127.0.0.1 --port 5999 < commands | tee events
+  my-program | lyre pipe --interface 127.0.0.1 --port 5999 > events
   my-program | lyre pipe --name sensor-7 --header kind=thermometer | my-reader`,
   )
   verb.performs(pipe)
 }
 
 /** @returns 0, or 1 if nobody reads its output any more. */
-async function pipe(settings: NodeSettings, surroundings: Surroundings): Promise<number> {
+async function pipe(settings: PipeSettings, surroundings: Surroundings): Promise<number> {
   const { network = REAL_NETWORK, input, errors, signal } = surroundings
-  const lyre = network.createLyre(nodeOptions(settings))
+  const lyre = network.createLyre({ ...nodeOptions(settings), ...limitsOf(settings) })
   for (const group of settings.group ?? []) lyre.join(group)
   const leaving = new AbortController()
   const leave = () => leaving.abort()
-  const output = new Output(surroundings.output, leave, errors)
+  const output = new JsonOutput(surroundings.output, leave, errors)
   signal.addEventListener('abort', leave)
   await serveMetrics(settings, () => lyre, errors)
   const events = lyre.events()
@@ -71,10 +85,11 @@ async function pipe(settings: NodeSettings, surroundings: Surroundings): Promise
   if (signal.aborted) leave()
   const { uuid, name, endpoint, headers } = lyre
   const start = { event: 'start', time: Date.now(), uuid, name, endpoint, headers }
-  output.write(formatLine(start))
+  output.writeLine(start)
   const written = writeEvents(events, output)
   try {
-    await obey(lyre, { input, output, signal: leaving.signal })
+    const { jsonBytesMax } = lyre.limits
+    await obey(input, { lyre, output, jsonBytesMax, signal: leaving.signal })
   } finally {
     // Stop the node even if the input cannot be read.
     await lyre.stop(leaving.signal.aborted ? {} : { lingerMs: LINGER_MS, signal })
@@ -84,71 +99,74 @@ async function pipe(settings: NodeSettings, surroundings: Surroundings): Promise
   return output.broken ? 1 : 0
 }
 
-async function writeEvents(events: ReturnType<Lyre['events']>, output: Output): Promise<void> {
+async function writeEvents(events: ReturnType<Lyre['events']>, output: JsonOutput): Promise<void> {
   for await (const event of events) {
-    output.write(formatLine(eventToJson(event, Date.now())))
+    output.writeLine(eventToJson(event, Date.now()))
     await output.ready()
   }
 }
 
 /** Executes the lines of the input, until they end, one of them is the command to stop, or `signal` is aborted. */
-async function obey(
-  lyre: Lyre,
-  {
-    input,
-    output,
-    signal,
-  }: { readonly input: Readable; readonly output: Output; readonly signal: AbortSignal },
-): Promise<void> {
-  const aborted = new Promise<'aborted'>((resolve) => {
-    signal.addEventListener('abort', () => resolve('aborted'))
-    if (signal.aborted) resolve('aborted')
-  })
-  const batches = readLines(input, LINE_BYTES_MAX)
+async function obey(input: Readable, session: Session): Promise<void> {
+  const { lyre, output, signal } = session
+  const batches = readByteLines(input, Math.max(LINE_BYTES_MAX, session.jsonBytesMax))
   for (;;) {
-    const batch = await Promise.race([batches.next(), aborted])
-    if (batch === 'aborted' || batch.done) break
+    const batch = await unlessAborted(batches.next(), signal)
+    if (batch === undefined || batch.done) break
     for (const line of batch.value) {
-      const answered = answer(lyre, line, signal)
+      const answered = answer(line, session)
       const reply = answered instanceof Promise ? await answered : answered
       if (reply === 'stop' || signal.aborted) return
-      if (reply !== undefined) output.write(formatLine(reply))
+      if (reply !== undefined) output.writeLine(reply)
       const ready = output.ready()
-      if (ready !== undefined) await Promise.race([ready, aborted])
+      if (ready !== undefined) await unlessAborted(ready, signal)
       if (signal.aborted) return
     }
     // A peer that does not read its messages exits after a while, which ends this wait.
-    await Promise.race([lyre.drained(), aborted])
+    await unlessAborted(lyre.drained(), signal)
   }
+}
+
+/** Resolves with undefined at the signal. Promise.race() with a lasting promise would keep each result in memory. */
+function unlessAborted<Result>(
+  promise: Promise<Result>,
+  signal: AbortSignal,
+): Promise<Result | undefined> {
+  return new Promise((resolve, reject) => {
+    const abort = () => resolve(undefined)
+    if (signal.aborted) abort()
+    signal.addEventListener('abort', abort)
+    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
+  })
 }
 
 /** Executes a line. @returns what to write about it. */
 function answer(
-  lyre: Lyre,
-  line: string | BadLine,
-  signal: AbortSignal,
+  line: Uint8Array | BadLine,
+  { lyre, jsonBytesMax, signal }: Session,
 ): CommandReply | Promise<CommandReply> {
   const fail = (error: unknown): CommandReply => {
     if (!(error instanceof UsageError || error instanceof TimeoutError)) throw error
-    const quoted = typeof line === 'string' ? line : line.beginning
+    const quoted = line instanceof Uint8Array ? beginningOf(line) : line.beginning
     const cut = quoted.length > QUOTE_LENGTH_MAX ? `${quoted.slice(0, QUOTE_LENGTH_MAX)}…` : quoted
     return { event: 'error', time: Date.now(), message: error.message, line: cut }
   }
   try {
-    if (typeof line !== 'string') throw new UsageError(line.message)
-    if (isBlank(line)) return undefined
-    const reply = runCommand(lyre, parse(line), signal)
+    if (!(line instanceof Uint8Array)) throw new UsageError(line.message)
+    if (line.every((byte) => byte <= SPACE)) return undefined
+    const command = checkCommand(parse(line, jsonBytesMax), NODE_COMMANDS)
+    const reply = runCommand(lyre, command, signal)
     return reply instanceof Promise ? reply.catch(fail) : reply
   } catch (error) {
     return fail(error)
   }
 }
 
-function parse(line: string): unknown {
+function parse(line: Uint8Array, bytesMax: number): unknown {
   try {
-    return JSON.parse(line)
+    return parseJson(line, bytesMax)
   } catch (error) {
-    const remedy = 'a command is one line; with jq, use -c'
-    throw new UsageError(`not JSON: ${(error as Error).message}; ${remedy}`)
+    if (!(error instanceof SyntaxError)) throw error
+    throw new UsageError(`not JSON: ${error.message}; a command is one line; with jq, use -c`)
   }
 }

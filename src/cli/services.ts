@@ -29,7 +29,7 @@ Programs serve with serve() of lyre/services. Call their methods with lyre call.
 
 Examples:
   lyre services
-  lyre services --json | jq -r '.servers[] | select(.services[] == "lamp") | .name'`,
+  lyre services --json | jq -r ".servers[].name"`,
   )
   verb.performs(listServices)
 }

@@ -1,6 +1,7 @@
 // `lyre set`: says a live value to all peers. The value lives as long as its node, so the command runs until a signal arrives.
 
-import { parseData, valueToJson } from '../pipe/json.ts'
+import { UsageError } from '../index.ts'
+import { parseData } from '../pipe/typed-data.ts'
 import type { Verb } from './environment.ts'
 import { readLines } from './lines.ts'
 import { defaultName } from './person.ts'
@@ -39,7 +40,8 @@ export function declare(verb: Verb): void {
     'after',
     `
 Peers that come later get the value, too. It is gone when this command ends:
-press Ctrl-C.
+press Ctrl-C. cmd.exe and PowerShell remove the double quotes of JSON: pass it
+as a line of input.
 
 Examples:
   lyre set door open
@@ -59,13 +61,21 @@ function setValue(
   // A node need not be in the group.
   return visit({ ...settings, name, group: [] }, surroundings, async (visit) => {
     const { lyre, signal, say, tell } = visit
+    const warned = new Set<string>()
     const set = (line: string) => {
-      const value = parseData(line)
+      const { value, warning } = parseData(line, lyre.limits.jsonBytesMax)
       lyre.set(key, value, { group, keepMs })
+      // A stream of such lines gets each warning once.
+      if (warning !== undefined && !warned.has(warning)) {
+        warned.add(warning)
+        surroundings.errors.write(`lyre: the value ${warning}\n`)
+      }
       say(`${clean(key)}  ${showValue(value)}`)
-      tell({ reply: 'set', key, value: valueToJson(value) })
+      tell({ reply: 'set', key, value })
     }
-    if (said !== '-') set(said)
+    // A wrong key or flag ends the command before any line is read.
+    if (said === '-') lyre.set(key, undefined, { group, keepMs })
+    else set(said)
     const events = lyre.events({ signal })
     await lyre.start({ signal })
     if (said === '-') await readValues(surroundings, visit, set)
@@ -74,10 +84,10 @@ function setValue(
   })
 }
 
-/** Sets each line of standard input, until it ends or a signal arrives. */
+/** Sets each line of standard input, until it ends or a signal arrives. After a bad line, the last value stays. */
 async function readValues(
-  { input }: Surroundings,
-  { signal, complain }: Visit,
+  { input, errors }: Surroundings,
+  { signal, output, complain }: Visit,
   set: (line: string) => void,
 ): Promise<void> {
   const leave = () => input.destroy()
@@ -85,8 +95,15 @@ async function readValues(
   try {
     for await (const lines of readLines(input, LINE_BYTES_MAX)) {
       for (const line of lines) {
-        if (typeof line === 'string') set(line)
-        else complain(line.message)
+        try {
+          if (typeof line !== 'string') throw new UsageError(line.message)
+          set(line)
+        } catch (error) {
+          if (!(error instanceof UsageError)) throw error
+          // Complaints that nobody reads would fill the memory.
+          if (!errors.writableNeedDrain) complain(clean(error.message), [])
+        }
+        await output.ready()
       }
     }
   } catch (error) {

@@ -44,7 +44,7 @@ are only for members of a group: join it with --group.
 Examples:
   lyre values
   lyre values temperature --watch
-  lyre values --json | jq -r '.values[] | "\\(.name) \\(.key) \\(.value)"'`,
+  lyre values --json | jq ".values[].value"`,
   )
   verb.performs(showValues)
 }

@@ -2,7 +2,9 @@
 
 import type { Lyre, Peer } from '../index.ts'
 import { serveWeb, type WebServer } from '../web/index.ts'
+import { styled } from './controls.ts'
 import type { Verb } from './environment.ts'
+import { type JsonLimitSettings, limitsOf, withJsonLimit } from './json-limit.ts'
 import { defaultName } from './person.ts'
 import {
   integer,
@@ -22,7 +24,7 @@ import { isVisitor } from './visitors.ts'
 import { warningLines } from './words.ts'
 
 /** The flags of `lyre web`. */
-interface WebSettings extends NodeSettings {
+interface WebSettings extends NodeSettings, JsonLimitSettings {
   readonly lan?: true
   readonly listen?: ReturnType<typeof parseHostAndPort>
   readonly app?: string
@@ -45,6 +47,7 @@ export function declare(verb: Verb): void {
     .option('--alias <name>', 'another name under which browsers reach this machine', listed)
     .option('--peers-max <n>', 'how many tabs can join (default 32)', integer(0, 500))
     .option('--in-the-clear', 'serve the page of a sealed network to other machines')
+  withJsonLimit(verb, 'the arguments or the result of a call')
   withNetwork(withJson(withGroups(withName(verb, 'public name (default web@host)')))).addHelpText(
     'after',
     `
@@ -64,7 +67,8 @@ function web(settings: WebSettings, surroundings: Surroundings): Promise<number>
   const { name = defaultName('web'), lan, listen, group, alias: aliases } = settings
   const { app, token, peersMax, inTheClear } = settings
   const host = listen?.host ?? (lan && '0.0.0.0')
-  return visit({ ...settings, name }, surroundings, async ({ lyre, signal, output, say, tell }) => {
+  const own = { ...settings, name, options: limitsOf(settings) }
+  return visit(own, surroundings, async ({ lyre, signal, output, say, tell }) => {
     const place = { host, port: listen?.port, aliases, token, inTheClear }
     const server = await serveWeb(lyre, { ...place, app, peersMax, room: group?.[0] })
     try {
@@ -114,6 +118,6 @@ function drawCode(rows: readonly string[]): string[] {
       row,
       (top, at) => '█▀▄ '[2 * Number(top) + Number(rows[index + 1]?.[at] ?? 0)],
     )
-    return isColoured() ? `\x1b[97;40m${cells.join('')}\x1b[0m` : cells.join('')
+    return isColoured() ? styled(cells.join(''), '97;40', 0) : cells.join('')
   })
 }

@@ -3,17 +3,40 @@
 
 import { type Lyre, type Peer, UsageError, type ValueOptions } from '../index.ts'
 import { contentFromJson, type JsonLine, peerValueToJson, valueFromJson } from './json.ts'
+import { ANY, type Command, DURATION, type Field, NAME, type Shape, TEXT, TRUE } from './shapes.ts'
 
 /** The result of a command. `stop`: the caller has to stop the node. */
 export type CommandReply = JsonLine | 'stop' | undefined
 
-/** Executes a command. @throws UsageError if it is wrong; TimeoutError if its peers do not come. */
+const PEER_COUNT: Field = (value) => {
+  if (Number.isInteger(value) && Number(value) >= 0) return value
+  throw new UsageError('count has to be an integer from 0')
+}
+const KEY_OR_ALL: Field = (value, key) => (value === true ? '' : TEXT(value, key))
+
+/** The commands of runCommand(). */
+export const NODE_COMMANDS: Readonly<Record<string, Shape>> = {
+  join: { needed: { join: TEXT } },
+  leave: { needed: { leave: TEXT } },
+  shout: { needed: { shout: TEXT, content: contentFromJson } },
+  whisper: { needed: { whisper: TEXT, content: contentFromJson } },
+  set: { needed: { set: TEXT }, optional: { value: ANY, group: TEXT, keepMs: DURATION } },
+  values: { needed: { values: KEY_OR_ALL } },
+  waitForPeers: {
+    needed: { waitForPeers: PEER_COUNT },
+    optional: { group: NAME, timeoutMs: DURATION },
+  },
+  peers: { needed: { peers: TRUE } },
+  diagnostics: { needed: { diagnostics: TRUE } },
+  stop: { needed: { stop: TRUE } },
+}
+
+/** Executes one of NODE_COMMANDS. @throws UsageError if the node refuses it; TimeoutError if its peers do not come. */
 export function runCommand(
   lyre: Lyre,
-  json: unknown,
+  command: Command,
   signal: AbortSignal,
 ): CommandReply | Promise<CommandReply> {
-  const command = parse(json)
   if (command.verb !== 'waitForPeers') return execute(lyre, command)
   return waitForPeers(lyre, command.fields, signal)
 }
@@ -33,63 +56,9 @@ async function waitForPeers(
   }
 }
 
-/** The keys of each command. */
-const COMMANDS: Readonly<Record<string, readonly string[]>> = {
-  join: ['join'],
-  leave: ['leave'],
-  shout: ['shout', 'content'],
-  whisper: ['whisper', 'content'],
-  set: ['set'],
-  values: ['values'],
-  waitForPeers: ['waitForPeers'],
-  peers: ['peers'],
-  diagnostics: ['diagnostics'],
-  stop: ['stop'],
-}
-/** Optional keys of commands. */
-const OPTIONAL: Readonly<Record<string, readonly string[]>> = {
-  set: ['value', 'group', 'keepMs'],
-  waitForPeers: ['group', 'timeoutMs'],
-}
-
-interface Command {
-  readonly verb: string
-  /** The value of the verb, if it is a text. */
-  readonly object: string
-  readonly fields: JsonLine
-}
-
-/** @throws UsageError if the value is no command. */
-function parse(value: unknown): Command {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw new UsageError('a command is a JSON object, such as {"join":"CHAT"}')
-  }
-  const command: JsonLine = { ...value }
-  const keys = Object.keys(command)
-  const verb = Object.keys(COMMANDS).find((name) => keys.includes(name))
-  if (verb === undefined) {
-    throw new UsageError(`no such command; the commands are ${Object.keys(COMMANDS).join(', ')}`)
-  }
-  const needed = COMMANDS[verb] ?? []
-  const optional = OPTIONAL[verb] ?? []
-  const isKnown = (key: string) => needed.includes(key) || optional.includes(key)
-  if (!needed.every((key) => keys.includes(key)) || !keys.every(isKnown)) {
-    const more = optional.length > 0 ? `, and optionally ${optional.join(' and ')}` : ''
-    throw new UsageError(`the keys of this command are ${needed.join(' and ')}${more}`)
-  }
-  const object = command[verb]
-  if (verb === 'waitForPeers') return { verb, object: '', fields: command }
-  if (verb === 'peers' || verb === 'diagnostics' || verb === 'stop') {
-    if (object !== true) throw new UsageError(`this command is {"${verb}":true}`)
-    return { verb, object: '', fields: command }
-  }
-  if (verb === 'values' && object === true) return { verb, object: '', fields: command }
-  if (typeof object !== 'string') throw new UsageError(`the value of "${verb}" has to be a text`)
-  return { verb, object, fields: command }
-}
-
-function execute(lyre: Lyre, { verb, object, fields }: Command): CommandReply {
-  const { content, value } = fields
+function execute(lyre: Lyre, { verb, fields }: Command): CommandReply {
+  const object = fields[verb] as string
+  const { content, value } = fields as { content: (string | Uint8Array)[]; value?: unknown }
   switch (verb) {
     case 'join':
       lyre.join(object)
@@ -98,11 +67,10 @@ function execute(lyre: Lyre, { verb, object, fields }: Command): CommandReply {
       lyre.leave(object)
       return undefined
     case 'shout':
-      return { reply: verb, group: object, count: lyre.shout(object, contentFromJson(content)) }
+      return { reply: verb, group: object, count: lyre.shout(object, content) }
     case 'whisper':
-      return whisper(lyre, object, contentFromJson(content))
+      return whisper(lyre, object, content)
     case 'set':
-      // The node checks the options.
       lyre.set(object, valueFromJson(value), fields as ValueOptions)
       return undefined
     case 'values':

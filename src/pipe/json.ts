@@ -1,6 +1,7 @@
 // Events and messages as lines of JSON, for `lyre pipe` and the flag --json of other verbs.
 // The format is documented in docs/guide/command-line.md.
 
+import { isUtf8 } from 'node:buffer'
 import {
   type LyreEvent,
   type OverrunEvent,
@@ -8,6 +9,9 @@ import {
   type PeerValue,
   UsageError,
 } from '../index.ts'
+import { bytesFromJson, bytesToJson, valueToJson } from './data.ts'
+import { asBuffer } from './json-reader.ts'
+import { encodeJson, type LongJson, longText, PIECE_BYTES, piecesOf } from './json-writer.ts'
 
 /** A frame in JSON: a text if it is UTF-8, else its bytes. */
 export type JsonFrame = string | { readonly base64: string }
@@ -15,10 +19,9 @@ export type JsonFrame = string | { readonly base64: string }
 /** One line. */
 export type JsonLine = Readonly<Record<string, unknown>>
 
-// A byte order mark is part of the message.
-const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+const NO_CONTENT = 'content is a text, an array of texts, or {"base64":"..."} in place of one'
 
-/** An event at `time`, in milliseconds since the epoch. */
+/** An event at `time`, in milliseconds since the epoch. Write it with encodeLine(), because it may contain a LongJson. */
 export function eventToJson(event: LyreEvent | OverrunEvent, time: number): JsonLine {
   const head = { event: event.type, time }
   switch (event.type) {
@@ -34,10 +37,10 @@ export function eventToJson(event: LyreEvent | OverrunEvent, time: number): Json
       return { ...head, ...identityOf(event.peer), group: event.group }
     case 'shout': {
       const { peer, group, content } = event
-      return { ...head, ...identityOf(peer), group, content: content.map(jsonFrame) }
+      return { ...head, ...identityOf(peer), group, content: contentToJson(content) }
     }
     case 'whisper':
-      return { ...head, ...identityOf(event.peer), content: event.content.map(jsonFrame) }
+      return { ...head, ...identityOf(event.peer), content: contentToJson(event.content) }
     case 'value': {
       const { peer, key, value, previous } = event
       const values = { value: valueToJson(value), previous: valueToJson(previous) }
@@ -58,9 +61,13 @@ export function eventToJson(event: LyreEvent | OverrunEvent, time: number): Json
 }
 
 /** One line of JSON, with its line feed. Control characters are escaped. */
+export function encodeLine(line: JsonLine): string | LongJson {
+  return encodeJson(line, '', '\n')
+}
+
+/** Like encodeLine(), for a line that is known to fit into the heap. */
 export function formatLine(line: JsonLine): string {
-  const json = JSON.stringify(line)
-  return `${json.replaceAll(/[\u007f-\u009f\u2028\u2029]/g, escaped)}\n`
+  return [...piecesOf(encodeLine(line))].join('')
 }
 
 /**
@@ -71,25 +78,9 @@ export function contentFromJson(content: unknown): (string | Uint8Array)[] {
   return Array.isArray(content) ? content.map(frameFromJson) : [frameFromJson(content)]
 }
 
-/** A live value as JSON. Bytes are always in base64. */
-export function valueToJson(value: unknown): unknown {
-  return value instanceof Uint8Array ? { base64: toBase64(value) } : value
-}
-
-/** Reads an argument of the command line: JSON, or else a text. */
-export function parseData(word: string): unknown {
-  try {
-    return JSON.parse(word)
-  } catch {
-    return word
-  }
-}
-
 /** Reads a live value of a command. @throws UsageError if it is `{"base64":...}` without base64. */
 export function valueFromJson(value: unknown): unknown {
-  const isBytes =
-    typeof value === 'object' && value !== null && Object.keys(value).join() === 'base64'
-  return isBytes ? frameFromJson(value) : value
+  return bytesFromJson(value, NO_CONTENT) ?? value
 }
 
 /** A live value of a peer as JSON. */
@@ -101,35 +92,26 @@ function identityOf({ uuid, name }: Peer): JsonLine {
   return { uuid, name }
 }
 
+/** The bytes of all frames. */
+export function bytesOfContent(content: readonly Uint8Array[]): number {
+  return content.reduce((sum, { length }) => sum + length, 0)
+}
+
 /** A frame as JSON. */
 export function jsonFrame(frame: Uint8Array): JsonFrame {
-  try {
-    return decoder.decode(frame)
-  } catch {
-    return { base64: toBase64(frame) }
-  }
+  const bytes = asBuffer(frame)
+  return isUtf8(bytes) ? bytes.toString() : { base64: bytes.toString('base64') }
 }
 
-function toBase64({ buffer, byteOffset, byteLength }: Uint8Array): string {
-  return Buffer.from(buffer, byteOffset, byteLength).toString('base64')
+function contentToJson(content: readonly Uint8Array[]): unknown[] {
+  if (bytesOfContent(content) <= PIECE_BYTES) return content.map(jsonFrame)
+  return content.map((frame) =>
+    isUtf8(frame) ? longText(asBuffer(frame)) : bytesToJson(frame, true),
+  )
 }
 
-function frameFromJson(frame: unknown): string | Uint8Array {
-  if (typeof frame === 'string') return frame
-  if (typeof frame === 'object' && frame !== null && 'base64' in frame) {
-    const { base64, ...others } = frame
-    const bytes = typeof base64 === 'string' ? Buffer.from(base64, 'base64') : undefined
-    // Buffer ignores characters that are no base64, so the result is compared with the input.
-    const same = bytes !== undefined && unpadded(bytes.toString('base64')) === unpadded(base64)
-    if (same && Object.keys(others).length === 0) return bytes
-  }
-  throw new UsageError('content is a text, an array of texts, or {"base64":"..."} in place of one')
-}
-
-function unpadded(base64: unknown): string {
-  return String(base64).replace(/=+$/, '')
-}
-
-function escaped(character: string): string {
-  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+function frameFromJson(json: unknown): string | Uint8Array {
+  const frame = typeof json === 'string' ? json : bytesFromJson(json, NO_CONTENT)
+  if (frame === undefined) throw new UsageError(NO_CONTENT)
+  return frame
 }

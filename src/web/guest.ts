@@ -1,12 +1,15 @@
 // The node of a tab. It is a whole ZRE node in the network of the node that serves the page.
 
+import { setMaxListeners } from 'node:events'
 import { type LyreEvent, type LyreOptions, NetworkError, type Peer, UsageError } from '../index.ts'
 import { EVENT_TYPES } from '../node/events.ts'
 import { Lyre } from '../node/lyre.ts'
 import { origins } from '../node/origins.ts'
 import type { Settings } from '../node/settings.ts'
-import { runCommand } from '../pipe/commands.ts'
-import { eventToJson } from '../pipe/json.ts'
+import { type CommandReply, runCommand } from '../pipe/commands.ts'
+import { bytesToJson } from '../pipe/data.ts'
+import { bytesOfContent, eventToJson } from '../pipe/json.ts'
+import type { Command } from '../pipe/shapes.ts'
 import { GuestCalls } from './guest-calls.ts'
 import type { TabLine } from './shared/exchange.ts'
 import { SleepingHost } from './sleeping-host.ts'
@@ -14,8 +17,19 @@ import { SleepingHost } from './sleeping-host.ts'
 /** The header of nodes that stand for a tab. Its value is the uuid of the node that serves the page. */
 export const BROWSER_HEADER = 'lyre-browser'
 
-/** As JSON, a message can be six times as long. */
+/** A tab gets an `overrun` in place of a longer message. */
 const MESSAGE_BYTES_MAX = 16_777_216
+/** Longer messages go as base64, because a text can be six times as long in JSON. */
+const TEXT_BYTES_MAX = 1_048_576
+/** Each waitForPeers() costs time at each event. */
+const WAITS_MAX = 256
+
+/** The way to a tab. */
+export interface GuestLines {
+  send(line: TabLine): void
+  /** Whether the server has the memory for a message of this size. */
+  hasRoomFor(bytes: number): boolean
+}
 
 /** Runs the commands of a tab, and sends it the events. */
 export class Guest {
@@ -23,20 +37,22 @@ export class Guest {
   readonly #lyre: Lyre
   readonly #host: SleepingHost
   readonly #calls: GuestCalls
-  readonly #send: (line: TabLine) => void
+  readonly #lines: GuestLines
   readonly #leaving = new AbortController()
   /** Peers that the tab takes for evasive. No event says when that ends. */
   readonly #quiet = new Set<string>()
+  #waitCount = 0
 
   /** @throws UsageError if the name or a header is wrong. */
-  constructor(parent: Lyre, { name, headers }: LyreOptions, send: (line: TabLine) => void) {
+  constructor(parent: Lyre, { name, headers }: LyreOptions, lines: GuestLines) {
     const { host, settings } = origins.get(parent)!
     this.#parent = parent
-    this.#send = send
+    this.#lines = lines
+    setMaxListeners(WAITS_MAX + 1, this.#leaving.signal)
     this.#host = new SleepingHost(host)
     const identity = { name, headers: { ...headers, [BROWSER_HEADER]: parent.uuid } }
     this.#lyre = new Lyre({ ...networkOf(settings), ...identity }, this.#host.host)
-    this.#calls = new GuestCalls(this.#lyre, send)
+    this.#calls = new GuestCalls(this.#lyre, lines.send)
     for (const type of EVENT_TYPES) this.#lyre.on(type, this.#forward, this)
   }
 
@@ -55,7 +71,7 @@ export class Guest {
     for (const uuid of this.#quiet) {
       if ((this.#lyre.peer(uuid)?.state ?? 'entered') !== 'entered') continue
       this.#quiet.delete(uuid)
-      this.#send({ event: 'heard', uuid })
+      this.#lines.send({ event: 'heard', uuid })
     }
     if (this.#lyre.endpoint === undefined) return
     // The parent may have found its peers by seeds, gossip or multicast DNS.
@@ -63,18 +79,18 @@ export class Guest {
   }
 
   /** Commands take effect in their order. The reply to a message waits while the queues for it are long. */
-  async run(command: TabLine): Promise<unknown> {
-    if (this.#calls.run(command)) return undefined
-    const { signal } = this.#leaving
-    const reply = await runCommand(this.#lyre, command, signal)
-    if (reply === 'stop') throw new UsageError('a tab leaves with its last post')
+  run(command: Command): unknown {
+    if (this.#calls.run(command.fields)) return undefined
+    if (command.verb === 'stop') throw new UsageError('a tab leaves with its last post')
+    if (command.verb === 'waitForPeers') return this.#waitForPeers(command)
+    const reply = runCommand(this.#lyre, command, this.#leaving.signal)
     const {
       group,
       uuid: peer,
       count,
     } = (reply ?? {}) as { group?: string; uuid?: string; count?: number }
-    if (count) await this.#lyre.drained({ group, peer })
-    return reply
+    if (!count || !this.#lyre.congested({ group, peer })) return reply
+    return this.#lyre.drained({ group, peer }).then(() => reply)
   }
 
   setAwake(isAwake: boolean): void {
@@ -91,6 +107,18 @@ export class Guest {
     await this.#lyre.stop()
   }
 
+  async #waitForPeers(command: Command): Promise<CommandReply> {
+    if (this.#waitCount >= WAITS_MAX) {
+      throw new UsageError(`${WAITS_MAX} calls of waitForPeers() are open: give them a timeoutMs`)
+    }
+    this.#waitCount++
+    try {
+      return await runCommand(this.#lyre, command, this.#leaving.signal)
+    } finally {
+      this.#waitCount--
+    }
+  }
+
   #meet({ uuid, endpoint }: Peer | Lyre): void {
     if (endpoint === undefined || uuid === this.#lyre.uuid || this.#lyre.peer(uuid)) return
     try {
@@ -103,19 +131,21 @@ export class Guest {
 
   #forward(event: LyreEvent): void {
     if (event.type === 'evasive' || event.type === 'silent') this.#quiet.add(event.peer.uuid)
-    if (
-      'content' in event &&
-      event.content.reduce((sum, { length }) => sum + length, 0) > MESSAGE_BYTES_MAX
-    ) {
-      this.#send({ event: 'overrun', count: 1 })
+    const content = 'content' in event ? event.content : []
+    const bytes = bytesOfContent(content)
+    if (bytes > MESSAGE_BYTES_MAX || !this.#lines.hasRoomFor(bytes)) {
+      this.#lines.send({ event: 'overrun', count: 1 })
       return
     }
     let line = eventToJson(event, this.#lyre.clock.wall())
+    if (bytes > TEXT_BYTES_MAX) {
+      line = { ...line, content: content.map((frame) => bytesToJson(frame, true)) }
+    }
     if (event.type === 'value' && event.previous === undefined) {
       const known = this.#lyre.values(event.key).find(({ peer }) => peer.uuid === event.peer.uuid)
       line = { ...line, ageMs: known?.ageMs }
     }
-    this.#send(line)
+    this.#lines.send(line)
   }
 }
 

@@ -175,7 +175,8 @@ function show(value: unknown, lengthMax: number): string {
 }
 
 function cut(long: string, lengthMax: number): string {
-  return long.length > lengthMax ? `${long.slice(0, lengthMax)}…` : long
+  // A slice would keep the whole text in memory.
+  return long.length > lengthMax ? [...long.slice(0, lengthMax), '…'].join('') : long
 }
 
 function detailsOf(lyre: Lyre, uuid: string): SceneDetails | null {

@@ -3,13 +3,13 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { checkOrigin, checkToken } from './guard.ts'
 import { APP_PATH, readPage } from './pages.ts'
+import type { PostReader } from './posts.ts'
 import { Refusal } from './refusal.ts'
-import { EVENTS_PATH, POST_LENGTH_MAX, POST_PATH, type TabPost } from './shared/exchange.ts'
+import { EVENTS_PATH, POST_PATH } from './shared/exchange.ts'
 import type { Tabs } from './tabs.ts'
 
-/** A stream with more unsent bytes is closed. Its tabs go on in a new one. */
-const BACKLOG_BYTES_MAX = 134_217_728
-const TAB_ID = /^\w{16,64}$/
+/** Only beats are written to a stream that is full. After so many it is closed, and its tabs go on in a new one. */
+const UNREAD_BEATS_MAX = 120
 
 const HEADERS: Readonly<Record<string, string>> = {
   'cache-control': 'no-store',
@@ -22,6 +22,7 @@ const HEADERS: Readonly<Record<string, string>> = {
 /** What a server serves, and to whom. */
 export interface Site {
   readonly tabs: Tabs
+  readonly posts: PostReader
   readonly token: string | undefined
   readonly names: readonly string[]
   readonly app: string | undefined
@@ -39,7 +40,7 @@ export async function answer(
     const path = url.replace(/\?.*/, '')
     if (path === EVENTS_PATH || path === POST_PATH) checkToken(request, site.token)
     if (method === 'POST' && path === POST_PATH) {
-      const count = site.tabs.handlePost(await readPost(request))
+      const count = site.tabs.handlePost(await site.posts.read(request))
       response.writeHead(200, HEADERS).end(String(count))
     } else if (method !== 'GET' && method !== 'HEAD')
       throw new Refusal(405, 'pages can only be read')
@@ -62,23 +63,12 @@ function stream(tabs: Tabs, response: ServerResponse): void {
     'content-type': 'text/event-stream',
     'x-accel-buffering': 'no',
   })
-  const remove = tabs.addStream((text) => {
-    if (response.writableLength > BACKLOG_BYTES_MAX) response.destroy()
-    else response.write(text)
-  })
-  response.on('close', remove)
-}
-
-async function readPost(request: IncomingMessage): Promise<TabPost> {
-  let body = ''
-  for await (const text of request.setEncoding('utf8')) {
-    body += text
-    if (body.length > 2 * POST_LENGTH_MAX) throw new Refusal(413, 'this post is too large')
-  }
-  const post: TabPost = JSON.parse(body)
-  const { tab, seen, first, commands } = post
-  const isNumbered = Number.isInteger(seen) && Number.isInteger(first)
-  if (typeof tab === 'string' && TAB_ID.test(tab) && isNumbered && Array.isArray(commands))
-    return post
-  throw new Refusal(400, 'this is no post of a tab')
+  let unreadCount = 0
+  const isFull = (): boolean => response.writableNeedDrain || response.destroyed
+  const remove = tabs.addStream((event) => {
+    unreadCount = isFull() ? unreadCount + 1 : 0
+    if (unreadCount > UNREAD_BEATS_MAX) response.destroy()
+    else response.write(event)
+  }, isFull)
+  response.on('drain', () => tabs.handleDrain()).on('close', remove)
 }

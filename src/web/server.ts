@@ -11,6 +11,7 @@ import { systemHost } from '../system/index.ts'
 import { inUrl } from './guard.ts'
 import { checkOptions, type WebOptions, type WebServer } from './options.ts'
 import { APP_PATH, findApp } from './pages.ts'
+import { PostReader } from './posts.ts'
 import { answer } from './requests.ts'
 import type { Invitation, Scene, SceneQuery } from './shared/scene.ts'
 import { Tabs } from './tabs.ts'
@@ -66,7 +67,7 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
       room: lyre && peersMax > 0 ? room : null,
     }),
   })
-  const site = { tabs, token, app, names: [host, ...aliases] }
+  const site = { tabs, posts: new PostReader(), token, app, names: [host, ...aliases] }
   server.on('request', (request, response) => void answer(site, request, response))
   let closed: Promise<void> | undefined
   return {

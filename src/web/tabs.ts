@@ -7,7 +7,8 @@ import { origins } from '../node/origins.ts'
 import { Guest } from './guest.ts'
 import { Refusal } from './refusal.ts'
 import { BEAT_MS, type TabPost } from './shared/exchange.ts'
-import { type EventWriter, formatEvent, Tab, type TabServices } from './tab.ts'
+import { Tab, type TabServices } from './tab.ts'
+import { type BrowserStream, formatEvent } from './tab-lines.ts'
 
 /** Tabs that only look cost little. */
 const TABS_MAX = 1_024
@@ -28,7 +29,7 @@ export class Tabs {
   readonly #services: TabServices
   readonly #keepMs: number
   readonly #tabs = new Map<string, Tab>()
-  readonly #streams = new Map<string, EventWriter>()
+  readonly #streams = new Map<string, BrowserStream>()
   #cancelBeat = (): void => {}
 
   constructor({ clock, scene, lyre, peersMax }: TabsOptions) {
@@ -36,23 +37,25 @@ export class Tabs {
     this.#keepMs = ((lyre && origins.get(lyre)?.settings.expiredTimeoutMs) ?? 0) + GRACE_MS
     this.#services = {
       scene,
-      createGuest: (options, send) => {
+      total: { bytes: 0 },
+      now: () => clock.now(),
+      createGuest: (options, lines) => {
         if (lyre === undefined) throw new UsageError('a browser cannot join a simulation')
         if ([...this.#tabs.values()].filter(({ hasNode }) => hasNode).length >= peersMax) {
           throw new UsageError(
             `only ${peersMax} tabs can join: close one, or raise peersMax (--peers-max)`,
           )
         }
-        return new Guest(lyre, options, send)
+        return new Guest(lyre, options, lines)
       },
     }
     this.#beat()
   }
 
   /** @returns a function to call when the stream has ended. */
-  addStream(write: EventWriter): () => void {
+  addStream(write: BrowserStream['write'], isFull = (): boolean => false): () => void {
     const stream = randomUUID()
-    this.#streams.set(stream, write)
+    this.#streams.set(stream, { write, isFull })
     write(formatEvent({ stream }))
     return () => this.#streams.delete(stream)
   }
@@ -66,9 +69,14 @@ export class Tabs {
       tab = new Tab(post.tab, this.#services)
       this.#tabs.set(post.tab, tab)
     }
-    const count = tab.handlePost(post, this.#streams.get(post.stream), this.#clock.now())
+    const count = tab.handlePost(post, this.#streams.get(post.stream))
     if (post.isLast) void this.#remove(post.tab)
     return count
+  }
+
+  /** A stream that was full has room again. */
+  handleDrain(): void {
+    for (const tab of this.#tabs.values()) tab.handleDrain()
   }
 
   async close(): Promise<void> {
@@ -89,6 +97,6 @@ export class Tabs {
       if (now - tab.heardAt > this.#keepMs) void this.#remove(id)
       else tab.handleBeat(now)
     }
-    for (const [stream, write] of this.#streams) write(formatEvent({ stream }))
+    for (const [stream, { write }] of this.#streams) write(formatEvent({ stream }))
   }
 }

@@ -56,7 +56,7 @@ const LAYERS: readonly Layer[] = [
   },
   {
     files: /^src\/pipe\//,
-    may: /^src\/(pipe\/.*|index\.ts)$/,
+    may: /^(src\/(pipe\/.*|(services\/)?index\.ts)|protocol\/index\.ts|node:.*)$/,
     says: 'commands and events as JSON use the public API only',
   },
   {

@@ -1,8 +1,10 @@
 // The connection of a tab to its server. It numbers commands and lines, so that a broken request loses and doubles nothing.
 
+import { jsonExcess, measureJson } from '../../protocol/codecs/json-size.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
 import { type ErrorData, errorFromData } from '../../src/web/shared/data.ts'
 import {
+  POST_BYTES_MAX,
   POST_LENGTH_MAX,
   POST_PATH,
   type TabLine,
@@ -73,6 +75,10 @@ export class Connection {
           `a tab sends at most ${POST_LENGTH_MAX} characters at once, not ${json.length}`,
         )
       }
+      // The server would refuse the whole post. A command stands two levels deep in it.
+      const size = measureJson(new TextEncoder().encode(`[[${json}]]`))
+      const excess = jsonExcess(size, POST_BYTES_MAX)
+      if (excess !== undefined) throw new UsageError(`a tab cannot send this: it has ${excess}`)
       if (replies.size >= COMMANDS_MAX) throw new UsageError('too many commands wait: await them')
       replies.set(first + commands.length, { resolve, reject })
       commands.push(json)

@@ -8,6 +8,8 @@ export const POST_PATH = '/lyre/post'
 export const BEAT_MS = 1_000
 /** The most characters of the commands in one post. */
 export const POST_LENGTH_MAX = 4_194_304
+/** The most bytes of a post: three for each character, and its head. */
+export const POST_BYTES_MAX = 3 * POST_LENGTH_MAX + 1_024
 
 /** A command, a reply or an event. */
 export type TabLine = Readonly<Record<string, unknown>>

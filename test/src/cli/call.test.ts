@@ -48,3 +48,19 @@ t.test('services lists them, and call calls them', async (t) => {
   t.match(await call('fan.stop', '--peer', 'eve'), { code: 1, errors: /eve is not here/ })
   t.match(await call('fan'), { code: 2, errors: /such as lamp\.set/ })
 })
+
+t.test('call warns of almost JSON, and reads arguments from a file', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' })
+  serve(nodes[0], service('echo'), { all: (...args) => args })
+  const call = (args, input = '') => lyre(['call', 'echo.all', ...args], { simulation, input })
+  t.match(await call(['1', '{copies:2}']), {
+    code: 0,
+    text: '[1,"{copies:2}"]',
+    errors: /argument 2 is not JSON/,
+  })
+  t.match(await call(['[9007199254740993]']), { code: 2, text: /^$/, errors: /would become/ })
+  const json = '[{"copies":2},{"base64":"AQ=="}]'
+  t.match(await call(['--args', '-'], Buffer.from(`\ufeff${json}\r\n`, 'utf16le')), { text: json })
+  t.match(await call(['--args', '-'], '\ufeff{}'), { code: 2, errors: /has to be an array/ })
+  t.match(await call(['--args', '-', '1']), { code: 2, errors: /either/ })
+})

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import type { Lyre } from '../../../src/index.ts'
-import { callCommand, lyre } from '../../support/command.ts'
+import { callCommand, lyre, network } from '../../support/command.ts'
 import { freePort } from '../../support/nodes.ts'
 import { startNodes } from '../../support/simulation.ts'
 
@@ -83,4 +83,13 @@ t.test('pipe sets and reads values', async (t) => {
     ['mode', undefined],
     ['raw', undefined],
   ])
+})
+
+t.test('set keeps digits, warns once of almost JSON, and goes on after a bad line', async (t) => {
+  const set = callCommand(t, ['set', 'id', '-', '--json', ...(await network())])
+  for (const line of ['{a:1}', '{a:2}', '[1e400]', '89490200001234567891']) set.type(line)
+  await set.next('"value":"89490200001234567891"')
+  set.process.kill('SIGINT')
+  t.equal(await set.exited, 0)
+  t.match(set.errors.trimEnd().split('\n'), [/is not JSON/, /would become Infinity/, /lose digits/])
 })

@@ -5,6 +5,7 @@ import { planRun, run, Simulation } from '../../../sim/index.ts'
 import { Narrator } from '../../../sim/narrator.ts'
 import { LiveView } from '../../../src/web/live-view.ts'
 import { Recording } from '../../../src/web/recording.ts'
+import { memory } from '../../support/memory.ts'
 import { startNodes } from '../../support/simulation.ts'
 
 t.test('a flood hides no other event, and whispers stay private', async (t) => {
@@ -63,4 +64,16 @@ t.test('a long run keeps its end, and the nodes of its beginning', async (t) => 
     nodes: [{ name: 'n0' }],
     timeline: { fromAt: 50_000, toAt: 500_000 },
   })
+})
+
+t.test('the list of events keeps only the beginning of each value', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'host' }, { name: 'ada' })
+  const view = new LiveView(nodes[0])
+  const before = memory('heapUsed')
+  for (let count = 0; count < 500; count++) {
+    nodes[1].set('text', `${count}${'x'.repeat(60_000)}`)
+    await simulation.run(10)
+  }
+  t.ok(memory('heapUsed') - before < 10_000_000)
+  t.match(view.scene({}).events[0], { text: /^set text to "499x+…$/ })
 })

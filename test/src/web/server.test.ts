@@ -166,3 +166,11 @@ t.test('lyre web does not follow another visitor into a group', async (t) => {
   const [peer] = await ada.lyre.waitForPeers(1, { group: 'HALL' })
   t.same(peer.groups, ['HALL'])
 })
+
+t.test('a post above a limit is refused before it is parsed', async (t) => {
+  const { server } = await start(t)
+  const post = (body) => ask(server, '/lyre/post', { authorization: 'none' }, body)
+  t.match(await post('['.repeat(20_000)), { status: 413, body: /levels of nesting/ })
+  t.match(await post(`[${'0,'.repeat(2_000_000)}`), { status: 413, body: /values/ })
+  t.match(await post(POST.replace('true', '{}')), { status: 400 })
+})

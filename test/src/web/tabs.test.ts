@@ -109,3 +109,53 @@ t.test('a tab learns of a message that is too large for it', async (t) => {
   await simulation.run(2_000)
   t.same(tab.lines.at(-1), { event: 'overrun', count: 1 })
 })
+
+t.test('a field of the wrong type gets an error that names it', async (t) => {
+  const { simulation, tab, post } = await start(t)
+  const wrong = { toString: 1 }
+  const commands = {
+    group: { waitForPeers: 9, timeoutMs: 1, group: wrong },
+    id: { call: { step: 'call', id: [[]], data: '{}' } },
+    step: { call: { step: 'toString', id: 1, data: '{}' } },
+    name: { serve: { name: wrong, methods: {} } },
+    on: { serve: { name: 'lamp', methods: { on: null } } },
+    withdraw: { withdraw: wrong },
+    at: { scene: { at: wrong } },
+    headers: { start: { headers: { a: wrong } } },
+  }
+  post({ first: 3, commands: Object.values(commands) })
+  await simulation.run(1_000)
+  t.same(
+    tab.lines.flatMap(({ error }) => error?.text.split('"')[1] ?? []),
+    Object.keys(commands),
+  )
+})
+
+t.test('commands wait while a tab has not confirmed their replies', async (t) => {
+  const { post } = await start(t)
+  const commands = Array(10_000).fill({ diagnostics: true })
+  let count = 2
+  for (let round = 0; round < 3; round++) {
+    const before = count
+    count = post({ first: 3, commands })
+    t.ok(count > before && count < before + 2_000, `${count - before} have run`)
+    t.equal(post({ first: 3, commands, seen: 0 }), count)
+  }
+})
+
+t.test('a tab cannot wait for peers without a limit', async (t) => {
+  const { simulation, tab, post } = await start(t)
+  post({ first: 3, commands: Array(257).fill({ waitForPeers: 9 }) })
+  await simulation.run(1)
+  t.match(
+    tab.lines.filter(({ error }) => error),
+    [{ to: 259, error: { text: /256 calls of waitForPeers/ } }],
+  )
+})
+
+t.test('a long message of zeros reaches a tab as base64', async (t) => {
+  const { simulation, ada, tab } = await start(t)
+  ada.shout('G', new Uint8Array(3_000_000))
+  await simulation.run(2_000)
+  t.equal(tab.lines.at(-1).content[0].base64, 'A'.repeat(4_000_000))
+})

@@ -1,0 +1,90 @@
+// Writes JSON. A message of 64 MiB can be 400 million characters of it, so long parts become text only piece by piece.
+
+import { randomUUID } from 'node:crypto'
+
+/** Shorter data are converted at once. It is a multiple of 3, so that pieces of base64 can be joined. */
+export const PIECE_BYTES = 49_152
+/** Stands for a LongJson while the rest is written. No peer can know it. */
+const MARK = randomUUID()
+/** JSON.stringify() leaves these control characters as they are. */
+const CONTROLS = /[\u007f-\u009f\u2028\u2029]/g
+
+/** JSON that is not text yet. It can stand for a value in the argument of encodeJson(). */
+export class LongJson {
+  /** The memory that it holds. */
+  readonly bytes: number
+  /** Its text, without control characters. */
+  readonly pieces: () => Iterable<string>
+
+  constructor(bytes: number, pieces: () => Iterable<string>) {
+    this.bytes = bytes
+    this.pieces = pieces
+  }
+}
+
+/** The JSON of a value between two texts. Control characters are escaped. */
+export function encodeJson(value: unknown, before: string, after: string): string | LongJson {
+  const long: LongJson[] = []
+  const json = JSON.stringify(value, (_, item: unknown) =>
+    item instanceof LongJson && long.push(item) ? MARK : item,
+  )
+  if (long.length === 0 && json.length < PIECE_BYTES) return before + withoutControls(json) + after
+  const between = Buffer.from(json)
+  const mark = `"${MARK}"`
+  return new LongJson(
+    long.reduce((sum, { bytes }) => sum + bytes, between.length),
+    function* () {
+      yield before
+      let start = 0
+      for (const part of long) {
+        const end = between.indexOf(mark, start)
+        for (const text of decoded(between.subarray(start, end))) yield withoutControls(text)
+        yield* part.pieces()
+        start = end + mark.length
+      }
+      for (const text of decoded(between.subarray(start))) yield withoutControls(text)
+      yield after
+    },
+  )
+}
+
+/** The text of a result of encodeJson(). */
+export function piecesOf(json: string | LongJson): Iterable<string> {
+  return typeof json === 'string' ? [json] : json.pieces()
+}
+
+/** Valid UTF-8 as a text in JSON. */
+export function longText(utf8: Buffer): LongJson {
+  return new LongJson(utf8.length, function* () {
+    yield '"'
+    for (const text of decoded(utf8)) yield withoutControls(JSON.stringify(text).slice(1, -1))
+    yield '"'
+  })
+}
+
+/** Bytes as a text of base64 in JSON. */
+export function longBase64(bytes: Buffer): LongJson {
+  return new LongJson(bytes.length, function* () {
+    yield '"'
+    for (let start = 0; start < bytes.length; start += PIECE_BYTES) {
+      yield bytes.toString('base64', start, start + PIECE_BYTES)
+    }
+    yield '"'
+  })
+}
+
+/** Decodes UTF-8 in pieces of whole characters. */
+function* decoded(utf8: Buffer): Generator<string, void> {
+  for (let start = 0, end = 0; start < utf8.length; start = end) {
+    end = start + PIECE_BYTES
+    while ((utf8[end] as number) >> 6 === 2) end++
+    yield utf8.toString('utf8', start, end)
+  }
+}
+
+function withoutControls(json: string): string {
+  return json.replaceAll(
+    CONTROLS,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
+}

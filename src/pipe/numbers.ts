@@ -1,0 +1,24 @@
+// Decides whether a number in JSON survives as a double. JSON.parse() rounds the others without a word.
+
+/** The largest double has 309 digits before its point. */
+const LENGTH_MAX = 400
+/** The limit of toPrecision(). */
+const PRECISION_MAX = 100
+
+/** Whether JSON.parse() keeps the digits of this number. */
+export function keepsDigits(literal: string): boolean {
+  if (literal.length > LENGTH_MAX) return false
+  const number = Number(literal)
+  if (!Number.isFinite(number)) return false
+  const digits = digitsOf(literal)
+  if (digits === digitsOf(String(number))) return true
+  // C prints the double 0.1 as 0.10000000000000001. An integer has to be printed again as it was written.
+  if (Number.isInteger(number) && !/e/i.test(literal)) return false
+  return digits === digitsOf(number.toPrecision(Math.min(digits.length, PRECISION_MAX)))
+}
+
+/** The digits from the first to the last that is not 0. */
+function digitsOf(literal: string): string {
+  const [mantissa = ''] = literal.split(/e/i, 1)
+  return /[1-9](\d*[1-9])?/.exec(mantissa.replace('.', ''))?.[0] ?? ''
+}
