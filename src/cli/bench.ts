@@ -40,6 +40,8 @@ const WAIT_MS = 5_000
 const ROUND_TRIPS_MAX = 20_000
 /** Messages between two looks at the clock. */
 const BATCH_COUNT = 64
+/** A count as JSON is always shorter. */
+const COUNT_BYTES_MAX = 1_024
 /** It gives up after this time without an answer. */
 const ANSWER_TIMEOUT_MS = 60_000
 
@@ -58,7 +60,7 @@ export function declare(verb: Verb): void {
 Examples:
   lyre bench --serve --name kitchen
   lyre bench kitchen
-  lyre bench --size 20,1024 --duration 500ms --json`,
+  lyre bench --size "20,1024" --duration 500ms --json`,
   )
   verb.performs(bench)
 }
@@ -280,7 +282,7 @@ async function measureOneWay(
     }
     await line.drained()
   } while (performance.now() - beganAt < durationMs)
-  const counted = JSON.parse(text(await line.ask(END, load.subarray(0, 0)))) as Count | null
+  const counted = countOf(await line.ask(END, load.subarray(0, 0)))
   const seconds = (performance.now() - beganAt) / 1_000
   if (counted?.messages !== messages || counted.bytes !== messages * size) {
     throw new Error(`${counted?.messages ?? 0} of ${messages} messages arrived`)
@@ -290,6 +292,14 @@ async function measureOneWay(
     seconds,
     messagesPerSecond: Math.round(messages / seconds),
     bytesPerSecond: Math.round((messages * size) / seconds),
+  }
+}
+
+function countOf(answer: Uint8Array): Count | null {
+  try {
+    return JSON.parse(text(answer.subarray(0, COUNT_BYTES_MAX)))
+  } catch {
+    throw new Error('the other node does not answer as lyre bench --serve does')
   }
 }
 

@@ -11,6 +11,7 @@ import {
   type Share,
 } from '../services/files/index.ts'
 import { sizeOf } from './progress.ts'
+import { expandWildcards } from './wildcards.ts'
 import { clean } from './words.ts'
 
 /** Offers arrive within this time after the first /get. */
@@ -120,7 +121,7 @@ export class ChatFiles {
 
   async #publish(sent: SentFiles): Promise<Share> {
     const lyre = this.#lyre
-    const share = await publish(lyre, sent.group, [sent.path])
+    const share = await publish(lyre, sent.group, expandWildcards(sent.path))
     sent.share = share
     const { notice } = this.#options
     if (share.leftOut.length > 0)

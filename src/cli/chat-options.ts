@@ -28,9 +28,9 @@ Examples:
   lyre chat
   lyre chat --name ada
   lyre chat --name ada --group KITCHEN --group CHAT
-  lyre chat --name ada --history ~/.lyre-history
+  lyre chat --name ada --history typed.history
   lyre chat --name ada --interface wlan0 --port 5999
-  echo 'the build is done' | lyre chat --group OPS`,
+  echo finished | lyre chat --group OPS`,
   )
   verb.performs(async (settings: import('./chat.ts').ChatSettings, { signal }) => {
     const { chat } = await import('./chat.ts')

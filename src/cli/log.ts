@@ -77,8 +77,8 @@ with the option log: { level: 'info' } of createLyre().
 Examples:
   lyre log
   lyre log --level debug --node kitchen --event text
-  lyre log --save logs --rotate-size 16M > /dev/null
-  lyre log --json | jq 'select(.record.event == "exit")'
+  lyre log --save logs --rotate-size 16M
+  lyre log --json | jq -r .record.text
   lyre log show logs --since 10m --level warning
   lyre log stats logs
   lyre log import logs --sqlite logs.db`,

@@ -40,8 +40,8 @@ export function declare(verb: Verb): void {
 Examples:
   lyre peers
   lyre peers --group CHAT --interface wlan0
-  lyre peers --count 3 --wait 30s > /dev/null && echo all three are there
-  lyre peers --json | jq -r '.peers[].name'`,
+  lyre peers --count 3 --wait 30s
+  lyre peers --json | jq -r ".peers[].name"`,
   )
   verb.performs(listPeers)
 }

@@ -80,12 +80,12 @@ Examples:
   lyre chat --name ada
   lyre peers
   lyre web
-  lyre send --to ada 'the soup is ready'
+  lyre send --to ada "the soup is ready"
   lyre watch --json | jq
   lyre trace --peer ada
   lyre doctor
   lyre log --save logs
-  eval "$(lyre completion bash)"
+  lyre completion --help
 
 Each verb has its own --help: lyre chat --help.
 NO_COLOR turns colours off.

@@ -53,9 +53,9 @@ The exit code is 0 when all recipients have confirmed the message. Lyre, C Zyre,
 pyre and zyre.js do so. For a node that never does, it is 0 after 10 seconds.
 
 Examples:
-  lyre send --to ada 'the soup is ready'
+  lyre send --to ada "the soup is ready"
   lyre send --group CHAT --count 3 good morning
-  uptime | lyre send --group OPS -`,
+  hostname | lyre send --group OPS -`,
   )
   verb.performs(send)
 }

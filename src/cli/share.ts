@@ -5,6 +5,7 @@ import { type Holder, publish, type ReadProgress, type Share } from '../services
 import type { Verb } from './environment.ts'
 import { defaultName } from './person.ts'
 import { Progress, sizeOf } from './progress.ts'
+import { Recent } from './recent.ts'
 import {
   integer,
   type NodeSettings,
@@ -15,6 +16,7 @@ import {
 } from './settings.ts'
 import type { Surroundings } from './surroundings.ts'
 import { type Visit, visit } from './visit.ts'
+import { expandWildcards } from './wildcards.ts'
 import { clean, counted } from './words.ts'
 
 const NAME = 'public name (default user@host); a new version needs the same one'
@@ -22,6 +24,8 @@ const NAME = 'public name (default user@host); a new version needs the same one'
 const TICK_MS = 2_000
 const LARGE_BYTES = 104_857_600
 const NAMES_MAX = 5
+/** How many peers are remembered. */
+const HOLDERS_MAX = 4_096
 
 /** The flags of `lyre share`. */
 interface ShareSettings extends NodeSettings {
@@ -34,7 +38,7 @@ interface ShareSettings extends NodeSettings {
 /** Adds the flags of `lyre share`, and what it does. */
 export function declare(verb: Verb): void {
   verb
-    .argument('<file...>', 'files and folders')
+    .argument('<file...>', 'files and folders; * and ? work in every shell')
     .option('--group <group>', 'offer them to this group', (group: string) => [parseText(group)])
     .option('--as <name>', 'its name; a later offer with this name replaces it', parseText)
     .option('--count <n>', 'end when this many peers have everything', integer(1))
@@ -46,7 +50,7 @@ serve them too. If a file changes, the new one is offered.
 
 Examples:
   lyre share update-1.4.tgz photos/ --group UPDATES
-  lyre share report.pdf --group OPS --count 3`,
+  lyre share *.pdf --group OPS --count 3`,
   )
   verb.performs(share)
 }
@@ -54,11 +58,12 @@ Examples:
 function share(
   settings: ShareSettings,
   surroundings: Surroundings,
-  paths: readonly string[],
+  patterns: readonly string[],
 ): Promise<number> {
   const { group: [group] = [], name = defaultName(), as } = settings
   const { count = Number.POSITIVE_INFINITY } = settings
   if (group === undefined) throw new UsageError('name the group that gets the files: --group GROUP')
+  const paths = patterns.flatMap(expandWildcards)
   return visit({ ...settings, name }, surroundings, async (visit) => {
     const { lyre, signal, say, complain } = visit
     lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(clean(text), []))
@@ -126,8 +131,10 @@ class HolderReport {
   readonly #share: Share
   readonly #progress: Progress
   /** What was said last about each peer. */
-  readonly #said = new Map<string, string>()
-  readonly #done = new Set<string>()
+  readonly #said = new Recent<string, { readonly state: string; readonly wasDone: boolean }>(
+    HOLDERS_MAX,
+  )
+  #doneCount = 0
   #id: string | undefined
   #rival: string | undefined
 
@@ -151,7 +158,7 @@ class HolderReport {
       const names = busy.map(({ peer }) => clean(peer.name)).join(', ')
       this.#progress.draw({ bytes: sent, total: holders.length * bytes }, [`to ${names}`])
     }
-    return this.#done.size
+    return this.#doneCount
   }
 
   /** Says who would need more time. */
@@ -171,7 +178,7 @@ class HolderReport {
       if (this.#id !== undefined) say(`the files have changed: ${describe(this.#share)}`)
       tell({ event: 'share', time: Date.now(), id, group, files, bytes })
       this.#id = id
-      this.#done.clear()
+      this.#doneCount = 0
     }
     if (rival !== undefined && rival.uuid !== this.#rival) {
       const who = clean(rival.name)
@@ -185,9 +192,10 @@ class HolderReport {
   #report({ peer: { uuid, name }, progress, isDiskFull }: Holder): void {
     const state = isDiskFull ? 'full' : progress === 1 ? 'done' : 'busy'
     const key = `${this.#share.id} ${uuid}`
-    if (this.#said.get(key) === state) return
-    this.#said.set(key, state)
-    if (state === 'done') this.#done.add(uuid)
+    const said = this.#said.get(key)
+    this.#said.set(key, { state, wasDone: said?.wasDone === true || state === 'done' })
+    if (said?.state === state) return
+    if (state === 'done' && said?.wasDone !== true) this.#doneCount++
     const { say, tell } = this.#visit
     this.#progress.clear()
     tell({ event: 'holder', time: Date.now(), name, uuid, progress, isDiskFull })

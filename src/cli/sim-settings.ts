@@ -220,13 +220,15 @@ function timeOf({ hours, minutes }: SimSettings): { readonly ms?: number } {
 function commandLine(words: readonly (string | number)[]): string {
   const quoted = words.map((word) => {
     const text = String(word)
+    // cmd.exe knows only double quotes, and PowerShell makes a list of words with commas.
+    if (process.platform === 'win32') return /^[\w.:=+/\\-]+$/.test(text) ? text : `"${text}"`
     return /^[\w.,:=+/@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
   })
   return [ownCommand(), 'sim', ...quoted].join(' ')
 }
 
 function positive(text: string): number {
-  const number = /^\d*\.?\d+$/.test(text) ? Number(text) : 0
+  const number = /^(\d*\.)?\d+$/.test(text) ? Number(text) : 0
   if (number > 0) return number
   throw new InvalidArgumentError('It has to be a number above 0, such as 24 or 0.5.')
 }

@@ -75,9 +75,10 @@ ${SIM_WORDS}
 Examples:
   lyre sim
   lyre sim --web
-  lyre sim --nodes 100 --seed 42 --hours 24 --faults loss=0.1,pause,crash
+  lyre sim --nodes 100 --seed 42 --hours 24 --faults "loss=0.1,pause,crash"
   lyre sim --seeds 1..500 --jobs 2 --budget 8m --json
-  lyre sim --seed 7 --faults pause --log logs && lyre log stats logs
+  lyre sim --seed 7 --faults pause --log logs
+  lyre log stats logs
   lyre sim replay repro-42-I6.json --trace history.ndjson
 
 Exit codes: 0: no fault was found; 1: Lyre broke a promise; 2: wrong usage;
@@ -133,6 +134,8 @@ class SimRunner {
   /** Aborted by a signal, or when nobody reads the output any more. */
   readonly #leaving = new AbortController()
   readonly #aborted: Promise<undefined>
+  /** Each ends the wait for a run. */
+  readonly #leavers = new Set<() => void>()
   readonly #beganAt = performance.now()
   #crew: WorkerPool | undefined
   #page: RunServer | undefined
@@ -145,7 +148,10 @@ class SimRunner {
     this.#json = json
     const leave = () => this.#leaving.abort(signal.reason)
     this.#aborted = new Promise((resolve) => {
-      this.#leaving.signal.addEventListener('abort', () => resolve(undefined))
+      this.#leaving.signal.addEventListener('abort', () => {
+        for (const leaver of this.#leavers) leaver()
+        resolve(undefined)
+      })
     })
     signal.addEventListener('abort', leave)
     this.#errors = errors
@@ -292,10 +298,8 @@ class SimRunner {
       return this.#crew?.play({ plan, untilMs, narrated, ...told }, audience)
     }
     try {
-      const verdict = await Promise.race([play(audience, true), this.#aborted])
-      const twin = twice
-        ? await Promise.race([play({ progress: show }, false), this.#aborted])
-        : verdict
+      const verdict = await this.#unlessLeft(play(audience, true))
+      const twin = twice ? await this.#unlessLeft(play({ progress: show }, false)) : verdict
       if (verdict === undefined || twin === undefined) {
         return { type: 'interrupted', progress, wallMs: performance.now() - beganAt }
       }
@@ -303,6 +307,18 @@ class SimRunner {
     } catch (error) {
       return { type: 'died', reason: reasonOf(error) }
     }
+  }
+
+  /** Undefined after a signal. Promise.race() would keep each verdict until a signal arrives. */
+  #unlessLeft(playing: Promise<Verdict> | undefined): Promise<Verdict | undefined> {
+    return new Promise((resolve, reject) => {
+      const leave = () => resolve(undefined)
+      this.#leavers.add(leave)
+      if (this.#leaving.signal.aborted) leave()
+      Promise.resolve(playing)
+        .finally(() => this.#leavers.delete(leave))
+        .then(resolve, reject)
+    })
   }
 
   /** Writes a repro file for a failed run. @returns its path. */

@@ -44,7 +44,7 @@ Examples:
   lyre watch
   lyre watch --group OPS --interface 127.0.0.1
   lyre watch --metrics 9464
-  lyre watch --json | jq 'select(.event == "exit")'`,
+  lyre watch --json | jq -r .event`,
   )
   verb.performs(watch)
 }
@@ -77,7 +77,7 @@ function watch(settings: WatchSettings, surroundings: Surroundings): Promise<num
       for await (const event of events) {
         if (isAll && event.type === 'join') follow(lyre, event.group)
         if (event.type !== 'warning' || !event.afterGoodbye) say(lines.event(event))
-        tell(eventToJson(event, Date.now()))
+        if (settings.json) tell(eventToJson(event, Date.now()))
         await output.ready()
       }
       await lyre.stop()

@@ -74,3 +74,13 @@ t.test('--from is named if nothing matches, and --list --watch shows offers', as
   callCommand(t, ['share', join(t.testdir({ a: 'x' }), 'a'), '--name', 'ada', ...node])
   await list.next('a: 1 file, 1 byte, from ada')
 })
+
+t.test('share expands wildcards that no shell has expanded', async (t) => {
+  const folder = t.testdir({ 'a.js': '1', 'b.js': '2', 'c.json': '3' })
+  const node = ['--group', 'G', ...(await network())]
+  await callCommand(t, ['share', join(folder, '*.js'), ...node]).next('2 files, 2 bytes')
+  t.match(await lyre(['share', join(folder, '*.ts'), ...node]), {
+    code: 2,
+    errors: /no file matches .*\*\.ts/,
+  })
+})

@@ -1,0 +1,36 @@
+// A map for things that peers and files can invent without end. It keeps two generations of entries and drops the older one as a
+// whole, because deleting the first entry of a large Map again and again takes quadratic time.
+
+/** Keeps at least the `count` entries that were set last, and at most twice as many. */
+export class Recent<Key, Value> {
+  readonly #count: number
+  #newer = new Map<Key, Value>()
+  #older = new Map<Key, Value>()
+  #hasForgotten = false
+
+  constructor(count: number) {
+    this.#count = count
+  }
+
+  /** Whether an entry was ever dropped. */
+  get hasForgotten(): boolean {
+    return this.#hasForgotten
+  }
+
+  get(key: Key): Value | undefined {
+    return this.#newer.get(key) ?? this.#older.get(key)
+  }
+
+  set(key: Key, value: Value): void {
+    this.#older.delete(key)
+    if (this.#newer.set(key, value).size < this.#count) return
+    this.#hasForgotten ||= this.#older.size > 0
+    this.#older = this.#newer
+    this.#newer = new Map()
+  }
+
+  delete(key: Key): void {
+    this.#newer.delete(key)
+    this.#older.delete(key)
+  }
+}
