@@ -52,7 +52,7 @@ export function describePeers({ lyre, words, presence }: Subject, now: number): 
   const peers = companyOf(lyre)
   if (peers.length === 0) return ['you are alone']
   return peers.map((peer) => {
-    const groups = peer.groups.map((group) => clean(group)).join(', ') || 'no group'
+    const groups = clean(peer.groups.join(', ')) || 'no group'
     const since = presence.quietSince(peer.uuid)
     const quiet = since === undefined ? '' : `, not heard since ${formatTime({ at: since, now })}`
     const ignored = presence.isIgnored(peer) ? ', ignored' : ''

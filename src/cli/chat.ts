@@ -153,7 +153,11 @@ class Chat {
           if (this.#interactive) this.#history?.add(line)
           if (this.#pausing === undefined) conversation.handleLine(line)
           else this.#held.push(line)
-          return this.#pausing
+          return this.#pausing ?? this.#drained()
+        },
+        unreadable: (why) => {
+          conversation.deliveries.add([])
+          conversation.notice(why)
         },
         end: () => this.#left.abort(),
         complete: (before) => conversation.complete(before),
@@ -165,6 +169,12 @@ class Chat {
     this.#terminal = terminal
     conversation.show(terminal)
     return terminal
+  }
+
+  /** A program writes faster than peers read, and they would be dropped for their full queues. */
+  #drained(): Promise<void> | undefined {
+    if (!this.#lyre.congested()) return undefined
+    return this.#lyre.drained({ signal: this.#left.signal }).catch(() => undefined)
   }
 
   /** Lets typed lines wait until `work` is done. */

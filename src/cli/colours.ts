@@ -8,6 +8,9 @@ export const PALETTE = [160, 33, 28, 136, 164, 31, 99, 166, 64, 198, 29, 62, 94,
 /** The colours of terminals with 16 colours. */
 const BASIC = [31, 32, 33, 34, 35, 36] as const
 
+/** Logs do not say who has left, so the colours are given out again after this many people. */
+const PEOPLE_MAX = 2_048
+
 /** Bits per colour; 1 means no colours. */
 export type ColourDepth = 1 | 4 | 8
 
@@ -37,6 +40,7 @@ export class Colours {
     if (taken !== undefined) return taken
     const { length } = this.#codes
     if (length === 0) return -1
+    if (this.#taken.size >= PEOPLE_MAX) this.#taken.clear()
     const wanted = Number.parseInt(person.slice(0, 8), 16) % length
     const used = new Set(this.#taken.values())
     let index = wanted

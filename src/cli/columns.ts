@@ -5,6 +5,10 @@ import { STYLE } from './controls.ts'
 
 const segmenter = new Intl.Segmenter(undefined, { granularity: 'grapheme' })
 
+/** The segmenter of Node.js 20 takes quadratic time, so it gets a text in parts of this length. */
+const WINDOW_LENGTH = 256
+const ASCII = /^[\x20-\x7e]*$/
+
 /** The first and last code points of East Asian characters that take two columns, after UAX 11. */
 const WIDE: readonly (readonly [number, number])[] = [
   [0x1100, 0x115f],
@@ -33,18 +37,27 @@ export interface Grapheme {
 /** The characters of a text, one after the other. */
 export function graphemes(text: string): Grapheme[] {
   // Searching takes a while, and most typed text is ASCII.
-  if (/^[\x20-\x7e]*$/.test(text)) {
+  if (ASCII.test(text)) {
     return Array.from(text, (character, index) => ({ text: character, index, width: 1 }))
   }
-  return Array.from(segmenter.segment(text), ({ segment, index }) => ({
-    text: segment,
-    index,
-    width: graphemeWidth(segment),
-  }))
+  const found: Grapheme[] = []
+  for (let start = 0; start < text.length; ) {
+    let end = start + WINDOW_LENGTH
+    if ((text.codePointAt(end - 1) ?? 0) > 0xffff) end++
+    const segments = [...segmenter.segment(text.slice(start, end))]
+    // The last character may continue in the next window.
+    if (end < text.length && segments.length > 1) segments.pop()
+    for (const { segment } of segments) {
+      found.push({ text: segment, index: start, width: graphemeWidth(segment) })
+      start += segment.length
+    }
+  }
+  return found
 }
 
 /** The columns that a text takes in a single row. It must have no escape sequences. */
 export function textWidth(text: string): number {
+  if (ASCII.test(text)) return text.length
   return graphemes(text).reduce((sum, { width }) => sum + width, 0)
 }
 
@@ -96,7 +109,7 @@ export function wrapLine(
   line: string,
   { columns, indent }: { readonly columns: number; readonly indent: number },
 ): string {
-  if (line.length <= columns && /^[\x20-\x7e]*$/.test(line)) return line
+  if (line.length <= columns && ASCII.test(line)) return line
   const starts = rowStarts(withoutStyles(line), { columns, indent })
   if (starts.length === 0) return line
   const margin = `\n${' '.repeat(indent)}`

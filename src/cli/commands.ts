@@ -128,7 +128,7 @@ export function completeLine(before: string, vocabulary: Vocabulary): Completion
     const identified = among(before, start, { words: uuids, suffix: ' ' })
     if (identified.candidates.length > 0) return identified
   }
-  const wordStart = /\S+$/.exec(before)?.index
+  const wordStart = /(?<!\S)\S+$/.exec(before)?.index
   if (wordStart === undefined) return { start: before.length, candidates: [], suffix: '' }
   const words = addressees.map(({ handle }) => handle)
   return among(before, wordStart, { words, suffix: wordStart === 0 ? ': ' : ' ' })

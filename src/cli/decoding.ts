@@ -27,7 +27,7 @@ const FOREIGN: readonly {
   { what: 'an SQLite database', magic: 'SQLite format 3\0', remedy: 'give a text file' },
 ]
 /** The limit for the size of an unpacked text that is read as a whole. */
-const TEXT_BYTES_MAX = 256_000_000
+const TEXT_BYTES_MAX = 64_000_000
 /** If the writer of a compressed file was killed, the file is read up to its end. */
 const UNPACKING = { finishFlush: constants.Z_SYNC_FLUSH }
 
@@ -71,7 +71,8 @@ async function* decodeFrom(
   const chunks = input[Symbol.asyncIterator]()
   try {
     let beginning: Uint8Array = new Uint8Array()
-    while (beginning.length < 2) {
+    // A person who answers with Enter alone sends one byte.
+    while (beginning.length < 2 && beginning[0] !== 0x0a) {
       const next = await chunks.next()
       if (next.done) break
       beginning = beginning.length === 0 ? next.value : Buffer.concat([beginning, next.value])
@@ -112,8 +113,10 @@ function encodingOf(beginning: Uint8Array, name: string): Encoding {
   if (foreign !== undefined) {
     throw new UsageError(`${name} is ${foreign.what}: ${foreign.remedy ?? 'unpack it first'}`)
   }
-  const [first, second] = beginning
-  if (second === undefined) return 'utf-8'
+  const [first, second, third, fourth] = beginning
+  // A power cut leaves runs of zero bytes, which no text in UTF-16 has.
+  const isZeroed = first !== 0xff && second === 0 && third === 0 && fourth === 0
+  if (second === undefined || isZeroed) return 'utf-8'
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le'
   if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return 'utf-16be'
   return 'utf-8'

@@ -45,14 +45,23 @@ interface State {
   readonly cursor: number
 }
 
+/** A paste that has not ended yet. */
+interface Paste {
+  /** Its beginning, as much as a line can take. */
+  text: string
+  length: number
+  /** How many line feeds are at its end. */
+  feedCount: number
+  isAfterReturn: boolean
+}
+
 export class Editor {
   readonly #complete: (before: string) => Completion
   /** The newest is last. */
   readonly #history: string[]
   #text = ''
   #cursor = 0
-  /** The pasted text, until the paste ends. */
-  #paste: string | undefined
+  #paste: Paste | undefined
   /** The line of the history that is shown. */
   #historyIndex: number
   /** The text before Up, Down or Ctrl-R replaced it. */
@@ -90,14 +99,19 @@ export class Editor {
     return this.#search
   }
 
+  /** Ends a paste whose end the terminal did not send. */
+  endPaste(): void {
+    if (this.#paste !== undefined) this.handleKey(undefined, { name: 'paste-end' })
+  }
+
   /** @param text what the key types, if it types anything. */
   handleKey(text: string | undefined, key: Key): Action | undefined {
     if (key.name === 'paste-start') {
       this.#search = undefined
-      this.#paste = ''
+      this.#paste = { text: '', length: 0, feedCount: 0, isAfterReturn: false }
       return undefined
     }
-    if (this.#paste !== undefined) return this.#handlePaste(text, key)
+    if (this.#paste !== undefined) return this.#handlePaste(this.#paste, text, key)
     if (this.#search !== undefined && this.#handleSearch(this.#search, text, key)) return undefined
     const typing = this.#typing
     this.#typing = false
@@ -178,10 +192,8 @@ export class Editor {
         return this.#recall(1)
       case 'h':
         return this.#replace(this.#before(), this.#cursor)
-      case 'w': {
-        const blank = /\S*\s*$/.exec(this.#text.slice(0, this.#cursor))?.index ?? 0
-        return this.#kill(blank, this.#cursor)
-      }
+      case 'w':
+        return this.#kill(this.#wordBefore(/\S+/g), this.#cursor)
       case 'u':
         return this.#kill(0, this.#cursor)
       case 'k':
@@ -229,20 +241,20 @@ export class Editor {
   }
 
   /** Collects pasted text. Keys such as arrows type no text. */
-  #handlePaste(text: string | undefined, key: Key): Action | undefined {
-    if (key.name !== 'paste-end') {
-      // Bounds a paste that never ends. More than TEXT_LENGTH_MAX is kept to count what is left out.
-      if (this.#paste !== undefined && this.#paste.length < 100 * TEXT_LENGTH_MAX) {
-        this.#paste += text ?? ''
-      }
-      return undefined
+  #handlePaste(paste: Paste, text: string | undefined, key: Key): Action | undefined {
+    if (key.name === 'paste-end') {
+      this.#paste = undefined
+      const length = paste.length - paste.feedCount
+      return this.#insert(paste.text.slice(0, length), length)
     }
-    const pasted = (this.#paste ?? '')
-      .replaceAll(/\r\n?/g, '\n')
-      .replaceAll(/[^\P{Cc}\n\t]/gu, '')
-      .replace(/\n+$/, '')
-    this.#paste = undefined
-    return this.#insert(pasted)
+    const isSameLineEnd = text === '\n' && paste.isAfterReturn
+    paste.isAfterReturn = text === '\r'
+    const typed = text === '\r' ? '\n' : text
+    if (typed === undefined || isSameLineEnd || /[^\P{Cc}\n\t]/u.test(typed)) return undefined
+    if (paste.length < TEXT_LENGTH_MAX) paste.text += typed
+    paste.length += typed.length
+    paste.feedCount = typed === '\n' ? paste.feedCount + 1 : 0
+    return undefined
   }
 
   #enter(): Action {
@@ -285,12 +297,13 @@ export class Editor {
     }
   }
 
-  #insert(text: string): Action | undefined {
+  /** @param length that of the whole text, if `text` is only its beginning. */
+  #insert(text: string, length = text.length): Action | undefined {
     const room = TEXT_LENGTH_MAX - this.#text.length
     // Do not cut a surrogate pair in half.
-    const fitted = text.length <= room ? text : text.slice(0, room).replace(/[\ud800-\udbff]$/, '')
+    const fitted = length <= room ? text : text.slice(0, room).replace(/[\ud800-\udbff]$/, '')
     this.#replace(this.#cursor, this.#cursor, fitted)
-    const count = text.length - fitted.length
+    const count = length - fitted.length
     return count === 0 ? undefined : { type: 'full', count }
   }
 
@@ -340,9 +353,8 @@ export class Editor {
     return this.#cursor + (first?.text.length ?? 0)
   }
 
-  #wordBefore(): number {
-    const before = this.#text.slice(0, this.#cursor)
-    return /[\p{L}\p{N}\p{M}_]*[^\p{L}\p{N}\p{M}_]*$/u.exec(before)?.index ?? 0
+  #wordBefore(word = /[\p{L}\p{N}\p{M}_]+/gu): number {
+    return [...this.#text.slice(0, this.#cursor).matchAll(word)].at(-1)?.index ?? 0
   }
 
   #wordAfter(): number {

@@ -57,6 +57,10 @@ export class Fetches {
     this.#settings = settings
     this.#to = to
     this.#progress = new Progress(visit.network)
+    // AbortSignal.any() would leave something in the signal for each fetch.
+    visit.signal.addEventListener('abort', () => {
+      for (const { giveUp } of this.#running) giveUp.abort(visit.signal.reason)
+    })
   }
 
   add(offer: Offer): void {
@@ -93,11 +97,12 @@ export class Fetches {
       said: undefined,
     }
     this.#running.add(running)
+    if (signal.aborted) giveUp.abort(signal.reason)
     if (this.#running.size === 1) this.#tick()
     try {
       const fetched = await offer.fetch({
         to: this.#to,
-        signal: AbortSignal.any([signal, giveUp.signal]),
+        signal: giveUp.signal,
         overwrite,
         bytesMax: max,
         onProgress: (next) => {

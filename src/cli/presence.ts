@@ -4,6 +4,8 @@ import type { ExitCause, Lyre, LyreEvent, OverrunEvent, Peer } from '../index.ts
 
 /** How many peers that have left are remembered. */
 const GONE_MAX = 100
+/** How many of their groups are remembered. */
+const GROUPS_MAX = 100
 /** How many people can be ignored. */
 const IGNORED_MAX = 1_000
 /**
@@ -19,8 +21,11 @@ export interface Gone {
   readonly cause: ExitCause
 }
 
+/** The part of a peer that is kept after it has left. Its headers and groups can take hundreds of kilobytes. */
+type Former = Pick<Peer, 'uuid' | 'name' | 'groups'>
+
 interface Departure extends Gone {
-  readonly peer: Peer
+  readonly peer: Former
   /** The report, unless the person comes back before. */
   readonly text: string
   reported: boolean
@@ -47,7 +52,7 @@ export class Presence {
   /** Peers with a stable id that said goodbye, by that id. The newest is last. */
   readonly #departures = new Map<string, Departure>()
   /** By uuid. */
-  readonly #ignored = new Map<string, Peer>()
+  readonly #ignored = new Set<string>()
 
   /** @param at milliseconds since the epoch. */
   handleEvent(event: LyreEvent | OverrunEvent, at: number): void {
@@ -103,7 +108,8 @@ export class Presence {
     this.#departures.delete(id)
     const [oldest] = this.#departures.values()
     if (this.#departures.size >= GONE_MAX && oldest?.reported === false) return false
-    this.#departures.set(id, { peer, cause, at, text, reported: false })
+    const former = { uuid: peer.uuid, name: peer.name, groups: peer.groups.slice(0, GROUPS_MAX) }
+    this.#departures.set(id, { peer: former, cause, at, text, reported: false })
     dropOldest(this.#departures, GONE_MAX)
     return true
   }
@@ -118,20 +124,20 @@ export class Presence {
   }
 
   /** Finds the former node of a person who comes back, perhaps under another name. An ignored person stays ignored. */
-  takeFormer(peer: Peer): { readonly peer: Peer; readonly reported: boolean } | undefined {
+  takeFormer(peer: Peer): { readonly peer: Former; readonly reported: boolean } | undefined {
     const id = stableIdOf(peer.headers)
     const former = id === undefined ? undefined : this.#departures.get(id)
     if (id === undefined || former === undefined) return undefined
     this.#departures.delete(id)
     this.#gone.delete(former.peer.name)
-    if (this.#ignored.delete(former.peer.uuid)) this.#ignored.set(peer.uuid, peer)
+    if (this.#ignored.delete(former.peer.uuid)) this.#ignored.add(peer.uuid)
     return former
   }
 
   /** Ignores a peer, or stops ignoring it. @returns whether it is ignored now. */
   toggleIgnored(peer: Peer): boolean {
     if (this.#ignored.delete(peer.uuid)) return false
-    this.#ignored.set(peer.uuid, peer)
+    this.#ignored.add(peer.uuid)
     dropOldest(this.#ignored, IGNORED_MAX)
     return true
   }
@@ -141,7 +147,7 @@ export class Presence {
   }
 }
 
-function dropOldest(map: Map<string, unknown>, countMax: number): void {
+function dropOldest(map: Map<string, unknown> | Set<string>, countMax: number): void {
   const [oldest] = map.keys()
   if (map.size > countMax && oldest !== undefined) map.delete(oldest)
 }

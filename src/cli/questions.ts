@@ -1,10 +1,13 @@
 // Asks a person on the terminal, or reads the answers from standard input.
 
-import { createInterface, type Interface } from 'node:readline'
 import type { Writable } from 'node:stream'
 import type { ReadStream } from 'node:tty'
 import { UsageError } from '../index.ts'
+import { type BadLine, readLines } from './lines.ts'
 import type { Surroundings } from './surroundings.ts'
+
+/** Answers are codes and names. */
+const ANSWER_BYTES_MAX = 4_096
 
 /** Questions with answers of one line. They go to standard error, because standard output is for results. */
 export class Questions {
@@ -12,45 +15,37 @@ export class Questions {
   readonly isPerson: boolean
   readonly #errors: Writable
   readonly #signal: AbortSignal
-  readonly #reader: Interface
+  readonly #batches: ReturnType<typeof readLines>
   readonly #close: () => void
-  #isClosed = false
+  #lines: (string | BadLine)[] = []
 
   constructor({ input, errors }: Pick<Surroundings, 'input' | 'errors'>, signal: AbortSignal) {
     this.isPerson = (input as Partial<ReadStream>).isTTY === true
     this.#errors = errors
     this.#signal = signal
     // The system edits the line, so that Ctrl-C stays a signal.
-    this.#reader = createInterface({ input, terminal: false })
-    this.#reader.on('close', () => {
-      this.#isClosed = true
-    })
-    this.#close = () => this.#reader.close()
+    this.#batches = readLines(input, ANSWER_BYTES_MAX)
+    this.#close = () => input.destroy()
     signal.addEventListener('abort', this.#close)
   }
 
-  /** @throws UsageError if the input ends, or the reason of the signal. */
-  ask(question: string): Promise<string> {
-    return new Promise((resolve, reject) => {
-      const end = () =>
-        reject(this.#signal.aborted ? this.#signal.reason : new UsageError('there was no answer'))
-      if (this.#isClosed) {
-        end()
-        return
-      }
-      if (this.isPerson) this.#errors.write(question)
-      // question() of Node.js ignores a last line without a line feed.
-      this.#reader.once('line', (answer) => {
-        this.#reader.off('close', end)
-        resolve(answer.trim())
-      })
-      this.#reader.once('close', end)
-    })
+  /** @throws UsageError if the input ends or is no text, or the reason of the signal. */
+  async ask(question: string): Promise<string> {
+    this.#signal.throwIfAborted()
+    if (this.isPerson) this.#errors.write(question)
+    try {
+      if (this.#lines.length === 0) this.#lines = (await this.#batches.next()).value ?? []
+    } finally {
+      this.#signal.throwIfAborted()
+    }
+    const line = this.#lines.shift()
+    if (typeof line === 'string') return line.trim()
+    throw new UsageError(line?.message ?? 'there was no answer')
   }
 
   /** Stops reading, so that the process can end. */
   close(): void {
     this.#signal.removeEventListener('abort', this.#close)
-    this.#reader.close()
+    this.#close()
   }
 }

@@ -105,7 +105,8 @@ export class Rooms {
     const room = this.#rooms.get(group)
     const shown = options.shown === true || group === this.#current
     if (room === undefined) return shown
-    room.lines.push(line)
+    // A copy, because a part of a text keeps all of that text in memory.
+    room.lines.push(structuredClone(line))
     room.length += line.text.length
     if (!shown) {
       room.unseenCount++

@@ -15,7 +15,7 @@ export function tableOf(
 ): string {
   const lines = [heads, ...rows]
   const widths = heads.map((_, column) =>
-    Math.max(...lines.map((cells) => textWidth(cells[column] ?? ''))),
+    lines.reduce((width, cells) => Math.max(width, textWidth(cells[column] ?? '')), 0),
   )
   return partsOf(widths, widthMax)
     .map((columns) =>

@@ -17,6 +17,8 @@ export interface TerminalHandlers {
    * @returns what a program has to wait for before its next line is read.
    */
   line(line: string): Promise<void> | undefined
+  /** A line of a program could not be read. */
+  unreadable?(why: string): void
   /** There are no further lines: the input ended, Ctrl-C or Ctrl-D was pressed, or the terminal or the reader has gone away. */
   end(): void
   /** Finds candidates for Tab. */
@@ -40,8 +42,10 @@ const PASTE_OFF = control('\x1b[?2004l')
 const INPUT_ROWS_MAX = 8
 /** Printed lines are drawn once a turn, or when they have this many characters. */
 const PENDING_LENGTH_MAX = 65_536
-/** Messages are always shorter. */
-const LINE_BYTES_MAX = 100_000_000
+/** The limit for a line of a program. Several copies of such a text fit into a small heap. */
+const LINE_BYTES_MAX = 16_777_216
+/** A Ctrl-C after this pause was typed, not pasted. */
+const PASTE_PAUSE_MS = 500
 /** How many candidates are listed; the others are counted. */
 const CANDIDATES_MAX = 60
 /**
@@ -94,13 +98,14 @@ export class Terminal {
     const batches = readLines(process.stdin, LINE_BYTES_MAX)
     const next = () =>
       batches.next().catch((error: unknown) => {
-        if (error instanceof UsageError) handlers.notice?.(error.message)
+        if (error instanceof UsageError) handlers.unreadable?.(error.message)
         return undefined
       })
     for (let batch = await next(); batch !== undefined && !batch.done; batch = await next()) {
       for (const line of batch.value) {
         if (typeof line === 'string') await handlers.line(line)
-        else handlers.notice?.(line.message)
+        else handlers.unreadable?.(line.message)
+        await this.ready()
       }
     }
     handlers.end()
@@ -170,6 +175,9 @@ class Screen {
   #prompt: Prompt | undefined
   #drawn: Drawn | undefined
   #pending = ''
+  /** Characters that did not fit since the last drawing. A terminal without bracketed pastes sends each as a key. */
+  #leftOutCount = 0
+  #keyAt = 0
   #scheduled = false
   #closed = false
 
@@ -221,6 +229,9 @@ class Screen {
 
   #handleKey(text: string | undefined, key: Key): void {
     if (this.#closed) return
+    const now = performance.now()
+    if (key.ctrl && key.name === 'c' && now - this.#keyAt > PASTE_PAUSE_MS) this.#editor.endPaste()
+    this.#keyAt = now
     const action = this.#editor.handleKey(text, key)
     this.#schedule()
     if (action !== undefined) this.#handleAction(action)
@@ -236,10 +247,14 @@ class Screen {
     else if (action.type === 'shortcut') handlers.shortcut?.(action.key)
     else if (action.type === 'suspend') this.#suspend()
     else if (action.type === 'redraw') this.clear()
-    else if (action.type === 'full') {
-      const count = action.count === 1 ? 'character is' : `${action.count} characters are`
-      handlers.notice?.(`the message is full: the last ${count} left out`)
-    }
+    else if (action.type === 'full') this.#leftOutCount += action.count
+  }
+
+  #reportLeftOut(): void {
+    if (this.#leftOutCount === 0) return
+    const count = this.#leftOutCount === 1 ? 'character is' : `${this.#leftOutCount} characters are`
+    this.#leftOutCount = 0
+    this.#handlers.notice?.(`the message is full: the last ${count} left out`)
   }
 
   /** Clears the screen and draws the prompt at its top. */
@@ -296,6 +311,7 @@ class Screen {
     if (this.#scheduled || this.#closed) return
     this.#scheduled = true
     setImmediate(() => {
+      this.#reportLeftOut()
       this.#scheduled = false
       if (!this.#closed) this.#draw()
     })

@@ -119,11 +119,11 @@ export class Words {
 
   /** Whether a message contains our name as a word. */
   isNamed(content: readonly Uint8Array[]): boolean {
-    return text(content).slice(0, MESSAGE_LENGTH_MAX).search(this.#ownName) >= 0
+    return beginningOf(content).search(this.#ownName) >= 0
   }
 
   /** The name of a peer, with digits of its uuid if another node has a similar name. */
-  nameOf({ uuid, name }: Peer): string {
+  nameOf({ uuid, name }: Pick<Peer, 'uuid' | 'name'>): string {
     const shown = clean(name, NAME_LENGTH_MAX)
     const looks = this.#looksOf(name)
     const isLike = (other: string) => other === name || this.#looksOf(other) === looks
@@ -179,7 +179,7 @@ export class Words {
 
   #message(peer: Peer, where: string, content: readonly Uint8Array[]): string {
     const name = this.#colours.paint(personOf(peer), this.nameOf(peer))
-    const said = text(content).slice(0, MESSAGE_LENGTH_MAX)
+    const said = beginningOf(content)
     return messageLines(said, { where, name, show: (line) => this.#named(clean(line)) })
   }
 
@@ -194,6 +194,18 @@ export class Words {
   #dim(part: string): string {
     return this.#coloured ? styled(part, 2, 22) : part
   }
+}
+
+/** The part of a message that is shown. The rest is not decoded, because it can be larger than the heap allows. */
+function beginningOf(content: readonly Uint8Array[]): string {
+  // A character takes at most three bytes, and one more may be cut.
+  let left = 3 * (MESSAGE_LENGTH_MAX + 2)
+  const frames = content.map((frame) => {
+    const part = frame.subarray(0, left)
+    left -= part.length
+    return part
+  })
+  return text(frames).slice(0, MESSAGE_LENGTH_MAX)
 }
 
 /**

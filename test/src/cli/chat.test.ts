@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process'
 import t, { type Test } from 'tap'
 import { startChild } from '../../support/child.ts'
 import { MAIN, startCommand, startOnTerminal } from '../../support/command.ts'
-import { freePort } from '../../support/nodes.ts'
+import { createNode, freePort } from '../../support/nodes.ts'
 import { Screen } from '../../support/screen.ts'
 
 /** A chat without a terminal, and a pipe in the same group. */
@@ -37,6 +37,25 @@ t.test('without a terminal a chat reads and prints lines', async (t) => {
   t.equal(chat.errors, '')
   const text = chat.lines.items.join('\n')
   t.notOk(text.includes('\x1b') || text.includes('> '), 'neither colours nor a prompt')
+})
+
+t.test('a chat with a small heap survives huge shouts and an endless line', async (t) => {
+  const beaconPort = await freePort()
+  const bob = createNode(t, { name: 'bob', beaconPort })
+  bob.lyre.join('CHAT')
+  await bob.lyre.start()
+  const node = ['--interface', '127.0.0.1', '--port', String(beaconPort)]
+  const chat = startCommand(t, ['chat', ...node], ['--max-old-space-size=64'])
+  await Promise.all([chat.next('bob joins CHAT'), bob.next('join')])
+  for (const round of [1, 2, 3]) {
+    bob.lyre.shout('CHAT', `€${round}${'x'.repeat(20_000_000)}`)
+    await chat.next(`bob: €${round}x`)
+  }
+  chat.type('x'.repeat(20_000_000))
+  await chat.next('this line is too long: the limit is 16777216 bytes')
+  chat.end()
+  await chat.next('your message reached nobody')
+  t.equal(await chat.exited, 1)
 })
 
 const noScript = spawnSync('script', ['-qfec', 'true', '/dev/null']).status !== 0

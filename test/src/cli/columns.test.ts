@@ -47,3 +47,9 @@ t.test('a printed line is indented from its second row on, in its colours', asyn
   t.equal(wrapLine('\x1b[1m12345678901234\x1b[22m', shape), '\x1b[1m12345678901234\x1b[22m')
   t.equal(wrapLine('日本語日本語日本語', shape), '日本語日本語日\n  本語')
 })
+
+t.test('characters stay whole anywhere in a long text', async (t) => {
+  for (let shift = 0; shift < 20; shift++) {
+    t.equal(textWidth('x'.repeat(shift) + '👨‍👩‍👧🇩🇪e\u0301👍🏽'.repeat(100)), shift + 700)
+  }
+})

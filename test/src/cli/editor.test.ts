@@ -147,3 +147,18 @@ t.test('a cancelled search restores the typed text', async (t) => {
   type('x')
   t.equal(editor.text, 'xtea', 'any other key takes the line and does what it always does')
 })
+
+t.test('a huge paste is cut, and the rest is counted', async (t) => {
+  const { editor } = startEditor()
+  const action = paste(editor, `${'\r\n'.repeat(1_000_000)}x\n\n`)
+  t.same(action, { type: 'full', count: 1_000_001 - TEXT_LENGTH_MAX })
+  t.equal(editor.text, '\n'.repeat(TEXT_LENGTH_MAX))
+})
+
+t.test('keys work again after a paste whose end never came', async (t) => {
+  const { editor, type, press } = startEditor()
+  editor.handleKey(undefined, { name: 'paste-start' })
+  type('half')
+  editor.endPaste()
+  t.same(press('return'), { type: 'line', line: 'half' })
+})
