@@ -1,4 +1,5 @@
 // The public class of a node. harmony.ts holds the state of its peers; pump.ts connects that to the network.
+// It is longer than 600 lines because users read the whole API of a node here, with its documentation.
 
 import {
   canonicalEndpoint,
@@ -38,6 +39,7 @@ import { Pump } from './pump.ts'
 import { checkLogLevel, resolveOptions, type Settings } from './settings.ts'
 import type { SimulationHooks } from './simulation-hooks.ts'
 import { State } from './state.ts'
+import type { StopHook } from './stop-hooks.ts'
 import { checkSignal, Waiters, type WaitLimits } from './waiters.ts'
 
 /**
@@ -157,8 +159,8 @@ export class Lyre extends ValueNode {
   /**
    * Sends what is queued, says goodbye, leaves the network and emits `stop`. The node no longer keeps the process alive. You
    * can start it again; it is then in the same groups.
-   * @param options `lingerMs`: how long to wait for peers that read slowly, in milliseconds. Default: 1,000. An aborted
-   * `signal` ends this wait at once.
+   * @param options `lingerMs`: how long to wait for peers that read slowly and for the hooks of beforeStop(), in milliseconds.
+   * Default: 1,000. An aborted `signal` ends this wait at once.
    */
   async stop({
     lingerMs = 1_000,
@@ -170,6 +172,17 @@ export class Lyre extends ValueNode {
     if (!(lingerMs >= 0))
       throw new UsageError(`lingerMs has to be a number from 0, not ${lingerMs}`)
     await this.#pump.stop({ lingerMs, signal })
+  }
+
+  /**
+   * Lets a library send what it has queued. Each stop() of the started node calls all hooks while the peers are still here, and
+   * waits for their promises before it says goodbye. If a hook throws or takes nine tenths of `lingerMs`, the node emits the warning
+   * `stop-hook-failed` and stops all the same.
+   * @returns a function that removes the hook.
+   * @throws UsageError if `hook` is no function.
+   */
+  beforeStop(hook: StopHook): () => void {
+    return this.#pump.stopHooks.add(hook)
   }
 
   /** Calls stop() at the end of the block: `await using lyre = createLyre()`. */

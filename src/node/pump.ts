@@ -23,7 +23,8 @@ import { NodeTimer } from './node-timer.ts'
 import type { ConnectionChange, PeerChange } from './part.ts'
 import { NodeParts } from './parts.ts'
 import type { Links, SimulationHooks } from './simulation-hooks.ts'
-import type { Waiters } from './waiters.ts'
+import { StopHooks } from './stop-hooks.ts'
+import type { Waiters, WaitLimits } from './waiters.ts'
 
 /** The objects that exist between start() and stop(). */
 interface Session {
@@ -50,6 +51,7 @@ const NEVER = Number.POSITIVE_INFINITY
 
 /** Runs one node, over all its starts and stops. Call run() after each command to Harmony. */
 export class Pump {
+  readonly stopHooks: StopHooks
   readonly #node: NodeContext
   readonly #hooks: SimulationHooks | undefined
   readonly #waiters: Waiters
@@ -75,6 +77,9 @@ export class Pump {
     this.#hooks = hooks
     this.#waiters = waiters
     this.#emit = emit
+    this.stopHooks = new StopHooks(waiters, (text) =>
+      this.#warn({ type: 'warning', code: 'stop-hook-failed', text, causes: [] }),
+    )
     this.#parts = new NodeParts(node, {
       now: () => this.now(),
       run: () => this.run(),
@@ -222,7 +227,16 @@ export class Pump {
     const { list } = this.#parts
     const beganAt = this.now()
     const leftMs = () => lingerMs - (this.now() - beganAt)
-    await this.#letRead({ lingerMs, signal })
+    let timeoutMs = lingerMs * READ_SHARE
+    const sending = this.stopHooks.run({ signal, timeoutMs })
+    if (sending !== undefined) {
+      // Foreign peers confirm meanwhile, because a hook may use up all the time.
+      harmony.askForeign()
+      this.run()
+      await sending
+      timeoutMs = Math.max(0, timeoutMs - (this.now() - beganAt))
+    }
+    await this.#letRead({ signal, timeoutMs })
     this.#state = 'stopping'
     this.#hooks?.handleAction({ type: 'stop' })
     const goodbyes = list.map((part) => part.leave?.())
@@ -248,17 +262,15 @@ export class Pump {
   }
 
   /** Foreign nodes discard unread messages when we say goodbye, so they get time to read them (harmony.md 6.6). */
-  async #letRead({ lingerMs, signal }: Linger): Promise<void> {
+  async #letRead(limits: WaitLimits): Promise<void> {
     const { harmony } = this.#node
     harmony.askForeign()
     this.run()
-    if (!harmony.awaited || signal?.aborted) return
+    if (!harmony.awaited || limits.signal?.aborted) return
     const poll = () => (harmony.awaited ? undefined : true)
     const late = () => 'a peer did not confirm that it has read everything'
     // The goodbye follows in any case.
-    await this.#waiters
-      .wait({ signal, timeoutMs: lingerMs * READ_SHARE }, { poll, late })
-      .catch(() => {})
+    await this.#waiters.wait(limits, { poll, late }).catch(() => {})
   }
 
   async #stopParts(lingerMs: number): Promise<void> {
@@ -480,7 +492,7 @@ export class Pump {
 /** Commands that share one look at the clock. */
 const COMMANDS_AT_ONCE = 32
 
-/** The share of `lingerMs` in which peers may read what was sent to them. The goodbye needs the rest. */
+/** The share of `lingerMs` in which hooks may send, and peers may read what was sent to them. The goodbye needs the rest. */
 const READ_SHARE = 0.9
 
 /** How long a part may delay stop(). */
