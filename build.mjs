@@ -40,13 +40,25 @@ for (const { import: entry } of Object.values(exports)) {
   const source = program.replace(/^.\/dist\/(.*)js$/, '$1ts')
   if (usesPeer(source)) {
     // The program has to get the copy of that package that it imports itself: two copies of Yjs in a process do not work.
-    writeFileSync(entry.default, toEsModule(readFileSync(source, 'utf8')).text)
+    writeEsModule(source)
   } else {
     const values = Object.keys(createRequire(new URL(program, import.meta.url))(commonJs))
     writeFileSync(entry.default, `export { ${values.join(', ')} } from '${commonJs}'\n`)
   }
   if (usesPeer(declarations)) copyFileSync(declarations, entry.types)
   else writeFileSync(entry.types, `export * from '${commonJs}'\n`)
+}
+
+/** Writes an adapter as an ES module, and also those of its files that import the same packages. */
+function writeEsModule(source) {
+  const { text } = toEsModule(readFileSync(source, 'utf8'))
+  const linked = text.replace(/(?<= from ["'])(\.\/[^"']+)\.js/g, (commonJs, name) => {
+    const path = join(dirname(source), `${name}.ts`)
+    if (!usesPeer(path)) return commonJs
+    writeEsModule(path)
+    return `${name}.mjs`
+  })
+  writeFileSync(`dist/${source.replace(/ts$/, 'mjs')}`, linked)
 }
 
 /** Whether a module imports a package that the user installs. */

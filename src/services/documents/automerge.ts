@@ -11,10 +11,12 @@ import type {
   PeerMetadata,
 } from '@automerge/automerge-repo'
 import { EventEmitter } from 'eventemitter3'
-import type { Uuid } from '../../../protocol/index.ts'
+import { jsonExcess, measureJson, type Uuid } from '../../../protocol/index.ts'
 import { text } from '../../node/events.ts'
 import type { Lyre } from '../../node/lyre.ts'
+import { SEARCH_MS, Searches } from './automerge-searches.ts'
 import { DocumentChannel } from './document-channel.ts'
+import { costOfCbor } from './memory-cost.ts'
 
 /** What can be in the head of a message. Nothing of it is sure. */
 interface Head {
@@ -25,14 +27,21 @@ interface Head {
   readonly add?: unknown
   readonly remove?: unknown
   readonly newHeads?: unknown
+  readonly documentId?: unknown
+  readonly sessionId?: unknown
 }
 
-/** How long a repo waits for a first peer before it says that a document is unavailable. Nodes usually meet within a second. */
-const READY_TIMEOUT_MS = 3_000
+const TYPES_WITH_DATA: readonly unknown[] = ['sync', 'request', 'ephemeral']
+/** A head has ids and hashes. This is room for a thousand of them. */
+const HEAD_BYTES_MAX = 65_536
+/** A Repo collects changes for 100 ms before it sends them. */
+const QUIET_MS = 120
+/** A new document takes three messages to a peer. A repo that goes on after that must not hold up stop(). */
+const ROUNDS_MAX = 4
 
 /**
  * Connects a Repo with those of other nodes: `new Repo({ network: [new LyreNetworkAdapter(lyre, 'notes')] })`. It is ready when the
- * first one is there, or after 3 seconds.
+ * first one is there, or after 3 seconds. If the repos that are here lack a document, `find()` waits 3 seconds for another one.
  */
 export class LyreNetworkAdapter
   extends EventEmitter<NetworkAdapterEvents>
@@ -47,6 +56,9 @@ export class LyreNetworkAdapter
   readonly #uuids = new Map<PeerId, Uuid>()
   /** Peers that arrived before the Repo called connect(). Nothing else comes from them until we arrive there, too. */
   readonly #early = new Map<Uuid, Head>()
+  readonly #searches: Searches
+  /** How many messages about changes the repo has sent. */
+  #syncCount = 0
   #isConnected = false
   #isReady = false
   #becomeReady: () => void = () => {}
@@ -66,6 +78,7 @@ export class LyreNetworkAdapter
     super()
     this.#lyre = lyre
     this.#name = name
+    this.#searches = new Searches(lyre.clock, (message) => this.emit('message', message))
     // Not in connect(): a Repo ignores errors there.
     this.#channel = this.#open()
   }
@@ -85,25 +98,28 @@ export class LyreNetworkAdapter
     if (peerMetadata !== undefined) this.peerMetadata = peerMetadata
     this.#channel ??= this.#open()
     this.#isConnected = true
-    this.#stopWaiting = this.#lyre.clock.schedule(READY_TIMEOUT_MS, this.#becomeReady)
+    this.#stopWaiting = this.#lyre.clock.schedule(SEARCH_MS, this.#becomeReady)
     for (const uuid of this.#channel.peers()) this.#greet(uuid)
     for (const [uuid, head] of this.#early) this.#arrive(uuid, head)
     this.#early.clear()
   }
 
   /** The Repo calls this. */
-  send({ data, ...head }: Message): void {
+  send(message: Message): void {
+    const { data, ...head } = message
     const uuid = this.#uuids.get(head.targetId)
     if (uuid === undefined || this.#channel === undefined) return
     // Ephemeral messages, such as cursors, may be lost. Changes of documents may not.
     if (head.type === 'ephemeral' && data !== undefined) {
       this.#channel.sendUnlessBusy(uuid, JSON.stringify(head), data)
     } else {
+      if (head.type === 'sync') this.#syncCount++
+      this.#searches.handleSent(message)
       this.#channel.send(uuid, JSON.stringify(head), data)
     }
   }
 
-  /** The Repo calls this. The node goes on. */
+  /** The Repo calls this. Peers still get what it has sent, and the node goes on. */
   disconnect(): void {
     this.#stopWaiting()
     this.#becomeReady()
@@ -119,7 +135,18 @@ export class LyreNetworkAdapter
       },
       exit: (uuid) => this.#exit(uuid),
       message: (uuid, head, body) => this.#read(uuid, head, body),
+      stopping: (signal) => this.#waitForRepo(signal),
     })
+  }
+
+  /** Waits until the repo has sent its last changes. It cannot be asked whether it has any. */
+  async #waitForRepo(signal: AbortSignal): Promise<void> {
+    for (let round = 0; round < ROUNDS_MAX && this.#repos.size > 0 && !signal.aborted; round++) {
+      const count = this.#syncCount
+      await new Promise<void>((resolve) => this.#lyre.clock.schedule(QUIET_MS, resolve))
+      await this.#channel?.sent()
+      if (this.#syncCount === count) return
+    }
   }
 
   #greet(uuid: Uuid): void {
@@ -133,6 +160,8 @@ export class LyreNetworkAdapter
     if (peerId === undefined) return
     this.#repos.delete(uuid)
     this.#uuids.delete(peerId)
+    this.#searches.handleExit(peerId)
+    if (this.#repos.size === 0) this.#searches.clear()
     this.emit('peer-disconnected', { peerId })
   }
 
@@ -146,12 +175,15 @@ export class LyreNetworkAdapter
     } else if (known !== undefined && message.targetId === this.peerId) {
       // Repos pass on ephemeral messages of others.
       if (message.type !== 'ephemeral' && message.senderId !== known) return
-      this.emit('message', { ...message, ...(data.length > 0 && { data }) } as Message)
+      if (data.length === 0 && TYPES_WITH_DATA.includes(message.type)) return
+      if (message.type === 'ephemeral' && !this.#channel?.admits(uuid, costOfCbor(data))) return
+      this.#searches.handleReceived({ ...message, ...(data.length > 0 && { data }) } as Message)
     }
   }
 
   #arrive(uuid: Uuid, { senderId, peerMetadata }: Head): void {
-    if (typeof senderId !== 'string' || senderId === this.peerId || !isObject(peerMetadata)) return
+    if (!isId(senderId) || senderId === this.peerId || !isObject(peerMetadata)) return
+    if ('storageId' in peerMetadata && !isId(peerMetadata.storageId)) return
     const peerId = senderId as PeerId
     // A program that crashed and runs again may have the same id, before its former node has exited.
     const former = this.#uuids.get(peerId)
@@ -166,15 +198,18 @@ export class LyreNetworkAdapter
 
 /** @returns undefined if it is no message that a repo can read. */
 function readHead(head: Uint8Array): Head | undefined {
+  if (jsonExcess(measureJson(head), HEAD_BYTES_MAX) !== undefined) return undefined
   let message: unknown
   try {
     message = JSON.parse(text(head))
   } catch {
     return undefined
   }
-  if (!isObject(message)) return undefined
-  const { type, add = [], remove = [], newHeads }: Head = message
-  // A repo does not check these two, and would end the process.
+  if (!isObject(message) || 'data' in message) return undefined
+  const { type, senderId, documentId, sessionId, add = [], remove = [], newHeads }: Head = message
+  // A repo checks none of these fields, and would end the process.
+  if (!isId(senderId) || (type === 'ephemeral' && !isId(sessionId))) return undefined
+  if (documentId !== undefined && !isId(documentId)) return undefined
   if (type === 'remote-subscription-change') {
     return isTexts(add) && isTexts(remove) ? message : undefined
   }
@@ -187,6 +222,11 @@ function readHead(head: Uint8Array): Head | undefined {
 
 function isObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+/** A repo uses ids as the keys of plain objects. */
+function isId(value: unknown): value is string {
+  return typeof value === 'string' && !(value in Object.prototype)
 }
 
 function isTexts(value: unknown): value is string[] {

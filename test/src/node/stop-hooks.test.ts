@@ -64,7 +64,7 @@ t.test('hooks that throw or hang cause warnings, and hold up no other hook', asy
 t.test('the signal of stop() ends the wait, and hooks learn that', async (t) => {
   const { ada, heard, warnings, stop } = await meet(t)
   const patience = new AbortController()
-  let waiting
+  let waiting: unknown
   ada.beforeStop(({ signal }) => {
     waiting = ada.waitForPeers(2, { signal })
     return waiting

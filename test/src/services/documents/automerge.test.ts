@@ -164,7 +164,8 @@ t.test('wrong messages are ignored', async (t) => {
   const sync = { type: 'sync', senderId: 'eve', targetId: 'ada' }
   channel.shout(['', '', ''])
   says(sync)
-  for (const senderId of [undefined, 7, 'ada']) says({ type: 'arrive', senderId, peerMetadata: {} })
+  for (const senderId of [undefined, 7, 'ada', '__proto__'])
+    says({ type: 'arrive', senderId, peerMetadata: {} })
   says({ type: 'arrive', senderId: 'eve' })
   await simulation.run(100)
   t.same(ada.repo.peers, [])
@@ -172,6 +173,11 @@ t.test('wrong messages are ignored', async (t) => {
   for (const head of ['{', 'null', '7', '[]', '']) channel.shout([head, ''])
   says({ ...sync, senderId: 'bob' })
   says({ ...sync, targetId: 'bob' })
+  says({ ...sync, documentId: { toString: 7 } })
+  says({ ...sync, padding: 'x'.repeat(100_000) })
+  says({ ...sync, type: 'ephemeral', sessionId: { toString: 7 } })
+  const endless = Uint8Array.of(0x9a, 0x01, 0xff, 0xff, 0xff)
+  channel.shout([JSON.stringify({ ...sync, type: 'ephemeral', sessionId: 'a' }), endless])
   for (const newHeads of [undefined, 7, { a: null }, { a: { heads: 7 } }]) {
     says({ ...sync, type: 'remote-heads-changed', newHeads })
   }
@@ -182,4 +188,52 @@ t.test('wrong messages are ignored', async (t) => {
   says({ ...sync, type: 'remote-subscription-change', add: ['a'] })
   await simulation.run(100)
   t.match(messages, [{ type: 'remote-subscription-change', add: ['a'] }])
+})
+
+t.test('find() waits for the repo with the document, although empty ones are here', async (t) => {
+  const simulation = new Simulation({ seed: 7 })
+  const [holder, ...empty] = createAuthors(t, simulation, 'holder', 'ada', 'bob', 'eve')
+  const { url } = holder.repo.create({ lines: ['soup'] })
+  await Promise.all(empty.map(({ lyre }) => lyre.start()))
+  await simulation.run(10_000)
+  holder.lyre.clock.schedule(1_000, () => void holder.lyre.start())
+  const [ada, bob] = empty
+  const finding = bob.repo.find(url)
+  t.equal(linesOf(await find(simulation, ada, url)), 'soup')
+  t.equal(linesOf(await finding), 'soup')
+})
+
+t.test('find() fails after some seconds if all repos lack the document', async (t) => {
+  const simulation = new Simulation({ seed: 8 })
+  const [holder, ...empty] = createAuthors(t, simulation, 'holder', 'ada', 'bob', 'eve')
+  const { url } = holder.repo.create({ lines: [] })
+  await Promise.all(empty.map(({ lyre }) => lyre.start()))
+  await simulation.run(2_000)
+  const [{ lyre, repo }] = empty
+  const beganAt = lyre.clock.now()
+  let error: unknown
+  repo.find(url).catch((reason) => {
+    error = reason
+  })
+  await passUntil(simulation, 'an error', () => error !== undefined)
+  t.match(error, { message: /unavailable/ })
+  t.ok(lyre.clock.now() - beganAt >= 3_000)
+})
+
+t.test('stop() sends a change that the repo still held back', async (t) => {
+  const simulation = new Simulation({ seed: 9 })
+  const [ada, bob] = createAuthors(t, simulation, 'ada', 'bob')
+  const ours = ada.repo.create({ lines: [] })
+  await Promise.all([ada.lyre.start(), bob.lyre.start()])
+  const theirs = await find(simulation, bob, ours.url)
+  await simulation.run(1_000)
+  const [adapter] = ada.repo.networkSubsystem.adapters
+  const sent = t.capture(adapter, 'send', adapter.send)
+  ours.change(({ lines }) => lines.push('last words'))
+  const stopping = ada.lyre.stop()
+  // The timer of the repo runs in real time, so virtual time stands still meanwhile.
+  await eventually('the repo sends', () => sent.calls.length > 0)
+  await passUntil(simulation, 'the change', () => linesOf(theirs) === 'last words')
+  await Promise.all([stopping, simulation.run(2_000)])
+  t.same(bob.repo.peers, [])
 })

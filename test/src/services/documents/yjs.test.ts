@@ -1,7 +1,12 @@
 /** Yjs documents that nodes of a simulated network share. */
 
 import t, { type Test } from 'tap'
-import { Awareness } from 'y-protocols/awareness'
+import {
+  Awareness,
+  applyAwarenessUpdate,
+  encodeAwarenessUpdate,
+  removeAwarenessStates,
+} from 'y-protocols/awareness'
 import { Doc, encodeStateAsUpdate } from 'yjs'
 import { type Lyre, Simulation } from '../../../../sim/index.ts'
 import { shareYjs, type YjsProvider } from '../../../../src/services/documents/yjs.ts'
@@ -240,4 +245,169 @@ t.test('a node shares a name once at a time', async (t) => {
   const small = simulation.createLyre({ limits })
   t.throws(() => share(t, small), { name: 'UsageError', message: /messageBytesMax is 1000/ })
   t.same(small.ownGroups(), [])
+})
+
+/** Two authors that have met. */
+async function meet(t, options = {}) {
+  const simulation = new Simulation({ seed: 11, fidelity: 'message' })
+  t.teardown(() => simulation.stop())
+  const [ada, bob] = ['ada', 'bob'].map((name) =>
+    share(t, simulation.createLyre({ name, ...options })),
+  )
+  await Promise.all([ada.lyre.start(), bob.lyre.start()])
+  await simulation.run(2_000)
+  return { simulation, ada, bob }
+}
+
+for (const ending of ['nothing', 'disconnect', 'destroy']) {
+  t.test(`stop() after ${ending} sends all edits, also those that a peer missed`, async (t) => {
+    const { simulation, ada, bob } = await meet(t)
+    simulation.setLinks({ bandwidthBytes: 20_000_000 })
+    write(ada, 'x'.repeat(5_000_000))
+    write(ada, 'last words')
+    ada.provider[ending]?.()
+    await Promise.all([ada.lyre.stop(), simulation.run(2_000)])
+    t.equal(textOf(bob).length, 5_000_010)
+  })
+}
+
+t.test('stop() sends the document to a member that has not asked for it yet', async (t) => {
+  const simulation = new Simulation({ seed: 12 })
+  const [ada, bob] = createAuthors(t, simulation, 'ada', 'bob')
+  write(ada, 'written alone')
+  ada.lyre.channel('yjs/notes').on('enter', () => void ada.lyre.stop())
+  await Promise.all([ada.lyre.start(), bob.lyre.start()])
+  await simulation.run(3_000)
+  t.equal(textOf(bob), 'written alone')
+})
+
+t.test('a provider connects and disconnects with the events of y-websocket', async (t) => {
+  const { simulation, ada, bob } = await meet(t)
+  bob.provider.close()
+  const provider = shareYjs(bob.lyre, 'notes', bob.doc, { connect: false })
+  const told = []
+  provider.on('status', ({ status }) => told.push(status))
+  provider.on('sync', (isSynced) => told.push(isSynced))
+  provider.on('connection-close', () => told.push('close'))
+  const state = () => [provider.shouldConnect, provider.wsconnecting, provider.wsconnected]
+  write(ada, 'soup')
+  await simulation.run(1_000)
+  t.same([textOf(bob), ...state()], ['', false, false, false])
+  provider.awareness.setLocalStateField('name', 'bob')
+  provider.connect()
+  provider.connect()
+  t.same(state(), [true, true, false])
+  await simulation.run(1_000)
+  t.same([textOf(bob), namesSeenBy(ada), ...state()], ['soup', ['bob'], true, false, true])
+  t.same(told.splice(0), ['connecting', 'connected', true])
+  provider.disconnect()
+  write(bob, 'hot ')
+  await simulation.run(1_000)
+  t.same([textOf(ada), namesSeenBy(ada)], ['soup', []])
+  t.same(told.splice(0), [false, 'close', 'disconnected'])
+  provider.connect()
+  await simulation.run(1_000)
+  t.same([textOf(ada), namesSeenBy(ada)], ['hot soup', ['bob']])
+  ada.provider.destroy()
+  await simulation.run(1_000)
+  t.same(told.slice(3), [false, 'close', 'disconnected', 'connecting'])
+  provider.destroy()
+  t.same(provider.eventNames(), [])
+  t.throws(() => provider.connect(), { name: 'UsageError', message: /closed/ })
+})
+
+t.test('a provider may connect again while its last edits are on their way', async (t) => {
+  const { simulation, ada, bob } = await meet(t)
+  write(ada, 'x'.repeat(5_000_000))
+  ada.provider.disconnect()
+  ada.provider.connect()
+  await simulation.run(5_000)
+  write(ada, 'y')
+  await simulation.run(100)
+  t.equal(textOf(bob).length, 5_000_001)
+})
+
+t.test('the cursors that another provider brings are passed on, and only those', async (t) => {
+  const { simulation, ada, bob } = await meet(t)
+  const tab = new Awareness(new Doc())
+  t.teardown(() => tab.destroy())
+  tab.setLocalState({ name: 'tab' })
+  const { awareness } = ada.provider
+  applyAwarenessUpdate(awareness, encodeAwarenessUpdate(tab, [tab.clientID]), 'websocket')
+  bob.provider.awareness.setLocalStateField('name', 'bob')
+  const [eve] = createAuthors(t, simulation, 'eve')
+  await eve.lyre.start()
+  await simulation.run(2_000)
+  t.same([bob, eve].map(namesSeenBy), Array(2).fill(['bob', 'tab']))
+  removeAwarenessStates(awareness, [tab.clientID, bob.doc.clientID], 'websocket')
+  await simulation.run(100)
+  t.same([bob, eve].map(namesSeenBy), Array(2).fill(['bob']))
+})
+
+/** An author, and a peer that writes the messages of the channel itself. */
+async function meetRaw(t, options) {
+  const { simulation, ada, bob } = await meet(t, options)
+  bob.provider.close()
+  const channel = bob.lyre.channel('yjs/notes')
+  const [kinds, warnings] = [[], []]
+  channel.on('message', ({ content }) => content.length === 2 && kinds.push(content[0][0]))
+  ada.lyre.on('warning', ({ code, text }) => warnings.push(`${code}: ${text}`))
+  await simulation.run(100)
+  channel.shout(['', '', ''])
+  const say = (kind, body = new Uint8Array()) => channel.shout([Uint8Array.of(kind), body])
+  return { simulation, ada, say, kinds, warnings }
+}
+
+const [AWARENESS, QUESTION, DOCUMENT, CHANGE] = [0, 1, 2, 3]
+
+t.test('an update that would take too much memory is refused with one warning', async (t) => {
+  const { simulation, ada, say, warnings } = await meetRaw(t, { limits: { jsonBytesMax: 65_536 } })
+  const doc = new Doc()
+  doc.getArray('list').push([Array(10_000).fill({})])
+  for (const kind of [CHANGE, DOCUMENT]) say(kind, encodeStateAsUpdate(doc))
+  await simulation.run(100)
+  t.same([ada.doc.getArray('list').length, ada.provider.synced], [0, false])
+  t.match(warnings, [/^document-refused: yjs\/notes: .* raise limits.jsonBytesMax/])
+  t.equal(warnings.length, 1)
+})
+
+t.test('a member that asks again and again gets one answer at a time', async (t) => {
+  const { simulation, ada, say, kinds } = await meetRaw(t)
+  write(ada, 'x'.repeat(2_000_000))
+  await simulation.run(1_000)
+  for (let count = 0; count < 100; count++) say(QUESTION, Uint8Array.of(0))
+  await simulation.run(10_000)
+  const { length } = kinds.filter((kind) => kind === DOCUMENT)
+  t.ok(length > 1 && length < 10, `${length} answers`)
+})
+
+t.test('few changes wait for earlier ones, and the others are asked for again', async (t) => {
+  const { simulation, ada, say, kinds } = await meetRaw(t)
+  const doc = new Doc()
+  doc.getText('text').insert(0, 'never sent')
+  doc.on('update', (update) => say(CHANGE, update))
+  for (let count = 0; count < 300; count++) doc.getText('text').insert(0, 'x'.repeat(10_000))
+  await simulation.run(5_000)
+  t.ok(ada.doc.store.pendingStructs.update.length < 1_000_000)
+  t.ok(kinds.includes(QUESTION))
+  say(DOCUMENT, encodeStateAsUpdate(doc))
+  await simulation.run(5_000)
+  t.equal(textOf(ada).length, 3_000_010)
+})
+
+t.test('the awareness keeps a limited number of states of a member', async (t) => {
+  const { simulation, ada, say } = await meetRaw(t, { limits: { jsonBytesMax: 65_536 } })
+  const { states, meta } = ada.provider.awareness
+  const tell = async (state) => {
+    for (let client = 1; client < 100; client++) {
+      const json = new TextEncoder().encode(JSON.stringify(state))
+      say(AWARENESS, Uint8Array.of(1, client, 1, json.length, ...json))
+    }
+    await simulation.run(100)
+  }
+  await tell(null)
+  await tell(7)
+  t.equal(meta.size, 1, 'nothing remains of removed and of wrong states')
+  await tell({})
+  t.ok(states.size > 10 && states.size < 20, `${states.size} states`)
 })

@@ -1,0 +1,281 @@
+// The exchange of a Yjs document with the other members, from connect() of a provider to its disconnect().
+//
+// Each message has one byte as its head, a MessageKind. Nodes ask for documents instead of sending them, so that a newcomer gets the
+// document from two members, and not from all.
+
+import type { Awareness } from 'y-protocols/awareness'
+import { type Doc, encodeStateAsUpdate, encodeStateVector, type Transaction } from 'yjs'
+import type { Uuid } from '../../../protocol/index.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import { DocumentChannel } from './document-channel.ts'
+import { costOfStateVector, costOfUpdate } from './memory-cost.ts'
+import { SharedAwareness } from './yjs-awareness.ts'
+import { ForeignUpdates, type UpdateOutcome } from './yjs-updates.ts'
+
+const MESSAGE_KINDS = {
+  /** The awareness of the sender. It is also the first message of each member. */
+  awareness: 0,
+  /** Asks for what the sender lacks. The body is its state vector. */
+  question: 1,
+  /** The answer to a question. */
+  document: 2,
+  /** A change that was just made. */
+  change: 3,
+  /** The receiver missed changes because it read slowly. It should ask for them. */
+  missed: 4,
+  /** Another member is gone. The receiver should ask for the document, and pass on what is new to it. */
+  compare: 5,
+} as const
+
+type MessageKind = keyof typeof MESSAGE_KINDS
+
+/** How many members are asked at a time: one that does not answer must not keep a newcomer waiting. */
+const QUESTIONS_MAX = 2
+/** The state vector of an empty document. */
+const NOTHING = Uint8Array.of(0)
+
+/** Why a member is asked. If another member is gone, others may also lack what the answer contains. */
+type Reason = 'sync' | 'compare'
+
+interface Member {
+  /** Set if it should be asked for its document. */
+  next?: Reason | undefined
+  /** Set until it has answered. */
+  asked?: Reason | undefined
+  hasSpoken: boolean
+  hasAnswered: boolean
+  /** Whether messages to it were left out because it reads slowly. */
+  isBehind: boolean
+  /** The state vector from which it lacks our changes. Undefined if all of them were sent. */
+  lacksFrom: Uint8Array | undefined
+  /** Whether its question waits until it has read the messages before the answer. */
+  isAsking: boolean
+}
+
+/** What a session shares. It is also the origin of the changes that members make. */
+export interface SharedDocument {
+  readonly roomname: string
+  readonly doc: Doc
+  readonly awareness: Awareness
+}
+
+/** One node among the members of a document. */
+export class YjsSession {
+  readonly #lyre: Lyre
+  readonly #shared: SharedDocument
+  readonly #changed: () => void
+  readonly #channel: DocumentChannel
+  readonly #awareness: SharedAwareness
+  readonly #updates: ForeignUpdates
+  readonly #members = new Map<Uuid, Member>()
+  #isClosed = false
+  /** Whether others may lack what the message says that is being applied. */
+  #isPassingOn = false
+
+  /** @param changed called when `isConnected` or `isSynced` may have changed. @throws UsageError as DocumentChannel does. */
+  constructor(lyre: Lyre, shared: SharedDocument, changed: () => void) {
+    this.#lyre = lyre
+    this.#shared = shared
+    this.#changed = changed
+    this.#channel = new DocumentChannel(lyre, `yjs/${shared.roomname}`, {
+      enter: (uuid) => this.#enter(uuid),
+      exit: (uuid) => this.#exit(uuid),
+      message: (uuid, head, body) => this.#read(uuid, head, body),
+      // An empty body is malformed, but it ends the wait for an answer.
+      dropped: (uuid, head) => this.#read(uuid, head, new Uint8Array()),
+      free: (uuid) => this.#catchUp(uuid),
+      stopping: async (signal) => {
+        while (!signal.aborted && this.#sendLacking()) await this.#channel.sent()
+      },
+    })
+    this.#updates = new ForeignUpdates(shared.doc, shared)
+    this.#awareness = new SharedAwareness(shared.awareness, shared, (update) =>
+      this.#sendAll('awareness', update),
+    )
+    shared.doc.on('update', this.#handleUpdate)
+    for (const uuid of this.#channel.peers()) this.#enter(uuid)
+  }
+
+  /** Whether a member is here. */
+  get isConnected(): boolean {
+    return [...this.#members.values()].some(({ hasSpoken }) => hasSpoken)
+  }
+
+  /** Whether a member is here that has sent its whole document. */
+  get isSynced(): boolean {
+    return [...this.#members.values()].some(({ hasAnswered }) => hasAnswered)
+  }
+
+  /** Members still get all changes that were made until now. */
+  close(): void {
+    this.#isClosed = true
+    this.#shared.doc.off('update', this.#handleUpdate)
+    this.#awareness.close()
+    this.#sendLacking()
+    this.#channel.close()
+  }
+
+  readonly #handleUpdate = (update: Uint8Array, origin: unknown, _: Doc, made: Transaction) => {
+    if (origin === this.#shared && !this.#isPassingOn) return
+    for (const member of this.#sendAll('change', update)) {
+      member.lacksFrom ??= encodeStateVector(made.beforeState)
+    }
+  }
+
+  #enter(uuid: Uuid): void {
+    this.#members.set(uuid, {
+      hasSpoken: false,
+      hasAnswered: false,
+      isBehind: false,
+      lacksFrom: NOTHING,
+      isAsking: false,
+    })
+    this.#send(uuid, 'awareness', this.#awareness.encode())
+  }
+
+  #exit(uuid: Uuid): void {
+    if (!this.#members.delete(uuid)) return
+    this.#awareness.handleExit(uuid)
+    // A stopped node has no endpoint.
+    if (!this.#isClosed && this.#lyre.endpoint !== undefined) this.#compare()
+    this.#ask()
+    this.#changed()
+  }
+
+  /**
+   * A member that is gone may have sent its last changes to some members only. Therefore each member compares its document with
+   * that of its neighbour in a ring. At least one neighbour of those that have the changes lacks them, and passes them on.
+   */
+  #compare(): void {
+    const uuids = [...this.#members.keys()].sort()
+    const neighbour = uuids.find((uuid) => uuid > this.#lyre.uuid) ?? uuids[0]
+    const member = this.#members.get(neighbour ?? '')
+    if (neighbour === undefined || member === undefined) return
+    member.next = 'compare'
+    this.#send(neighbour, 'compare')
+  }
+
+  #read(uuid: Uuid, head: Uint8Array, body: Uint8Array): void {
+    const member = this.#members.get(uuid)
+    if (member === undefined || head.length !== 1) return
+    try {
+      this.#handle(uuid, member, head[0], body)
+    } finally {
+      // Also after an error of the application.
+      this.#ask()
+      if (!member.hasSpoken) {
+        member.hasSpoken = true
+        this.#changed()
+      }
+    }
+  }
+
+  #handle(uuid: Uuid, member: Member, kind: number | undefined, body: Uint8Array): void {
+    switch (kind) {
+      case MESSAGE_KINDS.awareness:
+        if (!member.hasSpoken) member.next ??= 'sync'
+        this.#awareness.apply(uuid, body, this.#channel)
+        break
+      case MESSAGE_KINDS.question:
+        if (!this.#channel.admits(uuid, costOfStateVector(body))) break
+        member.lacksFrom = body.slice()
+        member.isAsking = true
+        this.#answer(uuid, member)
+        break
+      case MESSAGE_KINDS.document:
+        this.#readDocument(uuid, member, body)
+        break
+      case MESSAGE_KINDS.change:
+        if (this.#apply(uuid, body) === 'early') member.next ??= 'sync'
+        break
+      case MESSAGE_KINDS.missed:
+        member.next ??= 'sync'
+        break
+      case MESSAGE_KINDS.compare:
+        member.next = 'compare'
+        break
+    }
+  }
+
+  #readDocument(uuid: Uuid, member: Member, update: Uint8Array): void {
+    this.#isPassingOn = member.asked === 'compare'
+    member.asked = undefined
+    try {
+      if (this.#apply(uuid, update) !== 'malformed') member.hasAnswered = true
+    } finally {
+      this.#isPassingOn = false
+      this.#changed()
+    }
+  }
+
+  #apply(uuid: Uuid, update: Uint8Array): UpdateOutcome {
+    const cost = costOfUpdate(update)
+    if (cost === undefined || !this.#channel.admits(uuid, cost)) return 'malformed'
+    return this.#updates.apply(update, cost)
+  }
+
+  /** Asks members for their documents, a few at a time. */
+  #ask(): void {
+    if (this.#isClosed) return
+    const members = [...this.#members]
+    let count = members.filter(([, { asked }]) => asked !== undefined).length
+    for (const [uuid, member] of members) {
+      if (count >= QUESTIONS_MAX) return
+      if (member.next === undefined || member.asked !== undefined) continue
+      if (this.#channel.isBusy(uuid)) continue
+      member.asked = member.next
+      member.next = undefined
+      count++
+      this.#send(uuid, 'question', encodeStateVector(this.#shared.doc))
+    }
+  }
+
+  /** Only one answer waits for a member, however often it asks. */
+  #answer(uuid: Uuid, member: Member): void {
+    if (!member.isAsking || this.#channel.isBusy(uuid)) return
+    this.#sendDocument(uuid, member)
+  }
+
+  #sendDocument(uuid: Uuid, member: Member): void {
+    const { isAsking, lacksFrom } = member
+    member.isAsking = false
+    member.lacksFrom = undefined
+    const update = encodeStateAsUpdate(this.#shared.doc, lacksFrom)
+    this.#send(uuid, isAsking ? 'document' : 'change', update)
+  }
+
+  /** Sends members what they lack without waiting for their questions, because this node leaves. @returns whether any lacked something. */
+  #sendLacking(): boolean {
+    const lacking = [...this.#members].filter(([, { lacksFrom }]) => lacksFrom !== undefined)
+    for (const [uuid, member] of lacking) this.#sendDocument(uuid, member)
+    return lacking.length > 0
+  }
+
+  /** The peer reads again. */
+  #catchUp(uuid: Uuid): void {
+    const member = this.#members.get(uuid)
+    if (member === undefined) return
+    this.#ask()
+    this.#answer(uuid, member)
+    if (!member.isBehind) return
+    member.isBehind = false
+    if (member.lacksFrom !== undefined) this.#send(uuid, 'missed')
+    this.#send(uuid, 'awareness', this.#awareness.encode())
+  }
+
+  #send(uuid: Uuid, kind: MessageKind, body?: Uint8Array): void {
+    this.#channel.send(uuid, Uint8Array.of(MESSAGE_KINDS[kind]), body)
+  }
+
+  /** Sends something to all members. @returns those that read slowly. They catch up later. */
+  #sendAll(kind: MessageKind, body: Uint8Array): Member[] {
+    const head = Uint8Array.of(MESSAGE_KINDS[kind])
+    const slow: Member[] = []
+    for (const [uuid, member] of this.#members) {
+      if (this.#channel.sendUnlessBusy(uuid, head, body)) continue
+      member.isBehind = true
+      slow.push(member)
+    }
+    return slow
+  }
+}

@@ -1,0 +1,51 @@
+// Applies the updates of members to a Yjs document. Yjs keeps an update aside until those before it have come, without a limit, and
+// merges all that it keeps with each further one. So only a little may wait here.
+
+import { applyUpdate, type Doc } from 'yjs'
+
+/** The cost of the updates that may wait: about a thousand edits, which Yjs merges in a millisecond. */
+const EARLY_COST_MAX = 1_048_576
+
+/** `early`: some of the update was left out, because it builds on changes that have not arrived. */
+export type UpdateOutcome = 'applied' | 'early' | 'malformed'
+
+/** The updates that members send for one document. */
+export class ForeignUpdates {
+  readonly #doc: Doc
+  readonly #origin: object
+  #earlyCost = 0
+
+  constructor(doc: Doc, origin: object) {
+    this.#doc = doc
+    this.#origin = origin
+  }
+
+  /** @param cost the result of costOfUpdate(). @throws what an observer of the application throws. */
+  apply(update: Uint8Array, cost: number): UpdateOutcome {
+    let outcome: UpdateOutcome = 'malformed'
+    // Observers of the application run at the end of the outer transaction, so the errors that are caught here are not theirs.
+    this.#doc.transact(() => {
+      try {
+        outcome = this.#integrate(update, cost)
+      } catch {}
+    }, this.#origin)
+    return outcome
+  }
+
+  #integrate(update: Uint8Array, cost: number): UpdateOutcome {
+    const { store } = this.#doc
+    const { pendingStructs: structs, pendingDs } = store
+    if (structs === null && pendingDs === null) this.#earlyCost = 0
+    const before = structs && { missing: new Map(structs.missing), update: structs.update }
+    applyUpdate(this.#doc, update, this.#origin)
+    const hasGrown =
+      (store.pendingStructs?.update.length ?? 0) > (before?.update.length ?? 0) ||
+      (store.pendingDs?.length ?? 0) > (pendingDs?.length ?? 0)
+    if (!hasGrown) return 'applied'
+    this.#earlyCost += cost + update.length
+    if (this.#earlyCost <= EARLY_COST_MAX) return 'applied'
+    store.pendingStructs = before
+    store.pendingDs = pendingDs
+    return 'early'
+  }
+}
