@@ -84,6 +84,7 @@ export {
 export type { NodeClock } from './node/node-clock.ts'
 export type { LogOptions, LyreLimits, LyreOptions } from './node/options.ts'
 export type { RememberedPeer, StateDiagnostics } from './node/state.ts'
+export type { StopHook } from './node/stop-hooks.ts'
 export type { Diagnostics } from './observation/diagnostics.ts'
 export {
   causesOf,
