@@ -535,10 +535,11 @@ function leadsTo(core: Core, address: string, { endpoint }: PeerRecord): boolean
 function endFormer(core: Core, successor: PeerRecord): void {
   if (successor.headers[ID_HEADER] === undefined) return
   for (const peer of core.peers.values()) {
-    const isFormer = peer !== successor && isSuccessor(successor.headers, peer.headers)
-    if (!isFormer || !peer.present) continue
+    if (peer === successor || !peer.present) continue
+    const isFormer = isSuccessor(successor.headers, peer.headers)
+    if (!isFormer && !isSameStart(successor.headers, peer.headers)) continue
     core.count('superseded')
-    if (isLost(peer)) endReplaced(core, peer, true)
+    if (isFormer && isLost(peer)) endReplaced(core, peer, true)
     else ask(core, peer, 'restart', true)
   }
 }
@@ -554,6 +555,12 @@ function isSuccessor(later: Headers, former: Headers): boolean {
   return (
     id !== undefined && id === former[ID_HEADER] && incarnationOf(later) > incarnationOf(former)
   )
+}
+
+/** A node that cannot save its starts tells the same number each time. So does a copy of it (harmony.md 9.2). */
+function isSameStart(one: Headers, other: Headers): boolean {
+  const count = incarnationOf(one)
+  return one[ID_HEADER] === other[ID_HEADER] && count > 0 && count === incarnationOf(other)
 }
 
 function incarnationOf(headers: Headers): number {

@@ -72,9 +72,16 @@ t.test('a silent earlier start exits at once (harmony.md 9.2)', async (t) => {
   t.match(greet(machine, headersOf(4)).slice(1, 2), ['exit p1 restart'])
 })
 
+t.test('a lost peer with the same incarnation gets time to answer (harmony.md 9.2)', async (t) => {
+  const machine = met()
+  machine.lost(-1)
+  t.notMatch(greet(machine, headersOf(3)).join(), 'exit', 'it may be a copy of the same card')
+  t.match(machine.at(machine.now + 1_500).join(), 'exit p1 restart')
+})
+
 t.test('only a later start with the same id replaces a peer (harmony.md 9.1)', async (t) => {
   for (const [former, later] of [
-    [headersOf(3), headersOf(3)],
+    [headersOf(3), headersOf(3, uuidOf(9))],
     [headersOf(3), headersOf(2)],
     [headersOf(3), headersOf(4, uuidOf(9))],
     [headersOf(3), headersOf('many')],
