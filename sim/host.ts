@@ -86,6 +86,8 @@ function folderOf(process: Process, path: string): Folder {
   const { files, claims } = process.machine
   return {
     read: (name) => files.get(`${path}/${name}`),
+    // Files have no dates here, so they count as old.
+    writtenAt: (name) => (files.has(`${path}/${name}`) ? 0 : undefined),
     write: (name, text) => void files.set(`${path}/${name}`, text),
     claim() {
       const holder = claims.get(path)

@@ -183,24 +183,35 @@ export interface Channels {
  * created or started.
  */
 export interface Storage {
-  /** A folder, which need not exist yet. */
+  /** A folder, which need not exist yet. `~` at the beginning of its path is the home folder. */
   folder(path: string): Folder
   /** Milliseconds since 1970. The clock of the machine may be wrong and be set back. */
   date(): number
 }
 
-/** A folder of small text files. All methods throw a UsageError with the message of the system if the folder cannot be used. */
+/** How a file is written. */
+export interface WriteOptions {
+  /** Whether only its owner may read a new file, and never everybody an existing one. Default: false. */
+  readonly isSecret?: boolean
+}
+
+/** A folder of small text files. If the folder cannot be used, all methods throw a UsageError whose `cause` says why. */
 export interface Folder {
-  /** @returns undefined if the file does not exist, and an empty text if it is larger than 1 MiB. */
-  read(name: string): string | undefined
   /**
-   * Replaces a whole file, and creates the folder if needed. After a power failure, the file has either the old or the new text.
+   * @returns undefined if the file is absent, and an empty text if it is larger than 1 MiB. A link that leads nowhere is an error.
    */
-  write(name: string, text: string): void
+  read(name: string): string | undefined
+  /** When a file was written, in milliseconds since 1970. Undefined if it is absent or no regular file. */
+  writtenAt(name: string): number | undefined
+  /**
+   * Replaces a whole file, and creates the folder if needed. Links, owner and mode stay. After a power failure, the file has either
+   * the old or the new text, and the new one once this has returned.
+   */
+  write(name: string, text: string, options?: WriteOptions): void
   /**
    * Locks the folder for this process, until the process ends.
    * @returns a function that releases the lock.
-   * @throws UsageError if another process has the lock.
+   * @throws UsageError without a `cause` if another process has the lock.
    */
   claim(): () => void
 }

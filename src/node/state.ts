@@ -1,5 +1,5 @@
 // The state folder of a node: its identity, the number of its starts and, with the option `remember`, its last peers. A damaged file
-// is replaced and reported in diagnostics(). Only an unusable folder is an error.
+// is replaced and reported in diagnostics(). So is a folder that cannot be written: only one that neither has nor takes an identity is an error.
 
 import {
   ID_HEADER,
@@ -9,7 +9,10 @@ import {
   type Seed,
   type Uuid,
 } from '../../protocol/index.ts'
+import { UsageError } from '../errors.ts'
 import type { Folder, Storage } from '../host.ts'
+import { ofState } from '../observation/findings.ts'
+import type { WarningEvent } from './events.ts'
 import type { NodePart, PeerChange } from './part.ts'
 
 /** A node's own state, for diagnostics. */
@@ -38,6 +41,7 @@ export interface RememberedPeer {
 const IDENTITY = 'lyre-identity.json'
 const STARTS = 'lyre-starts.json'
 const PEERS = 'lyre-peers.json'
+const FORMER_KEY = 'lyre-former-key.json'
 const PEERS_MAX = 64
 /** Many peers often enter at once, so the file is written once for all of them. */
 const WRITE_AFTER_MS = 5_000
@@ -56,6 +60,11 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   /** By stable id or endpoint, the last seen peer last. Undefined without `remember`. */
   readonly #peers: Map<string, RememberedPeer> | undefined
   #incarnation: number
+  /** The number of starts that the folder has. */
+  #savedCount: number
+  #warn: ((warning: WarningEvent) => void) | undefined
+  /** The first failure to write after a start, until it is reported; null from then on. */
+  #failure: string | null | undefined
   #release: (() => void) | undefined
   #writeAt = NEVER
 
@@ -78,9 +87,10 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     const { id, uuid } = this.#read(IDENTITY, asIdentity) ?? this.#createIdentity(options.fresh)
     this.id = id
     this.uuid = uuid
-    this.#incarnation = this.#read(STARTS, asCount) ?? 0
+    this.#savedCount = this.#readOptional(STARTS, asCount) ?? 0
+    this.#incarnation = this.#savedCount
     if (options.remember) {
-      const peers = this.#read(PEERS, asPeers) ?? []
+      const peers = this.#readOptional(PEERS, asPeers) ?? []
       this.#peers = new Map(peers.map((peer) => [keyOf(peer), peer]))
     }
   }
@@ -95,23 +105,40 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     return peers.map(({ endpoint }) => ({ endpoint, remembered: true }))
   }
 
+  /** Sets who gets the warning `state-unwritten`. */
+  reportTo(warn: (warning: WarningEvent) => void): void {
+    this.#warn = warn
+  }
+
+  /** The public half of the last former network key that has ended on this node. */
+  get endedKey(): string | undefined {
+    return this.#readOptional(FORMER_KEY, asPublicKey)
+  }
+
+  /** Remembers the end of a former network key, for nodes that cannot change their key file. */
+  endKey(publicKey: string): void {
+    this.#save(FORMER_KEY, fileOf('former-key', { publicKey }))
+  }
+
   /** Claims the folder and counts the start. @throws UsageError if another node uses the folder. */
   prepare(): void {
-    this.#release = this.#folder.claim()
-    // Another node may have used the folder since it was read.
-    const count = this.#read(STARTS, asCount) ?? 0
-    this.#incarnation = Math.max(count, this.#incarnation) + 1
     try {
-      this.#folder.write(STARTS, fileOf('starts', { count: this.#incarnation }))
+      this.#release = this.#folder.claim()
     } catch (error) {
-      this.stop()
-      throw error
+      if (error instanceof UsageError && error.cause === undefined) throw error
+      this.#fail(error)
     }
+    // Another node may have used the folder since it was read. Starts that were not saved do not count: the next process would
+    // seem to be older than this one (harmony.md 9.1).
+    const count = Math.max(this.#readOptional(STARTS, asCount) ?? 0, this.#savedCount) + 1
+    this.#incarnation = count
+    if (this.#save(STARTS, fileOf('starts', { count }))) this.#savedCount = count
   }
 
   /** Writes what has changed, and releases the folder. */
   stop(): void {
     this.#write()
+    this.#failure = undefined
     const release = this.#release
     this.#release = undefined
     try {
@@ -139,7 +166,16 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   }
 
   pollTimeout(): number {
-    return this.#writeAt
+    return this.#failure ? 0 : this.#writeAt
+  }
+
+  /** Warns once after each start. */
+  report(): void {
+    if (!this.#failure) return
+    const text = `${this.#failure}; the node continues with the identity that it has`
+    const causes = [ofState(this.#path, this.#failure)]
+    this.#failure = null
+    this.#warn?.({ type: 'warning', code: 'state-unwritten', text, causes })
   }
 
   diagnostics(): { readonly identity: StateDiagnostics } {
@@ -175,14 +211,40 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     return content
   }
 
+  /** Reads a file without which the node can run. */
+  #readOptional<Content>(
+    name: string,
+    as: (content: unknown) => Content | undefined,
+  ): Content | undefined {
+    try {
+      return this.#read(name, as)
+    } catch (error) {
+      this.#complain((error as Error).message)
+      return undefined
+    }
+  }
+
   #write(): void {
     if (this.#writeAt === NEVER) return
     this.#writeAt = NEVER
+    this.#save(PEERS, fileOf('peers', { peers: [...(this.#peers?.values() ?? [])] }))
+  }
+
+  /** @returns whether the file was written. */
+  #save(name: string, text: string): boolean {
     try {
-      this.#folder.write(PEERS, fileOf('peers', { peers: [...(this.#peers?.values() ?? [])] }))
+      this.#folder.write(name, text)
+      return true
     } catch (error) {
-      this.#complain((error as Error).message)
+      this.#fail(error)
+      return false
     }
+  }
+
+  #fail(error: unknown): void {
+    const { message } = error as Error
+    this.#complain(message)
+    if (this.#failure === undefined) this.#failure = message
   }
 
   #complain(problem: string): void {
@@ -219,6 +281,11 @@ function asIdentity(content: unknown): { readonly id: string; readonly uuid: Uui
 function asCount(content: unknown): number | undefined {
   const { lyre, count } = content as Record<string, unknown>
   return lyre === 'starts' && Number.isSafeInteger(count) ? Math.max(0, Number(count)) : undefined
+}
+
+function asPublicKey(content: unknown): string | undefined {
+  const { lyre, publicKey } = content as Record<string, unknown>
+  return lyre === 'former-key' && typeof publicKey === 'string' ? publicKey : undefined
 }
 
 function asPeers(content: unknown): RememberedPeer[] | undefined {

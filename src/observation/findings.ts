@@ -24,6 +24,7 @@ export const SEVERITIES: readonly Severity[] = ['problem', 'warning', 'note', 'o
  */
 export function findingsOf(given: Evidence): Finding[] {
   const evidence = withCodes(given)
+  const { identity } = evidence
   const found = [
     ...ofInterfaces(evidence),
     ...ofPeers(evidence),
@@ -31,7 +32,7 @@ export function findingsOf(given: Evidence): Finding[] {
     ...ofRefusedKeys(evidence),
     ...ofGossip(evidence.gossip),
     ...(evidence.seeds ?? []).flatMap(ofSeed),
-    ...(evidence.identity?.problems ?? []).map((problem) => ofState(evidence, problem)),
+    ...(identity?.problems.map((problem) => ofState(identity.folder, problem)) ?? []),
     ...(evidence.mdns ?? []).flatMap(ofMdns),
   ]
   return worstFirst(found)
@@ -108,13 +109,14 @@ function ofSeed({ endpoint, remembered, state, lastReason }: SeedEvidence): Find
   ]
 }
 
-function ofState({ identity }: Evidence, problem: string): Finding {
+/** A problem with the state folder. */
+export function ofState(folder: string, problem: string): Finding {
   return {
     code: 'state-unwritten',
     severity: 'warning',
-    seen: `in ${identity?.folder}: ${problem}`,
+    seen: `in ${folder}: ${problem}`,
     why: 'the node may start with a new identity, or forget its peers',
-    remedy: 'check who owns the folder, and whether its disk is full or damaged',
+    remedy: 'check who owns the folder, and whether its disk is read-only, full or damaged',
   }
 }
 

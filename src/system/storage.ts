@@ -1,22 +1,21 @@
-// Small files that outlive the process. Each file is replaced as a whole, so that a power failure leaves the old or the new one.
+// Small files that outlive the process, and the lock of their folder.
 
 import {
-  closeSync,
   existsSync,
-  fsyncSync,
   linkSync,
-  mkdirSync,
+  lstatSync,
   openSync,
-  readFileSync,
-  renameSync,
+  readSync,
   rmSync,
   statSync,
   writeFileSync,
-  writeSync,
 } from 'node:fs'
+import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { UsageError } from '../errors.ts'
-import type { Folder, Storage } from '../host.ts'
+import type { Folder, Storage, WriteOptions } from '../host.ts'
+import { describeProcess, isRunning } from './processes.ts'
+import { codeOf, makeFolder, replaceFile, withFile } from './replace-file.ts'
 
 const LOCK = 'lyre.lock'
 /** Removing a lock never takes a process this long. */
@@ -34,35 +33,37 @@ class SystemFolder implements Folder {
   readonly #path: string
 
   constructor(path: string) {
-    this.#path = path
+    // Only shells expand the tilde. A folder that really has this name keeps its data.
+    const isAtHome = /^~([/\\]|$)/.test(path) && !existsSync(path)
+    this.#path = isAtHome
+      ? attempt(`cannot find ${path}`, () => join(homedir(), path.slice(1)))
+      : path
   }
 
   read(name: string): string | undefined {
     const path = join(this.#path, name)
     return attempt(`cannot read ${path}`, () => {
       try {
-        return statSync(path).size > FILE_BYTES_MAX ? '' : readFileSync(path, 'utf8')
+        return withFile(openSync(path, 'r'), readSmall)
       } catch (error) {
-        if (codeOf(error) === 'ENOENT') return undefined
-        throw error
+        if (!isMissing(error)) throw error
+        checkLinks(path)
+        return undefined
       }
     })
   }
 
-  write(name: string, text: string): void {
+  writtenAt(name: string): number | undefined {
     const path = join(this.#path, name)
-    const draft = `${path}.${process.pid}`
-    attempt(`cannot write ${path}`, () => {
-      makeFolder(this.#path)
-      const file = openSync(draft, 'w', 0o600)
-      try {
-        writeSync(file, text)
-        fsyncSync(file)
-      } finally {
-        closeSync(file)
-      }
-      renameSync(draft, path)
+    return attempt(`cannot read ${path}`, () => {
+      const status = statSync(path, { throwIfNoEntry: false })
+      return status?.isFile() ? status.mtimeMs : undefined
     })
+  }
+
+  write(name: string, text: string, { isSecret = false }: WriteOptions = {}): void {
+    const path = join(this.#path, name)
+    attempt(`cannot write ${path}`, () => replaceFile(path, text, isSecret))
   }
 
   claim(): () => void {
@@ -72,7 +73,7 @@ class SystemFolder implements Folder {
       while (!lock(path)) {
         const holder = this.#holder()
         if (holder?.isRunning) {
-          const rest = 'give each node its own state folder'
+          const rest = `give each node its own state folder, or remove ${path} if that process is no node`
           throw new UsageError(`${this.#path} is in use by process ${holder.pid}: ${rest}`)
         }
         if (holder !== undefined) this.#clear(path)
@@ -85,8 +86,8 @@ class SystemFolder implements Folder {
   #holder(): { readonly pid: string; readonly isRunning: boolean } | undefined {
     const text = this.read(LOCK)
     if (text === undefined) return undefined
-    const [pid = '', start] = text.split(' ')
-    return { pid, isRunning: isRunning(Number(pid), start) }
+    const [pid = ''] = text.split(' ')
+    return { pid, isRunning: isRunning(text, this.writtenAt(LOCK) ?? Date.now()) }
   }
 
   /**
@@ -111,24 +112,40 @@ class SystemFolder implements Folder {
 function attempt<Result>(what: string, act: () => Result): Result {
   try {
     return act()
-  } catch (error) {
-    if (error instanceof UsageError) throw error
-    throw new UsageError(`${what}: ${(error as Error).message}`)
+  } catch (cause) {
+    if (cause instanceof UsageError) throw cause
+    // The system adds its call and a path, which may be that of a draft, or part of a secret.
+    const { message, syscall } = cause as NodeJS.ErrnoException
+    throw new UsageError(`${what}: ${message.split(`, ${syscall}`)[0]}`, { cause })
   }
 }
 
-/**
- * Creates a folder and its parents one by one, because a recursive mkdirSync() never returns where no folder can be created, as
- * in /proc.
- */
-function makeFolder(path: string): void {
-  const parent = dirname(path)
-  if (!existsSync(path) && parent !== path && !existsSync(parent)) makeFolder(parent)
-  try {
-    mkdirSync(path)
-  } catch (error) {
-    if (codeOf(error) !== 'EEXIST') throw error
+/** Pipes and devices do not tell their size. */
+function readSmall(file: number): string {
+  const bytes = Buffer.allocUnsafe(FILE_BYTES_MAX + 1)
+  for (let done = 0; done < bytes.length; ) {
+    const count = readSync(file, bytes, done, bytes.length - done, null)
+    if (count === 0) return bytes.toString('utf8', 0, done)
+    done += count
   }
+  return ''
+}
+
+/** A file is not absent if a link on its path leads nowhere, for example to a disk that is not mounted. @throws Error then. */
+function checkLinks(path: string): void {
+  if (existsSync(path) || dirname(path) === path) return
+  checkLinks(dirname(path))
+  try {
+    if (!lstatSync(path).isSymbolicLink()) return
+  } catch (error) {
+    if (isMissing(error)) return
+    throw error
+  }
+  throw new Error(`the link ${path} leads nowhere (ENOENT)`)
+}
+
+function isMissing(error: unknown): boolean {
+  return codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR'
 }
 
 /**
@@ -137,59 +154,29 @@ function makeFolder(path: string): void {
  */
 function lock(path: string): boolean {
   const draft = `${path}.${process.pid}`
-  const text = `${process.pid} ${startOf(process.pid)}`
+  const text = describeProcess()
   try {
-    writeFileSync(draft, text, { mode: 0o600 })
+    writeFileSync(draft, text, { mode: 0o644 })
     linkSync(draft, path)
     return true
   } catch (error) {
     if (codeOf(error) === 'EEXIST') return false
     // FAT, Android and others refuse links, each with its own code. Any other problem also occurs at the next attempt.
   } finally {
-    rmSync(draft, { force: true })
+    if (existsSync(draft)) rmSync(draft, { force: true })
   }
   try {
-    writeFileSync(path, text, { flag: 'wx', mode: 0o600 })
+    writeFileSync(path, text, { flag: 'wx', mode: 0o644 })
     return true
   } catch (error) {
     if (codeOf(error) === 'EEXIST') return false
+    // A full disk may have room for the name, but not for the text.
+    if ((error as NodeJS.ErrnoException).syscall === 'write') rmSync(path, { force: true })
     throw error
   }
 }
 
-/**
- * Whether the process is running. The start time distinguishes it from another process with the same number, as containers often
- * have.
- */
-function isRunning(pid: number, start: string | undefined): boolean {
-  if (!Number.isInteger(pid) || pid < 1) return false
-  try {
-    process.kill(pid, 0)
-  } catch (error) {
-    if (codeOf(error) !== 'EPERM') return false
-  }
-  return startOf(pid) === start
-}
-
-/**
- * The start time of a process in ticks since the machine started, and the id of that start of the machine. Empty if the system
- * does not provide them.
- */
-function startOf(pid: number): string {
-  try {
-    const [, rest = ''] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(/\) (?=[^)]*$)/)
-    const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
-    return `${rest.split(' ')[19]}@${boot}`
-  } catch {
-    return ''
-  }
-}
-
-/** Milliseconds since a file was written; 0 if it does not exist. */
+/** Milliseconds since a file was written, also if the clock went back; 0 if it does not exist. */
 function ageOf(path: string): number {
-  return Date.now() - (statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Date.now())
-}
-
-function codeOf(error: unknown): unknown {
-  return error instanceof Error && 'code' in error ? error.code : undefined
+  return Math.abs(Date.now() - (statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? Date.now()))
 }

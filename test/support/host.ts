@@ -373,6 +373,7 @@ export class World {
   #folder(path: string): Folder {
     return {
       read: (name) => this.files.get(`${path}/${name}`),
+      writtenAt: (name) => (this.files.has(`${path}/${name}`) ? 0 : undefined),
       write: (name, text) => {
         if (this.storageError !== undefined) throw this.storageError
         this.files.set(`${path}/${name}`, text)

@@ -81,7 +81,6 @@ t.test('a failed start releases the folder', async (t) => {
   const alice = node(world)
   world.storageError = new Error('no space left')
   t.throws(() => node(world, { state: '/new' }), /no space left/)
-  await t.rejects(alice.start(), /no space left/)
   t.same([...world.claimed], [])
   world.storageError = undefined
   world.taken.add(4_000)

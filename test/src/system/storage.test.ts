@@ -2,15 +2,16 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import {
+import fs, {
   existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs'
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import t from 'tap'
 import { systemStorage } from '../../../src/system/storage.ts'
 import { failure, replaceFiles } from '../../support/files.ts'
@@ -43,7 +44,10 @@ t.test('an unusable folder is a UsageError with the reason', async (t) => {
     name: 'UsageError',
     message: new RegExp(`cannot ${what} .*file`),
   })
-  t.throws(() => folder.read('a.json'), wrong('read'))
+  t.throws(
+    () => systemStorage.folder(dirname(dirname(path))).read(basename(dirname(path))),
+    /cannot read .*EISDIR/,
+  )
   t.throws(() => folder.write('a.json', ''), wrong('write'))
   t.throws(() => folder.claim(), wrong('write'))
 })
@@ -91,6 +95,43 @@ t.test('another process with the pid of a dead one does not hold the folder', as
     systemStorage.folder(path).claim()()
   }
   t.end()
+})
+
+t.test('a file is absent only if no link on its path leads nowhere', async (t) => {
+  const path = t.testdir({
+    file: '',
+    gone: t.fixture('symlink', 'nowhere'),
+    here: t.fixture('symlink', '.'),
+  })
+  const read = (folder, name) => systemStorage.folder(join(path, folder)).read(name)
+  t.same([read('here/a', 'b'), read('file/a', 'b')], [undefined, undefined])
+  t.throws(() => read('', 'gone'), /the link .*gone leads nowhere/)
+  t.throws(() => read('gone/lyre', 'network.key'), /the link .*gone leads nowhere/)
+})
+
+t.test('without /proc, a lock from before the last boot does not hold the folder', async (t) => {
+  const { readFileSync: read } = fs
+  replaceFiles(t, {
+    readFileSync(path, options) {
+      if (String(path).startsWith('/proc/')) throw failure('ENOENT')
+      return read(path, options)
+    },
+  })
+  const path = t.testdir({})
+  const lock = join(path, 'lyre.lock')
+  const folder = systemStorage.folder(path)
+  const busy = /in use by process \d+.*remove .*lyre\.lock/
+  folder.claim()
+  t.throws(() => folder.claim(), busy)
+  const [pid, , boot, program] = read(lock, 'utf8').split(' ')
+  for (const offsetMs of [-60_000, 60_000]) {
+    writeFileSync(lock, `${pid}  ${Number(boot) + offsetMs} ${program}`)
+    folder.claim()()
+  }
+  writeFileSync(lock, `${pid} `)
+  t.throws(() => folder.claim(), busy, 'a lock with only a number')
+  utimesSync(lock, 1, 1)
+  folder.claim()()
 })
 
 t.test('a folder is locked on file systems without links, such as on Android', async (t) => {

@@ -1,0 +1,88 @@
+// Tells whether the process that left a lock is still running. Its number is not enough: systems give it to other processes later,
+// above all after a restart of the machine and in containers.
+
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { uptime } from 'node:os'
+import { basename } from 'node:path'
+import { codeOf } from './replace-file.ts'
+
+/** The time of the boot is calculated from the clock, which gets corrected. No machine boots twice in this time. */
+const BOOT_TOLERANCE_MS = 20_000
+const TOOL_TIMEOUT_MS = 3_000
+/** Systems cut the names of programs. */
+const NAME_LENGTH = 15
+
+/** This process as a lock describes it: number, start, time of the boot, and program. */
+export function describeProcess(): string {
+  const start = startOf(process.pid)
+  const more = start === '' ? ` ${bootedAt()} ${basename(process.execPath)}` : ''
+  return `${process.pid} ${start}${more}`
+}
+
+/**
+ * Whether the process of a result of describeProcess() is running.
+ * @param writtenAt when that was written, for a description that has only a number.
+ */
+export function isRunning(description: string, writtenAt: number): boolean {
+  const [number, start, boot, ...words] = description.split(' ')
+  const pid = Number(number)
+  if (!exists(pid) || startOf(pid) !== start) return false
+  if (start !== '') return true
+  if (boot === undefined) return writtenAt > bootedAt() - BOOT_TOLERANCE_MS
+  if (Math.abs(Number(boot) - bootedAt()) > BOOT_TOLERANCE_MS) return false
+  const program = programOf(pid)
+  return program === undefined || shortened(program) === shortened(words.join(' '))
+}
+
+function exists(pid: number): boolean {
+  if (!Number.isInteger(pid) || pid < 1) return false
+  try {
+    return process.kill(pid, 0)
+  } catch (error) {
+    return codeOf(error) === 'EPERM'
+  }
+}
+
+/**
+ * The start time of a process in ticks since the machine started, and the id of that start of the machine. Empty if the system
+ * does not provide them.
+ */
+function startOf(pid: number): string {
+  try {
+    const [, rest = ''] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(/\) (?=[^)]*$)/)
+    const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
+    return `${rest.split(' ')[19]}@${boot}`
+  } catch {
+    return ''
+  }
+}
+
+function bootedAt(): number {
+  return Math.round(Date.now() - uptime() * 1_000)
+}
+
+/** The name of the file that a process runs. Undefined if the system does not tell it. On Linux, processes can rename themselves. */
+function programOf(pid: number): string | undefined {
+  const run = (tool: string, ...args: string[]): string =>
+    execFileSync(tool, args, {
+      encoding: 'utf8',
+      stdio: ['ignore', 'pipe', 'ignore'],
+      timeout: TOOL_TIMEOUT_MS,
+      windowsHide: true,
+    })
+  try {
+    if (process.platform === 'darwin') {
+      return run('/bin/ps', '-o', 'ucomm=', '-p', String(pid)).trim() || undefined
+    }
+    if (process.platform !== 'win32') return undefined
+    const table = run('tasklist', '/FO', 'CSV', '/NH', '/FI', `PID eq ${pid}`)
+    return new RegExp(`^"([^"]+)","${pid}"`, 'm').exec(table)?.[1]
+  } catch {
+    return undefined
+  }
+}
+
+function shortened(program: string): string {
+  return program.slice(0, NAME_LENGTH).toLowerCase()
+}
