@@ -5,7 +5,7 @@
 // ones at once, like retained messages in MQTT, but without a server. `lyre values` shows them, too.
 //
 // A controller shows the values of all sensors. It whispers `fan on`, `fan off`, `slow down` and `speed up` to sensors that are
-// too hot or too busy. You can send the same commands with `lyre chat`. So can anybody on the network: do not control anything
+// too hot or too busy. You can send the same commands with `lyre chat`. So can anybody on an open network: do not control anything
 // dangerous this way.
 
 import { readdirSync, readFileSync } from 'node:fs'
@@ -27,6 +27,8 @@ function parse() {
         // The UDP port of the beacons.
         port: setting('port', '5670'),
         name: setting('name', ''),
+        // The key file of a sealed network. Default: an open network.
+        'key-file': setting('key-file', ''),
         // A TCP port, or a range such as 49152-49160, that the firewall lets in. Default: any free port.
         'mailbox-port': setting('mailbox-port', ''),
         // Seconds between two readings of a sensor.
@@ -78,6 +80,7 @@ function createNode(role: string): Lyre {
   return createLyre({
     ...(given.name === '' ? {} : { name: given.name }),
     ...(from === 0 ? {} : { mailboxPort: { from, to } }),
+    networkKey: given['key-file'] || undefined,
     interface: given.interface,
     beaconPort: Number(given.port),
     headers: { 'X-ROLE': role },

@@ -3,8 +3,8 @@
 import { UsageError } from './errors.ts'
 import { Lyre } from './node/lyre.ts'
 import type { LyreOptions } from './node/options.ts'
-import { readKeyFile, writeKeyFile } from './security/key-file.ts'
-import { drawNetworkKey, type NetworkKey, succeed } from './security/network-key.ts'
+import { findKey, placeOf, readKeyFile, writeKeyFile } from './security/key-file.ts'
+import { drawNetworkKey, FORMER_MAX_MS, type NetworkKey, succeed } from './security/network-key.ts'
 import {
   openPairingAt,
   type Pairing,
@@ -14,6 +14,7 @@ import {
 } from './security/pairing.ts'
 import { Collector, type CollectorOptions } from './services/log/collector.ts'
 import { systemHost } from './system/index.ts'
+import { userKeyFile, userVariables } from './system/user.ts'
 
 export type {
   CollectedEvent,
@@ -115,6 +116,7 @@ export type {
   WireMessage,
   WireMoment,
 } from './observation/wire.ts'
+export { looksLikeKey } from './security/key-text.ts'
 export type { SecurityDiagnostics } from './security/membership.ts'
 export { NetworkKey } from './security/network-key.ts'
 export type {
@@ -139,6 +141,7 @@ export type { LogReceiverDiagnostics } from './services/log/receiver.ts'
 export type { LogSenderDiagnostics, LogTargetDiagnostics } from './services/log/sender.ts'
 export { type LogStream, logStream } from './services/log/stream.ts'
 export type { OwnValue, PeerValue, ValueOptions } from './services/values/value-node.ts'
+export { userKeyFile } from './system/user.ts'
 export type { Collector, Lyre }
 
 /**
@@ -157,15 +160,16 @@ export async function createNetworkKey(): Promise<NetworkKey> {
 /**
  * Draws a new key for a sealed network. Members that stay need it too.
  * @param options `acceptFormerMs`: how long nodes with the new key still talk with nodes that have the former one, in
- * milliseconds. Default: 604,800,000 (7 days).
+ * milliseconds. With 0, the new key has nothing of the former one. Default: 604,800,000 (7 days).
  */
 export async function replaceNetworkKey(
   key: NetworkKey,
-  { acceptFormerMs = 604_800_000 }: { readonly acceptFormerMs?: number | undefined } = {},
+  { acceptFormerMs = FORMER_MAX_MS }: { readonly acceptFormerMs?: number | undefined } = {},
 ): Promise<NetworkKey> {
-  if (!(acceptFormerMs >= 0 && acceptFormerMs <= 604_800_000)) {
+  if (!(acceptFormerMs >= 0 && acceptFormerMs <= FORMER_MAX_MS)) {
     throw new UsageError(`acceptFormerMs has to be from 0 to 604,800,000, not ${acceptFormerMs}`)
   }
+  if (acceptFormerMs === 0) return createNetworkKey()
   const { ciphers, clock } = systemHost
   return succeed(await ciphers(), key, clock.wall() + acceptFormerMs)
 }
@@ -178,14 +182,40 @@ export function createCollector(options: CollectorOptions = {}): Collector {
   return new Collector(options, systemHost, createLyre)
 }
 
-/** Reads a key file. @returns undefined if it does not exist. @throws UsageError if it has no key. */
-export function readNetworkKey(path: string): NetworkKey | undefined {
-  return readKeyFile(systemHost.storage, path)
+/**
+ * The key that the command `lyre` uses: that of the variable `LYRE_KEY_FILE`, or else the one that `lyre secure` or `lyre pair --join`
+ * saved for this user. `createLyre({ networkKey: savedNetworkKey() })`.
+ * @throws UsageError if there is none, so that the program never talks in the clear by mistake.
+ */
+export function savedNetworkKey(): NetworkKey {
+  const { LYRE_KEY_FILE } = userVariables
+  const given = LYRE_KEY_FILE || userKeyFile()
+  if (given !== undefined) return findKey(systemHost, given)
+  throw new UsageError('this user has no home folder: name the file of the key in LYRE_KEY_FILE')
 }
 
-/** Saves a key in a file that only this user can read. @throws UsageError if the file cannot be written. */
+/**
+ * Reads a key file, or CZMQ's pair of files. If the time of a former key is over, it is removed from the file.
+ * @returns undefined if the file is absent.
+ * @throws UsageError if it has no key or cannot be reached, as behind a link that leads nowhere.
+ */
+export function readNetworkKey(path: string): NetworkKey | undefined {
+  return readKeyFile(systemHost, path)
+}
+
+/** Saves a key as savePrivateFile() does. @throws UsageError if the file cannot be written. */
 export function saveNetworkKey(path: string, key: NetworkKey): void {
   writeKeyFile(systemHost.storage, path, key)
+}
+
+/**
+ * Replaces a small file, and returns when it is on the disk. Only this user can read a new file. An existing one keeps its links, its
+ * owner and its mode, but is never left readable for everybody.
+ * @throws UsageError if the file cannot be written. It has its old text then.
+ */
+export function savePrivateFile(path: string, text: string): void {
+  const { folder, name } = placeOf(systemHost.storage, path)
+  folder.write(name, text, { isSecret: true })
 }
 
 /**

@@ -46,9 +46,10 @@ export type CertificateFields = ReadonlyMap<string, string>
 export function decodeCertificate(text: string): CertificateFields {
   const fields = new Map<string, string>()
   let section = ''
-  for (const line of text.split(/\r?\n/)) {
+  for (const line of text.split(/\r\n?|\n/)) {
     const [, indent = '', name = '', quoted, plain] =
-      /^(\s*)([\w$@+./-]+)(?:\s*=\s*(?:(["'].*["'])|([^\s"'#]\S*)))?\s*(?:#.*)?$/.exec(line) ?? []
+      /^(\s*)([\w$@+./-]+)(?:\s*=\s*(?:("[^"]*"|'[^']*')|([^\s"'#]\S*)))?\s*(?:#.*)?$/.exec(line) ??
+      []
     if (name === '') continue
     const value = quoted?.slice(1, -1) ?? plain
     if (indent === '') section = name

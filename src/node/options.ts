@@ -36,8 +36,8 @@ export interface LyreOptions {
    */
   readonly remember?: boolean | undefined
   /**
-   * The key of a sealed network: a file from `lyre secure`, or what pairWith() returned. The node then encrypts everything, and
-   * talks only with nodes that have the same key. Default: an open network, which anybody can read.
+   * The key of a sealed network: `savedNetworkKey()` for that of `lyre secure`, the path or the text of a key file, or what
+   * pairWith() returned. The node then encrypts everything, and talks only with nodes that have the same key. Default: an open network, which anybody can read.
    */
   readonly networkKey?: string | NetworkKey | undefined
   /**

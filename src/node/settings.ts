@@ -21,6 +21,7 @@ import {
 import { UsageError } from '../errors.ts'
 import type { Address } from '../host.ts'
 import type { WireEvent } from '../observation/wire.ts'
+import { refuseKey } from '../security/key-text.ts'
 import { NetworkKey } from '../security/network-key.ts'
 import type { LogOptions, LyreLimits, LyreOptions } from './options.ts'
 
@@ -232,16 +233,17 @@ function resolveState(options: LyreOptions): Pick<Settings, 'state' | 'keepUuid'
   if (state !== undefined && (typeof state !== 'string' || state === '' || state.includes('\0'))) {
     throw new UsageError(`state has to be the path of a folder, not ${shown(state)}`)
   }
+  if (state !== undefined) refuseKey('state', state)
   if (state === undefined && (keepUuid || remember)) {
     throw new UsageError(`${keepUuid ? 'keepUuid' : 'remember'} needs the option state, a folder`)
   }
   return { state, keepUuid, remember }
 }
 
-function resolveNetworkKey(given: string | NetworkKey | undefined): Settings['networkKey'] {
+function resolveNetworkKey(given: LyreOptions['networkKey']): Settings['networkKey'] {
   if (given === undefined || given instanceof NetworkKey) return given
   // Never show what was given: it may be a secret.
-  if (typeof given === 'string' && given !== '' && !given.includes('\0')) return given
+  if (typeof given === 'string' && given !== '') return given
   throw new UsageError('networkKey has to be the path of a key file, its text, or a NetworkKey')
 }
 

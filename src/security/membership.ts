@@ -16,8 +16,9 @@ import {
 } from '../../protocol/index.ts'
 import type { Host } from '../host.ts'
 import type { NodePart } from '../node/part.ts'
-import { findKey } from './key-file.ts'
-import { type DatedKey, type NetworkKey, secretsOf } from './network-key.ts'
+import type { State } from '../node/state.ts'
+import { findKey, saveEnd } from './key-file.ts'
+import { type DatedKey, FORMER_MAX_MS, type NetworkKey, secretsOf } from './network-key.ts'
 
 /** The security of a node. */
 export interface SecurityDiagnostics {
@@ -45,15 +46,20 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
   #ciphers: Ciphers | undefined
   /** The key pairs of the network, the current one first. */
   #pairs: readonly DatedPair[] = []
+  readonly #state: State | undefined
+  /** When the former key ends at the latest, on the clock that cannot go back. */
+  #formerEndsAt = Number.POSITIVE_INFINITY
   readonly #attempts = new Map<string, Attempt>()
 
   /**
    * @param networkKey the key, the text of a key file, or its path. Undefined: the network is open.
+   * @param state the state folder of the node, if it has one.
    * @throws UsageError if there is no key.
    */
-  constructor(host: Host, networkKey: string | NetworkKey | undefined) {
+  constructor(host: Host, networkKey: string | NetworkKey | undefined, state?: State) {
     this.#host = host
-    this.#key = typeof networkKey === 'string' ? findKey(host.storage, networkKey) : networkKey
+    this.#state = state
+    this.#key = typeof networkKey === 'string' ? findKey(host, networkKey) : networkKey
   }
 
   get isSealed(): boolean {
@@ -79,12 +85,28 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
 
   /** Loads the cryptography. Nodes in an open network need none. */
   async prepare(): Promise<void> {
-    if (this.#key === undefined) return
+    if (this.#key === undefined || this.#ciphers !== undefined) return
     const ciphers = await this.#host.ciphers()
     this.#ciphers = ciphers
     this.#pairs = secretsOf(this.#key).map(({ secretKey, until }) => {
       return { ...ciphers.keyPairOf(secretKey), until }
     })
+    const [, former] = this.#pairs
+    if (former === undefined) return
+    const { clock } = this.#host
+    const hasEnded = this.#state?.endedKey === encodeZ85(former.publicKey)
+    const leftMs = hasEnded ? 0 : Math.min(former.until - clock.wall(), FORMER_MAX_MS)
+    this.#formerEndsAt = clock.now() + leftMs
+    this.#valid()
+  }
+
+  /** Notices the end of the former key also while no member connects. */
+  handleTimeout(): void {
+    this.#valid()
+  }
+
+  stop(): void {
+    this.#valid()
   }
 
   /** Whether a node with this public key is in our network. Undefined stands for a node that does not encrypt. */
@@ -142,7 +164,7 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
     const { publicKey } = this
     if (publicKey === undefined) return { security: null }
     const [, former] = this.#valid()
-    const formerMsLeft = former === undefined ? null : former.until - this.#host.clock.wall()
+    const formerMsLeft = former === undefined ? null : Math.round(this.#msLeftOf(former))
     return { security: { publicKey, formerMsLeft } }
   }
 
@@ -152,13 +174,25 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
     return this.#ciphers
   }
 
+  /** The pairs that count now. A former one is dropped for good at its end, so that no clock can bring it back. */
   #valid(): readonly DatedPair[] {
     const [, former] = this.#pairs
-    return former === undefined || this.#isValid(former) ? this.#pairs : this.#pairs.slice(0, 1)
+    if (former === undefined || this.#msLeftOf(former) > 0) return this.#pairs
+    this.#pairs = this.#pairs.slice(0, 1)
+    this.#attempts.clear()
+    saveEnd(this.#host, this.#key as NetworkKey)
+    const publicKey = encodeZ85(former.publicKey)
+    if (this.#state?.endedKey !== publicKey) this.#state?.endKey(publicKey)
+    return this.#pairs
   }
 
-  #isValid({ until }: DatedPair): boolean {
-    return this.#host.clock.wall() < until
+  #isValid(pair: DatedPair): boolean {
+    return this.#valid().includes(pair)
+  }
+
+  #msLeftOf({ until }: DatedPair): number {
+    const { clock } = this.#host
+    return Math.min(until - clock.wall(), this.#formerEndsAt - clock.now())
   }
 }
 

@@ -10,6 +10,7 @@ import {
   keyFields,
 } from '../../protocol/index.ts'
 import { UsageError } from '../errors.ts'
+import { fieldsOf, isBareKey } from './key-text.ts'
 
 /** A key pair that members use until a moment in milliseconds since 1970. */
 export interface DatedKey {
@@ -17,6 +18,9 @@ export interface DatedKey {
   readonly publicKey: Uint8Array
   readonly until: number
 }
+
+/** The longest time for which members accept a former key: 7 days. */
+export const FORMER_MAX_MS = 604_800_000
 
 const NEVER = Number.POSITIVE_INFINITY
 const COMMENTS = [
@@ -46,19 +50,18 @@ export class NetworkKey {
   }
 
   /**
-   * Reads the content of a key file, as `lyre secure` and the `zcert` of CZMQ write it.
+   * Reads the content of a key file, as `lyre secure` and the `zcert` of CZMQ write it. It may have lost its line feeds and quotes,
+   * have escapes such as `\n`, or be in UTF-16 or base64.
    * @throws UsageError if it has no valid key pair. The message never contains the key.
    */
-  static parse(text: string): NetworkKey {
-    const fields = decodeCertificate(text)
-    const current = pairIn(fields, 'curve')
-    if (current === undefined) {
-      throw new UsageError(
-        fields.has('curve/public-key')
-          ? 'this is a public certificate, without a secret-key: members need the secret one'
-          : 'this is no network key: a key file has the lines public-key and secret-key',
-      )
+  static parse(content: string | Uint8Array): NetworkKey {
+    const text = content instanceof Uint8Array ? new TextDecoder().decode(content) : content
+    if (typeof text !== 'string') {
+      throw new UsageError(`a network key has to be the text of a key file, not ${typeof text}`)
     }
+    const fields = fieldsOf(text)
+    const current = pairIn(fields, 'curve')
+    if (current === undefined) throw new UsageError(explainMissing(text, fields))
     const former = pairIn(fields, 'former')
     const until = Number(fields.get('former/until'))
     const keys = [{ ...current, until: NEVER }]
@@ -76,6 +79,19 @@ export class NetworkKey {
       }),
     })
   }
+}
+
+/** The key without a former one. */
+export function withoutFormer(key: NetworkKey): NetworkKey {
+  return keyOf(secretsOf(key).slice(0, 1))
+}
+
+/** The public certificate of CZMQ's pair of files. */
+export function formatPublic({ publicKey }: NetworkKey): string {
+  const comments = [
+    'The public half of a network key. Members need the file that ends with _secret.',
+  ]
+  return encodeCertificate(comments, { curve: { 'public-key': publicKey } })
 }
 
 /** The content of a key file for a newcomer. Of a former key it has the public half only, because the newcomer may never have had it. */
@@ -118,6 +134,18 @@ function drawPair(ciphers: Ciphers): KeyPair {
     const drawn = ciphers.createKeyPair()
     if (drawn.publicKey[0] !== 0 && drawn.secretKey[0] !== 0) return drawn
   }
+}
+
+function explainMissing(text: string, fields: ReadonlyMap<string, string>): string {
+  if (fields.has('curve/secret-key')) {
+    return 'this key is damaged: public-key and secret-key have 40 characters each. Shells and env files change $ and # in them, so store the file as base64'
+  }
+  if (fields.has('curve/public-key')) {
+    return 'this is a public certificate, without a secret-key: members need the secret one'
+  }
+  // The public half looks the same, and everybody could join a network that is sealed with it.
+  if (isBareKey(text)) return 'this is only half of a key: give the whole text of the key file'
+  return 'this is no network key: a key file has the lines public-key and secret-key'
 }
 
 function pairIn(fields: ReadonlyMap<string, string>, section: string): KeyPair | undefined {

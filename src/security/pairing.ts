@@ -19,7 +19,7 @@ import type { Lyre } from '../node/lyre.ts'
 import type { LyreOptions } from '../node/options.ts'
 import { integer } from '../node/settings.ts'
 import { checkSignal } from '../node/waiters.ts'
-import { findKey } from './key-file.ts'
+import { asOfNow, findKey } from './key-file.ts'
 import { formatForNewcomer, NetworkKey, parseAsNewcomer } from './network-key.ts'
 import { pairingName } from './pairing-names.ts'
 import { PairingNode } from './pairing-node.ts'
@@ -257,12 +257,12 @@ async function createNode(
 }
 
 /** The key file for the newcomer. */
-function textOf(networkKey: NetworkKey | string, { storage }: Host): string {
-  const key = typeof networkKey === 'string' ? findKey(storage, networkKey) : networkKey
+function textOf(networkKey: NetworkKey | string, host: Host): string {
+  const key = typeof networkKey === 'string' ? findKey(host, networkKey) : networkKey
   if (!(key instanceof NetworkKey)) {
     throw new UsageError('networkKey has to be a NetworkKey, or the path or text of a key file')
   }
-  return formatForNewcomer(key)
+  return formatForNewcomer(asOfNow(host, key))
 }
 
 /** @throws PairingError or TimeoutError if the newcomer got no key. */

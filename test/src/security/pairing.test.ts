@@ -93,6 +93,10 @@ t.test('only a newcomer that has the former key of a rotation keeps it', async (
   t.equal(await pairWithOwn(drawNetworkKey(testCiphers)), current)
   t.equal(await pairWithOwn(KEY), rotated.format())
   t.equal(await pairWithOwn(rotated), rotated.format(), 'it had both')
+  const ended = succeed(testCiphers, KEY, Date.now() - 1)
+  const pairing = await open(t, { ...network, networkKey: ended })
+  const late = await pairWith(pairing.code, { ...network, formerKey: KEY })
+  t.equal(late.format(), withoutFormer(ended), 'a key that has ended is not passed on')
 })
 
 t.test('where several machines are pairing, one has to be named', async (t) => {
