@@ -1,15 +1,9 @@
 // Keeps what is typed in a file for later sessions. Each entry is a line of JSON, because an entry can have line feeds.
 
-import {
-  closeSync,
-  fchmodSync,
-  fstatSync,
-  openSync,
-  readFileSync,
-  truncateSync,
-  writeSync,
-} from 'node:fs'
-import { UsageError } from '../index.ts'
+import { isUtf8 } from 'node:buffer'
+import { appendFileSync, chmodSync, readFileSync, statSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { savePrivateFile, UsageError } from '../index.ts'
 import { decodeText } from './decoding.ts'
 import { HISTORY_LINES_MAX } from './editor.ts'
 
@@ -17,10 +11,10 @@ import { HISTORY_LINES_MAX } from './editor.ts'
 const FILE_BYTES_MAX = 64_000_000
 /** How many surplus lines a file may have before it is shortened. */
 const SPARE_LINES = 100
+const PRIVATE = { mode: 0o600 }
 
-/** An open history file. Call close() at the end. */
+/** A history file. Call close() at the end. It is opened for each entry, because another session may have replaced it. */
 export class History {
-  readonly #file: number
   readonly #path: string
   readonly #failed: (message: string) => void
   #lines: string[]
@@ -30,28 +24,26 @@ export class History {
 
   /**
    * Opens the file, or creates it so that only its owner can read it.
-   * @param failed called once if the file cannot be written later.
+   * @param failed called if the end of the file is damaged, and once if the file cannot be written later.
    * @throws UsageError if the file cannot be used, or was written by another program. It is not changed then.
    */
   constructor(path: string, failed: (message: string) => void) {
-    this.#path = path
+    this.#path = resolve(path)
     this.#failed = failed
-    let file: number | undefined
     try {
-      file = openSync(path, 'a+', 0o600)
-      const status = fstatSync(file)
-      if (!status.isFile()) throw new Error('it is not a file')
-      if (status.size > FILE_BYTES_MAX) throw new Error('it is too large to be a history')
-      const bytes = readFileSync(file)
-      const lines = parse(decodeText(bytes, 'it'))
-      fchmodSync(file, 0o600)
-      this.#file = file
-      this.#lines = lines.slice(-HISTORY_LINES_MAX)
+      const status = statSync(path, { throwIfNoEntry: false })
+      if (status?.isFile() === false) throw new Error('it is not a file')
+      if ((status?.size ?? 0) > FILE_BYTES_MAX) throw new Error('it is too large to be a history')
+      appendFileSync(path, '', PRIVATE)
+      const bytes = readFileSync(path)
+      const { lines, isCut } = parse(bytes)
+      chmodSync(path, PRIVATE.mode)
+      this.#lines = lines
       this.#lineCount = lines.length
       // An editor may have saved it in another encoding. Lines in UTF-8 cannot be added to that.
-      if (!bytes.equals(Buffer.from(format(this.#lines)))) this.#rewrite()
+      if (!bytes.equals(Buffer.from(format(lines)))) this.#rewrite()
+      if (isCut) failed(`the damaged last line of ${path} was left out`)
     } catch (error) {
-      if (file !== undefined) closeSync(file)
       const { message } = error as Error
       throw new UsageError(`the history file ${path} cannot be used: ${message}`)
     }
@@ -67,7 +59,7 @@ export class History {
     this.#lines.push(line)
     if (this.#lines.length > HISTORY_LINES_MAX) this.#lines.shift()
     this.#try(() => {
-      writeSync(this.#file, format([line]))
+      appendFileSync(this.#path, format([line]), PRIVATE)
       if (++this.#lineCount > HISTORY_LINES_MAX + SPARE_LINES) this.#trim()
     })
   }
@@ -76,7 +68,6 @@ export class History {
     this.#try(() => {
       if (this.#lineCount > HISTORY_LINES_MAX) this.#trim()
     })
-    closeSync(this.#file)
   }
 
   #try(write: () => void): void {
@@ -91,15 +82,12 @@ export class History {
 
   /** Keeps the newest lines only. Other sessions may have added some of them. */
   #trim(): void {
-    const text = decodeText(readFileSync(this.#path), 'it')
-    this.#lines = parse(text).slice(-HISTORY_LINES_MAX)
+    this.#lines = parse(readFileSync(this.#path)).lines
     this.#rewrite()
   }
 
   #rewrite(): void {
-    // Windows cannot truncate a file that is open for appending, except by its path.
-    truncateSync(this.#path)
-    writeSync(this.#file, format(this.#lines))
+    savePrivateFile(this.#path, format(this.#lines))
     this.#lineCount = this.#lines.length
   }
 }
@@ -108,14 +96,39 @@ function format(lines: readonly string[]): string {
   return lines.map((line) => `${JSON.stringify(line)}\n`).join('')
 }
 
-/** Ignores an incomplete last line, which a full disk leaves. @throws Error if another program wrote a line. */
-function parse(text: string): string[] {
-  const lines = text.split('\n')
-  const entries = lines.map((line) => (line.trim() === '' ? '' : parseLine(line)))
-  const bad = entries.indexOf(undefined)
-  const isCut = bad === lines.length - 1 && lines[bad]?.startsWith('"') === true
-  if (bad >= 0 && !isCut) throw new Error(`its line ${bad + 1} was not written by lyre chat`)
-  return entries.filter((entry) => entry !== undefined).filter((entry) => entry !== '')
+/**
+ * Reads the newest lines. A full disk or a power failure leaves an incomplete last line, or zeros.
+ * @throws Error if another program wrote a line.
+ */
+function parse(bytes: Buffer): { readonly lines: string[]; readonly isCut: boolean } {
+  const whole = withoutDamage(bytes)
+  const text = decodeText(whole, 'it')
+  const lines: string[] = []
+  let isCut = whole.length < bytes.length
+  for (const { 0: line, index } of text.matchAll(/[^\s][^\n]*/g)) {
+    const entry = line.startsWith('"') ? parseLine(line) : undefined
+    if (entry === undefined) {
+      isCut = line.startsWith('"') && index + line.length === text.length
+      if (!isCut) throw new Error(`its line ${lineAt(text, index)} was not written by lyre chat`)
+    } else if (entry !== '' && lines.push(entry) >= 2 * HISTORY_LINES_MAX) {
+      lines.splice(0, HISTORY_LINES_MAX)
+    }
+  }
+  return { lines: lines.slice(-HISTORY_LINES_MAX), isCut }
+}
+
+/** Drops the last line of a file that we wrote if it has zeros or half a character. UTF-16 has zeros from its beginning. */
+function withoutDamage(bytes: Buffer): Buffer {
+  const isOurs = (bytes[0] === 0x22 && bytes[1] !== 0) || bytes.every((byte) => byte === 0)
+  const end = bytes.lastIndexOf('\n') + 1
+  const last = bytes.subarray(end)
+  return isOurs && (last.includes(0) || !isUtf8(last)) ? bytes.subarray(0, end) : bytes
+}
+
+function lineAt(text: string, index: number): number {
+  let number = 1
+  for (let at = 0; at < index; at++) if (text[at] === '\n') number++
+  return number
 }
 
 function parseLine(line: string): string | undefined {

@@ -6,6 +6,7 @@ import t from 'tap'
 import { HISTORY_LINES_MAX } from '../../../src/cli/editor.ts'
 import { History } from '../../../src/cli/history.ts'
 import { appendAsWindows } from '../../support/files.ts'
+import { limitFiles } from '../../support/full-disk.ts'
 
 const never = (message: string) => {
   throw new Error(message)
@@ -29,13 +30,32 @@ t.test('the history keeps the newest lines of all sessions, for its owner', asyn
   again.close()
 })
 
-t.test('an incomplete last line is ignored', async (t) => {
-  const path = `${t.testdir({ history: '"one"\n"tw' })}/history`
-  const history = new History(path, never)
-  t.same(history.lines, ['one'])
-  history.add('three')
-  history.close()
-  t.equal(readFileSync(path, 'utf8'), '"one"\n"three"\n')
+t.test('a damaged last line is left out, with a notice', async (t) => {
+  const path = `${t.testdir({})}/history`
+  for (const end of ['"tw', '\0\0\0\0', '"tw\0\0', '"zw\xc3']) {
+    writeFileSync(path, `"one"\n${end}`, 'latin1')
+    const notices = []
+    const history = new History(path, (notice) => notices.push(notice))
+    t.same(history.lines, ['one'])
+    t.match(notices, [/damaged last line/])
+    history.add('three')
+    history.close()
+    t.equal(readFileSync(path, 'utf8'), '"one"\n"three"\n')
+  }
+})
+
+t.test('a full disk does not cost the history, and other sessions keep adding', async (t) => {
+  const path = `${t.testdir({ history: '"one"\n' })}/history`
+  const other = new History(path, never)
+  writeFileSync(path, '"one"\r\n')
+  await t.test('while it is full', async (t) => {
+    limitFiles(t, 2)
+    t.throws(() => new History(path, never), /ENOSPC/)
+    t.equal(readFileSync(path, 'utf8'), '"one"\r\n')
+  })
+  new History(path, never).close()
+  other.add('two')
+  t.equal(readFileSync(path, 'utf8'), '"one"\n"two"\n')
 })
 
 t.test('a history that an editor saved is read and continued', async (t) => {
@@ -70,7 +90,7 @@ t.test('a file that is no history is refused and not changed', async (t) => {
 
 t.test('the oldest lines are removed on Windows, too', async (t) => {
   appendAsWindows(t)
-  const path = `${t.testdir({ history: '"one"\n"tw' })}/history`
+  const path = `${t.testdir({ history: '"one"' })}/history`
   const history = new History(path, never)
   for (let count = 0; count <= HISTORY_LINES_MAX; count++) history.add(`line ${count}`)
   history.close()
