@@ -1,10 +1,11 @@
 // `lyre pair`: shows a code on a machine that has the key of a sealed network. `lyre pair --join` gets the key with that code on
 // another machine.
 
-import { existsSync } from 'node:fs'
 import type { WriteStream } from 'node:tty'
 import { InvalidArgumentError } from 'commander'
 import {
+  hideSecrets,
+  looksLikeKey,
   type NetworkKey,
   openPairing,
   PairingError,
@@ -14,9 +15,12 @@ import {
   saveNetworkKey,
   TimeoutError,
   UsageError,
+  userKeyFile,
 } from '../index.ts'
+import { control } from './controls.ts'
 import { SharedFlag, type Verb } from './environment.ts'
-import { KEY_FLAG, userKeyFile, withKeyFile } from './key-file.ts'
+import { KEY_FLAG, withKeyFile } from './key-file.ts'
+import { keyFileOf, sealingAdvice } from './key-use.ts'
 import { defaultName } from './person.ts'
 import { Questions } from './questions.ts'
 import {
@@ -88,10 +92,9 @@ Examples:
 }
 
 async function pair(settings: PairSettings, surroundings: Surroundings): Promise<number> {
-  const { join, from, replace, key = userKeyFile(surroundings.variables) } = settings
-  if (key === undefined) {
-    throw new UsageError('this user has no home folder: name the file of the key with --key')
-  }
+  const { join, from, replace } = settings
+  // A member only reads its key, which may be the text of a variable.
+  const key = (join ? undefined : settings.key) ?? keyFileOf(settings, surroundings)
   if (!join && (from !== undefined || replace)) {
     throw new UsageError(`${replace ? '--replace' : '--from'} goes with --join`)
   }
@@ -115,7 +118,7 @@ async function offer(
   surroundings: Surroundings,
 ): Promise<number> {
   const { key, wait: forMs = MEMBER_WAIT_MS } = settings
-  if (!existsSync(key)) {
+  if (!looksLikeKey(key) && readNetworkKey(key) === undefined) {
     const command = ownCommand()
     throw new UsageError(
       `there is no key in ${key}. Make one with ${command} secure, or get that of another machine with ${command} pair --join`,
@@ -131,7 +134,7 @@ async function offer(
     const leftMs = Math.max(0, Math.round(endsAt - network.now))
     const line = `  ${code.slice(0, 3)} ${code.slice(3)}   ${durationOf(leftMs)} left`
     if (isLive) {
-      output.write(`\r${line}\x1b[K`)
+      output.write(control('\r') + line + control('\x1b[K'))
       cancel = network.schedule(1_000, show)
     } else {
       say(line)
@@ -166,32 +169,39 @@ async function receive(
   const { key: file, replace } = settings
   const questions = new Questions(surroundings, signal)
   try {
-    if (existsSync(file) && !replace && !(await mayReplace(file, questions))) return 1
-    const key = await getKey({ ...settings, formerKey: formerKeyIn(file) }, questions, signal)
+    const { isThere, formerKey } = lookInto(file)
+    if (isThere && !replace && !(await mayReplace(file, questions))) return 1
+    const key = await getKey({ ...settings, formerKey }, questions, signal)
     saveNetworkKey(file, key)
     tell({ event: 'paired', time: Date.now(), file, publicKey: key.publicKey })
   } finally {
     questions.close()
   }
   const isOwn = file === userKeyFile(surroundings.variables)
-  const use = isOwn ? 'All verbs use it from now on' : `Other verbs use it with --key ${file}`
-  say(`This machine has the key of the network now, in ${file}. ${use}: try lyre peers.`)
+  const shown = hideSecrets(file)
+  const use = isOwn ? 'All verbs use it from now on' : `Other verbs use it with --key ${shown}`
+  say(`This machine has the key of the network now, in ${shown}. ${use}: try lyre peers.`)
+  say(sealingAdvice(file, surroundings))
   return 0
 }
 
 /** Whether the person agrees to lose the key that is there. */
 async function mayReplace(file: string, questions: Questions): Promise<boolean> {
   if (!questions.isPerson) throw new UsageError(`${file} exists: --replace replaces the key in it`)
-  const answer = await questions.ask(`${file} has a key already. Replace it? (y/n) `)
+  const answer = await questions.ask(`${hideSecrets(file)} has a key already. Replace it? (y/n) `)
   return /^y(es)?$/i.test(answer)
 }
 
-/** The key that will be replaced, if the file has one. */
-function formerKeyIn(file: string): NetworkKey | undefined {
+/** Whether there is a file to replace, and its key if it has one. */
+function lookInto(file: string): {
+  readonly isThere: boolean
+  readonly formerKey: NetworkKey | undefined
+} {
   try {
-    return readNetworkKey(file)
+    const formerKey = readNetworkKey(file)
+    return { isThere: formerKey !== undefined, formerKey }
   } catch {
-    return undefined
+    return { isThere: true, formerKey: undefined }
   }
 }
 

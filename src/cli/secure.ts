@@ -2,13 +2,15 @@
 
 import {
   createNetworkKey,
+  hideSecrets,
   readNetworkKey,
   replaceNetworkKey,
   saveNetworkKey,
   UsageError,
 } from '../index.ts'
 import type { Verb } from './environment.ts'
-import { KEY_FLAG, userKeyFile, withKeyFile } from './key-file.ts'
+import { KEY_FLAG, withKeyFile } from './key-file.ts'
+import { keyFileOf, sealingAdvice } from './key-use.ts'
 import { ownCommand, withJson } from './settings.ts'
 import type { Surroundings } from './surroundings.ts'
 import { perform } from './visit.ts'
@@ -37,11 +39,14 @@ Everybody with the key can read and say everything in the network, and be
 anybody there, as with the password of a WiFi. All lyre commands of this user
 use it from then on.
 
+Run lyre secure on the first machine. To let another one in, run lyre pair there
+and lyre pair --join on the other one. If a machine was lost, rotate the key.
+
 Examples:
-  lyre secure                  # on the first machine
-  lyre pair                    # there, to let another machine in
-  lyre pair --join             # on the other machine
-  lyre secure rotate --now     # when a machine was lost: a new key`,
+  lyre secure
+  lyre pair
+  lyre pair --join
+  lyre secure rotate --now`,
   )
   verb.performs(secure)
   const rotate = verb
@@ -54,7 +59,7 @@ Examples:
 
 function secure(settings: SecureSettings, surroundings: Surroundings): Promise<number> {
   return perform(settings, surroundings, async ({ say, tell }) => {
-    const file = fileOf(settings, surroundings)
+    const file = keyFileOf(settings, surroundings)
     const there = readNetworkKey(file)
     const key = there ?? (await createNetworkKey())
     if (there === undefined) saveNetworkKey(file, key)
@@ -62,9 +67,10 @@ function secure(settings: SecureSettings, surroundings: Surroundings): Promise<n
     const lyre = ownCommand()
     say(
       there === undefined
-        ? `Your network is sealed now. Its key is in ${file}.`
-        : `Your network is sealed already, with the key in ${file}.`,
+        ? `Your network is sealed now. Its key is in ${hideSecrets(file)}.`
+        : `Your network is sealed already, with the key in ${hideSecrets(file)}.`,
     )
+    say(sealingAdvice(file, surroundings))
     say(`Let another machine in: ${lyre} pair here, and ${lyre} pair --join there.`)
     return 0
   })
@@ -72,7 +78,7 @@ function secure(settings: SecureSettings, surroundings: Surroundings): Promise<n
 
 function replace(settings: RotateSettings, surroundings: Surroundings): Promise<number> {
   return perform(settings, surroundings, async ({ say, tell }) => {
-    const file = fileOf(settings, surroundings)
+    const file = keyFileOf(settings, surroundings)
     const former = readNetworkKey(file)
     if (former === undefined) {
       throw new UsageError(`there is no key in ${file}: create one with ${ownCommand()} secure`)
@@ -81,7 +87,9 @@ function replace(settings: RotateSettings, surroundings: Surroundings): Promise<
     const key = await replaceNetworkKey(former, { acceptFormerMs: days * DAY_MS })
     saveNetworkKey(file, key)
     tell({ reply: 'rotate', file, publicKey: key.publicKey, formerDays: days })
-    say(`There is a new key in ${file}. Restart the programs of this machine that use it.`)
+    say(
+      `There is a new key in ${hideSecrets(file)}. Restart the programs of this machine that use it.`,
+    )
     say(
       settings.now
         ? 'Restarted programs do not accept the old key any more. Pair the machines that stay.'
@@ -89,10 +97,4 @@ function replace(settings: RotateSettings, surroundings: Surroundings): Promise<
     )
     return 0
   })
-}
-
-function fileOf({ key }: SecureSettings, { variables }: Surroundings): string {
-  const file = key ?? userKeyFile(variables)
-  if (file !== undefined) return file
-  throw new UsageError('this user has no home folder: choose a file with --key')
 }

@@ -116,7 +116,7 @@ t.test('pair says what to do if it cannot begin', async (t) => {
     [['--from', 'x'], '--from goes with --join'],
     [['--replace'], '--replace goes with --join'],
     [['--wait', '2h'], 'It has to be a duration from 1ms to 1h'],
-    [[], 'this user has no home folder: name the file of the key with --key'],
+    [[], 'this user has no home folder: choose a file with --key'],
   ] as const) {
     t.match(await lyre(['pair', ...args], args.length === 0 ? {} : { variables }), {
       code: 2,
