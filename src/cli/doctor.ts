@@ -1,6 +1,7 @@
 // `lyre doctor`: runs a node for some seconds, examines the machine meanwhile, and reports problems with their remedies.
 
 import {
+  hideSecrets,
   type Lyre,
   type LyreOptions,
   NetworkError,
@@ -8,8 +9,10 @@ import {
   type Severity,
   UsageError,
 } from '../index.ts'
+import { styled } from './controls.ts'
 import type { Verb } from './environment.ts'
 import { type Diagnosis, type Examined, examine, type StartFailure } from './examination.ts'
+import { sealingCall } from './key-use.ts'
 import { gatherFacts, hasInterface, holderOf, type Machine, systemMachine } from './machine.ts'
 import {
   type NodeSettings,
@@ -58,7 +61,7 @@ Examples:
   lyre doctor
   lyre doctor --interface wlan0 --mailbox-port 49152-49160
   lyre doctor --gossip-connect tcp://10.0.0.5:5671 --mdns --wait 10s
-  lyre doctor --json | jq -r '.findings[].remedy'
+  lyre doctor --json | jq -r ".findings[].remedy"
 
 Exit codes: 0: no problem, perhaps warnings; 1: a problem; 2: wrong usage.`,
   )
@@ -81,8 +84,16 @@ export function doctor(
       const course = await watchTurns(() => (lyre === undefined ? undefined : visit.pause(wait)))
       const node = lyre?.diagnostics()
       const ports = { beaconPort, mailboxPorts }
-      const examined: Examined = { node, failures, facts: await facts, ...ports, ...course }
-      const findings = examine(examined)
+      const sealing = settings.key && sealingCall(settings.key, surroundings)
+      const examined: Examined = {
+        node,
+        failures,
+        sealing,
+        facts: await facts,
+        ...ports,
+        ...course,
+      }
+      const findings = examine(examined).map((one) => ({ ...one, seen: hideSecrets(one.seen) }))
       const problems = findings.filter(({ severity }) => severity === 'problem').length
       const healthy = problems === 0
       visit.tell({ reply: 'doctor', healthy, findings, facts: examined.facts, diagnostics: node })
@@ -113,9 +124,10 @@ async function open(
       const wanted = [settings.interface ?? []].flat()
       const isThere = wanted.length === 0 || wanted.some((name) => hasInterface(machine, name))
       if (error instanceof UsageError && !isThere) throw error
-      const failure = failureOf(error, options)
+      const failure = failureOf(error, options, machine)
       const { port = BEACON_PORT } = settings
-      const isTaken = failure.what === 'beacon-port' && failure.code === 'EADDRINUSE'
+      const isTaken =
+        failure.what === 'beacon-port' && ['EADDRINUSE', 'EACCES'].includes(failure.code)
       const holder = isTaken ? await holderOf(machine, port) : undefined
       failures.push({ ...failure, holder })
       options = without(options, failure)
@@ -125,7 +137,7 @@ async function open(
   return { lyre: undefined, failures }
 }
 
-function failureOf(error: Error, { gossipBind }: LyreOptions): StartFailure {
+function failureOf(error: Error, { gossipBind }: LyreOptions, { platform }: Machine): StartFailure {
   const { message, cause } = error
   const code = cause instanceof Error && 'code' in cause ? String(cause.code) : ''
   const about = { message, code }
@@ -136,7 +148,8 @@ function failureOf(error: Error, { gossipBind }: LyreOptions): StartFailure {
   if (port === undefined) return { what: 'other', ...about }
   const isHub = gossipBind?.endsWith(`:${port}`) === true
   const host = ANY.get(address) ?? (address.includes(':') ? `[${address}]` : address)
-  const holderAt = code === 'EADDRINUSE' ? `tcp://${host}:${port}` : undefined
+  const isTaken = code === 'EADDRINUSE' || (code === 'EACCES' && platform === 'win32')
+  const holderAt = isTaken ? `tcp://${host}:${port}` : undefined
   return { what: isHub ? 'gossip-port' : 'mailbox-port', ...about, holderAt }
 }
 
@@ -220,7 +233,7 @@ function reportOf(
   const isColoured = colourDepth() > 1
   const lines = findings.flatMap(({ severity, code, seen, why, remedy }) => {
     const label = fill(LABELS[severity], LABEL_WIDTH)
-    const painted = isColoured ? `\x1b[${COLOURS[severity]}m${label}\x1b[39m` : label
+    const painted = isColoured ? styled(label, COLOURS[severity], 39) : label
     const indent = ' '.repeat(LABEL_WIDTH)
     const more = [`why: ${why}`, `do:  ${remedy}`].map((line) => indent + clean(line))
     return [`${painted}${clean(seen)} [${code}]`, ...(why === '' ? [] : more)]

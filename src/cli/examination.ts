@@ -3,6 +3,7 @@
 
 import { type Evidence, type Finding, findingsOf, worstFirst } from '../index.ts'
 import type { Facts, Firewall } from './machine.ts'
+import { allowOn, type Ports, remedyOn } from './remedies.ts'
 
 /** Why a node could not start with the given options. */
 export interface StartFailure {
@@ -29,6 +30,8 @@ export interface Examined {
   readonly node: Evidence | undefined
   readonly failures: readonly StartFailure[]
   readonly facts: Facts
+  /** The call by which a program gets the key. Undefined in an open network. */
+  readonly sealing?: string | undefined
   readonly beaconPort: number
   /** The ports of --mailbox-port, which a firewall has to let in. */
   readonly mailboxPorts: { readonly from: number; readonly to: number } | undefined
@@ -66,6 +69,7 @@ export function examine(examined: Examined): Diagnosis[] {
   const diagnoses: Diagnosis[] = [
     ...examined.failures.map((failure) => ofFailure(failure, examined)),
     ...found,
+    ...ofKey(examined),
     ...ofFirewalls(examined, found),
     ...ofSurroundings(examined, found),
     ...ofWireless(examined),
@@ -73,7 +77,28 @@ export function examine(examined: Examined): Diagnosis[] {
     ...ofLimits(examined),
     ...ofClocks(examined),
   ]
-  return worstFirst(diagnoses)
+  const { platform } = examined.facts
+  return worstFirst(diagnoses).map((one) => ({
+    ...one,
+    remedy: remedyOn(platform, one, portsOf(examined)),
+  }))
+}
+
+function portsOf(examined: Examined): Ports {
+  return { udp: examined.beaconPort, tcp: rangeOf(examined, '-') }
+}
+
+function ofKey({ sealing }: Examined): Diagnosis[] {
+  if (sealing === undefined) return []
+  return [
+    {
+      code: 'network-sealed',
+      severity: 'note',
+      seen: 'this command uses the key of a sealed network',
+      why: 'your own programs stay open until you give them the key',
+      remedy: sealing,
+    },
+  ]
 }
 
 /** The diagnostics without the connections that `doctor` made to find out which program uses a port. */
@@ -92,7 +117,7 @@ function isLyre({ holderAt }: StartFailure, node: Evidence | undefined): boolean
   return seed?.state === 'entered' || seed?.state === 'found' || hub?.state === 'connected'
 }
 
-function ofFailure(failure: StartFailure, { beaconPort, node }: Examined): Diagnosis {
+function ofFailure(failure: StartFailure, { beaconPort, node, facts }: Examined): Diagnosis {
   const { what, message, code, holder, holderAt } = failure
   if (holderAt !== undefined && isLyre(failure, node)) {
     const who = what === 'gossip-port' ? 'a gossip hub' : 'a node'
@@ -123,13 +148,8 @@ function ofFailure(failure: StartFailure, { beaconPort, node }: Examined): Diagn
           'give an address of this machine (interface, --interface 192.168.1.7), or allow the list: in a systemd unit, add AF_NETLINK to RestrictAddressFamilies',
       }
     case 'beacon-port':
-      return code === 'EACCES'
-        ? {
-            ...problem,
-            code: 'beacon-port-forbidden',
-            why: 'only root may use ports below 1024',
-            remedy: 'give all nodes a port above 1023 (beaconPort, --port)',
-          }
+      return code === 'EACCES' && holder === undefined
+        ? { ...problem, ...ofDenial(beaconPort, facts.platform) }
         : {
             ...problem,
             code: 'beacon-port-taken',
@@ -160,6 +180,28 @@ function ofFailure(failure: StartFailure, { beaconPort, node }: Examined): Diagn
         remedy: 'check the options and the message of the operating system',
       }
   }
+}
+
+/** Systems answer EACCES for different reasons. */
+function ofDenial(
+  port: number,
+  platform: NodeJS.Platform,
+): Pick<Diagnosis, 'code' | 'why' | 'remedy'> {
+  const otherPort = 'give all nodes another port (beaconPort, --port)'
+  if (platform === 'win32') {
+    return {
+      code: 'beacon-port-taken',
+      why: 'another program uses the port and does not share it, or Windows has reserved it for Hyper-V or WSL',
+      remedy: `end that program (netstat -ano -p UDP shows it, and netsh interface ipv4 show excludedportrange protocol=udp the reserved ports), or ${otherPort}`,
+    }
+  }
+  const code = 'beacon-port-forbidden'
+  if (port < 1_024) {
+    const remedy = 'give all nodes a port above 1023 (beaconPort, --port)'
+    return { code, why: 'only root may use ports below 1024', remedy }
+  }
+  const why = 'a sandbox or a security policy, such as SELinux, forbids this port'
+  return { code, why, remedy: `allow the port there, or ${otherPort}` }
 }
 
 // Firewalls.
@@ -227,7 +269,8 @@ function commandsOf(kind: Firewall['kind'], examined: Examined): string {
     case 'nftables':
       return `sudo nft insert rule inet filter input udp dport ${udp} accept && sudo nft insert rule inet filter input tcp dport ${rangeOf(examined, '-')} accept, with the names of your table and chain`
     case 'macOS':
-      return 'System Settings, Network, Firewall, Options: allow incoming connections for node'
+    case 'Windows Firewall':
+      return allowOn(examined.facts.platform, portsOf(examined))
   }
 }
 

@@ -23,7 +23,14 @@ export interface Machine {
 
 /** An active packet filter, and those of its rules that drop packets. */
 export interface Firewall {
-  readonly kind: 'ufw' | 'firewalld' | 'iptables' | 'ip6tables' | 'nftables' | 'macOS'
+  readonly kind:
+    | 'ufw'
+    | 'firewalld'
+    | 'iptables'
+    | 'ip6tables'
+    | 'nftables'
+    | 'macOS'
+    | 'Windows Firewall'
   readonly rules: readonly string[]
 }
 
@@ -79,7 +86,8 @@ export const systemMachine: Machine = {
   },
   run(tool, args) {
     const { PATH = '' } = process.env
-    const env = { ...process.env, LC_ALL: 'C', PATH: PATH + TOOL_PATH }
+    const more = process.platform === 'win32' ? {} : { LC_ALL: 'C', PATH: PATH + TOOL_PATH }
+    const env = { ...process.env, ...more }
     const limits = { timeout: TOOL_TIMEOUT_MS, maxBuffer: TOOL_BYTES_MAX }
     return new Promise((resolve) => {
       execFile(tool, [...args], { env, ...limits }, (error, stdout) =>
@@ -106,6 +114,16 @@ export async function gatherFacts(machine: Machine): Promise<Facts> {
 
 /** The process that has a UDP port, or undefined if it cannot be found. */
 export async function holderOf(machine: Machine, port: number): Promise<string | undefined> {
+  if (machine.platform === 'win32') {
+    const table = (await machine.run('netstat', ['-ano', '-p', 'UDP'])) ?? ''
+    const [, pid] = new RegExp(`^ *UDP +\\S+:${port} +\\S+ +(\\d+)`, 'm').exec(table) ?? []
+    return pid && `process ${pid}`
+  }
+  if (machine.platform === 'darwin') {
+    const fields = (await machine.run('lsof', ['-nP', `-iUDP:${port}`, '-Fpc'])) ?? ''
+    const [, pid, name] = /^p(\d+)\nc(.*)/m.exec(fields) ?? []
+    return pid && `${name}, process ${pid}`
+  }
   const table = await machine.run('ss', ['-H', '-ulpn', `sport = :${port}`])
   const [, name, pid] = /users:\(\("([^"]+)",pid=(\d+)/.exec(table ?? '') ?? []
   if (name !== undefined) return `${name}, process ${pid}`
@@ -142,6 +160,7 @@ async function firewallsOf(machine: Machine): Promise<Firewall[]> {
     const state = await run(tool, ['--getglobalstate'])
     return /enabled/i.test(state ?? '') ? [{ kind: 'macOS', rules: [] }] : []
   }
+  if (platform === 'win32') return windowsFirewallOf(machine)
   if (platform !== 'linux') return []
   const [state, ports, tables, tables6, ruleset] = await Promise.all([
     run('firewall-cmd', ['--state']),
@@ -165,6 +184,20 @@ async function firewallsOf(machine: Machine): Promise<Firewall[]> {
   if (found.length > 0) return found
   const rules = droppingRules(ruleset ?? '')
   return rules.length > 0 ? [{ kind: 'nftables', rules }] : []
+}
+
+/** Asks the registry, because netsh answers in the language of the user. */
+async function windowsFirewallOf({ run }: Machine): Promise<Firewall[]> {
+  const policy =
+    'HKLM\\SYSTEM\\CurrentControlSet\\Services\\SharedAccess\\Parameters\\FirewallPolicy'
+  const values = (await run('reg', ['query', policy, '/s', '/v', 'EnableFirewall'])) ?? ''
+  const active = values.matchAll(
+    /(Domain|Standard|Public)Profile\s+EnableFirewall\s+REG_DWORD\s+0x1\b/g,
+  )
+  const rules = [...active].map(
+    ([, name = '']) => `${name.replace('Standard', 'Private').toLowerCase()} networks`,
+  )
+  return rules.length > 0 ? [{ kind: 'Windows Firewall', rules }] : []
 }
 
 /** Whether a line of `iptables -S` or `ip6tables -S` drops packets to or from this machine. */

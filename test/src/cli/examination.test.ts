@@ -259,7 +259,7 @@ t.test('each failure to start is a problem with a remedy', async (t) => {
       'beacon-port-taken',
       /in use; it belongs to python3, process 7.*sport = :5670/,
     ],
-    [{ what: 'beacon-port', message: 'no', code: 'EACCES' }, 'beacon-port-forbidden', /1024/],
+    [{ what: 'beacon-port', message: 'no', code: 'EACCES' }, 'beacon-port-forbidden', /policy/],
     [{ what: 'mailbox-port', message: 'no', code: 'EADDRINUSE' }, 'mailbox-port-taken', /range/],
     [{ what: 'gossip-port', message: 'no', code: 'EADDRINUSE' }, 'gossip-port-taken', /ss -tlpn/],
     [{ what: 'interface', message: 'none at all', code: '' }, 'no-interface', /ip address/],
@@ -287,4 +287,59 @@ t.test("the owner of a port comes from ss or from the kernel's table", async (t)
   t.equal(await holderOf(table, 5_670), 'a process of user 1000')
   t.equal(await holderOf(table, 5_671), undefined)
   t.equal(await holderOf(machine(), 5_670), undefined)
+})
+
+t.test('a denied port is explained by its number and by the system', async (t) => {
+  const failures = [{ what: 'beacon-port', message: 'no', code: 'EACCES' }]
+  t.match(await found(machine(), '', { failures, beaconPort: 80 }), [
+    { code: 'beacon-port-forbidden', why: /below 1024/ },
+  ])
+  t.match(await found(machine({ platform: 'win32' }), '', { failures }), [
+    { code: 'beacon-port-taken', remedy: /netstat -ano.*excludedportrange/ },
+  ])
+})
+
+t.test('Windows and macOS name the owner of a port', async (t) => {
+  const table = '  UDP    0.0.0.0:56700   *:*    4\r\n  UDP    0.0.0.0:5670    *:*    1352\r\n'
+  const windows = machine({ platform: 'win32', tools: { 'netstat -ano -p UDP': table } })
+  t.equal(await holderOf(windows, 5_670), 'process 1352')
+  const mac = machine({
+    platform: 'darwin',
+    tools: { 'lsof -nP -iUDP:5670 -Fpc': 'p7\ncPython\nf3\n' },
+  })
+  t.equal(await holderOf(mac, 5_670), 'Python, process 7')
+})
+
+t.test('Windows Firewall is recognised, with commands to open our ports', async (t) => {
+  const profile = (name, value) =>
+    `HKEY_LOCAL_MACHINE\\FirewallPolicy\\${name}Profile\r\n    EnableFirewall    REG_DWORD    0x${value}\r\n\r\n`
+  const windows = (values) => ({ ...machine({ platform: 'win32' }), run: async () => values })
+  t.match(await found(windows(profile('Domain', 0) + profile('Standard', 1)), 'firewall'), [
+    {
+      seen: /^Windows Firewall is active: private networks$/,
+      remedy: /netsh advfirewall .*UDP localport=5670.*TCP localport=49152-49160/,
+    },
+  ])
+  t.same(await found(windows(profile('Public', 0)), 'firewall'), [])
+})
+
+t.test('remedies name only tools that the system has', async (t) => {
+  const kinds = ['interface', 'interfaces', 'beacon-port', 'mailbox-port', 'gossip-port']
+  const failures = kinds.map((what) => ({ what, message: 'no', code: 'EADDRINUSE' }))
+  const alone = await node()
+  const deaf = { ...alone, beacon: { ...alone.beacon, networks: {} } }
+  for (const [platform, own, foreign] of [
+    ['win32', /ipconfig/, /sudo|ulimit|: top|ip address|systemd|timedatectl/],
+    ['darwin', /ifconfig/, /ufw|sudo ss|ip address|systemd|timedatectl/],
+  ]) {
+    const all = await found(machine({ platform, now: () => 0 }), '', {
+      failures,
+      node: deaf,
+      lateMs: 2_000,
+    })
+    const remedies = all.map(({ remedy }) => remedy).join('\n')
+    t.ok(all.some(({ code }) => code === 'own-beacons-missing'))
+    t.match(remedies, own)
+    t.notMatch(remedies, foreign)
+  }
 })

@@ -1,11 +1,11 @@
 /** `lyre secure`, and how other verbs find its key. */
 
-import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import t, { type Test } from 'tap'
 import { NetworkKey } from '../../../src/index.ts'
-import { lyre } from '../../support/command.ts'
+import { lyre, network } from '../../support/command.ts'
 import { createNode, freePort } from '../../support/nodes.ts'
 
 /** A user with an empty home folder. */
@@ -28,6 +28,7 @@ t.test('secure makes a key once, and rotate replaces it', async (t) => {
   t.match(second.format(), NetworkKey.parse(first).publicKey, 'the old key stays valid')
   const rotated = await lyre(['secure', 'rotate', '--now', '--json'], { variables })
   t.match(JSON.parse(rotated.text), { reply: 'rotate', file, formerDays: 0 })
+  t.notMatch(readFileSync(file, 'utf8'), 'former', 'nothing is left of the old keys')
 })
 
 t.test('rotate needs a key, and secure a place for it', async (t) => {
@@ -53,4 +54,39 @@ t.test('verbs use the key of the user, unless a flag says otherwise', async (t) 
   t.match(await peers('--open'), { code: 0, text: /^neighbour /m, errors: '' })
   const both = await lyre(['peers', '--open', '--key', file], { variables })
   t.match(both, { code: 2, errors: /exclude each other/ })
+})
+
+t.test('a key file that cannot be reached is an error, never clear text', async (t) => {
+  const { variables, file } = homeOf(t)
+  mkdirSync(dirname(file), { recursive: true })
+  symlinkSync('/not/mounted', file)
+  const peers = ['peers', ...(await network())]
+  t.match(await lyre(peers, { variables }), { code: 2, errors: /leads nowhere.*--open/ })
+  const named = await lyre([...peers, '--key', `${file}.2`], { variables: { LYRE_OPEN: '1' } })
+  t.match(named, { code: 2, errors: /there is no network key in/ }, 'a flag beats a variable')
+})
+
+t.test('the variable may have the text of the key, and a flag may not', async (t) => {
+  const { variables, file } = homeOf(t)
+  await lyre(['secure'], { variables })
+  const text = readFileSync(file, 'utf8')
+  const [, secret] = /secret-key = "(.*)"/.exec(text)
+  const doctor = ['doctor', '--wait', '1ms', '--json', ...(await network())]
+  const given = await lyre(doctor, { variables: { LYRE_KEY_FILE: text } })
+  const { publicKey } = NetworkKey.parse(text)
+  t.equal(JSON.parse(given.text).diagnostics.security.publicKey, publicKey)
+  const typed = await lyre([...doctor, '--key', text])
+  t.match(typed, { code: 2, errors: /others can see flags/ })
+  const saved = await lyre(['secure'], { variables: { LYRE_KEY_FILE: text } })
+  t.match(saved, { code: 2, errors: /this needs a file/ })
+  for (const { text, errors } of [given, typed, saved]) t.notOk((text + errors).includes(secret))
+})
+
+t.test('secure and doctor show how a program gets the key', async (t) => {
+  const { variables, file } = homeOf(t)
+  const call = 'createLyre({ networkKey: savedNetworkKey() })'
+  t.match((await lyre(['secure'], { variables })).text, call)
+  t.match((await lyre(['doctor', '--wait', '1ms', ...(await network())], { variables })).text, call)
+  const other = await lyre(['secure', '--key', `${file}.2`], { variables })
+  t.match(other.text, `createLyre({ networkKey: ${JSON.stringify(`${file}.2`)} })`)
 })
