@@ -14,6 +14,7 @@ export interface Place {
 export interface Whereabouts {
   /** The endpoint for nodes that are on none of these networks. */
   readonly endpoint: string
+  /** Empty until the first interface of the machine comes up. */
   readonly places: readonly Place[]
   /** Interfaces of this machine that the node does not use. It may receive beacons there. */
   readonly unused?: readonly NetworkInterface[]

@@ -163,7 +163,8 @@ export class GossipDiscovery implements Discovery {
     const isNew = this.#isStopped
     if (isNew && bind !== undefined) await this.#listen(bind)
     this.#isStopped = false
-    this.#publish = (now) => this.#table.publish(endpoint, now, homes)
+    // A node without an interface has no endpoint to tell.
+    if (homes?.length !== 0) this.#publish = (now) => this.#table.publish(endpoint, now, homes)
     const now = this.#host.clock.now()
     this.#publish(now)
     if (isNew) {

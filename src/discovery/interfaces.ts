@@ -152,12 +152,12 @@ export function chooseInterfaces(
 ): InterfaceChoice {
   const patterns = wanted.filter((pattern) => !pattern.startsWith('!')).map(patternOf)
   const excluded = wanted.filter((pattern) => pattern.startsWith('!')).map(patternOf)
-  const withIpv4 = interfaces.filter(({ family }) => family === 'IPv4').map(({ name }) => name)
+  const withIpv4 = interfaces.filter(({ family }) => family === 'IPv4').map(deviceOf)
   const skipped: SkippedInterface[] = []
   const fitting: Candidate[] = []
   for (const found of interfaces) {
     const { name, address } = found
-    const wishes = { patterns, excluded, ipv6, hasIpv4: withIpv4.includes(name) }
+    const wishes = { patterns, excluded, ipv6, hasIpv4: withIpv4.includes(deviceOf(found)) }
     const verdict = judge(found, wishes)
     const order = 2 * orderOf(found) - (held.includes(address) ? 1 : 0)
     if ('code' in verdict) skipped.push({ name, address, ...verdict })
@@ -185,6 +185,17 @@ export function chooseInterfaces(
     } else chosen.push(choose(found, why))
   }
   return { chosen, skipped }
+}
+
+/**
+ * Whether the machine is only offline if no interface fits `wanted`. If it has interfaces and `wanted` names others, the name may be
+ * wrong.
+ */
+export function isOffline(
+  interfaces: readonly NetworkInterface[],
+  wanted: readonly string[],
+): boolean {
+  return interfaces.length === 0 || wanted.every((pattern) => pattern.startsWith('!'))
 }
 
 /** Why an interface is used. */
@@ -236,7 +247,12 @@ function nothingFits(interfaces: readonly NetworkInterface[], wanted: readonly s
   const there = interfaces.map(({ name, address }) => `${name} (${address})`).join(', ')
   if (wanted.length === 0) return `this machine has no usable interface: ${there || 'none at all'}`
   const what = wanted.join(', ')
-  return `no interface has the name or address ${what}; this machine has ${there}`
+  return `no interface has the name or address ${what}; this machine has ${there || 'none at all'}`
+}
+
+/** Linux lists an address with a label, such as `eth0:avahi` or `eth0:0`, under that label. The name of a device has no colon. */
+function deviceOf({ name }: NetworkInterface): string {
+  return name.replace(/:.*/, '')
 }
 
 /** An entry of the option `interface`. */
@@ -257,8 +273,9 @@ function patternOf(wanted: string): Pattern {
   const regexp = new RegExp(`^${escaped.replaceAll('*', '.*').replaceAll('?', '.')}$`)
   return {
     text,
-    fits({ name, address }) {
-      if (regexp.test(name)) return 'name'
+    fits(found) {
+      const { name, address } = found
+      if (regexp.test(name) || regexp.test(deviceOf(found))) return 'name'
       return regexp.test(address) || regexp.test(withoutZone(address)) ? 'address' : undefined
     },
   }

@@ -11,7 +11,7 @@ import {
   type Uuid,
 } from '../../protocol/index.ts'
 import type { Host } from '../host.ts'
-import type { Discovery } from './discovery.ts'
+import type { Discovery, Whereabouts } from './discovery.ts'
 import { lookUp } from './names.ts'
 
 /** The callbacks of seeds. */
@@ -44,7 +44,8 @@ export class SeedDiscovery implements Discovery {
     this.#seeds = new Seeds(uuid)
   }
 
-  async start(): Promise<void> {
+  async start({ places }: Whereabouts): Promise<void> {
+    if (places.length === 0) return
     const now = this.#host.clock.now()
     if (this.#isStopped) this.#seeds.start(this.#list, now)
     this.#isStopped = false

@@ -14,6 +14,7 @@ import { failureCodeOf } from '../discovery/failure-codes.ts'
 import {
   chooseInterfaces,
   type InterfaceChoice,
+  isOffline,
   isSame,
   listInterfaces,
   prefixOf,
@@ -22,6 +23,7 @@ import {
 import { NetworkError, UsageError } from '../errors.ts'
 import type { Host, NetworkInterface } from '../host.ts'
 import type { PortRange } from '../transport/inbox-ports.ts'
+import type { WarningEvent } from './events.ts'
 
 /** The addresses that a node uses. */
 export interface Situation extends Whereabouts {
@@ -75,6 +77,14 @@ const SLEEP_MIN_MS = 5_000
 /** How long a lost address is kept: somebody plugs a cable in again, or the machine changes to another access point. */
 const GRACE_MS = 10_000
 
+/** The situation of a node that has had no interface since its start. No peer is told this endpoint. */
+const NOWHERE: Situation = {
+  choice: { chosen: [], skipped: [] },
+  places: [],
+  homes: [],
+  endpoint: 'tcp://0.0.0.0:0',
+}
+
 /** The addresses of one node, from one start to the next stop. */
 export class AddressWatcher {
   readonly #host: Host
@@ -113,10 +123,11 @@ export class AddressWatcher {
   }
 
   /**
-   * Opens an inbox on each interface. With `awaitInterface`, it waits for a fitting interface and calls `awaiting` once.
-   * @throws UsageError if no interface fits, NetworkError if no inbox can be opened; the reason of `signal` or abandon().
+   * Opens an inbox on each interface. With `awaitInterface`, it warns and waits for a fitting interface. Otherwise, if the machine is
+   * offline, it warns and returns a situation without places.
+   * @throws UsageError if no interface has the wanted name, NetworkError if no inbox can be opened; the reason of `signal` or abandon().
    */
-  async open(signal?: AbortSignal, awaiting?: (why: string) => void): Promise<Situation> {
+  async open(signal?: AbortSignal, warn?: (warning: WarningEvent) => void): Promise<Situation> {
     const abort = () => this.abandon(signal?.reason)
     signal?.addEventListener('abort', abort)
     if (signal?.aborted) abort()
@@ -125,9 +136,19 @@ export class AddressWatcher {
         try {
           return await this.#open()
         } catch (error) {
-          if (!this.#options.awaitInterface || !isAbsent(error)) throw error
+          if (!isAbsent(error)) throw error
+          const tell = (code: WarningEvent['code'], plan: string) =>
+            warn?.({ type: 'warning', code, text: `${error.message}; ${plan}`, causes: [] })
+          if (!this.#options.awaitInterface) {
+            if (!isOffline(this.#interfaces, this.#options.interfaces)) throw error
+            this.#situation = NOWHERE
+            // An address that is listed already may become usable without a change of the list.
+            this.#isPartial = error instanceof NetworkError
+            tell('no-interface', 'the node joins the network when an interface comes up')
+            return NOWHERE
+          }
           if (this.#abandoned !== undefined) throw this.#abandoned.reason
-          if (count === 0) awaiting?.(`${error.message}; the node waits for it`)
+          if (count === 0) tell('interface-awaited', 'the node waits for it')
           await this.#pause()
         }
       }

@@ -133,13 +133,14 @@ export class Lyre extends ValueNode {
     return { ...this.#settings.limits }
   }
 
-  /** The endpoint that peers connect to, `tcp://HOST:PORT`. Undefined unless started. */
+  /** The endpoint that peers connect to, `tcp://HOST:PORT`. Undefined unless started, and `tcp://0.0.0.0:0` until the machine has an interface. */
   get endpoint(): string | undefined {
     return this.#pump.endpoint
   }
 
   /**
-   * Joins the network. Resolves once other nodes can find this one. A started node stays as it is.
+   * Joins the network. Resolves once other nodes can find this one. A started node stays as it is. If the machine has no
+   * interface, the node starts with the warning `no-interface`, and joins when one comes up.
    * @param options if `signal` is aborted, the node stops again and start() rejects with the signal's reason.
    * @throws UsageError if no interface fits the option `interface`, NetworkError if a port is in use.
    */
@@ -364,8 +365,10 @@ export class Lyre extends ValueNode {
    */
   peerByStableId(id: string): Peer | undefined {
     const startsOf = ({ headers }: Peer) => Number(headers[INCARNATION_HEADER]) || 0
-    const [last] = this.peersByHeader(ID_HEADER, id).sort((a, b) => startsOf(b) - startsOf(a))
-    return last
+    // Of equal starts the later peer wins, because a node on a read-only card cannot count.
+    return this.peersByHeader(ID_HEADER, id)
+      .sort((a, b) => startsOf(a) - startsOf(b))
+      .at(-1)
   }
 
   /** All peers in this group. The node itself need not be in it. */

@@ -15,7 +15,7 @@ import type { Metrics } from '../observation/metrics.ts'
 import type { Observer } from '../services/log/observer.ts'
 import { Mesh } from '../transport/mesh.ts'
 import type { MeshHandlers } from '../transport/mesh-handlers.ts'
-import { AddressWatcher } from './address-watcher.ts'
+import { AddressWatcher, type Situation } from './address-watcher.ts'
 import type { NodeContext } from './context.ts'
 import type { LyreEvent, WarningEvent } from './events.ts'
 import { meshOptionsOf } from './mesh-options.ts'
@@ -196,12 +196,10 @@ export class Pump {
       const watcher = new AddressWatcher(host, settings, mesh)
       this.#opening = watcher
       if (this.#stopCount > 0) watcher.abandon(stopped())
-      const situation = await watcher.open(signal, (text) =>
-        this.#warn({ type: 'warning', code: 'interface-awaited', text, causes: [] }),
-      )
+      const situation = await watcher.open(signal, (warning) => this.#warn(warning))
       this.#opening = undefined
       const timer = new NodeTimer(host.clock, (lateMs) => this.#handleTimeout(lateMs))
-      harmony.start(situation.endpoint, situation.homes, this.headers)
+      this.#startHarmony(situation)
       this.#session = { mesh, watcher, timer }
       for (const part of list) await part.start?.(situation)
       this.#state = 'started'
@@ -220,6 +218,11 @@ export class Pump {
       for (const part of list) part.handleFailure?.(error)
       throw error
     }
+  }
+
+  /** Harmony meets nobody until the node has an address that it can tell. */
+  #startHarmony({ endpoint, homes }: Situation): void {
+    if (homes.length > 0) this.#node.harmony.start(endpoint, homes, this.headers)
   }
 
   async #close({ mesh, timer }: Session, { lingerMs, signal }: Linger): Promise<void> {
@@ -472,10 +475,12 @@ export class Pump {
   async #follow(session: Session, sleptMs: number): Promise<void> {
     if (this.#session !== session || this.#state !== 'started') return
     const { watcher } = session
+    const wasNowhere = watcher.situation.homes.length === 0
     const { isElsewhere, isBack, failure } = await watcher.follow()
     const { situation } = watcher
     const { endpoint, homes } = situation
-    if (isElsewhere) this.#node.harmony.move(endpoint, homes, this.now())
+    if (wasNowhere) this.#startHarmony(situation)
+    else if (isElsewhere) this.#node.harmony.move(endpoint, homes, this.now())
     const change = { isElsewhere, isBack: isBack || sleptMs > 0 }
     const followed = this.#parts.list.map((part) => part.follow?.(situation, change))
     if (isElsewhere) {

@@ -4,7 +4,7 @@
 
 import { EventEmitter } from 'eventemitter3'
 import { LOG_HEADER, LOG_LEVELS, type LogLevel, parseEndpoint } from '../../../protocol/index.ts'
-import { chooseInterfaces, listInterfaces } from '../../discovery/interfaces.ts'
+import { chooseInterfaces, isOffline, listInterfaces } from '../../discovery/interfaces.ts'
 import { UsageError } from '../../errors.ts'
 import type { Address, Host, Timer } from '../../host.ts'
 import type { Lyre } from '../../node/lyre.ts'
@@ -196,14 +196,16 @@ export class Collector extends EventEmitter<CollectorEvents> {
   /** All addresses, or a loopback address if the node uses only loopback, so that other machines cannot connect. */
   #place(): Address {
     const { interfaces, awaitInterface } = resolveOptions(this.#node)
+    const listed = listInterfaces(this.#host, interfaces)
     try {
-      const { chosen } = chooseInterfaces(listInterfaces(this.#host, interfaces), interfaces)
+      const { chosen } = chooseInterfaces(listed, interfaces)
       const [best] = chosen
       const isLocal = best !== undefined && chosen.every(({ loopback }) => loopback)
       return { address: isLocal ? best.address : ANY, port: 0 }
     } catch (error) {
       // The interface that the node waits for may have any address.
-      if (awaitInterface && error instanceof UsageError) return { address: ANY, port: 0 }
+      const isAwaited = awaitInterface || isOffline(listed, interfaces)
+      if (isAwaited && error instanceof UsageError) return { address: ANY, port: 0 }
       throw error
     }
   }

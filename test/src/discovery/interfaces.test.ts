@@ -311,3 +311,14 @@ t.test('virtual interfaces are recognised by name, on Windows, too', async (t) =
     t.notOk(first(name), name)
   }
 })
+
+t.test('the name of an interface includes its addresses with a label', async (t) => {
+  const avahi = ipv4('eth0:avahi', '169.254.7.1', '255.255.0.0')
+  const all = [LO, IPV6, avahi, ipv4('eth0:0', '10.9.0.1'), ipv4('eth01', '10.8.0.1')]
+  const names = (...wanted) => chooseInterfaces(all, wanted).chosen.map(({ name }) => name)
+  t.same(names('eth0'), ['eth0:0', 'eth0:avahi'], 'and its IPv6 is not needed')
+  t.same(names('eth?'), ['eth0:0', 'eth0:avahi'])
+  t.same(names('eth0:avahi'), ['eth0:avahi'])
+  t.same(names('eth0', '!eth0:0'), ['eth0:avahi'])
+  t.same(names('!eth0'), ['eth01'])
+})

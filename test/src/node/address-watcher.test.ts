@@ -365,3 +365,37 @@ t.test('a process that was suspended does not drop its peers', async (t) => {
   t.same(told, [])
   t.match(alice.peers(), [{ name: 'bob', state: 'entered' }])
 })
+
+for (const [way, ours, theirs] of [
+  ['beacons', {}, {}],
+  ['beacons on a named interface', { interface: 'eth0' }, {}],
+  ['a seed', { beacon: false, seeds: ['tcp://10.0.0.1:7100'] }, { mailboxPort: 7100 }],
+  [
+    'its own hub',
+    { beacon: false, gossipBind: 'tcp://*:7200' },
+    { gossipConnect: 'tcp://10.0.0.1:7200' },
+  ],
+]) {
+  t.test(`a node without any interface starts, warns, and joins later by ${way}`, async (t) => {
+    const world = new World()
+    world.interfaces = []
+    const alice = new Lyre({ name: 'alice', ...ours }, world.host())
+    const warnings = []
+    alice.on('warning', ({ code }) => warnings.push(code))
+    await alice.start()
+    await alice.stop()
+    await alice.start()
+    t.same(warnings, ['no-interface', 'no-interface'])
+    alice.join('CHAT')
+    await world.advance(60_000)
+    t.match(alice.diagnostics(), { state: 'started', endpoint: 'tcp://0.0.0.0:0' })
+    t.ok(alice.metrics())
+    world.interfaces = [ETH]
+    const bob = new Lyre({ name: 'bob', ...theirs }, world.host())
+    await bob.start()
+    await world.advance(4_000)
+    t.match(alice.endpoint, 'tcp://10.0.0.1:')
+    t.match(bob.peers(), [{ name: 'alice', endpoint: alice.endpoint, groups: ['CHAT'] }])
+    await Promise.all([alice.stop(), bob.stop(), world.advance(2_000)])
+  })
+}

@@ -446,8 +446,8 @@ t.test('waitForPeers() waits for a slow start, and fails if that does', async (t
 t.test('waitForPeers() continues while a program repeats start()', async (t) => {
   const world = new World()
   const { interfaces } = world
-  world.interfaces = []
-  const lyre = new Lyre({}, world.host())
+  world.interfaces = interfaces.map((found) => ({ ...found, name: 'other' }))
+  const lyre = new Lyre({ interface: 'lo' }, world.host())
   const waiting = lyre.waitForPeers(1)
   for (let second = 0; second < 30; second++) {
     await t.rejects(lyre.start(), { name: 'UsageError' })
