@@ -6,6 +6,8 @@ import { isAddress, withoutZone } from './addresses.ts'
 import { bytesToUuid, cut, Reader, type Uuid, utf8, uuidToBytes, Writer } from './bytes.ts'
 import { formatEndpoint, parseEndpoint } from './endpoints.ts'
 import { WireError } from './errors.ts'
+import { parseForeignJson } from './foreign-json.ts'
+import { JSON_BYTES_MAX } from './json-size.ts'
 import { TEXT_BYTES_MAX } from './zre.ts'
 
 /** The levels and their numbers on the wire. A collector of one level also gets the more severe ones. */
@@ -204,7 +206,7 @@ function decodeFields(json: string): LogFields | undefined {
   if (json === '') return undefined
   let fields: unknown
   try {
-    fields = JSON.parse(json)
+    fields = parseForeignJson(json, JSON_BYTES_MAX)
   } catch {
     throw new WireError('log.md 4.3', 'fields that are not valid JSON')
   }
@@ -267,7 +269,7 @@ export function jsonFor(fields: LogFields | undefined): string {
   let fault: string | undefined
   try {
     // An object with its own toJSON() may convert to undefined.
-    json = JSON.stringify(fields) ?? 'null'
+    json = stringify(fields) ?? 'null'
     const isLong = cut(json, LOG_FIELDS_BYTES_MAX) !== json
     if (!isLong && isPlain(fields)) return json
     // Check the converted value: JSON turns NaN into null and dates into text.
@@ -276,6 +278,15 @@ export function jsonFor(fields: LogFields | undefined): string {
     fault = String(error)
   }
   return fault === undefined ? json : JSON.stringify({ omitted: cut(fault, TEXT_BYTES_MAX) })
+}
+
+/** Like JSON.stringify(), but a bigint becomes a text. The replacer is slow, so it is only the second try. */
+function stringify(fields: LogFields): string | undefined {
+  try {
+    return JSON.stringify(fields)
+  } catch {
+    return JSON.stringify(fields, (_, value) => (typeof value === 'bigint' ? String(value) : value))
+  }
 }
 
 /** Whether the fields are so few and simple that JSON cannot turn them into anything invalid. Nearly all fields are. */

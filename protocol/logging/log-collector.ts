@@ -4,6 +4,7 @@
 
 import type { Uuid } from '../codecs/bytes.ts'
 import { WireError } from '../codecs/errors.ts'
+import { heapBytesOf } from '../codecs/foreign-json.ts'
 import {
   decodeLog,
   LOG_LEVELS,
@@ -24,7 +25,7 @@ export interface LogCollectorOptions {
   readonly level: LogLevel
   /** How long a record waits for others that are older and come later. */
   readonly holdMs: number
-  /** How many records may wait. With more, the oldest is returned at once. */
+  /** How many records may wait; a large one counts as several. With more, the oldest is returned at once. */
   readonly heldMax: number
   /** How many nodes are remembered. With more, the node that was silent for longest is forgotten. */
   readonly nodesMax: number
@@ -175,7 +176,12 @@ interface Held extends Heaped {
   readonly timeMs: number
   readonly order: number
   readonly dueAt: number
+  /** How many records it counts for. */
+  readonly weight: number
 }
+
+/** A record that takes more memory counts as several (log.md 6.9). */
+const RECORD_BYTES = 4_096
 
 /** When a message arrived. `now` is monotonic; `timeMs` is in milliseconds since 1970. */
 export interface Instant {
@@ -195,6 +201,7 @@ export class LogCollector {
   /** How many were added since returned records were last removed. */
   #arrivedCount = 0
   #arrival: Held | undefined
+  #heldWeight = 0
   #order = 0
   readonly #effects = new Queue<LogCollectorEffect>()
   /** When to check for quiet connections. Infinity if no connection answers PINGs. */
@@ -299,7 +306,7 @@ export class LogCollector {
 
   /** The next event, if it is due. */
   pollEvent(now: number): CollectedEvent | undefined {
-    if (this.#held.items.length > this.#options.heldMax) return this.#release()
+    if (this.#heldWeight > this.#options.heldMax) return this.#release()
     const arrival = this.#oldest()
     // Earlier records are returned first, even if they arrived later.
     return arrival !== undefined && arrival.dueAt <= now ? this.#release() : undefined
@@ -444,7 +451,9 @@ export class LogCollector {
 
   #hold(event: CollectedEvent, now: number): void {
     const dueAt = now + this.#options.holdMs
-    const held = { event, timeMs: event.timeMs, order: this.#order++, dueAt, place: -1 }
+    const weight = event.type === 'record' ? Math.ceil(heapBytesOf(event.record) / RECORD_BYTES) : 1
+    const held = { event, timeMs: event.timeMs, order: this.#order++, dueAt, weight, place: -1 }
+    this.#heldWeight += weight
     this.#held.push(held)
     this.#arrivals.push(held)
     // While the oldest record waits, many others can arrive and be returned, so the list needs cleaning.
@@ -470,6 +479,7 @@ export class LogCollector {
     const first = this.#held.first as Held
     const { event } = first
     this.#held.remove(first)
+    this.#heldWeight -= first.weight
     first.event = undefined
     return event
   }

@@ -1,6 +1,7 @@
 // Passes the lines of a JSON logger such as pino on to lyre.log().
 
-import type { LogFields, LogLevel } from '../../../protocol/index.ts'
+import { parseForeignJson } from '../../../protocol/codecs/foreign-json.ts'
+import { JSON_BYTES_MAX, type LogFields, type LogLevel } from '../../../protocol/index.ts'
 
 /** A destination for pino and other loggers that write lines of JSON. */
 export interface LogStream {
@@ -55,8 +56,11 @@ export function logStream(
   return {
     writable: true,
     write(chunk) {
-      begun += typeof chunk === 'string' ? chunk : decoder.decode(chunk, { stream: true })
-      const lines = begun.split('\n')
+      const text = typeof chunk === 'string' ? chunk : decoder.decode(chunk, { stream: true })
+      // Only the new text is searched, so that a line in many small parts takes linear time.
+      const lines = text.split('\n')
+      if (begun.length < LINE_CHARS_MAX || lines.length > 1) lines[0] = begun + lines[0]
+      else lines[0] = begun
       begun = (lines.pop() as string).slice(0, LINE_CHARS_MAX)
       for (const line of lines) tell(line)
       return true
@@ -70,7 +74,7 @@ export function logStream(
 
 function parse(line: string, messageKey: string): Record<string, unknown> {
   try {
-    const value: unknown = JSON.parse(line)
+    const value: unknown = parseForeignJson(line, JSON_BYTES_MAX)
     const isObject = typeof value === 'object' && value !== null && !Array.isArray(value)
     if (isObject) return value as Record<string, unknown>
   } catch {}

@@ -196,7 +196,6 @@ t.test('a text that is too long is cut, bad fields are left out (log.md 4.4)', a
   }
   for (const [fields, why] of [
     [circle, /circular/],
-    [{ big: 1n }, /BigInt/],
     [throws, /a tantrum/],
     [{ toJSON: () => undefined }, /a value that is not an object/],
     [{ deep: Object.assign(() => {}, { toJSON: () => JSON.parse(DEEP) }) }, /nested objects/],
@@ -206,6 +205,13 @@ t.test('a text that is too long is cut, bad fields are left out (log.md 4.4)', a
   ] as const) {
     const record = decodeLog([withJson(jsonFor(fields))])
     t.match(record, { fields: { omitted: why } })
+  }
+})
+
+t.test('long integers in fields keep their digits (log.md 4.4)', async (t) => {
+  const id = '12345678901234567891'
+  for (const json of [jsonFor({ id: BigInt(id), n: 1 }), `{"id":${id},"n":1}`]) {
+    t.strictSame(decodeLog([withJson(json)]).fields, { id, n: 1 })
   }
 })
 

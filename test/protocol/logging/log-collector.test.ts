@@ -268,6 +268,13 @@ t.test('held records and remembered nodes are limited (log.md 6.9)', async (t) =
   t.same(linesOf(collector, 8), ['3', '4', '5'])
 })
 
+t.test('a large record counts as several held ones (log.md 6.9)', async (t) => {
+  const collector = collectorOf({ heldMax: 12 })
+  collector.handleOpen(1, ABOUT, { now: 0, timeMs: EPOCH })
+  for (const sequence of [1, 2, 3]) come(collector, { sequence, text: 'x'.repeat(16_000) })
+  t.equal(linesOf(collector, 5).length, 2)
+})
+
 t.test('records that were given take no memory (log.md 6.9)', async (t) => {
   const collector = collectorOf({ heldMax: 2, holdMs: 1e6 })
   collector.handleOpen(1, ABOUT, { now: 0, timeMs: EPOCH })

@@ -86,3 +86,16 @@ t.test('lines may be split, be bytes, or be no JSON', (t) => {
   t.equal(log.said.length, 6)
   t.end()
 })
+
+t.test('long integers of pino keep their digits', async (t) => {
+  const log = new Log()
+  pino({ base: null }, logStream(log)).info({ id: 2n ** 64n - 1n }, 'one')
+  t.strictSame(log.said, [['info', 'one', { id: '18446744073709551615' }]])
+})
+
+t.test('a line that is nested too deeply becomes a text', async (t) => {
+  const log = new Log()
+  const line = `{"msg":${'['.repeat(50_000)}${']'.repeat(50_000)}}`
+  logStream(log).write(`${line}\n`)
+  t.same(log.said, [['info', line, undefined]])
+})
