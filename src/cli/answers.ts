@@ -27,7 +27,7 @@ export function companyOf(lyre: Lyre, group?: string): Peer[] {
 /** The name, address and groups of the own node. */
 export function describeSelf(lyre: Lyre): string[] {
   const { interface: choice, beacon } = lyre.diagnostics()
-  const where = choice?.chosen.map(({ name }) => name).join(', ')
+  const where = choice?.chosen.map(({ name }) => name).join(', ') || 'no interface yet'
   const groups = lyre.ownGroups().map((group) => clean(group))
   return [
     `you are ${clean(lyre.name)} at ${lyre.endpoint}, beacon port ${beacon?.port}, on ${where}`,

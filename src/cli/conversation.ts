@@ -2,7 +2,7 @@
 // a program gets all rooms at once. chat.ts starts and stops the node.
 
 import { type Lyre, type LyreEvent, type OverrunEvent, type Peer, UsageError } from '../index.ts'
-import { eventToJson, formatLine, type JsonLine } from '../pipe/json.ts'
+import { encodeLine, eventToJson, type JsonLine } from '../pipe/json.ts'
 import {
   companyOf,
   describeCompany,
@@ -36,7 +36,7 @@ const HISTORY_LINES = 20
 export type ChatEvent = LyreEvent | OverrunEvent
 
 /** Shows lines and the prompt. */
-export type Display = Pick<Terminal, 'print' | 'prompt' | 'ring' | 'clear'>
+export type Display = Pick<Terminal, 'print' | 'printLong' | 'prompt' | 'ring' | 'clear'>
 
 export interface ConversationOptions {
   /** Whether a person reads it on a terminal. */
@@ -527,7 +527,9 @@ export class Conversation {
   }
 
   #write(line: JsonLine): void {
-    this.#display?.print(formatLine(line).trimEnd())
+    const json = encodeLine(line)
+    if (typeof json === 'string') this.#display?.print(json.trimEnd())
+    else this.#display?.printLong(json)
   }
 
   #prompt(): void {

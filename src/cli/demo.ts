@@ -35,7 +35,7 @@ with 1 if a line did not arrive.
 Examples:
   lyre demo
   lyre demo --name ada
-  lyre demo < /dev/null`,
+  echo play | lyre demo`,
     )
   verb.performs(demonstrate)
 }

@@ -9,6 +9,8 @@ import { nameFlag } from './settings.ts'
 import type { Surroundings } from './surroundings.ts'
 
 const EXIT_USAGE = 2
+/** `lyre web` accepts no shorter token. */
+const TOKEN_LENGTH_MIN = 16
 
 /** The file of a verb. */
 interface VerbFile {
@@ -102,17 +104,22 @@ export async function call(args: readonly string[], surroundings: Surroundings):
   }
   output.on('error', fail)
   const run: Call = { surroundings, exitCode: 0 }
+  let mistake = ''
   try {
     const words = withoutHelpVerb(args)
-    const program = await createProgram(words, run)
+    const program = await createProgram(words, run, (text) => {
+      mistake += text
+    })
     await program.parseAsync(words, { from: 'user' })
     return run.exitCode
   } catch (error) {
-    if (!(error instanceof CommanderError)) return report(error, errors)
-    // Commander has already written its message or the help text. The reader may have closed the pipe because it has read enough.
+    if (!(error instanceof CommanderError)) return await report(error, args, surroundings)
+    if (mistake !== '') errors.write(await withoutSecrets(mistake, args, surroundings))
+    // Commander may have written the help text. The reader may have closed the pipe because it has read enough.
     await new Promise((resolve) => output.write('', () => setImmediate(resolve)))
     if (failure !== undefined && failure.code !== 'EPIPE') {
-      return report(new Error(`standard output cannot be written: ${failure.message}`), errors)
+      const unwritten = new Error(`standard output cannot be written: ${failure.message}`)
+      return await report(unwritten, args, surroundings)
     }
     return error.exitCode === 0 ? 0 : EXIT_USAGE
   } finally {
@@ -127,8 +134,12 @@ function withoutHelpVerb(args: readonly string[]): readonly string[] {
   return verb.startsWith('-') || Object.hasOwn(VERBS, verb) ? args : args.slice(0, 1)
 }
 
-async function createProgram([called = '']: readonly string[], run: Call): Promise<Verb> {
-  const { output, errors } = run.surroundings
+async function createProgram(
+  [called = '']: readonly string[],
+  run: Call,
+  writeErr: (text: string) => void,
+): Promise<Verb> {
+  const { output } = run.surroundings
   const program = new Verb('lyre', run)
     .description(
       'Programs on a local network find each other, form groups and talk, without a server.',
@@ -137,7 +148,7 @@ async function createProgram([called = '']: readonly string[], run: Call): Promi
     .configureHelp({ showGlobalOptions: false })
     .configureOutput({
       writeOut: (text) => output.write(text),
-      writeErr: (text) => errors.write(text),
+      writeErr,
     })
     .enablePositionalOptions()
     .helpCommand(false)
@@ -153,11 +164,31 @@ async function createProgram([called = '']: readonly string[], run: Call): Promi
 }
 
 /** Writes an error message. @returns the exit code. */
-function report(error: unknown, errors: Surroundings['errors']): number {
+async function report(
+  error: unknown,
+  args: readonly string[],
+  surroundings: Surroundings,
+): Promise<number> {
   const { name = '', message = String(error), cause } = error instanceof Error ? error : {}
   const reason =
     cause instanceof Error && !message.includes(cause.message) ? ` (${cause.message})` : ''
-  errors.write(`lyre: ${nameFlag(message)}${reason}\n`)
+  const text = `lyre: ${nameFlag(message)}${reason}\n`
+  surroundings.errors.write(await withoutSecrets(text, args, surroundings))
   // Compare the name, because importing the class would load all of Lyre.
   return name === 'UsageError' ? EXIT_USAGE : 1
+}
+
+/** The text of an error without keys and tokens. A token that the user chose may look like any word. */
+async function withoutSecrets(
+  text: string,
+  args: readonly string[],
+  { variables }: Surroundings,
+): Promise<string> {
+  const { hideSecrets } = await import('../index.ts')
+  const { LYRE_WEB_TOKEN = '' } = variables
+  const typed = args.flatMap((arg, index) =>
+    args[index - 1] === '--token' ? arg : (/^--token=(.*)/s.exec(arg)?.[1] ?? []),
+  )
+  const tokens = [LYRE_WEB_TOKEN, ...typed].filter(({ length }) => length >= TOKEN_LENGTH_MIN)
+  return hideSecrets(text, tokens)
 }

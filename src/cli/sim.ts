@@ -12,6 +12,7 @@ import {
 import { join } from 'node:path'
 import type { Writable } from 'node:stream'
 import { type Progress, reproOf, UsageError, type Verdict } from '../../sim/index.ts'
+import { hideSecrets } from '../index.ts'
 import { formatLine, type JsonLine } from '../pipe/json.ts'
 import type { RunServer } from '../web/index.ts'
 import { Bar } from './bar.ts'
@@ -380,7 +381,7 @@ function openTrace(file: string): WriteStream {
 }
 
 function openArchive(folder: string, errors: Writable): Archive {
-  const complain = (what: string) => errors.write(`lyre: ${what}\n`)
+  const complain = (what: string) => errors.write(`lyre: ${hideSecrets(what)}\n`)
   if (hasLogs(folder)) {
     throw new UsageError(
       `${folder} already has logs; two runs have the same virtual time, so give another folder`,

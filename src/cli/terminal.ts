@@ -3,12 +3,14 @@
 import { emitKeypressEvents } from 'node:readline'
 import type { ReadStream, WriteStream } from 'node:tty'
 import { UsageError } from '../index.ts'
+import type { LongJson } from '../pipe/json-writer.ts'
 import type { ColourDepth } from './colours.ts'
 import { breakRows, textWidth, wrapLine } from './columns.ts'
 import { control, visible } from './controls.ts'
 import { type Action, type Completion, Editor, type Key } from './editor.ts'
+import { JsonOutput } from './json-output.ts'
 import { readLines } from './lines.ts'
-import { Output } from './output.ts'
+import type { Output } from './output.ts'
 
 /** Called for the person or program at the terminal. */
 export interface TerminalHandlers {
@@ -76,7 +78,7 @@ export function colourDepth(): ColourDepth {
 
 /** Standard input and output as lines. There can be only one, because both belong to the process. */
 export class Terminal {
-  readonly #output: Output
+  readonly #output: JsonOutput
   readonly #screen: Screen | undefined
 
   /** @param options `interactive` needs a terminal at both ends; `history` is what was typed before, oldest first. */
@@ -85,7 +87,7 @@ export class Terminal {
     options: { readonly interactive?: boolean; readonly history?: readonly string[] } = {},
   ) {
     const { interactive = isInteractive(), history = [] } = options
-    this.#output = new Output(process.stdout, () => handlers.end())
+    this.#output = new JsonOutput(process.stdout, () => handlers.end())
     if (interactive) {
       this.#screen = new Screen(this.#output, handlers, history)
       return
@@ -125,6 +127,11 @@ export class Terminal {
   print(lines: string): void {
     if (this.#screen === undefined) this.#output.write(`${lines}\n`)
     else this.#screen.print(lines)
+  }
+
+  /** Writes a long line of JSON for a program, as fast as it is read. */
+  printLong(line: LongJson): void {
+    this.#output.write(line)
   }
 
   /** Rings the bell. Does nothing for a program. */

@@ -5,15 +5,17 @@ import type { Writable } from 'node:stream'
 import {
   createCollector,
   createLyre,
+  hideSecrets,
   type Lyre,
   type LyreOptions,
   TimeoutError,
   UsageError,
 } from '../index.ts'
-import { formatLine, type JsonLine } from '../pipe/json.ts'
+import type { JsonLine } from '../pipe/json.ts'
 import { wrapLine } from './columns.ts'
 import { serveMetrics } from './exporter.ts'
-import { Output } from './output.ts'
+import { JsonOutput } from './json-output.ts'
+import type { Output } from './output.ts'
 import { type NodeSettings, nodeOptions } from './settings.ts'
 import type { Network, Surroundings } from './surroundings.ts'
 import { asVisitor } from './visitors.ts'
@@ -31,6 +33,8 @@ export interface VisitHooks {
   tell(line: JsonLine): void
   /** Writes the reason of a failure to standard error, with hints. */
   complain(why: string, hints?: readonly string[]): void
+  /** Writes a line to standard error about something that is no failure. */
+  warn(what: string): void
   /** Resolves after `ms` milliseconds, or rejects with the signal's reason. */
   pause(ms: number): Promise<void>
 }
@@ -50,6 +54,12 @@ export interface Visit extends VisitHooks {
   }): Promise<Found>
 }
 
+/** Warnings about the node itself. Every verb writes them to standard error. */
+export const OWN_WARNINGS: readonly string[] = [
+  'state-unwritten',
+  'no-interface',
+  'stop-hook-failed',
+]
 /** All peers have been found if no new one came for this time. */
 const QUIET_MS = 300
 
@@ -81,6 +91,7 @@ export async function visit(
   try {
     for (const group of settings.group ?? []) lyre.join(group)
     return await perform(settings, surroundings, async (stage) => {
+      lyre.on('warning', ({ code, text }) => OWN_WARNINGS.includes(code) && stage.warn(text))
       await serveMetrics(settings, () => lyre, errors)
       return act({
         ...stage,
@@ -104,7 +115,7 @@ export async function perform(
   act: (stage: VisitHooks) => Promise<number>,
 ): Promise<number> {
   const leaving = new AbortController()
-  const output = new Output(stdout, () => leaving.abort(1), errors)
+  const output = new JsonOutput(stdout, () => leaving.abort(1), errors)
   const leave = () => leaving.abort(signal.reason)
   signal.addEventListener('abort', leave)
   if (signal.aborted) leave()
@@ -115,12 +126,14 @@ export async function perform(
       output,
       signal: leaving.signal,
       say: (line) => json || output.write(`${fit(line, stdout)}\n`),
-      tell: (line) => json && output.write(formatLine(line)),
-      complain: (why, hints = []) => {
-        if (json) output.write(formatLine({ event: 'error', time: Date.now(), message: why }))
+      tell: (line) => json && output.writeLine(line),
+      complain: (reason, hints = []) => {
+        const why = hideSecrets(reason)
+        if (json) output.writeLine({ event: 'error', time: Date.now(), message: why })
         const lines = [`lyre: ${why}`, ...hints.map((hint) => `  ${hint}`)]
         errors.write(`${lines.join('\n')}\n`)
       },
+      warn: (what) => void errors.write(`lyre: ${hideSecrets(what)}\n`),
       pause: (ms) => pause(ms, leaving.signal, network),
     })
     // If the reader goes away after this, it has read everything.

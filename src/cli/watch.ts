@@ -16,7 +16,7 @@ import {
 import { Sheet } from './sheet.ts'
 import type { Surroundings } from './surroundings.ts'
 import { fill } from './table.ts'
-import { follow, visit } from './visit.ts'
+import { follow, OWN_WARNINGS, visit } from './visit.ts'
 import { clean, headersOf, showValue, Words, warningLines, withoutLineEnd } from './words.ts'
 
 /** The flags of `lyre watch`. */
@@ -73,10 +73,16 @@ function watch(settings: WatchSettings, surroundings: Surroundings): Promise<num
       tell({ event: 'start', time: Date.now(), uuid, name, endpoint, headers })
       // With IPv6 an interface has several addresses.
       const names = new Set(lyre.diagnostics().interface?.chosen.map((chosen) => chosen.name))
-      say(lines.notice(`watching as ${clean(name)} at ${endpoint}, on ${[...names].join(', ')}`))
+      say(
+        lines.notice(
+          `watching as ${clean(name)} at ${endpoint}, on ${[...names].join(', ') || 'no interface yet'}`,
+        ),
+      )
       for await (const event of events) {
         if (isAll && event.type === 'join') follow(lyre, event.group)
-        if (event.type !== 'warning' || !event.afterGoodbye) say(lines.event(event))
+        const isHidden =
+          event.type === 'warning' && (event.afterGoodbye || OWN_WARNINGS.includes(event.code))
+        if (!isHidden) say(lines.event(event))
         if (settings.json) tell(eventToJson(event, Date.now()))
         await output.ready()
       }

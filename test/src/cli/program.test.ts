@@ -150,3 +150,25 @@ t.test('a flag overrides the variables of flags that it excludes', async (t) => 
     t.equal(code, 1, `${args.slice(0, 2)}: nobody is there, but the command is right`)
   }
 })
+
+t.test('the examples of --help need no particular shell', async (t) => {
+  for (const verb of [...VERBS, 'sim', 'share', 'fetch', 'values', 'services', '--help']) {
+    const { text } = await lyre([verb, '--help'])
+    const [, examples = ''] = /Examples:\n((?: .*\n?)*)/.exec(text) ?? []
+    t.match(examples, 'lyre ')
+    t.notMatch(examples, /['~$#<]|&&|\/dev\//, verb)
+  }
+})
+
+t.test('errors do not repeat a token', async (t) => {
+  const token = 'correct-horse-battery'
+  const variables = { LYRE_WEB_TOKEN: token }
+  for (const args of [
+    ['peers', token],
+    ['trace', 'show', token],
+  ]) {
+    const { code, errors } = await lyre(args, { variables })
+    t.equal(code, 2)
+    t.notMatch(errors, token)
+  }
+})
