@@ -4,7 +4,9 @@
 import { createReadStream } from 'node:fs'
 import { UsageError, type WireEvent, type ZreMessage } from '../index.ts'
 import { formatLine, type JsonFrame, type JsonLine, jsonFrame } from '../pipe/json.ts'
-import { type BadLine, isBlank, readLines } from './lines.ts'
+import { parseSavedObject } from '../pipe/saved-json.ts'
+import { type Damage, readEntries } from './saved-lines.ts'
+import { clean } from './words.ts'
 
 /** The fields of every line except the first. */
 interface Moment {
@@ -41,8 +43,9 @@ export type Captured =
 /** The default of --content. */
 export const CONTENT_BYTES = 256
 const VERSION = 1
-/** The largest HELLO, escaped. */
-const LINE_BYTES_MAX = 4_194_304
+/** The largest HELLO or --content, escaped. */
+const LINE_BYTES_MAX = 8_388_608
+const NAME_LENGTH_MAX = 255
 
 /** The first line of a file. */
 export function captureHead(contentBytes: number): string {
@@ -87,56 +90,57 @@ export function captureLine(line: Captured): string {
 }
 
 /**
- * Reads a file line by line. An incomplete last line is skipped, because its writer was killed. It also reads the output of
- * `--json`, which has no first line of its own.
+ * Reads a file line by line. It also reads the output of `--json`, which has no first line of its own.
+ * @param damaged called for each line that is skipped.
  * @throws UsageError if the file is not a capture, or has an unknown version.
  */
-export async function* readCapture(file: string): AsyncGenerator<Captured> {
-  const input = createReadStream(file)
-  let number = 0
-  let isBegun = false
-  let broken: string | undefined
+export async function* readCapture(
+  file: string,
+  damaged: (damage: Damage) => void = () => {},
+): AsyncGenerator<Captured> {
+  let [isCapture, isEmpty] = [false, true]
+  const parse = (text: string) => {
+    const line = parseSavedObject(text, LINE_BYTES_MAX)
+    return isCaptured(line) ? line : headOf(file, line)
+  }
+  const batches = readEntries(
+    createReadStream(file),
+    { lineBytesMax: LINE_BYTES_MAX, beginning: '{"time":', parse },
+    {
+      file,
+      damaged: (damage) => {
+        isEmpty = false
+        damaged(damage)
+      },
+    },
+  )
   try {
-    for await (const batch of readLines(input, LINE_BYTES_MAX, file)) {
-      for (const line of batch) {
-        number++
-        if (isBlank(line)) continue
-        if (broken !== undefined) throw new UsageError(broken)
-        const parsed = typeof line === 'string' ? parse(line) : undefined
-        if (isCaptured(parsed)) yield parsed
-        else if (!isBegun) checkHead(file, parsed)
-        else broken = `line ${number} of ${file} does not belong to a capture${reasonOf(line)}`
-        isBegun = true
-      }
+    for await (const batch of batches) {
+      isCapture ||= batch.length > 0
+      for (const line of batch) if (line !== 'head') yield line
     }
   } catch (error) {
     if (!(error instanceof Error && 'code' in error && 'syscall' in error)) throw error
     throw new UsageError(`${file} cannot be read: ${error.message}`)
   }
-  if (!isBegun) throw new UsageError(`${file} is not a capture of lyre trace: it is empty`)
+  if (isCapture) return
+  const why = isEmpty ? 'it is empty' : 'each message has to be one line of JSON; with jq, use -c'
+  throw new UsageError(`${file} is not a capture of lyre trace: ${why}`)
 }
 
-function reasonOf(line: string | BadLine): string {
-  return typeof line === 'string' ? '' : `: ${line.message}`
-}
-
-function checkHead(file: string, head: unknown): void {
-  const { lyre, version } = (head ?? {}) as JsonLine
-  if (lyre !== 'trace') {
-    const remedy = 'each message has to be one line of JSON; with jq, use -c'
-    throw new UsageError(`${file} is not a capture of lyre trace: ${remedy}`)
-  }
-  if (version === VERSION) return
-  const found = version === undefined ? 'no version' : `version ${JSON.stringify(version)}`
+/** Recognizes the first line of a file. @throws UsageError if it has another version. */
+function headOf(file: string, line: unknown): 'head' | undefined {
+  const { lyre, version } = (line ?? {}) as JsonLine
+  if (lyre !== 'trace') return undefined
+  if (version === VERSION) return 'head'
+  const found =
+    version === undefined ? 'no version' : `version ${clean(JSON.stringify(version), 40)}`
   throw new UsageError(`${file} has ${found}, but this command only reads version ${VERSION}`)
 }
 
-function parse(line: string): unknown {
-  try {
-    return JSON.parse(line)
-  } catch {
-    return undefined
-  }
+/** Names, groups and uuids are short, so that many of them fit into the memory. */
+function isName(value: unknown): value is string {
+  return typeof value === 'string' && value.length <= NAME_LENGTH_MAX
 }
 
 /** Checks the fields that are drawn, and ignores others. */
@@ -145,10 +149,10 @@ function isCaptured(value: unknown): value is Captured {
   const line = value as Record<string, unknown>
   const { type, time, node, peer, connection, sequence, change, reason } = line
   if (typeof time !== 'number' || Number.isNaN(new Date(time).getTime())) return false
-  if (typeof node !== 'string') return false
-  if (typeof connection !== 'number' || !(peer === null || typeof peer === 'string')) return false
+  if (!isName(node)) return false
+  if (typeof connection !== 'number' || !(peer === null || isName(peer))) return false
   if (type === 'link') {
-    return typeof change === 'string' && (reason === null || typeof reason === 'string')
+    return isName(change) && (reason === null || typeof reason === 'string')
   }
   if (typeof sequence !== 'number') return false
   return type === 'confirmed' || (type === 'message' && isMessage(line))
@@ -158,7 +162,7 @@ function isMessage(line: Readonly<Record<string, unknown>>): boolean {
   const { direction, command, bytes, frames, group = '', name = '', content = [] } = line
   return (
     (direction === 'in' || direction === 'out') &&
-    [command, group, name].every((text) => typeof text === 'string') &&
+    [command, group, name].every(isName) &&
     typeof bytes === 'number' &&
     Array.isArray(frames) &&
     Array.isArray(content)

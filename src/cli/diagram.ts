@@ -3,6 +3,7 @@
 
 import type { Captured } from './capture.ts'
 import { textWidth } from './columns.ts'
+import { Recent } from './recent.ts'
 import { fill } from './table.ts'
 import { clean } from './words.ts'
 
@@ -24,7 +25,7 @@ export interface Choice {
 
 /** The names of nodes, from their messages. */
 export class Participants {
-  readonly #names = new Map<string, string>()
+  readonly #names = new Recent<string, string>(NAMES_MAX)
 
   /** Learns names. Call it for all messages, also for those that are not shown. */
   learn(line: Captured): void {
@@ -34,7 +35,7 @@ export class Participants {
   }
 
   name(uuid: string, name: string): void {
-    if (this.#names.size < NAMES_MAX) this.#names.set(uuid, name)
+    this.#names.set(uuid, name)
   }
 
   nameOf(uuid: string | null): string {

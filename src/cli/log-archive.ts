@@ -1,5 +1,5 @@
 // A folder of logs: files with lines of JSON. A new file begins when the last one is large or old. Each process writes its own
-// files and never changes older ones. If it is killed, only the last line can be incomplete, and readers skip that.
+// files and never changes older ones. If it is killed, only the last line can be incomplete, and readers skip that with a notice.
 
 import {
   closeSync,
@@ -16,7 +16,8 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type LogLine, UsageError } from '../index.ts'
-import { isBlank, readLines } from './lines.ts'
+import { parseSavedObject } from '../pipe/saved-json.ts'
+import { type Damage, type LineFormat, readEntries } from './saved-lines.ts'
 
 /** When a new file begins. */
 export interface Rotation {
@@ -46,7 +47,14 @@ const NAME = /^(\d{8,})-\d{8}T\d{6}Z\.ndjson(\.gz)?$/
  */
 const LOOK_MS = 1_000
 /** Records are always shorter. */
-const LINE_BYTES_MAX = 1_048_576
+export const LINE_BYTES_MAX = 1_048_576
+/** Names, addresses, levels and events are always shorter. Readers keep many of them. */
+const NAME_LENGTH_MAX = 255
+const FORMAT: LineFormat<LogLine> = {
+  lineBytesMax: LINE_BYTES_MAX,
+  beginning: '{"event":',
+  parse: parseLine,
+}
 
 /** Adds lines to a folder. */
 export class Archive {
@@ -173,8 +181,8 @@ function makeFolder(folder: string): void {
 
 /** Creates the next file. Another process may do so at the same time. */
 function begin(folder: string): File {
-  const numbers = namesIn(folder).map((name) => Number.parseInt(name, 10))
-  for (let number = Math.max(0, ...numbers) + 1; ; number++) {
+  const last = Number.parseInt(namesIn(folder).at(-1) ?? '0', 10)
+  for (let number = last + 1; ; number++) {
     const time = new Date().toISOString().replaceAll(/[-:]|\.\d+/g, '')
     const path = join(folder, `${String(number).padStart(8, '0')}-${time}.ndjson`)
     try {
@@ -200,6 +208,8 @@ export interface Reading {
   unreadable: number
   /** Why the first of these lines is not text, if that is the reason. */
   reason?: string
+  /** The first damaged line, and the number of all. Incomplete last lines count here. */
+  damage?: { readonly first: Damage; count: number }
 }
 
 /** The files of a folder in order, or the given file. @throws UsageError if there is none. */
@@ -229,24 +239,15 @@ export async function* readFiles(
   files: readonly string[],
   reading: Reading,
 ): AsyncGenerator<LogLine[], void> {
+  const damaged = (damage: Damage) => {
+    reading.damage ??= { first: damage, count: 0 }
+    reading.damage.count++
+    if (!damage.isLast) reading.unreadable++
+    if (damage.reason !== undefined) reading.reason ??= damage.reason
+  }
   for (const file of files) {
     const input = createReadStream(file, { highWaterMark: 262_144 })
-    let isTorn = false
-    for await (const texts of readLines(counted(input, reading), LINE_BYTES_MAX, file)) {
-      // The unreadable line was not the last one.
-      if (isTorn) reading.unreadable++
-      isTorn = false
-      const lines: LogLine[] = []
-      for (const [index, text] of texts.entries()) {
-        if (typeof text !== 'string') reading.reason ??= text.message
-        const line = typeof text === 'string' ? parseLine(text) : undefined
-        if (line !== undefined) lines.push(line)
-        else if (isBlank(text)) continue
-        else if (index === texts.length - 1) isTorn = true
-        else reading.unreadable++
-      }
-      yield lines
-    }
+    yield* readEntries(counted(input, reading), FORMAT, { file, damaged })
   }
 }
 
@@ -262,25 +263,19 @@ async function* counted(
 
 /** Parses a line. @returns undefined if it is not a log record. */
 export function parseLine(text: string): LogLine | undefined {
-  // Exceptions are slow, and a file that is not a log can have millions of lines.
-  if (!text.trimStart().startsWith('{')) return undefined
-  let line: unknown
-  try {
-    line = JSON.parse(text)
-  } catch {
-    return undefined
-  }
+  const line = parseSavedObject(text, LINE_BYTES_MAX)
   return isLine(line) ? line : undefined
 }
 
 type Loose = Readonly<Record<string, unknown>>
 
-function isLine(line: unknown): line is LogLine {
+/** Whether a value has all that readers use of a line. */
+export function isLine(line: unknown): line is LogLine {
   if (!isObject(line)) return false
   const { event, time, node, record, offsetMs, level, sequence, count, epoch } = line
   if (!isTime(time) || !isNode(node)) return false
   if (event === 'restart') return isCount(epoch)
-  if (event === 'gap') return isText(level) && isCount(sequence) && isCount(count)
+  if (event === 'gap') return isName(level) && isCount(sequence) && isCount(count)
   return event === 'record' && isCount(offsetMs) && isRecord(record)
 }
 
@@ -288,15 +283,15 @@ function isNode(node: unknown): boolean {
   if (!isObject(node)) return false
   const { uuid, hash, name, address } = node
   const isKnown = isText(uuid) ? /^[0-9a-f]{32}$/.test(uuid) : isCount(hash)
-  return isKnown && isText(name) && isText(address)
+  return isKnown && isName(name) && isName(address)
 }
 
 function isRecord(record: unknown): boolean {
   if (!isObject(record)) return false
   const { version, level, event, time, text, peer, group, fields, epoch, sequence } = record
   const isCounted = version === 1 || (isCount(epoch) && isCount(sequence))
-  const isWhole = isText(level) && isText(event) && isTime(time) && isText(text) && isCounted
-  const isPeer = peer === undefined || isText(peer) || isCount(peer)
+  const isWhole = isName(level) && isName(event) && isTime(time) && isText(text) && isCounted
+  const isPeer = peer === undefined || isName(peer) || isCount(peer)
   const isGroup = group === undefined || isText(group)
   return isWhole && isPeer && isGroup && (fields === undefined || isObject(fields))
 }
@@ -307,6 +302,10 @@ function isObject(value: unknown): value is Loose {
 
 function isText(value: unknown): value is string {
   return typeof value === 'string'
+}
+
+function isName(value: unknown): boolean {
+  return isText(value) && value.length <= NAME_LENGTH_MAX
 }
 
 function isCount(value: unknown): value is number {

@@ -1,9 +1,24 @@
 // A database of logs, with the SQLite of Node.js. Nodes number their records, so a record that is added twice is stored once.
 // Gaps are missing numbers, so they are a view.
 
-import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs'
+import {
+  closeSync,
+  copyFileSync,
+  existsSync,
+  mkdtempSync,
+  openSync,
+  readSync,
+  realpathSync,
+  rmSync,
+  statSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { pathToFileURL, type URL } from 'node:url'
 import { type LogLine, UsageError } from '../index.ts'
+import { parseSavedObject } from '../pipe/saved-json.ts'
+import { isLine, LINE_BYTES_MAX } from './log-archive.ts'
+import { Recent } from './recent.ts'
 
 /** The part of node:sqlite that is used here. The types for Node.js 20 do not have it. */
 interface Database {
@@ -28,8 +43,12 @@ type Sqlite = {
 type RecordLine = Extract<LogLine, { event: 'record' }>
 
 const MAGIC = 'SQLite format 3\0'
-/** Records in a batch. */
-const PAGE_COUNT = 2_000
+/** Records in a batch. So many of the largest ones fit into a small heap. */
+const PAGE_COUNT = 32
+/** How many levels of nodes with version 1 are remembered. */
+const ALIKE_MAX = 16_384
+/** SQLITE_READONLY and SQLITE_CANTOPEN. */
+const UNWRITABLE = [8, 14]
 const PATIENCE = 'PRAGMA busy_timeout = 5000;'
 const SCHEMA = `
 PRAGMA journal_mode = WAL;
@@ -88,12 +107,20 @@ function hasChanges(path: string): boolean {
   return (statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0
 }
 
+/** Whether SQLite failed because it could not create its files. */
+function needsFiles(error: unknown): boolean {
+  const { errcode = 0 } = ((error as Error).cause ?? {}) as { readonly errcode?: number }
+  return UNWRITABLE.includes(errcode & 0xff)
+}
+
 /** A database in a file. */
 export class LogDatabase {
   readonly #database: Database
   readonly #insert: Statement
   /** For version 1, the number of records of a node and level with the same time. */
-  readonly #alike = new Map<string, { time: number; count: number }>()
+  readonly #alike = new Recent<string, { time: number; count: number }>(ALIKE_MAX)
+  #closed: (() => void) | undefined
+  #unreadableCount = 0
 
   private constructor(database: Database) {
     this.#database = database
@@ -116,18 +143,45 @@ export class LogDatabase {
     try {
       return await LogDatabase.#open(path, undefined)
     } catch (error) {
-      // SQLite creates files beside a database that it reads, unless the database is immutable. So a database in a read-only
-      // folder is opened as immutable, unless a writer left such a file with the latest records.
-      if (hasChanges(path)) throw error
-      const url = pathToFileURL(path)
-      url.searchParams.set('immutable', '1')
-      return await LogDatabase.#open(url, undefined).catch(() => {
-        throw error
-      })
+      if (!needsFiles(error)) throw error
+    }
+    // SQLite creates files beside a database that it reads, unless the database is immutable. An immutable one lacks the latest
+    // records that a writer left in such a file, and Node.js 22.13 cannot open one. A copy works in both cases.
+    const real = realpathSync(path)
+    if (hasChanges(real)) return LogDatabase.#readCopy(real)
+    const url = pathToFileURL(real)
+    url.searchParams.set('immutable', '1')
+    return LogDatabase.#open(url, undefined).catch(() => LogDatabase.#readCopy(real))
+  }
+
+  static async #readCopy(path: string): Promise<LogDatabase> {
+    let folder: string | undefined
+    const remove = () => folder !== undefined && rmSync(folder, { recursive: true, force: true })
+    try {
+      folder = mkdtempSync(join(tmpdir(), 'lyre-log-'))
+      const copy = join(folder, 'logs.db')
+      copyFileSync(path, copy)
+      if (hasChanges(path)) copyFileSync(`${path}-wal`, `${copy}-wal`)
+      const database = await LogDatabase.#open(copy, undefined, path)
+      // Only Windows cannot delete open files. Elsewhere nothing remains even if the process is killed.
+      if (process.platform === 'win32') database.#closed = remove
+      else remove()
+      return database
+    } catch (cause) {
+      remove()
+      if (cause instanceof UsageError) throw cause
+      throw new UsageError(
+        `${path} is in a read-only folder, and cannot be copied to ${tmpdir()}: ${(cause as Error).message}; set TMPDIR to a folder with room for it`,
+        { cause },
+      )
     }
   }
 
-  static async #open(path: string | URL, schema: string | undefined): Promise<LogDatabase> {
+  static async #open(
+    path: string | URL,
+    schema: string | undefined,
+    name = String(path),
+  ): Promise<LogDatabase> {
     const { DatabaseSync } = sqlite()
     let database: Database | undefined
     try {
@@ -139,7 +193,7 @@ export class LogDatabase {
       return new LogDatabase(database)
     } catch (cause) {
       database?.close()
-      throw new UsageError(`cannot use ${path} as a database: ${(cause as Error).message}`, {
+      throw new UsageError(`cannot use ${name} as a database: ${(cause as Error).message}`, {
         cause,
       })
     }
@@ -169,11 +223,20 @@ export class LogDatabase {
     return Number(count)
   }
 
+  /** How many rows lines() has skipped, because they are no records. */
+  get unreadableCount(): number {
+    return this.#unreadableCount
+  }
+
   /** All records in the order of their time, in batches. */
   *lines(): Generator<LogLine[], void> {
+    // Another program may have written a row. A value that is too long is not even read.
+    const columns = COLUMNS.map(
+      (name) => `iif(length(${name}) > ${LINE_BYTES_MAX}, x'', ${name}) AS ${name}`,
+    )
     const page = this.#database.prepare(
-      `SELECT id, ${COLUMNS.join(', ')} FROM records WHERE (time, id) > (?, ?)
-       ORDER BY time, id LIMIT ${PAGE_COUNT}`,
+      `SELECT id, ${columns.join(', ')} FROM records WHERE (records.time, id) > (?, ?)
+       ORDER BY records.time, id LIMIT ${PAGE_COUNT}`,
     )
     let place: readonly [Value, Value] = [Number.MIN_SAFE_INTEGER, 0]
     for (;;) {
@@ -181,12 +244,15 @@ export class LogDatabase {
       const { time, id } = rows.at(-1) ?? {}
       if (time === undefined || id === undefined) return
       place = [time, id]
-      yield rows.map(lineOf)
+      const lines = rows.map(lineOf).filter(isLine)
+      this.#unreadableCount += rows.length - lines.length
+      yield lines
     }
   }
 
   close(): void {
     this.#database.close()
+    this.#closed?.()
   }
 
   /** On a full disk, SQLite has undone the transaction already. */
@@ -234,7 +300,7 @@ function sqlite(): Sqlite {
   }
 }
 
-function lineOf(row: Readonly<Record<string, Value>>): LogLine {
+function lineOf(row: Readonly<Record<string, Value>>): unknown {
   const { time, node, name, address, version, level, event, epoch, sequence, sent } = row
   const { offset_ms: offsetMs, peer, group_name: group, text, fields } = row
   const [hash = ''] = String(node).split('@')
@@ -252,8 +318,8 @@ function lineOf(row: Readonly<Record<string, Value>>): LogLine {
       ...(version === 2 && { epoch: Number(epoch), sequence: Number(sequence) }),
       ...(peer !== null && peer !== undefined && { peer }),
       ...(typeof group === 'string' && { group }),
-      text: String(text),
-      ...(typeof fields === 'string' && { fields: JSON.parse(fields) }),
+      text,
+      ...(fields !== null && { fields: parseSavedObject(String(fields), LINE_BYTES_MAX) ?? null }),
     },
   }
 }

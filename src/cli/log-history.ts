@@ -2,14 +2,21 @@
 // reads in batches, so the logs can be larger than the memory.
 
 import { type LogLine, UsageError } from '../index.ts'
+import { heapBytesOf } from '../pipe/saved-json.ts'
 import type { Bar } from './bar.ts'
 import { filesOf, readFiles, readingOf } from './log-archive.ts'
 import { isDatabase, LogDatabase } from './log-database.ts'
+import { Recent } from './recent.ts'
+import { describeDamage } from './saved-lines.ts'
 
 type RecordLine = Extract<LogLine, { event: 'record' }>
 
 /** How many lines are sorted together. A record may be half as many lines away from its place. */
 const SORTED_COUNT = 32_768
+/** Fewer lines are sorted together if they take more of the heap than this. */
+const SORTED_BYTES_MAX = 67_108_864
+/** How many nodes, and levels of their starts, are remembered. */
+const TRACKS_MAX = 32_768
 /** Limit for the remembered gaps of one level. */
 const GAPS_MAX = 65_536
 
@@ -27,6 +34,7 @@ interface Track {
 
 interface Entry {
   readonly line: RecordLine
+  readonly bytes: number
   readonly track: Track | undefined
   /** The time by which it is sorted, never before an earlier record of its node. */
   readonly timeMs: number
@@ -42,12 +50,14 @@ interface Source {
   share(count: number): number
   /** The lines that could not be read. */
   unreadable(): { readonly count: number; readonly reason: string | undefined }
+  /** Names the first line that is damaged, if there is one. */
+  damage(): string | undefined
   close(): void
 }
 
 /**
  * Reads a folder of logs, a file in it, or a database.
- * @param options `complain` is called if lines could not be read.
+ * @param options `complain` is called if lines could not be read, `warn` also for an incomplete last line.
  * @throws UsageError if there is no record; the signal's reason.
  */
 export async function* recall(
@@ -56,9 +66,10 @@ export async function* recall(
     readonly signal: AbortSignal
     readonly bar: Bar
     readonly complain: (why: string) => void
+    readonly warn?: (what: string) => void
   },
 ): AsyncGenerator<LogLine[], void> {
-  const { signal, bar, complain } = options
+  const { signal, bar, complain, warn } = options
   const source = await open(path)
   const past = new Past()
   let count = 0
@@ -77,6 +88,8 @@ export async function* recall(
     if (count === 0) throw new UsageError(`${path} is not a log: ${reason ?? REMEDY}`)
     const why = reason === undefined ? '' : `, the first because ${reason}`
     if (unreadable > 0) complain(`${path} has lines that are not log records: ${unreadable}${why}`)
+    const damage = source.damage()
+    if (damage !== undefined) warn?.(damage)
   } finally {
     bar.clear()
     source.close()
@@ -86,12 +99,13 @@ export async function* recall(
 async function open(path: string): Promise<Source> {
   if (isDatabase(path)) {
     const database = await LogDatabase.read(path)
-    const total = Math.max(1, database.count)
+    const total = database.count
     return {
-      isEmpty: database.count === 0,
+      isEmpty: total === 0,
       lines: () => database.lines(),
-      share: (count) => count / total,
-      unreadable: () => ({ count: 0, reason: undefined }),
+      share: (count) => count / Math.max(1, total),
+      unreadable: () => ({ count: database.unreadableCount, reason: undefined }),
+      damage: () => undefined,
       close: () => database.close(),
     }
   }
@@ -102,23 +116,25 @@ async function open(path: string): Promise<Source> {
     lines: () => readFiles(files, reading),
     share: () => reading.bytes / Math.max(1, reading.bytesTotal),
     unreadable: () => ({ count: reading.unreadable, reason: reading.reason }),
+    damage: () => reading.damage && describeDamage(reading.damage.first, reading.damage.count),
     close: () => {},
   }
 }
 
 /** Sorts lines. It finds the gaps itself, because it has more records than the collector had. */
 class Past {
-  readonly #tracks = new Map<string, Track>()
+  readonly #tracks = new Recent<string, Track>(TRACKS_MAX)
   /** The starts of each node so far. */
-  readonly #lives = new Map<string, Set<number>>()
+  readonly #lives = new Recent<string, Set<number>>(TRACKS_MAX)
   #entries: Entry[] = []
+  #bytes = 0
 
   /** Adds lines. @returns the lines whose place is certain. */
   take(lines: readonly LogLine[]): LogLine[] {
     for (const line of lines) if (line.event === 'record') this.#add(line)
-    if (this.#entries.length < SORTED_COUNT) return []
+    if (this.#entries.length < SORTED_COUNT && this.#bytes < SORTED_BYTES_MAX) return []
     this.#sort()
-    return this.#give(this.#entries.splice(0, SORTED_COUNT / 2))
+    return this.#give(this.#entries.splice(0, Math.ceil(this.#entries.length / 2)))
   }
 
   /** @returns the remaining lines. */
@@ -131,7 +147,7 @@ class Past {
     const { node, record, time } = line
     const { epoch, sequence, level } = record
     if (node.uuid === undefined || epoch === undefined || sequence === undefined) {
-      this.#entries.push({ line, track: undefined, timeMs: time })
+      this.#hold(line, undefined, time)
       return
     }
     const key = `${node.uuid} ${epoch} ${level}`
@@ -139,10 +155,16 @@ class Past {
     if (track === undefined) {
       const rest = { gaps: [], forgotten: Number.NEGATIVE_INFINITY, given: undefined }
       track = { first: sequence, last: sequence - 1, timeMs: time, ...rest }
-      this.#tracks.set(key, track)
     }
+    this.#tracks.set(key, track)
     const timeMs = place(track, sequence, time)
-    if (timeMs !== undefined) this.#entries.push({ line, track, timeMs })
+    if (timeMs !== undefined) this.#hold(line, track, timeMs)
+  }
+
+  #hold(line: RecordLine, track: Track | undefined, timeMs: number): void {
+    const bytes = heapBytesOf(line)
+    this.#entries.push({ line, bytes, track, timeMs })
+    this.#bytes += bytes
   }
 
   /** Lines with the same time keep their order. */
@@ -152,7 +174,8 @@ class Past {
 
   #give(entries: readonly Entry[]): LogLine[] {
     const lines: LogLine[] = []
-    for (const { line, track, timeMs } of entries) {
+    for (const { line, bytes, track, timeMs } of entries) {
+      this.#bytes -= bytes
       const { node, record } = line
       const { epoch, sequence, level } = record
       if (track !== undefined && epoch !== undefined && sequence !== undefined) {
@@ -197,7 +220,7 @@ function place(track: Track, sequence: number, time: number): number | undefined
     track.first = sequence
     return time
   }
-  const index = gaps.findLastIndex(({ from, to }) => from <= sequence && sequence <= to)
+  const index = indexOfGap(gaps, sequence)
   const gap = gaps[index]
   if (gap === undefined) return sequence <= track.forgotten ? time : undefined
   const parts = [
@@ -207,6 +230,18 @@ function place(track: Track, sequence: number, time: number): number | undefined
   gaps.splice(index, 1, ...parts.filter(({ from, to }) => from <= to))
   forget(track)
   return time
+}
+
+/** The gap that contains a number, or -1. Gaps are in order, and a copied file asks for each of its records. */
+function indexOfGap(gaps: Track['gaps'], sequence: number): number {
+  for (let [low, high] = [0, gaps.length - 1]; low <= high; ) {
+    const middle = (low + high) >> 1
+    const { from, to } = gaps[middle] as Track['gaps'][number]
+    if (sequence < from) high = middle - 1
+    else if (sequence > to) low = middle + 1
+    else return middle
+  }
+  return -1
 }
 
 /** Forgets the oldest gap if there are too many. Records that belong into it are then returned even if they are copies. */

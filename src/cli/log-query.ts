@@ -26,12 +26,12 @@ export function query(
   surroundings: Surroundings,
   path: string,
 ): Promise<number> {
-  return perform(settings, surroundings, async ({ say, tell, output, complain, signal }) => {
+  return perform(settings, surroundings, async ({ say, tell, output, complain, warn, signal }) => {
     // On a terminal, the records themselves show the progress.
     const bar = new Bar({ shown: process.stdout.isTTY !== true })
     const words = new LogWords({ dated: true })
     const isWanted = filterOf(settings)
-    for await (const lines of recall(path, { bar, complain, signal })) {
+    for await (const lines of recall(path, { bar, complain, warn, signal })) {
       for (const line of lines) {
         // Other records may name this node as a peer.
         words.nameOf(line.node)
@@ -55,12 +55,12 @@ export function importLogs(
 ): Promise<number> {
   const { sqlite } = settings
   if (sqlite === undefined) throw new UsageError('name the database: --sqlite FILE')
-  return perform(settings, surroundings, async ({ say, tell, complain, signal }) => {
+  return perform(settings, surroundings, async ({ say, tell, complain, warn, signal }) => {
     const database = await LogDatabase.open(sqlite)
     let [records, added] = [0, 0]
     try {
       const bar = new Bar({ shown: true })
-      for await (const lines of recall(path, { bar, complain, signal })) {
+      for await (const lines of recall(path, { bar, complain, warn, signal })) {
         records += lines.filter(({ event }) => event === 'record').length
         added += database.add(lines)
       }

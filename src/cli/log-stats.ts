@@ -1,11 +1,12 @@
 // `lyre log stats`: shows, for each node of saved logs, its records and their rate, gaps, lost peers with the reasons, and round-trip
 // times.
 
-import type { LogFields, LogLine } from '../index.ts'
+import { type LogFields, type LogLine, UsageError } from '../index.ts'
 import { Bar } from './bar.ts'
 import { recall } from './log-history.ts'
 import { filterOf, type LogWishes } from './log-settings.ts'
 import { clockOf, durationOf, idOf } from './log-words.ts'
+import { Recent } from './recent.ts'
 import type { Surroundings } from './surroundings.ts'
 import { tableOf } from './table.ts'
 import { perform } from './visit.ts'
@@ -14,6 +15,10 @@ import { clean, formatTime } from './words.ts'
 type RecordLine = Extract<LogLine, { event: 'record' }>
 
 const NAME_LENGTH_MAX = 40
+/** Stable ids and causes are shorter, unless a node invents them. */
+const KEY_LENGTH_MAX = 64
+/** The figures of more nodes would not fit into a small heap. Each start without --state is a node. */
+const NODES_MAX = 50_000
 /** Limit for the remembered peers of a node. */
 const PEERS_MAX = 4_096
 
@@ -28,12 +33,12 @@ export function stats(
   surroundings: Surroundings,
   path: string,
 ): Promise<number> {
-  return perform(settings, surroundings, async ({ say, tell, complain, signal }) => {
+  return perform(settings, surroundings, async ({ say, tell, complain, warn, signal }) => {
     const bar = new Bar({ shown: true })
     const isWanted = filterOf(settings)
     const nodes = new Map<string, NodeStats>()
-    const stableIds = new Map<string, string>()
-    for await (const lines of recall(path, { bar, complain, signal })) {
+    const stableIds = new Recent<string, string>(NODES_MAX)
+    for await (const lines of recall(path, { bar, complain, warn, signal })) {
       for (const line of lines) {
         const id = idOf(line.node)
         // A record may contain the stable id of its node even if the flags exclude it.
@@ -41,7 +46,11 @@ export function stats(
         if (stableId !== undefined) stableIds.set(id, stableId)
         if (!isWanted(line)) continue
         const known = nodes.get(id) ?? new NodeStats(id)
-        nodes.set(id, known)
+        if (nodes.set(id, known).size > NODES_MAX) {
+          throw new UsageError(
+            `${path} has more than ${NODES_MAX} nodes: choose some with --since, --until or --node`,
+          )
+        }
         known.add(line)
       }
     }
@@ -56,10 +65,7 @@ export function stats(
  * Joins the figures of a node that was started again with the same stable id. If two nodes with that id ran at the same time, they stay
  * separate, because one is a copy of the other.
  */
-function joinLives(
-  nodes: Iterable<NodeStats>,
-  stableIds: ReadonlyMap<string, string>,
-): NodeStats[] {
+function joinLives(nodes: Iterable<NodeStats>, stableIds: Recent<string, string>): NodeStats[] {
   const latest = new Map<string, NodeStats>()
   const joined: NodeStats[] = []
   for (const node of nodes) {
@@ -191,7 +197,7 @@ class NodeStats {
     add(this.events, event)
     if (epoch !== undefined && sequence !== undefined) this.#count(`${epoch} ${level}`, sequence)
     const { cause } = fields
-    if (event === 'exit') add(this.causes, typeof cause === 'string' ? cause : 'unknown')
+    if (event === 'exit') add(this.causes, typeof cause === 'string' ? shortened(cause) : 'unknown')
     this.#measure(fields, event)
     if (peer !== undefined && (event === 'enter' || event === 'exit')) this.#see(peer, event)
   }
@@ -248,7 +254,12 @@ class NodeStats {
 function stableIdOf(line: LogLine): string | undefined {
   if (line.event !== 'record' || line.record.event !== 'start') return undefined
   const { stableId } = line.record.fields ?? {}
-  return typeof stableId === 'string' ? stableId : undefined
+  return typeof stableId === 'string' ? shortened(stableId) : undefined
+}
+
+/** A copy of the beginning of a text, which does not keep the rest in memory. */
+function shortened(text: string): string {
+  return text.length <= KEY_LENGTH_MAX ? text : structuredClone(text.slice(0, KEY_LENGTH_MAX))
 }
 
 function add(counts: Record<string, number>, key: string, count = 1): void {

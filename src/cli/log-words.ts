@@ -1,6 +1,7 @@
 // Describes log records for people: in columns, with a colour for each node, and with missing records and wrong clocks.
 
 import type { LogLine, LogLineNode } from '../index.ts'
+import { Recent } from './recent.ts'
 import { Sheet } from './sheet.ts'
 import { fill } from './table.ts'
 import { clean } from './words.ts'
@@ -12,6 +13,8 @@ const LEVEL_WIDTH = 7
 const EVENT_WIDTH = 7
 const NAME_LENGTH_MAX = 40
 const DETAIL_LENGTH_MAX = 1_000
+/** How many nodes are remembered. */
+const NODES_MAX = 16_384
 /** Red and yellow of the 16 colours. */
 const COLOURS: Readonly<Record<string, number>> = { error: 31, warning: 33 }
 
@@ -19,10 +22,10 @@ const COLOURS: Readonly<Record<string, number>> = { error: 31, warning: 33 }
 export class LogWords {
   readonly #sheet: Sheet
   /** The names of nodes by their id, and the ids by name. */
-  readonly #names = new Map<string, string>()
-  readonly #owners = new Map<string, string>()
+  readonly #names = new Recent<string, string>(NODES_MAX)
+  readonly #owners = new Recent<string, string>(NODES_MAX)
   /** The last notice about the clock of each node. */
-  readonly #offsets = new Map<string, number>()
+  readonly #offsets = new Recent<string, number>(NODES_MAX)
 
   constructor(options: { readonly dated?: boolean } = {}) {
     this.#sheet = new Sheet(options)
@@ -45,7 +48,7 @@ export class LogWords {
         const { count, level, sequence } = line
         const what = count === 1 ? 'one record is' : `${count} records are`
         return this.notice(
-          `${clean(name)}: ${what} missing (${level}, from number ${sequence} on)`,
+          `${clean(name)}: ${what} missing (${clean(level)}, from number ${sequence} on)`,
           time,
         )
       }
@@ -67,7 +70,7 @@ export class LogWords {
       return node.uuid === undefined ? `${id.slice(4, 8)}@${node.address}` : id.slice(0, 6)
     this.#names.set(id, shown)
     const owner = this.#owners.get(shown)
-    if (owner === undefined) this.#owners.set(shown, id)
+    this.#owners.set(shown, owner ?? id)
     return owner === undefined || owner === id ? shown : `${shown}#${id.slice(0, 6)}`
   }
 
@@ -79,10 +82,10 @@ export class LogWords {
     for (const [key, value] of Object.entries(fields ?? {})) {
       parts.push(this.#sheet.dim(clean(`${key}=${plain(value)}`, DETAIL_LENGTH_MAX)))
     }
-    const colour = COLOURS[level]
-    const label = fill(level, LEVEL_WIDTH)
+    const colour = Object.hasOwn(COLOURS, level) ? COLOURS[level] : undefined
+    const label = fill(clean(level), LEVEL_WIDTH)
     const shown = colour === undefined ? label : this.#sheet.paint(colour, label)
-    return `${shown}  ${fill(event, EVENT_WIDTH)}  ${parts.join('  ')}`
+    return `${shown}  ${fill(clean(event), EVENT_WIDTH)}  ${parts.join('  ')}`
   }
 
   #peerOf(peer: string | number): string {

@@ -1,6 +1,7 @@
 // `lyre log`: collects the logs of all nodes that send theirs, and shows and saves them. Records are saved before they are shown.
 
 import type { Collector, LoggingNodeDiagnostics, LogLine } from '../index.ts'
+import { heapBytesOf } from '../pipe/saved-json.ts'
 import type { Verb } from './environment.ts'
 import { Archive, ROTATION } from './log-archive.ts'
 import { LogDatabase } from './log-database.ts'
@@ -49,6 +50,7 @@ interface LogSettings extends NodeSettings, LogWishes {
 const ALONE_MS = 5_000
 /** Lines that wait for a slow reader. More are only counted, but still saved. */
 const WAITING_MAX = 10_000
+const WAITING_BYTES_MAX = 33_554_432
 const NAME_LENGTH_MAX = 40
 
 /** Adds the flags of `lyre log` and of its verbs, and what they do. */
@@ -283,6 +285,7 @@ class Board {
   readonly #isWanted: (line: LogLine) => boolean
   readonly #words = new LogWords()
   #waiting: LogLine[] = []
+  #waitingBytes = 0
   #overrunCount = 0
   #isBusy = false
 
@@ -296,8 +299,10 @@ class Board {
     this.#words.nameOf(line.node)
     if (!this.#isWanted(line)) return
     if (!this.#isBusy) this.#write(line)
-    else if (this.#waiting.length < WAITING_MAX) this.#waiting.push(line)
-    else this.#overrunCount++
+    else if (this.#waiting.length < WAITING_MAX && this.#waitingBytes < WAITING_BYTES_MAX) {
+      this.#waiting.push(line)
+      this.#waitingBytes += heapBytesOf(line)
+    } else this.#overrunCount++
   }
 
   notice(text: string): string {
@@ -319,6 +324,7 @@ class Board {
     const lines = this.#waiting
     const count = this.#overrunCount
     this.#waiting = []
+    this.#waitingBytes = 0
     this.#overrunCount = 0
     for (const line of lines) this.show(line)
     if (count === 0) return

@@ -1,7 +1,7 @@
 // The flags of `lyre sim`, and the runs that they describe.
 
 import { randomInt } from 'node:crypto'
-import { readFileSync } from 'node:fs'
+import { closeSync, openSync, readSync } from 'node:fs'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import {
   FAULT_KINDS,
@@ -14,6 +14,7 @@ import {
   type WorkloadName,
 } from '../../sim/index.ts'
 import { LOG_LEVELS, type LogLevel } from '../index.ts'
+import { parseForeignJson } from '../pipe/saved-json.ts'
 import { decodeText } from './decoding.ts'
 import type { HttpPlace } from './exporter.ts'
 import { integer, ownCommand, parseDuration, parsePlace, withJson } from './settings.ts'
@@ -71,6 +72,8 @@ const JOBS_MAX = 1_024
 const HOUR_MS = 3_600_000
 const MINUTE_MS = 60_000
 const MS_MAX = 1e12
+/** Repro files have some kilobytes. */
+const REPRO_BYTES_MAX = 16_777_216
 
 /** Describes workloads and faults for --help. */
 export const SIM_WORDS = `Workloads:
@@ -189,7 +192,7 @@ export function orderOfSeed(settings: SimSettings, seed: number): Order {
 export function orderOfFile(file: string, settings: SimSettings): Order {
   let json: unknown
   try {
-    json = JSON.parse(decodeText(readFileSync(file), 'it'))
+    json = parseForeignJson(decodeText(bytesOf(file), 'it'), REPRO_BYTES_MAX)
   } catch (error) {
     throw new UsageError(`${file} cannot be read as a repro file: ${(error as Error).message}`)
   }
@@ -203,6 +206,22 @@ export function orderOfFile(file: string, settings: SimSettings): Order {
     return { plan, replay }
   }
   return { plan, replay, recorded: { invariant, digest } }
+}
+
+/** Reads no more than the limit, also of a pipe or a device, whose size is unknown. */
+function bytesOf(path: string): Uint8Array {
+  const bytes = Buffer.alloc(REPRO_BYTES_MAX + 1)
+  const file = openSync(path, 'r')
+  try {
+    for (let length = 0; length < bytes.length; ) {
+      const count = readSync(file, bytes, length, bytes.length - length, null)
+      if (count === 0) return bytes.subarray(0, length)
+      length += count
+    }
+    throw new Error(`it is larger than ${REPRO_BYTES_MAX} bytes`)
+  } finally {
+    closeSync(file)
+  }
 }
 
 function levelOf({ log, logLevel }: SimSettings): LogLevel | undefined {

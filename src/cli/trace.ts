@@ -3,6 +3,7 @@
 
 import { createWriteStream, openSync } from 'node:fs'
 import { UsageError, type WireEvent } from '../index.ts'
+import { heapBytesOf } from '../pipe/saved-json.ts'
 import {
   type Captured,
   CONTENT_BYTES,
@@ -11,9 +12,11 @@ import {
   captureLine,
   readCapture,
 } from './capture.ts'
-import { type Choice, Diagram, type Fate, Participants } from './diagram.ts'
+import { type Choice, Diagram, Participants } from './diagram.ts'
 import type { Verb } from './environment.ts'
+import { Fates } from './fates.ts'
 import { Output } from './output.ts'
+import { type Damage, describeDamage } from './saved-lines.ts'
 import {
   integer,
   type NodeSettings,
@@ -46,6 +49,7 @@ interface ShowSettings extends Choice {
 
 /** Events that wait for a slow reader. More are only counted, because a node must not wait for a terminal. */
 const WAITING_MAX = 10_000
+const WAITING_BYTES_MAX = 33_554_432
 
 /** Adds the flags of `lyre trace` and of `lyre trace show`, and what they do. */
 export function declare(verb: Verb): void {
@@ -85,12 +89,18 @@ Examples:
 async function trace(settings: TraceSettings, surroundings: Surroundings): Promise<number> {
   checkChoice(settings)
   const done = new AbortController()
-  const events: WireEvent[] = []
+  const { content = CONTENT_BYTES, count: countMax = Number.POSITIVE_INFINITY } = settings
+  const events: Captured[] = []
+  let waitingBytes = 0
   let leftOut = 0
   let wake = () => {}
   const wire = (event: WireEvent) => {
-    if (events.length < WAITING_MAX) events.push(event)
-    else leftOut++
+    if (events.length < WAITING_MAX && waitingBytes < WAITING_BYTES_MAX) {
+      // The event itself holds all of its message.
+      const line = captured(event, content)
+      events.push(line)
+      waitingBytes += heapBytesOf(line)
+    } else leftOut++
     wake()
   }
   const file = settings.save === undefined ? undefined : openCapture(settings.save)
@@ -98,7 +108,6 @@ async function trace(settings: TraceSettings, surroundings: Surroundings): Promi
   const { errors } = surroundings
   return visit({ ...settings, options: { wire } }, { ...surroundings, signal }, async (visited) => {
     const { lyre, output, say } = visited
-    const { content = CONTENT_BYTES, count: countMax = Number.POSITIVE_INFINITY } = settings
     const saved = file && new Output(file, () => done.abort(1), errors)
     saved?.write(captureHead(content))
     const cast = new Participants()
@@ -106,8 +115,8 @@ async function trace(settings: TraceSettings, surroundings: Surroundings): Promi
     const diagram = new Diagram(cast)
     let count = 0
     const show = async () => {
-      for (let event = events.shift(); event && count < countMax; event = events.shift()) {
-        const line = captured(event, content)
+      for (let line = events.shift(); line && count < countMax; line = events.shift()) {
+        waitingBytes -= heapBytesOf(line)
         cast.learn(line)
         if (!cast.isChosen(line, settings)) continue
         if (line.type === 'message') count++
@@ -154,12 +163,23 @@ async function showTrace(
   checkChoice(settings)
   const output = new Output(stdout, () => {}, errors)
   const cast = new Participants()
-  const fates = await fatesOf(file, cast)
+  const fates = new Fates()
+  let first: Damage | undefined
+  let damagedCount = 0
+  const damaged = (damage: Damage) => {
+    first ??= damage
+    damagedCount++
+  }
+  let index = 0
+  for await (const line of readCapture(file, damaged)) {
+    if (signal.aborted) return Number(signal.reason)
+    cast.learn(line)
+    fates.learn(line, index++)
+  }
   const diagram = new Diagram(cast)
-  let index = -1
+  index = 0
   for await (const line of readCapture(file)) {
-    index++
-    const fate = fates.get(index)
+    const fate = fates.of(line, index++)
     if (signal.aborted || output.broken) break
     if (fate === 'told' || !cast.isChosen(line, settings)) continue
     if (settings.json) output.write(captureLine(line))
@@ -167,67 +187,8 @@ async function showTrace(
     await output.ready()
   }
   if (signal.aborted) return Number(signal.reason)
+  if (first !== undefined) errors.write(`lyre: ${describeDamage(first, damagedCount)}\n`)
   return output.broken ? 1 : 0
-}
-
-type Sent = { readonly index: number; readonly line: Extract<Captured, { type: 'message' }> }
-
-/**
- * Finds out what happened to each message, by the number of its line. A capture of several nodes contains a message at both ends,
- * which becomes one arrow. `told`: the line is shown as part of another one.
- */
-async function fatesOf(file: string, cast: Participants): Promise<Map<number, Fate | 'told'>> {
-  const fates = new Map<number, Fate | 'told'>()
-  const nodes = new Set<string>()
-  const unread = new Map<string, Sent[]>()
-  const underway = new Map<string, Sent[]>()
-  let index = -1
-  for await (const line of readCapture(file)) {
-    index++
-    cast.learn(line)
-    nodes.add(line.node)
-    const mailbox = `${line.node} ${line.connection}`
-    if (line.type === 'message' && line.direction === 'out') {
-      fates.set(index, { confirmed: false })
-      listIn(unread, mailbox).push({ index, line })
-      listIn(underway, `${line.node} ${line.peer}`).push({ index, line })
-    } else if (line.type === 'message') {
-      const sent = take(listIn(underway, `${line.peer} ${line.node}`), line)
-      if (sent === undefined) continue
-      fates.set(index, 'told')
-      fates.set(sent.index, { ...fateAt(fates, sent.index), tookMs: line.time - sent.line.time })
-    } else if (line.type === 'confirmed') {
-      const waiting = listIn(unread, mailbox)
-      const last = waiting.findLastIndex((sent) => sent.line.sequence === line.sequence)
-      for (const sent of waiting.splice(0, last + 1)) {
-        fates.set(sent.index, { ...fateAt(fates, sent.index), confirmed: true })
-      }
-      fates.set(index, 'told')
-    }
-  }
-  for (const sent of [...underway.values()].flat()) {
-    if (sent.line.peer === null || !nodes.has(sent.line.peer)) continue
-    fates.set(sent.index, { ...fateAt(fates, sent.index), tookMs: null })
-  }
-  return fates
-}
-
-function fateAt(fates: ReadonlyMap<number, Fate | 'told'>, index: number): Fate {
-  return fates.get(index) as Fate
-}
-
-function listIn(lists: Map<string, Sent[]>, key: string): Sent[] {
-  const list = lists.get(key) ?? []
-  lists.set(key, list)
-  return list
-}
-
-/** Takes the sent message that has arrived. Earlier ones that are still open were lost. */
-function take(sent: Sent[], { command, sequence }: Sent['line']): Sent | undefined {
-  const at = sent.findIndex(({ line }) => line.command === command && line.sequence === sequence)
-  if (at < 0) return undefined
-  const [found] = sent.splice(at, 1)
-  return found
 }
 
 /** Creates a new file. An existing capture is never overwritten. */

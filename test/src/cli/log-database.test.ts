@@ -1,7 +1,7 @@
 /** Databases of logs, with each version of Node.js that has SQLite. */
 
 import { spawnSync } from 'node:child_process'
-import { chmodSync, readFileSync, writeFileSync } from 'node:fs'
+import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
@@ -125,23 +125,41 @@ for (const node of commands) {
     },
   )
 
-  t.test(`with Node.js ${version.trim()}, a database in a read-only folder is read`, async (t) => {
+  for (const beside of [[], ['-wal'], ['-wal', '-shm']]) {
+    const files = ['logs.db', ...beside].join(' and ')
+    t.test(`with Node.js ${version.trim()}, ${files} in a read-only folder is read`, async (t) => {
+      const { folder, file } = saved(t, LINES)
+      t.equal(log(node, 'import', folder, '--sqlite', file).code, 0)
+      // A writer that is killed leaves its last change beside the database.
+      const end = beside.length === 0 ? 'database.close()' : "process.kill(process.pid, 'SIGKILL')"
+      const script = `const database = new (require('node:sqlite').DatabaseSync)(${JSON.stringify(file)})
+      database.exec("UPDATE records SET text = 'changed'"); ${end}`
+      spawnSync(node, ['-e', script], { env })
+      if (!beside.includes('-shm')) rmSync(`${file}-shm`, { force: true })
+      chmodSync(file, 0o444)
+      chmodSync(folder, 0o555)
+      // Root could write to the folder, so another user runs the command.
+      const other = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {}
+      // Unsets NODE_OPTIONS, because the hooks of tap write files, too.
+      const words = ['-u', 'NODE_OPTIONS', node, MAIN, 'log', 'query', file, '--json']
+      const { status, stdout, stderr } = spawnSync('env', words, {
+        env,
+        encoding: 'utf8',
+        ...other,
+      })
+      chmodSync(folder, 0o755)
+      t.match({ status, stderr }, { status: 0, stderr: '' })
+      t.equal(stdout.match(/"text":"changed"/g)?.length, 4)
+    })
+  }
+
+  t.test(`with Node.js ${version.trim()}, rows that are no records are counted`, async (t) => {
     const { folder, file } = saved(t, LINES)
     t.equal(log(node, 'import', folder, '--sqlite', file).code, 0)
-    chmodSync(file, 0o444)
-    chmodSync(folder, 0o555)
-    // Root could write to the folder, so another user runs the command.
-    const other = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {}
-    // Unsets NODE_OPTIONS, because the hooks of tap write files, too.
-    const words = ['-u', 'NODE_OPTIONS', node, MAIN, 'log', 'query', file, '--json']
-    const { status, stdout, stderr } = spawnSync('env', words, {
-      env,
-      encoding: 'utf8',
-      ...other,
-    })
-    chmodSync(folder, 0o755)
-    t.match({ status, stderr }, { status: 0, stderr: '' })
-    t.equal(stdout.trimEnd().split('\n').length, 5)
+    const script = `new (require('node:sqlite').DatabaseSync)(${JSON.stringify(file)}).exec(
+      "UPDATE records SET fields = '{' WHERE id = 2; UPDATE records SET text = hex(zeroblob(1000000)) WHERE id = 3")`
+    t.equal(spawnSync(node, ['-e', script], { env }).status, 0)
+    t.match(log(node, 'query', file), { code: 0, text: "it's ä", errors: /not log records: 2\n$/ })
   })
 
   t.test(`with Node.js ${version.trim()}, a file that is no database is refused`, async (t) => {

@@ -331,6 +331,20 @@ t.test('round trips are weighted by their number', async (t) => {
   t.match(words.text, 'longest delay of its event loop: 1.5 s')
 })
 
+t.test('a damaged last line is named on standard error, and JSON stays as it is', async (t) => {
+  const file = join(logFolder(t), 'it.ndjson')
+  const line = JSON.stringify(recordLine(1))
+  writeFileSync(file, `${line}\n${line.slice(0, 50)}`)
+  const errors = `lyre: the last line of ${file} (2) is damaged or incomplete, and is skipped\n`
+  t.same(await lyre(['log', 'show', file, '--json']), {
+    code: 0,
+    lines: [line],
+    text: line,
+    errors,
+  })
+  t.match(await lyre(['log', 'stats', file]), { code: 0, errors })
+})
+
 t.test('wrong usage causes an error with advice', async (t) => {
   const folder = past(t)
   for (const [args, code, message] of [

@@ -81,12 +81,15 @@ t.test('--peer and --group select messages', async (t) => {
   t.equal(await count('--group', 'OPS'), 0)
 })
 
-t.test('an incomplete last line of a capture is ignored', async (t) => {
-  const lines = [...capture(), '{"time":1000000,"node":"aaa']
-  t.equal((await show(t, lines)).code, 0)
-  const { code, errors } = await show(t, [HEAD, 'nonsense', ...capture().slice(1)])
-  t.equal(code, 2)
-  t.match(errors, /line 2 of .* does not belong to a capture/)
+t.test('damaged lines of a capture are skipped with a notice', async (t) => {
+  const whole = await show(t, capture())
+  const deep = `{"deep":${'['.repeat(50_000)}${']'.repeat(50_000)},${capture()[1].slice(1)}`
+  for (const [lines, errors] of [
+    [[...capture(), '{"time":1000000,"node":"aaa'], /the last line of .* \(11\) is damaged/],
+    [[HEAD, 'nonsense', deep, ...capture().slice(1)], /line 2 of .*; 2 lines are damaged in all/],
+  ] as const) {
+    t.match(await show(t, lines), { code: 0, lines: whole.lines, errors })
+  }
 })
 
 t.test('a file that is no capture, or of another version, is refused', async (t) => {
