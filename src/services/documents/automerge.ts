@@ -64,8 +64,11 @@ export class LyreNetworkAdapter
   #becomeReady: () => void = () => {}
   readonly #ready = new Promise<void>((resolve) => {
     this.#becomeReady = () => {
+      if (this.#isReady) return
       this.#isReady = true
       resolve()
+      // A Repo of version 1 waits for this event instead of whenReady().
+      EventEmitter.prototype.emit.call(this, 'ready', { network: this })
     }
   })
   #stopWaiting: () => void = () => {}

@@ -220,6 +220,18 @@ t.test('find() fails after some seconds if all repos lack the document', async (
   t.ok(lyre.clock.now() - beganAt >= 3_000)
 })
 
+t.test('the adapter emits ready once, for a Repo of version 1', async (t) => {
+  const simulation = new Simulation({ seed: 10 })
+  const [ada] = createAuthors(t, simulation, 'ada')
+  const [adapter] = ada.repo.networkSubsystem.adapters
+  const told = []
+  adapter.on('ready', ({ network }) => told.push(network === adapter))
+  await simulation.run(4_000)
+  t.same(told, [true])
+  adapter.disconnect()
+  t.same(told, [true])
+})
+
 t.test('stop() sends a change that the repo still held back', async (t) => {
   const simulation = new Simulation({ seed: 9 })
   const [ada, bob] = createAuthors(t, simulation, 'ada', 'bob')
