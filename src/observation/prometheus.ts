@@ -18,6 +18,7 @@ export interface PrometheusRegistry {
   // A method with `never`, so that the type `Registry` fits although its metrics are of a class of its own.
   registerMetric(metric: never): void
   removeSingleMetric(name: string): void
+  getSingleMetric?(name: string): unknown
 }
 
 /** One node in a registry. */
@@ -72,11 +73,36 @@ class Collector {
   reset(): void {}
 }
 
-/** The nodes in each registry. */
-const registered = new WeakMap<PrometheusRegistry, Map<Lyre, Registered>>()
+/** What Lyre has added to one registry. */
+interface Registration {
+  readonly nodes: Map<Lyre, Registered>
+  readonly collectors: ReadonlyMap<MetricName, Collector>
+}
+
+const registrations = new WeakMap<PrometheusRegistry, Registration>()
+
+/** Undefined if the registry has none of our metrics. The application may have called its clear(), which tells nobody. */
+function registrationOf(registry: PrometheusRegistry): Registration | undefined {
+  const registration = registrations.get(registry)
+  if (registration === undefined || registry.getSingleMetric === undefined) return registration
+  const isThere = [...registration.collectors].some(
+    ([name, collector]) => registry.getSingleMetric?.(name) === collector,
+  )
+  return isThere ? registration : undefined
+}
+
+function register(registry: PrometheusRegistry): Registration {
+  const nodes = new Map<Lyre, Registered>()
+  const names = Object.keys(METRICS) as MetricName[]
+  const collectors = new Map(names.map((name) => [name, new Collector(name, nodes)]))
+  for (const collector of collectors.values()) registry.registerMetric(collector as never)
+  const registration = { nodes, collectors }
+  registrations.set(registry, registration)
+  return registration
+}
 
 /**
- * Adds the metrics of a node to a registry of `prom-client`: `registerMetrics(lyre, register)`.
+ * Adds the metrics of a node to a registry of `prom-client`: `registerMetrics(lyre, register)`. After `register.clear()`, call it again.
  * @param options `labels` are added to each sample of this node. Several nodes in one registry need different labels.
  * @returns a function that removes the metrics again.
  * @throws UsageError if the registry already has this node, or another node with the same labels.
@@ -86,7 +112,8 @@ export function registerMetrics(
   registry: PrometheusRegistry,
   { labels = {} }: { readonly labels?: MetricLabels } = {},
 ): () => void {
-  const nodes = registered.get(registry) ?? new Map<Lyre, Registered>()
+  const registration = registrationOf(registry) ?? register(registry)
+  const { nodes, collectors } = registration
   if (nodes.has(lyre)) throw new UsageError('this registry already has the metrics of this node')
   const told = ({ labels }: Pick<Registered, 'labels'>) =>
     JSON.stringify(Object.entries(labels).sort())
@@ -95,14 +122,14 @@ export function registerMetrics(
       'another node in this registry has the same labels: pass different `labels` for each node',
     )
   }
-  const names = Object.keys(METRICS) as MetricName[]
-  if (nodes.size === 0) {
-    for (const name of names) registry.registerMetric(new Collector(name, nodes) as never)
-  }
-  registered.set(registry, nodes.set(lyre, new Registered(lyre, labels)))
+  const node = new Registered(lyre, labels)
+  nodes.set(lyre, node)
   return () => {
-    if (!nodes.delete(lyre) || nodes.size > 0) return
-    for (const name of names) registry.removeSingleMetric(name)
+    if (nodes.get(lyre) !== node) return
+    nodes.delete(lyre)
+    if (nodes.size > 0 || registrationOf(registry) !== registration) return
+    registrations.delete(registry)
+    for (const name of collectors.keys()) registry.removeSingleMetric(name)
   }
 }
 

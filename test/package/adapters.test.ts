@@ -1,9 +1,17 @@
 /** The adapters for other packages: they use the copy that the program has, and say which package is missing. */
 
-import { symlinkSync } from 'node:fs'
+import { readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { createProject, ROOT, runProgram, TIMEOUT_MS, write } from './project.ts'
+import {
+  createProject,
+  pack,
+  ROOT,
+  runProgram,
+  TIMEOUT_MS,
+  temporaryFolder,
+  write,
+} from './project.ts'
 
 const IMPORTS = `import { Repo } from '@automerge/automerge-repo'
 import { LyreNetworkAdapter } from 'lyre/automerge'
@@ -41,6 +49,22 @@ t.test('the adapters use the packages of the program', async (t) => {
   for (const file of Object.keys(FILES)) {
     t.same(await run(file), { code: 0, stdout: 'true true 0\n', stderr: '' }, file)
   }
+})
+
+t.test('Lyre installs beside any version of its optional packages', async (t) => {
+  const { peerDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+  const folder = temporaryFolder(t)
+  const dependencies = {}
+  for (const [index, name] of Object.keys(peerDependencies).entries()) {
+    const version = index % 2 === 0 ? '0.0.1' : '99.0.0-beta.1'
+    write(folder, { [`other/${index}/package.json`]: JSON.stringify({ name, version }) })
+    dependencies[name] = `file:other/${index}`
+  }
+  write(folder, { 'package.json': JSON.stringify({ private: true, dependencies }) })
+  const quiet = ['--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline']
+  const { code, stderr } = await runProgram(folder, 'npm', ['install', ...quiet, await pack(t)])
+  t.equal(code, 0, stderr)
+  t.notMatch(stderr, /ERESOLVE/)
 })
 
 t.test('the adapters have types', async (t) => {

@@ -121,3 +121,18 @@ t.test('nodes share a registry by their labels, and can be removed', async (t) =
   registry.resetMetrics()
   t.match(await registry.metrics(), /^lyre_enters_total 1$/m, 'what a node counts goes on')
 })
+
+t.test('nodes can be added again after the registry was cleared', async (t) => {
+  const { ada, bob } = await talk(t)
+  const registry = new Registry()
+  const nodesIn = async () => [...new Set((await registry.metrics()).match(/node="\w+"/g))]
+  const removeOld = registerMetrics(ada, registry, { labels: { node: 'one' } })
+  registry.clear()
+  registerMetrics(bob, registry, { labels: { node: 'one' } })
+  registerMetrics(ada, registry, { labels: { node: 'two' } })
+  removeOld()
+  t.same(await nodesIn(), ['node="one"', 'node="two"'])
+  registry.clear()
+  registerMetrics(ada, registry, { labels: { node: 'three' } })
+  t.same(await nodesIn(), ['node="three"'])
+})
