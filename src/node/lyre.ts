@@ -98,7 +98,7 @@ export class Lyre extends ValueNode {
     this.#name = name
     this.#harmony = harmony
     const waiters = this.#waiters
-    const membership = new Membership(host, settings.networkKey)
+    const membership = new Membership(host, settings.networkKey, identity)
     const node = { host, settings, uuid, name, identity, membership, harmony }
     this.#pump = new Pump(node, { hooks, waiters, emit: (event) => this.#emit(event) })
   }

@@ -45,6 +45,7 @@ export class NodeParts {
     })
     this.log = createLog(node, { sooner: handlers.sooner, meter: this.meter })
     this.wire = wire && new WireReporter(host.clock, { uuid, harmony }, guarded(host, wire))
+    identity?.reportTo(handlers.warn)
     const list = [
       // First, because the others use it.
       membership,
