@@ -5,6 +5,7 @@ export type Severity = 'problem' | 'warning' | 'note' | 'ok'
 
 /** The codes of all findings. docs/guide/troubleshooting.md explains each. */
 export type FindingCode =
+  | 'no-interface'
   | 'interface-used'
   | 'interface-skipped'
   | 'interfaces-unlisted'

@@ -31,6 +31,14 @@ const WORSE = {
   },
 } as const
 
+const NO_INTERFACE: Finding = {
+  code: 'no-interface',
+  severity: 'problem',
+  seen: 'this machine has no usable interface',
+  why: 'without an address, the node cannot find peers',
+  remedy: 'run ip address: the network may be down, or the machine got no address',
+}
+
 /** One finding for each interface that is used, and one for each reason why others are not. */
 export function ofInterfaces(evidence: Evidence): Finding[] {
   const { interface: choice } = evidence
@@ -45,7 +53,7 @@ export function ofInterfaces(evidence: Evidence): Finding[] {
   const names = choice.chosen.map(({ name }) => name)
   const unlisted = choice.unlisted === undefined ? [] : [ofUnlisted(choice, choice.unlisted)]
   return [
-    ...used,
+    ...(used.length === 0 ? [NO_INTERFACE] : used),
     ...unlisted,
     ...[...skipped].map(([reason, all]) => ofSkipped(reason, { all, names })),
   ]
