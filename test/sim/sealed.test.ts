@@ -144,7 +144,11 @@ t.test('a node outside of our network is a warning with its reason', async (t) =
 t.test('a wrong key is a UsageError that does not show it', async (t) => {
   const simulation = new Simulation({ seed: 5 })
   const secret = /secret-key = "(.+)"/.exec(KEY.format())?.[1] ?? ''
-  const texts = [`curve\n  secret-key = "${secret}"`, KEY.format().replaceAll('\n', '\\n'), secret]
+  const texts = [
+    `curve\n  secret-key = "${secret}"`,
+    KEY.format().replace('public-key', 'key'),
+    secret,
+  ]
   for (const networkKey of ['', '/nowhere/network.key', ...texts, 7]) {
     t.throws(() => simulation.createLyre({ networkKey } as LyreOptions), { name: 'UsageError' })
     try {
