@@ -195,7 +195,7 @@ export interface WriteOptions {
   readonly isSecret?: boolean
 }
 
-/** A folder of small text files. If the folder cannot be used, all methods throw a UsageError whose `cause` says why. */
+/** A folder of small text files. If the folder cannot be used, all methods throw a UsageError whose `cause` has the `code` of the system. */
 export interface Folder {
   /**
    * @returns undefined if the file is absent, and an empty text if it is larger than 1 MiB. A link that leads nowhere is an error.

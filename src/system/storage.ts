@@ -112,11 +112,13 @@ class SystemFolder implements Folder {
 function attempt<Result>(what: string, act: () => Result): Result {
   try {
     return act()
-  } catch (cause) {
-    if (cause instanceof UsageError) throw cause
+  } catch (error) {
+    if (error instanceof UsageError) throw error
     // The system adds its call and a path, which may be that of a draft, or part of a secret.
-    const { message, syscall } = cause as NodeJS.ErrnoException
-    throw new UsageError(`${what}: ${message.split(`, ${syscall}`)[0]}`, { cause })
+    const { message, syscall, code } = error as NodeJS.ErrnoException
+    const [reason] = message.split(`, ${syscall}`)
+    const cause = Object.assign(new Error(reason), { code })
+    throw new UsageError(`${what}: ${reason}`, { cause })
   }
 }
 
