@@ -4,7 +4,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createLyre, type Lyre } from 'lyre'
-import { CallError, serve, service, use } from 'lyre/services'
+import { CallError, callContext, defineService, serve, use } from 'lyre/services'
 
 interface Job {
   readonly id: number
@@ -15,7 +15,7 @@ interface Queue {
   take(): Job
   finish(id: number, result: string): void
 }
-const queue = service<Queue>('queue')
+const queue = defineService<Queue>('queue')
 
 const TEXTS = ['one', 'two', 'three', 'four', 'five', 'six']
 const WORK_MS = 500
@@ -43,16 +43,16 @@ function runQueue(lyre: Lyre): void {
   }
 
   serve(lyre, queue, {
-    take: ({ peer }) =>
+    take: () =>
       new Promise((give) => {
-        idle.set(peer.uuid, give)
+        idle.set(callContext().peer.uuid, give)
         deal()
       }),
-    finish(id, result, { peer }) {
+    finish(id, result) {
       const job = [...taken.keys()].find((job) => job.id === id)
       if (job === undefined) return
       taken.delete(job)
-      show(`${peer.name} has finished job ${id}: ${result}`)
+      show(`${callContext().peer.name} has finished job ${id}: ${result}`)
       if (taken.size + waiting.length > 0) return
       show('all jobs are finished')
       void lyre.stop()

@@ -12,6 +12,7 @@ export {
   type CallFailure,
   type CallReceiver,
   type CallRequest,
+  type Catalog,
   OutgoingCall,
 } from './calls/caller.ts'
 export { type Choice, type ServerRecord, Servers } from './calls/servers.ts'
@@ -55,10 +56,13 @@ export {
   CALLS_CHANNEL,
   type CalleeMessage,
   type CallerMessage,
+  type CallHead,
   type CallMessage,
+  type CatalogEntry,
   CREDIT_VALUES,
   decodeCallMessage,
   encodeCallMessage,
+  measureCallMessage,
   NAME_BYTES_MAX,
   SERVICES_MAX,
 } from './codecs/calls.ts'

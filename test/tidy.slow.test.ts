@@ -119,6 +119,7 @@ t.test('every form of import is seen', async (t) => {
 t.test('banned globals are found, with their replacement', async (t) => {
   for (const [line, instead] of [
     ['const at = Date.now()', 'clock.now()'],
+    ['const at = new Date()', 'clock.now()'],
     ['const at = performance.now()', 'clock.now()'],
     ['const n = Math.random()', 'host.random'],
     ['const id = crypto.randomUUID()', 'host.random'],
@@ -149,6 +150,7 @@ t.test('code that only resembles a banned global passes', async (t) => {
   for (const line of [
     'host.process.start()',
     'const options = { crypto: 1, Date: 2 }',
+    'const at = new Date(ms)',
     'function f(process: number) { return process }',
     "// Date.now() and 'Math.random()'",
     'const text = "process.exit(1)"',

@@ -3,18 +3,26 @@
 
 import type { Uuid } from '../codecs/bytes.ts'
 import {
+  bytesOf,
   type CalleeMessage,
   type CallerMessage,
+  type CallHead,
+  CREDIT_BYTES,
   CREDIT_VALUES,
   encodeCallMessage,
   OPEN_CALLS_MAX,
+  SMALL_CALL_BYTES,
 } from '../codecs/calls.ts'
 import type { Frames } from '../codecs/zre.ts'
 import { Queue } from '../structures/queue.ts'
-import { RememberedCalls } from './remembered-calls.ts'
+import { REMEMBERED_MS, RememberedCalls } from './remembered-calls.ts'
 
-/** Calls of one caller that have not ended. Cancelled ones count until their handlers have returned. */
+/** Calls of one caller that have not ended. Cancelled ones count until their handlers have returned, or for ABANDONED_MS. */
 const CALLS_MAX = 4 * OPEN_CALLS_MAX
+/** Calls of all callers together. */
+const CALLS_TOTAL_MAX = 65_536
+/** A handler may never return. Its cancelled call is forgotten after this time. */
+const ABANDONED_MS = 10_000
 
 /** A call that another node made. */
 export class IncomingCall {
@@ -24,6 +32,9 @@ export class IncomingCall {
   readonly method: string
   readonly args: readonly unknown[]
   readonly isIdempotent: boolean
+  /** Whether its caller reads exact results. */
+  readonly isExact: boolean
+  readonly memoryBytes: number
   isRunning = false
   /** Nobody waits for the answer any more. */
   isAborted = false
@@ -32,14 +43,24 @@ export class IncomingCall {
   credit = CREDIT_VALUES
   /** Whether it is the one call of a method that takes one at a time. */
   hasTurn = false
+  /** Of an exact stream: the sizes of the values that the caller has not taken, oldest first. */
+  untaken: Queue<number> | undefined
+  untakenBytes = 0
 
-  constructor(uuid: Uuid, message: CallerMessage & { readonly type: 'call' }) {
+  constructor(uuid: Uuid, message: CallerMessage & { readonly type: 'call' }, memoryBytes = 0) {
     this.uuid = uuid
     this.id = message.id
     this.service = message.service
     this.method = message.method
     this.args = message.value
     this.isIdempotent = message.isIdempotent
+    this.isExact = message.isExact === true
+    this.memoryBytes = memoryBytes
+  }
+
+  /** Whether the next value of its stream may be sent. */
+  get hasCredit(): boolean {
+    return this.credit > 0 && this.untakenBytes < CREDIT_BYTES
   }
 }
 
@@ -60,6 +81,7 @@ export interface CalleeHandlers {
 
 interface CallerRecord {
   readonly calls: Map<number, IncomingCall>
+  memoryBytes: number
   remembered: RememberedCalls | undefined
 }
 
@@ -72,11 +94,28 @@ export class Callee {
   readonly #arrived = new Queue<IncomingCall>()
   /** Methods that run a call and take only one at a time, and the calls that wait for it. */
   readonly #turns = new Map<string, Set<IncomingCall>>()
+  /** Calls that run although no caller waits for them, and when to forget them. Undefined: the next handleTimeout() decides. */
+  readonly #orphans = new Map<IncomingCall, number | undefined>()
+  #orphansDueAt = Number.POSITIVE_INFINITY
+  readonly #memoryBytesMax: number
+  #memoryBytes = 0
   #running = 0
   #dueAt = Number.POSITIVE_INFINITY
 
-  constructor(handlers: CalleeHandlers) {
+  /** @param memoryBytesMax for all calls that have not ended. One caller gets half of it. */
+  constructor(handlers: CalleeHandlers, memoryBytesMax = Number.POSITIVE_INFINITY) {
     this.#handlers = handlers
+    this.#memoryBytesMax = memoryBytesMax
+  }
+
+  /** About how much memory the calls take that have not ended. */
+  get memoryBytes(): number {
+    return this.#memoryBytes
+  }
+
+  /** The room of a caller, for the catalog. It is less than the limit, because cancelled calls take memory a little longer. */
+  get roomBytes(): number {
+    return Math.floor(Math.min(0.45 * this.#memoryBytesMax, Number.MAX_SAFE_INTEGER))
   }
 
   /** How many calls have arrived and not ended. */
@@ -99,9 +138,25 @@ export class Callee {
     this.#services.delete(service)
   }
 
-  handleMessage(uuid: Uuid, message: CallerMessage): void {
+  /** Whether there is memory for a call that is not yet parsed. If not, the call is refused. */
+  admit(uuid: Uuid, { id, memoryBytes }: CallHead): boolean {
+    const caller = this.#callers.get(uuid)
+    const max = this.#memoryBytesMax
+    const hasRoom = this.#memoryBytes < max && (caller?.memoryBytes ?? 0) < max / 2
+    const isKnown = caller?.calls.has(id) || caller?.remembered?.find(id) !== undefined
+    if (hasRoom || isKnown || memoryBytes <= SMALL_CALL_BYTES) return true
+    const [running, text] = [this.#running, 'has no memory for more calls']
+    this.#handlers.send(
+      uuid,
+      encodeCallMessage({ type: 'refusal', id, running, code: 'busy', text }),
+    )
+    return false
+  }
+
+  /** @param memoryBytes of a call, as measureCallMessage() finds it. */
+  handleMessage(uuid: Uuid, message: CallerMessage, memoryBytes = 0): void {
     if (message.type === 'call') {
-      this.#handleCall(uuid, message)
+      this.#handleCall(new IncomingCall(uuid, message, memoryBytes))
       return
     }
     const call = this.#callers.get(uuid)?.calls.get(message.id)
@@ -109,6 +164,9 @@ export class Callee {
     if (message.type === 'cancel') this.#abort(call)
     else {
       call.credit = Math.min(call.credit + message.count, CREDIT_VALUES)
+      for (let left = Math.min(message.count, CREDIT_VALUES); left > 0; left--) {
+        call.untakenBytes -= call.untaken?.shift() ?? 0
+      }
       this.#handlers.resume(call)
     }
   }
@@ -117,7 +175,9 @@ export class Callee {
   handleExit(uuid: Uuid): void {
     for (const call of this.#callers.get(uuid)?.calls.values() ?? []) {
       const isLasting = call.isIdempotent && call.isRunning && !call.isStream
-      if (!isLasting && !call.isAborted) this.#abort(call)
+      if (call.isAborted) continue
+      if (isLasting) this.#orphan(call)
+      else this.#abort(call)
     }
   }
 
@@ -142,23 +202,30 @@ export class Callee {
   /** Answers that a call returns a stream. */
   openStream(call: IncomingCall): void {
     call.isStream = true
+    if (call.isExact) call.untaken = new Queue()
     this.#send(call, encodeCallMessage({ type: 'stream', id: call.id }))
   }
 
-  /** Sends a value of a stream. Only while `call.credit` is above 0. @throws TypeError if it is no JSON data. */
+  /** Sends a value of a stream. Only while `call.hasCredit`. @throws TypeError if it cannot travel, and what send() throws. */
   sendValue(call: IncomingCall, value: unknown): void {
-    const content = encodeCallMessage({ type: 'value', id: call.id, value })
-    call.credit--
+    const content = encodeCallMessage({ type: 'value', id: call.id, value, isExact: call.isExact })
     this.#send(call, content)
+    call.credit--
+    if (call.untaken === undefined) return
+    const bytes = bytesOf(content)
+    call.untaken.push(bytes)
+    call.untakenBytes += bytes
   }
 
   /**
    * A call has ended. Then ask for the next one.
-   * @throws TypeError if the result is no JSON data, and what send() throws; the call has not ended then.
+   * @throws TypeError if the result cannot travel, and what send() throws; the call has not ended then.
    */
   finish(call: IncomingCall, outcome: Outcome, now: number): void {
     const { uuid, id } = call
-    const answer = encodeCallMessage(messageOf(outcome, id, this.#running - 1))
+    // It was forgotten.
+    if (this.#callers.get(uuid)?.calls.get(id) !== call) return
+    const answer = encodeCallMessage(messageOf(outcome, call, this.#running - 1))
     this.#send(call, answer)
     // An aborted stream of a caller that exited may be asked for again, and must not run again.
     if (call.isIdempotent && (!call.isAborted || call.isStream)) {
@@ -169,11 +236,12 @@ export class Callee {
 
   /** When handleTimeout() is due. */
   pollTimeout(): number {
-    return this.#dueAt
+    return this.#orphans.size === 0 ? this.#dueAt : Math.min(this.#dueAt, this.#orphansDueAt)
   }
 
-  /** Forgets calls that ended long ago. */
+  /** Forgets calls that ended long ago, and calls without a caller whose handlers do not return. */
   handleTimeout(now: number): void {
+    if (now >= this.#orphansDueAt) this.#forgetOrphans(now)
     if (now < this.#dueAt) return
     this.#dueAt = Number.POSITIVE_INFINITY
     for (const [uuid, caller] of this.#callers) {
@@ -187,17 +255,35 @@ export class Callee {
     }
   }
 
-  #handleCall(uuid: Uuid, message: CallerMessage & { readonly type: 'call' }): void {
+  #forgetOrphans(now: number): void {
+    this.#orphansDueAt = now + ABANDONED_MS
+    for (const [call, known] of this.#orphans) {
+      const forgetAt = known ?? now + (call.isAborted ? ABANDONED_MS : REMEMBERED_MS)
+      if (forgetAt <= now) this.#remove(call)
+      else this.#orphans.set(call, forgetAt)
+    }
+  }
+
+  /** The turn of a method ends only with its handler, so a call that has it is never forgotten. */
+  #orphan(call: IncomingCall): void {
+    if (call.hasTurn) return
+    // With other orphans, a time is set already, and looking at all of them for each new one would take too long.
+    if (this.#orphans.size === 0) this.#orphansDueAt = Number.NEGATIVE_INFINITY
+    this.#orphans.set(call, undefined)
+  }
+
+  #handleCall(call: IncomingCall): void {
+    const { uuid, id } = call
     let caller = this.#callers.get(uuid)
     if (caller === undefined) {
-      caller = { calls: new Map(), remembered: undefined }
+      caller = { calls: new Map(), memoryBytes: 0, remembered: undefined }
       this.#callers.set(uuid, caller)
     }
-    const { id } = message
     const known = caller.calls.get(id)
     if (known !== undefined) {
       // A call that runs will answer. A stream that was aborted cannot.
       if (known.isAborted) this.#handlers.send(uuid, lostAnswer(id))
+      else this.#orphans.delete(known)
       return
     }
     const ended = caller.remembered?.find(id)
@@ -205,10 +291,12 @@ export class Callee {
       this.#handlers.send(uuid, ended === 'lost' ? lostAnswer(id) : ended)
       return
     }
-    const call = new IncomingCall(uuid, message)
     caller.calls.set(id, call)
+    caller.memoryBytes += call.memoryBytes
+    this.#memoryBytes += call.memoryBytes
     this.#running++
     if (caller.calls.size > CALLS_MAX) this.#refuse(call, 'busy', 'has too many calls of this node')
+    else if (this.#running > CALLS_TOTAL_MAX) this.#refuse(call, 'busy', 'has too many calls')
     else this.#arrived.push(call)
   }
 
@@ -225,10 +313,12 @@ export class Callee {
 
   #abort(call: IncomingCall): void {
     call.isAborted = true
-    if (call.isRunning) this.#handlers.abort(call)
-    else if (this.#turns.get(turnOf(call))?.delete(call)) this.#remove(call)
+    if (call.isRunning) {
+      this.#orphan(call)
+      this.#handlers.abort(call)
+    } else if (this.#turns.get(turnOf(call))?.delete(call)) this.#remove(call)
     // next() removes it. It has not run, so the caller may send it again.
-    else this.#callers.get(call.uuid)?.calls.delete(call.id)
+    else this.#leaveCaller(call)
   }
 
   #refuse(call: IncomingCall, code: string, text: string): void {
@@ -254,12 +344,18 @@ export class Callee {
     return waiting === undefined
   }
 
-  #remove(call: IncomingCall): void {
+  #leaveCaller(call: IncomingCall): void {
     const caller = this.#callers.get(call.uuid)
-    if (caller?.calls.get(call.id) === call) caller.calls.delete(call.id)
-    if (caller?.calls.size === 0 && caller.remembered === undefined) {
-      this.#callers.delete(call.uuid)
-    }
+    if (caller?.calls.get(call.id) !== call) return
+    caller.calls.delete(call.id)
+    caller.memoryBytes -= call.memoryBytes
+    if (caller.calls.size === 0 && caller.remembered === undefined) this.#callers.delete(call.uuid)
+  }
+
+  #remove(call: IncomingCall): void {
+    this.#leaveCaller(call)
+    this.#orphans.delete(call)
+    this.#memoryBytes -= call.memoryBytes
     this.#running--
     if (!call.hasTurn) return
     const waiting = this.#turns.get(turnOf(call))
@@ -275,10 +371,14 @@ export class Callee {
 }
 
 /** Spreading the outcome into a new object would take longer than all the rest. */
-function messageOf(outcome: Outcome, id: number, running: number): CalleeMessage {
+function messageOf(
+  outcome: Outcome,
+  { id, isExact }: IncomingCall,
+  running: number,
+): CalleeMessage {
   switch (outcome.type) {
     case 'result':
-      return { type: 'result', id, running, value: outcome.value }
+      return { type: 'result', id, running, value: outcome.value, isExact }
     case 'end':
       return { type: 'end', id, running }
     case 'error':

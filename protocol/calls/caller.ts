@@ -2,9 +2,19 @@
 // Spec: calls.md 2.
 
 import type { Uuid } from '../codecs/bytes.ts'
-import { type CalleeMessage, encodeCallMessage } from '../codecs/calls.ts'
+import {
+  type CalleeMessage,
+  type CallHead,
+  type CallMessage,
+  type CatalogEntry,
+  decodeCallMessage,
+  encodeCallMessage,
+  encodeCallValue,
+  measureCallMessage,
+  SMALL_CALL_BYTES,
+} from '../codecs/calls.ts'
 import type { Frames } from '../codecs/zre.ts'
-import { Queue } from '../structures/queue.ts'
+import { Line } from '../structures/line.ts'
 import { REMEMBERED_MS } from './remembered-calls.ts'
 import { type ServerRecord, Servers } from './servers.ts'
 
@@ -22,6 +32,8 @@ export interface CallRequest {
   /** Only peers with this uuid, name or stable id. Default: any. */
   readonly name?: string | undefined
   readonly isIdempotent: boolean
+  /** Whether arguments and results have to arrive as what they are (calls.md 5). Default: false. */
+  readonly isExact?: boolean | undefined
   readonly timeoutMs: number
   /** How long to look for a peer that serves it. */
   readonly findMs: number
@@ -58,6 +70,15 @@ export interface CallerHandlers {
   isQuiet(uuid: Uuid): boolean
   /** Whether a peer has this uuid, name or stable id. */
   isNamed(uuid: Uuid, name: string): boolean
+  /** The last catalog of a peer. Earlier Lyres send none. */
+  catalogOf?(uuid: Uuid): Catalog | undefined
+}
+
+/** What a callee says about itself beside the names of its services. */
+export interface Catalog {
+  /** It takes another call of a caller while that one's calls take less memory. */
+  readonly roomBytes: number
+  readonly services: ReadonlyMap<string, CatalogEntry>
 }
 
 const NONE: readonly Uuid[] = []
@@ -68,6 +89,14 @@ export class OutgoingCall {
   readonly request: CallRequest
   readonly receiver: CallReceiver
   readonly content: Frames
+  /** What it takes at a callee. */
+  readonly memoryBytes: number
+  /** The first thing in its arguments that only an exact callee can take. */
+  beyondJson: string | undefined
+  /** It keeps its place in its line, and is not sent before release(). */
+  isHeld = false
+  /** The key of the line in which it waits for a place. */
+  lineKey: string | undefined
   /** Nobody waits for the answer any more. */
   aborted = false
   /** The peers that have it. */
@@ -91,6 +120,7 @@ export class OutgoingCall {
     this.request = request
     this.receiver = receiver
     this.content = content
+    this.memoryBytes = (measureCallMessage(content) as CallHead).memoryBytes
     this.timeoutAt = now + request.timeoutMs
     this.findUntil = now + request.findMs
   }
@@ -102,7 +132,7 @@ export class Caller {
   readonly #handlers: CallerHandlers
   readonly #calls = new Map<number, OutgoingCall>()
   /** Calls without a place, for each service and peer that they ask for. */
-  readonly #waiting = new Map<string, Queue<OutgoingCall>>()
+  readonly #waiting = new Map<string, Line<OutgoingCall>>()
   #nextId: number
   #dueAt = Number.POSITIVE_INFINITY
 
@@ -121,33 +151,49 @@ export class Caller {
     return this.#calls.size
   }
 
-  /** @throws TypeError or RangeError if an argument is no JSON data, and what check() throws. */
+  /**
+   * Makes a call. If it `isHeld`, it and later calls of its service wait for release().
+   * @throws TypeError if an argument cannot travel, and what check() throws.
+   */
   call(
     request: CallRequest,
-    { args, receiver }: { readonly args: readonly unknown[]; readonly receiver: CallReceiver },
+    {
+      args,
+      receiver,
+      isHeld = false,
+    }: {
+      readonly args: readonly unknown[]
+      readonly receiver: CallReceiver
+      readonly isHeld?: boolean
+    },
     now: number,
   ): OutgoingCall {
     const { service, method, isIdempotent } = request
+    const encoded = encodeCallValue(args, request.isExact)
     const id = this.#nextId
-    const content = encodeCallMessage({
-      type: 'call',
-      id,
-      service,
-      method,
-      value: args,
-      isIdempotent,
-    })
+    const content = encodeCallMessage(
+      { type: 'call', id, service, method, value: args, isIdempotent },
+      encoded,
+    )
     // The call may wait for a server, and the error would then reach no caller.
     this.#handlers.check(content)
     this.#nextId++
     const call = new OutgoingCall({ id, content, now }, request, receiver)
+    call.beyondJson = encoded.beyondJson
+    call.isHeld = isHeld
     this.#calls.set(id, call)
     if (call.timeoutAt < this.#dueAt) this.#dueAt = call.timeoutAt
-    if (this.#waiting.has(keyOf(request)) || !this.#place(call, now)) this.#wait(call)
+    if (this.#waiting.has(keyOf(request)) || !this.#advance(call, now)) this.#wait(call)
     return call
   }
 
-  /** The application does not want the answer any more. */
+  /** A call that was held may be sent. */
+  release(call: OutgoingCall, now: number): void {
+    call.isHeld = false
+    this.handleRoom(now)
+  }
+
+  /** The application does not want the answer any more. That may make room: call handleRoom() soon. */
   cancel(call: OutgoingCall): void {
     if (!this.#calls.has(call.id)) return
     this.#end(call)
@@ -215,17 +261,18 @@ export class Caller {
   /** This node has stopped. */
   handleStop(): void {
     for (const call of [...this.#calls.values()]) this.#fail(call, { type: 'stop' })
-    this.#waiting.clear()
   }
 
   /** There may be room for calls that wait for a place. */
   handleRoom(now: number): void {
-    for (const [key, queue] of this.#waiting) {
-      for (let call = queue.first; call !== undefined; call = queue.first) {
-        if (!call.aborted && !this.#place(call, now)) break
-        queue.shift()
+    for (const line of this.#waiting.values()) {
+      for (
+        let call = line.first;
+        call !== undefined && this.#advance(call, now);
+        call = line.first
+      ) {
+        this.#leaveLine(call)
       }
-      if (queue.length === 0) this.#waiting.delete(key)
     }
   }
 
@@ -254,6 +301,7 @@ export class Caller {
         call.receiver.handleFailure({ type: 'timeout', uuid })
       }
     }
+    this.handleRoom(now)
   }
 
   #handleAnswer(
@@ -272,7 +320,7 @@ export class Caller {
         call.receiver.handleAnswer(message, uuid)
         break
       case 'refusal':
-        this.#release(uuid)
+        this.#free(call, uuid)
         call.places = call.places.filter((place) => place !== uuid)
         call.refusals = [...call.refusals, uuid]
         call.refusal = { ...message, uuid }
@@ -281,7 +329,7 @@ export class Caller {
       default:
         this.#keepOnly(call, uuid)
         this.#end(call)
-        this.#release(uuid)
+        this.#free(call, uuid)
         if (message.type === 'error') call.receiver.handleFailure({ ...message, uuid })
         else call.receiver.handleAnswer(message, uuid)
     }
@@ -297,7 +345,7 @@ export class Caller {
   /** No peer has the call any more: it goes to another one, or waits for one. */
   #moveOn(call: OutgoingCall, now: number): void {
     call.findUntil = now + call.request.findMs
-    if (!this.#place(call, now)) this.#wait(call)
+    if (!this.#advance(call, now)) this.#wait(call)
   }
 
   /** Idempotent calls that only quiet peers have also go to another one. The first answer counts. */
@@ -310,6 +358,32 @@ export class Caller {
     }
   }
 
+  /** Sends a call that no peer has, or ends it because none of its servers can take its arguments. @returns false if it has to wait. */
+  #advance(call: OutgoingCall, now: number): boolean {
+    if (call.isHeld) return false
+    if (this.#place(call, now)) return true
+    const { id, request, beyondJson } = call
+    if (beyondJson === undefined) return false
+    const fitting = this.servers.of(request.service).filter(({ uuid }) => this.#fits(call, uuid))
+    const [server] = fitting
+    if (server === undefined || fitting.some(({ uuid }) => this.#isExactAt(call, uuid)))
+      return false
+    const text = `cannot take ${beyondJson}, because it serves without defineService()`
+    this.#fail(call, {
+      type: 'refusal',
+      id,
+      running: 0,
+      code: 'arguments',
+      text,
+      uuid: server.uuid,
+    })
+    return true
+  }
+
+  #isExactAt({ request }: OutgoingCall, uuid: Uuid): boolean {
+    return this.#handlers.catalogOf?.(uuid)?.services.get(request.service)?.isExact === true
+  }
+
   /** Sends a call to the best server. @returns false if there is none with room. */
   #place(call: OutgoingCall, now: number): boolean {
     const { service, uuid } = call.request
@@ -319,13 +393,15 @@ export class Caller {
       isExcluded: (other) => this.#isExcluded(call, other, now),
     })
     if (server === undefined) return false
-    if (!this.#handlers.send(server.uuid, call.content, call)) {
+    const isReadable = !call.request.isExact || this.#isExactAt(call, server.uuid)
+    if (!this.#handlers.send(server.uuid, isReadable ? call.content : inPlainJson(call), call)) {
       // It is about to exit.
       this.servers.remove(server.uuid)
       return this.#place(call, now)
     }
     call.places = call.places.length === 0 ? [server.uuid] : [...call.places, server.uuid]
     server.open++
+    server.openBytes += call.memoryBytes
     call.firstSentAt = Math.min(call.firstSentAt, now)
     return true
   }
@@ -333,7 +409,12 @@ export class Caller {
   #isExcluded(call: OutgoingCall, uuid: Uuid, now: number): boolean {
     if (call.places.includes(uuid) || !this.#fits(call, uuid)) return true
     if (now - call.firstSentAt > REPEATABLE_MS) return true
+    if (call.beyondJson !== undefined && !this.#isExactAt(call, uuid)) return true
     const server = this.servers.get(uuid) as ServerRecord
+    if (call.memoryBytes > SMALL_CALL_BYTES) {
+      const roomBytes = this.#handlers.catalogOf?.(uuid)?.roomBytes ?? Number.POSITIVE_INFINITY
+      if (server.openBytes > roomBytes) return true
+    }
     if (server.isQuiet) {
       server.isQuiet = this.#handlers.isQuiet(uuid)
       // Another quiet peer is no improvement.
@@ -358,10 +439,20 @@ export class Caller {
     // A call that has been somewhere may fit no server, and must not hold up others.
     const isNew = call.firstSentAt === Number.POSITIVE_INFINITY
     const key = isNew ? keyOf(call.request) : `${call.id}`
-    const queue = this.#waiting.get(key) ?? new Queue()
-    this.#waiting.set(key, queue)
-    queue.push(call)
+    const line = this.#waiting.get(key) ?? new Line()
+    this.#waiting.set(key, line)
+    line.push(call)
+    call.lineKey = key
     this.#dueAt = Math.min(this.#dueAt, call.findUntil)
+  }
+
+  #leaveLine(call: OutgoingCall): void {
+    const key = call.lineKey
+    if (key === undefined) return
+    call.lineKey = undefined
+    const line = this.#waiting.get(key) as Line<OutgoingCall>
+    line.delete(call)
+    if (line.first === undefined) this.#waiting.delete(key)
   }
 
   /** Calls without a place may have to fail soon, because the servers have changed. */
@@ -370,13 +461,15 @@ export class Caller {
   }
 
   #cancelAt(call: OutgoingCall, uuid: Uuid): void {
-    this.#release(uuid)
+    this.#free(call, uuid)
     this.#handlers.send(uuid, encodeCallMessage({ type: 'cancel', id: call.id }))
   }
 
-  #release(uuid: Uuid): void {
+  #free(call: OutgoingCall, uuid: Uuid): void {
     const server = this.servers.get(uuid)
-    if (server !== undefined) server.open--
+    if (server === undefined) return
+    server.open--
+    server.openBytes -= call.memoryBytes
   }
 
   #fail(call: OutgoingCall, failure: CallFailure): void {
@@ -387,7 +480,14 @@ export class Caller {
   #end(call: OutgoingCall): void {
     this.#calls.delete(call.id)
     call.aborted = true
+    this.#leaveLine(call)
   }
+}
+
+/** An exact call for a callee that cannot read it so. Its arguments may have changed meanwhile, so they are decoded. */
+function inPlainJson({ content }: OutgoingCall): Frames {
+  const message = decodeCallMessage(content) as CallMessage & { readonly type: 'call' }
+  return encodeCallMessage({ ...message, isExact: false })
 }
 
 function keyOf({ service, uuid = '', name = '' }: CallRequest): string {

@@ -1,6 +1,7 @@
 // What a callee remembers of calls that have ended, so that a call that is sent again does not run again.
 // Spec: calls.md 3.3.
 
+import { bytesOf } from '../codecs/calls.ts'
 import type { Frames } from '../codecs/zre.ts'
 import { Queue } from '../structures/queue.ts'
 
@@ -71,8 +72,4 @@ export class RememberedCalls {
     this.#answerBytes -= bytesOf(call.answer)
     call.answer = undefined
   }
-}
-
-function bytesOf(frames: Frames): number {
-  return frames.reduce((sum, { length }) => sum + length, 0)
 }

@@ -12,6 +12,8 @@ export interface ServerRecord {
   others: number
   /** Our own calls there. */
   open: number
+  /** The memory that our calls take there. */
+  openBytes: number
   /** Whether it has been quiet for a while. */
   isQuiet: boolean
   /** Our calls are numbered, and this is the last one that it got. */
@@ -53,7 +55,7 @@ export class Servers {
     const known = this.#servers.get(uuid)
     if (known === undefined && names.size === 0) return
     const server = known ?? {
-      ...{ uuid, services: new Set<string>(), others: 0, open: 0, isQuiet: false },
+      ...{ uuid, services: new Set<string>(), others: 0, open: 0, openBytes: 0, isQuiet: false },
       chosenAt: -distance(this.#uuid, uuid),
     }
     this.#leave(server)

@@ -1,28 +1,156 @@
-// Checks data of the application before it becomes JSON, because JSON would silently change some of it.
+// Turns data of the application into what JSON can hold. JSON.stringify() alone would silently change some of it.
+
+import { JSON_DEPTH_MAX } from './json-size.ts'
+
+/** The keys that lead to a place in data. */
+export type Path = readonly (string | number)[]
+
+/** Returns what stands in JSON for bytes. `path` changes after the call. */
+export type PlaceBytes = (bytes: Uint8Array, path: Path) => unknown
+
+/** Objects that JSON writes as the primitive in them. */
+const BOXES: ReadonlySet<string> = new Set(['String', 'Number', 'Boolean', 'BigInt'])
+/** Longer paths are cut in messages. */
+const PATH_LENGTH_MAX = 120
 
 /**
- * Finds out whether data contains a Uint8Array.
- * @throws TypeError if JSON would change it: a number that is not finite, a Map or a Set.
+ * A copy of data for JSON.stringify(). As in JSON, toJSON() is used, so a Date becomes a text, and fields that are undefined or
+ * functions are left out. An Error becomes an object with its name, its message and its fields.
+ * @throws TypeError that names what JSON would lose, and its place.
  */
+export function toPlainData(data: unknown, placeBytes: PlaceBytes): unknown {
+  const path: (string | number)[] = []
+  const refuse = (what: string): TypeError =>
+    new TypeError(`${what}${placeOf(path)} is no JSON data`)
+  const copyAt = (key: string | number, given: unknown): unknown => {
+    enter(path, key)
+    const copied = copy(given, typeof key === 'string')
+    path.pop()
+    return copied
+  }
+  const copy = (given: unknown, isField: boolean): unknown => {
+    const value = isObject(given) && !isBytes(given) ? shownOf(given, path) : given
+    if (typeof value === 'number' && !Number.isFinite(value)) throw refuse(String(value))
+    if (typeof value === 'bigint') throw refuse('a bigint')
+    if (typeof value === 'function' || typeof value === 'symbol') {
+      if (isField) return undefined
+      throw refuse(`a ${typeof value}`)
+    }
+    if (!isObject(value)) return value
+    if (Array.isArray(value)) return mapItems(value, copyAt)
+    if (isBytes(value)) return placeBytes(value, path)
+    if (isError(value)) return mapFields(fieldsOfError(value), copyAt)
+    if (BOXES.has(tagOf(value))) return copy(value.valueOf(), isField)
+    if (isLostInJson(value)) throw refuse(nameOf(value))
+    return mapFields(value, copyAt)
+  }
+  return copy(data, false)
+}
+
+/** Whether data contains a Uint8Array. @throws TypeError as toPlainData() does. */
 export function hasBytes(value: unknown): boolean {
-  if (typeof value === 'number' && !Number.isFinite(value)) {
-    throw new TypeError(`${value} is no JSON data`)
-  }
-  if (typeof value !== 'object' || value === null) return false
-  if (isBytes(value)) return true
-  if (value instanceof Map || value instanceof Set) {
-    throw new TypeError(`a ${value.constructor.name} is no JSON data: use an object or an array`)
-  }
   let isFound = false
-  for (const item of Array.isArray(value) ? value : Object.values(value)) {
-    if (hasBytes(item)) isFound = true
-  }
+  toPlainData(value, () => {
+    isFound = true
+  })
   return isFound
+}
+
+function isLostInJson(value: object): boolean {
+  if (ArrayBuffer.isView(value) || ['Map', 'Set'].includes(tagOf(value))) return true
+  return Object.keys(value).length === 0 && (tagOf(value) !== 'Object' || hasMembers(value))
 }
 
 /** Whether it is a Uint8Array, also one of another vm context, which `instanceof` does not recognize. */
 export function isBytes(value: object): value is Uint8Array {
-  return (
-    ArrayBuffer.isView(value) && Object.prototype.toString.call(value) === '[object Uint8Array]'
-  )
+  return ArrayBuffer.isView(value) && tagOf(value) === 'Uint8Array'
+}
+
+/** Whether it is an object or an array. */
+export function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null
+}
+
+/** Whether it is an Error, also one of another vm context. */
+export function isError(value: object): value is Error {
+  return value instanceof Error || tagOf(value) === 'Error'
+}
+
+/** The built-in type of an object, such as `Date`. It is `Object` for instances of ordinary classes. */
+export function tagOf(value: object): string {
+  const text = Object.prototype.toString.call(value)
+  return text === '[object Object]' ? 'Object' : text.slice(8, -1)
+}
+
+/** What an object shows of itself: the result of its toJSON(), if it has one. */
+export function shownOf(value: object, path: Path): unknown {
+  const { toJSON } = value as { readonly toJSON?: unknown }
+  return typeof toJSON === 'function' ? toJSON.call(value, String(path.at(-1) ?? '')) : value
+}
+
+/** Whether an object inherits methods, getters or fields, which a copy of its own fields lacks. */
+export function hasMembers(value: object): boolean {
+  const prototype: object | null = Object.getPrototypeOf(value)
+  if (prototype === null || prototype === Object.prototype) return false
+  const isOwnName = (name: string): boolean => !(name in Object.prototype)
+  return Object.getOwnPropertyNames(prototype).some(isOwnName) || hasMembers(prototype)
+}
+
+/** What crosses the network of an error. Its stack does not. */
+export function fieldsOfError(error: Error): Record<string, unknown> {
+  const { stack: _, ...fields } = error
+  return { ...fields, name: String(error.name), message: String(error.message) }
+}
+
+/** Names the class of an object for a message: "an instance of Map". */
+export function nameOf(value: object): string {
+  return `an instance of ${value.constructor?.name || tagOf(value)}`
+}
+
+/** Names a place for a message: " at [0].colour". Empty for the data as a whole. */
+export function placeOf(path: Path): string {
+  return path.length === 0 ? '' : ` at ${formatPath(path).replace(/^\./, '')}`
+}
+
+/** A path as in JavaScript: `[0].colour`. */
+export function formatPath(path: Path): string {
+  const text = path.map((key) => (typeof key === 'number' ? `[${key}]` : `.${key}`)).join('')
+  return text.length > PATH_LENGTH_MAX ? `${text.slice(0, PATH_LENGTH_MAX)}…` : text
+}
+
+/** Adds a key to a path. @throws TypeError if the data is nested too deeply. */
+export function enter(path: (string | number)[], key: string | number): void {
+  if (path.push(key) <= JSON_DEPTH_MAX) return
+  const problem = `refers to itself, or has more than ${JSON_DEPTH_MAX} levels of nesting`
+  throw new TypeError(`the data${placeOf(path.slice(0, 4))} ${problem}`)
+}
+
+/** Like Array.prototype.map(), but holes count as undefined, and the result is an ordinary array. */
+export function mapItems(
+  items: readonly unknown[],
+  convert: (index: number, item: unknown) => unknown,
+): unknown[] {
+  const converted: unknown[] = []
+  for (let index = 0; index < items.length; index++) converted.push(convert(index, items[index]))
+  return converted
+}
+
+/** A plain object with the converted own fields of an object. */
+export function mapFields(
+  fields: object,
+  convert: (key: string, field: unknown) => unknown,
+  rename: (key: string) => string = (key) => key,
+): Record<string, unknown> {
+  const converted: Record<string, unknown> = {}
+  for (const key of Object.keys(fields)) {
+    const value = convert(key, (fields as Readonly<Record<string, unknown>>)[key])
+    if (key === '__proto__') defineField(converted, key, value)
+    else converted[rename(key)] = value
+  }
+  return converted
+}
+
+/** Sets a field without calling a setter, such as that of `__proto__`. */
+export function defineField(target: object, key: string, value: unknown, enumerable = true): void {
+  Object.defineProperty(target, key, { value, enumerable, writable: true, configurable: true })
 }

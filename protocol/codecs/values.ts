@@ -3,7 +3,8 @@
 
 import { fromUtf8, Reader, utf8, Writer } from './bytes.ts'
 import { WireError } from './errors.ts'
-import { hasBytes } from './plain-data.ts'
+import { measureJson } from './json-size.ts'
+import { isBytes, isObject, placeOf, toPlainData } from './plain-data.ts'
 import type { Frames } from './zre.ts'
 
 /** How many values a node can have. */
@@ -42,18 +43,23 @@ export interface ValuesMessage {
 
 /** Encodes a value: a Uint8Array, or data that JSON can hold. @returns undefined if it is neither. */
 export function encodeValue(value: unknown): Uint8Array | undefined {
-  if (Object.prototype.toString.call(value) === '[object Uint8Array]') {
-    return prefixed(BYTES_DATA, value as Uint8Array)
-  }
-  let json: string | undefined
   try {
-    // Bytes can be a value, but not a part of one.
-    json = hasBytes(value) ? undefined : JSON.stringify(value)
+    return encodeValueOrThrow(value)
   } catch {
-    // It refers to itself, or contains a bigint.
+    return undefined
   }
-  const data = json === undefined ? undefined : prefixed(JSON_DATA, utf8(json))
-  return data === undefined || isDeep(data) ? undefined : data
+}
+
+/** Like encodeValue(). @throws TypeError that names what cannot be a value. Also what getters and toJSON() throw. */
+export function encodeValueOrThrow(value: unknown): Uint8Array {
+  if (isObject(value) && isBytes(value)) return prefixed(BYTES_DATA, value)
+  const tree = toPlainData(value, (_, path) => {
+    throw new TypeError(`the bytes${placeOf(path)} can be a value, but not a part of one`)
+  })
+  if (tree === undefined) throw new TypeError('undefined is no JSON data')
+  const data = prefixed(JSON_DATA, utf8(JSON.stringify(tree)))
+  if (isDeep(data)) throw new TypeError(`the data has more than ${DEPTH_MAX} levels of nesting`)
+  return data
 }
 
 /** Decodes a value. Each call returns a new object. @throws WireError if it is none (values.md 3.1). */
@@ -112,19 +118,5 @@ function prefixed(kind: number, content: Uint8Array): Uint8Array {
 
 /** Whether JSON is nested deeper than DEPTH_MAX. */
 function isDeep(json: Uint8Array): boolean {
-  if (json.length <= 2 * DEPTH_MAX) return false
-  let depth = 0
-  let isText = false
-  for (let index = 1; index < json.length; index++) {
-    const octet = json[index]
-    if (isText) {
-      // A backslash also skips the quote after it.
-      if (octet === 0x5c) index++
-      else if (octet === 0x22) isText = false
-    } else if (octet === 0x22) isText = true
-    else if (octet === 0x5b || octet === 0x7b) {
-      if (++depth > DEPTH_MAX) return true
-    } else if (octet === 0x5d || octet === 0x7d) depth--
-  }
-  return false
+  return json.length > 2 * DEPTH_MAX && measureJson(json).depth > DEPTH_MAX
 }

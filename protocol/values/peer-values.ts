@@ -120,6 +120,13 @@ export class PeerValues {
     return [...changes, ...[...this.#former.values()].flatMap((owner) => this.#forget(owner))]
   }
 
+  /** How many values there are of peers that are here, and of peers that are gone. */
+  counts(): { readonly peer: number; readonly gone: number } {
+    const count = (owners: ReadonlyMap<Uuid, Owner>): number =>
+      [...owners.values()].reduce((sum, { values }) => sum + values.size, 0)
+    return { peer: count(this.#owners), gone: count(this.#former) }
+  }
+
   /** All values of a key, or of all keys. */
   list(key: string | undefined, now: number): PeerValue[] {
     const found: PeerValue[] = []

@@ -21,9 +21,11 @@ import {
   type Uuid,
   utf8,
 } from '../../protocol/index.ts'
+import { captureSite } from '../call-site.ts'
 import { UsageError } from '../errors.ts'
 import type { Host } from '../host.ts'
 import type { Diagnostics } from '../observation/diagnostics.ts'
+import { type MetricSource, withSources } from '../observation/library-metrics.ts'
 import type { Metrics } from '../observation/metrics.ts'
 import { Membership } from '../security/membership.ts'
 import type { Channel, Withdrawal } from '../services/channels/channel.ts'
@@ -59,6 +61,7 @@ export class Lyre extends ValueNode {
   readonly #pump: Pump
   readonly #streams = new Set<EventStream>()
   readonly #waiters: Waiters
+  readonly #metricSources = new Set<MetricSource>()
   /** Undefined until the first channel is opened. */
   #channels: Channels | undefined
   /** Undefined until the application uses live values. */
@@ -317,6 +320,7 @@ export class Lyre extends ValueNode {
       drained: (options) => this.drained(options),
       tell: (event) => this.#tell(event),
       count: (reason) => this.#harmony.count(reason),
+      addMetrics: (source) => this.addMetrics(source),
     })
     return this.#values
   }
@@ -415,9 +419,10 @@ export class Lyre extends ValueNode {
     }
     const find = () =>
       this.#harmony.peerCount(group) >= count ? this.#harmony.peers(group) : undefined
-    const leftMs = find() ? timeoutMs : await this.#started({ signal, timeoutMs })
+    const site = captureSite()
+    const leftMs = find() ? timeoutMs : await this.#started({ signal, timeoutMs, site })
     return this.#waiters.wait(
-      { signal, timeoutMs: leftMs },
+      { signal, timeoutMs: leftMs, site },
       {
         poll: find,
         late: () => {
@@ -525,7 +530,13 @@ export class Lyre extends ValueNode {
    * first call.
    */
   metrics(): Metrics {
-    return this.#pump.metrics()
+    return withSources(this.#pump.metrics(), this.#metricSources)
+  }
+
+  /** For libraries: metrics() asks `source` for samples of the metrics in METRICS. @returns a function that ends this. */
+  addMetrics(source: MetricSource): () => void {
+    this.#metricSources.add(source)
+    return () => void this.#metricSources.delete(source)
   }
 
   /**
@@ -533,7 +544,7 @@ export class Lyre extends ValueNode {
    * word. Each call of start() renews its time, because programs try again when a start fails.
    * @returns what is left of `timeoutMs`.
    */
-  async #started({ signal, timeoutMs }: WaitLimits): Promise<number> {
+  async #started({ signal, timeoutMs, site }: WaitLimits): Promise<number> {
     const { clock } = this.#host
     const beganAt = clock.now()
     let leftMs = timeoutMs
@@ -543,7 +554,7 @@ export class Lyre extends ValueNode {
       const isStopped = state === 'stopped'
       if (!isStopped && state !== 'starting') break
       await this.#waiters.wait(
-        { signal, timeoutMs: isStopped ? START_WAIT_MS : leftMs },
+        { signal, timeoutMs: isStopped ? START_WAIT_MS : leftMs, site },
         {
           poll: () => this.#pump.state !== state || this.#startCount !== startCount || undefined,
           late: () =>

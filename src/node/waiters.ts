@@ -1,13 +1,16 @@
 // Promises of calls that wait for a condition, such as waitForPeers(). The node calls settle() when a condition may have changed, so
 // there is no polling.
 
+import { type CallSite, captureSite, withSite } from '../call-site.ts'
 import { TimeoutError, UsageError } from '../errors.ts'
 import type { Clock } from '../host.ts'
+import { onAbort } from '../signals.ts'
 
 interface Waiter {
   /** Resolves the promise if the condition is met. */
   readonly attempt: () => boolean
-  readonly reject: (error: unknown) => void
+  /** Rejects the promise with an error of Lyre. A text becomes a TimeoutError. */
+  readonly fail: (error: string | Error) => void
 }
 
 /** @throws UsageError if it is not an AbortSignal; the signal's reason if it is already aborted. */
@@ -23,6 +26,8 @@ export function checkSignal(signal: AbortSignal | undefined): void {
 export interface WaitLimits {
   readonly signal: AbortSignal | undefined
   readonly timeoutMs: number
+  /** Where the program began to wait, if that was before an `await`. Default: the current stack. */
+  readonly site?: CallSite | undefined
 }
 
 /** The pending promises of one node. */
@@ -43,26 +48,31 @@ export class Waiters {
    * becomes a TimeoutError.
    */
   wait<Found>(
-    { signal, timeoutMs }: WaitLimits,
+    { signal, timeoutMs, site }: WaitLimits,
     { poll, late }: { readonly poll: () => Found | undefined; readonly late: () => string | Error },
   ): Promise<Found> {
     checkSignal(signal)
     if (!(timeoutMs >= 0)) {
       throw new UsageError(`timeoutMs has to be a number from 0, not ${String(timeoutMs)}`)
     }
+    const found = poll()
+    if (found !== undefined) {
+      this.#woke()
+      return Promise.resolve(found)
+    }
+    const origin = site ?? captureSite()
     return new Promise((resolve, reject) => {
-      const timer = this.#clock.timer(() => {
-        if (waiter.attempt()) return
-        const error = late()
-        waiter.reject(typeof error === 'string' ? new TimeoutError(error) : error)
-      })
-      const abort = () => waiter.reject(signal?.reason)
+      const timer = this.#clock.timer(() => waiter.attempt() || waiter.fail(late()))
       const settled = () => {
         timer.set(Number.POSITIVE_INFINITY)
-        signal?.removeEventListener('abort', abort)
+        stopListening()
         this.#waiters.delete(waiter)
         this.#woke()
       }
+      const stopListening = onAbort(signal, () => {
+        settled()
+        reject(signal?.reason)
+      })
       const waiter: Waiter = {
         attempt: () => {
           const found = poll()
@@ -71,14 +81,12 @@ export class Waiters {
           resolve(found)
           return true
         },
-        reject: (error) => {
+        fail: (error) => {
           settled()
-          reject(error)
+          reject(withSite(typeof error === 'string' ? new TimeoutError(error) : error, origin))
         },
       }
-      if (waiter.attempt()) return
       this.#waiters.add(waiter)
-      signal?.addEventListener('abort', abort)
       timer.set(this.#clock.now() + timeoutMs)
     })
   }
@@ -91,6 +99,6 @@ export class Waiters {
 
   /** Rejects all promises. Takes a text, because creating an error takes longer than stopping a node without promises. */
   reject(reason: string): void {
-    for (const waiter of this.#waiters) waiter.reject(new TimeoutError(reason))
+    for (const waiter of this.#waiters) waiter.fail(reason)
   }
 }

@@ -59,7 +59,9 @@ export type Metrics = {
 /** The name of a metric. */
 export type MetricName = keyof typeof METRICS
 
-type Samples = { readonly [Name in MetricName]: Metric['samples'] }
+type Samples = {
+  readonly [Name in Exclude<MetricName, keyof typeof LIBRARY_METRICS>]: Metric['samples']
+}
 
 const counter = (help: string, labels: readonly string[] = []) =>
   ({ type: 'counter', unit: '', labels, help }) as const
@@ -68,6 +70,34 @@ const gauge = (help: string, labels: readonly string[] = []) =>
 const bytes = { unit: 'bytes' } as const
 const seconds = { unit: 'seconds' } as const
 const PEER = ['peer', 'name'] as const
+
+/** Metrics that have samples only once a program uses that part of Lyre. See library-metrics.ts. */
+const LIBRARY_METRICS = {
+  lyre_calls_total: counter('Calls that ended, by outcome. Direction `out`: this node called.', [
+    'direction',
+    'service',
+    'method',
+    'outcome',
+  ]),
+  lyre_calls_open: gauge('Calls that wait or run.', ['direction']),
+  lyre_call_seconds: {
+    type: 'histogram',
+    labels: ['direction'],
+    help: 'How long calls took, except streams. Direction `in`: the time of the handler.',
+    ...seconds,
+  },
+  lyre_call_memory_bytes: {
+    ...gauge('Estimated memory of the calls that wait or run at this node.'),
+    ...bytes,
+  },
+  lyre_values: gauge(
+    'Live values by owner: `own`, `peer`, or `gone` for kept values of peers that left.',
+    ['owner'],
+  ),
+  lyre_value_changes_total: counter('Changes of live values. Direction `out`: calls of set().', [
+    'direction',
+  ]),
+} as const
 
 /** The descriptions of all metrics by name. The label `peer` is a uuid. */
 export const METRICS = {
@@ -158,6 +188,7 @@ export const METRICS = {
     ...gauge('Estimated share of beacons lost on the way, since the start.'),
     unit: 'ratio',
   },
+  ...LIBRARY_METRICS,
 } as const satisfies Readonly<Record<string, MetricMeaning>>
 
 const STATES = [
@@ -188,7 +219,7 @@ const ROUND_TRIP_BOUNDS_MS = [0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1
 const LAG_BOUNDS_MS = [1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 5_000]
 
 /** Counts values by size. */
-class Histogram {
+export class Histogram {
   readonly #bounds: readonly number[]
   readonly #counts: number[]
   #sum = 0
@@ -333,7 +364,10 @@ export class Meter implements NodePart {
       lyre_dials_total: one(this.#links.get('out dial') ?? 0),
     }
     const names = Object.keys(METRICS) as MetricName[]
-    const metrics = names.map((name) => [name, { ...METRICS[name], samples: samples[name] }])
+    const metrics = names.map((name) => [
+      name,
+      { ...METRICS[name], samples: samples[name as keyof Samples] ?? [] },
+    ])
     return Object.fromEntries(metrics) as Metrics
   }
 

@@ -8,12 +8,12 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { createLyre, type Lyre, type Peer } from 'lyre'
-import { serve, service, use } from 'lyre/services'
+import { defineService, serve, use } from 'lyre/services'
 
 interface Sum {
   add(one: number, other: number): number
 }
-const sum = service<Sum>('sum')
+const sum = defineService<Sum>('sum')
 const ROUNDS = 7
 const ROUND_TRIPS = 3_000
 const PIPELINED = 100_000

@@ -65,9 +65,9 @@ const LAYERS: readonly Layer[] = [
     says: 'index.ts joins a Lyre to src/system/; the command is above it',
   },
   {
-    files: /^src\/services\/files\/index\.ts$/,
+    files: /^src\/services\/(files\/)?index\.ts$/,
     may: /^src\/(?!(cli|pipe|web)\/|index\.ts$).*$|^protocol\//,
-    says: 'the entry lyre/files joins its service to the disks of src/system/; the command is above it',
+    says: 'the entries lyre/files and lyre/services join their libraries to src/system/; the command is above it',
   },
   {
     files: /^src\/services\/documents\//,
@@ -147,6 +147,7 @@ export function checkGlobals({ path, text }: File): string[] {
   const declared = new Set<string>()
   const used = new Set<string>()
   walk(tree, (node) => {
+    if (isDateOfNumber(node)) return
     if (isDeclaredName(node)) declared.add(node.text)
     else if (ts.isPropertyAccessExpression(node)) used.add(node.getText(tree).replaceAll(/\s/g, ''))
     else if (ts.isIdentifier(node) && !isMemberName(node)) used.add(node.text)
@@ -156,6 +157,13 @@ export function checkGlobals({ path, text }: File): string[] {
     .filter(([name]) => used.has(name) && !declared.has(name))
     .filter(([name]) => !(opening.includes(`\`${name}\``) && opening.includes('measured')))
   return complaints.map(([name, says]) => `${path} uses ${name}: ${says}`)
+}
+
+/** `new Date(ms)` reads no clock. */
+function isDateOfNumber(node: ts.Node): boolean {
+  const { parent } = node
+  if (!ts.isIdentifier(node) || node.text !== 'Date' || !ts.isNewExpression(parent)) return false
+  return parent.expression === node && parent.arguments?.length === 1
 }
 
 /** Finds long files and unfinished work. */

@@ -1,7 +1,9 @@
 // Exports of '/lyre.js': a browser tab as a peer.
 
-import type { Handlers, Serving } from '../../src/services/calls/serve.ts'
-import type { Service } from '../../src/services/calls/service.ts'
+import { UsageError } from '../../src/errors.ts'
+import type { CallContext, ContextStore, ServeOptions } from '../../src/services/calls/handlers.ts'
+import type { Handlers, Implementation, Serving } from '../../src/services/calls/serve.ts'
+import type { AnyService, Service, ServiceDefinition } from '../../src/services/calls/service.ts'
 import type { AllOptions, Remote, RemoteOfAll, UseOptions } from '../../src/services/calls/use.ts'
 import { BrowserLyre, type JoinOptions } from './browser-lyre.ts'
 import { callsOf } from './tab-calls.ts'
@@ -10,7 +12,8 @@ export type { Peer, PeerValue } from '../../protocol/index.ts'
 export { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 export { type LyreEvent, text } from '../../src/node/events.ts'
 export { CallError } from '../../src/services/calls/errors.ts'
-export { service } from '../../src/services/calls/service.ts'
+export { methodOf } from '../../src/services/calls/remote.ts'
+export { defineService, service } from '../../src/services/calls/service.ts'
 export type { BrowserEvents, BrowserLyre, JoinOptions } from './browser-lyre.ts'
 
 /**
@@ -24,7 +27,7 @@ export function join(options?: JoinOptions): Promise<BrowserLyre> {
 /** Returns the methods of a service. Each call goes to `peer`, or to the least busy one that serves it. */
 export function use<Methods extends object>(
   lyre: BrowserLyre,
-  service: Service<Methods>,
+  service: AnyService<Methods>,
   options: UseOptions = {},
 ): Remote<Methods> {
   return callsOf.get(lyre)!.remote(service, options, false) as Remote<Methods>
@@ -33,17 +36,61 @@ export function use<Methods extends object>(
 /** Like use(), with a reply from each peer that serves the service. */
 export function all<Methods extends object>(
   lyre: BrowserLyre,
-  service: Service<Methods>,
+  service: AnyService<Methods>,
   options: AllOptions = {},
 ): RemoteOfAll<Methods> {
   return callsOf.get(lyre)!.remote(service, options, true) as RemoteOfAll<Methods>
 }
 
-/** Lets peers call the methods of `handlers` in this tab. @throws UsageError if it serves the service already. */
+/** Serves a result of service(). @deprecated Use defineService() and callContext(). */
 export function serve<Methods extends object>(
   lyre: BrowserLyre,
   service: Service<Methods>,
   handlers: Handlers<Methods>,
+  options?: ServeOptions,
+): Serving
+/**
+ * Lets peers call the methods of `handlers` in this tab. Without `onError`, their errors go to the console.
+ * @throws UsageError if it serves the service already.
+ */
+export function serve<Methods extends object>(
+  lyre: BrowserLyre,
+  service: ServiceDefinition<Methods>,
+  handlers: Implementation<Methods>,
+  options?: ServeOptions,
+): Serving
+/** Serves a result of either function. */
+export function serve(
+  lyre: BrowserLyre,
+  service: AnyService,
+  handlers: object,
+  { onError }: ServeOptions = {},
 ): Serving {
-  return callsOf.get(lyre)!.serve({ service, handlers })
+  return callsOf.get(lyre)!.serve({ service, handlers, onError, contexts })
+}
+
+/**
+ * The caller and the signal of the call that is being handled. Browsers cannot follow an `await`, so call it before the first one.
+ * @throws UsageError at any other time.
+ */
+export function callContext(): CallContext {
+  const context = contexts.getStore()
+  if (context !== undefined) return context
+  throw new UsageError(
+    'in a tab, callContext() works only in a handler of defineService(), before its first await',
+  )
+}
+
+let current: CallContext | undefined
+
+const contexts: ContextStore = {
+  getStore: () => current,
+  run(context, act) {
+    current = context
+    try {
+      return act()
+    } finally {
+      current = undefined
+    }
+  },
 }

@@ -1,23 +1,37 @@
 // Services in a tab: use(), all() and serve(), as in lyre/services.
 
-import { UsageError } from '../../src/errors.ts'
-import { CallError } from '../../src/services/calls/errors.ts'
-import { type CallContext, invoke, type ServedService } from '../../src/services/calls/runner.ts'
+import type { Peer } from '../../protocol/index.ts'
+import type { CallSite } from '../../src/call-site.ts'
+import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
+import { CallError, slowValidator, withOrigin } from '../../src/services/calls/errors.ts'
+import {
+  type CallContext,
+  checkServed,
+  invoke,
+  isStream,
+  methodsOf,
+  type ServedService,
+  within,
+} from '../../src/services/calls/handlers.ts'
+import { type CallTarget, createRemote } from '../../src/services/calls/remote.ts'
 import type { Serving } from '../../src/services/calls/serve.ts'
-import { optionsOf, type Service, validate } from '../../src/services/calls/service.ts'
-import { remote, type UseOptions } from '../../src/services/calls/use.ts'
+import { type AnyService, optionsOf, validate } from '../../src/services/calls/service.ts'
+import type { UseOptions } from '../../src/services/calls/use.ts'
 import { type BridgedCall, CallBridge, type CallStep } from '../../src/web/shared/call-bridge.ts'
 import { type ErrorData, errorFromData, errorToData, pack } from '../../src/web/shared/data.ts'
 import type { TabLine } from '../../src/web/shared/exchange.ts'
+import { inTime, Turns } from './turns.ts'
 
 /** The calls of each node. */
 export const callsOf = new WeakMap<object, TabCalls>()
 
 export class TabCalls {
-  readonly bridge = new CallBridge(
-    (step) => this.#send(step),
-    (call, signal) => this.#run(call, signal),
-  )
+  readonly bridge = new CallBridge({
+    send: (step) => this.#send(step),
+    run: (call, signal) => this.#run(call, signal),
+    failed: (error, call) => this.#report(error, call),
+  })
+  readonly #turns = new Turns()
   readonly #request: (command: TabLine) => Promise<unknown>
   readonly #served = new Map<string, ServedService>()
 
@@ -25,28 +39,36 @@ export class TabCalls {
     this.#request = request
   }
 
-  remote(service: Service<object>, { signal, ...options }: UseOptions, isForAll: boolean): object {
-    return remote(service, options, ({ method, options: rules }) => (...args) => {
+  remote(service: AnyService, { signal, ...options }: UseOptions, isForAll: boolean): object {
+    return createRemote(service, { ...options, signal }, (target, args, site) => {
+      const { method, options: rules, isExact } = target
+      const endAt = performance.now() + target.timeoutMs
+      const check = (part: 'arguments' | 'result', value: unknown, hasTime = false): unknown =>
+        inTime(validate(rules[part], value, part), {
+          signal,
+          ms: hasTime ? Number.POSITIVE_INFINITY : endAt - performance.now(),
+          late: () => slowValidator(part, target),
+        })
       const prepare = async (): Promise<BridgedCall> => {
-        await validate(rules.arguments, args, 'arguments')
-        return {
-          service: service.name,
-          method,
-          args,
-          options,
-          isForAll,
-          idempotent: rules.idempotent,
-        }
+        await this.#turns.take(`to ${service.name}`, () => check('arguments', args))
+        const { idempotent } = rules
+        return { service: service.name, method, args, options, isForAll, idempotent, isExact }
       }
-      const check = (value: unknown): unknown => validate(rules.result, value, 'result')
+      const accept = (value: unknown, isStream: boolean): unknown =>
+        check('result', value, isStream)
+      const explain = (error: unknown): unknown => explained(error, target, site)
       return this.bridge.call(prepare, {
         signal,
-        accept: isForAll ? (reply) => readReply(reply, check) : check,
+        accept: isForAll
+          ? (reply) => readReply(reply, (value) => accept(value, true), explain)
+          : accept,
+        explain,
       })
     })
   }
 
   serve(served: ServedService): Serving {
+    checkServed(served)
     const { name } = served.service
     if (this.#served.has(name)) throw new UsageError(`this node serves ${name} already`)
     this.#served.set(name, served)
@@ -65,12 +87,14 @@ export class TabCalls {
     for (const served of this.#served.values()) this.#announce(served)
   }
 
-  #announce({ service }: ServedService): void {
-    const methods = Object.keys(service.methods).map((method) => [
+  #announce(served: ServedService): void {
+    const { service } = served
+    const { name, isExact } = service
+    const methods = methodsOf(served).map((method) => [
       method,
       { oneAtATime: optionsOf(service, method).oneAtATime },
     ])
-    void this.#request({ serve: { name: service.name, methods: Object.fromEntries(methods) } })
+    void this.#request({ serve: { name, methods: Object.fromEntries(methods), isExact } })
   }
 
   /** If arguments or a result cannot be sent, the caller gets the reason. */
@@ -89,22 +113,65 @@ export class TabCalls {
     const served = this.#served.get(call.service)
     if (served === undefined)
       throw new CallError('unserved', `${call.service} is not served any more`)
-    const args = await validate(
-      optionsOf(served.service, call.method).arguments,
-      call.args,
-      'arguments',
+    const context = { ...call.options, signal } as CallContext
+    const schema = optionsOf(served.service, call.method).arguments
+    const args = await this.#turns.take(`from ${context.peer.uuid} ${call.service}`, () =>
+      inTime(validate(schema, call.args, 'arguments'), { signal }),
     )
-    return invoke(served, call, { args, context: { ...call.options, signal } as CallContext })
+    signal.throwIfAborted()
+    const result = await invoke(served, call.method, { args, context })
+    return isStream(result) ? inContext(result, served, context) : result
+  }
+
+  #report(error: unknown, { service, method, options }: BridgedCall): void {
+    const isOfCaller = error instanceof CallError && error.service === undefined
+    if (isOfCaller && ['arguments', 'method', 'unserved'].includes(error.code)) return
+    const { onError = logFailure } = this.#served.get(service) ?? {}
+    onError(error, { service, method, peer: (options as { readonly peer: Peer }).peer })
   }
 }
 
-async function readReply(reply: unknown, check: (value: unknown) => unknown): Promise<unknown> {
+function logFailure(
+  error: unknown,
+  { service, method }: Pick<BridgedCall, 'service' | 'method'>,
+): void {
+  console.warn(`lyre: the handler of ${service}.${method} failed`, error)
+}
+
+/** The body of a generator runs when its first value is asked for, and needs the context then. */
+function inContext(
+  values: AsyncIterable<unknown>,
+  served: ServedService,
+  context: CallContext,
+): AsyncIterable<unknown> {
+  const iterator = values[Symbol.asyncIterator]()
+  return {
+    [Symbol.asyncIterator]: () => ({
+      next: () => within(served, context, () => iterator.next()),
+      return: async () => (await iterator.return?.()) ?? { done: true, value: undefined },
+    }),
+  }
+}
+
+/** Errors of Lyre tell their call. Those of the application stay as they are. */
+function explained(error: unknown, request: CallTarget, site: CallSite): unknown {
+  const isOurs = [CallError, NetworkError, TimeoutError, UsageError].some(
+    (Class) => error instanceof Class,
+  )
+  if (!isOurs) return error
+  return withOrigin(error as Error, { request, peer: (error as Partial<CallError>).peer, site })
+}
+
+async function readReply(
+  reply: unknown,
+  check: (value: unknown) => unknown,
+  explain: (error: unknown) => unknown,
+): Promise<unknown> {
   const { peer, value, error } = reply as { peer: unknown; value?: unknown; error?: ErrorData }
   try {
-    return error === undefined
-      ? { peer, value: await check(value) }
-      : { peer, error: errorFromData(error) }
-  } catch (refusal) {
-    return { peer, error: refusal }
+    if (error !== undefined) throw errorFromData(error)
+    return { peer, value: await check(value) }
+  } catch (failure) {
+    return { peer, error: explain(failure) }
   }
 }

@@ -1,171 +1,232 @@
 // One call to one peer or to the best one: checks the arguments and the results, and turns failures into errors.
 
+import { CREDIT_BYTES } from '../../../protocol/codecs/calls.ts'
 import {
   type CalleeMessage,
   type CallFailure,
   type CallReceiver,
-  type CallRequest,
   CREDIT_VALUES,
   type OutgoingCall,
+  type Peer,
   type Uuid,
 } from '../../../protocol/index.ts'
+import { Queue } from '../../../protocol/structures/queue.ts'
+import type { CallSite } from '../../call-site.ts'
 import { UsageError } from '../../errors.ts'
+import { onAbort } from '../../signals.ts'
 import type { AnswerSink } from './answer.ts'
-import { errorOf, tooManyValues, whyNotSent } from './errors.ts'
+import { CallError, errorOf, slowValidator, whyNotSent, withOrigin } from './errors.ts'
 import type { Hub } from './hub.ts'
-import { type MethodOptions, validate } from './service.ts'
-
-/** What to call. All calls of a method share it. */
-export interface CallTarget extends CallRequest {
-  readonly options: MethodOptions
-  readonly signal: AbortSignal | undefined
-}
+import type { UnreadValue } from './json-guard.ts'
+import type { CallOutcome } from './meter.ts'
+import type { CallTarget } from './remote.ts'
+import { isPromise, validate } from './service.ts'
 
 /** A call of the application, from its arguments to its answer. */
 export class Call implements CallReceiver {
   readonly #hub: Hub
   readonly #target: CallTarget
   readonly #sink: AnswerSink
+  readonly #site: CallSite
+  readonly #beganAt: number
   #call: OutgoingCall | undefined
+  /** The peer that answers. */
+  #peer: Peer | undefined
   #isOver = false
-  #abort: (() => void) | undefined
-  #take: (() => void) | undefined
+  #isStream = false
+  #stopListening: (() => void) | undefined
+  #cancelTimer: (() => void) | undefined
+  /** Whether a validator runs, or the application has not taken a value. Later steps wait, so that nothing overtakes that. */
+  #isWaiting = false
+  #steps: Queue<() => void> | undefined
   /** Values that have arrived, and that the application has not taken. */
   #untakenCount = 0
-  /** Set while a validator is asynchronous, so that nothing overtakes what it validates. */
-  #last: Promise<void> | undefined
+  #untakenBytes = 0
+  /** Values that the application has taken, and that the peer does not know of. */
+  #takenCount = 0
+  #takenBytes = 0
 
-  constructor(hub: Hub, target: CallTarget, sink: AnswerSink) {
+  constructor(hub: Hub, target: CallTarget, sink: AnswerSink, site: CallSite) {
     this.#hub = hub
     this.#target = target
     this.#sink = sink
+    this.#site = site
+    this.#beganAt = hub.lyre.clock.now()
   }
 
   start(args: readonly unknown[]): void {
-    const { signal, options } = this.#target
-    if (signal?.aborted) {
-      this.#fail(signal.reason)
-      return
-    }
-    if (signal !== undefined) {
-      this.#abort = () => this.#refuse(signal.reason)
-      signal.addEventListener('abort', this.#abort)
-    }
+    if (!this.#listen()) return
     try {
-      const valid = validate(options.arguments, args, 'arguments')
       // The peer validates the arguments itself, so it gets them as they are.
-      if (valid instanceof Promise) {
-        valid.then(() => this.#send(args)).catch((error: unknown) => this.#fail(error))
-      } else this.#send(args)
+      const valid = validate(this.#target.options.arguments, args, 'arguments')
+      const isHeld = isPromise(valid)
+      if (isHeld) {
+        valid.then(
+          () => this.#call !== undefined && this.#hub.release(this.#call),
+          (error) => this.#refuse(error),
+        )
+      }
+      this.#send(args, isHeld)
     } catch (error) {
-      this.#fail(error)
+      this.#refuse(error)
     }
   }
 
   /** Nobody waits for the answer any more. */
   cancel(): void {
-    if (this.#isOver) return
-    this.#end()
-    if (this.#call !== undefined) this.#hub.cancel(this.#call)
+    this.#end('cancelled')
   }
 
   handleAnswer(message: CalleeMessage, uuid: Uuid): void {
+    this.#peer ??= this.#hub.peer(uuid)
     switch (message.type) {
       case 'result':
-        this.#pass(message.value, (value) => {
-          this.#end()
-          this.#sink.resolve(value)
-        })
+        this.#accept(message.value, (value) => this.#end('ok') && this.#sink.resolve(value))
         break
       case 'stream':
-        this.#take = this.#countTaken()
+        this.#isStream = true
         this.#sink.begin()
         break
-      case 'value': {
-        const take = this.#take
-        if (take === undefined) break
-        if (++this.#untakenCount <= CREDIT_VALUES) {
-          this.#pass(message.value, (value) => this.#sink.push(value, take))
-        } else this.#refuse(tooManyValues(this.#hub.peer(uuid)))
+      case 'value':
+        if (this.#isStream) this.#handleValue(message.value as UnreadValue)
         break
-      }
       case 'end':
-        this.#inTurn(() => {
-          this.#end()
-          this.#sink.end()
-        })
+        this.#atLast(() => this.#end('ok') && this.#sink.end())
     }
   }
 
   handleFailure(failure: CallFailure): void {
-    const { service, method, timeoutMs, name } = this.#target
-    const uuid = 'uuid' in failure ? failure.uuid : this.#target.uuid
-    const named = name === undefined ? undefined : this.#hub.peerNamed(name)
-    const peer = uuid === undefined ? named : this.#hub.peer(uuid)
-    const what = `${service}.${method}`
-    this.#inTurn(() => this.#fail(errorOf(failure, { what, peer, timeoutMs })))
+    const { name } = this.#target
+    const uuid = ('uuid' in failure ? failure.uuid : undefined) ?? this.#target.uuid
+    if (uuid !== undefined) this.#peer = this.#hub.peer(uuid)
+    else if (name !== undefined) this.#peer = this.#hub.peerNamed(name)
+    const error =
+      failure.type === 'timeout' && this.#call?.isHeld
+        ? slowValidator('arguments', this.#target)
+        : errorOf(failure, this.#target, this.#peer)
+    const outcome = failure.type === 'error' || failure.type === 'refusal' ? 'failed' : failure.type
+    this.#atLast(() => this.#fail(error, outcome))
   }
 
-  #send(args: readonly unknown[]): void {
-    if (this.#isOver) return
+  #send(args: readonly unknown[], isHeld: boolean): void {
     try {
-      this.#call = this.#hub.call(this.#target, args, this)
-    } catch (error) {
-      const { service, method } = this.#target
-      throw new UsageError(
-        `the arguments of ${service}.${method} ${whyNotSent(error, 'are no JSON data')}`,
-      )
+      const call = this.#hub.call(this.#target, { args, receiver: this, isHeld })
+      if (this.#isOver) this.#hub.cancel(call)
+      else this.#call = call
+    } catch (cause) {
+      this.#fail(new UsageError(whyNotSent('arguments', this.#target, cause), { cause }))
     }
   }
 
-  /** Validates a value, and passes it on after all earlier ones. */
-  #pass(value: unknown, use: (valid: unknown) => void): void {
-    const { result: schema } = this.#target.options
-    if (schema === undefined) {
-      this.#inTurn(() => use(value))
+  /** A value stays unparsed until the application has taken the one before it, because parsed JSON takes much more memory. */
+  #handleValue(unread: UnreadValue): void {
+    this.#untakenBytes += unread.bytes
+    if (++this.#untakenCount > CREDIT_VALUES || this.#untakenBytes > this.#hub.streamBytesMax) {
+      const problem = this.#untakenCount > CREDIT_VALUES ? 'it was asked for' : 'this node can keep'
+      const error = new CallError('result', `${this.#peer?.name} sent more values than ${problem}`)
+      if (this.#call !== undefined) this.#hub.cancel(this.#call)
+      this.#atLast(() => this.#fail(error))
       return
     }
-    try {
-      const valid = validate(schema, value, 'result')
-      if (valid instanceof Promise) {
-        const refuse = (error: unknown) => this.#refuse(error)
-        this.#last = Promise.all([valid, this.#last]).then(([done]) => use(done), refuse)
-      } else this.#inTurn(() => use(valid))
-    } catch (error) {
-      this.#inTurn(() => this.#refuse(error))
-    }
-  }
-
-  #inTurn(act: () => void): void {
-    if (this.#last === undefined) act()
-    else this.#last = this.#last.then(act)
+    this.#inTurn(() => {
+      this.#isWaiting = true
+      const taken = (): void => this.#handleTaken(unread.bytes)
+      try {
+        this.#accept(unread.read(), (value) => this.#sink.push(value, taken))
+      } catch (error) {
+        this.#refuse(error)
+      }
+    })
   }
 
   /** Asks the peer for more values when the application has taken some. Asking for each one would double the messages. */
-  #countTaken(): () => void {
-    let count = 0
-    return () => {
-      this.#untakenCount--
-      if (++count < CREDIT_VALUES / 2 || this.#call === undefined) return
-      this.#hub.take(this.#call, count)
-      count = 0
+  #handleTaken(bytes: number): void {
+    this.#untakenCount--
+    this.#untakenBytes -= bytes
+    this.#takenBytes += bytes
+    if (++this.#takenCount >= CREDIT_VALUES / 2 || this.#takenBytes >= CREDIT_BYTES / 2) {
+      if (this.#call !== undefined) this.#hub.take(this.#call, this.#takenCount)
+      this.#takenCount = 0
+      this.#takenBytes = 0
+    }
+    this.#isWaiting = false
+    while (!this.#isWaiting && this.#steps?.length) this.#steps.shift()?.()
+  }
+
+  /** Validates a result or a value, and passes it on. */
+  #accept(value: unknown, pass: (valid: unknown) => void): void {
+    let valid: unknown
+    try {
+      valid = validate(this.#target.options.result, value, 'result')
+    } catch (error) {
+      this.#refuse(error)
+      return
+    }
+    if (this.#target.options.result === undefined || !isPromise(valid)) {
+      pass(valid)
+      return
+    }
+    valid.then(
+      (done) => this.#isOver || pass(done),
+      (error) => this.#refuse(error),
+    )
+    if (!this.#listen() || this.#isStream) return
+    const { clock } = this.#hub.lyre
+    this.#cancelTimer = clock.schedule(this.#beganAt + this.#target.timeoutMs - clock.now(), () =>
+      this.#fail(slowValidator('result', this.#target), 'timeout'),
+    )
+  }
+
+  #inTurn(step: () => void): void {
+    if (this.#isOver) return
+    if (!this.#isWaiting) step()
+    else {
+      this.#steps ??= new Queue()
+      this.#steps.push(step)
     }
   }
 
-  /** The call is not wanted any more, or its result is wrong. */
-  #refuse(reason: unknown): void {
-    this.cancel()
-    this.#sink.fail(reason)
+  /** The peer sends nothing more. The application may never take what has arrived, so its signal must not keep that in memory. */
+  #atLast(step: () => void): void {
+    if (this.#target.options.result === undefined) this.#stopListening?.()
+    this.#inTurn(step)
   }
 
-  #fail(error: unknown): void {
-    this.#end()
-    this.#sink.fail(error)
+  /** @returns false if the signal is aborted already, which ends the call. */
+  #listen(): boolean {
+    const { signal } = this.#target
+    if (signal === undefined) return true
+    const abort = (): unknown => this.#end('cancelled') && this.#sink.fail(signal.reason)
+    if (signal.aborted) abort()
+    else this.#stopListening ??= onAbort(signal, abort)
+    return !signal.aborted
   }
 
-  #end(): void {
+  /** A validator has refused something, or has thrown an error of its own, which stays as it is. */
+  #refuse(error: unknown): void {
+    if (error instanceof CallError && error.service === undefined) this.#fail(error)
+    else if (this.#end('failed')) this.#sink.fail(error)
+  }
+
+  #fail(error: Error, outcome: CallOutcome = 'failed'): void {
+    if (!this.#end(outcome)) return
+    this.#sink.fail(
+      withOrigin(error, { request: this.#target, peer: this.#peer, site: this.#site }),
+    )
+  }
+
+  /** Cancels the call if a peer still has it. @returns false if it has ended before. */
+  #end(outcome: CallOutcome): boolean {
+    if (this.#isOver) return false
     this.#isOver = true
-    if (this.#abort === undefined) return
-    this.#target.signal?.removeEventListener('abort', this.#abort)
+    this.#stopListening?.()
+    this.#cancelTimer?.()
+    if (this.#call !== undefined) this.#hub.cancel(this.#call)
+    this.#call = undefined
+    this.#steps = undefined
+    const { meter, lyre } = this.#hub
+    meter.count('out', this.#target, outcome)
+    if (!this.#isStream) meter.time('out', lyre.clock.now() - this.#beganAt)
+    return true
   }
 }

@@ -1,40 +1,61 @@
 // The errors of calls.
 
-import type { CallFailure, Peer } from '../../../protocol/index.ts'
+import type { CallFailure, CallRequest, Peer } from '../../../protocol/index.ts'
+import { type CallSite, withSite } from '../../call-site.ts'
 import { TimeoutError, UsageError } from '../../errors.ts'
 
 /**
- * A call failed. If the handler threw an error, `code` and `message` are those of that error; without a code, it is `failed`.
+ * A call failed. If the handler threw an error, `code` is the code of that error; without a code, it is `failed`.
  * Other codes: `unserved`: no peer serves it. `exit`: the peer exited, and may have run it or not. `stop`: this node stopped.
  * `lost`: it ran, but its answer was lost. `busy`: the peer has too many calls. `method`: the peer has no such method. `arguments`,
- * `result`: a validator refused them.
+ * `result`: a validator refused them, they cannot travel, or they exceed a limit.
  */
 export class CallError extends Error {
   override readonly name = 'CallError'
   readonly code: string
+  /** The message without the name of the call. If the handler threw an error, it is the message of that error. */
+  readonly reason: string
+  /** The name of the service. */
+  readonly service: string | undefined
+  /** The name of the method. */
+  readonly method: string | undefined
   /** The peer that had the call. */
   readonly peer: Peer | undefined
 
   constructor(code: string, message: string, peer?: Peer) {
     super(message)
     this.code = code
+    this.reason = message
     this.peer = peer
   }
 }
 
-/** Creates the error for an application. @param what the call: `lamp.set`. */
+/** The call that has failed, and where the program made it. */
+export interface CallOrigin {
+  readonly request: Pick<CallRequest, 'service' | 'method' | 'isExact'>
+  readonly peer: Peer | undefined
+  readonly site: CallSite
+}
+
+/** Makes an error of Lyre tell its call: in fields, in its stack, and in its message unless that names the call already. */
+export function withOrigin(error: Error, { request, peer, site }: CallOrigin): Error {
+  const { service, method, isExact } = request
+  const what = `${service}.${method}`
+  const where = peer === undefined ? '' : ` at ${peer.name}`
+  const isNamed = error.message.includes(what) && error.message.includes(peer?.name ?? '')
+  const title = isNamed ? error.message : `${what} failed${where}: ${error.message}`
+  // Programs that use service() may compare the message with that of the handler.
+  const message = isExact ? title : error.message
+  return withSite(Object.assign(error, { service, method, peer, message }), site, title)
+}
+
+/** Creates the error for an application. */
 export function errorOf(
   failure: CallFailure,
-  {
-    what,
-    peer,
-    timeoutMs,
-  }: {
-    readonly what: string
-    readonly peer: Peer | undefined
-    readonly timeoutMs: number
-  },
+  { service, method, timeoutMs }: CallRequest,
+  peer: Peer | undefined,
 ): Error {
+  const what = `${service}.${method}`
   const name = peer?.name ?? 'a peer that has exited'
   switch (failure.type) {
     case 'unserved':
@@ -59,20 +80,38 @@ export function errorOf(
   }
 }
 
-/** A peer ignores that the application takes its values slowly. */
-export function tooManyValues(peer: Peer | undefined): CallError {
-  return new CallError('result', `${peer?.name} sent more values than it was asked for`, peer)
+/** A service has no handler for a method. */
+export function noMethod(service: string, method: string): CallError {
+  return new CallError('method', `${service} has no method ${method}`)
 }
 
-/** Why data were not sent. @param otherwise what is wrong with them unless they exceed a limit. */
-export function whyNotSent(error: unknown, otherwise: string): string {
-  const what = error instanceof UsageError ? 'cannot be sent' : otherwise
-  return `${what}: ${describeError(error).text}`
+/** A validator has not ended in time. */
+export function slowValidator(
+  part: 'arguments' | 'result',
+  { service, method, timeoutMs }: CallRequest,
+): TimeoutError {
+  const what = `the validator for the ${part} of ${service}.${method}`
+  return new TimeoutError(`${what} did not end within ${timeoutMs} ms`)
+}
+
+/** Why arguments or a result were not sent: "the result of lamp.set cannot be sent: ...". */
+export function whyNotSent(
+  part: 'arguments' | 'result',
+  { service, method, isExact }: CallOrigin['request'],
+  error: unknown,
+): string {
+  const noJson = part === 'result' ? 'is no JSON data' : 'are no JSON data'
+  const problem = isExact || error instanceof UsageError ? 'cannot be sent' : noJson
+  return `the ${part} of ${service}.${method} ${problem}: ${describeError(error).text}`
 }
 
 /** What crosses the network of an error that a handler threw. Its stack does not. */
 export function describeError(error: unknown): { readonly code: string; readonly text: string } {
-  const { code = 'failed', message = String(error) } =
-    typeof error === 'object' && error !== null ? (error as Partial<CallError>) : {}
-  return { code: String(code), text: String(message) }
+  try {
+    const { code = 'failed', message = String(error) } =
+      typeof error === 'object' && error !== null ? (error as Partial<CallError>) : {}
+    return { code: String(code), text: String(message) }
+  } catch {
+    return { code: 'failed', text: 'the handler threw something that has no text' }
+  }
 }

@@ -5,18 +5,25 @@ import {
   CALLS_CHANNEL,
   Callee,
   Caller,
-  type CallReceiver,
+  type CallHead,
+  type CallMessage,
   type CallRequest,
+  type CatalogEntry,
   decodeCallMessage,
+  encodeCallMessage,
   type Frames,
   ID_HEADER,
+  measureCallMessage,
   type OutgoingCall,
   type Peer,
   type Uuid,
 } from '../../../protocol/index.ts'
 import type { Lyre } from '../../node/lyre.ts'
+import type { MetricSource } from '../../observation/library-metrics.ts'
 import type { Channel } from '../channels/channel.ts'
-import { type Announcement, Announcements } from './announcements.ts'
+import { Announcements, type Server } from './announcements.ts'
+import { JsonGuard } from './json-guard.ts'
+import { CallMeter, NAMELESS } from './meter.ts'
 import { Runner } from './runner.ts'
 
 /** Ids of calls begin with the time of day, so that those of a restarted node are new. A millisecond has room for this many. */
@@ -39,6 +46,10 @@ export function hubOf(lyre: Lyre): Hub {
 export class Hub {
   readonly lyre: Lyre
   readonly runner: Runner
+  readonly meter = new CallMeter()
+  /** How many bytes of one stream may wait for the application. */
+  readonly streamBytesMax: number
+  readonly #guard: JsonGuard
   readonly #channel: Channel
   readonly #caller: Caller
   readonly #callee: Callee
@@ -49,31 +60,39 @@ export class Hub {
   /** The peer whose exit is being handled. */
   #exiting: Peer | undefined
   #isStarting = false
+  #isMakingRoom = false
   #timerAt = Number.POSITIVE_INFINITY
   #cancelTimer = () => {}
 
   constructor(lyre: Lyre) {
-    const { clock } = lyre
+    const { clock, limits } = lyre
     this.lyre = lyre
+    this.streamBytesMax = Math.max(limits.unreadBytesMax, 2 * limits.messageBytesMax)
+    this.#guard = new JsonGuard(limits.jsonBytesMax, lyre.name)
     this.#channel = lyre.channel(CALLS_CHANNEL)
     this.#caller = new Caller(
       { uuid: lyre.uuid, firstId: clock.wall() * IDS_PER_MS },
       {
         send: (uuid, content, call) => this.#send(uuid, content, call),
         // It goes to nobody, but its size is checked.
-        check: (content) => void this.#send(lyre.uuid, content),
+        check: (content) => this.#sendChecked(lyre.uuid, content),
+        catalogOf: (uuid) => this.#announcements.catalogOf(uuid),
         isCongested: (uuid) => this.#isCongested(uuid),
         isQuiet: (uuid) => lyre.peer(uuid)?.state !== 'entered',
         isNamed: (uuid, name) => isNamed(lyre.peer(uuid), name),
       },
     )
-    this.#callee = new Callee({
-      send: (uuid, content) => void this.#send(uuid, content),
-      abort: (call) => this.runner.abort(call),
-      resume: (call) => this.runner.resume(call),
-    })
-    this.runner = new Runner(lyre, this.#callee, () => this.#handleEnded())
-    this.#announcements = new Announcements(lyre, this.#channel)
+    this.#callee = new Callee(
+      {
+        send: (uuid, content) => this.#sendChecked(uuid, content),
+        abort: (call) => this.runner.abort(call),
+        resume: (call) => this.runner.resume(call),
+      },
+      limits.unreadBytesMax / 4,
+    )
+    this.runner = new Runner(lyre, this.#callee, this.meter, () => this.#handleEnded())
+    this.#announcements = new Announcements(lyre, this.#channel, this.#callee.roomBytes)
+    lyre.addMetrics(() => this.#samples())
     this.#channel.on('message', ({ peer, content }) => this.#receive(peer.uuid, content))
     this.#channel.on('enter', ({ peer }) => this.#announcements.handleEnter(peer.uuid))
     this.#channel.on('exit', ({ peer }) => this.#handleExit(peer))
@@ -92,9 +111,9 @@ export class Hub {
    * Serves a service from now on.
    * @param single its methods that take one call at a time.
    */
-  serve(service: string, single: ReadonlySet<string>): void {
-    this.#announcements.add(service)
-    this.#callee.serve(service, single)
+  serve(entry: CatalogEntry, single: ReadonlySet<string>): void {
+    this.#announcements.add(entry)
+    this.#callee.serve(entry.name, single)
   }
 
   /** Serves it no longer. */
@@ -103,15 +122,30 @@ export class Hub {
     this.#announcements.delete(service)
   }
 
-  /** @throws TypeError or RangeError if an argument is no JSON data, UsageError if they are too large. */
-  call(request: CallRequest, args: readonly unknown[], receiver: CallReceiver): OutgoingCall {
-    const call = this.#caller.call(request, { args, receiver }, this.lyre.clock.now())
+  /** @throws TypeError if an argument cannot travel, UsageError if they are too large. */
+  call(request: CallRequest, given: Parameters<Caller['call']>[1]): OutgoingCall {
+    const call = this.#caller.call(request, given, this.lyre.clock.now())
     this.#arm()
     return call
   }
 
+  /** The arguments of a held call are valid. */
+  release(call: OutgoingCall): void {
+    this.#caller.release(call, this.lyre.clock.now())
+    this.#arm()
+  }
+
   cancel(call: OutgoingCall): void {
+    if (call.aborted) return
     this.#caller.cancel(call)
+    if (!this.#caller.isWaiting || this.#isMakingRoom) return
+    // Not at once, because one signal may cancel the waiting calls as well.
+    this.#isMakingRoom = true
+    this.lyre.clock.defer(() => {
+      this.#isMakingRoom = false
+      this.#caller.handleRoom(this.lyre.clock.now())
+      this.#arm()
+    })
   }
 
   /** The application has taken values of a stream. */
@@ -125,11 +159,8 @@ export class Hub {
   }
 
   /** All peers that serve something. */
-  servers(): { readonly peer: Peer; readonly services: readonly string[] }[] {
-    return this.#channel.peers().flatMap((peer) => {
-      const { services = [] } = this.#announcements.of(peer.uuid) ?? {}
-      return services.length === 0 ? [] : [{ peer, services }]
-    })
+  servers(): Server[] {
+    return this.#announcements.servers()
   }
 
   /** A peer, also if it has just exited. */
@@ -148,41 +179,67 @@ export class Hub {
     return () => this.#watchers.delete(callback)
   }
 
-  /** A peer said what it serves. */
-  #learn(uuid: Uuid, announcement: Announcement): void {
-    this.#announcements.handleAnnouncement(uuid, announcement)
-    this.#caller.handleServices(uuid, announcement, this.lyre.clock.now())
+  #tellWatchers(): void {
     for (const callback of this.#watchers) callback()
-    this.#arm()
   }
 
+  /** Parses a message only if its size allows that. */
   #receive(uuid: Uuid, content: Frames): void {
-    const message = decodeCallMessage(content)
-    if (message === undefined) return
+    const head = measureCallMessage(content)
+    if (head === undefined) return
+    const { type, id } = head
+    if (type === 'value') {
+      this.#handle(uuid, { type, id, value: this.#guard.keep(content, head) }, head)
+      return
+    }
+    const text = this.#guard.problemOf(head)
+    if (text !== undefined) {
+      const error = { type: 'error', id, running: 0, text } as const
+      if (type === 'result') this.#handle(uuid, { ...error, code: 'result' }, head)
+      if (type !== 'call') return
+      this.meter.count('in', NAMELESS, 'failed')
+      this.#send(uuid, encodeCallMessage({ ...error, code: 'arguments' }))
+    } else if (type === 'call' && !this.#callee.admit(uuid, head)) {
+      this.meter.count('in', NAMELESS, 'busy')
+    } else {
+      const message = decodeCallMessage(content)
+      if (message !== undefined) this.#handle(uuid, message, head)
+    }
+  }
+
+  #handle(uuid: Uuid, message: CallMessage, { memoryBytes }: CallHead): void {
     switch (message.type) {
       case 'call':
-        this.#callee.handleMessage(uuid, message)
+        this.#callee.handleMessage(uuid, message, memoryBytes)
         this.#startSoon()
         return
-      case 'services':
-        this.#learn(uuid, { services: message.value, running: message.running })
+      case 'catalog':
+        this.#announcements.handleCatalog(uuid, message)
         return
+      case 'services': {
+        const { value: services, running } = message
+        const isNews = this.#announcements.handleServices(uuid, services)
+        this.#caller.handleServices(uuid, { services, running }, this.lyre.clock.now())
+        if (isNews) this.#tellWatchers()
+        break
+      }
       case 'cancel':
       case 'more':
         this.#callee.handleMessage(uuid, message)
-        return
+        break
       default:
         this.#caller.handleMessage(uuid, message, this.lyre.clock.now())
-        this.#arm()
     }
+    this.#arm()
   }
 
   #handleExit(peer: Peer): void {
     this.#exiting = peer
-    this.#announcements.handleExit(peer.uuid)
+    const hasServed = this.#announcements.handleExit(peer.uuid)
     this.#callee.handleExit(peer.uuid)
     this.#caller.handleExit(peer.uuid, this.lyre.clock.now())
     this.#exiting = undefined
+    if (hasServed) this.#tellWatchers()
     this.#arm()
   }
 
@@ -219,6 +276,24 @@ export class Hub {
     return this.#channel.send(uuid, content, { signal: call }) === 1
   }
 
+  /** @throws UsageError if the message exceeds a limit. */
+  #sendChecked(uuid: Uuid, content: Frames): void {
+    this.#guard.check(content)
+    this.#send(uuid, content)
+  }
+
+  #samples(): ReturnType<MetricSource> {
+    return {
+      lyre_calls_total: this.meter.countSamples(),
+      lyre_call_seconds: this.meter.timeSamples(),
+      lyre_calls_open: [
+        { labels: { direction: 'in' }, value: this.#callee.running },
+        { labels: { direction: 'out' }, value: this.#caller.openCount },
+      ],
+      lyre_call_memory_bytes: [{ labels: {}, value: this.#callee.memoryBytes }],
+    }
+  }
+
   #isCongested(uuid: Uuid): boolean {
     if (!this.lyre.congested({ peer: uuid })) return false
     if (!this.#draining.has(uuid)) {
@@ -235,7 +310,10 @@ export class Hub {
   }
 
   #arm(): void {
-    const at = Math.min(this.#caller.pollTimeout(), this.#callee.pollTimeout())
+    // What a stopped node has yet to forget must not keep its process alive.
+    const isStarted = this.lyre.endpoint !== undefined
+    const forgetAt = isStarted ? this.#callee.pollTimeout() : Number.POSITIVE_INFINITY
+    const at = Math.min(this.#caller.pollTimeout(), forgetAt)
     if (at >= this.#timerAt) return
     const { clock } = this.lyre
     this.#cancelTimer()
@@ -245,6 +323,7 @@ export class Hub {
       const now = clock.now()
       this.#caller.handleTimeout(now)
       this.#callee.handleTimeout(now)
+      this.#announcements.handleLoad(this.#callee.running)
       this.#arm()
     })
   }

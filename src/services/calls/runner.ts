@@ -1,30 +1,28 @@
 // Runs the handlers of an application for the calls of other nodes, and sends what they return.
 
 import type { Callee, IncomingCall, Outcome, Peer } from '../../../protocol/index.ts'
+import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
-import { CallError, describeError, whyNotSent } from './errors.ts'
-import { optionsOf, type Service, validate } from './service.ts'
+import { CallError, describeError, noMethod, whyNotSent } from './errors.ts'
+import { HandlerFailures } from './handler-failures.ts'
+import {
+  type CallContext,
+  handlerOf,
+  invoke,
+  isStream,
+  leaveStream,
+  type ServedService,
+  within,
+} from './handlers.ts'
+import { type CallMeter, NAMELESS } from './meter.ts'
+import { isPromise, optionsOf, validate } from './service.ts'
+import { ValidationOrder } from './validation-order.ts'
 
-/** What a handler gets besides the arguments. */
-export interface CallContext {
-  /** The peer that calls. */
-  readonly peer: Peer
-  /** Aborted if nobody waits for the answer any more: the caller cancelled the call, gave up on it or exited. */
-  readonly signal: AbortSignal
-}
-
-/** A service, and the object whose methods handle its calls. */
-export interface ServedService {
-  readonly service: Service<object>
-  readonly handlers: object
-}
-
-/** A call whose handler runs. Most handlers never look at `signal`, and creating one takes longer than a call. */
-class RunningCall implements CallContext {
+/** The context of a call. Most handlers never look at `signal`, and creating one takes longer than a call. */
+class Context implements CallContext {
   readonly peer: Peer
   #controller: AbortController | undefined
   #isAborted = false
-  #wake = () => {}
 
   constructor(peer: Peer) {
     this.peer = peer
@@ -38,23 +36,20 @@ class RunningCall implements CallContext {
     return this.#controller.signal
   }
 
-  abort(): void {
-    this.#isAborted = true
-    this.#controller?.abort()
-    this.#wake()
+  static abort(context: Context): void {
+    context.#isAborted = true
+    context.#controller?.abort()
   }
+}
 
-  /** The caller takes more values. */
-  resume(): void {
-    this.#wake()
-  }
-
-  /** Resolves at the next abort() or resume(). */
-  change(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#wake = resolve
-    })
-  }
+/** A call that is validated, or whose handler runs. */
+interface Run {
+  readonly call: IncomingCall
+  readonly served: ServedService
+  readonly context: Context
+  readonly beganAt: number
+  /** Ends the wait of a stream for its caller. */
+  wake: (() => void) | undefined
 }
 
 /** Runs the calls of one node. */
@@ -62,105 +57,164 @@ export class Runner {
   readonly services = new Map<string, ServedService>()
   readonly #lyre: Lyre
   readonly #callee: Callee
+  readonly #meter: CallMeter
   readonly #ended: () => void
-  readonly #running = new Map<IncomingCall, RunningCall>()
+  readonly #failures: HandlerFailures
+  readonly #order = new ValidationOrder()
+  /** The callee forgets a call whose handler never returns. */
+  readonly #runs = new WeakMap<IncomingCall, Run>()
 
   /** @param ended called after each call. */
-  constructor(lyre: Lyre, callee: Callee, ended: () => void) {
+  constructor(lyre: Lyre, callee: Callee, meter: CallMeter, ended: () => void) {
     this.#lyre = lyre
     this.#callee = callee
+    this.#meter = meter
     this.#ended = ended
+    this.#failures = new HandlerFailures(lyre)
   }
 
   abort(call: IncomingCall): void {
-    this.#running.get(call)?.abort()
+    const run = this.#runs.get(call)
+    if (run === undefined) return
+    this.#meter.count('in', call, 'cancelled')
+    Context.abort(run.context)
+    run.wake?.()
+    if (!this.#order.has(call)) return
+    // The calls behind it may be cancelled next.
+    this.#lyre.clock.defer(() => this.#order.settle(call, () => this.#finish(run, { type: 'end' })))
   }
 
   resume(call: IncomingCall): void {
-    this.#running.get(call)?.resume()
+    this.#runs.get(call)?.wake?.()
   }
 
-  /** Runs a call. It ends before this function returns if its handler is synchronous. */
+  /** Runs a call. It ends before this function returns if its validator and its handler are synchronous. */
   run(call: IncomingCall): void {
     const peer = this.#lyre.peer(call.uuid)
     const served = this.services.get(call.service)
     if (peer === undefined || served === undefined) {
-      this.#finish(call, { type: 'error', code: 'exit', text: 'the caller has exited' })
+      this.#turnAway(call, new CallError('exit', 'the caller has exited'))
       return
     }
-    const running = new RunningCall(peer)
-    this.#running.set(call, running)
+    const beganAt = this.#lyre.clock.now()
+    const run: Run = { call, served, context: new Context(peer), beganAt, wake: undefined }
+    const schema = optionsOf(served.service, call.method).arguments
     try {
-      const args = validate(
-        optionsOf(served.service, call.method).arguments,
-        call.args,
-        'arguments',
-      )
-      const result =
-        args instanceof Promise
-          ? args.then((valid) => invoke(served, call, { args: valid, context: running }))
-          : invoke(served, call, { args, context: running })
-      if (isPromise(result)) {
-        result.then(
-          (value) => this.#answer(call, running, value),
-          (error) => this.#fail(call, error),
+      if (handlerOf(served.handlers, call.method) === undefined) {
+        this.#turnAway(call, noMethod(call.service, call.method))
+        return
+      }
+      this.#runs.set(call, run)
+      const args = validate(schema, call.args, 'arguments')
+      if (isPromise(args)) {
+        this.#order.hold(call)
+        args.then(
+          (valid) => this.#order.settle(call, () => this.#invoke(run, valid)),
+          (error) => this.#order.settle(call, () => this.#refuse(run, error)),
         )
-      } else this.#answer(call, running, result)
+      } else this.#order.pass(call, () => this.#invoke(run, args))
     } catch (error) {
-      this.#fail(call, error)
+      this.#refuse(run, error)
     }
   }
 
-  #answer(call: IncomingCall, running: RunningCall, value: unknown): void {
-    if (isStream(value)) {
-      this.#stream(call, running, value).then(
-        () => this.#finish(call, { type: 'end' }),
-        (error) => this.#fail(call, error),
-      )
-    } else this.#finish(call, { type: 'result', value })
+  #invoke(run: Run, args: unknown): void {
+    const { call, served, context } = run
+    try {
+      const result = call.isAborted ? undefined : invoke(served, call.method, { args, context })
+      if (!isPromise(result)) this.#answer(run, result)
+      else {
+        Promise.resolve(result)
+          .then((value) => this.#answer(run, value))
+          .catch((error: unknown) => this.#fail(run, error))
+      }
+    } catch (error) {
+      this.#fail(run, error)
+    }
   }
 
-  async #stream(
-    call: IncomingCall,
-    running: RunningCall,
-    values: AsyncIterable<unknown>,
-  ): Promise<void> {
+  #answer(run: Run, value: unknown): void {
+    if (isStream(value)) {
+      this.#stream(run, value).then(
+        (outcome) => this.#finish(run, outcome),
+        (error) => this.#fail(run, error),
+      )
+    } else this.#finish(run, { type: 'result', value })
+  }
+
+  async #stream(run: Run, values: AsyncIterable<unknown>): Promise<Outcome> {
+    const { call, served, context } = run
     this.#callee.openStream(call)
-    const iterator = values[Symbol.asyncIterator]()
+    const iterator = within(served, context, () => values[Symbol.asyncIterator]())
+    const next = (): Promise<IteratorResult<unknown>> => iterator.next()
+    const leave = (): Promise<void> => within(served, context, () => leaveStream(iterator))
     // Iterators that wait for something, such as lyre.events(), have to end at once.
-    const leave = () => void iterator.return?.()?.catch(() => {})
-    running.signal.addEventListener('abort', leave)
-    if (call.isAborted) leave()
-    while (!call.isAborted) {
-      if (call.credit === 0) await running.change()
-      else if (this.#isCongested(call)) await this.#drain(call)
+    context.signal.addEventListener('abort', leave)
+    let outcome: Outcome | undefined
+    while (!call.isAborted && outcome === undefined) {
+      if (!call.hasCredit) {
+        await new Promise<void>((resolve) => {
+          run.wake = resolve
+        })
+      } else if (this.#isCongested(call)) await this.#drain(call)
       else {
-        const { done, value } = await iterator.next()
-        if (done) return
-        if (!call.isAborted) this.#callee.sendValue(call, value)
+        const { done, value } = await within(served, context, next)
+        if (done) return { type: 'end' }
+        if (!call.isAborted) outcome = this.#send(run, () => this.#callee.sendValue(call, value))
       }
     }
     // A generator that still runs ends before the next call of a method that takes one at a time.
-    await iterator.return?.()
+    await leave()
+    return outcome ?? { type: 'end' }
   }
 
-  #fail(call: IncomingCall, error: unknown): void {
-    this.#finish(call, { type: 'error', ...describeError(error) })
+  /** Sends what a handler has returned. @returns the outcome of the call if that is not possible. */
+  #send({ call, served, context }: Run, send: () => void): Outcome | undefined {
+    try {
+      send()
+      return undefined
+    } catch (cause) {
+      const text = whyNotSent('result', call, cause)
+      this.#failures.report(new UsageError(text, { cause }), served, call.method, context.peer)
+      return { type: 'error', code: 'result', text }
+    }
   }
 
-  #finish(call: IncomingCall, outcome: Outcome): void {
+  /** Wrong arguments are the fault of the caller, so the serving program only learns of a validator that throws. */
+  #refuse(run: Run, error: unknown): void {
+    if (error instanceof CallError) this.#finish(run, { type: 'error', ...describeError(error) })
+    else this.#fail(run, error)
+  }
+
+  #fail(run: Run, error: unknown): void {
+    const { call, served, context } = run
+    const isCancelled = call.isAborted && (error as Error | undefined)?.name === 'AbortError'
+    if (!isCancelled) this.#failures.report(error, served, call.method, context.peer)
+    this.#finish(run, { type: 'error', ...describeError(error) })
+  }
+
+  /** Answers a call that reaches no handler. */
+  #turnAway(call: IncomingCall, error: CallError): void {
+    this.#meter.count('in', NAMELESS, 'failed')
+    this.#callee.finish(call, { type: 'error', ...describeError(error) }, this.#lyre.clock.now())
+    this.#ended()
+  }
+
+  #finish(run: Run, given: Outcome): void {
+    const { call, beganAt } = run
     if (!call.isAborted && this.#isCongested(call)) {
-      void this.#drain(call).then(() => this.#finish(call, outcome))
+      void this.#drain(call).then(() => this.#finish(run, given))
       return
     }
-    this.#running.delete(call)
+    this.#runs.delete(call)
     const now = this.#lyre.clock.now()
-    try {
-      this.#callee.finish(call, outcome, now)
-    } catch (error) {
-      const text = `the result of ${call.service}.${call.method} ${whyNotSent(error, 'is no JSON data')}`
-      this.#callee.finish(call, { type: 'error', code: 'result', text }, now)
+    const outcome: Outcome = call.isAborted ? { type: 'end' } : given
+    const failure = this.#send(run, () => this.#callee.finish(call, outcome, now))
+    if (failure !== undefined) this.#callee.finish(call, failure, now)
+    if (!call.isAborted) {
+      this.#meter.count('in', call, (failure ?? outcome).type === 'error' ? 'failed' : 'ok')
     }
+    if (!call.isStream) this.#meter.time('in', now - beganAt)
     this.#ended()
   }
 
@@ -173,54 +227,4 @@ export class Runner {
     // It rejects if the node stops. Then the queue is gone as well.
     return this.#lyre.drained({ peer: uuid }).catch(() => {})
   }
-}
-
-/** Calls the handler of a method. @throws CallError if there is none. */
-export function invoke(
-  { handlers }: ServedService,
-  { service, method }: Pick<IncomingCall, 'service' | 'method'>,
-  { args, context }: { readonly args: unknown; readonly context: CallContext },
-): unknown {
-  const handler = (handlers as Readonly<Record<string, unknown>>)[method]
-  // Every object has methods such as toString(), which are not for peers.
-  if (typeof handler !== 'function' || method in Object.prototype) {
-    throw new CallError('method', `${service} has no method ${method}`)
-  }
-  const given = args as readonly unknown[]
-  return handler.apply(handlers, argumentsFor(handler.length, given, context))
-}
-
-/**
- * A handler gets the context in the last of its parameters, if the caller has not filled them all. No argument of a peer may pass for
- * the context of a handler that expects one there.
- */
-function argumentsFor(
-  parameterCount: number,
-  args: readonly unknown[],
-  context: CallContext,
-): readonly unknown[] {
-  const contextAt = Math.max(0, parameterCount - 1)
-  if (args.length < parameterCount) {
-    return [...args, ...new Array(contextAt - args.length).fill(undefined), context]
-  }
-  for (const argument of args.slice(contextAt)) {
-    if (typeof argument !== 'object' || argument === null || !Object.hasOwn(argument, 'peer')) {
-      continue
-    }
-    throw new CallError(
-      'arguments',
-      'an argument with the key peer looks like the context: give the handler one more parameter for the context',
-    )
-  }
-  return args
-}
-
-function isPromise(value: unknown): value is PromiseLike<unknown> {
-  return typeof (value as PromiseLike<unknown> | undefined)?.then === 'function'
-}
-
-/** Whether a handler has returned a stream. */
-export function isStream(value: unknown): value is AsyncIterable<unknown> {
-  const iterate = (value as AsyncIterable<unknown> | undefined | null)?.[Symbol.asyncIterator]
-  return typeof iterate === 'function'
 }

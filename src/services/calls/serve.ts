@@ -3,18 +3,28 @@
 import { SERVICES_MAX } from '../../../protocol/index.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
+import { type CallContext, checkServed, methodsOf, type ServedService } from './handlers.ts'
 import { hubOf } from './hub.ts'
-import type { CallContext } from './runner.ts'
-import { optionsOf, type Service } from './service.ts'
+import { optionsOf } from './service.ts'
 
 /** What a handler may return: also a promise, if the method of the interface returns none. */
 export type Served<Result> = [Result] extends [AsyncIterable<infer Value>]
   ? AsyncIterable<Value> | Promise<AsyncIterable<Value>>
   : Awaited<Result> | Promise<Awaited<Result>>
 
+/** An object with a handler for each method of a service. A handler gets exactly the arguments of its caller. */
+export type Implementation<Methods> = {
+  readonly [Name in keyof Methods]: NonNullable<Methods[Name]> extends (
+    ...args: infer Args
+  ) => infer Result
+    ? (...args: Args) => Served<Result>
+    : never
+}
+
 /**
- * The handler of one method. It gets the arguments, and after them the context. A method with a variable number of arguments gets no
+ * The handler of one method of service(). It gets the arguments, and after them the context. A method with a variable number of arguments gets no
  * context, and one with optional arguments cannot be served: let it take an object.
+ * @deprecated Use defineService() and Implementation.
  */
 export type Handler<Method> = Method extends (...args: infer Args) => infer Result
   ? number extends Args['length']
@@ -24,7 +34,7 @@ export type Handler<Method> = Method extends (...args: infer Args) => infer Resu
       : 'a method of a service has no optional arguments: let it take an object'
   : never
 
-/** An object with a handler for each method of a service. */
+/** An object with a handler for each method of service(). @deprecated Use defineService() and Implementation. */
 export type Handlers<Methods> = { readonly [Name in keyof Methods]: Handler<Methods[Name]> }
 
 /** A service that this node serves. */
@@ -33,16 +43,10 @@ export interface Serving {
   stop(): void
 }
 
-/**
- * Lets peers call the methods of `handlers`. This also works before start(), and lasts until you call stop() of the result.
- * @param handlers all their methods can be called, also those that the interface does not have.
- * @throws UsageError if this node serves the service already, or 1,024 others.
- */
-export function serve<Methods extends object>(
-  lyre: Lyre,
-  service: Service<Methods>,
-  handlers: Handlers<Methods>,
-): Serving {
+/** What serve() does. @throws UsageError if something is wrong, or if this node serves the service already, or 1,024 others. */
+export function startServing(lyre: Lyre, served: ServedService): Serving {
+  checkServed(served)
+  const { service } = served
   const hub = hubOf(lyre)
   const { services } = hub.runner
   const { name } = service
@@ -53,8 +57,10 @@ export function serve<Methods extends object>(
   const single = Object.keys(service.methods).filter(
     (method) => optionsOf(service, method).oneAtATime,
   )
-  const served = { service, handlers }
-  hub.serve(name, new Set(single))
+  hub.serve(
+    { name, isExact: service.isExact === true, methods: methodsOf(served) },
+    new Set(single),
+  )
   services.set(name, served)
   return {
     stop() {

@@ -1,5 +1,6 @@
 // The definition of a service, which its callers and its servers share.
 
+import { formatPath } from '../../../protocol/codecs/plain-data.ts'
 import { fits, NAME_BYTES_MAX } from '../../../protocol/index.ts'
 import { UsageError } from '../../errors.ts'
 import { CallError } from './errors.ts'
@@ -7,7 +8,14 @@ import { CallError } from './errors.ts'
 /** The result of a validator. */
 export type SchemaResult<Output> =
   | { readonly value: Output; readonly issues?: undefined }
-  | { readonly issues: readonly { readonly message: string }[] }
+  | { readonly issues: readonly SchemaIssue[] }
+
+/** One thing that a validator found wrong. */
+export interface SchemaIssue {
+  readonly message: string
+  /** The keys that lead to it. */
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
+}
 
 /** A validator of Zod, Valibot, ArkType or any other library with Standard Schema (https://standardschema.dev). */
 export interface StandardSchema<Input = unknown, Output = Input> {
@@ -31,17 +39,45 @@ export interface MethodOptions {
   readonly result?: StandardSchema | undefined
 }
 
-/** A service: its name, and an interface with its methods. Create it with service(). */
-export interface Service<Methods extends object> {
+/** What both kinds of definition have. */
+interface Definition<Methods extends object> {
   readonly name: string
   readonly methods: { readonly [Name in keyof Methods]?: MethodOptions }
   /** Only for the compiler. */
   readonly '~methods'?: Methods
 }
 
+/** A service: its name, and an interface with its methods. Create it with defineService(). */
+export interface ServiceDefinition<Methods extends object> extends Definition<Methods> {
+  /** Handlers get exactly the arguments of their callers, and data arrives as what it is. */
+  readonly isExact: true
+}
+
+/** A result of service(). @deprecated Use ServiceDefinition. */
+export interface Service<Methods extends object> extends Definition<Methods> {
+  readonly isExact?: false | undefined
+}
+
+/** A result of defineService() or service(). */
+export type AnyService<Methods extends object = object> =
+  | ServiceDefinition<Methods>
+  | Service<Methods>
+
 /**
- * Defines a service: `service<Lamp>('lamp', { set: { idempotent: true } })`.
+ * Defines a service: `defineService<Lamp>('lamp', { set: { idempotent: true } })`.
  * @param methods options for single methods.
+ * @throws UsageError if the name is wrong.
+ */
+export function defineService<Methods extends object>(
+  name: string,
+  methods: { readonly [Name in keyof Methods]?: MethodOptions } = {},
+): ServiceDefinition<Methods> {
+  return { ...service(name, methods), isExact: true }
+}
+
+/**
+ * Defines a service whose handlers get their context after the arguments, and whose data is JSON and bytes.
+ * @deprecated Use defineService() and callContext(). Here, a handler gets the context in place of an argument that its caller left out.
  * @throws UsageError if the name is wrong.
  */
 export function service<Methods extends object>(
@@ -55,12 +91,14 @@ export function service<Methods extends object>(
 }
 
 /** The options of a method by its name, which may come from a peer. */
-export function optionsOf({ methods }: Service<object>, method: string): MethodOptions {
+export function optionsOf({ methods }: AnyService, method: string): MethodOptions {
   const known = methods as Readonly<Record<string, MethodOptions | undefined>>
   return (Object.hasOwn(known, method) && known[method]) || NO_OPTIONS
 }
 
 const NO_OPTIONS: MethodOptions = {}
+/** An error names no more of them. */
+const ISSUES_MAX = 10
 
 /**
  * Validates a value. @returns the value that the validator returns, or a promise of it if the validator is asynchronous.
@@ -73,9 +111,23 @@ export function validate(
 ): unknown {
   if (schema === undefined) return value
   const accept = (result: SchemaResult<unknown>): unknown => {
-    if (result.issues === undefined) return result.value
-    throw new CallError(code, result.issues.map(({ message }) => message).join('; '))
+    if (!result.issues) return result.value
+    const texts = [...result.issues].slice(0, ISSUES_MAX).map((issue) => formatIssue(issue, code))
+    const rest = result.issues.length - texts.length
+    throw new CallError(code, [...texts, ...(rest > 0 ? [`and ${rest} more`] : [])].join('; '))
   }
   const result = schema['~standard'].validate(value)
-  return result instanceof Promise ? result.then(accept) : accept(result)
+  return isPromise(result) ? Promise.resolve(result).then(accept) : accept(result)
+}
+
+/** Such as "arguments[0].colour: Required". */
+function formatIssue({ message, path }: SchemaIssue, root: string): string {
+  const keys = Array.from(path ?? [], (step) => (typeof step === 'object' ? step.key : step))
+  if (keys.length === 0) return message
+  return `${root}${formatPath(keys.map((key) => (typeof key === 'number' ? key : String(key))))}: ${message}`
+}
+
+/** Whether it is a promise, also one of another library or vm context. */
+export function isPromise(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as PromiseLike<unknown> | undefined)?.then === 'function'
 }

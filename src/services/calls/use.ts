@@ -1,13 +1,17 @@
 // Calls services of peers.
 
-import { fits, isUuid, NAME_BYTES_MAX, type Peer, type Uuid } from '../../../protocol/index.ts'
+import { isUuid, type Peer, type Uuid } from '../../../protocol/index.ts'
+import type { CallSite } from '../../call-site.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
+import { onAbort } from '../../signals.ts'
+import type { Server } from './announcements.ts'
 import { AnswerFiller } from './answer.ts'
-import { Call, type CallTarget } from './call.ts'
-import { CallError } from './errors.ts'
+import { Call } from './call.ts'
+import { errorOf, withOrigin } from './errors.ts'
 import { type Hub, hubOf } from './hub.ts'
-import { optionsOf, type Service } from './service.ts'
+import { type CallTarget, createRemote } from './remote.ts'
+import type { AnyService } from './service.ts'
 import { ValueStream } from './value-stream.ts'
 
 /** How long calls wait. */
@@ -61,12 +65,6 @@ export type RemoteOfAll<Methods> = {
     : never
 }
 
-/** A peer and what it serves. */
-export interface Server {
-  readonly peer: Peer
-  readonly services: readonly string[]
-}
-
 /**
  * Returns an object with the methods of a service. Each call goes to the least busy peer that serves it, or waits for one. It fails
  * with a CallError, a TimeoutError, or the reason of the signal.
@@ -74,19 +72,19 @@ export interface Server {
  */
 export function use<Methods extends object>(
   lyre: Lyre,
-  service: Service<Methods>,
+  service: AnyService<Methods>,
   options: UseOptions = {},
 ): Remote<Methods> {
   const hub = hubOf(lyre)
-  const { peer } = options
-  const uuid = typeof peer === 'object' ? peer.uuid : undefined
+  const { peer, timeoutMs, findMs, signal } = options
+  const uuid = typeof peer === 'object' ? peer?.uuid : undefined
   const name = typeof peer === 'string' ? peer : undefined
   if (peer !== undefined && !isUuid(uuid) && (name ?? '') === '') {
     throw new UsageError(`peer has to be a peer, its uuid or its name, not ${String(peer)}`)
   }
-  return remote(service, { ...options, uuid, name }, (target) => (...args: readonly unknown[]) => {
+  return createRemote(service, { timeoutMs, findMs, signal, uuid, name }, (target, args, site) => {
     const filler = new AnswerFiller()
-    const call = new Call(hub, target, filler)
+    const call = new Call(hub, target, filler, site)
     filler.left = () => call.cancel()
     call.start(args)
     return filler.answer
@@ -99,16 +97,12 @@ export function use<Methods extends object>(
  */
 export function all<Methods extends object>(
   lyre: Lyre,
-  service: Service<Methods>,
+  service: AnyService<Methods>,
   options: AllOptions = {},
 ): RemoteOfAll<Methods> {
   const hub = hubOf(lyre)
-  return remote(
-    service,
-    options,
-    (target) =>
-      (...args: readonly unknown[]) =>
-        callAll(hub, target, args),
+  return createRemote(service, options, (target, args, site) =>
+    callAll(hub, target, args, site),
   ) as RemoteOfAll<Methods>
 }
 
@@ -117,43 +111,32 @@ export function servers(lyre: Lyre): Server[] {
   return hubOf(lyre).servers()
 }
 
-/** An object that has every method except `then`, so that an async function can return it. */
-export function remote(
-  service: Service<object>,
-  {
-    timeoutMs = 30_000,
-    findMs = 5_000,
-    signal,
-    uuid,
-    name: called,
-  }: AllOptions & Pick<CallTarget, 'uuid' | 'name'>,
-  create: (target: CallTarget) => (...args: readonly unknown[]) => unknown,
-): object {
-  for (const [name, ms] of Object.entries({ timeoutMs, findMs })) {
-    if (!(ms >= 0)) throw new UsageError(`${name} has to be a number from 0, not ${String(ms)}`)
+/** Calls back with servers() whenever a peer begins or ceases to serve something. @returns a function that ends this. */
+export function watchServers(lyre: Lyre, callback: (servers: Server[]) => void): () => void {
+  if (typeof callback !== 'function') throw new UsageError('watchServers() needs a function')
+  const hub = hubOf(lyre)
+  let state: 'idle' | 'due' | 'ended' = 'idle'
+  // One callback tells all changes of a turn. If it throws, the calls of the node go on.
+  const unwatch = hub.watch(() => {
+    if (state !== 'idle') return
+    state = 'due'
+    lyre.clock.defer(() => {
+      if (state !== 'due') return
+      state = 'idle'
+      callback(hub.servers())
+    })
+  })
+  return () => {
+    state = 'ended'
+    unwatch()
   }
-  const methods = new Map<string, unknown>()
-  const get = (_: object, method: string | symbol): unknown => {
-    if (typeof method === 'symbol' || method === 'then') return undefined
-    let call = methods.get(method)
-    if (call === undefined) {
-      if (!fits(method, NAME_BYTES_MAX)) throw new UsageError('the name of a method is too long')
-      const options = optionsOf(service, method)
-      const { name } = service
-      const { idempotent: isIdempotent = false } = options
-      const request = { service: name, method, isIdempotent, uuid, timeoutMs, findMs }
-      call = create({ ...request, name: called, options, signal })
-      methods.set(method, call)
-    }
-    return call
-  }
-  return new Proxy({}, { get })
 }
 
 function callAll(
   hub: Hub,
   target: CallTarget,
   args: readonly unknown[],
+  site: CallSite,
 ): AsyncIterable<Reply<unknown>> {
   const calls = new Set<Call>()
   let stopLooking = () => {}
@@ -181,6 +164,7 @@ function callAll(
           resolve: (value) => reply({ value }),
           fail: (error) => reply({ error: error as Error }),
         },
+        site,
       )
       calls.add(call)
     }
@@ -195,21 +179,23 @@ function callAll(
   }
   if (look()) return replies
   const unwatch = hub.watch(look)
-  const { findMs, timeoutMs, service, method, signal } = target
+  const { findMs, timeoutMs, signal } = target
   const abort = () => {
     stopLooking()
     replies.fail(signal?.reason)
   }
   const cancel = hub.lyre.clock.schedule(Math.min(findMs, timeoutMs), () => {
     stopLooking()
-    replies.fail(new CallError('unserved', `no peer serves ${service}.${method}`))
+    hub.meter.count('out', target, 'unserved')
+    const error = errorOf({ type: 'unserved' }, target, undefined)
+    replies.fail(withOrigin(error, { request: target, peer: undefined, site }))
   })
+  const stopListening = onAbort(signal, abort)
   stopLooking = () => {
     unwatch()
     cancel()
-    signal?.removeEventListener('abort', abort)
+    stopListening()
   }
   if (signal?.aborted) abort()
-  else signal?.addEventListener('abort', abort)
   return replies
 }

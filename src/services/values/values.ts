@@ -1,9 +1,9 @@
 // The live values of a node and of its peers, in the channel `lyre/values`.
 // Spec: values.md.
 
+import { encodeValueOrThrow } from '../../../protocol/codecs/values.ts'
 import {
   decodeValue,
-  encodeValue,
   fits,
   OwnValues,
   type Peer,
@@ -17,6 +17,7 @@ import {
 import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host.ts'
 import type { LyreEvent, ValueEvent } from '../../node/events.ts'
+import type { MetricSource } from '../../observation/library-metrics.ts'
 import type { Channel } from '../channels/channel.ts'
 import type { OwnValue, PeerValue, ValueOptions } from './value-node.ts'
 
@@ -32,6 +33,7 @@ export interface ValuesNode {
   tell(event: ValueEvent): void
   /** Counts something that was ignored. */
   count(reason: string): void
+  addMetrics(source: MetricSource): void
 }
 
 /** What a message has beside its content: the header of a WHISPER and the mark of the channel. */
@@ -48,6 +50,7 @@ export class Values {
   readonly #timer: Timer
   /** Peers with a long queue. What changes meanwhile is sent once, when there is room. */
   readonly #busy = new Set<Uuid>()
+  readonly #changeCounts = { in: 0, out: 0 }
 
   /** Opens the channel. @throws UsageError if the node is in too many groups. */
   constructor(node: ValuesNode) {
@@ -62,6 +65,7 @@ export class Values {
       this.#forget(this.#theirs.handleExit(peer, node.clock.now()))
     })
     this.#channel.on('message', ({ peer, content }) => this.#read(peer, content))
+    node.addMetrics(() => this.#samples())
     for (const peer of this.#channel.peers()) this.#enter(peer)
   }
 
@@ -83,10 +87,7 @@ export class Values {
         `keepMs has to be from 0 to ${KEEP_MAX_MS} (7 days), not ${String(keepMs)}`,
       )
     }
-    const data = value === undefined ? undefined : encodeValue(value)
-    if (value !== undefined && data === undefined) {
-      throw new UsageError(`the value of ${key} has to be a Uint8Array, or data that JSON can hold`)
-    }
+    const data = value === undefined ? undefined : encode(key, value)
     const at = this.#node.clock.now()
     const exceeded = this.#own.set(key, data && { data, group, keepMs: Math.round(keepMs), at })
     if (exceeded?.limit === 'count') {
@@ -99,6 +100,7 @@ export class Values {
         `the value of ${key} is too large: all values of a node together can have ${exceeded.max} bytes`,
       )
     }
+    this.#changeCounts.out++
     this.#writeAll()
   }
 
@@ -119,6 +121,17 @@ export class Values {
       this.#own.handleGroup(event.peer.uuid, event.group)
       this.#writeAll()
     } else if (event.type === 'stop') this.#forget(this.#theirs.clear())
+  }
+
+  #samples(): ReturnType<MetricSource> {
+    const counts = { own: this.#own.list().length, ...this.#theirs.counts() }
+    return {
+      lyre_values: Object.entries(counts).map(([owner, value]) => ({ labels: { owner }, value })),
+      lyre_value_changes_total: Object.entries(this.#changeCounts).map(([direction, value]) => ({
+        labels: { direction },
+        value,
+      })),
+    }
   }
 
   #enter({ uuid }: Peer): void {
@@ -165,6 +178,16 @@ export class Values {
   }
 
   #tell(changes: readonly ValueChange[]): void {
+    this.#changeCounts.in += changes.length
     for (const change of changes) this.#node.tell({ type: 'value', ...change })
+  }
+}
+
+function encode(key: string, value: unknown): Uint8Array {
+  try {
+    return encodeValueOrThrow(value)
+  } catch (cause) {
+    const rule = `the value of ${key} has to be a Uint8Array, or data that JSON can hold`
+    throw new UsageError(`${rule}: ${(cause as Error | undefined)?.message}`, { cause })
   }
 }

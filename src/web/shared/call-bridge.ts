@@ -1,7 +1,9 @@
 // Carries calls between a tab and its node. Both ends use this class, because a tab can call and serve.
 
 import { type Answer, AnswerFiller } from '../../services/calls/answer.ts'
-import { isStream } from '../../services/calls/runner.ts'
+import { CallError } from '../../services/calls/errors.ts'
+import { isStream, leaveStream } from '../../services/calls/handlers.ts'
+import { onAbort } from '../../signals.ts'
 import { type ErrorData, errorFromData, errorToData, pack, unpack } from './data.ts'
 
 /** How many values of a stream may be on their way. */
@@ -23,74 +25,105 @@ export interface BridgedCall {
   readonly options: object
   readonly isForAll?: boolean
   readonly idempotent?: boolean | undefined
+  /** Whether its service is one of defineService(). */
+  readonly isExact?: boolean | undefined
 }
 
 /** Options of a call that stay at the caller's end. */
 export interface BridgeOptions {
   readonly signal?: AbortSignal | undefined
   /** Checks or converts the result, or each value of a stream. */
-  readonly accept?: (value: unknown) => unknown
+  readonly accept?: (value: unknown, isStream: boolean) => unknown
+  /** Completes the error with which the call fails. */
+  readonly explain?: (error: unknown) => unknown
 }
 
-type RunCall = (call: BridgedCall, signal: AbortSignal) => unknown
+/** What one end does with the calls of the other one. */
+export interface BridgeHandlers {
+  readonly send: (step: CallStep) => void
+  readonly run: (call: BridgedCall, signal: AbortSignal) => unknown
+  /** Running a call or sending its result has failed. */
+  readonly failed?: (error: unknown, call: BridgedCall) => void
+}
 
 /** One end of the bridge. */
 export class CallBridge {
-  readonly #send: (step: CallStep['step'], id: number, value?: unknown) => void
-  readonly #run: RunCall
+  readonly #handlers: BridgeHandlers
   readonly #outgoing = new Map<number, (step: CallStep) => void>()
   readonly #incoming = new Map<number, { cancel(): void; taken(): void }>()
   #count = 0
 
-  /** @param run runs a call of the other end. */
-  constructor(send: (step: CallStep) => void, run: RunCall) {
-    this.#send = (step, id, value) => send({ step, id, data: pack(value) })
-    this.#run = run
+  constructor(handlers: BridgeHandlers) {
+    this.#handlers = handlers
   }
 
   /** Calls the other end. @param prepare returns the call, or throws its error. */
   call(prepare: () => BridgedCall | Promise<BridgedCall>, options: BridgeOptions): Answer {
-    const { signal, accept = (value) => value } = options
+    const { signal, accept = (value) => value, explain = (error) => error } = options
     const id = ++this.#count
     const filler = new AnswerFiller()
+    let untakenCount = 0
     const forget = (): boolean => {
-      signal?.removeEventListener('abort', abort)
+      stopListening()
       return this.#outgoing.delete(id)
     }
     const fail = (error: unknown): void => {
       filler.left?.()
-      filler.fail(error)
+      filler.fail(signal?.aborted ? signal.reason : explain(error))
     }
-    const abort = (): void => fail(signal?.reason)
     const begin = async (): Promise<void> => {
       const call = await prepare()
       signal?.throwIfAborted()
-      if (this.#outgoing.has(id)) this.#send('call', id, call)
+      if (this.#outgoing.has(id)) this.#send('call', id, call, call.isExact)
+    }
+    const taken = (): void => {
+      untakenCount--
+      this.#send('taken', id)
     }
     const take = async ({ step, data }: CallStep): Promise<void> => {
       const value = unpack(data)
       if (step === 'stream') filler.begin()
-      else if (step === 'value') filler.push(await accept(value), () => this.#send('taken', id))
-      else if (!forget()) return
-      else if (step === 'result') filler.resolve(await accept(value))
-      else if (step === 'end') filler.end()
-      else filler.fail(errorFromData(value as ErrorData))
+      else if (step === 'value') filler.push(await accept(value, true), taken)
+      else if (!this.#outgoing.delete(id)) return
+      else {
+        if (step === 'result') filler.resolve(await accept(value, false))
+        else if (step === 'end') filler.end()
+        else filler.fail(explain(errorFromData(value as ErrorData)))
+        forget()
+      }
     }
     filler.left = () => forget() && this.#send('cancel', id)
-    signal?.addEventListener('abort', abort)
+    const stopListening = onAbort(signal, () => fail(undefined))
     // Validators may be asynchronous, and no value may overtake another one.
     let last = begin().catch(fail)
     this.#outgoing.set(id, (step) => {
-      last = last.then(() => take(step)).catch(fail)
+      if (step.step === 'value' && ++untakenCount > WINDOW) {
+        fail(new CallError('result', 'more values came than were asked for'))
+      } else last = last.then(() => take(step)).catch(fail)
     })
     return filler.answer
   }
 
-  handleStep(message: CallStep): void {
+  /** @param handled called when the step has no more work here. For `call`, that is the end of the call. */
+  handleStep(message: CallStep, handled: () => void = () => {}): void {
     const { step, id } = message
-    if (step === 'call') void this.#answer(message)
-    else if (step === 'cancel' || step === 'taken') this.#incoming.get(id)?.[step]()
-    else this.#outgoing.get(id)?.(message)
+    if (step === 'call' && !this.#incoming.has(id)) {
+      void this.#answer(message).finally(handled)
+      return
+    }
+    if (step === 'cancel' || step === 'taken') this.#incoming.get(id)?.[step]()
+    else if (step !== 'call') this.#outgoing.get(id)?.(message)
+    handled()
+  }
+
+  /** Ends the call that a step belongs to, at both ends, without reading the step. */
+  refuse({ step, id }: CallStep, error: Error): void {
+    const failure: CallStep = { step: 'error', id, data: pack(errorToData(error)) }
+    if (step === 'call') this.#handlers.send(failure)
+    else if (step !== 'cancel' && step !== 'taken') {
+      this.#send('cancel', id)
+      this.#outgoing.get(id)?.(failure)
+    }
   }
 
   /** The other end is gone. Own calls fail with this error, and its calls are cancelled. */
@@ -106,19 +139,21 @@ export class CallBridge {
     let credit = WINDOW
     let wake = (): void => {}
     const taken = (): void => {
-      credit++
+      credit = Math.min(credit + 1, WINDOW)
       wake()
     }
+    let call: BridgedCall | undefined
     const send = (step: CallStep['step'], value?: unknown): void => {
-      if (!signal.aborted) this.#send(step, id, value)
+      if (!signal.aborted) this.#send(step, id, value, step !== 'error' && call?.isExact === true)
     }
     signal.addEventListener('abort', () => this.#incoming.delete(id) && wake())
     this.#incoming.set(id, { cancel: () => controller.abort(), taken })
     try {
-      const result = await this.#run(unpack(data) as BridgedCall, signal)
+      call = unpack(data) as BridgedCall
+      const result = await this.#handlers.run(call, signal)
       if (!isStream(result)) return send('result', result)
       const values = result[Symbol.asyncIterator]()
-      const leave = (): void => void values.return?.()?.catch(() => {})
+      const leave = (): void => void leaveStream(values)
       if (signal.aborted) return leave()
       signal.addEventListener('abort', leave)
       send('stream')
@@ -132,10 +167,16 @@ export class CallBridge {
           })
       }
     } catch (error) {
+      const isWanted = !signal.aborted
       send('error', errorToData(error))
       controller.abort()
+      if (isWanted && call !== undefined) this.#handlers.failed?.(error, call)
     } finally {
       if (!signal.aborted) this.#incoming.delete(id)
     }
+  }
+
+  #send(step: CallStep['step'], id: number, value?: unknown, isExact = false): void {
+    this.#handlers.send({ step, id, data: pack(value, isExact) })
   }
 }

@@ -25,15 +25,17 @@ class TestCaller {
   readonly sent: string[] = []
   readonly ended: string[] = []
   readonly quiet = new Set<string>()
+  readonly catalogs = new Map()
   readonly caller = new Caller(
     { uuid: ADA, firstId: 1 },
     {
       send: (uuid, content) => {
-        const { type, id } = decodeCallMessage(content) as CallerMessage
-        this.sent.push(`${type} ${id} to ${nameOf(uuid)}`)
+        const { type, id, isExact } = decodeCallMessage(content) as CallerMessage
+        this.sent.push(`${isExact ? 'exact ' : ''}${type} ${id} to ${nameOf(uuid)}`)
         return true
       },
       check: () => {},
+      catalogOf: (uuid) => this.catalogs.get(uuid),
       isCongested: () => false,
       isQuiet: (uuid) => this.quiet.has(uuid),
       isNamed: (uuid, name) => nameOf(uuid) === name,
@@ -48,12 +50,12 @@ class TestCaller {
     this.caller.handleServices(uuid, { services, running }, 0)
   }
 
-  call(request: CallRequest, now = 0) {
+  call(request: CallRequest, more = {}) {
     const receiver = {
       handleAnswer: ({ type, id }: CalleeMessage) => void this.ended.push(`${type} ${id}`),
       handleFailure: ({ type }: { readonly type: string }) => void this.ended.push(type),
     }
-    return this.caller.call(request, { args: [], receiver }, now)
+    return this.caller.call(request, { args: [], receiver, ...more }, 0)
   }
 
   hear(uuid: string, message: CalleeMessage, now = 0): void {
@@ -219,11 +221,14 @@ t.test('the least busy server gets the next call', async (t) => {
 /** A callee, and what it answers and tells its handlers. */
 class TestCallee {
   readonly told: string[] = []
-  readonly callee = new Callee({
-    send: (uuid, content) => void this.told.push(`${this.#read(content)} to ${nameOf(uuid)}`),
-    abort: ({ id }) => void this.told.push(`abort ${id}`),
-    resume: ({ id }) => void this.told.push(`resume ${id}`),
-  })
+  readonly callee = new Callee(
+    {
+      send: (uuid, content) => void this.told.push(`${this.#read(content)} to ${nameOf(uuid)}`),
+      abort: ({ id }) => void this.told.push(`abort ${id}`),
+      resume: ({ id }) => void this.told.push(`resume ${id}`),
+    },
+    20_000,
+  )
 
   constructor(...single: readonly string[]) {
     this.callee.serve('lamp', new Set(single))
@@ -382,4 +387,111 @@ t.test('many or long answers are forgotten sooner, but not that their calls ran'
   t.equal(remembered.find(2), undefined)
   t.equal(remembered.find(3)?.length, 0)
   t.end()
+})
+
+t.test('a call that has failed waits no longer, wherever it stood in its line', async (t) => {
+  const ada = new TestCaller()
+  const first = ada.call({ ...REQUEST, findMs: 9_000, timeoutMs: 9_000 })
+  ada.call(REQUEST)
+  ada.caller.handleTimeout(500)
+  ada.caller.cancel(first)
+  t.notOk(ada.caller.isWaiting)
+})
+
+t.test('a held call keeps its place, and its time runs', async (t) => {
+  const ada = new TestCaller(BOB)
+  const held = ada.call(REQUEST, { isHeld: true })
+  ada.call(REQUEST)
+  ada.call(REQUEST, { isHeld: true })
+  ada.call({ ...REQUEST, timeoutMs: 2_000 })
+  t.same(ada.take(), [])
+  ada.caller.release(held, 0)
+  t.same(ada.take(), ['call 1 to bob', 'call 2 to bob'])
+  for (const id of [1, 2]) ada.hear(BOB, result(id))
+  ada.caller.handleTimeout(1_000)
+  t.same([ada.ended.at(-1), ada.take()], ['timeout', ['call 4 to bob']])
+})
+
+t.test('a caller keeps large calls back while its room is full (calls.md 2.6)', async (t) => {
+  const ada = new TestCaller(BOB)
+  ada.catalogs.set(BOB, { roomBytes: 3_000, services: new Map() })
+  const large = { args: [new Uint8Array(2_000)] }
+  for (const more of [large, large, {}, large]) ada.call(REQUEST, more)
+  t.same(ada.take(), ['call 1 to bob', 'call 2 to bob', 'call 3 to bob'])
+  ada.hear(BOB, result(1))
+  t.same(ada.take(), ['call 4 to bob'])
+})
+
+t.test('exact calls go only to callees that announce them (calls.md 3.7 and 5.1)', async (t) => {
+  const ada = new TestCaller()
+  const [exact, date] = [{ ...REQUEST, isExact: true }, { args: [new Date(0)] }]
+  ada.call(exact, date)
+  ada.call(exact, { args: [new Uint8Array(2_000)] })
+  t.same(ada.ended, [])
+  ada.serve(BOB)
+  t.same([ada.ended, ada.take()], [['refusal'], ['call 2 to bob']])
+  ada.catalogs.set(EVE, { roomBytes: 0, services: new Map([['lamp', { isExact: true }]]) })
+  ada.serve(EVE, 50)
+  ada.call(exact, date)
+  t.same(ada.take(), ['exact call 3 to eve'], 'although bob has less to do')
+  ada.call(exact, { args: [new Float32Array(500)] })
+  t.same([ada.ended, ada.take()], [['refusal'], []], 'it waits for room there')
+})
+
+t.test('a callee refuses calls for which it has no memory (calls.md 3.5)', async (t) => {
+  const bob = new TestCallee()
+  const offer = (uuid, id, memoryBytes) => {
+    const call = { type: 'call', id, service: 'lamp', method: 'set', value: [], isIdempotent: true }
+    if (!bob.callee.admit(uuid, { id, memoryBytes })) return
+    bob.callee.handleMessage(uuid, call, memoryBytes)
+  }
+  for (const id of [1, 2, 3]) offer(BOB, id, 6_000)
+  offer(BOB, 2, 6_000)
+  offer(BOB, 4, 100)
+  t.same(bob.take(), ['busy 3 to bob'], 'one caller gets half of it')
+  offer(EVE, 1, 9_000)
+  offer(EVE, 2, 2_000)
+  t.same([bob.take(), bob.callee.memoryBytes], [['busy 2 to eve'], 21_100])
+  for (const call of bob.start()) bob.end(call)
+  t.equal(bob.callee.memoryBytes, 0)
+  t.ok(bob.callee.roomBytes < 10_000)
+})
+
+t.test('a callee limits the calls of all callers together (calls.md 3.5)', async (t) => {
+  const bob = new TestCallee()
+  for (let id = 0; id <= 65_536; id++) {
+    const call = { type: 'call', id, service: 'lamp', method: 'set', value: [] }
+    bob.callee.handleMessage(`${id % 20}`, call)
+  }
+  t.same(bob.take(), ['busy 65536 to eve'])
+})
+
+t.test('calls whose handlers never return are forgotten (calls.md 3.6)', async (t) => {
+  const bob = new TestCallee('turn')
+  bob.hear(1)
+  bob.hear(2, 'set', true)
+  bob.hear(3, 'turn')
+  const [first] = bob.start()
+  bob.callee.handleMessage(BOB, { type: 'cancel', id: 1 })
+  bob.callee.handleExit(BOB)
+  const counts = [0, 10_000, 60_000].map((now) => {
+    t.ok(bob.callee.pollTimeout() <= now)
+    bob.callee.handleTimeout(now)
+    return bob.callee.running
+  })
+  t.same(counts, [3, 2, 1], 'the one with the turn stays')
+  bob.end(first)
+  t.same([bob.callee.running, bob.callee.pollTimeout()], [1, Number.POSITIVE_INFINITY])
+})
+
+t.test('an exact stream waits until its bytes are taken (calls.md 4.2)', async (t) => {
+  const bob = new TestCallee()
+  const message = { type: 'call', id: 1, service: 'lamp', method: 'film', value: [], isExact: true }
+  bob.callee.handleMessage(BOB, message)
+  const [call] = bob.start()
+  bob.callee.openStream(call)
+  while (call.hasCredit) bob.callee.sendValue(call, new Uint8Array(1_500_000))
+  t.equal(call.credit, 61)
+  bob.callee.handleMessage(BOB, { type: 'more', id: 1, count: 1 })
+  t.ok(call.hasCredit)
 })

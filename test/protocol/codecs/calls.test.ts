@@ -7,6 +7,7 @@ import {
   type CallMessage,
   decodeCallMessage,
   encodeCallMessage,
+  measureCallMessage,
 } from '../../../protocol/codecs/calls.ts'
 import { holds } from '../../support/holds.ts'
 
@@ -103,4 +104,43 @@ t.test('what is no JSON data cannot be encoded', async (t) => {
   for (const value of [() => {}, 1n, Symbol('x')]) {
     t.throws(() => encodeCallMessage({ type: 'value', id: 1, value }), TypeError)
   }
+})
+
+t.test('a message is measured without being parsed (calls.md 1.3)', async (t) => {
+  const measure = (message) =>
+    measureCallMessage(encodeCallMessage({ id: 7, running: 0x5b5b, ...message }))
+  const call = { type: 'call', id: 7, service: '[[', method: '"', value: [[1, 2]] }
+  t.same(measureCallMessage(encodeCallMessage(call)), {
+    ...{ type: 'call', id: 7, json: { bytes: 7, values: 3, depth: 2 } },
+    memoryBytes: 21 + 3 * 64,
+  })
+  const value = { a: new Uint8Array(1_000).fill(0x5b) }
+  t.same(
+    measure({ type: 'result', value }).json,
+    { bytes: 17, values: 3, depth: 2 },
+    'with its paths',
+  )
+  t.match(measure({ type: 'result', value, isExact: true }).json, { values: 2, depth: 2 })
+  t.equal(measure({ type: 'error', code: 'a', text: '[[[' }).json.bytes, 0)
+  t.equal(measureCallMessage([Uint8Array.of(77, ...new Array(8).fill(0))]), undefined)
+})
+
+t.test('a catalog has only what the grammar names (calls.md 1.1)', async (t) => {
+  const travel = (value) => {
+    const content = encodeCallMessage({ type: 'catalog', id: 0, roomBytes: 5, value })
+    t.equal(measureCallMessage(content).json.bytes, JSON.stringify(value).length)
+    return decodeCallMessage(content)?.value
+  }
+  t.same(travel([{ name: 'lamp', isExact: true, methods: ['set'], more: 1 }, { name: 'fan' }]), [
+    { name: 'lamp', isExact: true, methods: ['set'] },
+    { name: 'fan', isExact: false, methods: null },
+  ])
+  const many = [{ name: 'lamp', methods: new Array(1_025).fill('set') }]
+  for (const wrong of [7, [null], [{ name: 1 }], many]) t.equal(travel(wrong), undefined)
+})
+
+t.test('a toJSON() may encode another message meanwhile', async (t) => {
+  const toJSON = () => encodeCallMessage({ type: 'cancel', id: 2 }).length
+  const content = encodeCallMessage({ type: 'value', id: 1, value: { toJSON } })
+  t.same(decodeCallMessage(content), { type: 'value', id: 1, value: 1 })
 })

@@ -11,6 +11,7 @@ import {
   type MetricLabels,
   type Metrics,
 } from '../../../src/observation/metrics.ts'
+import { defineService, serve, use } from '../../../src/services/index.ts'
 import { World } from '../../support/host.ts'
 
 /** The value of the only sample with these labels. */
@@ -91,6 +92,9 @@ t.test('each sample has the labels of its metric, and no duplicate', async (t) =
   const { ada, bob, simulation } = await pair(t)
   ada.metrics()
   ada.whisper(bob.uuid, 'hello')
+  ada.set('door', 'open')
+  serve(bob, defineService('lamp'), { on() {} })
+  use(ada, defineService('lamp')).on()
   await simulation.run(60_000)
   for (const [name, metric] of Object.entries(ada.metrics())) {
     const told = metric.samples.map(({ labels }) => labels)

@@ -5,6 +5,7 @@ import { decodeCallMessage, encodeCallMessage } from '../../../../protocol/codec
 import { type LinkSettings, type Lyre, Simulation } from '../../../../sim/index.ts'
 import {
   all,
+  methodOf,
   type StandardSchema,
   serve,
   servers,
@@ -232,7 +233,7 @@ t.test('errors arrive as a code and a text', async (t) => {
   }
   const strange = use(ada, service<Record<string, () => unknown>>('worker'))
   for (const method of ['sleep', 'toString', 'constructor', '__proto__']) {
-    await t.rejects(simulation.runUntil(strange[method]?.() as Promise<unknown>), {
+    await t.rejects(simulation.runUntil(methodOf(strange, method)()), {
       code: 'method',
     })
   }

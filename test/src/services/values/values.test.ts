@@ -195,3 +195,35 @@ for (const fidelity of FIDELITIES) {
     t.same(exits, [])
   })
 }
+
+t.test('a value is what its toJSON() shows, or is refused by name', async (t) => {
+  const { nodes } = await startNodes(t, { name: 'ada' })
+  const [ada] = nodes
+  ada.set('user', { salt: Buffer.of(1), toJSON: () => ({ since: new Date(0) }) })
+  t.same(ada.ownValues()[0].value, { since: '1970-01-01T00:00:00.000Z' })
+  t.throws(() => ada.set('sound', { samples: new Int16Array(2) }), {
+    name: 'UsageError',
+    message: /an instance of Int16Array at samples is no JSON data/,
+  })
+  t.throws(() => ada.set('nothing', { toJSON() {} }), { name: 'UsageError' })
+})
+
+t.test('values have metrics', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
+  const [ada, bob] = nodes
+  const numbers = (name) => bob.metrics()[name].samples.map(({ value }) => value)
+  ada.set('door', 'open', { keepMs: 60_000 })
+  ada.set('light', 'on')
+  bob.set('fan', 'off')
+  await simulation.run(2_000)
+  t.same(
+    [numbers('lyre_values'), numbers('lyre_value_changes_total')],
+    [
+      [1, 2, 0],
+      [2, 1],
+    ],
+  )
+  await simulation.runUntil(ada.stop())
+  await simulation.run(1_000)
+  t.same(numbers('lyre_values'), [1, 0, 1])
+})

@@ -1,0 +1,213 @@
+// Data that arrives as what it is, also where JSON has no such type. A Date travels as `{"~Date":0}`.
+// Spec: calls.md 5.
+
+import {
+  defineField,
+  enter,
+  fieldsOfError,
+  hasMembers,
+  isError,
+  isObject,
+  mapFields,
+  mapItems,
+  nameOf,
+  placeOf,
+  shownOf,
+  tagOf,
+} from './plain-data.ts'
+
+/** Node.js has this class, and browsers do not. A Buffer has to arrive as one, because its toString() differs. */
+declare const Buffer: { from(buffer: ArrayBufferLike, at: number, length: number): Uint8Array }
+
+/** Begins the key of a tag. Keys of the application that begin with it get a second one. */
+const MARK = '~'
+/** Longer integers take too long to read and to print. */
+const DIGITS_MAX = 10_000
+const INTEGER = new RegExp(`^-?\\d{1,${DIGITS_MAX}}$`)
+
+const VIEWS: ReadonlyMap<string, new (buffer: ArrayBuffer) => ArrayBufferView> = new Map(
+  [
+    ...[Int8Array, Uint8ClampedArray, Int16Array, Uint16Array, Int32Array, Uint32Array],
+    ...[Float32Array, Float64Array, BigInt64Array, BigUint64Array, DataView],
+  ].map((View) => [View.name, View as new (buffer: ArrayBuffer) => ArrayBufferView]),
+)
+const ERRORS: ReadonlyMap<unknown, ErrorConstructor> = new Map(
+  [EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError].map((Class) => [
+    Class.name,
+    Class,
+  ]),
+)
+
+/** Data for JSON.stringify(), with tags. */
+export interface ExactData {
+  readonly tree: unknown
+  /** The first thing in it that would not arrive in plain JSON, and its place. Undefined if there is none. */
+  readonly beyondJson: string | undefined
+}
+
+/**
+ * Encodes data.
+ * @param placeBytes returns what stands in JSON for binary data.
+ * @throws TypeError that names what cannot travel, and its place.
+ */
+export function toExactData(data: unknown, placeBytes: (bytes: Uint8Array) => unknown): ExactData {
+  const encoder = new Encoder(placeBytes)
+  const tree = encoder.encode(data)
+  return { tree, beyondJson: encoder.beyondJson }
+}
+
+class Encoder {
+  beyondJson: string | undefined
+  readonly #placeBytes: (bytes: Uint8Array) => unknown
+  readonly #path: (string | number)[] = []
+
+  constructor(placeBytes: (bytes: Uint8Array) => unknown) {
+    this.#placeBytes = placeBytes
+  }
+
+  encode(value: unknown, isShown = false): unknown {
+    switch (typeof value) {
+      case 'string':
+      case 'boolean':
+        return value
+      case 'number':
+        if (Object.is(value, -0)) return tagged('number', '-0')
+        return Number.isFinite(value) ? value : this.#beyond(`${value}`, 'number', `${value}`)
+      case 'undefined':
+        // A field that JSON leaves out is undefined as well.
+        if (typeof this.#path.at(-1) === 'string') return tagged('undefined', 0)
+        return this.#beyond('undefined', 'undefined', 0)
+      case 'bigint':
+        if (INTEGER.test(`${value}`)) return this.#beyond('a bigint', 'bigint', `${value}`)
+        throw this.#refuse(`a bigint of more than ${DIGITS_MAX} digits`, 'pass it as bytes')
+      case 'object':
+        return value === null ? null : this.#encodeObject(value, isShown)
+      default:
+        throw this.#refuse(`a ${typeof value}`, 'leave it out')
+    }
+  }
+
+  readonly #encodeAt = (key: string | number, value: unknown): unknown => {
+    enter(this.#path, key)
+    const encoded = this.encode(value)
+    this.#path.pop()
+    return encoded
+  }
+
+  /** @param isShown whether toJSON() has returned it. */
+  #encodeObject(value: object, isShown: boolean): unknown {
+    const tag = tagOf(value)
+    if (tag === 'Date') return this.#beyond('a Date', tag, value.valueOf())
+    if (tag === 'ArrayBuffer') {
+      const bytes = new Uint8Array(value as ArrayBuffer)
+      return this.#beyond(nameOf(value), tag, this.#placeBytes(bytes))
+    }
+    if (tag === 'Uint8Array' || VIEWS.has(tag)) return this.#encodeView(value as Uint8Array, tag)
+    if (!['Object', 'Array', 'Map', 'Set'].includes(tag) && !isError(value)) {
+      throw this.#refuse(nameOf(value), 'convert it to a text or to plain data')
+    }
+    const shown = isShown ? value : shownOf(value, this.#path)
+    if (shown !== value) return this.encode(shown, true)
+    if (Array.isArray(value)) return mapItems(value, this.#encodeAt)
+    if (tag === 'Map' || tag === 'Set') {
+      const items = mapItems([...(value as Iterable<unknown>)], this.#encodeAt)
+      return this.#beyond(`a ${tag}`, tag, items)
+    }
+    if (isError(value)) {
+      const { cause, errors } = value as Partial<AggregateError>
+      const hidden = Object.entries({ cause, errors }).filter(([, field]) => field !== undefined)
+      const fields = { ...Object.fromEntries(hidden), ...fieldsOfError(value) }
+      return this.#beyond('an Error', 'Error', mapFields(fields, this.#encodeAt, escapeKey))
+    }
+    if (!hasMembers(value)) return mapFields(value, this.#encodeAt, escapeKey)
+    const remedy =
+      'its methods would be missing, so pass its fields with { ...it }, or add toJSON()'
+    throw this.#refuse(nameOf(value), remedy)
+  }
+
+  #encodeView(view: ArrayBufferView, tag: string): unknown {
+    const place = this.#placeBytes(new Uint8Array(view.buffer, view.byteOffset, view.byteLength))
+    if (tag !== 'Uint8Array') return this.#beyond(nameOf(view), tag, place)
+    return tagged('readUInt8' in view ? 'Buffer' : tag, place)
+  }
+
+  #beyond(what: string, tag: string, content: unknown): unknown {
+    this.beyondJson ??= what + placeOf(this.#path)
+    return tagged(tag, content)
+  }
+
+  #refuse(what: string, remedy: string): TypeError {
+    return new TypeError(`${what}${placeOf(this.#path)} cannot travel: ${remedy}`)
+  }
+}
+
+function tagged(tag: string, content: unknown): unknown {
+  return { [MARK + tag]: content }
+}
+
+function escapeKey(key: string): string {
+  return key.startsWith(MARK) ? MARK + key : key
+}
+
+/**
+ * Decodes a result of JSON.parse(), and uses its arrays and objects for that.
+ * @param takeBytes returns the binary data for what placeBytes() returned, or throws.
+ * @throws TypeError or RangeError if a tag is unknown or has wrong content.
+ */
+export function fromExactData(tree: unknown, takeBytes: (place: unknown) => Uint8Array): unknown {
+  const decode = (value: unknown): unknown => {
+    if (!isObject(value)) return value
+    if (Array.isArray(value)) {
+      for (let index = 0; index < value.length; index++) value[index] = decode(value[index])
+      return value
+    }
+    const fields = value as Record<string, unknown>
+    const keys = Object.keys(fields)
+    for (const key of keys) if (isObject(fields[key])) fields[key] = decode(fields[key])
+    const marked = keys.find((key) => key.startsWith(MARK))
+    if (marked === undefined) return fields
+    if (keys.length === 1 && !marked.startsWith(MARK, 1)) {
+      return revive(marked.slice(1), fields[marked], takeBytes)
+    }
+    return Object.fromEntries(keys.map((key) => [key.replace(/^~~/, MARK), fields[key]]))
+  }
+  return decode(tree)
+}
+
+function revive(tag: string, content: unknown, takeBytes: (place: unknown) => Uint8Array): unknown {
+  const View = VIEWS.get(tag)
+  // The copy is aligned, and has no other message in its buffer.
+  if (View !== undefined) return new View(new Uint8Array(takeBytes(content)).buffer)
+  if (tag === 'ArrayBuffer') return new Uint8Array(takeBytes(content)).buffer
+  if (tag === 'Uint8Array' || tag === 'Buffer') {
+    const { buffer, byteOffset, length } = takeBytes(content)
+    return tag === 'Buffer' && typeof Buffer !== 'undefined'
+      ? Buffer.from(buffer, byteOffset, length)
+      : new Uint8Array(buffer, byteOffset, length)
+  }
+  if (tag === 'undefined') return undefined
+  if (tag === 'number' && typeof content === 'string') return Number(content)
+  if (tag === 'bigint' && typeof content === 'string' && INTEGER.test(content)) {
+    return BigInt(content)
+  }
+  if (tag === 'Date' && (typeof content === 'number' || content === null)) {
+    // biome-ignore lint/style/noRestrictedGlobals: this reads no clock.
+    return new Date(content ?? Number.NaN)
+  }
+  if (tag === 'Map' && Array.isArray(content)) return new Map(content)
+  if (tag === 'Set' && Array.isArray(content)) return new Set(content)
+  if (tag === 'Error' && isObject(content)) return reviveError(content)
+  throw new TypeError('an unknown tag, or wrong content')
+}
+
+function reviveError({ name, message, ...fields }: Partial<Error>): Error {
+  if (typeof name !== 'string' || typeof message !== 'string') throw new TypeError('a wrong error')
+  const error = new (ERRORS.get(name) ?? Error)(message)
+  if (error.name !== name) defineField(error, 'name', name, false)
+  for (const [key, value] of Object.entries(fields)) {
+    defineField(error, key, value, key !== 'cause' && key !== 'errors')
+  }
+  // The lines of this decoder would mislead.
+  error.stack = `${name}: ${message}`
+  return error
+}

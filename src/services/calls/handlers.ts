@@ -1,0 +1,136 @@
+// Finds and calls the handlers of a service, in a node and in a browser tab.
+
+import type { Peer } from '../../../protocol/index.ts'
+import { UsageError } from '../../errors.ts'
+import { CallError, noMethod } from './errors.ts'
+import type { AnyService } from './service.ts'
+
+/** What a handler can know about its call beside the arguments. */
+export interface CallContext {
+  /** The peer that calls. */
+  readonly peer: Peer
+  /** Aborted if nobody waits for the answer any more: the caller cancelled the call, gave up on it or exited. */
+  readonly signal: AbortSignal
+}
+
+/** Keeps the context while a handler runs. An AsyncLocalStorage is one. */
+export interface ContextStore {
+  run<Result>(context: CallContext, act: () => Result): Result
+  getStore(): CallContext | undefined
+}
+
+/** The call whose handler has failed. */
+export interface FailedCall {
+  readonly service: string
+  readonly method: string
+  /** The peer that called. */
+  readonly peer: Peer
+}
+
+/** Options of serve(). */
+export interface ServeOptions {
+  /**
+   * Gets each error that a handler throws, with its stack, and the reason if its result cannot be sent. Default: the node emits a
+   * `warning` with the code `handler-failed`, at most once a minute for each method.
+   */
+  readonly onError?: ((error: unknown, call: FailedCall) => void) | undefined
+}
+
+/** A service, and the object whose methods handle its calls. */
+export interface ServedService extends ServeOptions {
+  readonly service: AnyService
+  readonly handlers: object
+  readonly contexts: ContextStore
+}
+
+type AnyHandler = (...args: readonly unknown[]) => unknown
+
+/** @throws UsageError if serve() got something wrong. */
+export function checkServed({ service, handlers, onError }: ServedService): void {
+  if (Object(handlers) !== handlers) {
+    throw new UsageError(`the handlers of ${service.name} have to be an object with its methods`)
+  }
+  if (onError !== undefined && typeof onError !== 'function') {
+    throw new UsageError('onError has to be a function')
+  }
+}
+
+/** The names of the methods that peers can call, as far as the object and the definition show them. */
+export function methodsOf({ service, handlers }: ServedService): string[] {
+  const names = new Set<string>(Object.keys(service.methods))
+  for (
+    let at = handlers;
+    at !== null && at !== Function.prototype;
+    at = Object.getPrototypeOf(at)
+  ) {
+    for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(at))) {
+      if (typeof value === 'function') names.add(name)
+    }
+  }
+  return [...names].filter((name) => handlerOf(handlers, name) !== undefined).sort()
+}
+
+/** The handler of a method, whose name may come from a peer. */
+export function handlerOf(handlers: object, method: string): AnyHandler | undefined {
+  // Every object has methods such as toString(), which are not for peers.
+  if (method in Object.prototype) return undefined
+  const handler = (handlers as Readonly<Record<string, unknown>>)[method]
+  return typeof handler === 'function' ? (handler as AnyHandler) : undefined
+}
+
+/** Calls the handler of a method. @throws CallError if there is none. */
+export function invoke(
+  served: ServedService,
+  method: string,
+  { args, context }: { readonly args: unknown; readonly context: CallContext },
+): unknown {
+  const { service, handlers } = served
+  const handler = handlerOf(handlers, method)
+  if (handler === undefined) throw noMethod(service.name, method)
+  const given = args as unknown[]
+  if (service.isExact) return within(served, context, () => handler.apply(handlers, given))
+  return handler.apply(handlers, argumentsFor(handler.length, given, context))
+}
+
+/** Runs code of a handler, so that callContext() works in it. Programs that use only service() do not pay for that. */
+export function within<Result>(
+  { service, contexts }: ServedService,
+  context: CallContext,
+  act: () => Result,
+): Result {
+  return service.isExact ? contexts.run(context, act) : act()
+}
+
+/**
+ * A handler of service() gets the context in the last of its parameters, if the caller has not filled them all. No argument of a peer
+ * may pass for the context of a handler that expects one there.
+ */
+function argumentsFor(parameterCount: number, args: unknown[], context: CallContext): unknown[] {
+  const contextAt = Math.max(0, parameterCount - 1)
+  if (args.length < parameterCount) {
+    return [...args, ...new Array(contextAt - args.length).fill(undefined), context]
+  }
+  for (const argument of args.slice(contextAt)) {
+    if (typeof argument !== 'object' || argument === null || !Object.hasOwn(argument, 'peer')) {
+      continue
+    }
+    throw new CallError(
+      'arguments',
+      'an argument with the key peer looks like the context: use defineService(), or give the handler one more parameter for the context',
+    )
+  }
+  return args
+}
+
+/** Whether a handler has returned a stream. */
+export function isStream(value: unknown): value is AsyncIterable<unknown> {
+  const iterate = (value as AsyncIterable<unknown> | undefined | null)?.[Symbol.asyncIterator]
+  return typeof iterate === 'function'
+}
+
+/** Ends the iterator of a handler. It has no caller any more, so its errors reach none. */
+export async function leaveStream(iterator: AsyncIterator<unknown>): Promise<void> {
+  try {
+    await iterator.return?.()
+  } catch {}
+}

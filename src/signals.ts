@@ -1,0 +1,24 @@
+// Listens to AbortSignals that many waits share. A signal searches all its listeners for each new one, and warns above ten.
+
+const callbacksOf = new WeakMap<AbortSignal, Set<() => void>>()
+
+/** Calls back when the signal is aborted from now on. @returns a function that ends this. */
+export function onAbort(signal: AbortSignal | undefined, callback: () => void): () => void {
+  if (signal === undefined) return doNothing
+  const callbacks = callbacksOf.get(signal) ?? new Set()
+  if (callbacks.size === 0) {
+    callbacksOf.set(signal, callbacks)
+    signal.addEventListener('abort', handleAbort)
+  }
+  callbacks.add(callback)
+  return () => {
+    if (!callbacks.delete(callback) || callbacks.size > 0) return
+    signal.removeEventListener('abort', handleAbort)
+  }
+}
+
+function handleAbort(this: AbortSignal): void {
+  for (const callback of callbacksOf.get(this) ?? []) callback()
+}
+
+function doNothing(): void {}
