@@ -320,6 +320,7 @@ export class Lyre extends ValueNode {
       drained: (options) => this.drained(options),
       tell: (event) => this.#tell(event),
       count: (reason) => this.#harmony.count(reason),
+      beforeStop: (hook) => this.beforeStop(hook),
       addMetrics: (source) => this.addMetrics(source),
     })
     return this.#values

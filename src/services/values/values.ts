@@ -34,6 +34,7 @@ export interface ValuesNode {
   /** Counts something that was ignored. */
   count(reason: string): void
   addMetrics(source: MetricSource): void
+  beforeStop(hook: () => void): void
 }
 
 /** What a message has beside its content: the header of a WHISPER and the mark of the channel. */
@@ -65,6 +66,10 @@ export class Values {
       this.#forget(this.#theirs.handleExit(peer, node.clock.now()))
     })
     this.#channel.on('message', ({ peer, content }) => this.#read(peer, content))
+    // A long queue holds back no value at the end: all of them together are small.
+    node.beforeStop(() => {
+      for (const uuid of this.#own.pending) this.#send(uuid)
+    })
     node.addMetrics(() => this.#samples())
     for (const peer of this.#channel.peers()) this.#enter(peer)
   }
@@ -158,9 +163,7 @@ export class Values {
   #write(uuid: Uuid): void {
     if (this.#busy.has(uuid)) return
     if (!this.#node.congested({ peer: uuid })) {
-      for (const message of this.#own.take(uuid, this.#node.clock.now())) {
-        this.#channel.send(uuid, message)
-      }
+      this.#send(uuid)
       return
     }
     this.#busy.add(uuid)
@@ -169,6 +172,12 @@ export class Values {
       this.#write(uuid)
     }
     this.#node.drained({ peer: uuid }).then(proceed, proceed)
+  }
+
+  #send(uuid: Uuid): void {
+    for (const message of this.#own.take(uuid, this.#node.clock.now())) {
+      this.#channel.send(uuid, message)
+    }
   }
 
   /** Tells that values of gone peers have ended. A message never makes the next one end sooner, so it need not set the timer. */

@@ -227,3 +227,16 @@ t.test('values have metrics', async (t) => {
   await simulation.run(1_000)
   t.same(numbers('lyre_values'), [1, 0, 1])
 })
+
+t.test('a value that waits behind a long queue is sent when the node stops', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
+  const [ada, bob] = nodes
+  ada.set('state', 'on', { keepMs: 60_000 })
+  bob.values()
+  await simulation.run(2_000)
+  ada.whisper(bob.uuid, new Uint8Array(4_000_000))
+  ada.set('state', 'off', { keepMs: 60_000 })
+  await simulation.runUntil(ada.stop({ lingerMs: 30_000 }))
+  await simulation.run(1_000)
+  t.same(known(bob), [['ada', 'state', 'off', 'old']])
+})
