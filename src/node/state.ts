@@ -1,5 +1,6 @@
 // The state folder of a node: its identity, the number of its starts and, with the option `remember`, its last peers. A damaged file
-// is replaced and reported in diagnostics(). So is a folder that cannot be written: only one that neither has nor takes an identity is an error.
+// is replaced and reported in diagnostics(). A folder that cannot be written is a warning. Only a wrong path, or a folder of
+// a running node, is an error.
 
 import {
   ID_HEADER,
@@ -46,6 +47,16 @@ const PEERS_MAX = 64
 /** Many peers often enter at once, so the file is written once for all of them. */
 const WRITE_AFTER_MS = 5_000
 const PROBLEMS_MAX = 16
+/** The path is right, but the disk is read-only, full or worn out, or the folder belongs to another user. */
+const REFUSALS: readonly unknown[] = [
+  'EROFS',
+  'ENOSPC',
+  'EDQUOT',
+  'EFBIG',
+  'EIO',
+  'EACCES',
+  'EPERM',
+]
 const NEVER = Number.POSITIVE_INFINITY
 
 /** The state folder of one node. */
@@ -65,6 +76,8 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   #warn: ((warning: WarningEvent) => void) | undefined
   /** The first failure to write after a start, until it is reported; null from then on. */
   #failure: string | null | undefined
+  /** Why the identity lasts only as long as this object, if it does. */
+  #unsaved: string | undefined
   #release: (() => void) | undefined
   #writeAt = NEVER
 
@@ -84,7 +97,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     this.#storage = storage
     this.#path = options.path
     this.#folder = storage.folder(options.path)
-    const { id, uuid } = this.#read(IDENTITY, asIdentity) ?? this.#createIdentity(options.fresh)
+    const { id, uuid } = this.#findIdentity(options.fresh)
     this.id = id
     this.uuid = uuid
     this.#savedCount = this.#readOptional(STARTS, asCount) ?? 0
@@ -122,6 +135,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
 
   /** Claims the folder and counts the start. @throws UsageError if another node uses the folder. */
   prepare(): void {
+    this.#failure ??= this.#unsaved
     try {
       this.#release = this.#folder.claim()
     } catch (error) {
@@ -172,7 +186,8 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   /** Warns once after each start. */
   report(): void {
     if (!this.#failure) return
-    const text = `${this.#failure}; the node continues with the identity that it has`
+    const identity = this.#unsaved ? 'an identity that is not saved' : 'the identity that it has'
+    const text = `${this.#failure}; the node continues with ${identity}`
     const causes = [ofState(this.#path, this.#failure)]
     this.#failure = null
     this.#warn?.({ type: 'warning', code: 'state-unwritten', text, causes })
@@ -187,6 +202,18 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
       problems: [...this.#problems],
     }
     return { identity }
+  }
+
+  #findIdentity(fresh: { readonly id: string; readonly uuid: Uuid }): typeof fresh {
+    try {
+      return this.#read(IDENTITY, asIdentity) ?? this.#createIdentity(fresh)
+    } catch (error) {
+      const { message, cause } = error as Error
+      if (!REFUSALS.includes(Object(cause).code)) throw error
+      this.#unsaved = message
+      this.#complain(message)
+      return fresh
+    }
   }
 
   /** Two nodes may start with a new folder at the same time: the second one takes the identity of the first. */

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { UsageError } from '../../../src/errors.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options.ts'
 import type { Observation } from '../../../src/services/log/observer.ts'
@@ -79,8 +80,8 @@ t.test('the start event has the stable id', async (t) => {
 t.test('a failed start releases the folder', async (t) => {
   const world = new World()
   const alice = node(world)
-  world.storageError = new Error('no space left')
-  t.throws(() => node(world, { state: '/new' }), /no space left/)
+  world.storageError = new UsageError('not a directory', { cause: { code: 'ENOTDIR' } })
+  t.throws(() => node(world, { state: '/new' }), /not a directory/)
   t.same([...world.claimed], [])
   world.storageError = undefined
   world.taken.add(4_000)
@@ -88,6 +89,44 @@ t.test('a failed start releases the folder', async (t) => {
   await t.rejects(bob.start(), /cannot listen/)
   t.same([...world.claimed], [])
   await alice.start()
+})
+
+t.test('a node whose folder cannot be written keeps its identity, and warns once', async (t) => {
+  const world = new World()
+  const first = node(world)
+  await first.start()
+  await stopped(world, first)
+  const host = world.host()
+  const refuse = () => {
+    throw new UsageError('cannot write: EROFS', { cause: new Error('EROFS') })
+  }
+  const folder = (path) => ({ ...host.storage.folder(path), claim: refuse, write: refuse })
+  const lyre = new Lyre({ state: PATH }, { ...host, storage: { ...host.storage, folder } })
+  const warnings = []
+  lyre.on('warning', (warning) => warnings.push(warning))
+  for (const count of [1, 2]) {
+    await lyre.start()
+    await world.advance(2_000)
+    t.same(lyre.headers, { 'X-LYRE-ID': first.stableId, 'X-LYRE-INCARNATION': '2' })
+    t.equal(warnings.length, count)
+    await stopped(world, lyre)
+  }
+  t.match(warnings[0], {
+    code: 'state-unwritten',
+    text: /EROFS/,
+    causes: [{ remedy: /read-only/ }],
+  })
+})
+
+t.test('a node on a full disk starts even without an identity, and says so', async (t) => {
+  const world = new World()
+  world.storageError = new UsageError('no space left', { cause: { code: 'ENOSPC' } })
+  const lyre = node(world)
+  const warnings = []
+  lyre.on('warning', ({ text }) => warnings.push(text))
+  await lyre.start()
+  await world.advance(1_000)
+  t.same(warnings, ['no space left; the node continues with an identity that is not saved'])
 })
 
 t.test('a damaged file is reported and replaced', async (t) => {
