@@ -17,7 +17,7 @@ export const KEY_FLAG = 'file of the key; by default in your configuration folde
 /** Adds --key. */
 export function withKeyFile(command: Command, what: string): Command {
   command.addOption(new SharedFlag('--key <file>', what, [], ['file']))
-  return beforeAction(command, refuseTypedKey)
+  return beforeAction(command, refuseKeysAsPaths)
 }
 
 /** Adds --key and --open. Without them, the verb uses the key file of the user, and says so. */
@@ -33,13 +33,23 @@ function beforeAction(command: Command, act: (verb: Verb) => void): Command {
   )
 }
 
-function refuseTypedKey(verb: Verb): void {
-  const { key = '' } = verb.opts<KeySettings>()
-  if (verb.getOptionValueSource('key') !== 'cli') return
-  if (!key.includes('\n') && !looksLikeKey(key)) return
-  verb.error(
-    'error: --key has to be the path of a file, because others can see flags. The variable LYRE_KEY_FILE also takes the text of the file.',
-  )
+/** Other users could read such a key in the list of processes, or in the name of the file that the verb creates. */
+function refuseKeysAsPaths(verb: Verb): void {
+  for (const option of verb.options.filter(({ flags }) => /<(file|folder|path)>$/.test(flags))) {
+    const name = option.attributeName()
+    const path = String(verb.getOptionValue(name) ?? '')
+    if (name !== 'key') {
+      if (looksLikeKey(path))
+        verb.error(`error: ${option.long} has to be a path, but looks like a key.`)
+    } else if (
+      verb.getOptionValueSource(name) === 'cli' &&
+      (path.includes('\n') || looksLikeKey(path))
+    ) {
+      verb.error(
+        'error: --key has to be the path of a file, because others can see flags. The variable LYRE_KEY_FILE also takes the text of the file.',
+      )
+    }
+  }
 }
 
 function findKey(verb: Verb): void {

@@ -79,7 +79,11 @@ t.test('the variable may have the text of the key, and a flag may not', async (t
   t.match(typed, { code: 2, errors: /others can see flags/ })
   const saved = await lyre(['secure'], { variables: { LYRE_KEY_FILE: text } })
   t.match(saved, { code: 2, errors: /this needs a file/ })
-  for (const { text, errors } of [given, typed, saved]) t.notOk((text + errors).includes(secret))
+  const misplaced = await lyre(['log', '--save', text, ...(await network())])
+  t.match(misplaced, { code: 2, errors: /--save has to be a path/ })
+  const mistyped = await lyre(['peers', `--kye=${text}`])
+  for (const { text, errors } of [given, typed, saved, misplaced, mistyped])
+    t.notOk((text + errors).includes(secret))
 })
 
 t.test('secure and doctor show how a program gets the key', async (t) => {
