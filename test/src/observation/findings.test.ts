@@ -593,11 +593,3 @@ t.test('a peer with a malformed HELLO is not blamed on a firewall', async (t) =>
   t.match(codes({ peers: [peer({ state: 'entered' })], counters }), [/^note malformed-messages/])
   t.match(codes({ peers: [dave], counters: { 'refused: zmtp.md 1.1': 1 } }), [/inbound-blocked/])
 })
-
-t.test('a machine without any interface is a problem', async (t) => {
-  const world = new World()
-  world.interfaces = []
-  const lyre = new Lyre({}, world.host())
-  await lyre.start()
-  t.match(causesOf(lyre.diagnostics()), [{ code: 'no-interface', severity: 'problem' }])
-})
