@@ -136,7 +136,8 @@ export class Channels {
       case 'leader':
         return channelOfGroup(event.group) === undefined ? event : undefined
       case 'exit':
-        this.#contactWith(peer.uuid).aborted = true
+        // A node that stops still sends what waits, before its goodbye.
+        if (event.cause !== 'stop') this.#contactWith(peer.uuid).aborted = true
         this.#contacts.delete(peer.uuid)
         this.#book.handleExit(peer.uuid)
         return event
