@@ -5,8 +5,8 @@
 
 import { JSON_DEPTH_MAX, measureJson } from '../../../protocol/codecs/json-size.ts'
 
-/** Bytes of heap, rounded up from what Node.js 20 takes. */
-const COSTS = { value: 64, item: 256, type: 768, document: 4_096, client: 1_024 } as const
+/** Bytes of heap, about, in Node.js 20. A key can cost a hidden class. */
+const COSTS = { value: 64, key: 128, item: 256, type: 768, document: 4_096, client: 1_024 } as const
 
 /** A message may take this many bytes of heap for each of `limits.jsonBytesMax`. */
 export const COST_PER_JSON_BYTE = 8
@@ -45,7 +45,7 @@ const FIXED_BYTES: Readonly<Record<number, number>> = {
 
 class MalformedError extends Error {}
 
-/** Reads a message, and adds up its cost. Each method throws MalformedError. */
+/** Reads a message, and adds up its cost. Its methods throw MalformedError if the message ends too early. */
 class Walk {
   cost = 0
   readonly #bytes: Uint8Array
@@ -92,9 +92,14 @@ class Walk {
     return at
   }
 
+  key(): void {
+    this.text()
+    this.cost += COSTS.key
+  }
+
   json(): void {
     const { values, depth } = measureJson(this.#bytes.subarray(this.text(), this.#at))
-    this.cost += depth > JSON_DEPTH_MAX ? Number.POSITIVE_INFINITY : (1 + values) * COSTS.value
+    this.cost += depth > JSON_DEPTH_MAX ? Number.POSITIVE_INFINITY : (1 + values) * COSTS.key
   }
 
   /** A number that is the same for equal texts, and seldom for others. */
@@ -176,7 +181,7 @@ function readStruct(walk: Walk, roots: Set<number>): void {
       if (!roots.has(root)) walk.cost += COSTS.type
       if (roots.size < ROOTS_MAX) roots.add(root)
     } else skipId(walk)
-    if (info & HAS_KEY) walk.text()
+    if (info & HAS_KEY) walk.key()
   }
   readContent(walk, kind)
 }
@@ -227,7 +232,7 @@ function readAny(walk: Walk, depth: number): void {
   const tag = walk.byte()
   if (tag === TAGS.array || tag === TAGS.object) {
     for (let count = walk.integer(); count > 0; count--) {
-      if (tag === TAGS.object) walk.text()
+      if (tag === TAGS.object) walk.key()
       readAny(walk, depth + 1)
     }
   } else if (tag === TAGS.text) walk.text()
@@ -295,6 +300,7 @@ function readCbor(walk: Walk, depth: number): void {
   else if (major === MAJORS.tag) readCbor(walk, depth + 1)
   else if (major === MAJORS.array || major === MAJORS.map) {
     const items = major === MAJORS.map ? 2 * argument : argument
+    if (major === MAJORS.map) walk.cost += argument * COSTS.value
     for (let index = 0; index < items; index++) readCbor(walk, depth + 1)
   }
 }

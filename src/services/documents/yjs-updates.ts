@@ -1,7 +1,8 @@
 // Applies the updates of members to a Yjs document. Yjs keeps an update aside until those before it have come, without a limit, and
 // merges all that it keeps with each further one. So only a little may wait here.
 
-import { applyUpdate, type Doc } from 'yjs'
+import { applyUpdate, ContentType, type Doc, type GC, Item, type Transaction } from 'yjs'
+import { JSON_DEPTH_MAX } from '../../../protocol/codecs/json-size.ts'
 
 /** The cost of the updates that may wait: about a thousand edits, which Yjs merges in a millisecond. */
 const EARLY_COST_MAX = 1_048_576
@@ -24,10 +25,12 @@ export class ForeignUpdates {
   apply(update: Uint8Array, cost: number): UpdateOutcome {
     let outcome: UpdateOutcome = 'malformed'
     // Observers of the application run at the end of the outer transaction, so the errors that are caught here are not theirs.
-    this.#doc.transact(() => {
+    this.#doc.transact((transaction) => {
       try {
         outcome = this.#integrate(update, cost)
       } catch {}
+      // Yjs collects deleted types recursively after the transaction, where a stack overflow would end the process.
+      if (this.#doc.gc && addsDeepType(transaction)) this.#doc.gc = false
     }, this.#origin)
     return outcome
   }
@@ -48,4 +51,25 @@ export class ForeignUpdates {
     store.pendingDs = pendingDs
     return 'early'
   }
+}
+
+function addsDeepType({ doc, beforeState }: Transaction): boolean {
+  for (const [client, structs] of doc.store.clients) {
+    const newFrom = beforeState.get(client) ?? 0
+    for (let index = structs.length - 1; index >= 0; index--) {
+      const struct = structs[index] as Item | GC
+      if (struct.id.clock < newFrom) break
+      if (isDeepType(struct)) return true
+    }
+  }
+  return false
+}
+
+function isDeepType(struct: Item | GC): boolean {
+  if (!(struct instanceof Item && struct.content instanceof ContentType)) return false
+  let type = struct.content.type.parent
+  for (let depth = 0; type !== null; depth++, type = type.parent) {
+    if (depth === JSON_DEPTH_MAX) return true
+  }
+  return false
 }

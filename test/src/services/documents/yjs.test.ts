@@ -7,7 +7,7 @@ import {
   encodeAwarenessUpdate,
   removeAwarenessStates,
 } from 'y-protocols/awareness'
-import { Doc, encodeStateAsUpdate } from 'yjs'
+import { Doc, encodeStateAsUpdate, Map as YMap } from 'yjs'
 import { type Lyre, Simulation } from '../../../../sim/index.ts'
 import { shareYjs, type YjsProvider } from '../../../../src/services/documents/yjs.ts'
 import { FIDELITIES } from '../../../support/simulation.ts'
@@ -410,4 +410,21 @@ t.test('the awareness keeps a limited number of states of a member', async (t) =
   t.equal(meta.size, 1, 'nothing remains of removed and of wrong states')
   await tell({})
   t.ok(states.size > 10 && states.size < 20, `${states.size} states`)
+})
+
+t.test('a member may delete types that are nested deeper than the stack', async (t) => {
+  const { simulation, ada, say } = await meetRaw(t)
+  const doc = new Doc()
+  doc.transact(() => {
+    let map = doc.getMap('deep')
+    for (let depth = 0; depth < 20_000; depth++) map = map.set('inner', new YMap())
+  })
+  say(CHANGE, encodeStateAsUpdate(doc))
+  const deletion = new Doc()
+  deletion.clientID = doc.clientID
+  deletion.getMap('deep').set('inner', 0)
+  deletion.on('update', (update) => say(CHANGE, update))
+  deletion.getMap('deep').delete('inner')
+  await simulation.run(1_000)
+  t.same(ada.doc.getMap('deep').toJSON(), {})
 })
