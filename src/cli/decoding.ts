@@ -40,8 +40,7 @@ export function decodeText(bytes: Uint8Array, name: string): string {
   try {
     const options = { ...UNPACKING, maxOutputLength: TEXT_BYTES_MAX }
     const plain = isGzip(bytes) ? gunzipSync(bytes, options) : bytes
-    const text = decoderOf(encodingOf(plain, name)).decode(plain)
-    return text.replaceAll(/\r\n?/g, '\n')
+    return withLineFeeds(decoderOf(encodingOf(plain, name)).decode(plain))
   } catch (error) {
     throw explained(error, name)
   }
@@ -100,6 +99,19 @@ async function* resume(
 ): AsyncGenerator<Uint8Array, void> {
   yield beginning
   for (let next = await chunks.next(); !next.done; next = await chunks.next()) yield next.value
+}
+
+/** replaceAll() would take some dozen bytes of the heap for each line. */
+function withLineFeeds(text: string): string {
+  if (!text.includes('\r')) return text
+  const bytes = Buffer.from(text)
+  let length = 0
+  for (let index = 0; index < bytes.length; index++) {
+    const byte = bytes[index] as number
+    if (byte === 0x0d && bytes[index + 1] === 0x0a) continue
+    bytes[length++] = byte === 0x0d ? 0x0a : byte
+  }
+  return bytes.toString('utf8', 0, length)
 }
 
 function isGzip([first, second]: Uint8Array): boolean {

@@ -9,6 +9,8 @@ import { nameFlag } from './settings.ts'
 import type { Surroundings } from './surroundings.ts'
 
 const EXIT_USAGE = 2
+/** An error can repeat a text of a file or a peer. A longer one is cut. */
+const ERROR_LENGTH_MAX = 10_000
 /** `lyre web` accepts no shorter token. */
 const TOKEN_LENGTH_MIN = 16
 
@@ -190,5 +192,6 @@ async function withoutSecrets(
     args[index - 1] === '--token' ? arg : (/^--token=(.*)/s.exec(arg)?.[1] ?? []),
   )
   const tokens = [LYRE_WEB_TOKEN, ...typed].filter(({ length }) => length >= TOKEN_LENGTH_MIN)
-  return hideSecrets(text, tokens)
+  const hidden = hideSecrets(text, tokens)
+  return hidden.length > ERROR_LENGTH_MAX ? `${hidden.slice(0, ERROR_LENGTH_MAX)}…\n` : hidden
 }
