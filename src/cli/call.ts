@@ -5,12 +5,13 @@ import { createReadStream } from 'node:fs'
 import { addAbortSignal } from 'node:stream'
 import { TimeoutError, UsageError } from '../index.ts'
 import { peersOf } from '../pipe/commands.ts'
-import { dataFromJson, valueToJson } from '../pipe/data.ts'
+import { valueToJson } from '../pipe/data.ts'
 import { GrowingBytes } from '../pipe/growing-bytes.ts'
-import { LINE_BYTES_MAX, parseJson } from '../pipe/json-reader.ts'
+import { JSON_BYTES_MAX, LINE_BYTES_MAX, parseJson } from '../pipe/json-reader.ts'
 import { encodeJson, piecesOf } from '../pipe/json-writer.ts'
+import { parseArguments, parseTarget } from '../pipe/outgoing-calls.ts'
 import { parseData } from '../pipe/typed-data.ts'
-import { CallError, service, use } from '../services/index.ts'
+import { CallError, defineService, methodOf, use } from '../services/index.ts'
 import { decodeStream } from './decoding.ts'
 import type { Verb } from './environment.ts'
 import { type JsonLimitSettings, limitsOf, withJsonLimit } from './json-limit.ts'
@@ -37,9 +38,6 @@ interface CallSettings extends NodeSettings, JsonLimitSettings {
   /** Milliseconds, by default 30,000. */
   readonly timeout?: number
 }
-
-/** Any method, because the command does not know the interface. */
-type AnyService = Readonly<Record<string, (...args: readonly unknown[]) => AsyncIterable<unknown>>>
 
 const TIMEOUT_MS = 30_000
 const FIND_MS = 5_000
@@ -72,28 +70,26 @@ Examples:
   verb.performs(callMethod)
 }
 
-function callMethod(
+async function callMethod(
   settings: CallSettings,
   surroundings: Surroundings,
   target: string,
   words: readonly string[],
 ): Promise<number> {
-  // Names of services may contain dots.
-  const dot = target.lastIndexOf('.')
-  const [name, method] = [target.slice(0, Math.max(0, dot)), target.slice(dot + 1)]
-  if (name === '' || method === '')
-    throw new UsageError('name the method with its service, such as lamp.set')
+  const { service, method } = parseTarget(target)
   if (settings.args !== undefined && words.length > 0) {
     throw new UsageError('give the arguments either on the command line or with --args')
   }
+  const { args: file, jsonBytesMax = JSON_BYTES_MAX } = settings
+  const args =
+    file === undefined
+      ? parseWords(words, jsonBytesMax, surroundings)
+      : await readArguments(file, jsonBytesMax, surroundings)
+  if (args === undefined) return Number(surroundings.signal.reason)
   return visit({ ...settings, options: limitsOf(settings) }, surroundings, async (visit) => {
     const { lyre, signal, output, say, tell, complain } = visit
     const { peer: wanted, timeout: timeoutMs = TIMEOUT_MS } = settings
-    const args =
-      settings.args === undefined
-        ? parseWords(words, surroundings, visit)
-        : await readArguments(settings.args, surroundings, visit)
-    const definition = service<AnyService>(name)
+    const definition = defineService(service)
     const options = { timeoutMs, findMs: FIND_MS, signal }
     // From this call on, the node takes part.
     use(lyre, definition, options)
@@ -101,7 +97,7 @@ function callMethod(
     try {
       const peer = wanted === undefined ? undefined : await findPeer(visit, wanted)
       const remote = use(lyre, definition, { ...options, peer })
-      for await (const value of remote[method]?.(...args) ?? []) {
+      for await (const value of methodOf(remote, method)(...args)) {
         if (settings.json) tell({ reply: 'value', value: valueToJson(value) })
         else say(showResult(value))
         await output.ready()
@@ -109,7 +105,8 @@ function callMethod(
       return 0
     } catch (error) {
       if (!(error instanceof CallError || error instanceof TimeoutError)) throw error
-      complain(clean(error.message))
+      // Programs compare the message in JSON with that of the handler.
+      complain(clean(settings.json && error instanceof CallError ? error.reason : error.message))
       return 1
     }
   })
@@ -117,23 +114,22 @@ function callMethod(
 
 function parseWords(
   words: readonly string[],
+  jsonBytesMax: number,
   { errors }: Surroundings,
-  { lyre }: Visit,
 ): unknown[] {
   return words.map((word, index) => {
-    const { value, warning } = parseData(word, lyre.limits.jsonBytesMax)
+    const { value, warning } = parseData(word, jsonBytesMax)
     if (warning !== undefined) errors.write(`lyre: argument ${index + 1} ${warning}\n`)
     return value
   })
 }
 
-/** @throws UsageError if the file cannot be read, or has no array. */
+/** @returns undefined after a signal. @throws UsageError if the file cannot be read, or has no array. */
 async function readArguments(
   file: string,
-  { input }: Surroundings,
-  { lyre, signal }: Visit,
-): Promise<unknown[]> {
-  const { jsonBytesMax } = lyre.limits
+  jsonBytesMax: number,
+  { input, signal }: Surroundings,
+): Promise<unknown[] | undefined> {
   const bytesMax = Math.max(LINE_BYTES_MAX, jsonBytesMax)
   const json = new GrowingBytes()
   try {
@@ -142,11 +138,9 @@ async function readArguments(
       json.add(chunk)
       if (json.length > bytesMax) throw new UsageError(`it has more than ${bytesMax} bytes`)
     }
-    const args = parseJson(asText(json.bytes), jsonBytesMax)
-    if (Array.isArray(args)) return args.map(dataFromJson)
-    throw new UsageError('it has to be an array, such as [{"copies":2}]')
+    return parseArguments(parseJson(asText(json.bytes), jsonBytesMax))
   } catch (error) {
-    signal.throwIfAborted()
+    if (signal.aborted) return undefined
     // The message of the system repeats the path, which may be a secret in the wrong place.
     const { message, syscall, code } = error as NodeJS.ErrnoException
     const why = error instanceof SyntaxError ? `it is not JSON: ${message}` : message

@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander'
 import type { LyreOptions } from '../index.ts'
+import { JSON_BYTES_MAX } from '../pipe/json-reader.ts'
 import { integer } from './settings.ts'
 
 /** A longer text would exceed what JavaScript engines allow. */
@@ -16,7 +17,7 @@ export interface JsonLimitSettings {
 export function withJsonLimit(command: Command, what: string): Command {
   return command.option(
     '--json-bytes-max <n>',
-    `bytes of JSON in ${what} (default 16777216)`,
+    `bytes of JSON in ${what} (default ${JSON_BYTES_MAX})`,
     integer(1_024, LIMIT_MAX),
   )
 }

@@ -1,38 +1,43 @@
 // An output that also takes lines of JSON of any length. It writes a long line only as fast as the reader takes it.
 
+import { setImmediate } from 'node:timers/promises'
 import { encodeLine, type JsonLine } from '../pipe/json.ts'
 import type { LongJson } from '../pipe/json-writer.ts'
+import type { Room } from '../pipe/room.ts'
 import { Output } from './output.ts'
 
 /** What a waiting line takes beside its bytes, about. */
 const LINE_COST_BYTES = 1_024
+/** A file is never full. The node gets a turn after so many pieces, so that its peers do not take it for gone. */
+const TURN_PIECES = 256
+
+/** A short line waits as bytes, outside the heap. */
+interface WaitingLine {
+  readonly text: Buffer | LongJson
+  readonly bytes: number
+  readonly room: Room | undefined
+}
 
 /** Keeps texts and lines in their order. */
 export class JsonOutput extends Output {
-  /** Short lines wait as bytes, outside the heap. */
-  #queue: (Buffer | LongJson | undefined)[] = []
-  #queuedBytes = 0
+  #queue: WaitingLine[] = []
   #flushed: Promise<void> | undefined
 
-  /** The memory of the lines that wait for the reader. */
-  get queuedBytes(): number {
-    return this.#queuedBytes
+  /** Writes a line at once, or queues it. @param room counts the line while it waits. */
+  writeLine(line: JsonLine, room?: Room): void {
+    this.write(encodeLine(line), room)
   }
 
-  /** Writes a line at once, or queues it. */
-  writeLine(line: JsonLine): void {
-    this.write(encodeLine(line))
-  }
-
-  override write(text: string | LongJson): void {
+  override write(given: string | LongJson, room?: Room): void {
     if (this.broken) return
-    if (typeof text === 'string' && this.ready() === undefined) {
-      super.write(text)
+    if (typeof given === 'string' && this.ready() === undefined) {
+      super.write(given)
       return
     }
-    const waiting = typeof text === 'string' ? Buffer.from(text) : text
-    this.#queue.push(waiting)
-    this.#queuedBytes += costOf(waiting)
+    const text = typeof given === 'string' ? Buffer.from(given) : given
+    const bytes = LINE_COST_BYTES + (text instanceof Uint8Array ? text.length : text.bytes)
+    this.#queue.push({ text, bytes, room })
+    room?.take(bytes)
     this.#flushed ??= this.#flush()
   }
 
@@ -42,25 +47,22 @@ export class JsonOutput extends Output {
 
   async #flush(): Promise<void> {
     await super.ready()
+    let pieceCount = 0
     while (this.#queue.length > 0) {
-      const queue = this.#queue
+      const lines = this.#queue.reverse()
       this.#queue = []
-      for (let index = 0; index < queue.length; index++) {
-        const line = queue[index] as Buffer | LongJson
-        queue[index] = undefined
-        for (const piece of line instanceof Uint8Array ? [line.toString()] : line.pieces()) {
+      for (let line = lines.pop(); line !== undefined; line = lines.pop()) {
+        const { text, bytes, room } = line
+        for (const piece of text instanceof Uint8Array ? [text.toString()] : text.pieces()) {
           if (this.broken) break
           super.write(piece)
           const ready = super.ready()
           if (ready !== undefined) await ready
+          else if (++pieceCount % TURN_PIECES === 0) await setImmediate()
         }
-        this.#queuedBytes -= costOf(line)
+        room?.give(bytes)
       }
     }
     this.#flushed = undefined
   }
-}
-
-function costOf(line: Buffer | LongJson): number {
-  return LINE_COST_BYTES + (line instanceof Uint8Array ? line.length : line.bytes)
 }

@@ -16,6 +16,12 @@ export interface BadLine {
   readonly beginning: string
 }
 
+/** A bad line of readByteLines(). Of one that is too long, `bytes` has only a beginning. */
+export interface BadBytes {
+  readonly message: string
+  readonly bytes: Uint8Array
+}
+
 /** Whether a line is empty or has only spaces. Editors and shells leave such lines at the end of a file. */
 export function isBlank(line: string | BadLine): boolean {
   return typeof line === 'string' && line.trim() === ''
@@ -33,7 +39,14 @@ export async function* readLines(
   name = 'standard input',
 ): AsyncGenerator<(string | BadLine)[], void> {
   for await (const lines of readByteLines(input, lineBytesMax, name)) {
-    yield lines.map((line) => (line instanceof Uint8Array ? decoder.decode(line) : line))
+    yield lines.map((line) =>
+      line instanceof Uint8Array
+        ? decoder.decode(line)
+        : {
+            message: line.message,
+            beginning: decoder.decode(line.bytes.subarray(0, BEGINNING_BYTES_MAX)),
+          },
+    )
   }
 }
 
@@ -42,7 +55,7 @@ export async function* readByteLines(
   input: AsyncIterable<Uint8Array>,
   lineBytesMax: number,
   name = 'standard input',
-): AsyncGenerator<(Uint8Array | BadLine)[], void> {
+): AsyncGenerator<(Uint8Array | BadBytes)[], void> {
   let kept = new GrowingBytes()
   let bytes = 0
   const take = (part: Uint8Array) => {
@@ -55,13 +68,14 @@ export async function* readByteLines(
     const isLong = bytes > lineBytesMax
     kept = new GrowingBytes()
     bytes = 0
-    if (isLong) return badLine(`this line is too long: the limit is ${lineBytesMax} bytes`, line)
-    return isUtf8(line) ? line : badLine('this line is not UTF-8', line)
+    if (isLong)
+      return { message: `this line is too long: the limit is ${lineBytesMax} bytes`, bytes: line }
+    return isUtf8(line) ? line : { message: 'this line is not UTF-8', bytes: line }
   }
   let isReturned = false
   for await (const chunk of decodeStream(input, name)) {
     if (chunk.length === 0) continue
-    const lines: (Uint8Array | BadLine)[] = []
+    const lines: (Uint8Array | BadBytes)[] = []
     // A line feed behind a carriage return ends the same line, even if it comes later.
     let start = isReturned && chunk[0] === LINE_FEED ? 1 : 0
     let [feed, turn] = [-1, -1]
@@ -93,13 +107,4 @@ const decoder = new TextDecoder('utf-8')
 /** Removes a byte-order mark at the beginning of a line, because joined files have one in the middle. */
 export function withoutMark(line: Uint8Array): Uint8Array {
   return line[0] === 0xef && line[1] === 0xbb && line[2] === 0xbf ? line.subarray(3) : line
-}
-
-/** The beginning of a line, for an error message. */
-export function beginningOf(line: Uint8Array): string {
-  return decoder.decode(line.subarray(0, BEGINNING_BYTES_MAX))
-}
-
-function badLine(message: string, line: Uint8Array): BadLine {
-  return { message, beginning: beginningOf(line) }
 }

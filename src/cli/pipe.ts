@@ -1,19 +1,19 @@
 // `lyre pipe`: runs a node for a program that can read and write lines. It reads commands and writes events and replies, each a
-// line of JSON. While its output or the network is busy, it reads no commands, so that their writer waits. Events for which there
-// is no room are counted in an `overrun`.
+// line of JSON. While many replies are unread or the network is busy, it reads no commands, so that their writer waits. Events for which
+// there is no room are counted in an `overrun`.
 // The format is documented in docs/guide/command-line.md.
 
 import type { Readable } from 'node:stream'
-import { type Lyre, TimeoutError, UsageError } from '../index.ts'
-import { type CommandReply, NODE_COMMANDS, runCommand } from '../pipe/commands.ts'
+import { type Lyre, UsageError } from '../index.ts'
 import { eventToJson } from '../pipe/json.ts'
-import { LINE_BYTES_MAX, parseJson } from '../pipe/json-reader.ts'
-import { checkCommand } from '../pipe/shapes.ts'
+import { LINE_BYTES_MAX } from '../pipe/json-reader.ts'
+import { Room } from '../pipe/room.ts'
+import { PipeSession } from '../pipe/session.ts'
 import type { Verb } from './environment.ts'
 import { serveMetrics } from './exporter.ts'
 import { type JsonLimitSettings, limitsOf, withJsonLimit } from './json-limit.ts'
 import { JsonOutput } from './json-output.ts'
-import { type BadLine, beginningOf, readByteLines } from './lines.ts'
+import { readByteLines } from './lines.ts'
 import {
   type NodeSettings,
   nodeOptions,
@@ -27,9 +27,11 @@ import {
 import type { Surroundings } from './surroundings.ts'
 import { REAL_NETWORK } from './visit.ts'
 
-const SPACE = 0x20
-/** Longer bad lines are cut in error messages. */
-const QUOTE_LENGTH_MAX = 200
+/**
+ * The memory of unread replies, and that of unread events. They are counted apart, because a program that blocks while it writes a
+ * command does not read events meanwhile.
+ */
+const UNREAD_BYTES_MAX = 4_194_304
 /** At the end of input, slow peers have this long to read what is queued for them. */
 const LINGER_MS = 10_000
 
@@ -37,10 +39,10 @@ const LINGER_MS = 10_000
 interface PipeSettings extends NodeSettings, JsonLimitSettings {}
 
 /** What commands work on. */
-interface Session {
+interface Pipe {
   readonly lyre: Lyre
-  readonly output: JsonOutput
-  readonly jsonBytesMax: number
+  readonly session: PipeSession
+  readonly replies: Room
   /** Aborted when the verb has to leave. */
   readonly signal: AbortSignal
 }
@@ -55,12 +57,18 @@ Commands: {"join":"G"}  {"leave":"G"}  {"shout":"G","content":C}
           {"whisper":"uuid or unique name","content":C}
           {"set":"KEY","value":V,"group":"G","keepMs":0}  {"values":true}
           {"waitForPeers":N,"group":"G","timeoutMs":5000}
-          {"peers":true}  {"diagnostics":true}  {"stop":true}
+          {"peers":true}  {"diagnostics":true}  {"services":true}  {"stop":true}
+          {"call":"lamp.set","args":[V],"id":1,"peer":"P","timeoutMs":5000}
+          {"cancel":1}
+          {"serve":"lamp","methods":["set"]}  {"withdraw":"lamp"}
+          {"answer":7,"value":V}  {"answer":7,"error":"why"}
 C is a text, an array of texts, or {"base64":"..."} in place of a text.
-V is any JSON or {"base64":"..."}; without "value", the value is taken back.
+V is any JSON or {"base64":"..."}; set without "value" takes the value back.
 waitForPeers delays the next commands until N peers are there. Its group and
-timeoutMs can be left out. At the end of input, the node sends what is queued
-and stops.
+timeoutMs can be left out. The last reply to a call has "done":true. A served
+call is an event "call" with the id for its answer; each value of a stream is an
+answer with "done":false. At the end of input, the node waits for its calls,
+sends what is queued and stops.
 
 Examples:
   lyre pipe --group CHAT
@@ -87,40 +95,49 @@ async function pipe(settings: PipeSettings, surroundings: Surroundings): Promise
   const start = { event: 'start', time: Date.now(), uuid, name, endpoint, headers }
   output.writeLine(start)
   const written = writeEvents(events, output)
+  const replies = new Room(UNREAD_BYTES_MAX)
+  const write = output.writeLine.bind(output)
+  const session = new PipeSession(lyre, { replies, write }, leaving.signal)
   try {
-    const { jsonBytesMax } = lyre.limits
-    await obey(input, { lyre, output, jsonBytesMax, signal: leaving.signal })
+    const isStopped = await obey(input, { lyre, session, replies, signal: leaving.signal })
+    if (isStopped) void session.stop()
+    await unlessAborted(session.finish(), leaving.signal)
   } finally {
     // Stop the node even if the input cannot be read.
+    const stopped = session.stop()
+    // Calls write their last replies before the event `stop`, unless the reader is behind.
+    if (!replies.isFull) await stopped
     await lyre.stop(leaving.signal.aborted ? {} : { lingerMs: LINGER_MS, signal })
     input.destroy()
     await written
+    await output.ready()
   }
   return output.broken ? 1 : 0
 }
 
 async function writeEvents(events: ReturnType<Lyre['events']>, output: JsonOutput): Promise<void> {
+  const unread = new Room(UNREAD_BYTES_MAX)
   for await (const event of events) {
-    output.writeLine(eventToJson(event, Date.now()))
-    await output.ready()
+    output.writeLine(eventToJson(event, Date.now()), unread)
+    await unread.ready()
   }
 }
 
-/** Executes the lines of the input, until they end, one of them is the command to stop, or `signal` is aborted. */
-async function obey(input: Readable, session: Session): Promise<void> {
-  const { lyre, output, signal } = session
-  const batches = readByteLines(input, Math.max(LINE_BYTES_MAX, session.jsonBytesMax))
+/** Executes the lines of the input. @returns false at its end, true after the command to stop or the signal. */
+async function obey(input: Readable, { lyre, session, replies, signal }: Pipe): Promise<boolean> {
+  const batches = readByteLines(input, Math.max(LINE_BYTES_MAX, lyre.limits.jsonBytesMax))
   for (;;) {
     const batch = await unlessAborted(batches.next(), signal)
-    if (batch === undefined || batch.done) break
+    if (batch === undefined || batch.done) return signal.aborted
     for (const line of batch.value) {
-      const answered = answer(line, session)
-      const reply = answered instanceof Promise ? await answered : answered
-      if (reply === 'stop' || signal.aborted) return
-      if (reply !== undefined) output.writeLine(reply)
-      const ready = output.ready()
+      if (line instanceof Uint8Array) {
+        const outcome = session.handleLine(line)
+        const end = outcome instanceof Promise ? await unlessAborted(outcome, signal) : outcome
+        if (end === 'stop') return true
+      } else session.handleBadLine(line.bytes, new UsageError(line.message))
+      const ready = replies.ready()
       if (ready !== undefined) await unlessAborted(ready, signal)
-      if (signal.aborted) return
+      if (signal.aborted) return true
     }
     // A peer that does not read its messages exits after a while, which ends this wait.
     await unlessAborted(lyre.drained(), signal)
@@ -138,35 +155,4 @@ function unlessAborted<Result>(
     signal.addEventListener('abort', abort)
     promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
   })
-}
-
-/** Executes a line. @returns what to write about it. */
-function answer(
-  line: Uint8Array | BadLine,
-  { lyre, jsonBytesMax, signal }: Session,
-): CommandReply | Promise<CommandReply> {
-  const fail = (error: unknown): CommandReply => {
-    if (!(error instanceof UsageError || error instanceof TimeoutError)) throw error
-    const quoted = line instanceof Uint8Array ? beginningOf(line) : line.beginning
-    const cut = quoted.length > QUOTE_LENGTH_MAX ? `${quoted.slice(0, QUOTE_LENGTH_MAX)}…` : quoted
-    return { event: 'error', time: Date.now(), message: error.message, line: cut }
-  }
-  try {
-    if (!(line instanceof Uint8Array)) throw new UsageError(line.message)
-    if (line.every((byte) => byte <= SPACE)) return undefined
-    const command = checkCommand(parse(line, jsonBytesMax), NODE_COMMANDS)
-    const reply = runCommand(lyre, command, signal)
-    return reply instanceof Promise ? reply.catch(fail) : reply
-  } catch (error) {
-    return fail(error)
-  }
-}
-
-function parse(line: Uint8Array, bytesMax: number): unknown {
-  try {
-    return parseJson(line, bytesMax)
-  } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error
-    throw new UsageError(`not JSON: ${error.message}; a command is one line; with jq, use -c`)
-  }
 }

@@ -1,6 +1,7 @@
 // `lyre services`: lists which peers serve what, and leaves.
 
-import { servers } from '../services/index.ts'
+import { serverToJson } from '../pipe/session.ts'
+import { type Server, servers } from '../services/index.ts'
 import type { Verb } from './environment.ts'
 import { type NodeSettings, parsePatience, withJson, withName, withNetwork } from './settings.ts'
 import type { Surroundings } from './surroundings.ts'
@@ -15,9 +16,11 @@ interface ServicesSettings extends NodeSettings {
 }
 
 const WAIT_MS = 2_000
-/** Longer names and lists are cut. */
+/** Longer names are cut. */
 const CELL_LENGTH_MAX = 60
-const HEADS = ['NAME', 'UUID', 'SERVICES']
+/** A longer list of methods goes on in the next row. */
+const METHODS_LENGTH = 40
+const HEADS = ['NAME', 'UUID', 'SERVICES', 'METHODS']
 
 /** Adds the flags of `lyre services`, and what it does. */
 export function declare(verb: Verb): void {
@@ -26,6 +29,7 @@ export function declare(verb: Verb): void {
     'after',
     `
 Programs serve with serve() of lyre/services. Call their methods with lyre call.
+A ? stands for methods that a peer does not list.
 
 Examples:
   lyre services
@@ -45,17 +49,36 @@ function listServices(settings: ServicesSettings, surroundings: Surroundings): P
     const found = servers(lyre)
     tell({
       reply: 'services',
-      servers: found.map(({ peer: { uuid, name }, services }) => ({ uuid, name, services })),
+      servers: found.map(serverToJson),
     })
     if (found.length === 0) complain(`none of ${lyre.peers().length} peers serves anything`)
-    else {
-      const cells = found.map(({ peer, services }) => [
-        clean(peer.name, CELL_LENGTH_MAX),
-        peer.uuid,
-        clean(services.join(', '), CELL_LENGTH_MAX),
-      ])
-      say(tableOf(HEADS, cells))
-    }
+    else say(tableOf(HEADS, found.flatMap(rowsOf)))
     return 0
   })
+}
+
+/** A row for each service. */
+function rowsOf({ peer, services, methods }: Server): string[][] {
+  return services.flatMap((service) => {
+    const head = [clean(peer.name, CELL_LENGTH_MAX), peer.uuid, clean(service, CELL_LENGTH_MAX)]
+    const names = (Object.hasOwn(methods, service) && methods[service]) || ['?']
+    return listsOf(names).map((list, index) => [
+      ...head.map((cell) => (index === 0 ? cell : '')),
+      list,
+    ])
+  })
+}
+
+/** Joins names into lines of about METHODS_LENGTH characters. */
+function listsOf(names: readonly string[]): string[] {
+  const lists: string[] = []
+  let list = ''
+  for (const name of names) {
+    if (list.length > 0 && list.length + name.length > METHODS_LENGTH) {
+      lists.push(`${list},`)
+      list = ''
+    }
+    list += `${list === '' ? '' : ', '}${clean(name, CELL_LENGTH_MAX)}`
+  }
+  return [...lists, list]
 }

@@ -60,7 +60,7 @@ function setValue(
   const { name = defaultName(), keep: keepMs, group: [group] = [] } = settings
   // A node need not be in the group.
   return visit({ ...settings, name, group: [] }, surroundings, async (visit) => {
-    const { lyre, signal, say, tell } = visit
+    const { lyre, signal, say, tell, warn } = visit
     const warned = new Set<string>()
     const set = (line: string) => {
       const { value, warning } = parseData(line, lyre.limits.jsonBytesMax)
@@ -68,7 +68,7 @@ function setValue(
       // A stream of such lines gets each warning once.
       if (warning !== undefined && !warned.has(warning)) {
         warned.add(warning)
-        surroundings.errors.write(`lyre: the value ${warning}\n`)
+        warn(`the value ${warning}`)
       }
       say(`${clean(key)}  ${showValue(value)}`)
       tell({ reply: 'set', key, value })

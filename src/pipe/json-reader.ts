@@ -6,6 +6,8 @@ import { jsonExcess, measureJson } from '../../protocol/index.ts'
 import { UsageError } from '../index.ts'
 import { keepsDigits } from './numbers.ts'
 
+export { JSON_BYTES_MAX } from '../../protocol/index.ts'
+
 /** The longest message of a node has 64 MiB. As base64, it fits into a line of this size. */
 export const LINE_BYTES_MAX = 100_000_000
 

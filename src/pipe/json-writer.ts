@@ -8,6 +8,13 @@ export const PIECE_BYTES = 49_152
 const MARK = randomUUID()
 /** JSON.stringify() leaves these control characters as they are. */
 const CONTROLS = /[\u007f-\u009f\u2028\u2029]/g
+/** By the code of the character. To format each one again takes several times as long. */
+const ESCAPES: Readonly<Record<number, string>> = Object.fromEntries(
+  [...Array.from({ length: 33 }, (_, index) => 0x7f + index), 0x2028, 0x2029].map((code) => [
+    code,
+    `\\u${code.toString(16).padStart(4, '0')}`,
+  ]),
+)
 
 /** JSON that is not text yet. It can stand for a value in the argument of encodeJson(). */
 export class LongJson {
@@ -83,8 +90,5 @@ function* decoded(utf8: Buffer): Generator<string, void> {
 }
 
 function withoutControls(json: string): string {
-  return json.replaceAll(
-    CONTROLS,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  )
+  return json.replaceAll(CONTROLS, (character) => ESCAPES[character.charCodeAt(0)] as string)
 }

@@ -37,7 +37,14 @@ t.test('a tab has messages, values and errors like a program', async (t) => {
   ada.lyre.whisper(peer, content)
   await until(page, () => heard.some(({ content }) => content?.join(' ') === '195,169 255,0'))
   await until(page, () => lyre.values('raw')[0]?.value[0] === 255)
-  await page.evaluate(() => lyre.set('tilt', { x: 1 }))
+  await page.evaluate(() =>
+    lyre.set('tilt', {
+      secret: 7,
+      toJSON() {
+        return { x: 1 }
+      },
+    }),
+  )
   t.match(await ada.next('value', 'tab'), { key: 'tilt', value: { x: 1 } })
   const errors = await page.evaluate(() => {
     const wrong = [
@@ -45,12 +52,14 @@ t.test('a tab has messages, values and errors like a program', async (t) => {
       lyre.shout('G', 7),
       lyre.shout('G', 'x'.repeat(5e6)),
       api.join({ name: 7 }),
+      lyre.set('deep', JSON.parse('['.repeat(999) + ']'.repeat(999))),
+      lyre.set('map', new Map([[1, 2]])),
     ]
     return Promise.all(
       wrong.map((promise) => promise.catch((error) => error instanceof api.UsageError)),
     )
   })
-  t.same(errors, [true, true, true, true])
+  t.same(errors, Array(6).fill(true))
   await page.evaluate(() => Promise.all([lyre.whisper('ada', 'bye'), lyre.stop()]))
   t.equal(text((await ada.next('whisper')).content), 'bye')
   t.match(await ada.next('exit', 'tab'), { cause: 'goodbye' })

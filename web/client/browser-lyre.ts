@@ -1,7 +1,7 @@
 // A tab as a node. The server runs the real node, so methods that change something return promises.
 
 import { EventEmitter } from 'eventemitter3'
-import { hasBytes } from '../../protocol/codecs/plain-data.ts'
+import { isBytes, toPlainData } from '../../protocol/codecs/plain-data.ts'
 import type { Peer, PeerValue } from '../../protocol/index.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
 import type { Content } from '../../src/node/content.ts'
@@ -118,9 +118,7 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
 
   /** Says a live value: JSON data or a Uint8Array. Undefined takes it back. */
   async set(key: string, value: unknown, options: ValueOptions = {}): Promise<void> {
-    const command = { ...options, set: key, value: structuredClone(toJson(value)) }
-    if (hasBytes(command.value))
-      throw new UsageError('a value is a Uint8Array, or JSON data without one')
+    const command = { ...options, set: key, value: valueToJson(value) }
     await this.#insist(command)
     if (value === undefined) this.#values.delete(key)
     else this.#values.set(key, command)
@@ -264,4 +262,18 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
 
 function toJson(value: unknown): unknown {
   return value instanceof Uint8Array ? { base64: toBase64(value) } : value
+}
+
+/** A copy, because the value is said again after a long sleep. @throws UsageError if JSON would lose a part of it. */
+function valueToJson(value: unknown): unknown {
+  if (typeof value === 'object' && value !== null && isBytes(value))
+    return { base64: toBase64(value) }
+  try {
+    return toPlainData(value, () => {
+      throw new TypeError('it has bytes inside')
+    })
+  } catch (cause) {
+    const why = cause instanceof Error ? cause.message : String(cause)
+    throw new UsageError(`a value is a Uint8Array, or JSON data without one: ${why}`)
+  }
 }

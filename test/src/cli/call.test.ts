@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import type { Lyre } from '../../../src/index.ts'
-import { serve, service } from '../../../src/services/index.ts'
+import { defineService, serve, service } from '../../../src/services/index.ts'
 import { lyre } from '../../support/command.ts'
 import { startNodes } from '../../support/simulation.ts'
 
@@ -29,11 +29,22 @@ t.test('services lists them, and call calls them', async (t) => {
     })
   }
   const list = await lyre(['services'], { simulation })
-  t.match(list.text, /^NAME +UUID +SERVICES *\nada +\w{32} +desk\.lamp *\nbob +/)
+  t.match(
+    list.text,
+    /^NAME +UUID +SERVICES +METHODS\nada +\w{32} +desk\.lamp +level, photo, reset, set\nbob +/,
+  )
   const json = await lyre(['services', '--json'], { simulation })
   t.match(JSON.parse(json.text), {
     reply: 'services',
-    servers: [{ uuid: ada.uuid, name: 'ada', services: ['desk.lamp'] }, { name: 'bob' }],
+    servers: [
+      {
+        uuid: ada.uuid,
+        name: 'ada',
+        services: ['desk.lamp'],
+        methods: { 'desk.lamp': ['level', 'photo', 'reset', 'set'] },
+      },
+      { name: 'bob' },
+    ],
   })
   const call = (...args: string[]) => lyre(['call', ...args], { simulation })
   const set = await call('desk.lamp.set', 'true', 'a text', '--peer', 'bob')
@@ -44,6 +55,7 @@ t.test('services lists them, and call calls them', async (t) => {
   t.same(JSON.parse(photo.text), { reply: 'value', value: { base64: 'AQID' } })
 
   t.match(await call('desk.lamp.glow'), { code: 1, errors: /desk\.lamp has no method glow/ })
+  t.match(await call('desk.lamp.then'), { code: 1, errors: /has no method then/ })
   t.match(await call('fan.stop'), { code: 1, errors: /no peer serves fan\.stop/ })
   t.match(await call('fan.stop', '--peer', 'eve'), { code: 1, errors: /eve is not here/ })
   t.match(await call('fan'), { code: 2, errors: /such as lamp\.set/ })
@@ -61,6 +73,15 @@ t.test('call warns of almost JSON, and reads arguments from a file', async (t) =
   t.match(await call(['[9007199254740993]']), { code: 2, text: /^$/, errors: /would become/ })
   const json = '[{"copies":2},{"base64":"AQ=="}]'
   t.match(await call(['--args', '-'], Buffer.from(`\ufeff${json}\r\n`, 'utf16le')), { text: json })
-  t.match(await call(['--args', '-'], '\ufeff{}'), { code: 2, errors: /has to be an array/ })
+  t.match(await call(['--args', '-'], '\ufeff{}'), { code: 2, errors: /have to be an array/ })
   t.match(await call(['--args', '-', '1']), { code: 2, errors: /either/ })
+})
+
+t.test('call prints results that JSON cannot hold', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' })
+  serve(nodes[0], defineService('sim'), { read: () => ({ id: 2n ** 64n, tags: new Set(['a']) }) })
+  const json = '{"id":18446744073709551616,"tags":["a"]}'
+  t.equal((await lyre(['call', 'sim.read'], { simulation })).text, json)
+  const { text } = await lyre(['call', 'sim.read', '--json'], { simulation })
+  t.equal(text, `{"reply":"value","value":${json}}`)
 })

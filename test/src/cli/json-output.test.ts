@@ -6,6 +6,7 @@ import { setImmediate } from 'node:timers/promises'
 import t from 'tap'
 import { JsonOutput } from '../../../src/cli/json-output.ts'
 import { eventToJson } from '../../../src/pipe/json.ts'
+import { Room } from '../../../src/pipe/room.ts'
 
 t.test('a long line is written as the reader takes it, and later lines wait', async (t) => {
   const stream = new PassThrough()
@@ -14,10 +15,12 @@ t.test('a long line is written as the reader takes it, and later lines wait', as
   const bytes = Buffer.alloc(1_000_000, 0xff)
   const content = [Buffer.from(words), bytes]
   output.writeLine(eventToJson({ type: 'whisper', peer: {}, content }, 7))
-  output.writeLine({ words })
+  const room = new Room(1)
+  output.writeLine({ words }, room)
   output.write('{}\n')
   await setImmediate()
   t.ok(stream.writableLength + stream.readableLength < 500_000)
+  t.ok(room.isFull)
   const all = text(stream)
   await output.ready()
   stream.end()
@@ -33,5 +36,5 @@ t.test('a long line is written as the reader takes it, and later lines wait', as
       {},
     ],
   )
-  t.equal(output.queuedBytes, 0)
+  t.equal(room.bytes, 0)
 })

@@ -2,9 +2,10 @@
 
 import t, { type Test } from 'tap'
 import { text } from '../../../src/index.ts'
+import { defineService, serve, use } from '../../../src/services/index.ts'
 import type { Child, Line } from '../../support/child.ts'
 import { callChild, callCommand, lyre, startCommand } from '../../support/command.ts'
-import { freePort } from '../../support/nodes.ts'
+import { createNodes, freePort } from '../../support/nodes.ts'
 import { startNodes } from '../../support/simulation.ts'
 
 const LOOPBACK = ['--interface', '127.0.0.1']
@@ -260,3 +261,37 @@ t.test('a closed output ends the node with a goodbye and code 1', async (t) => {
   t.match(await bob.next('exit'), { name: 'ada', cause: 'goodbye' })
   t.equal(await node.exited, 1)
 })
+
+t.test('the end of input waits for open calls, and stop does not', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' })
+  const slow = () => new Promise((resolve) => nodes[0].clock.schedule(20_000, () => resolve(7)))
+  serve(nodes[0], defineService('store'), { slow })
+  const call = '{"call":"store.slow"}\n'
+  const ended = await lyre(['pipe'], { simulation, input: call })
+  t.match(ended.text, /\{"reply":"call","value":7,"done":true\}.*"event":"stop"[^\n]*$/s)
+  const stopped = await lyre(['pipe'], { simulation, input: `${call}{"stop":true}\n` })
+  t.match(stopped.text, /"code":"stop".*"event":"stop"[^\n]*$/s)
+})
+
+t.test(
+  'answers are read while calls wait in the output, and sent at the end of input',
+  async (t) => {
+    const beaconPort = await freePort()
+    const [ada] = await createNodes(t, ['ada'], { beaconPort })
+    const node = callCommand(t, ['pipe', ...LOOPBACK, '--port', String(beaconPort)])
+    node.type('{"serve":"lamp","methods":["set"]}')
+    const lamp = use(ada.lyre, defineService('lamp'))
+    const first = lamp.set()
+    await node.next('"event":"call"')
+    node.process.stdout?.pause()
+    const second = lamp.set('x'.repeat(1_000_000))
+    await t.rejects(lamp.missing(), { code: 'method' })
+    node.type('{"peers":true}')
+    node.type('{"answer":1,"value":1}')
+    t.equal(await first, 1)
+    node.process.stdout?.resume()
+    node.type('{"answer":2,"value":2}')
+    node.end()
+    t.equal(await second, 2)
+  },
+)
