@@ -7,8 +7,9 @@ import { JSON_DEPTH_MAX, jsonExcess, measureJson } from './json-size.ts'
 const LONG_DIGITS = /\d{16}/
 /** The parts of valid JSON that tell numbers from digits in texts. */
 const TOKEN = /\\.|"|[\d.eE+-]+/g
-/** The memory of a value or a key beside its characters, about. */
-const VALUE_BYTES = 48
+/** The memory of a value beside its characters, and that of an empty object, about. */
+const VALUE_BYTES = 32
+const OBJECT_BYTES = 80
 
 /**
  * Like JSON.parse(), but an integer that a number would round becomes a text with all its digits.
@@ -33,8 +34,8 @@ export function parseForeignJson(json: string, bytesMax: number): unknown {
 /** About how many bytes of the heap parsed JSON takes. */
 export function heapBytesOf(value: unknown): number {
   if (typeof value === 'string') return VALUE_BYTES + 2 * value.length
-  let bytes = VALUE_BYTES
-  if (typeof value !== 'object' || value === null) return bytes
+  if (typeof value !== 'object' || value === null) return VALUE_BYTES
+  let bytes = OBJECT_BYTES
   for (const key in value) bytes += key.length + heapBytesOf(value[key as keyof typeof value])
   return bytes
 }

@@ -14,7 +14,7 @@ type RecordLine = Extract<LogLine, { event: 'record' }>
 /** How many lines are sorted together. A record may be half as many lines away from its place. */
 const SORTED_COUNT = 32_768
 /** Fewer lines are sorted together if they take more of the heap than this. */
-const SORTED_BYTES_MAX = 67_108_864
+const SORTED_BYTES_MAX = 50_331_648
 /** How many nodes, and levels of their starts, are remembered. */
 const TRACKS_MAX = 32_768
 /** Limit for the remembered gaps of one level. */

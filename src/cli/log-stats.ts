@@ -17,6 +17,8 @@ type RecordLine = Extract<LogLine, { event: 'record' }>
 const NAME_LENGTH_MAX = 40
 /** Stable ids and causes are shorter, unless a node invents them. */
 const KEY_LENGTH_MAX = 64
+/** Further events or causes of a node are counted as `other`. */
+const KEYS_MAX = 256
 /** The figures of more nodes would not fit into a small heap. Each start without --state is a node. */
 const NODES_MAX = 50_000
 /** Limit for the remembered peers of a node. */
@@ -263,7 +265,9 @@ function shortened(text: string): string {
 }
 
 function add(counts: Record<string, number>, key: string, count = 1): void {
-  counts[key] = (Object.hasOwn(counts, key) ? (counts[key] ?? 0) : 0) + count
+  const hasRoom = Object.hasOwn(counts, key) || Object.keys(counts).length < KEYS_MAX
+  const name = hasRoom ? key : 'other'
+  counts[name] = (Object.hasOwn(counts, name) ? (counts[name] ?? 0) : 0) + count
 }
 
 // Words.

@@ -46,7 +46,7 @@ const INPUT_ROWS_MAX = 8
 const PENDING_LENGTH_MAX = 65_536
 /** The limit for a line of a program. Several copies of such a text fit into a small heap. */
 const LINE_BYTES_MAX = 16_777_216
-/** A Ctrl-C after this pause was typed, not pasted. */
+/** The keys of one paste arrive with shorter pauses. */
 const PASTE_PAUSE_MS = 500
 /** How many candidates are listed; the others are counted. */
 const CANDIDATES_MAX = 60
@@ -182,8 +182,9 @@ class Screen {
   #prompt: Prompt | undefined
   #drawn: Drawn | undefined
   #pending = ''
-  /** Characters that did not fit since the last drawing. A terminal without bracketed pastes sends each as a key. */
+  /** Characters that did not fit. A terminal without bracketed pastes sends each as a key, so they are reported together. */
   #leftOutCount = 0
+  #leftOutTimer: NodeJS.Timeout | undefined
   #keyAt = 0
   #scheduled = false
   #closed = false
@@ -222,6 +223,7 @@ class Screen {
 
   close(): void {
     if (this.#closed) return
+    this.#reportLeftOut()
     this.#prompt = undefined
     this.#draw()
     this.#closed = true
@@ -240,7 +242,8 @@ class Screen {
     if (key.ctrl && key.name === 'c' && now - this.#keyAt > PASTE_PAUSE_MS) this.#editor.endPaste()
     this.#keyAt = now
     const action = this.#editor.handleKey(text, key)
-    this.#schedule()
+    // A key that does not fit changes nothing. The end of a paste does.
+    if (action?.type !== 'full' || text === undefined) this.#schedule()
     if (action !== undefined) this.#handleAction(action)
   }
 
@@ -254,11 +257,17 @@ class Screen {
     else if (action.type === 'shortcut') handlers.shortcut?.(action.key)
     else if (action.type === 'suspend') this.#suspend()
     else if (action.type === 'redraw') this.clear()
-    else if (action.type === 'full') this.#leftOutCount += action.count
+    else if (action.type === 'full') {
+      this.#leftOutCount += action.count
+      this.#leftOutTimer ??= setTimeout(() => this.#reportLeftOut(), PASTE_PAUSE_MS)
+    }
   }
 
   #reportLeftOut(): void {
+    clearTimeout(this.#leftOutTimer)
+    this.#leftOutTimer = undefined
     if (this.#leftOutCount === 0) return
+    this.#schedule()
     const count = this.#leftOutCount === 1 ? 'character is' : `${this.#leftOutCount} characters are`
     this.#leftOutCount = 0
     this.#handlers.notice?.(`the message is full: the last ${count} left out`)
@@ -318,7 +327,6 @@ class Screen {
     if (this.#scheduled || this.#closed) return
     this.#scheduled = true
     setImmediate(() => {
-      this.#reportLeftOut()
       this.#scheduled = false
       if (!this.#closed) this.#draw()
     })

@@ -6,6 +6,7 @@ import t from 'tap'
 import { Bar } from '../../../src/cli/bar.ts'
 import { recall } from '../../../src/cli/log-history.ts'
 import type { LogLine } from '../../../src/index.ts'
+import { ended, startCommand } from '../../support/command.ts'
 import { logFolder, recordLine } from '../../support/log-lines.ts'
 import { recalled } from '../../support/recall.ts'
 
@@ -47,4 +48,35 @@ t.test('a late record is shown even if its gap was forgotten', async (t) => {
   const backwards = await recalled(t, [...odd, ...late])
   t.equal(seen(backwards, 2), 2, 'nobody knows that it came before')
   t.equal(seen(backwards, 2 * count - 2), 1)
+})
+
+t.test('large records and long captures are read with a small heap', async (t) => {
+  const folder = logFolder(t)
+  const [node, peer] = ['a', 'b'].map((digit) => digit.repeat(32))
+  const fields = { list: Array.from({ length: 250 }, () => ({})) }
+  const content = ['x'.repeat(1_000)]
+  const message = {
+    node,
+    peer,
+    connection: 1,
+    type: 'message',
+    direction: 'out',
+    command: 'whisper',
+    bytes: 9,
+    frames: [9],
+    content,
+  }
+  for (const [verb, count, lineOf] of [
+    ['log', 10_000, (number: number) => recordLine(number, { fields })],
+    ['trace', 120_000, (time: number) => ({ time, ...message, sequence: time % 65_536 })],
+  ] as const) {
+    const file = join(folder, verb)
+    writeFileSync(
+      file,
+      Array.from({ length: count }, (_, index) => JSON.stringify(lineOf(index + 1))).join('\n'),
+    )
+    const args = [verb, 'show', file, '--group', 'NONE']
+    const command = startCommand(t, args, ['--max-old-space-size=128'])
+    t.match(await ended(command), { code: 0, errors: /^$/ }, verb)
+  }
 })
