@@ -111,6 +111,7 @@ export {
   publicEndpoint,
 } from './codecs/endpoints.ts'
 export { TamperError, WireError } from './codecs/errors.ts'
+export { heapBytesOf, parseForeignJson } from './codecs/foreign-json.ts'
 export type { Allocate } from './codecs/frames.ts'
 export {
   decodeGossip,

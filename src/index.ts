@@ -98,6 +98,7 @@ export {
   type Severity,
   worstFirst,
 } from './observation/findings.ts'
+export type { MetricSource } from './observation/library-metrics.ts'
 export {
   type HistogramSample,
   METRICS,

@@ -24,6 +24,8 @@ const MARK = '~'
 /** Longer integers take too long to read and to print. */
 const DIGITS_MAX = 10_000
 const INTEGER = new RegExp(`^-?\\d{1,${DIGITS_MAX}}$`)
+/** Creating an error takes long, and numbers can be chosen so that each one takes longer to add to a Map or a Set (calls.md 5.3). */
+const SLOW_ITEMS_MAX = 10_000
 
 const VIEWS: ReadonlyMap<string, new (buffer: ArrayBuffer) => ArrayBufferView> = new Map(
   [
@@ -60,6 +62,7 @@ class Encoder {
   beyondJson: string | undefined
   readonly #placeBytes: (bytes: Uint8Array) => unknown
   readonly #path: (string | number)[] = []
+  #slowCount = 0
 
   constructor(placeBytes: (bytes: Uint8Array) => unknown) {
     this.#placeBytes = placeBytes
@@ -110,10 +113,12 @@ class Encoder {
     if (shown !== value) return this.encode(shown, true)
     if (Array.isArray(value)) return mapItems(value, this.#encodeAt)
     if (tag === 'Map' || tag === 'Set') {
-      const items = mapItems([...(value as Iterable<unknown>)], this.#encodeAt)
-      return this.#beyond(`a ${tag}`, tag, items)
+      const items = [...(value as Iterable<unknown>)]
+      this.#countSlow(tag, items)
+      return this.#beyond(`a ${tag}`, tag, mapItems(items, this.#encodeAt))
     }
     if (isError(value)) {
+      this.#countSlow('Error', value)
       const { cause, errors } = value as Partial<AggregateError>
       const hidden = Object.entries({ cause, errors }).filter(([, field]) => field !== undefined)
       const fields = { ...Object.fromEntries(hidden), ...fieldsOfError(value) }
@@ -131,6 +136,13 @@ class Encoder {
     return tagged('readUInt8' in view ? 'Buffer' : tag, place)
   }
 
+  #countSlow(tag: string, content: unknown): void {
+    this.#slowCount += slowItemsOf(tag, content)
+    if (this.#slowCount <= SLOW_ITEMS_MAX) return
+    const what = `more than ${SLOW_ITEMS_MAX} errors and numeric keys of a Map or Set`
+    throw this.#refuse(what, 'pass an array of plain data')
+  }
+
   #beyond(what: string, tag: string, content: unknown): unknown {
     this.beyondJson ??= what + placeOf(this.#path)
     return tagged(tag, content)
@@ -139,6 +151,13 @@ class Encoder {
   #refuse(what: string, remedy: string): TypeError {
     return new TypeError(`${what}${placeOf(this.#path)} cannot travel: ${remedy}`)
   }
+}
+
+function slowItemsOf(tag: string, content: unknown): number {
+  if (tag === 'Error') return 1
+  if ((tag !== 'Map' && tag !== 'Set') || !Array.isArray(content)) return 0
+  const keys: unknown[] = tag === 'Map' ? content.map(([key]) => key) : content
+  return keys.filter((key) => typeof key === 'number' || typeof key === 'bigint').length
 }
 
 function tagged(tag: string, content: unknown): unknown {
@@ -155,6 +174,7 @@ function escapeKey(key: string): string {
  * @throws TypeError or RangeError if a tag is unknown or has wrong content.
  */
 export function fromExactData(tree: unknown, takeBytes: (place: unknown) => Uint8Array): unknown {
+  let slowCount = 0
   const decode = (value: unknown): unknown => {
     if (!isObject(value)) return value
     if (Array.isArray(value)) {
@@ -167,7 +187,10 @@ export function fromExactData(tree: unknown, takeBytes: (place: unknown) => Uint
     const marked = keys.find((key) => key.startsWith(MARK))
     if (marked === undefined) return fields
     if (keys.length === 1 && !marked.startsWith(MARK, 1)) {
-      return revive(marked.slice(1), fields[marked], takeBytes)
+      const tag = marked.slice(1)
+      slowCount += slowItemsOf(tag, fields[marked])
+      if (slowCount > SLOW_ITEMS_MAX) throw new RangeError('too many errors and numeric keys')
+      return revive(tag, fields[marked], takeBytes)
     }
     return Object.fromEntries(keys.map((key) => [key.replace(/^~~/, MARK), fields[key]]))
   }

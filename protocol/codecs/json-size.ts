@@ -6,11 +6,13 @@ export const JSON_BYTES_MAX = 16_777_216
 export const JSON_DEPTH_MAX = 1_000
 /** A limit in bytes allows one value for this many bytes. */
 const BYTES_PER_VALUE = 16
+/** An object with unusual keys takes up to 450 bytes, so it counts as several values. */
+const OBJECT_VALUES = 4
 
 /** What parsing a text of JSON would create. */
 export interface JsonSize {
   readonly bytes: number
-  /** The items of all arrays and objects. An empty array or object counts as if it had one. */
+  /** The items of all arrays and objects. An empty one counts as if it had one, and an object counts three more. */
   readonly values: number
   readonly depth: number
 }
@@ -28,7 +30,7 @@ export function measureJson(json: Uint8Array): JsonSize {
       while (++index < bytes && json[index] !== 0x22) if (json[index] === 0x5c) index++
     } else if (byte === 0x2c) values++
     else if (byte === 0x5b || byte === 0x7b) {
-      values++
+      values += byte === 0x7b ? OBJECT_VALUES : 1
       if (++level > depth) depth = level
     } else if (byte === 0x5d || byte === 0x7d) level--
   }

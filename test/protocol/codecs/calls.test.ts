@@ -117,10 +117,10 @@ t.test('a message is measured without being parsed (calls.md 1.3)', async (t) =>
   const value = { a: new Uint8Array(1_000).fill(0x5b) }
   t.same(
     measure({ type: 'result', value }).json,
-    { bytes: 17, values: 3, depth: 2 },
+    { bytes: 17, values: 6, depth: 2 },
     'with its paths',
   )
-  t.match(measure({ type: 'result', value, isExact: true }).json, { values: 2, depth: 2 })
+  t.match(measure({ type: 'result', value, isExact: true }).json, { values: 8, depth: 2 })
   t.equal(measure({ type: 'error', code: 'a', text: '[[[' }).json.bytes, 0)
   t.equal(measureCallMessage([Uint8Array.of(77, ...new Array(8).fill(0))]), undefined)
 })

@@ -110,3 +110,13 @@ t.test('wrong tags make a message unreadable (calls.md 5.2)', async (t) => {
     t.equal(decode(json, bytes), undefined, json)
   }
 })
+
+t.test('what is slow to read is limited on both sides (calls.md 5.3)', async (t) => {
+  const numbers = Array.from({ length: 10_000 }, (_, index) => index)
+  const full = new Map(numbers.map((number) => [number, 1]))
+  t.equal(travel([full, new Set(numbers.map(String))])[0].size, 10_000)
+  for (const more of [new Set([1n]), new Error('a')]) {
+    t.throws(() => encode([full, more]), { message: /^more than 10000 errors .* at \[1\]/ })
+  }
+  t.equal(decode(`{"~Set":[${numbers},-1]}`), undefined)
+})

@@ -8,7 +8,7 @@ const measure = (json) => measureJson(utf8(json))
 
 t.test('values and depth are counted, but not what stands in texts', async (t) => {
   t.same(measure('7'), { bytes: 1, values: 0, depth: 0 })
-  t.same(measure('[1,{"a":2,"b":[3]},[4]]'), { bytes: 23, values: 7, depth: 3 })
+  t.same(measure('[1,{"a":2,"b":[3]},[4]]'), { bytes: 23, values: 10, depth: 3 })
   t.match(measure(JSON.stringify(['[{,"[[', '\\', '[,'])), { values: 3, depth: 1 })
   t.match(measure('["never closed, [['), { values: 1, depth: 1 })
 })
