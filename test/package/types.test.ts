@@ -11,7 +11,7 @@ import { createProject, ROOT, runProgram, succeed, TIMEOUT_MS, tool, write } fro
 const PROGRAM = `
 import { createLyre, text, TimeoutError, UsageError, WireError, type Lyre, type LyreEvents } from 'lyre'
 import { encodeBeacon, Harmony, Places, type Uuid } from 'lyre/protocol'
-import { serve, service, use } from 'lyre/services'
+import { callContext, defineService, serve, service, use } from 'lyre/services'
 import { planRun, run, Simulation, type Verdict } from 'lyre/sim'
 
 export const lyre: Lyre = createLyre({ name: 'ada' })
@@ -40,6 +40,13 @@ export async function shine(): Promise<boolean> {
 use(lyre, lamp).set('on')
 // @ts-expect-error
 serve(lyre, lamp, { set: () => 1, async *level() {} })
+interface Heater { set(on?: boolean): Date }
+const heater = defineService<Heater>('heater')
+serve(lyre, heater, { set: (on) => new Date(on && callContext().peer.name !== '' ? 1 : 0) })
+export const switched: Promise<Date> = use(lyre, heater).set()
+// @ts-expect-error
+serve(lyre, heater, { set: (on, { peer }) => new Date(on && peer ? 1 : 0) })
+export const removeHook: () => void = lyre.beforeStop(({ signal }) => lyre.drained({ signal }))
 export const places: Places<string> | undefined = undefined
 export const harmony: Harmony | undefined = undefined
 export const simulation = new Simulation({ seed: 1 })

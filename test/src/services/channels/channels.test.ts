@@ -129,3 +129,14 @@ t.test('a message in a channel can have 1,022 frames', async (t) => {
   await simulation.run(100)
   t.equal(heard.length, 2)
 })
+
+t.test('messages of a channel that still wait are sent before the goodbye', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
+  const [ours, theirs] = nodes.map((lyre) => lyre.channel('acme/scores'))
+  await simulation.run(2_000)
+  let count = 0
+  theirs.on('message', () => count++)
+  for (let sent = 0; sent < 300; sent++) ours.send(nodes[1].uuid, new Uint8Array(16_384))
+  await Promise.all([nodes[0].stop({ lingerMs: 10_000 }), simulation.run(20_000)])
+  t.equal(count, 300)
+})
