@@ -38,6 +38,9 @@ export interface CollectorOptions {
 /** The handler of each event, for `collector.on(type, handler)`. */
 export type CollectorEvents = {
   [Type in LogLine['event']]: (line: Extract<LogLine, { event: Type }>) => void
+} & {
+  /** The collector's own node is about to start. A handler that you add to it here also gets the warnings of its start. */
+  starting: (lyre: Lyre) => void
 }
 
 /** The objects that exist between start() and stop(). */
@@ -183,6 +186,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
     try {
       const lyre = this.#createLyre({ ...this.#node, headers })
       this.#session = { lyre, receiver, timer }
+      this.emit('starting', lyre)
       const started = lyre.start({ signal })
       if (this.#stopCount > 0) this.#hurry()
       await started

@@ -169,3 +169,16 @@ t.test('a collector that waits for its interface can be stopped', async (t) => {
   await stopped
   t.equal(collector.lyre, undefined)
 })
+
+t.test('a collector hands out its node before that starts', async (t) => {
+  const collector = createCollector({
+    node: { interface: '127.0.0.1', beaconPort: await freePort() },
+  })
+  t.teardown(() => collector.stop())
+  const seen = []
+  collector.on('starting', (lyre) => seen.push({ lyre, endpoint: lyre.endpoint }))
+  await collector.start()
+  t.equal(seen.length, 1)
+  t.equal(seen[0].lyre, collector.lyre)
+  t.equal(seen[0].endpoint, undefined)
+})
