@@ -18,7 +18,7 @@ const ALLOWED = [
   /^examples\/[a-z-]+\.(ts|service|html)$/,
   /^dist\/(src|protocol|sim|web)\/([a-z]+\/){0,2}[a-z-]+\.(js|d\.ts)$/,
   /^dist\/((src|src\/services|src\/services\/files|src\/web|protocol|sim)\/index\.(mjs|d\.mts)|package\.json)$/,
-  /^dist\/src\/services\/documents\/(yjs|automerge)\.(mjs|d\.mts)$/,
+  /^dist\/src\/services\/documents\/(yjs|automerge)((-[a-z]+)?\.mjs|\.d\.mts)$/,
 ]
 
 t.setTimeout(TIMEOUT_MS)
