@@ -13,6 +13,7 @@ import {
   type PairingOutcome,
   TEXT_BYTES_MAX,
 } from '../../protocol/index.ts'
+import { type CallSite, captureSite, withSite } from '../call-site.ts'
 import { PairingError, TimeoutError, UsageError } from '../errors.ts'
 import type { Host } from '../host.ts'
 import type { Lyre } from '../node/lyre.ts'
@@ -97,6 +98,8 @@ export class Pairing extends EventEmitter<PairingEvents> {
   #resolve: (joined: JoinedMachine) => void = () => {}
   #reject: (error: unknown) => void = () => {}
   #ended: Promise<void> | undefined
+  /** Its async frames lead to the program that awaits openPairing(). */
+  readonly #site: CallSite = captureSite()
 
   static {
     startPairing = async (pairing) => {
@@ -133,7 +136,7 @@ export class Pairing extends EventEmitter<PairingEvents> {
   /** Ends the pairing. After the first call, or after a machine has joined, it only waits for the end. */
   close(): Promise<void> {
     return this.#end(() =>
-      this.#reject(new TimeoutError('the pairing was closed before a machine joined')),
+      this.#fail(new TimeoutError('the pairing was closed before a machine joined')),
     )
   }
 
@@ -146,6 +149,10 @@ export class Pairing extends EventEmitter<PairingEvents> {
     void this.#end(() => this.#reject(this.#signal?.reason))
   }
 
+  #fail(error: Error): void {
+    this.#reject(withSite(error, this.#site))
+  }
+
   #handle(effect: Outcome): void {
     if (effect.type === 'code') {
       this.emit('code', effect.code)
@@ -153,8 +160,8 @@ export class Pairing extends EventEmitter<PairingEvents> {
     }
     void this.#end(() => {
       if (effect.type === 'joined') this.#resolve({ name: effect.name })
-      else if (effect.type === 'late') this.#reject(new TimeoutError('no machine joined in time'))
-      else this.#reject(new PairingError('guesses', 'the pairing ended after ten wrong codes'))
+      else if (effect.type === 'late') this.#fail(new TimeoutError('no machine joined in time'))
+      else this.#fail(new PairingError('guesses', 'the pairing ended after ten wrong codes'))
     })
   }
 

@@ -146,6 +146,11 @@ t.test('a pairing ends when it is closed, late or aborted', async (t) => {
   await t.rejects(closed.done, new TimeoutError('the pairing was closed before a machine joined'))
   const late = await open(t, { ...network, forMs: 1 })
   await t.rejects(late.done, new TimeoutError('no machine joined in time'))
+  t.match(
+    await late.done.catch(({ stack }) => stack),
+    /pairing\.test\.ts/,
+    'with the line that began it',
+  )
   const leaving = new AbortController()
   const { signal } = leaving
   const aborted = await open(t, { ...network, signal })
