@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { text } from '../../src/index.ts'
-import { serve, service, use } from '../../src/services/index.ts'
+import { callContext, defineService, serve, service, use } from '../../src/services/index.ts'
 import { serveWeb } from '../../src/web/index.ts'
 import { LAN_NAME, openSite } from '../support/browser.ts'
 import { eventually } from '../support/heard.ts'
@@ -111,6 +111,45 @@ t.test('a tab calls and serves, with bytes, streams and errors', async (t) => {
       return `${peer.name} ${error}`
   })
   t.equal(reply, 'ada CallError: no')
+})
+
+t.test('a tab calls and serves a service of defineService()', async (t) => {
+  const site = await openSite(t, OPTIONS)
+  const page = await joinTab(site)
+  // Both functions run in Node.js and in the tab.
+  const provide = (api, lyre) => {
+    const [order, errors] = [[], []]
+    const validate = (value) => new Promise((done) => setTimeout(done, value[0], { value }))
+    const box = api.defineService('box', { note: { arguments: { '~standard': { validate } } } })
+    const handlers = {
+      echo: (...args) => ({ args, from: api.callContext().peer.name }),
+      note: (ms) => order.push(ms),
+      story: () => [order, errors],
+      fail: () => Promise.reject(new Error('no')),
+      async *who() {
+        yield api.callContext().peer.name
+      },
+    }
+    api.serve(lyre, box, handlers, { onError: (_, { method }) => errors.push(method) })
+  }
+  const consume = async (api, lyre) => {
+    const box = api.use(lyre, api.defineService('box'), { findMs: 30_000, timeoutMs: Infinity })
+    const { args, from } = await box.echo(undefined, new Date(5), Int16Array.of(-2))
+    const seen = [from, args[0] === undefined, args[1].getTime(), args[2][0]]
+    for await (const name of box.who()) seen.push(name)
+    await Promise.all([box.note(50), box.note(0)])
+    const { message, reason, method } = await box.fail().catch((error) => error)
+    return [...seen, message, reason, method, ...(await box.story())]
+  }
+  const inNode = { serve, defineService, callContext, use }
+  provide(inNode, site.ada.lyre)
+  await page.evaluate(`(${provide})(api, lyre)`)
+  const results = (caller, server) => [
+    ...[caller, true, 5, -2, caller],
+    ...[`box.fail failed at ${server}: no`, 'no', 'fail', [50, 0], ['fail']],
+  ]
+  t.same(await page.evaluate(`(${consume})(api, lyre)`), results('tab', 'ada'))
+  t.same(await consume(inNode, site.ada.lyre), results('ada', 'tab'))
 })
 
 t.test('more tabs take part than a browser has connections', async (t) => {

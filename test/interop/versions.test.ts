@@ -3,47 +3,17 @@
  * continue a contact over another connection (harmony.md 5.7), so a broken connection is an exit on both sides.
  */
 
-import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
 import { type Child, type Line, startChild } from '../support/child.ts'
 import { MAIN } from '../support/command.ts'
 import { freePort, portOf } from '../support/nodes.ts'
 import { openRelay } from '../support/relay.ts'
+import { buildRelease } from './release.ts'
 
-const FORMER_COMMIT = 'd7816da'
-const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 const VERSIONS = ['former', 'current'] as const
 type Version = (typeof VERSIONS)[number]
 
-const folder = mkdtempSync(join(tmpdir(), 'lyre-former-'))
-t.teardown(() => rmSync(folder, { recursive: true }))
-const MAINS = { former: buildFormer(), current: MAIN }
-
-/** Builds the former version from the history of this clone. @returns the path of its command. */
-function buildFormer(): string {
-  // tap would hook into each process by NODE_OPTIONS.
-  const { NODE_OPTIONS: _, ...env } = process.env
-  const run = (command: string, cwd: string) =>
-    execFileSync('sh', ['-c', command], { cwd, env, stdio: 'pipe' })
-  try {
-    run(`git cat-file -e ${FORMER_COMMIT}^{commit}`, ROOT)
-  } catch {
-    throw new Error(
-      `commit ${FORMER_COMMIT} is missing in this clone: run git fetch --unshallow, then test again`,
-    )
-  }
-  run(`git archive ${FORMER_COMMIT} | tar -x -C ${folder}`, ROOT)
-  symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'))
-  run('npm run build', folder)
-  const main = join(folder, 'dist/src/cli/main.js')
-  // Fails if a package is missing that only the former version needs.
-  run(`node ${main} --version`, folder)
-  return main
-}
+const MAINS = { former: `${buildRelease(t, 'd7816da')}/dist/src/cli/main.js`, current: MAIN }
 
 interface NodeOptions {
   readonly beaconPort: number

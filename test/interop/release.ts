@@ -1,0 +1,33 @@
+/** Earlier versions of Lyre, built from the history of this clone. */
+
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import type { Test } from 'tap'
+
+const ROOT = fileURLToPath(new URL('../../', import.meta.url))
+
+/** @returns the folder of the built checkout, which ends with the test. */
+export function buildRelease(t: Pick<Test, 'teardown'>, commit: string): string {
+  const folder = mkdtempSync(join(tmpdir(), 'lyre-former-'))
+  t.teardown(() => rmSync(folder, { recursive: true }))
+  // tap would hook into each process by NODE_OPTIONS.
+  const { NODE_OPTIONS: _, ...env } = process.env
+  const run = (command: string, cwd: string) =>
+    execFileSync('sh', ['-c', command], { cwd, env, stdio: 'pipe' })
+  try {
+    run(`git cat-file -e ${commit}^{commit}`, ROOT)
+  } catch {
+    throw new Error(
+      `commit ${commit} is missing in this clone: run git fetch --unshallow, then test again`,
+    )
+  }
+  run(`git archive ${commit} | tar -x -C ${folder}`, ROOT)
+  symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'))
+  run('npm run build', folder)
+  // Fails if a package is missing that only the former version needs.
+  run('node dist/src/cli/main.js --version', folder)
+  return folder
+}
