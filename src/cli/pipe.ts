@@ -3,10 +3,11 @@
 // there is no room are counted in an `overrun`.
 // The format is documented in docs/guide/command-line.md.
 
-import type { Readable } from 'node:stream'
+import type { Readable, Writable } from 'node:stream'
 import { type Lyre, UsageError } from '../index.ts'
 import { eventToJson } from '../pipe/json.ts'
 import { LINE_BYTES_MAX } from '../pipe/json-reader.ts'
+import type { ProgramOutput } from '../pipe/outgoing-calls.ts'
 import { Room } from '../pipe/room.ts'
 import { PipeSession } from '../pipe/session.ts'
 import type { Verb } from './environment.ts'
@@ -94,9 +95,12 @@ async function pipe(settings: PipeSettings, surroundings: Surroundings): Promise
   const { uuid, name, endpoint, headers } = lyre
   const start = { event: 'start', time: Date.now(), uuid, name, endpoint, headers }
   output.writeLine(start)
-  const written = writeEvents(events, output)
+  const write: ProgramOutput['write'] = (line, room) => {
+    corkForTurn(surroundings.output)
+    output.writeLine(line, room)
+  }
+  const written = writeEvents(events, write)
   const replies = new Room(UNREAD_BYTES_MAX)
-  const write = output.writeLine.bind(output)
   const session = new PipeSession(lyre, { replies, write }, leaving.signal)
   try {
     const isStopped = await obey(input, { lyre, session, replies, signal: leaving.signal })
@@ -115,10 +119,20 @@ async function pipe(settings: PipeSettings, surroundings: Surroundings): Promise
   return output.broken ? 1 : 0
 }
 
-async function writeEvents(events: ReturnType<Lyre['events']>, output: JsonOutput): Promise<void> {
+/** Lets the lines of one turn go out together. A system call for each would take longer than all the rest. */
+function corkForTurn(stream: Writable): void {
+  if (stream.writableCorked > 0) return
+  stream.cork()
+  process.nextTick(() => stream.uncork())
+}
+
+async function writeEvents(
+  events: ReturnType<Lyre['events']>,
+  write: ProgramOutput['write'],
+): Promise<void> {
   const unread = new Room(UNREAD_BYTES_MAX)
   for await (const event of events) {
-    output.writeLine(eventToJson(event, Date.now()), unread)
+    write(eventToJson(event, Date.now()), unread)
     await unread.ready()
   }
 }
