@@ -1,6 +1,6 @@
 /**
- * `npm run fuzz` sends random input to decoders, machines and whole nodes, for the given time, on one core and without
- * sockets. It prints each failure with the command that repeats it. At the end it prints the number of inputs, their rate, the
+ * `npm run fuzz` sends random input to decoders, machines, commands and whole nodes, for the given time, on one core, with a heap
+ * of 256 MB and without sockets. It prints each failure with the command that repeats it. At the end it prints the number of inputs, their rate, the
  * share that came after READY, and code that was never run.
  */
 
@@ -21,7 +21,8 @@ const HELP = `npm run fuzz -- [options]
 
 /** A case takes milliseconds. One that takes this long never ends. */
 const CASE_MAX_MS = 60_000
-const COVERED = /^(protocol\/(?!index).*|src\/(lyre|mesh|discovery\/beacon|system\/mdns))\.js$/
+const COVERED =
+  /^(protocol\/(?!index).*|src\/(lyre|mesh|pipe\/.*|discovery\/beacon|system\/mdns))\.js$/
 const HANGS = 'it never ends'
 const LINE_MAX = 400
 
@@ -87,7 +88,7 @@ function work(plan: Plan, covered: RegExp | undefined) {
   let coverage: readonly FileCoverage[] = []
   const worker = new Worker(new URL('./worker.js', import.meta.url), {
     workerData: { plan, covered, current },
-    resourceLimits: { maxYoungGenerationSizeMb: 96 },
+    resourceLimits: { maxYoungGenerationSizeMb: 96, maxOldGenerationSizeMb: 256 },
   })
   const watched = { number: -1, at: performance.now(), toldAt: performance.now() }
   return new Promise<{

@@ -1,10 +1,13 @@
 /** All targets, how a case is run, and how a failing case is reduced. */
 
+import { callsTarget, valuesTarget } from './calls.ts'
 import { certificateTarget } from './certificate.ts'
 import { beaconTarget, framesTarget, zreTarget } from './codecs.ts'
+import { pipeTarget, tabTarget } from './commands.ts'
 import { curveTarget } from './curve.ts'
 import { gossipTarget } from './gossip.ts'
 import { harmonyTarget } from './harmony.ts'
+import { jsonTarget, wordsTarget } from './json.ts'
 import { logTarget } from './log.ts'
 import { mdnsTarget } from './mdns.ts'
 import { nodeTarget } from './node.ts'
@@ -24,6 +27,12 @@ export const TARGETS: readonly Target[] = [
   logTarget,
   curveTarget,
   certificateTarget,
+  jsonTarget,
+  wordsTarget,
+  callsTarget,
+  valuesTarget,
+  pipeTarget,
+  tabTarget,
 ]
 
 /** The most runs for reducing one failure. */

@@ -1,9 +1,12 @@
 /**
  * Many nodes for many minutes: `npm run soak -- --minutes 5 --seed 7 --nodes 50 --cycles 10000`. First, random faults hit two
  * processes with many nodes and a few with one node (churn.ts). Then one node sees another enter and leave repeatedly
- * (cycles.ts). The exit code is 0 if there was no fault.
+ * (cycles.ts). Last comes the soak of memory, unless `--messages` is 0. The exit code is 0 if there was no fault.
  *
  * `npm run soak -- cuts --cuts 10000 --seed 7` instead breaks the connections of two nodes that talk (cuts.ts).
+ *
+ * `npm run soak -- memory --messages 1000000 --heap 256` lets a sensor, a server with tabs and `lyre pipe` exchange messages, values and
+ * failed calls in a sealed network, and fails if the memory of one of them grows (memory.ts).
  */
 
 import { parseArgs } from 'node:util'
@@ -13,6 +16,7 @@ import { Random } from '../fuzz/random.ts'
 import { churn, type Outcome, type Phase } from './churn.ts'
 import { cuts } from './cuts.ts'
 import { type CyclesOutcome, cycles, grown } from './cycles.ts'
+import { memorySoak } from './memory.ts'
 
 const MIB = 2 ** 20
 const { values, positionals } = parseArgs({
@@ -23,6 +27,8 @@ const { values, positionals } = parseArgs({
     nodes: { type: 'string', default: '50' },
     cycles: { type: 'string', default: '10000' },
     cuts: { type: 'string', default: '10000' },
+    messages: { type: 'string', default: '1000000' },
+    heap: { type: 'string', default: '256' },
     port: { type: 'string' },
   },
 })
@@ -111,6 +117,20 @@ async function cutsOnly(): Promise<string[]> {
   return faults
 }
 
+async function memoryOnly(): Promise<string[]> {
+  const options = { count: Number(values.messages), heapMb: Number(values.heap), beaconPort }
+  print(`${options.count} messages and failed calls of the sensor, and as many of the pipe`)
+  const faults = await memorySoak(options, (uses, round) => {
+    const parts = Object.entries(uses).map(
+      ([name, use]) =>
+        `${name} ${mib(use.heapUsed)} + ${mib(use.arrayBuffers)}, rss ${mib(use.rss)}`,
+    )
+    print(`round ${round}, heap + buffers: ${parts.join('; ')}`)
+  })
+  for (const fault of faults) printFault(fault)
+  return faults
+}
+
 async function main(): Promise<string[]> {
   const ends: (() => unknown)[] = []
   const end = () => Promise.all(ends.map((act) => act()))
@@ -150,10 +170,11 @@ async function main(): Promise<string[]> {
       faults.push(fault)
     }
   }
+  if (Number(values.messages) > 0) faults.push(...(await memoryOnly()))
   return faults
 }
 
-const run = positionals[0] === 'cuts' ? cutsOnly : main
+const run = { cuts: cutsOnly, memory: memoryOnly }[positionals[0] ?? ''] ?? main
 const faults = await run().catch((error: unknown) => {
   printFault(String(error))
   return [String(error)]

@@ -1,0 +1,188 @@
+/** Commands of `lyre pipe` and of tabs, at nodes in a simulated network. None throws, now or in a timer, and each gets its reply. */
+
+import { Simulation } from '../../sim/index.ts'
+import type { Lyre } from '../../src/index.ts'
+import { formatLine, type JsonLine } from '../../src/pipe/json.ts'
+import { Room } from '../../src/pipe/room.ts'
+import { PipeSession } from '../../src/pipe/session.ts'
+import { defineService, serve, use } from '../../src/services/index.ts'
+import { LiveView } from '../../src/web/live-view.ts'
+import { parsePost } from '../../src/web/posts.ts'
+import { Refusal } from '../../src/web/refusal.ts'
+import { pack } from '../../src/web/shared/data.ts'
+import { Tabs } from '../../src/web/tabs.ts'
+import { damage, drawData } from './json-texts.ts'
+import type { Random } from './random.ts'
+import { expect, type Target } from './trial.ts'
+
+/** Longer than any command of a case waits by itself. */
+const CALM_MS = 2_000
+const ECHO = defineService<Record<string, (...args: unknown[]) => unknown>>('echo')
+const LAMP = defineService<{ set(on: boolean): unknown }>('lamp')
+const TAB = 't'.repeat(16)
+
+type Play = (lines: readonly string[], simulation: Simulation, lyre: Lyre) => Promise<void>
+
+export const pipeTarget = targetOf('pipe', drawPipeCommand, playPipe)
+export const tabTarget = targetOf('tab', drawTabCommand, playTab)
+
+/** The steps draw the commands. They run at the end, because time has to pass between them. */
+function targetOf(name: string, draw: (random: Random) => JsonLine, play: Play): Target {
+  return {
+    name,
+    share: 1,
+    stepsMax: 128,
+    begin(_, tally) {
+      const lines: string[] = []
+      return {
+        over: false,
+        step(random) {
+          const line = damage(random, JSON.stringify(mistyped(random, draw(random))), 8)
+          lines.push(line)
+          tally.inputs++
+          tally.note?.(line)
+        },
+        async end(random) {
+          const simulation = new Simulation({ seed: random.below(1_000) })
+          const [lyre, ada] = [simulation.createLyre(), simulation.createLyre({ name: 'ada' })]
+          startPeer(ada)
+          await simulation.runUntil(Promise.all([lyre.start(), ada.start()]))
+          await play(lines, simulation, lyre)
+          await simulation.runUntil(Promise.all([lyre.stop(), ada.stop()]))
+        },
+      }
+    },
+  }
+}
+
+/** A peer that serves, and that calls back when it gets a message. */
+function startPeer(ada: Lyre): void {
+  async function* each(...args: unknown[]): AsyncGenerator<unknown> {
+    yield* args
+  }
+  serve(ada, ECHO, { all: (...args) => args, each, never: () => new Promise(() => {}) })
+  const lamp = use(ada, LAMP, { timeoutMs: 100 })
+  const call = (): void => void lamp.set(true).catch(() => {})
+  ada.on('shout', call).on('whisper', call).join('G')
+}
+
+/** Replaces some fields, at any depth, with any data. */
+function mistyped(random: Random, value: unknown): unknown {
+  if (random.once(16)) return drawData(random)
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
+  return Object.fromEntries(
+    Object.entries(value).map(([key, item]) => [key, mistyped(random, item)]),
+  )
+}
+
+function drawNodeCommand(random: Random): JsonLine {
+  return random.pick<JsonLine>([
+    { join: 'G' },
+    { leave: 'G' },
+    { shout: 'G', content: ['a', { base64: 'AQID' }] },
+    { whisper: 'ada', content: 'a' },
+    { set: 'a', value: drawData(random), group: 'G', keepMs: 7 },
+    { values: true },
+    { waitForPeers: random.below(4), group: 'G', timeoutMs: 7 },
+    { [random.pick(['peers', 'diagnostics'])]: true },
+  ])
+}
+
+function drawPipeCommand(random: Random): JsonLine {
+  if (random.once(2)) return drawNodeCommand(random)
+  const [id, value] = [random.below(9), drawData(random)]
+  const call = `echo.${random.pick(['all', 'each', 'never', 'then'])}`
+  return random.pick<JsonLine>([
+    { call, args: [value], id, peer: 'ada', timeoutMs: 50, idempotent: random.once(2) },
+    { cancel: id },
+    { services: true },
+    { serve: 'lamp', methods: ['set'], oneAtATime: random.once(2) ? ['set'] : [] },
+    { withdraw: 'lamp' },
+    { answer: id, value, done: random.once(2) },
+    { answer: id, error: { code: 'broken', message: 'no' } },
+  ])
+}
+
+function drawTabCommand(random: Random): JsonLine {
+  if (random.once(2)) return drawNodeCommand(random)
+  const [id, isExact] = [random.below(9), random.once(2)]
+  const method = random.pick(['all', 'each', 'never', 'then'])
+  const options = { timeoutMs: 50, findMs: 50, peer: 'ada' }
+  const call = {
+    service: 'echo',
+    method,
+    args: [drawData(random)],
+    options,
+    isForAll: random.once(4),
+    isExact,
+  }
+  const step = random.pick(['taken', 'cancel', 'result', 'stream', 'value', 'end', 'error'])
+  return random.pick<JsonLine>([
+    { start: { name: 'tab', headers: { a: 'b' } } },
+    { scene: { node: 'a', group: 'G', at: 7, withMessages: true } },
+    { serve: { name: 'lamp', methods: { set: { oneAtATime: random.once(2) } }, isExact } },
+    { withdraw: 'lamp' },
+    { call: { step: 'call', id, data: pack(mistyped(random, call), isExact) } },
+    { call: { step, id, data: pack(drawData(random), isExact) } },
+  ])
+}
+
+async function playPipe(
+  lines: readonly string[],
+  simulation: Simulation,
+  lyre: Lyre,
+): Promise<void> {
+  const streams = new Set<unknown>()
+  const write = (line: JsonLine): void => {
+    const { reply, id, done } = JSON.parse(formatLine(line))
+    if (reply === 'call' && done) streams.delete(id)
+    else if (reply === 'call') streams.add(id)
+  }
+  const leaving = new AbortController()
+  const session = new PipeSession(lyre, { replies: new Room(1), write }, leaving.signal)
+  const outcomes: unknown[] = []
+  for (const line of lines) {
+    outcomes.push(session.handleLine(Buffer.from(line)))
+    await simulation.run(2)
+  }
+  await simulation.run(CALM_MS)
+  leaving.abort()
+  await simulation.runUntil(Promise.all([...outcomes, session.stop(), session.finish()]))
+  expect(streams.size === 0, 'each stream has a last reply')
+}
+
+async function playTab(
+  lines: readonly string[],
+  simulation: Simulation,
+  lyre: Lyre,
+): Promise<void> {
+  const view = new LiveView(lyre)
+  const tabs = new Tabs({
+    ...{ clock: lyre.clock, lyre, peersMax: 1 },
+    scene: (query) => ({ ...view.scene(query), invitation: null, room: null }),
+  })
+  const open = new Map<number, string>()
+  let [stream, seen, first] = ['', 0, 1]
+  tabs.addStream((event) => {
+    const data = JSON.parse(Buffer.from(event).toString().slice('data:'.length))
+    stream = data.stream ?? stream
+    seen = data.number ?? seen
+    const to = data.line?.to
+    expect(to === undefined || open.delete(to), 'no command has two replies')
+  })
+  for (const line of ['{"start":{}}', ...lines]) {
+    const head = JSON.stringify({ tab: TAB, isNew: true, stream, seen, first }).slice(0, -1)
+    try {
+      const post = parsePost(Buffer.from(`${head},"commands":[${line}]}`))
+      for (const index of post.commands.keys()) open.set(first + index, line)
+      first = tabs.handlePost(post) + 1
+    } catch (error) {
+      if (!(error instanceof Refusal || error instanceof SyntaxError)) throw error
+    }
+    await simulation.run(2)
+  }
+  await simulation.run(CALM_MS)
+  await simulation.runUntil(tabs.close())
+  const mayWait = (line: string): boolean => line.includes('waitForPeers')
+  expect([...open.values()].every(mayWait), 'each command has a reply')
+}
