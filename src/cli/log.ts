@@ -28,7 +28,7 @@ import {
 } from './settings.ts'
 import type { Network, Surroundings } from './surroundings.ts'
 import { tableOf } from './table.ts'
-import { perform, REAL_NETWORK, type VisitHooks } from './visit.ts'
+import { OWN_WARNINGS, perform, REAL_NETWORK, showOwnWarnings, type VisitHooks } from './visit.ts'
 import { clean, warningLines } from './words.ts'
 
 /** The flags of `lyre log`. */
@@ -151,6 +151,7 @@ function collect(settings: LogSettings, surroundings: Surroundings): Promise<num
       if (batch.push(line) === 1) queueMicrotask(flush)
     }
     collector.on('record', take).on('gap', take).on('restart', take)
+    collector.on('starting', (lyre) => showOwnWarnings(lyre, stage))
     try {
       await collector.start({ signal })
       const { lyre } = collector
@@ -158,6 +159,7 @@ function collect(settings: LogSettings, surroundings: Surroundings): Promise<num
       const { uuid = '', name = '', headers = {} } = lyre ?? {}
       lyre?.on('warning', (warning) => {
         tell({ event: 'warning', time: Date.now(), code: warning.code, text: warning.text })
+        if (OWN_WARNINGS.includes(warning.code)) return
         for (const line of warningLines(warning)) say(board.notice(line))
       })
       tell({ event: 'start', time: Date.now(), uuid, name, headers, endpoints })

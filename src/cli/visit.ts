@@ -91,7 +91,7 @@ export async function visit(
   try {
     for (const group of settings.group ?? []) lyre.join(group)
     return await perform(settings, surroundings, async (stage) => {
-      lyre.on('warning', ({ code, text }) => OWN_WARNINGS.includes(code) && stage.warn(text))
+      showOwnWarnings(lyre, stage)
       await serveMetrics(settings, () => lyre, errors)
       return act({
         ...stage,
@@ -147,6 +147,11 @@ export async function perform(
   } finally {
     signal.removeEventListener('abort', leave)
   }
+}
+
+/** Call it before the node starts, because most of these warnings come then. */
+export function showOwnWarnings(lyre: Lyre, { warn }: VisitHooks): void {
+  lyre.on('warning', ({ code, text }) => OWN_WARNINGS.includes(code) && warn(text))
 }
 
 /** Breaks those lines of a text at words that are too long for the terminal. */

@@ -1,7 +1,11 @@
 // Passes the lines of a JSON logger such as pino on to lyre.log().
 
-import { parseForeignJson } from '../../../protocol/codecs/foreign-json.ts'
-import { JSON_BYTES_MAX, type LogFields, type LogLevel } from '../../../protocol/index.ts'
+import {
+  JSON_BYTES_MAX,
+  type LogFields,
+  type LogLevel,
+  parseForeignJson,
+} from '../../../protocol/index.ts'
 
 /** A destination for pino and other loggers that write lines of JSON. */
 export interface LogStream {
