@@ -99,7 +99,7 @@ class Walk {
 
   json(): void {
     const { values, depth } = measureJson(this.#bytes.subarray(this.text(), this.#at))
-    this.cost += depth > JSON_DEPTH_MAX ? Number.POSITIVE_INFINITY : (1 + values) * COSTS.key
+    this.cost += depth > JSON_DEPTH_MAX ? Number.POSITIVE_INFINITY : (1 + values) * COSTS.value
   }
 
   /** A number that is the same for equal texts, and seldom for others. */
