@@ -28,6 +28,11 @@ type Start = (target: CallTarget, args: readonly unknown[], site: CallSite) => u
 
 /** `await`, loggers and test runners call these on any object, so they are no methods of a service. */
 const PROBED: ReadonlySet<string> = new Set(['then', 'asymmetricMatch'])
+/**
+ * pino reads these in a row to find out whether it logs an HTTP request or response, and then calls methods of one. A service may have
+ * any of them, so the last two are only missing in this row.
+ */
+const HTTP_PROBE: readonly string[] = ['method', 'headers', 'socket', 'setHeader']
 const METHOD_OF = Symbol('methodOf')
 
 /** @throws UsageError if an option is wrong. */
@@ -40,13 +45,17 @@ export function createRemote(service: AnyService, options: SharedOptions, start:
   if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
     throw new UsageError('signal has to be an AbortSignal')
   }
+  let probedCount = 0
   const create = (method: string): unknown => {
     if (!fits(method, NAME_BYTES_MAX)) throw new UsageError('the name of a method is too long')
     const options = optionsOf(service, method)
     const { idempotent: isIdempotent = false } = options
     const request = { service: service.name, method, isIdempotent, isExact: service.isExact }
     const target: CallTarget = { ...request, uuid, name, timeoutMs, findMs, options, signal }
-    const call = (...args: readonly unknown[]): unknown => start(target, args, captureSite(call))
+    const call = (...args: readonly unknown[]): unknown => {
+      probedCount = 0
+      return start(target, args, captureSite(call))
+    }
     return call
   }
   const describe = (): string => `[service ${service.name}]`
@@ -60,6 +69,8 @@ export function createRemote(service: AnyService, options: SharedOptions, start:
   const methods = new Map<string, unknown>()
   const get = (_: object, key: string | symbol): unknown => {
     if (typeof key === 'symbol' || key in own || PROBED.has(key)) return Reflect.get(own, key)
+    probedCount = key === HTTP_PROBE[probedCount] ? probedCount + 1 : Number(key === HTTP_PROBE[0])
+    if (probedCount > 2) return undefined
     if (!methods.has(key)) methods.set(key, create(key))
     return methods.get(key)
   }

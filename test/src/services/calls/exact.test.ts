@@ -3,6 +3,7 @@
 import { getEventListeners } from 'node:events'
 import { mock } from 'node:test'
 import { format, inspect } from 'node:util'
+import pino from 'pino'
 import t from 'tap'
 import { decodeCallMessage, encodeCallMessage } from '../../../../protocol/codecs/calls.ts'
 import {
@@ -169,6 +170,9 @@ t.test('logging the result of use() makes no call', async (t) => {
   ]) {
     t.match(text, '[service lamp]')
   }
+  const log = pino({}, { write() {} })
+  for (const logged of [one, one, { one }]) log.info(logged)
+  t.same([typeof one.setHeader, typeof one.socket], ['function', 'function'])
   t.same(
     ada.metrics().lyre_calls_open.samples.map(({ value }) => value),
     [0, 0],
