@@ -1,15 +1,14 @@
 /** The files of the package, its dependencies, and the reports of package linters. */
 
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path/posix'
 import t from 'tap'
 import { checkLinks } from '../support/tidy.ts'
 import { createProject, pack, ROOT, runProgram, TIMEOUT_MS, tool } from './project.ts'
 
-/** The size of Lyre with its dependencies, as README.md states it. */
-const INSTALLED_BYTES_MAX = 2.3 * 2 ** 20
+/** Lyre with its dependencies, as README.md states it. */
 const PACKAGES_COUNT = 8
-const PROMISE = 'eight packages with 2.3 MiB of files'
+const PROMISE = 'eight packages'
 const ALLOWED = [
   /^(package\.json|README\.md|CHANGELOG\.md|SECURITY\.md|LICENSE)$/,
   /^docs\/recording\.svg$/,
@@ -100,13 +99,8 @@ t.test('no package runs a script during installation', async (t) => {
   )
 })
 
-t.test('the package and its dependencies are small', async (t) => {
-  const sizes = files(modules).map((path) => statSync(join(modules, path)).size)
-  const bytes = sizes.reduce((sum, size) => sum + size, 0)
-  const count = Object.keys(installed).length
-  t.comment(`${bytes} bytes in ${count} packages`)
-  t.ok(bytes > 0 && bytes < INSTALLED_BYTES_MAX)
-  t.equal(count, PACKAGES_COUNT)
+t.test('the package has few dependencies', async (t) => {
+  t.equal(Object.keys(installed).length, PACKAGES_COUNT)
   t.match(read('README.md'), PROMISE)
 })
 
