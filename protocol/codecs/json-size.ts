@@ -1,6 +1,6 @@
 // Measures JSON without parsing it. Parsed JSON can take thirty times its bytes, so foreign JSON is measured first.
 
-/** The default of `limits.jsonBytesMax`. */
+/** The limit for JSON that reaches no node. It equals the default of `limits.jsonBytesMax`. */
 export const JSON_BYTES_MAX = 16_777_216
 /** Deeper JSON would exceed the stack of programs that walk through it. */
 export const JSON_DEPTH_MAX = 1_000

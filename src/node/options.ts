@@ -233,7 +233,7 @@ export interface LyreLimits {
   readonly eventBytesMax: number
   /**
    * Bytes of JSON in the arguments or the result of one call. Binary data in them does not count. The JSON may have one value for
-   * each 16 of these bytes. Default: 16,777,216 (16 MiB, and 1,048,576 values).
+   * each 16 of these bytes. It also sets the limits of shared documents. Default: 16,777,216 (16 MiB, and 1,048,576 values).
    */
   readonly jsonBytesMax: number
 }

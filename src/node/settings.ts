@@ -8,7 +8,6 @@ import {
   HELLO_HEADERS_MAX,
   type Headers,
   isAddress,
-  JSON_BYTES_MAX,
   LEASE_MAX_MS,
   LOG_LEVELS,
   type LogLevel,
@@ -43,7 +42,7 @@ const LIMITS: LyreLimits = {
   logBytesMax: 1_048_576,
   eventsMax: 10_000,
   eventBytesMax: 33_554_432,
-  jsonBytesMax: JSON_BYTES_MAX,
+  jsonBytesMax: 16_777_216,
 }
 
 interface LogSettings {
