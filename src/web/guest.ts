@@ -9,8 +9,10 @@ import type { Settings } from '../node/settings.ts'
 import { type CommandReply, runCommand } from '../pipe/commands.ts'
 import { bytesToJson } from '../pipe/data.ts'
 import { bytesOfContent, eventToJson } from '../pipe/json.ts'
+import { longText } from '../pipe/json-writer.ts'
 import type { Command } from '../pipe/shapes.ts'
 import { GuestCalls } from './guest-calls.ts'
+import type { CallStep } from './shared/call-bridge.ts'
 import type { TabLine } from './shared/exchange.ts'
 import { SleepingHost } from './sleeping-host.ts'
 
@@ -52,7 +54,7 @@ export class Guest {
     this.#host = new SleepingHost(host)
     const identity = { name, headers: { ...headers, [BROWSER_HEADER]: parent.uuid } }
     this.#lyre = new Lyre({ ...networkOf(settings), ...identity }, this.#host.host)
-    this.#calls = new GuestCalls(this.#lyre, lines.send)
+    this.#calls = new GuestCalls(this.#lyre, (line) => lines.send(withLongData(line)))
     for (const type of EVENT_TYPES) this.#lyre.on(type, this.#forward, this)
   }
 
@@ -147,6 +149,13 @@ export class Guest {
     }
     this.#lines.send(line)
   }
+}
+
+/** The data of a call is JSON already. A second copy of a long one may not fit into the heap. */
+function withLongData(line: TabLine): TabLine {
+  const { call } = line as { readonly call: CallStep }
+  if (call.data.length <= TEXT_BYTES_MAX) return line
+  return { call: { ...call, data: longText(Buffer.from(call.data)) } }
 }
 
 function networkOf(settings: Settings): LyreOptions {
