@@ -23,7 +23,7 @@ import {
   statSync,
   writeSync,
 } from 'node:fs'
-import { basename, dirname, join, resolve } from 'node:path'
+import { basename, dirname, isAbsolute, join, sep } from 'node:path'
 
 const DRAFT = /^\.lyre-[\da-f]{12}\.draft$/
 /** Writing a draft never takes this long. */
@@ -68,7 +68,14 @@ interface Content {
 function follow(path: string): string {
   const folder = realpathSync.native(dirname(path))
   const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()
-  return isLink ? follow(resolve(folder, readlinkSync(path))) : join(folder, basename(path))
+  return isLink ? follow(pathIn(folder, readlinkSync(path))) : join(folder, basename(path))
+}
+
+/** Like join(), but `..` stays for the system to read: behind a link, it leads somewhere else than the text suggests. */
+export function pathIn(folder: string, path: string): string {
+  if (isAbsolute(path)) return path
+  const whole = folder.endsWith(sep) ? folder + path : folder + sep + path
+  return whole.split(/[/\\]/).includes('..') ? whole : join(folder, path)
 }
 
 function renameDraft(target: string, { bytes, isSecret }: Content, old: Stats | undefined): void {

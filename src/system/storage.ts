@@ -11,11 +11,11 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { homedir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { dirname } from 'node:path'
 import { UsageError } from '../errors.ts'
 import type { Folder, Storage, WriteOptions } from '../host.ts'
 import { describeProcess, isRunning } from './processes.ts'
-import { codeOf, makeFolder, replaceFile, withFile } from './replace-file.ts'
+import { codeOf, makeFolder, pathIn, replaceFile, withFile } from './replace-file.ts'
 
 const LOCK = 'lyre.lock'
 /** Removing a lock never takes a process this long. */
@@ -36,12 +36,12 @@ class SystemFolder implements Folder {
     // Only shells expand the tilde. A folder that really has this name keeps its data.
     const isAtHome = /^~([/\\]|$)/.test(path) && !existsSync(path)
     this.#path = isAtHome
-      ? attempt(`cannot find ${path}`, () => join(homedir(), path.slice(1)))
+      ? attempt(`cannot find ${path}`, () => pathIn(homedir(), `.${path.slice(1)}`))
       : path
   }
 
   read(name: string): string | undefined {
-    const path = join(this.#path, name)
+    const path = pathIn(this.#path, name)
     return attempt(`cannot read ${path}`, () => {
       try {
         return withFile(openSync(path, 'r'), readSmall)
@@ -54,7 +54,7 @@ class SystemFolder implements Folder {
   }
 
   writtenAt(name: string): number | undefined {
-    const path = join(this.#path, name)
+    const path = pathIn(this.#path, name)
     return attempt(`cannot read ${path}`, () => {
       const status = statSync(path, { throwIfNoEntry: false })
       return status?.isFile() ? status.mtimeMs : undefined
@@ -62,12 +62,12 @@ class SystemFolder implements Folder {
   }
 
   write(name: string, text: string, { isSecret = false }: WriteOptions = {}): void {
-    const path = join(this.#path, name)
+    const path = pathIn(this.#path, name)
     attempt(`cannot write ${path}`, () => replaceFile(path, text, isSecret))
   }
 
   claim(): () => void {
-    const path = join(this.#path, LOCK)
+    const path = pathIn(this.#path, LOCK)
     return attempt(`cannot write ${path}`, () => {
       makeFolder(this.#path)
       while (!lock(path)) {

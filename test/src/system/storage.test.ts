@@ -163,3 +163,19 @@ function startOf(pid: number): string {
     return ''
   }
 }
+
+t.test(
+  '.. behind a link leads where the system says',
+  { skip: process.platform === 'win32' },
+  async (t) => {
+    const app = t.testdir({
+      releases: { 1: {}, shared: {} },
+      shared: {},
+      current: t.fixture('symlink', 'releases/1'),
+      key: t.fixture('symlink', 'current/../shared/key'),
+    })
+    systemStorage.folder(app).write('key', 'new')
+    t.equal(systemStorage.folder(`${app}/releases/shared`).read('key'), 'new')
+    t.equal(systemStorage.folder(`${app}/current/../shared`).read('key'), 'new')
+  },
+)
