@@ -21,6 +21,8 @@ import { REMEMBERED_MS, RememberedCalls } from './remembered-calls.ts'
 const CALLS_MAX = 4 * OPEN_CALLS_MAX
 /** Calls of all callers together. */
 const CALLS_TOTAL_MAX = 65_536
+/** Each caller has this much memory, however full others have made the callee. */
+const CALLER_BYTES_MIN = 262_144
 /** A handler may never return. Its cancelled call is forgotten after this time. */
 const ABANDONED_MS = 10_000
 
@@ -36,6 +38,8 @@ export class IncomingCall {
   readonly isExact: boolean
   readonly memoryBytes: number
   isRunning = false
+  /** Whether next() has handed it out, but its handler waits for a validator. */
+  isHeld = false
   /** Nobody waits for the answer any more. */
   isAborted = false
   isStream = false
@@ -102,7 +106,7 @@ export class Callee {
   #running = 0
   #dueAt = Number.POSITIVE_INFINITY
 
-  /** @param memoryBytesMax for all calls that have not ended. One caller gets half of it. */
+  /** @param memoryBytesMax for all calls that have not ended. One caller gets at most half of it. */
   constructor(handlers: CalleeHandlers, memoryBytesMax = Number.POSITIVE_INFINITY) {
     this.#handlers = handlers
     this.#memoryBytesMax = memoryBytesMax
@@ -113,9 +117,9 @@ export class Callee {
     return this.#memoryBytes
   }
 
-  /** The room of a caller, for the catalog. It is less than the limit, because cancelled calls take memory a little longer. */
+  /** The room of a caller, for the catalog. Eight callers can fill theirs before a call fails. */
   get roomBytes(): number {
-    return Math.floor(Math.min(0.45 * this.#memoryBytesMax, Number.MAX_SAFE_INTEGER))
+    return Math.floor(Math.min(this.#memoryBytesMax / 8, Number.MAX_SAFE_INTEGER))
   }
 
   /** How many calls have arrived and not ended. */
@@ -138,18 +142,20 @@ export class Callee {
     this.#services.delete(service)
   }
 
-  /** Whether there is memory for a call that is not yet parsed. If not, the call is refused. */
+  /** Whether there is memory for a call that is not yet parsed. If not, the call fails. */
   admit(uuid: Uuid, { id, memoryBytes }: CallHead): boolean {
     const caller = this.#callers.get(uuid)
-    const max = this.#memoryBytesMax
-    const hasRoom = this.#memoryBytes < max && (caller?.memoryBytes ?? 0) < max / 2
+    const [max, takenBytes] = [this.#memoryBytesMax, caller?.memoryBytes ?? 0]
+    const hasRoom = this.#memoryBytes < max && takenBytes < max / 2
+    const isSmall = memoryBytes <= SMALL_CALL_BYTES || takenBytes + memoryBytes <= CALLER_BYTES_MIN
     const isKnown = caller?.calls.has(id) || caller?.remembered?.find(id) !== undefined
-    if (hasRoom || isKnown || memoryBytes <= SMALL_CALL_BYTES) return true
-    const [running, text] = [this.#running, 'has no memory for more calls']
-    this.#handlers.send(
-      uuid,
-      encodeCallMessage({ type: 'refusal', id, running, code: 'busy', text }),
-    )
+    if (hasRoom || isSmall || isKnown) return true
+    // After a refusal, its caller would send it again, behind later calls.
+    const [running, text] = [
+      this.#running,
+      'the peer has no memory for more calls, so this one has not run',
+    ]
+    this.#handlers.send(uuid, encodeCallMessage({ type: 'error', id, running, code: 'busy', text }))
     return false
   }
 
@@ -174,7 +180,7 @@ export class Callee {
   /** A peer has exited. Its running idempotent calls go on, because it can ask again for their answers. */
   handleExit(uuid: Uuid): void {
     for (const call of this.#callers.get(uuid)?.calls.values() ?? []) {
-      const isLasting = call.isIdempotent && call.isRunning && !call.isStream
+      const isLasting = call.isIdempotent && call.isRunning && !call.isHeld && !call.isStream
       if (call.isAborted) continue
       if (isLasting) this.#orphan(call)
       else this.#abort(call)

@@ -394,7 +394,9 @@ export class Caller {
     })
     if (server === undefined) return false
     const isReadable = !call.request.isExact || this.#isExactAt(call, server.uuid)
-    if (!this.#handlers.send(server.uuid, isReadable ? call.content : inPlainJson(call), call)) {
+    const content = isReadable ? call.content : this.#inPlainJson(call)
+    if (content === undefined) return this.#place(call, now)
+    if (!this.#handlers.send(server.uuid, content, call)) {
       // It is about to exit.
       this.servers.remove(server.uuid)
       return this.#place(call, now)
@@ -404,6 +406,20 @@ export class Caller {
     server.openBytes += call.memoryBytes
     call.firstSentAt = Math.min(call.firstSentAt, now)
     return true
+  }
+
+  /** An exact call for a callee that cannot read it so. @returns undefined if it exceeds a limit in that form. */
+  #inPlainJson(call: OutgoingCall): Frames | undefined {
+    try {
+      // The arguments of the application may have changed meanwhile.
+      const message = decodeCallMessage(call.content) as CallMessage & { readonly type: 'call' }
+      const content = encodeCallMessage({ ...message, isExact: false })
+      this.#handlers.check(content)
+      return content
+    } catch {
+      call.beyondJson = 'arguments of this size'
+      return undefined
+    }
   }
 
   #isExcluded(call: OutgoingCall, uuid: Uuid, now: number): boolean {
@@ -482,12 +498,6 @@ export class Caller {
     call.aborted = true
     this.#leaveLine(call)
   }
-}
-
-/** An exact call for a callee that cannot read it so. Its arguments may have changed meanwhile, so they are decoded. */
-function inPlainJson({ content }: OutgoingCall): Frames {
-  const message = decodeCallMessage(content) as CallMessage & { readonly type: 'call' }
-  return encodeCallMessage({ ...message, isExact: false })
 }
 
 function keyOf({ service, uuid = '', name = '' }: CallRequest): string {

@@ -22,13 +22,15 @@ export const METHODS_MAX = 1_024
 /** The longest list of services or methods as JSON, in which a byte of a name can take six. */
 export const LIST_BYTES_MAX = 4_194_304
 /** A call that takes no more memory than this needs no room at its callee. The limit for their number is enough. */
-export const SMALL_CALL_BYTES = 1_024
+export const SMALL_CALL_BYTES = 4_096
 /** In an exact stream, a callee waits while this many bytes are not taken. */
 export const CREDIT_BYTES = 4_194_304
 /** Longer texts of errors are cut. */
 const ERROR_BYTES_MAX = 65_536
 /** About what a parsed value of JSON takes in memory, beyond its text. */
 const VALUE_BYTES = 64
+/** Parsed JSON is in the heap, which is much smaller than the memory for binary data. */
+const HEAP_WEIGHT = 4
 
 /** How a value is encoded. */
 interface Encoded {
@@ -99,7 +101,7 @@ export interface CallHead {
   readonly type: CallMessage['type']
   readonly id: number
   readonly json: JsonSize
-  /** About how much memory it takes once it is decoded. */
+  /** About how much memory it takes once it is decoded. Its JSON counts four times. */
   readonly memoryBytes: number
 }
 
@@ -189,7 +191,8 @@ export function measureCallMessage(content: Frames): CallHead | undefined {
     const id = reader.u64()
     if (type === undefined) return undefined
     const json = skipToValue(reader, type) ? measureValue(reader.rest(), content) : NO_JSON
-    return { type, id, json, memoryBytes: bytesOf(content) + json.values * VALUE_BYTES }
+    const heapBytes = json.bytes + json.values * VALUE_BYTES
+    return { type, id, json, memoryBytes: bytesOf(content) - json.bytes + HEAP_WEIGHT * heapBytes }
   })
 }
 

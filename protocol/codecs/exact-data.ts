@@ -6,6 +6,7 @@ import {
   enter,
   fieldsOfError,
   hasMembers,
+  hasOwnView,
   isError,
   isObject,
   mapFields,
@@ -27,6 +28,8 @@ const INTEGER = new RegExp(`^-?\\d{1,${DIGITS_MAX}}$`)
 /** Creating an error takes long, and numbers can be chosen so that each one takes longer to add to a Map or a Set (calls.md 5.3). */
 const SLOW_ITEMS_MAX = 10_000
 
+/** Built-in types whose subclasses would arrive without their members. */
+const EXTENSIBLE: ReadonlySet<string> = new Set(['Array', 'Date', 'Map', 'Set'])
 const VIEWS: ReadonlyMap<string, new (buffer: ArrayBuffer) => ArrayBufferView> = new Map(
   [
     ...[Int8Array, Uint8ClampedArray, Int16Array, Uint16Array, Int32Array, Uint32Array],
@@ -99,7 +102,11 @@ class Encoder {
 
   /** @param isShown whether toJSON() has returned it. */
   #encodeObject(value: object, isShown: boolean): unknown {
+    if (!isShown && hasOwnView(value)) return this.encode(shownOf(value, this.#path), true)
     const tag = tagOf(value)
+    if (EXTENSIBLE.has(tag) && isOfSubclass(value)) {
+      throw this.#refuse(nameOf(value), `convert it to a plain ${tag}, or add toJSON()`)
+    }
     if (tag === 'Date') return this.#beyond('a Date', tag, value.valueOf())
     if (tag === 'ArrayBuffer') {
       const bytes = new Uint8Array(value as ArrayBuffer)
@@ -109,8 +116,6 @@ class Encoder {
     if (!['Object', 'Array', 'Map', 'Set'].includes(tag) && !isError(value)) {
       throw this.#refuse(nameOf(value), 'convert it to a text or to plain data')
     }
-    const shown = isShown ? value : shownOf(value, this.#path)
-    if (shown !== value) return this.encode(shown, true)
     if (Array.isArray(value)) return mapItems(value, this.#encodeAt)
     if (tag === 'Map' || tag === 'Set') {
       const items = [...(value as Iterable<unknown>)]
@@ -151,6 +156,13 @@ class Encoder {
   #refuse(what: string, remedy: string): TypeError {
     return new TypeError(`${what}${placeOf(this.#path)} cannot travel: ${remedy}`)
   }
+}
+
+/** The prototype of a built-in type is followed only by that of all objects. */
+function isOfSubclass(value: object): boolean {
+  let count = 0
+  for (let at: object | null = value; at !== null; at = Object.getPrototypeOf(at)) count++
+  return count > 3
 }
 
 function slowItemsOf(tag: string, content: unknown): number {

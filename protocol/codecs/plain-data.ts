@@ -10,6 +10,12 @@ export type PlaceBytes = (bytes: Uint8Array, path: Path) => unknown
 
 /** Objects that JSON writes as the primitive in them. */
 const BOXES: ReadonlySet<string> = new Set(['String', 'Number', 'Boolean', 'BigInt'])
+/** Members by which the prototypes of built-in types with a toJSON() are known, in any vm context. */
+const BUILT_IN_MEMBERS: ReadonlyMap<string, string> = new Map([
+  ['Date', 'getTime'],
+  ['Uint8Array', 'readUInt8'],
+  ['URL', 'href'],
+])
 /** Longer paths are cut in messages. */
 const PATH_LENGTH_MAX = 120
 
@@ -29,7 +35,7 @@ export function toPlainData(data: unknown, placeBytes: PlaceBytes): unknown {
     return copied
   }
   const copy = (given: unknown, isField: boolean): unknown => {
-    const value = isObject(given) && !isBytes(given) ? shownOf(given, path) : given
+    const value = isObject(given) && !isPlainBytes(given) ? shownOf(given, path) : given
     if (typeof value === 'number' && !Number.isFinite(value)) throw refuse(String(value))
     if (typeof value === 'bigint') throw refuse('a bigint')
     if (typeof value === 'function' || typeof value === 'symbol') {
@@ -64,6 +70,20 @@ function isLostInJson(value: object): boolean {
 /** Whether it is a Uint8Array, also one of another vm context, which `instanceof` does not recognize. */
 export function isBytes(value: object): value is Uint8Array {
   return ArrayBuffer.isView(value) && tagOf(value) === 'Uint8Array'
+}
+
+/** Whether it is bytes that show themselves as they are. */
+export function isPlainBytes(value: object): value is Uint8Array {
+  return isBytes(value) && !hasOwnView(value)
+}
+
+/** Whether a program has given an object a toJSON(). That of a Date, a Buffer or a URL only suits JSON. */
+export function hasOwnView(value: object): boolean {
+  if (typeof (value as { readonly toJSON?: unknown }).toJSON !== 'function') return false
+  let owner: object | null = value
+  while (owner !== null && !Object.hasOwn(owner, 'toJSON')) owner = Object.getPrototypeOf(owner)
+  const member = BUILT_IN_MEMBERS.get(tagOf(value))
+  return owner === null || member === undefined || !Object.hasOwn(owner, member)
 }
 
 /** Whether it is an object or an array. */

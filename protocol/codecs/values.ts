@@ -4,7 +4,7 @@
 import { fromUtf8, Reader, utf8, Writer } from './bytes.ts'
 import { WireError } from './errors.ts'
 import { measureJson } from './json-size.ts'
-import { isBytes, isObject, placeOf, toPlainData } from './plain-data.ts'
+import { isObject, isPlainBytes, placeOf, toPlainData } from './plain-data.ts'
 import type { Frames } from './zre.ts'
 
 /** How many values a node can have. */
@@ -52,7 +52,7 @@ export function encodeValue(value: unknown): Uint8Array | undefined {
 
 /** Like encodeValue(). @throws TypeError that names what cannot be a value. Also what getters and toJSON() throw. */
 export function encodeValueOrThrow(value: unknown): Uint8Array {
-  if (isObject(value) && isBytes(value)) return prefixed(BYTES_DATA, value)
+  if (isObject(value) && isPlainBytes(value)) return prefixed(BYTES_DATA, value)
   const tree = toPlainData(value, (_, path) => {
     throw new TypeError(`the bytes${placeOf(path)} can be a value, but not a part of one`)
   })

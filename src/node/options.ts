@@ -216,7 +216,7 @@ export interface LyreLimits {
   readonly gossipClientsMax: number
   /**
    * Bytes of messages that have not arrived completely, over all connections. Default: 268,435,456 (256 MiB). Beyond
-   * it, the connection that holds the most is closed. Calls of services that wait or run at this node may take a quarter as much.
+   * it, the connection that holds the most is closed. Calls of services that wait or run at this node may take as much again.
    */
   readonly unreadBytesMax: number
   /**

@@ -87,7 +87,7 @@ const LIBRARY_METRICS = {
     ...seconds,
   },
   lyre_call_memory_bytes: {
-    ...gauge('Estimated memory of the calls that wait or run at this node.'),
+    ...gauge('Memory of the calls that wait or run at this node. JSON counts four times.'),
     ...bytes,
   },
   lyre_values: gauge(

@@ -37,13 +37,6 @@ export {
 
 const contexts: ContextStore = createAsyncStore<CallContext>()
 
-/** Serves a result of service(). @deprecated Use defineService() and callContext(). */
-export function serve<Methods extends object>(
-  lyre: Lyre,
-  service: Service<Methods>,
-  handlers: Handlers<Methods>,
-  options?: ServeOptions,
-): Serving
 /**
  * Lets peers call the methods of `handlers`. This also works before start(), and lasts until you call stop() of the result.
  * @param handlers all their methods can be called, also those that the interface does not have.
@@ -53,6 +46,14 @@ export function serve<Methods extends object>(
   lyre: Lyre,
   service: ServiceDefinition<Methods>,
   handlers: Implementation<Methods>,
+  options?: ServeOptions,
+): Serving
+// Types such as Parameters<typeof serve> see only the last overload, and programs for service() may use them.
+/** Serves a result of service(). @deprecated Use defineService() and callContext(). */
+export function serve<Methods extends object>(
+  lyre: Lyre,
+  service: Service<Methods>,
+  handlers: Handlers<Methods>,
   options?: ServeOptions,
 ): Serving
 /** Serves a result of either function. */

@@ -42,13 +42,6 @@ export function all<Methods extends object>(
   return callsOf.get(lyre)!.remote(service, options, true) as RemoteOfAll<Methods>
 }
 
-/** Serves a result of service(). @deprecated Use defineService() and callContext(). */
-export function serve<Methods extends object>(
-  lyre: BrowserLyre,
-  service: Service<Methods>,
-  handlers: Handlers<Methods>,
-  options?: ServeOptions,
-): Serving
 /**
  * Lets peers call the methods of `handlers` in this tab. Without `onError`, their errors go to the console.
  * @throws UsageError if it serves the service already.
@@ -57,6 +50,14 @@ export function serve<Methods extends object>(
   lyre: BrowserLyre,
   service: ServiceDefinition<Methods>,
   handlers: Implementation<Methods>,
+  options?: ServeOptions,
+): Serving
+// Types such as Parameters<typeof serve> see only the last overload, and programs for service() may use them.
+/** Serves a result of service(). @deprecated Use defineService() and callContext(). */
+export function serve<Methods extends object>(
+  lyre: BrowserLyre,
+  service: Service<Methods>,
+  handlers: Handlers<Methods>,
   options?: ServeOptions,
 ): Serving
 /** Serves a result of either function. */

@@ -35,7 +35,7 @@ export class Call implements CallReceiver {
   #isOver = false
   #isStream = false
   #stopListening: (() => void) | undefined
-  #cancelTimer: (() => void) | undefined
+  #stopWatching: (() => void) | undefined
   /** Whether a validator runs, or the application has not taken a value. Later steps wait, so that nothing overtakes that. */
   #isWaiting = false
   #steps: Queue<() => void> | undefined
@@ -171,10 +171,18 @@ export class Call implements CallReceiver {
       (error) => this.#refuse(error),
     )
     if (!this.#listen() || this.#isStream) return
-    const { clock } = this.#hub.lyre
-    this.#cancelTimer = clock.schedule(this.#beganAt + this.#target.timeoutMs - clock.now(), () =>
+    // The caller machine has ended the call, so it no longer watches the time and the node.
+    const { lyre } = this.#hub
+    const leftMs = this.#beganAt + this.#target.timeoutMs - lyre.clock.now()
+    const cancel = lyre.clock.schedule(leftMs, () =>
       this.#fail(slowValidator('result', this.#target), 'timeout'),
     )
+    const stop = (): void => this.handleFailure({ type: 'stop' })
+    lyre.on('stop', stop)
+    this.#stopWatching = () => {
+      cancel()
+      lyre.off('stop', stop)
+    }
   }
 
   #inTurn(step: () => void): void {
@@ -220,7 +228,7 @@ export class Call implements CallReceiver {
     if (this.#isOver) return false
     this.#isOver = true
     this.#stopListening?.()
-    this.#cancelTimer?.()
+    this.#stopWatching?.()
     if (this.#call !== undefined) this.#hub.cancel(this.#call)
     this.#call = undefined
     this.#steps = undefined

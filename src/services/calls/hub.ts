@@ -88,7 +88,7 @@ export class Hub {
         abort: (call) => this.runner.abort(call),
         resume: (call) => this.runner.resume(call),
       },
-      limits.unreadBytesMax / 4,
+      limits.unreadBytesMax,
     )
     this.runner = new Runner(lyre, this.#callee, this.meter, () => this.#handleEnded())
     this.#announcements = new Announcements(lyre, this.#channel, this.#callee.roomBytes)

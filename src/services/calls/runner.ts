@@ -106,6 +106,7 @@ export class Runner {
       }
       this.#runs.set(call, run)
       const args = validate(schema, call.args, 'arguments')
+      call.isHeld = true
       if (isPromise(args)) {
         this.#order.hold(call)
         args.then(
@@ -120,6 +121,7 @@ export class Runner {
 
   #invoke(run: Run, args: unknown): void {
     const { call, served, context } = run
+    call.isHeld = false
     try {
       const result = call.isAborted ? undefined : invoke(served, call.method, { args, context })
       if (!isPromise(result)) this.#answer(run, result)

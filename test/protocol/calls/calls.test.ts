@@ -34,7 +34,9 @@ class TestCaller {
         this.sent.push(`${isExact ? 'exact ' : ''}${type} ${id} to ${nameOf(uuid)}`)
         return true
       },
-      check: () => {},
+      check: (content) => {
+        if (content.length > 3) throw new Error('too many frames')
+      },
       catalogOf: (uuid) => this.catalogs.get(uuid),
       isCongested: () => false,
       isQuiet: (uuid) => this.quiet.has(uuid),
@@ -227,7 +229,7 @@ class TestCallee {
       abort: ({ id }) => void this.told.push(`abort ${id}`),
       resume: ({ id }) => void this.told.push(`resume ${id}`),
     },
-    20_000,
+    2_000_000,
   )
 
   constructor(...single: readonly string[]) {
@@ -414,8 +416,8 @@ t.test('a held call keeps its place, and its time runs', async (t) => {
 
 t.test('a caller keeps large calls back while its room is full (calls.md 2.6)', async (t) => {
   const ada = new TestCaller(BOB)
-  ada.catalogs.set(BOB, { roomBytes: 3_000, services: new Map() })
-  const large = { args: [new Uint8Array(2_000)] }
+  ada.catalogs.set(BOB, { roomBytes: 9_000, services: new Map() })
+  const large = { args: [new Uint8Array(6_000)] }
   for (const more of [large, large, {}, large]) ada.call(REQUEST, more)
   t.same(ada.take(), ['call 1 to bob', 'call 2 to bob', 'call 3 to bob'])
   ada.hear(BOB, result(1))
@@ -426,7 +428,7 @@ t.test('exact calls go only to callees that announce them (calls.md 3.7 and 5.1)
   const ada = new TestCaller()
   const [exact, date] = [{ ...REQUEST, isExact: true }, { args: [new Date(0)] }]
   ada.call(exact, date)
-  ada.call(exact, { args: [new Uint8Array(2_000)] })
+  ada.call(exact, { args: [new Uint8Array(6_000)] })
   t.same(ada.ended, [])
   ada.serve(BOB)
   t.same([ada.ended, ada.take()], [['refusal'], ['call 2 to bob']])
@@ -434,27 +436,28 @@ t.test('exact calls go only to callees that announce them (calls.md 3.7 and 5.1)
   ada.serve(EVE, 50)
   ada.call(exact, date)
   t.same(ada.take(), ['exact call 3 to eve'], 'although bob has less to do')
-  ada.call(exact, { args: [new Float32Array(500)] })
+  ada.call(exact, { args: [new Float32Array(5_000)] })
   t.same([ada.ended, ada.take()], [['refusal'], []], 'it waits for room there')
 })
 
-t.test('a callee refuses calls for which it has no memory (calls.md 3.5)', async (t) => {
+t.test('calls fail for which a callee has no memory (calls.md 3.5)', async (t) => {
   const bob = new TestCallee()
   const offer = (uuid, id, memoryBytes) => {
     const call = { type: 'call', id, service: 'lamp', method: 'set', value: [], isIdempotent: true }
     if (!bob.callee.admit(uuid, { id, memoryBytes })) return
     bob.callee.handleMessage(uuid, call, memoryBytes)
   }
-  for (const id of [1, 2, 3]) offer(BOB, id, 6_000)
-  offer(BOB, 2, 6_000)
+  for (const id of [1, 2, 3]) offer(BOB, id, 600_000)
+  offer(BOB, 2, 600_000)
   offer(BOB, 4, 100)
   t.same(bob.take(), ['busy 3 to bob'], 'one caller gets half of it')
-  offer(EVE, 1, 9_000)
-  offer(EVE, 2, 2_000)
-  t.same([bob.take(), bob.callee.memoryBytes], [['busy 2 to eve'], 21_100])
+  offer(EVE, 1, 900_000)
+  offer(EVE, 2, 200_000)
+  offer(ADA, 1, 200_000)
+  t.same([bob.take(), bob.callee.memoryBytes], [['busy 2 to eve'], 2_300_100])
   for (const call of bob.start()) bob.end(call)
   t.equal(bob.callee.memoryBytes, 0)
-  t.ok(bob.callee.roomBytes < 10_000)
+  t.equal(bob.callee.roomBytes, 250_000)
 })
 
 t.test('a callee limits the calls of all callers together (calls.md 3.5)', async (t) => {
@@ -495,3 +498,21 @@ t.test('an exact stream waits until its bytes are taken (calls.md 4.2)', async (
   bob.callee.handleMessage(BOB, { type: 'more', id: 1, count: 1 })
   t.ok(call.hasCredit)
 })
+
+t.test('an exact call fails if it exceeds a limit as plain JSON', async (t) => {
+  const ada = new TestCaller()
+  ada.call({ ...REQUEST, isExact: true }, { args: [Uint8Array.of(1), Uint8Array.of(2)] })
+  ada.serve(BOB)
+  t.same([ada.ended, ada.take()], [['refusal'], []])
+})
+
+t.test(
+  'an idempotent call that waits for a validator ends with its caller (calls.md 3.4)',
+  async (t) => {
+    const bob = new TestCallee()
+    bob.hear(1, 'set', true)
+    bob.start()[0].isHeld = true
+    bob.callee.handleExit(BOB)
+    t.same(bob.take(), ['abort 1'])
+  },
+)

@@ -112,7 +112,7 @@ t.test('a message is measured without being parsed (calls.md 1.3)', async (t) =>
   const call = { type: 'call', id: 7, service: '[[', method: '"', value: [[1, 2]] }
   t.same(measureCallMessage(encodeCallMessage(call)), {
     ...{ type: 'call', id: 7, json: { bytes: 7, values: 3, depth: 2 } },
-    memoryBytes: 21 + 3 * 64,
+    memoryBytes: 14 + 4 * (7 + 3 * 64),
   })
   const value = { a: new Uint8Array(1_000).fill(0x5b) }
   t.same(

@@ -80,9 +80,11 @@ t.test('what cannot travel is named, with its place', async (t) => {
     toggle() {}
   }
   class Dimmer extends Lamp {}
+  class Rows extends Array {}
   for (const [value, name] of [
     [new Dimmer(), 'an instance of Dimmer'],
     [new URL('http://a/'), 'an instance of URL'],
+    [new Rows(), 'an instance of Rows'],
     [/a/, 'an instance of RegExp'],
     [() => {}, 'a function'],
     [Symbol('a'), 'a symbol'],
@@ -119,4 +121,20 @@ t.test('what is slow to read is limited on both sides (calls.md 5.3)', async (t)
     t.throws(() => encode([full, more]), { message: /^more than 10000 errors .* at \[1\]/ })
   }
   t.equal(decode(`{"~Set":[${numbers},-1]}`), undefined)
+})
+
+t.test('the toJSON() of a program counts for any type, in both forms', async (t) => {
+  const hiding = (Class, ...args) => {
+    class Hiding extends Class {
+      toJSON() {
+        return 'hidden'
+      }
+    }
+    return new Hiding(...args)
+  }
+  const tagged = { [Symbol.toStringTag]: 'Decimal', toJSON: () => 'hidden' }
+  const proxy = new Proxy({}, { get: (_, key) => tagged[key] })
+  const values = [hiding(Date, 0), hiding(Uint8Array, 2), hiding(Map), tagged, proxy]
+  t.same(travel(values), new Array(5).fill('hidden'))
+  t.equal(encodeCallValue(values, false).text, JSON.stringify(new Array(5).fill('hidden')))
 })

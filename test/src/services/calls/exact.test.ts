@@ -243,6 +243,12 @@ t.test('an asynchronous validator of results keeps order, time and signal', asyn
   await simulation.run(500)
   leaving.abort()
   await t.rejects(answer, { name: 'AbortError' })
+  const last = use(ada, checked)
+    .on()
+    .catch(({ code }) => code)
+  await simulation.run(500)
+  await simulation.runUntil(ada.stop())
+  t.equal(await last, 'stop')
 })
 
 t.test('calls that share a signal add one listener to it, and leave none', async (t) => {
@@ -291,7 +297,7 @@ t.test('a busy server keeps few large calls, and all of them are answered', asyn
   await run(
     Promise.all(Array.from({ length: 40 }, () => use(ada, lamp).convert(new Uint8Array(100_000)))),
   )
-  t.ok(most > 200_000 && most < 600_000, `${most} bytes`)
+  t.ok(most > 200_000 && most < 700_000, `${most} bytes`)
 })
 
 t.test('a stream of large values goes on while its caller takes them', async (t) => {
