@@ -154,8 +154,11 @@ export class Guest {
 /** The data of a call is JSON already. A second copy of a long one may not fit into the heap. */
 function withLongData(line: TabLine): TabLine {
   const { call } = line as { readonly call: CallStep }
-  if (call.data.length <= TEXT_BYTES_MAX) return line
-  return { call: { ...call, data: longText(Buffer.from(call.data)) } }
+  if (call.data.length <= TEXT_BYTES_MAX && call.frames === undefined) return line
+  const [data, ...frames] = [call.data, ...(call.frames ?? [])].map((text) =>
+    longText(Buffer.from(text)),
+  )
+  return { call: { ...call, data, frames } }
 }
 
 function networkOf(settings: Settings): LyreOptions {

@@ -14,6 +14,8 @@ export interface CallStep {
   readonly step: 'call' | 'taken' | 'cancel' | 'result' | 'stream' | 'value' | 'end' | 'error'
   readonly id: number
   readonly data: string
+  /** Long bytes of `data`. Only a node sends them, because they exceed a post. */
+  readonly frames?: readonly string[]
 }
 
 /** A call in either direction. */
@@ -80,8 +82,8 @@ export class CallBridge {
       untakenCount--
       this.#send('taken', id)
     }
-    const take = async ({ step, data }: CallStep): Promise<void> => {
-      const value = unpack(data)
+    const take = async ({ step, data, frames }: CallStep): Promise<void> => {
+      const value = unpack(data, frames)
       if (step === 'stream') filler.begin()
       else if (step === 'value') filler.push(await accept(value, true), taken)
       else if (!this.#outgoing.delete(id)) return
@@ -133,7 +135,7 @@ export class CallBridge {
     for (const call of this.#incoming.values()) call.cancel()
   }
 
-  async #answer({ id, data }: CallStep): Promise<void> {
+  async #answer({ id, data, frames }: CallStep): Promise<void> {
     const controller = new AbortController()
     const { signal } = controller
     let credit = WINDOW
@@ -149,7 +151,7 @@ export class CallBridge {
     signal.addEventListener('abort', () => this.#incoming.delete(id) && wake())
     this.#incoming.set(id, { cancel: () => controller.abort(), taken })
     try {
-      call = unpack(data) as BridgedCall
+      call = unpack(data, frames) as BridgedCall
       const result = await this.#handlers.run(call, signal)
       if (!isStream(result)) return send('result', result)
       const values = result[Symbol.asyncIterator]()
@@ -177,6 +179,8 @@ export class CallBridge {
   }
 
   #send(step: CallStep['step'], id: number, value?: unknown, isExact = false): void {
-    this.#handlers.send({ step, id, data: pack(value, isExact) })
+    const frames: string[] = []
+    const data = pack(value, isExact, frames)
+    this.#handlers.send({ step, id, data, ...(frames.length > 0 && { frames }) })
   }
 }

@@ -15,7 +15,18 @@ export interface ErrorData {
   readonly peer?: Peer | undefined
 }
 
+/** Node.js has this class. Its base64 is many times faster, and stays outside the heap. */
+declare const Buffer: {
+  from(
+    buffer: ArrayBufferLike,
+    at: number,
+    length: number,
+  ): { toString(encoding: 'base64'): string }
+}
+
 const CHUNK_BYTES = 8_192
+/** More bytes stand beside the JSON. In it, one character beyond Latin-1 would double the memory of all their base64. */
+const INLINE_BYTES_MAX = 4_194_304
 const CLASSES = new Map<string, new (message: string) => Error>([
   ['ERR_LYRE_USAGE', UsageError],
   ['ERR_LYRE_TIMEOUT', TimeoutError],
@@ -24,6 +35,9 @@ const CLASSES = new Map<string, new (message: string) => Error>([
 
 /** Encodes bytes. */
 export function toBase64(bytes: Uint8Array): string {
+  if (typeof Buffer !== 'undefined') {
+    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64')
+  }
   let text = ''
   for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
     text += String.fromCharCode(...bytes.subarray(at, at + CHUNK_BYTES))
@@ -51,18 +65,33 @@ export function bytesIn(value: unknown, key: string): unknown {
   }
 }
 
-/** Encodes arguments or a result, with bytes at any depth. @throws TypeError if they cannot travel. */
-export function pack(value: unknown, isExact = false): string {
-  if (isExact) return JSON.stringify({ exact: toExactData(value, toBase64).tree })
-  return JSON.stringify({ value: toPlainData(value, (bytes) => ({ '~bytes': toBase64(bytes) })) })
+/**
+ * Encodes arguments or a result, with bytes at any depth.
+ * @param frames gets the base64 of long bytes. The JSON has its index.
+ * @throws TypeError if they cannot travel.
+ */
+export function pack(value: unknown, isExact = false, frames?: string[]): string {
+  let count = 0
+  const place = (bytes: Uint8Array): string | number => {
+    count += bytes.length
+    return frames && count > INLINE_BYTES_MAX ? frames.push(toBase64(bytes)) - 1 : toBase64(bytes)
+  }
+  if (isExact) return JSON.stringify({ exact: toExactData(value, place).tree })
+  return JSON.stringify({ value: toPlainData(value, (bytes) => ({ '~bytes': place(bytes) })) })
 }
 
 /** Decodes a result of pack(). */
-export function unpack(text: string): unknown {
+export function unpack(text: string, frames: readonly string[] = []): unknown {
+  const frameAt = (index: unknown): string | undefined =>
+    typeof index === 'number' ? frames[index] : undefined
   if (text.startsWith('{"exact":')) {
-    return fromExactData(JSON.parse(text).exact, (base64) => fromBase64(base64 as string))
+    return fromExactData(JSON.parse(text).exact, (place) =>
+      fromBase64(frameAt(place) ?? (place as string)),
+    )
   }
-  return JSON.parse(text, (_, value: unknown) => bytesIn(value, '~bytes')).value
+  return JSON.parse(text, (key, value: unknown) =>
+    key === '~bytes' ? (frameAt(value) ?? value) : bytesIn(value, '~bytes'),
+  ).value
 }
 
 /** Encodes an error. */

@@ -1,6 +1,8 @@
 /** Tabs and their nodes, in virtual time. */
 
 import t from 'tap'
+import { defineService, serve } from '../../../src/services/index.ts'
+import { pack, unpack } from '../../../src/web/shared/data.ts'
 import { Tabs } from '../../../src/web/tabs.ts'
 import { startNodes, tell } from '../../support/simulation.ts'
 
@@ -158,4 +160,18 @@ t.test('a long message of zeros reaches a tab as base64', async (t) => {
   ada.shout('G', new Uint8Array(3_000_000))
   await simulation.run(2_000)
   t.equal(tab.lines.at(-1).content[0].base64, 'A'.repeat(4_000_000))
+})
+
+t.test('long bytes of a result reach a tab beside its JSON', async (t) => {
+  const { simulation, ada, tab, post } = await start(t)
+  const photo = Buffer.alloc(5_000_000, 7)
+  serve(ada, defineService('camera'), { read: () => ['€', photo] })
+  for (const [index, isExact] of [false, true].entries()) {
+    const call = { service: 'camera', method: 'read', args: [], options: {}, isExact }
+    post({ first: 3 + index, commands: [{ call: { step: 'call', id: index, data: pack(call) } }] })
+    await simulation.run(5_000)
+    const { data, frames } = tab.lines.at(-1).call
+    t.ok(data.length < 100)
+    t.ok(photo.equals(unpack(data, frames)[1]))
+  }
 })
