@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { encodeQr } from '#built'
-import { type Lyre, NetworkError, UsageError } from '../index.ts'
+import { hideSecrets, type Lyre, NetworkError, UsageError } from '../index.ts'
 import { lendClock } from '../node/node-clock.ts'
 import { systemHost } from '../system/index.ts'
 import { inUrl } from './guard.ts'
@@ -43,7 +43,7 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
   }
   // Each user of this machine could run a node in an open network anyway. An alias means that a proxy lets others in.
   const isOpen = isLocal && !isSealed && aliases.length === 0
-  const token = options.token ?? (isOpen ? undefined : randomBytes(16).toString('base64url'))
+  const token = options.token ?? (isOpen ? undefined : drawToken())
   const app = options.app === undefined ? undefined : await findApp(options.app)
   const server = await listen(host, options.port)
   const { address, port } = server.address() as AddressInfo
@@ -121,4 +121,10 @@ function reachable(address: string, lyre: Lyre | undefined): string {
 
 function codeOf(url: string): string[] {
   return encodeQr(url, { border: 3 }).data.map((row) => row.map(Number).join(''))
+}
+
+/** A few random tokens look like words, and an error would repeat those. */
+function drawToken(): string {
+  const token = randomBytes(16).toString('base64url')
+  return hideSecrets(token) === token ? drawToken() : token
 }
