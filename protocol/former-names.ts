@@ -1,8 +1,8 @@
 // Earlier names of exports, kept so that existing programs continue to work.
 
-import type { OwnEndpoint } from './codecs/endpoints.ts'
+import type { OwnEndpoint } from './base/endpoints.ts'
+import { FairSlots } from './base/fair-slots.ts'
 import type { MessageCounts, QueuedMessage } from './peers/mailbox.ts'
-import { FairSlots } from './structures/fair-slots.ts'
 
 /** @deprecated Use `OwnEndpoint`. */
 export type Home = OwnEndpoint

@@ -1,6 +1,42 @@
 // Exports of 'lyre/protocol': the codecs and machines, for programs that speak the same protocols without a Lyre node.
 
 export {
+  bitsOf,
+  canonicalIpv6,
+  formatNetwork,
+  isAddress,
+  isIpv4,
+  isLinkLocal,
+  isNear,
+  withoutZone,
+} from './base/addresses.ts'
+export {
+  createUuid,
+  isEqual,
+  isUuid,
+  type Uuid,
+  utf8,
+  uuidToBytes,
+  type Writer,
+} from './base/bytes.ts'
+export {
+  canonicalEndpoint,
+  formatEndpoint,
+  type OwnEndpoint,
+  parseEndpoint,
+  publicEndpoint,
+} from './base/endpoints.ts'
+export { TamperError, WireError } from './base/errors.ts'
+export { FairSlots } from './base/fair-slots.ts'
+export { heapBytesOf, parseForeignJson } from './base/foreign-json.ts'
+export {
+  JSON_BYTES_MAX,
+  JSON_DEPTH_MAX,
+  type JsonSize,
+  jsonExcess,
+  measureJson,
+} from './base/json-size.ts'
+export {
   Callee,
   type CalleeHandlers,
   IncomingCall,
@@ -15,43 +51,6 @@ export {
   type Catalog,
   OutgoingCall,
 } from './calls/caller.ts'
-export { type Choice, type ServerRecord, Servers } from './calls/servers.ts'
-export {
-  ChannelBook,
-  type ChannelBookHandlers,
-  type ChannelEvent,
-} from './channels/channel-book.ts'
-export {
-  bitsOf,
-  canonicalIpv6,
-  formatNetwork,
-  isAddress,
-  isIpv4,
-  isLinkLocal,
-  isNear,
-  withoutZone,
-} from './codecs/addresses.ts'
-export {
-  BEACON_BYTES,
-  BEACON_MULTICAST,
-  BEACON_MULTICAST_IPV6,
-  BEACON_PORT,
-  type Beacon,
-  type BeaconNode,
-  decodeBeacon,
-  encodeBeacon,
-  isBeaconOf,
-  SECURE_BEACON_BYTES,
-} from './codecs/beacon.ts'
-export {
-  createUuid,
-  isEqual,
-  isUuid,
-  type Uuid,
-  utf8,
-  uuidToBytes,
-  type Writer,
-} from './codecs/bytes.ts'
 export {
   CALLS_CHANNEL,
   type CalleeMessage,
@@ -65,15 +64,13 @@ export {
   measureCallMessage,
   NAME_BYTES_MAX,
   SERVICES_MAX,
-} from './codecs/calls.ts'
+} from './calls/calls.ts'
+export { type Choice, type ServerRecord, Servers } from './calls/servers.ts'
 export {
-  type CertificateFields,
-  decodeCertificate,
-  decodeZ85,
-  encodeCertificate,
-  encodeZ85,
-  keyFields,
-} from './codecs/certificate.ts'
+  ChannelBook,
+  type ChannelBookHandlers,
+  type ChannelEvent,
+} from './channels/channel-book.ts'
 export {
   type ChannelMark,
   channelOfGroup,
@@ -81,38 +78,19 @@ export {
   groupOfChannel,
   isChannelName,
   publicGroups,
-} from './codecs/channels.ts'
-export type { Cipher, Ciphers, KeyPair } from './codecs/ciphers.ts'
+} from './channels/channels.ts'
 export {
-  AcceptingMechanism,
-  type AcceptingOptions,
-  type Agreement,
-  type ContactToken,
-  DiallingMechanism,
-  type DiallingOptions,
-  type KnownContact,
-  type Prove,
-  TOKEN_BYTES,
-  tokenOf,
-} from './codecs/contact-mechanism.ts'
-export {
-  CurveClient,
-  type CurveClientOptions,
-  type CurveOptions,
-  CurveServer,
-  type CurveServerOptions,
-  KEY_BYTES,
-} from './codecs/curve.ts'
-export {
-  canonicalEndpoint,
-  formatEndpoint,
-  type OwnEndpoint,
-  parseEndpoint,
-  publicEndpoint,
-} from './codecs/endpoints.ts'
-export { TamperError, WireError } from './codecs/errors.ts'
-export { heapBytesOf, parseForeignJson } from './codecs/foreign-json.ts'
-export type { Allocate } from './codecs/frames.ts'
+  BEACON_BYTES,
+  BEACON_MULTICAST,
+  BEACON_MULTICAST_IPV6,
+  BEACON_PORT,
+  type Beacon,
+  type BeaconNode,
+  decodeBeacon,
+  encodeBeacon,
+  isBeaconOf,
+  SECURE_BEACON_BYTES,
+} from './discovery/beacon.ts'
 export {
   decodeGossip,
   encodeGossip,
@@ -122,14 +100,59 @@ export {
   LEASE_PROPERTY,
   type Location,
   parseLocation,
-} from './codecs/gossip.ts'
+} from './discovery/gossip.ts'
+export type { GossipKind } from './discovery/gossip-kinds.ts'
 export {
-  JSON_BYTES_MAX,
-  JSON_DEPTH_MAX,
-  type JsonSize,
-  jsonExcess,
-  measureJson,
-} from './codecs/json-size.ts'
+  type Contact,
+  chooseHubs,
+  type GossipEffect,
+  GossipTable,
+  type GossipTableOptions,
+  type HeardTuple,
+  OWN_HUB,
+  type TupleDiagnostics,
+  type TupleState,
+} from './discovery/gossip-table.ts'
+export { type Lookup, type NameStatus, Names } from './discovery/host-lookups.ts'
+export {
+  hostOf,
+  instanceOf,
+  isAskable,
+  isAsked,
+  isAt,
+  isInstance,
+  isName,
+  isSame,
+  labelOf,
+  MDNS_MULTICAST,
+  MDNS_PORT,
+  MDNS_SERVICE,
+  MDNS_SERVICES,
+  type MdnsNode,
+  type MdnsPacket,
+  type MdnsQuestion,
+  type MdnsRecord,
+  type MdnsRecords,
+  type MdnsText,
+  readTexts,
+  recordsOf,
+} from './discovery/mdns.ts'
+export {
+  type MdnsEffect,
+  type MdnsInstance,
+  type MdnsKind,
+  type MdnsSource,
+  MdnsTable,
+  type MdnsTableDiagnostics,
+} from './discovery/mdns-table.ts'
+export {
+  type Seed,
+  type SeedAddressDiagnostics,
+  type SeedDiagnostics,
+  type SeedEffect,
+  Seeds,
+} from './discovery/seeds.ts'
+export { type Home, type Letter, Places, type Tally } from './former-names.ts'
 export {
   collectorOf,
   decodeLog,
@@ -156,128 +179,7 @@ export {
   textFor,
   timeMsOf,
   topicOf,
-} from './codecs/log.ts'
-export {
-  hostOf,
-  instanceOf,
-  isAskable,
-  isAsked,
-  isAt,
-  isInstance,
-  isName,
-  isSame,
-  labelOf,
-  MDNS_MULTICAST,
-  MDNS_PORT,
-  MDNS_SERVICE,
-  MDNS_SERVICES,
-  type MdnsNode,
-  type MdnsPacket,
-  type MdnsQuestion,
-  type MdnsRecord,
-  type MdnsRecords,
-  type MdnsText,
-  readTexts,
-  recordsOf,
-} from './codecs/mdns.ts'
-export { type Lookup, type NameStatus, Names } from './codecs/names.ts'
-export { PAIRING_PORT } from './codecs/pairing.ts'
-export {
-  PairingMember,
-  type PairingMemberEffect,
-  type PairingMemberOptions,
-} from './codecs/pairing-member.ts'
-export {
-  PairingNewcomer,
-  type PairingNewcomerEffect,
-  type PairingNewcomerOptions,
-  type PairingOutcome,
-} from './codecs/pairing-newcomer.ts'
-export {
-  decodeValue,
-  decodeValues,
-  encodeValue,
-  encodeValues,
-  VALUE_KEY_BYTES_MAX,
-  VALUES_BYTES_MAX,
-  VALUES_MAX,
-  type ValueEntry,
-  type ValuesMessage,
-} from './codecs/values.ts'
-export {
-  type Command,
-  IDENTITY_BYTES_MAX,
-  type Mechanism,
-  type Metadata,
-  NullMechanism,
-  PING_CONTEXT_BYTES_MAX,
-  type Seal,
-  type SocketType,
-  type Subscription,
-  TOPIC_BYTES_MAX,
-  ZMTP_LIMITS,
-  ZmtpConnection,
-  type ZmtpEvent,
-  type ZmtpLimits,
-  ZmtpMessage,
-} from './codecs/zmtp.ts'
-export {
-  contentOf,
-  decodeIdentity,
-  decodeMessage,
-  decodeSequence,
-  decodeZre,
-  encodeIdentity,
-  encodeSequence,
-  encodeZre,
-  type Frames,
-  fits,
-  HEADER_VALUE_BYTES_MAX,
-  HELLO_BYTES_MAX,
-  HELLO_GROUPS_MAX,
-  HELLO_HEADERS_MAX,
-  type Headers,
-  type Hello,
-  ID_HEADER,
-  INCARNATION_HEADER,
-  isContent,
-  NO_HEADERS,
-  PUBLIC_KEY_HEADER,
-  SEQUENCE_AT,
-  SEQUENCE_PROPERTY,
-  TEXT_BYTES_MAX,
-  writeHeader,
-  type ZreCommand,
-  type ZreMessage,
-} from './codecs/zre.ts'
-export type { GossipKind } from './discovery/gossip-kinds.ts'
-export {
-  type Contact,
-  chooseHubs,
-  type GossipEffect,
-  GossipTable,
-  type GossipTableOptions,
-  type HeardTuple,
-  OWN_HUB,
-  type TupleDiagnostics,
-  type TupleState,
-} from './discovery/gossip-table.ts'
-export {
-  type MdnsEffect,
-  type MdnsInstance,
-  type MdnsKind,
-  type MdnsSource,
-  MdnsTable,
-  type MdnsTableDiagnostics,
-} from './discovery/mdns-table.ts'
-export {
-  type Seed,
-  type SeedAddressDiagnostics,
-  type SeedDiagnostics,
-  type SeedEffect,
-  Seeds,
-} from './discovery/seeds.ts'
-export { type Home, type Letter, Places, type Tally } from './former-names.ts'
+} from './logging/log.ts'
 export {
   type CollectedEvent,
   type Instant,
@@ -330,6 +232,104 @@ export type {
   PeerState,
   Source,
 } from './peers/peer-record.ts'
-export { FairSlots } from './structures/fair-slots.ts'
+export {
+  type CertificateFields,
+  decodeCertificate,
+  decodeZ85,
+  encodeCertificate,
+  encodeZ85,
+  keyFields,
+} from './security/certificate.ts'
+export type { Cipher, Ciphers, KeyPair } from './security/ciphers.ts'
+export {
+  CurveClient,
+  type CurveClientOptions,
+  type CurveOptions,
+  CurveServer,
+  type CurveServerOptions,
+  KEY_BYTES,
+} from './security/curve.ts'
+export { PAIRING_PORT } from './security/pairing.ts'
+export {
+  PairingMember,
+  type PairingMemberEffect,
+  type PairingMemberOptions,
+} from './security/pairing-member.ts'
+export {
+  PairingNewcomer,
+  type PairingNewcomerEffect,
+  type PairingNewcomerOptions,
+  type PairingOutcome,
+} from './security/pairing-newcomer.ts'
 export { type OwnValueRecord, OwnValues } from './values/own-values.ts'
 export { type PeerValue, PeerValues, type ValueChange } from './values/peer-values.ts'
+export {
+  decodeValue,
+  decodeValues,
+  encodeValue,
+  encodeValues,
+  VALUE_KEY_BYTES_MAX,
+  VALUES_BYTES_MAX,
+  VALUES_MAX,
+  type ValueEntry,
+  type ValuesMessage,
+} from './values/values.ts'
+export {
+  AcceptingMechanism,
+  type AcceptingOptions,
+  type Agreement,
+  type ContactToken,
+  DiallingMechanism,
+  type DiallingOptions,
+  type KnownContact,
+  type Prove,
+  TOKEN_BYTES,
+  tokenOf,
+} from './zmtp/contact-mechanism.ts'
+export type { Allocate } from './zmtp/frames.ts'
+export {
+  type Command,
+  IDENTITY_BYTES_MAX,
+  type Mechanism,
+  type Metadata,
+  NullMechanism,
+  PING_CONTEXT_BYTES_MAX,
+  type Seal,
+  type SocketType,
+  type Subscription,
+  TOPIC_BYTES_MAX,
+  ZMTP_LIMITS,
+  ZmtpConnection,
+  type ZmtpEvent,
+  type ZmtpLimits,
+  ZmtpMessage,
+} from './zmtp/zmtp.ts'
+export {
+  contentOf,
+  decodeIdentity,
+  decodeMessage,
+  decodeSequence,
+  decodeZre,
+  encodeIdentity,
+  encodeSequence,
+  encodeZre,
+  type Frames,
+  fits,
+  HEADER_VALUE_BYTES_MAX,
+  HELLO_BYTES_MAX,
+  HELLO_GROUPS_MAX,
+  HELLO_HEADERS_MAX,
+  type Headers,
+  type Hello,
+  ID_HEADER,
+  INCARNATION_HEADER,
+  isContent,
+  NO_HEADERS,
+  PUBLIC_KEY_HEADER,
+  SEQUENCE_AT,
+  SEQUENCE_PROPERTY,
+  TEXT_BYTES_MAX,
+  writeHeader,
+  type ZreCommand,
+  type ZreMessage,
+} from './zre/zre.ts'

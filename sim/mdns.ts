@@ -1,7 +1,7 @@
 // Multicast DNS between machines. Packets travel as text in broadcasts, so they suffer the same faults as all datagrams.
 // Damaged packets are dropped.
 
-import { fromUtf8, utf8, Writer } from '../protocol/codecs/bytes.ts'
+import { fromUtf8, utf8, Writer } from '../protocol/base/bytes.ts'
 import type { MdnsPacket } from '../protocol/index.ts'
 import type {
   Address,

@@ -1,7 +1,9 @@
 // Decides for a node that serves others which calls start, which end, and what is answered. It runs no handlers itself.
 // Spec: calls.md 3 and 4.
 
-import type { Uuid } from '../codecs/bytes.ts'
+import type { Uuid } from '../base/bytes.ts'
+import { Queue } from '../base/queue.ts'
+import type { Frames } from '../zre/zre.ts'
 import {
   bytesOf,
   type CalleeMessage,
@@ -12,9 +14,7 @@ import {
   encodeCallMessage,
   OPEN_CALLS_MAX,
   SMALL_CALL_BYTES,
-} from '../codecs/calls.ts'
-import type { Frames } from '../codecs/zre.ts'
-import { Queue } from '../structures/queue.ts'
+} from './calls.ts'
 import { REMEMBERED_MS, RememberedCalls } from './remembered-calls.ts'
 
 /** Calls of one caller that have not ended. Cancelled ones count until their handlers have returned, or for ABANDONED_MS. */

@@ -1,7 +1,9 @@
 // Decides for a node that calls others where each call goes, when it goes somewhere else, and when it fails.
 // Spec: calls.md 2.
 
-import type { Uuid } from '../codecs/bytes.ts'
+import type { Uuid } from '../base/bytes.ts'
+import { Line } from '../base/line.ts'
+import type { Frames } from '../zre/zre.ts'
 import {
   type CalleeMessage,
   type CallHead,
@@ -12,9 +14,7 @@ import {
   encodeCallValue,
   measureCallMessage,
   SMALL_CALL_BYTES,
-} from '../codecs/calls.ts'
-import type { Frames } from '../codecs/zre.ts'
-import { Line } from '../structures/line.ts'
+} from './calls.ts'
 import { REMEMBERED_MS } from './remembered-calls.ts'
 import { type ServerRecord, Servers } from './servers.ts'
 

@@ -1,9 +1,9 @@
 // What a callee remembers of calls that have ended, so that a call that is sent again does not run again.
 // Spec: calls.md 3.3.
 
-import { bytesOf } from '../codecs/calls.ts'
-import type { Frames } from '../codecs/zre.ts'
-import { Queue } from '../structures/queue.ts'
+import { Queue } from '../base/queue.ts'
+import type { Frames } from '../zre/zre.ts'
+import { bytesOf } from './calls.ts'
 
 /** How long a callee remembers a call. */
 export const REMEMBERED_MS = 60_000

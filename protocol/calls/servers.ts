@@ -1,8 +1,8 @@
 // Which peers serve what, how busy they are, and which of them gets the next call.
 // Spec: calls.md 2.
 
-import type { Uuid } from '../codecs/bytes.ts'
-import { OPEN_CALLS_MAX } from '../codecs/calls.ts'
+import type { Uuid } from '../base/bytes.ts'
+import { OPEN_CALLS_MAX } from './calls.ts'
 
 /** A peer that serves something. */
 export interface ServerRecord {

@@ -1,15 +1,9 @@
 // Remembers which peers opened which channels, and finds out for each whisper whether it belongs to a channel or to the application.
 // Spec: channels.md.
 
-import type { Uuid } from '../codecs/bytes.ts'
-import {
-  channelOfGroup,
-  decodeMark,
-  encodeMark,
-  encodeOpening,
-  isMarked,
-} from '../codecs/channels.ts'
-import type { Frames } from '../codecs/zre.ts'
+import type { Uuid } from '../base/bytes.ts'
+import type { Frames } from '../zre/zre.ts'
+import { channelOfGroup, decodeMark, encodeMark, encodeOpening, isMarked } from './channels.ts'
 
 /** An event of a channel. */
 export interface ChannelEvent {

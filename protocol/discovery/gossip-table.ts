@@ -2,18 +2,18 @@
 // so that crashed nodes are forgotten. The owner of the table has the connections.
 // Spec: gossip.md 3 to 6.
 
-import { isLinkLocal, isLoopback } from '../codecs/addresses.ts'
-import { isUuid, type Uuid } from '../codecs/bytes.ts'
-import { type OwnEndpoint, parseEndpoint, publicEndpoint, reachable } from '../codecs/endpoints.ts'
+import { isLinkLocal, isLoopback } from '../base/addresses.ts'
+import { isUuid, type Uuid } from '../base/bytes.ts'
+import { type OwnEndpoint, parseEndpoint, publicEndpoint, reachable } from '../base/endpoints.ts'
+import { FairSlots } from '../base/fair-slots.ts'
+import { Queue } from '../base/queue.ts'
 import {
   formatLocation,
   type GossipMessage,
   LEASE_MAX_MS,
   type Location,
   parseLocation,
-} from '../codecs/gossip.ts'
-import { FairSlots } from '../structures/fair-slots.ts'
-import { Queue } from '../structures/queue.ts'
+} from './gossip.ts'
 import { GOSSIP_REASONS, type GossipKind } from './gossip-kinds.ts'
 
 /** The other side of a connection. */

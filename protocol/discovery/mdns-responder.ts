@@ -1,7 +1,8 @@
 // Announces the records of one node by multicast DNS on one interface, and answers questions about them.
 // Spec: mdns.md 4, after RFC 6762.
 
-import type { Uuid } from '../codecs/bytes.ts'
+import type { Uuid } from '../base/bytes.ts'
+import type { Queue } from '../base/queue.ts'
 import {
   instanceOf,
   isAsked,
@@ -12,8 +13,7 @@ import {
   type MdnsRecord,
   type MdnsRecords,
   recordsOf,
-} from '../codecs/mdns.ts'
-import type { Queue } from '../structures/queue.ts'
+} from './mdns.ts'
 
 /** The address of a packet's sender or receiver. */
 export interface MdnsSource {

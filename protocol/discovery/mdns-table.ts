@@ -2,7 +2,8 @@
 // answers for the node itself. Packets go in and out as data.
 // Spec: mdns.md, after RFC 6762.
 
-import { type Uuid, utf8 } from '../codecs/bytes.ts'
+import { type Uuid, utf8 } from '../base/bytes.ts'
+import { Queue } from '../base/queue.ts'
 import {
   hostOf,
   isAskable,
@@ -18,8 +19,7 @@ import {
   type MdnsRecord,
   type MdnsText,
   readTexts,
-} from '../codecs/mdns.ts'
-import { Queue } from '../structures/queue.ts'
+} from './mdns.ts'
 import {
   createJitter,
   type Jitter,

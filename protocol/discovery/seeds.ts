@@ -2,13 +2,13 @@
 // each dial.
 // Spec: harmony.md 8.
 
-import { isAddress } from '../codecs/addresses.ts'
-import type { Uuid } from '../codecs/bytes.ts'
-import { formatEndpoint, parseEndpoint } from '../codecs/endpoints.ts'
-import { FAILURES_MAX, type Lookup, type NameStatus, Names, retryMs } from '../codecs/names.ts'
+import { isAddress } from '../base/addresses.ts'
+import type { Uuid } from '../base/bytes.ts'
+import { formatEndpoint, parseEndpoint } from '../base/endpoints.ts'
+import { Queue } from '../base/queue.ts'
 import type { SeedOutcome } from '../peers/effects.ts'
 import type { ExitCause } from '../peers/peer-record.ts'
-import { Queue } from '../structures/queue.ts'
+import { FAILURES_MAX, type Lookup, type NameStatus, Names, retryMs } from './host-lookups.ts'
 
 /** An address or host name at which a node may be. */
 export interface Seed {

@@ -1,8 +1,8 @@
 // Decides how many bytes of files may be on their way to one peer, so that they hardly delay other messages.
 // Spec: files.md.
 
-import { PART_BYTES } from '../codecs/files.ts'
-import { Queue } from '../structures/queue.ts'
+import { Queue } from '../base/queue.ts'
+import { PART_BYTES } from './files.ts'
 
 /** Above this, the limits for requests count. */
 const BYTES_MAX = 4_194_304

@@ -1,9 +1,9 @@
 // Decides which piece to request from which holder, and puts the parts together.
 // Spec: files.md.
 
-import { isEqual, type Uuid } from '../codecs/bytes.ts'
-import { PIECE_BYTES } from '../codecs/files.ts'
-import { Queue } from '../structures/queue.ts'
+import { isEqual, type Uuid } from '../base/bytes.ts'
+import { Queue } from '../base/queue.ts'
+import { PIECE_BYTES } from './files.ts'
 import { PieceSet } from './piece-set.ts'
 import type { PieceList } from './piece-table.ts'
 import { WantedPieces } from './wanted-pieces.ts'

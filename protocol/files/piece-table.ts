@@ -1,7 +1,7 @@
 // Where the pieces of an offer are in its files.
 // Spec: files.md.
 
-import { MANIFEST_BYTES_MAX, type Manifest, PIECE_BYTES, piecesOf } from '../codecs/files.ts'
+import { MANIFEST_BYTES_MAX, type Manifest, PIECE_BYTES, piecesOf } from './files.ts'
 
 const HASH_BYTES = 32
 

@@ -2,9 +2,11 @@
 // clock.
 // Spec: log.md 6.
 
-import type { Uuid } from '../codecs/bytes.ts'
-import { WireError } from '../codecs/errors.ts'
-import { heapBytesOf } from '../codecs/foreign-json.ts'
+import type { Uuid } from '../base/bytes.ts'
+import { WireError } from '../base/errors.ts'
+import { heapBytesOf } from '../base/foreign-json.ts'
+import { Heap, type Heaped } from '../base/heap.ts'
+import { Queue } from '../base/queue.ts'
 import {
   decodeLog,
   LOG_LEVELS,
@@ -15,9 +17,7 @@ import {
   type LogSource,
   timeMsOf,
   topicOf,
-} from '../codecs/log.ts'
-import { Heap, type Heaped } from '../structures/heap.ts'
-import { Queue } from '../structures/queue.ts'
+} from './log.ts'
 
 /** The options of a collector. */
 export interface LogCollectorOptions {

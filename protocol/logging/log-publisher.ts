@@ -4,8 +4,10 @@
 // read loses the oldest records and costs no memory.
 // Spec: log.md 4 and 5, zmtp.md 7.
 
-import { cut, type Uuid } from '../codecs/bytes.ts'
-import { WireError } from '../codecs/errors.ts'
+import { cut, type Uuid } from '../base/bytes.ts'
+import { WireError } from '../base/errors.ts'
+import { Queue } from '../base/queue.ts'
+import { TEXT_BYTES_MAX } from '../zre/zre.ts'
 import {
   collectorOf,
   encodeLog,
@@ -14,9 +16,7 @@ import {
   jsonFor,
   type LogFields,
   textFor,
-} from '../codecs/log.ts'
-import { TEXT_BYTES_MAX } from '../codecs/zre.ts'
-import { Queue } from '../structures/queue.ts'
+} from './log.ts'
 
 /** A record to publish. Everything except the level and the event is optional. */
 export interface LogEntry {

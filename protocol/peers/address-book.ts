@@ -2,7 +2,7 @@
 // invent a node, so nodes that never entered are the first to go.
 // Spec: harmony.md 2.6, 2.10 and 7.1.
 
-import { FairSlots } from '../structures/fair-slots.ts'
+import { FairSlots } from '../base/fair-slots.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 
 /** The limit for other endpoints of a peer: enough for a node on four networks with IPv4 and IPv6. */

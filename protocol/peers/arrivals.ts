@@ -2,11 +2,11 @@
 // HELLO soon. Harmony closes those that this module names.
 // Spec: harmony.md 2.2, 5.14 and 7.4.
 
-import type { Uuid } from '../codecs/bytes.ts'
-import type { ContactToken } from '../codecs/contact-mechanism.ts'
-import { parseEndpoint } from '../codecs/endpoints.ts'
-import type { Hello, ZreMessage } from '../codecs/zre.ts'
-import { FairSlots } from '../structures/fair-slots.ts'
+import type { Uuid } from '../base/bytes.ts'
+import { parseEndpoint } from '../base/endpoints.ts'
+import { FairSlots } from '../base/fair-slots.ts'
+import type { ContactToken } from '../zmtp/contact-mechanism.ts'
+import type { Hello, ZreMessage } from '../zre/zre.ts'
 import type { ConnectionId } from './peer-record.ts'
 
 /** An accepted connection and the identity that it claims. */

@@ -1,10 +1,10 @@
 // The state that all parts of the peer machine share. A part changes records and adds effects. It does not end a contact or let a
 // peer enter itself: it notes that decision here, and harmony.ts carries out all decisions in order.
 
-import type { Uuid } from '../codecs/bytes.ts'
-import type { OwnEndpoint } from '../codecs/endpoints.ts'
-import type { Headers } from '../codecs/zre.ts'
-import { Queue } from '../structures/queue.ts'
+import type { Uuid } from '../base/bytes.ts'
+import type { OwnEndpoint } from '../base/endpoints.ts'
+import { Queue } from '../base/queue.ts'
+import type { Headers } from '../zre/zre.ts'
 import { AddressBook } from './address-book.ts'
 import { Arrivals } from './arrivals.ts'
 import { Confirmations } from './confirmations.ts'

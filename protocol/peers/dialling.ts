@@ -1,8 +1,8 @@
 // Decides which peers to connect to, at which endpoint, and what to do when a dial fails.
 // Spec: harmony.md 2.6 to 2.16, 5.7 and 7.1.
 
-import type { Uuid } from '../codecs/bytes.ts'
-import { parseEndpoint } from '../codecs/endpoints.ts'
+import type { Uuid } from '../base/bytes.ts'
+import { parseEndpoint } from '../base/endpoints.ts'
 import { ask } from './asking.ts'
 import type { Core } from './core.ts'
 import { closeInbound, closeOutbound, detach, forget, retry, retrySoon } from './disconnecting.ts'

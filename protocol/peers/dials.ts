@@ -2,9 +2,9 @@
 // keeps a single source from using all dials.
 // Spec: harmony.md 2.8, 2.14, 7.3 and 7.11.
 
-import { isLoopback } from '../codecs/addresses.ts'
-import type { Uuid } from '../codecs/bytes.ts'
-import { Heap, type Heaped } from '../structures/heap.ts'
+import { isLoopback } from '../base/addresses.ts'
+import type { Uuid } from '../base/bytes.ts'
+import { Heap, type Heaped } from '../base/heap.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 
 const BACKOFF_MIN_MS = 100

@@ -1,6 +1,6 @@
 // Closes the connections of peers, and forgets peers. All other parts use these functions.
 
-import type { Uuid } from '../codecs/bytes.ts'
+import type { Uuid } from '../base/bytes.ts'
 import type { Arrival } from './arrivals.ts'
 import type { Core } from './core.ts'
 import type { ConnectionId, PeerRecord } from './peer-record.ts'

@@ -1,8 +1,8 @@
 // The inputs of the peer machine about connections, and its outputs.
 
-import type { Uuid } from '../codecs/bytes.ts'
-import type { ContactToken } from '../codecs/contact-mechanism.ts'
-import type { Frames } from '../codecs/zre.ts'
+import type { Uuid } from '../base/bytes.ts'
+import type { ContactToken } from '../zmtp/contact-mechanism.ts'
+import type { Frames } from '../zre/zre.ts'
 import type { KeptMessages, Mark } from './mailbox.ts'
 import type { ConnectionId, ExitCause, Peer } from './peer-record.ts'
 

@@ -1,7 +1,7 @@
 // Remembers the groups of this node and of its peers, and their leaders. Harmony asks it and sends the events.
 // Spec: harmony.md 4.3, 4.9 and 7.2; elections.md.
 
-import type { Uuid } from '../codecs/bytes.ts'
+import type { Uuid } from '../base/bytes.ts'
 import { Leaders } from './elections.ts'
 import type { PeerRecord } from './peer-record.ts'
 

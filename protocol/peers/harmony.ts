@@ -4,11 +4,11 @@
 // speaking, watching, parting.
 // Spec: harmony.md, after 36/ZRE and the Harmony pattern of the ZeroMQ guide, chapter 8.
 
-import { isAddress } from '../codecs/addresses.ts'
-import type { Uuid } from '../codecs/bytes.ts'
-import type { ContactToken } from '../codecs/contact-mechanism.ts'
-import { type OwnEndpoint, parseEndpoint } from '../codecs/endpoints.ts'
-import type { Frames, ZreMessage } from '../codecs/zre.ts'
+import { isAddress } from '../base/addresses.ts'
+import type { Uuid } from '../base/bytes.ts'
+import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
+import type { ContactToken } from '../zmtp/contact-mechanism.ts'
+import type { Frames, ZreMessage } from '../zre/zre.ts'
 import { ask, handleAnswer } from './asking.ts'
 import { Core } from './core.ts'
 import { dial, takeBack } from './dialling.ts'

@@ -1,7 +1,7 @@
 // Handles the messages of entered peers.
 // Spec: harmony.md 3.5, 4.1 to 4.3, 4.8 and 4.9; elections.md.
 
-import type { ZreMessage } from '../codecs/zre.ts'
+import type { ZreMessage } from '../zre/zre.ts'
 import type { Core } from './core.ts'
 import { renewOutbound } from './disconnecting.ts'
 import { answerTo, candidateOf, type ElectionMessage } from './elections.ts'

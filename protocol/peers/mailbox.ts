@@ -2,9 +2,9 @@
 // the application exactly once.
 // Spec: harmony.md 4.1, 5.7 to 5.10, 7.6 to 7.8.
 
-import type { ContactToken } from '../codecs/contact-mechanism.ts'
-import { COPY_BYTES_MAX } from '../codecs/frame-writer.ts'
-import type { ZreCommand } from '../codecs/zre.ts'
+import type { ContactToken } from '../zmtp/contact-mechanism.ts'
+import { COPY_BYTES_MAX } from '../zmtp/frame-writer.ts'
+import type { ZreCommand } from '../zre/zre.ts'
 
 /**
  * A waiting message. The mailboxes of all members of a group share it. It is the command itself, because each further object would be

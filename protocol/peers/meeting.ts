@@ -1,8 +1,8 @@
 // How nodes greet each other: accepted connections, the HELLO of each side, and the moment at which a peer enters.
 // Spec: harmony.md 2.1 to 2.7, 2.11 to 2.13, 3.2, 3.3, 5.1, 5.4, 5.7, 5.14, 8.2, 8.3 and 9.
 
-import { isLoopback } from '../codecs/addresses.ts'
-import type { Uuid } from '../codecs/bytes.ts'
+import { isLoopback } from '../base/addresses.ts'
+import type { Uuid } from '../base/bytes.ts'
 import {
   formatEndpoint,
   helloEndpoint,
@@ -10,14 +10,14 @@ import {
   ownEndpointFor,
   parseEndpoint,
   reachable,
-} from '../codecs/endpoints.ts'
+} from '../base/endpoints.ts'
 import {
   type Headers,
   type Hello,
   ID_HEADER,
   INCARNATION_HEADER,
   type ZreMessage,
-} from '../codecs/zre.ts'
+} from '../zre/zre.ts'
 import { type Arrival, HELLO_TIMEOUT_MS, refusalOf } from './arrivals.ts'
 import { ask, expectAnswer } from './asking.ts'
 import type { Core } from './core.ts'

@@ -1,7 +1,7 @@
 // Options of the peer machine.
 
-import type { Uuid } from '../codecs/bytes.ts'
-import type { Headers } from '../codecs/zre.ts'
+import type { Uuid } from '../base/bytes.ts'
+import type { Headers } from '../zre/zre.ts'
 import type { OutboxLimits, OverflowPolicy } from './outbox.ts'
 
 export type { OverflowPolicy } from './outbox.ts'

@@ -2,7 +2,7 @@
 // drops that peer.
 // Spec: harmony.md 7.6 to 7.8.
 
-import type { Frames } from '../codecs/zre.ts'
+import type { Frames } from '../zre/zre.ts'
 import {
   createMessageCounts,
   Mailbox,

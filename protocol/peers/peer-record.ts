@@ -1,11 +1,11 @@
 // The data of one peer, and its view for the application. A record is one small flat object, because a simulation of a thousand
 // nodes has a million of them.
 
-import { holderOf } from '../codecs/addresses.ts'
-import type { Uuid } from '../codecs/bytes.ts'
-import { publicGroups } from '../codecs/channels.ts'
-import type { ContactToken } from '../codecs/contact-mechanism.ts'
-import { type Headers, NO_HEADERS } from '../codecs/zre.ts'
+import { holderOf } from '../base/addresses.ts'
+import type { Uuid } from '../base/bytes.ts'
+import { publicGroups } from '../channels/channels.ts'
+import type { ContactToken } from '../zmtp/contact-mechanism.ts'
+import { type Headers, NO_HEADERS } from '../zre/zre.ts'
 import type { ContactState } from './contact.ts'
 import type { Mailbox, Mark } from './mailbox.ts'
 

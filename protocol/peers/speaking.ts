@@ -1,7 +1,7 @@
 // Queues messages to peers, and asks peers what they have read.
 // Spec: harmony.md 4.8, 4.9, 5.8 and 7.6 to 7.8.
 
-import type { Frames } from '../codecs/zre.ts'
+import type { Frames } from '../zre/zre.ts'
 import type { Core } from './core.ts'
 import type { QueuedMessage, Withdrawal } from './mailbox.ts'
 import { type OverflowPolicy, sizeOf } from './outbox.ts'

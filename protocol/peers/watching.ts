@@ -1,8 +1,8 @@
 // Watches peers from outside: beacons, silence, and questions without an answer.
 // Spec: harmony.md 4.4 to 4.7, 5.3 to 5.6, 5.13 and 6.3.
 
-import type { Uuid } from '../codecs/bytes.ts'
-import { parseEndpoint } from '../codecs/endpoints.ts'
+import type { Uuid } from '../base/bytes.ts'
+import { parseEndpoint } from '../base/endpoints.ts'
 import { ELSEWHERE_MS } from './address-book.ts'
 import { HELLO_TIMEOUT_MS } from './arrivals.ts'
 import { ask, handleAnswer } from './asking.ts'

@@ -1,14 +1,14 @@
 // The values of this node, and what each peer still has to be told about them.
 // Spec: values.md.
 
-import { type Uuid, utf8 } from '../codecs/bytes.ts'
+import { type Uuid, utf8 } from '../base/bytes.ts'
 import {
   encodeValues,
   VALUES_BYTES_MAX,
   VALUES_MAX,
   VALUES_OVERHEAD_BYTES,
   type ValueEntry,
-} from '../codecs/values.ts'
+} from './values.ts'
 
 /** A value of this node. */
 export interface OwnValueRecord {

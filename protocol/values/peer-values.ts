@@ -2,10 +2,10 @@
 // much memory, and the application may change them.
 // Spec: values.md.
 
-import { type Uuid, utf8 } from '../codecs/bytes.ts'
-import { decodeValue, decodeValues, VALUES_BYTES_MAX, VALUES_MAX } from '../codecs/values.ts'
-import { type Frames, ID_HEADER } from '../codecs/zre.ts'
+import { type Uuid, utf8 } from '../base/bytes.ts'
 import type { Peer } from '../peers/peer-record.ts'
+import { type Frames, ID_HEADER } from '../zre/zre.ts'
+import { decodeValue, decodeValues, VALUES_BYTES_MAX, VALUES_MAX } from './values.ts'
 
 /** A value that changed. `value` is undefined if it is gone, `previous` if it is new. */
 export interface ValueChange {

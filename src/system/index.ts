@@ -30,7 +30,7 @@ export const systemHost: Host = {
       throw new NetworkError(`cannot list the network interfaces: ${reasonOf(cause)}`, { cause })
     }
   },
-  // A `Buffer` is allocated without clearing its memory. protocol/codecs/frames.ts says how much time that saves.
+  // A `Buffer` is allocated without clearing its memory. protocol/zmtp/frames.ts says how much time that saves.
   allocate: (bytes) => new Uint8Array(Buffer.allocUnsafeSlow(bytes).buffer),
   random: (count) => randomFillSync(new Uint8Array(count)),
   prove: (key, data) => new Uint8Array(createHmac('sha256', key).update(data).digest()),

@@ -1,8 +1,13 @@
 /** The contract of a Host for multicast DNS, as a part of the suite in host.ts. */
 
 import type { Test } from 'tap'
-import { utf8 } from '../../protocol/codecs/bytes.ts'
-import { instanceOf, MDNS_SERVICE, type MdnsPacket, recordsOf } from '../../protocol/codecs/mdns.ts'
+import { utf8 } from '../../protocol/base/bytes.ts'
+import {
+  instanceOf,
+  MDNS_SERVICE,
+  type MdnsPacket,
+  recordsOf,
+} from '../../protocol/discovery/mdns.ts'
 import type { Address, Host, MulticastDnsSocket } from '../../src/host.ts'
 import { Heard } from '../support/heard.ts'
 

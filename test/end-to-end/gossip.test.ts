@@ -6,7 +6,7 @@
 import dns from 'node:dns'
 import { connect, createServer } from 'node:net'
 import t, { type Test } from 'tap'
-import { encodeGossip, type GossipMessage } from '../../protocol/codecs/gossip.ts'
+import { encodeGossip, type GossipMessage } from '../../protocol/discovery/gossip.ts'
 import { type LyreOptions, text } from '../../src/index.ts'
 import { eventually } from '../support/heard.ts'
 import { dial, dialAs, type Link } from '../support/link.ts'

@@ -6,14 +6,14 @@ import {
   decodeCallMessage,
   encodeCallMessage,
   measureCallMessage,
-} from '../../protocol/codecs/calls.ts'
+} from '../../protocol/calls/calls.ts'
 import {
   decodeValue,
   decodeValues,
   encodeValue,
   encodeValues,
-} from '../../protocol/codecs/values.ts'
-import type { Frames } from '../../protocol/codecs/zre.ts'
+} from '../../protocol/values/values.ts'
+import type { Frames } from '../../protocol/zre/zre.ts'
 import { damage, drawData } from './json-texts.ts'
 import type { Random } from './random.ts'
 import { expect, hex, ruleOf, type Target } from './trial.ts'

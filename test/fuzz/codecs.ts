@@ -1,15 +1,9 @@
 /** Targets without state: datagrams, messages, and frames in pieces. */
 
-import { decodeBeacon, encodeBeacon, SECURE_BEACON_BYTES } from '../../protocol/codecs/beacon.ts'
-import { isUuid } from '../../protocol/codecs/bytes.ts'
-import { FrameWriter } from '../../protocol/codecs/frame-writer.ts'
-import {
-  COMMAND,
-  COMMAND_BYTES_MAX,
-  FrameReader,
-  LONG,
-  MORE,
-} from '../../protocol/codecs/frames.ts'
+import { isUuid } from '../../protocol/base/bytes.ts'
+import { decodeBeacon, encodeBeacon, SECURE_BEACON_BYTES } from '../../protocol/discovery/beacon.ts'
+import { FrameWriter } from '../../protocol/zmtp/frame-writer.ts'
+import { COMMAND, COMMAND_BYTES_MAX, FrameReader, LONG, MORE } from '../../protocol/zmtp/frames.ts'
 import {
   decodeZre,
   encodeZre,
@@ -20,7 +14,7 @@ import {
   HELLO_HEADERS_MAX,
   TEXT_BYTES_MAX,
   type ZreMessage,
-} from '../../protocol/codecs/zre.ts'
+} from '../../protocol/zre/zre.ts'
 import {
   BEACONS,
   Draft,

@@ -3,14 +3,14 @@
  * arrives may be anything but what the other side sent, in order and once.
  */
 
+import { CurveClient, CurveServer } from '../../protocol/security/curve.ts'
 import {
   AcceptingMechanism,
   DiallingMechanism,
   TOKEN_BYTES,
-} from '../../protocol/codecs/contact-mechanism.ts'
-import { CurveClient, CurveServer } from '../../protocol/codecs/curve.ts'
-import { type Mechanism, NullMechanism } from '../../protocol/codecs/mechanism.ts'
-import { ZmtpConnection, type ZmtpLimits } from '../../protocol/codecs/zmtp.ts'
+} from '../../protocol/zmtp/contact-mechanism.ts'
+import { type Mechanism, NullMechanism } from '../../protocol/zmtp/mechanism.ts'
+import { ZmtpConnection, type ZmtpLimits } from '../../protocol/zmtp/zmtp.ts'
 import { createCiphers } from '../../sim/ciphers.ts'
 import { Random as SimulatedRandom } from '../../sim/random.ts'
 import { pieceOf } from './codecs.ts'

@@ -1,12 +1,12 @@
 /** Gossip: reading and writing frames of strangers, and a table that receives them. */
 
-import { WireError } from '../../protocol/codecs/errors.ts'
+import { WireError } from '../../protocol/base/errors.ts'
 import {
   decodeGossip,
   encodeGossip,
   type GossipMessage,
   LEASE_MAX_MS,
-} from '../../protocol/codecs/gossip.ts'
+} from '../../protocol/discovery/gossip.ts'
 import { type GossipEffect, GossipTable } from '../../protocol/discovery/gossip-table.ts'
 import { endpointOf, TTL_MS, uuidOf } from '../support/gossip.ts'
 import { framesOf, loadVectors } from '../support/vectors.ts'

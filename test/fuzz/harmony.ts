@@ -3,10 +3,10 @@
  * the events of each peer keep their order, closed connections are not used, limits hold, and nothing is left at the end.
  */
 
-import type { Frames, ZreCommand, ZreMessage } from '../../protocol/codecs/zre.ts'
 import { HARMONY_LIMITS, type PeerEvent } from '../../protocol/index.ts'
 import type { Mailbox, Wire } from '../../protocol/peers/mailbox.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
+import type { Frames, ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
 import { endpointOf, harmonyOf, uuidOf } from '../support/harmony.ts'
 import type { Random } from './random.ts'
 import { expect, Grammar, type Tally, type Target, type Trial } from './trial.ts'

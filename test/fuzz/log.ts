@@ -6,7 +6,7 @@ import {
   LOG_RECORD_BYTES_MAX,
   type LogRecord,
   topicOf,
-} from '../../protocol/codecs/log.ts'
+} from '../../protocol/logging/log.ts'
 import type { LogCollector } from '../../protocol/logging/log-collector.ts'
 import type { LogPublisher } from '../../protocol/logging/log-publisher.ts'
 import { collectedOf, collectorOf, EPOCH, messagesOf, NODE, publisherOf } from '../support/log.ts'

@@ -2,8 +2,8 @@
 
 import type { Socket } from 'node:dgram'
 import { EventEmitter } from 'node:events'
-import { isUuid } from '../../protocol/codecs/bytes.ts'
-import { instanceOf, MDNS_PORT, recordsOf } from '../../protocol/codecs/mdns.ts'
+import { isUuid } from '../../protocol/base/bytes.ts'
+import { instanceOf, MDNS_PORT, recordsOf } from '../../protocol/discovery/mdns.ts'
 import { MdnsTable } from '../../protocol/discovery/mdns-table.ts'
 import { createMulticastDnsSocket } from '../../src/system/mdns.ts'
 import { loadVectors } from '../support/vectors.ts'

@@ -4,10 +4,10 @@
  * between it and the node must arrive once, in order and unchanged.
  */
 
-import { encodeBeacon } from '../../protocol/codecs/beacon.ts'
-import { uuidToBytes } from '../../protocol/codecs/bytes.ts'
-import { NullMechanism, ZMTP_LIMITS, ZmtpConnection } from '../../protocol/codecs/zmtp.ts'
-import { decodeZre } from '../../protocol/codecs/zre.ts'
+import { uuidToBytes } from '../../protocol/base/bytes.ts'
+import { encodeBeacon } from '../../protocol/discovery/beacon.ts'
+import { NullMechanism, ZMTP_LIMITS, ZmtpConnection } from '../../protocol/zmtp/zmtp.ts'
+import { decodeZre } from '../../protocol/zre/zre.ts'
 import type { StreamHandlers } from '../../src/host.ts'
 import { EVENT_TYPES, type LyreEvent } from '../../src/node/events.ts'
 import { Lyre } from '../../src/node/lyre.ts'

@@ -1,6 +1,6 @@
 /** The type of a target, and helpers that several targets need. */
 
-import { WireError } from '../../protocol/codecs/errors.ts'
+import { WireError } from '../../protocol/base/errors.ts'
 import type { PeerEvent } from '../../protocol/index.ts'
 import type { Random } from './random.ts'
 

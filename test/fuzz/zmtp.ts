@@ -3,7 +3,7 @@
  * report the same events. A third one, of the other kind, reads the answers of the first.
  */
 
-import { COMMAND_BYTES_MAX } from '../../protocol/codecs/frames.ts'
+import { COMMAND_BYTES_MAX } from '../../protocol/zmtp/frames.ts'
 import {
   NullMechanism,
   PING_CONTEXT_BYTES_MAX,
@@ -12,7 +12,7 @@ import {
   ZmtpConnection,
   type ZmtpEvent,
   type ZmtpLimits,
-} from '../../protocol/codecs/zmtp.ts'
+} from '../../protocol/zmtp/zmtp.ts'
 import { joined, pieceOf } from './codecs.ts'
 import {
   Draft,

@@ -58,7 +58,7 @@ t.test('npm install builds again only if a source has changed', async (t) => {
   const build = `node -e "fs.mkdirSync('dist/sim', { recursive: true }); fs.writeFileSync('dist/sim/index.d.mts', '')"`
   write(folder, {
     'package.json': JSON.stringify({ scripts: { build }, devDependencies: {} }),
-    'protocol/codecs/zre.ts': '',
+    'protocol/zre/zre.ts': '',
     'src/index.ts': '',
     'sim/index.ts': '',
     'web/build.mjs': '',

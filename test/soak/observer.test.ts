@@ -1,7 +1,7 @@
 /** The observer of the soak finds each fault, and accepts correct runs. */
 
 import t from 'tap'
-import { utf8 } from '../../protocol/codecs/bytes.ts'
+import { utf8 } from '../../protocol/base/bytes.ts'
 import type { ExitCause, LyreEvent, Peer } from '../../src/index.ts'
 import { judge, type Phase } from './churn.ts'
 import { grown } from './cycles.ts'

@@ -2,7 +2,7 @@
 
 import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from 'node:crypto'
 import nacl from 'tweetnacl'
-import type { Cipher, Ciphers, KeyPair } from '../../protocol/codecs/ciphers.ts'
+import type { Cipher, Ciphers, KeyPair } from '../../protocol/security/ciphers.ts'
 import { concat } from './octets.ts'
 
 const RECORD = 'chacha20-poly1305'

@@ -1,20 +1,20 @@
 /** Helpers for all tests of CURVE: keys, captured handshakes, and both sides of a connection. */
 
 import { readFileSync } from 'node:fs'
-import type { KeyPair } from '../../protocol/codecs/ciphers.ts'
+import type { KeyPair } from '../../protocol/security/ciphers.ts'
 import {
   CurveClient,
   type CurveClientOptions,
   CurveServer,
   type CurveServerOptions,
-} from '../../protocol/codecs/curve.ts'
+} from '../../protocol/security/curve.ts'
 import {
   type Command,
   decodeCommand,
   type Mechanism,
   type Seal,
-} from '../../protocol/codecs/mechanism.ts'
-import { NullMechanism, ZMTP_LIMITS, ZmtpConnection } from '../../protocol/codecs/zmtp.ts'
+} from '../../protocol/zmtp/mechanism.ts'
+import { NullMechanism, ZMTP_LIMITS, ZmtpConnection } from '../../protocol/zmtp/zmtp.ts'
 import { testCiphers } from './ciphers.ts'
 import { concat } from './octets.ts'
 import { fromHex, type Vectors } from './vectors.ts'

@@ -1,6 +1,6 @@
 /** Gossip in memory: our tables, and hubs that behave as czmq's was observed to do. Time is a number. */
 
-import { decodeGossip, encodeGossip, type GossipMessage } from '../../protocol/codecs/gossip.ts'
+import { decodeGossip, encodeGossip, type GossipMessage } from '../../protocol/discovery/gossip.ts'
 import {
   type Contact,
   GossipTable,

@@ -1,9 +1,7 @@
 /** Helpers for all tests of Harmony: one machine, its input, and its effects as lines of text. */
 
-import type { Uuid } from '../../protocol/codecs/bytes.ts'
-import { fromUtf8, utf8 } from '../../protocol/codecs/bytes.ts'
-import type { ContactToken } from '../../protocol/codecs/contact-mechanism.ts'
-import type { Frames, Headers, Hello, ZreCommand, ZreMessage } from '../../protocol/codecs/zre.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import { fromUtf8, utf8 } from '../../protocol/base/bytes.ts'
 import {
   type Effect,
   HARMONY_LIMITS,
@@ -15,6 +13,8 @@ import {
   type Trace,
 } from '../../protocol/index.ts'
 import type { ConnectionId, Source } from '../../protocol/peers/peer-record.ts'
+import type { ContactToken } from '../../protocol/zmtp/contact-mechanism.ts'
+import type { Frames, Headers, Hello, ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
 
 /** Peers have numbers: number 1 is `p1`, at 10.0.0.1. This node is number 0. */
 export function uuidOf(peer: number): Uuid {

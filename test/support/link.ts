@@ -9,8 +9,8 @@ import {
   type SocketType,
   ZMTP_LIMITS,
   ZmtpConnection,
-} from '../../protocol/codecs/zmtp.ts'
-import { encodeIdentity, encodeZre, type ZreCommand } from '../../protocol/codecs/zre.ts'
+} from '../../protocol/zmtp/zmtp.ts'
+import { encodeIdentity, encodeZre, type ZreCommand } from '../../protocol/zre/zre.ts'
 import { Heard } from './heard.ts'
 import { eventsOf, type KeptEvent } from './zmtp.ts'
 

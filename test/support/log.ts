@@ -1,6 +1,6 @@
 /** Logs in memory: a publisher, a collector, and the messages of both. Time is a number. */
 
-import { LOG_EVENTS, LOG_LEVELS, type LogSource } from '../../protocol/codecs/log.ts'
+import { LOG_EVENTS, LOG_LEVELS, type LogSource } from '../../protocol/logging/log.ts'
 import {
   type CollectedEvent,
   LogCollector,

@@ -8,7 +8,7 @@ import {
   type MdnsRecord,
   type MdnsRecords,
   recordsOf,
-} from '../../protocol/codecs/mdns.ts'
+} from '../../protocol/discovery/mdns.ts'
 import { type MdnsEffect, type MdnsSource, MdnsTable } from '../../protocol/discovery/mdns-table.ts'
 
 /** The defaults of a packet. */

@@ -3,7 +3,7 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import type { Test } from 'tap'
-import { encodeBeacon } from '../../protocol/codecs/beacon.ts'
+import { encodeBeacon } from '../../protocol/discovery/beacon.ts'
 import {
   createLyre,
   type Lyre,

@@ -3,11 +3,11 @@
  * A pipe can break so that one side, both or neither notices. The test advances the time.
  */
 
-import type { Uuid } from '../../protocol/codecs/bytes.ts'
-import type { OwnEndpoint } from '../../protocol/codecs/endpoints.ts'
-import { decodeZre, encodeZre, type Frames } from '../../protocol/codecs/zre.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import type { OwnEndpoint } from '../../protocol/base/endpoints.ts'
 import type { ContactOffer, Harmony, KeptMessages, LinkChange } from '../../protocol/index.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
+import { decodeZre, encodeZre, type Frames } from '../../protocol/zre/zre.ts'
 import {
   content,
   type Deed,

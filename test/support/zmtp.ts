@@ -8,7 +8,7 @@ import {
   ZmtpConnection,
   type ZmtpEvent,
   type ZmtpLimits,
-} from '../../protocol/codecs/zmtp.ts'
+} from '../../protocol/zmtp/zmtp.ts'
 import { concat, digest } from './octets.ts'
 import { fromHex, toHex, type Vector, type Vectors } from './vectors.ts'
 

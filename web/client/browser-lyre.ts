@@ -1,7 +1,7 @@
 // A tab as a node. The server runs the real node, so methods that change something return promises.
 
 import { EventEmitter } from 'eventemitter3'
-import { isBytes, toPlainData } from '../../protocol/codecs/plain-data.ts'
+import { isBytes, toPlainData } from '../../protocol/base/plain-data.ts'
 import type { Peer, PeerValue } from '../../protocol/index.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
 import type { Content } from '../../src/node/content.ts'

@@ -1,6 +1,6 @@
 // The connection of a tab to its server. It numbers commands and lines, so that a broken request loses and doubles nothing.
 
-import { jsonExcess, measureJson } from '../../protocol/codecs/json-size.ts'
+import { jsonExcess, measureJson } from '../../protocol/base/json-size.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
 import { type ErrorData, errorFromData } from '../../src/web/shared/data.ts'
 import {

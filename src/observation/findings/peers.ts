@@ -65,7 +65,7 @@ function ofMalformed(
     severity: absent.length === 0 ? 'note' : 'problem',
     seen: `messages that break the ZRE protocol ended connections (${reasons.join('; ')})${who}`,
     why: 'a node cannot become a peer if its HELLO is malformed; this is not a firewall problem',
-    remedy: 'correct the program that sends them; protocol/codecs/zre.md of Lyre has the rule',
+    remedy: 'correct the program that sends them; protocol/zre/zre.md of Lyre has the rule',
   }
 }
 

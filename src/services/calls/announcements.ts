@@ -1,7 +1,7 @@
 // What this node and its peers serve. Each says it to the others when they meet, and when it changes.
 // Spec: calls.md.
 
-import { METHODS_MAX } from '../../../protocol/codecs/calls.ts'
+import { METHODS_MAX } from '../../../protocol/calls/calls.ts'
 import {
   type CalleeMessage,
   type Catalog,

@@ -1,6 +1,7 @@
 // One call to one peer or to the best one: checks the arguments and the results, and turns failures into errors.
 
-import { CREDIT_BYTES } from '../../../protocol/codecs/calls.ts'
+import { Queue } from '../../../protocol/base/queue.ts'
+import { CREDIT_BYTES } from '../../../protocol/calls/calls.ts'
 import {
   type CalleeMessage,
   type CallFailure,
@@ -10,7 +11,6 @@ import {
   type Peer,
   type Uuid,
 } from '../../../protocol/index.ts'
-import { Queue } from '../../../protocol/structures/queue.ts'
 import type { CallSite } from '../../call-site.ts'
 import { UsageError } from '../../errors.ts'
 import { onAbort } from '../../signals.ts'

@@ -1,6 +1,6 @@
 // Keeps the JSON of calls within `limits.jsonBytesMax`: foreign JSON before it is parsed, and our own before it is sent.
 
-import { bytesOf, LIST_BYTES_MAX } from '../../../protocol/codecs/calls.ts'
+import { bytesOf, LIST_BYTES_MAX } from '../../../protocol/calls/calls.ts'
 import {
   type CallHead,
   decodeCallMessage,

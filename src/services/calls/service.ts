@@ -1,6 +1,6 @@
 // The definition of a service, which its callers and its servers share.
 
-import { formatPath } from '../../../protocol/codecs/plain-data.ts'
+import { formatPath } from '../../../protocol/base/plain-data.ts'
 import { fits, NAME_BYTES_MAX } from '../../../protocol/index.ts'
 import { UsageError } from '../../errors.ts'
 import { CallError } from './errors.ts'

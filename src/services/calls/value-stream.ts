@@ -1,6 +1,6 @@
 // The values of a stream on their way to a `for await` loop.
 
-import { Queue } from '../../../protocol/structures/queue.ts'
+import { Queue } from '../../../protocol/base/queue.ts'
 
 interface Item<Value> {
   readonly value: Value

@@ -5,8 +5,8 @@
 // A message of one frame is a part of at least 16 KiB, and others follow. One of two frames is the end: a head and the last part.
 // One of three empty frames comes first. What arrives before it was meant for a channel that this node has closed and opened again.
 
+import { Queue } from '../../../protocol/base/queue.ts'
 import type { Peer, Uuid } from '../../../protocol/index.ts'
-import { Queue } from '../../../protocol/structures/queue.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import type { Channel } from '../channels/channel.ts'

@@ -3,7 +3,7 @@
 //
 // Binary data costs nothing here, because it is not on the heap.
 
-import { JSON_DEPTH_MAX, measureJson } from '../../../protocol/codecs/json-size.ts'
+import { JSON_DEPTH_MAX, measureJson } from '../../../protocol/base/json-size.ts'
 
 /** Bytes of heap, about, in Node.js 20. A key can cost a hidden class. */
 const COSTS = { value: 64, key: 128, item: 256, type: 768, document: 4_096, client: 1_024 } as const

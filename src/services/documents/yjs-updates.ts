@@ -2,7 +2,7 @@
 // merges all that it keeps with each further one. So only a little may wait here.
 
 import { applyUpdate, ContentType, type Doc, type GC, Item, type Transaction } from 'yjs'
-import { JSON_DEPTH_MAX } from '../../../protocol/codecs/json-size.ts'
+import { JSON_DEPTH_MAX } from '../../../protocol/base/json-size.ts'
 
 /** The cost of the updates that may wait: about a thousand edits, which Yjs merges in a millisecond. */
 const EARLY_COST_MAX = 1_048_576

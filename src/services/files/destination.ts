@@ -9,7 +9,7 @@ import {
   type OfferId,
   PIECE_BYTES,
   type SeriesId,
-} from '../../../protocol/codecs/files.ts'
+} from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { PieceTable } from '../../../protocol/files/piece-table.ts'
 import { isEqual } from '../../../protocol/index.ts'

@@ -1,6 +1,6 @@
 // A fetch into a folder. It is also a holding from its beginning, so that others get the pieces that are here.
 
-import type { OfferId, OfferValue } from '../../../protocol/codecs/files.ts'
+import type { OfferId, OfferValue } from '../../../protocol/files/files.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { Disk } from '../../host.ts'
 import type { Destination } from './destination.ts'

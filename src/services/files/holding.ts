@@ -1,6 +1,6 @@
 // Files that this node can send, as a whole or in part.
 
-import type { OfferValue } from '../../../protocol/codecs/files.ts'
+import type { OfferValue } from '../../../protocol/files/files.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
 
 /** A version of an offer that this node has pieces of. */

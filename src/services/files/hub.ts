@@ -14,7 +14,7 @@ import {
   offerKey,
   PART_BYTES,
   readOffer,
-} from '../../../protocol/codecs/files.ts'
+} from '../../../protocol/files/files.ts'
 import { type Peer, type Uuid, WireError } from '../../../protocol/index.ts'
 import { TimeoutError, UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'

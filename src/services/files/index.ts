@@ -6,7 +6,7 @@ import type { Offer } from './offer.ts'
 import { type PublishOptions, Share } from './share.ts'
 import { watchOffers } from './watch.ts'
 
-export type { FileEntry } from '../../../protocol/codecs/files.ts'
+export type { FileEntry } from '../../../protocol/files/files.ts'
 export { OfferEndedError } from './errors.ts'
 export type { FetchProgress } from './fetch.ts'
 export type { FetchedFile, FetchOptions, Offer } from './offer.ts'

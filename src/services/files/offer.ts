@@ -9,7 +9,7 @@ import {
   type OfferId,
   type OfferValue,
   seriesOf,
-} from '../../../protocol/codecs/files.ts'
+} from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { manifestPiece } from '../../../protocol/files/piece-table.ts'
 import type { Peer } from '../../../protocol/index.ts'

@@ -1,7 +1,7 @@
 // Tells the users of both sides why files do not arrive.
 // Spec: files.md.
 
-import type { FilesProblem } from '../../../protocol/codecs/files.ts'
+import type { FilesProblem } from '../../../protocol/files/files.ts'
 import { WireError } from '../../../protocol/index.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'

@@ -7,7 +7,7 @@ import {
   type OfferValue,
   offerKey,
   TITLE_LENGTH_MAX,
-} from '../../../protocol/codecs/files.ts'
+} from '../../../protocol/files/files.ts'
 import type { Peer } from '../../../protocol/index.ts'
 import { UsageError } from '../../errors.ts'
 import type { Disk } from '../../host.ts'

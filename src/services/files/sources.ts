@@ -1,13 +1,13 @@
 // Reads the files and folders that the user shares.
 
-import { conflictIn, isFileName } from '../../../protocol/codecs/file-names.ts'
+import { conflictIn, isFileName } from '../../../protocol/files/file-names.ts'
 import {
   encodeManifest,
   FILES_MAX,
   isShortName,
   MANIFEST_BYTES_MAX,
   PIECE_BYTES,
-} from '../../../protocol/codecs/files.ts'
+} from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { PieceTable } from '../../../protocol/files/piece-table.ts'
 import { isEqual } from '../../../protocol/index.ts'

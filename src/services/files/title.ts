@@ -1,6 +1,6 @@
 // Names an offer for people.
 
-import type { FileEntry } from '../../../protocol/codecs/files.ts'
+import type { FileEntry } from '../../../protocol/files/files.ts'
 
 /** A live value should stay small. */
 const LENGTH_MAX = 60

@@ -1,6 +1,6 @@
 // Fetches a manifest or the pieces of an offer: connects the machine that decides to the channel, the clock and the disk.
 
-import { type FilesMessage, MANIFEST_PIECE, type OfferId } from '../../../protocol/codecs/files.ts'
+import { type FilesMessage, MANIFEST_PIECE, type OfferId } from '../../../protocol/files/files.ts'
 import { PieceFetcher } from '../../../protocol/files/piece-fetcher.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { PieceList } from '../../../protocol/files/piece-table.ts'

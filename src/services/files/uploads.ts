@@ -6,7 +6,7 @@ import {
   MANIFEST_PIECE,
   type OfferId,
   PART_BYTES,
-} from '../../../protocol/codecs/files.ts'
+} from '../../../protocol/files/files.ts'
 import { Pace } from '../../../protocol/files/pace.ts'
 import type { Uuid } from '../../../protocol/index.ts'
 import type { Lyre } from '../../node/lyre.ts'

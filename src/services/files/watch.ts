@@ -1,6 +1,6 @@
 // Calls a handler for each offer in a group.
 
-import { groupOfOffer, isNewer, type OfferId } from '../../../protocol/codecs/files.ts'
+import { groupOfOffer, isNewer, type OfferId } from '../../../protocol/files/files.ts'
 import { TimeoutError } from '../../errors.ts'
 import type { Disk } from '../../host.ts'
 import type { Lyre } from '../../node/lyre.ts'

@@ -1,7 +1,6 @@
 // The live values of a node and of its peers, in the channel `lyre/values`.
 // Spec: values.md.
 
-import { encodeValueOrThrow } from '../../../protocol/codecs/values.ts'
 import {
   decodeValue,
   fits,
@@ -14,6 +13,7 @@ import {
   type ValueChange,
   WireError,
 } from '../../../protocol/index.ts'
+import { encodeValueOrThrow } from '../../../protocol/values/values.ts'
 import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host.ts'
 import type { LyreEvent, ValueEvent } from '../../node/events.ts'

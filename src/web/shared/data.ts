@@ -1,7 +1,7 @@
 // Bytes and errors as JSON, in browsers and in Node.js.
 
-import { fromExactData, toExactData } from '../../../protocol/codecs/exact-data.ts'
-import { toPlainData } from '../../../protocol/codecs/plain-data.ts'
+import { fromExactData, toExactData } from '../../../protocol/base/exact-data.ts'
+import { toPlainData } from '../../../protocol/base/plain-data.ts'
 import type { Peer } from '../../../protocol/index.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../errors.ts'
 import { CallError, describeError } from '../../services/calls/errors.ts'

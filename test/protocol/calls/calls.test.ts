@@ -3,14 +3,14 @@
 import t, { type Test } from 'tap'
 import { Callee, type IncomingCall, type Outcome } from '../../../protocol/calls/callee.ts'
 import { Caller, type CallRequest } from '../../../protocol/calls/caller.ts'
-import { RememberedCalls } from '../../../protocol/calls/remembered-calls.ts'
-import { Servers } from '../../../protocol/calls/servers.ts'
 import {
   type CalleeMessage,
   type CallerMessage,
   decodeCallMessage,
-} from '../../../protocol/codecs/calls.ts'
-import type { Frames } from '../../../protocol/codecs/zre.ts'
+} from '../../../protocol/calls/calls.ts'
+import { RememberedCalls } from '../../../protocol/calls/remembered-calls.ts'
+import { Servers } from '../../../protocol/calls/servers.ts'
+import type { Frames } from '../../../protocol/zre/zre.ts'
 import { uuidOf } from '../../support/harmony.ts'
 
 const [ADA, BOB, EVE] = [uuidOf(1), uuidOf(2), uuidOf(3)] as [string, string, string]

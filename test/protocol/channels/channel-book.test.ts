@@ -3,8 +3,8 @@
 import fc from 'fast-check'
 import t from 'tap'
 import { ChannelBook, type ChannelEvent } from '../../../protocol/channels/channel-book.ts'
-import { groupOfChannel, isChannelName } from '../../../protocol/codecs/channels.ts'
-import type { Frames } from '../../../protocol/codecs/zre.ts'
+import { groupOfChannel, isChannelName } from '../../../protocol/channels/channels.ts'
+import type { Frames } from '../../../protocol/zre/zre.ts'
 import { uuidOf } from '../../support/harmony.ts'
 import { holds } from '../../support/holds.ts'
 

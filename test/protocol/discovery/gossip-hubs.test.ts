@@ -1,7 +1,7 @@
 /** Which hubs a node connects to, and which address it tells them. */
 
 import t from 'tap'
-import { formatEndpoint } from '../../../protocol/codecs/endpoints.ts'
+import { formatEndpoint } from '../../../protocol/base/endpoints.ts'
 import {
   chooseHubs,
   type GossipEffect,

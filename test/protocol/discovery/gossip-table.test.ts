@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import t from 'tap'
-import type { GossipMessage } from '../../../protocol/codecs/gossip.ts'
+import type { GossipMessage } from '../../../protocol/discovery/gossip.ts'
 import { type GossipEffect, GossipTable } from '../../../protocol/discovery/gossip-table.ts'
 import { Circle, endpointOf, TTL_MS, uuidOf } from '../../support/gossip.ts'
 import { holds } from '../../support/holds.ts'

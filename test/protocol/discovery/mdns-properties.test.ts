@@ -5,7 +5,7 @@ import {
   MDNS_SERVICE,
   type MdnsPacket,
   type MdnsRecord,
-} from '../../../protocol/codecs/mdns.ts'
+} from '../../../protocol/discovery/mdns.ts'
 import type { MdnsSource } from '../../../protocol/discovery/mdns-table.ts'
 import { holds } from '../../support/holds.ts'
 import { bytesOf, nodeOf, recordsFrom, Tested } from '../../support/mdns.ts'

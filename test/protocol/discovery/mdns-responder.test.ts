@@ -1,7 +1,7 @@
 /** How a node answers neighbours that list their known answers in several packets. */
 
 import t from 'tap'
-import { MDNS_SERVICE } from '../../../protocol/codecs/mdns.ts'
+import { MDNS_SERVICE } from '../../../protocol/discovery/mdns.ts'
 import { nodeOf, recordsFrom, settled, type Tested } from '../../support/mdns.ts'
 
 const QUESTION = { type: 'query', questions: [{ name: MDNS_SERVICE, type: 'PTR' }] } as const

@@ -1,12 +1,12 @@
 import t from 'tap'
-import { utf8 } from '../../../protocol/codecs/bytes.ts'
+import { utf8 } from '../../../protocol/base/bytes.ts'
 import {
   isSame,
   MDNS_PORT,
   MDNS_SERVICE,
   type MdnsPacket,
   type MdnsRecord,
-} from '../../../protocol/codecs/mdns.ts'
+} from '../../../protocol/discovery/mdns.ts'
 import { bytesOf, NOTHING, nodeOf, recordsFrom, settled, Tested } from '../../support/mdns.ts'
 import { findVector, loadVectors } from '../../support/vectors.ts'
 

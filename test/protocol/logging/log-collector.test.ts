@@ -6,7 +6,7 @@ import {
   type LogRecordV1,
   type LogRecordV2,
   type LogSource,
-} from '../../../protocol/codecs/log.ts'
+} from '../../../protocol/logging/log.ts'
 import type { LogCollector } from '../../../protocol/logging/log-collector.ts'
 import { holds } from '../../support/holds.ts'
 import {

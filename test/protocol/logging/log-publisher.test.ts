@@ -8,7 +8,7 @@ import {
   LOG_LEVELS,
   type LogRecord,
   topicOf,
-} from '../../../protocol/codecs/log.ts'
+} from '../../../protocol/logging/log.ts'
 import { type LogPublisher, TOPICS_MAX } from '../../../protocol/logging/log-publisher.ts'
 import { holds } from '../../support/holds.ts'
 import {

@@ -1,7 +1,7 @@
 // Elections of C Zyre nodes in our groups. zre.test.ts tests the messages.
 
 import t from 'tap'
-import { isUuid } from '../../../protocol/codecs/bytes.ts'
+import { isUuid } from '../../../protocol/base/bytes.ts'
 import { candidateOf } from '../../../protocol/peers/elections.ts'
 import { Machine, uuidOf } from '../../support/harmony.ts'
 

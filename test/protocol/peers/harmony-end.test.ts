@@ -1,7 +1,7 @@
 // Harmony and the end of a contact: restarts, lost connections, causes, our own stop. Rules 5.1, 5.2 and 6.
 
 import t from 'tap'
-import type { ZreCommand } from '../../../protocol/codecs/zre.ts'
+import type { ZreCommand } from '../../../protocol/zre/zre.ts'
 import { content, helloOf, Machine, UP, uuidOf } from '../../support/harmony.ts'
 
 const PING = { type: 'ping' } as const

@@ -1,8 +1,8 @@
 /** Nodes that restart under another uuid, and keep their id. Rule 9. */
 
 import t from 'tap'
-import type { Headers } from '../../../protocol/codecs/zre.ts'
-import { ID_HEADER, INCARNATION_HEADER } from '../../../protocol/codecs/zre.ts'
+import type { Headers } from '../../../protocol/zre/zre.ts'
+import { ID_HEADER, INCARNATION_HEADER } from '../../../protocol/zre/zre.ts'
 import { endpointOf, Machine, uuidOf } from '../../support/harmony.ts'
 
 const ID = 'c0ffee'.padEnd(32, '0')

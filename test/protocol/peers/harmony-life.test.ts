@@ -1,8 +1,8 @@
 // Harmony and the life of a peer: events, sequences, silence. Rules 3 and 4.
 
 import t from 'tap'
-import { FrameReader } from '../../../protocol/codecs/frames.ts'
-import { decodeIdentity, decodeZre, type ZreCommand } from '../../../protocol/codecs/zre.ts'
+import { FrameReader } from '../../../protocol/zmtp/frames.ts'
+import { decodeIdentity, decodeZre, type ZreCommand } from '../../../protocol/zre/zre.ts'
 import {
   content,
   endpointOf,

@@ -1,8 +1,8 @@
 // Harmony and its connections: which nodes it dials and when, and which accepted connections it believes. Rules 2 and 5.3 to 5.6.
 
 import t from 'tap'
-import { formatEndpoint, parseEndpoint } from '../../../protocol/codecs/endpoints.ts'
-import { decodeZre } from '../../../protocol/codecs/zre.ts'
+import { formatEndpoint, parseEndpoint } from '../../../protocol/base/endpoints.ts'
+import { decodeZre } from '../../../protocol/zre/zre.ts'
 import { content, endpointOf, helloOf, line, Machine, UP, uuidOf } from '../../support/harmony.ts'
 import { findVector, framesOf, loadVectors } from '../../support/vectors.ts'
 

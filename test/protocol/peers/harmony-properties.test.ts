@@ -2,9 +2,9 @@
 
 import fc from 'fast-check'
 import t from 'tap'
-import type { ZreCommand } from '../../../protocol/codecs/zre.ts'
 import type { ContactOffer } from '../../../protocol/peers/effects.ts'
 import type { ConnectionId } from '../../../protocol/peers/peer-record.ts'
+import type { ZreCommand } from '../../../protocol/zre/zre.ts'
 import {
   content,
   deedsOf,

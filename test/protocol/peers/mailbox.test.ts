@@ -2,7 +2,6 @@
 
 import fc from 'fast-check'
 import t from 'tap'
-import { encodeZre, type ZreCommand } from '../../../protocol/codecs/zre.ts'
 import {
   createMessageCounts,
   Mailbox,
@@ -10,6 +9,7 @@ import {
   type QueuedMessage,
   type Wire,
 } from '../../../protocol/peers/mailbox.ts'
+import { encodeZre, type ZreCommand } from '../../../protocol/zre/zre.ts'
 import { content, helloOf } from '../../support/harmony.ts'
 import { holds } from '../../support/holds.ts'
 

@@ -2,11 +2,11 @@
 
 import fc from 'fast-check'
 import t from 'tap'
-import { WireError } from '../../../protocol/codecs/errors.ts'
-import { encodeValue, encodeValues } from '../../../protocol/codecs/values.ts'
+import { WireError } from '../../../protocol/base/errors.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { OwnValues } from '../../../protocol/values/own-values.ts'
 import { PeerValues, type ValueChange } from '../../../protocol/values/peer-values.ts'
+import { encodeValue, encodeValues } from '../../../protocol/values/values.ts'
 import { uuidOf } from '../../support/harmony.ts'
 import { holds } from '../../support/holds.ts'
 

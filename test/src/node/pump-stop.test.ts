@@ -1,8 +1,8 @@
 /** Foreign peers read the last messages of a node before it says goodbye. */
 
 import t from 'tap'
-import { decodeZre, encodeZre, type ZreCommand } from '../../../protocol/codecs/zre.ts'
 import { encodeIdentity } from '../../../protocol/index.ts'
+import { decodeZre, encodeZre, type ZreCommand } from '../../../protocol/zre/zre.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import { uuidOf } from '../../support/harmony.ts'
 import { World } from '../../support/host.ts'

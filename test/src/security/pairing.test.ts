@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
-import { encodePairing } from '../../../protocol/codecs/pairing.ts'
+import { encodePairing } from '../../../protocol/security/pairing.ts'
 import {
   createLyre,
   type NetworkKey,

@@ -1,7 +1,7 @@
 /** Services between simulated nodes, as programs use them. */
 
 import t, { type Test } from 'tap'
-import { decodeCallMessage, encodeCallMessage } from '../../../../protocol/codecs/calls.ts'
+import { decodeCallMessage, encodeCallMessage } from '../../../../protocol/calls/calls.ts'
 import { type LinkSettings, type Lyre, Simulation } from '../../../../sim/index.ts'
 import {
   all,

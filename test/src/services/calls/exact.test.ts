@@ -5,7 +5,7 @@ import { mock } from 'node:test'
 import { format, inspect } from 'node:util'
 import pino from 'pino'
 import t from 'tap'
-import { decodeCallMessage, encodeCallMessage } from '../../../../protocol/codecs/calls.ts'
+import { decodeCallMessage, encodeCallMessage } from '../../../../protocol/calls/calls.ts'
 import {
   all,
   callContext,

@@ -1,6 +1,6 @@
 import t from 'tap'
-import { nameOfEvent } from '../../../../protocol/codecs/log.ts'
 import type { CollectedEvent, Peer } from '../../../../protocol/index.ts'
+import { nameOfEvent } from '../../../../protocol/logging/log.ts'
 import { type Place, Simulation } from '../../../../sim/index.ts'
 import { UsageError } from '../../../../src/errors.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'

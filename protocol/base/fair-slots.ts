@@ -1,0 +1,80 @@
+// A limited number of slots, shared fairly between addresses: for connections of strangers, or for nodes that others reported.
+// When all slots are taken, an address with more than its share loses one, so that thousands of connections from one address
+// cannot keep others out.
+// Spec: harmony.md 7.1, 7.4 and 7.10.
+
+import { holderOf } from './addresses.ts'
+
+/** Remembers which keys have a slot, and because of which address. */
+export class FairSlots<Key> {
+  readonly #max: number
+  /** The holder of each slot (see holderOf()), the oldest slot first. */
+  readonly #holders = new Map<Key, string>()
+  /** How many slots each holder has. */
+  readonly #counts = new Map<string, number>()
+
+  constructor(max: number) {
+    this.#max = max
+  }
+
+  get count(): number {
+    return this.#holders.size
+  }
+
+  /**
+   * Takes a slot.
+   * @returns the key that has to go: undefined while there is room. Otherwise it is the oldest key of the address with the most
+   * slots, which has lost its slot, or the newcomer itself if no address has more than the newcomer's would have.
+   */
+  take(newcomer: Key, address: string): Key | undefined {
+    let evicted: Key | undefined
+    if (this.count >= this.#max) {
+      evicted = this.rival(address)
+      if (evicted === undefined) return newcomer
+      this.free(evicted)
+    }
+    const holder = holderOf(address)
+    this.#holders.set(newcomer, holder)
+    this.#counts.set(holder, (this.#counts.get(holder) ?? 0) + 1)
+    return evicted
+  }
+
+  /** Frees the slot of a key, if it has one. */
+  free(key: Key): void {
+    const holder = this.#holders.get(key)
+    if (holder === undefined) return
+    this.#holders.delete(key)
+    const count = this.#counts.get(holder) as number
+    if (count > 1) this.#counts.set(holder, count - 1)
+    else this.#counts.delete(holder)
+  }
+
+  clear(): void {
+    this.#holders.clear()
+    this.#counts.clear()
+  }
+
+  /** The key that has had its slot for longest, of all keys or of those for which `isOne` is true. */
+  oldest(isOne: (key: Key) => boolean = () => true): Key | undefined {
+    for (const key of this.#holders.keys()) if (isOne(key)) return key
+    return undefined
+  }
+
+  /** The key that would lose its slot to another one from this address, or undefined. */
+  rival(address: string): Key | undefined {
+    // If each address has one slot, none has more than its share.
+    if (this.#counts.size === this.count) return undefined
+    const ownCount = this.#counts.get(holderOf(address)) ?? 0
+    // A shortcut for the usual flood from one address: without it, each connection would search all slots.
+    if (ownCount * this.#counts.size >= this.count) return undefined
+    let most = ''
+    let mostCount = ownCount + 1
+    for (const [other, count] of this.#counts) {
+      if (count <= mostCount) continue
+      most = other
+      mostCount = count
+    }
+    for (const [key, other] of this.#holders) if (other === most) return key
+    return undefined
+  }
+}

@@ -1,0 +1,345 @@
+// The messages with which nodes call each other's services: a short head, a value in JSON, and bytes in frames of their own.
+// Spec: calls.md.
+
+import { cut, fromUtf8, Reader, utf8, Writer } from '../base/bytes.ts'
+import { fromExactData, toExactData } from '../base/exact-data.ts'
+import { type JsonSize, measureJson } from '../base/json-size.ts'
+import { type Path, toPlainData } from '../base/plain-data.ts'
+import { type Frames, fits } from '../zre/zre.ts'
+
+/** The channel of all services. */
+export const CALLS_CHANNEL = 'lyre/calls'
+/** How many calls a caller may have open at one callee. */
+export const OPEN_CALLS_MAX = 1_000
+/** How many values of a stream a callee may send before the caller asks for more. */
+export const CREDIT_VALUES = 64
+/** How many services a node may serve, so that a peer cannot fill the memory of others with names. */
+export const SERVICES_MAX = 1_024
+/** Names of services and methods, and codes of errors. */
+export const NAME_BYTES_MAX = 255
+/** How many methods a node lists, of all its services together. */
+export const METHODS_MAX = 1_024
+/** The longest list of services or methods as JSON, in which a byte of a name can take six. */
+export const LIST_BYTES_MAX = 4_194_304
+/** A call that takes no more memory than this needs no room at its callee. The limit for their number is enough. */
+export const SMALL_CALL_BYTES = 4_096
+/** In an exact stream, a callee waits while this many bytes are not taken. */
+export const CREDIT_BYTES = 4_194_304
+/** Longer texts of errors are cut. */
+const ERROR_BYTES_MAX = 65_536
+/** About what a parsed value of JSON takes in memory, beyond its text. */
+const VALUE_BYTES = 64
+/** Parsed JSON is in the heap, which is much smaller than the memory for binary data. */
+const HEAP_WEIGHT = 4
+
+/** How a value is encoded. */
+interface Encoded {
+  /** Whether types beyond JSON arrive as they are (calls.md 5). Default: false. */
+  readonly isExact?: boolean | undefined
+}
+
+/** What a node says about one of its services. */
+export interface CatalogEntry {
+  readonly name: string
+  /** Whether its calls may be exact. */
+  readonly isExact: boolean
+  /** Null if the node has too many to list them. */
+  readonly methods: readonly string[] | null
+}
+
+/** A message of a caller. `value` is the array of arguments. */
+export type CallerMessage =
+  | (Encoded & {
+      readonly type: 'call'
+      readonly id: number
+      readonly service: string
+      readonly method: string
+      readonly value: readonly unknown[]
+      readonly isIdempotent: boolean
+    })
+  | { readonly type: 'cancel'; readonly id: number }
+  | { readonly type: 'more'; readonly id: number; readonly count: number }
+
+/** A message of a callee. `running` is the number of its calls that have not ended. */
+export type CalleeMessage =
+  | (Encoded & {
+      readonly type: 'result'
+      readonly id: number
+      readonly running: number
+      readonly value: unknown
+    })
+  | {
+      readonly type: 'error' | 'refusal'
+      readonly id: number
+      readonly running: number
+      readonly code: string
+      readonly text: string
+    }
+  | { readonly type: 'stream'; readonly id: number }
+  | (Encoded & { readonly type: 'value'; readonly id: number; readonly value: unknown })
+  | { readonly type: 'end'; readonly id: number; readonly running: number }
+  /** What it serves. `value` has the names of its services. */
+  | {
+      readonly type: 'services'
+      readonly id: 0
+      readonly running: number
+      readonly value: readonly string[]
+    }
+  /** More about its services. `roomBytes`: it takes another call of a caller while that one's calls take less. */
+  | {
+      readonly type: 'catalog'
+      readonly id: 0
+      readonly roomBytes: number
+      readonly value: readonly CatalogEntry[]
+    }
+
+/** Any message between a caller and a callee. */
+export type CallMessage = CallerMessage | CalleeMessage
+
+/** What is known of a message before its JSON is parsed. */
+export interface CallHead {
+  readonly type: CallMessage['type']
+  readonly id: number
+  readonly json: JsonSize
+  /** About how much memory it takes once it is decoded. Its JSON counts four times. */
+  readonly memoryBytes: number
+}
+
+/** The first byte of each type. */
+const CODES = {
+  ...{ call: 1, cancel: 2, more: 3 },
+  ...{ result: 4, error: 5, refusal: 6, stream: 7, value: 8, end: 9, services: 10, catalog: 12 },
+} as const satisfies Readonly<Record<CallMessage['type'], number>>
+/** A call that may be sent again. */
+const IDEMPOTENT_CALL = 11
+const TYPES: ReadonlyMap<number, CallMessage['type']> = new Map([
+  ...Object.entries(CODES).map(([type, code]) => [code, type as CallMessage['type']] as const),
+  [IDEMPOTENT_CALL, 'call'],
+])
+/** Begins an exact value. No JSON begins with it. */
+const EXACT = 1
+const NO_JSON: JsonSize = { bytes: 0, values: 0, depth: 0 }
+
+const writer = new Writer()
+
+/** A value as the frames behind a head. */
+export interface EncodedValue {
+  /** The end of the first frame. */
+  readonly text: string
+  readonly frames: Frames
+  /** Of an exact value: the first thing in it that plain JSON cannot hold. */
+  readonly beyondJson?: string | undefined
+}
+
+/** @throws TypeError that names what cannot travel. Also what getters and toJSON() throw. */
+export function encodeCallValue(value: unknown, isExact: boolean | undefined): EncodedValue {
+  const parts: Uint8Array[] = []
+  if (isExact) {
+    const { tree, beyondJson } = toExactData(value, (bytes) => parts.push(bytes) - 1)
+    return { text: String.fromCharCode(EXACT) + JSON.stringify(tree), frames: parts, beyondJson }
+  }
+  const paths: Path[] = []
+  const tree = toPlainData(value, (bytes, path) => {
+    paths.push([...path])
+    parts.push(bytes)
+    return null
+  })
+  const text = tree === undefined ? '' : JSON.stringify(tree)
+  return { text, frames: parts.length === 0 ? parts : [utf8(JSON.stringify(paths)), ...parts] }
+}
+
+/**
+ * Names must have at most NAME_BYTES_MAX bytes.
+ * @param encoded the value of the message, if it is encoded already.
+ * @throws TypeError as encodeCallValue() does.
+ */
+export function encodeCallMessage(
+  message: CallMessage,
+  // It comes first, because a toJSON() of the application may make a call, which uses the writer.
+  encoded: EncodedValue | undefined = 'value' in message
+    ? encodeCallValue(message.value, (message as Encoded).isExact)
+    : undefined,
+): Frames {
+  const { type, id } = message
+  const isAgain = type === 'call' && message.isIdempotent
+  writer.clear().u8(isAgain ? IDEMPOTENT_CALL : CODES[type])
+  writer.u64(id)
+  if ('running' in message) writer.u32(message.running)
+  switch (type) {
+    case 'call':
+      writer.text1(message.service).text1(message.method)
+      break
+    case 'catalog':
+      writer.u64(message.roomBytes)
+      break
+    case 'more':
+      writer.u32(message.count)
+      break
+    case 'error':
+    case 'refusal':
+      writer.text1(cut(message.code, NAME_BYTES_MAX))
+      writer.bytes(utf8(cut(message.text, ERROR_BYTES_MAX)))
+  }
+  if (encoded === undefined) return [writer.finish()]
+  return [writer.bytes(utf8(encoded.text)).finish(), ...encoded.frames]
+}
+
+/** Measures a message without parsing its JSON. @returns undefined if it is no message of this protocol. */
+export function measureCallMessage(content: Frames): CallHead | undefined {
+  return attempt(content, (reader) => {
+    const type = TYPES.get(reader.u8())
+    const id = reader.u64()
+    if (type === undefined) return undefined
+    const json = skipToValue(reader, type) ? measureValue(reader.rest(), content) : NO_JSON
+    const heapBytes = json.bytes + json.values * VALUE_BYTES
+    return { type, id, json, memoryBytes: bytesOf(content) - json.bytes + HEAP_WEIGHT * heapBytes }
+  })
+}
+
+/** The bytes of all frames. */
+export function bytesOf(frames: Frames): number {
+  return frames.reduce((sum, { length }) => sum + length, 0)
+}
+
+/** @returns whether this type of message has a value. */
+function skipToValue(reader: Reader, type: CallMessage['type']): boolean {
+  if (type === 'call') {
+    reader.skip(reader.u8())
+    reader.skip(reader.u8())
+  } else if (type === 'catalog') reader.skip(8)
+  else if (type === 'result' || type === 'services') reader.skip(4)
+  else return type === 'value'
+  return true
+}
+
+function measureValue(text: Uint8Array, [, paths]: Frames): JsonSize {
+  const size = measureJson(text)
+  if (paths === undefined || text[0] === EXACT) return size
+  const { bytes, values, depth } = measureJson(paths)
+  return {
+    bytes: size.bytes + bytes,
+    values: size.values + values,
+    depth: Math.max(size.depth, depth),
+  }
+}
+
+/** Parses JSON of any size: measure a foreign message first. @returns undefined if it is no message of this protocol. */
+export function decodeCallMessage(content: Frames): CallMessage | undefined {
+  return attempt(content, (reader) => read(reader, content))
+}
+
+function attempt<Result>([head]: Frames, act: (reader: Reader) => Result): Result | undefined {
+  if (head === undefined) return undefined
+  try {
+    return act(new Reader(head, 'calls.md 1.1'))
+  } catch {
+    return undefined
+  }
+}
+
+/** @throws WireError or SyntaxError or TypeError if it is unreadable. */
+function read(reader: Reader, content: Frames): CallMessage | undefined {
+  const code = reader.u8()
+  const type = TYPES.get(code)
+  const id = reader.u64()
+  switch (type) {
+    case 'call': {
+      const service = reader.text1()
+      const method = reader.text1()
+      const { value, isExact } = readValue(reader, content)
+      if (!Array.isArray(value)) return undefined
+      const isIdempotent = code === IDEMPOTENT_CALL
+      return { type, id, service, method, value, isIdempotent, ...(isExact && { isExact }) }
+    }
+    case 'cancel':
+    case 'stream':
+      return { type, id }
+    case 'more':
+      return { type, id, count: reader.u32() }
+    case 'value':
+      return { type, id, ...readValue(reader, content) }
+    case 'result':
+      return { type, id, running: reader.u32(), ...readValue(reader, content) }
+    case 'end':
+      return { type, id, running: reader.u32() }
+    case 'services': {
+      const running = reader.u32()
+      const { value } = readValue(reader, content)
+      return isNameList(value, SERVICES_MAX) ? { type, id: 0, running, value } : undefined
+    }
+    case 'catalog': {
+      const roomBytes = reader.u64()
+      const value = catalogOf(readValue(reader, content).value)
+      return value && { type, id: 0, roomBytes, value }
+    }
+    case 'error':
+    case 'refusal':
+      return {
+        ...{ type, id, running: reader.u32() },
+        ...{ code: reader.text1(), text: fromUtf8(reader.rest().subarray(0, ERROR_BYTES_MAX)) },
+      }
+    default:
+      return undefined
+  }
+}
+
+function isNameList(value: unknown, countMax: number): value is readonly string[] {
+  if (!Array.isArray(value) || value.length > countMax) return false
+  return value.every((name) => typeof name === 'string' && fits(name, NAME_BYTES_MAX))
+}
+
+/** Copies the known fields, so that nothing else of the message stays in memory. @throws TypeError if it is no list of objects. */
+function catalogOf(value: unknown): CatalogEntry[] | undefined {
+  const entries = (value as readonly CatalogEntry[]).map(({ name, isExact, methods }) => ({
+    name,
+    isExact: isExact === true,
+    methods: Array.isArray(methods) ? methods : null,
+  }))
+  const names = entries.map(({ name }) => name)
+  const methods = entries.flatMap(({ methods }) => methods ?? [])
+  return isNameList(names, SERVICES_MAX) && isNameList(methods, METHODS_MAX) ? entries : undefined
+}
+
+function readValue(reader: Reader, [, ...frames]: Frames): Encoded & { readonly value: unknown } {
+  if (reader.left === 0) return { value: undefined }
+  const text = reader.rest()
+  if (text[0] === EXACT) {
+    const tree: unknown = JSON.parse(fromUtf8(text.subarray(1)))
+    return { value: fromExactData(tree, inOrder(frames)), isExact: true }
+  }
+  // The value itself may be bytes, so it gets a place that a path can lead to.
+  const place: readonly unknown[] = [JSON.parse(fromUtf8(text))]
+  const [paths, ...parts] = frames
+  if (paths !== undefined) putBytes(place, JSON.parse(fromUtf8(paths)), parts)
+  return { value: place[0] }
+}
+
+/** Hands out each frame once, so that a short message cannot ask for many copies of one. */
+function inOrder(frames: Frames): (index: unknown) => Uint8Array {
+  let count = 0
+  return (index) => {
+    const frame = frames[count]
+    if (frame === undefined || index !== count++) throw new TypeError('a wrong frame')
+    return frame
+  }
+}
+
+/** Puts bytes into their places. @throws TypeError if a path leads nowhere, so that no path reaches a prototype. */
+function putBytes(root: readonly unknown[], paths: unknown, parts: readonly Uint8Array[]): void {
+  if (!Array.isArray(paths) || paths.length !== parts.length) throw new TypeError('wrong paths')
+  for (const [index, path] of paths.entries()) {
+    let place = root as unknown as Record<string, unknown>
+    const keys = ['0', ...(path as readonly string[])]
+    for (const key of keys.slice(0, -1)) place = ownValue(place, key) as Record<string, unknown>
+    const last = keys.at(-1) as string
+    if (ownValue(place, last) !== null) throw new TypeError('a path leads to a value')
+    place[last] = parts[index]
+  }
+}
+
+function ownValue(place: unknown, key: string): unknown {
+  if (typeof place !== 'object' || place === null || !Object.hasOwn(place, key)) {
+    throw new TypeError('a path leads nowhere')
+  }
+  return (place as Record<string, unknown>)[key]
+}

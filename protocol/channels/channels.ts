@@ -1,0 +1,91 @@
+// The frames with which nodes say whispers in a channel, and the groups behind channels.
+// Spec: channels.md.
+
+import { fromUtf8, type Uuid, utf8 } from '../base/bytes.ts'
+import type { Frames } from '../zre/zre.ts'
+
+/** The groups of channels begin with this. */
+const PREFIX = '~lyre/'
+/** The first byte of PREFIX. */
+const TILDE = 0x7e
+/** The longest name of a channel, in bytes. The group and the uuid of an opening have to fit into one frame beside it. */
+export const CHANNEL_BYTES_MAX = 200
+/** The longest mark: an opening, with the uuid of its receiver. */
+const MARK_BYTES_MAX = PREFIX.length + CHANNEL_BYTES_MAX + 2 + 32
+
+/** What the first frame of a whisper says. `plain`: the rest is a whisper of the application itself. */
+export type ChannelMark =
+  | { readonly type: 'open'; readonly name: string; readonly uuid: string }
+  | { readonly type: 'close' | 'message'; readonly name: string }
+  | { readonly type: 'plain' }
+
+/** The group of a channel. */
+export function groupOfChannel(name: string): string {
+  return PREFIX + name
+}
+
+/** The channel of a group, or undefined if it is a group of the application. */
+export function channelOfGroup(group: string): string | undefined {
+  return group.startsWith(PREFIX) ? group.slice(PREFIX.length) : undefined
+}
+
+/** The groups of the application among these. */
+export function publicGroups(groups: Iterable<string>): string[] {
+  return [...groups].filter((group) => channelOfGroup(group) === undefined)
+}
+
+/** Whether the first frame of a whisper looks like a mark. */
+export function isMarked([first]: Frames): boolean {
+  return first?.[0] === TILDE && fromUtf8(first.subarray(0, PREFIX.length)) === PREFIX
+}
+
+/** The mark of the last message. Most messages repeat it, and reading it again would take longer than all the rest. */
+let last: { readonly bytes: Uint8Array; readonly mark: ChannelMark } | undefined
+
+/** Reads the mark of a whisper. @returns undefined if it has none. */
+export function decodeMark(content: Frames): ChannelMark | undefined {
+  const [first] = content
+  if (first?.[0] !== TILDE) return undefined
+  if (last !== undefined && isSame(first, last.bytes)) return last.mark
+  const mark = readMark(content)
+  if (mark?.type === 'message') last = { bytes: first.slice(), mark }
+  return mark
+}
+
+function isSame(one: Uint8Array, other: Uint8Array): boolean {
+  if (one.length !== other.length) return false
+  for (let index = one.length - 1; index >= 0; index--) {
+    if (one[index] !== other[index]) return false
+  }
+  return true
+}
+
+function readMark(content: Frames): ChannelMark | undefined {
+  const first = content[0] as Uint8Array
+  if (first.length > MARK_BYTES_MAX || !isMarked(content)) return undefined
+  const [name = '', sign] = fromUtf8(first).slice(PREFIX.length).split('\n')
+  if (sign === undefined) return name === '' ? { type: 'plain' } : { type: 'message', name }
+  if (name === '' || content.length > 1) return undefined
+  if (sign === '-') return { type: 'close', name }
+  return sign.startsWith('+') ? { type: 'open', name, uuid: sign.slice(1) } : undefined
+}
+
+/** Encodes the first frame of a whisper. */
+export function encodeMark(mark: ChannelMark): Uint8Array {
+  if (mark.type === 'plain') return utf8(PREFIX)
+  const { type, name } = mark
+  const sign = type === 'open' ? `\n+${mark.uuid}` : type === 'close' ? '\n-' : ''
+  return utf8(PREFIX + name + sign)
+}
+
+/** Whether a channel can have this name: 1 to 200 bytes without control characters. */
+export function isChannelName(name: unknown): name is string {
+  if (typeof name !== 'string' || name === '' || utf8(name).length > CHANNEL_BYTES_MAX) return false
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: these characters separate the parts of a mark.
+  return !/[\u0000-\u001f]/.test(name)
+}
+
+/** The opening that one node sends to another. It contains the uuid of the receiver, so that no other content looks like it. */
+export function encodeOpening(name: string, receiver: Uuid): Uint8Array {
+  return encodeMark({ type: 'open', name, uuid: receiver })
+}

@@ -1,0 +1,140 @@
+// The traffic of a connection with the mechanism CURVE: each frame travels in a box of its own.
+// Spec: curve.md 5, after 26/CURVEZMQ "MESSAGE".
+
+import { Reader, utf8, Writer } from '../base/bytes.ts'
+import { TamperError, WireError } from '../base/errors.ts'
+import { COMMAND, FrameReader, LONG, MORE } from '../zmtp/frames.ts'
+import { begins, type Command, commandName, decodeCommand, type Seal } from '../zmtp/mechanism.ts'
+import type { Ciphers } from './ciphers.ts'
+
+/** The side of a connection: the client dialled. */
+export type CurveSide = 'client' | 'server'
+
+/** The keys and counters that the handshake leaves for the traffic. */
+export interface CurveSession {
+  readonly side: CurveSide
+  /** The key that the two transient key pairs share. */
+  readonly key: Uint8Array
+  /** The last counter that each side used in the handshake. */
+  readonly sent: number
+  readonly received: number
+}
+
+const MESSAGE = commandName('MESSAGE')
+const PREFIXES: Readonly<Record<CurveSide, Uint8Array>> = {
+  client: utf8('CurveZMQMESSAGEC'),
+  server: utf8('CurveZMQMESSAGES'),
+}
+/** The flags inside a box (curve.md 5.2). */
+const BOXED_MORE = 1
+const BOXED_COMMAND = 2
+const COUNTER_BYTES = 8
+/** The size of a MESSAGE around an empty frame: its name, the counter, the overhead of the box, and the flags. */
+const MESSAGE_BYTES_MIN = MESSAGE.length + COUNTER_BYTES + 16 + 1
+
+/** Puts our frames into boxes, and takes those of the other side out. */
+export class CurveMessages implements Seal {
+  readonly #ciphers: Ciphers
+  readonly #key: Uint8Array
+  readonly #ourPrefix: Uint8Array
+  readonly #theirPrefix: Uint8Array
+  #sent: number
+  #received: number
+  readonly #output = new FrameReader()
+  readonly #input = new FrameReader()
+
+  constructor(ciphers: Ciphers, { side, key, sent, received }: CurveSession) {
+    this.#ciphers = ciphers
+    this.#key = key
+    this.#ourPrefix = PREFIXES[side]
+    this.#theirPrefix = PREFIXES[side === 'client' ? 'server' : 'client']
+    this.#sent = sent
+    this.#received = received
+  }
+
+  get unreadBytes(): number {
+    return this.#input.size
+  }
+
+  seal(frames: Uint8Array): readonly Uint8Array[] {
+    const reader = this.#output
+    const sealed = new Writer()
+    reader.add(frames)
+    while (reader.next(Number.POSITIVE_INFINITY)) {
+      const message = this.#sealFrame(reader.flags, reader.body())
+      writeHeader(sealed, 0, message.length).bytes(message)
+    }
+    // The connection uses the memory of `frames` again.
+    const rest = reader.unread.slice()
+    reader.skip(rest.length)
+    reader.add(rest)
+    return [sealed.finish()]
+  }
+
+  add(bytes: Uint8Array): void {
+    this.#input.add(bytes)
+  }
+
+  open(frameBytesMax: number): Uint8Array | undefined {
+    const reader = this.#input
+    if (!reader.next(frameBytesMax + MESSAGE_BYTES_MIN)) return undefined
+    const body = reader.body()
+    if (!begins(body, MESSAGE)) {
+      throw new TamperError('curve.md 5.1', 'the peer sent a frame without encryption')
+    }
+    const { flags, content } = this.#openFrame(body.subarray(MESSAGE.length))
+    return writeHeader(new Writer(), flags, content.length).bytes(content).finish()
+  }
+
+  /** Encrypts a command of the handshake. @returns the body of another command. */
+  sealCommand(body: Uint8Array): Uint8Array {
+    return this.#sealFrame(COMMAND, body)
+  }
+
+  /** Decrypts the data of a MESSAGE that is part of the handshake. @returns the command in it. */
+  openCommand(data: Uint8Array): Command {
+    const { flags, content } = this.#openFrame(data)
+    const command = (flags & COMMAND) === 0 ? undefined : decodeCommand(content)
+    if (command !== undefined) return command
+    throw new WireError('curve.md 4.6', 'the peer sent a message before the end of the handshake')
+  }
+
+  #sealFrame(flags: number, body: Uint8Array): Uint8Array {
+    const boxed = new Uint8Array(1 + body.length)
+    boxed[0] = (flags & MORE && BOXED_MORE) | (flags & COMMAND && BOXED_COMMAND)
+    boxed.set(body, 1)
+    this.#sent++
+    const box = this.#ciphers.box.seal(boxed, nonceOf(this.#ourPrefix, this.#sent), this.#key)
+    return new Writer().bytes(MESSAGE).u64(this.#sent).bytes(box).finish()
+  }
+
+  #openFrame(data: Uint8Array): { readonly flags: number; readonly content: Uint8Array } {
+    if (data.length < COUNTER_BYTES) {
+      throw new TamperError('curve.md 5.4', 'an encrypted message was cut on its way')
+    }
+    const reader = new Reader(data, 'curve.md 5.4')
+    const count = reader.u64()
+    if (count <= this.#received) {
+      throw new TamperError('curve.md 5.3', 'the peer sent a message twice, or in another order')
+    }
+    const nonce = nonceOf(this.#theirPrefix, count)
+    const boxed = this.#ciphers.box.open(reader.bytes(reader.left), nonce, this.#key)
+    const first = boxed?.[0]
+    if (boxed === undefined || first === undefined) {
+      throw new TamperError('curve.md 5.4', 'an encrypted message was changed on its way')
+    }
+    this.#received = count
+    const flags = (first & BOXED_MORE && MORE) | (first & BOXED_COMMAND && COMMAND)
+    return { flags, content: boxed.subarray(1) }
+  }
+}
+
+/** A nonce of 24 bytes with a counter in the last 8. */
+export function nonceOf(prefix: Uint8Array, count: number): Uint8Array {
+  return new Writer().bytes(prefix).u64(count).finish()
+}
+
+/** Writes the header of a frame in its shortest form. */
+export function writeHeader(writer: Writer, flags: number, size: number): Writer {
+  return size > 255 ? writer.u8(flags | LONG).u64(size) : writer.u8(flags).u8(size)
+}

@@ -1,0 +1,188 @@
+// The side of a pairing that has the key of the network. It shows a code, and gives the key to the first newcomer that proves to
+// know it.
+// Spec: pairing.md 4.
+
+import { fromUtf8, isEqual, type Uuid, utf8 } from '../base/bytes.ts'
+import { Queue } from '../base/queue.ts'
+import type { Ciphers } from './ciphers.ts'
+import {
+  decodePairing,
+  encodePairing,
+  PairingExchange,
+  type PairingSecrets,
+  RANDOM_BYTES,
+} from './pairing.ts'
+
+/** Options of the side that has the key. */
+export interface PairingMemberOptions {
+  readonly ciphers: Ciphers
+  /** The uuid of our node. */
+  readonly uuid: Uuid
+  /** The content of the key file for the newcomer. */
+  readonly keyText: string
+  /** When the pairing ends if no machine joined. */
+  readonly until: number
+}
+
+/** A task for the owner. After `joined`, `late` or `guessed` the pairing is over. */
+export type PairingMemberEffect =
+  | { readonly type: 'whisper'; readonly to: Uuid; readonly content: Uint8Array }
+  /** The former code is no longer valid. */
+  | { readonly type: 'code'; readonly code: string }
+  /** A machine has the key. `name` is what it calls itself. */
+  | { readonly type: 'joined'; readonly name: string }
+  | { readonly type: 'late' }
+  /** There were too many wrong codes. */
+  | { readonly type: 'guessed' }
+
+/** A peer that we invited. */
+interface Guest {
+  readonly invited: Uint8Array
+  /** Known after its offer, for the current code only. */
+  secrets: PairingSecrets | undefined
+}
+
+const FAILURES_MAX = 10
+const CODES = 1_000_000
+const CODE_DIGITS = 6
+const NEVER = Number.POSITIVE_INFINITY
+
+/** The member of one pairing. */
+export class PairingMember {
+  readonly #options: PairingMemberOptions
+  readonly #effects = new Queue<PairingMemberEffect>()
+  readonly #guests = new Map<Uuid, Guest>()
+  #code: string
+  #failureCount = 0
+  /** The newcomer to which we sent the key. */
+  #served: Uuid | undefined
+  #isOver = false
+
+  constructor(options: PairingMemberOptions) {
+    this.#options = options
+    this.#code = drawCode(options.ciphers)
+  }
+
+  /** Six digits. */
+  get code(): string {
+    return this.#code
+  }
+
+  /** A peer entered. */
+  handleEnter(uuid: Uuid): void {
+    if (this.#isOver) return
+    const invited = this.#options.ciphers.random(RANDOM_BYTES)
+    this.#guests.set(uuid, { invited, secrets: undefined })
+    this.#whisper(uuid, encodePairing('invite', invited))
+  }
+
+  /** A peer exited. */
+  handleExit(uuid: Uuid): void {
+    this.#guests.delete(uuid)
+    if (uuid !== this.#served || this.#isOver) return
+    // It may not have got the key.
+    this.#served = undefined
+    this.#refuseAll()
+    this.#replaceCode()
+  }
+
+  /** A peer whispered. */
+  handleWhisper({ uuid }: { readonly uuid: Uuid }, content: readonly Uint8Array[]): void {
+    const guest = this.#guests.get(uuid)
+    const message = decodePairing(content)
+    if (guest === undefined || message === undefined || this.#isOver) return
+    const [first, second] = message.parts as [Uint8Array, Uint8Array]
+    if (this.#served !== undefined) {
+      if (uuid === this.#served && message.type === 'joined') this.#handleJoined(guest, first)
+    } else if (message.type === 'offer') {
+      this.#handleOffer(uuid, guest, { offered: first, share: second })
+    } else if (message.type === 'proof') {
+      this.#handleProof(uuid, guest, first)
+    }
+  }
+
+  /** The instant at which handleTimeout() has something to do. */
+  pollTimeout(): number {
+    return this.#isOver ? NEVER : this.#options.until
+  }
+
+  handleTimeout(now: number): void {
+    if (now >= this.pollTimeout()) this.#end({ type: 'late' })
+  }
+
+  pollEffect(): PairingMemberEffect | undefined {
+    return this.#effects.shift()
+  }
+
+  #handleOffer(
+    newcomer: Uuid,
+    guest: Guest,
+    { offered, share }: { readonly offered: Uint8Array; readonly share: Uint8Array },
+  ): void {
+    // A second offer would cost us time, and the newcomer knows nothing new.
+    if (guest.secrets !== undefined) return
+    const { ciphers, uuid: member } = this.#options
+    const inputs = { code: this.#code, newcomer, member, invited: guest.invited, offered }
+    const exchange = new PairingExchange(ciphers, inputs)
+    const secrets = exchange.finish(share, 'member')
+    if (secrets === undefined) {
+      this.#guests.delete(newcomer)
+      return
+    }
+    guest.secrets = secrets
+    this.#whisper(newcomer, encodePairing('answer', exchange.share))
+  }
+
+  #handleProof(uuid: Uuid, { secrets }: Guest, tag: Uint8Array): void {
+    if (secrets === undefined) return
+    if (isEqual(secrets.newcomerTag, tag)) {
+      this.#served = uuid
+      const sealed = secrets.keyBox.seal(utf8(this.#options.keyText))
+      this.#whisper(uuid, encodePairing('key', secrets.memberTag, sealed))
+      return
+    }
+    this.#failureCount++
+    this.#refuseAll()
+    if (this.#failureCount === FAILURES_MAX) this.#end({ type: 'guessed' })
+    else this.#replaceCode()
+  }
+
+  #handleJoined({ secrets }: Guest, sealed: Uint8Array): void {
+    const name = secrets?.nameBox.open(sealed)
+    if (name !== undefined) this.#end({ type: 'joined', name: fromUtf8(name) })
+  }
+
+  /** Tells all newcomers that took part with the old code. */
+  #refuseAll(): void {
+    const refusal = encodePairing('refusal', Uint8Array.of(FAILURES_MAX - this.#failureCount))
+    for (const [uuid, guest] of this.#guests) {
+      if (guest.secrets === undefined) continue
+      guest.secrets = undefined
+      this.#whisper(uuid, refusal)
+    }
+  }
+
+  #replaceCode(): void {
+    this.#code = drawCode(this.#options.ciphers)
+    this.#effects.push({ type: 'code', code: this.#code })
+  }
+
+  #whisper(to: Uuid, content: Uint8Array): void {
+    this.#effects.push({ type: 'whisper', to, content })
+  }
+
+  #end(effect: PairingMemberEffect): void {
+    this.#isOver = true
+    this.#effects.push(effect)
+  }
+}
+
+/** Draws again above the last multiple of the number of codes, so that all codes are equally likely. */
+function drawCode({ random }: Pick<Ciphers, 'random'>): string {
+  const end = 2 ** 32 - (2 ** 32 % CODES)
+  for (;;) {
+    const { buffer, byteOffset } = random(4)
+    const drawn = new DataView(buffer, byteOffset).getUint32(0)
+    if (drawn < end) return String(drawn % CODES).padStart(CODE_DIGITS, '0')
+  }
+}

@@ -1,0 +1,122 @@
+// The messages in which nodes tell each other their live values.
+// Spec: values.md.
+
+import { fromUtf8, Reader, utf8, Writer } from '../base/bytes.ts'
+import { WireError } from '../base/errors.ts'
+import { measureJson } from '../base/json-size.ts'
+import { isObject, isPlainBytes, placeOf, toPlainData } from '../base/plain-data.ts'
+import type { Frames } from '../zre/zre.ts'
+
+/** How many values a node can have. */
+export const VALUES_MAX = 256
+/** How many bytes their keys and data can have together. */
+export const VALUES_BYTES_MAX = 65_536
+/** The longest key in bytes of UTF-8. */
+export const VALUE_KEY_BYTES_MAX = 255
+/** How much longer a message is than its keys and data. */
+export const VALUES_OVERHEAD_BYTES = 1 + 13 * VALUES_MAX
+/** Deeper JSON would exceed the stack of programs that walk through it. */
+const DEPTH_MAX = 128
+
+const ALL = 1
+const CHANGES = 2
+const JSON_DATA = 1
+const BYTES_DATA = 2
+
+/** A value of one key, or the news that there is none any more. */
+export interface ValueEntry {
+  readonly key: string
+  /** From encodeValue(). Undefined: the value is taken back. */
+  readonly data: Uint8Array | undefined
+  /** How long ago the owner set it. */
+  readonly ageMs: number
+  /** How long readers keep it after the owner is gone. */
+  readonly keepMs: number
+}
+
+/** A message about the values of its sender. */
+export interface ValuesMessage {
+  /** Whether these are all its values. Else they are those that changed. */
+  readonly isAll: boolean
+  readonly entries: readonly ValueEntry[]
+}
+
+/** Encodes a value: a Uint8Array, or data that JSON can hold. @returns undefined if it is neither. */
+export function encodeValue(value: unknown): Uint8Array | undefined {
+  try {
+    return encodeValueOrThrow(value)
+  } catch {
+    return undefined
+  }
+}
+
+/** Like encodeValue(). @throws TypeError that names what cannot be a value. Also what getters and toJSON() throw. */
+export function encodeValueOrThrow(value: unknown): Uint8Array {
+  if (isObject(value) && isPlainBytes(value)) return prefixed(BYTES_DATA, value)
+  const tree = toPlainData(value, (_, path) => {
+    throw new TypeError(`the bytes${placeOf(path)} can be a value, but not a part of one`)
+  })
+  if (tree === undefined) throw new TypeError('undefined is no JSON data')
+  const data = prefixed(JSON_DATA, utf8(JSON.stringify(tree)))
+  if (isDeep(data)) throw new TypeError(`the data has more than ${DEPTH_MAX} levels of nesting`)
+  return data
+}
+
+/** Decodes a value. Each call returns a new object. @throws WireError if it is none (values.md 3.1). */
+export function decodeValue(data: Uint8Array): unknown {
+  if (data[0] === BYTES_DATA) return data.slice(1)
+  if (data[0] !== JSON_DATA) throw new WireError('values.md 3.1', 'data of an unknown kind')
+  if (isDeep(data)) throw new WireError('values.md 3.1', 'JSON is nested too deeply')
+  try {
+    return JSON.parse(fromUtf8(data.subarray(1)))
+  } catch {
+    throw new WireError('values.md 3.1', 'data is not JSON')
+  }
+}
+
+/** Encodes a message as one frame. */
+export function encodeValues({ isAll, entries }: ValuesMessage): Uint8Array {
+  const writer = new Writer().u8(isAll ? ALL : CHANGES)
+  for (const { key, data, ageMs, keepMs } of entries) {
+    writer.text1(key).u32(data?.length ?? 0)
+    if (data !== undefined) writer.bytes(data).u32(ageMs).u32(keepMs)
+  }
+  return writer.finish()
+}
+
+/** Decodes a message. The data are views of it. @throws WireError unless it matches the grammar (values.md 3.1). */
+export function decodeValues([frame, ...others]: Frames): ValuesMessage {
+  const isTooLong = (frame?.length ?? 0) > VALUES_BYTES_MAX + VALUES_OVERHEAD_BYTES
+  if (frame === undefined || others.length > 0 || isTooLong) {
+    throw new WireError('values.md 3.1', 'a message about values has one frame of limited size')
+  }
+  const reader = new Reader(frame, 'values.md 3.1')
+  const kind = reader.u8()
+  if (kind !== ALL && kind !== CHANGES) {
+    throw new WireError('values.md 3.1', `a message of the unknown kind ${kind}`)
+  }
+  const entries = new Map<string, ValueEntry>()
+  while (reader.left > 0) {
+    const key = reader.text1()
+    if (key === '' || entries.has(key)) {
+      throw new WireError('values.md 3.1', 'a key is empty or stands there twice')
+    }
+    const length = reader.u32()
+    const data = length === 0 ? undefined : reader.bytes(length)
+    const [ageMs, keepMs] = data === undefined ? [0, 0] : [reader.u32(), reader.u32()]
+    entries.set(key, { key, data, ageMs, keepMs })
+  }
+  return { isAll: kind === ALL, entries: [...entries.values()] }
+}
+
+function prefixed(kind: number, content: Uint8Array): Uint8Array {
+  const data = new Uint8Array(1 + content.length)
+  data[0] = kind
+  data.set(content, 1)
+  return data
+}
+
+/** Whether JSON is nested deeper than DEPTH_MAX. */
+function isDeep(json: Uint8Array): boolean {
+  return json.length > 2 * DEPTH_MAX && measureJson(json).depth > DEPTH_MAX
+}

@@ -1,0 +1,338 @@
+// Splits the bytes of a stream into ZMTP frames. This is the inner loop of the transport.
+// Spec: zmtp.md 3, after 37/ZMTP "Framing".
+
+import { WireError } from '../base/errors.ts'
+
+// The bits of a frame's first byte. Other bits are ignored, as by libzmq (zmtp.md 3.1).
+/** More frames of the same message follow. */
+export const MORE = 1
+/** The length of the body takes eight bytes instead of one. */
+export const LONG = 2
+/** The frame is a command of the connection and no part of a message. */
+export const COMMAND = 4
+
+/** The longest command, in bytes. Before the handshake a stranger sends it; later commands are never longer (zmtp.md 3.3). */
+export const COMMAND_BYTES_MAX = 16_384
+
+/** Size of the header if the length of the body takes one byte. */
+export const SHORT_HEADER_BYTES = 2
+/** Size of the header if the length of the body takes eight bytes. */
+export const LONG_HEADER_BYTES = 9
+/**
+ * Sizes of the memory that a stream is read into. A link whose reads bring little has none; the size doubles when a read fills
+ * the memory. With half of this maximum, messages of 100 KiB took a fifth longer.
+ */
+const WINDOW_BYTES_MIN = 4_096
+const WINDOW_BYTES_MAX = 131_072
+/** A read that brings no more than this leaves the link quiet. */
+const QUIET_BYTES_MAX = 512
+/** An incomplete body of at least this size gets memory of its own. A smaller one stays in the input until the rest arrives. */
+const GATHER_BYTES_MIN = 512
+/**
+ * Memory for an incomplete body grows with the bytes that arrived, so a stranger who only announces a large body gets no more
+ * than this.
+ */
+const GATHER_BYTES_STEP = 65_536
+/** The same for a peer that we know. Its bodies are read directly into their final memory. */
+const TRUSTED_BYTES_STEP = 1_048_576
+const EMPTY = new Uint8Array(0)
+/**
+ * Allocates memory with a buffer of its own. The bytes may have any value until they are written: clearing them first made
+ * messages of 1 KiB to 1 MiB take 3 to 8 % longer.
+ */
+export type Allocate = (bytes: number) => Uint8Array
+/** Allocates memory that is cleared, as JavaScript does. */
+export const allocateClear: Allocate = (bytes) => new Uint8Array(bytes)
+
+interface Gathered {
+  readonly flags: number
+  readonly size: number
+  body: Uint8Array
+  have: number
+}
+
+/**
+ * Turns bytes into frames. Streams that can read into given memory use room() and filled(): a small body is then a view of the
+ * memory that was read into, a large one is read to its final place, and no chunk has to be joined to the one before it
+ * (docs/adr/0007).
+ */
+export class FrameReader {
+  /** The flags of the frame that next() found. */
+  flags = 0
+  /** Its body: these bytes, from `start` to before `end`. Valid until next() is called again. */
+  octets: Uint8Array = EMPTY
+  start = 0
+  end = 0
+  /** Bytes that arrived. Those from #from to before #to are unread. */
+  #memory: Uint8Array = EMPTY
+  /** The buffer of #memory, because to ask #memory for it takes as long as to make a view of it. */
+  #buffer: ArrayBufferLike = EMPTY.buffer
+  #offset = 0
+  #from = 0
+  #to = 0
+  /** Whether #memory is ours, so that more bytes can be read into it. */
+  #isWindow = false
+  /** The size of the next #memory. */
+  #windowBytes = 0
+  /** The size of the incomplete frame at #from. */
+  #wantedBytes = 0
+  /** The incomplete frame that has memory of its own. */
+  #gathered: Gathered | undefined
+  /** Whether room() returned memory and filled() was not called yet. Frames can be read in between. */
+  #isLent = false
+  /** The frame whose memory room() returned. */
+  #target: Gathered | undefined
+  #isQuiet = false
+  #bodyStart = 0
+  #stepBytes = GATHER_BYTES_STEP
+  #windowBytesMax = WINDOW_BYTES_MIN
+  readonly #allocate: Allocate
+
+  constructor(allocate = allocateClear) {
+    this.#allocate = allocate
+  }
+
+  /** Takes the next bytes. They belong to the reader from now on. */
+  add(octets: Uint8Array): void {
+    if (octets.length === 0) return
+    this.#isQuiet = octets.length <= QUIET_BYTES_MAX
+    if (!this.#isQuiet) this.#windowBytes = Math.max(this.#windowBytes, WINDOW_BYTES_MIN)
+    const left = this.#to - this.#from
+    if (left === 0) {
+      this.#use(octets)
+    } else {
+      const joined = new Uint8Array(left + octets.length)
+      joined.set(this.#memory.subarray(this.#from, this.#to))
+      joined.set(octets, left)
+      this.#use(joined)
+    }
+    this.#isWindow = false
+    this.#from = 0
+    this.#to = this.#memory.length
+  }
+
+  /**
+   * Memory for the next bytes. Write them to its beginning and call filled().
+   * @returns undefined if little arrives, because add() is cheaper then.
+   */
+  room(): Uint8Array | undefined {
+    const gathered = this.#gathered
+    // Unread bytes have to be moved before new ones arrive.
+    if (gathered !== undefined && gathered.have < gathered.size && this.#from === this.#to) {
+      this.#target = gathered
+      this.#isLent = true
+      const { body, have } = this.#reach(gathered, 1)
+      return new Uint8Array(body.buffer, have)
+    }
+    this.#target = undefined
+    const left = this.#to - this.#from
+    const free = this.#isWindow ? this.#memory.length - this.#to : 0
+    if (this.#windowBytes === 0 && free < QUIET_BYTES_MAX) return undefined
+    this.#isLent = true
+    if (free < this.#windowBytes / 4 || left + free < this.#wantedBytes) {
+      // The unread bytes are moved. Views keep the old memory alive.
+      const bytes = Math.max(this.#windowBytes, this.#wantedBytes, 2 * left)
+      const window = this.#allocate(bytes)
+      window.set(this.#memory.subarray(this.#from, this.#to))
+      this.#use(window)
+      this.#isWindow = true
+      this.#from = 0
+      this.#to = left
+      // A quiet link needs less memory each time, and finally none.
+      this.#windowBytes = this.#windowBytes > WINDOW_BYTES_MIN ? this.#windowBytes / 2 : 0
+    }
+    return new Uint8Array(this.#memory.buffer, this.#to)
+  }
+
+  /** So many bytes arrived in the memory that room() returned. */
+  filled(count: number): void {
+    this.#isLent = false
+    this.#isQuiet = count <= QUIET_BYTES_MAX
+    if (this.#target !== undefined) {
+      this.#target.have += count
+      return
+    }
+    this.#to += count
+    // A read that fills half of the memory means that much data is arriving.
+    if (2 * count > this.#memory.length) {
+      this.#windowBytes = Math.min(this.#windowBytesMax, 2 * this.#memory.length)
+    }
+  }
+
+  /** The bytes that arrived and were not read. The greeting is read from here, because it has no frames. */
+  get unread(): Uint8Array {
+    return this.#memory.subarray(this.#from, this.#to)
+  }
+
+  /** Memory of everything that waits here: unread bytes, and the memory of an incomplete frame. */
+  get size(): number {
+    return this.#to - this.#from + (this.#gathered?.body.length ?? 0)
+  }
+
+  /** Whether the reader can be freed: it is empty, room() lent no memory, and little arrived last. */
+  get idle(): boolean {
+    const hasNothing = this.#memory.length === 0 && this.#gathered === undefined
+    return hasNothing && this.#windowBytes === 0 && !this.#isLent
+  }
+
+  skip(count: number): void {
+    this.#from += count
+  }
+
+  /** The peer is known, so a large body gets its memory as soon as it is announced. */
+  trust(): void {
+    this.#stepBytes = TRUSTED_BYTES_STEP
+    this.#windowBytesMax = WINDOW_BYTES_MAX
+  }
+
+  /** The body of the frame that was found: a view of what arrived, or memory of its own if it arrived in pieces. */
+  body(): Uint8Array {
+    const { octets, start, end } = this
+    if (end - start === octets.length) return octets
+    return new Uint8Array(octets.buffer, octets.byteOffset + start, end - start)
+  }
+
+  /**
+   * Finds the next frame. @returns false if more bytes are needed.
+   * @throws WireError if the frame is longer than `bytesMax`, or a command longer than COMMAND_BYTES_MAX. It allocates nothing
+   * for such a frame (zmtp.md 3.3).
+   */
+  next(bytesMax: number): boolean {
+    if (this.#gathered !== undefined) return this.#gather(this.#gathered)
+    const memory = this.#memory
+    const start = this.#from
+    const left = this.#to - start
+    if (left < SHORT_HEADER_BYTES) return this.#rest()
+    const flags = memory[start] as number
+    let size = memory[start + 1] as number
+    let headerBytes = SHORT_HEADER_BYTES
+    if ((flags & LONG) !== 0) {
+      if (left < LONG_HEADER_BYTES) return this.#rest()
+      size = longSize(memory, start + 1)
+      headerBytes = LONG_HEADER_BYTES
+    }
+    const sizeMax = (flags & COMMAND) !== 0 ? COMMAND_BYTES_MAX : bytesMax
+    if (size > sizeMax) {
+      throw new WireError('zmtp.md 3.3', `a frame of ${size} bytes, limit ${sizeMax}`)
+    }
+    if (left - headerBytes >= size) {
+      this.flags = flags
+      this.octets = memory
+      this.start = start + headerBytes
+      this.end = this.start + size
+      this.#from = this.end
+      this.#wantedBytes = 0
+      return true
+    }
+    const waitsBytes = this.#isWindow ? this.#memory.length / 2 : GATHER_BYTES_MIN
+    if (size < waitsBytes) {
+      this.#wantedBytes = headerBytes + size
+      return this.#rest()
+    }
+    const body = this.#allocate(Math.min(size, this.#stepBytes))
+    this.#gathered = { flags, size, body, have: 0 }
+    this.#from = start + headerBytes
+    return this.#gather(this.#gathered)
+  }
+
+  /**
+   * Finds a complete message of two frames whose first is short, because nearly all messages are like this. Reading the frames
+   * one by one took a fifth longer. `start` and `end` are those of the first frame then; second() returns the other.
+   * @returns false if the next message is different or incomplete: use next().
+   */
+  pair(bytesMax: number): boolean {
+    const memory = this.#memory
+    const start = this.#from + SHORT_HEADER_BYTES
+    if (start >= this.#to || memory[start - 2] !== MORE) return false
+    const end = start + (memory[start - 1] as number)
+    let bodyStart = end + SHORT_HEADER_BYTES
+    if (bodyStart > this.#to) return false
+    let size = memory[end + 1] as number
+    const flags = memory[end] as number
+    if (flags === LONG) {
+      bodyStart = end + LONG_HEADER_BYTES
+      if (bodyStart > this.#to) return false
+      size = longSize(memory, end + 1)
+    } else if (flags !== 0) {
+      return false
+    }
+    const bodyEnd = bodyStart + size
+    if (bodyEnd > this.#to || end - start + size > bytesMax || this.#gathered !== undefined) {
+      return false
+    }
+    // Comparing is faster than storing the same value again.
+    if (this.octets !== memory) this.octets = memory
+    this.start = start
+    this.end = end
+    this.#bodyStart = bodyStart
+    this.#from = bodyEnd
+    this.#wantedBytes = 0
+    return true
+  }
+
+  /** The second frame of the message that pair() found. */
+  second(): Uint8Array {
+    const start = this.#bodyStart
+    return new Uint8Array(this.#buffer, this.#offset + start, this.#from - start)
+  }
+
+  #use(memory: Uint8Array): void {
+    this.#memory = memory
+    this.#buffer = memory.buffer
+    this.#offset = memory.byteOffset
+  }
+
+  /** More bytes are needed. A quiet link frees its memory. */
+  #rest(): boolean {
+    this.octets = EMPTY
+    if (this.#from === this.#to && !this.#isLent && (this.#isQuiet || !this.#isWindow)) {
+      if (this.#isQuiet) this.#windowBytes = 0
+      this.#use(EMPTY)
+      this.#isWindow = false
+      this.#from = 0
+      this.#to = 0
+    }
+    return false
+  }
+
+  #gather(gathered: Gathered): boolean {
+    const { flags, size } = gathered
+    const count = Math.min(size - gathered.have, this.#to - this.#from)
+    if (count > 0) {
+      const { body, have } = this.#reach(gathered, count)
+      body.set(this.#memory.subarray(this.#from, this.#from + count), have)
+      gathered.have += count
+      this.#from += count
+    }
+    if (gathered.have < size) {
+      // Grow now and not in room(), so that `size` includes this memory.
+      this.#reach(gathered, 1)
+      return this.#rest()
+    }
+    this.#gathered = undefined
+    this.flags = flags
+    this.octets = gathered.body
+    this.start = 0
+    this.end = size
+    return true
+  }
+
+  /** Makes room for `count` more bytes of the frame. */
+  #reach(gathered: Gathered, count: number): Gathered {
+    const { size, have, body } = gathered
+    if (have + count > body.length) {
+      const larger = this.#allocate(Math.min(size, 2 * (have + count)))
+      larger.set(body.subarray(0, have))
+      gathered.body = larger
+    }
+    return gathered
+  }
+}
+
+/** Decodes a length of eight bytes. */
+export function longSize(octets: Uint8Array, start: number): number {
+  let size = 0
+  for (let index = start; index < start + 8; index++)
+    size = size * 0x100 + (octets[index] as number)
+  return size
+}

@@ -1,0 +1,584 @@
+// ZMTP 3.1, the transport under every link: a greeting, the handshake of a security mechanism, then messages of frames and a few
+// commands. A ZmtpConnection is one end of one byte stream. It reads only in pollEvent(), so its owner can stop between two
+// messages. It also talks to peers with ZMTP 3.0.
+// Spec: zmtp.md, after 37/ZMTP and 23/ZMTP.
+
+import { assert } from '../base/assert.ts'
+import { fromUtf8, Reader, utf8, Writer } from '../base/bytes.ts'
+import { WireError } from '../base/errors.ts'
+import { encodeMessage, FrameWriter } from './frame-writer.ts'
+import { type Allocate, COMMAND, COMMAND_BYTES_MAX, FrameReader, MORE } from './frames.ts'
+import { GREETING_BYTES, greetingOf, isMechanism } from './greeting.ts'
+import {
+  begins,
+  type Command,
+  commandName,
+  decodeCommand,
+  IDENTITY_BYTES_MAX,
+  type Mechanism,
+  type Metadata,
+  printable,
+  type SocketType,
+} from './mechanism.ts'
+import { SealedTraffic } from './sealed-traffic.ts'
+import {
+  encodeSubscription,
+  type Subscription,
+  subscriptionInCommand,
+  subscriptionInMessage,
+} from './subscriptions.ts'
+
+export {
+  type Command,
+  IDENTITY_BYTES_MAX,
+  type Mechanism,
+  type Metadata,
+  NullMechanism,
+  type Seal,
+  type SocketType,
+} from './mechanism.ts'
+export { type Subscription, TOPIC_BYTES_MAX } from './subscriptions.ts'
+
+/** For each socket type of ours, the types that the peer may have (zmtp.md 4.2). */
+const PARTNERS: Readonly<Record<SocketType, readonly string[]>> = {
+  ROUTER: ['REQ', 'DEALER', 'ROUTER'],
+  DEALER: ['REP', 'DEALER', 'ROUTER'],
+  PUB: ['SUB', 'XSUB'],
+  SUB: ['PUB', 'XPUB'],
+}
+
+/** The limits of one connection, all checked before anything is allocated. */
+export interface ZmtpLimits {
+  /** How long the other side may take for the greeting, and then for each command of the handshake. */
+  readonly handshakeTimeoutMs: number
+  /** Bytes of all frames of a message. */
+  readonly messageBytesMax: number
+  /** Frames of a message. */
+  readonly messageFramesMax: number
+}
+
+/** The default limits. */
+export const ZMTP_LIMITS: ZmtpLimits = {
+  handshakeTimeoutMs: 5_000,
+  messageBytesMax: 67_108_864,
+  messageFramesMax: 1_024,
+}
+
+/** A PONG repeats at most this many bytes of the PING's context (zmtp.md 5.2). */
+export const PING_CONTEXT_BYTES_MAX = 16
+
+/** An event of a connection. The message of `error` is written for people. */
+export type ZmtpEvent =
+  | { readonly type: 'ready'; readonly identity: Uint8Array; readonly metadata: Metadata }
+  | ZmtpMessage
+  | { readonly type: 'pong'; readonly context: Uint8Array }
+  | Subscription
+  /** Several frames were read without an event. There may be more to read, but let other connections read first. */
+  | { readonly type: 'passed' }
+  | { readonly type: 'closed'; readonly error: WireError }
+
+/** After this many frames and commands without an event, pollEvent() returns `passed` (zmtp.md 3.10). */
+const FRAMES_AT_ONCE = 8
+/** The most PONGs that may wait. A peer that sends PINGs faster than it reads gets no more answers (zmtp.md 5.3). */
+const PONGS_MAX = 16
+/** Approximate memory of a frame without its bytes. */
+const FRAME_COST_BYTES = 256
+/** The rule that closes a connection after an ERROR of the other side. We do not answer it with an ERROR. */
+const REFUSED = 'zmtp.md 4.6'
+const EMPTY = new Uint8Array(0)
+/** All messages with only one frame share this list, which never changes. */
+const NO_FRAMES: Uint8Array[] = []
+// Encoded once, because large networks send PING and PONG more often than anything else.
+const ERROR = commandName('ERROR')
+const PING = commandName('PING')
+/** A PING with a TTL of 0 (zmtp.md 5.1). */
+const OUR_PING = new Writer().bytes(PING).u16(0).finish()
+const PONG = commandName('PONG')
+
+/**
+ * One whole message. Each connection reuses one object, so its content is valid only until the next pollEvent(). The first frame is
+ * usually a few bytes that are read at once. So it stays in the memory where it arrived, and only `frames` creates a view of it. Both
+ * save a third of the garbage of a small message.
+ */
+export class ZmtpMessage {
+  readonly type = 'message'
+  /** The memory that contains the first frame, from `start` up to, but not including, `end`. */
+  octets: Uint8Array = EMPTY
+  start = 0
+  end = 0
+  /** The frames that follow the first one. */
+  rest: Uint8Array[] = NO_FRAMES
+
+  /** All frames, at least one. */
+  get frames(): readonly Uint8Array[] {
+    return [this.octets.subarray(this.start, this.end), ...this.rest]
+  }
+}
+
+type State =
+  | { readonly type: 'greeting' | 'handshake'; readonly mechanism: Mechanism }
+  | { readonly type: 'ready' }
+  | { readonly type: 'closed'; readonly error: WireError }
+
+const READY_STATE: State = { type: 'ready' }
+
+/** A message object for the next connection that reads. Quiet connections have none. */
+let spareMessage: ZmtpMessage | undefined
+
+/** One end of a connection. It takes and returns bytes; its owner has the stream. It keeps memory only while it needs it. */
+export class ZmtpConnection {
+  readonly #socketType: SocketType
+  readonly #limits: ZmtpLimits
+  #messageBytesMax: number
+  #isTrusted = false
+  readonly #allocate: Allocate | undefined
+  #input: FrameReader | undefined
+  #output: FrameWriter | undefined
+  /** Undefined unless the mechanism changes the traffic, for instance by encryption. */
+  readonly #sealed: SealedTraffic | undefined
+  #state: State
+  #reported = false
+  #minor = 0
+  /** The message that is arriving. */
+  #message: ZmtpMessage | undefined
+  #framesCount = 0
+  #framesBytes = 0
+  /** How many PONGs wait. */
+  #pongs = 0
+  /** Whether messages are kept until they are confirmed. */
+  #keeps = false
+  /** The position at which the present writer began. */
+  #writerStart = 0
+  /** The TTL that the other side promised. Undefined instead of infinite, because that takes less memory. */
+  #ttlMs: number | undefined
+  #deadline: number | undefined
+
+  /**
+   * Queues our greeting.
+   * @param options our side of the connection. The mechanism sends our properties. `allocate` returns memory to read into.
+   */
+  constructor(
+    options: {
+      readonly socketType: SocketType
+      readonly mechanism: Mechanism
+      readonly limits: ZmtpLimits
+      readonly allocate?: Allocate
+    },
+    now: number,
+  ) {
+    this.#socketType = options.socketType
+    this.#state = { type: 'greeting', mechanism: options.mechanism }
+    const { seal } = options.mechanism
+    this.#sealed = seal && new SealedTraffic(seal)
+    this.#limits = options.limits
+    this.#messageBytesMax = options.limits.messageBytesMax
+    this.#allocate = options.allocate
+    this.#deadline = now + options.limits.handshakeTimeoutMs
+    this.#writer().raw(greetingOf(options.mechanism.name))
+  }
+
+  /** Whether messages can be sent. */
+  get ready(): boolean {
+    return this.#state.type === 'ready'
+  }
+
+  /** Whether the other side knows PING, which is part of ZMTP since 3.1. */
+  get heartbeats(): boolean {
+    return this.ready && this.#minor >= 1
+  }
+
+  /** Takes bytes of the stream, in pieces of any size. They belong to the connection now: frames are views of them. */
+  handleBytes(bytes: Uint8Array, now: number): void {
+    if (this.#state.type === 'closed') return
+    if (this.#sealed === undefined) this.#reader().add(bytes)
+    else this.#sealed.add(bytes, this.#reader())
+    if (this.#ttlMs !== undefined) this.#deadline = now + this.#ttlMs
+  }
+
+  /** Returns memory for the next bytes. Write them to its beginning, and pass their number to filled(). Undefined while little arrives. */
+  room(): Uint8Array | undefined {
+    return this.#sealed === undefined ? this.#input?.room() : this.#sealed.room()
+  }
+
+  /** Takes the first `count` bytes of the memory that room() returned. */
+  filled(count: number, now: number): void {
+    if (this.#state.type === 'closed') return
+    if (this.#sealed === undefined) this.#reader().filled(count)
+    else this.#sealed.filled(count)
+    if (this.#ttlMs !== undefined) this.#deadline = now + this.#ttlMs
+  }
+
+  /** Restarts the deadline, because the owner did not run and could not read what arrived (zmtp.md 5.4). */
+  excuse(now: number): void {
+    if (this.#deadline !== undefined)
+      this.#deadline = now + (this.#ttlMs ?? this.#limits.handshakeTimeoutMs)
+  }
+
+  /** Closes the connection if the handshake is late, or if nothing arrived within the TTL of the other side. */
+  handleTimeout(now: number): void {
+    if (now < this.pollTimeout()) return
+    this.#close(
+      this.ready
+        ? new WireError('zmtp.md 5.4', 'the peer sent nothing within the time that it promised')
+        : new WireError('zmtp.md 4.5', `no handshake within ${this.#limits.handshakeTimeoutMs} ms`),
+    )
+  }
+
+  /** When handleTimeout() has something to do; Infinity if never. */
+  pollTimeout(): number {
+    if (this.#state.type === 'closed') return Number.POSITIVE_INFINITY
+    return this.#deadline ?? Number.POSITIVE_INFINITY
+  }
+
+  /**
+   * Reads until there is an event. Undefined if more bytes are needed. After `closed` there are no more events: write what
+   * pollOutput() returns, and close the stream.
+   */
+  pollEvent(now: number): ZmtpEvent | undefined {
+    try {
+      for (let count = 0; this.#state.type !== 'closed'; count++) {
+        if (count === FRAMES_AT_ONCE) return { type: 'passed' }
+        const state: State = this.#state
+        const event =
+          'mechanism' in state ? this.#readHandshake(state, now) : this.#readTraffic(now)
+        if (event === 'starved') {
+          if (this.#sealed?.open(this.#reader(), this.#messageBytesMax)) continue
+          if (this.#framesCount === 0) this.#forget()
+          if (this.#input?.idle) this.#input = undefined
+          break
+        }
+        if (event === undefined) continue
+        if (event.type !== 'message' || this.#socketType !== 'PUB') return event
+        const subscription = subscriptionInMessage(event)
+        if (subscription !== undefined) return subscription
+      }
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error
+      if (this.#state.type === 'handshake' && error.rule !== REFUSED) this.#sendError(error)
+      this.#close(error)
+    }
+    if (this.#state.type !== 'closed' || this.#reported) return undefined
+    this.#reported = true
+    return { type: 'closed', error: this.#state.error }
+  }
+
+  /**
+   * Queues one message of at least one frame. The connection has to be ready. Bodies up to 4,096 bytes are copied; longer ones
+   * must not change until they are written.
+   * @param head contains the first frame, which is copied.
+   */
+  send(frames: readonly Uint8Array[], head?: Writer): void {
+    assert(this.ready, 'a message was sent before the handshake')
+    this.#writer().message(frames, head)
+  }
+
+  /** Encodes one message for sendEncoded(). The result is valid until the next call. @param bytes the size of all frames. */
+  static encode(frames: readonly Uint8Array[], head: Writer, bytes: number): Uint8Array {
+    return encodeMessage(frames, head, bytes)
+  }
+
+  /** Queues the result of encode(), which is copied. The connection has to be ready. */
+  sendEncoded(bytes: Uint8Array): void {
+    assert(this.ready, 'a message was sent before the handshake')
+    this.#writer().raw(bytes)
+  }
+
+  /**
+   * Queues a PING, which needs `heartbeats`. The answer is the event `pong` with the same context of 0 to 16 bytes. The TTL is 0,
+   * because we do not promise when we send again (zmtp.md 5.1).
+   */
+  ping(context: Uint8Array): void {
+    assert(this.heartbeats, 'a PING was sent to a peer that does not know it')
+    assert(context.length <= PING_CONTEXT_BYTES_MAX, 'the context of a PING is too long')
+    this.#writer().command(OUR_PING, context)
+  }
+
+  /** Keeps everything that is written from now on until confirm(), so that it can be written again over another connection. */
+  keep(): void {
+    this.#keeps = true
+    this.#output?.keep()
+  }
+
+  /** How many bytes were queued since keep(). Pass it to confirm() once the other side has answered a PING from this position. */
+  get position(): number {
+    return this.#writerStart + (this.#output?.position ?? 0)
+  }
+
+  /** Bytes that were written and are still kept. */
+  get keptBytes(): number {
+    return this.#output?.keptBytes ?? 0
+  }
+
+  /** The other side has everything up to a position. */
+  confirm(position: number): void {
+    this.#output?.confirm(position - this.#writerStart)
+    this.#freeOutput()
+  }
+
+  /** The unconfirmed messages, each as its frames. */
+  keptMessages(): Iterable<readonly Uint8Array[]> {
+    return this.#output?.keptMessages() ?? []
+  }
+
+  /** Asks for all messages that begin with these bytes, at most 255. Only for a SUB that is ready. */
+  subscribe(topic: Uint8Array): void {
+    this.#ask({ type: 'subscribe', topic })
+  }
+
+  /** Ends one subscribe() with the same topic. */
+  cancel(topic: Uint8Array): void {
+    this.#ask({ type: 'cancel', topic })
+  }
+
+  /** The next bytes for the stream, or undefined. They must not change until release(). */
+  pollOutput(): Uint8Array | undefined {
+    const bytes =
+      this.#sealed === undefined ? this.#output?.poll() : this.#sealed.poll(this.#output)
+    if (bytes === undefined) this.#pongs = 0
+    return bytes
+  }
+
+  /** Everything that pollOutput() returned was passed to the stream. @param isTaken whether the stream no longer needs that memory. */
+  release(isTaken: boolean): void {
+    if (this.#output === undefined) return
+    this.#output.release(isTaken)
+    this.#freeOutput()
+  }
+
+  /** Frees the writer of a quiet connection. Positions go on, so that a late answer confirms nothing that is written later. */
+  #freeOutput(): void {
+    if (!this.#output?.idle) return
+    this.#writerStart = this.position
+    this.#output = undefined
+  }
+
+  /** The stream no longer needs the memory that pollOutput() returned. */
+  drained(): void {
+    this.#output?.drained()
+  }
+
+  /** Allows longer messages, because the peer is no stranger any more (zmtp.md 3.8). */
+  allowMessages(messageBytesMax: number): void {
+    this.#messageBytesMax = messageBytesMax
+    this.#isTrusted = true
+    this.#input?.trust()
+  }
+
+  /** Approximate memory of everything that arrived and was not returned by pollEvent(). */
+  get unreadBytes(): number {
+    const sealedBytes = this.#sealed?.unreadBytes ?? 0
+    const inputBytes = sealedBytes + (this.#input?.size ?? 0)
+    return inputBytes + this.#framesBytes + this.#framesCount * FRAME_COST_BYTES
+  }
+
+  /** Bytes that wait for pollOutput(). */
+  get outputBytes(): number {
+    return this.#output?.size ?? 0
+  }
+
+  #ask(subscription: Subscription): void {
+    assert(this.#socketType === 'SUB' && this.ready, 'only a SUB can subscribe when ready')
+    const asMessage = this.#minor === 0
+    const body = encodeSubscription(subscription, { asMessage })
+    this.#writer().frame(asMessage ? 0 : COMMAND, body)
+  }
+
+  #writer(): FrameWriter {
+    this.#output ??= new FrameWriter(this.#keeps)
+    return this.#output
+  }
+
+  #reader(): FrameReader {
+    if (this.#input !== undefined) return this.#input
+    this.#input = new FrameReader(this.#allocate)
+    if (this.#isTrusted) this.#input.trust()
+    return this.#input
+  }
+
+  #readHandshake(
+    state: State & { mechanism: Mechanism },
+    now: number,
+  ): ZmtpEvent | 'starved' | undefined {
+    const { mechanism } = state
+    const input = this.#reader()
+    if (state.type === 'greeting') {
+      if (!this.#readGreeting(input, mechanism)) return 'starved'
+      this.#state = { type: 'handshake', mechanism }
+      this.#sendCommands(mechanism)
+    }
+    if (!input.next(COMMAND_BYTES_MAX)) return 'starved'
+    if ((input.flags & COMMAND) === 0) {
+      throw new WireError('zmtp.md 4.1', 'the peer sent a message before the end of the handshake')
+    }
+    const command = decodeHandshakeCommand(input.body())
+    if (command.name === 'ERROR') throw refusal(command.data)
+    mechanism.handleCommand(command)
+    this.#deadline = now + this.#limits.handshakeTimeoutMs
+    this.#sendCommands(mechanism)
+    const metadata = mechanism.peer
+    return metadata === undefined ? undefined : this.#finishHandshake(metadata)
+  }
+
+  /** Checks each byte as soon as it arrives, because a program with another protocol may never send all 64 bytes. */
+  #readGreeting(input: FrameReader, { name }: Mechanism): boolean {
+    const bytes = input.unread
+    if ((bytes[0] ?? 0xff) !== 0xff || (bytes[9] ?? 0x7f) !== 0x7f) {
+      throw new WireError('zmtp.md 2.1', 'this is not ZMTP')
+    }
+    const major = bytes[10] ?? 3
+    if (major < 3) {
+      throw new WireError('zmtp.md 2.3', `the peer speaks ZMTP ${major === 0 ? 1 : 2}, we need 3.0`)
+    }
+    if (bytes.length >= 32 && !isMechanism(bytes, name)) {
+      const mechanism = fromUtf8(bytes.subarray(12, 32)).replace(/\0+$/, '')
+      throw new WireError(
+        'zmtp.md 2.4',
+        `the peer wants the security mechanism ${printable(mechanism)}, and we use ${name}`,
+      )
+    }
+    if (bytes.length < GREETING_BYTES) return false
+    this.#minor = major > 3 ? 1 : (bytes[11] as number)
+    input.skip(GREETING_BYTES)
+    return true
+  }
+
+  #finishHandshake(metadata: Metadata): ZmtpEvent {
+    const type = metadata.get('socket-type')
+    // Like libzmq, we accept peers without a socket type.
+    if (type !== undefined && !PARTNERS[this.#socketType].includes(fromUtf8(type))) {
+      throw new WireError(
+        'zmtp.md 4.2',
+        `a ${printable(fromUtf8(type))} socket cannot talk to a ${this.#socketType}`,
+      )
+    }
+    const identity = metadata.get('identity') ?? EMPTY
+    if (identity.length > IDENTITY_BYTES_MAX) {
+      throw new WireError('zmtp.md 4.4', `the identity is too long: ${identity.length} bytes`)
+    }
+    this.#state = READY_STATE
+    this.#deadline = undefined
+    this.#sealed?.begin(this.#reader(), this.#output)
+    return { type: 'ready', identity, metadata }
+  }
+
+  #sendCommands(mechanism: Mechanism): void {
+    for (;;) {
+      const command = mechanism.pollCommand()
+      if (command === undefined) return
+      this.#writer().frame(COMMAND, command)
+    }
+  }
+
+  #readTraffic(now: number): ZmtpEvent | 'starved' | undefined {
+    const input = this.#reader()
+    const message = this.#writeTo()
+    if (this.#framesCount === 0 && input.pair(this.#messageBytesMax)) {
+      if (message.octets !== input.octets) message.octets = input.octets
+      message.start = input.start
+      message.end = input.end
+      message.rest = [input.second()]
+      return message
+    }
+    if (!input.next(this.#messageBytesMax - this.#framesBytes)) return 'starved'
+    if ((input.flags & COMMAND) !== 0) return this.#handleTraffic(input.body(), now)
+    if (this.#framesCount === 0) {
+      message.octets = input.octets
+      message.start = input.start
+      message.end = input.end
+      message.rest = NO_FRAMES
+    } else if (this.#framesCount === 1) {
+      // push() would allocate room for 17 frames, and most messages have two.
+      message.rest = [input.body()]
+    } else {
+      message.rest.push(input.body())
+    }
+    if ((input.flags & MORE) === 0) {
+      this.#framesCount = 0
+      this.#framesBytes = 0
+      return message
+    }
+    this.#framesBytes += input.end - input.start
+    const { messageFramesMax } = this.#limits
+    if (++this.#framesCount >= messageFramesMax) {
+      throw new WireError('zmtp.md 3.4', `a message has more than ${messageFramesMax} frames`)
+    }
+    return undefined
+  }
+
+  /** Returns the object for the message that is arriving. */
+  #writeTo(): ZmtpMessage {
+    if (this.#message !== undefined) return this.#message
+    this.#message = spareMessage ?? new ZmtpMessage()
+    spareMessage = undefined
+    return this.#message
+  }
+
+  /** Frees the message object. */
+  #forget(): void {
+    this.#framesCount = 0
+    this.#framesBytes = 0
+    const message = this.#message
+    if (message === undefined) return
+    message.octets = EMPTY
+    message.rest = NO_FRAMES
+    spareMessage = message
+    this.#message = undefined
+  }
+
+  /** Unknown and unreadable commands are ignored, as by libzmq (zmtp.md 5.5). */
+  #handleTraffic(body: Uint8Array, now: number): ZmtpEvent | undefined {
+    if (begins(body, PONG)) {
+      return { type: 'pong', context: body.subarray(PONG.length) }
+    }
+    if (begins(body, PING)) {
+      this.#handlePing(body, now)
+    } else if (begins(body, ERROR)) {
+      throw refusal(body.subarray(ERROR.length))
+    } else if (this.#socketType === 'PUB') {
+      return subscriptionInCommand(body)
+    }
+    return undefined
+  }
+
+  #handlePing(body: Uint8Array, now: number): void {
+    const reader = new Reader(body, 'zmtp.md 5.2')
+    reader.skip(PING.length)
+    const ttlDeciseconds = reader.u16()
+    const context = reader.bytes(Math.min(reader.left, PING_CONTEXT_BYTES_MAX))
+    this.#ttlMs = ttlDeciseconds === 0 ? undefined : ttlDeciseconds * 100
+    this.#deadline = this.#ttlMs === undefined ? undefined : now + this.#ttlMs
+    if (this.#pongs++ < PONGS_MAX) this.#writer().command(PONG, context)
+  }
+
+  /** Tells the peer why it is refused, for the log on its side (zmtp.md 4.9). */
+  #sendError(error: WireError): void {
+    const reason = utf8(error.message).subarray(0, 255)
+    const command = new Writer().bytes(ERROR).u8(reason.length).bytes(reason)
+    this.#writer().frame(COMMAND, command.finish())
+  }
+
+  /** Closes without an ERROR. After an ERROR, libzmq never connects again, and a late peer may only be slow (zmtp.md 6.1). */
+  #close(error: WireError): void {
+    this.#state = { type: 'closed', error }
+    this.#input = undefined
+    this.#forget()
+  }
+}
+
+function decodeHandshakeCommand(body: Uint8Array): Command {
+  // libzmq's PLAIN refusal begins with 5E 'RROR': an escape in its source swallows the length and the E (zmtp.md 6.2).
+  if (body[0] === 0x5e && fromUtf8(body.subarray(1, 5)) === 'RROR') {
+    return { name: 'ERROR', data: body.subarray(5) }
+  }
+  const command = decodeCommand(body)
+  if (command === undefined || command.name === '') {
+    throw new WireError('zmtp.md 4.1', 'the peer sent a handshake command without a name')
+  }
+  return command
+}
+
+/** Creates the error that closes the connection after an ERROR of the peer. */
+function refusal(data: Uint8Array): WireError {
+  const reason = new Reader(data, REFUSED).text1()
+  return new WireError(REFUSED, `the peer refused the connection: ${printable(reason)}`)
+}

@@ -1,0 +1,67 @@
+import t from 'tap'
+import { hasBytes, toPlainData } from '../../../protocol/base/plain-data.ts'
+
+t.test('bytes are found anywhere in data', async (t) => {
+  const bytes = new Uint8Array(2)
+  for (const data of [bytes, [1, bytes], { a: { b: [bytes] } }]) t.equal(hasBytes(data), true)
+  for (const data of [1, 'a', null, undefined, [1, 'b'], { a: { b: [] } }]) {
+    t.equal(hasBytes(data), false)
+  }
+})
+
+t.test('data that JSON would change is an error', async (t) => {
+  for (const data of [Number.NaN, [Number.POSITIVE_INFINITY], { a: new Map() }, new Set([1])]) {
+    t.throws(() => hasBytes(data), { name: 'TypeError', message: /is no JSON data/ })
+  }
+})
+
+const asJson = (data) => JSON.parse(JSON.stringify(toPlainData(data, (bytes) => `${bytes}`)))
+
+t.test('what JSON can hold becomes what JSON makes of it', async (t) => {
+  class Point {
+    x = 1
+    length() {}
+  }
+  class Empty {}
+  const data = {
+    ...{ at: new Date(0), gone: undefined, act() {}, list: [undefined, new Array(1)] },
+    ...{ boxes: [Object('a'), Object(1)], url: new URL('http://a/'), point: new Point() },
+    ...{ empty: new Empty(), bare: Object.create(null), key: { toJSON: (key) => key } },
+    ...JSON.parse('{"__proto__":{"a":1}}'),
+  }
+  t.strictSame(asJson(data), JSON.parse(JSON.stringify(data)))
+})
+
+t.test('toJSON() hides fields, also beside bytes, and may return bytes', async (t) => {
+  const account = { pin: '0000', salt: Buffer.of(1), toJSON: () => ({ photo: Buffer.of(2) }) }
+  t.same(asJson([account, Uint8Array.of(3)]), [{ photo: '\x02' }, '3'])
+  t.equal(hasBytes({ cache: new Map(), salt: Buffer.of(1), toJSON: () => 1 }), false)
+})
+
+t.test('an error keeps its name, its message and its fields, but not its stack', async (t) => {
+  const error = Object.assign(new RangeError('too hot'), { code: 'HOT' })
+  t.same(asJson(error), { name: 'RangeError', message: 'too hot', code: 'HOT' })
+})
+
+t.test('what would arrive as garbage is named, with its place', async (t) => {
+  class Secretive {
+    #degrees = 21
+    get degrees() {
+      return this.#degrees
+    }
+  }
+  const nameless = Object.create(null, { [Symbol.toStringTag]: { value: 'Odd' } })
+  for (const [value, name] of [
+    ...[new Float32Array(1), new Uint8ClampedArray(1), new ArrayBuffer(1), /a/, new Secretive()]
+      .concat([new DataView(new ArrayBuffer(1)), Promise.resolve(), new WeakMap()])
+      .map((value) => [value, `an instance of ${value.constructor.name}`]),
+    [nameless, 'an instance of Odd'],
+    [() => {}, 'a function'],
+    [1n, 'a bigint'],
+  ]) {
+    t.throws(() => asJson({ list: [value] }), { message: `${name} at list[0] is no JSON data` })
+  }
+  const loop = { ['k'.repeat(200)]: [] }
+  Object.values(loop)[0].push(loop)
+  t.throws(() => asJson(loop), { message: /^the data at k+… refers to itself/ })
+})
