@@ -188,7 +188,7 @@ t.test('the page about troubleshooting has each finding', async (t) => {
   const page = read('docs/guide/troubleshooting.md')
   const [, union = ''] =
     /type FindingCode =(.*?)\n\n/s.exec(read('src/observation/findings/finding.ts')) ?? []
-  const lines = read('src/cli/examination.ts').match(/\bcode: .*'/g) ?? []
+  const lines = read('cli/verbs/doctor/examination.ts').match(/\bcode: .*'/g) ?? []
   // A finding in one line also contains its severity.
   const severities = ['problem', 'warning', 'note', 'ok']
   const codes = Array.from(`${union}${lines}`.matchAll(/'([a-z-]+)'/g), ([, code = '']) => code)

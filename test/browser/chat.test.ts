@@ -1,7 +1,7 @@
 /** The chat of the page, when its tab or its server goes away. */
 
 import t from 'tap'
-import { serveWeb } from '../../src/web/index.ts'
+import { serveWeb } from '../../web/server/index.ts'
 import { openSite, shows, type } from '../support/browser.ts'
 
 t.test('a tab stays in the chat if it is loaded again while it joins', async (t) => {

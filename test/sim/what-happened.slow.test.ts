@@ -4,8 +4,8 @@
  */
 
 import t, { type Test } from 'tap'
+import { Archive, filesOf, ROTATION, readFiles, readingOf } from '../../cli/verbs/log/archive.ts'
 import { type LogLine, planRun, type RunOptions, run, Simulation } from '../../sim/index.ts'
-import { Archive, filesOf, ROTATION, readFiles, readingOf } from '../../src/cli/log-archive.ts'
 import type { Lyre } from '../../src/index.ts'
 import { logFolder } from '../support/log-lines.ts'
 import { FIDELITIES } from '../support/simulation.ts'

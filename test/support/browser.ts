@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { chromium, type Page } from 'playwright-core'
 import type { Test } from 'tap'
-import { serveWeb, type WebOptions } from '../../src/web/index.ts'
+import { serveWeb, type WebOptions } from '../../web/server/index.ts'
 import { createNodes, freePort } from './nodes.ts'
 
 /** A name of loopback that browsers treat like an address in a LAN: it is no secure context. */

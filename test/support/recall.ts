@@ -3,8 +3,8 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { Bar } from '../../src/cli/bar.ts'
-import { recall } from '../../src/cli/log-history.ts'
+import { Bar } from '../../cli/terminal/bar.ts'
+import { recall } from '../../cli/verbs/log/history.ts'
 import type { LogLine } from '../../src/index.ts'
 import { logFolder } from './log-lines.ts'
 

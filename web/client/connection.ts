@@ -2,14 +2,14 @@
 
 import { jsonExcess, measureJson } from '../../protocol/base/json-size.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
-import { type ErrorData, errorFromData } from '../../src/web/shared/data.ts'
+import { type ErrorData, errorFromData } from '../shared/data.ts'
 import {
   POST_BYTES_MAX,
   POST_LENGTH_MAX,
   POST_PATH,
   type TabLine,
   type TabPost,
-} from '../../src/web/shared/exchange.ts'
+} from '../shared/exchange.ts'
 import { SILENCE_MS, type StreamNews } from './event-reader.ts'
 import { findToken, listen } from './listen.ts'
 

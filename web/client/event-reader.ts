@@ -1,6 +1,6 @@
 // Reads the server-sent events of a browser, and passes each line to its tab. It uses fetch(), because EventSource cannot send a token.
 
-import { BEAT_MS, EVENTS_PATH, type StreamData } from '../../src/web/shared/exchange.ts'
+import { BEAT_MS, EVENTS_PATH, type StreamData } from '../shared/exchange.ts'
 
 /** Data of the server, or the news that the stream has broken. `refusal` is set if another attempt is useless. */
 export type StreamNews = StreamData | { readonly refusal: string | undefined }

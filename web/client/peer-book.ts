@@ -2,8 +2,8 @@
 
 import type { Peer, PeerValue } from '../../protocol/index.ts'
 import type { LyreEvent } from '../../src/node/events.ts'
-import { bytesIn } from '../../src/web/shared/data.ts'
-import type { TabLine } from '../../src/web/shared/exchange.ts'
+import { bytesIn } from '../shared/data.ts'
+import type { TabLine } from '../shared/exchange.ts'
 
 /** The fields that lines can have. */
 interface EventLine extends Omit<Peer, 'groups' | 'state'> {

@@ -17,9 +17,9 @@ import { type CallTarget, createRemote } from '../../src/services/calls/remote.t
 import type { Serving } from '../../src/services/calls/serve.ts'
 import { type AnyService, optionsOf, validate } from '../../src/services/calls/service.ts'
 import type { UseOptions } from '../../src/services/calls/use.ts'
-import { type BridgedCall, CallBridge, type CallStep } from '../../src/web/shared/call-bridge.ts'
-import { type ErrorData, errorFromData, errorToData, pack } from '../../src/web/shared/data.ts'
-import type { TabLine } from '../../src/web/shared/exchange.ts'
+import { type BridgedCall, CallBridge, type CallStep } from '../shared/call-bridge.ts'
+import { type ErrorData, errorFromData, errorToData, pack } from '../shared/data.ts'
+import type { TabLine } from '../shared/exchange.ts'
 import { inTime, Turns } from './turns.ts'
 
 /** The calls of each node. */

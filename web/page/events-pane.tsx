@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
-import type { SceneEvent } from '../../src/web/shared/scene.ts'
+import type { SceneEvent } from '../shared/scene.ts'
 import { IconButton, type PaneProps, Scroller } from './parts.tsx'
 import { clockTime, label, plain, runTime } from './words.ts'
 

@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact'
 import { useRef } from 'preact/hooks'
-import type { Invitation } from '../../src/web/shared/scene.ts'
+import type { Invitation } from '../shared/scene.ts'
 import { Icon, IconButton } from './parts.tsx'
 
 export function Invite({ invitation }: { readonly invitation: Invitation | null }): VNode {

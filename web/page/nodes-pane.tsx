@@ -2,7 +2,7 @@
 
 import { Fragment, type VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { membersOf, type SceneNode } from '../../src/web/shared/scene.ts'
+import { membersOf, type SceneNode } from '../shared/scene.ts'
 import { Dot, IconButton, type PaneProps, Scroller } from './parts.tsx'
 import { CONDITIONS, inOrder, label, plain } from './words.ts'
 

@@ -1,7 +1,7 @@
 // Small parts that several panes use.
 
 import type { ComponentChildren, VNode } from 'preact'
-import type { SceneNode } from '../../src/web/shared/scene.ts'
+import type { SceneNode } from '../shared/scene.ts'
 import type { ChatSession } from './chat-session.ts'
 import type { PageScene, Viewer } from './viewer.ts'
 

@@ -1,7 +1,7 @@
 // The timeline. For a simulated run it also has the controls and the verdict.
 
 import type { VNode } from 'preact'
-import { BARS, type RunPosition, type Timeline } from '../../src/web/shared/scene.ts'
+import { BARS, type RunPosition, type Timeline } from '../shared/scene.ts'
 import { IconButton, type PaneProps } from './parts.tsx'
 import { plain, runTime } from './words.ts'
 

@@ -1,7 +1,7 @@
 // What the person looks at, and the latest scene for it.
 
-import type { PageFacts, Scene, SceneQuery } from '../../src/web/shared/scene.ts'
 import { Connection } from '../client/connection.ts'
+import type { PageFacts, Scene, SceneQuery } from '../shared/scene.ts'
 
 /** A small screen shows one pane at a time. */
 export type Pane = 'map' | 'nodes' | 'events' | 'chat'

@@ -1,7 +1,7 @@
 // Texts for people.
 
 import type { NodeCondition } from '../../src/observation/moments.ts'
-import type { SceneNode } from '../../src/web/shared/scene.ts'
+import type { SceneNode } from '../shared/scene.ts'
 
 export const CONDITIONS: Readonly<Record<NodeCondition, string>> = {
   here: 'online',

@@ -1,6 +1,6 @@
 // The moving picture of the network. It draws frames only while something moves.
 
-import type { Scene, SceneEvent, SceneLink } from '../../../src/web/shared/scene.ts'
+import type { Scene, SceneEvent, SceneLink } from '../../shared/scene.ts'
 import { label } from '../words.ts'
 import { groupKey, Layout, type Spot } from './layout.ts'
 import { Painter, type Point, type Stroke } from './painter.ts'

@@ -10,7 +10,7 @@ import {
   forceY,
   type SimulationNodeDatum,
 } from 'd3-force'
-import { membersOf, type Scene, type SceneNode } from '../../../src/web/shared/scene.ts'
+import { membersOf, type Scene, type SceneNode } from '../../shared/scene.ts'
 import { groupsOf } from '../words.ts'
 
 /** More groups than these would hide the nodes. The others are among the filters. */

@@ -1,6 +1,6 @@
 // Draws the shapes of one frame. States differ in shape as well as in colour.
 
-import type { SceneNode } from '../../../src/web/shared/scene.ts'
+import type { SceneNode } from '../../shared/scene.ts'
 
 export interface Point {
   readonly left: number

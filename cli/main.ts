@@ -1,0 +1,34 @@
+#!/usr/bin/env node
+// The `lyre` command as a process: joins its standard streams, variables and signals to the command line, and ends with its exit
+// code. `lyre sim` also starts this file in threads, which play its runs.
+
+import { isMainThread } from 'node:worker_threads'
+import { call } from './program.ts'
+
+/** How long leaving may take after a signal. It takes longer only if nobody reads the output. */
+const LEAVE_TIMEOUT_MS = 5_000
+
+async function main(): Promise<void> {
+  if (!isMainThread) {
+    const { playPlans } = await import('./verbs/sim/worker.ts')
+    playPlans()
+    return
+  }
+  const { argv, stdin: input, stdout: output, stderr: errors, env: variables } = process
+  // When a terminal is closed, both streams fail. The verb still says goodbye to its peers.
+  for (const stream of [output, errors]) stream.on('error', () => {})
+  const leaving = new AbortController()
+  for (const [name, number] of Object.entries({ SIGINT: 2, SIGTERM: 15, SIGHUP: 1 })) {
+    process.on(name, () => {
+      // The first signal asks to leave, the second ends the process at once.
+      if (leaving.signal.aborted) process.exit(128 + number)
+      leaving.abort(128 + number)
+      setTimeout(() => process.exit(1), LEAVE_TIMEOUT_MS).unref()
+    })
+  }
+  const { signal } = leaving
+  const [, file = '', ...args] = argv
+  process.exitCode = await call(args, { input, output, errors, variables, signal, file })
+}
+
+void main()

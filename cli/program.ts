@@ -1,0 +1,203 @@
+// The command line: finds the verb, loads only its file, and converts its result into an exit code: 0 for success, 1 for a
+// failure, 2 for wrong use. `lyre sim` has more codes.
+
+import { CommanderError } from 'commander'
+import manifest from '../package.json' with { type: 'json' }
+import { nameFlag } from './shared/flags.ts'
+import type { Surroundings } from './shared/surroundings.ts'
+import { type Call, Verb } from './shared/verb.ts'
+import { guard } from './terminal/controls.ts'
+
+const EXIT_USAGE = 2
+/** An error can repeat a text of a file or a peer. A longer one is cut. */
+const ERROR_LENGTH_MAX = 10_000
+/** `lyre web` accepts no shorter token. */
+const TOKEN_LENGTH_MIN = 16
+
+/** The file of a verb. */
+interface VerbFile {
+  /** Adds the flags of the verb, and what it does. */
+  declare(verb: Verb): void
+}
+
+interface VerbEntry {
+  readonly what: string
+  readonly load: () => Promise<VerbFile>
+  readonly isHidden?: true
+}
+
+/** All verbs, in the order of `lyre --help`. */
+const VERBS: Readonly<Record<string, VerbEntry>> = {
+  chat: { what: 'talk with others in groups', load: () => import('./verbs/chat/options.ts') },
+  peers: { what: 'list the peers in the network', load: () => import('./verbs/peers.ts') },
+  watch: { what: 'show events as they happen', load: () => import('./verbs/watch.ts') },
+  web: {
+    what: 'show the network on a page, and let phones join',
+    load: () => import('./verbs/web.ts'),
+  },
+  trace: {
+    what: 'show the messages between a node of its own and its peers',
+    load: () => import('./verbs/trace/trace.ts'),
+  },
+  send: {
+    what: 'send one message to a peer or a group, and wait until it was read',
+    load: () => import('./verbs/send.ts'),
+  },
+  values: { what: 'list the live values of the peers', load: () => import('./verbs/values.ts') },
+  services: { what: 'list what the peers serve', load: () => import('./verbs/services.ts') },
+  call: { what: 'call a method that a peer serves', load: () => import('./verbs/call.ts') },
+  set: { what: 'say a live value to all peers', load: () => import('./verbs/set.ts') },
+  share: { what: 'offer files to a group', load: () => import('./verbs/files/share.ts') },
+  fetch: {
+    what: 'get the files that are offered to a group',
+    load: () => import('./verbs/files/fetch.ts'),
+  },
+  pipe: {
+    what: 'run a node for another program, with lines of JSON',
+    load: () => import('./verbs/pipe.ts'),
+  },
+  pair: {
+    what: 'let another machine join a sealed network',
+    load: () => import('./verbs/pair.ts'),
+  },
+  bench: { what: 'measure the speed of the network', load: () => import('./verbs/bench.ts') },
+  doctor: {
+    what: 'find out why nodes do not see each other',
+    load: () => import('./verbs/doctor/doctor.ts'),
+  },
+  secure: {
+    what: 'seal the network, so that only members can read and talk',
+    load: () => import('./verbs/secure.ts'),
+  },
+  log: { what: 'collect the logs of all nodes', load: () => import('./verbs/log/log.ts') },
+  sim: { what: 'test Lyre in a simulated network', load: () => import('./verbs/sim/sim.ts') },
+  demo: { what: 'try Lyre on this machine alone', load: () => import('./verbs/demo/demo.ts') },
+  completion: {
+    what: 'print a script that completes lyre in a shell',
+    load: () => import('./verbs/completion.ts'),
+  },
+  // `lyre demo` starts it.
+  companion: {
+    what: 'play a part in the demonstration',
+    load: () => import('./verbs/demo/companion.ts'),
+    isHidden: true,
+  },
+}
+
+const EXAMPLES = `
+Examples:
+  lyre demo
+  lyre chat --name ada
+  lyre peers
+  lyre web
+  lyre send --to ada "the soup is ready"
+  lyre watch --json | jq
+  lyre trace --peer ada
+  lyre doctor
+  lyre log --save logs
+  lyre completion --help
+
+Each verb has its own --help: lyre chat --help.
+NO_COLOR turns colours off.
+Exit codes: 0 it worked, 1 it failed, 2 it was used wrongly. lyre sim has more.`
+
+/** Runs the command with these arguments. @returns the exit code. */
+export async function call(args: readonly string[], surroundings: Surroundings): Promise<number> {
+  const { output, errors } = surroundings
+  guard(output, { isData: !('isTTY' in output && output.isTTY === true) })
+  guard(errors, { isData: false })
+  let failure: NodeJS.ErrnoException | undefined
+  const fail = (error: Error) => {
+    failure ??= error
+  }
+  output.on('error', fail)
+  const run: Call = { surroundings, exitCode: 0 }
+  let mistake = ''
+  try {
+    const words = withoutHelpVerb(args)
+    const program = await createProgram(words, run, (text) => {
+      mistake += text
+    })
+    await program.parseAsync(words, { from: 'user' })
+    return run.exitCode
+  } catch (error) {
+    if (!(error instanceof CommanderError)) return await report(error, args, surroundings)
+    if (mistake !== '') errors.write(await withoutSecrets(mistake, args, surroundings))
+    // Commander may have written the help text. The reader may have closed the pipe because it has read enough.
+    await new Promise((resolve) => output.write('', () => setImmediate(resolve)))
+    if (failure !== undefined && failure.code !== 'EPIPE') {
+      const unwritten = new Error(`standard output cannot be written: ${failure.message}`)
+      return await report(unwritten, args, surroundings)
+    }
+    return error.exitCode === 0 ? 0 : EXIT_USAGE
+  } finally {
+    output.off('error', fail)
+  }
+}
+
+/** Turns `lyre help send` into `lyre send --help`. For an unknown verb, Commander reports the error only if no --help follows. */
+function withoutHelpVerb(args: readonly string[]): readonly string[] {
+  const [verb = '', ...others] = args
+  if (verb === 'help') return withoutHelpVerb([...others, '--help'])
+  return verb.startsWith('-') || Object.hasOwn(VERBS, verb) ? args : args.slice(0, 1)
+}
+
+async function createProgram(
+  [called = '']: readonly string[],
+  run: Call,
+  writeErr: (text: string) => void,
+): Promise<Verb> {
+  const { output } = run.surroundings
+  const program = new Verb('lyre', run)
+    .description(
+      'Programs on a local network find each other, form groups and talk, without a server.',
+    )
+    .version(manifest.version)
+    .configureHelp({ showGlobalOptions: false })
+    .configureOutput({
+      writeOut: (text) => output.write(text),
+      writeErr,
+    })
+    .enablePositionalOptions()
+    .helpCommand(false)
+    .exitOverride()
+    .hook('preAction', (_, verb) => (verb as Verb).complete())
+    .addHelpText('after', EXAMPLES)
+  for (const [name, { what, load, isHidden: hidden = false }] of Object.entries(VERBS)) {
+    const verb = program.command(name, { hidden }).description(what) as Verb
+    // Completion scripts need the flags of all verbs.
+    if (name === called || called === 'completion') (await load()).declare(verb)
+  }
+  return program
+}
+
+/** Writes an error message. @returns the exit code. */
+async function report(
+  error: unknown,
+  args: readonly string[],
+  surroundings: Surroundings,
+): Promise<number> {
+  const { name = '', message = String(error), cause } = error instanceof Error ? error : {}
+  const reason =
+    cause instanceof Error && !message.includes(cause.message) ? ` (${cause.message})` : ''
+  const text = `lyre: ${nameFlag(message)}${reason}\n`
+  surroundings.errors.write(await withoutSecrets(text, args, surroundings))
+  // Compare the name, because importing the class would load all of Lyre.
+  return name === 'UsageError' ? EXIT_USAGE : 1
+}
+
+/** The text of an error without keys and tokens. A token that the user chose may look like any word. */
+async function withoutSecrets(
+  text: string,
+  args: readonly string[],
+  { variables }: Surroundings,
+): Promise<string> {
+  const { hideSecrets } = await import('../src/index.ts')
+  const { LYRE_WEB_TOKEN = '' } = variables
+  const typed = args.flatMap((arg, index) =>
+    args[index - 1] === '--token' ? arg : (/^--token=(.*)/s.exec(arg)?.[1] ?? []),
+  )
+  const tokens = [LYRE_WEB_TOKEN, ...typed].filter(({ length }) => length >= TOKEN_LENGTH_MIN)
+  const hidden = hideSecrets(text, tokens)
+  return hidden.length > ERROR_LENGTH_MAX ? `${hidden.slice(0, ERROR_LENGTH_MAX)}…\n` : hidden
+}

@@ -1,0 +1,95 @@
+// `--metrics [HOST:]PORT`: serves the metrics of a verb's node to Prometheus, over HTTP. The package prom-client is loaded only
+// if the flag is given, so it need not be installed.
+
+import { once } from 'node:events'
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import type { Writable } from 'node:stream'
+import { type Lyre, NetworkError, registerMetrics, UsageError } from '../../src/index.ts'
+
+/** The address of an HTTP server. */
+export interface HttpPlace {
+  readonly host: string
+  /** 0 means any free port. */
+  readonly port: number
+}
+
+/** The flags about metrics. */
+export interface MetricsSettings {
+  readonly metrics?: HttpPlace
+  readonly inTheClear?: boolean
+}
+
+type PromClient = typeof import('prom-client')
+
+const PATH = '/metrics'
+
+/**
+ * Serves the metrics of a node, if a place is given, and writes the address to `errors`. The server does not keep the process alive.
+ * @param node returns the node, which may change.
+ * @throws UsageError if prom-client is not installed or other machines could read the metrics of a sealed network, NetworkError if the port is not available.
+ */
+export async function serveMetrics(
+  { metrics: place, inTheClear = false }: MetricsSettings,
+  node: () => Lyre,
+  errors: Writable = process.stderr,
+): Promise<void> {
+  if (place === undefined) return
+  if (
+    !/^(127\.|::1$|localhost$)/.test(place.host) &&
+    !inTheClear &&
+    node().diagnostics().security !== null
+  ) {
+    throw new UsageError(
+      'this network is sealed, and metrics are not encrypted: serve them at 127.0.0.1, or add --in-the-clear',
+    )
+  }
+  const promClient = await loadPromClient()
+  const server = createServer((request, response) => {
+    answer(request, response, { promClient, lyre: node() }).catch((error: unknown) => {
+      response.destroy(error as Error)
+    })
+  })
+  server.on('connection', (socket) => socket.unref())
+  server.listen(place)
+  try {
+    await once(server, 'listening')
+  } catch (cause) {
+    const text = `metrics cannot be served at ${place.host}:${place.port}`
+    throw new NetworkError(text, { cause })
+  }
+  server.unref()
+  const { address, family, port } = server.address() as AddressInfo
+  const host = family === 'IPv6' ? `[${address}]` : address
+  errors.write(`lyre: metrics are at http://${host}:${port}${PATH}\n`)
+}
+
+async function loadPromClient(): Promise<PromClient> {
+  try {
+    return (await import('prom-client')).default
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw error
+    throw new UsageError('--metrics needs the package prom-client: npm install prom-client')
+  }
+}
+
+async function answer(
+  { method = '', url = '' }: IncomingMessage,
+  response: ServerResponse,
+  { promClient, lyre }: { readonly promClient: PromClient; readonly lyre: Lyre },
+): Promise<void> {
+  const refuse = (status: number, text: string) =>
+    response.writeHead(status, { 'content-type': 'text/plain' }).end(`${text}\n`)
+  if (url.replace(/\?.*/, '') !== PATH) {
+    refuse(404, `metrics are at ${PATH}`)
+  } else if (method !== 'GET' && method !== 'HEAD') {
+    response.setHeader('allow', 'GET, HEAD')
+    refuse(405, 'metrics can only be read')
+  } else {
+    // Each answer has its own registry, because the node may change.
+    const registry = new promClient.Registry()
+    registerMetrics(lyre, registry)
+    const text = await registry.metrics()
+    response.writeHead(200, { 'content-type': registry.contentType }).end(text)
+  }
+}

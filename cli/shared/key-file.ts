@@ -1,0 +1,71 @@
+// The flags of a sealed network, and where the command finds its key.
+
+import type { Command } from 'commander'
+import { looksLikeKey, readNetworkKey, UsageError, userKeyFile } from '../../src/index.ts'
+import { SharedFlag, type Verb } from './verb.ts'
+
+/** The flags of a sealed network. */
+export interface KeySettings {
+  /** The path of the key file. Its variable may also have the text of the file. */
+  readonly key?: string
+  readonly open?: boolean
+}
+
+/** What --key means for verbs that change the file. */
+export const KEY_FLAG = 'file of the key; by default in your configuration folder'
+
+/** Adds --key. */
+export function withKeyFile(command: Command, what: string): Command {
+  command.addOption(new SharedFlag('--key <file>', what, [], ['file']))
+  return beforeAction(command, refuseKeysAsPaths)
+}
+
+/** Adds --key and --open. Without them, the verb uses the key file of the user, and says so. */
+export function withKey(command: Command): Command {
+  withKeyFile(command, 'key of a sealed network; by default that of lyre secure')
+  command.addOption(new SharedFlag('--open', 'talk in the clear, even if there is a key'))
+  return beforeAction(command, findKey)
+}
+
+function beforeAction(command: Command, act: (verb: Verb) => void): Command {
+  return command.hook('preAction', (_, acting) =>
+    acting === command ? act(acting as Verb) : undefined,
+  )
+}
+
+/** Other users could read such a key in the list of processes, or in the name of the file that the verb creates. */
+function refuseKeysAsPaths(verb: Verb): void {
+  for (const option of verb.options.filter(({ flags }) => /<(file|folder|path)>$/.test(flags))) {
+    const name = option.attributeName()
+    const path = String(verb.getOptionValue(name) ?? '')
+    if (name !== 'key') {
+      if (looksLikeKey(path))
+        verb.error(`error: ${option.long} has to be a path, but looks like a key.`)
+    } else if (
+      verb.getOptionValueSource(name) === 'cli' &&
+      (path.includes('\n') || looksLikeKey(path))
+    ) {
+      verb.error(
+        'error: --key has to be the path of a file, because others can see flags. The variable LYRE_KEY_FILE also takes the text of the file.',
+      )
+    }
+  }
+}
+
+function findKey(verb: Verb): void {
+  const { key, open } = verb.opts<KeySettings>()
+  const isTyped = (flag: string): boolean => verb.getOptionValueSource(flag) === 'cli'
+  if (isTyped('key') && isTyped('open')) verb.error('error: --key and --open exclude each other.')
+  if (open && !isTyped('key')) verb.setOptionValue('key', undefined)
+  if (open || key !== undefined) return
+  const { variables, errors } = verb.surroundings
+  const file = userKeyFile(variables)
+  try {
+    if (file === undefined || readNetworkKey(file) === undefined) return
+  } catch (error) {
+    const { message } = error as Error
+    throw new UsageError(`${message}. Repair this key file, or talk in the clear with --open`)
+  }
+  verb.setOptionValue('key', file)
+  errors.write(`lyre: this network is sealed, with the key in ${file}; --open leaves it\n`)
+}

@@ -1,0 +1,29 @@
+// The key file that `lyre secure` and `lyre pair` write, and how a program gets its key.
+
+import { resolve } from 'node:path'
+import { hideSecrets, looksLikeKey, UsageError, userKeyFile } from '../../src/index.ts'
+import type { KeySettings } from './key-file.ts'
+import type { Surroundings } from './surroundings.ts'
+
+/** The file in which a verb saves a key. @throws UsageError if there is no such place. */
+export function keyFileOf({ key }: KeySettings, { variables }: Surroundings): string {
+  const file = key ?? userKeyFile(variables)
+  if (file === undefined)
+    throw new UsageError('this user has no home folder: choose a file with --key')
+  if (!looksLikeKey(file)) return file
+  throw new UsageError('LYRE_KEY_FILE has a key, but this needs a file: choose one with --key')
+}
+
+/** The call that creates a node with this key. @param key the value of --key or its variable, or the key file of the user. */
+export function sealingCall(key: string, { variables }: Surroundings): string {
+  const { LYRE_KEY_FILE } = variables
+  const isSaved = looksLikeKey(key) || (key === userKeyFile(variables) && !LYRE_KEY_FILE)
+  const path = key.startsWith('~') ? key : resolve(key)
+  const value = isSaved ? 'savedNetworkKey()' : JSON.stringify(hideSecrets(path))
+  return `createLyre({ networkKey: ${value} })`
+}
+
+/** The same with its explanation, in two lines. */
+export function sealingAdvice(key: string, surroundings: Surroundings): string {
+  return `Your own programs stay open until you give them the key:\n  ${sealingCall(key, surroundings)}`
+}

@@ -1,0 +1,30 @@
+// Everything that a verb takes from outside, as one argument. main.ts fills it from the process; a test fills it with its own
+// streams and variables, and with a simulated network in which no time is lost by waiting.
+
+import type { Readable, Writable } from 'node:stream'
+import type { Collector, CollectorOptions, Lyre, LyreOptions } from '../../src/index.ts'
+
+/** The inputs and outputs of a verb. */
+export interface Surroundings {
+  readonly input: Readable
+  readonly output: Writable
+  readonly errors: Writable
+  /** The variables of the environment. */
+  readonly variables: Readonly<Record<string, string | undefined>>
+  /** Asks the verb to leave. Its reason is the exit code. */
+  readonly signal: AbortSignal
+  /** The file of this command, which `lyre sim` also runs in threads. It may be a bundle with no other file beside it. */
+  readonly file: string
+  /** The real network, unless given. */
+  readonly network?: Network
+}
+
+/** The network in which nodes run, with its clock. A `Simulation` of `lyre/sim` is one. */
+export interface Network {
+  /** Milliseconds on a monotonic clock. */
+  readonly now: number
+  /** Calls back after `ms` milliseconds. @returns a function that cancels the call. */
+  schedule(ms: number, callback: () => void): () => void
+  createLyre(options: LyreOptions): Lyre
+  createCollector(options: CollectorOptions): Collector
+}

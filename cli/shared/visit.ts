@@ -1,0 +1,233 @@
+// Runs a verb with its node and output, and ends both. `lyre peers`, `send`, `watch`, `trace`, `doctor` and `bench` are visitors,
+// which run a node only until they are done.
+
+import type { Writable } from 'node:stream'
+import {
+  createCollector,
+  createLyre,
+  hideSecrets,
+  type Lyre,
+  type LyreOptions,
+  TimeoutError,
+  UsageError,
+} from '../../src/index.ts'
+import type { JsonLine } from '../../src/pipe/json.ts'
+import { wrapLine } from '../terminal/columns.ts'
+import { JsonOutput } from '../terminal/json-output.ts'
+import type { Output } from '../terminal/output.ts'
+import { serveMetrics } from './exporter.ts'
+import { type NodeSettings, nodeOptions } from './flags.ts'
+import type { Network, Surroundings } from './surroundings.ts'
+import { asVisitor } from './visitors.ts'
+import { hintsOf } from './words.ts'
+
+/** The tools of a running verb. */
+export interface VisitHooks {
+  readonly network: Network
+  readonly output: Output
+  /** Aborted by a signal, with the exit code as its reason, and when nobody reads the output any more. */
+  readonly signal: AbortSignal
+  /** Writes a line for a person, unless `--json` was given. */
+  say(line: string): void
+  /** Writes a line for a program, if `--json` was given. */
+  tell(line: JsonLine): void
+  /** Writes the reason of a failure to standard error, with hints. */
+  complain(why: string, hints?: readonly string[]): void
+  /** Writes a line to standard error about something that is no failure. */
+  warn(what: string): void
+  /** Resolves after `ms` milliseconds, or rejects with the signal's reason. */
+  pause(ms: number): Promise<void>
+}
+
+/** The tools of a verb with a node. */
+export interface Visit extends VisitHooks {
+  /** The node has joined its groups, and is not started yet. */
+  readonly lyre: Lyre
+  /**
+   * Calls `poll` whenever a peer enters or joins a group, until it has a result and no new peer came for a moment. That is long
+   * enough for all nodes to answer the first beacon.
+   * @returns the last result of `poll`. @throws TimeoutError after `timeoutMs`; the signal's reason.
+   */
+  find<Found>(options: {
+    readonly timeoutMs: number
+    readonly poll: () => Found | undefined
+  }): Promise<Found>
+}
+
+/** Warnings about the node itself. Every verb writes them to standard error. */
+export const OWN_WARNINGS: readonly string[] = [
+  'state-unwritten',
+  'no-interface',
+  'stop-hook-failed',
+]
+/** All peers have been found if no new one came for this time. */
+const QUIET_MS = 300
+
+/** The network of this machine, in real time. */
+export const REAL_NETWORK: Network = {
+  get now() {
+    return performance.now()
+  },
+  schedule(ms, callback) {
+    const timer = setTimeout(callback, ms)
+    return () => clearTimeout(timer)
+  },
+  createLyre,
+  createCollector,
+}
+
+/**
+ * Creates a node that is a visitor, runs a verb with it, and stops it in any case.
+ * @param settings `options`: more options for the node.
+ * @returns as perform() does.
+ */
+export async function visit(
+  settings: NodeSettings & { readonly options?: LyreOptions },
+  surroundings: Surroundings,
+  act: (visit: Visit) => Promise<number>,
+): Promise<number> {
+  const { network = REAL_NETWORK, errors } = surroundings
+  const lyre = network.createLyre(asVisitor({ ...nodeOptions(settings), ...settings.options }))
+  try {
+    for (const group of settings.group ?? []) lyre.join(group)
+    return await perform(settings, surroundings, async (stage) => {
+      showOwnWarnings(lyre, stage)
+      await serveMetrics(settings, () => lyre, errors)
+      return act({
+        ...stage,
+        lyre,
+        complain: (why, hints = hintsOf(lyre.diagnostics())) => stage.complain(why, hints),
+        find: (options) => find(lyre, { ...options, network, signal: stage.signal }),
+      })
+    })
+  } finally {
+    await lyre.stop()
+  }
+}
+
+/**
+ * Runs a verb that writes lines.
+ * @returns the exit code of the verb, or of the signal that ended it, or 1 if nobody reads its output any more.
+ */
+export async function perform(
+  settings: { readonly json?: true },
+  { network = REAL_NETWORK, output: stdout, errors, signal }: Surroundings,
+  act: (stage: VisitHooks) => Promise<number>,
+): Promise<number> {
+  const leaving = new AbortController()
+  const output = new JsonOutput(stdout, () => leaving.abort(1), errors)
+  const leave = () => leaving.abort(signal.reason)
+  signal.addEventListener('abort', leave)
+  if (signal.aborted) leave()
+  const json = settings.json === true
+  try {
+    const code = await act({
+      network,
+      output,
+      signal: leaving.signal,
+      say: (line) => json || output.write(`${fit(line, stdout)}\n`),
+      tell: (line) => json && output.writeLine(line),
+      complain: (reason, hints = []) => {
+        const why = hideSecrets(reason)
+        if (json) output.writeLine({ event: 'error', time: Date.now(), message: why })
+        const lines = [`lyre: ${why}`, ...hints.map((hint) => `  ${hint}`)]
+        errors.write(`${lines.join('\n')}\n`)
+      },
+      warn: (what) => void errors.write(`lyre: ${hideSecrets(what)}\n`),
+      pause: (ms) => pause(ms, leaving.signal, network),
+    })
+    // If the reader goes away after this, it has read everything.
+    if (output.broken) return 1
+    await output.ready()
+    return code
+  } catch (error) {
+    // Everything that was awaited rejects with the reason of the signal.
+    if (!leaving.signal.aborted || error !== leaving.signal.reason) throw error
+    return Number(leaving.signal.reason)
+  } finally {
+    signal.removeEventListener('abort', leave)
+  }
+}
+
+/** Call it before the node starts, because most of these warnings come then. */
+export function showOwnWarnings(lyre: Lyre, { warn }: VisitHooks): void {
+  lyre.on('warning', ({ code, text }) => OWN_WARNINGS.includes(code) && warn(text))
+}
+
+/** Breaks those lines of a text at words that are too long for the terminal. */
+export function fit(text: string, { columns }: Writable & { readonly columns?: number }): string {
+  // Serial consoles have 0 columns.
+  if (!columns) return text
+  const lines = text.split('\n').map((line) => wrapLine(line, { columns, indent: 2 }))
+  return lines.join('\n')
+}
+
+/** Like find() in `Visit`, for a verb that is not a visitor. */
+export function find<Found>(
+  lyre: Lyre,
+  options: {
+    readonly signal: AbortSignal
+    readonly timeoutMs: number
+    readonly poll: () => Found | undefined
+    readonly network?: Network
+  },
+): Promise<Found> {
+  const { signal, timeoutMs, poll, network = REAL_NETWORK } = options
+  return new Promise((resolve, reject) => {
+    let cancelQuiet = () => {}
+    const settle = (act: () => void) => {
+      cancelQuiet()
+      cancelLate()
+      lyre.off('enter', look).off('join', look)
+      signal.removeEventListener('abort', abort)
+      act()
+    }
+    const abort = () => settle(() => reject(signal.reason))
+    const look = () => {
+      cancelQuiet()
+      if (poll() === undefined) return
+      cancelQuiet = network.schedule(QUIET_MS, () => {
+        const found = poll()
+        if (found !== undefined) settle(() => resolve(found))
+      })
+    }
+    const cancelLate = network.schedule(timeoutMs, () => {
+      const found = poll()
+      if (found !== undefined) settle(() => resolve(found))
+      else settle(() => reject(new TimeoutError(`nothing was found in ${timeoutMs} ms`)))
+    })
+    lyre.on('enter', look).on('join', look)
+    signal.addEventListener('abort', abort)
+    if (signal.aborted) abort()
+    else look()
+  })
+}
+
+/** Resolves after `ms` milliseconds, or rejects with the signal's reason. */
+export function pause(
+  ms: number,
+  signal: AbortSignal,
+  network: Network = REAL_NETWORK,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted()
+    const abort = () => {
+      cancel()
+      reject(signal.reason)
+    }
+    const cancel = network.schedule(ms, () => {
+      signal.removeEventListener('abort', abort)
+      resolve()
+    })
+    signal.addEventListener('abort', abort)
+  })
+}
+
+/** Joins a group that a peer is in, unless the node is already in too many groups. */
+export function follow(lyre: Lyre, group: string): void {
+  try {
+    lyre.join(group)
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error
+  }
+}

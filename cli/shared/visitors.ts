@@ -1,0 +1,16 @@
+// Some verbs, such as `lyre peers`, join the network only to look around or to do one thing. Their nodes are visitors, and a
+// header says so, so that chats do not announce or count them.
+
+import type { LyreOptions, Peer } from '../../src/index.ts'
+
+const HEADER = 'lyre-visitor'
+
+/** Options for a node that is a visitor. */
+export function asVisitor(options: LyreOptions): LyreOptions {
+  return { ...options, headers: { ...options.headers, [HEADER]: 'yes' } }
+}
+
+/** Whether a peer is a visitor. */
+export function isVisitor({ headers }: Pick<Peer, 'headers'>): boolean {
+  return headers[HEADER] === 'yes'
+}

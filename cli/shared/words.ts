@@ -1,0 +1,292 @@
+// Describes events for people. Control characters from peers are removed, so that no name or message can move the cursor, change
+// colours or imitate a line of somebody else.
+
+import {
+  causesOf,
+  type Evidence,
+  type ExitCause,
+  type Finding,
+  type Lyre,
+  type LyreEvent,
+  type OverrunEvent,
+  type Peer,
+  text,
+  type WarningEvent,
+} from '../../src/index.ts'
+import { type ColourDepth, Colours } from '../terminal/colours.ts'
+import { styled } from '../terminal/controls.ts'
+import type { Prompt } from '../terminal/terminal.ts'
+import { personOf } from './presence.ts'
+import type { RoomSummary } from './rooms.ts'
+
+/** Longer names and messages are cut. */
+const NAME_LENGTH_MAX = 40
+const MESSAGE_LENGTH_MAX = 10_000
+/** How many rooms with unread messages the prompt names, and how many characters of each name. */
+const PROMPT_ROOMS_MAX = 3
+const PROMPT_NAME_LENGTH_MAX = 20
+/** How many results of looksOf() are cached. */
+const LOOKS_MAX = 4_096
+
+const CAUSES: Readonly<Record<ExitCause, string>> = {
+  goodbye: 'it left',
+  expired: 'it was silent for too long',
+  restart: 'it restarted',
+  link: 'the connection to it was lost',
+  sequence: 'some of its messages were lost',
+  limit: 'it read too slowly and its queue was full',
+  refused: 'it broke the protocol',
+  stop: 'this node stopped',
+}
+
+/** Describes events, peers and the own node to a person. */
+export class Words {
+  readonly #lyre: Lyre
+  readonly #coloured: boolean
+  readonly #colours: Colours
+  readonly #ownName: RegExp
+  readonly #looks = new Map<string, string>()
+
+  constructor(lyre: Lyre, { depth }: { readonly depth: ColourDepth }) {
+    this.#lyre = lyre
+    this.#coloured = depth > 1
+    this.#colours = new Colours(depth)
+    const quote = (name: string) => name.replaceAll(/[\\^$.*+?()[\]{}|/-]/g, '\\$&')
+    // Others call ada@laptop ada.
+    const [, user = clean(lyre.name), host = ''] = /^(.+)(@[^@]+)$/.exec(clean(lyre.name)) ?? []
+    const pattern = user.trim() === '' ? '[]' : `${quote(user)}(?:${quote(host)})?`
+    this.#ownName = new RegExp(`(?<![\\p{L}\\p{N}_])${pattern}(?![\\p{L}\\p{N}_])`, 'giu')
+  }
+
+  /** Describes an event in one or more lines. */
+  describe(event: LyreEvent | OverrunEvent): string {
+    switch (event.type) {
+      case 'enter':
+        return this.notice(`${this.nameOf(event.peer)} enters, from ${clean(event.peer.endpoint)}`)
+      case 'exit': {
+        this.#colours.release(personOf(event.peer))
+        const { peer, cause, lost } = event
+        const why = cause === 'goodbye' ? [] : [CAUSES[cause]]
+        if (lost > 0) why.push(`${counted(lost, 'message')} of ours may not have arrived`)
+        const rest = why.length === 0 ? '' : `: ${why.join('; ')}`
+        return this.notice(`${this.nameOf(peer)} exits (${cause})${rest}`)
+      }
+      case 'join':
+        return this.notice(`${this.nameOf(event.peer)} joins ${clean(event.group)}`)
+      case 'leave':
+        return this.notice(`${this.nameOf(event.peer)} leaves ${clean(event.group)}`)
+      case 'leader':
+        return this.notice(`${this.nameOf(event.peer)} leads ${clean(event.group)}`)
+      case 'value':
+        return this.notice(
+          `${this.nameOf(event.peer)}: ${clean(event.key)} ${showValue(event.value)}`,
+        )
+      case 'evasive':
+        return this.notice(`${this.nameOf(event.peer)} is evasive: it has sent nothing for a while`)
+      case 'silent':
+        return this.notice(`${this.nameOf(event.peer)} is silent: it does not answer`)
+      case 'shout':
+        return this.#message(event.peer, `[${clean(event.group)}]`, event.content)
+      case 'whisper':
+        return this.#message(event.peer, '(whisper)', event.content)
+      case 'warning':
+        return warningLines(event)
+          .map((line) => this.notice(line))
+          .join('\n')
+      case 'overrun':
+        return this.notice(`too many events at once: ${event.count} are not shown`)
+      case 'stop':
+        return this.notice('you have left')
+    }
+  }
+
+  /** Why a peer has left. */
+  causeOf(cause: ExitCause): string {
+    return CAUSES[cause]
+  }
+
+  /** A line of the command itself. */
+  notice(line: string): string {
+    return this.#dim(`* ${line}`)
+  }
+
+  /** A message of our own, to a group or to one peer. */
+  own(said: string, to: { readonly group: string } | { readonly peer: Peer }): string {
+    const where = 'group' in to ? `[${clean(to.group)}]` : `(whisper to ${this.nameOf(to.peer)})`
+    const name = this.#bold(clean(this.#lyre.name, NAME_LENGTH_MAX))
+    return messageLines(said, { where, name, show: clean })
+  }
+
+  /** Whether a message contains our name as a word. */
+  isNamed(content: readonly Uint8Array[]): boolean {
+    return beginningOf(content).search(this.#ownName) >= 0
+  }
+
+  /** The name of a peer, with digits of its uuid if another node has a similar name. */
+  nameOf({ uuid, name }: Pick<Peer, 'uuid' | 'name'>): string {
+    const shown = clean(name, NAME_LENGTH_MAX)
+    const looks = this.#looksOf(name)
+    const isLike = (other: string) => other === name || this.#looksOf(other) === looks
+    // Names that end like these digits are not unique, so that a peer cannot imitate another one.
+    const unique =
+      looks !== '' &&
+      !/#[0-9a-f]{6}$/.test(looks) &&
+      !isLike(this.#lyre.name) &&
+      this.#lyre.peers().every((peer) => peer.uuid === uuid || !isLike(peer.name))
+    return unique ? shown : `${shown}#${uuid.slice(0, 6)}`
+  }
+
+  /**
+   * Adds the time `at` which the lines arrived, and the day if it is not that of `now`. Both are in milliseconds since the epoch.
+   */
+  timed(shown: string, { at, now }: { readonly at: number; readonly now: number }): string {
+    const time = this.#dim(formatTime({ at, now }))
+    return lines(shown)
+      .map((line) => `${time} ${line}`)
+      .join('\n')
+  }
+
+  /** The visible part of a name: two names with the same result look the same. */
+  #looksOf(name: string): string {
+    let looks = this.#looks.get(name)
+    if (looks === undefined) {
+      const seen = clean(name, NAME_LENGTH_MAX).replaceAll(/\p{Cf}/gu, '')
+      looks = seen.replaceAll(/\s+/g, ' ').trim().normalize()
+      if (this.#looks.size >= LOOKS_MAX) this.#looks.clear()
+      this.#looks.set(name, looks)
+    }
+    return looks
+  }
+
+  /** The prompt names the current room and counts unread messages in the others. */
+  prompt(group: string | undefined, rooms: readonly RoomSummary[]): Prompt {
+    const here = group === undefined ? '(no group)' : clean(group, NAME_LENGTH_MAX)
+    const unread = rooms.filter((room) => room.unreadCount > 0)
+    const counts = unread.slice(0, PROMPT_ROOMS_MAX).map((room) => ({
+      text: `${clean(room.group, PROMPT_NAME_LENGTH_MAX)} ${room.unreadCount}${room.named ? '!' : ''}`,
+      named: room.named,
+    }))
+    const more = unread.length > counts.length ? [`+${unread.length - counts.length}`] : []
+    const others = (paint: (text: string) => string) => {
+      const texts = counts.map((count) => (count.named ? paint(count.text) : count.text))
+      return counts.length === 0 ? '' : ` (${[...texts, ...more].join(', ')})`
+    }
+    return {
+      plain: `${here}${others(String)}> `,
+      styled: `${this.#bold(here)}${others((count) => this.#bold(count))}${this.#bold('>')} `,
+    }
+  }
+
+  #message(peer: Peer, where: string, content: readonly Uint8Array[]): string {
+    const name = this.#colours.paint(personOf(peer), this.nameOf(peer))
+    const said = beginningOf(content)
+    return messageLines(said, { where, name, show: (line) => this.#named(clean(line)) })
+  }
+
+  #named(line: string): string {
+    return line.replaceAll(this.#ownName, (name) => this.#bold(name))
+  }
+
+  #bold(part: string): string {
+    return this.#coloured ? styled(part, 1, 22) : part
+  }
+
+  #dim(part: string): string {
+    return this.#coloured ? styled(part, 2, 22) : part
+  }
+}
+
+/** The part of a message that is shown. The rest is not decoded, because it can be larger than the heap allows. */
+function beginningOf(content: readonly Uint8Array[]): string {
+  // A character takes at most three bytes, and one more may be cut.
+  let left = 3 * (MESSAGE_LENGTH_MAX + 2)
+  const frames = content.map((frame) => {
+    const part = frame.subarray(0, left)
+    left -= part.length
+    return part
+  })
+  return text(frames).slice(0, MESSAGE_LENGTH_MAX)
+}
+
+/**
+ * Every line of a message begins with the group and the name, so that a peer cannot imitate others. A message that begins with
+ * `/me` describes what its sender does.
+ */
+function messageLines(
+  said: string,
+  options: {
+    readonly where: string
+    readonly name: string
+    readonly show: (line: string) => string
+  },
+): string {
+  const { where, name, show } = options
+  const action = /^\/me\s+(.*)$/s.exec(said)?.[1]
+  const head = action === undefined ? `${where} ${name}:` : `${where} * ${name}`
+  return lines(withoutLineEnd(action ?? said))
+    .map((line) => `${head} ${show(line)}`)
+    .join('\n')
+}
+
+/** Hours and minutes of a time, and the day if it is not that of `now`. Both are in milliseconds since the epoch. */
+export function formatTime({ at, now }: { readonly at: number; readonly now: number }): string {
+  const date = new Date(at)
+  const two = (number: number) => String(number).padStart(2, '0')
+  const time = `${two(date.getHours())}:${two(date.getMinutes())}`
+  if (date.toDateString() === new Date(now).toDateString()) return time
+  return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${time}`
+}
+
+/** Possible reasons why a node has no peers, each with its remedy. The likeliest comes first. */
+export function hintsOf(evidence: Evidence): string[] {
+  return causesOf(evidence).flatMap((cause) => [clean(cause.seen), remedyOf(cause)])
+}
+
+/** A warning and the remedies of its causes. The text already names the likeliest cause. */
+export function warningLines({ text, causes }: WarningEvent): string[] {
+  const [likeliest, ...others] = causes
+  const told = [clean(text)]
+  if (likeliest !== undefined) told.push(remedyOf(likeliest))
+  for (const cause of others) told.push(clean(cause.seen), remedyOf(cause))
+  return told
+}
+
+function remedyOf({ remedy }: Finding): string {
+  return `  ${clean(remedy)}`
+}
+
+function lines(text: string): string[] {
+  return text.split(/\r?\n/)
+}
+
+/** Programs such as `uptime | lyre send -` send the line end of their output. It is not shown as an empty line. */
+export function withoutLineEnd(text: string): string {
+  return text.replace(/\r?\n$/, '')
+}
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}
+
+/** The headers of a peer as `key=value`, without those that Lyre itself sets. */
+export function headersOf({ headers }: Peer): string[] {
+  return Object.entries(headers)
+    .filter(([key]) => !/^(X-LYRE-|X-PUBLICKEY$|lyre-)/.test(key))
+    .map(([key, value]) => `${key}=${value}`)
+}
+
+/** Removes control characters and those that change the direction of writing, and cuts a text that is too long. */
+export function clean(text: string, lengthMax = MESSAGE_LENGTH_MAX): string {
+  const printable = text
+    .slice(0, lengthMax + 1)
+    .replaceAll('\t', ' ')
+    .replaceAll(/[\p{Cc}\u2028\u2029]|(?![\u200c\u200d])\p{Cf}/gu, '')
+  return printable.length > lengthMax ? `${printable.slice(0, lengthMax)}…` : printable
+}
+
+/** A live value in a line. */
+export function showValue(value: unknown): string {
+  if (value === undefined) return 'is gone'
+  if (value instanceof Uint8Array) return counted(value.length, 'byte')
+  return clean(typeof value === 'string' ? value : JSON.stringify(value))
+}

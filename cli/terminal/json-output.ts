@@ -1,0 +1,68 @@
+// An output that also takes lines of JSON of any length. It writes a long line only as fast as the reader takes it.
+
+import { setImmediate } from 'node:timers/promises'
+import { encodeLine, type JsonLine } from '../../src/pipe/json.ts'
+import type { LongJson } from '../../src/pipe/json-writer.ts'
+import type { Room } from '../../src/pipe/room.ts'
+import { Output } from './output.ts'
+
+/** What a waiting line takes beside its bytes, about. */
+const LINE_COST_BYTES = 1_024
+/** A file is never full. The node gets a turn after so many pieces, so that its peers do not take it for gone. */
+const TURN_PIECES = 256
+
+/** A short line waits as bytes, outside the heap. */
+interface WaitingLine {
+  readonly text: Buffer | LongJson
+  readonly bytes: number
+  readonly room: Room | undefined
+}
+
+/** Keeps texts and lines in their order. */
+export class JsonOutput extends Output {
+  #queue: WaitingLine[] = []
+  #flushed: Promise<void> | undefined
+
+  /** Writes a line at once, or queues it. @param room counts the line while it waits. */
+  writeLine(line: JsonLine, room?: Room): void {
+    this.write(encodeLine(line), room)
+  }
+
+  override write(given: string | LongJson, room?: Room): void {
+    if (this.broken) return
+    if (typeof given === 'string' && this.ready() === undefined) {
+      super.write(given)
+      return
+    }
+    const text = typeof given === 'string' ? Buffer.from(given) : given
+    const bytes = LINE_COST_BYTES + (text instanceof Uint8Array ? text.length : text.bytes)
+    this.#queue.push({ text, bytes, room })
+    room?.take(bytes)
+    this.#flushed ??= this.#flush()
+  }
+
+  override ready(): Promise<void> | undefined {
+    return this.#flushed ?? super.ready()
+  }
+
+  async #flush(): Promise<void> {
+    await super.ready()
+    let pieceCount = 0
+    while (this.#queue.length > 0) {
+      const lines = this.#queue.reverse()
+      this.#queue = []
+      for (let line = lines.pop(); line !== undefined; line = lines.pop()) {
+        const { text, bytes, room } = line
+        for (const piece of text instanceof Uint8Array ? [text.toString()] : text.pieces()) {
+          if (this.broken) break
+          super.write(piece)
+          const ready = super.ready()
+          if (ready !== undefined) await ready
+          else if (++pieceCount % TURN_PIECES === 0) await setImmediate()
+        }
+        room?.give(bytes)
+      }
+    }
+    this.#flushed = undefined
+  }
+}

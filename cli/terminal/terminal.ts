@@ -1,0 +1,390 @@
+// Standard input and output as lines. On a terminal a prompt stays below the lines that arrive, with what is being typed.
+
+import { emitKeypressEvents } from 'node:readline'
+import type { ReadStream, WriteStream } from 'node:tty'
+import { UsageError } from '../../src/index.ts'
+import type { LongJson } from '../../src/pipe/json-writer.ts'
+import type { ColourDepth } from './colours.ts'
+import { breakRows, textWidth, wrapLine } from './columns.ts'
+import { control, visible } from './controls.ts'
+import { type Action, type Completion, Editor, type Key } from './editor.ts'
+import { JsonOutput } from './json-output.ts'
+import { readLines } from './lines.ts'
+import type { Output } from './output.ts'
+
+/** Called for the person or program at the terminal. */
+export interface TerminalHandlers {
+  /**
+   * A line was entered; a pasted one can have line feeds.
+   * @returns what a program has to wait for before its next line is read.
+   */
+  line(line: string): Promise<void> | undefined
+  /** A line of a program could not be read. */
+  unreadable?(why: string): void
+  /** There are no further lines: the input ended, Ctrl-C or Ctrl-D was pressed, or the terminal or the reader has gone away. */
+  end(): void
+  /** Finds candidates for Tab. */
+  complete?(before: string): Completion
+  /** Alt and a digit or `a` was pressed. */
+  shortcut?(key: string): void
+  /** Reports a problem with the typed text to the person. */
+  notice?(line: string): void
+}
+
+/** A prompt without and with escape sequences. */
+export interface Prompt {
+  readonly plain: string
+  readonly styled: string
+}
+
+const CLEAR_DOWN = '\x1b[J'
+const PASTE_ON = control('\x1b[?2004h')
+const PASTE_OFF = control('\x1b[?2004l')
+/** The typed text takes at most this many rows and half of the screen. If it is longer, the part around the cursor is shown. */
+const INPUT_ROWS_MAX = 8
+/** Printed lines are drawn once a turn, or when they have this many characters. */
+const PENDING_LENGTH_MAX = 65_536
+/** The limit for a line of a program. Several copies of such a text fit into a small heap. */
+const LINE_BYTES_MAX = 16_777_216
+/** The keys of one paste arrive with shorter pauses. */
+const PASTE_PAUSE_MS = 500
+/** How many candidates are listed; the others are counted. */
+const CANDIDATES_MAX = 60
+/**
+ * Further rows of a printed line are indented to the text behind the time, so that no row of a message can look like another
+ * line.
+ */
+const INDENT = 6
+
+/** Whether input and output are terminals that can move the cursor. A `dumb` terminal cannot. */
+export function isInteractive(): boolean {
+  const { stdin, stdout, env } = process
+  const { TERM } = env
+  return stdin.isTTY === true && stdout.isTTY === true && TERM !== 'dumb'
+}
+
+/** Whether colours are wanted. */
+export function isColoured(): boolean {
+  return colourDepth() > 1
+}
+
+/** Which colours are wanted and available: https://no-color.org. */
+export function colourDepth(): ColourDepth {
+  const { NO_COLOR, TERM } = process.env
+  if (process.stdout.isTTY !== true || NO_COLOR || TERM === 'dumb') return 1
+  const depth = process.stdout.getColorDepth()
+  return depth >= 8 ? 8 : depth >= 4 ? 4 : 1
+}
+
+/** Standard input and output as lines. There can be only one, because both belong to the process. */
+export class Terminal {
+  readonly #output: JsonOutput
+  readonly #screen: Screen | undefined
+
+  /** @param options `interactive` needs a terminal at both ends; `history` is what was typed before, oldest first. */
+  constructor(
+    handlers: TerminalHandlers,
+    options: { readonly interactive?: boolean; readonly history?: readonly string[] } = {},
+  ) {
+    const { interactive = isInteractive(), history = [] } = options
+    this.#output = new JsonOutput(process.stdout, () => handlers.end())
+    if (interactive) {
+      this.#screen = new Screen(this.#output, handlers, history)
+      return
+    }
+    void this.#read(handlers)
+  }
+
+  /** Reads the lines of a program until they end or cannot be read. */
+  async #read(handlers: TerminalHandlers): Promise<void> {
+    const batches = readLines(process.stdin, LINE_BYTES_MAX)
+    const next = () =>
+      batches.next().catch((error: unknown) => {
+        if (error instanceof UsageError) handlers.unreadable?.(error.message)
+        return undefined
+      })
+    for (let batch = await next(); batch !== undefined && !batch.done; batch = await next()) {
+      for (const line of batch.value) {
+        if (typeof line === 'string') await handlers.line(line)
+        else handlers.unreadable?.(line.message)
+        await this.ready()
+      }
+    }
+    handlers.end()
+  }
+
+  /** Whether it has a prompt. */
+  get interactive(): boolean {
+    return this.#screen !== undefined
+  }
+
+  /** Sets the prompt. Does nothing for a program. */
+  prompt(prompt: Prompt): void {
+    this.#screen?.prompt(prompt)
+  }
+
+  /** Writes lines above the prompt. */
+  print(lines: string): void {
+    if (this.#screen === undefined) this.#output.write(`${lines}\n`)
+    else this.#screen.print(lines)
+  }
+
+  /** Writes a long line of JSON for a program, as fast as it is read. */
+  printLong(line: LongJson): void {
+    this.#output.write(line)
+  }
+
+  /** Rings the bell. Does nothing for a program. */
+  ring(): void {
+    if (this.interactive) this.#output.write(control('\x07'))
+  }
+
+  /** Clears the screen. Does nothing for a program. */
+  clear(): void {
+    this.#screen?.clear()
+  }
+
+  /** Resolves when everything is written. Undefined if it already is. */
+  ready(): Promise<void> | undefined {
+    return this.#output.ready()
+  }
+
+  /** Whether the reader of the output has gone away. */
+  get broken(): boolean {
+    return this.#output.broken
+  }
+
+  /** Stops reading and removes the prompt. print() still works. */
+  close(): void {
+    if (this.#screen === undefined) process.stdin.destroy()
+    else this.#screen.close()
+  }
+}
+
+/** The last drawing: the widths of the rows from the prompt on, and the position of the cursor. */
+interface Drawn {
+  readonly widths: readonly number[]
+  readonly row: number
+  readonly column: number
+}
+
+/** Keeps the prompt and what is typed in the last rows, and prints above them. It draws once a turn. */
+class Screen {
+  readonly #input: ReadStream = process.stdin
+  readonly #stdout: WriteStream = process.stdout
+  readonly #output: Output
+  readonly #handlers: TerminalHandlers
+  readonly #editor: Editor
+  readonly #key = (text: string | undefined, key: Key) => this.#handleKey(text, key)
+  readonly #resize = () => this.#draw()
+  readonly #continue = () => this.#resume()
+  readonly #restore = () => this.#stdout.write(PASTE_OFF)
+  #prompt: Prompt | undefined
+  #drawn: Drawn | undefined
+  #pending = ''
+  /** Characters that did not fit. A terminal without bracketed pastes sends each as a key, so they are reported together. */
+  #leftOutCount = 0
+  #leftOutTimer: NodeJS.Timeout | undefined
+  #keyAt = 0
+  #scheduled = false
+  #closed = false
+
+  constructor(output: Output, handlers: TerminalHandlers, history: readonly string[]) {
+    this.#output = output
+    this.#handlers = handlers
+    const complete = handlers.complete?.bind(handlers)
+    this.#editor = new Editor({ history, ...(complete === undefined ? {} : { complete }) })
+    const end = () => handlers.end()
+    // Reading a closed terminal gives an error event.
+    for (const event of ['end', 'close', 'error']) this.#input.on(event, end)
+    emitKeypressEvents(this.#input)
+    this.#input.on('keypress', this.#key)
+    this.#stdout.on('resize', this.#resize)
+    process.on('SIGCONT', this.#continue)
+    // Turn off bracketed pastes at the end, because the next program may not support them.
+    process.on('exit', this.#restore)
+    this.#input.setRawMode(true)
+    this.#input.resume()
+    this.#output.write(PASTE_ON)
+  }
+
+  prompt(prompt: Prompt): void {
+    this.#prompt = prompt
+    this.#schedule()
+  }
+
+  print(lines: string): void {
+    const columns = Math.max(4 * INDENT, this.#columns - 1)
+    const rows = lines.split('\n').map((line) => wrapLine(line, { columns, indent: INDENT }))
+    this.#pending += `${rows.join('\n')}\n`
+    if (this.#closed || this.#pending.length > PENDING_LENGTH_MAX) this.#draw()
+    else this.#schedule()
+  }
+
+  close(): void {
+    if (this.#closed) return
+    this.#reportLeftOut()
+    this.#prompt = undefined
+    this.#draw()
+    this.#closed = true
+    this.#input.off('keypress', this.#key)
+    this.#stdout.off('resize', this.#resize)
+    process.off('SIGCONT', this.#continue)
+    process.off('exit', this.#restore)
+    this.#output.write(PASTE_OFF)
+    this.#input.setRawMode(false)
+    this.#input.pause()
+  }
+
+  #handleKey(text: string | undefined, key: Key): void {
+    if (this.#closed) return
+    const now = performance.now()
+    if (key.ctrl && key.name === 'c' && now - this.#keyAt > PASTE_PAUSE_MS) this.#editor.endPaste()
+    this.#keyAt = now
+    const action = this.#editor.handleKey(text, key)
+    // A key that does not fit changes nothing. The end of a paste does.
+    if (action?.type !== 'full' || text === undefined) this.#schedule()
+    if (action !== undefined) this.#handleAction(action)
+  }
+
+  #handleAction(action: Action): void {
+    const handlers = this.#handlers
+    if (action.type === 'line') void handlers.line(action.line)
+    else if (action.type === 'end') handlers.end()
+    else if (action.type === 'cancel' && !action.cleared) handlers.end()
+    else if (action.type === 'cancel') handlers.notice?.('press Ctrl-C again to leave')
+    else if (action.type === 'candidates') this.#list(action.candidates)
+    else if (action.type === 'shortcut') handlers.shortcut?.(action.key)
+    else if (action.type === 'suspend') this.#suspend()
+    else if (action.type === 'redraw') this.clear()
+    else if (action.type === 'full') {
+      this.#leftOutCount += action.count
+      this.#leftOutTimer ??= setTimeout(() => this.#reportLeftOut(), PASTE_PAUSE_MS)
+    }
+  }
+
+  #reportLeftOut(): void {
+    clearTimeout(this.#leftOutTimer)
+    this.#leftOutTimer = undefined
+    if (this.#leftOutCount === 0) return
+    this.#schedule()
+    const count = this.#leftOutCount === 1 ? 'character is' : `${this.#leftOutCount} characters are`
+    this.#leftOutCount = 0
+    this.#handlers.notice?.(`the message is full: the last ${count} left out`)
+  }
+
+  /** Clears the screen and draws the prompt at its top. */
+  clear(): void {
+    this.#output.write(control('\x1b[2J\x1b[H'))
+    this.#drawn = undefined
+    this.#schedule()
+  }
+
+  /** Candidates in columns, as shells show them. */
+  #list(candidates: readonly string[]): void {
+    const shown = candidates.slice(0, CANDIDATES_MAX).map(visible)
+    const width = Math.max(...shown.map(textWidth)) + 2
+    const count = Math.max(1, Math.floor(this.#columns / width))
+    const rows: string[] = []
+    for (let index = 0; index < shown.length; index += count) {
+      const row = shown.slice(index, index + count)
+      rows.push(
+        row
+          .map((word) => word + ' '.repeat(width - textWidth(word)))
+          .join('')
+          .trimEnd(),
+      )
+    }
+    if (candidates.length > shown.length) {
+      rows.push(`and ${candidates.length - shown.length} more`)
+    }
+    this.print(rows.join('\n'))
+  }
+
+  #suspend(): void {
+    this.#output.write(this.#eraseDrawn() + PASTE_OFF)
+    this.#drawn = undefined
+    this.#input.setRawMode(false)
+    try {
+      // The whole process group: npm and npx wait in it, and the shell gets the terminal back only when all of it has stopped.
+      process.kill(0, 'SIGTSTP')
+    } catch {
+      // Windows has no such signal.
+    }
+    // This line is reached after `fg`, or at once if no shell can continue the process.
+    this.#resume()
+  }
+
+  /** Sets the modes of the terminal again, because another program may have changed them. */
+  #resume(): void {
+    this.#input.setRawMode(false)
+    this.#input.setRawMode(true)
+    this.#output.write(PASTE_ON)
+    this.#schedule()
+  }
+
+  #schedule(): void {
+    if (this.#scheduled || this.#closed) return
+    this.#scheduled = true
+    setImmediate(() => {
+      this.#scheduled = false
+      if (!this.#closed) this.#draw()
+    })
+  }
+
+  #draw(): void {
+    const above = this.#eraseDrawn() + this.#pending
+    this.#pending = ''
+    this.#drawn = undefined
+    this.#output.write(above + (this.#prompt === undefined ? '' : this.#drawInput(this.#prompt)))
+  }
+
+  get #columns(): number {
+    return this.#stdout.columns || 80
+  }
+
+  /** Erases the prompt and the typed text. The cursor is then at the beginning of the prompt. */
+  #eraseDrawn(): string {
+    if (this.#drawn === undefined) return ''
+    const { widths, row, column } = this.#drawn
+    const columns = this.#columns
+    // If the window became narrower, a row can now take several.
+    const taken = (width: number) => (reflows() ? Math.max(1, Math.ceil(width / columns)) : 1)
+    const above = widths.slice(0, row).reduce((sum, width) => sum + taken(width), 0)
+    const within = reflows() ? Math.floor(column / columns) : 0
+    const up = above + within
+    return control(`${up === 0 ? '' : `\x1b[${up}A`}\r${CLEAR_DOWN}`)
+  }
+
+  #drawInput(prompt: Prompt): string {
+    // The last column stays free, because terminals disagree about the width of some emoji.
+    const columns = Math.max(2, this.#columns - 1)
+    const { text, cursor, search } = this.#editor
+    const { plain, styled } = search === undefined ? prompt : searchPrompt(search)
+    const typed = visible(plain + text)
+    const { rows, row, column } = breakRows(typed, { columns, cursor: plain.length + cursor })
+    const half = Math.floor((this.#stdout.rows || 24) / 2)
+    const count = Math.max(1, Math.min(INPUT_ROWS_MAX, half))
+    const first = Math.max(0, Math.min(row - Math.floor(count / 2), rows.length - count))
+    const shown = rows.slice(first, first + count)
+    const lines = shown.map((shownRow) => shownRow.text)
+    const [top = ''] = lines
+    if (first === 0 && top.startsWith(plain)) lines[0] = styled + top.slice(plain.length)
+    this.#drawn = { widths: shown.map(({ width }) => width), row: row - first, column }
+    const up = shown.length - 1 - this.#drawn.row
+    const right = column === 0 ? '' : `\x1b[${column}C`
+    return lines.join('\n') + control(`${up === 0 ? '' : `\x1b[${up}A`}\r${right}`)
+  }
+}
+
+function searchPrompt({ wanted, found }: NonNullable<Editor['search']>): Prompt {
+  const isMissing = wanted !== '' && found === undefined
+  const plain = `search${isMissing ? ', not found' : ''}: ${wanted} | `
+  return { plain, styled: plain }
+}
+
+/** Whether a row that is wider than the window continues in the next one. xterm and GNU screen cut it instead. */
+function reflows(): boolean {
+  const { TMUX, XTERM_VERSION, STY } = process.env
+  return TMUX !== undefined || (XTERM_VERSION === undefined && STY === undefined)
+}

@@ -1,0 +1,264 @@
+// `lyre chat`: a node and a terminal, from start to end. conversation.ts has the lines in between.
+
+import { createLyre, type Lyre, TimeoutError } from '../../../src/index.ts'
+import { serveMetrics } from '../../shared/exporter.ts'
+import { type NodeSettings, nodeOptions } from '../../shared/flags.ts'
+import { defaultName, withIdentity } from '../../shared/person.ts'
+import { find, pause } from '../../shared/visit.ts'
+import { isInteractive, Terminal, type TerminalHandlers } from '../../terminal/terminal.ts'
+import { describeOutcome } from './answers.ts'
+import { type ChatEvent, Conversation } from './conversation.ts'
+import { unreadCounts } from './deliveries.ts'
+import { History } from './history.ts'
+
+/** After /nick, how long to wait until everybody has found the new node. */
+const RETURN_TIMEOUT_MS = 3_000
+/** How long the first line of a program waits for a peer. */
+const COMPANY_TIMEOUT_MS = 5_000
+/** How long a program waits at its end until its messages are confirmed. */
+const CONFIRM_TIMEOUT_MS = 5_000
+const CONFIRM_INTERVAL_MS = 20
+const PRESENCE_INTERVAL_MS = 1_000
+
+export interface ChatSettings extends NodeSettings {
+  /** A file that keeps what is typed. */
+  readonly history?: string
+  /** A file that everything shown is added to. */
+  readonly transcript?: string
+  /** Ring for whispers and when somebody writes our name. */
+  readonly bell?: boolean
+}
+
+/** Runs a chat with its own node. */
+export async function chat(settings: ChatSettings, signal: AbortSignal): Promise<number> {
+  let lyre: Lyre
+  const person = withIdentity(settings)
+  const create = (name = settings.name ?? defaultName()) => {
+    lyre = createLyre(nodeOptions({ ...person, name }))
+    return lyre
+  }
+  await serveMetrics(settings, () => lyre)
+  return converse(create, { ...settings, groups: settings.group ?? ['CHAT'], signal })
+}
+
+/** The part of a Terminal that a chat uses. */
+type ChatTerminal = Omit<Terminal, 'interactive'>
+
+export interface ChatOptions {
+  readonly groups: readonly string[]
+  readonly signal: AbortSignal
+  readonly json?: boolean
+  readonly history?: string
+  readonly transcript?: string
+  readonly bell?: boolean
+  readonly intro?: string
+  readonly leave?: () => Promise<void>
+  /** Whether a person sits at the terminal; by default, whether standard input and output are one. */
+  readonly interactive?: boolean
+  /** Opens the terminal; by default that of the process. */
+  readonly openTerminal?: (
+    handlers: TerminalHandlers,
+    options: { readonly interactive: boolean; readonly history: readonly string[] },
+  ) => ChatTerminal
+}
+
+/**
+ * Starts a node, lets a person or a program talk with it, and stops it.
+ * @param create makes the node, and another one for each new name.
+ * @param options `groups` are joined, and lines go to the first. `intro` is printed once the node has started. `leave` is called
+ * at the end, before the node is stopped.
+ * @returns the exit code: 1 if a message of a program reached nobody, or if the output cannot be written any more.
+ * @throws UsageError if the history or the transcript cannot be used.
+ */
+export function converse(create: (name?: string) => Lyre, options: ChatOptions): Promise<number> {
+  return new Chat(create, options).run()
+}
+
+class Chat {
+  readonly #options: ChatOptions
+  readonly #interactive: boolean
+  readonly #conversation: Conversation
+  readonly #history: History | undefined
+  readonly #left = new AbortController()
+  #terminal: ChatTerminal | undefined
+  #lyre: Lyre
+  /** Settled when all events of our node are shown. */
+  #shown: Promise<void> = Promise.resolve()
+  /** Lines that are typed before this settles wait in `#held`. */
+  #pausing: Promise<void> | undefined
+  readonly #held: string[] = []
+  #failure: unknown
+
+  constructor(create: (name?: string) => Lyre, options: ChatOptions) {
+    this.#options = options
+    const { json = false, bell = false, history, transcript } = options
+    this.#interactive = !json && (options.interactive ?? isInteractive())
+    this.#lyre = create()
+    this.#conversation = new Conversation(this.#lyre, {
+      interactive: this.#interactive,
+      json,
+      bell,
+      transcript,
+      nick: (name) => this.#pause(this.#rename(create(name))),
+      quit: () => this.#left.abort(),
+    })
+    if (history !== undefined) {
+      this.#history = new History(history, (line) => this.#conversation.notice(line))
+    }
+  }
+
+  async run(): Promise<number> {
+    const { groups, signal, intro, leave, json = false } = this.#options
+    const quit = () => this.#left.abort()
+    const ended = new Promise<void>((resolve) => {
+      this.#left.signal.addEventListener('abort', () => resolve())
+    })
+    const events = await this.#start(this.#lyre, groups)
+    if (!this.#interactive) this.#pause(this.#awaitCompany())
+    const terminal = this.#openTerminal()
+    signal.addEventListener('abort', quit)
+    if (signal.aborted) quit()
+    if (intro !== undefined && !json) terminal.print(intro)
+    this.#follow(events)
+    this.#conversation.greet()
+    const looking = setInterval(() => this.#conversation.look(Date.now()), PRESENCE_INTERVAL_MS)
+    await ended
+    clearInterval(looking)
+    let isHeard = true
+    try {
+      if (!this.#interactive && this.#failure === undefined) isHeard = await this.#reportOutcome()
+      terminal.close()
+      this.#history?.close()
+    } finally {
+      // The others get a goodbye even if the terminal fails.
+      await this.#pausing
+      await leave?.()
+      // Other chats take a goodbye from within groups as the beginning of a new name.
+      for (const group of this.#lyre.ownGroups()) this.#lyre.leave(group)
+      await this.#lyre.stop()
+    }
+    await this.#shown
+    this.#conversation.close()
+    if (this.#failure !== undefined) throw this.#failure
+    return terminal.broken || !isHeard ? 1 : 0
+  }
+
+  #openTerminal(): ChatTerminal {
+    const { openTerminal = (handlers, options) => new Terminal(handlers, options) } = this.#options
+    const conversation = this.#conversation
+    const terminal = openTerminal(
+      {
+        line: (line) => {
+          if (this.#left.signal.aborted) return undefined
+          if (this.#interactive) this.#history?.add(line)
+          if (this.#pausing === undefined) conversation.handleLine(line)
+          else this.#held.push(line)
+          return this.#pausing ?? this.#drained()
+        },
+        unreadable: (why) => {
+          conversation.deliveries.add([])
+          conversation.notice(why)
+        },
+        end: () => this.#left.abort(),
+        complete: (before) => conversation.complete(before),
+        shortcut: (key) => conversation.handleShortcut(key),
+        notice: (line) => conversation.notice(line),
+      },
+      { interactive: this.#interactive, history: this.#history?.lines ?? [] },
+    )
+    this.#terminal = terminal
+    conversation.show(terminal)
+    return terminal
+  }
+
+  /** A program writes faster than peers read, and they would be dropped for their full queues. */
+  #drained(): Promise<void> | undefined {
+    if (!this.#lyre.congested()) return undefined
+    return this.#lyre.drained({ signal: this.#left.signal }).catch(() => undefined)
+  }
+
+  /** Lets typed lines wait until `work` is done. */
+  #pause(work: Promise<void>): void {
+    const fail = (error: unknown) => {
+      this.#failure = error
+      this.#left.abort()
+    }
+    this.#pausing = work.catch(fail).then(() => {
+      this.#pausing = undefined
+      while (this.#held.length > 0 && !this.#left.signal.aborted) {
+        this.#conversation.handleLine(this.#held.shift() ?? '')
+        // Another /nick was typed meanwhile.
+        if (this.#pausing !== undefined) return this.#pausing
+      }
+      const count = this.#held.length
+      if (count > 0) this.#conversation.notice(`you left before this was sent: ${count} lines`)
+      return undefined
+    })
+  }
+
+  // The node.
+
+  async #start(lyre: Lyre, groups: readonly string[]): Promise<AsyncIterableIterator<ChatEvent>> {
+    for (const group of groups) lyre.join(group)
+    const events = lyre.events()
+    await lyre.start()
+    this.#lyre = lyre
+    return events
+  }
+
+  /** Shows all events until the last, no faster than they are read. */
+  #follow(events: AsyncIterableIterator<ChatEvent>): void {
+    this.#conversation.enter(this.#lyre)
+    const show = async () => {
+      for await (const event of events) {
+        this.#conversation.handleEvent(event)
+        await this.#terminal?.ready()
+      }
+    }
+    this.#shown = show()
+  }
+
+  /** Replaces our node by one with another name, in the same groups and with the same stable id. */
+  async #rename(next: Lyre): Promise<void> {
+    const before = this.#lyre
+    const peers = before.peers()
+    this.#conversation.beginRenaming()
+    await before.stop()
+    await this.#shown
+    if (this.#left.signal.aborted) return
+    this.#follow(await this.#start(next, before.ownGroups()))
+    const patience = { timeoutMs: RETURN_TIMEOUT_MS, signal: this.#left.signal }
+    // The conversation lists the missing ones.
+    await next.waitForPeers(peers.length, patience).catch(() => undefined)
+    this.#conversation.endRenaming(peers)
+  }
+
+  // A program writes its lines at once and leaves, so it has to wait for others at both ends.
+
+  async #awaitCompany(): Promise<void> {
+    const lyre = this.#lyre
+    const [group = ''] = this.#options.groups
+    const poll = () => (lyre.peersInGroup(group).length > 0 ? true : undefined)
+    const { signal } = this.#left
+    try {
+      await find(lyre, { signal, timeoutMs: COMPANY_TIMEOUT_MS, poll })
+    } catch (error) {
+      if (!(error instanceof TimeoutError) && !signal.aborted) throw error
+    }
+  }
+
+  /** Waits until others have read our messages. @returns whether somebody got each message. */
+  async #reportOutcome(): Promise<boolean> {
+    const { signal } = this.#options
+    const { deliveries } = this.#conversation
+    if (deliveries.outcome.sent === 0) return true
+    const deadline = performance.now() + CONFIRM_TIMEOUT_MS
+    const isOpen = () => unreadCounts(this.#lyre).some(([, count]) => count > 0)
+    while (isOpen() && performance.now() < deadline && !signal.aborted) {
+      await pause(CONFIRM_INTERVAL_MS, signal).catch(() => undefined)
+    }
+    for (const [uuid, count] of unreadCounts(this.#lyre)) deliveries.settle(uuid, count)
+    this.#conversation.notice(describeOutcome(deliveries.outcome))
+    return deliveries.isDelivered
+  }
+}

@@ -1,0 +1,145 @@
+// Reads typed lines: the commands, the names of people, and the candidates for Tab.
+
+import type { Peer } from '../../../src/index.ts'
+import type { Completion } from '../../terminal/editor.ts'
+
+/** All commands: their arguments, and what they do. */
+export const COMMANDS = {
+  join: ['GROUP', 'join a group, or go back to its room'],
+  leave: ['[GROUP]', 'leave this room, or another one'],
+  next: ['', 'go to the next room with unread messages; also Alt-A'],
+  rooms: ['', 'list your rooms; Alt-1 to Alt-9 go there'],
+  names: ['', 'list the people in this room'],
+  peers: ['', 'list everybody with their state, groups and address'],
+  whisper: ['NAME TEXT', 'write to one person alone'],
+  reply: ['TEXT', 'whisper to the person who whispered to you last'],
+  me: ['TEXT', 'say what you do: /me waves'],
+  send: ['FILE', 'offer a file or a folder to this room'],
+  get: ['[FOLDER]', 'save the files that others offer in this room'],
+  ignore: ['[NAME]', 'hide what a person says, or show it again'],
+  nick: ['NAME', 'change your name'],
+  history: ['[N]', 'show the last 20 messages of this room, or N'],
+  transcript: ['[FILE]', 'write all that follows to a file; without FILE, stop'],
+  clear: ['', 'clear the screen; also Ctrl-L'],
+  help: ['', 'show this list'],
+  quit: ['', 'leave; also Ctrl-D, and Ctrl-C while nothing is typed'],
+} as const satisfies Readonly<Record<string, readonly [string, string]>>
+
+export type CommandName = keyof typeof COMMANDS
+
+const NAMES = Object.keys(COMMANDS) as CommandName[]
+const SHORT: Readonly<Record<string, CommandName>> = { r: 'reply', n: 'next', msg: 'whisper' }
+const USAGE_WIDTH = 20
+
+/** The answer to /help. */
+export const HELP = [
+  ...NAMES.map((name) => {
+    const [rest, meaning] = COMMANDS[name]
+    return `${`/${name} ${rest}`.padEnd(USAGE_WIDTH)} ${meaning}`
+  }),
+  `${'//TEXT'.padEnd(USAGE_WIDTH)} send a message that begins with a slash`,
+  'Commands can be shortened: /j, /w, /q. Tab completes them, names and groups.',
+  'Up and Ctrl-R find what you typed before. Alt-Enter begins a new line.',
+].join('\n')
+
+/** Finds the commands that a line with a slash can mean. */
+export function parseCommand(line: string): {
+  readonly verb: string
+  readonly names: readonly CommandName[]
+  readonly rest: string
+} {
+  const [, typed = '', rest = ''] = /^\/(\S*)\s*(.*)$/s.exec(line.trimEnd()) ?? []
+  const verb = typed.toLowerCase()
+  // `/n carol` is not /next, which takes nothing.
+  const short = verb === 'n' && rest !== '' ? undefined : SHORT[verb]
+  const exact = NAMES.find((name) => name === verb) ?? short
+  if (exact !== undefined) return { verb, names: [exact], rest }
+  return { verb, names: verb === '' ? [] : NAMES.filter((name) => name.startsWith(verb)), rest }
+}
+
+/** A peer and its name on the screen. */
+export interface Addressee {
+  readonly peer: Peer
+  /** The name, with digits of the uuid if others have the same. */
+  readonly handle: string
+}
+
+/** The peers that a line begins with, and the rest of it. There are several peers if they have the same name. */
+export function findAddressees(
+  line: string,
+  addressees: readonly Addressee[],
+): { readonly peers: readonly Peer[]; readonly text: string } {
+  const exact = match(line, addressees, ({ peer, handle }) => [peer.uuid, peer.name, handle])
+  if (exact.peers.length > 0) return exact
+  // Others call ada@laptop ada, or Ada.
+  const short = ({ peer }: Addressee) => peer.name.replace(/@[^@]*$/, '')
+  const called = match(line, addressees, (addressee) => [short(addressee)])
+  if (called.peers.length > 0) return called
+  const { peers, text } = match(line.toLowerCase(), addressees, (addressee) =>
+    [addressee.peer.name, addressee.handle, short(addressee)].map((name) => name.toLowerCase()),
+  )
+  return { peers, text: line.slice(line.length - text.length) }
+}
+
+function match(
+  line: string,
+  addressees: readonly Addressee[],
+  callsOf: (addressee: Addressee) => readonly string[],
+): { readonly peers: readonly Peer[]; readonly text: string } {
+  let peers: Peer[] = []
+  let longest = ''
+  for (const addressee of addressees) {
+    for (const call of new Set(callsOf(addressee))) {
+      const called = call !== '' && line.startsWith(call) && /^(\s|$)/.test(line.slice(call.length))
+      if (!called || call.length < longest.length) continue
+      if (call.length > longest.length) peers = []
+      longest = call
+      peers.push(addressee.peer)
+    }
+  }
+  return { peers, text: peers.length === 0 ? line : line.slice(longest.length).trimStart() }
+}
+
+/** The words that Tab completes. */
+export interface Vocabulary {
+  readonly addressees: readonly Addressee[]
+  readonly ownGroups: readonly string[]
+  readonly groups: readonly string[]
+}
+
+/** Finds candidates for the text before the cursor. Capital letters do not matter. */
+export function completeLine(before: string, vocabulary: Vocabulary): Completion {
+  const { addressees, ownGroups, groups } = vocabulary
+  if (/^\/\S*$/.test(before)) {
+    return among(before, 0, { words: NAMES.map((name) => `/${name}`), suffix: ' ' })
+  }
+  const command = before.startsWith('//') ? undefined : parseCommand(before)
+  const start = /^\S+\s+/.exec(before)?.[0].length ?? 0
+  const [name] = command?.names.length === 1 ? command.names : []
+  if (name === 'join' || name === 'leave') {
+    const words = name === 'join' ? [...new Set([...ownGroups, ...groups])] : ownGroups
+    return among(before, start, { words, suffix: '' })
+  }
+  if (name === 'whisper' || name === 'ignore') {
+    const handles = addressees.map(({ handle }) => handle)
+    const named = among(before, start, { words: handles, suffix: ' ' })
+    if (named.candidates.length > 0) return named
+    const uuids = addressees.map(({ peer }) => peer.uuid)
+    const identified = among(before, start, { words: uuids, suffix: ' ' })
+    if (identified.candidates.length > 0) return identified
+  }
+  const wordStart = /(?<!\S)\S+$/.exec(before)?.index
+  if (wordStart === undefined) return { start: before.length, candidates: [], suffix: '' }
+  const words = addressees.map(({ handle }) => handle)
+  return among(before, wordStart, { words, suffix: wordStart === 0 ? ': ' : ' ' })
+}
+
+function among(
+  before: string,
+  start: number,
+  { words, suffix }: { readonly words: readonly string[]; readonly suffix: string },
+): Completion {
+  const part = before.slice(start).toLowerCase()
+  const candidates = words.filter((word) => word.toLowerCase().startsWith(part)).sort()
+  return { start, candidates, suffix }
+}

@@ -1,0 +1,39 @@
+// The flags of `lyre chat`. The chat itself is loaded when it starts.
+
+import {
+  withGroups,
+  withHeaders,
+  withJson,
+  withMetrics,
+  withName,
+  withNetwork,
+} from '../../shared/flags.ts'
+import type { Verb } from '../../shared/verb.ts'
+
+/** Adds the flags of `lyre chat`, and what it does. */
+export function declare(verb: Verb): void {
+  withGroups(withName(verb, 'your name (default user@host)'))
+    .option('--history <file>', 'keep what you type in a file, for the next session')
+    .option('--transcript <file>', 'add everything that is said to a text file')
+    .option('--bell', 'ring for whispers, and when somebody writes your name')
+  withJson(withMetrics(withHeaders(verb)), 'write lines of JSON, as lyre pipe does')
+  withNetwork(verb).addHelpText(
+    'after',
+    `
+You write to the first --group, which is CHAT by default. Type /help for all
+commands. Without a terminal, a message waits up to 5 seconds for somebody to
+read it. The exit code is 1 if a message reached nobody.
+
+Examples:
+  lyre chat
+  lyre chat --name ada
+  lyre chat --name ada --group KITCHEN --group CHAT
+  lyre chat --name ada --history typed.history
+  lyre chat --name ada --interface wlan0 --port 5999
+  echo finished | lyre chat --group OPS`,
+  )
+  verb.performs(async (settings: import('./chat.ts').ChatSettings, { signal }) => {
+    const { chat } = await import('./chat.ts')
+    return chat(settings, signal)
+  })
+}

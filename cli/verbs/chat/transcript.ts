@@ -1,0 +1,66 @@
+// A conversation in a text file, for a person who asked for it: one line for each line on the screen, with its day and time.
+
+import { closeSync, fstatSync, openSync, writeSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { UsageError } from '../../../src/index.ts'
+import { formatTime } from '../../shared/words.ts'
+import { withoutStyles } from '../../terminal/columns.ts'
+import { visible } from '../../terminal/controls.ts'
+
+/** Limits what peers can write to the disk. */
+export const TRANSCRIPT_BYTES_MAX = 100_000_000
+
+/** An open transcript. Call close() at the end. */
+export class Transcript {
+  readonly path: string
+  readonly #file: number
+  readonly #failed: (message: string) => void
+  #leftBytes: number
+  #ended = false
+
+  /**
+   * Opens a file to add to it, or creates one that only its owner can read.
+   * @param failed called once if nothing more can be written.
+   * @throws UsageError if the file cannot be written.
+   */
+  constructor(
+    path: string,
+    failed: (message: string) => void,
+    { bytesMax = TRANSCRIPT_BYTES_MAX }: { readonly bytesMax?: number } = {},
+  ) {
+    // A path that was typed in the chat was not expanded by a shell.
+    this.path = path.replace(/^~(?=\/)/, homedir())
+    this.#failed = failed
+    this.#leftBytes = bytesMax
+    let file: number | undefined
+    try {
+      file = openSync(this.path, 'a', 0o600)
+      if (!fstatSync(file).isFile()) throw new Error('it is not a file')
+      this.#file = file
+    } catch (error) {
+      if (file !== undefined) closeSync(file)
+      throw new UsageError(`the transcript ${path} cannot be written: ${(error as Error).message}`)
+    }
+  }
+
+  /** @param at milliseconds since the epoch. */
+  add(shown: string, at: number): void {
+    if (this.#ended) return
+    const time = formatTime({ at, now: 0 })
+    const lines = withoutStyles(shown).split('\n')
+    const bytes = Buffer.from(lines.map((line) => `${time} ${visible(line)}\n`).join(''))
+    this.#leftBytes -= bytes.length
+    try {
+      if (this.#leftBytes < 0) throw new Error('it is full')
+      writeSync(this.#file, bytes)
+    } catch (error) {
+      this.#ended = true
+      this.#failed(`the transcript ${this.path} ends here: ${(error as Error).message}`)
+    }
+  }
+
+  close(): void {
+    this.#ended = true
+    closeSync(this.#file)
+  }
+}

@@ -1,0 +1,107 @@
+// `lyre fetch`: gets the files that peers offer to a group.
+
+import { UsageError } from '../../../src/index.ts'
+import { type Offer, offers } from '../../../src/services/files/index.ts'
+import {
+  parsePath,
+  parsePatience,
+  parseText,
+  withJson,
+  withName,
+  withNetwork,
+} from '../../shared/flags.ts'
+import { defaultName } from '../../shared/person.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import type { Verb } from '../../shared/verb.ts'
+import { type Visit, visit } from '../../shared/visit.ts'
+import { clean, counted } from '../../shared/words.ts'
+import { sizeOf } from '../../terminal/progress.ts'
+import { parseSize } from '../log/settings.ts'
+import { Fetches, type FetchSettings } from './fetches.ts'
+
+const WAIT_MS = 10_000
+const NAME = 'public name (default user@host)'
+/** Other offers of the group arrive within this time after the first. */
+const QUIET_MS = 500
+const POLL_MS = 50
+
+/** Adds the flags of `lyre fetch`, and what it does. */
+export function declare(verb: Verb): void {
+  verb
+    .argument('[name...]', 'only offers with these names')
+    .option('--group <group>', 'get the files for this group', (group: string) => [
+      parseText(group),
+    ])
+    .option('--to <folder>', 'write them into this folder', parsePath)
+    .option('--list', 'only show what is offered')
+    .option('--from <name>', 'only what this person or machine offers', parseText)
+    .option('--watch', 'also get what is offered later, and serve it, until Ctrl-C')
+    .option('--overwrite', 'replace files that have other content')
+    .option('--max <size>', 'refuse larger offers (default 16G)', parseSize)
+    .option('--wait <duration>', 'how long to look for offers (default 10s)', parsePatience)
+  withNetwork(withJson(withName(verb, NAME))).addHelpText(
+    'after',
+    `
+If it is interrupted, the same command goes on where it stopped. It ends when it
+has everything.
+
+Examples:
+  lyre fetch --group UPDATES --list
+  lyre fetch --group UPDATES --to inbox
+  lyre fetch photos --group UPDATES --to inbox --watch`,
+  )
+  verb.performs(fetch)
+}
+
+function fetch(
+  settings: FetchSettings,
+  surroundings: Surroundings,
+  names: readonly string[],
+): Promise<number> {
+  const { group: [group] = [], to, list, name = defaultName() } = settings
+  if (group === undefined) throw new UsageError('name the group that has the files: --group GROUP')
+  if (to === undefined && !list) throw new UsageError('name the folder for the files: --to FOLDER')
+  return visit({ ...settings, name }, surroundings, async (visit) => {
+    const { lyre, network, signal, say, complain, pause } = visit
+    lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(clean(text), []))
+    const found: Offer[] = []
+    const fetches = new Fetches(visit, settings, to ?? '')
+    offers(lyre, group, (offer) => {
+      if (names.length > 0 && !names.includes(offer.name)) return
+      if (settings.from !== undefined && settings.from !== offer.from) return
+      // Each offer would keep its manifest in memory for as long as the command watches.
+      if (!settings.watch) found.push(offer)
+      if (list !== true) fetches.add(offer)
+      else if (settings.watch) show(visit, offer)
+    })
+    await lyre.start({ signal })
+    if (settings.watch) {
+      say(`waiting for files for ${clean(group)}. Ctrl-C ends this`)
+      await new Promise((resolve) => signal.addEventListener('abort', resolve))
+      await fetches.done()
+      return 0
+    }
+    const lateAt = network.now + (settings.wait ?? WAIT_MS)
+    while (found.length === 0 && network.now < lateAt) await pause(POLL_MS)
+    if (found.length === 0) {
+      const called = names.length === 0 ? '' : ` called ${clean(names.join(' or '))}`
+      const by = settings.from === undefined ? '' : ` by ${clean(settings.from)} (--from)`
+      const why = `nothing${called} is offered to ${clean(group)}${by}: start lyre share there`
+      complain(`${why}, or wait longer with --wait while it reads large files`)
+      return 1
+    }
+    const quietAt = network.now + QUIET_MS
+    await fetches.done()
+    await pause(Math.max(0, quietAt - network.now))
+    if (list) for (const offer of found) show(visit, offer)
+    const isComplete = await fetches.done()
+    signal.throwIfAborted()
+    return isComplete ? 0 : 1
+  })
+}
+
+function show({ say, tell }: Visit, { id, name, from, files, bytes, peers }: Offer): void {
+  const size = `${counted(files, 'file')}, ${sizeOf(bytes)}`
+  say(`${clean(name)}: ${size}, from ${clean(from)}; ${counted(peers.length, 'peer')} can send it`)
+  tell({ event: 'offer', time: Date.now(), id, name, from, files, bytes, peers: peers.length })
+}

@@ -1,0 +1,350 @@
+// `lyre log`: collects the logs of all nodes that send theirs, and shows and saves them. Records are saved before they are shown.
+
+import type { Collector, LoggingNodeDiagnostics, LogLine } from '../../../src/index.ts'
+import { heapBytesOf } from '../../../src/pipe/saved-json.ts'
+import {
+  type NodeSettings,
+  nodeOptions,
+  parseDuration,
+  withJson,
+  withName,
+  withNetwork,
+} from '../../shared/flags.ts'
+import type { Network, Surroundings } from '../../shared/surroundings.ts'
+import type { Verb } from '../../shared/verb.ts'
+import {
+  OWN_WARNINGS,
+  perform,
+  REAL_NETWORK,
+  showOwnWarnings,
+  type VisitHooks,
+} from '../../shared/visit.ts'
+import { clean, warningLines } from '../../shared/words.ts'
+import { tableOf } from '../../terminal/table.ts'
+import { Archive, ROTATION } from './archive.ts'
+import { LogDatabase } from './database.ts'
+import { importLogs, query } from './query.ts'
+import {
+  filterOf,
+  type LogWishes,
+  logOption,
+  parseAge,
+  parseSize,
+  withNodes,
+  withTimes,
+  withTopics,
+} from './settings.ts'
+import { stats } from './stats.ts'
+import { clockOf, LogWords } from './words.ts'
+
+/** The flags of `lyre log`. */
+interface LogSettings extends NodeSettings, LogWishes {
+  readonly listen?: string
+  /** Milliseconds. */
+  readonly hold?: number
+  /** A folder. */
+  readonly save?: string
+  /** Bytes. */
+  readonly rotateSize?: number
+  /** Milliseconds. */
+  readonly rotateTime?: number
+  /** A file. */
+  readonly sqlite?: string
+}
+
+/** After this time without a peer or without a record, it shows what may be the reason. */
+const ALONE_MS = 5_000
+/** Lines that wait for a slow reader. More are only counted, but still saved. */
+const WAITING_MAX = 10_000
+const WAITING_BYTES_MAX = 33_554_432
+const NAME_LENGTH_MAX = 40
+
+/** Adds the flags of `lyre log` and of its verbs, and what they do. */
+export function declare(verb: Verb): void {
+  verb.usage('[options] | show|stats|import [options] <path>')
+  withTopics(withNodes(withName(verb)))
+  logOption(verb, '--save <folder>', 'save all records in files in this folder')
+  logOption(verb, '--rotate-size <size>', 'begin a new file at this size (default 64M)', parseSize)
+  logOption(
+    verb,
+    '--rotate-time <duration>',
+    'begin a new file after this time (default 24h)',
+    parseAge,
+  )
+  logOption(verb, '--sqlite <file>', 'save all records in a database; needs Node.js 22.13')
+  logOption(verb, '--listen <endpoint>', 'where nodes connect to (default tcp://*:*, any port)')
+  const hold = 'how long to wait for older records, to show all in order (default 200ms)'
+  logOption(verb, '--hold <duration>', hold, parseDuration)
+  withNetwork(withJson(verb, 'write lines of JSON, as they are saved')).addHelpText(
+    'after',
+    `
+Nodes send no logs unless you tell them to: start them with --log-level info, or
+with the option log: { level: 'info' } of createLyre().
+--node, --event and --group choose what is shown. Everything is saved.
+
+Examples:
+  lyre log
+  lyre log --level debug --node kitchen --event text
+  lyre log --save logs --rotate-size 16M
+  lyre log --json | jq -r .record.text
+  lyre log show logs --since 10m --level warning
+  lyre log stats logs
+  lyre log import logs --sqlite logs.db`,
+  )
+  verb.performs(collect)
+  declareReaders(verb)
+}
+
+/** The verbs that read saved logs. */
+function declareReaders(log: Verb): void {
+  const verb = (name: string, what: string) =>
+    log
+      .command(`${name} <path>`)
+      .description(`${what}; <path> is a folder of logs, a file in it, or a database`) as Verb
+  const lookUp = verb('query', 'show saved logs').alias('show')
+  withTimes(withTopics(withNodes(lookUp)))
+  logOption(lookUp, '--text <text>', 'only records with this text, in upper or lower case')
+  withJson(lookUp, 'write lines of JSON, as they are saved').addHelpText(
+    'after',
+    `
+Examples:
+  lyre log show logs
+  lyre log show logs --since 10m --level warning --node kitchen
+  lyre log show logs --event exit --json | jq -r .record.fields.cause`,
+  )
+  lookUp.performs(query)
+  const summarize = verb('stats', 'count the records, gaps and lost peers of each node')
+  withJson(withTimes(withNodes(summarize))).addHelpText(
+    'after',
+    '\nExamples:\n  lyre log stats logs\n  lyre log stats logs --since 24h',
+  )
+  summarize.performs(stats)
+  const fill = verb('import', 'copy saved logs into a database')
+  logOption(fill, '--sqlite <file>', 'the database; it is created if it does not exist')
+  withJson(fill).addHelpText('after', '\nExamples:\n  lyre log import logs --sqlite logs.db')
+  fill.performs(importLogs)
+}
+
+/** Ends with 1 if records could not be saved. */
+function collect(settings: LogSettings, surroundings: Surroundings): Promise<number> {
+  const { level, listen, hold } = settings
+  const { network = REAL_NETWORK } = surroundings
+  const collector = network.createCollector({
+    ...(level !== undefined && { level }),
+    ...(listen !== undefined && { listen }),
+    ...(hold !== undefined && { holdMs: hold }),
+    node: { lonelyAfterMs: ALONE_MS, ...nodeOptions(settings) },
+  })
+  return perform(settings, surroundings, async (stage) => {
+    const { say, tell, signal, complain } = stage
+    const stores = await openStores(settings, complain)
+    const board = new Board(stage, filterOf(settings))
+    let batch: LogLine[] = []
+    let known: ReturnType<typeof collector.diagnostics> = null
+    const count = () => {
+      known = collector.diagnostics() ?? known
+    }
+    const flush = () => {
+      const lines = batch
+      batch = []
+      for (const store of stores) store.add(lines)
+      for (const line of lines) board.show(line)
+      // Records that arrive while it stops count, too. After that, the collector has no diagnostics.
+      if (signal.aborted) count()
+    }
+    // Records that arrive together are written together.
+    const take = (line: LogLine) => {
+      if (batch.push(line) === 1) queueMicrotask(flush)
+    }
+    collector.on('record', take).on('gap', take).on('restart', take)
+    collector.on('starting', (lyre) => showOwnWarnings(lyre, stage))
+    try {
+      await collector.start({ signal })
+      const { lyre } = collector
+      const { endpoints = [] } = collector.diagnostics() ?? {}
+      const { uuid = '', name = '', headers = {} } = lyre ?? {}
+      lyre?.on('warning', (warning) => {
+        tell({ event: 'warning', time: Date.now(), code: warning.code, text: warning.text })
+        if (OWN_WARNINGS.includes(warning.code)) return
+        for (const line of warningLines(warning)) say(board.notice(line))
+      })
+      tell({ event: 'start', time: Date.now(), uuid, name, headers, endpoints })
+      say(board.notice(`collecting as ${clean(name)} at ${endpoints.join(', ')}`))
+      explainSilence(collector, network, () => {
+        tell({ event: 'notice', time: Date.now(), text: NOBODY_LOGS })
+        say(board.notice(NOBODY_LOGS))
+      })
+      await aborted(signal)
+      count()
+      await collector.stop()
+      flush()
+      const { nodes = [], refused = {}, counters = {} } = known ?? {}
+      tell({ event: 'stop', time: Date.now(), nodes, refused, counters })
+      if (nodes.length > 0) say(tableOf(HEADS, nodes.map(cellsOf), { right: RIGHT }))
+      const strange = countsOf(refused, STRANGE)
+      if (strange !== '') say(`rejected messages: ${strange}`)
+      const closed = countsOf(counters)
+      if (closed !== '') say(`refused or closed connections: ${closed}`)
+    } finally {
+      await collector.stop()
+      for (const store of stores) store.close()
+    }
+    return stores.some((store) => store.isIncomplete) ? 1 : 0
+  })
+}
+
+const NOBODY_LOGS =
+  "no node sends logs yet; start nodes with --log-level info, or createLyre({ log: { level: 'info' } })"
+
+/** Calls back if no records come for a while after the first peer. Without peers, the node itself warns. */
+function explainSilence(collector: Collector, network: Network, explain: () => void): void {
+  const { lyre } = collector
+  const check = () => {
+    const { nodes } = collector.diagnostics() ?? {}
+    if (nodes?.length === 0) explain()
+  }
+  const wait = () => network.schedule(ALONE_MS, check)
+  if (lyre?.peers().length === 0) lyre.once('enter', wait)
+  else wait()
+}
+
+const HEADS = ['NAME', 'UUID', 'ADDRESS', 'RECORDS', 'LOST', 'RESTARTS', 'CLOCK']
+const RIGHT = [3, 4, 5]
+
+/** Reasons for rejecting a message that point to a problem. Duplicates are normal. */
+const STRANGE = ['malformed', 'foreign', 'later']
+
+/** Formats counts as `malformed 3, later 1`. Empty if all are 0. */
+function countsOf(counts: Readonly<Record<string, number>>, names = Object.keys(counts)): string {
+  const told = names.filter((name) => (counts[name] ?? 0) > 0)
+  return told.map((name) => `${name} ${counts[name]}`).join(', ')
+}
+
+function cellsOf(node: LoggingNodeDiagnostics): string[] {
+  const { name, uuid, hash, address, records, lost, restarts, offsetMs } = node
+  const counts = [records, lost, restarts].map(String)
+  const id = uuid ?? hash?.toString(16).padStart(4, '0') ?? ''
+  const clock = Number.isFinite(offsetMs) ? clockOf(offsetMs) : ''
+  return [clean(name, NAME_LENGTH_MAX), id, address, ...counts, clock]
+}
+
+/** A place where records are saved. It never throws, because collecting continues after an error. */
+interface Store {
+  add(lines: readonly LogLine[]): void
+  /** Whether records were lost. */
+  readonly isIncomplete: boolean
+  close(): void
+}
+
+/** Opens the stores that the flags ask for. @throws UsageError if one cannot be opened. */
+async function openStores(
+  settings: LogSettings,
+  complain: (why: string) => void,
+): Promise<Store[]> {
+  const { save, sqlite, rotateSize = ROTATION.bytesMax, rotateTime = ROTATION.ageMaxMs } = settings
+  const stores: Store[] = []
+  // Open the database before creating the folder, because this Node.js may have no SQLite.
+  if (sqlite !== undefined) stores.push(databaseOf(await LogDatabase.open(sqlite), complain))
+  if (save === undefined) return stores
+  const rotation = { bytesMax: rotateSize, ageMaxMs: rotateTime }
+  const archive = new Archive(save, rotation, {
+    failed: ({ message }) => {
+      complain(
+        `cannot save to ${save}: ${message}; collecting continues, and saving is tried again`,
+      )
+    },
+    recovered: (count) => complain(`saving to ${save} works again; ${count} lines were lost`),
+  })
+  // The folder comes first, because the database can be filled from it later.
+  stores.unshift({
+    add: (lines) => archive.add(lines),
+    get isIncomplete() {
+      return archive.counts.lost > 0
+    },
+    close: () => archive.close(),
+  })
+  return stores
+}
+
+function databaseOf(database: LogDatabase, complain: (why: string) => void): Store {
+  let isIncomplete = false
+  let isFailing = false
+  return {
+    add(lines) {
+      try {
+        database.add(lines)
+        isFailing = false
+      } catch (error) {
+        if (!isFailing) complain(`the database cannot be written: ${(error as Error).message}`)
+        isFailing = true
+        isIncomplete = true
+      }
+    },
+    get isIncomplete() {
+      return isIncomplete
+    },
+    close: () => database.close(),
+  }
+}
+
+/** Shows lines as fast as the reader takes them. */
+class Board {
+  readonly #stage: VisitHooks
+  readonly #isWanted: (line: LogLine) => boolean
+  readonly #words = new LogWords()
+  #waiting: LogLine[] = []
+  #waitingBytes = 0
+  #overrunCount = 0
+  #isBusy = false
+
+  constructor(stage: VisitHooks, isWanted: (line: LogLine) => boolean) {
+    this.#stage = stage
+    this.#isWanted = isWanted
+  }
+
+  show(line: LogLine): void {
+    // Other lines may name this node as a peer.
+    this.#words.nameOf(line.node)
+    if (!this.#isWanted(line)) return
+    if (!this.#isBusy) this.#write(line)
+    else if (this.#waiting.length < WAITING_MAX && this.#waitingBytes < WAITING_BYTES_MAX) {
+      this.#waiting.push(line)
+      this.#waitingBytes += heapBytesOf(line)
+    } else this.#overrunCount++
+  }
+
+  notice(text: string): string {
+    return this.#words.notice(text, Date.now())
+  }
+
+  #write(line: LogLine): void {
+    const { say, tell, output } = this.#stage
+    say(this.#words.describe(line))
+    tell(line)
+    const ready = output.ready()
+    if (ready === undefined) return
+    this.#isBusy = true
+    ready.then(() => this.#goOn()).catch(() => {})
+  }
+
+  #goOn(): void {
+    this.#isBusy = false
+    const lines = this.#waiting
+    const count = this.#overrunCount
+    this.#waiting = []
+    this.#waitingBytes = 0
+    this.#overrunCount = 0
+    for (const line of lines) this.show(line)
+    if (count === 0) return
+    const { say, tell } = this.#stage
+    say(this.notice(`too many records: ${count} are not shown`))
+    tell({ event: 'overrun', count })
+  }
+}
+
+function aborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve()
+    else signal.addEventListener('abort', () => resolve(), { once: true })
+  })
+}

@@ -1,0 +1,140 @@
+// The flags that the verbs of `lyre log` share, and the records that they choose.
+
+import { type Command, InvalidArgumentError } from 'commander'
+import {
+  LOG_EVENTS,
+  LOG_LEVELS,
+  type LogLevel,
+  type LogLine,
+  UsageError,
+} from '../../../src/index.ts'
+import { parseDuration, parseText } from '../../shared/flags.ts'
+import { SharedFlag } from '../../shared/verb.ts'
+
+/** The lines to show. */
+export interface LogWishes {
+  readonly node?: readonly string[]
+  readonly group?: readonly string[]
+  readonly level?: LogLevel
+  /** Names of events. */
+  readonly event?: readonly string[]
+  readonly text?: string
+  /** Milliseconds since 1970. */
+  readonly since?: number
+  readonly until?: number
+}
+
+const LEVELS = Object.keys(LOG_LEVELS)
+const SIZE_UNITS: Readonly<Record<string, number>> = { '': 1, k: 2 ** 10, M: 2 ** 20, G: 2 ** 30 }
+/** A node can be named by the first digits of its uuid, if there are at least this many. */
+const UUID_DIGITS_MIN = 6
+
+/** A flag that the verbs of `lyre log` share. Its variable is LYRE_LOG_ and the name of the flag. */
+export function logOption<Value>(
+  command: Command,
+  flags: string,
+  what: string,
+  parse?: (text: string, previous: Value | undefined) => Value,
+): Command {
+  const option = new SharedFlag(flags, what, ['log'])
+  if (parse !== undefined) option.argParser(parse)
+  return command.addOption(option)
+}
+
+/** Adds --node and --level. */
+export function withNodes(command: Command): Command {
+  logOption(command, '--node <node>', 'only nodes with this name or uuid; several times', listed)
+  // LYRE_LOG_LEVEL is the variable of --log-level, which sets what a node logs itself.
+  const level = new SharedFlag('--level <level>', 'records of this level and above', [
+    'log',
+    'collect',
+  ])
+  return command.addOption(level.choices(LEVELS))
+}
+
+/** Adds --since and --until. */
+export function withTimes(command: Command): Command {
+  const since = 'only records after a time: 2026-11-27T16:00, or 10m for 10 minutes ago'
+  logOption(command, '--since <time>', since, parseTime)
+  return logOption(command, '--until <time>', 'only records before a time', parseTime)
+}
+
+/** Adds --event and --group. */
+export function withTopics(command: Command): Command {
+  const event = 'only this event, such as exit or text; several times'
+  logOption(command, '--event <event>', event, listedEvents)
+  return logOption(command, '--group <group>', 'only this group; several times', listed)
+}
+
+/**
+ * Returns a function that says whether to show a line. Gaps are shown for any event, group or text, because the missing records may
+ * have had it.
+ * @throws UsageError if no record can match.
+ */
+export function filterOf(wishes: LogWishes): (line: LogLine) => boolean {
+  const { node: nodes, group: groups, level, event: events, text, since, until } = wishes
+  if (since !== undefined && until !== undefined && since > until) {
+    throw new UsageError('--since is after --until, so no record matches')
+  }
+  const wanted = text?.toLowerCase()
+  const levelMax = level === undefined ? Number.POSITIVE_INFINITY : LOG_LEVELS[level]
+  return (line) => {
+    const { node, time } = line
+    if (since !== undefined && time < since) return false
+    if (until !== undefined && time > until) return false
+    if (nodes?.some((called) => isCalled(node, called)) === false) return false
+    if (line.event === 'restart') return true
+    if (line.event === 'gap') return levelOf(line.level) <= levelMax
+    const { record } = line
+    if (levelOf(record.level) > levelMax) return false
+    if (events?.includes(record.event) === false) return false
+    if (groups !== undefined && !groups.includes(record.group ?? '')) return false
+    return wanted === undefined || record.text.toLowerCase().includes(wanted)
+  }
+}
+
+/** A level without a name is a number. */
+function levelOf(level: string): number {
+  return Object.hasOwn(LOG_LEVELS, level) ? LOG_LEVELS[level as LogLevel] : Number(level)
+}
+
+function isCalled({ name, uuid, hash }: LogLine['node'], called: string): boolean {
+  if (name === called || uuid === called) return true
+  if (uuid !== undefined) return called.length >= UUID_DIGITS_MIN && uuid.startsWith(called)
+  return hash?.toString(16).padStart(4, '0') === called
+}
+
+/** A size in bytes. */
+export function parseSize(text: string): number {
+  const [, digits, unit = ''] = /^(\d+)([kMG]?)$/.exec(text) ?? []
+  const size = Number(digits) * (SIZE_UNITS[unit] as number)
+  if (size >= 1_024 && Number.isSafeInteger(size)) return size
+  throw new InvalidArgumentError(
+    'A size is a number of bytes with k, M or G, such as 64M. The smallest is 1k.',
+  )
+}
+
+/** The largest age of a file, in milliseconds. */
+export function parseAge(text: string): number {
+  const ms = parseDuration(text)
+  if (ms >= 1_000) return ms
+  throw new InvalidArgumentError('The shortest time is 1s.')
+}
+
+function parseTime(text: string): number {
+  if (/^[\d.]+(ms|s|m|h)$/.test(text)) return Date.now() - parseDuration(text)
+  const time = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : Number.NaN
+  if (!Number.isNaN(time)) return time
+  throw new InvalidArgumentError(
+    'A time is a date, such as 2026-11-27T16:00, or 10m for 10 minutes ago.',
+  )
+}
+
+function listed(text: string, others: readonly string[] = []): readonly string[] {
+  return [...others, parseText(text)]
+}
+
+function listedEvents(text: string, others: readonly string[] = []): readonly string[] {
+  if (Object.hasOwn(LOG_EVENTS, text) || /^\d{1,3}$/.test(text)) return [...others, text]
+  throw new InvalidArgumentError(`Events are ${Object.keys(LOG_EVENTS).join(', ')}, or a number.`)
+}

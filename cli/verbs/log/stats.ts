@@ -1,0 +1,319 @@
+// `lyre log stats`: shows, for each node of saved logs, its records and their rate, gaps, lost peers with the reasons, and round-trip
+// times.
+
+import { type LogFields, type LogLine, UsageError } from '../../../src/index.ts'
+import { Recent } from '../../shared/recent.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { perform } from '../../shared/visit.ts'
+import { clean, formatTime } from '../../shared/words.ts'
+import { Bar } from '../../terminal/bar.ts'
+import { tableOf } from '../../terminal/table.ts'
+import { recall } from './history.ts'
+import { filterOf, type LogWishes } from './settings.ts'
+import { clockOf, durationOf, idOf } from './words.ts'
+
+type RecordLine = Extract<LogLine, { event: 'record' }>
+
+const NAME_LENGTH_MAX = 40
+/** Stable ids and causes are shorter, unless a node invents them. */
+const KEY_LENGTH_MAX = 64
+/** Further events or causes of a node are counted as `other`. */
+const KEYS_MAX = 256
+/** The figures of more nodes would not fit into a small heap. Each start without --state is a node. */
+const NODES_MAX = 50_000
+/** Limit for the remembered peers of a node. */
+const PEERS_MAX = 4_096
+
+/** The flags of `lyre log stats`. Choosing events or groups would look like gaps. */
+interface StatsSettings extends Pick<LogWishes, 'node' | 'level' | 'since' | 'until'> {
+  readonly json?: true
+}
+
+/** Shows figures about each node of saved logs. */
+export function stats(
+  settings: StatsSettings,
+  surroundings: Surroundings,
+  path: string,
+): Promise<number> {
+  return perform(settings, surroundings, async ({ say, tell, complain, warn, signal }) => {
+    const bar = new Bar({ shown: true })
+    const isWanted = filterOf(settings)
+    const nodes = new Map<string, NodeStats>()
+    const stableIds = new Recent<string, string>(NODES_MAX)
+    for await (const lines of recall(path, { bar, complain, warn, signal })) {
+      for (const line of lines) {
+        const id = idOf(line.node)
+        // A record may contain the stable id of its node even if the flags exclude it.
+        const stableId = stableIdOf(line)
+        if (stableId !== undefined) stableIds.set(id, stableId)
+        if (!isWanted(line)) continue
+        const known = nodes.get(id) ?? new NodeStats(id)
+        if (nodes.set(id, known).size > NODES_MAX) {
+          throw new UsageError(
+            `${path} has more than ${NODES_MAX} nodes: choose some with --since, --until or --node`,
+          )
+        }
+        known.add(line)
+      }
+    }
+    const all = joinLives(nodes.values(), stableIds)
+    tell({ reply: 'stats', nodes: all.map((node) => node.toJson()) })
+    say(reportOf(all))
+    return 0
+  })
+}
+
+/**
+ * Joins the figures of a node that was started again with the same stable id. If two nodes with that id ran at the same time, they stay
+ * separate, because one is a copy of the other.
+ */
+function joinLives(nodes: Iterable<NodeStats>, stableIds: Recent<string, string>): NodeStats[] {
+  const latest = new Map<string, NodeStats>()
+  const joined: NodeStats[] = []
+  for (const node of nodes) {
+    const stableId = stableIds.get(node.id)
+    const former = stableId === undefined ? undefined : latest.get(stableId)
+    if (former !== undefined && former.toMs <= node.fromMs) {
+      former.absorb(node)
+    } else {
+      joined.push(node)
+      if (stableId !== undefined) latest.set(stableId, node)
+    }
+  }
+  return joined
+}
+
+/** The lowest, highest and mean duration. */
+interface Durations {
+  count: number
+  sumMs: number
+  minMs: number
+  maxMs: number
+}
+
+/** The record numbers of a level, between a start of a node and the next. */
+interface Span {
+  readonly first: number
+  readonly last: number
+  readonly count: number
+}
+
+/** The figures of one node. */
+class NodeStats {
+  readonly id: string
+  name = ''
+  readonly events: Record<string, number> = {}
+  readonly levels: Record<string, number> = {}
+  readonly causes: Record<string, number> = {}
+  records = 0
+  restarts = 0
+  flaps = 0
+  fromMs = Number.POSITIVE_INFINITY
+  toMs = Number.NEGATIVE_INFINITY
+  peak = 0
+  offsetMs = 0
+  readonly roundTrips: Durations = {
+    count: 0,
+    sumMs: 0,
+    minMs: Number.POSITIVE_INFINITY,
+    maxMs: 0,
+  }
+  /** The largest delay of its event loop, if it was recorded. */
+  lagMaxMs: number | undefined
+  readonly #spans = new Map<string, Span>()
+  /** Whether each peer is here. */
+  readonly #peers = new Map<string | number, boolean>()
+  #second = 0
+  #secondCount = 0
+
+  constructor(id: string) {
+    this.id = id
+  }
+
+  add(line: LogLine): void {
+    if (line.node.name !== '') this.name = line.node.name
+    if (line.event === 'restart') {
+      this.restarts++
+      // After a restart, the node finds all peers again. That does not count as flapping.
+      this.#peers.clear()
+    }
+    if (line.event === 'record') this.#add(line)
+  }
+
+  /** Adds the figures after its next start, under another uuid. */
+  absorb(next: NodeStats): void {
+    if (next.name !== '') this.name = next.name
+    this.records += next.records
+    this.restarts += 1 + next.restarts
+    this.flaps += next.flaps
+    this.fromMs = Math.min(this.fromMs, next.fromMs)
+    this.toMs = Math.max(this.toMs, next.toMs)
+    this.peak = Math.max(this.peak, next.peak)
+    this.offsetMs = next.offsetMs
+    if (next.lagMaxMs !== undefined) this.lagMaxMs = Math.max(this.lagMaxMs ?? 0, next.lagMaxMs)
+    for (const kind of ['events', 'levels', 'causes'] as const) {
+      for (const [key, count] of Object.entries(next[kind])) add(this[kind], key, count)
+    }
+    for (const [key, span] of next.#spans) this.#spans.set(`${next.id} ${key}`, span)
+    const { roundTrips } = this
+    roundTrips.count += next.roundTrips.count
+    roundTrips.sumMs += next.roundTrips.sumMs
+    roundTrips.minMs = Math.min(roundTrips.minMs, next.roundTrips.minMs)
+    roundTrips.maxMs = Math.max(roundTrips.maxMs, next.roundTrips.maxMs)
+  }
+
+  /** The number of missing records. */
+  get lost(): number {
+    let lost = 0
+    for (const { first, last, count } of this.#spans.values()) lost += last - first + 1 - count
+    return lost
+  }
+
+  /** Records per second. */
+  get rate(): number {
+    return this.records / Math.max(1, (this.toMs - this.fromMs) / 1_000)
+  }
+
+  toJson() {
+    const { name, fromMs, toMs, records, rate, peak, levels, events, lost, restarts } = this
+    const { flaps, causes, offsetMs, id, roundTrips, lagMaxMs = null } = this
+    const { count, sumMs, minMs, maxMs } = roundTrips
+    const measured = { count, minMs, meanMs: sumMs / Math.max(1, count), maxMs }
+    const shares = { records, perSecond: Math.round(100 * rate) / 100, perSecondMax: peak }
+    return {
+      ...{ id, name, fromMs, toMs, ...shares, levels, events },
+      ...{ lost, restarts, flaps, exits: causes, offsetMs },
+      roundTrips: count === 0 ? null : measured,
+      lagMaxMs,
+    }
+  }
+
+  #add({ time, offsetMs, record }: RecordLine): void {
+    const { level, event, epoch, sequence, peer, fields = {} } = record
+    this.records++
+    this.offsetMs = offsetMs
+    this.fromMs = Math.min(this.fromMs, time)
+    this.toMs = Math.max(this.toMs, time)
+    this.#beat(time)
+    add(this.levels, level)
+    add(this.events, event)
+    if (epoch !== undefined && sequence !== undefined) this.#count(`${epoch} ${level}`, sequence)
+    const { cause } = fields
+    if (event === 'exit') add(this.causes, typeof cause === 'string' ? shortened(cause) : 'unknown')
+    this.#measure(fields, event)
+    if (peer !== undefined && (event === 'enter' || event === 'exit')) this.#see(peer, event)
+  }
+
+  #beat(time: number): void {
+    const second = Math.floor(time / 1_000)
+    if (second !== this.#second) this.#secondCount = 0
+    this.#second = second
+    this.peak = Math.max(this.peak, ++this.#secondCount)
+  }
+
+  #count(key: string, sequence: number): void {
+    const { first, last, count } = this.#spans.get(key) ?? {
+      first: sequence,
+      last: sequence,
+      count: 0,
+    }
+    this.#spans.set(key, {
+      first: Math.min(first, sequence),
+      last: Math.max(last, sequence),
+      count: count + 1,
+    })
+  }
+
+  /** A `status` has the figures of all round trips since the last one. Other records have one round trip. */
+  #measure(fields: LogFields, event: string): void {
+    const { roundTrips } = this
+    const ofSome = (key: string) => (typeof fields[key] === 'number' ? fields[key] : undefined)
+    const lateMs = ofSome(event === 'late' ? 'lateMs' : 'lagMaxMs')
+    const isOwn = event === 'status' || event === 'late'
+    if (isOwn && lateMs !== undefined) this.lagMaxMs = Math.max(this.lagMaxMs ?? 0, lateMs)
+    const meanMs = ofSome('roundTripMs')
+    const count = event === 'status' ? (ofSome('roundTrips') ?? 0) : 1
+    if (meanMs === undefined || !(count > 0)) return
+    const [minMs, maxMs] =
+      event === 'status' ? [ofSome('roundTripMinMs'), ofSome('roundTripMaxMs')] : []
+    roundTrips.count += count
+    roundTrips.sumMs += meanMs * count
+    roundTrips.minMs = Math.min(roundTrips.minMs, minMs ?? meanMs)
+    roundTrips.maxMs = Math.max(roundTrips.maxMs, maxMs ?? meanMs)
+  }
+
+  /** A peer that leaves and comes back has flapped. */
+  #see(peer: string | number, event: 'enter' | 'exit'): void {
+    if (event === 'enter' && this.#peers.get(peer) === false) this.flaps++
+    this.#peers.delete(peer)
+    this.#peers.set(peer, event === 'enter')
+    const [oldest] = this.#peers.keys()
+    if (this.#peers.size > PEERS_MAX && oldest !== undefined) this.#peers.delete(oldest)
+  }
+}
+
+/** The stable id of a node, if the record has it. */
+function stableIdOf(line: LogLine): string | undefined {
+  if (line.event !== 'record' || line.record.event !== 'start') return undefined
+  const { stableId } = line.record.fields ?? {}
+  return typeof stableId === 'string' ? shortened(stableId) : undefined
+}
+
+/** A copy of the beginning of a text, which does not keep the rest in memory. */
+function shortened(text: string): string {
+  return text.length <= KEY_LENGTH_MAX ? text : structuredClone(text.slice(0, KEY_LENGTH_MAX))
+}
+
+function add(counts: Record<string, number>, key: string, count = 1): void {
+  const hasRoom = Object.hasOwn(counts, key) || Object.keys(counts).length < KEYS_MAX
+  const name = hasRoom ? key : 'other'
+  counts[name] = (Object.hasOwn(counts, name) ? (counts[name] ?? 0) : 0) + count
+}
+
+// Words.
+
+const HEADS = [
+  ...['NAME', 'NODE', 'FROM', 'TO', 'RECORDS', 'PER S', 'MOST', 'ERRORS', 'WARNINGS'],
+  ...['LOST', 'RESTARTS', 'FLAPS'],
+]
+const RIGHT = [4, 5, 6, 7, 8, 9, 10, 11]
+
+function reportOf(nodes: readonly NodeStats[]): string {
+  const now = Date.now()
+  const rows = nodes.map((node) => {
+    const { name, id, fromMs, toMs, records, rate, peak, levels, lost, restarts, flaps } = node
+    const times = [fromMs, toMs].map((at) => (Number.isFinite(at) ? formatTime({ at, now }) : ''))
+    const { error = 0, warning = 0 } = levels
+    const counts = [peak, error, warning, lost, restarts, flaps].map(String)
+    return [labelOf(name) || shortOf(id), id, ...times, String(records), rate.toFixed(1), ...counts]
+  })
+  const details = nodes.flatMap((node) => {
+    const { name, id, events, causes, roundTrips, lagMaxMs, offsetMs } = node
+    const lines = [`events: ${countsOf(events)}`]
+    if (Object.keys(causes).length > 0) lines.push(`exits: ${countsOf(causes)}`)
+    const { count, sumMs, minMs, maxMs } = roundTrips
+    if (count > 0) {
+      const figures = [minMs, sumMs / count, maxMs].map((ms) => durationOf(ms))
+      lines.push(`round trips: ${figures.join(', ')} (lowest, mean, highest of ${count})`)
+    }
+    if (lagMaxMs !== undefined)
+      lines.push(`longest delay of its event loop: ${durationOf(lagMaxMs)}`)
+    lines.push(clockOf(offsetMs))
+    return [`${labelOf(name) || shortOf(id)}:`, ...lines.map((line) => `  ${line}`)]
+  })
+  return [tableOf(HEADS, rows, { right: RIGHT }), '', ...details].join('\n')
+}
+
+function labelOf(name: string): string {
+  return clean(name, NAME_LENGTH_MAX)
+}
+
+/** A short id, for nodes without a name. */
+function shortOf(id: string): string {
+  return id.includes('@') ? id : id.slice(0, 6)
+}
+
+function countsOf(counts: Readonly<Record<string, number>>): string {
+  const entries = Object.entries(counts).sort(([, one], [, other]) => other - one)
+  return entries.map(([name, count]) => `${clean(name, NAME_LENGTH_MAX)} ${count}`).join(', ')
+}

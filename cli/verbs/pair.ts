@@ -1,0 +1,266 @@
+// `lyre pair`: shows a code on a machine that has the key of a sealed network. `lyre pair --join` gets the key with that code on
+// another machine.
+
+import type { WriteStream } from 'node:tty'
+import { InvalidArgumentError } from 'commander'
+import {
+  hideSecrets,
+  looksLikeKey,
+  type NetworkKey,
+  openPairing,
+  PairingError,
+  type PairingNetwork,
+  pairWith,
+  readNetworkKey,
+  saveNetworkKey,
+  TimeoutError,
+  UsageError,
+  userKeyFile,
+} from '../../src/index.ts'
+import {
+  listedEndpoints,
+  ownCommand,
+  parseDuration,
+  parsePort,
+  parsePorts,
+  parseText,
+  withJson,
+  withName,
+} from '../shared/flags.ts'
+import { KEY_FLAG, withKeyFile } from '../shared/key-file.ts'
+import { keyFileOf, sealingAdvice } from '../shared/key-use.ts'
+import { defaultName } from '../shared/person.ts'
+import type { Surroundings } from '../shared/surroundings.ts'
+import { SharedFlag, type Verb } from '../shared/verb.ts'
+import { perform, type VisitHooks } from '../shared/visit.ts'
+import { clean } from '../shared/words.ts'
+import { control } from '../terminal/controls.ts'
+import { Questions } from '../terminal/questions.ts'
+
+/** The flags of `lyre pair`. */
+interface PairSettings {
+  readonly join?: true
+  readonly from?: string
+  readonly replace?: true
+  readonly key?: string
+  /** Milliseconds. */
+  readonly wait?: number
+  readonly interface?: readonly string[]
+  readonly port?: number
+  readonly mailboxPort?: { readonly from: number; readonly to: number }
+  readonly connect?: readonly string[]
+  readonly name?: string
+  readonly json?: true
+}
+
+const MEMBER_WAIT_MS = 300_000
+const NEWCOMER_WAIT_MS = 30_000
+const WAIT_MAX_MS = 3_600_000
+
+/** Adds the flags of `lyre pair`, and what it does. */
+export function declare(verb: Verb): void {
+  verb
+    .option('--join', 'get the key from a machine that shows a code')
+    .option('--from <name>', 'with --join: the name that this machine shows', parseText)
+    .option('--replace', 'with --join: replace the key that is in the file')
+    .option('--wait <duration>', 'how long to wait (default 5m; with --join 30s)', parseWait)
+    .addOption(
+      new SharedFlag('--interface <name>', 'network interface: name, address or pattern').argParser(
+        (name: string, others: readonly string[] = []) => [...others, name],
+      ),
+    )
+    .option('--port <port>', 'UDP port of both machines for this (default 5669)', parsePort)
+    .addOption(
+      new SharedFlag('--mailbox-port <port>', 'TCP port to listen at, or a range').argParser(
+        parsePorts,
+      ),
+    )
+    .option('--connect <endpoint>', 'where the other machine is, HOST:PORT', listedEndpoints)
+  withKeyFile(verb, KEY_FLAG)
+  withJson(withName(verb, 'with --join: what the other machine calls this one')).addHelpText(
+    'after',
+    `
+A code works once. After a wrong one there is a new one, and ten wrong codes end
+the pairing. Without a terminal, --join reads the code from standard input.
+
+Examples:
+  lyre pair
+  lyre pair --join
+  lyre pair --join --from heron-violin --key /etc/lyre/network.key`,
+  )
+  verb.performs(pair)
+}
+
+async function pair(settings: PairSettings, surroundings: Surroundings): Promise<number> {
+  const { join, from, replace } = settings
+  // A member only reads its key, which may be the text of a variable.
+  const key = (join ? undefined : settings.key) ?? keyFileOf(settings, surroundings)
+  if (!join && (from !== undefined || replace)) {
+    throw new UsageError(`${replace ? '--replace' : '--from'} goes with --join`)
+  }
+  return perform(settings, surroundings, async (stage) => {
+    try {
+      return await (join ? receive : offer)({ ...settings, key }, stage, surroundings)
+    } catch (error) {
+      if (!(error instanceof PairingError || error instanceof TimeoutError)) throw error
+      stage.complain(error.message)
+      return 1
+    }
+  })
+}
+
+type Found = PairSettings & { readonly key: string }
+
+/** Shows codes until a machine has joined. */
+async function offer(
+  settings: Found,
+  { network, signal, output, say, tell }: VisitHooks,
+  surroundings: Surroundings,
+): Promise<number> {
+  const { key, wait: forMs = MEMBER_WAIT_MS } = settings
+  if (!looksLikeKey(key) && readNetworkKey(key) === undefined) {
+    const command = ownCommand()
+    throw new UsageError(
+      `there is no key in ${key}. Make one with ${command} secure, or get that of another machine with ${command} pair --join`,
+    )
+  }
+  const endsAt = network.now + forMs
+  const pairing = await openPairing({ networkKey: key, forMs, signal, ...networkOf(settings) })
+  const { name } = pairing
+  const isLive = !settings.json && (surroundings.output as Partial<WriteStream>).isTTY === true
+  let cancel = () => {}
+  const show = () => {
+    const { code } = pairing
+    const leftMs = Math.max(0, Math.round(endsAt - network.now))
+    const line = `  ${code.slice(0, 3)} ${code.slice(3)}   ${durationOf(leftMs)} left`
+    if (isLive) {
+      output.write(control('\r') + line + control('\x1b[K'))
+      cancel = network.schedule(1_000, show)
+    } else {
+      say(line)
+      tell({ event: 'code', time: Date.now(), code, name, leftMs })
+    }
+  }
+  const endLine = () => {
+    cancel()
+    if (isLive) output.write('\n')
+  }
+  say('Run lyre pair --join on the other machine, and type this code there.')
+  say(`If it asks which machine shows the code, answer ${name}.`)
+  show()
+  pairing.on('code', () => {
+    endLine()
+    say('That code is no longer valid: a wrong one was typed, or a machine left. The new code is')
+    show()
+  })
+  const joined = await pairing.done.finally(endLine)
+  const joinedName = clean(joined.name) || 'the other machine'
+  tell({ event: 'joined', time: Date.now(), name: joinedName })
+  say(`${joinedName} has the key now.`)
+  return 0
+}
+
+/** Asks for the code, and saves the key. */
+async function receive(
+  settings: Found,
+  { signal, say, tell }: VisitHooks,
+  surroundings: Surroundings,
+): Promise<number> {
+  const { key: file, replace } = settings
+  const questions = new Questions(surroundings, signal)
+  try {
+    const { isThere, formerKey } = lookInto(file)
+    if (isThere && !replace && !(await mayReplace(file, questions))) return 1
+    const key = await getKey({ ...settings, formerKey }, questions, signal)
+    saveNetworkKey(file, key)
+    tell({ event: 'paired', time: Date.now(), file, publicKey: key.publicKey })
+  } finally {
+    questions.close()
+  }
+  const isOwn = file === userKeyFile(surroundings.variables)
+  const shown = hideSecrets(file)
+  const use = isOwn ? 'All verbs use it from now on' : `Other verbs use it with --key ${shown}`
+  say(`This machine has the key of the network now, in ${shown}. ${use}: try lyre peers.`)
+  say(sealingAdvice(file, surroundings))
+  return 0
+}
+
+/** Whether the person agrees to lose the key that is there. */
+async function mayReplace(file: string, questions: Questions): Promise<boolean> {
+  if (!questions.isPerson) throw new UsageError(`${file} exists: --replace replaces the key in it`)
+  const answer = await questions.ask(`${hideSecrets(file)} has a key already. Replace it? (y/n) `)
+  return /^y(es)?$/i.test(answer)
+}
+
+/** Whether there is a file to replace, and its key if it has one. */
+function lookInto(file: string): {
+  readonly isThere: boolean
+  readonly formerKey: NetworkKey | undefined
+} {
+  try {
+    const formerKey = readNetworkKey(file)
+    return { isThere: formerKey !== undefined, formerKey }
+  } catch {
+    return { isThere: true, formerKey: undefined }
+  }
+}
+
+/** Pairs. A person can correct a wrong code, and choose between several machines. */
+async function getKey(
+  settings: Found & { readonly formerKey: NetworkKey | undefined },
+  questions: Questions,
+  signal: AbortSignal,
+): Promise<NetworkKey> {
+  const { name = defaultName(), wait: timeoutMs = NEWCOMER_WAIT_MS, formerKey } = settings
+  let { from } = settings
+  let code = await askCode(questions, 'Code on the other machine: ')
+  for (;;) {
+    try {
+      const options = { name, timeoutMs, formerKey, signal, ...networkOf(settings) }
+      return await pairWith(code, { ...options, from })
+    } catch (error) {
+      if (!(error instanceof PairingError)) throw error
+      const { reason, names } = error
+      if (reason === 'several') {
+        const list = names.slice(0, 10).join(', ')
+        if (!questions.isPerson) {
+          throw new UsageError(`several machines are pairing: choose one with --from: ${list}`)
+        }
+        from = await questions.ask(`Several machines show a code: ${list}. Which one is yours? `)
+      } else if (reason === 'wrong-code' && questions.isPerson) {
+        code = await askCode(
+          questions,
+          'That code is wrong. The other machine now shows a new one: ',
+        )
+      } else {
+        throw error
+      }
+    }
+  }
+}
+
+/** Asks a person until the answer can be a code. */
+async function askCode(questions: Questions, question: string): Promise<string> {
+  let code = await questions.ask(question)
+  while (questions.isPerson && !/^\d{6}$/.test(code.replaceAll(/[\s-]/g, ''))) {
+    code = await questions.ask('A code has six digits, such as 482 913: ')
+  }
+  return code
+}
+
+function networkOf(settings: PairSettings): PairingNetwork {
+  const { interface: wanted, port, mailboxPort, connect } = settings
+  return { interface: wanted, beaconPort: port, mailboxPort, seeds: connect }
+}
+
+function durationOf(ms: number): string {
+  const seconds = Math.round(ms / 1_000)
+  const minutes = Math.floor(seconds / 60)
+  return minutes === 0 ? `${seconds} s` : `${minutes} min ${seconds % 60} s`.replace(/ 0 s$/, '')
+}
+
+function parseWait(text: string): number {
+  const ms = parseDuration(text)
+  if (ms >= 1 && ms <= WAIT_MAX_MS) return ms
+  throw new InvalidArgumentError('It has to be a duration from 1ms to 1h.')
+}

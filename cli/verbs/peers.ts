@@ -1,0 +1,89 @@
+// `lyre peers`: lists the peers in a table, and leaves.
+
+import { type Peer, TimeoutError } from '../../src/index.ts'
+import {
+  integer,
+  type NodeSettings,
+  parsePatience,
+  parseText,
+  withJson,
+  withName,
+  withNetwork,
+} from '../shared/flags.ts'
+import type { Surroundings } from '../shared/surroundings.ts'
+import type { Verb } from '../shared/verb.ts'
+import { visit } from '../shared/visit.ts'
+import { clean, headersOf } from '../shared/words.ts'
+import { tableOf } from '../terminal/table.ts'
+
+/** The flags of `lyre peers`. */
+interface PeersSettings extends NodeSettings {
+  /** Milliseconds, by default 2,000. */
+  readonly wait?: number
+  /** Wait until this many peers are here. */
+  readonly count?: number
+}
+
+const WAIT_MS = 2_000
+/** Longer names, lists of groups and headers are cut. */
+const CELL_LENGTH_MAX = 40
+
+/** Adds the flags of `lyre peers`, and what it does. */
+export function declare(verb: Verb): void {
+  verb
+    .option('--count <n>', 'wait for this many peers; exit with 1 if there are fewer', integer(1))
+    .option('--wait <duration>', 'how long to look (default 2s)', parsePatience)
+    .option('--group <group>', 'only peers in this group', (group: string) => [parseText(group)])
+  withNetwork(withJson(withName(verb))).addHelpText(
+    'after',
+    `
+Examples:
+  lyre peers
+  lyre peers --group CHAT --interface wlan0
+  lyre peers --count 3 --wait 30s
+  lyre peers --json | jq -r ".peers[].name"`,
+  )
+  verb.performs(listPeers)
+}
+
+function listPeers(settings: PeersSettings, surroundings: Surroundings): Promise<number> {
+  const { wait = WAIT_MS, count } = settings
+  const [group] = settings.group ?? []
+  // A node can see the members of a group without joining it.
+  return visit({ ...settings, group: [] }, surroundings, async (visit) => {
+    const { lyre, say, tell, complain } = visit
+    await lyre.start({ signal: visit.signal })
+    const look = () => (group === undefined ? lyre.peers() : lyre.peersInGroup(group))
+    if (count === undefined) {
+      await visit.pause(wait)
+    } else {
+      const poll = () => (look().length >= count ? true : undefined)
+      await visit.find({ timeoutMs: wait, poll }).catch(ignoreLate)
+    }
+    const peers = look()
+    tell({ reply: 'peers', peers })
+    if (peers.length > 0) say(tableOf(HEADS, peers.map(cellsOf)))
+    if (peers.length >= (count ?? 1)) return 0
+    const seconds = `${wait / 1_000} s`
+    complain(
+      count === undefined
+        ? `no peer answered within ${seconds}`
+        : `${peers.length} of ${count} peers answered within ${seconds}`,
+    )
+    return count === undefined ? 0 : 1
+  })
+}
+
+const HEADS = ['NAME', 'UUID', 'STATE', 'ENDPOINT', 'GROUPS', 'HEADERS']
+
+function cellsOf(peer: Peer): string[] {
+  const { name, uuid, state, endpoint, groups } = peer
+  const shown = [groups.join(', '), headersOf(peer).join(', ')].map((cell) =>
+    clean(cell, CELL_LENGTH_MAX),
+  )
+  return [clean(name, CELL_LENGTH_MAX), uuid, state, clean(endpoint), ...shown]
+}
+
+function ignoreLate(error: unknown): void {
+  if (!(error instanceof TimeoutError)) throw error
+}

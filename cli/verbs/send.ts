@@ -1,0 +1,207 @@
+// `lyre send`: sends one whisper or one shout, and leaves. Its exit code says whether the message arrived.
+
+import {
+  type Diagnostics,
+  type Lyre,
+  type Peer,
+  TimeoutError,
+  UsageError,
+} from '../../src/index.ts'
+import { peersOf } from '../../src/pipe/commands.ts'
+import type { JsonLine } from '../../src/pipe/json.ts'
+import {
+  integer,
+  type NodeSettings,
+  parsePatience,
+  parseText,
+  withHeaders,
+  withJson,
+  withName,
+  withNetwork,
+} from '../shared/flags.ts'
+import { defaultName } from '../shared/person.ts'
+import type { Surroundings } from '../shared/surroundings.ts'
+import { type Verb, withChoice } from '../shared/verb.ts'
+import { type Visit, visit } from '../shared/visit.ts'
+import { isVisitor } from '../shared/visitors.ts'
+import { clean } from '../shared/words.ts'
+
+/** The flags of `lyre send`. */
+interface SendSettings extends NodeSettings {
+  /** Name or uuid of the recipient, if it is a whisper. */
+  readonly to?: string
+  /** Wait until this many peers are in the group, by default 1. */
+  readonly count?: number
+  /** How long to look for them: milliseconds, by default 5,000. */
+  readonly wait?: number
+}
+
+const WAIT_MS = 5_000
+/** It gives up on a peer after this time of silence, or if the peer has got everything but does not confirm. */
+const PATIENCE_MS = 10_000
+const POLL_MS = 20
+/** The limit of a node for a message, without its header. */
+const CONTENT_BYTES_MAX = 67_108_864 - 262
+
+/** Adds the flags of `lyre send`, and what it does. */
+export function declare(verb: Verb): void {
+  verb
+    .argument('[text...]', 'the message; - reads it from standard input')
+    .option('--to <peer>', 'send it to the peer with this name or uuid', parseText)
+    .option('--group <group>', 'send it to this group', (group: string) => [parseText(group)])
+    .option('--count <n>', 'with --group: wait for this many peers in it (default 1)', integer(1))
+    .option('--wait <duration>', 'how long to look for them (default 5s)', parsePatience)
+  withChoice(verb, ['to'], ['group', 'count'])
+  withNetwork(withJson(withHeaders(withName(verb)))).addHelpText(
+    'after',
+    `
+The exit code is 0 when all recipients have confirmed the message. Lyre, C Zyre,
+pyre and zyre.js do so. For a node that never does, it is 0 after 10 seconds.
+
+Examples:
+  lyre send --to ada "the soup is ready"
+  lyre send --group CHAT --count 3 good morning
+  hostname | lyre send --group OPS -`,
+  )
+  verb.performs(send)
+}
+
+async function send(
+  settings: SendSettings,
+  surroundings: Surroundings,
+  words: readonly string[],
+): Promise<number> {
+  const { to, group: groups = [], count = 1 } = settings
+  const [group] = groups
+  if (to === undefined && group === undefined) {
+    throw new UsageError('name the recipient: --to NAME for one peer, or --group GROUP for a group')
+  }
+  if (to !== undefined && group !== undefined) {
+    throw new UsageError('--to and --group exclude each other: give one of them')
+  }
+  if (to !== undefined && settings.count !== undefined) {
+    throw new UsageError('--count goes with --group, not with --to')
+  }
+  if (words.length === 0) {
+    throw new UsageError('the message is missing; - reads it from standard input')
+  }
+  const isInput = words.length === 1 && words[0] === '-'
+  const content = isInput ? await readInput(surroundings) : words.join(' ')
+  // A node need not be in a group to send to it.
+  const { name = defaultName() } = settings
+  return visit({ ...settings, name, group: [] }, surroundings, async (visit) => {
+    const { lyre, tell, say, complain } = visit
+    await lyre.start({ signal: visit.signal })
+    const peers = await recipients(visit, settings)
+    if (peers.length < count) return 1
+    // Send in the same turn, so that no peer can leave in between.
+    const said = deliver(lyre, { to, group, peers, content })
+    const { confirmed, lost, missing } = await arrival(visit, said.count)
+    tell({ ...said, confirmed, lost })
+    const names = peers.map(({ name, uuid }) => clean(name) || uuid).join(', ')
+    if (said.count < peers.length || lost > 0 || missing) {
+      complain(`${confirmed} of ${peers.length} recipients confirmed the message: ${names}`)
+      return 1
+    }
+    const open = said.count - confirmed
+    if (open === 0) say(`${names} ${peers.length === 1 ? 'has' : 'have'} read it`)
+    else say(`sent to ${names}; ${open} of ${said.count} do not confirm messages`)
+    return 0
+  })
+}
+
+/** Finds the recipients. If there are too few, it reports that and returns none. */
+async function recipients(
+  { lyre, find, complain }: Visit,
+  { to, group = [], count = 1, wait = WAIT_MS }: SendSettings,
+): Promise<Peer[]> {
+  const [room = ''] = group
+  // Any member can read a message. A larger --count waits for certain nodes, and a visitor must not take the place of one.
+  const fitting = () =>
+    to === undefined
+      ? lyre.peersInGroup(room).filter((peer) => count === 1 || !isVisitor(peer))
+      : peersOf(lyre, to)
+  const poll = () => (fitting().length >= count ? fitting() : undefined)
+  try {
+    const peers = await find({ timeoutMs: wait, poll })
+    if (to === undefined || peers.length === 1) return peers
+    const uuids = peers.map(({ uuid }) => uuid).join(', ')
+    throw new UsageError(`${peers.length} peers have this name; use one of their uuids: ${uuids}`)
+  } catch (error) {
+    if (!(error instanceof TimeoutError)) throw error
+    if (to === undefined) {
+      complain(`group ${clean(room)} has ${fitting().length} of ${count} peers`)
+      return []
+    }
+    const others = lyre.peers().map(({ name }) => clean(name))
+    const here = others.length === 0 ? '' : `. Here: ${others.slice(0, 20).join(', ')}`
+    complain(`${clean(to)} is not here${here}`)
+    return []
+  }
+}
+
+function deliver(
+  lyre: Lyre,
+  message: {
+    readonly to: string | undefined
+    readonly group: string | undefined
+    readonly peers: readonly Peer[]
+    readonly content: string | Uint8Array
+  },
+): JsonLine & { readonly count: number } {
+  const { to, group = '', peers, content } = message
+  const [peer] = peers
+  if (to === undefined || peer === undefined) {
+    return { reply: 'shout', group, count: lyre.shout(group, content) }
+  }
+  return { reply: 'whisper', to, uuid: peer.uuid, count: lyre.whisper(peer, content) }
+}
+
+/**
+ * Waits until each message was confirmed or lost, or no more confirmations can come. A slow link can take long, so it waits for
+ * every peer that still gives a sign of life.
+ * @returns `missing`: whether a message was not written, or not confirmed by a peer that confirms or has left.
+ */
+async function arrival(
+  { lyre, network, pause }: Visit,
+  count: number,
+): Promise<{ readonly confirmed: number; readonly lost: number; readonly missing: boolean }> {
+  let hopelessAt = Number.POSITIVE_INFINITY
+  for (;;) {
+    const { messages, peers } = lyre.diagnostics()
+    const { confirmed, lost } = messages
+    if (confirmed + lost >= count) return { confirmed, lost, missing: false }
+    const open = peers.filter((peer) => peer.waiting > 0 || peer.unconfirmed > 0)
+    const missing = open.some((peer) => isOwed(peer) || peer.state !== 'entered')
+    const hopeful = open.some((peer) => isOwed(peer) && peer.state !== 'silent')
+    hopelessAt = hopeful ? Number.POSITIVE_INFINITY : Math.min(hopelessAt, network.now)
+    if (network.now - hopelessAt > PATIENCE_MS) return { confirmed, lost, missing }
+    await pause(POLL_MS)
+  }
+}
+
+/** Whether something still has to be written to a peer, or the peer has to confirm it. */
+function isOwed({ waiting, backlogBytes, confirms }: Diagnostics['peers'][number]): boolean {
+  return waiting > 0 || backlogBytes > 0 || confirms
+}
+
+/** Reads standard input to its end, or until a signal arrives. */
+async function readInput({ input, signal }: Surroundings): Promise<Uint8Array> {
+  const parts: Uint8Array[] = []
+  let bytes = 0
+  const leave = () => input.destroy()
+  signal.addEventListener('abort', leave)
+  try {
+    for await (const part of input) {
+      bytes += part.length
+      if (bytes > CONTENT_BYTES_MAX) {
+        throw new UsageError(`standard input is too long: the limit is ${CONTENT_BYTES_MAX} bytes`)
+      }
+      parts.push(part)
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error
+  }
+  signal.removeEventListener('abort', leave)
+  return Buffer.concat(parts)
+}

@@ -1,0 +1,282 @@
+// The flags of `lyre sim`, and the runs that they describe.
+
+import { randomInt } from 'node:crypto'
+import { closeSync, openSync, readSync } from 'node:fs'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import {
+  FAULT_KINDS,
+  type Plan,
+  planRun,
+  type RunOptions,
+  readRepro,
+  UsageError,
+  WORKLOADS,
+  type WorkloadName,
+} from '../../../sim/index.ts'
+import { LOG_LEVELS, type LogLevel } from '../../../src/index.ts'
+import { parseForeignJson } from '../../../src/pipe/saved-json.ts'
+import type { HttpPlace } from '../../shared/exporter.ts'
+import { integer, ownCommand, parseDuration, parsePlace, withJson } from '../../shared/flags.ts'
+import { decodeText } from '../../terminal/decoding.ts'
+
+/** The flags of `lyre sim` and of `lyre sim replay`. */
+export interface SimSettings {
+  readonly nodes?: number
+  readonly seed?: number
+  readonly seeds?: Seeds
+  readonly hours?: number
+  readonly minutes?: number
+  readonly workload?: WorkloadName
+  readonly faults?: string
+  readonly fidelity?: 'wire' | 'message'
+  /** Milliseconds, like `until` and `budget`. */
+  readonly calm?: number
+  readonly json?: true
+  /** A file, or true for standard output. */
+  readonly trace?: string | true
+  /** A file for the messages between nodes. */
+  readonly traceZre?: string
+  /** A folder for the logs of all nodes. Nodes log if it or `logLevel` is given. */
+  readonly log?: string
+  readonly logLevel?: LogLevel
+  readonly web?: true
+  /** Where to serve the page. */
+  readonly listen?: HttpPlace
+  readonly until?: number
+  readonly twice?: true
+  readonly jobs?: number
+  readonly budget?: number
+  /** The folder for repro files. */
+  readonly repro: string
+}
+
+/** A range of seeds. */
+export interface Seeds {
+  readonly first: number
+  readonly last: number
+}
+
+/** A run to play. */
+export interface Order {
+  readonly plan: Plan
+  /** The options from which the plan was made. A repro file only has the plan. */
+  readonly options?: RunOptions
+  /** The command line that repeats the run. */
+  readonly replay: string
+  /** The result of the run according to the repro file. */
+  readonly recorded?: { readonly invariant: string; readonly digest: string }
+}
+
+const NODES_MAX = 10_000
+const JOBS_MAX = 1_024
+const HOUR_MS = 3_600_000
+const MINUTE_MS = 60_000
+const MS_MAX = 1e12
+/** Repro files have some kilobytes. */
+const REPRO_BYTES_MAX = 16_777_216
+
+/** Describes workloads and faults for --help. */
+export const SIM_WORDS = `Workloads:
+${Object.entries(WORKLOADS)
+  .map(([name, what]) => wrapped(name, what))
+  .join('\n')}
+
+Faults, separated by commas:
+${wrapped('swarm', 'a random choice, made by the seed')}
+${wrapped('none', 'no faults')}
+${wrapped('kinds', FAULT_KINDS.join(', '))}
+${wrapped('', 'some take a value: loss=0.3, stall=20s, partition=halves+oneway; swarm,crash=0 is the random choice without crashes')}`
+
+/** Adds the flags that describe a run. */
+export function withPlan(command: Command): Command {
+  return command
+    .option('--seed <n>', 'seed of the run; the same seed repeats it (default random)', integer(0))
+    .addOption(
+      new Option('--seeds <a..b>', 'play a run for each seed from A to B').argParser(parseSeeds),
+    )
+    .option('--nodes <n>', 'number of nodes (default 10)', integer(2, NODES_MAX))
+    .option('--hours <n>', 'virtual time, added to --minutes', positive)
+    .option('--minutes <n>', 'virtual time (default 10)', positive)
+    .addOption(
+      new Option('--workload <name>', 'what the nodes do (default book)').choices(
+        Object.keys(WORKLOADS),
+      ),
+    )
+    .option('--faults <line>', 'network faults, such as loss=0.1,burst=3s (default swarm)')
+    .addOption(
+      new Option(
+        '--fidelity <kind>',
+        'wire (default) simulates every byte; message is faster, for many nodes',
+      ).choices(['wire', 'message']),
+    )
+    .option(
+      '--calm <duration>',
+      'time without faults before the nodes have to agree (default 50s)',
+      parseDuration,
+    )
+    .option(
+      '--jobs <n>',
+      'with --seeds: runs at the same time (default all cores)',
+      integer(1, JOBS_MAX),
+    )
+    .option('--budget <duration>', 'with --seeds: start no run after this time', parseDuration)
+    .option('--repro <folder>', 'folder for files that repeat a failed run', '.')
+}
+
+/** Adds the flags that a run from a seed and a repeated run have in common. */
+export function withWatch(command: Command): Command {
+  return withJson(command, 'write the result as JSON in the last line')
+    .option('--web', 'show the run on a page, until Ctrl-C')
+    .option('--listen <place>', 'with --web: [HOST:]PORT of the page', parsePlace)
+    .option('--until <time>', 'stop at this virtual time: 13m, 90s or 00:13:08.5', parseInstant)
+    .option('--trace [file]', 'write everything that happens as JSON (default to standard output)')
+    .option('--trace-zre <file>', 'save all messages between nodes, for lyre trace show')
+    .option('--log <folder>', 'save the logs of all nodes, for lyre log show')
+    .addOption(
+      new Option('--log-level <level>', 'how much the nodes log (default info with --log)').choices(
+        Object.keys(LOG_LEVELS),
+      ),
+    )
+    .option('--twice', 'play it twice, and end with 3 if the runs differ')
+}
+
+/**
+ * The run that the flags describe.
+ * @throws UsageError if the flags contradict each other.
+ */
+export function orderOf(settings: SimSettings): Order {
+  if (settings.jobs !== undefined || settings.budget !== undefined) {
+    throw new UsageError('--jobs and --budget need --seeds A..B')
+  }
+  return orderOfSeed(settings, settings.seed ?? randomInt(2 ** 32))
+}
+
+/** As orderOf(), for one of many seeds. */
+export function orderOfSeed(settings: SimSettings, seed: number): Order {
+  const { nodes, workload, faults = 'swarm', fidelity, calm } = settings
+  const log = levelOf(settings)
+  const plan = planRun({
+    seed,
+    faults,
+    ...timeOf(settings),
+    ...(nodes !== undefined && { nodes }),
+    ...(workload !== undefined && { workload }),
+    ...(fidelity !== undefined && { fidelity }),
+    ...(calm !== undefined && { calmMs: calm }),
+    ...(log !== undefined && { log }),
+  })
+  // With all defaults, so that a later version repeats the same run.
+  const options: RunOptions = {
+    seed,
+    nodes: plan.nodes,
+    workload: plan.workload,
+    faults,
+    fidelity: plan.fidelity,
+    ms: plan.ms,
+    ...(calm !== undefined && { calmMs: calm }),
+    ...(log !== undefined && { log }),
+  }
+  const words = [
+    ...['--seed', plan.seed, '--nodes', plan.nodes, '--workload', plan.workload],
+    ...['--faults', faults, '--fidelity', plan.fidelity, '--minutes', plan.ms / MINUTE_MS],
+    ...(calm === undefined ? [] : ['--calm', `${calm}ms`]),
+    ...(log === undefined ? [] : ['--log-level', log]),
+  ]
+  return { plan, options, replay: commandLine(words) }
+}
+
+/**
+ * The run of a repro file. Another log level makes it a different run.
+ * @throws UsageError if the file is not a repro file.
+ */
+export function orderOfFile(file: string, settings: SimSettings): Order {
+  let json: unknown
+  try {
+    json = parseForeignJson(decodeText(bytesOf(file), 'it'), REPRO_BYTES_MAX)
+  } catch (error) {
+    throw new UsageError(`${file} cannot be read as a repro file: ${(error as Error).message}`)
+  }
+  const told = readRepro(json)
+  const log = settings.logLevel ?? told.log ?? levelOf(settings)
+  const plan = log === undefined ? told : { ...told, log }
+  const { invariant, digest } = json as Record<string, unknown>
+  const isOther = log !== told.log
+  const replay = commandLine(['replay', file, ...(isOther ? ['--log-level', String(log)] : [])])
+  if (isOther || typeof invariant !== 'string' || typeof digest !== 'string') {
+    return { plan, replay }
+  }
+  return { plan, replay, recorded: { invariant, digest } }
+}
+
+/** Reads no more than the limit, also of a pipe or a device, whose size is unknown. */
+function bytesOf(path: string): Uint8Array {
+  const bytes = Buffer.alloc(REPRO_BYTES_MAX + 1)
+  const file = openSync(path, 'r')
+  try {
+    for (let length = 0; length < bytes.length; ) {
+      const count = readSync(file, bytes, length, bytes.length - length, null)
+      if (count === 0) return bytes.subarray(0, length)
+      length += count
+    }
+    throw new Error(`it is larger than ${REPRO_BYTES_MAX} bytes`)
+  } finally {
+    closeSync(file)
+  }
+}
+
+function levelOf({ log, logLevel }: SimSettings): LogLevel | undefined {
+  return logLevel ?? (log === undefined ? undefined : 'info')
+}
+
+function timeOf({ hours, minutes }: SimSettings): { readonly ms?: number } {
+  if (hours === undefined && minutes === undefined) return {}
+  const ms = Math.round((hours ?? 0) * HOUR_MS + (minutes ?? 0) * MINUTE_MS)
+  if (ms >= 1_000 && ms <= MS_MAX) return { ms }
+  throw new UsageError('the time of --hours and --minutes has to be from a second to 30 years')
+}
+
+/** A command line for a shell. */
+function commandLine(words: readonly (string | number)[]): string {
+  const quoted = words.map((word) => {
+    const text = String(word)
+    // cmd.exe knows only double quotes, and PowerShell makes a list of words with commas.
+    if (process.platform === 'win32') return /^[\w.:=+/\\-]+$/.test(text) ? text : `"${text}"`
+    return /^[\w.,:=+/@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
+  })
+  return [ownCommand(), 'sim', ...quoted].join(' ')
+}
+
+function positive(text: string): number {
+  const number = /^(\d*\.)?\d+$/.test(text) ? Number(text) : 0
+  if (number > 0) return number
+  throw new InvalidArgumentError('It has to be a number above 0, such as 24 or 0.5.')
+}
+
+function parseSeeds(text: string): Seeds {
+  const [, from = '', to = ''] = /^(\d+)\.\.(\d+)$/.exec(text) ?? []
+  const [first, last] = [Number(from), Number(to)]
+  if (from !== '' && first <= last && last <= Number.MAX_SAFE_INTEGER) return { first, last }
+  throw new InvalidArgumentError('Seeds are FIRST..LAST, such as 1..500.')
+}
+
+function parseInstant(text: string): number {
+  const [, hours, minutes, seconds] = /^(\d+):(\d{2}):(\d{2}(?:\.\d+)?)$/.exec(text) ?? []
+  if (hours === undefined) return parseDuration(text)
+  const ms = Number(hours) * HOUR_MS + Number(minutes) * MINUTE_MS + Number(seconds) * 1_000
+  return Math.ceil(ms)
+}
+
+/** A name and its description, in lines of up to 80 columns. */
+function wrapped(name: string, what: string): string {
+  const indent = ' '.repeat(14)
+  const lines: string[] = []
+  let line = `  ${name}`.padEnd(indent.length - 1)
+  for (const word of what.split(' ')) {
+    if (line.length + 1 + word.length > 79) {
+      lines.push(line)
+      line = indent.slice(1)
+    }
+    line += ` ${word}`
+  }
+  return [...lines, line].join('\n')
+}

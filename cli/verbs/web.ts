@@ -1,0 +1,123 @@
+// `lyre web`: serves a page that shows the network, and lets browsers take part.
+
+import type { Lyre, Peer } from '../../src/index.ts'
+import { serveWeb, type WebServer } from '../../web/server/index.ts'
+import {
+  integer,
+  listed,
+  type NodeSettings,
+  parseHostAndPort,
+  parsePath,
+  withGroups,
+  withJson,
+  withName,
+  withNetwork,
+} from '../shared/flags.ts'
+import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../shared/json-limit.ts'
+import { defaultName } from '../shared/person.ts'
+import type { Surroundings } from '../shared/surroundings.ts'
+import type { Verb } from '../shared/verb.ts'
+import { follow, visit } from '../shared/visit.ts'
+import { isVisitor } from '../shared/visitors.ts'
+import { warningLines } from '../shared/words.ts'
+import { styled } from '../terminal/controls.ts'
+import { isColoured } from '../terminal/terminal.ts'
+
+/** The flags of `lyre web`. */
+interface WebSettings extends NodeSettings, JsonLimitSettings {
+  readonly lan?: true
+  readonly listen?: ReturnType<typeof parseHostAndPort>
+  readonly app?: string
+  readonly token?: string
+  readonly alias?: readonly string[]
+  readonly peersMax?: number
+}
+
+/** Adds the flags of `lyre web`, and what it does. */
+export function declare(verb: Verb): void {
+  verb
+    .option('--lan', 'let phones and other machines open the page')
+    .option(
+      '--listen <place>',
+      '[HOST:]PORT of the page (default 127.0.0.1:5680)',
+      parseHostAndPort,
+    )
+    .option('--app <path>', 'also serve a page or a folder of your own, at /app/', parsePath)
+    .option('--token <secret>', 'the secret in the link (default random)')
+    .option('--alias <name>', 'another name under which browsers reach this machine', listed)
+    .option('--peers-max <n>', 'how many tabs can join (default 32)', integer(0, 500))
+    .option('--in-the-clear', 'serve the page of a sealed network to other machines')
+  withJsonLimit(verb, 'the arguments or the result of a call')
+  withNetwork(withJson(withGroups(withName(verb, 'public name (default web@host)')))).addHelpText(
+    'after',
+    `
+The page shows what is shouted in each --group, by default in all groups. Its
+chat begins in the first one, by default in CHAT. Everybody who has the link can
+do what a node can do.
+
+Examples:
+  lyre web
+  lyre web --lan
+  lyre web --lan --app page.html`,
+  )
+  verb.performs(web)
+}
+
+function web(settings: WebSettings, surroundings: Surroundings): Promise<number> {
+  const { name = defaultName('web'), lan, listen, group, alias: aliases } = settings
+  const { app, token, peersMax, inTheClear } = settings
+  const host = listen?.host ?? (lan && '0.0.0.0')
+  const own = { ...settings, name, options: limitsOf(settings) }
+  return visit(own, surroundings, async ({ lyre, signal, output, say, tell }) => {
+    const place = { host, port: listen?.port, aliases, token, inTheClear }
+    const server = await serveWeb(lyre, { ...place, app, peersMax, room: group?.[0] })
+    try {
+      if (group === undefined)
+        lyre.on('join', (event) => followOrMakeRoom(lyre, event.peer, event.group))
+      lyre.on('warning', (warning) => warning.afterGoodbye || say(warningLines(warning).join('\n')))
+      await lyre.start({ signal })
+      tell({ event: 'web', time: Date.now(), url: server.url, joinUrl: server.joinUrl })
+      // say() would break the lines of links and of the code.
+      if (!settings.json) output.write(`${describe(server, settings).join('\n')}\n`)
+      if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve))
+      return 0
+    } finally {
+      await server.close()
+    }
+  })
+}
+
+/** A node can be in a limited number of groups. At the limit, it leaves those that have only visitors. */
+function followOrMakeRoom(lyre: Lyre, peer: Peer, group: string): void {
+  // Two nodes that followed each other would join and leave without end.
+  if (isVisitor(peer)) return
+  follow(lyre, group)
+  const own = lyre.ownGroups()
+  if (own.includes(group)) return
+  for (const each of own) if (lyre.peersInGroup(each).every(isVisitor)) lyre.leave(each)
+  follow(lyre, group)
+}
+
+function describe({ url, joinUrl, code }: WebServer, { app, lan }: WebSettings): string[] {
+  const links = [`the network is at ${url}`, ...(app ? [`your page is at ${joinUrl}`] : [])]
+  if (lan && (code === undefined || url.startsWith('http://127.')))
+    return [
+      ...links,
+      'phones cannot reach this address: check the network and --listen. Ctrl-C ends this',
+    ]
+  if (code === undefined)
+    return [...links, 'only this machine can open it; --lan lets phones in. Ctrl-C ends this']
+  return [...drawCode(code), ...links, 'scan the code with a phone to join. Ctrl-C ends this']
+}
+
+/** Two rows in each line. Without colours, the code is right on a dark terminal. */
+function drawCode(rows: readonly string[]): string[] {
+  return rows.flatMap((row, index) => {
+    if (index % 2 === 1) return []
+    const cells = Array.from(
+      row,
+      (top, at) => '█▀▄ '[2 * Number(top) + Number(rows[index + 1]?.[at] ?? 0)],
+    )
+    return isColoured() ? styled(cells.join(''), '97;40', 0) : cells.join('')
+  })
+}

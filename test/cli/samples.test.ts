@@ -1,0 +1,67 @@
+/** Files that format version 1 of Lyre wrote are read whole. The database is in log-database.test.ts. */
+
+import { cpSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import t from 'tap'
+import { Bar } from '../../cli/terminal/bar.ts'
+import { History } from '../../cli/verbs/chat/history.ts'
+import { recall } from '../../cli/verbs/log/history.ts'
+import { orderOfFile } from '../../cli/verbs/sim/settings.ts'
+import { type Captured, readCapture } from '../../cli/verbs/trace/capture.ts'
+import type { LogLine } from '../../src/index.ts'
+import { State } from '../../src/node/state.ts'
+import { systemStorage } from '../../src/system/storage.ts'
+
+const SAMPLES = fileURLToPath(new URL('../samples/', import.meta.url))
+const fail = (message: string) => {
+  throw new Error(message)
+}
+
+t.test('a folder of logs is read', async (t) => {
+  const { signal } = new AbortController()
+  const lines: LogLine[] = []
+  const options = { signal, bar: new Bar({ shown: false }), complain: fail }
+  for await (const some of recall(join(SAMPLES, 'log'), options)) lines.push(...some)
+  const records = lines.map((line) => (line.event === 'record' ? line : fail(line.event)))
+  const events = (name: string) =>
+    records.filter(({ node }) => node.name === name).map(({ record }) => record.event)
+  t.same(events('ada'), ['join', 'start', 'enter', 'join', 'enter', 'enter', 'join', 'stop'])
+  t.same(events('ben'), [
+    ...['join', 'start', 'enter', 'enter', 'join', 'enter', 'join', 'exit', 'stop'],
+  ])
+})
+
+t.test('a capture is read', async (t) => {
+  const lines: Captured[] = []
+  for await (const line of readCapture(join(SAMPLES, 'trace.ndjson'))) lines.push(line)
+  t.equal(lines.length, 31)
+  const said = lines.filter((line) => line.type === 'message' && line.command === 'shout')
+  t.match(said, [{ direction: 'in', sequence: 2, group: 'CHAT', frames: [5], content: ['hello'] }])
+})
+
+t.test('a repro file is read', async (t) => {
+  const { plan, recorded } = orderOfFile(join(SAMPLES, 'repro'), { repro: '.' })
+  t.match(plan, { seed: 8, nodes: 3, workload: 'book', fidelity: 'wire', ms: 60_000, calmMs: 10 })
+  t.match(recorded, { invariant: 'I5', digest: /^[0-9a-f]{64}$/ })
+})
+
+t.test('a state folder is read', async (t) => {
+  const path = t.testdir({})
+  cpSync(join(SAMPLES, 'state'), path, { recursive: true })
+  const fresh = { id: '1'.repeat(32), uuid: '2'.repeat(32) }
+  const state = new State(systemStorage, { path, remember: true, fresh })
+  const { id, incarnation, remembered, problems } = state.diagnostics().identity
+  t.same([id, state.uuid], ['d35eee5aed364a0c914875df98921bc8', 'a735237fbd7f47b89d220ec0e1bca5f5'])
+  t.equal(incarnation, 1)
+  t.same(remembered?.map(({ name }) => name).sort(), ['ben', 'eye', 'tracer'])
+  t.same(problems, [])
+})
+
+t.test('the history of a chat is read', async (t) => {
+  const path = join(t.testdir({}), 'history')
+  cpSync(join(SAMPLES, 'history'), path)
+  const history = new History(path, fail)
+  t.same(history.lines, ['hello', 'two\nlines', '/msg ben Küche 🎵'])
+  history.close()
+})

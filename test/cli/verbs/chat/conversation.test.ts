@@ -1,0 +1,285 @@
+/** What people and programs type and read in `lyre chat`, with real nodes on loopback and a terminal in memory. */
+
+import { readFileSync, statSync } from 'node:fs'
+import t, { type Test } from 'tap'
+import type { TerminalHandlers } from '../../../../cli/terminal/terminal.ts'
+import { type ChatOptions, converse } from '../../../../cli/verbs/chat/chat.ts'
+import { createLyre, type LyreOptions, text } from '../../../../src/index.ts'
+import { Heard } from '../../../support/heard.ts'
+import { createNode, freePort } from '../../../support/nodes.ts'
+
+interface Options extends Partial<Omit<ChatOptions, 'open' | 'signal'>> {
+  readonly name?: string
+  readonly node?: LyreOptions
+  readonly beaconPort?: number
+}
+
+/** A chat whose input and output belong to the test. */
+async function startChat(t: Test, options: Options = {}) {
+  const { name = 'ada', node, beaconPort = await freePort(), ...rest } = options
+  const lines = new Heard<string>()
+  const leaving = new AbortController()
+  let handlers: TerminalHandlers | undefined
+  let history: readonly string[] = []
+  const create = (nick = name) =>
+    createLyre({
+      interface: '127.0.0.1',
+      beaconIntervalMs: 100,
+      ...node,
+      name: nick,
+      beaconPort,
+    })
+  const exited = converse(create, {
+    groups: ['CHAT'],
+    interactive: true,
+    ...rest,
+    signal: leaving.signal,
+    openTerminal: (given, { history: typed }) => {
+      handlers = given
+      history = typed
+      return {
+        print: (printed) => {
+          for (const line of printed.split('\n')) lines.add(line)
+        },
+        prompt: ({ plain }) => lines.add(plain),
+        ring: () => lines.add('\x07'),
+        clear: () => lines.add('cleared'),
+        ready: () => undefined,
+        close: () => {},
+        broken: false,
+      }
+    },
+  })
+  t.teardown(async () => {
+    leaving.abort()
+    await exited
+  })
+  const shows = (part: string) => lines.next(part, (line) => line.includes(part))
+  const type = (line: string) => handlers?.line(line)
+  await shows('you are in')
+  return { beaconPort, lines, exited, shows, type, history, end: () => handlers?.end() }
+}
+
+/** A chat, and another node in its group. */
+async function startPair(t: Test, options: Options = {}) {
+  const chat = await startChat(t, options)
+  const bob = createNode(t, { name: 'bob', beaconPort: chat.beaconPort })
+  bob.lyre.join('CHAT')
+  await bob.lyre.start()
+  const joined = options.json ? '"event":"join"' : 'bob joins CHAT'
+  await Promise.all([chat.shows(joined), bob.next('join')])
+  return { ...chat, bob }
+}
+
+t.test('commands answer in the words of a chat', async (t) => {
+  const { type, shows } = await startPair(t)
+  for (const [line, answer] of [
+    ['/whisper carol hi', 'carol is not here. Here: bob'],
+    ['/whisper', 'type a name, too: /whisper NAME TEXT. Here: bob'],
+    ['/whisper bob', 'type the message, too'],
+    ['/reply hi', 'you have got no whisper yet'],
+    ['/names', 'in CHAT: ada (you), bob'],
+    ['/peers', 'bob: entered, in CHAT, tcp://127.0.0.1:'],
+    ['/rooms', '1 CHAT (here): bob'],
+    ['/me', 'type what you do'],
+    ['/nick ada', 'you are ada already'],
+    ['/leave OPS', 'you are not in OPS'],
+    ['/join', 'type a group, too'],
+    ['/dance', 'there is no command /dance; /help lists them'],
+    ['/h', '/h can be /history or /help'],
+    ['/clear', 'cleared'],
+    ['/help', '/whisper NAME TEXT'],
+    ['/leave', 'you leave CHAT; your lines go to no group'],
+    ['lost', 'you are in no group; type /join GROUP'],
+  ] as const) {
+    type(line)
+    await shows(answer)
+  }
+  t.pass('each answer came')
+})
+
+t.test('messages of an ignored peer are hidden until /ignore is repeated', async (t) => {
+  const { type, shows, bob, lines } = await startPair(t)
+  const [{ uuid }] = bob.lyre.peers()
+  type('/ignore bob')
+  await shows('you ignore bob')
+  bob.lyre.shout('CHAT', 'spam')
+  bob.lyre.leave('CHAT')
+  await shows('bob leaves CHAT')
+  type('/ignore')
+  await shows('you ignore bob')
+  type('/ignore bob')
+  await shows('you see the messages of bob again')
+  bob.lyre.whisper(uuid, 'sorry')
+  await shows('(whisper) bob: sorry')
+  t.notMatch(lines.items.join('\n'), 'spam')
+})
+
+t.test('other people see a new name as the same person', async (t) => {
+  const folder = t.testdir({})
+  const ada = await startChat(t, { node: { state: `${folder}/ada` } })
+  const { beaconPort } = ada
+  const carol = await startChat(t, { name: 'carol', beaconPort })
+  await Promise.all([carol.shows('ada joins CHAT'), ada.shows('carol joins CHAT')])
+  ada.type('/nick eva')
+  ada.type('who am I?')
+  await carol.shows('ada is now eva')
+  await carol.shows('eva: who am I?')
+  await ada.shows('you are now eva')
+  t.notMatch(carol.lines.items.join('\n'), /ada exits|eva enters|eva joins/)
+  t.notMatch(ada.lines.items.join('\n'), /carol exits|you have left/)
+  ada.end()
+  await carol.shows('eva leaves CHAT')
+  await carol.shows('eva exits (goodbye)')
+})
+
+t.test('a program learns that no peer received its message', async (t) => {
+  const { type, shows, end, exited } = await startPair(t, { interactive: false })
+  await type('hello')
+  await type('/whisper carol hi')
+  await shows('carol is not here')
+  end()
+  await shows('1 of your 2 messages reached nobody')
+  t.equal(await exited, 1)
+})
+
+t.test('messages that a program sends early wait for the first peer', async (t) => {
+  const { beaconPort, type, shows, end, exited } = await startChat(t, { interactive: false })
+  const typed = type('hello')
+  const bob = createNode(t, { name: 'bob', beaconPort })
+  bob.lyre.join('CHAT')
+  await bob.lyre.start()
+  t.equal(text((await bob.next('shout')).content), 'hello')
+  await typed
+  end()
+  await shows('your message has arrived')
+  t.equal(await exited, 0)
+})
+
+t.test('a transcript has the visible lines, readable only by its owner', async (t) => {
+  const folder = t.testdir({})
+  const path = `${folder}/chat.txt`
+  const { type, shows, bob } = await startPair(t)
+  type(`/transcript ${path}`)
+  await shows('begins, whispers included')
+  type('/me waves')
+  bob.lyre.shout('CHAT', 'hello')
+  await shows('bob: hello')
+  type('/transcript')
+  await shows('ends here')
+  bob.lyre.shout('CHAT', 'secret')
+  await shows('bob: secret')
+  const kept = readFileSync(path, 'utf8')
+  t.match(kept, /^\d{4}-\d\d-\d\d \d\d:\d\d \[CHAT\] \* ada waves$/m)
+  t.match(kept, /\[CHAT\] bob: hello$/m)
+  t.notMatch(kept, 'secret')
+  t.equal(statSync(path).mode & 0o777, 0o600)
+  type(`/transcript ${folder}`)
+  await shows('cannot be written')
+})
+
+t.test('nodes that only visit are not announced', async (t) => {
+  const { beaconPort, type, shows, lines } = await startPair(t)
+  const visitor = createNode(t, { name: 'eve', beaconPort, headers: { 'lyre-visitor': 'yes' } })
+  visitor.lyre.join('CHAT')
+  await visitor.lyre.start()
+  await visitor.next('join', 'ada')
+  visitor.lyre.shout('CHAT', 'the soup is ready')
+  await shows('eve: the soup is ready')
+  type('/names')
+  await shows('in CHAT: ada (you), bob')
+  await visitor.lyre.stop()
+  type('/peers')
+  await shows('bob: entered')
+  t.notMatch(lines.items.join('\n'), /eve (enters|joins|exits)/)
+})
+
+t.test('a message that only a visitor has read is delivered', async (t) => {
+  const beaconPort = await freePort()
+  const visitor = createNode(t, { name: 'eye', beaconPort, headers: { 'lyre-visitor': 'yes' } })
+  visitor.lyre.join('CHAT')
+  await visitor.lyre.start()
+  const { type, shows, end, exited } = await startChat(t, { beaconPort, interactive: false })
+  await type('hello')
+  await type('/whisper eye psst')
+  end()
+  await shows('your 2 messages have arrived')
+  t.equal(await exited, 0)
+  t.equal(text((await visitor.next('whisper')).content), 'psst')
+})
+
+t.test('messages in another room wait there and are counted', async (t) => {
+  const { type, shows, bob, lines } = await startPair(t, { groups: ['CHAT', 'OPS'], bell: true })
+  bob.lyre.join('OPS')
+  bob.lyre.shout('OPS', 'first')
+  await shows('CHAT (OPS 1)> ')
+  bob.lyre.shout('OPS', 'where is Ada?')
+  await shows('CHAT (OPS 2!)> ')
+  await shows('\x07')
+  t.notMatch(lines.items.join('\n'), 'first', 'it is not shown yet')
+  type('/next')
+  await shows('you are back in OPS; others there: 1')
+  await shows('[OPS] bob: first')
+  await shows('[OPS] bob: where is Ada?')
+  type('/next')
+  await shows('there is nothing unread')
+  type('/join CHAT')
+  await shows('you are back in CHAT')
+  type('/history 1')
+  await shows('bob joins CHAT')
+})
+
+t.test('/reply answers the last whisper, and the longest name wins', async (t) => {
+  const { type, shows, bob, beaconPort } = await startPair(t)
+  const two = createNode(t, { name: 'bob two', beaconPort })
+  await two.lyre.start()
+  await shows('bob two enters')
+  type('/whisper bob two psst')
+  const { peer, content } = await two.next('whisper')
+  t.equal(text(content), 'psst')
+  two.lyre.whisper(peer, 'what?')
+  await shows('(whisper) bob two: what?')
+  type('/reply nothing')
+  t.equal(text((await two.next('whisper')).content), 'nothing')
+  type('//slash')
+  t.equal(text((await bob.next('shout')).content), '/slash')
+})
+
+t.test('a program gets events as JSON, and answers as notices', async (t) => {
+  const { type, lines, end, exited, bob } = await startPair(t, { json: true })
+  bob.lyre.shout('CHAT', 'hi')
+  const next = async (event: string, part = '') =>
+    JSON.parse(
+      await lines.next(event, (line) => line.includes(`"event":"${event}"`) && line.includes(part)),
+    )
+  t.match(await next('shout'), { name: 'bob', group: 'CHAT', content: ['hi'] })
+  await type('/whisper carol hi')
+  t.match(await next('notice', 'carol'), { text: 'carol is not here. Here: bob' })
+  await type('/nick grace')
+  await type('said by another')
+  await next('stop')
+  t.match(await next('start'), { name: 'grace' })
+  const { peer, content } = await bob.next('shout')
+  t.same([peer.name, text(content)], ['grace', 'said by another'])
+  end()
+  await next('stop')
+  t.equal(await exited, 1, 'the whisper reached nobody')
+})
+
+t.test('typed lines are in the history of the next session', async (t) => {
+  const history = `${t.testdir({})}/history`
+  const first = await startChat(t, { history })
+  first.type('one')
+  first.end()
+  t.equal(await first.exited, 0)
+  t.same((await startChat(t, { history })).history, ['one'])
+})
+
+t.test('an unusable file ends the chat before it joins', async (t) => {
+  const folder = t.testdir({ other: 'something else\n' })
+  const options = { groups: ['CHAT'], signal: new AbortController().signal }
+  const begin = async (files: object) => converse(() => createLyre(), { ...options, ...files })
+  await t.rejects(begin({ history: `${folder}/other` }), /its line 1 was not written by lyre chat/)
+  await t.rejects(begin({ transcript: `${folder}/none/there` }), /cannot be written/)
+  t.equal(readFileSync(`${folder}/other`, 'utf8'), 'something else\n', 'it is as it was')
+})

@@ -1,0 +1,79 @@
+/** The scenes of a real network and of a recorded run. */
+
+import t from 'tap'
+import { planRun, run, Simulation } from '../../sim/index.ts'
+import { Narrator } from '../../sim/narrator.ts'
+import { LiveView } from '../../web/server/live-view.ts'
+import { Recording } from '../../web/server/recording.ts'
+import { memory } from '../support/memory.ts'
+import { startNodes } from '../support/simulation.ts'
+
+t.test('a flood hides no other event, and whispers stay private', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'host', group: 'G' }, { name: 'ada' })
+  const [host, ada] = nodes
+  const view = new LiveView(host)
+  await simulation.run(2_000)
+  for (let count = 0; count < 2_000; count++) ada.shout('G', Uint8Array.of(255, 0))
+  ada.whisper(host.uuid, 'secret')
+  await simulation.run(1_000)
+  const { events } = view.scene({})
+  t.match(events, [{ text: 'whispered to host' }, { quote: '2 bytes' }])
+  t.match(events.at(-1), { who: 'ada', text: 'is here' })
+  t.notMatch(JSON.stringify(events), 'secret')
+})
+
+t.test('a recording has the contacts and faults of any time, in any order', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  const recording = new Recording('')
+  const narrator = new Narrator((moment) => recording.add(moment))
+  simulation.observe(narrator)
+  const nodes = [simulation.createLyre(), simulation.createLyre()]
+  await Promise.all(nodes.map((node) => node.start()))
+  simulation.schedule(10_000, () => simulation.schedule(10_000, simulation.partition([[nodes[0]]])))
+  await simulation.run(50_000)
+  narrator.look(simulation.now)
+  await simulation.run(10_000)
+  simulation.crash(nodes[0], { by: 'power' })
+  await simulation.run(60_000)
+  const at = (seconds) => {
+    const { nodes, links, run } = recording.scene({ at: 1_000 * seconds })
+    return [nodes[0].condition, ...links.map((link) => link[2]), ...run.faults].join()
+  }
+  t.same([120, 15, 55, 5, 61].map(at), [
+    'crashed',
+    'here,cut,The network separates n0 from all others',
+    'here,up',
+    'here,up',
+    'crashed,weak',
+  ])
+})
+
+t.test('a run is the same with and without moments', async (t) => {
+  const plan = planRun({ seed: 5, nodes: 4, ms: 70_000, workload: 'roam' })
+  const moments = []
+  const { digest } = await run(plan, { moment: (moment) => moments.push(moment) })
+  t.equal(digest, (await run(plan)).digest)
+  t.ok(moments.some(({ kind }) => kind === 'fault'))
+})
+
+t.test('a long run keeps its end, and the nodes of its beginning', async (t) => {
+  const recording = new Recording('')
+  recording.add({ at: 0, kind: 'change', text: '', node: 'a', facts: { name: 'n0', groups: [] } })
+  for (let at = 1; at <= 500_000; at++) recording.add({ at, kind: 'change', text: '' })
+  t.match(recording.scene({ at: 0 }), {
+    nodes: [{ name: 'n0' }],
+    timeline: { fromAt: 50_000, toAt: 500_000 },
+  })
+})
+
+t.test('the list of events keeps only the beginning of each value', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'host' }, { name: 'ada' })
+  const view = new LiveView(nodes[0])
+  const before = memory('heapUsed')
+  for (let count = 0; count < 500; count++) {
+    nodes[1].set('text', `${count}${'x'.repeat(60_000)}`)
+    await simulation.run(10)
+  }
+  t.ok(memory('heapUsed') - before < 10_000_000)
+  t.match(view.scene({}).events[0], { text: /^set text to "499x+…$/ })
+})

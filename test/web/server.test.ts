@@ -1,0 +1,176 @@
+/** Who gets what from the web server. */
+
+import { once } from 'node:events'
+import { request } from 'node:http'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import t from 'tap'
+import { FILES } from '#built'
+import { createNetworkKey } from '../../src/index.ts'
+import { serveWeb } from '../../web/server/index.ts'
+import { callCommand, network, run } from '../support/command.ts'
+import { createNodes, freePort } from '../support/nodes.ts'
+
+const POST = JSON.stringify({ tab: 'a'.repeat(16), isNew: true, seen: 0, first: 1, commands: [] })
+/** The server takes this spelling of loopback for an address in a LAN. */
+const ELSEWHERE = '127.1'
+
+async function ask({ port }, path, headers = {}, body = undefined) {
+  const method = body === undefined ? 'GET' : 'POST'
+  const [response] = await once(
+    request({ host: '127.0.0.1', port, path, method, headers, agent: false }).end(body),
+    'response',
+  )
+  return {
+    status: response.statusCode,
+    policy: response.headers['content-security-policy'],
+    body: await text(response),
+  }
+}
+
+async function start(t, options = {}) {
+  const [{ lyre }] = await createNodes(t, ['host'])
+  return { lyre, server: await serveWeb(lyre, { port: 0, ...options }) }
+}
+
+t.test('all files of the page together have at most 150 KB', async (t) => {
+  t.ok(Buffer.byteLength(Object.values(FILES).join('')) <= 150_000)
+})
+
+t.test('other sites and other names are refused', async (t) => {
+  const { server } = await start(t)
+  t.equal(server.url, `http://127.0.0.1:${server.port}/`)
+  const { policy } = await ask(server, '/')
+  t.match(policy, "default-src 'self'; script-src 'self'; style-src 'self';")
+  const authorization = 'Bearer none'
+  for (const [headers, status] of [
+    [{ authorization }, 200],
+    [{}, 401],
+    [{ authorization, origin: 'http://127.0.0.1:1' }, 403],
+    [{ authorization, origin: 'null' }, 403],
+    [{ authorization, host: 'other.test', origin: 'http://other.test' }, 403],
+  ]) {
+    t.match(await ask(server, '/lyre/post', headers, POST), { status }, JSON.stringify(headers))
+  }
+  for (const body of ['{', 'null', '{}'])
+    t.match(await ask(server, '/lyre/post', { authorization }, body), { status: 400 })
+})
+
+t.test('beyond loopback, events and commands need the token', async (t) => {
+  const { server } = await start(t, { host: ELSEWHERE })
+  const [, token] = server.url.split('#token=')
+  t.match(await ask(server, '/lyre/events', { authorization: 'Bearer none' }), { status: 401 })
+  t.match(await ask(server, '/lyre/post', { authorization: 'Bearer none' }, POST), { status: 401 })
+  t.match(await ask(server, '/lyre/post', { authorization: `Bearer ${token}` }, POST), {
+    status: 200,
+  })
+})
+
+t.test('the page of a sealed network stays on loopback, and its tabs are members', async (t) => {
+  const [{ lyre }, ada] = await createNodes(t, ['host', 'ada'], {
+    networkKey: await createNetworkKey(),
+  })
+  await t.rejects(serveWeb(lyre, { port: 0, host: ELSEWHERE }), /--in-the-clear/)
+  await t.resolves(serveWeb(lyre, { port: 0, host: ELSEWHERE, inTheClear: true }))
+  const server = await serveWeb(lyre, { port: 0 })
+  t.match(server.url, '#token=')
+  const authorization = `Bearer ${server.url.split('=')[1]}`
+  await ask(
+    server,
+    '/lyre/post',
+    { authorization },
+    POST.replace('[]', '[{"start":{"name":"tab"}}]'),
+  )
+  t.match(await ada.next('enter', 'tab'), { peer: { headers: { 'lyre-browser': lyre.uuid } } })
+})
+
+t.test('only visible files inside the folder of an app are served', async (t) => {
+  const app = {
+    'index.html': '<script>a\r\n</script>',
+    'b.html': '<script>a\n</script>',
+    '.env': '',
+    link: t.fixture('symlink', '../secret'),
+  }
+  const { server } = await start(t, { app: join(t.testdir({ app, secret: '' }), 'app') })
+  const { policy } = await ask(server, '/app/')
+  t.match(policy, "script-src 'self' 'sha256-")
+  t.equal(
+    (await ask(server, '/app/b.html')).policy,
+    policy,
+    'browsers ignore the line ends of Windows',
+  )
+  for (const name of ['.env', 'link', '../secret', '%2e%2e%2fsecret', '%', '%00']) {
+    t.match(await ask(server, `/app/${name}`), { status: 404 }, name)
+  }
+})
+
+t.test('a server that cannot open says why, and one that can ends with its node', async (t) => {
+  const { lyre, server } = await start(t)
+  await t.rejects(serveWeb(lyre, { port: server.port }), { name: 'NetworkError' })
+  await t.rejects(serveWeb(lyre, { token: 'short' }), /token has to be 16/)
+  for (const alias of ['http://box.test', 'box.test:8080'])
+    await t.rejects(serveWeb(lyre, { port: 0, aliases: [alias] }), /without a scheme or a port/)
+  await t.rejects(serveWeb(lyre, { prot: 1 }), /no option prot/)
+  await t.rejects(serveWeb(lyre, { app: t.testdir() }), /there is no page/)
+  await lyre.stop()
+  await t.rejects(ask(server, '/'), { code: 'ECONNREFUSED' })
+})
+
+t.test('lyre web prints a code and a link, until Ctrl-C', async (t) => {
+  const web = callCommand(t, ['web', '--listen', `${ELSEWHERE}:0`, ...(await network())])
+  await web.next('███')
+  const url = new URL((await web.next('the network is at')).split(' ').at(-1))
+  t.match(await ask(url, '/lyre.js'), { status: 200 })
+  web.process.kill('SIGINT')
+  t.equal(await web.exited, 0)
+})
+
+t.test('lyre web follows a new group after many others have come and gone', async (t) => {
+  const beaconPort = await freePort()
+  const [{ lyre }] = await createNodes(t, ['ada'], { beaconPort })
+  callCommand(t, ['web', '--listen', '0', '--interface', '127.0.0.1', '--port', String(beaconPort)])
+  await lyre.waitForPeers(1)
+  for (let job = 0; job < 5_000; job++) {
+    lyre.join(`job ${job}`)
+    lyre.leave(`job ${job}`)
+    await lyre.drained()
+  }
+  lyre.join('HALL')
+  await t.resolves(lyre.waitForPeers(1, { group: 'HALL', timeoutMs: 20_000 }))
+})
+
+t.test('--lan does not widen the host that --listen names', async (t) => {
+  const web = callCommand(t, ['web', '--lan', '--listen', '127.0.0.1:0', ...(await network())])
+  t.match(await web.next('the network is at'), /127\.0\.0\.1:\d+\/$/)
+  await t.resolves(web.next('phones cannot reach'))
+})
+
+t.test('lyre sim refuses --listen without --web', async (t) => {
+  t.match(await run(t, 'sim', '--listen', '0', '--nodes', '2', '--minutes', '1'), {
+    code: 2,
+    errors: /--listen needs --web/,
+  })
+})
+
+t.test('lyre web does not follow another visitor into a group', async (t) => {
+  const beaconPort = await freePort()
+  const [ada] = await createNodes(t, ['ada'], { beaconPort })
+  const headers = { 'lyre-visitor': 'yes' }
+  const [{ lyre: visitor }] = await createNodes(t, ['visitor'], { beaconPort, headers })
+  visitor.join('EMPTY')
+  const flags = ['--interface', '127.0.0.1', '--port', String(beaconPort)]
+  const web = callCommand(t, ['web', '--name', 'web', '--listen', '0', ...flags])
+  await web.next('the network is at')
+  await visitor.waitForPeers(2)
+  ada.lyre.join('HALL')
+  const [peer] = await ada.lyre.waitForPeers(1, { group: 'HALL' })
+  t.same(peer.groups, ['HALL'])
+})
+
+t.test('a post above a limit is refused before it is parsed', async (t) => {
+  const { server } = await start(t)
+  const post = (body) => ask(server, '/lyre/post', { authorization: 'none' }, body)
+  t.match(await post('['.repeat(20_000)), { status: 413, body: /levels of nesting/ })
+  t.match(await post(`[${'0,'.repeat(2_000_000)}`), { status: 413, body: /values/ })
+  t.match(await post(POST.replace('true', '{}')), { status: 400 })
+})

@@ -1,0 +1,60 @@
+// Exports of 'lyre/web': a page that shows a network or a simulated run, and browsers as peers.
+
+import { UsageError } from '../../src/errors.ts'
+import type { Lyre } from '../../src/node/lyre.ts'
+import { origins } from '../../src/node/origins.ts'
+import type { Moment } from '../../src/observation/moments.ts'
+import type { RunResult } from '../shared/scene.ts'
+import { LiveView } from './live-view.ts'
+import type { ListenOptions, WebOptions, WebServer } from './options.ts'
+import { Recording } from './recording.ts'
+import { openServer } from './server.ts'
+
+export type { RunResult } from '../shared/scene.ts'
+export type { ListenOptions, WebOptions, WebServer } from './options.ts'
+
+/** The server of a simulated run. */
+export interface RunServer extends Pick<WebServer, 'url' | 'port' | 'close'> {
+  /** Adds what happened next. Pass it to run() of `lyre/sim`. */
+  moment(moment: Moment): void
+  /** Adds the verdict of the run. */
+  end(result: RunResult): void
+}
+
+/**
+ * Serves a page that shows the network of a node, with a chat. Browsers become peers by `/lyre.js`. The server closes when the node
+ * stops.
+ * @throws UsageError if an option is wrong, NetworkError if the address or the port is not available.
+ */
+export async function serveWeb(lyre: Lyre, options: WebOptions = {}): Promise<WebServer> {
+  if (!origins.has(lyre)) throw new UsageError('serveWeb() needs a node of createLyre()')
+  const view = new LiveView(lyre)
+  const close = (): void => {
+    view.close()
+    lyre.off('stop', stop)
+  }
+  const opened = openServer({ lyre, scene: (query) => view.scene(query), close }, options)
+  const stop = (): void => void opened.then((server) => server.close(), close)
+  lyre.on('stop', stop)
+  opened.catch(close)
+  return opened
+}
+
+/**
+ * Serves the same page for a simulated run: `page.end(await run(plan, { moment: page.moment }))`.
+ * @throws as serveWeb() does.
+ */
+export async function serveRun(title: string, options: ListenOptions = {}): Promise<RunServer> {
+  const recording = new Recording(title)
+  const { url, port, close } = await openServer(
+    { lyre: undefined, scene: (query) => recording.scene(query), close() {} },
+    options,
+  )
+  return {
+    url,
+    port,
+    close,
+    moment: (moment) => recording.add(moment),
+    end: (result) => recording.end(result),
+  }
+}

@@ -1,0 +1,80 @@
+// The options of a web server, and what a program gets for them.
+
+import { isIPv6 } from 'node:net'
+import { UsageError } from '../../src/errors.ts'
+
+/** Where a page is served, and to whom. */
+export interface ListenOptions {
+  /** The TCP port. 0 is any free one. Default: 5680, or any free one if that is taken. */
+  readonly port?: number | undefined
+  /** The address to listen at. `0.0.0.0` lets phones and other machines open the page. Default: `127.0.0.1`. */
+  readonly host?: string | undefined
+  /**
+   * The secret in the link: 16 to 128 letters, digits, `-` and `_`. Pass one to keep links valid after a restart. Default: a random one,
+   * and none on loopback in an open network.
+   */
+  readonly token?: string | undefined
+  /** More names or addresses under which browsers reach this machine, for example through a proxy. */
+  readonly aliases?: readonly string[] | undefined
+}
+
+/** The options of serveWeb(). */
+export interface WebOptions extends ListenOptions {
+  /** Allows another `host` than loopback in a sealed network, although HTTP is not encrypted. Default: false. */
+  readonly inTheClear?: boolean | undefined
+  /** A page of your own, or a folder with an `index.html`. It is served at `/app/`, also to browsers without the token. */
+  readonly app?: string | undefined
+  /** The group in which the chat begins. Default: `CHAT`. */
+  readonly room?: string | undefined
+  /** How many tabs can be peers at a time. Default: 32. */
+  readonly peersMax?: number | undefined
+}
+
+/** A running server. */
+export interface WebServer {
+  /** The link to the page, with the token. */
+  readonly url: string
+  /** The link to the chat, or to your own page. */
+  readonly joinUrl: string
+  /** The QR code of `joinUrl`, as rows of `0` (light) and `1` (dark). Undefined if only this machine can open it. */
+  readonly code: readonly string[] | undefined
+  readonly port: number
+  /** Lets all tabs leave, and stops listening. */
+  close(): Promise<void>
+}
+
+const isText = (value: unknown): value is string => typeof value === 'string' && value !== ''
+const isName = (value: unknown): boolean =>
+  isText(value) && (isIPv6(value) || !/\/|:\d*$/.test(value))
+const isUpTo = (max: number, value: unknown): boolean =>
+  Number.isInteger(value) && Number(value) >= 0 && Number(value) <= max
+
+const RULES: Readonly<Record<keyof WebOptions, readonly [string, (value: unknown) => boolean]>> = {
+  port: ['an integer from 0 to 65535', (value) => isUpTo(65_535, value)],
+  host: ['an address or a name', isText],
+  token: [
+    '16 to 128 letters, digits, - and _',
+    (value) => isText(value) && /^[\w-]{16,128}$/.test(value),
+  ],
+  aliases: [
+    'a list of names or addresses, without a scheme or a port',
+    (value) => Array.isArray(value) && value.every(isName),
+  ],
+  inTheClear: ['true or false', (value) => typeof value === 'boolean'],
+  app: ['the path of a page or a folder', isText],
+  room: ['the name of a group', isText],
+  peersMax: ['an integer from 0 to 500', (value) => isUpTo(500, value)],
+}
+
+/** @throws UsageError if an option is unknown or wrong. */
+export function checkOptions(options: WebOptions): void {
+  for (const [name, value] of Object.entries(options)) {
+    if (!Object.hasOwn(RULES, name)) {
+      throw new UsageError(
+        `there is no option ${name}; the options are ${Object.keys(RULES).join(', ')}`,
+      )
+    }
+    const [what, isRight] = RULES[name as keyof WebOptions]
+    if (value !== undefined && !isRight(value)) throw new UsageError(`${name} has to be ${what}`)
+  }
+}

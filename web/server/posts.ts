@@ -1,0 +1,63 @@
+// Reads the posts of tabs, and checks them before anything is parsed or run.
+
+import type { IncomingMessage } from 'node:http'
+import { JSON_BYTES_MAX, jsonExcess, measureJson } from '../../protocol/index.ts'
+import { GrowingBytes } from '../../src/pipe/growing-bytes.ts'
+import { POST_BYTES_MAX, type TabPost } from '../shared/exchange.ts'
+import { Refusal } from './refusal.ts'
+
+/** If all unfinished posts together have more, long ones are refused for now. */
+const UNREAD_BYTES_MAX = 67_108_864
+/** Most posts are shorter. They always pass, because each is a sign of life. */
+const SHORT_POST_BYTES = 65_536
+const TAB_ID = /^\w{16,64}$/
+
+/** The posts of one server. */
+export class PostReader {
+  #unreadBytes = 0
+
+  /** @throws Refusal, or SyntaxError if it is no JSON. */
+  async read(request: IncomingMessage): Promise<TabPost> {
+    const body = new GrowingBytes()
+    try {
+      // The connection has to stay, so that a refusal reaches the tab.
+      for await (const chunk of request.iterator({ destroyOnReturn: false })) {
+        body.add(chunk)
+        this.#unreadBytes += chunk.length
+        if (body.length > POST_BYTES_MAX) throw new Refusal(413, 'this post is too large')
+        if (body.length > SHORT_POST_BYTES && this.#unreadBytes > UNREAD_BYTES_MAX) {
+          throw new Refusal(503, 'too many long posts are on their way')
+        }
+      }
+    } finally {
+      this.#unreadBytes -= body.length
+      request.resume()
+    }
+    return parsePost(body.bytes)
+  }
+}
+
+/** Checks all except the commands themselves, which get their own errors. @throws as read() does. */
+export function parsePost(body: Uint8Array): TabPost {
+  const excess = jsonExcess(measureJson(body), JSON_BYTES_MAX)
+  if (excess !== undefined) throw new Refusal(413, `this post has ${excess}`)
+  const post: Partial<TabPost> = JSON.parse(new TextDecoder().decode(body)) ?? {}
+  const {
+    tab,
+    seen,
+    first,
+    commands,
+    isNew = false,
+    isLast = false,
+    stream = '',
+    attempt = 0,
+  } = post
+  const isPost =
+    [tab, stream].every((text) => typeof text === 'string') &&
+    TAB_ID.test(tab as string) &&
+    [seen, first, attempt].every(Number.isSafeInteger) &&
+    [isNew, isLast].every((flag) => typeof flag === 'boolean') &&
+    Array.isArray(commands)
+  if (!isPost) throw new Refusal(400, 'this is no post of a tab')
+  return { tab, seen, first, commands, isNew, isLast, stream, attempt } as TabPost
+}

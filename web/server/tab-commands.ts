@@ -1,0 +1,72 @@
+// The commands that a tab can give, with the types of their fields.
+
+import { UsageError } from '../../src/index.ts'
+import { NODE_COMMANDS } from '../../src/pipe/commands.ts'
+import {
+  BOOLEAN,
+  COUNT,
+  type Field,
+  field,
+  isName,
+  isObject,
+  NAME,
+  objectOf,
+  type Shape,
+  TEXT,
+} from '../../src/pipe/shapes.ts'
+import type { CallStep } from '../shared/call-bridge.ts'
+
+const METHODS_MAX = 1_024
+const STEPS: Readonly<Record<CallStep['step'], true>> = {
+  ...{ call: true, taken: true, cancel: true },
+  ...{ result: true, stream: true, value: true, end: true, error: true },
+}
+
+const STEP = field(
+  `one of ${Object.keys(STEPS).join(', ')}`,
+  (value) => typeof value === 'string' && Object.hasOwn(STEPS, value),
+)
+const TIME = field('a number', Number.isFinite)
+const MOVE = field('1 or -1', (value) => value === 1 || value === -1)
+const HEADERS = field(
+  'an object of texts',
+  (value) => isObject(value) && Object.values(value).every((text) => typeof text === 'string'),
+)
+const METHOD = objectOf({ optional: { oneAtATime: Boolean } })
+const METHODS: Field = (value, key) => {
+  const names = isObject(value) ? Object.keys(value) : undefined
+  if (names === undefined || names.length > METHODS_MAX || !names.every(isName)) {
+    throw new UsageError(
+      `the value of "${key}" has to be an object of up to ${METHODS_MAX} methods`,
+    )
+  }
+  const entries = Object.entries(value as object)
+  return Object.fromEntries(entries.map(([name, options]) => [name, METHOD(options, name)]))
+}
+
+/** For checkCommand(). */
+export const TAB_COMMANDS: Readonly<Record<string, Shape>> = {
+  scene: {
+    needed: {
+      scene: objectOf({
+        optional: {
+          node: TEXT,
+          group: TEXT,
+          at: TIME,
+          step: COUNT,
+          move: MOVE,
+          withMessages: BOOLEAN,
+        },
+      }),
+    },
+  },
+  start: { needed: { start: objectOf({ optional: { name: TEXT, headers: HEADERS } }) } },
+  call: { needed: { call: objectOf({ needed: { step: STEP, id: COUNT, data: TEXT } }) } },
+  serve: {
+    needed: {
+      serve: objectOf({ needed: { name: NAME, methods: METHODS }, optional: { isExact: BOOLEAN } }),
+    },
+  },
+  withdraw: { needed: { withdraw: NAME } },
+  ...NODE_COMMANDS,
+}

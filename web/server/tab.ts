@@ -1,0 +1,141 @@
+// One tab at the server. Its commands run once and its lines arrive once, whatever happens to the connections between.
+
+import { createHash } from 'node:crypto'
+import { type LyreOptions, UsageError } from '../../src/index.ts'
+import { checkCommand } from '../../src/pipe/shapes.ts'
+import { errorToData } from '../shared/data.ts'
+import { BEAT_MS, type TabLine, type TabPost } from '../shared/exchange.ts'
+import type { PageFacts, Scene, SceneQuery } from '../shared/scene.ts'
+import type { Guest, GuestLines } from './guest.ts'
+import { TAB_COMMANDS } from './tab-commands.ts'
+import { type BrowserStream, type LineTotal, TabLines } from './tab-lines.ts'
+
+/** A tab that has missed a beat sleeps. */
+const AWAKE_MS = 1.5 * BEAT_MS
+/** After this time, the other commands of a post wait for the next one, so that a tab cannot hold up the server. */
+const TURN_MS = 50
+/** The last post of a tab is short, and it has no next one. */
+const LAST_TURN_MS = 1_000
+/** With more commands that wait for their replies, the next ones wait for a later post. */
+const OPEN_COMMANDS_MAX = 1_024
+
+/** What tabs can ask for, and what they share. */
+export interface TabServices {
+  readonly total: LineTotal
+  now(): number
+  scene(query: SceneQuery): Scene & PageFacts
+  createGuest(options: LyreOptions, lines: GuestLines): Guest
+}
+
+/** The state of a tab. It has a node once it has joined. */
+export class Tab {
+  heardAt = 0
+  readonly #services: TabServices
+  readonly #lines: TabLines
+  #guest: Guest | undefined
+  #commandCount = 0
+  #openCount = 0
+  #isLeaving = false
+  /** A hash of each part of the last scene. Only parts that differ are sent again. */
+  readonly #shown = new Map<string, string>()
+
+  constructor(id: string, services: TabServices) {
+    this.#services = services
+    this.#lines = new TabLines(id, services.total)
+  }
+
+  get hasNode(): boolean {
+    return this.#guest !== undefined
+  }
+
+  /** @returns how many commands of the tab have run. It has to post the others again. */
+  handlePost(
+    { attempt, seen, first, commands, isLast }: TabPost,
+    stream: BrowserStream | undefined,
+  ): number {
+    const { now } = this.#services
+    this.heardAt = now()
+    this.#isLeaving = isLast
+    this.#lines.confirm(seen)
+    this.#lines.listen(stream, attempt)
+    const endAt = this.heardAt + (isLast ? LAST_TURN_MS : TURN_MS)
+    // Commands come first, because a flood of events would always put the tab behind again.
+    for (let index = this.#commandCount + 1 - first; index in commands; index++) {
+      if (!isLast && (this.#lines.isBehind || this.#openCount >= OPEN_COMMANDS_MAX)) break
+      this.#run(commands[index], ++this.#commandCount)
+      if (now() > endAt) break
+    }
+    this.#guest?.setAwake(!this.#lines.isBehind)
+    return this.#commandCount
+  }
+
+  handleBeat(now: number): void {
+    if (now - this.heardAt > AWAKE_MS) this.#guest?.setAwake(false)
+    else this.#guest?.look()
+  }
+
+  /** A stream has room again. */
+  handleDrain(): void {
+    this.#lines.flush()
+  }
+
+  /** Stops its node. */
+  async close(): Promise<void> {
+    const guest = this.#guest
+    this.#guest = undefined
+    this.#isLeaving = true
+    this.#lines.confirm(Number.POSITIVE_INFINITY)
+    await guest?.stop()
+  }
+
+  /** A reply that is ready is sent at once, so that it counts before the next command runs. */
+  #run(command: unknown, to: number): void {
+    const fail = (error: unknown): void => this.#send({ to, error: errorToData(error) })
+    try {
+      const result = this.#execute(command)
+      if (result instanceof Promise) {
+        this.#openCount++
+        void result
+          .then((result) => this.#send({ to, result }))
+          .catch(fail)
+          .then(() => this.#openCount--)
+      } else this.#send({ to, result })
+    } catch (error) {
+      fail(error)
+    }
+  }
+
+  #execute(json: unknown): unknown {
+    const command = checkCommand(json, TAB_COMMANDS)
+    const { scene, start } = command.fields
+    if (scene !== undefined) return this.#changesOf(this.#services.scene(scene as SceneQuery))
+    if (start === undefined) {
+      if (this.#guest === undefined) throw new UsageError('this tab has not joined')
+      return this.#guest.run(command)
+    }
+    if (this.#guest !== undefined) throw new UsageError('this tab has joined already')
+    this.#guest = this.#services.createGuest(start as LyreOptions, {
+      send: (line) => this.#send(line),
+      hasRoomFor: (bytes) => this.#lines.hasRoomFor(bytes),
+    })
+    return this.#guest.start()
+  }
+
+  #changesOf(scene: object): object {
+    const changes = Object.entries(scene).filter(([key, part]) => {
+      const former = this.#shown.get(key)
+      const hash = createHash('sha256')
+        .update(JSON.stringify([part]))
+        .digest('base64')
+      this.#shown.set(key, hash)
+      return hash !== former
+    })
+    return Object.fromEntries(changes)
+  }
+
+  #send(line: TabLine): void {
+    if (this.#isLeaving) return
+    this.#lines.add(line)
+    if (this.#lines.isBehind) this.#guest?.setAwake(false)
+  }
+}

@@ -1,0 +1,102 @@
+// All tabs of a server, and the event streams of their browsers.
+
+import { randomUUID } from 'node:crypto'
+import { type Lyre, UsageError } from '../../src/index.ts'
+import type { NodeClock } from '../../src/node/node-clock.ts'
+import { origins } from '../../src/node/origins.ts'
+import { BEAT_MS, type TabPost } from '../shared/exchange.ts'
+import { Guest } from './guest.ts'
+import { Refusal } from './refusal.ts'
+import { Tab, type TabServices } from './tab.ts'
+import { type BrowserStream, formatEvent } from './tab-lines.ts'
+
+/** Tabs that only look cost little. */
+const TABS_MAX = 1_024
+/** A silent tab is kept this much longer than peers wait for its node, so that they report the true cause. */
+const GRACE_MS = 5_000
+
+/** What tabs are connected to. */
+export interface TabsOptions extends Pick<TabServices, 'scene'> {
+  readonly clock: NodeClock
+  /** Undefined: tabs cannot join. */
+  readonly lyre: Lyre | undefined
+  readonly peersMax: number
+}
+
+/** Finds the tab of each post, and notices tabs that sleep. */
+export class Tabs {
+  readonly #clock: NodeClock
+  readonly #services: TabServices
+  readonly #keepMs: number
+  readonly #tabs = new Map<string, Tab>()
+  readonly #streams = new Map<string, BrowserStream>()
+  #cancelBeat = (): void => {}
+
+  constructor({ clock, scene, lyre, peersMax }: TabsOptions) {
+    this.#clock = clock
+    this.#keepMs = ((lyre && origins.get(lyre)?.settings.expiredTimeoutMs) ?? 0) + GRACE_MS
+    this.#services = {
+      scene,
+      total: { bytes: 0 },
+      now: () => clock.now(),
+      createGuest: (options, lines) => {
+        if (lyre === undefined) throw new UsageError('a browser cannot join a simulation')
+        if ([...this.#tabs.values()].filter(({ hasNode }) => hasNode).length >= peersMax) {
+          throw new UsageError(
+            `only ${peersMax} tabs can join: close one, or raise peersMax (--peers-max)`,
+          )
+        }
+        return new Guest(lyre, options, lines)
+      },
+    }
+    this.#beat()
+  }
+
+  /** @returns a function to call when the stream has ended. */
+  addStream(write: BrowserStream['write'], isFull = (): boolean => false): () => void {
+    const stream = randomUUID()
+    this.#streams.set(stream, { write, isFull })
+    write(formatEvent({ stream }))
+    return () => this.#streams.delete(stream)
+  }
+
+  /** @returns how many commands of the tab have run. @throws Refusal */
+  handlePost(post: TabPost): number {
+    let tab = this.#tabs.get(post.tab)
+    if (tab === undefined) {
+      if (!post.isNew) throw new Refusal(410, 'this tab was away for too long')
+      if (this.#tabs.size >= TABS_MAX) throw new Refusal(503, 'too many tabs are open')
+      tab = new Tab(post.tab, this.#services)
+      this.#tabs.set(post.tab, tab)
+    }
+    const count = tab.handlePost(post, this.#streams.get(post.stream))
+    if (post.isLast) void this.#remove(post.tab)
+    return count
+  }
+
+  /** A stream that was full has room again. */
+  handleDrain(): void {
+    for (const tab of this.#tabs.values()) tab.handleDrain()
+  }
+
+  async close(): Promise<void> {
+    this.#cancelBeat()
+    await Promise.all([...this.#tabs.keys()].map((id) => this.#remove(id)))
+  }
+
+  async #remove(id: string): Promise<void> {
+    const tab = this.#tabs.get(id)
+    this.#tabs.delete(id)
+    await tab?.close()
+  }
+
+  #beat(): void {
+    this.#cancelBeat = this.#clock.schedule(BEAT_MS, () => this.#beat())
+    const now = this.#clock.now()
+    for (const [id, tab] of this.#tabs) {
+      if (now - tab.heardAt > this.#keepMs) void this.#remove(id)
+      else tab.handleBeat(now)
+    }
+    for (const [stream, { write }] of this.#streams) write(formatEvent({ stream }))
+  }
+}

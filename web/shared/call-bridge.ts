@@ -1,0 +1,186 @@
+// Carries calls between a tab and its node. Both ends use this class, because a tab can call and serve.
+
+import { type Answer, AnswerFiller } from '../../src/services/calls/answer.ts'
+import { CallError } from '../../src/services/calls/errors.ts'
+import { isStream, leaveStream } from '../../src/services/calls/handlers.ts'
+import { onAbort } from '../../src/signals.ts'
+import { type ErrorData, errorFromData, errorToData, pack, unpack } from './data.ts'
+
+/** How many values of a stream may be on their way. */
+const WINDOW = 16
+
+/** `call`, `taken` and `cancel` go to the end that runs a call. The other steps come back. */
+export interface CallStep {
+  readonly step: 'call' | 'taken' | 'cancel' | 'result' | 'stream' | 'value' | 'end' | 'error'
+  readonly id: number
+  readonly data: string
+  /** Long bytes of `data`. Only a node sends them, because they exceed a post. */
+  readonly frames?: readonly string[]
+}
+
+/** A call in either direction. */
+export interface BridgedCall {
+  readonly service: string
+  readonly method: string
+  readonly args: readonly unknown[]
+  /** From a tab: the options of use() or all(). To a tab: `peer` is the caller. */
+  readonly options: object
+  readonly isForAll?: boolean
+  readonly idempotent?: boolean | undefined
+  /** Whether its service is one of defineService(). */
+  readonly isExact?: boolean | undefined
+}
+
+/** Options of a call that stay at the caller's end. */
+export interface BridgeOptions {
+  readonly signal?: AbortSignal | undefined
+  /** Checks or converts the result, or each value of a stream. */
+  readonly accept?: (value: unknown, isStream: boolean) => unknown
+  /** Completes the error with which the call fails. */
+  readonly explain?: (error: unknown) => unknown
+}
+
+/** What one end does with the calls of the other one. */
+export interface BridgeHandlers {
+  readonly send: (step: CallStep) => void
+  readonly run: (call: BridgedCall, signal: AbortSignal) => unknown
+  /** Running a call or sending its result has failed. */
+  readonly failed?: (error: unknown, call: BridgedCall) => void
+}
+
+/** One end of the bridge. */
+export class CallBridge {
+  readonly #handlers: BridgeHandlers
+  readonly #outgoing = new Map<number, (step: CallStep) => void>()
+  readonly #incoming = new Map<number, { cancel(): void; taken(): void }>()
+  #count = 0
+
+  constructor(handlers: BridgeHandlers) {
+    this.#handlers = handlers
+  }
+
+  /** Calls the other end. @param prepare returns the call, or throws its error. */
+  call(prepare: () => BridgedCall | Promise<BridgedCall>, options: BridgeOptions): Answer {
+    const { signal, accept = (value) => value, explain = (error) => error } = options
+    const id = ++this.#count
+    const filler = new AnswerFiller()
+    let untakenCount = 0
+    const forget = (): boolean => {
+      stopListening()
+      return this.#outgoing.delete(id)
+    }
+    const fail = (error: unknown): void => {
+      filler.left?.()
+      filler.fail(signal?.aborted ? signal.reason : explain(error))
+    }
+    const begin = async (): Promise<void> => {
+      const call = await prepare()
+      signal?.throwIfAborted()
+      if (this.#outgoing.has(id)) this.#send('call', id, call, call.isExact)
+    }
+    const taken = (): void => {
+      untakenCount--
+      this.#send('taken', id)
+    }
+    const take = async ({ step, data, frames }: CallStep): Promise<void> => {
+      const value = unpack(data, frames)
+      if (step === 'stream') filler.begin()
+      else if (step === 'value') filler.push(await accept(value, true), taken)
+      else if (!this.#outgoing.delete(id)) return
+      else {
+        if (step === 'result') filler.resolve(await accept(value, false))
+        else if (step === 'end') filler.end()
+        else filler.fail(explain(errorFromData(value as ErrorData)))
+        forget()
+      }
+    }
+    filler.left = () => forget() && this.#send('cancel', id)
+    const stopListening = onAbort(signal, () => fail(undefined))
+    // Validators may be asynchronous, and no value may overtake another one.
+    let last = begin().catch(fail)
+    this.#outgoing.set(id, (step) => {
+      if (step.step === 'value' && ++untakenCount > WINDOW) {
+        fail(new CallError('result', 'more values came than were asked for'))
+      } else last = last.then(() => take(step)).catch(fail)
+    })
+    return filler.answer
+  }
+
+  /** @param handled called when the step has no more work here. For `call`, that is the end of the call. */
+  handleStep(message: CallStep, handled: () => void = () => {}): void {
+    const { step, id } = message
+    if (step === 'call' && !this.#incoming.has(id)) {
+      void this.#answer(message).finally(handled)
+      return
+    }
+    if (step === 'cancel' || step === 'taken') this.#incoming.get(id)?.[step]()
+    else if (step !== 'call') this.#outgoing.get(id)?.(message)
+    handled()
+  }
+
+  /** Ends the call that a step belongs to, at both ends, without reading the step. */
+  refuse({ step, id }: CallStep, error: Error): void {
+    const failure: CallStep = { step: 'error', id, data: pack(errorToData(error)) }
+    if (step === 'call') this.#handlers.send(failure)
+    else if (step !== 'cancel' && step !== 'taken') {
+      this.#send('cancel', id)
+      this.#outgoing.get(id)?.(failure)
+    }
+  }
+
+  /** The other end is gone. Own calls fail with this error, and its calls are cancelled. */
+  reset(error: Error): void {
+    const data = pack(errorToData(error))
+    for (const [id, take] of this.#outgoing) take({ step: 'error', id, data })
+    for (const call of this.#incoming.values()) call.cancel()
+  }
+
+  async #answer({ id, data, frames }: CallStep): Promise<void> {
+    const controller = new AbortController()
+    const { signal } = controller
+    let credit = WINDOW
+    let wake = (): void => {}
+    const taken = (): void => {
+      credit = Math.min(credit + 1, WINDOW)
+      wake()
+    }
+    let call: BridgedCall | undefined
+    const send = (step: CallStep['step'], value?: unknown): void => {
+      if (!signal.aborted) this.#send(step, id, value, step !== 'error' && call?.isExact === true)
+    }
+    signal.addEventListener('abort', () => this.#incoming.delete(id) && wake())
+    this.#incoming.set(id, { cancel: () => controller.abort(), taken })
+    try {
+      call = unpack(data, frames) as BridgedCall
+      const result = await this.#handlers.run(call, signal)
+      if (!isStream(result)) return send('result', result)
+      const values = result[Symbol.asyncIterator]()
+      const leave = (): void => void leaveStream(values)
+      if (signal.aborted) return leave()
+      signal.addEventListener('abort', leave)
+      send('stream')
+      while (!signal.aborted) {
+        const { done, value } = await values.next()
+        if (done) return send('end')
+        send('value', value)
+        if (--credit === 0)
+          await new Promise<void>((resolve) => {
+            wake = resolve
+          })
+      }
+    } catch (error) {
+      const isWanted = !signal.aborted
+      send('error', errorToData(error))
+      controller.abort()
+      if (isWanted && call !== undefined) this.#handlers.failed?.(error, call)
+    } finally {
+      if (!signal.aborted) this.#incoming.delete(id)
+    }
+  }
+
+  #send(step: CallStep['step'], id: number, value?: unknown, isExact = false): void {
+    const frames: string[] = []
+    const data = pack(value, isExact, frames)
+    this.#handlers.send({ step, id, data, ...(frames.length > 0 && { frames }) })
+  }
+}

@@ -1,0 +1,129 @@
+// What the page shows. A real network and a recorded run both answer its questions with a scene.
+
+import type { Moment, MomentKind, NodeCondition } from '../../src/observation/moments.ts'
+
+/** How many bars a timeline has. */
+export const BARS = 100
+
+/** What a person looks at. */
+export interface SceneQuery {
+  /** The id of the chosen node. */
+  readonly node?: string | undefined
+  /** Only members of this group. */
+  readonly group?: string | undefined
+  /** In a run: the virtual time to show. */
+  readonly at?: number | undefined
+  /** In a run, in place of `at`: how many moments have passed. */
+  readonly step?: number | undefined
+  /** In a run: go from there to the next event, or back to the previous one. */
+  readonly move?: 1 | -1 | undefined
+  /** Whether `move` stops at messages. */
+  readonly withMessages?: boolean | undefined
+}
+
+/** A node in the picture. */
+export interface SceneNode {
+  readonly id: string
+  readonly name: string
+  readonly condition: NodeCondition
+  /** `host` serves the page. */
+  readonly kind: 'program' | 'browser' | 'host'
+  readonly groups: readonly string[]
+}
+
+/** The contact between two nodes. `weak`: one does not hear the other. `cut`: a fault separates them. */
+export type SceneLink = readonly [one: string, other: string, state: 'up' | 'weak' | 'cut']
+
+/** A line in the list of events. */
+export interface SceneEvent
+  extends Pick<Moment, 'at' | 'kind' | 'who' | 'text' | 'node' | 'peer' | 'group'> {
+  /** Grows with each event. */
+  readonly id: number
+  /** The beginning of a message. */
+  readonly quote?: string
+}
+
+/** The details of a node: tables of names and texts, by heading. */
+export type SceneDetails = Readonly<Record<string, readonly (readonly [string, string])[]>>
+
+/** How much happened when. */
+export interface Timeline {
+  readonly fromAt: number
+  readonly toAt: number
+  /** For each part of the time: all events, and the problems among them. */
+  readonly bars: readonly (readonly [number, number])[]
+}
+
+/** How a run ended. A `Verdict` of `lyre/sim` is one. */
+export interface RunResult {
+  readonly verdict: string
+  readonly virtualSeconds?: number
+  readonly finding?: {
+    readonly invariant: string
+    readonly at: number
+    readonly node: string
+    readonly peer: string
+    readonly expected: string
+    readonly seen: string
+  }
+}
+
+/** The place in a recorded run. */
+export interface RunPosition {
+  readonly title: string
+  readonly at: number
+  readonly step: number
+  /** The faults at this time. */
+  readonly faults: readonly string[]
+  /** Null while the run is being computed. */
+  readonly result: RunResult | null
+  /** The id of the node in the finding. */
+  readonly failedNode: string | undefined
+}
+
+/** Everything on the page, except the chat. */
+export interface Scene {
+  readonly nodes: readonly SceneNode[]
+  readonly links: readonly SceneLink[]
+  /** The latest first. */
+  readonly events: readonly SceneEvent[]
+  readonly details: SceneDetails | null
+  readonly timeline: Timeline
+  /** Null in a real network. */
+  readonly run: RunPosition | null
+}
+
+/** The address for phones, and its QR code as rows of 0 and 1. */
+export interface Invitation {
+  readonly url: string
+  readonly code: readonly string[]
+}
+
+/** What does not depend on the query. */
+export interface PageFacts {
+  /** Null if only this machine can open the page. */
+  readonly invitation: Invitation | null
+  /** The group in which the chat begins. Null if tabs cannot be peers. */
+  readonly room: string | null
+}
+
+/** Whether an event is about the chosen node, or else about the chosen group. @param members the ids in that group. */
+export function concerns(
+  event: Pick<Moment, 'node' | 'peer' | 'group'>,
+  { node, group }: SceneQuery,
+  members: ReadonlySet<unknown>,
+): boolean {
+  if (node !== undefined) return event.node === node || event.peer === node
+  if (group === undefined) return true
+  return event.group === undefined ? members.has(event.node) : event.group === group
+}
+
+/** The nodes in a group, or all. */
+export function membersOf(nodes: readonly SceneNode[], group: string | undefined): SceneNode[] {
+  return nodes.filter(({ groups }) => group === undefined || groups.includes(group))
+}
+
+/** Whether the timeline marks an event. */
+export function isProblem(kind: MomentKind): boolean {
+  return kind === 'trouble' || kind === 'fault'
+}
