@@ -1,7 +1,7 @@
 // Applications that misbehave: handlers that throw, and readers of lyre.events() that are slow or never read. Errors that are
 // thrown on purpose are remembered, so that a run can distinguish them from real ones.
 
-import { EVENT_TYPES, type LyreEvent, type OverrunEvent } from '../src/node/events.ts'
+import { EVENT_TYPES, type LyreEvent, type OverrunEvent } from '../src/base/events.ts'
 import type { Lyre } from '../src/node/lyre.ts'
 import type { LyreOptions } from '../src/node/options.ts'
 import type { Faults } from './faults.ts'

@@ -2,8 +2,8 @@
 // observers receive it.
 
 import type { Uuid, ZreMessage } from '../protocol/index.ts'
+import type { LyreEvent } from '../src/base/events.ts'
 import type { Address } from '../src/host.ts'
-import type { LyreEvent } from '../src/node/events.ts'
 import type { Lyre } from '../src/node/lyre.ts'
 import type { Action } from '../src/node/simulation-hooks.ts'
 import { HistoryDigest } from './trace.ts'

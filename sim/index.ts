@@ -34,9 +34,13 @@ export type {
   NodeFacts,
 } from '../src/observation/moments.ts'
 export type { WireEvent } from '../src/observation/wire.ts'
+export type { LogLine, LogLineNode, LogLineRecord } from '../src/parts/log/lines.ts'
 export type { NetworkKey } from '../src/security/network-key.ts'
-export type { Collector, CollectorEvents, CollectorOptions } from '../src/services/log/collector.ts'
-export type { LogLine, LogLineNode, LogLineRecord } from '../src/services/log/lines.ts'
+export type {
+  Collector,
+  CollectorEvents,
+  CollectorOptions,
+} from '../src/services/collector/collector.ts'
 export {
   type CrashKind,
   FAULT_KINDS,

@@ -1,12 +1,12 @@
 // Creates the nodes, collectors and bare hosts of a simulation, each in a process of its own.
 
 import { LOG_HEADER, parseEndpoint, type Uuid, uuidToBytes } from '../protocol/index.ts'
+import type { LyreEvent } from '../src/base/events.ts'
 import { UsageError } from '../src/errors.ts'
 import type { Host } from '../src/host.ts'
-import type { LyreEvent } from '../src/node/events.ts'
 import { Lyre } from '../src/node/lyre.ts'
 import type { LyreOptions } from '../src/node/options.ts'
-import { Collector, type CollectorOptions } from '../src/services/log/collector.ts'
+import { Collector, type CollectorOptions } from '../src/services/collector/collector.ts'
 import { Mesh } from '../src/transport/mesh.ts'
 import type { SimulatedNode } from './history.ts'
 import { createHost } from './host.ts'

@@ -1,13 +1,13 @@
 // A simulated network: real nodes on virtual machines, with a virtual clock and random numbers from a seed. Applications use their nodes
 // as on a real network, but time passes only in run() and runUntil().
 
+import type { LyreEvent } from '../src/base/events.ts'
 import { TimeoutError, UsageError } from '../src/errors.ts'
 import type { Host } from '../src/host.ts'
-import type { LyreEvent } from '../src/node/events.ts'
 import type { Lyre } from '../src/node/lyre.ts'
 import type { LyreOptions } from '../src/node/options.ts'
 import type { NetworkKey } from '../src/security/network-key.ts'
-import type { Collector, CollectorOptions } from '../src/services/log/collector.ts'
+import type { Collector, CollectorOptions } from '../src/services/collector/collector.ts'
 import { VirtualClock } from './clock.ts'
 import { type Fault, type HistoryObserver, HistoryRecorder, type SimulatedNode } from './history.ts'
 import { type LinkSettings, resolveLink } from './links.ts'

@@ -2,7 +2,7 @@
 // sends messages. Each content is unique, so that the judge can distinguish messages.
 
 import { utf8 } from '../protocol/index.ts'
-import type { LyreEvent } from '../src/node/events.ts'
+import type { LyreEvent } from '../src/base/events.ts'
 import type { Lyre } from '../src/node/lyre.ts'
 import type { LyreOptions } from '../src/node/options.ts'
 import type { Random } from './random.ts'

@@ -1,6 +1,6 @@
 // The errors that an application can get. Mistakes of peers are WireErrors, which the node handles itself.
 
-import { hideSecrets } from './security/secrets.ts'
+import { hideSecrets } from './base/secrets.ts'
 
 /** An error that never repeats a key or a token, also not in its cause. */
 class DiscreetError extends Error {

@@ -5,14 +5,14 @@ import { Lyre } from './node/lyre.ts'
 import type { LyreOptions } from './node/options.ts'
 import { findKey, placeOf, readKeyFile, writeKeyFile } from './security/key-file.ts'
 import { drawNetworkKey, FORMER_MAX_MS, type NetworkKey, succeed } from './security/network-key.ts'
+import { Collector, type CollectorOptions } from './services/collector/collector.ts'
 import {
   openPairingAt,
   type Pairing,
   type PairingOptions,
   type PairWithOptions,
   pairAt,
-} from './security/pairing.ts'
-import { Collector, type CollectorOptions } from './services/log/collector.ts'
+} from './services/pairing/pairing.ts'
 import { systemHost } from './system/index.ts'
 import { userKeyFile, userVariables } from './system/user.ts'
 
@@ -46,6 +46,18 @@ export type {
   ZreMessage,
 } from '../protocol/index.ts'
 export { LOG_EVENTS, LOG_LEVELS, WireError } from '../protocol/index.ts'
+export type { Content } from './base/content.ts'
+export {
+  type EventOf,
+  type LyreEvent,
+  type LyreEvents,
+  type OverrunEvent,
+  text,
+  type ValueEvent,
+  type WarningEvent,
+} from './base/events.ts'
+export type { NodeClock } from './base/node-clock.ts'
+export { hideSecrets } from './base/secrets.ts'
 export type {
   BeaconCounts,
   BeaconDiagnostics,
@@ -72,17 +84,6 @@ export {
   TimeoutError,
   UsageError,
 } from './errors.ts'
-export type { Content } from './node/content.ts'
-export {
-  type EventOf,
-  type LyreEvent,
-  type LyreEvents,
-  type OverrunEvent,
-  text,
-  type ValueEvent,
-  type WarningEvent,
-} from './node/events.ts'
-export type { NodeClock } from './node/node-clock.ts'
 export type { LogOptions, LyreLimits, LyreOptions } from './node/options.ts'
 export type { RememberedPeer, StateDiagnostics } from './node/state.ts'
 export type { StopHook } from './node/stop-hooks.ts'
@@ -117,9 +118,22 @@ export type {
   WireMessage,
   WireMoment,
 } from './observation/wire.ts'
+export type {
+  Channel,
+  ChannelEvents,
+  ChannelMessage,
+  Withdrawal,
+} from './parts/channels/channel.ts'
+export type { LogLine, LogLineNode, LogLineRecord } from './parts/log/lines.ts'
+export type { LogDiagnostics, Observation } from './parts/log/observer.ts'
+export type { LogReceiverDiagnostics } from './parts/log/receiver.ts'
+export type { LogSenderDiagnostics, LogTargetDiagnostics } from './parts/log/sender.ts'
+export { type LogStream, logStream } from './parts/log/stream.ts'
+export type { OwnValue, PeerValue, ValueOptions } from './parts/values/value-node.ts'
 export { looksLikeKey } from './security/key-text.ts'
 export type { SecurityDiagnostics } from './security/membership.ts'
 export { NetworkKey } from './security/network-key.ts'
+export type { CollectorEvents, CollectorOptions } from './services/collector/collector.ts'
 export type {
   JoinedMachine,
   Pairing,
@@ -127,21 +141,7 @@ export type {
   PairingNetwork,
   PairingOptions,
   PairWithOptions,
-} from './security/pairing.ts'
-export { hideSecrets } from './security/secrets.ts'
-export type {
-  Channel,
-  ChannelEvents,
-  ChannelMessage,
-  Withdrawal,
-} from './services/channels/channel.ts'
-export type { CollectorEvents, CollectorOptions } from './services/log/collector.ts'
-export type { LogLine, LogLineNode, LogLineRecord } from './services/log/lines.ts'
-export type { LogDiagnostics, Observation } from './services/log/observer.ts'
-export type { LogReceiverDiagnostics } from './services/log/receiver.ts'
-export type { LogSenderDiagnostics, LogTargetDiagnostics } from './services/log/sender.ts'
-export { type LogStream, logStream } from './services/log/stream.ts'
-export type { OwnValue, PeerValue, ValueOptions } from './services/values/value-node.ts'
+} from './services/pairing/pairing.ts'
 export { userKeyFile } from './system/user.ts'
 export type { Collector, Lyre }
 

@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import t from 'tap'
 import ts from 'typescript'
-import { EVENT_TYPES } from '../src/node/events.ts'
+import { EVENT_TYPES } from '../src/base/events.ts'
 import { freePort } from './support/nodes.ts'
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
@@ -186,8 +186,7 @@ t.test('the page about the API has each method, option, event and error', async 
 
 t.test('the page about troubleshooting has each finding', async (t) => {
   const page = read('docs/guide/troubleshooting.md')
-  const [, union = ''] =
-    /type FindingCode =(.*?)\n\n/s.exec(read('src/observation/findings/finding.ts')) ?? []
+  const [, union = ''] = /type FindingCode =(.*?)\n\n/s.exec(read('src/base/finding.ts')) ?? []
   const lines = read('cli/verbs/doctor/examination.ts').match(/\bcode: .*'/g) ?? []
   // A finding in one line also contains its severity.
   const severities = ['problem', 'warning', 'note', 'ok']

@@ -11,7 +11,7 @@ import { JSON_BYTES_MAX, LINE_BYTES_MAX, parseJson } from '../../src/pipe/json-r
 import { encodeJson, piecesOf } from '../../src/pipe/json-writer.ts'
 import { parseArguments, parseTarget } from '../../src/pipe/outgoing-calls.ts'
 import { parseData } from '../../src/pipe/typed-data.ts'
-import { CallError, defineService, methodOf, use } from '../../src/services/index.ts'
+import { CallError, defineService, methodOf, use } from '../../src/services/calls/index.ts'
 import {
   type NodeSettings,
   parsePath,

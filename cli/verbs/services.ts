@@ -1,7 +1,7 @@
 // `lyre services`: lists which peers serve what, and leaves.
 
 import { serverToJson } from '../../src/pipe/session.ts'
-import { type Server, servers } from '../../src/services/index.ts'
+import { type Server, servers } from '../../src/services/calls/index.ts'
 import {
   type NodeSettings,
   parsePatience,

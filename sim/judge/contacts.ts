@@ -3,7 +3,7 @@
 // test/protocol.
 
 import type { Peer, Uuid } from '../../protocol/index.ts'
-import type { LyreEvent } from '../../src/node/events.ts'
+import type { LyreEvent } from '../../src/base/events.ts'
 import type { Report } from './findings.ts'
 import type { JudgedNode, JudgedNodes, KnownPeer } from './nodes.ts'
 import type { TroubleKind, Troubles } from './troubles.ts'

@@ -3,7 +3,7 @@
 // Spec: docs/guide/guarantees.md.
 
 import type { Frames, Uuid } from '../../protocol/index.ts'
-import type { LyreEvent } from '../../src/node/events.ts'
+import type { LyreEvent } from '../../src/base/events.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
 import type { Conditions } from './contacts.ts'
 import type { Report } from './findings.ts'

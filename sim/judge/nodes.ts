@@ -2,7 +2,7 @@
 // themselves.
 
 import type { Uuid } from '../../protocol/index.ts'
-import type { LyreEvent } from '../../src/node/events.ts'
+import type { LyreEvent } from '../../src/base/events.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
 import type { Fault, SimulatedNode } from '../history.ts'
 import { OPEN_NETWORK, type RunNetwork } from '../run-networks.ts'

@@ -1,7 +1,7 @@
 // Checks that the nodes of a sealed network meet only members, and that nobody else can read what they say. (I21)
 
 import { utf8 } from '../../protocol/index.ts'
-import type { LyreEvent } from '../../src/node/events.ts'
+import type { LyreEvent } from '../../src/base/events.ts'
 import type { HistoryObserver, MessageRecord, OctetsRecord } from '../history.ts'
 import { SLOT_HEADER } from '../run-nodes.ts'
 import type { Report } from './findings.ts'

@@ -9,6 +9,7 @@ import {
   parseEndpoint,
   publicEndpoint,
 } from '../../protocol/index.ts'
+import type { WarningEvent } from '../base/events.ts'
 import type { Place, Whereabouts } from '../discovery/discovery.ts'
 import { failureCodeOf } from '../discovery/failure-codes.ts'
 import {
@@ -23,7 +24,6 @@ import {
 import { NetworkError, UsageError } from '../errors.ts'
 import type { Host, NetworkInterface } from '../host.ts'
 import type { PortRange } from '../transport/inbox-ports.ts'
-import type { WarningEvent } from './events.ts'
 
 /** The addresses that a node uses. */
 export interface Situation extends Whereabouts {

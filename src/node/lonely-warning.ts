@@ -1,11 +1,11 @@
 // The warning `nobody-heard`: a node has had no peer for the time that the option `lonelyAfterMs` sets.
 
 import type { ExitCause } from '../../protocol/index.ts'
+import type { WarningEvent } from '../base/events.ts'
+import type { NodePart, PeerChange } from '../base/part.ts'
 import type { Diagnostics } from '../observation/diagnostics.ts'
 import { causesOf } from '../observation/findings.ts'
 import type { NodeContext } from './context.ts'
-import type { WarningEvent } from './events.ts'
-import type { NodePart, PeerChange } from './part.ts'
 
 const NEVER = Number.POSITIVE_INFINITY
 

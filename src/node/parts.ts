@@ -1,18 +1,18 @@
 // The list of the parts of a node. A new feature gets one line here.
 
 import { LOG_HEADER } from '../../protocol/index.ts'
-import { Discoveries, type DiscoveriesHandlers } from '../discovery/discoveries.ts'
+import type { WarningEvent } from '../base/events.ts'
+import type { NodePart } from '../base/part.ts'
 import type { Host } from '../host.ts'
 import type { Diagnostics } from '../observation/diagnostics.ts'
 import { Meter } from '../observation/metrics.ts'
 import { Traces } from '../observation/traces.ts'
 import { WireReporter } from '../observation/wire.ts'
-import { OutsiderWarning } from '../security/outsider-warning.ts'
-import { Observer, type ObserverHandlers } from '../services/log/observer.ts'
+import { Observer, type ObserverHandlers } from '../parts/log/observer.ts'
 import type { NodeContext } from './context.ts'
-import type { WarningEvent } from './events.ts'
+import { Discoveries, type DiscoveriesHandlers } from './discoveries.ts'
 import { LonelyWarning } from './lonely-warning.ts'
-import type { NodePart } from './part.ts'
+import { OutsiderWarning } from './outsider-warning.ts'
 
 /** The callbacks from the parts to the pump. */
 export interface NodePartsHandlers extends Omit<DiscoveriesHandlers, 'outsider'> {

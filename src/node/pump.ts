@@ -9,22 +9,22 @@ import {
   type PeerEvent,
   type Trace,
 } from '../../protocol/index.ts'
+import type { LyreEvent, WarningEvent } from '../base/events.ts'
+import type { ConnectionChange, PeerChange } from '../base/part.ts'
+import type { Waiters, WaitLimits } from '../base/waiters.ts'
 import { UsageError } from '../errors.ts'
 import type { Diagnostics } from '../observation/diagnostics.ts'
 import type { Metrics } from '../observation/metrics.ts'
-import type { Observer } from '../services/log/observer.ts'
+import type { Observer } from '../parts/log/observer.ts'
 import { Mesh } from '../transport/mesh.ts'
 import type { MeshHandlers } from '../transport/mesh-handlers.ts'
 import { AddressWatcher, type Situation } from './address-watcher.ts'
 import type { NodeContext } from './context.ts'
-import type { LyreEvent, WarningEvent } from './events.ts'
 import { meshOptionsOf } from './mesh-options.ts'
 import { NodeTimer } from './node-timer.ts'
-import type { ConnectionChange, PeerChange } from './part.ts'
 import { NodeParts } from './parts.ts'
 import type { Links, SimulationHooks } from './simulation-hooks.ts'
 import { StopHooks } from './stop-hooks.ts'
-import type { Waiters, WaitLimits } from './waiters.ts'
 
 /** The objects that exist between start() and stop(). */
 interface Session {

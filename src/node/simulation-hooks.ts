@@ -1,9 +1,9 @@
 // How a simulation replaces the mesh of a node and observes its application (docs/adr/0005). Interfaces only.
 
 import type { Frames, Uuid } from '../../protocol/index.ts'
+import type { LyreEvent } from '../base/events.ts'
 import type { Mesh } from '../transport/mesh.ts'
 import type { MeshHandlers, MeshOptions } from '../transport/mesh-handlers.ts'
-import type { LyreEvent } from './events.ts'
 
 /** The public members of a mesh. A simulation can have its own, which passes messages on without encoding them. */
 export type Links = Pick<Mesh, keyof Mesh>

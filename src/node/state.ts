@@ -10,11 +10,11 @@ import {
   type Seed,
   type Uuid,
 } from '../../protocol/index.ts'
+import type { WarningEvent } from '../base/events.ts'
+import type { NodePart, PeerChange } from '../base/part.ts'
 import { UsageError } from '../errors.ts'
 import type { Folder, Storage } from '../host.ts'
 import { ofState } from '../observation/findings.ts'
-import type { WarningEvent } from './events.ts'
-import type { NodePart, PeerChange } from './part.ts'
 
 /** A node's own state, for diagnostics. */
 export interface StateDiagnostics {

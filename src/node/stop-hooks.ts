@@ -1,7 +1,7 @@
 // The hooks of beforeStop(), with which libraries send what they have queued before the node says goodbye.
 
+import type { Waiters, WaitLimits } from '../base/waiters.ts'
 import { UsageError } from '../errors.ts'
-import type { Waiters, WaitLimits } from './waiters.ts'
 
 /**
  * Sends what a library has queued. If it returns a promise, stop() waits for that.

@@ -6,8 +6,8 @@ import type { GossipDiagnostics } from '../discovery/gossip.ts'
 import type { InterfaceChoice } from '../discovery/interfaces.ts'
 import type { MdnsDiagnostics } from '../discovery/mdns.ts'
 import type { StateDiagnostics } from '../node/state.ts'
+import type { LogDiagnostics } from '../parts/log/observer.ts'
 import type { SecurityDiagnostics } from '../security/membership.ts'
-import type { LogDiagnostics } from '../services/log/observer.ts'
 
 /** The state of a node, as plain JSON. Look here first if two nodes do not find each other. */
 export interface Diagnostics {

@@ -1,19 +1,19 @@
 // Finds out from the diagnostics of a node why it has no peers. The functions are pure, so that the event `warning`, `lyre doctor`
 // and tests get the same findings. Those about interfaces, beacons and peers are in findings/.
 
+import type { Finding, Severity } from '../base/finding.ts'
 import type { GossipDiagnostics } from '../discovery/gossip.ts'
 import type { MdnsDiagnostics } from '../discovery/mdns.ts'
 import { ofBeacons, ofNoBeacons } from './findings/beacons.ts'
 import { withCodes } from './findings/codes.ts'
 import type { Evidence, SeedEvidence } from './findings/evidence.ts'
-import type { Finding, Severity } from './findings/finding.ts'
 import { ofInterfaces } from './findings/interfaces.ts'
 import { ofRefusedKeys } from './findings/outsiders.ts'
 import { ofPeers } from './findings/peers.ts'
 import { countOf, fine, listOf } from './findings/words.ts'
 
+export type { Finding, FindingCode, Severity } from '../base/finding.ts'
 export type { Evidence, SeedEvidence } from './findings/evidence.ts'
-export type { Finding, FindingCode, Severity } from './findings/finding.ts'
 
 /** All severities, the worst first. */
 export const SEVERITIES: readonly Severity[] = ['problem', 'warning', 'note', 'ok']

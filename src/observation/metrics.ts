@@ -8,10 +8,10 @@ import type {
   PeerState,
   Uuid,
 } from '../../protocol/index.ts'
-import type { ConnectionChange, Delay, NodePart, PeerChange } from '../node/part.ts'
+import type { ConnectionChange, Delay, NodePart, PeerChange } from '../base/part.ts'
+import type { Status } from '../parts/log/status.ts'
 import { COMMANDS, type Counts, createTraffic } from '../transport/traffic.ts'
 import type { Diagnostics } from './diagnostics.ts'
-import type { Status } from './status.ts'
 
 /** The labels of a sample, such as `{ direction: 'in', command: 'shout' }`. */
 export type MetricLabels = Readonly<Record<string, string>>

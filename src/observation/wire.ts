@@ -2,8 +2,8 @@
 // read. Without that option, the node creates no WireReporter.
 
 import type { ConnectionId, Harmony, Uuid, ZreMessage } from '../../protocol/index.ts'
+import type { ConnectionChange, NodePart } from '../base/part.ts'
 import type { Clock } from '../host.ts'
-import type { ConnectionChange, NodePart } from '../node/part.ts'
 import type { Passage } from '../transport/traffic.ts'
 
 /** The fields that all events of the option `wire` have. */

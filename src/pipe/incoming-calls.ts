@@ -2,7 +2,13 @@
 // The format is documented in docs/guide/command-line.md.
 
 import { type Lyre, UsageError } from '../index.ts'
-import { CallError, callContext, defineService, type Serving, serve } from '../services/index.ts'
+import {
+  CallError,
+  callContext,
+  defineService,
+  type Serving,
+  serve,
+} from '../services/calls/index.ts'
 import { bytesOfData, dataFromJson, valueToJson } from './data.ts'
 import type { JsonLine } from './json.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'

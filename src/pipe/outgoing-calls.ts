@@ -2,7 +2,7 @@
 // The format is documented in docs/guide/command-line.md.
 
 import { type Lyre, TimeoutError, UsageError } from '../index.ts'
-import { CallError, defineService, methodOf, use } from '../services/index.ts'
+import { CallError, defineService, methodOf, use } from '../services/calls/index.ts'
 import { bytesOfData, dataFromJson, valueToJson } from './data.ts'
 import type { JsonLine } from './json.ts'
 import { Room } from './room.ts'

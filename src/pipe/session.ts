@@ -2,7 +2,7 @@
 // The format is documented in docs/guide/command-line.md.
 
 import { type Lyre, TimeoutError, UsageError } from '../index.ts'
-import { type Server, servers, watchServers } from '../services/index.ts'
+import { type Server, servers, watchServers } from '../services/calls/index.ts'
 import { type CommandReply, NODE_COMMANDS, runCommand } from './commands.ts'
 import { IncomingCalls, SERVER_COMMANDS } from './incoming-calls.ts'
 import type { JsonLine } from './json.ts'

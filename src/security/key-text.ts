@@ -2,8 +2,8 @@
 // and encoding. The keys themselves survive that, because Z85 has no spaces, quotes or backslashes.
 
 import { decodeCertificate, decodeZ85, KEY_BYTES } from '../../protocol/index.ts'
+import { isRandom } from '../base/secrets.ts'
 import { UsageError } from '../errors.ts'
-import { isRandom } from './secrets.ts'
 
 /** A field, or the name of the section that begins with it. */
 const FIELD = /(?:(curve|former)\s*)?(public-key|secret-key|until)\s*=\s*["']*([^\s"']*)/g

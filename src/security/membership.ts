@@ -14,8 +14,8 @@ import {
   type Mechanism,
   PUBLIC_KEY_HEADER,
 } from '../../protocol/index.ts'
+import type { NodePart } from '../base/part.ts'
 import type { Host } from '../host.ts'
-import type { NodePart } from '../node/part.ts'
 import type { State } from '../node/state.ts'
 import { findKey, saveEnd } from './key-file.ts'
 import { type DatedKey, FORMER_MAX_MS, type NetworkKey, secretsOf } from './network-key.ts'

@@ -3,7 +3,7 @@
 import { createRequire } from 'node:module'
 import t from 'tap'
 import { createLyre } from '../../src/index.ts'
-import { callContext, defineService, serve, servers, use } from '../../src/services/index.ts'
+import { callContext, defineService, serve, servers, use } from '../../src/services/calls/index.ts'
 import { freePort } from '../support/nodes.ts'
 import { buildRelease } from './release.ts'
 

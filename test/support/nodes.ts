@@ -4,6 +4,7 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import type { Test } from 'tap'
 import { encodeBeacon } from '../../protocol/discovery/beacon.ts'
+import { EVENT_TYPES } from '../../src/base/events.ts'
 import {
   createLyre,
   type Lyre,
@@ -11,7 +12,6 @@ import {
   type LyreOptions,
   type Peer,
 } from '../../src/index.ts'
-import { EVENT_TYPES } from '../../src/node/events.ts'
 import { Heard } from './heard.ts'
 
 /** A node and all its events, in order. */

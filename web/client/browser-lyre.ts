@@ -3,16 +3,16 @@
 import { EventEmitter } from 'eventemitter3'
 import { isBytes, toPlainData } from '../../protocol/base/plain-data.ts'
 import type { Peer, PeerValue } from '../../protocol/index.ts'
-import { NetworkError, UsageError } from '../../src/errors.ts'
-import type { Content } from '../../src/node/content.ts'
+import type { Content } from '../../src/base/content.ts'
 import {
   EventStream,
   type LyreEvent,
   type LyreEvents,
   type OverrunEvent,
-} from '../../src/node/events.ts'
+} from '../../src/base/events.ts'
+import { NetworkError, UsageError } from '../../src/errors.ts'
+import type { ValueOptions } from '../../src/parts/values/value-node.ts'
 import { CallError } from '../../src/services/calls/errors.ts'
-import type { ValueOptions } from '../../src/services/values/value-node.ts'
 import type { CallStep } from '../shared/call-bridge.ts'
 import { toBase64 } from '../shared/data.ts'
 import type { TabLine } from '../shared/exchange.ts'

@@ -1,7 +1,7 @@
 // Services in a tab: use(), all() and serve(), as in lyre/services.
 
 import type { Peer } from '../../protocol/index.ts'
-import type { CallSite } from '../../src/call-site.ts'
+import type { CallSite } from '../../src/base/call-site.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 import { CallError, slowValidator, withOrigin } from '../../src/services/calls/errors.ts'
 import {

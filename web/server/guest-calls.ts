@@ -2,7 +2,6 @@
 
 import { measureJson, utf8 } from '../../protocol/index.ts'
 import type { Lyre } from '../../src/index.ts'
-import { excessOf } from '../../src/services/calls/json-guard.ts'
 import {
   type AnyService,
   all,
@@ -17,7 +16,8 @@ import {
   servers,
   service,
   use,
-} from '../../src/services/index.ts'
+} from '../../src/services/calls/index.ts'
+import { excessOf } from '../../src/services/calls/json-guard.ts'
 import { type BridgedCall, CallBridge, type CallStep } from '../shared/call-bridge.ts'
 import { errorToData } from '../shared/data.ts'
 import type { TabLine } from '../shared/exchange.ts'

@@ -1,6 +1,7 @@
 // The node of a tab. It is a whole ZRE node in the network of the node that serves the page.
 
 import { setMaxListeners } from 'node:events'
+import { EVENT_TYPES } from '../../src/base/events.ts'
 import {
   type LyreEvent,
   type LyreOptions,
@@ -8,7 +9,6 @@ import {
   type Peer,
   UsageError,
 } from '../../src/index.ts'
-import { EVENT_TYPES } from '../../src/node/events.ts'
 import { Lyre } from '../../src/node/lyre.ts'
 import { origins } from '../../src/node/origins.ts'
 import type { Settings } from '../../src/node/settings.ts'

@@ -2,7 +2,7 @@
 
 import { type ExitCause, type Lyre, type LyreEvent, type Peer, text } from '../../src/index.ts'
 import { hubOf } from '../../src/services/calls/hub.ts'
-import { servers } from '../../src/services/index.ts'
+import { servers } from '../../src/services/calls/index.ts'
 import {
   BARS,
   concerns,

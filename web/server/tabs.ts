@@ -1,8 +1,8 @@
 // All tabs of a server, and the event streams of their browsers.
 
 import { randomUUID } from 'node:crypto'
+import type { NodeClock } from '../../src/base/node-clock.ts'
 import { type Lyre, UsageError } from '../../src/index.ts'
-import type { NodeClock } from '../../src/node/node-clock.ts'
 import { origins } from '../../src/node/origins.ts'
 import { BEAT_MS, type TabPost } from '../shared/exchange.ts'
 import { Guest } from './guest.ts'

@@ -1,10 +1,10 @@
 // Findings about the beacons that a node sends and hears.
 
+import type { Finding, Severity } from '../../base/finding.ts'
 import type { BeaconDiagnostics, SendFailure } from '../../discovery/beacon-diagnostics.ts'
 import type { FailureCode } from '../../discovery/failure-codes.ts'
 import { type ChosenInterface, networkOf } from '../../discovery/interfaces.ts'
 import type { Evidence } from './evidence.ts'
-import type { Finding, Severity } from './finding.ts'
 import { hasNoNeighbours } from './interfaces.ts'
 import { ofOutsider } from './outsiders.ts'
 import { fine, isThere, listOf, nameOf, secondsOf } from './words.ts'

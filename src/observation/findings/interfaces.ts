@@ -1,6 +1,7 @@
 // Findings about the interfaces that a node uses, and those that it does not use.
 
 import { isLinkLocal } from '../../../protocol/index.ts'
+import type { Finding } from '../../base/finding.ts'
 import {
   type ChosenInterface,
   type InterfaceChoice,
@@ -9,7 +10,6 @@ import {
   type SkippedInterface,
 } from '../../discovery/interfaces.ts'
 import type { Evidence } from './evidence.ts'
-import type { Finding } from './finding.ts'
 import { fine, isThere, listOf, nameOf, secondsOf } from './words.ts'
 
 const WORSE = {

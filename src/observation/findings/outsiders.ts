@@ -1,7 +1,7 @@
 // Findings about nodes that cannot talk with this one because only one of them encrypts, or because they have different keys.
 
+import type { Finding, Severity } from '../../base/finding.ts'
 import type { Evidence } from './evidence.ts'
-import type { Finding, Severity } from './finding.ts'
 
 /**
  * Why a node is outside of our network. `open`: it does not encrypt, and this node does. `sealed`: it encrypts, and this node does

@@ -1,8 +1,8 @@
 // Findings about peers, including those that a node cannot reach.
 
 import type { PeerDiagnostics } from '../../../protocol/index.ts'
+import type { Finding } from '../../base/finding.ts'
 import { type CodedEvidence, type CodedPeer, isMalformed } from './codes.ts'
-import type { Finding } from './finding.ts'
 import { countOf, fine, isThere, listOf, peerName } from './words.ts'
 
 /** Findings about peers that are here, and about those that cannot be reached. */

@@ -1,7 +1,7 @@
 // Helpers for the texts of findings.
 
 import type { PeerDiagnostics } from '../../../protocol/index.ts'
-import type { Finding, FindingCode } from './finding.ts'
+import type { Finding, FindingCode } from '../../base/finding.ts'
 
 /** How many of a list are named. */
 const NAMED_MAX = 5

@@ -14,7 +14,7 @@ import {
   type Uuid,
 } from '../../../protocol/index.ts'
 import type { Lyre } from '../../node/lyre.ts'
-import type { Channel } from '../channels/channel.ts'
+import type { Channel } from '../../parts/channels/channel.ts'
 
 /** How often a node says at most how busy it is. Answers say it as well. */
 const LOAD_MS = 1_000

@@ -11,9 +11,9 @@ import {
   type Peer,
   type Uuid,
 } from '../../../protocol/index.ts'
-import type { CallSite } from '../../call-site.ts'
+import type { CallSite } from '../../base/call-site.ts'
+import { onAbort } from '../../base/signals.ts'
 import { UsageError } from '../../errors.ts'
-import { onAbort } from '../../signals.ts'
 import type { AnswerSink } from './answer.ts'
 import { CallError, errorOf, slowValidator, whyNotSent, withOrigin } from './errors.ts'
 import type { Hub } from './hub.ts'

@@ -1,7 +1,7 @@
 // The errors of calls.
 
 import type { CallFailure, CallRequest, Peer } from '../../../protocol/index.ts'
-import { type CallSite, withSite } from '../../call-site.ts'
+import { type CallSite, withSite } from '../../base/call-site.ts'
 import { TimeoutError, UsageError } from '../../errors.ts'
 
 /**

@@ -20,7 +20,7 @@ import {
 } from '../../../protocol/index.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import type { MetricSource } from '../../observation/library-metrics.ts'
-import type { Channel } from '../channels/channel.ts'
+import type { Channel } from '../../parts/channels/channel.ts'
 import { Announcements, type Server } from './announcements.ts'
 import { JsonGuard } from './json-guard.ts'
 import { CallMeter, NAMELESS } from './meter.ts'

@@ -1,7 +1,7 @@
 // The object that use() and all() return: it has a method for every name.
 
 import { type CallRequest, fits, NAME_BYTES_MAX } from '../../../protocol/index.ts'
-import { type CallSite, captureSite } from '../../call-site.ts'
+import { type CallSite, captureSite } from '../../base/call-site.ts'
 import { UsageError } from '../../errors.ts'
 import { type AnyService, type MethodOptions, optionsOf } from './service.ts'
 

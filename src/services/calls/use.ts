@@ -1,10 +1,10 @@
 // Calls services of peers.
 
 import { isUuid, type Peer, type Uuid } from '../../../protocol/index.ts'
-import type { CallSite } from '../../call-site.ts'
+import type { CallSite } from '../../base/call-site.ts'
+import { onAbort } from '../../base/signals.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
-import { onAbort } from '../../signals.ts'
 import type { Server } from './announcements.ts'
 import { AnswerFiller } from './answer.ts'
 import { Call } from './call.ts'

@@ -12,7 +12,7 @@ import type {
 } from '@automerge/automerge-repo'
 import { EventEmitter } from 'eventemitter3'
 import { jsonExcess, measureJson, type Uuid } from '../../../protocol/index.ts'
-import { text } from '../../node/events.ts'
+import { text } from '../../base/events.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import { SEARCH_MS, Searches } from './automerge-searches.ts'
 import { DocumentChannel } from './document-channel.ts'

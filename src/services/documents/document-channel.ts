@@ -9,7 +9,7 @@ import { Queue } from '../../../protocol/base/queue.ts'
 import type { Peer, Uuid } from '../../../protocol/index.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
-import type { Channel } from '../channels/channel.ts'
+import type { Channel } from '../../parts/channels/channel.ts'
 import { COST_PER_JSON_BYTE } from './memory-cost.ts'
 
 /** The callbacks of a channel for documents. */

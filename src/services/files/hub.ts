@@ -1,6 +1,7 @@
 // Connects the files of one node to its channel and its live values.
 // Spec: files.md.
 
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import {
   decodeFilesMessage,
   encodeFilesMessage,
@@ -18,12 +19,11 @@ import {
 import { type Peer, type Uuid, WireError } from '../../../protocol/index.ts'
 import { TimeoutError, UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
-import type { Channel } from '../channels/channel.ts'
+import type { Channel } from '../../parts/channels/channel.ts'
 import type { Destination } from './destination.ts'
 import { OfferEndedError } from './errors.ts'
 import type { Holding } from './holding.ts'
 import { FileWarnings } from './problems.ts'
-import { RecentMap } from './recent-map.ts'
 import { Transfer, type TransferOptions, type TransferPeers } from './transfer.ts'
 import { Uploads } from './uploads.ts'
 

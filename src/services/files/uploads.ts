@@ -10,7 +10,7 @@ import {
 import { Pace } from '../../../protocol/files/pace.ts'
 import type { Uuid } from '../../../protocol/index.ts'
 import type { Lyre } from '../../node/lyre.ts'
-import type { Channel } from '../channels/channel.ts'
+import type { Channel } from '../../parts/channels/channel.ts'
 import type { Holding } from './holding.ts'
 
 /** A peer that fetches four offers at once has this many requests open. */

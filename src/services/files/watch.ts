@@ -1,5 +1,6 @@
 // Calls a handler for each offer in a group.
 
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { groupOfOffer, isNewer, type OfferId } from '../../../protocol/files/files.ts'
 import { TimeoutError } from '../../errors.ts'
 import type { Disk } from '../../host.ts'
@@ -7,7 +8,6 @@ import type { Lyre } from '../../node/lyre.ts'
 import { OfferEndedError } from './errors.ts'
 import { filesOf } from './hub.ts'
 import { Offer } from './offer.ts'
-import { RecentMap } from './recent-map.ts'
 
 const KNOWN_MAX = 16_384
 

@@ -2,7 +2,7 @@ import t from 'tap'
 import { UsageError } from '../../../src/errors.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options.ts'
-import type { Observation } from '../../../src/services/log/observer.ts'
+import type { Observation } from '../../../src/parts/log/observer.ts'
 import { World } from '../../support/host.ts'
 
 const PATH = '/var/lib/robot'

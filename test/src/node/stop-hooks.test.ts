@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
-import { text } from '../../../src/node/events.ts'
+import { text } from '../../../src/base/events.ts'
 
 async function meet(t) {
   const simulation = new Simulation({ seed: 1 })

@@ -3,6 +3,7 @@
 import t from 'tap'
 import type { PeerDiagnostics } from '../../../protocol/index.ts'
 import { Simulation } from '../../../sim/index.ts'
+import type { WarningEvent } from '../../../src/base/events.ts'
 import type {
   BeaconDiagnostics,
   BeaconKind,
@@ -11,7 +12,6 @@ import type {
 import type { GossipDiagnostics } from '../../../src/discovery/gossip.ts'
 import { chooseInterfaces } from '../../../src/discovery/interfaces.ts'
 import type { NetworkInterface } from '../../../src/host.ts'
-import type { WarningEvent } from '../../../src/node/events.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import { causesOf, type Evidence, findingsOf } from '../../../src/observation/findings.ts'
 import { World } from '../../support/host.ts'

@@ -11,7 +11,7 @@ import {
   type MetricLabels,
   type Metrics,
 } from '../../../src/observation/metrics.ts'
-import { defineService, serve, use } from '../../../src/services/index.ts'
+import { defineService, serve, use } from '../../../src/services/calls/index.ts'
 import { World } from '../../support/host.ts'
 
 /** The value of the only sample with these labels. */

@@ -4,7 +4,13 @@ import t from 'tap'
 import { formatLine } from '../../../src/pipe/json.ts'
 import { Room } from '../../../src/pipe/room.ts'
 import { PipeSession } from '../../../src/pipe/session.ts'
-import { callContext, defineService, serve, servers, use } from '../../../src/services/index.ts'
+import {
+  callContext,
+  defineService,
+  serve,
+  servers,
+  use,
+} from '../../../src/services/calls/index.ts'
 import { startNodes } from '../../support/simulation.ts'
 
 const LAMP = defineService('lamp')

@@ -11,7 +11,7 @@ import {
   servers,
   service,
   use,
-} from '../../../../src/services/index.ts'
+} from '../../../../src/services/calls/index.ts'
 import { FIDELITIES } from '../../../support/simulation.ts'
 
 interface Lamp {

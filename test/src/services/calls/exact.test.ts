@@ -15,7 +15,7 @@ import {
   service,
   use,
   watchServers,
-} from '../../../../src/services/index.ts'
+} from '../../../../src/services/calls/index.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
 /** Ada calls, and bob serves. */

@@ -7,7 +7,7 @@
 import t from 'tap'
 import { decodeCallMessage } from '../../../../protocol/calls/calls.ts'
 import { type Lyre, type Random, Simulation } from '../../../../sim/index.ts'
-import { serve, service, use } from '../../../../src/services/index.ts'
+import { serve, service, use } from '../../../../src/services/calls/index.ts'
 
 interface Jobs {
   once(job: string): string

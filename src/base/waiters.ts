@@ -1,0 +1,104 @@
+// Promises of calls that wait for a condition, such as waitForPeers(). The node calls settle() when a condition may have changed, so
+// there is no polling.
+
+import { TimeoutError, UsageError } from '../errors.ts'
+import type { Clock } from '../host.ts'
+import { type CallSite, captureSite, withSite } from './call-site.ts'
+import { onAbort } from './signals.ts'
+
+interface Waiter {
+  /** Resolves the promise if the condition is met. */
+  readonly attempt: () => boolean
+  /** Rejects the promise with an error of Lyre. A text becomes a TimeoutError. */
+  readonly fail: (error: string | Error) => void
+}
+
+/** @throws UsageError if it is not an AbortSignal; the signal's reason if it is already aborted. */
+export function checkSignal(signal: AbortSignal | undefined): void {
+  if (signal === undefined) return
+  if (typeof signal?.addEventListener !== 'function') {
+    throw new UsageError('signal has to be an AbortSignal')
+  }
+  signal.throwIfAborted()
+}
+
+/** When to give up. `timeoutMs` may be Infinity. */
+export interface WaitLimits {
+  readonly signal: AbortSignal | undefined
+  readonly timeoutMs: number
+  /** Where the program began to wait, if that was before an `await`. Default: the current stack. */
+  readonly site?: CallSite | undefined
+}
+
+/** The pending promises of one node. */
+export class Waiters {
+  readonly #clock: Clock
+  readonly #woke: () => void
+  readonly #waiters = new Set<Waiter>()
+
+  /** @param woke called when a promise is resolved or rejected. */
+  constructor(clock: Clock, woke: () => void) {
+    this.#clock = clock
+    this.#woke = woke
+  }
+
+  /**
+   * Resolves when `poll` returns anything but undefined. `poll` is called now and at each settle().
+   * @throws UsageError if the timeout or the signal is wrong, the signal's reason, or after the timeout what `late` returns. A text
+   * becomes a TimeoutError.
+   */
+  wait<Found>(
+    { signal, timeoutMs, site }: WaitLimits,
+    { poll, late }: { readonly poll: () => Found | undefined; readonly late: () => string | Error },
+  ): Promise<Found> {
+    checkSignal(signal)
+    if (!(timeoutMs >= 0)) {
+      throw new UsageError(`timeoutMs has to be a number from 0, not ${String(timeoutMs)}`)
+    }
+    const found = poll()
+    if (found !== undefined) {
+      this.#woke()
+      return Promise.resolve(found)
+    }
+    const origin = site ?? captureSite()
+    return new Promise((resolve, reject) => {
+      const timer = this.#clock.timer(() => waiter.attempt() || waiter.fail(late()))
+      const settled = () => {
+        timer.set(Number.POSITIVE_INFINITY)
+        stopListening()
+        this.#waiters.delete(waiter)
+        this.#woke()
+      }
+      const stopListening = onAbort(signal, () => {
+        settled()
+        reject(signal?.reason)
+      })
+      const waiter: Waiter = {
+        attempt: () => {
+          const found = poll()
+          if (found === undefined) return false
+          settled()
+          resolve(found)
+          return true
+        },
+        fail: (error) => {
+          settled()
+          reject(withSite(typeof error === 'string' ? new TimeoutError(error) : error, origin))
+        },
+      }
+      this.#waiters.add(waiter)
+      timer.set(this.#clock.now() + timeoutMs)
+    })
+  }
+
+  /** Call this after each change for which a promise may wait. */
+  settle(): void {
+    if (this.#waiters.size === 0) return
+    for (const waiter of this.#waiters) waiter.attempt()
+  }
+
+  /** Rejects all promises. Takes a text, because creating an error takes longer than stopping a node without promises. */
+  reject(reason: string): void {
+    for (const waiter of this.#waiters) waiter.fail(reason)
+  }
+}

@@ -1,0 +1,189 @@
+// All ways in which a node finds others. Creates those that the settings ask for, and connects them to Harmony.
+
+import type { Seed, SeedDiagnostics, SeedOutcome, Source } from '../../protocol/index.ts'
+import type { AddressChange, NodePart, PartHandlers, PeerChange } from '../base/part.ts'
+import { BeaconDiscovery } from '../discovery/beacon.ts'
+import type { BeaconDiagnostics } from '../discovery/beacon-diagnostics.ts'
+import type { Discovery, DiscoveryHandlers, Whereabouts } from '../discovery/discovery.ts'
+import { type GossipDiagnostics, GossipDiscovery } from '../discovery/gossip.ts'
+import { type MdnsDiagnostics, MdnsDiscovery } from '../discovery/mdns.ts'
+import { SeedDiscovery } from '../discovery/seeds.ts'
+import type { OutsiderKind } from '../observation/findings/outsiders.ts'
+import type { NodeContext } from './context.ts'
+
+/** The callbacks of discovery. */
+export interface DiscoveriesHandlers extends PartHandlers {
+  /** A neighbour beacons on an interface that the node does not use: heardAddresses() has one more address. */
+  readonly heardElsewhere: () => void
+  /** A neighbour cannot talk with this node because of the network key. */
+  readonly outsider: (kind: OutsiderKind, address: string) => void
+}
+
+/** The diagnostics of each way. */
+export interface DiscoveriesDiagnostics {
+  readonly beacon: BeaconDiagnostics | null
+  readonly gossip: GossipDiagnostics | null
+  readonly mdns: readonly MdnsDiagnostics[] | null
+  readonly seeds: readonly SeedDiagnostics[]
+}
+
+/** The discovery of one node. */
+export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
+  readonly #node: NodeContext
+  readonly #handlers: DiscoveriesHandlers
+  // Created by each start, so that diagnostics count from there.
+  #beacon: BeaconDiscovery | undefined
+  #mdns: MdnsDiscovery | undefined
+  #gossip: GossipDiscovery | undefined
+  #seeds: SeedDiscovery | undefined
+  #used: readonly Discovery[] = []
+
+  constructor(node: NodeContext, handlers: DiscoveriesHandlers) {
+    this.#node = node
+    this.#handlers = handlers
+  }
+
+  async start(at: Whereabouts): Promise<void> {
+    const { settings } = this.#node
+    this.#beacon = settings.beacon ? this.#createBeacon() : undefined
+    this.#mdns = settings.mdns ? this.#createMdns() : undefined
+    this.#gossip = this.#createGossip()
+    this.#seeds = this.#createSeeds()
+    const all = [this.#beacon, this.#mdns, this.#gossip, this.#seeds]
+    this.#used = all.filter((discovery) => discovery !== undefined)
+    for (const discovery of this.#used) await discovery.start(at)
+  }
+
+  get isPartial(): boolean {
+    return this.#used.some((discovery) => discovery.isPartial)
+  }
+
+  async follow(at: Whereabouts, { isElsewhere, isBack }: AddressChange): Promise<void> {
+    // Interfaces that the node does not use may have changed too, such as those of containers.
+    if (!isElsewhere) await this.#beacon?.overhear(at.unused ?? [])
+    for (const discovery of this.#used) {
+      if (isElsewhere || discovery.isPartial) await discovery.start(at)
+      if (isBack) await discovery.renew()
+    }
+  }
+
+  /** Says goodbye, and closes all sockets. */
+  async leave(): Promise<void> {
+    await Promise.all(this.#used.map((discovery) => discovery.stop()))
+  }
+
+  stop(): void {
+    this.#beacon = undefined
+    this.#mdns = undefined
+    this.#gossip = undefined
+    this.#seeds = undefined
+    this.#used = []
+  }
+
+  handleTimeout(now: number): void {
+    for (const discovery of this.#used) discovery.handleTimeout(now)
+  }
+
+  pollTimeout(): number {
+    let at = Number.POSITIVE_INFINITY
+    for (const discovery of this.#used) at = Math.min(at, discovery.pollTimeout())
+    return at
+  }
+
+  /** Addresses of this machine on whose networks a neighbour beacons that the node receives nowhere else. */
+  heardAddresses(): readonly string[] {
+    return this.#beacon?.heardAddresses() ?? []
+  }
+
+  /** The result of dialling a seed. */
+  handleOutcome(outcome: SeedOutcome): void {
+    this.#seeds?.handleOutcome(outcome)
+  }
+
+  handlePeer(event: PeerChange, now: number): void {
+    const { uuid } = event.peer
+    if (event.type === 'enter') this.#seeds?.handleEnter(uuid)
+    if (event.type !== 'exit') return
+    for (const discovery of this.#used) discovery.handleExit?.({ uuid, cause: event.cause }, now)
+  }
+
+  diagnostics(): DiscoveriesDiagnostics {
+    return {
+      beacon: this.#beacon?.diagnostics() ?? null,
+      gossip: this.#gossip?.diagnostics() ?? null,
+      mdns: this.#mdns?.diagnostics() ?? null,
+      seeds: this.#seeds?.diagnostics() ?? [],
+    }
+  }
+
+  #createBeacon(): BeaconDiscovery {
+    const { host, settings, uuid, membership } = this.#node
+    const { beaconPort: port, beaconIntervalMs: intervalMs } = settings
+    const { heardElsewhere, outsider } = this.#handlers
+    const handlers = { ...this.#handlersOf('beacon'), heardElsewhere, outsider }
+    return new BeaconDiscovery(host, { uuid, port, intervalMs, membership }, handlers)
+  }
+
+  #createMdns(): MdnsDiscovery {
+    const { host, settings, uuid, name, membership } = this.#node
+    const options = { uuid, name, network: settings.beaconPort, membership }
+    return new MdnsDiscovery(host, options, this.#handlersOf('mdns'))
+  }
+
+  #createGossip(): GossipDiscovery | undefined {
+    const { host, settings, uuid, harmony, membership } = this.#node
+    const { gossipBind: bind, gossipConnect: connect, gossipTtlMs: ttlMs, limits } = settings
+    if (bind === undefined && connect.length === 0) return undefined
+    const { gossipTuplesMax: tuplesMax, gossipClientsMax: clientsMax } = limits
+    return new GossipDiscovery(
+      host,
+      { uuid, bind, connect, ttlMs, tuplesMax, clientsMax, membership },
+      {
+        ...this.#handlersOf('gossip'),
+        peer: (uuid, now) => {
+          const endpoint = harmony.peer(uuid)?.endpoint
+          if (endpoint === undefined) return undefined
+          return { endpoint, quietMs: harmony.quietMs(uuid, now) }
+        },
+      },
+    )
+  }
+
+  #createSeeds(): SeedDiscovery | undefined {
+    const { host, settings, uuid, identity, harmony } = this.#node
+    const given = settings.seeds.map((endpoint) => ({ endpoint, remembered: false }))
+    const remembered = identity?.seeds ?? []
+    const isGiven = ({ endpoint }: Seed) => settings.seeds.includes(endpoint)
+    const seeds = [...given, ...remembered.filter((seed) => !isGiven(seed))]
+    if (seeds.length === 0) return undefined
+    const { now, run, sooner } = this.#handlers
+    return new SeedDiscovery(
+      host,
+      { uuid, seeds },
+      {
+        dial: (endpoint) => {
+          harmony.handleSeed(endpoint, now())
+          run()
+        },
+        isPresent: (uuid) => harmony.peer(uuid) !== undefined,
+        sooner,
+      },
+    )
+  }
+
+  #handlersOf(source: Source): DiscoveryHandlers {
+    const { harmony } = this.#node
+    const { now, run, sooner } = this.#handlers
+    return {
+      alive: (uuid, endpoint) => {
+        harmony.handleDiscovered({ uuid, endpoint, source }, now())
+        run()
+      },
+      goodbye: (uuid) => {
+        harmony.handleGoodbyeHint(uuid, now())
+        run()
+      },
+      sooner,
+    }
+  }
+}

@@ -1,0 +1,71 @@
+// The warning `outsider`: a node was found that cannot talk with this one because of the network key.
+
+import type { ConnectionId } from '../../protocol/index.ts'
+import type { WarningEvent } from '../base/events.ts'
+import type { ConnectionChange, NodePart } from '../base/part.ts'
+import { type OutsiderKind, ofOutsider } from '../observation/findings/outsiders.ts'
+import type { Membership } from '../security/membership.ts'
+
+const NEVER = Number.POSITIVE_INFINITY
+/** Anybody can forge beacons from many addresses. */
+const OUTSIDERS_MAX = 16
+const WORDS: Readonly<Record<OutsiderKind, string>> = {
+  open: 'does not encrypt, and this node does',
+  sealed: 'is in a sealed network, and this node is not',
+  'other-key': 'has another network key than this node',
+}
+
+/** Warns once for each address. */
+export class OutsiderWarning implements NodePart {
+  readonly #membership: Membership
+  readonly #handlers: {
+    readonly sooner: () => void
+    readonly warn: (warning: WarningEvent) => void
+  }
+  readonly #known = new Set<string>()
+  /** Warnings for the next report(). */
+  #waiting: WarningEvent[] = []
+
+  constructor(
+    membership: Membership,
+    handlers: { readonly sooner: () => void; readonly warn: (warning: WarningEvent) => void },
+  ) {
+    this.#membership = membership
+    this.#handlers = handlers
+  }
+
+  start(): void {
+    this.#known.clear()
+  }
+
+  /** A node at this address cannot talk with this one. */
+  handleOutsider(kind: OutsiderKind, address: string): void {
+    const key = `${kind} ${address}`
+    if (this.#known.has(key) || this.#known.size >= OUTSIDERS_MAX) return
+    this.#known.add(key)
+    const text = `the node at ${address} ${WORDS[kind]}`
+    const cause = ofOutsider(kind, { seen: text, severity: 'warning' })
+    this.#waiting.push({ type: 'warning', code: 'outsider', text, causes: [cause] })
+    this.#handlers.sooner()
+  }
+
+  handleLink(_: ConnectionId, change: ConnectionChange): void {
+    if (change.type !== 'refused' || change.address === undefined) return
+    const { rule = '', reason, address } = change
+    // If the other side refuses us, its reason is part of ours.
+    if (`${rule} ${reason}`.includes('curve.md 4')) this.handleOutsider('other-key', address)
+    else if (rule === 'zmtp.md 2.4') {
+      this.handleOutsider(this.#membership.isSealed ? 'open' : 'sealed', address)
+    }
+  }
+
+  pollTimeout(): number {
+    return this.#waiting.length > 0 ? 0 : NEVER
+  }
+
+  report(): void {
+    const warnings = this.#waiting
+    this.#waiting = []
+    for (const warning of warnings) this.#handlers.warn(warning)
+  }
+}

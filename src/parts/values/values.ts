@@ -1,0 +1,202 @@
+// The live values of a node and of its peers, in the channel `lyre/values`.
+// Spec: values.md.
+
+import {
+  decodeValue,
+  fits,
+  OwnValues,
+  type Peer,
+  PeerValues,
+  TEXT_BYTES_MAX,
+  type Uuid,
+  VALUE_KEY_BYTES_MAX,
+  type ValueChange,
+  WireError,
+} from '../../../protocol/index.ts'
+import { encodeValueOrThrow } from '../../../protocol/values/values.ts'
+import type { LyreEvent, ValueEvent } from '../../base/events.ts'
+import { UsageError } from '../../errors.ts'
+import type { Clock, Timer } from '../../host.ts'
+import type { MetricSource } from '../../observation/library-metrics.ts'
+import type { Channel } from '../channels/channel.ts'
+import type { OwnValue, PeerValue, ValueOptions } from './value-node.ts'
+
+/** What the values need of their node. */
+export interface ValuesNode {
+  readonly clock: Clock
+  readonly messageBytesMax: number
+  channel(name: string): Channel
+  peer(uuid: Uuid): Peer | undefined
+  congested(options: { readonly peer: Uuid }): boolean
+  drained(options: { readonly peer: Uuid }): Promise<void>
+  /** Passes an event to the application. */
+  tell(event: ValueEvent): void
+  /** Counts something that was ignored. */
+  count(reason: string): void
+  addMetrics(source: MetricSource): void
+  beforeStop(hook: () => void): void
+}
+
+/** What a message has beside its content: the header of a WHISPER and the mark of the channel. */
+const HEADER_BYTES_MAX = 512
+/** Seven days. */
+const KEEP_MAX_MS = 604_800_000
+
+/** All live values that a node has and knows. */
+export class Values {
+  readonly #node: ValuesNode
+  readonly #channel: Channel
+  readonly #own: OwnValues
+  readonly #theirs = new PeerValues()
+  readonly #timer: Timer
+  /** Peers with a long queue. What changes meanwhile is sent once, when there is room. */
+  readonly #busy = new Set<Uuid>()
+  readonly #changeCounts = { in: 0, out: 0 }
+
+  /** Opens the channel. @throws UsageError if the node is in too many groups. */
+  constructor(node: ValuesNode) {
+    this.#node = node
+    const isIn = (uuid: Uuid, group: string) => node.peer(uuid)?.groups.includes(group) === true
+    this.#own = new OwnValues(isIn, node.messageBytesMax - HEADER_BYTES_MAX)
+    this.#timer = node.clock.timer(() => this.#forget(this.#theirs.handleTimeout(node.clock.now())))
+    this.#channel = node.channel('lyre/values')
+    this.#channel.on('enter', ({ peer }) => this.#enter(peer))
+    this.#channel.on('exit', ({ peer }) => {
+      this.#own.handleExit(peer.uuid)
+      this.#forget(this.#theirs.handleExit(peer, node.clock.now()))
+    })
+    this.#channel.on('message', ({ peer, content }) => this.#read(peer, content))
+    // A long queue holds back no value at the end: all of them together are small.
+    node.beforeStop(() => {
+      for (const uuid of this.#own.pending) this.#send(uuid)
+    })
+    node.addMetrics(() => this.#samples())
+    for (const peer of this.#channel.peers()) this.#enter(peer)
+  }
+
+  /** @throws UsageError if an argument is wrong or a limit is exceeded. */
+  set(key: string, value: unknown, { group, keepMs = 0 }: ValueOptions): void {
+    if (typeof key !== 'string' || key === '' || !fits(key, VALUE_KEY_BYTES_MAX)) {
+      throw new UsageError(
+        `the key of a value is a text of 1 to ${VALUE_KEY_BYTES_MAX} bytes of UTF-8`,
+      )
+    }
+    if (
+      group !== undefined &&
+      (typeof group !== 'string' || group === '' || !fits(group, TEXT_BYTES_MAX))
+    ) {
+      throw new UsageError(`a group is a text of 1 to ${TEXT_BYTES_MAX} bytes of UTF-8`)
+    }
+    if (!(keepMs >= 0 && keepMs <= KEEP_MAX_MS)) {
+      throw new UsageError(
+        `keepMs has to be from 0 to ${KEEP_MAX_MS} (7 days), not ${String(keepMs)}`,
+      )
+    }
+    const data = value === undefined ? undefined : encode(key, value)
+    const at = this.#node.clock.now()
+    const exceeded = this.#own.set(key, data && { data, group, keepMs: Math.round(keepMs), at })
+    if (exceeded?.limit === 'count') {
+      throw new UsageError(
+        `a node can have ${exceeded.max} values: take one back with set(key, undefined)`,
+      )
+    }
+    if (exceeded !== undefined) {
+      throw new UsageError(
+        `the value of ${key} is too large: all values of a node together can have ${exceeded.max} bytes`,
+      )
+    }
+    this.#changeCounts.out++
+    this.#writeAll()
+  }
+
+  own(): OwnValue[] {
+    const now = this.#node.clock.now()
+    return this.#own.list().map(({ key, data, group, keepMs, at }) => {
+      return { key, value: decodeValue(data), ageMs: Math.round(now - at), group, keepMs }
+    })
+  }
+
+  list(key: string | undefined): PeerValue[] {
+    return this.#theirs.list(key, this.#node.clock.now())
+  }
+
+  /** The node emits this event next. */
+  handleEvent(event: LyreEvent): void {
+    if (event.type === 'join' || event.type === 'leave') {
+      this.#own.handleGroup(event.peer.uuid, event.group)
+      this.#writeAll()
+    } else if (event.type === 'stop') this.#forget(this.#theirs.clear())
+  }
+
+  #samples(): ReturnType<MetricSource> {
+    const counts = { own: this.#own.list().length, ...this.#theirs.counts() }
+    return {
+      lyre_values: Object.entries(counts).map(([owner, value]) => ({ labels: { owner }, value })),
+      lyre_value_changes_total: Object.entries(this.#changeCounts).map(([direction, value]) => ({
+        labels: { direction },
+        value,
+      })),
+    }
+  }
+
+  #enter({ uuid }: Peer): void {
+    this.#own.handleEnter(uuid)
+    this.#write(uuid)
+  }
+
+  #read(peer: Peer, content: readonly Uint8Array[]): void {
+    const { refusedCount } = this.#theirs
+    try {
+      const changes = this.#theirs.handleMessage(peer, content, this.#node.clock.now())
+      if (this.#theirs.refusedCount > refusedCount) this.#node.count('values-limit')
+      this.#tell(changes)
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error
+      this.#node.count('values-refused')
+    }
+  }
+
+  #writeAll(): void {
+    for (const uuid of this.#own.pending) this.#write(uuid)
+  }
+
+  #write(uuid: Uuid): void {
+    if (this.#busy.has(uuid)) return
+    if (!this.#node.congested({ peer: uuid })) {
+      this.#send(uuid)
+      return
+    }
+    this.#busy.add(uuid)
+    const proceed = () => {
+      this.#busy.delete(uuid)
+      this.#write(uuid)
+    }
+    this.#node.drained({ peer: uuid }).then(proceed, proceed)
+  }
+
+  #send(uuid: Uuid): void {
+    for (const message of this.#own.take(uuid, this.#node.clock.now())) {
+      this.#channel.send(uuid, message)
+    }
+  }
+
+  /** Tells that values of gone peers have ended. A message never makes the next one end sooner, so it need not set the timer. */
+  #forget(changes: readonly ValueChange[]): void {
+    this.#timer.set(this.#theirs.pollTimeout())
+    this.#tell(changes)
+  }
+
+  #tell(changes: readonly ValueChange[]): void {
+    this.#changeCounts.in += changes.length
+    for (const change of changes) this.#node.tell({ type: 'value', ...change })
+  }
+}
+
+function encode(key: string, value: unknown): Uint8Array {
+  try {
+    return encodeValueOrThrow(value)
+  } catch (cause) {
+    const rule = `the value of ${key} has to be a Uint8Array, or data that JSON can hold`
+    throw new UsageError(`${rule}: ${(cause as Error | undefined)?.message}`, { cause })
+  }
+}
