@@ -1,9 +1,9 @@
 // Former names of exports. Programs that use them still work.
 
-import type { HistoryObserver } from './history.ts'
 import type { ChainRecord } from './judge/findings.ts'
 import type { NodePlace } from './options.ts'
 import type { MachineOrNode } from './simulation.ts'
+import type { HistoryObserver } from './world/history.ts'
 
 /** @deprecated Use `ChainRecord`. */
 export type Link = ChainRecord

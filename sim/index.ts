@@ -41,6 +41,9 @@ export type {
   CollectorEvents,
   CollectorOptions,
 } from '../src/services/collector/collector.ts'
+export type { Link, Observer, Place, Whereabouts } from './former-names.ts'
+export type { ChainRecord, Finding, Invariant } from './judge/findings.ts'
+export type { NodePlace, SimulationOptions } from './options.ts'
 export {
   type CrashKind,
   FAULT_KINDS,
@@ -49,25 +52,7 @@ export {
   type PartitionShape,
   type ReaderKind,
   readFaults,
-} from './faults.ts'
-export type { Link, Observer, Place, Whereabouts } from './former-names.ts'
-export type {
-  ActionRecord,
-  ConnectionRecord,
-  DatagramRecord,
-  EventRecord,
-  Fault,
-  FaultRecord,
-  HistoryObserver,
-  MessageRecord,
-  OctetsRecord,
-  SimulatedNode,
-} from './history.ts'
-export type { ChainRecord, Finding, Invariant } from './judge/findings.ts'
-export type { LinkSettings } from './links.ts'
-export type { MachineSettings } from './machines.ts'
-export type { NodePlace, SimulationOptions } from './options.ts'
-export { Random } from './random.ts'
+} from './runs/faults.ts'
 export {
   describePlan,
   type Plan,
@@ -80,6 +65,21 @@ export {
   run,
   type Verdict,
   type Watch,
-} from './run.ts'
+} from './runs/run.ts'
+export { WORKLOADS, type WorkloadName } from './runs/workloads.ts'
 export { type MachineOrNode, Simulation, type Statistics } from './simulation.ts'
-export { WORKLOADS, type WorkloadName } from './workloads.ts'
+export type {
+  ActionRecord,
+  ConnectionRecord,
+  DatagramRecord,
+  EventRecord,
+  Fault,
+  FaultRecord,
+  HistoryObserver,
+  MessageRecord,
+  OctetsRecord,
+  SimulatedNode,
+} from './world/history.ts'
+export type { LinkSettings } from './world/links.ts'
+export type { MachineSettings } from './world/machines.ts'
+export { Random } from './world/random.ts'

@@ -1,8 +1,8 @@
 // Runs the clock of a simulation step by step, and lets the promises of applications resolve in between.
 
 import { UsageError } from '../src/errors.ts'
-import type { VirtualClock } from './clock.ts'
-import { turn } from './turn.ts'
+import type { VirtualClock } from './world/clock.ts'
+import { turn } from './world/turn.ts'
 
 /** Steps between two turns of the real event loop, so that the process still handles signals. */
 const STEPS_MAX = 20_000

@@ -1,7 +1,7 @@
 // The options of a simulation, and their checks.
 
 import { UsageError } from '../src/errors.ts'
-import type { LinkSettings } from './links.ts'
+import type { LinkSettings } from './world/links.ts'
 
 /** The options of a simulation. Only `seed` is required. */
 export interface SimulationOptions {

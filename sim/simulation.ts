@@ -8,12 +8,7 @@ import type { Lyre } from '../src/node/lyre.ts'
 import type { LyreOptions } from '../src/node/options.ts'
 import type { NetworkKey } from '../src/security/network-key.ts'
 import type { Collector, CollectorOptions } from '../src/services/collector/collector.ts'
-import { VirtualClock } from './clock.ts'
-import { type Fault, type HistoryObserver, HistoryRecorder, type SimulatedNode } from './history.ts'
-import { type LinkSettings, resolveLink } from './links.ts'
 import { SimulationLoop } from './loop.ts'
-import { type MachineSettings, resolveMachine } from './machines.ts'
-import { type OpenConnection, type SimulatedMachine, SimulatedNetwork } from './network.ts'
 import { NodeCreator } from './node-creator.ts'
 import {
   checkKeys,
@@ -22,9 +17,19 @@ import {
   type NodePlace,
   type SimulationOptions,
 } from './options.ts'
-import { Random } from './random.ts'
-import { drawSimulatedKey } from './run-networks.ts'
-import type { SimulatedNodeRecord } from './simulated-node.ts'
+import { drawSimulatedKey } from './runs/run-networks.ts'
+import { VirtualClock } from './world/clock.ts'
+import {
+  type Fault,
+  type HistoryObserver,
+  HistoryRecorder,
+  type SimulatedNode,
+} from './world/history.ts'
+import { type LinkSettings, resolveLink } from './world/links.ts'
+import { type MachineSettings, resolveMachine } from './world/machines.ts'
+import { type OpenConnection, type SimulatedMachine, SimulatedNetwork } from './world/network.ts'
+import { Random } from './world/random.ts'
+import type { SimulatedNodeRecord } from './world/simulated-node.ts'
 
 /** A machine: its name, or a node on it. */
 export type MachineOrNode = Lyre | string

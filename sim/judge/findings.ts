@@ -1,6 +1,6 @@
 // The findings of a judge.
 
-import type { SimulatedNode } from '../history.ts'
+import type { SimulatedNode } from '../world/history.ts'
 
 /**
  * The invariants of a run. docs/internals.md describes those that are checked. The others remain in the type for existing

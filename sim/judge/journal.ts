@@ -8,7 +8,7 @@ import type {
   FaultRecord,
   HistoryObserver,
   SimulatedNode,
-} from '../history.ts'
+} from '../world/history.ts'
 import type { ChainRecord } from './findings.ts'
 
 /** A power of two. */

@@ -1,10 +1,10 @@
 // Checks a run from outside, by comparing what the nodes tell their applications with the history. During faults, it checks what
 // must always be true. After the calm, it also checks that all nodes agree.
 
-import type { Faults } from '../faults.ts'
-import type { SimulatedNode } from '../history.ts'
-import type { RunNetwork } from '../run-networks.ts'
+import type { Faults } from '../runs/faults.ts'
+import type { RunNetwork } from '../runs/run-networks.ts'
 import type { Simulation } from '../simulation.ts'
+import type { SimulatedNode } from '../world/history.ts'
 import { type Conditions, ContactChecks } from './contacts.ts'
 import type { Finding, Report } from './findings.ts'
 import { Journal, nameOf } from './journal.ts'

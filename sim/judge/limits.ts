@@ -7,7 +7,7 @@ import type {
   MessageRecord,
   OctetsRecord,
   SimulatedNode,
-} from '../history.ts'
+} from '../world/history.ts'
 import type { Report } from './findings.ts'
 import type { JudgedNode, JudgedNodes } from './nodes.ts'
 

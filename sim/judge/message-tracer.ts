@@ -9,7 +9,7 @@ import type {
   MessageRecord,
   OctetsRecord,
   SimulatedNode,
-} from '../history.ts'
+} from '../world/history.ts'
 import type { Journal } from './journal.ts'
 
 const GREETING_BYTES = 64

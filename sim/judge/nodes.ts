@@ -4,8 +4,8 @@
 import type { Uuid } from '../../protocol/index.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
-import type { Fault, SimulatedNode } from '../history.ts'
-import { OPEN_NETWORK, type RunNetwork } from '../run-networks.ts'
+import { OPEN_NETWORK, type RunNetwork } from '../runs/run-networks.ts'
+import type { Fault, SimulatedNode } from '../world/history.ts'
 
 const NEVER = Number.NEGATIVE_INFINITY
 const NO_GROUPS: ReadonlySet<string> = new Set()

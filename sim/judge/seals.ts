@@ -2,8 +2,8 @@
 
 import { utf8 } from '../../protocol/index.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
-import type { HistoryObserver, MessageRecord, OctetsRecord } from '../history.ts'
-import { SLOT_HEADER } from '../run-nodes.ts'
+import { SLOT_HEADER } from '../runs/run-nodes.ts'
+import type { HistoryObserver, MessageRecord, OctetsRecord } from '../world/history.ts'
 import type { Report } from './findings.ts'
 import type { JudgedNode, JudgedNodes } from './nodes.ts'
 

@@ -1,7 +1,7 @@
 // Remembers when something went wrong, and with which machines. Other checks only ask whether there was any recent trouble with
 // two nodes.
 
-import type { ConnectionRecord, Fault, SimulatedNode } from '../history.ts'
+import type { ConnectionRecord, Fault, SimulatedNode } from '../world/history.ts'
 
 /** Events that can separate two nodes. */
 export type TroubleKind =

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { planRun, run, Simulation } from '../../sim/index.ts'
-import { Narrator } from '../../sim/narrator.ts'
+import { Narrator } from '../../sim/runs/narrator.ts'
 import { LiveView } from '../../web/server/live-view.ts'
 import { Recording } from '../../web/server/recording.ts'
 import { memory } from '../support/memory.ts'

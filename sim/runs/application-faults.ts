@@ -1,0 +1,179 @@
+// Applications that misbehave: handlers that throw, and readers of lyre.events() that are slow or never read. Errors that are
+// thrown on purpose are remembered, so that a run can distinguish them from real ones.
+
+import { EVENT_TYPES, type LyreEvent, type OverrunEvent } from '../../src/base/events.ts'
+import type { Lyre } from '../../src/node/lyre.ts'
+import type { LyreOptions } from '../../src/node/options.ts'
+import type { Simulation } from '../simulation.ts'
+import type { SimulatedNode } from '../world/history.ts'
+import type { Random } from '../world/random.ts'
+import type { Faults } from './faults.ts'
+
+/** An error that a handler throws on purpose. */
+export class IntendedError extends Error {
+  override readonly name = 'IntendedError'
+}
+
+/** Reports a reader that missed events without an `overrun`. */
+export type Blame = (
+  node: SimulatedNode,
+  about: { readonly expected: string; readonly seen: string },
+) => void
+
+/** How many events a stream keeps for a slow reader. */
+const EVENTS_MAX = 50
+
+/** A stream of events, and how much of it was read. */
+interface StreamReading {
+  readonly stream: AsyncIterableIterator<LyreEvent | OverrunEvent>
+  readonly node: SimulatedNode
+  /** How many events its node had emitted when the stream began. */
+  readonly from: number
+  /** How many events were read or reported as missed since. */
+  readCount: number
+}
+
+/** Makes the applications of a run misbehave. */
+export class ApplicationFaults {
+  readonly #simulation: Simulation
+  readonly #faults: Faults
+  readonly #random: Random
+  readonly #blame: Blame
+  readonly #readings: StreamReading[] = []
+  /** How many events each node has emitted. */
+  readonly #counts = new WeakMap<Lyre, number>()
+  /** The number of each event. */
+  readonly #numbers = new WeakMap<LyreEvent, number>()
+  /** The number of the last event of each stopped node. Its streams end with it. */
+  readonly #ends = new WeakMap<Lyre, number>()
+  #overrunCount = 0
+  #throws = false
+  /** Errors that were thrown and have not surfaced. */
+  readonly #thrown = new Set<unknown>()
+
+  constructor(
+    simulation: Simulation,
+    {
+      faults,
+      random,
+      blame,
+    }: { readonly faults: Faults; readonly random: Random; readonly blame: Blame },
+  ) {
+    this.#simulation = simulation
+    this.#faults = faults
+    this.#random = random
+    this.#blame = blame
+    if (faults.readers.length > 0) {
+      simulation.observe({ event: ({ node, event }) => this.#count(node, event) })
+    }
+  }
+
+  /** Adds the limit that slow readers need to the options of a node. */
+  options(options: LyreOptions): LyreOptions {
+    if (this.#faults.readers.length === 0) return options
+    return { ...options, limits: { ...options.limits, eventsMax: EVENTS_MAX } }
+  }
+
+  /** Call this for each new node. */
+  prepare(lyre: Lyre): void {
+    if (this.#faults.throws > 0) this.#throwAt(lyre)
+    if (this.#faults.readers.length > 0) this.#readFrom(lyre)
+  }
+
+  /** Makes handlers throw until end(). */
+  begin(): void {
+    this.#throws = true
+  }
+
+  end(): void {
+    this.#throws = false
+  }
+
+  /** Whether an error was thrown on purpose. Call this once for each error. */
+  takes(error: unknown): boolean {
+    return this.#thrown.delete(error)
+  }
+
+  /** How many of the thrown errors have not surfaced. */
+  get hiddenCount(): number {
+    return this.#thrown.size
+  }
+
+  /**
+   * Reads the rest of all streams. Call this when all nodes have stopped.
+   * @returns how many reports of missed events the readers got.
+   */
+  async finish(): Promise<number> {
+    for (const reading of this.#readings) {
+      const { node, from } = reading
+      const endedBy = node.lyre && this.#ends.get(node.lyre)
+      // The stream of a crashed node never ends.
+      if (endedBy === undefined) continue
+      for (;;) {
+        const { done, value } = await reading.stream.next()
+        if (done === true) break
+        this.#read(reading, value)
+      }
+      const missing = endedBy - from - reading.readCount
+      if (missing === 0) continue
+      this.#blame(node, { expected: 'all events, read or counted', seen: `${missing} missing` })
+    }
+    return this.#overrunCount
+  }
+
+  #throwAt(lyre: Lyre): void {
+    const random = this.#random.fork(`throws of ${lyre.uuid}`)
+    for (const type of EVENT_TYPES) {
+      // A handler would let the node exchange live values.
+      if (type === 'value') continue
+      lyre.on(type, () => {
+        if (!this.#throws || !random.chance(this.#faults.throws)) return
+        const error = new IntendedError(`a handler of ${type} throws on purpose`)
+        this.#thrown.add(error)
+        throw error
+      })
+    }
+  }
+
+  #readFrom(lyre: Lyre): void {
+    const random = this.#random.fork(`reader of ${lyre.uuid}`)
+    const kind = random.pick(this.#faults.readers)
+    const node = this.#simulation.node(lyre)
+    const from = this.#counts.get(lyre) ?? 0
+    const reading = { stream: lyre.events(), node, from, readCount: 0 }
+    this.#readings.push(reading)
+    if (kind === 'slow') void this.#readSlowly(reading, random)
+  }
+
+  async #readSlowly(reading: StreamReading, random: Random): Promise<void> {
+    for await (const event of reading.stream) {
+      this.#read(reading, event)
+      await this.#simulation.sleep(random.below(4_000))
+    }
+  }
+
+  #count({ lyre }: SimulatedNode, event: LyreEvent): void {
+    if (lyre === undefined) return
+    const number = (this.#counts.get(lyre) ?? 0) + 1
+    this.#counts.set(lyre, number)
+    this.#numbers.set(event, number)
+    if (event.type === 'stop' && !this.#ends.has(lyre)) this.#ends.set(lyre, number)
+  }
+
+  /** Checks that each event is the next one that its node emitted, unless an `overrun` counts it as missed. */
+  #read(reading: StreamReading, event: LyreEvent | OverrunEvent): void {
+    const { node, from } = reading
+    const toldCount = (node.lyre && this.#counts.get(node.lyre)) ?? 0
+    if (event.type === 'overrun') {
+      reading.readCount += event.count
+      this.#overrunCount++
+      return
+    }
+    const wanted = from + ++reading.readCount
+    const number = this.#numbers.get(event)
+    if (number !== wanted) {
+      const expected = `event ${wanted} of ${toldCount} of its stream`
+      this.#blame(node, { expected, seen: `event ${number}` })
+    }
+  }
+}

@@ -1,0 +1,225 @@
+// Tells the history of a run as moments that a person can follow. It changes nothing in the run.
+
+import type { Peer, Uuid } from '../../protocol/index.ts'
+import type { LastingFault, Moment, NodeCondition } from '../../src/observation/moments.ts'
+import { nameOf } from '../judge/journal.ts'
+import type {
+  ActionRecord,
+  EventRecord,
+  Fault,
+  FaultRecord,
+  HistoryObserver,
+  SimulatedNode,
+} from '../world/history.ts'
+import type { LinkSettings } from '../world/links.ts'
+
+type Story = Omit<Moment, 'at'>
+
+const NAMES_MAX = 4
+
+/** Observes a simulation, and reports moments. */
+export class Narrator implements HistoryObserver {
+  readonly #report: (moment: Moment) => void
+  readonly #byUuid = new Map<Uuid, SimulatedNode>()
+  readonly #byMachine = new Map<string, SimulatedNode>()
+  /** Peers that a node takes for evasive. No event says when that ends. */
+  readonly #quiet = new Map<string, readonly [SimulatedNode, Uuid]>()
+  /** The name under which each node has met a peer, because the successor of a peer may keep its uuid. */
+  readonly #met = new WeakMap<SimulatedNode, Map<Uuid, string>>()
+  #isLossy = false
+
+  constructor(report: (moment: Moment) => void) {
+    this.#report = report
+  }
+
+  /** Reports the peers that are heard again. Call it regularly. */
+  look(at: number): void {
+    for (const [key, [node, uuid]] of this.#quiet) {
+      const peer = node.state === 'crashed' ? undefined : node.lyre?.peer(uuid)
+      if (peer !== undefined && peer.state !== 'entered') continue
+      this.#quiet.delete(key)
+      if (peer === undefined) continue
+      this.#tell(
+        at,
+        node,
+        this.#sighting(node, peer, 'here', (name) => `hears ${name} again`),
+      )
+    }
+  }
+
+  action({ at, node, action }: ActionRecord): void {
+    const tell = (story: Story): void => this.#tell(at, node, story)
+    if (action.type === 'whisper') {
+      const peer = this.#byUuid.get(action.uuid)
+      tell({
+        kind: 'message',
+        text: `whispers to ${nameOf(peer) ?? 'a stranger'}`,
+        peer: peer?.machine,
+      })
+    } else if (action.type === 'shout') {
+      tell({ kind: 'message', text: `shouts to ${action.group}`, group: action.group })
+    } else if ('group' in action) {
+      const facts = { groups: node.lyre?.ownGroups() ?? [] }
+      tell({ kind: 'change', text: `${action.type}s ${action.group}`, group: action.group, facts })
+    } else {
+      const condition = action.type === 'start' ? 'here' : 'gone'
+      tell({
+        kind: 'change',
+        text: `${action.type}s`,
+        facts: { condition, endpoint: node.lyre?.endpoint ?? '' },
+      })
+    }
+  }
+
+  event({ at, node, event }: EventRecord): void {
+    if (event.type === 'enter') {
+      this.#tell(
+        at,
+        node,
+        this.#sighting(node, event.peer, 'here', (name) => `meets ${name}`),
+      )
+    } else if (event.type === 'evasive' || event.type === 'silent') {
+      const { peer, type } = event
+      this.#quiet.set(`${node.index} ${peer.uuid}`, [node, peer.uuid])
+      const story = this.#sighting(node, peer, type, (name) => `does not hear ${name} (${type})`)
+      this.#tell(at, node, { ...story, kind: 'trouble' })
+    } else if (event.type === 'exit') {
+      const { peer, cause } = event
+      const story = this.#sighting(node, peer, 'gone', (name) => `sees ${name} exit (${cause})`)
+      this.#met.get(node)?.delete(peer.uuid)
+      if (cause !== 'stop')
+        this.#tell(at, node, { ...story, kind: cause === 'goodbye' ? 'change' : 'trouble' })
+    }
+  }
+
+  fault({ at, fault }: FaultRecord): void {
+    const story = 'node' in fault ? this.#ofNode(fault) : this.#ofNetwork(fault)
+    if (story !== undefined) this.#tell(at, 'node' in fault ? fault.node : undefined, story)
+  }
+
+  #tell(at: number, node: SimulatedNode | undefined, story: Story): void {
+    this.#report({ at, who: nameOf(node), node: node?.machine, ...story })
+  }
+
+  #sighting(
+    node: SimulatedNode,
+    { uuid }: Peer,
+    condition: NodeCondition,
+    describe: (name: string) => string,
+  ): Story {
+    const other = this.#byUuid.get(uuid)
+    const met = this.#met.get(node) ?? new Map<Uuid, string>()
+    const name = met.get(uuid) ?? nameOf(other) ?? `stranger ${uuid.slice(0, 6)}`
+    this.#met.set(node, met.set(uuid, name))
+    return { kind: 'change', text: describe(name), peer: other?.machine, sees: [name, condition] }
+  }
+
+  #ofNode(fault: Extract<Fault, { node: SimulatedNode }>): Story {
+    switch (fault.type) {
+      case 'create': {
+        const { uuid, machine, lyre } = fault.node
+        this.#byUuid.set(uuid, fault.node)
+        this.#byMachine.set(machine, fault.node)
+        const identity = { name: nameOf(fault.node) ?? '', uuid, headers: lyre?.headers ?? {} }
+        // A hostile program has no node that would start.
+        const condition = lyre === undefined ? 'here' : 'gone'
+        return {
+          kind: 'change',
+          text: `is created on ${machine}`,
+          facts: { ...identity, condition, endpoint: '', groups: [] },
+        }
+      }
+      case 'crash':
+        return { kind: 'fault', text: 'crashes', facts: { condition: 'crashed' } }
+      case 'pause':
+        return { kind: 'fault', text: 'falls asleep', facts: { condition: 'asleep' } }
+      case 'resume':
+        return { kind: 'change', text: 'wakes up', facts: { condition: 'here' } }
+      case 'move':
+        return { kind: 'fault', text: `moves from ${fault.from} to ${fault.to}` }
+    }
+  }
+
+  #ofNetwork(fault: Exclude<Fault, { node: SimulatedNode }>): Story | undefined {
+    switch (fault.type) {
+      case 'partition': {
+        const [one, other = 'all others'] = fault.sides.map((side) => this.#list(side))
+        const text = `The network separates ${one} from ${other}${fault.oneWay ? ', one way' : ''}`
+        return begin({ key: `partition ${JSON.stringify(fault.sides)}`, text, sides: fault.sides })
+      }
+      case 'heal': {
+        const text =
+          fault.sides === undefined ? 'A time without faults begins' : 'A separation ends'
+        return { kind: 'change', text, ends: `partition ${JSON.stringify(fault.sides) ?? ''}` }
+      }
+      case 'stall':
+      case 'reset': {
+        const { from: node, to: peer } = fault
+        const between = `Connections between ${this.#list([node])} and ${this.#list([peer])}`
+        if (fault.type === 'reset') return { kind: 'fault', text: `${between} break`, node, peer }
+        const stall = { text: `${between} stall`, untilAt: fault.untilAt, sides: [[node], [peer]] }
+        return { ...begin({ key: `stall ${node} ${peer}`, ...stall }), node, peer }
+      }
+      case 'links':
+        return fault.from === '' ? this.#ofLinks(fault.settings) : this.#ofLink(fault)
+      case 'cable':
+      case 'switch': {
+        const node = 'machine' in fault ? fault.machine : undefined
+        const what =
+          node === undefined ? 'The switch of' : `The cable from ${this.#list([node])} to`
+        const key = `${fault.type} ${node} ${fault.subnet};`
+        if (!fault.isUp) return { ...begin({ key, text: `${what} ${fault.subnet} is down` }), node }
+        return { kind: 'change', text: `${what} ${fault.subnet} works again`, ends: key, node }
+      }
+      case 'wall':
+        return {
+          kind: 'fault',
+          text: `The clock of ${this.#list([fault.machine])} jumps`,
+          node: fault.machine,
+        }
+      case 'machine': {
+        const settings = Object.entries(fault.settings).map((entry) => entry.join('='))
+        return {
+          kind: 'change',
+          text: `${fault.machine} runs with ${settings.join(', ')}`,
+          node: fault.machine,
+        }
+      }
+    }
+  }
+
+  #ofLink({ from: node, to: peer, settings }: Extract<Fault, { type: 'links' }>): Story {
+    const isDeaf = 'broadcast' in settings
+    const text = `Beacons from ${this.#list([node])} to ${this.#list([peer])} ${isDeaf ? 'are lost' : 'arrive again'}`
+    return { kind: isDeaf ? 'fault' : 'change', text, node, peer }
+  }
+
+  #ofLinks({
+    loss,
+    damage,
+    duplicate,
+    reorder,
+    burstGapMs,
+  }: Partial<LinkSettings>): Story | undefined {
+    const harms = Object.entries({ lost: loss, damaged: damage, doubled: duplicate, late: reorder })
+      .flatMap(([word, share]) =>
+        share ? [`${Number((100 * share).toPrecision(2))} % ${word}`] : [],
+      )
+      .concat(burstGapMs === undefined ? [] : ['lost in bursts'])
+    const wasLossy = this.#isLossy
+    this.#isLossy = harms.length > 0
+    if (this.#isLossy) return begin({ key: 'links', text: `Packets: ${harms.join(', ')}` })
+    return wasLossy
+      ? { kind: 'change', text: 'All packets arrive again', ends: 'links' }
+      : undefined
+  }
+
+  #list(machines: readonly string[]): string {
+    if (machines.length === 0 || machines.length > NAMES_MAX) return `${machines.length} nodes`
+    return machines.map((machine) => nameOf(this.#byMachine.get(machine)) ?? machine).join(', ')
+  }
+}
+
+function begin(fault: LastingFault): Story {
+  return { kind: 'fault', text: fault.text, begins: fault }
+}

@@ -1,0 +1,155 @@
+// The nodes of a run. Each slot has a machine, on which one node runs after the other. Workloads start and stop nodes, and faults
+// crash and pause them, independently of each other.
+
+import type { Lyre } from '../../src/node/lyre.ts'
+import type { LyreOptions } from '../../src/node/options.ts'
+import type { Simulation } from '../simulation.ts'
+import type { Random } from '../world/random.ts'
+
+/** A slot for a node. */
+export interface NodeSlot {
+  /** From 0. */
+  readonly index: number
+  /** The current or last node. */
+  lyre: Lyre
+  /** `moving` while the node starts or stops. */
+  state: 'stopped' | 'moving' | 'started' | 'crashed'
+  asleep: boolean
+}
+
+/** The header with the number of a node's slot. */
+export const SLOT_HEADER = 'X-SEAT'
+
+/** Prepares a new node before it starts. */
+export type PrepareNode = (slot: NodeSlot) => void
+
+/** All slots of a run. */
+export class RunNodes {
+  readonly simulation: Simulation
+  readonly slots: readonly NodeSlot[]
+  readonly #prepare: PrepareNode
+
+  constructor(
+    simulation: Simulation,
+    {
+      count,
+      subnets,
+      options,
+      prepare,
+    }: {
+      readonly count: number
+      /** Each machine has an interface on each of these subnets. */
+      readonly subnets: readonly string[]
+      readonly options: (index: number) => LyreOptions
+      readonly prepare: PrepareNode
+    },
+  ) {
+    this.simulation = simulation
+    this.#prepare = prepare
+    const slots: NodeSlot[] = []
+    for (let index = 0; index < count; index++) {
+      const headers = { [SLOT_HEADER]: `${index}` }
+      const place = { machine: machineOf(index), subnet: subnets }
+      const lyre = simulation.createLyre({ headers, ...options(index) }, place)
+      const slot: NodeSlot = { index, lyre, state: 'stopped', asleep: false }
+      slots.push(slot)
+      prepare(slot)
+    }
+    this.slots = slots
+  }
+
+  /** Slots whose node is started and not paused. */
+  get awake(): NodeSlot[] {
+    return this.slots.filter(({ state, asleep }) => state === 'started' && !asleep)
+  }
+
+  /** Starts the node of a slot again, or a new one in its place. */
+  start(slot: NodeSlot, { anew, keepPort = false, keepUuid = false }: RestartOptions): void {
+    const { simulation } = this
+    if (slot.state !== 'stopped' && slot.state !== 'crashed') return
+    if (anew || slot.state === 'crashed') {
+      slot.lyre = simulation.restart(slot.lyre, { keepPort, keepUuid })
+      this.#prepare(slot)
+    }
+    slot.state = 'moving'
+    this.#settle(slot, slot.lyre.start(), 'started')
+  }
+
+  /** Stops a node. It gets `lingerMs` to send queued messages. */
+  stop(slot: NodeSlot, lingerMs = 1_000): void {
+    if (slot.state !== 'started' || slot.asleep) return
+    slot.state = 'moving'
+    this.#settle(slot, slot.lyre.stop({ lingerMs }), 'stopped')
+  }
+
+  /** Ends a node without a goodbye. */
+  crash(slot: NodeSlot, by: 'power' | 'kill'): void {
+    if (slot.state !== 'started') return
+    this.simulation.crash(slot.lyre, { by })
+    slot.state = 'crashed'
+    slot.asleep = false
+  }
+
+  /**
+   * Pauses a process, or its whole machine, until wake().
+   * @returns false if it was not running.
+   */
+  sleep(slot: NodeSlot, by: 'stop' | 'suspend' = 'stop'): boolean {
+    if (slot.state !== 'started' || slot.asleep) return false
+    // The node was resumed at this instant and has not continued yet.
+    if (this.simulation.node(slot.lyre).state !== 'running') return false
+    this.simulation.pause(slot.lyre, { by })
+    slot.asleep = true
+    return true
+  }
+
+  wake(slot: NodeSlot): void {
+    if (!slot.asleep) return
+    slot.asleep = false
+    this.simulation.resume(slot.lyre)
+  }
+
+  /** Unplugs the cable between a machine and a subnet. */
+  unplug({ index }: NodeSlot, subnet: string): void {
+    this.simulation.unplug(machineOf(index), subnet)
+  }
+
+  plug({ index }: NodeSlot, subnet: string): void {
+    this.simulation.plug(machineOf(index), subnet)
+  }
+
+  /** Chooses a random node that is started and not paused. */
+  pick(random: Random): NodeSlot | undefined {
+    // Draws only one number, so that a missing node does not change later choices.
+    const { slots } = this
+    const first = random.below(slots.length)
+    for (let step = 0; step < slots.length; step++) {
+      const slot = slots[(first + step) % slots.length] as NodeSlot
+      if (slot.state === 'started' && !slot.asleep) return slot
+    }
+    return undefined
+  }
+
+  #settle(slot: NodeSlot, done: Promise<void>, state: 'started' | 'stopped'): void {
+    const { lyre } = slot
+    const settle = () => {
+      if (slot.lyre === lyre && slot.state === 'moving') slot.state = state
+    }
+    // start() fails if another program has taken the port. The node can be started again.
+    done.then(settle, () => {
+      if (slot.lyre === lyre) slot.state = 'stopped'
+    })
+  }
+}
+
+/** The name of a slot's machine. */
+export function machineOf(index: number): string {
+  return `seat-${index}`
+}
+
+/** How a node returns: as a new node or not, with the old port, with the old uuid. */
+export interface RestartOptions {
+  readonly anew: boolean
+  readonly keepPort?: boolean
+  readonly keepUuid?: boolean
+}

@@ -1,0 +1,502 @@
+// One run of a plan that is drawn from a seed. Rounds with faults alternate with calm ones. During faults, the judge checks only
+// what must always hold. After the calm, all nodes have to agree.
+// A plan is plain JSON, and the same plan repeats the run.
+
+import { LOG_LEVELS, type LogLevel } from '../../protocol/index.ts'
+import { UsageError } from '../../src/errors.ts'
+import type { LyreOptions } from '../../src/node/options.ts'
+import type { Moment } from '../../src/observation/moments.ts'
+import type { WireEvent } from '../../src/observation/wire.ts'
+import type { LogLine } from '../../src/parts/log/lines.ts'
+import type { Collector } from '../../src/services/collector/collector.ts'
+import type { Finding } from '../judge/findings.ts'
+import { Judge } from '../judge/judge.ts'
+import { checkKeys } from '../options.ts'
+import { Simulation } from '../simulation.ts'
+import { Random } from '../world/random.ts'
+import { ApplicationFaults } from './application-faults.ts'
+import { checkFaults, type Faults, NO_FAULTS, readFaults } from './faults.ts'
+import { Hostile } from './hostile.ts'
+import type { HostileProgram } from './hostile-program.ts'
+import { Interceptor } from './interceptor.ts'
+import { Narrator } from './narrator.ts'
+import type { RunNetwork } from './run-networks.ts'
+import { machineOf, RunNodes } from './run-nodes.ts'
+import { linksOf, Storm } from './storm.ts'
+import { createWorkload, WORKLOADS, type WorkloadName } from './workloads.ts'
+
+/** The options of a run. Only `seed` is required. */
+export interface RunOptions {
+  /** An integer from 0 to 2^53 - 1. */
+  readonly seed: number
+  /** 2 to 10,000. Default: 10. */
+  readonly nodes?: number
+  /** The behaviour of the simulated applications; WORKLOADS describes each. Default: `book`. */
+  readonly workload?: WorkloadName
+  /** `none`, `swarm` for a random choice, or a list such as `loss=0.1,burst=3s,pause`. Default: `swarm`. */
+  readonly faults?: string
+  /** The data that connections carry, as in SimulationOptions. Default: `wire`. */
+  readonly fidelity?: 'wire' | 'message'
+  /** Virtual time in milliseconds, from 1,000. Default: 600,000. */
+  readonly ms?: number
+  /**
+   * Time without faults after which all nodes have to agree, in milliseconds. Default: 50,000. With less, correct nodes may
+   * fail.
+   */
+  readonly calmMs?: number
+  /**
+   * The level at which all nodes log to a collector, which has no faults. The collector is one more node, so the same seed gives
+   * another run with `log` than without. Default: no logs and no collector.
+   */
+  readonly log?: LogLevel
+}
+
+/** All settings of a run, as plain JSON. The same plan repeats the run. */
+export interface Plan {
+  readonly seed: number
+  readonly nodes: number
+  readonly workload: WorkloadName
+  readonly fidelity: 'wire' | 'message'
+  readonly ms: number
+  /** How long each round has faults. */
+  readonly stormMs: number
+  /** How long each round is then without faults. */
+  readonly calmMs: number
+  /** How many additional programs send malformed data. */
+  readonly hostiles: number
+  readonly faults: Faults
+  /** Missing if nodes do not log. */
+  readonly log?: LogLevel
+}
+
+/** The progress of a run. */
+export interface Progress {
+  /** Virtual time so far. */
+  readonly virtualMs: number
+  /** Virtual time of the whole run. */
+  readonly ofMs: number
+  readonly steps: number
+  /** Events that nodes have emitted. */
+  readonly events: number
+  /** Peers that are here now, summed over all nodes. */
+  readonly pairs: number
+  /** Nodes that are started. */
+  readonly nodes: number
+}
+
+/** Callbacks of a run. They must not change anything in it. */
+export interface Watch {
+  /** Called after each virtual second. */
+  progress?(progress: Progress): void
+  /** Returns the real time in milliseconds. Pass it to get `wallSeconds` and `speed`. */
+  wallMs?(): number
+  /** Receives the history without beacons, as lines of JSON: `{t,i,node,peer,kind,...,cause}`. */
+  trace?(line: string): void
+  /** Receives the events of the option `wire` of all nodes. */
+  wire?(event: WireEvent): void
+  /** Receives what happens, in words for people. serveRun() of `lyre/web` shows it. */
+  moment?(moment: Moment): void
+  /** Receives the logs of all nodes, if the plan has `log`. */
+  log?(line: LogLine): void
+}
+
+/** The result of a run. */
+export interface Verdict {
+  /** `stopped`: the run ended early, without a finding. */
+  readonly verdict: 'passed' | 'failed' | 'stopped'
+  readonly seed: number
+  readonly nodes: number
+  readonly workload: WorkloadName
+  readonly fidelity: 'wire' | 'message'
+  readonly virtualSeconds: number
+  /** Real time, if `wallMs` was passed. */
+  readonly wallSeconds?: number
+  /** Virtual seconds for each real second. */
+  readonly speed?: number
+  /** Events that nodes have emitted. */
+  readonly events: number
+  readonly steps: number
+  /** Records that the digest covers. */
+  readonly records: number
+  /** Two runs with the same digest were identical. */
+  readonly digest: string
+  /** The invariant that broke first. */
+  readonly invariant?: string
+  /** The first finding. */
+  readonly finding?: Finding
+  /** All findings. */
+  readonly findings?: readonly Finding[]
+  readonly plan: Plan
+}
+
+type Figures = Pick<Verdict, 'virtualSeconds' | 'events' | 'steps' | 'records' | 'digest'>
+
+/** A failed run, as plain JSON, to repeat it. */
+export interface Repro {
+  readonly lyre: 'repro'
+  readonly invariant: string
+  readonly digest: string
+  readonly plan: Plan
+}
+
+const NODES_MAX = 10_000
+/**
+ * The longest time that nodes with default options need to agree after the last fault: one and a half times the expired timeout
+ * (harmony.md 4.4), one check of all peers, the longest pause between dials, and two beacons.
+ */
+const CALM_MS = 50_000
+/** How much longer nodes need to forget former peers and to end all dials to them. */
+const SETTLE_MS = 12_000
+const SLICE_MS = 1_000
+/** How many nodes a collector remembers: a minimum, and a multiple of the nodes of the run, because some are replaced. */
+const COLLECTED_MIN = 1_024
+const COLLECTED_PER_NODE = 2
+const PORTS = 65_535
+/** The machine of the collector. */
+const COLLECTOR = 'collector'
+/** How long a collector may take to stop. */
+const STOP_MS = 60_000
+
+/**
+ * Draws the plan of a run from its seed.
+ * @throws UsageError if an option is wrong.
+ */
+export function planRun(options: RunOptions): Plan {
+  checkKeys('a run', options, KEYS)
+  const { seed, nodes = 10, workload = 'book', faults = 'swarm', fidelity = 'wire' } = options
+  const { ms = 600_000, calmMs = CALM_MS, log } = options
+  integer('seed', seed, { min: 0, max: Number.MAX_SAFE_INTEGER })
+  integer('nodes', nodes, { min: 2, max: NODES_MAX })
+  integer('ms', ms, { min: 1_000, max: 1e12 })
+  integer('calmMs', calmMs, { min: 0, max: 1e12 })
+  if (!Object.hasOwn(WORKLOADS, workload)) {
+    const names = Object.keys(WORKLOADS).join(', ')
+    throw new UsageError(`there is no workload ${workload}; the workloads are ${names}`)
+  }
+  if (fidelity !== 'wire' && fidelity !== 'message') {
+    throw new UsageError(`fidelity has to be wire or message, not ${String(fidelity)}`)
+  }
+  if (log !== undefined && !Object.hasOwn(LOG_LEVELS, log)) {
+    const levels = Object.keys(LOG_LEVELS).join(', ')
+    throw new UsageError(`log has to be one of ${levels}, not ${String(log)}`)
+  }
+  const random = new Random(seed).fork('plan')
+  const stormMs = random.fork('rounds').between(20_000, 300_000)
+  const share = random.fork('hostiles').between(1, 10) / 100
+  return {
+    seed,
+    nodes,
+    workload,
+    fidelity,
+    ms,
+    stormMs: Math.max(1_000, Math.min(stormMs, ms - calmMs)),
+    calmMs,
+    hostiles: hostilesOf(workload, nodes * share),
+    faults: readFaults(faults, random.fork('faults')),
+    ...(log !== undefined && { log }),
+  }
+}
+
+/** A sealed network has at least one program of each kind. */
+function hostilesOf(workload: WorkloadName, count: number): number {
+  if (workload === 'sealed') return Math.max(2, Math.round(count))
+  return workload === 'hostile' ? Math.max(1, Math.round(count)) : 0
+}
+
+const KEYS = ['seed', 'nodes', 'workload', 'faults', 'fidelity', 'ms', 'calmMs', 'log']
+
+/** The settings of a plan as lines `key=value`. */
+export function describePlan(plan: Plan): string[] {
+  const { faults, ...rest } = plan
+  const lines = Object.entries(rest).map(([key, value]) => `${key}=${value}`)
+  for (const [key, value] of Object.entries(faults)) lines.push(`faults.${key}=${value}`)
+  return lines
+}
+
+/** The data that repeats a failed run. Undefined if the run did not fail. */
+export function reproOf({ plan, invariant, digest }: Verdict): Repro | undefined {
+  return invariant === undefined ? undefined : { lyre: 'repro', invariant, digest, plan }
+}
+
+/** Checks a repro or a plan that was read from JSON. @returns the plan. @throws UsageError if it is neither. */
+export function readRepro(json: unknown): Plan {
+  const given =
+    typeof json === 'object' && json !== null ? (json as { readonly plan?: unknown }) : {}
+  const plan = ('plan' in given ? given.plan : given) as Partial<Plan> | null
+  if (typeof plan !== 'object' || plan === null || typeof plan.faults !== 'object') {
+    throw new UsageError('this is not a repro file: it has no plan')
+  }
+  const { seed = -1, nodes = -1, workload = 'book', fidelity = 'wire', ms = -1, log } = plan
+  const logged = log === undefined ? {} : { log }
+  const sound = planRun({ seed, nodes, workload, fidelity, ms, faults: 'none', ...logged })
+  const { stormMs = sound.stormMs, calmMs = CALM_MS, hostiles = 0 } = plan
+  const faults: unknown = plan.faults
+  checkFaults(faults)
+  integer('stormMs', stormMs, { min: 1, max: 1e12 })
+  integer('calmMs', calmMs, { min: 0, max: 1e12 })
+  integer('hostiles', hostiles, { min: 0, max: NODES_MAX })
+  return { ...sound, stormMs, calmMs, hostiles, faults: { ...NO_FAULTS, ...faults } }
+}
+
+/**
+ * Runs a plan to its end, or to the first finding.
+ * @param options `untilMs`: the virtual time at which to stop early.
+ */
+export async function run(
+  plan: Plan,
+  watch: Watch = {},
+  { untilMs = Number.POSITIVE_INFINITY }: { readonly untilMs?: number } = {},
+): Promise<Verdict> {
+  const beganMs = watch.wallMs?.()
+  const play = new RunInProgress(plan, watch, untilMs)
+  await play.play()
+  const figures = play.figures()
+  await play.collectRest()
+  const verdict = play.verdict(figures)
+  if (beganMs === undefined || watch.wallMs === undefined) return verdict
+  const wallSeconds = (watch.wallMs() - beganMs) / 1_000
+  return { ...verdict, wallSeconds, speed: verdict.virtualSeconds / Math.max(wallSeconds, 1e-3) }
+}
+
+/** A run in progress. */
+class RunInProgress {
+  readonly #plan: Plan
+  readonly #watch: Watch
+  readonly #simulation: Simulation
+  readonly #judge: Judge
+  readonly #narrator: Narrator | undefined
+  readonly #applicationFaults: ApplicationFaults
+  readonly #runNodes: RunNodes
+  readonly #workload: ReturnType<typeof createWorkload>
+  readonly #storm: Storm
+  readonly #untilMs: number
+  /** Undefined if nodes do not log. */
+  readonly #collector: Collector | undefined
+  #isStopped = false
+  /** Whether the run has ended. Callbacks get nothing that happens later. */
+  #isDone = false
+  readonly #hostiles: readonly HostileProgram[]
+
+  constructor(plan: Plan, watch: Watch, untilMs: number) {
+    const { seed, fidelity, faults, nodes } = plan
+    const random = new Random(seed)
+    this.#plan = plan
+    this.#watch = watch
+    this.#untilMs = untilMs
+    this.#workload = createWorkload(plan.workload, random.fork('workload'))
+    // With several subnets there are no routers, so only nodes with several interfaces connect them.
+    const routed = this.#workload.subnets.length === 1
+    this.#simulation = new Simulation({ seed, fidelity, links: linksOf(faults, false), routed })
+    const hasShortQueues = plan.workload === 'flap' || plan.workload === 'flood'
+    const { trace, wire, moment } = this.#told()
+    this.#narrator = moment && new Narrator(moment)
+    if (this.#narrator !== undefined) this.#simulation.observe(this.#narrator)
+    const networks = this.#networks()
+    const judgeOptions = { faults, nodeCount: nodes, hasShortQueues, networks, trace }
+    this.#judge = new Judge(this.#simulation, judgeOptions)
+    this.#applicationFaults = new ApplicationFaults(this.#simulation, {
+      faults,
+      random: random.fork('habits'),
+      blame: (node, about) => this.#judge.blame(node, about),
+    })
+    this.#runNodes = new RunNodes(this.#simulation, {
+      count: nodes,
+      subnets: this.#workload.subnets,
+      options: (index) => ({
+        ...this.#applicationFaults.options(this.#workload.options(index)),
+        ...(wire !== undefined && { wire }),
+        ...this.#logOptions(index),
+      }),
+      prepare: (slot) => {
+        this.#workload.prepare(slot)
+        this.#applicationFaults.prepare(slot.lyre)
+      },
+    })
+    this.#collector = this.#createCollector()
+    this.#storm = new Storm(this.#runNodes, faults, random.fork('storm'))
+    this.#hostiles = Array.from({ length: plan.hostiles }, (_, index) => {
+      const machine = `hostile-${index}`
+      const options = { machine, random: random.fork(machine) }
+      const intercepts = plan.workload === 'sealed' && index % 2 === 0
+      return intercepts
+        ? new Interceptor(this.#simulation, options)
+        : new Hostile(this.#simulation, options)
+    })
+  }
+
+  async play(): Promise<void> {
+    const { ms, stormMs, calmMs, faults } = this.#plan
+    try {
+      await this.#collector?.start()
+      for (const hostile of this.#hostiles) await hostile.open()
+      while (this.#simulation.now < ms && !this.#isOver) {
+        this.#workload.begin(this.#runNodes)
+        this.#storm.begin()
+        this.#applicationFaults.begin()
+        for (const hostile of this.#hostiles) hostile.begin()
+        await this.#pass(this.#simulation.now + stormMs)
+        this.#workload.end()
+        this.#applicationFaults.end()
+        for (const hostile of this.#hostiles) hostile.end()
+        await this.#pass(this.#storm.end())
+        // Nodes with slow clocks need more time.
+        await this.#pass(this.#simulation.now + Math.ceil(calmMs * (1 + faults.driftPpm / 1e6)))
+        if (!this.#isOver) this.#judge.judgeCalm()
+        await this.#pass(this.#simulation.now + SETTLE_MS)
+        if (!this.#isOver) this.#judge.judgeSettled()
+      }
+      if (!this.#isOver) await this.#simulation.stop()
+      if (!this.#isOver) await this.#applicationFaults.finish()
+    } catch (error) {
+      this.#judge.handleThrown(error)
+    }
+  }
+
+  /** The results so far. */
+  figures(): Figures {
+    const { steps, records } = this.#simulation.statistics
+    return {
+      virtualSeconds: this.#simulation.now / 1_000,
+      events: this.#judge.eventCount,
+      steps,
+      records,
+      digest: this.#simulation.digest(),
+    }
+  }
+
+  verdict(figures: Figures): Verdict {
+    const { seed, nodes, workload, fidelity } = this.#plan
+    const { findings } = this.#judge
+    const [finding] = findings
+    return {
+      verdict: finding !== undefined ? 'failed' : this.#isStopped ? 'stopped' : 'passed',
+      seed,
+      nodes,
+      workload,
+      fidelity,
+      ...figures,
+      ...(finding !== undefined && {
+        invariant: finding.invariant,
+        finding,
+        findings: [...findings],
+      }),
+      plan: this.#plan,
+    }
+  }
+
+  /** Stops the collector, so that it passes on its last records. This is needed after a run that was stopped early. */
+  async collectRest(): Promise<void> {
+    this.#isDone = true
+    const stopped = this.#collector?.stop()
+    for (let isDone = stopped === undefined; !isDone; ) {
+      try {
+        await this.#simulation.runUntil(stopped as Promise<void>, { timeoutMs: STOP_MS })
+        isDone = true
+      } catch (error) {
+        isDone = !this.#applicationFaults.takes(error)
+        if (isDone) this.#judge.handleThrown(error)
+      }
+    }
+  }
+
+  /** Wraps callbacks, so that they get nothing after the end of the run. */
+  #told(): Pick<Watch, 'trace' | 'wire' | 'moment'> {
+    const { trace, wire, moment } = this.#watch
+    const until =
+      <Told>(tell: (told: Told) => void) =>
+      (told: Told) => {
+        if (!this.#isDone) tell(told)
+      }
+    return {
+      ...(trace !== undefined && { trace: until((line: string) => trace.call(this.#watch, line)) }),
+      ...(moment !== undefined && { moment: until(moment.bind(this.#watch)) }),
+      ...(wire !== undefined && {
+        wire: until((event: WireEvent) => wire.call(this.#watch, event)),
+      }),
+    }
+  }
+
+  /** The network of each machine. The collector is a member of the first one. */
+  #networks(): ReadonlyMap<string, RunNetwork> {
+    const networks = new Map([[COLLECTOR, this.#workload.networkOf(0)]])
+    for (let index = 0; index < this.#plan.nodes; index++) {
+      networks.set(machineOf(index), this.#workload.networkOf(index))
+    }
+    return networks
+  }
+
+  /** A new node in a slot keeps the name of its machine. */
+  #logOptions(index: number): LyreOptions {
+    const { log } = this.#plan
+    return log === undefined ? {} : { name: machineOf(index), log: { level: log } }
+  }
+
+  /** The collector is on all subnets and in no partition, so it receives all logs of its network. */
+  #createCollector(): Collector | undefined {
+    const { log, nodes } = this.#plan
+    if (log === undefined) return undefined
+    const { networkKey } = this.#workload.options(0)
+    const peersMax = Math.max(COLLECTED_MIN, COLLECTED_PER_NODE * nodes)
+    const collector = this.#simulation.createCollector(
+      {
+        level: log,
+        connectionsMax: Math.min(PORTS, peersMax),
+        node: { name: COLLECTOR, networkKey, limits: { peersMax } },
+      },
+      { machine: COLLECTOR, subnet: this.#workload.subnets },
+    )
+    const tell = (line: LogLine) => this.#watch.log?.(line)
+    return collector.on('record', tell).on('gap', tell).on('restart', tell)
+  }
+
+  get #isOver(): boolean {
+    return this.#isStopped || this.#judge.failed
+  }
+
+  /** Lets virtual time pass, until `passedAt` or the first finding. */
+  async #pass(passedAt: number): Promise<void> {
+    const endAt = Math.min(passedAt, this.#untilMs)
+    while (this.#simulation.now < endAt && !this.#isOver) {
+      await this.#slice(Math.min(this.#simulation.now + SLICE_MS, endAt))
+      this.#tell()
+    }
+    if (endAt === this.#untilMs) this.#isStopped = true
+  }
+
+  /** Lets virtual time pass until `endAt`. Errors that handlers throw on purpose have to surface, and do not end the run. */
+  async #slice(endAt: number): Promise<void> {
+    for (let isDone = false; !isDone; ) {
+      try {
+        await this.#simulation.run(Math.max(0, endAt - this.#simulation.now))
+        isDone = true
+      } catch (error) {
+        if (!this.#applicationFaults.takes(error)) throw error
+      }
+    }
+    const { hiddenCount } = this.#applicationFaults
+    if (hiddenCount > 0) throw new Error(`${hiddenCount} errors of handlers did not surface`)
+  }
+
+  #tell(): void {
+    this.#narrator?.look(this.#simulation.now)
+    const { progress } = this.#watch
+    if (progress === undefined) return
+    progress({
+      virtualMs: this.#simulation.now,
+      ofMs: this.#plan.ms,
+      steps: this.#simulation.statistics.steps,
+      events: this.#judge.eventCount,
+      pairs: this.#judge.pairCount,
+      nodes: this.#runNodes.slots.filter(({ state }) => state === 'started').length,
+    })
+  }
+}
+
+function integer(
+  option: string,
+  value: number,
+  { min, max }: { readonly min: number; readonly max: number },
+): void {
+  if (Number.isInteger(value) && value >= min && value <= max) return
+  throw new UsageError(`${option} has to be an integer from ${min} to ${max}, not ${String(value)}`)
+}

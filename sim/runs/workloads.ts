@@ -1,0 +1,550 @@
+// The simulated applications of a run. Between begin() and end(), a workload starts and stops nodes, joins and leaves groups, and
+// sends messages. Each content is unique, so that the judge can distinguish messages.
+
+import { utf8 } from '../../protocol/index.ts'
+import type { LyreEvent } from '../../src/base/events.ts'
+import type { Lyre } from '../../src/node/lyre.ts'
+import type { LyreOptions } from '../../src/node/options.ts'
+import type { Random } from '../world/random.ts'
+import {
+  drawRotatedNetwork,
+  drawSealedNetwork,
+  OPEN_NETWORK,
+  type RunNetwork,
+} from './run-networks.ts'
+import { type NodeSlot, type RunNodes, SLOT_HEADER } from './run-nodes.ts'
+
+/** The names of all workloads. */
+export type WorkloadName =
+  | 'book'
+  | 'flap'
+  | 'flashcrowd'
+  | 'rolling'
+  | 'sleepers'
+  | 'roam'
+  | 'soak'
+  | 'mesh'
+  | 'flood'
+  | 'hostile'
+  | 'sealed'
+
+/** A description of each workload. */
+export const WORKLOADS: Readonly<Record<WorkloadName, string>> = {
+  book: 'the tester of the ZeroMQ guide: random starts and stops, groups, whispers and shouts that are answered',
+  flap: 'several hundred groups, joined and left in bursts, and mailboxes that hold ten messages',
+  flashcrowd: 'all nodes start within one second, send messages, and stop within another second',
+  rolling:
+    'one node after the other is stopped or killed, and replaced by a new one at the same port',
+  sleepers: 'a fifth of the nodes sleep for minutes, like laptops',
+  roam: 'all nodes are on two subnets; cables are unplugged, addresses change, laptops are closed and clocks are set',
+  soak: 'all nodes run and send little, for a long time',
+  mesh: 'all nodes start within one second and send no messages, which tests a full mesh',
+  flood:
+    'a fifth of the nodes send more than others can read, up to a megabyte at once, and join a thousand groups',
+  hostile: 'like book, but among nodes that break the protocol',
+  sealed:
+    'like book, but in sealed networks beside an open one, among programs that have no key and repeat what they record',
+}
+
+/** Controls the applications of a run. */
+export interface Workload {
+  /** The options of a slot's nodes, and the subnets of all machines. */
+  options(index: number): LyreOptions
+  readonly subnets: readonly string[]
+  /** The network of a slot's nodes. */
+  networkOf(index: number): RunNetwork
+  /** Call this for each new node. */
+  prepare(slot: NodeSlot): void
+  /** Starts to act. */
+  begin(runNodes: RunNodes): void
+  /** Stops to act and to answer. Running nodes continue to run. */
+  end(): void
+}
+
+/** Each content begins with the number of answers that may follow, and a unique number. */
+const HEAD_BYTES = 9
+/** Sizes of further frames at which their encoding changes. */
+const EDGES: readonly number[] = [0, 1, 255, 256, 246, 247, 3_000]
+const HOPS_MAX = 3
+const HOUR_MS = 3_600_000
+const NODES_MAX = 10_000
+/** The queue limit of nodes that are flooded. */
+const FLOOD_MESSAGES_MAX = 20
+const GROUPS = Array.from({ length: 10 }, (_, index) => `GROUP00${index}`)
+
+/** Creates a workload. */
+export function createWorkload(name: WorkloadName, random: Random): Workload {
+  switch (name) {
+    case 'book':
+    case 'hostile':
+      return new Book(random)
+    case 'flap':
+      return new Flap(random)
+    case 'flashcrowd':
+      return new FlashCrowd(random)
+    case 'rolling':
+      return new Rolling(random)
+    case 'sleepers':
+      return new Sleepers(random)
+    case 'roam':
+      return new Roam(random)
+    case 'soak':
+      return new Soak(random)
+    case 'mesh':
+      return new FullMesh(random)
+    case 'flood':
+      return new Flood(random)
+    case 'sealed':
+      return new Sealed(random)
+  }
+}
+
+/** A node that answers messages. */
+interface AnsweringNode {
+  readonly slot: NodeSlot
+  readonly random: Random
+}
+
+/** The common part of all workloads: they answer messages, and act at random times. */
+abstract class TalkingWorkload implements Workload {
+  readonly subnets: readonly string[] = ['lan']
+  protected readonly random: Random
+  protected runNodes: RunNodes | undefined
+  readonly #answering = new WeakMap<Lyre, AnsweringNode>()
+  #isHeard = false
+  #contentCount = 0
+  readonly #number = new DataView(new ArrayBuffer(8))
+  readonly #numberBytes = new Uint8Array(this.#number.buffer)
+  #calls: (() => void)[] = []
+
+  constructor(random: Random) {
+    this.random = random
+  }
+
+  options(_index: number): LyreOptions {
+    return {}
+  }
+
+  networkOf(_index: number): RunNetwork {
+    return OPEN_NETWORK
+  }
+
+  prepare(slot: NodeSlot): void {
+    const { lyre } = slot
+    this.#answering.set(lyre, { slot, random: this.random.fork(`answers of ${lyre.uuid}`) })
+  }
+
+  begin(runNodes: RunNodes): void {
+    this.runNodes = runNodes
+    if (!this.#isHeard) {
+      runNodes.simulation.react(({ lyre }, event) => {
+        const answering = lyre && this.#answering.get(lyre)
+        if (answering !== undefined) this.#answer(answering, event)
+      })
+    }
+    this.#isHeard = true
+    this.act(runNodes)
+  }
+
+  end(): void {
+    this.runNodes = undefined
+    for (const call of this.#calls) call()
+    this.#calls = []
+  }
+
+  /** Starts all repeated actions. */
+  protected abstract act(runNodes: RunNodes): void
+
+  /** Does something repeatedly until the end. `gapMs` is the mean time in between. */
+  protected again(
+    name: string,
+    gapMs: number,
+    act: (random: Random, runNodes: RunNodes) => void,
+  ): void {
+    const { runNodes } = this
+    if (runNodes === undefined) return
+    const random = this.random.fork(`${name} from ${runNodes.simulation.now}`)
+    const index = this.#calls.length
+    const wait = () => {
+      this.#calls[index] = runNodes.simulation.schedule(random.between(1, 2 * gapMs), () => {
+        act(random, runNodes)
+        wait()
+      })
+    }
+    wait()
+  }
+
+  /** Lets random nodes shout to random groups. `gapMs` is the mean time in between. */
+  protected shouts(gapMs: number, groups: readonly string[]): void {
+    this.again('shouts', gapMs, (random, runNodes) => {
+      const slot = runNodes.pick(random)
+      if (slot !== undefined) this.shout(slot, random.pick(groups), random)
+    })
+  }
+
+  /** Does something once later, unless the workload ends before. */
+  protected later(runNodes: RunNodes, ms: number, act: () => void): void {
+    this.#calls.push(runNodes.simulation.schedule(ms, act))
+  }
+
+  /** Creates a content. Most have one frame. Each sixteenth has more, of sizes at which their encoding changes. */
+  protected content(random: Random, hops: number): Uint8Array[] {
+    const bytes = new Uint8Array(HEAD_BYTES + sizeOf(random))
+    const number = ++this.#contentCount
+    bytes[0] = hops
+    this.#number.setFloat64(0, number)
+    bytes.set(this.#numberBytes, 1)
+    if (number % 16 !== 0) return [bytes]
+    const turn = number / 16
+    const sizes = EDGES.slice(turn % EDGES.length).slice(0, 1 + (turn % 3))
+    return [bytes, ...sizes.map((size) => new Uint8Array(size).fill(number))]
+  }
+
+  protected whisper(slot: NodeSlot, uuid: string, random: Random): void {
+    slot.lyre.whisper(uuid, this.content(random, HOPS_MAX))
+  }
+
+  protected shout(slot: NodeSlot, group: string, random: Random, hops = HOPS_MAX): void {
+    slot.lyre.shout(group, this.content(random, hops))
+  }
+
+  protected toggle({ lyre }: NodeSlot, group: string): void {
+    if (!lyre.join(group)) lyre.leave(group)
+  }
+
+  /** Answers half of the whispers and a third of the shouts, like the tester of the ZeroMQ guide. */
+  #answer({ slot, random }: AnsweringNode, event: LyreEvent): void {
+    switch (event.type) {
+      case 'enter':
+        this.whisper(slot, event.peer.uuid, random)
+        break
+      case 'exit':
+        if (event.cause !== 'stop') this.whisper(slot, event.peer.uuid, random)
+        break
+      case 'whisper':
+        if (this.runNodes === undefined || random.chance(0.5)) break
+        this.whisper(slot, event.peer.uuid, random)
+        break
+      case 'shout': {
+        if (this.runNodes === undefined) break
+        const { peer, group, content } = event
+        const hops = content[0]?.[0] ?? 0
+        if (random.chance(1 / 3)) this.whisper(slot, peer.uuid, random)
+        // If a third of a large group answered, the number of messages would grow without end. So one member answers on
+        // average.
+        const members = Math.max(3, slot.lyre.peersInGroup(group).length)
+        if (hops > 0 && random.below(members) === 0) this.shout(slot, group, random, hops - 1)
+        break
+      }
+      default:
+        break
+    }
+  }
+}
+
+/** Most contents are small. A few need several packets. */
+function sizeOf(random: Random): number {
+  const kind = random.below(1_000)
+  if (kind < 900) return kind % 40
+  return kind < 998 ? random.below(2_000) : random.below(100_000)
+}
+
+class Book extends TalkingWorkload {
+  /** Whether a node only stops because of a fault. */
+  protected isSteady(_slot: NodeSlot): boolean {
+    return false
+  }
+
+  protected act(runNodes: RunNodes): void {
+    if (runNodes.awake.length === 0) {
+      for (const slot of runNodes.slots) {
+        if (slot.index % 2 === 0) runNodes.start(slot, { anew: false })
+      }
+    }
+    this.again('start or stop', 750, (random) => {
+      const slot = random.pick(runNodes.slots)
+      const anew = random.chance(0.8)
+      const lingerMs = random.chance(0.2) ? 0 : 1_000
+      if (this.isSteady(slot)) return
+      if (slot.state === 'started') runNodes.stop(slot, lingerMs)
+      else if (slot.state === 'stopped') runNodes.start(slot, { anew })
+    })
+    // In a small network, each node changes its groups every second. In a large one, all nodes together make ten changes a
+    // second, because otherwise there would be little else than joins.
+    const gapMs = Math.max(1_000, 100 * runNodes.slots.length)
+    for (const { index } of runNodes.slots) {
+      this.again(`groups of ${index}`, gapMs, (random) => {
+        const slot = runNodes.slots[index] as NodeSlot
+        const group = random.pick(GROUPS)
+        const shouts = random.below(10) === 0
+        if (slot.asleep || slot.state === 'crashed') return
+        this.toggle(slot, group)
+        if (shouts) this.shout(slot, random.pick(GROUPS), random)
+      })
+    }
+  }
+}
+
+class Sealed extends Book {
+  readonly #members = drawRotatedNetwork(this.random.fork('members'))
+  readonly #neighbours = drawSealedNetwork(this.random.fork('neighbours'))
+
+  /** Three of five nodes are members of the same network. */
+  override networkOf(index: number): RunNetwork {
+    const place = index % 5
+    return place < 3 ? this.#members : place === 3 ? OPEN_NETWORK : this.#neighbours
+  }
+
+  override options(index: number): LyreOptions {
+    const { keys } = this.networkOf(index)
+    return keys.length === 0 ? {} : { networkKey: this.random.fork(`key of ${index}`).pick(keys) }
+  }
+
+  protected override act(runNodes: RunNodes): void {
+    for (const slot of runNodes.slots) runNodes.start(slot, { anew: false })
+    super.act(runNodes)
+  }
+
+  /** After a recent start, the judge allows an exit. So two members run on, and programs without the key must not part them. */
+  protected override isSteady({ index }: NodeSlot): boolean {
+    return index % 5 < 2
+  }
+
+  /** The judge looks for the last frame in everything that a program without the key receives. */
+  protected override content(random: Random, hops: number): Uint8Array[] {
+    return [...super.content(random, hops), utf8(SLOT_HEADER)]
+  }
+}
+
+class Flap extends TalkingWorkload {
+  readonly #groups = Array.from({ length: 300 }, (_, index) => `FLAP${index}`)
+
+  override options(_index: number): LyreOptions {
+    return { limits: { queueMessagesMax: 10 } }
+  }
+
+  protected act(runNodes: RunNodes): void {
+    for (const slot of runNodes.slots) runNodes.start(slot, { anew: false })
+    for (const { index } of runNodes.slots) {
+      this.again(`groups of ${index}`, 2_000, (random) => {
+        const slot = runNodes.slots[index] as NodeSlot
+        const count = random.below(10) === 0 ? random.between(8, 30) : random.between(1, 6)
+        if (slot.asleep || slot.state === 'crashed') return
+        for (let toggle = 0; toggle < count; toggle++) {
+          this.toggle(slot, random.pick(this.#groups))
+        }
+        this.shout(slot, random.pick(this.#groups), random)
+      })
+    }
+  }
+}
+
+class Flood extends TalkingWorkload {
+  readonly #groups = Array.from({ length: 1_000 }, (_, index) => `FLOOD${index}`)
+
+  override options(_index: number): LyreOptions {
+    const queueMessagesMax = FLOOD_MESSAGES_MAX
+    return { limits: { queueMessagesMax, queueBytesMax: 262_144, queueTotalBytesMax: 4_194_304 } }
+  }
+
+  override prepare(slot: NodeSlot): void {
+    super.prepare(slot)
+    slot.lyre.join(GROUPS[slot.index % 3] as string)
+  }
+
+  protected act(runNodes: RunNodes): void {
+    for (const slot of runNodes.slots) runNodes.start(slot, { anew: false })
+    this.shouts(500, GROUPS.slice(0, 3))
+    for (const { index } of runNodes.slots.filter((slot) => slot.index % 5 === 0)) {
+      this.again(`floods of ${index}`, 10_000, (random) => {
+        const slot = runNodes.slots[index] as NodeSlot
+        const kind = random.below(4)
+        const group = random.pick(GROUPS.slice(0, 3))
+        if (slot.asleep || slot.state !== 'started') return
+        // If links split data into single bytes, simulating a megabyte takes long, so only one node sends it.
+        if (kind === 0 && index === 0) this.#large(slot, group)
+        else if (kind <= 1) for (const one of this.#groups) this.toggle(slot, one)
+        else this.#many(slot, group, random)
+      })
+    }
+  }
+
+  /** Sends ten times as many messages as a queue holds. */
+  #many(slot: NodeSlot, group: string, random: Random): void {
+    for (let count = 0; count < 10 * FLOOD_MESSAGES_MAX; count++) {
+      this.shout(slot, group, random, 0)
+    }
+  }
+
+  /** Sends one message that is larger than a queue, which is allowed. */
+  #large(slot: NodeSlot, group: string): void {
+    const [head] = this.content(this.random, 0)
+    const bytes = new Uint8Array(1_048_576)
+    if (head !== undefined) bytes.set(head.subarray(0, HEAD_BYTES))
+    slot.lyre.shout(group, bytes)
+  }
+}
+
+class FlashCrowd extends TalkingWorkload {
+  override prepare(slot: NodeSlot): void {
+    super.prepare(slot)
+    slot.lyre.join(GROUPS[slot.index % 5] as string)
+  }
+
+  protected act(runNodes: RunNodes): void {
+    const random = this.random.fork(`crowd at ${runNodes.simulation.now}`)
+    for (const slot of runNodes.slots) {
+      this.later(runNodes, random.below(1_000), () =>
+        runNodes.start(slot, { anew: random.chance(0.5) }),
+      )
+    }
+    this.shouts(500, GROUPS)
+    this.again('goes', 20_000, (stream) => {
+      for (const slot of runNodes.awake)
+        this.later(runNodes, stream.below(1_000), () => runNodes.stop(slot))
+      this.later(runNodes, 4_000, () => {
+        for (const slot of runNodes.slots) {
+          this.later(runNodes, stream.below(1_000), () => runNodes.start(slot, { anew: true }))
+        }
+      })
+    })
+  }
+
+  override end(): void {
+    const { runNodes } = this
+    super.end()
+    for (const slot of runNodes?.slots ?? []) runNodes?.start(slot, { anew: false })
+  }
+}
+
+class Rolling extends TalkingWorkload {
+  #index = 0
+
+  override prepare(slot: NodeSlot): void {
+    super.prepare(slot)
+    slot.lyre.join(GROUPS[slot.index % 3] as string)
+  }
+
+  protected act(runNodes: RunNodes): void {
+    for (const slot of runNodes.slots) runNodes.start(slot, { anew: false })
+    this.again('restart', 1_000, (random) => {
+      const slot = runNodes.slots[this.#index++ % runNodes.slots.length] as NodeSlot
+      const kills = random.chance(0.5)
+      const backMs = random.below(3_000)
+      if (kills) runNodes.crash(slot, 'kill')
+      else runNodes.stop(slot, random.chance(0.5) ? 0 : 1_000)
+      this.#comeBack(runNodes, slot, backMs)
+    })
+    this.shouts(300, GROUPS.slice(0, 3))
+  }
+
+  #comeBack(runNodes: RunNodes, slot: NodeSlot, ms: number): void {
+    runNodes.simulation.schedule(ms, () => {
+      if (slot.state === 'moving') this.#comeBack(runNodes, slot, 500)
+      else runNodes.start(slot, { anew: true, keepPort: true })
+    })
+  }
+}
+
+class Sleepers extends TalkingWorkload {
+  override prepare(slot: NodeSlot): void {
+    super.prepare(slot)
+    slot.lyre.join(GROUPS[slot.index % 3] as string)
+  }
+
+  protected act(runNodes: RunNodes): void {
+    for (const slot of runNodes.slots) runNodes.start(slot, { anew: false })
+    this.again('sleep', 5_000, (random) => {
+      const asleep = runNodes.slots.filter((slot) => slot.asleep)
+      const slot = runNodes.pick(random)
+      const ms = random.between(10_000, 300_000)
+      if (slot === undefined || 5 * asleep.length >= runNodes.slots.length) return
+      runNodes.sleep(slot)
+      this.later(runNodes, ms, () => runNodes.wake(slot))
+    })
+    this.shouts(500, GROUPS.slice(0, 3))
+  }
+}
+
+class Roam extends TalkingWorkload {
+  override readonly subnets = ['lan', 'wlan']
+
+  override prepare(slot: NodeSlot): void {
+    super.prepare(slot)
+    slot.lyre.join(GROUPS[slot.index % 3] as string)
+  }
+
+  protected act(runNodes: RunNodes): void {
+    const { simulation } = runNodes
+    for (const slot of runNodes.slots) runNodes.start(slot, { anew: false })
+    this.again('cable', 10_000, (random) => {
+      const slot = runNodes.pick(random)
+      const subnet = random.pick(this.subnets)
+      const ms = random.between(500, random.chance(0.5) ? 8_000 : 60_000)
+      if (slot === undefined) return
+      runNodes.unplug(slot, subnet)
+      this.later(runNodes, ms, () => runNodes.plug(slot, subnet))
+    })
+    this.again('address', 30_000, (random) => {
+      const slot = runNodes.pick(random)
+      const number = random.below(this.subnets.length)
+      const reset = random.chance(0.5)
+      if (slot === undefined) return
+      const { addresses } = simulation.node(slot.lyre)
+      const from = addresses[number % addresses.length]
+      if (from !== undefined) simulation.moveTo(slot.lyre, undefined, { from, reset })
+    })
+    this.again('lid', 30_000, (random) => {
+      const slot = runNodes.pick(random)
+      const ms = random.between(1_000, random.chance(0.5) ? 20_000 : 300_000)
+      if (slot === undefined || !runNodes.sleep(slot, 'suspend')) return
+      this.later(runNodes, ms, () => runNodes.wake(slot))
+    })
+    this.again('clock', 60_000, (random) => {
+      const slot = random.pick(runNodes.slots)
+      simulation.setWallClock(slot.lyre, random.between(-HOUR_MS, HOUR_MS))
+    })
+    this.shouts(500, GROUPS.slice(0, 3))
+  }
+
+  override end(): void {
+    const { runNodes } = this
+    super.end()
+    for (const slot of runNodes?.slots ?? []) {
+      for (const subnet of this.subnets) runNodes?.plug(slot, subnet)
+      runNodes?.wake(slot)
+    }
+  }
+}
+
+class Soak extends TalkingWorkload {
+  override prepare(slot: NodeSlot): void {
+    super.prepare(slot)
+    slot.lyre.join(GROUPS[slot.index % 10] as string)
+  }
+
+  protected act(runNodes: RunNodes): void {
+    for (const slot of runNodes.slots) runNodes.start(slot, { anew: false })
+    this.again('shouts', 30_000, (random) => {
+      const slot = runNodes.pick(random)
+      if (slot === undefined) return
+      this.shout(slot, random.pick(GROUPS), random)
+      this.toggle(slot, random.pick(GROUPS))
+    })
+  }
+}
+
+class FullMesh extends TalkingWorkload {
+  override options(_index: number): LyreOptions {
+    return { limits: { peersMax: NODES_MAX } }
+  }
+
+  override prepare(_seat: NodeSlot): void {}
+
+  protected act(runNodes: RunNodes): void {
+    const random = this.random.fork(`mesh at ${runNodes.simulation.now}`)
+    for (const slot of runNodes.slots) {
+      this.later(runNodes, random.below(1_000), () => runNodes.start(slot, { anew: false }))
+    }
+  }
+}

@@ -1,0 +1,99 @@
+// The cryptography of simulated nodes. It is fast and not secure: no simulated program tries to break it. But a wrong key or a
+// changed byte fails here, too.
+
+import type { Cipher, Ciphers, KeyPair } from '../../src/host.ts'
+
+const KEY_BYTES = 32
+const TAG_BYTES = 16
+
+/** Creates the operations of a process. @param random returns its random bytes. */
+export function createCiphers(random: (count: number) => Uint8Array): Ciphers {
+  return {
+    random,
+    prove: mix,
+    createKeyPair: () => keyPairOf(random(KEY_BYTES)),
+    keyPairOf,
+    agree,
+    multiply,
+    digest,
+    box: cipher,
+    record: cipher,
+  }
+}
+
+/** Replaces a keyed hash: the same key and data give the same bytes. */
+export function mix(key: Uint8Array, data: Uint8Array): Uint8Array {
+  const words = new Uint32Array(8).fill(0x811c9dc5)
+  for (const octets of [key, data]) {
+    for (let index = 0; index < octets.length; index++) {
+      const word = index % words.length
+      words[word] = Math.imul((words[word] as number) ^ (octets[index] as number), 0x01000193)
+    }
+  }
+  return new Uint8Array(words.buffer)
+}
+
+function keyPairOf(secretKey: Uint8Array): KeyPair {
+  return { publicKey: inverted(secretKey), secretKey }
+}
+
+/** Both sides get the same key, because XOR does not depend on the order. */
+function agree({ secretKey }: KeyPair, theirs: Uint8Array): Uint8Array | undefined {
+  if (theirs.every((octet) => octet === 0)) return undefined
+  const other = inverted(theirs)
+  return secretKey.map((octet, index) => octet ^ (other[index] as number))
+}
+
+/** Does not depend on the order of two secret keys, like X25519. */
+function multiply({ secretKey }: KeyPair, point: Uint8Array): Uint8Array | undefined {
+  if (point.every((octet) => octet === 0)) return undefined
+  return secretKey.map((octet, index) => octet ^ (point[index] as number))
+}
+
+/** Replaces SHA-512 and has its size. */
+function digest(data: Uint8Array): Uint8Array {
+  const half = mix(new Uint8Array(0), data)
+  const hash = new Uint8Array(2 * half.length)
+  hash.set(half)
+  hash.set(mix(half, half), half.length)
+  return hash
+}
+
+function inverted(key: Uint8Array): Uint8Array {
+  return key.map((octet) => octet ^ 0xff)
+}
+
+/** Hides the message behind the same 32 bytes again and again, so that clear text is easy to find, and adds a hash. */
+const cipher: Cipher = {
+  seal(message, nonce, key) {
+    const once = mix(key, nonce)
+    const sealed = new Uint8Array(message.length + TAG_BYTES)
+    sealed.set(message)
+    sealed.set(tagOf(message, once), message.length)
+    hide(sealed, message.length, once)
+    return sealed
+  },
+  open(sealed, nonce, key) {
+    if (sealed.length < TAG_BYTES) return undefined
+    const once = mix(key, nonce)
+    const message = sealed.slice(0, -TAG_BYTES)
+    hide(message, message.length, once)
+    const tag = tagOf(message, once)
+    return tag.every((octet, index) => octet === sealed[message.length + index])
+      ? message
+      : undefined
+  },
+}
+
+/** Changes the first `count` bytes. The second call restores them. */
+function hide(bytes: Uint8Array, count: number, once: Uint8Array): void {
+  for (let index = 0; index < count; index++) {
+    bytes[index] = (bytes[index] as number) ^ (once[index % once.length] as number)
+  }
+}
+
+function tagOf(message: Uint8Array, once: Uint8Array): Uint8Array {
+  const hash = mix(once, message)
+  // Each half of the hash depends on half of the bytes only.
+  return hash.subarray(TAG_BYTES).map((octet, index) => octet ^ (hash[index] as number))
+}

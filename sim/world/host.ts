@@ -1,0 +1,148 @@
+// The host of a simulated node. Everything except time belongs to a process, which can be paused or crash.
+
+import { NetworkError, UsageError } from '../../src/errors.ts'
+import type { Clock, Folder, Host, Stream, StreamHandlers, Timer } from '../../src/host.ts'
+import { createCiphers, mix } from './ciphers.ts'
+import { Alarm, type VirtualClock } from './clock.ts'
+import { VirtualSocket } from './datagrams.ts'
+import { VirtualMulticastDnsSocket } from './mdns.ts'
+import type { Process, SimulatedMachine } from './network.ts'
+import type { EndHandlers } from './parcels.ts'
+import type { Random } from './random.ts'
+import { Server } from './servers.ts'
+import { End } from './streams.ts'
+
+/**
+ * Creates the host of a process.
+ * @param random the random numbers of its node.
+ * @param surface receives errors that handlers of the application throw.
+ */
+export function createHost(
+  process: Process,
+  { random, surface }: { readonly random: Random; readonly surface: (error: unknown) => void },
+): Host {
+  return {
+    clock: createClock(process),
+    datagrams: {
+      open: async (options, handlers) => new VirtualSocket(process, options, handlers),
+    },
+    streams: {
+      async listen(at, accept) {
+        const server = new Server(process, at, accept as (end: Stream) => EndHandlers)
+        if (process.awaited !== 'all') process.awaited = 'nothing'
+        return {
+          port: server.port,
+          close() {
+            // stop() of a node waits until its connections are closed.
+            if (process.awaited !== 'all') process.awaited = 'end'
+            server.close()
+          },
+        }
+      },
+      connect: (to, handlers: StreamHandlers) =>
+        End.dial(process, to).tell(handlers as EndHandlers),
+    },
+    multicastDns: {
+      async open(options, handlers) {
+        // The application may wait for this socket.
+        process.network.woke()
+        return new VirtualMulticastDnsSocket(process, options, handlers)
+      },
+    },
+    storage: { folder: (path) => folderOf(process, path), date: () => DATE + process.now },
+    channels: NOBODY,
+    resolve: (name) =>
+      new Promise((found, failed) => {
+        process.network.clock.defer(() =>
+          process.run(() => {
+            process.network.woke()
+            const address = addressOf(process, name)
+            if (address !== undefined) found([address])
+            else failed(new NetworkError(`cannot look up ${name}: no machine has that name`))
+          }),
+        )
+      }),
+    interfaces: () => process.machine.interfaces,
+    allocate: (bytes) => new Uint8Array(bytes),
+    random: (count) => random.bytes(count),
+    prove: mix,
+    async ciphers() {
+      // The application may wait for this.
+      process.network.woke()
+      return createCiphers((count) => random.bytes(count))
+    },
+    surface,
+  }
+}
+
+/** Subscribers outside of the simulation must not change it, so there are none. */
+const NOBODY: Host['channels'] = { hasSubscribers: () => false, publish() {} }
+
+/** The time of day at the beginning of each simulation: 1 January 2026. */
+const DATE = 1_767_225_600_000
+
+/** A folder on the disk of a machine. Its files survive crashes. */
+function folderOf(process: Process, path: string): Folder {
+  const { files, claims } = process.machine
+  return {
+    read: (name) => files.get(`${path}/${name}`),
+    // Files have no dates here, so they count as old.
+    writtenAt: (name) => (files.has(`${path}/${name}`) ? 0 : undefined),
+    write: (name, text) => void files.set(`${path}/${name}`, text),
+    claim() {
+      const holder = claims.get(path)
+      if (holder !== undefined && holder.state !== 'crashed') {
+        throw new UsageError(`${path} is in use: give each node its own state folder`)
+      }
+      claims.set(path, process)
+      return () => void claims.delete(path)
+    },
+  }
+}
+
+/** Looks up the name of a machine. */
+function addressOf({ network }: Process, name: string): string | undefined {
+  if (name === 'localhost') return '127.0.0.1'
+  return network.machines.find((machine) => machine.name === name)?.address
+}
+
+function createClock(process: Process): Clock {
+  const { clock } = process.network
+  const defer = (callback: () => void) => clock.defer(() => process.run(callback))
+  return {
+    now: () => process.now,
+    wall: () => process.machine.clock.wallMs(clock.nowUs),
+    timer: (callback) => new VirtualTimer(process, clock, callback),
+    defer,
+    // Virtual time does not pass during a turn, so there is nothing to gain from gathering.
+    gather: defer,
+  }
+}
+
+class VirtualTimer implements Timer {
+  readonly #clock: VirtualClock
+  readonly #machine: SimulatedMachine
+  readonly #alarm: Alarm
+  #at = Number.POSITIVE_INFINITY
+  #stopCount = 0
+
+  constructor(process: Process, clock: VirtualClock, callback: () => void) {
+    this.#clock = clock
+    this.#machine = process.machine
+    this.#alarm = new Alarm(() =>
+      process.run(() => {
+        const { stopCount } = process.machine.clock
+        // The clock stands still while the machine sleeps, so the timer may be too early.
+        if (stopCount > this.#stopCount && process.now < this.#at) this.set(this.#at)
+        else callback()
+      }),
+    )
+    process.addTimer(this.#alarm)
+  }
+
+  set(at: number): void {
+    this.#at = at
+    this.#stopCount = this.#machine.clock.stopCount
+    this.#clock.set(this.#alarm, this.#machine.clock.us(at))
+  }
+}

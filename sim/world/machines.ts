@@ -1,0 +1,104 @@
+// The settings of a simulated machine, and its clocks.
+
+import { UsageError } from '../../src/errors.ts'
+
+/** The settings of a machine. All have defaults. */
+export interface MachineSettings {
+  /** How much too fast the clock runs, in parts per million, -100,000 to 100,000. Default: 0. */
+  readonly driftPpm: number
+  /**
+   * WiFi power saving: datagrams from other machines are held, and delivered together at this interval in milliseconds, 0 to
+   * 60,000. Default: 0, no power saving.
+   */
+  readonly powerSaveMs: number
+  /**
+   * How many sockets each process may have, servers and connections included. Above it, outgoing connections fail with
+   * `EMFILE`, and incoming ones are closed without an error. Default: Infinity.
+   */
+  readonly descriptorsMax: number
+}
+
+/** The default settings. */
+export const MACHINE_DEFAULTS: MachineSettings = {
+  driftPpm: 0,
+  powerSaveMs: 0,
+  descriptorsMax: Number.POSITIVE_INFINITY,
+}
+
+const RANGES: Readonly<Record<keyof MachineSettings, { min: number; max: number }>> = {
+  driftPpm: { min: -100_000, max: 100_000 },
+  powerSaveMs: { min: 0, max: 60_000 },
+  descriptorsMax: { min: 0, max: Number.POSITIVE_INFINITY },
+}
+
+/** @throws UsageError if a setting is wrong. */
+export function resolveMachine(given: Partial<MachineSettings>): MachineSettings {
+  if (typeof given !== 'object' || given === null) {
+    throw new UsageError('the settings of a machine have to be an object')
+  }
+  for (const [key, value] of Object.entries(given)) {
+    if (!Object.hasOwn(RANGES, key)) {
+      const keys = Object.keys(RANGES).join(', ')
+      throw new UsageError(`there is no setting ${key} of a machine; the settings are ${keys}`)
+    }
+    const { min, max } = RANGES[key as keyof MachineSettings]
+    if (typeof value === 'number' && value >= min && value <= max) continue
+    throw new UsageError(`${key} has to be a number from ${min} to ${max}, not ${String(value)}`)
+  }
+  return { ...MACHINE_DEFAULTS, ...given }
+}
+
+/** The wall-clock time at which each simulation begins: 1 January 2026. */
+const EPOCH_MS = 1_767_225_600_000
+
+/** The clocks of a machine: a monotonic one, which may be fast or slow, and a wall clock, which can be set. */
+export class MachineClock {
+  /** The error of the wall clock. */
+  wrongMs = 0
+  /** How often the monotonic clock stood still. */
+  stopCount = 0
+  #rate = 1
+  /** When the current rate began, in true microseconds. */
+  #sinceUs = 0
+  /** The time of this clock at that moment. */
+  #shownMs = 0
+
+  /** Changes how much too fast the monotonic clock runs. */
+  drift(ppm: number, nowUs: number): void {
+    const shownMs = this.ms(nowUs)
+    this.#rate = 1 + ppm / 1_000_000
+    this.#sinceUs = nowUs
+    this.#shownMs = shownMs
+  }
+
+  /** The time of the monotonic clock in milliseconds, at a true time in microseconds. */
+  ms(nowUs: number): number {
+    // A shortcut for correct clocks, because the clock is read for each datagram.
+    if (this.#rate === 1 && this.#sinceUs === 0) return nowUs / 1_000
+    return this.#shownMs + ((nowUs - this.#sinceUs) * this.#rate) / 1_000
+  }
+
+  /** The time of the wall clock in milliseconds, at a true time in microseconds. */
+  wallMs(nowUs: number): number {
+    return EPOCH_MS + Math.floor(nowUs / 1_000 + this.wrongMs)
+  }
+
+  /** Continues at `ms` after the machine slept, because its clock stood still. */
+  standStill(ms: number, nowUs: number): void {
+    this.stopCount++
+    this.#sinceUs = nowUs
+    this.#shownMs = ms
+  }
+
+  /** The first true time in microseconds at which the monotonic clock shows at least `ms`. */
+  us(ms: number): number {
+    if (ms === Number.POSITIVE_INFINITY) return ms
+    let atUs =
+      this.#rate === 1 && this.#sinceUs === 0
+        ? Math.ceil(ms * 1_000)
+        : this.#sinceUs + Math.ceil(((ms - this.#shownMs) * 1_000) / this.#rate)
+    // A timer must not fire early, even by a rounding error: it would then be set for the same time again.
+    while (this.ms(atUs) < ms) atUs++
+    return atUs
+  }
+}

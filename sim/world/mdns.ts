@@ -1,0 +1,85 @@
+// Multicast DNS between machines. Packets travel as text in broadcasts, so they suffer the same faults as all datagrams.
+// Damaged packets are dropped.
+
+import { fromUtf8, utf8, Writer } from '../../protocol/base/bytes.ts'
+import type { MdnsPacket } from '../../protocol/index.ts'
+import type {
+  Address,
+  MulticastDnsHandlers,
+  MulticastDnsOptions,
+  MulticastDnsSocket,
+} from '../../src/host.ts'
+import { VirtualSocket } from './datagrams.ts'
+import type { Process } from './network.ts'
+
+/** The multicast DNS socket of a process. */
+export class VirtualMulticastDnsSocket implements MulticastDnsSocket {
+  readonly isGroupOnly = true
+  readonly #process: Process
+  readonly #address: Address
+  readonly #listener: VirtualSocket
+  /** Finds the interface of the socket. Fails if it is gone. */
+  readonly #sender: VirtualSocket
+
+  /** @throws NetworkError if the address or port is not available. */
+  constructor(
+    process: Process,
+    { address, port }: MulticastDnsOptions,
+    handlers: MulticastDnsHandlers,
+  ) {
+    const shared = { port, shared: true, broadcast: true }
+    const each = {
+      receive: (bytes: Uint8Array, from: Address) => {
+        const said = decode(bytes)
+        if (said?.isForAll) handlers.receive(said.packet, from)
+      },
+      fail: (error: Error) => handlers.fail(error),
+    }
+    this.#process = process
+    this.#address = { address, port }
+    this.#sender = new VirtualSocket(process, { address, ...shared }, each)
+    this.#listener = new VirtualSocket(process, { address: '0.0.0.0', ...shared }, each)
+  }
+
+  send(packet: MdnsPacket, to?: Address): void {
+    const { address, port } = this.#address
+    const card = this.#process.machine.cards.find((one) => one.address === address)
+    const all = { address: card?.subnet.broadcast ?? '127.255.255.255', port }
+    this.#sender.send(encode({ packet, isForAll: to === undefined }), to ?? all)
+  }
+
+  async close(): Promise<void> {
+    this.#process.network.woke()
+    await Promise.all([this.#sender.close(), this.#listener.close()])
+  }
+}
+
+/** A packet, and whether it was sent to the group. As on Linux, packets to a single machine do not arrive here. */
+interface Said {
+  readonly packet: MdnsPacket
+  readonly isForAll: boolean
+}
+
+/** Encodes a packet as JSON behind a checksum, which detects damage. */
+function encode(said: Said): Uint8Array {
+  const text = JSON.stringify(said, (_, value) =>
+    value instanceof Uint8Array ? { octets: [...value] } : value,
+  )
+  const bytes = utf8(text)
+  return new Writer().u32(sumOf(bytes)).bytes(bytes).finish()
+}
+
+function decode(bytes: Uint8Array): Said | undefined {
+  const [body, sum] = [bytes.subarray(4), new Writer().u32(sumOf(bytes.subarray(4))).finish()]
+  if (bytes.length < 4 || sum.some((octet, index) => octet !== bytes[index])) return undefined
+  return JSON.parse(fromUtf8(body), (_, value) =>
+    Array.isArray(value?.octets) ? Uint8Array.from(value.octets) : value,
+  )
+}
+
+/** A checksum: FNV-1a. */
+function sumOf(bytes: Uint8Array): number {
+  let sum = 0x811c9dc5
+  for (const octet of bytes) sum = Math.imul(sum ^ octet, 0x01000193) >>> 0
+  return sum
+}

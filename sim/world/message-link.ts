@@ -1,0 +1,347 @@
+// Carries messages as objects instead of bytes, which makes large simulations fast. Like ZmtpLink, it writes in order, counts
+// bytes, and applies the same limits. Content exists only once, however many nodes receive it.
+
+import {
+  type Agreement,
+  type ContactToken,
+  type Continuation,
+  type KeptMessages,
+  TOKEN_BYTES,
+  tokenOf,
+  type Uuid,
+  WireError,
+  type ZreCommand,
+  type ZreMessage,
+} from '../../protocol/index.ts'
+import type { Host } from '../../src/host.ts'
+import type { Membership } from '../../src/security/membership.ts'
+import {
+  type ContactWith,
+  type CreateLink,
+  DIAL_TIMEOUT_MS,
+  Link,
+  type LinkEvent,
+  type LinkOptions,
+  type LinkOwner,
+  STRANGER_BYTES_MAX,
+} from '../../src/transport/link.ts'
+import type { End } from './streams.ts'
+
+/** The first data of a link, like READY in ZMTP: its uuid, and the contact that it begins or continues. */
+interface Greeting {
+  readonly type: 'greeting'
+  readonly uuid: Uuid
+  readonly token: ContactToken | undefined
+  /** The token of the contact that begins if the other side does not know this one. */
+  readonly newToken: ContactToken | undefined
+  readonly continues: boolean
+  readonly received: number
+  /** Stands for the handshake in which both sides of a sealed network prove that they have its key. */
+  readonly membership: Membership
+}
+
+/** Data between links that is not a message. */
+type Control = LinkEvent | Greeting | { readonly type: 'ping'; readonly number: number }
+
+/** Data that travels in one piece. */
+interface Parcel {
+  readonly message: ZreMessage | undefined
+  readonly control: Control | undefined
+  /** Its approximate size as ZMTP. */
+  readonly bytes: number
+}
+
+/** Approximate sizes as ZMTP: of a greeting with READY, a PING, the header of a message, and the header of a frame. */
+const READY_BYTES = 130
+const PING_BYTES = 11
+const HEADER_BYTES = 8
+const FRAME_BYTES = 2
+
+/** Creates the links of one node. */
+export function messageLinks(
+  { clock, random }: Host,
+  options: LinkOptions,
+  contactWith: ContactWith,
+): CreateLink {
+  return (owner, connection, dial) => {
+    const link = new MessageLink(owner, connection, { ...options, contactWith })
+    if (connection > 0) link.greet(greetingOf(options, dial?.continues, random))
+    link.excuse(clock.now())
+    return link
+  }
+}
+
+function greetingOf(
+  { uuid, membership }: LinkOptions,
+  continues: Continuation | undefined,
+  random: (count: number) => Uint8Array,
+): Greeting {
+  const newToken = tokenOf(random(TOKEN_BYTES))
+  const token = continues?.kept.token ?? newToken
+  const received = continues?.received ?? 0
+  const contact = { token, newToken, continues: continues !== undefined, received }
+  return { type: 'greeting', uuid, ...contact, membership }
+}
+
+interface MessageLinkOptions extends LinkOptions {
+  readonly contactWith: ContactWith
+}
+
+class MessageLink extends Link {
+  readonly #options: MessageLinkOptions
+  #isReady = false
+  /** The deadline for the handshake. */
+  #deadline: number | undefined
+  /** Our greeting. */
+  #greeting: Greeting | undefined
+  #output: Parcel[] | undefined
+  #unread: Parcel[] | undefined
+  /** Messages that are not confirmed, if they are kept. */
+  #kept: Parcel[] | undefined
+  #keptFrom = 0
+  outputBytes = 0
+  unreadBytes = 0
+  keptBytes = 0
+
+  constructor(owner: LinkOwner, connection: number, options: MessageLinkOptions) {
+    super(owner, connection)
+    this.#options = options
+  }
+
+  get ready(): boolean {
+    return this.#isReady
+  }
+
+  get heartbeats(): boolean {
+    return this.#isReady
+  }
+
+  greet(greeting: Greeting): void {
+    this.#greeting = greeting
+    this.#queue({ message: undefined, control: greeting, bytes: READY_BYTES })
+  }
+
+  /** The other side sent its greeting. An accepted link answers now, like an inbox that waits for READY first. */
+  #handleGreeting(theirs: Greeting): LinkEvent {
+    const { membership } = this.#options
+    if (!membership.sharesKeyWith(theirs.membership)) {
+      return closed('curve.md 4.4', 'the peer has a key that this node does not accept')
+    }
+    this.#isReady = true
+    this.#deadline = undefined
+    const { uuid } = theirs
+    if (this.connection < 0) this.#answer(theirs)
+    const ours = this.#greeting as Greeting
+    const continues = ours.continues && theirs.continues
+    const [told, read] = continues ? [ours.received, theirs.received] : [0, 0]
+    const dialled = this.connection > 0 ? ours : theirs
+    const token = continues ? dialled.token : dialled.newToken
+    const agreement: Agreement | undefined =
+      token === undefined ? undefined : { continues, token, told, read }
+    return { type: 'ready', uuid, sequence: undefined, agreement }
+  }
+
+  #answer({ uuid, token, continues }: Greeting): void {
+    const known = continues ? this.#options.contactWith(uuid) : undefined
+    const isKnown = known !== undefined && known.token === token
+    const received = isKnown ? known.received : 0
+    const { uuid: own, membership } = this.#options
+    const contact = { token, newToken: undefined, continues: isKnown, received }
+    this.greet({ type: 'greeting', uuid: own, ...contact, membership })
+    this.writeOutput()
+  }
+
+  receive(load: Uint8Array | object): void {
+    if (!this.live) return
+    const now = this.owner.hear(this)
+    const parcel = load instanceof Uint8Array ? NO_ZMTP : (load as Parcel)
+    if (this.#unread === undefined) this.#unread = [parcel]
+    else this.#unread.push(parcel)
+    this.unreadBytes += parcel.bytes
+    this.owner.read(this, parcel.bytes, now)
+  }
+
+  poll(): ZreMessage | LinkEvent | undefined {
+    for (;;) {
+      const parcel = this.#unread?.shift()
+      if (parcel === undefined) {
+        this.#unread = undefined
+        return undefined
+      }
+      const { message, control, bytes } = parcel
+      this.unreadBytes -= bytes
+      if (message !== undefined) return this.#check(message, bytes)
+      if (control?.type === 'ping') {
+        this.#tell({ type: 'pong', number: control.number }, PING_BYTES)
+        continue
+      }
+      return control?.type === 'greeting' ? this.#handleGreeting(control) : control
+    }
+  }
+
+  #check(message: ZreMessage, bytes: number): ZreMessage | LinkEvent {
+    const { messageBytesMax, messageFramesMax } = this.#options.zmtp
+    const bytesMax = this.known ? messageBytesMax : Math.min(STRANGER_BYTES_MAX, messageBytesMax)
+    if (bytes > bytesMax) return closed('zmtp.md 3.3', `a message of ${bytes} bytes`)
+    if ('content' in message && message.content.length >= messageFramesMax) {
+      return closed('zmtp.md 3.4', 'a message of too many frames')
+    }
+    const end = this.stream as End
+    end.process.network.history.message('delivered', end.incoming, message)
+    this.messageBytes = bytes
+    return message
+  }
+
+  protected queue(command: ZreCommand, sequence: number): number {
+    const message = messageOf(command, sequence)
+    const bytes = bytesOf(message)
+    this.#queueMessage({ message, control: undefined, bytes })
+    return bytes
+  }
+
+  #queueMessage(parcel: Parcel): void {
+    this.#queue(parcel)
+    if (this.#kept === undefined) return
+    this.#kept.push(parcel)
+    this.keptBytes += parcel.bytes
+  }
+
+  protected ping(number: number): void {
+    this.#tell({ type: 'ping', number }, PING_BYTES)
+  }
+
+  protected get position(): number {
+    return this.#keptFrom + this.keptBytes
+  }
+
+  keep(): void {
+    this.#kept = []
+  }
+
+  protected free(position: number): void {
+    const kept = this.#kept ?? []
+    let count = 0
+    for (; count < kept.length && this.#keptFrom < position; count++) {
+      const { bytes } = kept[count] as Parcel
+      this.#keptFrom += bytes
+      this.keptBytes -= bytes
+    }
+    kept.splice(0, count)
+  }
+
+  repeat(other: KeptMessages, read: number): number {
+    const { confirmed } = other
+    const again = ((other as MessageLink).#kept ?? []).slice(read - confirmed)
+    for (const parcel of again) this.#queueMessage(parcel)
+    return again.filter(({ message }) => message !== undefined && 'content' in message).length
+  }
+
+  /** Sends at once, unless earlier messages still wait. */
+  #tell(control: Control, bytes: number): void {
+    const parcel: Parcel = { message: undefined, control, bytes }
+    if (this.#output === undefined) (this.stream as End).send(parcel, bytes)
+    else this.#queue(parcel)
+  }
+
+  #queue(parcel: Parcel): void {
+    if (this.#output === undefined) this.#output = [parcel]
+    else this.#output.push(parcel)
+    this.outputBytes += parcel.bytes
+  }
+
+  writeOutput(): void {
+    const parcels = this.#output
+    if (parcels === undefined) return
+    this.#output = undefined
+    this.outputBytes = 0
+    const end = this.stream as End
+    const { history } = end.process.network
+    for (const parcel of parcels) {
+      if (parcel.message !== undefined) history.message('written', end, parcel.message)
+      end.send(parcel, parcel.bytes)
+    }
+  }
+
+  pollTimeout(): number {
+    return this.#deadline ?? Number.POSITIVE_INFINITY
+  }
+
+  handleTimeout(now: number): void {
+    if (now < this.pollTimeout()) return
+    this.#deadline = undefined
+    this.#unread = [LATE]
+    this.unreadBytes = 0
+  }
+
+  excuse(now: number): void {
+    if (this.#isReady) return
+    const { handshakeTimeoutMs } = this.#options.zmtp
+    this.#deadline = now + (this.connection > 0 ? DIAL_TIMEOUT_MS : handshakeTimeoutMs)
+  }
+}
+
+function closed(rule: string, text: string): LinkEvent {
+  return { type: 'closed', error: new WireError(rule, text) }
+}
+
+const NO_ZMTP: Parcel = {
+  message: undefined,
+  control: closed('zmtp.md 2.1', 'this is not ZMTP'),
+  bytes: 0,
+}
+const LATE: Parcel = {
+  message: undefined,
+  control: closed('zmtp.md 4.5', 'no handshake in time'),
+  bytes: 0,
+}
+
+/** Each type is written out, because a spread would cost more than all other work for a small message. */
+function messageOf(command: ZreCommand, sequence: number): ZreMessage {
+  switch (command.type) {
+    case 'whisper':
+      return { type: 'whisper', sequence, content: Object.freeze(command.content) }
+    case 'shout': {
+      const { group, content } = command
+      return { type: 'shout', sequence, group, content: Object.freeze(content) }
+    }
+    case 'join':
+    case 'leave': {
+      const { type, group, status } = command
+      return { type, sequence, group, status }
+    }
+    case 'ping':
+    case 'ping-ok':
+    case 'goodbye':
+      return { type: command.type, sequence }
+    default:
+      return { ...command, sequence }
+  }
+}
+
+/** The approximate size of a message as ZMTP. */
+function bytesOf(message: ZreMessage): number {
+  let bytes = HEADER_BYTES
+  switch (message.type) {
+    case 'hello':
+      bytes += 11 + message.endpoint.length + message.name.length
+      for (const group of message.groups) bytes += 4 + group.length
+      for (const key of Object.keys(message.headers)) {
+        bytes += 5 + key.length + (message.headers[key] as string).length
+      }
+      break
+    case 'shout':
+      bytes += 1 + message.group.length
+      for (const frame of message.content) bytes += FRAME_BYTES + frame.length
+      break
+    case 'whisper':
+      for (const frame of message.content) bytes += FRAME_BYTES + frame.length
+      break
+    case 'join':
+    case 'leave':
+      bytes += 2 + message.group.length
+      break
+    default:
+      break
+  }
+  return bytes
+}
