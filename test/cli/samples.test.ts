@@ -13,7 +13,7 @@ import type { LogLine } from '../../src/index.ts'
 import { State } from '../../src/node/state.ts'
 import { systemStorage } from '../../src/system/storage.ts'
 
-const SAMPLES = fileURLToPath(new URL('../samples/', import.meta.url))
+const SAMPLES = fileURLToPath(new URL('../fixtures/samples/', import.meta.url))
 const fail = (message: string) => {
   throw new Error(message)
 }

@@ -50,7 +50,7 @@ t.test('the package has only files for users, and none without a source', async 
   }
   const sources = packed
     .filter((path) => /^dist\/.*\.(js|d\.ts)$/.test(path))
-    .map((path) => (path === 'dist/web/built.js' ? 'web/build.mjs' : path))
+    .map((path) => (path === 'dist/web/built.js' ? 'tools/build-web.mjs' : path))
     .map((path) => path.replace(/^dist\/(.*?)\.(js|d\.ts)$/, '$1.ts'))
   t.same(
     sources.filter((path) => !existsSync(join(ROOT, path))),

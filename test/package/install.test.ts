@@ -61,7 +61,7 @@ t.test('npm install builds again only if a source has changed', async (t) => {
     'protocol/zre/zre.ts': '',
     'src/index.ts': '',
     'sim/index.ts': '',
-    'web/build.mjs': '',
+    'tools/build-web.mjs': '',
   })
   for (const name of ['prepare.mjs', 'build.mjs', 'tsconfig.json', 'tsconfig.build.json']) {
     cpSync(join(ROOT, name), join(folder, name))

@@ -19,7 +19,9 @@ import { testCiphers } from './ciphers.ts'
 import { concat } from './octets.ts'
 import { fromHex, type Vectors } from './vectors.ts'
 
-const file = JSON.parse(readFileSync(new URL('../vectors/curve.json', import.meta.url), 'utf8'))
+const file = JSON.parse(
+  readFileSync(new URL('../fixtures/vectors/curve.json', import.meta.url), 'utf8'),
+)
 
 export const CURVE_VECTORS: Vectors = {
   vectors: file.vectors.map((vector: { hex: string }) => ({

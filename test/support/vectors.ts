@@ -1,5 +1,5 @@
 /**
- * The vectors of test/vectors/: bytes captured from foreign nodes, with the source of each.
+ * The vectors of test/fixtures/vectors/: bytes captured from foreign nodes, with the source of each.
  * They are evidence: add new ones, never edit them, and never write them with our own encoder.
  */
 
@@ -25,9 +25,9 @@ export type Vectors = {
   readonly behaviours: readonly Vector[]
 }
 
-/** Loads `test/vectors/NAME.json`. */
+/** Loads `test/fixtures/vectors/NAME.json`. */
 export function loadVectors(name: string): Vectors {
-  const url = new URL(`../vectors/${name}.json`, import.meta.url)
+  const url = new URL(`../fixtures/vectors/${name}.json`, import.meta.url)
   const file = JSON.parse(readFileSync(url, 'utf8'))
   const withBytes = (vector: Omit<Vector, 'bytes'>) => ({ ...vector, bytes: fromHex(vector.hex) })
   return { vectors: file.vectors.map(withBytes), behaviours: file.behaviours.map(withBytes) }

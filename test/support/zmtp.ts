@@ -14,7 +14,7 @@ import { fromHex, toHex, type Vector, type Vectors } from './vectors.ts'
 
 /** The vectors of zmtp.json. One hex text ends in dots, so its test creates the bytes itself. */
 export function loadZmtpVectors(): Vectors {
-  const url = new URL('../vectors/zmtp.json', import.meta.url)
+  const url = new URL('../fixtures/vectors/zmtp.json', import.meta.url)
   const file = JSON.parse(readFileSync(url, 'utf8'))
   const withBytes = (vector: Omit<Vector, 'bytes'>) => {
     const bytes = vector.hex.endsWith('...') ? new Uint8Array(0) : fromHex(vector.hex)

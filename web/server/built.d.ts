@@ -1,4 +1,4 @@
-// web/build.mjs writes this module. The page is in a module, so that bundlers take it along.
+// tools/build-web.mjs writes this module. The page is in a module, so that bundlers take it along.
 
 declare module '#built' {
   /** The files of the page, by path. */

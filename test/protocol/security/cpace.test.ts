@@ -7,7 +7,9 @@ import { generatorOf, sharedKeyOf } from '../../../protocol/security/cpace.ts'
 import { testCiphers } from '../../support/ciphers.ts'
 import { fromHex, toHex } from '../../support/vectors.ts'
 
-const file = JSON.parse(readFileSync(new URL('../../vectors/cpace.json', import.meta.url), 'utf8'))
+const file = JSON.parse(
+  readFileSync(new URL('../../fixtures/vectors/cpace.json', import.meta.url), 'utf8'),
+)
 
 const octetsOf = (name: string) => fromHex(file.exchange[name])
 const keysOf = (secret: string) => nacl.box.keyPair.fromSecretKey(fromHex(secret))

@@ -10,7 +10,7 @@ import { lyre, MAIN } from '../../../support/command.ts'
 import { EPOCH } from '../../../support/log.ts'
 import { logFolder, recordLine } from '../../../support/log-lines.ts'
 
-const SAMPLES = fileURLToPath(new URL('../../../samples/', import.meta.url))
+const SAMPLES = fileURLToPath(new URL('../../../fixtures/samples/', import.meta.url))
 const { NODE_OPTIONS: _, LYRE_OTHER_NODEJS = '', ...env } = process.env
 /** The versions of Node.js in LYRE_OTHER_NODEJS that run here and have SQLite without a flag. */
 const commands = [process.execPath, ...LYRE_OTHER_NODEJS.split('\n')]

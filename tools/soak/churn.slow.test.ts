@@ -4,9 +4,9 @@
  */
 
 import t from 'tap'
-import { churn } from '../soak/churn.ts'
-import { cycles, grown } from '../soak/cycles.ts'
-import { freePort } from '../support/nodes.ts'
+import { freePort } from '../../test/support/nodes.ts'
+import { churn } from './churn.ts'
+import { cycles, grown } from './cycles.ts'
 
 t.test('a mesh heals after random faults, without lost or doubled messages', async (t) => {
   const { LYRE_SEED = String(Math.floor(Math.random() * 1_000)) } = process.env

@@ -2,7 +2,7 @@
 
 import { readdirSync } from 'node:fs'
 import { createLyre, type Lyre } from 'lyre'
-import { memory } from '../support/memory.ts'
+import { memory } from '../../test/support/memory.ts'
 
 export type CyclesOptions = {
   readonly count: number

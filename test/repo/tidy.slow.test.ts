@@ -18,7 +18,7 @@ import {
   checkScripts,
   checkText,
   type File,
-} from './support/tidy.ts'
+} from '../support/tidy.ts'
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
 const NOT_OURS =

@@ -2,9 +2,9 @@
 
 import { type LyreEvent, type LyreOptions, text } from 'lyre'
 import type { Host, Lyre } from 'lyre/sim'
+import { type BreakableNetwork, withoutDials } from '../../test/support/breakable-network.ts'
+import { eventually } from '../../test/support/heard.ts'
 import { Random } from '../fuzz/random.ts'
-import { type BreakableNetwork, withoutDials } from '../support/breakable-network.ts'
-import { eventually } from '../support/heard.ts'
 
 export type SpeakersOptions = {
   readonly seed: number

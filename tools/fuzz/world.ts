@@ -1,7 +1,7 @@
 /** The world of test/support/host.ts without promises and without records, so that it can run a million steps. */
 
 import type { Host, Timer } from '../../src/host.ts'
-import { World } from '../support/host.ts'
+import { World } from '../../test/support/host.ts'
 import { expect } from './trial.ts'
 
 const NEVER = Number.POSITIVE_INFINITY

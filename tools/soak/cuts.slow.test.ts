@@ -3,8 +3,8 @@
 import t from 'tap'
 import { Lyre } from '../../src/node/lyre.ts'
 import { systemHost } from '../../src/system/index.ts'
-import { cuts } from '../soak/cuts.ts'
-import { freePort } from '../support/nodes.ts'
+import { freePort } from '../../test/support/nodes.ts'
+import { cuts } from './cuts.ts'
 
 const { LYRE_SEED = String(Math.floor(Math.random() * 1_000)) } = process.env
 const seed = Math.abs(Number(LYRE_SEED))

@@ -7,8 +7,8 @@
 import { readdirSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { createLyre, type Lyre, type LyreEvent, type LyreOptions, type Trace } from 'lyre'
+import { memory } from '../../test/support/memory.ts'
 import { Random } from '../fuzz/random.ts'
-import { memory } from '../support/memory.ts'
 import { EVERYBODY, Observer } from './observer.ts'
 
 /** The argument of the process. */

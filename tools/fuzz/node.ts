@@ -12,8 +12,8 @@ import { EVENT_TYPES, type LyreEvent } from '../../src/base/events.ts'
 import type { StreamHandlers } from '../../src/host.ts'
 import { Lyre } from '../../src/node/lyre.ts'
 import type { LyreLimits } from '../../src/node/options.ts'
-import { uuidOf } from '../support/harmony.ts'
-import type { FakeStream } from '../support/host.ts'
+import { uuidOf } from '../../test/support/harmony.ts'
+import type { FakeStream } from '../../test/support/host.ts'
 import {
   BEACONS,
   Draft,

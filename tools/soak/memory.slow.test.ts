@@ -2,9 +2,9 @@
 
 import { spawn } from 'node:child_process'
 import t from 'tap'
-import { memorySoak } from '../soak/memory.ts'
-import { MAIN } from '../support/command.ts'
-import { createNodes, freePort } from '../support/nodes.ts'
+import { MAIN } from '../../test/support/command.ts'
+import { createNodes, freePort } from '../../test/support/nodes.ts'
+import { memorySoak } from './memory.ts'
 
 t.test('messages, values and failed calls leave nothing behind', async (t) => {
   const options = { count: 30_000, heapMb: 64, beaconPort: await freePort() }

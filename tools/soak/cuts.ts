@@ -1,8 +1,8 @@
 /** Two nodes that talk without a pause while their connections break repeatedly, at any byte. */
 
+import { BreakableNetwork, type Cut } from '../../test/support/breakable-network.ts'
+import { eventually } from '../../test/support/heard.ts'
 import { Random } from '../fuzz/random.ts'
-import { BreakableNetwork, type Cut } from '../support/breakable-network.ts'
-import { eventually } from '../support/heard.ts'
 import { Speakers, type SpeakersOptions } from './speakers.ts'
 
 export type CutsOptions = SpeakersOptions & {

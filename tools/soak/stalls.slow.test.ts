@@ -3,11 +3,11 @@
 import t from 'tap'
 import { Lyre } from '../../src/node/lyre.ts'
 import { systemHost } from '../../src/system/index.ts'
-import { pass } from '../network/talker.ts'
-import { Speakers } from '../soak/speakers.ts'
-import { BreakableNetwork, type Connection } from '../support/breakable-network.ts'
-import { eventually } from '../support/heard.ts'
-import { freePort } from '../support/nodes.ts'
+import { pass } from '../../test/network/talker.ts'
+import { BreakableNetwork, type Connection } from '../../test/support/breakable-network.ts'
+import { eventually } from '../../test/support/heard.ts'
+import { freePort } from '../../test/support/nodes.ts'
+import { Speakers } from './speakers.ts'
 
 t.jobs = 3
 

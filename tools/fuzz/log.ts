@@ -9,8 +9,15 @@ import {
 } from '../../protocol/logging/log.ts'
 import type { LogCollector } from '../../protocol/logging/log-collector.ts'
 import type { LogPublisher } from '../../protocol/logging/log-publisher.ts'
-import { collectedOf, collectorOf, EPOCH, messagesOf, NODE, publisherOf } from '../support/log.ts'
-import { loadVectors } from '../support/vectors.ts'
+import {
+  collectedOf,
+  collectorOf,
+  EPOCH,
+  messagesOf,
+  NODE,
+  publisherOf,
+} from '../../test/support/log.ts'
+import { loadVectors } from '../../test/support/vectors.ts'
 import { Draft } from './draft.ts'
 import type { Random } from './random.ts'
 import { expect, hex, ruleOf, same, type Tally, type Target, type Trial } from './trial.ts'

@@ -1,8 +1,8 @@
 // A short run of the fuzzer with a fixed seed, and inputs that failed before. `npm run fuzz` runs longer.
 
 import t from 'tap'
-import { fromHex, loadVectors } from '../support/vectors.ts'
-import { loadZmtpVectors } from '../support/zmtp.ts'
+import { fromHex, loadVectors } from '../../test/support/vectors.ts'
+import { loadZmtpVectors } from '../../test/support/zmtp.ts'
 import { REGRESSIONS } from './regressions.ts'
 import {
   type Case,

@@ -5,9 +5,9 @@
  */
 
 import type { Test } from 'tap'
+import { type Child, type Line, startChild } from '../../test/support/child.ts'
+import { eventually } from '../../test/support/heard.ts'
 import { Random } from '../fuzz/random.ts'
-import { type Child, type Line, startChild } from '../support/child.ts'
-import { eventually } from '../support/heard.ts'
 import type { CrowdOptions, Resident } from './crowd.ts'
 
 export type ChurnOptions = {

@@ -31,8 +31,8 @@ export type Values = Readonly<Record<string, number>>
 
 const HERE = dirname(fileURLToPath(import.meta.url))
 const ROOT = resolve(HERE, '../..')
-const RIVALS = join(ROOT, 'test/bench/rivals')
-const INSTALL = 'npm ci --prefix test/bench/rivals'
+const RIVALS = join(ROOT, 'tools/bench/rivals')
+const INSTALL = 'npm ci --prefix tools/bench/rivals'
 
 /** The rivals and their packages. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
@@ -86,7 +86,7 @@ export function rival(name: string): Contestant | string {
 /** The contender in C, if there are a compiler and libzmq. */
 function compileLibzmq(): Contestant | string {
   const binary = join(HERE, 'libzmq')
-  const source = join(ROOT, 'test/bench/libzmq.c')
+  const source = join(ROOT, 'tools/bench/libzmq.c')
   const { status } = spawnSync('cc', ['-O2', '-o', binary, source, '-lzmq'])
   if (status !== 0) {
     return 'libzmq is left out: it needs cc and the headers of libzmq, on Debian `apt-get install gcc libzmq3-dev`'

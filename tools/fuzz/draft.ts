@@ -3,8 +3,8 @@
  * reused, so results are copied, because machines keep views of their input.
  */
 
-import { loadVectors } from '../support/vectors.ts'
-import { loadZmtpVectors } from '../support/zmtp.ts'
+import { loadVectors } from '../../test/support/vectors.ts'
+import { loadZmtpVectors } from '../../test/support/zmtp.ts'
 import type { Random } from './random.ts'
 
 const DRAFT_BYTES = 1 << 18

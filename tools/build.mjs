@@ -9,7 +9,7 @@ import { createRequire } from 'node:module'
 import { basename, dirname, join, relative } from 'node:path'
 import { minify_sync } from 'terser'
 import ts from 'typescript'
-import { buildWeb } from './web/build.mjs'
+import { buildWeb } from './build-web.mjs'
 
 const { version, exports, peerDependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
 

@@ -13,8 +13,8 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import t from 'tap'
 import ts from 'typescript'
-import { EVENT_TYPES } from '../src/base/events.ts'
-import { freePort } from './support/nodes.ts'
+import { EVENT_TYPES } from '../../src/base/events.ts'
+import { freePort } from '../support/nodes.ts'
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
 const GIVEN = [

@@ -7,7 +7,7 @@ import { HARMONY_LIMITS, type PeerEvent } from '../../protocol/index.ts'
 import type { Mailbox, Wire } from '../../protocol/peers/mailbox.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
 import type { Frames, ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
-import { endpointOf, harmonyOf, uuidOf } from '../support/harmony.ts'
+import { endpointOf, harmonyOf, uuidOf } from '../../test/support/harmony.ts'
 import type { Random } from './random.ts'
 import { expect, Grammar, type Tally, type Target, type Trial } from './trial.ts'
 

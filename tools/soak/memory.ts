@@ -16,7 +16,7 @@ const ROUNDS = 10
 const WARM_ROUNDS = 3
 /** From the warm round to the last. With a million messages, it is 3 bytes for each. */
 const GROWTH_BYTES_MAX = 2 * 2 ** 20
-/** This file runs from test/soak/ and from dist-soak/soak/. */
+/** This file runs from tools/soak/ and from dist-soak/soak/. */
 const ROOT = new URL('../../', import.meta.url)
 
 export interface MemoryOptions {

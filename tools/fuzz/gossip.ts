@@ -8,8 +8,8 @@ import {
   LEASE_MAX_MS,
 } from '../../protocol/discovery/gossip.ts'
 import { type GossipEffect, GossipTable } from '../../protocol/discovery/gossip-table.ts'
-import { endpointOf, TTL_MS, uuidOf } from '../support/gossip.ts'
-import { framesOf, loadVectors } from '../support/vectors.ts'
+import { endpointOf, TTL_MS, uuidOf } from '../../test/support/gossip.ts'
+import { framesOf, loadVectors } from '../../test/support/vectors.ts'
 import { Draft } from './draft.ts'
 import type { Random } from './random.ts'
 import { expect, hex, ruleOf, same, type Tally, type Target, type Trial } from './trial.ts'
