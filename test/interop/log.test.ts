@@ -19,12 +19,12 @@ import {
   type LogRecord,
   type LogRecordV2,
   topicOf,
-} from '../../dist/protocol/index.js'
-import { createLyre } from '../../dist/src/index.js'
-import { Membership } from '../../dist/src/security/membership.js'
-import { LogReceiver } from '../../dist/src/services/log/receiver.js'
-import { LogSender } from '../../dist/src/services/log/sender.js'
-import { systemHost } from '../../dist/src/system/index.js'
+} from '../../protocol/index.ts'
+import { createLyre } from '../../src/index.ts'
+import { LogReceiver } from '../../src/parts/log/receiver.ts'
+import { LogSender } from '../../src/parts/log/sender.ts'
+import { Membership } from '../../src/security/membership.ts'
+import { systemHost } from '../../src/system/index.ts'
 import { type Child, startProgram } from '../support/child.ts'
 import { eventually, Heard } from '../support/heard.ts'
 import { entryOf, NODE, plain, RING } from '../support/log.ts'

@@ -16,7 +16,7 @@ import ts from 'typescript'
 import { EVENT_TYPES } from '../../src/base/events.ts'
 import { freePort } from '../support/nodes.ts'
 
-const ROOT = fileURLToPath(new URL('..', import.meta.url))
+const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 const GIVEN = [
   "import { createLyre, text, type Lyre, type Peer } from 'lyre'",
   'declare const lyre: Lyre, peer: Peer, signal: AbortSignal, uuid: string, endpoint: string',

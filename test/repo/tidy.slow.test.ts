@@ -20,7 +20,7 @@ import {
   type File,
 } from '../support/tidy.ts'
 
-const ROOT = fileURLToPath(new URL('..', import.meta.url))
+const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 const NOT_OURS =
   /^(node_modules|dist|dist-bench|dist-examples|dist-fuzz|dist-recording|dist-soak|\.git|\.tap|coverage)$/
 // Written in parts, because this file is checked, too.

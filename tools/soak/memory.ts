@@ -16,8 +16,8 @@ const ROUNDS = 10
 const WARM_ROUNDS = 3
 /** From the warm round to the last. With a million messages, it is 3 bytes for each. */
 const GROWTH_BYTES_MAX = 2 * 2 ** 20
-/** This file runs from tools/soak/ and from dist-soak/soak/. */
-const ROOT = new URL('../../', import.meta.url)
+/** This file runs from tools/soak/ and from dist-soak/tools/soak/. */
+const ROOT = new URL('.', import.meta.resolve('lyre/package.json'))
 
 export interface MemoryOptions {
   /** The messages, and the failed calls, of the sensor and again of the pipe. Tabs send a tenth of that. */
@@ -36,7 +36,7 @@ export async function memorySoak(
   const folder = mkdtempSync(join(tmpdir(), 'lyre-soak-'))
   const [key, port] = [join(folder, 'key'), String(beaconPort)]
   writeFileSync(key, (await createNetworkKey()).format(), { mode: 0o600 })
-  const probe = new URL('dist-soak/soak/probe.js', ROOT)
+  const probe = new URL('dist-soak/tools/soak/probe.js', ROOT)
   const start = (path: string, ...args: string[]): ChildProcess =>
     fork(new URL(path, ROOT), args, {
       execArgv: [`--max-old-space-size=${heapMb}`, '--expose-gc', `--import=${probe}`],
@@ -45,8 +45,8 @@ export async function memorySoak(
     })
   const flags = ['--interface', '127.0.0.1', '--port', port, '--key', key, '--group', 'SOAK']
   const children = {
-    sensor: start('dist-soak/soak/devices.js', 'sensor', port, key),
-    server: start('dist-soak/soak/devices.js', 'server', port, key),
+    sensor: start('dist-soak/tools/soak/devices.js', 'sensor', port, key),
+    server: start('dist-soak/tools/soak/devices.js', 'server', port, key),
     pipe: start('dist/src/cli/main.js', 'pipe', ...flags),
   }
   const ends = Object.entries(children).map(async ([name, child]): Promise<never> => {

@@ -10,8 +10,8 @@
  */
 
 import { parseArgs } from 'node:util'
-import { Lyre } from '../../dist/src/node/lyre.js'
-import { systemHost } from '../../dist/src/system/index.js'
+import { Lyre } from '../../src/node/lyre.ts'
+import { systemHost } from '../../src/system/index.ts'
 import { Random } from '../fuzz/random.ts'
 import { churn, type Outcome, type Phase } from './churn.ts'
 import { cuts } from './cuts.ts'

@@ -25,9 +25,9 @@ const CONTENDER = `
 
 t.test('processes that claim a folder at once get it one after another', async (t) => {
   const path = t.testdir({})
-  const built = new URL('../../../dist/src/system/storage.js', import.meta.url).href
+  const source = new URL('../../../src/system/storage.ts', import.meta.url).href
   const contend = async () => {
-    const args = ['--input-type=module', '-e', CONTENDER, built, path]
+    const args = ['--import=tsx', '--input-type=module', '-e', CONTENDER, source, path]
     const child = spawn(process.execPath, args, { env: {}, stdio: ['ignore', 'pipe', 'inherit'] })
     let text = ''
     child.stdout.on('data', (bytes) => (text += bytes))

@@ -1,13 +1,22 @@
 /** Bundles what runs in browsers into one module of the package, `#built` (docs/adr/0015). */
 
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { buildSync } from 'esbuild'
+import { licencesOf } from './plugins.mjs'
 
 const BROWSERS = ['chrome108', 'firefox112', 'safari16']
 
-/** Writes dist/web/built.js. */
-export function buildWeb() {
-  const packages = new Set()
+/** The plugin of Rollup that has the module. */
+export function builtPage() {
+  return {
+    name: 'built-page',
+    resolveId: (id) => (id === '#built' ? id : null),
+    load: (id) => (id === '#built' ? { code: buildPage(), map: { mappings: '' } } : null),
+  }
+}
+
+function buildPage() {
+  const inputs = []
   const bundle = (options) => {
     const { outputFiles, metafile } = buildSync({
       bundle: true,
@@ -17,10 +26,7 @@ export function buildWeb() {
       target: BROWSERS,
       ...options,
     })
-    for (const path of Object.keys(metafile.inputs)) {
-      const [folder] = /^.*node_modules\/[^/]+/.exec(path) ?? []
-      if (folder !== undefined) packages.add(folder)
-    }
+    inputs.push(...Object.keys(metafile.inputs))
     return outputFiles[0].text
   }
   const files = {
@@ -31,16 +37,6 @@ export function buildWeb() {
     '/lyre/page.css': bundle({ entryPoints: ['web/page/styles/index.css'] }),
     '/lyre/icon.svg': readFileSync('web/page/icon.svg', 'utf8'),
   }
-  const qr = bundle({
-    stdin: { contents: "export { encode } from 'uqr'", resolveDir: '.' },
-    globalName: 'qr',
-  })
-  files['/lyre/licences.txt'] = [...packages].sort().map(licenceOf).join('\n')
-  const exported = `exports.encodeQr = qr.encode\nexports.FILES = ${JSON.stringify(files)}\n`
-  writeFileSync('dist/web/built.js', qr + exported)
-}
-
-function licenceOf(folder) {
-  const file = readdirSync(folder).find((name) => /^licen[cs]e/i.test(name))
-  return `${folder.split('/').at(-1)}\n\n${readFileSync(`${folder}/${file}`, 'utf8')}`
+  files['/lyre/licences.txt'] = licencesOf(inputs)
+  return `export const FILES = ${JSON.stringify(files, null, 2)}`
 }

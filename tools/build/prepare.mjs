@@ -8,10 +8,10 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 
-const SOURCES = ['package.json', 'build.mjs', 'tsconfig.json', 'tsconfig.build.json']
-const FOLDERS = ['protocol', 'src', 'sim', 'web']
+const SOURCES = ['package.json', 'rollup.config.mjs', 'tsconfig.json', 'tsconfig.build.json']
+const FOLDERS = ['protocol', 'src', 'sim', 'web', 'cli', 'tools/build']
 /** The build writes it last. */
-const BUILT = 'dist/sim/index.d.mts'
+const BUILT = 'dist/src/services/documents/automerge.mjs'
 
 if (!isInstalled())
   console.error('lyre: not built, because the development dependencies are missing')

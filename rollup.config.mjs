@@ -1,0 +1,92 @@
+// Bundles the package as CommonJS with shared chunks (docs/adr/0011). `npm run build` runs it after tsc has written the declarations.
+
+import { readFileSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { nodeResolve } from '@rollup/plugin-node-resolve'
+import { builtPage } from './tools/build/page.mjs'
+import { builtins, entryFiles, licences, typeScript } from './tools/build/plugins.mjs'
+
+const { dependencies, peerDependencies, version } = JSON.parse(readFileSync('package.json', 'utf8'))
+
+/** The sources of the entries, by their paths in dist/. Programs may use these paths, so they stay when a source moves. */
+const LIBRARIES = {
+  'src/index': 'src/index.ts',
+  'src/services/index': 'src/services/calls/index.ts',
+  'src/services/files/index': 'src/services/files/index.ts',
+  'src/web/index': 'web/server/index.ts',
+  'protocol/index': 'protocol/index.ts',
+  'sim/index': 'sim/index.ts',
+}
+/** They import a package of the user, and have to get the copy that the user imports. So they are also built as ES modules. */
+const ADAPTERS = {
+  'src/services/documents/yjs': 'src/services/documents/yjs.ts',
+  'src/services/documents/automerge': 'src/services/documents/automerge.ts',
+}
+
+/** All other packages are inlined. */
+const EXTERNAL = [
+  /^node:/,
+  ...Object.keys({ ...dependencies, ...peerDependencies }).map((name) => RegExp(`^${name}($|/)`)),
+]
+const INPUT = {
+  external: EXTERNAL,
+  treeshake: { moduleSideEffects: false },
+  onwarn(warning) {
+    throw new Error(warning.message)
+  },
+}
+const OUTPUT = {
+  dir: 'dist',
+  generatedCode: { preset: 'es2015', symbols: false },
+  hoistTransitiveImports: false,
+  minifyInternalExports: false,
+  sourcemap: true,
+  // The package has the sources, because go-to-definition needs them as files.
+  sourcemapExcludeSources: true,
+}
+
+/** A chunk is named after its last module, which imports the others: `src/node/lyre.ts` gives `src-node-lyre`. */
+function chunkName({ moduleIds }) {
+  const path = moduleIds.at(-1).slice(resolve('.').length + 1)
+  return `chunks/${path.replace(/\.\w+$/, '').replaceAll(/[^a-z\d]+/g, '-')}`
+}
+
+const commonJs = {
+  ...INPUT,
+  input: { ...LIBRARIES, ...ADAPTERS, 'src/cli/main': 'cli/main.ts', 'web/built': '#built' },
+  plugins: [
+    builtPage(),
+    typeScript({ version }),
+    nodeResolve({ exportConditions: ['node'] }),
+    builtins(),
+    entryFiles({ libraries: LIBRARIES, adapters: ADAPTERS, version }),
+    licences(),
+  ],
+  output: {
+    ...OUTPUT,
+    format: 'cjs',
+    chunkFileNames: (chunk) => `${chunkName(chunk)}.js`,
+    // Jest has no import() by default.
+    dynamicImportInCjs: false,
+    externalLiveBindings: false,
+    esModule: false,
+  },
+}
+
+/** Each adapter is one file. Its errors are those of the CommonJS build, so that `instanceof` works. */
+const esModules = Object.entries(ADAPTERS).map(([name, source]) => ({
+  ...INPUT,
+  input: { [name]: source },
+  plugins: [
+    {
+      name: 'shared-errors',
+      resolveId: (id) =>
+        id === '../../errors.ts' ? { id: '../../index.mjs', external: 'absolute' } : null,
+    },
+    typeScript({ version }),
+  ],
+  output: { ...OUTPUT, format: 'es', entryFileNames: '[name].mjs' },
+}))
+
+// biome-ignore lint/style/noDefaultExport: Rollup reads it.
+export default [commonJs, ...esModules]

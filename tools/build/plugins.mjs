@@ -1,0 +1,86 @@
+// The plugins of rollup.config.mjs.
+
+import { chmodSync, readdirSync, readFileSync } from 'node:fs'
+import { posix, resolve } from 'node:path'
+import { transform } from 'esbuild'
+
+/** Removes the types. Of package.json, the command only needs the version. */
+export function typeScript({ version }) {
+  return {
+    name: 'typescript',
+    load: (id) =>
+      id === resolve('package.json') ? `export default { version: '${version}' }` : null,
+    transform: (code, id) =>
+      id.endsWith('.ts')
+        ? transform(code, { loader: 'ts', target: 'node20.19', sourcemap: true, charset: 'utf8' })
+        : null,
+  }
+}
+
+/** Where a bundler makes an ES module of Lyre, there is no `require` for the modules of Node.js, but this function of `process`. */
+export function builtins() {
+  return {
+    name: 'builtins',
+    renderChunk: (code) => ({
+      code: code.replaceAll(
+        /^(const \w+ = )require\(('node:[\w/]+')\);$/gm,
+        '$1process.getBuiltinModule?.($2) ?? require($2);',
+      ),
+      // Lines stay where they are.
+      map: null,
+    }),
+  }
+}
+
+/**
+ * Writes what package.json names beside the CommonJS entries. The ES module of a library hands on the CommonJS one, so that a process
+ * has one Lyre, however it is loaded.
+ */
+export function entryFiles({ libraries, adapters, version }) {
+  return {
+    name: 'entry-files',
+    generateBundle(_, bundle) {
+      const emit = (fileName, source) => this.emitFile({ type: 'asset', fileName, source })
+      // The benchmark reads the version of another build there.
+      emit('package.json', JSON.stringify({ type: 'commonjs', sideEffects: false, version }))
+      for (const [name, source] of Object.entries(libraries)) {
+        const { exports } = bundle[`${name}.js`]
+        emit(`${name}.mjs`, `export { ${exports.join(', ')} } from './index.js'\n`)
+        emit(`${name}.d.mts`, "export * from './index.js'\n")
+        if (source === `${name}.ts`) continue
+        const declarations = posix.relative(posix.dirname(name), source).replace(/ts$/, 'js')
+        emit(`${name}.d.ts`, `export * from './${declarations}'\n`)
+      }
+      for (const name of Object.keys(adapters)) {
+        emit(`${name}.d.mts`, readFileSync(`dist/${name}.d.ts`, 'utf8'))
+      }
+    },
+    // npm makes it executable when it installs Lyre, and not when a linked checkout is built again.
+    writeBundle: () => chmodSync('dist/src/cli/main.js', 0o755),
+  }
+}
+
+/** Writes the licences of the packages that are inlined. */
+export function licences() {
+  return {
+    name: 'licences',
+    generateBundle(_, bundle) {
+      const source = licencesOf(Object.values(bundle).flatMap(({ moduleIds = [] }) => moduleIds))
+      this.emitFile({ type: 'asset', fileName: 'licences.txt', source })
+    },
+  }
+}
+
+/** The licences of the packages that these files belong to. */
+export function licencesOf(paths) {
+  const folders = paths.flatMap(
+    (path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path.replaceAll('\\', '/'))?.[0] ?? [],
+  )
+  return [...new Set(folders)]
+    .sort()
+    .map((folder) => {
+      const file = readdirSync(folder).find((name) => /^licen[cs]e/i.test(name))
+      return `${folder.split('node_modules/').at(-1)}\n\n${readFileSync(`${folder}/${file}`, 'utf8')}`
+    })
+    .join('\n')
+}
