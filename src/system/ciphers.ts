@@ -1,4 +1,4 @@
-// The cryptography of encrypted connections: boxes by the package tweetnacl, everything else by Node.js (docs/adr/0013).
+// The cryptography of encrypted connections: boxes by the package @noble/ciphers, everything else by Node.js (docs/adr/0013).
 
 import {
   createCipheriv,
@@ -15,28 +15,15 @@ import {
 } from 'node:crypto'
 import type { Cipher, Ciphers, KeyPair } from '../host.ts'
 
-/** The part of tweetnacl that has no types. */
-interface LowLevel {
-  crypto_core_hsalsa20(
-    output: Uint8Array,
-    input: Uint8Array,
-    key: Uint8Array,
-    constant: Uint8Array,
-  ): void
-}
-
 const RECORD = 'chacha20-poly1305'
 const TAG_BYTES = 16
 const OPTIONS = { authTagLength: TAG_BYTES }
 /** Everything before the secret key in the DER form of an X25519 key (RFC 8410). */
 const PKCS8 = Buffer.from('302e020100300506032b656e04220420', 'hex')
-const ZEROS = new Uint8Array(16)
-const SIGMA = new TextEncoder().encode('expand 32-byte k')
 
 /** Loads the package for boxes. Only nodes that encrypt need it. */
 export async function loadCiphers(): Promise<Ciphers> {
-  const { default: nacl } = await import('tweetnacl')
-  const { crypto_core_hsalsa20 } = (nacl as unknown as { readonly lowlevel: LowLevel }).lowlevel
+  const { box, boxKeyOf } = await import('./boxes.ts')
   return {
     random: (count) => randomFillSync(new Uint8Array(count)),
     prove: (key, data) => new Uint8Array(createHmac('sha256', key).update(data).digest()),
@@ -44,17 +31,11 @@ export async function loadCiphers(): Promise<Ciphers> {
     keyPairOf,
     agree(ours, theirs) {
       const product = multiply(ours, theirs)
-      if (product === undefined) return undefined
-      const key = new Uint8Array(32)
-      crypto_core_hsalsa20(key, ZEROS, product, SIGMA)
-      return key
+      return product && boxKeyOf(product)
     },
     multiply,
     digest: (data) => new Uint8Array(createHash('sha512').update(data).digest()),
-    box: {
-      seal: (message, nonce, key) => nacl.secretbox(message, nonce, key),
-      open: (sealed, nonce, key) => nacl.secretbox.open(sealed, nonce, key) ?? undefined,
-    },
+    box,
     // Some builds of Node.js, such as that of Electron, do not have this cipher.
     ...(getCiphers().includes(RECORD) && { record }),
   }
