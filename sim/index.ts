@@ -1,6 +1,6 @@
 // The exports of `lyre/sim`: a simulated network for tests of programs that use Lyre.
 
-export type { LogLevel } from '../protocol/index.ts'
+export type { LogLevel } from '../protocol/logging/log.ts'
 export { TimeoutError, UsageError } from '../src/errors.ts'
 export type {
   Address,

@@ -1,6 +1,8 @@
 // Creates the nodes, collectors and bare hosts of a simulation, each in a process of its own.
 
-import { LOG_HEADER, parseEndpoint, type Uuid, uuidToBytes } from '../protocol/index.ts'
+import { type Uuid, uuidToBytes } from '../protocol/base/bytes.ts'
+import { parseEndpoint } from '../protocol/base/endpoints.ts'
+import { LOG_HEADER } from '../protocol/logging/log.ts'
 import type { LyreEvent } from '../src/base/events.ts'
 import { UsageError } from '../src/errors.ts'
 import type { Host } from '../src/host.ts'

@@ -4,9 +4,10 @@
 // Projects that use Lyre may have neither DOM nor @types/node, so the types that Lyre needs are declared here.
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import type { Ciphers, MdnsPacket } from '../protocol/index.ts'
+import type { MdnsPacket } from '../protocol/discovery/mdns.ts'
+import type { Ciphers } from '../protocol/security/ciphers.ts'
 
-export type { Cipher, Ciphers, KeyPair } from '../protocol/index.ts'
+export type { Cipher, Ciphers, KeyPair } from '../protocol/security/ciphers.ts'
 
 declare global {
   /** If DOM or @types/node is present, this is merged with their complete declaration. */

@@ -16,36 +16,34 @@ import {
 import { systemHost } from './system/index.ts'
 import { userKeyFile, userVariables } from './system/user.ts'
 
+export type { Uuid } from '../protocol/base/bytes.ts'
+export { WireError } from '../protocol/base/errors.ts'
+export type { GossipKind } from '../protocol/discovery/gossip-kinds.ts'
 export type {
-  CollectedEvent,
-  ExitCause,
-  GossipKind,
-  Headers,
   HeardTuple,
+  TupleDiagnostics,
+  TupleState,
+} from '../protocol/discovery/gossip-table.ts'
+export type { MdnsInstance, MdnsKind } from '../protocol/discovery/mdns-table.ts'
+export type { SeedDiagnostics } from '../protocol/discovery/seeds.ts'
+export type {
   LogEventName,
   LogFields,
-  LoggingNode,
-  LoggingNodeDiagnostics,
   LogLevel,
   LogRecord,
   LogRecordV1,
   LogRecordV2,
+} from '../protocol/logging/log.ts'
+export { LOG_EVENTS, LOG_LEVELS } from '../protocol/logging/log.ts'
+export type {
+  CollectedEvent,
+  LoggingNode,
+  LoggingNodeDiagnostics,
   LogRefusal,
-  MdnsInstance,
-  MdnsKind,
-  Peer,
-  PeerDiagnostics,
-  PeerEvent,
-  PeerState,
-  SeedDiagnostics,
-  Trace,
-  TupleDiagnostics,
-  TupleState,
-  Uuid,
-  ZreCommand,
-  ZreMessage,
-} from '../protocol/index.ts'
-export { LOG_EVENTS, LOG_LEVELS, WireError } from '../protocol/index.ts'
+} from '../protocol/logging/log-collector.ts'
+export type { PeerEvent, Trace } from '../protocol/peers/effects.ts'
+export type { ExitCause, Peer, PeerDiagnostics, PeerState } from '../protocol/peers/peer-record.ts'
+export type { Headers, ZreCommand, ZreMessage } from '../protocol/zre/zre.ts'
 export type { Content } from './base/content.ts'
 export {
   type EventOf,

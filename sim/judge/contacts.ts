@@ -2,7 +2,8 @@
 // that all nodes agree after the calm. (I2, I3, I6, I8 to I11, I17) The rules of harmony.md have their own tests in
 // test/protocol.
 
-import type { Peer, Uuid } from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
 import type { Report } from './findings.ts'
 import type { JudgedNode, JudgedNodes, KnownPeer } from './nodes.ts'

@@ -1,6 +1,6 @@
 // Keeps the newest records of a run, so that a finding can show what happened before.
 
-import type { Uuid } from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
 import type {
   ActionRecord,
   ConnectionRecord,

@@ -1,7 +1,7 @@
 // Adds the messages between nodes to a journal. Only a trace needs them, because decoding them takes longer than all checks.
 // Spec: zmtp.md 2 and 3; zre.md.
 
-import { decodeZre, type ZreMessage } from '../../protocol/index.ts'
+import { decodeZre, type ZreMessage } from '../../protocol/zre/zre.ts'
 import type {
   ConnectionRecord,
   FaultRecord,

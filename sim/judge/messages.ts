@@ -2,7 +2,8 @@
 // as lost. (I4 to I6, I15, I19)
 // Spec: docs/guide/guarantees.md.
 
-import type { Frames, Uuid } from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import type { Frames } from '../../protocol/zre/zre.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
 import type { Conditions } from './contacts.ts'

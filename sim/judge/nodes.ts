@@ -1,7 +1,7 @@
 // The nodes of a run, and what their applications know about each other. All of this comes from the history, not from the nodes
 // themselves.
 
-import type { Uuid } from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
 import { OPEN_NETWORK, type RunNetwork } from '../runs/run-networks.ts'

@@ -1,6 +1,6 @@
 // Checks that the nodes of a sealed network meet only members, and that nobody else can read what they say. (I21)
 
-import { utf8 } from '../../protocol/index.ts'
+import { utf8 } from '../../protocol/base/bytes.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
 import { SLOT_HEADER } from '../runs/run-nodes.ts'
 import type { HistoryObserver, MessageRecord, OctetsRecord } from '../world/history.ts'

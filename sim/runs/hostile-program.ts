@@ -1,7 +1,8 @@
 // What all hostile programs of a run have in common: they find nodes by their beacons, and act at random times over a limited number
 // of connections.
 
-import { BEACON_PORT, type Beacon, decodeBeacon, type Uuid } from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import { BEACON_PORT, type Beacon, decodeBeacon } from '../../protocol/discovery/beacon.ts'
 import type { DatagramSocket, Host, Stream, StreamHandlers } from '../../src/host.ts'
 import type { Simulation } from '../simulation.ts'
 import type { Random } from '../world/random.ts'

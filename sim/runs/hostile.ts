@@ -2,18 +2,15 @@
 // open. They find their targets by beacons.
 // With fidelity `message`, connections carry no bytes, so only their datagrams and connections matter.
 
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import { encodeBeacon } from '../../protocol/discovery/beacon.ts'
 import {
-  encodeBeacon,
-  encodeIdentity,
-  encodeZre,
-  type Frames,
   NullMechanism,
-  type Uuid,
   ZMTP_LIMITS,
   type ZmtpConnection as Zmtp,
   ZmtpConnection,
-  type ZreCommand,
-} from '../../protocol/index.ts'
+} from '../../protocol/zmtp/zmtp.ts'
+import { encodeIdentity, encodeZre, type Frames, type ZreCommand } from '../../protocol/zre/zre.ts'
 import type { Stream, StreamHandlers } from '../../src/host.ts'
 import { HostileProgram, type HostileTarget, uuidOf } from './hostile-program.ts'
 

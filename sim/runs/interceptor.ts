@@ -2,7 +2,7 @@
 // that members connect to it. It passes their bytes on to another member, and records, damages, repeats or withholds them.
 // With fidelity `message`, connections carry no bytes, so only its datagrams and connections matter.
 
-import { type Beacon, encodeBeacon } from '../../protocol/index.ts'
+import { type Beacon, encodeBeacon } from '../../protocol/discovery/beacon.ts'
 import type { Stream, StreamHandlers } from '../../src/host.ts'
 import { HostileProgram, type HostileTarget, uuidOf } from './hostile-program.ts'
 

@@ -1,6 +1,7 @@
 // Tells the history of a run as moments that a person can follow. It changes nothing in the run.
 
-import type { Peer, Uuid } from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { LastingFault, Moment, NodeCondition } from '../../src/observation/moments.ts'
 import { nameOf } from '../judge/journal.ts'
 import type {

@@ -2,7 +2,7 @@
 // what must always hold. After the calm, all nodes have to agree.
 // A plan is plain JSON, and the same plan repeats the run.
 
-import { LOG_LEVELS, type LogLevel } from '../../protocol/index.ts'
+import { LOG_LEVELS, type LogLevel } from '../../protocol/logging/log.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
 import type { Moment } from '../../src/observation/moments.ts'

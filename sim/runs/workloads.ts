@@ -1,7 +1,7 @@
 // The simulated applications of a run. Between begin() and end(), a workload starts and stops nodes, joins and leaves groups, and
 // sends messages. Each content is unique, so that the judge can distinguish messages.
 
-import { utf8 } from '../../protocol/index.ts'
+import { utf8 } from '../../protocol/base/bytes.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'

@@ -1,7 +1,8 @@
 // The history of a run: all datagrams, connections, actions and events of nodes, and faults. The digest covers all of it, and
 // observers receive it.
 
-import type { Uuid, ZreMessage } from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import type { ZreMessage } from '../../protocol/zre/zre.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
 import type { Address } from '../../src/host.ts'
 import type { Lyre } from '../../src/node/lyre.ts'

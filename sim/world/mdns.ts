@@ -2,7 +2,7 @@
 // Damaged packets are dropped.
 
 import { fromUtf8, utf8, Writer } from '../../protocol/base/bytes.ts'
-import type { MdnsPacket } from '../../protocol/index.ts'
+import type { MdnsPacket } from '../../protocol/discovery/mdns.ts'
 import type {
   Address,
   MulticastDnsHandlers,

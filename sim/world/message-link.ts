@@ -1,18 +1,17 @@
 // Carries messages as objects instead of bytes, which makes large simulations fast. Like ZmtpLink, it writes in order, counts
 // bytes, and applies the same limits. Content exists only once, however many nodes receive it.
 
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import { WireError } from '../../protocol/base/errors.ts'
+import type { Continuation } from '../../protocol/peers/effects.ts'
+import type { KeptMessages } from '../../protocol/peers/mailbox.ts'
 import {
   type Agreement,
   type ContactToken,
-  type Continuation,
-  type KeptMessages,
   TOKEN_BYTES,
   tokenOf,
-  type Uuid,
-  WireError,
-  type ZreCommand,
-  type ZreMessage,
-} from '../../protocol/index.ts'
+} from '../../protocol/zmtp/contact-mechanism.ts'
+import type { ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
 import type { Host } from '../../src/host.ts'
 import type { Membership } from '../../src/security/membership.ts'
 import {

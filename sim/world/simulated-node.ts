@@ -1,6 +1,6 @@
 // The record that the simulation keeps for each node. Observers of the history get it.
 
-import type { Uuid } from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
 import type { SimulatedNode } from './history.ts'

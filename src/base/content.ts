@@ -1,6 +1,7 @@
 // Checks the content of messages and turns it into frames.
 
-import { type Frames, TEXT_BYTES_MAX, utf8 } from '../../protocol/index.ts'
+import { utf8 } from '../../protocol/base/bytes.ts'
+import { type Frames, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { UsageError } from '../errors.ts'
 
 /** The content of a message: one frame, or an array of several. Strings are sent as UTF-8. */

@@ -1,7 +1,8 @@
 // The events of a node, and the queue behind `for await (const event of lyre.events())`. The queue is bounded so that a slow
 // reader cannot fill the memory.
 
-import type { Peer, PeerEvent } from '../../protocol/index.ts'
+import type { PeerEvent } from '../../protocol/peers/effects.ts'
+import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { Finding } from './finding.ts'
 
 /** A problem that the node cannot solve by itself. Later versions may add codes. */

@@ -1,14 +1,10 @@
 // The interface of everything in a node that is not on the path of messages: discovery, logs, metrics, the state folder.
 // parts.ts lists the parts, and pump.ts calls them. To add a feature, implement this interface in a new file and add it to that list.
 
-import type {
-  ConnectionId,
-  Headers,
-  LinkChange,
-  PeerEvent,
-  Trace,
-  Uuid,
-} from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import type { LinkChange, PeerEvent, Trace } from '../../protocol/peers/effects.ts'
+import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
+import type { Headers } from '../../protocol/zre/zre.ts'
 import type { Whereabouts } from '../discovery/discovery.ts'
 import type { WarningEvent } from './events.ts'
 

@@ -1,6 +1,6 @@
 // The diagnostics of sent and received beacons.
 
-import type { Uuid } from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
 
 /** The kind of a datagram at the beacon port. Only `alive` and `goodbye` have an effect. */
 export type BeaconKind =

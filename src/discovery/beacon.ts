@@ -1,18 +1,17 @@
 // Discovery by UDP beacons: sends a beacon at each interval, and receives those of other nodes. harmony.ts decides what to believe.
 // Spec: beacon.md.
 
+import { formatNetwork, isLinkLocal } from '../../protocol/base/addresses.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import { formatEndpoint } from '../../protocol/base/endpoints.ts'
+import { WireError } from '../../protocol/base/errors.ts'
 import {
   BEACON_MULTICAST,
   type Beacon,
   decodeBeacon,
   encodeBeacon,
-  formatEndpoint,
-  formatNetwork,
   isBeaconOf,
-  isLinkLocal,
-  type Uuid,
-  WireError,
-} from '../../protocol/index.ts'
+} from '../../protocol/discovery/beacon.ts'
 import { NetworkError } from '../errors.ts'
 import type { Address, DatagramHandlers, DatagramSocket, Host, NetworkInterface } from '../host.ts'
 import type { OutsiderKind } from '../observation/findings/outsiders.ts'

@@ -1,6 +1,8 @@
 // The interface of all ways to find nodes. A node can use several at once.
 
-import type { ExitCause, OwnEndpoint, Uuid } from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import type { OwnEndpoint } from '../../protocol/base/endpoints.ts'
+import type { ExitCause } from '../../protocol/peers/peer-record.ts'
 import type { NetworkInterface } from '../host.ts'
 import type { ChosenInterface } from './interfaces.ts'
 

@@ -2,32 +2,30 @@
 // believe and what to pass on, and harmony.ts decides which nodes to dial.
 // Spec: gossip.md.
 
+import { isAddress } from '../../protocol/base/addresses.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import { formatEndpoint, parseEndpoint } from '../../protocol/base/endpoints.ts'
+import { WireError } from '../../protocol/base/errors.ts'
+import {
+  decodeGossip,
+  encodeGossip,
+  GOSSIP_VALUE_BYTES_MAX,
+  LEASE_PROPERTY,
+} from '../../protocol/discovery/gossip.ts'
+import type { GossipKind } from '../../protocol/discovery/gossip-kinds.ts'
 import {
   type Contact,
   chooseHubs,
-  decodeGossip,
-  decodeIdentity,
-  type ExitCause,
-  encodeGossip,
-  encodeIdentity,
-  formatEndpoint,
-  GOSSIP_VALUE_BYTES_MAX,
   type GossipEffect,
-  type GossipKind,
   GossipTable,
   type HeardTuple,
-  isAddress,
-  LEASE_PROPERTY,
-  Names,
-  NullMechanism,
   OWN_HUB,
-  parseEndpoint,
   type TupleDiagnostics,
-  type Uuid,
-  WireError,
-  ZMTP_LIMITS,
-  type ZmtpEvent,
-} from '../../protocol/index.ts'
+} from '../../protocol/discovery/gossip-table.ts'
+import { Names } from '../../protocol/discovery/host-lookups.ts'
+import type { ExitCause } from '../../protocol/peers/peer-record.ts'
+import { NullMechanism, ZMTP_LIMITS, type ZmtpEvent } from '../../protocol/zmtp/zmtp.ts'
+import { decodeIdentity, encodeIdentity } from '../../protocol/zre/zre.ts'
 import type { Address, Host, Stream, StreamHandlers } from '../host.ts'
 import type { Membership } from '../security/membership.ts'
 import { type ServiceConnection, ServiceConnections } from '../transport/service-connections.ts'

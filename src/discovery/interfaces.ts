@@ -1,8 +1,6 @@
 // Chooses the interfaces that a node uses. Users need to understand the choice, so each interface gets a reason.
 
 import {
-  BEACON_MULTICAST,
-  BEACON_MULTICAST_IPV6,
   bitsOf,
   canonicalIpv6,
   formatNetwork,
@@ -10,7 +8,8 @@ import {
   isLinkLocal,
   isNear,
   withoutZone,
-} from '../../protocol/index.ts'
+} from '../../protocol/base/addresses.ts'
+import { BEACON_MULTICAST, BEACON_MULTICAST_IPV6 } from '../../protocol/discovery/beacon.ts'
 import { NetworkError, UsageError } from '../errors.ts'
 import type { Host, NetworkInterface } from '../host.ts'
 import type { SendFailure } from './beacon-diagnostics.ts'

@@ -1,16 +1,11 @@
 // Discovery by multicast DNS, with a socket for each interface. mdns-table.ts decides what to send. Errors never stop the node: they
 // appear in diagnostics(), and the socket is opened again later.
 
-import {
-  type ExitCause,
-  formatEndpoint,
-  hostOf,
-  MDNS_PORT,
-  type MdnsPacket,
-  MdnsTable,
-  type MdnsTableDiagnostics,
-  type Uuid,
-} from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import { formatEndpoint } from '../../protocol/base/endpoints.ts'
+import { hostOf, MDNS_PORT, type MdnsPacket } from '../../protocol/discovery/mdns.ts'
+import { MdnsTable, type MdnsTableDiagnostics } from '../../protocol/discovery/mdns-table.ts'
+import type { ExitCause } from '../../protocol/peers/peer-record.ts'
 import type {
   Address,
   Host,

@@ -1,6 +1,6 @@
 // Looks up the host names of seeds and gossip hubs.
 
-import type { Lookup } from '../../protocol/index.ts'
+import type { Lookup } from '../../protocol/discovery/host-lookups.ts'
 import type { Host } from '../host.ts'
 
 /** Looks up a name. The promise never rejects: an error is the reason for an empty answer. */

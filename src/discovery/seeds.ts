@@ -2,14 +2,10 @@
 // harmony.ts finds out which node is there. This file connects the two, and looks up host names.
 // Spec: harmony.md 8.
 
-import {
-  type ExitCause,
-  type Seed,
-  type SeedDiagnostics,
-  type SeedOutcome,
-  Seeds,
-  type Uuid,
-} from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import { type Seed, type SeedDiagnostics, Seeds } from '../../protocol/discovery/seeds.ts'
+import type { SeedOutcome } from '../../protocol/peers/effects.ts'
+import type { ExitCause } from '../../protocol/peers/peer-record.ts'
 import type { Host } from '../host.ts'
 import type { Discovery, Whereabouts } from './discovery.ts'
 import { lookUp } from './names.ts'

@@ -2,13 +2,13 @@
 // machine, and detects whether the machine or the process slept: operating systems do not report that.
 // A lost address may return within seconds, so its connections are kept for a while, unless another address has replaced it.
 
+import { isLinkLocal } from '../../protocol/base/addresses.ts'
 import {
   formatEndpoint,
-  isLinkLocal,
   type OwnEndpoint,
   parseEndpoint,
   publicEndpoint,
-} from '../../protocol/index.ts'
+} from '../../protocol/base/endpoints.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { Place, Whereabouts } from '../discovery/discovery.ts'
 import { failureCodeOf } from '../discovery/failure-codes.ts'

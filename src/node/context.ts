@@ -1,6 +1,7 @@
 // The objects that all parts of a node share. Interfaces only.
 
-import type { Harmony, Uuid } from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import type { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Host } from '../host.ts'
 import type { Membership } from '../security/membership.ts'
 import type { Settings } from './settings.ts'

@@ -1,6 +1,8 @@
 // All ways in which a node finds others. Creates those that the settings ask for, and connects them to Harmony.
 
-import type { Seed, SeedDiagnostics, SeedOutcome, Source } from '../../protocol/index.ts'
+import type { Seed, SeedDiagnostics } from '../../protocol/discovery/seeds.ts'
+import type { SeedOutcome } from '../../protocol/peers/effects.ts'
+import type { Source } from '../../protocol/peers/peer-record.ts'
 import type { AddressChange, NodePart, PartHandlers, PeerChange } from '../base/part.ts'
 import { BeaconDiscovery } from '../discovery/beacon.ts'
 import type { BeaconDiagnostics } from '../discovery/beacon-diagnostics.ts'

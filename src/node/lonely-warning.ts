@@ -1,6 +1,6 @@
 // The warning `nobody-heard`: a node has had no peer for the time that the option `lonelyAfterMs` sets.
 
-import type { ExitCause } from '../../protocol/index.ts'
+import type { ExitCause } from '../../protocol/peers/peer-record.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { NodePart, PeerChange } from '../base/part.ts'
 import type { Diagnostics } from '../observation/diagnostics.ts'

@@ -1,26 +1,22 @@
 // The public class of a node. harmony.ts holds the state of its peers; pump.ts connects that to the network.
 // It is longer than 600 lines because users read the whole API of a node here, with its documentation.
 
+import { v4 } from 'uuid'
+import { bytesToUuid, isUuid, type Uuid, utf8 } from '../../protocol/base/bytes.ts'
+import { canonicalEndpoint } from '../../protocol/base/endpoints.ts'
+import { channelOfGroup, publicGroups } from '../../protocol/channels/channels.ts'
+import type { LogFields, LogLevel } from '../../protocol/logging/log.ts'
+import { Harmony } from '../../protocol/peers/harmony.ts'
+import type { Peer } from '../../protocol/peers/peer-record.ts'
 import {
-  canonicalEndpoint,
-  channelOfGroup,
-  createUuid,
   type Frames,
   fits,
-  Harmony,
   HELLO_BYTES_MAX,
   type Headers,
   ID_HEADER,
   INCARNATION_HEADER,
-  isUuid,
-  type LogFields,
-  type LogLevel,
-  type Peer,
-  publicGroups,
   TEXT_BYTES_MAX,
-  type Uuid,
-  utf8,
-} from '../../protocol/index.ts'
+} from '../../protocol/zre/zre.ts'
 import { captureSite } from '../base/call-site.ts'
 import { type Content, type ContentLimits, framesOf } from '../base/content.ts'
 import { EventStream, type LyreEvent, type OverrunEvent } from '../base/events.ts'
@@ -86,7 +82,7 @@ export class Lyre extends ValueNode {
     origins.set(this, { host, settings })
     const { messageBytesMax, messageFramesMax } = settings.limits
     this.#channelLimits = { messageBytesMax, messageFramesMax: messageFramesMax - 1 }
-    const drawUuid = () => createUuid(host.random(16))
+    const drawUuid = () => bytesToUuid(v4({ random: host.random(16) }, new Uint8Array(16)))
     const drawn = drawUuid()
     const { state: path, keepUuid, remember } = settings
     if (path !== undefined) {

@@ -1,6 +1,6 @@
 // Translates the settings of a node for its mesh.
 
-import { ZMTP_LIMITS } from '../../protocol/index.ts'
+import { ZMTP_LIMITS } from '../../protocol/zmtp/zmtp.ts'
 import type { MeshOptions } from '../transport/mesh-handlers.ts'
 import type { NodeContext } from './context.ts'
 import type { NodeParts } from './parts.ts'

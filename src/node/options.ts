@@ -1,6 +1,8 @@
 // Every option of a node, with its default, unit and range. settings.ts checks them.
 
-import type { LogLevel, OverflowPolicy, Trace } from '../../protocol/index.ts'
+import type { LogLevel } from '../../protocol/logging/log.ts'
+import type { Trace } from '../../protocol/peers/effects.ts'
+import type { OverflowPolicy } from '../../protocol/peers/options.ts'
 import type { WireEvent } from '../observation/wire.ts'
 import type { NetworkKey } from '../security/network-key.ts'
 

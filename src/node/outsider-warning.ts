@@ -1,6 +1,6 @@
 // The warning `outsider`: a node was found that cannot talk with this one because of the network key.
 
-import type { ConnectionId } from '../../protocol/index.ts'
+import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { ConnectionChange, NodePart } from '../base/part.ts'
 import { type OutsiderKind, ofOutsider } from '../observation/findings/outsiders.ts'

@@ -1,6 +1,6 @@
 // The list of the parts of a node. A new feature gets one line here.
 
-import { LOG_HEADER } from '../../protocol/index.ts'
+import { LOG_HEADER } from '../../protocol/logging/log.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { NodePart } from '../base/part.ts'
 import type { Host } from '../host.ts'

@@ -1,14 +1,10 @@
 // Runs a node. Harmony decides, and the pump carries that out: it dials and writes through the mesh, emits events to the application,
 // and calls the other parts of the node. There is no promise between the bytes of a message and its event.
 
-import {
-  type ConnectionId,
-  channelOfGroup,
-  type Effect,
-  type Headers,
-  type PeerEvent,
-  type Trace,
-} from '../../protocol/index.ts'
+import { channelOfGroup } from '../../protocol/channels/channels.ts'
+import type { Effect, PeerEvent, Trace } from '../../protocol/peers/effects.ts'
+import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
+import type { Headers } from '../../protocol/zre/zre.ts'
 import type { LyreEvent, WarningEvent } from '../base/events.ts'
 import type { ConnectionChange, PeerChange } from '../base/part.ts'
 import type { Waiters, WaitLimits } from '../base/waiters.ts'

@@ -1,22 +1,20 @@
 // Checks the options of a node and fills in the defaults.
 
+import { isAddress } from '../../protocol/base/addresses.ts'
+import { utf8 } from '../../protocol/base/bytes.ts'
+import { canonicalEndpoint, parseEndpoint } from '../../protocol/base/endpoints.ts'
+import { BEACON_PORT } from '../../protocol/discovery/beacon.ts'
+import { LEASE_MAX_MS } from '../../protocol/discovery/gossip.ts'
+import { LOG_LEVELS, type LogLevel } from '../../protocol/logging/log.ts'
+import type { Trace } from '../../protocol/peers/effects.ts'
+import type { OverflowPolicy } from '../../protocol/peers/options.ts'
 import {
-  BEACON_PORT,
-  canonicalEndpoint,
   fits,
   HEADER_VALUE_BYTES_MAX,
   HELLO_HEADERS_MAX,
   type Headers,
-  isAddress,
-  LEASE_MAX_MS,
-  LOG_LEVELS,
-  type LogLevel,
-  type OverflowPolicy,
-  parseEndpoint,
   TEXT_BYTES_MAX,
-  type Trace,
-  utf8,
-} from '../../protocol/index.ts'
+} from '../../protocol/zre/zre.ts'
 import { UsageError } from '../errors.ts'
 import type { Address } from '../host.ts'
 import type { WireEvent } from '../observation/wire.ts'

@@ -1,6 +1,7 @@
 // How a simulation replaces the mesh of a node and observes its application (docs/adr/0005). Interfaces only.
 
-import type { Frames, Uuid } from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import type { Frames } from '../../protocol/zre/zre.ts'
 import type { LyreEvent } from '../base/events.ts'
 import type { Mesh } from '../transport/mesh.ts'
 import type { MeshHandlers, MeshOptions } from '../transport/mesh-handlers.ts'

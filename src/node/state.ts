@@ -2,14 +2,10 @@
 // is replaced and reported in diagnostics(). A folder that cannot be written is a warning. Only a wrong path, or a folder of
 // a running node, is an error.
 
-import {
-  ID_HEADER,
-  INCARNATION_HEADER,
-  isUuid,
-  parseEndpoint,
-  type Seed,
-  type Uuid,
-} from '../../protocol/index.ts'
+import { isUuid, type Uuid } from '../../protocol/base/bytes.ts'
+import { parseEndpoint } from '../../protocol/base/endpoints.ts'
+import type { Seed } from '../../protocol/discovery/seeds.ts'
+import { ID_HEADER, INCARNATION_HEADER } from '../../protocol/zre/zre.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { NodePart, PeerChange } from '../base/part.ts'
 import { UsageError } from '../errors.ts'

@@ -1,13 +1,9 @@
 // The metrics of a node, with names, units and labels as Prometheus wants them. Most values come from diagnostics(); the others
 // are counted here. docs/guide/observability.md lists all metrics.
 
-import type {
-  ConnectionId,
-  ExitCause,
-  MessageCounts,
-  PeerState,
-  Uuid,
-} from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import type { MessageCounts } from '../../protocol/peers/mailbox.ts'
+import type { ConnectionId, ExitCause, PeerState } from '../../protocol/peers/peer-record.ts'
 import type { ConnectionChange, Delay, NodePart, PeerChange } from '../base/part.ts'
 import type { Status } from '../parts/log/status.ts'
 import { COMMANDS, type Counts, createTraffic } from '../transport/traffic.ts'

@@ -1,6 +1,6 @@
 // Limits how many traces a node reports, because other nodes can cause any number of them.
 
-import type { Trace } from '../../protocol/index.ts'
+import type { Trace } from '../../protocol/peers/effects.ts'
 import type { NodePart } from '../base/part.ts'
 
 const TRACES_PER_SECOND = 50

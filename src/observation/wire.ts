@@ -1,7 +1,10 @@
 // The events of the option `wire`: each message between the node and its peers, changes of connections, and how much peers have
 // read. Without that option, the node creates no WireReporter.
 
-import type { ConnectionId, Harmony, Uuid, ZreMessage } from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import type { Harmony } from '../../protocol/peers/harmony.ts'
+import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
+import type { ZreMessage } from '../../protocol/zre/zre.ts'
 import type { ConnectionChange, NodePart } from '../base/part.ts'
 import type { Clock } from '../host.ts'
 import type { Passage } from '../transport/traffic.ts'

@@ -2,11 +2,11 @@
 // messages and base64 may exceed the limit for JSON: they become bytes, which are outside the heap.
 
 import { randomUUID } from 'node:crypto'
-import { jsonExcess, measureJson } from '../../protocol/index.ts'
+import { jsonExcess, measureJson } from '../../protocol/base/json-size.ts'
 import { UsageError } from '../index.ts'
 import { keepsDigits } from './numbers.ts'
 
-export { JSON_BYTES_MAX } from '../../protocol/index.ts'
+export { JSON_BYTES_MAX } from '../../protocol/base/json-size.ts'
 
 /** The longest message of a node has 64 MiB. As base64, it fits into a line of this size. */
 export const LINE_BYTES_MAX = 100_000_000

@@ -1,7 +1,8 @@
 // Reads the text of a key file in the forms in which people store it. Variables, dashboards and editors change its line feeds, quotes
 // and encoding. The keys themselves survive that, because Z85 has no spaces, quotes or backslashes.
 
-import { decodeCertificate, decodeZ85, KEY_BYTES } from '../../protocol/index.ts'
+import { decodeCertificate, decodeZ85 } from '../../protocol/security/certificate.ts'
+import { KEY_BYTES } from '../../protocol/security/curve.ts'
 import { isRandom } from '../base/secrets.ts'
 import { UsageError } from '../errors.ts'
 

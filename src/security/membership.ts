@@ -2,18 +2,12 @@
 // In an open network, connections stay as they are.
 // Spec: curve.md 7.
 
-import {
-  type Ciphers,
-  CurveClient,
-  CurveServer,
-  decodeZ85,
-  encodeZ85,
-  type Headers,
-  isEqual,
-  type KeyPair,
-  type Mechanism,
-  PUBLIC_KEY_HEADER,
-} from '../../protocol/index.ts'
+import { isEqual } from '../../protocol/base/bytes.ts'
+import { decodeZ85, encodeZ85 } from '../../protocol/security/certificate.ts'
+import type { Ciphers, KeyPair } from '../../protocol/security/ciphers.ts'
+import { CurveClient, CurveServer } from '../../protocol/security/curve.ts'
+import type { Mechanism } from '../../protocol/zmtp/zmtp.ts'
+import { type Headers, PUBLIC_KEY_HEADER } from '../../protocol/zre/zre.ts'
 import type { NodePart } from '../base/part.ts'
 import type { Host } from '../host.ts'
 import type { State } from '../node/state.ts'

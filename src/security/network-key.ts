@@ -1,14 +1,13 @@
 // The key of a sealed network. All members have the same one, and it is all that they need (docs/guide/security.md).
 
 import {
-  type Ciphers,
   decodeCertificate,
   decodeZ85,
   encodeCertificate,
-  KEY_BYTES,
-  type KeyPair,
   keyFields,
-} from '../../protocol/index.ts'
+} from '../../protocol/security/certificate.ts'
+import type { Ciphers, KeyPair } from '../../protocol/security/ciphers.ts'
+import { KEY_BYTES } from '../../protocol/security/curve.ts'
 import { UsageError } from '../errors.ts'
 import { fieldsOf, isBareKey } from './key-text.ts'
 

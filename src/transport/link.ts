@@ -2,23 +2,18 @@
 // simulator's MessageLink as objects. A link is one object with a subclass instead of two objects, because creating the second one
 // takes 7 % of the time when many nodes come and go.
 
-import {
-  type Agreement,
-  type ConnectionId,
-  type ContactToken,
-  type Continuation,
-  HELLO_BYTES_MAX,
-  type KeptMessages,
-  type KnownContact,
-  type Mailbox,
-  type Mark,
-  type Uuid,
-  type Wire,
-  type WireError,
-  type ZmtpLimits,
-  type ZreCommand,
-  type ZreMessage,
-} from '../../protocol/index.ts'
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import type { WireError } from '../../protocol/base/errors.ts'
+import type { Continuation } from '../../protocol/peers/effects.ts'
+import type { KeptMessages, Mailbox, Mark, Wire } from '../../protocol/peers/mailbox.ts'
+import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
+import type {
+  Agreement,
+  ContactToken,
+  KnownContact,
+} from '../../protocol/zmtp/contact-mechanism.ts'
+import type { ZmtpLimits } from '../../protocol/zmtp/zmtp.ts'
+import { HELLO_BYTES_MAX, type ZreCommand, type ZreMessage } from '../../protocol/zre/zre.ts'
 import type { Stream, StreamHandlers } from '../host.ts'
 import type { Membership } from '../security/membership.ts'
 import type { Counts, Tap, Traffic } from './traffic.ts'

@@ -1,6 +1,9 @@
 // What a mesh gets from its node, and what it tells the node.
 
-import type { ConnectionId, LinkChange, Mailbox, ZreMessage } from '../../protocol/index.ts'
+import type { LinkChange } from '../../protocol/peers/effects.ts'
+import type { Mailbox } from '../../protocol/peers/mailbox.ts'
+import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
+import type { ZreMessage } from '../../protocol/zre/zre.ts'
 import type { ContactWith, LinkOptions } from './link.ts'
 
 /** Who the node is, and how much others can make it store. */

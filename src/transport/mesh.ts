@@ -2,16 +2,13 @@
 // which connections to hold and which to close; the mesh does it. Its links carry the messages as bytes or, in the simulator, as objects.
 // Spec: harmony.md 2, zmtp.md.
 
-import {
-  type ConnectionId,
-  type Continuation,
-  FairSlots,
-  type Mailbox,
-  parseEndpoint,
-  TamperError,
-  WireError,
-  type ZreMessage,
-} from '../../protocol/index.ts'
+import { parseEndpoint } from '../../protocol/base/endpoints.ts'
+import { TamperError, WireError } from '../../protocol/base/errors.ts'
+import { FairSlots } from '../../protocol/base/fair-slots.ts'
+import type { Continuation } from '../../protocol/peers/effects.ts'
+import type { Mailbox } from '../../protocol/peers/mailbox.ts'
+import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
+import type { ZreMessage } from '../../protocol/zre/zre.ts'
 import type { Host, Stream, StreamHandlers, StreamServer } from '../host.ts'
 import { ConfirmationRequests } from './confirmation-requests.ts'
 import { FairTurns } from './fair-turns.ts'

@@ -3,15 +3,15 @@
 // the messages.
 // Spec: zmtp.md.
 
+import type { WireError } from '../../protocol/base/errors.ts'
+import { FairSlots } from '../../protocol/base/fair-slots.ts'
 import {
-  FairSlots,
   type Mechanism,
   type SocketType,
-  type WireError,
   ZmtpConnection,
   type ZmtpEvent,
   type ZmtpLimits,
-} from '../../protocol/index.ts'
+} from '../../protocol/zmtp/zmtp.ts'
 import type { Host, Stream, StreamHandlers, Timer } from '../host.ts'
 import type { Membership } from '../security/membership.ts'
 import { HandshakeFailures } from './handshake-failures.ts'

@@ -2,15 +2,14 @@
 // the name of the group only if it differs from that of the last shout. Without this, a delivery to one of 25 members took an
 // eighth longer.
 
+import { ZmtpConnection, type ZmtpMessage } from '../../protocol/zmtp/zmtp.ts'
 import {
   decodeMessage,
   SEQUENCE_AT,
   writeHeader,
-  ZmtpConnection,
-  type ZmtpMessage,
   type ZreCommand,
   type ZreMessage,
-} from '../../protocol/index.ts'
+} from '../../protocol/zre/zre.ts'
 import { bytesWith } from './traffic.ts'
 
 /** Larger contents are not copied. */

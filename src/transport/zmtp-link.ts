@@ -1,24 +1,22 @@
 // Carries messages over a stream of bytes, as ZMTP.
 // Spec: zmtp.md.
 
+import { WireError } from '../../protocol/base/errors.ts'
+import type { KeptMessages } from '../../protocol/peers/mailbox.ts'
+import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
+import { AcceptingMechanism, DiallingMechanism } from '../../protocol/zmtp/contact-mechanism.ts'
+import { ZmtpConnection, type ZmtpMessage } from '../../protocol/zmtp/zmtp.ts'
 import {
-  AcceptingMechanism,
-  type ConnectionId,
   contentOf,
-  DiallingMechanism,
   decodeIdentity,
   decodeSequence,
   encodeIdentity,
   isContent,
-  type KeptMessages,
   SEQUENCE_PROPERTY,
-  WireError,
   writeHeader,
-  ZmtpConnection,
-  type ZmtpMessage,
   type ZreCommand,
   type ZreMessage,
-} from '../../protocol/index.ts'
+} from '../../protocol/zre/zre.ts'
 import type { Host, Stream } from '../host.ts'
 import {
   type ContactWith,

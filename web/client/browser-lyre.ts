@@ -2,7 +2,8 @@
 
 import { EventEmitter } from 'eventemitter3'
 import { isBytes, toPlainData } from '../../protocol/base/plain-data.ts'
-import type { Peer, PeerValue } from '../../protocol/index.ts'
+import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import type { Content } from '../../src/base/content.ts'
 import {
   EventStream,

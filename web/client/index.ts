@@ -8,7 +8,8 @@ import type { AllOptions, Remote, RemoteOfAll, UseOptions } from '../../src/serv
 import { BrowserLyre, type JoinOptions } from './browser-lyre.ts'
 import { callsOf } from './tab-calls.ts'
 
-export type { Peer, PeerValue } from '../../protocol/index.ts'
+export type { Peer } from '../../protocol/peers/peer-record.ts'
+export type { PeerValue } from '../../protocol/values/peer-values.ts'
 export { type LyreEvent, text } from '../../src/base/events.ts'
 export { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 export { CallError } from '../../src/services/calls/errors.ts'

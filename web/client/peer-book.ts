@@ -1,6 +1,7 @@
 // The peers and live values that a tab knows. It turns lines of the server into the events that programs in Node.js get.
 
-import type { Peer, PeerValue } from '../../protocol/index.ts'
+import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
 import { bytesIn } from '../shared/data.ts'
 import type { TabLine } from '../shared/exchange.ts'

@@ -1,6 +1,6 @@
 // Services in a tab: use(), all() and serve(), as in lyre/services.
 
-import type { Peer } from '../../protocol/index.ts'
+import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { CallSite } from '../../src/base/call-site.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 import { CallError, slowValidator, withOrigin } from '../../src/services/calls/errors.ts'

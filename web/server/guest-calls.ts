@@ -1,6 +1,7 @@
 // Lets the node of a tab call services for it, and serve its services.
 
-import { measureJson, utf8 } from '../../protocol/index.ts'
+import { utf8 } from '../../protocol/base/bytes.ts'
+import { measureJson } from '../../protocol/base/json-size.ts'
 import type { Lyre } from '../../src/index.ts'
 import {
   type AnyService,

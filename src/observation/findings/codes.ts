@@ -1,7 +1,7 @@
 // Adds the codes of reasons that have only a text, so that findings compare codes. Diagnostics that an older version saved as JSON
 // lack them, and so do unreachable peers: Harmony keeps the text alone.
 
-import type { PeerDiagnostics } from '../../../protocol/index.ts'
+import type { PeerDiagnostics } from '../../../protocol/peers/peer-record.ts'
 import { type FailureCode, failureCodeOf } from '../../discovery/failure-codes.ts'
 import type { InterfaceChoice, SkipCode } from '../../discovery/interfaces.ts'
 import type { Evidence } from './evidence.ts'

@@ -1,6 +1,6 @@
 // Findings about the interfaces that a node uses, and those that it does not use.
 
-import { isLinkLocal } from '../../../protocol/index.ts'
+import { isLinkLocal } from '../../../protocol/base/addresses.ts'
 import type { Finding } from '../../base/finding.ts'
 import {
   type ChosenInterface,

@@ -1,6 +1,6 @@
 // Findings about peers, including those that a node cannot reach.
 
-import type { PeerDiagnostics } from '../../../protocol/index.ts'
+import type { PeerDiagnostics } from '../../../protocol/peers/peer-record.ts'
 import type { Finding } from '../../base/finding.ts'
 import { type CodedEvidence, type CodedPeer, isMalformed } from './codes.ts'
 import { countOf, fine, isThere, listOf, peerName } from './words.ts'

@@ -1,6 +1,6 @@
 // Helpers for the texts of findings.
 
-import type { PeerDiagnostics } from '../../../protocol/index.ts'
+import type { PeerDiagnostics } from '../../../protocol/peers/peer-record.ts'
 import type { Finding, FindingCode } from '../../base/finding.ts'
 
 /** How many of a list are named. */

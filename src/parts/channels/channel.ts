@@ -1,7 +1,8 @@
 // A channel: a protocol of the application among the peers that opened it too.
 
 import { EventEmitter } from 'eventemitter3'
-import type { Peer, Uuid } from '../../../protocol/index.ts'
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { Content } from '../../base/content.ts'
 
 /** A message in a channel. */

@@ -1,17 +1,16 @@
 // The channels of a node. They see all events first, so that the application gets only its own.
 // Spec: channels.md.
 
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { ChannelBook, type ChannelEvent } from '../../../protocol/channels/channel-book.ts'
 import {
-  ChannelBook,
-  type ChannelEvent,
   channelOfGroup,
   encodeMark,
-  type Frames,
   groupOfChannel,
   isChannelName,
-  type Peer,
-  type Uuid,
-} from '../../../protocol/index.ts'
+} from '../../../protocol/channels/channels.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Frames } from '../../../protocol/zre/zre.ts'
 import type { Content } from '../../base/content.ts'
 import type { LyreEvent } from '../../base/events.ts'
 import { UsageError } from '../../errors.ts'

@@ -2,16 +2,15 @@
 // such object a line.
 // Spec: log.md 6.
 
+import type { Uuid } from '../../../protocol/base/bytes.ts'
 import {
-  type CollectedEvent,
   type LogFields,
-  type LoggingNode,
   type LogRecord,
   nameOfEvent,
   nameOfLevel,
   timeMsOf,
-  type Uuid,
-} from '../../../protocol/index.ts'
+} from '../../../protocol/logging/log.ts'
+import type { CollectedEvent, LoggingNode } from '../../../protocol/logging/log-collector.ts'
 
 /** The node that sent a record. */
 export interface LogLineNode {

@@ -2,18 +2,16 @@
 // of `node:diagnostics_channel`. Creates no record that nobody wants. sender.ts has the connections to collectors.
 // Spec: log.md.
 
+import { isUuid, type Uuid } from '../../../protocol/base/bytes.ts'
 import {
-  isUuid,
   LOG_EVENTS,
   LOG_HEADER,
   LOG_LEVELS,
   type LogEventName,
   type LogFields,
   type LogLevel,
-  type PeerEvent,
-  type Trace,
-  type Uuid,
-} from '../../../protocol/index.ts'
+} from '../../../protocol/logging/log.ts'
+import type { PeerEvent, Trace } from '../../../protocol/peers/effects.ts'
 import type { WarningEvent } from '../../base/events.ts'
 import type { AddressChange, Delay, NodePart, PeerChange } from '../../base/part.ts'
 import type { Whereabouts } from '../../discovery/discovery.ts'

@@ -1,19 +1,20 @@
 // Receives the logs of nodes: a SUB socket to which they connect. log-collector.ts orders the records.
 // Spec: log.md 6.
 
+import { formatEndpoint } from '../../../protocol/base/endpoints.ts'
 import {
-  type CollectedEvent,
   decodeSource,
-  formatEndpoint,
   LOG_HEADER,
   LOG_RECORD_BYTES_MAX,
+  type LogLevel,
+} from '../../../protocol/logging/log.ts'
+import {
+  type CollectedEvent,
   LogCollector,
   type LoggingNodeDiagnostics,
-  type LogLevel,
   type LogRefusal,
-  NullMechanism,
-  ZMTP_LIMITS,
-} from '../../../protocol/index.ts'
+} from '../../../protocol/logging/log-collector.ts'
+import { NullMechanism, ZMTP_LIMITS } from '../../../protocol/zmtp/zmtp.ts'
 import type { Address, Host, Stream, StreamServer } from '../../host.ts'
 import type { Membership } from '../../security/membership.ts'
 import { ServiceConnections } from '../../transport/service-connections.ts'

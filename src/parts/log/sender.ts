@@ -2,18 +2,11 @@
 // and sent.
 // Spec: log.md 5.
 
-import {
-  LOG_HEADER,
-  LOG_LEVELS,
-  type LogEntry,
-  type LogLevel,
-  LogPublisher,
-  NullMechanism,
-  parseEndpoint,
-  TOPIC_BYTES_MAX,
-  type Uuid,
-  ZMTP_LIMITS,
-} from '../../../protocol/index.ts'
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { parseEndpoint } from '../../../protocol/base/endpoints.ts'
+import { LOG_HEADER, LOG_LEVELS, type LogLevel } from '../../../protocol/logging/log.ts'
+import { type LogEntry, LogPublisher } from '../../../protocol/logging/log-publisher.ts'
+import { NullMechanism, TOPIC_BYTES_MAX, ZMTP_LIMITS } from '../../../protocol/zmtp/zmtp.ts'
 import type { Host } from '../../host.ts'
 import type { Membership } from '../../security/membership.ts'
 import { type ServiceConnection, ServiceConnections } from '../../transport/service-connections.ts'

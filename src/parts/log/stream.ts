@@ -1,11 +1,8 @@
 // Passes the lines of a JSON logger such as pino on to lyre.log().
 
-import {
-  JSON_BYTES_MAX,
-  type LogFields,
-  type LogLevel,
-  parseForeignJson,
-} from '../../../protocol/index.ts'
+import { parseForeignJson } from '../../../protocol/base/foreign-json.ts'
+import { JSON_BYTES_MAX } from '../../../protocol/base/json-size.ts'
+import type { LogFields, LogLevel } from '../../../protocol/logging/log.ts'
 
 /** A destination for pino and other loggers that write lines of JSON. */
 export interface LogStream {

@@ -1,11 +1,11 @@
 // The methods of a node for live values. The node itself is a subclass, so that users see them beside all others.
 
 import { EventEmitter } from 'eventemitter3'
-import type { PeerValue } from '../../../protocol/index.ts'
+import type { PeerValue } from '../../../protocol/values/peer-values.ts'
 import type { LyreEvents } from '../../base/events.ts'
 import type { Values } from './values.ts'
 
-export type { PeerValue } from '../../../protocol/index.ts'
+export type { PeerValue } from '../../../protocol/values/peer-values.ts'
 
 /** Who gets a value, and for how long. */
 export interface ValueOptions {

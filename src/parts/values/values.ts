@@ -1,19 +1,17 @@
 // The live values of a node and of its peers, in the channel `lyre/values`.
 // Spec: values.md.
 
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { WireError } from '../../../protocol/base/errors.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import { OwnValues } from '../../../protocol/values/own-values.ts'
+import { PeerValues, type ValueChange } from '../../../protocol/values/peer-values.ts'
 import {
   decodeValue,
-  fits,
-  OwnValues,
-  type Peer,
-  PeerValues,
-  TEXT_BYTES_MAX,
-  type Uuid,
+  encodeValueOrThrow,
   VALUE_KEY_BYTES_MAX,
-  type ValueChange,
-  WireError,
-} from '../../../protocol/index.ts'
-import { encodeValueOrThrow } from '../../../protocol/values/values.ts'
+} from '../../../protocol/values/values.ts'
+import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import type { LyreEvent, ValueEvent } from '../../base/events.ts'
 import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host.ts'

@@ -1,18 +1,17 @@
 // What this node and its peers serve. Each says it to the others when they meet, and when it changes.
 // Spec: calls.md.
 
-import { METHODS_MAX } from '../../../protocol/calls/calls.ts'
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { Catalog } from '../../../protocol/calls/caller.ts'
 import {
   type CalleeMessage,
-  type Catalog,
   type CatalogEntry,
   encodeCallMessage,
-  type Frames,
-  fits,
+  METHODS_MAX,
   NAME_BYTES_MAX,
-  type Peer,
-  type Uuid,
-} from '../../../protocol/index.ts'
+} from '../../../protocol/calls/calls.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import { type Frames, fits } from '../../../protocol/zre/zre.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import type { Channel } from '../../parts/channels/channel.ts'
 

@@ -1,16 +1,10 @@
 // One call to one peer or to the best one: checks the arguments and the results, and turns failures into errors.
 
+import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { Queue } from '../../../protocol/base/queue.ts'
-import { CREDIT_BYTES } from '../../../protocol/calls/calls.ts'
-import {
-  type CalleeMessage,
-  type CallFailure,
-  type CallReceiver,
-  CREDIT_VALUES,
-  type OutgoingCall,
-  type Peer,
-  type Uuid,
-} from '../../../protocol/index.ts'
+import type { CallFailure, CallReceiver, OutgoingCall } from '../../../protocol/calls/caller.ts'
+import { type CalleeMessage, CREDIT_BYTES, CREDIT_VALUES } from '../../../protocol/calls/calls.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { CallSite } from '../../base/call-site.ts'
 import { onAbort } from '../../base/signals.ts'
 import { UsageError } from '../../errors.ts'

@@ -1,6 +1,7 @@
 // The errors of calls.
 
-import type { CallFailure, CallRequest, Peer } from '../../../protocol/index.ts'
+import type { CallFailure, CallRequest } from '../../../protocol/calls/caller.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { type CallSite, withSite } from '../../base/call-site.ts'
 import { TimeoutError, UsageError } from '../../errors.ts'
 

@@ -1,6 +1,6 @@
 // Tells a serving program that a handler has failed.
 
-import type { Peer } from '../../../protocol/index.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import { describeError } from './errors.ts'
 import type { ServedService } from './handlers.ts'

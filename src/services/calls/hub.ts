@@ -1,23 +1,20 @@
 // Connects the calls of one node, in both directions, to its channel and its clock.
 // Spec: calls.md.
 
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { Callee } from '../../../protocol/calls/callee.ts'
+import { Caller, type CallRequest, type OutgoingCall } from '../../../protocol/calls/caller.ts'
 import {
   CALLS_CHANNEL,
-  Callee,
-  Caller,
   type CallHead,
   type CallMessage,
-  type CallRequest,
   type CatalogEntry,
   decodeCallMessage,
   encodeCallMessage,
-  type Frames,
-  ID_HEADER,
   measureCallMessage,
-  type OutgoingCall,
-  type Peer,
-  type Uuid,
-} from '../../../protocol/index.ts'
+} from '../../../protocol/calls/calls.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import { type Frames, ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import type { MetricSource } from '../../observation/library-metrics.ts'
 import type { Channel } from '../../parts/channels/channel.ts'

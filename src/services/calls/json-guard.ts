@@ -1,15 +1,14 @@
 // Keeps the JSON of calls within `limits.jsonBytesMax`: foreign JSON before it is parsed, and our own before it is sent.
 
-import { bytesOf, LIST_BYTES_MAX } from '../../../protocol/calls/calls.ts'
+import { JSON_DEPTH_MAX, type JsonSize, jsonExcess } from '../../../protocol/base/json-size.ts'
 import {
+  bytesOf,
   type CallHead,
   decodeCallMessage,
-  type Frames,
-  JSON_DEPTH_MAX,
-  type JsonSize,
-  jsonExcess,
+  LIST_BYTES_MAX,
   measureCallMessage,
-} from '../../../protocol/index.ts'
+} from '../../../protocol/calls/calls.ts'
+import type { Frames } from '../../../protocol/zre/zre.ts'
 import { UsageError } from '../../errors.ts'
 import { CallError } from './errors.ts'
 

@@ -1,6 +1,8 @@
 // The object that use() and all() return: it has a method for every name.
 
-import { type CallRequest, fits, NAME_BYTES_MAX } from '../../../protocol/index.ts'
+import type { CallRequest } from '../../../protocol/calls/caller.ts'
+import { NAME_BYTES_MAX } from '../../../protocol/calls/calls.ts'
+import { fits } from '../../../protocol/zre/zre.ts'
 import { type CallSite, captureSite } from '../../base/call-site.ts'
 import { UsageError } from '../../errors.ts'
 import { type AnyService, type MethodOptions, optionsOf } from './service.ts'

@@ -1,6 +1,7 @@
 // Runs the handlers of an application for the calls of other nodes, and sends what they return.
 
-import type { Callee, IncomingCall, Outcome, Peer } from '../../../protocol/index.ts'
+import type { Callee, IncomingCall, Outcome } from '../../../protocol/calls/callee.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import { CallError, describeError, noMethod, whyNotSent } from './errors.ts'

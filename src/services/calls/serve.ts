@@ -1,6 +1,6 @@
 // Serves a service: peers can call its handlers.
 
-import { SERVICES_MAX } from '../../../protocol/index.ts'
+import { SERVICES_MAX } from '../../../protocol/calls/calls.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import { type CallContext, checkServed, methodsOf, type ServedService } from './handlers.ts'

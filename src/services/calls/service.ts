@@ -1,7 +1,8 @@
 // The definition of a service, which its callers and its servers share.
 
 import { formatPath } from '../../../protocol/base/plain-data.ts'
-import { fits, NAME_BYTES_MAX } from '../../../protocol/index.ts'
+import { NAME_BYTES_MAX } from '../../../protocol/calls/calls.ts'
+import { fits } from '../../../protocol/zre/zre.ts'
 import { UsageError } from '../../errors.ts'
 import { CallError } from './errors.ts'
 

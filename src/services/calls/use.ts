@@ -1,6 +1,7 @@
 // Calls services of peers.
 
-import { isUuid, type Peer, type Uuid } from '../../../protocol/index.ts'
+import { isUuid, type Uuid } from '../../../protocol/base/bytes.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { CallSite } from '../../base/call-site.ts'
 import { onAbort } from '../../base/signals.ts'
 import { UsageError } from '../../errors.ts'

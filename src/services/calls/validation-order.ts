@@ -1,7 +1,7 @@
 // Starts the calls of one caller to one service in their order, although validators take different times.
 
 import { Queue } from '../../../protocol/base/queue.ts'
-import type { IncomingCall } from '../../../protocol/index.ts'
+import type { IncomingCall } from '../../../protocol/calls/callee.ts'
 
 interface Place {
   /** What happens at its turn. Undefined while its validator runs. */

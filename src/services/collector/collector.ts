@@ -3,7 +3,8 @@
 // Spec: log.md 5.7 and 6.
 
 import { EventEmitter } from 'eventemitter3'
-import { LOG_HEADER, LOG_LEVELS, type LogLevel, parseEndpoint } from '../../../protocol/index.ts'
+import { parseEndpoint } from '../../../protocol/base/endpoints.ts'
+import { LOG_HEADER, LOG_LEVELS, type LogLevel } from '../../../protocol/logging/log.ts'
 import { checkSignal } from '../../base/waiters.ts'
 import { chooseInterfaces, isOffline, listInterfaces } from '../../discovery/interfaces.ts'
 import { UsageError } from '../../errors.ts'

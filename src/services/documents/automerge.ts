@@ -11,7 +11,8 @@ import type {
   PeerMetadata,
 } from '@automerge/automerge-repo'
 import { EventEmitter } from 'eventemitter3'
-import { jsonExcess, measureJson, type Uuid } from '../../../protocol/index.ts'
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { jsonExcess, measureJson } from '../../../protocol/base/json-size.ts'
 import { text } from '../../base/events.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import { SEARCH_MS, Searches } from './automerge-searches.ts'

@@ -5,8 +5,9 @@
 // A message of one frame is a part of at least 16 KiB, and others follow. One of two frames is the end: a head and the last part.
 // One of three empty frames comes first. What arrives before it was meant for a channel that this node has closed and opened again.
 
+import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { Queue } from '../../../protocol/base/queue.ts'
-import type { Peer, Uuid } from '../../../protocol/index.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import type { Channel } from '../../parts/channels/channel.ts'

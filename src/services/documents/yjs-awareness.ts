@@ -7,7 +7,7 @@ import {
   modifyAwarenessUpdate,
   removeAwarenessStates,
 } from 'y-protocols/awareness'
-import type { Uuid } from '../../../protocol/index.ts'
+import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { DocumentChannel } from './document-channel.ts'
 import { costOfAwareness } from './memory-cost.ts'
 

@@ -5,7 +5,7 @@
 
 import type { Awareness } from 'y-protocols/awareness'
 import { type Doc, encodeStateAsUpdate, encodeStateVector, type Transaction } from 'yjs'
-import type { Uuid } from '../../../protocol/index.ts'
+import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import { DocumentChannel } from './document-channel.ts'
 import { costOfStateVector, costOfUpdate } from './memory-cost.ts'

@@ -2,6 +2,7 @@
 // there. SERIES is different for each offer, and the same for all its versions. Drafts and list are checked when a fetch goes on, so it does not
 // matter what happened to them meanwhile.
 
+import { isEqual } from '../../../protocol/base/bytes.ts'
 import {
   type FileEntry,
   idToBytes,
@@ -12,7 +13,6 @@ import {
 } from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { PieceTable } from '../../../protocol/files/piece-table.ts'
-import { isEqual } from '../../../protocol/index.ts'
 import { UsageError } from '../../errors.ts'
 import type { Disk, DiskEntry } from '../../host.ts'
 

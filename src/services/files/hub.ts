@@ -1,6 +1,8 @@
 // Connects the files of one node to its channel and its live values.
 // Spec: files.md.
 
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { WireError } from '../../../protocol/base/errors.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import {
   decodeFilesMessage,
@@ -16,7 +18,7 @@ import {
   PART_BYTES,
   readOffer,
 } from '../../../protocol/files/files.ts'
-import { type Peer, type Uuid, WireError } from '../../../protocol/index.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { TimeoutError, UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import type { Channel } from '../../parts/channels/channel.ts'

@@ -12,7 +12,7 @@ import {
 } from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { manifestPiece } from '../../../protocol/files/piece-table.ts'
-import type { Peer } from '../../../protocol/index.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { TimeoutError } from '../../errors.ts'
 import type { Disk } from '../../host.ts'
 import { Destination } from './destination.ts'

@@ -1,8 +1,8 @@
 // Tells the users of both sides why files do not arrive.
 // Spec: files.md.
 
+import { WireError } from '../../../protocol/base/errors.ts'
 import type { FilesProblem } from '../../../protocol/files/files.ts'
-import { WireError } from '../../../protocol/index.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import { TooLargeError } from './errors.ts'

@@ -8,7 +8,7 @@ import {
   offerKey,
   TITLE_LENGTH_MAX,
 } from '../../../protocol/files/files.ts'
-import type { Peer } from '../../../protocol/index.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { UsageError } from '../../errors.ts'
 import type { Disk } from '../../host.ts'
 import type { Lyre } from '../../node/lyre.ts'

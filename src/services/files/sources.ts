@@ -1,5 +1,6 @@
 // Reads the files and folders that the user shares.
 
+import { isEqual } from '../../../protocol/base/bytes.ts'
 import { conflictIn, isFileName } from '../../../protocol/files/file-names.ts'
 import {
   encodeManifest,
@@ -10,7 +11,6 @@ import {
 } from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { PieceTable } from '../../../protocol/files/piece-table.ts'
-import { isEqual } from '../../../protocol/index.ts'
 import { UsageError } from '../../errors.ts'
 import type { Disk } from '../../host.ts'
 

@@ -1,10 +1,10 @@
 // Fetches a manifest or the pieces of an offer: connects the machine that decides to the channel, the clock and the disk.
 
+import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { type FilesMessage, MANIFEST_PIECE, type OfferId } from '../../../protocol/files/files.ts'
 import { PieceFetcher } from '../../../protocol/files/piece-fetcher.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { PieceList } from '../../../protocol/files/piece-table.ts'
-import type { Uuid } from '../../../protocol/index.ts'
 import type { Lyre } from '../../node/lyre.ts'
 
 /** What to fetch. */

@@ -1,5 +1,6 @@
 // Sends pieces to the peers that request them, a piece at a time for each peer.
 
+import type { Uuid } from '../../../protocol/base/bytes.ts'
 import {
   encodeFilesMessage,
   type FilesMessage,
@@ -8,7 +9,6 @@ import {
   PART_BYTES,
 } from '../../../protocol/files/files.ts'
 import { Pace } from '../../../protocol/files/pace.ts'
-import type { Uuid } from '../../../protocol/index.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import type { Channel } from '../../parts/channels/channel.ts'
 import type { Holding } from './holding.ts'

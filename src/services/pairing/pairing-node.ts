@@ -1,6 +1,6 @@
 // Runs one side of a pairing on a node of its own: passes on what happens there, sends whispers, and keeps the time.
 
-import type { Uuid } from '../../../protocol/index.ts'
+import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { Host, Timer } from '../../host.ts'
 import type { Lyre } from '../../node/lyre.ts'
 

@@ -3,16 +3,17 @@
 // Spec: pairing.md.
 
 import { EventEmitter } from 'eventemitter3'
+import type { Ciphers } from '../../../protocol/security/ciphers.ts'
+import { PAIRING_PORT } from '../../../protocol/security/pairing.ts'
 import {
-  type Ciphers,
-  fits,
-  PAIRING_PORT,
   PairingMember,
   type PairingMemberEffect,
+} from '../../../protocol/security/pairing-member.ts'
+import {
   PairingNewcomer,
   type PairingOutcome,
-  TEXT_BYTES_MAX,
-} from '../../../protocol/index.ts'
+} from '../../../protocol/security/pairing-newcomer.ts'
+import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import { type CallSite, captureSite, withSite } from '../../base/call-site.ts'
 import { checkSignal } from '../../base/waiters.ts'
 import { PairingError, TimeoutError, UsageError } from '../../errors.ts'
