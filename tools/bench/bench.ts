@@ -1,21 +1,20 @@
 /**
  * Compares the speed of Lyre with others in the same run: `npm run bench`, or `npm run bench -- --help`. Only ratios
  * are meaningful, because a busy machine may be a third slower an hour later, for all contenders. The exit
- * code is 0 if no message was lost and, with `--gate`, all checks passed.
+ * code is 0 if every contender gave a result, no message was lost and, with `--gate`, all checks passed.
  */
 
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { arch, availableParallelism, cpus, platform, totalmem } from 'node:os'
-import { dirname, join, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { CASES, type Contest, contestsOf, gateContests, OURS, USUAL } from './cases.ts'
 import { drawChart } from './chart.ts'
+import { ROOT } from './paths.ts'
 import { compete, gateLine, isPassed, type Outcome, tableHead, tableLines } from './report.ts'
 import { type Contestant, lyreIn, nameOfLyre, RIVAL_NAMES, rival } from './trials.ts'
 
-const ROOT = resolve(dirname(fileURLToPath(import.meta.url)), '../..')
 const GATE_ROUNDS = 3
 
 const HELP = `npm run bench -- [options]
@@ -24,6 +23,7 @@ const HELP = `npm run bench -- [options]
   --size N[,N]          octets of content, and how many of what a curve counts; default: those of each case
   --rounds N            how often each contender is measured; default: 5
   --rival NAME[,NAME]   ${RIVAL_NAMES.join(', ')}, or none; default: all that are installed
+                        a rival that you name has to be installed
   --lyre DIR            another build of Lyre beside ours, a package or its dist/; may be given again
   --json FILE           all single values, and what they were measured with
   --svg FILE            the rates and round trips as a chart
@@ -42,7 +42,7 @@ function readOptions() {
       case: { type: 'string', default: USUAL.join(',') },
       size: { type: 'string' },
       rounds: { type: 'string', default: '5' },
-      rival: { type: 'string', default: RIVAL_NAMES.join(',') },
+      rival: { type: 'string' },
       lyre: { type: 'string', multiple: true, default: [] },
       json: { type: 'string' },
       svg: { type: 'string' },
@@ -56,7 +56,8 @@ function readOptions() {
     cases: list(values.case),
     sizes: values.size === undefined ? undefined : list(values.size).map(positive),
     rounds: positive(values.rounds),
-    rivals: list(values.rival).filter((name) => name !== 'none'),
+    rivals:
+      values.rival === undefined ? undefined : list(values.rival).filter((name) => name !== 'none'),
   }
 }
 
@@ -80,10 +81,15 @@ function packLyre(): string {
   return folder
 }
 
-/** The contenders that can be measured. Prints why others cannot. */
-function invite(rivals: readonly string[], lyres: readonly string[]): Contestant[] {
-  const found = rivals.map(rival)
-  for (const each of found) if (typeof each === 'string') console.log(each)
+/**
+ * The contenders. Without names, they include all rivals that can be measured, and it prints why others cannot.
+ * @throws Error if a named rival cannot be measured.
+ */
+function invite(rivals: readonly string[] | undefined, lyres: readonly string[]): Contestant[] {
+  const found = (rivals ?? RIVAL_NAMES).map(rival)
+  const missing = found.filter((each) => typeof each === 'string')
+  if (rivals !== undefined && missing.length > 0) throw new Error(missing.join('\n'))
+  for (const reason of missing) console.log(`left out: ${reason}`)
   return [
     lyreIn(packLyre(), OURS),
     ...lyres.map((folder) => lyreIn(folder, nameOfLyre(folder))),
@@ -156,7 +162,10 @@ async function main(): Promise<void> {
     writeJson(options.json, contestants, { date, rounds, outcomes })
   }
   if (options.svg !== undefined) writeFileSync(options.svg, drawChart(outcomes))
-  if (outcomes.some(({ contenders }) => contenders.some((each) => each.failure !== undefined))) {
+  // The table has room only for the first line, which rarely names the cause of a crash.
+  for (const { failure } of outcomes.flatMap(({ contenders }) => contenders)) {
+    if (failure === undefined) continue
+    console.error(`\n${failure}`)
     process.exitCode = 1
   }
 }

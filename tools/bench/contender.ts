@@ -6,8 +6,10 @@
  */
 
 import { createRequire } from 'node:module'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setImmediate as turn } from 'node:timers/promises'
+import { RIVALS } from './paths.ts'
 
 /** The task of one program. */
 export interface Task {
@@ -78,7 +80,7 @@ const LOAD_MARK = 0x4c
 const MARK = 0x2a
 
 /** Loads a package of a rival. Those are not installed with the project. */
-export const rivals = createRequire(new URL('./rivals/package.json', import.meta.url))
+export const rivals = createRequire(join(RIVALS, 'package.json'))
 
 /** Executes the task in the argument of this program. */
 export async function serve(contender: Contender): Promise<void> {

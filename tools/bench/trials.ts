@@ -6,10 +6,10 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import type { Task } from './contender.ts'
 import type { CrowdTask } from './crowd.ts'
 import type { NodesTask } from './nodes.ts'
+import { programPath, RIVALS, ROOT } from './paths.ts'
 import { type Line, type Program, withPrograms } from './program.ts'
 import type { ScaleTask } from './scale.ts'
 
@@ -29,9 +29,6 @@ export interface Contestant {
 /** The results, by unit. */
 export type Values = Readonly<Record<string, number>>
 
-const HERE = dirname(fileURLToPath(import.meta.url))
-const ROOT = resolve(HERE, '../..')
-const RIVALS = join(ROOT, 'tools/bench/rivals')
 const INSTALL = 'npm ci --prefix tools/bench/rivals'
 
 /** The rivals and their packages. */
@@ -74,22 +71,23 @@ export function rival(name: string): Contestant | string {
   const folderOf = (each: string) => join(RIVALS, 'node_modules', each)
   const missing = packages.filter((each) => !existsSync(folderOf(each)))
   if (missing.length > 0) {
-    return `${name} is left out: ${missing.join(', ')} is not installed; \`${INSTALL}\` does that`
+    return `${name} needs ${missing.join(' and ')}; run \`${INSTALL}\``
   }
   if (name === 'libzmq') return compileLibzmq()
   const versions = Object.fromEntries(packages.map((each) => [each, versionIn(folderOf(each))]))
   const contestant = { name, versions, command: (task: Task) => node(name, task) }
   if (name !== 'mqtt') return contestant
-  return { ...contestant, broker: [process.execPath, join(HERE, 'mqtt.js'), 'broker'] }
+  return { ...contestant, broker: [process.execPath, programPath('mqtt'), 'broker'] }
 }
 
 /** The contender in C, if there are a compiler and libzmq. */
 function compileLibzmq(): Contestant | string {
-  const binary = join(HERE, 'libzmq')
+  const binary = join(ROOT, 'dist-bench/libzmq')
   const source = join(ROOT, 'tools/bench/libzmq.c')
-  const { status } = spawnSync('cc', ['-O2', '-o', binary, source, '-lzmq'])
+  const { status, stderr, error } = spawnSync('cc', ['-O2', '-o', binary, source, '-lzmq'])
   if (status !== 0) {
-    return 'libzmq is left out: it needs cc and the headers of libzmq, on Debian `apt-get install gcc libzmq3-dev`'
+    const reason = error?.message ?? String(stderr).trim()
+    return `libzmq needs cc and the headers of libzmq; on Debian run \`apt-get install gcc libzmq3-dev\`\n${reason}`
   }
   return {
     name: 'libzmq',
@@ -110,7 +108,7 @@ function versionIn(folder: string): string {
 }
 
 function node(file: string, task: object, flags: readonly string[] = []): readonly string[] {
-  return [process.execPath, ...flags, join(HERE, `${file}.js`), JSON.stringify(task)]
+  return [process.execPath, ...flags, programPath(file), JSON.stringify(task)]
 }
 
 /** The number of ends at each side, and their roles. */
