@@ -1,5 +1,5 @@
 /**
- * Compares calls of a service with bare whispers between two processes on loopback: `npm run bench:calls`. Both are measured in turns
+ * Compares calls of a service with bare whispers between two processes on loopback: `npm run bench -- calls`. Both are measured in turns
  * in the same run, because a busy machine is slower for all. Prints the median of the rounds.
  */
 

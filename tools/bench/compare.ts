@@ -17,7 +17,7 @@ import { type Contestant, lyreIn, nameOfLyre, RIVAL_NAMES, rival } from './trial
 
 const GATE_ROUNDS = 3
 
-const HELP = `npm run bench -- [options]
+const HELP = `npm run bench -- [compare] [options]
 
   --case NAME[,NAME]    what to measure, see below; default: all but scale, the curves
   --size N[,N]          octets of content, and how many of what a curve counts; default: those of each case

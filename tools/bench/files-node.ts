@@ -1,4 +1,4 @@
-/** One node of `npm run bench:files`: `files-node.js share|fetch PATH`. It reports to its parent. */
+/** One node of `npm run bench -- files`: `files-node.js share|fetch PATH`. It reports to its parent. */
 
 import { createLyre } from 'lyre'
 import { offers, publish } from 'lyre/files'

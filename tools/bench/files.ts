@@ -1,5 +1,5 @@
 /**
- * Measures files between machines in network namespaces: `npm run bench:files -- [speed] [whispers] [swarm]`. It needs 10 GiB in the
+ * Measures files between machines in network namespaces: `npm run bench -- files [speed] [whispers] [swarm]`. It needs 10 GiB in the
  * temporary folder. Prints medians of the rounds.
  */
 
@@ -9,17 +9,24 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import type { FilesReport } from './files-node.ts'
+import { programPath } from './paths.ts'
 
 const MIB = 2 ** 20
 const GIB = 2 ** 30
 const ROUNDS = 3
 const RECEIVERS = 8
-const NODE = fileURLToPath(new URL('./files-node.js', import.meta.url))
+const MEASURES = { speed, whispers, swarm }
+const NODE = programPath('files-node')
 
 const { LYRE_NETWORK_IS_PRIVATE } = process.env
-if (LYRE_NETWORK_IS_PRIVATE !== 'yes') throw new Error('run this by npm run bench:files')
+if (LYRE_NETWORK_IS_PRIVATE !== 'yes') throw new Error('run this by npm run bench -- files')
+const chosen = process.argv.slice(2)
+const unknown = chosen.find((name) => !Object.hasOwn(MEASURES, name))
+if (unknown !== undefined) {
+  console.error(`there is no case ${unknown}; there are ${Object.keys(MEASURES).join(', ')}`)
+  process.exit(2)
+}
 const folder = mkdtempSync(join(tmpdir(), 'lyre-'))
 process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
 setTimeout(() => process.exit(1), 1_200_000).unref()
@@ -140,8 +147,7 @@ for (let machine = 0; machine <= RECEIVERS; machine++) {
     ip -n m${machine} addr add 10.9.0.${machine + 1}/24 brd + dev eth0
     ip -n m${machine} link set eth0 up`)
 }
-const chosen = process.argv.slice(2)
-for (const [name, measure] of Object.entries({ speed, whispers, swarm })) {
+for (const [name, measure] of Object.entries(MEASURES)) {
   if (chosen.length > 0 && !chosen.includes(name)) continue
   const rounds: Record<string, number>[] = []
   for (let round = 0; round < ROUNDS; round++) rounds.push(await measure())

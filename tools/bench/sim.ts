@@ -1,5 +1,5 @@
 /**
- * The speed of the simulator: `npm run bench:sim`, or `npm run bench:sim -- --nodes 100 --fidelity message --seconds 60`.
+ * The speed of the simulator: `npm run bench -- sim`, or `npm run bench -- sim --nodes 100 --fidelity message --seconds 60`.
  * Each line is the median of some runs, with the digest on: virtual seconds for each second of real time and of
  * processor time, which a busy machine changes less, and the number of events. First come whole runs, as `lyre sim --faults none`
  * runs them, with all checkers. With `--bare`, only the core runs, with an observer of all events. Last comes a full mesh.
@@ -15,7 +15,7 @@ import { parseArgs, promisify } from 'node:util'
 import type { Lyre } from 'lyre'
 import type { Observer, Random, Simulation } from 'lyre/sim'
 
-const HELP = `npm run bench:sim -- [options]
+const HELP = `npm run bench -- sim [options]
 
   --nodes N        how many nodes; default: several cases
   --fidelity F     wire or message; default: both

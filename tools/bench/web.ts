@@ -1,4 +1,4 @@
-/** Measures the page in Chromium while 200 nodes enter and talk: `npm run bench:web -- [PATH OF CHROMIUM]`. */
+/** Measures the page in Chromium while 200 nodes enter and talk: `npm run bench -- web [PATH OF CHROMIUM]`. */
 
 import { createLyre } from 'lyre'
 import { serveWeb } from 'lyre/web'
