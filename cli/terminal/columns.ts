@@ -1,6 +1,7 @@
 // How many columns of a terminal a text takes, and where it breaks into rows: before words, if possible. East Asian characters
 // and emoji take two columns; marks that combine with the character before them take none.
 
+import { eastAsianWidth } from 'get-east-asian-width'
 import { STYLE } from './controls.ts'
 
 const segmenter = new Intl.Segmenter(undefined, { granularity: 'grapheme' })
@@ -8,24 +9,6 @@ const segmenter = new Intl.Segmenter(undefined, { granularity: 'grapheme' })
 /** The segmenter of Node.js 20 takes quadratic time, so it gets a text in parts of this length. */
 const WINDOW_LENGTH = 256
 const ASCII = /^[\x20-\x7e]*$/
-
-/** The first and last code points of East Asian characters that take two columns, after UAX 11. */
-const WIDE: readonly (readonly [number, number])[] = [
-  [0x1100, 0x115f],
-  [0x2e80, 0x303e],
-  [0x3041, 0x4dbf],
-  [0x4e00, 0xa4cf],
-  [0xa960, 0xa97f],
-  [0xac00, 0xd7a3],
-  [0xf900, 0xfaff],
-  [0xfe30, 0xfe6f],
-  [0xff01, 0xff60],
-  [0xffe0, 0xffe6],
-  [0x17000, 0x18dff],
-  [0x1b000, 0x1b2ff],
-  [0x1f200, 0x1f2ff],
-  [0x20000, 0x3fffd],
-]
 
 /** One visible character: its place in the text, and how many columns it takes. */
 export interface Grapheme {
@@ -64,8 +47,7 @@ export function textWidth(text: string): number {
 function graphemeWidth(grapheme: string): number {
   if (/^[\p{Cc}\p{Mn}\p{Me}\p{Cf}]+$/u.test(grapheme)) return 0
   if (/^\p{Emoji_Presentation}|\ufe0f/u.test(grapheme)) return 2
-  const code = grapheme.codePointAt(0) ?? 0
-  return WIDE.some(([first, last]) => code >= first && code <= last) ? 2 : 1
+  return eastAsianWidth(grapheme.codePointAt(0) ?? 0)
 }
 
 /** A text in rows. */

@@ -8,6 +8,7 @@ t.test('East Asian characters and emoji take two columns, marks none', async (t)
     ['hello', 5],
     ['日本語', 6],
     ['한글', 4],
+    ['\ufe10\u2329', 4],
     ['😀', 2],
     ['👩‍👩‍👧', 2],
     ['e\u0301', 1],
