@@ -56,6 +56,7 @@ export {
 } from './base/events.ts'
 export type { NodeClock } from './base/node-clock.ts'
 export { hideSecrets } from './base/secrets.ts'
+export type { ChosenInterface } from './base/whereabouts.ts'
 export type {
   BeaconCounts,
   BeaconDiagnostics,
@@ -68,12 +69,7 @@ export type {
   HubAddressDiagnostics,
   HubDiagnostics,
 } from './discovery/gossip.ts'
-export type {
-  ChosenInterface,
-  InterfaceChoice,
-  SkipCode,
-  SkippedInterface,
-} from './discovery/interfaces.ts'
+export type { InterfaceChoice, SkipCode, SkippedInterface } from './discovery/interfaces.ts'
 export type { MdnsDiagnostics } from './discovery/mdns.ts'
 export {
   NetworkError,
@@ -83,9 +79,8 @@ export {
   UsageError,
 } from './errors.ts'
 export type { LogOptions, LyreLimits, LyreOptions } from './node/options.ts'
-export type { RememberedPeer, StateDiagnostics } from './node/state.ts'
 export type { StopHook } from './node/stop-hooks.ts'
-export type { Diagnostics } from './observation/diagnostics.ts'
+export type { Diagnostics, RememberedPeer, StateDiagnostics } from './observation/diagnostics.ts'
 export {
   causesOf,
   type Evidence,
@@ -108,7 +103,6 @@ export {
   type MetricSample,
   type Metrics,
 } from './observation/metrics.ts'
-export { type PrometheusRegistry, registerMetrics } from './observation/prometheus.ts'
 export type {
   WireConfirmation,
   WireEvent,
@@ -140,6 +134,7 @@ export type {
   PairingOptions,
   PairWithOptions,
 } from './services/pairing/pairing.ts'
+export { type PrometheusRegistry, registerMetrics } from './services/prometheus/prometheus.ts'
 export { userKeyFile } from './system/user.ts'
 export type { Collector, Lyre }
 

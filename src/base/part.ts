@@ -5,8 +5,8 @@ import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { LinkChange, PeerEvent, Trace } from '../../protocol/peers/effects.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
 import type { Headers } from '../../protocol/zre/zre.ts'
-import type { Whereabouts } from '../discovery/discovery.ts'
 import type { WarningEvent } from './events.ts'
+import type { Whereabouts } from './whereabouts.ts'
 
 /** An event about a peer, except its messages. */
 export type PeerChange = Exclude<PeerEvent, { readonly type: 'whisper' | 'shout' }>

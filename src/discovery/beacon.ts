@@ -12,10 +12,10 @@ import {
   encodeBeacon,
   isBeaconOf,
 } from '../../protocol/discovery/beacon.ts'
+import type { ChosenInterface, Place, Whereabouts } from '../base/whereabouts.ts'
 import { NetworkError } from '../errors.ts'
 import type { Address, DatagramHandlers, DatagramSocket, Host, NetworkInterface } from '../host.ts'
-import type { OutsiderKind } from '../observation/findings/outsiders.ts'
-import type { Membership } from '../security/membership.ts'
+import type { Membership, OutsiderKind } from '../security/membership.ts'
 import type {
   BeaconCounts,
   BeaconDiagnostics,
@@ -23,9 +23,9 @@ import type {
   HeardBeacon,
   SendFailure,
 } from './beacon-diagnostics.ts'
-import type { Discovery, Place, Whereabouts } from './discovery.ts'
+import type { Discovery } from './discovery.ts'
 import { failureCodeOf } from './failure-codes.ts'
-import { type ChosenInterface, isSame, networkOf, onNetwork } from './interfaces.ts'
+import { isSame, networkOf, onNetwork } from './interfaces.ts'
 
 /** The settings of the beacons. */
 export interface BeaconOptions {

@@ -1,28 +1,8 @@
 // The interface of all ways to find nodes. A node can use several at once.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
-import type { OwnEndpoint } from '../../protocol/base/endpoints.ts'
 import type { ExitCause } from '../../protocol/peers/peer-record.ts'
-import type { NetworkInterface } from '../host.ts'
-import type { ChosenInterface } from './interfaces.ts'
-
-/** An interface that the node uses, and the port of its inbox there as other nodes see it. */
-export interface Place {
-  readonly chosen: ChosenInterface
-  readonly inboxPort: number
-}
-
-/** The addresses of a node. */
-export interface Whereabouts {
-  /** The endpoint for nodes that are on none of these networks. */
-  readonly endpoint: string
-  /** Empty until the first interface of the machine comes up. */
-  readonly places: readonly Place[]
-  /** Interfaces of this machine that the node does not use. It may receive beacons there. */
-  readonly unused?: readonly NetworkInterface[]
-  /** The endpoint on each network. */
-  readonly homes?: readonly OwnEndpoint[]
-}
+import type { Whereabouts } from '../base/whereabouts.ts'
 
 /** A way to find other nodes, and to be found. */
 export interface Discovery {

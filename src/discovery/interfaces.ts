@@ -10,23 +10,10 @@ import {
   withoutZone,
 } from '../../protocol/base/addresses.ts'
 import { BEACON_MULTICAST, BEACON_MULTICAST_IPV6 } from '../../protocol/discovery/beacon.ts'
+import type { ChosenInterface } from '../base/whereabouts.ts'
 import { NetworkError, UsageError } from '../errors.ts'
 import type { Host, NetworkInterface } from '../host.ts'
 import type { SendFailure } from './beacon-diagnostics.ts'
-
-/** An interface that the node uses, with one of its addresses. */
-export interface ChosenInterface extends NetworkInterface {
-  /** The broadcast or multicast address to which the node sends beacons there. */
-  readonly beaconsTo: string
-  /** Why the node uses it. */
-  readonly reason: string
-  /** The option `interface` names it. */
-  readonly named?: true
-  /** The node uses it only because it receives beacons of other nodes there. */
-  readonly heard?: true
-  /** The node accepts connections at this address, but sends its beacons from another address of the interface. */
-  readonly quiet?: true
-}
 
 /**
  * Why a node does not use an interface. `excluded`: a pattern with `!` leaves it out. `not-named`: the option `interface` names others.

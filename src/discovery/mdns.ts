@@ -6,6 +6,7 @@ import { formatEndpoint } from '../../protocol/base/endpoints.ts'
 import { hostOf, MDNS_PORT, type MdnsPacket } from '../../protocol/discovery/mdns.ts'
 import { MdnsTable, type MdnsTableDiagnostics } from '../../protocol/discovery/mdns-table.ts'
 import type { ExitCause } from '../../protocol/peers/peer-record.ts'
+import type { Place, Whereabouts } from '../base/whereabouts.ts'
 import type {
   Address,
   Host,
@@ -14,7 +15,7 @@ import type {
   NetworkInterface,
 } from '../host.ts'
 import type { Membership } from '../security/membership.ts'
-import type { Discovery, DiscoveryHandlers, Place, Whereabouts } from './discovery.ts'
+import type { Discovery, DiscoveryHandlers } from './discovery.ts'
 import { hasAddress, isSame, onNetwork } from './interfaces.ts'
 
 /** The settings of multicast DNS. */

@@ -6,8 +6,9 @@ import type { Uuid } from '../../protocol/base/bytes.ts'
 import { type Seed, type SeedDiagnostics, Seeds } from '../../protocol/discovery/seeds.ts'
 import type { SeedOutcome } from '../../protocol/peers/effects.ts'
 import type { ExitCause } from '../../protocol/peers/peer-record.ts'
+import type { Whereabouts } from '../base/whereabouts.ts'
 import type { Host } from '../host.ts'
-import type { Discovery, Whereabouts } from './discovery.ts'
+import type { Discovery } from './discovery.ts'
 import { lookUp } from './names.ts'
 
 /** The callbacks of seeds. */

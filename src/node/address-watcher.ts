@@ -10,7 +10,7 @@ import {
   publicEndpoint,
 } from '../../protocol/base/endpoints.ts'
 import type { WarningEvent } from '../base/events.ts'
-import type { Place, Whereabouts } from '../discovery/discovery.ts'
+import type { Place, Whereabouts } from '../base/whereabouts.ts'
 import { failureCodeOf } from '../discovery/failure-codes.ts'
 import {
   chooseInterfaces,

@@ -3,8 +3,8 @@
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { ConnectionChange, NodePart } from '../base/part.ts'
-import { type OutsiderKind, ofOutsider } from '../observation/findings/outsiders.ts'
-import type { Membership } from '../security/membership.ts'
+import { ofOutsider } from '../observation/findings/outsiders.ts'
+import type { Membership, OutsiderKind } from '../security/membership.ts'
 
 const NEVER = Number.POSITIVE_INFINITY
 /** Anybody can forge beacons from many addresses. */

@@ -10,30 +10,8 @@ import type { WarningEvent } from '../base/events.ts'
 import type { NodePart, PeerChange } from '../base/part.ts'
 import { UsageError } from '../errors.ts'
 import type { Folder, Storage } from '../host.ts'
+import type { RememberedPeer, StateDiagnostics } from '../observation/diagnostics.ts'
 import { ofState } from '../observation/findings.ts'
-
-/** A node's own state, for diagnostics. */
-export interface StateDiagnostics {
-  readonly folder: string
-  /** The stable id of the node: 32 hexadecimal digits. */
-  readonly id: string
-  /** How often a node was started with this folder. */
-  readonly incarnation: number
-  /** The last 64 peers. Null without `remember`. */
-  readonly remembered: readonly RememberedPeer[] | null
-  /** Errors when reading or writing the folder, as sentences. */
-  readonly problems: readonly string[]
-}
-
-/** A peer that the node remembers for its next start. */
-export interface RememberedPeer {
-  readonly endpoint: string
-  readonly name: string
-  /** Its stable id, or empty if it has none. */
-  readonly id: string
-  /** When it last entered or exited, in milliseconds since 1970. */
-  readonly seenAt: number
-}
 
 const IDENTITY = 'lyre-identity.json'
 const STARTS = 'lyre-starts.json'

@@ -8,7 +8,6 @@ import type { BeaconDiagnostics } from '../discovery/beacon-diagnostics.ts'
 import type { GossipDiagnostics } from '../discovery/gossip.ts'
 import type { InterfaceChoice } from '../discovery/interfaces.ts'
 import type { MdnsDiagnostics } from '../discovery/mdns.ts'
-import type { StateDiagnostics } from '../node/state.ts'
 import type { LogDiagnostics } from '../parts/log/observer.ts'
 import type { SecurityDiagnostics } from '../security/membership.ts'
 
@@ -52,4 +51,27 @@ export interface Diagnostics {
   readonly arrivals: number
   /** How often the node refused, ignored, dropped or lost something, by reason. */
   readonly counters: Readonly<Record<string, number>>
+}
+
+/** A node's own state, for diagnostics. */
+export interface StateDiagnostics {
+  readonly folder: string
+  /** The stable id of the node: 32 hexadecimal digits. */
+  readonly id: string
+  /** How often a node was started with this folder. */
+  readonly incarnation: number
+  /** The last 64 peers. Null without `remember`. */
+  readonly remembered: readonly RememberedPeer[] | null
+  /** Errors when reading or writing the folder, as sentences. */
+  readonly problems: readonly string[]
+}
+
+/** A peer that the node remembers for its next start. */
+export interface RememberedPeer {
+  readonly endpoint: string
+  readonly name: string
+  /** Its stable id, or empty if it has none. */
+  readonly id: string
+  /** When it last entered or exited, in milliseconds since 1970. */
+  readonly seenAt: number
 }

@@ -22,6 +22,12 @@ export interface SecurityDiagnostics {
   readonly formerMsLeft: number | null
 }
 
+/**
+ * Why a node is outside of our network. `open`: it does not encrypt, and this node does. `sealed`: it encrypts, and this node does
+ * not. `other-key`: both encrypt, with different keys.
+ */
+export type OutsiderKind = 'open' | 'sealed' | 'other-key'
+
 /** The last connection to an endpoint, while some members still have the former key. */
 interface Attempt {
   readonly client: CurveClient

@@ -5,7 +5,7 @@
 
 import { createHmac } from 'node:crypto'
 import type { MdnsPacket } from '../../protocol/index.ts'
-import type { Whereabouts } from '../../src/discovery/discovery.ts'
+import type { Whereabouts } from '../../src/base/whereabouts.ts'
 import { chooseInterfaces } from '../../src/discovery/interfaces.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
 import type {

@@ -1,9 +1,10 @@
 // Findings about the beacons that a node sends and hears.
 
 import type { Finding, Severity } from '../../base/finding.ts'
+import type { ChosenInterface } from '../../base/whereabouts.ts'
 import type { BeaconDiagnostics, SendFailure } from '../../discovery/beacon-diagnostics.ts'
 import type { FailureCode } from '../../discovery/failure-codes.ts'
-import { type ChosenInterface, networkOf } from '../../discovery/interfaces.ts'
+import { networkOf } from '../../discovery/interfaces.ts'
 import type { Evidence } from './evidence.ts'
 import { hasNoNeighbours } from './interfaces.ts'
 import { ofOutsider } from './outsiders.ts'

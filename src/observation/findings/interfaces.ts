@@ -2,8 +2,8 @@
 
 import { isLinkLocal } from '../../../protocol/base/addresses.ts'
 import type { Finding } from '../../base/finding.ts'
+import type { ChosenInterface } from '../../base/whereabouts.ts'
 import {
-  type ChosenInterface,
   type InterfaceChoice,
   kindOf,
   prefixOf,

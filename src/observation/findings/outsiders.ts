@@ -1,13 +1,8 @@
 // Findings about nodes that cannot talk with this one because only one of them encrypts, or because they have different keys.
 
 import type { Finding, Severity } from '../../base/finding.ts'
+import type { OutsiderKind } from '../../security/membership.ts'
 import type { Evidence } from './evidence.ts'
-
-/**
- * Why a node is outside of our network. `open`: it does not encrypt, and this node does. `sealed`: it encrypts, and this node does
- * not. `other-key`: both encrypt, with different keys.
- */
-export type OutsiderKind = 'open' | 'sealed' | 'other-key'
 
 const ADVICE: Readonly<Record<OutsiderKind, Pick<Finding, 'code' | 'why' | 'remedy'>>> = {
   open: {

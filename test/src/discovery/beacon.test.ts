@@ -1,7 +1,7 @@
 import t from 'tap'
 import { decodeBeacon, encodeBeacon } from '../../../protocol/index.ts'
+import type { Place } from '../../../src/base/whereabouts.ts'
 import { BeaconDiscovery } from '../../../src/discovery/beacon.ts'
-import type { Place } from '../../../src/discovery/discovery.ts'
 import { NetworkError } from '../../../src/errors.ts'
 import type { Datagrams, NetworkInterface } from '../../../src/host.ts'
 import { World, whereabouts } from '../../support/host.ts'

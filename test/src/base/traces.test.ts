@@ -1,6 +1,6 @@
 import t from 'tap'
 import type { Trace } from '../../../protocol/index.ts'
-import { Traces } from '../../../src/observation/traces.ts'
+import { Traces } from '../../../src/base/traces.ts'
 
 t.test('fifty traces of a type pass each second, others are counted', async (t) => {
   const told: Trace[] = []

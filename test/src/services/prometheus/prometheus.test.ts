@@ -4,11 +4,11 @@ import { spawnSync } from 'node:child_process'
 import { createRequire } from 'node:module'
 import { Registry } from 'prom-client'
 import t, { type Test } from 'tap'
-import { Simulation } from '../../../sim/index.ts'
-import { UsageError } from '../../../src/errors.ts'
-import type { Lyre } from '../../../src/node/lyre.ts'
-import { METRICS, type MetricLabels } from '../../../src/observation/metrics.ts'
-import { registerMetrics } from '../../../src/observation/prometheus.ts'
+import { Simulation } from '../../../../sim/index.ts'
+import { UsageError } from '../../../../src/errors.ts'
+import type { Lyre } from '../../../../src/node/lyre.ts'
+import { METRICS, type MetricLabels } from '../../../../src/observation/metrics.ts'
+import { registerMetrics } from '../../../../src/services/prometheus/prometheus.ts'
 
 /** A metric as the parser returns it; types are missing in the package. */
 interface Family {

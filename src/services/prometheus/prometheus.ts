@@ -1,8 +1,8 @@
 // Metrics of nodes in a registry of the package `prom-client`. The application passes the registry, so Lyre does not depend on
 // that package. Values are read when the registry asks for them.
 
-import { UsageError } from '../errors.ts'
-import type { Lyre } from '../node/lyre.ts'
+import { UsageError } from '../../errors.ts'
+import type { Lyre } from '../../node/lyre.ts'
 import {
   METRICS,
   type Metric,
@@ -11,7 +11,7 @@ import {
   type MetricName,
   type MetricSample,
   type Metrics,
-} from './metrics.ts'
+} from '../../observation/metrics.ts'
 
 /** A `Registry` of the package `prom-client`, such as its `register`. */
 export interface PrometheusRegistry {
