@@ -10,7 +10,6 @@ import type { Mechanism } from '../../protocol/zmtp/zmtp.ts'
 import { type Headers, PUBLIC_KEY_HEADER } from '../../protocol/zre/zre.ts'
 import type { NodePart } from '../base/part.ts'
 import type { Host } from '../host.ts'
-import type { State } from '../node/state.ts'
 import { findKey, saveEnd } from './key-file.ts'
 import { type DatedKey, FORMER_MAX_MS, type NetworkKey, secretsOf } from './network-key.ts'
 
@@ -27,6 +26,13 @@ export interface SecurityDiagnostics {
  * not. `other-key`: both encrypt, with different keys.
  */
 export type OutsiderKind = 'open' | 'sealed' | 'other-key'
+
+/** Remembers over restarts that a former key has ended. The state folder of a node does that. */
+export interface EndedKeyStore {
+  /** The public half of the last former key that has ended. */
+  readonly endedKey: string | undefined
+  endKey(publicKey: string): void
+}
 
 /** The last connection to an endpoint, while some members still have the former key. */
 interface Attempt {
@@ -46,7 +52,7 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
   #ciphers: Ciphers | undefined
   /** The key pairs of the network, the current one first. */
   #pairs: readonly DatedPair[] = []
-  readonly #state: State | undefined
+  readonly #state: EndedKeyStore | undefined
   /** When the former key ends at the latest, on the clock that cannot go back. */
   #formerEndsAt = Number.POSITIVE_INFINITY
   readonly #attempts = new Map<string, Attempt>()
@@ -56,7 +62,7 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
    * @param state the state folder of the node, if it has one.
    * @throws UsageError if there is no key.
    */
-  constructor(host: Host, networkKey: string | NetworkKey | undefined, state?: State) {
+  constructor(host: Host, networkKey: string | NetworkKey | undefined, state?: EndedKeyStore) {
     this.#host = host
     this.#state = state
     this.#key = typeof networkKey === 'string' ? findKey(host, networkKey) : networkKey

@@ -15,9 +15,14 @@ import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import type { LyreEvent, ValueEvent } from '../../base/events.ts'
 import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host.ts'
-import type { MetricSource } from '../../observation/library-metrics.ts'
 import type { Channel } from '../channels/channel.ts'
 import type { OwnValue, PeerValue, ValueOptions } from './value-node.ts'
+
+/** The samples of the metrics of live values. */
+type ValueSamples = Record<
+  'lyre_values' | 'lyre_value_changes_total',
+  { readonly labels: Record<string, string>; readonly value: number }[]
+>
 
 /** What the values need of their node. */
 export interface ValuesNode {
@@ -31,7 +36,7 @@ export interface ValuesNode {
   tell(event: ValueEvent): void
   /** Counts something that was ignored. */
   count(reason: string): void
-  addMetrics(source: MetricSource): void
+  addMetrics(source: () => ValueSamples): void
   beforeStop(hook: () => void): void
 }
 
@@ -126,7 +131,7 @@ export class Values {
     } else if (event.type === 'stop') this.#forget(this.#theirs.clear())
   }
 
-  #samples(): ReturnType<MetricSource> {
+  #samples(): ValueSamples {
     const counts = { own: this.#own.list().length, ...this.#theirs.counts() }
     return {
       lyre_values: Object.entries(counts).map(([owner, value]) => ({ labels: { owner }, value })),
