@@ -4,5 +4,6 @@
 
 /** Resolves after all promises that can resolve without virtual time. */
 export function turn(): Promise<void> {
+  // biome-ignore lint/style/noRestrictedGlobals: this waits for the real event loop, not for time.
   return new Promise((resolve) => void setImmediate(resolve))
 }

@@ -9,6 +9,7 @@ import {
   withNetwork,
 } from '../../shared/flags.ts'
 import type { Verb } from '../../shared/verb.ts'
+import type { ChatSettings } from './chat.ts'
 
 /** Adds the flags of `lyre chat`, and what it does. */
 export function declare(verb: Verb): void {
@@ -32,7 +33,7 @@ Examples:
   lyre chat --name ada --interface wlan0 --port 5999
   echo finished | lyre chat --group OPS`,
   )
-  verb.performs(async (settings: import('./chat.ts').ChatSettings, { signal }) => {
+  verb.performs(async (settings: ChatSettings, { signal }) => {
     const { chat } = await import('./chat.ts')
     return chat(settings, signal)
   })
