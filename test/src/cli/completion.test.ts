@@ -93,12 +93,14 @@ t.test('zsh completes commands and flags', { skip: noZsh }, async (t) => {
   })
   terminal.stdin.write("PS1='ready''> '; autoload -Uz compinit; compinit -u -D\n")
   terminal.stdin.write(`LISTMAX=1000; source ${file}; echo com''plete\n`)
-  await eventually('it is there', () => output.includes('complete'))
+  // Before the next prompt, the terminal would take Ctrl-D for the end of the input.
+  const isAfter = (word) => output.includes(word) && output.split(word).at(-1).includes('ready> ')
+  await eventually('it is there', () => isAfter('complete'))
   for (const [index, [line, wanted]] of CASES.entries()) {
     output = ''
     // Ctrl-D lists all completions, and Ctrl-U clears the line. Output of the next line shows that the list is complete.
     terminal.stdin.write(`\x15${line}\x04\x15echo li''sted ${index}\n`)
-    await eventually(`what ${line} could become`, () => output.includes(`listed ${index}`))
+    await eventually(`what ${line} could become`, () => isAfter(`listed ${index}`))
     check(t, line, output.split(/\s+/), wanted)
   }
 })
