@@ -6,6 +6,8 @@ import { ValueStream } from './value-stream.ts'
 export interface AnswerSink {
   /** The method returns a stream. */
   begin(): void
+  /** Calls back when the application waits for a value. */
+  offer(wanted: () => void): void
   /** @param taken has to be called when the application takes the value. */
   push(value: unknown, taken: () => void): void
   /** The end of a stream. */
@@ -65,6 +67,10 @@ export class AnswerFiller implements AnswerSink {
   begin(): void {
     // `await one.level()` gives the stream itself.
     this.#resolve(this.open())
+  }
+
+  offer(wanted: () => void): void {
+    this.open().offer(wanted)
   }
 
   push(value: unknown, taken: () => void): void {

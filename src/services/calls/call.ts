@@ -118,7 +118,7 @@ export class Call implements CallReceiver {
     }
   }
 
-  /** A value stays unparsed until the application has taken the one before it, because parsed JSON takes much more memory. */
+  /** A value stays unparsed until the application waits for it, because parsed JSON takes much more memory. */
   #handleValue(unread: UnreadValue): void {
     this.#untakenBytes += unread.bytes
     if (++this.#untakenCount > CREDIT_VALUES || this.#untakenBytes > this.#hub.streamBytesMax) {
@@ -130,13 +130,20 @@ export class Call implements CallReceiver {
     }
     this.#inTurn(() => {
       this.#isWaiting = true
-      const taken = (): void => this.#handleTaken(unread.bytes)
-      try {
-        this.#accept(unread.read(), (value) => this.#sink.push(value, taken))
-      } catch (error) {
-        this.#refuse(error)
-      }
+      const pass = (): void => this.#pass(unread)
+      // Many loops may ask at once. Each uses a heavy value before the next one is parsed.
+      this.#sink.offer(unread.isHeavy ? () => this.#hub.lyre.clock.defer(pass) : pass)
     })
+  }
+
+  #pass(unread: UnreadValue): void {
+    if (this.#isOver) return
+    const taken = (): void => this.#handleTaken(unread.bytes)
+    try {
+      this.#accept(unread.read(), (value) => this.#sink.push(value, taken))
+    } catch (error) {
+      this.#refuse(error)
+    }
   }
 
   /** Asks the peer for more values when the application has taken some. Asking for each one would double the messages. */

@@ -13,9 +13,13 @@ import {
 import { UsageError } from '../../errors.ts'
 import { CallError } from './errors.ts'
 
+const HEAVY_VALUES = 1_024
+
 /** A value of a stream that has arrived and is not parsed. */
 export interface UnreadValue {
   readonly bytes: number
+  /** Whether it takes much more memory once it is parsed. */
+  readonly isHeavy: boolean
   /** @throws CallError if it exceeds a limit or is unreadable. */
   read(): unknown
 }
@@ -61,6 +65,6 @@ export class JsonGuard {
       if (message?.type === 'value') return message.value
       throw new CallError('result', problem ?? 'a value of the stream is unreadable')
     }
-    return { bytes: bytesOf(content), read }
+    return { bytes: bytesOf(content), isHeavy: head.json.values > HEAVY_VALUES, read }
   }
 }

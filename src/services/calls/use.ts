@@ -159,6 +159,7 @@ function callAll(
         { ...target, uuid: peer.uuid },
         {
           begin: () => {},
+          offer: (wanted) => replies.offer(wanted),
           push: (value, taken) => replies.push({ peer, value }, taken),
           end,
           resolve: (value) => reply({ value }),

@@ -16,6 +16,7 @@ export class ValueStream<Value> implements AsyncIterableIterator<Value> {
     readonly resolve: (result: IteratorResult<Value>) => void
     readonly reject: (error: unknown) => void
   }>()
+  readonly #offers = new Queue<() => void>()
   #end: { readonly error?: unknown } | undefined
 
   /** @param left called if the loop is left before the end. */
@@ -26,6 +27,12 @@ export class ValueStream<Value> implements AsyncIterableIterator<Value> {
   push(value: Value, taken?: () => void): void {
     if (this.#end !== undefined) return
     this.#items.push({ value, taken })
+    this.#settle()
+  }
+
+  /** Calls back when the loop waits for a value. */
+  offer(wanted: () => void): void {
+    this.#offers.push(wanted)
     this.#settle()
   }
 
@@ -51,7 +58,7 @@ export class ValueStream<Value> implements AsyncIterableIterator<Value> {
   return(): Promise<IteratorResult<Value>> {
     const isEarly = this.#end === undefined
     this.#end = {}
-    while (this.#items.shift() !== undefined);
+    while (this.#items.shift() !== undefined || this.#offers.shift() !== undefined);
     this.#settle()
     if (isEarly) this.#left()
     return Promise.resolve({ done: true, value: undefined })
@@ -64,7 +71,12 @@ export class ValueStream<Value> implements AsyncIterableIterator<Value> {
   #settle(): void {
     while (this.#readers.length > 0) {
       const item = this.#items.shift()
-      if (item === undefined && this.#end === undefined) return
+      if (item === undefined && this.#end === undefined) {
+        const wanted = this.#offers.shift()
+        if (wanted === undefined) return
+        wanted()
+        continue
+      }
       const reader = this.#readers.shift()
       if (item !== undefined) {
         reader?.resolve({ done: false, value: item.value })

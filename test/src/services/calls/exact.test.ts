@@ -385,3 +385,20 @@ t.test('a timeout of the node has the line of its caller', async (t) => {
     stack: /^TimeoutError: .* of 9 peers.*\n(.*\n)? +at awaitCrowd /,
   })
 })
+
+t.test('a value of a stream is parsed only when a loop waits for it', async (t) => {
+  const { simulation, ada, bob, run } = await connect(t)
+  let readCount = 0
+  const result = schema((value) => ({ value, count: readCount++ }))
+  serve(bob, lamp, {
+    async *level() {
+      yield* [1, new Array(2_000).fill(0), 3]
+    },
+  })
+  const levels = await run(use(ada, defineService('lamp', { level: { result } })).level())
+  for (const count of [0, 1, 2]) {
+    await simulation.run(100)
+    t.equal(readCount, count)
+    await run(levels.next())
+  }
+})
