@@ -85,8 +85,15 @@ export class IncomingCalls {
       ]),
     )
     const definition = defineService<typeof handlers>(service, options)
-    // The program knows the errors that it has answered with.
-    this.#served.set(service, serve(this.#lyre, definition, handlers, { onError() {} }))
+    const onError = (error: unknown): void => this.#report(error)
+    this.#served.set(service, serve(this.#lyre, definition, handlers, { onError }))
+  }
+
+  /** Tells of an answer that cannot be sent. The program knows the errors that it has answered with. */
+  #report(error: unknown): void {
+    if (!(error instanceof UsageError)) return
+    const line = { event: 'error', time: Date.now(), message: error.message }
+    this.#output.write(line, this.#output.replies)
   }
 
   /** Calls that are open can still be answered. */

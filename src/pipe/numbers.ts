@@ -4,12 +4,15 @@
 const LENGTH_MAX = 400
 /** The limit of toPrecision(). */
 const PRECISION_MAX = 100
+/** A fraction as `date +%s.%N` and `bc -l` print it. Two long numbers with a dot between them are more likely an id. */
+const MEASUREMENT = /^-?(\d{1,12}\.\d{1,9}|\d{1,6}\.\d+)$/
 
-/** Whether JSON.parse() keeps the digits of this number. */
+/** Whether JSON.parse() keeps the digits of this number, except the last ones of a measurement. */
 export function keepsDigits(literal: string): boolean {
   if (literal.length > LENGTH_MAX) return false
   const number = Number(literal)
   if (!Number.isFinite(number)) return false
+  if (MEASUREMENT.test(literal) && number !== 0) return true
   const digits = digitsOf(literal)
   if (digits === digitsOf(String(number))) return true
   // C prints the double 0.1 as 0.10000000000000001. An integer has to be printed again as it was written.

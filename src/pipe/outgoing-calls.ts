@@ -112,7 +112,8 @@ export class OutgoingCalls {
 
   /** Ends a call whose command was wrong, so that the program does not wait for its id. */
   refuse(id: unknown, error: Error): void {
-    if (isId(id) && !this.#open.has(id)) this.#fail(id, error)
+    if (!isId(id)) this.#fail(undefined, error)
+    else if (!this.#open.has(id)) this.#fail(id, error)
   }
 
   /** Fails all calls. */
@@ -156,13 +157,27 @@ export class OutgoingCalls {
   async #follow(id: CallId | undefined, answer: unknown, signal: AbortSignal): Promise<JsonLine> {
     const result = await answer
     if (!isStream(result)) return { value: this.#admit(result) }
-    for await (const value of result) {
-      // Values that had arrived before a cancellation are not wanted.
-      signal.throwIfAborted()
-      this.#reply({ id, value: this.#admit(value) ?? null, done: false })
-      await this.#output.replies.ready()
+    const values = result[Symbol.asyncIterator]()
+    try {
+      while (await this.#writeNext(id, values, signal)) await this.#output.replies.ready()
+    } finally {
+      await values.return?.()
     }
     return {}
+  }
+
+  /** A function of its own, so that no value stays in memory while the output is full. @returns false at the end. */
+  async #writeNext(
+    id: CallId | undefined,
+    values: AsyncIterator<unknown>,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { done, value } = await values.next()
+    if (done) return false
+    // Values that had arrived before a cancellation are not wanted.
+    signal.throwIfAborted()
+    this.#reply({ id, value: this.#admit(value) ?? null, done: false })
+    return true
   }
 
   /** A peer cannot be told to hold back a result. */

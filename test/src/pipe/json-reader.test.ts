@@ -45,6 +45,7 @@ t.test('a number that would lose digits is refused', async (t) => {
 t.test('doubles pass as any language prints them', async (t) => {
   for (const number of [
     ...['9007199254740991', '1e22', '1E+2', '-0.0', '21.500000000000000000', '5e-324'],
+    ...['1700000000.123456789', '3.14159265358979323846'],
     ...['0.10000000000000001', '0.10000000000000000555', '9.9999999999999992e+22'],
   ]) {
     t.equal(parse(number), Number(number), number)

@@ -216,3 +216,20 @@ t.test('after the command services, an event reports each change', async (t) => 
   serve(ada, LAMP, { set() {} })
   t.match((await send()).at(-1), { event: 'services', servers: [{ methods: { lamp: ['set'] } }] })
 })
+
+t.test('a wrong call without an id gets a last reply too', async (t) => {
+  const { send } = await start(t)
+  t.match(await send({ call: 'store' }), [{ event: 'error' }, { reply: 'call', done: true }])
+})
+
+t.test('the program learns of an answer that cannot be sent', async (t) => {
+  const { ada, send } = await start(t)
+  await send({ serve: 'lamp', methods: ['set'] })
+  const answer = use(ada, LAMP)
+    .set()
+    .catch(({ code }) => code)
+  const [{ id }] = await send()
+  const lines = await send({ answer: id, value: new Array(1_100).fill({ base64: 'AQID' }) })
+  t.match(lines, [{ event: 'error', message: /the result of lamp.set cannot be sent/ }])
+  t.equal(await answer, 'result')
+})
