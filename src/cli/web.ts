@@ -19,7 +19,7 @@ import {
 } from './settings.ts'
 import type { Surroundings } from './surroundings.ts'
 import { isColoured } from './terminal.ts'
-import { follow, visit } from './visit.ts'
+import { follow, OWN_WARNINGS, visit } from './visit.ts'
 import { isVisitor } from './visitors.ts'
 import { warningLines } from './words.ts'
 
@@ -74,7 +74,10 @@ function web(settings: WebSettings, surroundings: Surroundings): Promise<number>
     try {
       if (group === undefined)
         lyre.on('join', (event) => followOrMakeRoom(lyre, event.peer, event.group))
-      lyre.on('warning', (warning) => warning.afterGoodbye || say(warningLines(warning).join('\n')))
+      lyre.on('warning', (warning) => {
+        if (warning.afterGoodbye || OWN_WARNINGS.includes(warning.code)) return
+        say(warningLines(warning).join('\n'))
+      })
       await lyre.start({ signal })
       tell({ event: 'web', time: Date.now(), url: server.url, joinUrl: server.joinUrl })
       // say() would break the lines of links and of the code.

@@ -50,6 +50,7 @@ interface Session {
   readonly timer: Timer
 }
 
+const LOOPBACK = '127.0.0.1'
 const ANY = '0.0.0.0'
 const KEYS: readonly string[] = ['level', 'listen', 'holdMs', 'connectionsMax', 'node']
 const NEVER = Number.POSITIVE_INFINITY
@@ -209,8 +210,9 @@ export class Collector extends EventEmitter<CollectorEvents> {
     } catch (error) {
       // The interface that the node waits for may have any address.
       const isAwaited = awaitInterface || isOffline(listed, interfaces)
-      if (isAwaited && error instanceof UsageError) return { address: ANY, port: 0 }
-      throw error
+      if (!isAwaited || !(error instanceof UsageError)) throw error
+      const isLocal = interfaces.length > 0 && interfaces.every((name) => name === LOOPBACK)
+      return { address: isLocal ? LOOPBACK : ANY, port: 0 }
     }
   }
 
