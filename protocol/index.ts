@@ -61,6 +61,8 @@ export {
   type CatalogEntry,
   CREDIT_VALUES,
   decodeCallMessage,
+  type Encoded,
+  type EncodedValue,
   encodeCallMessage,
   measureCallMessage,
   NAME_BYTES_MAX,

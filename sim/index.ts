@@ -23,6 +23,7 @@ export type {
   StreamServer,
   Streams,
   Timer,
+  WriteOptions,
 } from '../src/host.ts'
 export type { Lyre } from '../src/node/lyre.ts'
 export type { Action } from '../src/node/simulation-hooks.ts'

@@ -142,6 +142,7 @@ export type { LogReceiverDiagnostics } from './services/log/receiver.ts'
 export type { LogSenderDiagnostics, LogTargetDiagnostics } from './services/log/sender.ts'
 export { type LogStream, logStream } from './services/log/stream.ts'
 export type { OwnValue, PeerValue, ValueOptions } from './services/values/value-node.ts'
+export type { Variables } from './system/user.ts'
 export { userKeyFile } from './system/user.ts'
 export type { Collector, Lyre }
 

@@ -48,7 +48,7 @@ export class IncomingCall {
   /** Whether it is the one call of a method that takes one at a time. */
   hasTurn = false
   /** Of an exact stream: the sizes of the values that the caller has not taken, oldest first. */
-  untaken: Queue<number> | undefined
+  untaken: number[] | undefined
   untakenBytes = 0
 
   constructor(uuid: Uuid, message: CallerMessage & { readonly type: 'call' }, memoryBytes = 0) {
@@ -208,7 +208,7 @@ export class Callee {
   /** Answers that a call returns a stream. */
   openStream(call: IncomingCall): void {
     call.isStream = true
-    if (call.isExact) call.untaken = new Queue()
+    if (call.isExact) call.untaken = []
     this.#send(call, encodeCallMessage({ type: 'stream', id: call.id }))
   }
 

@@ -33,7 +33,7 @@ const VALUE_BYTES = 64
 const HEAP_WEIGHT = 4
 
 /** How a value is encoded. */
-interface Encoded {
+export interface Encoded {
   /** Whether types beyond JSON arrive as they are (calls.md 5). Default: false. */
   readonly isExact?: boolean | undefined
 }
