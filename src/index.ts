@@ -135,6 +135,7 @@ export type {
   PairWithOptions,
 } from './services/pairing/pairing.ts'
 export { type PrometheusRegistry, registerMetrics } from './services/prometheus/prometheus.ts'
+export type { Variables } from './system/user.ts'
 export { userKeyFile } from './system/user.ts'
 export type { Collector, Lyre }
 

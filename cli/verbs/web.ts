@@ -17,7 +17,7 @@ import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../shared/json-
 import { defaultName } from '../shared/person.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import type { Verb } from '../shared/verb.ts'
-import { follow, visit } from '../shared/visit.ts'
+import { follow, OWN_WARNINGS, visit } from '../shared/visit.ts'
 import { isVisitor } from '../shared/visitors.ts'
 import { warningLines } from '../shared/words.ts'
 import { styled } from '../terminal/controls.ts'
@@ -74,7 +74,10 @@ function web(settings: WebSettings, surroundings: Surroundings): Promise<number>
     try {
       if (group === undefined)
         lyre.on('join', (event) => followOrMakeRoom(lyre, event.peer, event.group))
-      lyre.on('warning', (warning) => warning.afterGoodbye || say(warningLines(warning).join('\n')))
+      lyre.on('warning', (warning) => {
+        if (warning.afterGoodbye || OWN_WARNINGS.includes(warning.code)) return
+        say(warningLines(warning).join('\n'))
+      })
       await lyre.start({ signal })
       tell({ event: 'web', time: Date.now(), url: server.url, joinUrl: server.joinUrl })
       // say() would break the lines of links and of the code.
