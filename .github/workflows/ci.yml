@@ -1,0 +1,54 @@
+# Runs each stage of .ci/run in a job of its own.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  list:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      stages: ${{ steps.list.outputs.stages }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: list
+        run: echo "stages=$(.ci/run --list | jq --raw-input --null-input --compact-output '[inputs]')" >>"$GITHUB_OUTPUT"
+
+  stage:
+    name: ${{ matrix.stage }}
+    needs: list
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: ${{ fromJSON(needs.list.outputs.stages) }}
+    # The stages install Debian's packages as root. Network namespaces need the privilege.
+    container:
+      image: node:20-bookworm
+      options: --init --privileged
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The whole history: test/interop builds the released commits.
+          fetch-depth: 0
+          persist-credentials: false
+      # git refuses a checkout that belongs to another user.
+      - run: chown -R root .
+      - if: matrix.stage == 'check'
+        uses: mamba-org/setup-micromamba@v2
+      - run: .ci/run "$STAGE"
+        env:
+          STAGE: ${{ matrix.stage }}
