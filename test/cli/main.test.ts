@@ -3,6 +3,7 @@
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'
 import t from 'tap'
 import { ended, network, run, startCommand, startWithOutput } from '../support/command.ts'
+import { NEEDS_SIGNALS } from '../support/platform.ts'
 
 t.test('--version prints the version of the package', async (t) => {
   const file = readFileSync(new URL('../../package.json', import.meta.url), 'utf8')
@@ -30,31 +31,35 @@ t.test(
   },
 )
 
-t.test('Ctrl-C ends an endless verb with 0, and one that waits with 130', async (t) => {
-  const node = await network()
-  const verbs = [
-    [['watch'], 'watching as', 0],
-    [['trace'], 'tracing as', 0],
-    [['log'], 'collecting as', 0],
-    [['pipe'], '"event":"start"', 0],
-    [['bench', '--serve'], 'answers at', 0],
-    [['peers', '--wait', '1h', '--name', 'peers'], undefined, 130],
-    [['send', '--to', 'x', 'hi', '--wait', '1h', '--name', 'send'], undefined, 130],
-    [['doctor', '--wait', '1h', '--name', 'doctor'], undefined, 130],
-  ] as const
-  const commands = verbs.map(([args]) => startCommand(t, [...args, ...node]))
-  const [watch] = commands
-  for (const [index, [, line]] of verbs.entries()) {
-    if (line !== undefined) await commands[index]?.next(line)
-  }
-  const entered = (name: string) =>
-    watch?.lines.until(`enter of ${name}`, () =>
-      watch.lines.items.some((line) => new RegExp(`${name} +enter`).test(line)),
-    )
-  for (const name of ['peers', 'send', 'doctor']) await entered(name)
-  for (const command of commands) command.process.kill('SIGINT')
-  for (const [index, [[verb], , code]] of verbs.entries()) {
-    const command = commands[index]
-    if (command !== undefined) t.equal((await ended(command)).code, code, verb)
-  }
-})
+t.test(
+  'Ctrl-C ends an endless verb with 0, and one that waits with 130',
+  NEEDS_SIGNALS,
+  async (t) => {
+    const node = await network()
+    const verbs = [
+      [['watch'], 'watching as', 0],
+      [['trace'], 'tracing as', 0],
+      [['log'], 'collecting as', 0],
+      [['pipe'], '"event":"start"', 0],
+      [['bench', '--serve'], 'answers at', 0],
+      [['peers', '--wait', '1h', '--name', 'peers'], undefined, 130],
+      [['send', '--to', 'x', 'hi', '--wait', '1h', '--name', 'send'], undefined, 130],
+      [['doctor', '--wait', '1h', '--name', 'doctor'], undefined, 130],
+    ] as const
+    const commands = verbs.map(([args]) => startCommand(t, [...args, ...node]))
+    const [watch] = commands
+    for (const [index, [, line]] of verbs.entries()) {
+      if (line !== undefined) await commands[index]?.next(line)
+    }
+    const entered = (name: string) =>
+      watch?.lines.until(`enter of ${name}`, () =>
+        watch.lines.items.some((line) => new RegExp(`${name} +enter`).test(line)),
+      )
+    for (const name of ['peers', 'send', 'doctor']) await entered(name)
+    for (const command of commands) command.process.kill('SIGINT')
+    for (const [index, [[verb], , code]] of verbs.entries()) {
+      const command = commands[index]
+      if (command !== undefined) t.equal((await ended(command)).code, code, verb)
+    }
+  },
+)

@@ -6,6 +6,7 @@ import t from 'tap'
 import { createLyre, NetworkError, TimeoutError, UsageError } from '../../src/index.ts'
 import { startChild } from '../support/child.ts'
 import { createNode, createNodes, freePort, portOf } from '../support/nodes.ts'
+import { LOOPBACK_BEACONS, PORT_NOT_SHARED } from '../support/platform.ts'
 
 const SCRIPT = new URL('./node.mjs', import.meta.url)
 
@@ -65,7 +66,7 @@ t.test('a failed start leaves nothing behind, and can be repeated', async (t) =>
   t.type(error, NetworkError)
   t.match(error, {
     message: new RegExp(`cannot open UDP port ${beaconPort}`),
-    cause: { code: 'EADDRINUSE' },
+    cause: { code: PORT_NOT_SHARED },
   })
   t.match(lyre.diagnostics(), { state: 'stopped', endpoint: null, connections: 0 })
   taken.close()
@@ -169,7 +170,7 @@ t.test('diagnostics are plain JSON', async (t) => {
     uuid: alice.lyre.uuid,
     name: 'alice',
     state: 'started',
-    interface: { chosen: [{ address: '127.0.0.1', beaconsTo: '127.255.255.255' }] },
+    interface: { chosen: [{ address: '127.0.0.1', beaconsTo: LOOPBACK_BEACONS }] },
     peers: [{ name: 'bob', unreachable: null }],
     connections: 2,
   })

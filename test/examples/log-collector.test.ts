@@ -5,6 +5,7 @@ import { ended, startExample } from '../support/command.ts'
 import { entryOf, PEER } from '../support/log.ts'
 import { startLogger } from '../support/logger.ts'
 import { createNode, freePort } from '../support/nodes.ts'
+import { NEEDS_SIGNALS } from '../support/platform.ts'
 
 t.test('the collector prints warnings and a summary', async (t) => {
   const beaconPort = await freePort()
@@ -20,11 +21,13 @@ t.test('the collector prints warnings and a summary', async (t) => {
     sender.log(entryOf(cause, { event: 4, peer: PEER, fields: { cause } }))
   }
   await example.next('cellar has lost 3 peers that did not say goodbye')
-  example.process.kill('SIGINT')
-  const { code, errors, text } = await ended(example)
-  t.equal(code, 0)
-  t.equal(errors, '')
-  t.match(text, /^kitchen: [1-9]\d* records, 0 lost$/m)
-  t.match(text, /^cellar: 4 records, 0 lost$/m)
-  t.notMatch(text, 'all is well')
+  await t.test('Ctrl-C prints the summary', NEEDS_SIGNALS, async (t) => {
+    example.process.kill('SIGINT')
+    const { code, errors, text } = await ended(example)
+    t.equal(code, 0)
+    t.equal(errors, '')
+    t.match(text, /^kitchen: [1-9]\d* records, 0 lost$/m)
+    t.match(text, /^cellar: 4 records, 0 lost$/m)
+    t.notMatch(text, 'all is well')
+  })
 })

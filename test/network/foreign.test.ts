@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import type { Child } from '../support/child.ts'
 import { compileGossip, NO_CZMQ } from '../support/czmq.ts'
@@ -13,7 +14,7 @@ import { meet, type Talker } from './talker.ts'
 
 t.jobs = 2
 
-const ZYRE = new URL('../interop/zyre-node.mjs', import.meta.url).pathname
+const ZYRE = fileURLToPath(new URL('../interop/zyre-node.mjs', import.meta.url))
 const gossip = compileGossip(t)
 
 function withoutZyre(): string | false {

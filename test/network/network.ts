@@ -4,6 +4,7 @@
  */
 
 import { execFileSync } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
 import type { Test } from 'tap'
 import type { LyreOptions } from '../../src/index.ts'
 import { type Child, startProgram } from '../support/child.ts'
@@ -12,7 +13,7 @@ import { Talker } from './talker.ts'
 /** The part of a test that this file needs. */
 type Owner = Pick<Test, 'teardown'>
 
-const NODE = new URL('./node.mjs', import.meta.url).pathname
+const NODE = fileURLToPath(new URL('./node.mjs', import.meta.url))
 let networkCount = 0
 
 /** Machines and segments, without a connection to the networks of this computer. */
@@ -26,7 +27,7 @@ export class Network {
   constructor(owner: Owner) {
     const { LYRE_NETWORK_IS_PRIVATE } = process.env
     if (LYRE_NETWORK_IS_PRIVATE !== 'yes') {
-      throw new Error('these tests run by `npm run test:network`, apart from the networks here')
+      throw new Error('these tests run by `.ci/run network`, apart from the networks here')
     }
     this.#owner = owner
     this.#bridges = this.#createNamespace('bridges')

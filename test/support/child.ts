@@ -3,6 +3,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
+import { fileURLToPath } from 'node:url'
 import type { Test } from 'tap'
 import { Heard } from './heard.ts'
 
@@ -70,7 +71,7 @@ export function startChild(
   args: readonly string[],
   nodeArgs: readonly string[] = [],
 ): Child {
-  const path = script instanceof URL ? script.pathname : script
+  const path = script instanceof URL ? fileURLToPath(script) : script
   return startProgram(t, process.execPath, [...nodeArgs, path, ...args])
 }
 
@@ -84,7 +85,6 @@ export function startProgram(
   const started = spawn(command, args, { env, stdio: 'pipe' })
   const child = new Child(started)
   t.teardown(async () => {
-    started.kill('SIGCONT')
     started.kill('SIGKILL')
     await child.exited
   })

@@ -4,9 +4,10 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import type { Test } from 'tap'
 
-const SOURCE = new URL('../interop/gossip.c', import.meta.url).pathname
+const SOURCE = fileURLToPath(new URL('../interop/gossip.c', import.meta.url))
 
 /** Compiles the program for a test. @returns its path; undefined without a compiler or czmq. */
 export function compileGossip(t: Pick<Test, 'teardown'>): string | undefined {

@@ -1,6 +1,6 @@
 /** Real nodes on loopback. Each test has its own beacon port, and its nodes stop with it. */
 
-import { createSocket } from 'node:dgram'
+import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import type { Test } from 'tap'
 import { encodeBeacon } from '../../protocol/discovery/beacon.ts'
@@ -13,6 +13,7 @@ import {
   type Peer,
 } from '../../src/index.ts'
 import { Heard } from './heard.ts'
+import { LOOPBACK_BEACONS } from './platform.ts'
 
 /** A node and all its events, in order. */
 export class Node {
@@ -86,12 +87,19 @@ export async function freePort(): Promise<number> {
   }
 }
 
-/** Broadcasts a datagram to a beacon port on loopback. */
-export async function broadcast(port: number, bytes: Uint8Array): Promise<void> {
-  const socket = createSocket('udp4').bind(0, '127.0.0.1')
+/** A socket at an address of loopback that can send to `LOOPBACK_BEACONS`. */
+export async function openBeaconSocket(address = '127.0.0.1'): Promise<Socket> {
+  const socket = createSocket('udp4').bind(0, address)
   await once(socket, 'listening')
   socket.setBroadcast(true)
-  await new Promise((resolve) => socket.send(bytes, port, '127.255.255.255', resolve))
+  socket.setMulticastInterface('127.0.0.1')
+  return socket
+}
+
+/** Sends a datagram to all nodes at a beacon port on loopback. */
+export async function broadcast(port: number, bytes: Uint8Array): Promise<void> {
+  const socket = await openBeaconSocket()
+  await new Promise((resolve) => socket.send(bytes, port, LOOPBACK_BEACONS, resolve))
   socket.close()
 }
 

@@ -1,6 +1,5 @@
 /** A ZRE node made of plain sockets, which sends only what a test wants. */
 
-import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import type { Test } from 'tap'
@@ -9,6 +8,8 @@ import { encodeZre, type Hello } from '../../protocol/zre/zre.ts'
 import type { Lyre } from '../../src/index.ts'
 import { eventually, Heard } from './heard.ts'
 import { dialAs, Link } from './link.ts'
+import { openBeaconSocket } from './nodes.ts'
+import { LOOPBACK_BEACONS } from './platform.ts'
 
 /** The uuid of a stranger with this number. */
 export function uuidOf(index: number): string {
@@ -103,19 +104,12 @@ export async function flood(
   options: { readonly port: number; readonly from?: readonly string[]; readonly count?: number },
 ): Promise<{ end(): Promise<void> }> {
   const { port, from = ['127.0.0.1'], count = 3_000 } = options
-  const sockets = await Promise.all(
-    from.map(async (address) => {
-      const socket = createSocket('udp4').bind(0, address)
-      await once(socket, 'listening')
-      socket.setBroadcast(true)
-      return socket
-    }),
-  )
+  const sockets = await Promise.all(from.map((address) => openBeaconSocket(address)))
   let over = false
   const send = (index: number) => {
     const beacon = encodeBeacon({ uuid: uuidOf(1_000 + (index % count)), port })
     const socket = sockets[index % sockets.length]
-    return new Promise((sent) => socket?.send(beacon, beaconPort, '127.255.255.255', sent))
+    return new Promise((sent) => socket?.send(beacon, beaconPort, LOOPBACK_BEACONS, sent))
   }
   const flooding = (async () => {
     for (let index = 0; !over; index += 20) {

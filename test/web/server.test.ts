@@ -10,6 +10,7 @@ import { createNetworkKey } from '../../src/index.ts'
 import { serveWeb } from '../../web/server/index.ts'
 import { callCommand, network, run } from '../support/command.ts'
 import { createNodes, freePort } from '../support/nodes.ts'
+import { NEEDS_LINKS } from '../support/platform.ts'
 
 const POST = JSON.stringify({ tab: 'a'.repeat(16), isNew: true, seen: 0, first: 1, commands: [] })
 /** The server takes this spelling of loopback for an address in a LAN. */
@@ -89,7 +90,7 @@ t.test('only visible files inside the folder of an app are served', async (t) =>
     'index.html': '<script>a\r\n</script>',
     'b.html': '<script>a\n</script>',
     '.env': '',
-    link: t.fixture('symlink', '../secret'),
+    ...(!NEEDS_LINKS.skip && { link: t.fixture('symlink', '../secret') }),
   }
   const { server } = await start(t, { app: join(t.testdir({ app, secret: '' }), 'app') })
   const { policy } = await ask(server, '/app/')

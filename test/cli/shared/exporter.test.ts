@@ -10,6 +10,7 @@ import t, { type Test } from 'tap'
 import { type Command, callCommand, startCommand } from '../../support/command.ts'
 import { eventually } from '../../support/heard.ts'
 import { freePort } from '../../support/nodes.ts'
+import { IS_WINDOWS } from '../../support/platform.ts'
 
 async function start(t: Test, verb: string, ...args: string[]): Promise<Command> {
   const port = String(await freePort())
@@ -54,7 +55,9 @@ for (const verb of ['watch', 'pipe', 'chat']) {
     t.match(await ask(url.replace('metrics', '')), { status: 404 })
     t.match(await ask(url, 'POST'), { status: 405 })
     t.match(await ask(url, 'HEAD'), { status: 200, body: '' })
-    command.process.kill('SIGINT')
+    // Only chat is a child process, which no signal can interrupt on Windows.
+    if (verb === 'chat' && IS_WINDOWS) command.end()
+    else command.process.kill('SIGINT')
     t.equal(await command.exited, 0)
   })
 }

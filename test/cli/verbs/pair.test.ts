@@ -1,6 +1,6 @@
 /** `lyre pair` and `lyre pair --join`, on loopback. */
 
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
@@ -9,6 +9,7 @@ import { testCiphers } from '../../support/ciphers.ts'
 import { type Command, callCommand, ended, lyre } from '../../support/command.ts'
 import { eventually } from '../../support/heard.ts'
 import { freePort } from '../../support/nodes.ts'
+import { assertPrivate } from '../../support/platform.ts'
 
 const KEY = drawNetworkKey(testCiphers).format()
 const OTHER_KEY = drawNetworkKey(testCiphers).format()
@@ -49,7 +50,7 @@ t.test('pair shows a code, and ends when a machine has joined with it', async (t
   const joined = await lyre(['pair', '--join', ...network, '--name', 'ada'], { variables, input })
   t.match(joined, { code: 0, errors: '', text: `in ${userKey}. All verbs use it from now on` })
   t.equal(readFileSync(userKey, 'utf8'), KEY)
-  t.equal(statSync(userKey).mode & 0o777, 0o600)
+  assertPrivate(t, userKey)
   t.match(await ended(member), { code: 0, errors: '', text: 'ada has the key now.' })
 })
 

@@ -1,12 +1,13 @@
 /** `lyre secure`, and how other verbs find its key. */
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import t, { type Test } from 'tap'
 import { NetworkKey } from '../../../src/index.ts'
 import { lyre, network } from '../../support/command.ts'
 import { createNode, freePort } from '../../support/nodes.ts'
+import { assertPrivate, NEEDS_LINKS } from '../../support/platform.ts'
 
 /** A user with an empty home folder. */
 function homeOf(t: Pick<Test, 'teardown'>) {
@@ -18,7 +19,7 @@ function homeOf(t: Pick<Test, 'teardown'>) {
 t.test('secure makes a key once, and rotate replaces it', async (t) => {
   const { variables, file } = homeOf(t)
   t.match(await lyre(['secure'], { variables }), { code: 0, text: `Its key is in ${file}.` })
-  t.equal(statSync(file).mode & 0o777, 0o600)
+  assertPrivate(t, file)
   const first = readFileSync(file, 'utf8')
   t.match(await lyre(['secure'], { variables }), { code: 0, text: 'sealed already' })
   t.equal(readFileSync(file, 'utf8'), first)
@@ -56,15 +57,19 @@ t.test('verbs use the key of the user, unless a flag says otherwise', async (t) 
   t.match(both, { code: 2, errors: /exclude each other/ })
 })
 
-t.test('a key file that cannot be reached is an error, never clear text', async (t) => {
-  const { variables, file } = homeOf(t)
-  mkdirSync(dirname(file), { recursive: true })
-  symlinkSync('/not/mounted', file)
-  const peers = ['peers', ...(await network())]
-  t.match(await lyre(peers, { variables }), { code: 2, errors: /leads nowhere.*--open/ })
-  const named = await lyre([...peers, '--key', `${file}.2`], { variables: { LYRE_OPEN: '1' } })
-  t.match(named, { code: 2, errors: /there is no network key in/ }, 'a flag beats a variable')
-})
+t.test(
+  'a key file that cannot be reached is an error, never clear text',
+  NEEDS_LINKS,
+  async (t) => {
+    const { variables, file } = homeOf(t)
+    mkdirSync(dirname(file), { recursive: true })
+    symlinkSync('/not/mounted', file)
+    const peers = ['peers', ...(await network())]
+    t.match(await lyre(peers, { variables }), { code: 2, errors: /leads nowhere.*--open/ })
+    const named = await lyre([...peers, '--key', `${file}.2`], { variables: { LYRE_OPEN: '1' } })
+    t.match(named, { code: 2, errors: /there is no network key in/ }, 'a flag beats a variable')
+  },
+)
 
 t.test('the variable may have the text of the key, and a flag may not', async (t) => {
   const { variables, file } = homeOf(t)

@@ -6,16 +6,18 @@ import { syncBuiltinESMExports } from 'node:module'
 import { Socket } from 'node:net'
 import os, { networkInterfaces } from 'node:os'
 import { mock } from 'node:test'
+import { getSystemErrorMap } from 'node:util'
 import t from 'tap'
 import { systemHost } from '../../../src/system/index.ts'
 import { type HostUnderTest, hostCompliance, pair } from '../../compliance/host.ts'
 import { freePort } from '../../support/nodes.ts'
 import { digest, pattern } from '../../support/octets.ts'
+import { IS_WINDOWS, LOOPBACK_BROADCAST } from '../../support/platform.ts'
 
 const HOST = {
   host: systemHost,
   address: '127.0.0.1',
-  broadcast: '127.255.255.255',
+  broadcast: LOOPBACK_BROADCAST,
   freePort,
 }
 
@@ -89,8 +91,11 @@ t.test('a refused list of interfaces is a NetworkError with the code', async (t)
     os.networkInterfaces = networkInterfaces
     syncBuiltinESMExports()
   })
+  // The number of an error depends on the system.
+  const [negative] = [...getSystemErrorMap()].find(([, [name]]) => name === 'EMFILE')
+  const errno = -negative
   for (const [cause, message] of [
-    [Object.assign(new Error('Unknown system error 24'), { errno: 24 }), /interfaces: EMFILE$/],
+    [Object.assign(new Error(`Unknown system error ${errno}`), { errno }), /interfaces: EMFILE$/],
     [new Error('Access is denied'), /interfaces: Access is denied$/],
   ] as const) {
     os.networkInterfaces = () => {
@@ -103,11 +108,17 @@ t.test('a refused list of interfaces is a NetworkError with the code', async (t)
 
 t.test('a link-local IPv6 address has the zone of its interface', async (t) => {
   const listed = Object.entries(networkInterfaces()).flatMap(([name, found = []]) =>
-    found.map(({ address }) => (address.startsWith('fe80:') ? `${address}%${name}` : address)),
+    found.map(({ address, scopeid }) =>
+      address.startsWith('fe80:') ? `${address}%${IS_WINDOWS ? scopeid : name}` : address,
+    ),
   )
   const found = systemHost.interfaces()
   t.same(found.map(({ address }) => address).sort(), listed.sort())
-  for (const { name, family, zone } of found) t.equal(zone, family === 'IPv6' ? name : undefined)
+  for (const { name, family, zone } of found) {
+    if (family === 'IPv4') t.equal(zone, undefined)
+    else if (IS_WINDOWS) t.match(zone, /^\d+$/)
+    else t.equal(zone, name)
+  }
 })
 
 t.test('a subscriber of a channel gets what is published later', async (t) => {
@@ -155,7 +166,7 @@ t.test('small writes do not wait for an answer to earlier ones', async (t) => {
   })
   const subject: HostUnderTest = { ...HOST, surfaced: () => Promise.reject(new Error('nothing')) }
   await pair(t, { ...subject, way: 'filled' })
-  t.equal(told.size, 2, 'who dials, and who accepts')
+  t.equal(told.size, 2, 'the dialled socket and the accepted one')
 })
 
 t.test('gather() does not wait for slow turns', async (t) => {

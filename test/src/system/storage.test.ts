@@ -3,7 +3,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import fs, {
-  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -15,6 +14,7 @@ import { basename, dirname, join } from 'node:path'
 import t from 'tap'
 import { systemStorage } from '../../../src/system/storage.ts'
 import { failure, replaceFiles } from '../../support/files.ts'
+import { NEEDS_LINKS, NEEDS_PROC } from '../../support/platform.ts'
 
 /** A process that waits, as a node would. */
 async function stranger(): Promise<{ readonly pid: number; readonly kill: () => Promise<void> }> {
@@ -52,17 +52,22 @@ t.test('an unusable folder is a UsageError with the reason', async (t) => {
   t.throws(() => folder.claim(), wrong('write'))
 })
 
-t.test('missing folders are created, impossible ones are a UsageError', async (t) => {
+t.test('missing folders are created', async (t) => {
   const path = join(t.testdir({}), 'of', 'today')
   systemStorage.folder(path).claim()()
   systemStorage.folder(path).write('a.json', 'text')
   t.same(readdirSync(path), ['a.json'])
+})
+
+t.test('a folder behind a link that leads nowhere is not created', NEEDS_LINKS, async (t) => {
   // Such as a disk that is not mounted.
   const link = join(t.testdir({}), 'disk')
   symlinkSync('nowhere', link)
   t.throws(() => systemStorage.folder(join(link, 'state')).claim(), { message: /ENOENT/ })
+})
+
+t.test('a folder that cannot be created is a UsageError', NEEDS_PROC, async (t) => {
   // Node.js itself would search for a parent folder for ever.
-  if (!existsSync('/proc/self')) return
   for (const never of ['/proc/lyre', '/proc/lyre/of/today']) {
     const folder = systemStorage.folder(never)
     const wrong = { name: 'UsageError', message: /^cannot write \/proc\/lyre.*ENOENT/ }
@@ -97,7 +102,7 @@ t.test('another process with the pid of a dead one does not hold the folder', as
   t.end()
 })
 
-t.test('a file is absent only if no link on its path leads nowhere', async (t) => {
+t.test('a file is absent only if no link on its path leads nowhere', NEEDS_LINKS, async (t) => {
   const path = t.testdir({
     file: '',
     gone: t.fixture('symlink', 'nowhere'),

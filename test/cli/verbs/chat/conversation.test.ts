@@ -1,12 +1,13 @@
 /** What people and programs type and read in `lyre chat`, with real nodes on loopback and a terminal in memory. */
 
-import { readFileSync, statSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import t, { type Test } from 'tap'
 import type { TerminalHandlers } from '../../../../cli/terminal/terminal.ts'
 import { type ChatOptions, converse } from '../../../../cli/verbs/chat/chat.ts'
 import { createLyre, type LyreOptions, text } from '../../../../src/index.ts'
 import { Heard } from '../../../support/heard.ts'
 import { createNode, freePort } from '../../../support/nodes.ts'
+import { assertPrivate } from '../../../support/platform.ts'
 
 interface Options extends Partial<Omit<ChatOptions, 'open' | 'signal'>> {
   readonly name?: string
@@ -173,7 +174,7 @@ t.test('a transcript has the visible lines, readable only by its owner', async (
   t.match(kept, /^\d{4}-\d\d-\d\d \d\d:\d\d \[CHAT\] \* ada waves$/m)
   t.match(kept, /\[CHAT\] bob: hello$/m)
   t.notMatch(kept, 'secret')
-  t.equal(statSync(path).mode & 0o777, 0o600)
+  assertPrivate(t, path)
   type(`/transcript ${folder}`)
   await shows('cannot be written')
 })

@@ -1,12 +1,13 @@
 /** The file with the history of typed lines. */
 
-import { readFileSync, statSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import t from 'tap'
 import { HISTORY_LINES_MAX } from '../../../../cli/terminal/editor.ts'
 import { History } from '../../../../cli/verbs/chat/history.ts'
 import { appendAsWindows } from '../../../support/files.ts'
 import { limitFiles } from '../../../support/full-disk.ts'
+import { assertPrivate } from '../../../support/platform.ts'
 
 const never = (message: string) => {
   throw new Error(message)
@@ -23,7 +24,7 @@ t.test('the history keeps the newest lines of all sessions, for its owner', asyn
   for (let count = 0; count < HISTORY_LINES_MAX; count++) one.add(`line ${count}`)
   one.close()
   two.close()
-  t.equal(statSync(path).mode & 0o777, 0o600)
+  assertPrivate(t, path)
   const again = new History(path, never)
   t.equal(again.lines.length, HISTORY_LINES_MAX)
   t.equal(again.lines.at(-1), `line ${HISTORY_LINES_MAX - 1}`)

@@ -9,6 +9,7 @@ import t, { type Test } from 'tap'
 import type { Diagnosis } from '../../../../cli/verbs/doctor/examination.ts'
 import { callCommand, ended, lyre, network, startPipe } from '../../../support/command.ts'
 import { broadcast, freePort } from '../../../support/nodes.ts'
+import { PORT_NOT_SHARED } from '../../../support/platform.ts'
 
 const WAIT = ['--wait', '1500ms']
 /** Long enough for a busy machine. */
@@ -77,7 +78,7 @@ test('a taken beacon port is a problem, and other checks continue', async (t) =>
   t.teardown(() => holder.close())
   const { codes, findings, diagnostics } = await examine(t, ...node)
   t.equal(codes[0], 'problem beacon-port-taken')
-  t.match(findings[0]?.seen, /bind EADDRINUSE/)
+  t.match(findings[0]?.seen, new RegExp(`bind (${PORT_NOT_SHARED.source})`))
   t.ok(codes.includes('ok interface-used'))
   t.equal(diagnostics.beacon, null)
   t.notMatch(codes.join(), 'beacons-off')

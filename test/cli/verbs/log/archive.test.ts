@@ -2,7 +2,6 @@
 
 import fs, {
   appendFileSync,
-  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -25,6 +24,7 @@ import { appendAsWindows, failure, replaceFiles } from '../../../support/files.t
 import { eventually } from '../../../support/heard.ts'
 import { holds } from '../../../support/holds.ts'
 import { logFolder, recordLine } from '../../../support/log-lines.ts'
+import { NEEDS_PROC } from '../../../support/platform.ts'
 
 const NEVER = { bytesMax: Number.POSITIVE_INFINITY, ageMaxMs: Number.POSITIVE_INFINITY }
 
@@ -255,7 +255,7 @@ t.test('an unusable folder is an error at once', async (t) => {
     message: /^cannot save to .*: ENOTDIR/,
   })
   // Node.js itself would search for a parent folder for ever.
-  if (existsSync('/proc/self')) {
+  if (!NEEDS_PROC.skip) {
     for (const path of ['/proc/logs', '/proc/logs/of/today']) {
       t.throws(() => new Archive(path, NEVER, handlers), { message: /^cannot save to \/proc/ })
     }

@@ -9,6 +9,7 @@ import { lineOf } from '../../../../src/parts/log/lines.ts'
 import { lyre, MAIN } from '../../../support/command.ts'
 import { EPOCH } from '../../../support/log.ts'
 import { logFolder, recordLine } from '../../../support/log-lines.ts'
+import { NEEDS_MODES } from '../../../support/platform.ts'
 
 const SAMPLES = fileURLToPath(new URL('../../../fixtures/samples/', import.meta.url))
 const { NODE_OPTIONS: _, LYRE_OTHER_NODEJS = '', ...env } = process.env
@@ -127,30 +128,35 @@ for (const node of commands) {
 
   for (const beside of [[], ['-wal'], ['-wal', '-shm']]) {
     const files = ['logs.db', ...beside].join(' and ')
-    t.test(`with Node.js ${version.trim()}, ${files} in a read-only folder is read`, async (t) => {
-      const { folder, file } = saved(t, LINES)
-      t.equal(log(node, 'import', folder, '--sqlite', file).code, 0)
-      // A writer that is killed leaves its last change beside the database.
-      const end = beside.length === 0 ? 'database.close()' : "process.kill(process.pid, 'SIGKILL')"
-      const script = `const database = new (require('node:sqlite').DatabaseSync)(${JSON.stringify(file)})
+    t.test(
+      `with Node.js ${version.trim()}, ${files} in a read-only folder is read`,
+      NEEDS_MODES,
+      async (t) => {
+        const { folder, file } = saved(t, LINES)
+        t.equal(log(node, 'import', folder, '--sqlite', file).code, 0)
+        // A writer that is killed leaves its last change beside the database.
+        const end =
+          beside.length === 0 ? 'database.close()' : "process.kill(process.pid, 'SIGKILL')"
+        const script = `const database = new (require('node:sqlite').DatabaseSync)(${JSON.stringify(file)})
       database.exec("UPDATE records SET text = 'changed'"); ${end}`
-      spawnSync(node, ['-e', script], { env })
-      if (!beside.includes('-shm')) rmSync(`${file}-shm`, { force: true })
-      chmodSync(file, 0o444)
-      chmodSync(folder, 0o555)
-      // Root could write to the folder, so another user runs the command.
-      const other = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {}
-      // Unsets NODE_OPTIONS, because the hooks of tap write files, too.
-      const words = ['-u', 'NODE_OPTIONS', node, MAIN, 'log', 'query', file, '--json']
-      const { status, stdout, stderr } = spawnSync('env', words, {
-        env,
-        encoding: 'utf8',
-        ...other,
-      })
-      chmodSync(folder, 0o755)
-      t.match({ status, stderr }, { status: 0, stderr: '' })
-      t.equal(stdout.match(/"text":"changed"/g)?.length, 4)
-    })
+        spawnSync(node, ['-e', script], { env })
+        if (!beside.includes('-shm')) rmSync(`${file}-shm`, { force: true })
+        chmodSync(file, 0o444)
+        chmodSync(folder, 0o555)
+        // Root could write to the folder, so another user runs the command.
+        const other = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {}
+        // Unsets NODE_OPTIONS, because the hooks of tap write files, too.
+        const words = ['-u', 'NODE_OPTIONS', node, MAIN, 'log', 'query', file, '--json']
+        const { status, stdout, stderr } = spawnSync('env', words, {
+          env,
+          encoding: 'utf8',
+          ...other,
+        })
+        chmodSync(folder, 0o755)
+        t.match({ status, stderr }, { status: 0, stderr: '' })
+        t.equal(stdout.match(/"text":"changed"/g)?.length, 4)
+      },
+    )
   }
 
   t.test(`with Node.js ${version.trim()}, rows that are no records are counted`, async (t) => {

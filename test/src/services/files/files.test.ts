@@ -11,6 +11,7 @@ import {
   publish,
 } from '../../../../src/services/files/index.ts'
 import { createNodes } from '../../../support/nodes.ts'
+import { NEEDS_LINKS } from '../../../support/platform.ts'
 
 const MIB = 1_048_576
 
@@ -89,8 +90,10 @@ t.test('nothing is written if a file is in the way or the offer is too large', a
     offer.fetch({ to: join(folder, 'new'), bytesMax: 11 }),
     /12 bytes, .* limit is 11/,
   )
-  symlinkSync(join(folder, 'outside'), join(folder, 'outside', 'photos'))
-  await t.rejects(offer.fetch({ to: join(folder, 'outside') }), /photos is no folder/)
+  await t.test('a link does not count as a folder', NEEDS_LINKS, async (t) => {
+    symlinkSync(join(folder, 'outside'), join(folder, 'outside', 'photos'))
+    await t.rejects(offer.fetch({ to: join(folder, 'outside') }), /photos is no folder/)
+  })
   t.same(readdirSync(folder).sort(), ['outside', 'photos', 'same', 'to'])
   t.same(readdirSync(join(folder, 'to/photos')), ['a'])
   await offer.fetch({ to: join(folder, 'to'), overwrite: true })
