@@ -15,7 +15,8 @@ export function concat(...parts: readonly Uint8Array[]): Uint8Array {
 /** `size` bytes: byte i is i modulo 251, a prime, so that no power of two hides a shift. */
 export function pattern(size: number): Uint8Array {
   const bytes = new Uint8Array(size)
-  for (let index = 0; index < size; index++) bytes[index] = index % 251
+  for (let index = 0; index < Math.min(size, 251); index++) bytes[index] = index
+  for (let filled = 251; filled < size; filled *= 2) bytes.copyWithin(filled, 0, filled)
   return bytes
 }
 
