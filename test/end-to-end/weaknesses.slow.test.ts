@@ -1,7 +1,8 @@
 /**
  * Messages that crash or mislead C Zyre, sent to whole nodes on loopback by plain connections. They are refused or
- * ignored, and counted by reason, while alice and bob continue. W1 to W22 number these weaknesses. Missing numbers are about
- * CURVE and elections. Those of gossip are in gossip.test.ts and test/interop/gossip.test.ts.
+ * ignored, and counted by reason, while alice and bob continue. W1 to W22 number these weaknesses. W1, W3 to W6, W13 and
+ * the limits of W18 are in test/protocol/. Those of gossip are in gossip.test.ts and test/interop/gossip.test.ts. The other numbers are
+ * about CURVE and elections.
  */
 
 import dns from 'node:dns'
@@ -13,16 +14,9 @@ import { createLyre, text } from '../../src/index.ts'
 import { eventually } from '../support/heard.ts'
 import { dialAs } from '../support/link.ts'
 import { memory } from '../support/memory.ts'
-import {
-  createNode,
-  createNodes,
-  forgeBeacon,
-  freePort,
-  type Node,
-  portOf,
-} from '../support/nodes.ts'
+import { createNode, createNodes, freePort, type Node, portOf } from '../support/nodes.ts'
 import { concat, digest, pattern } from '../support/octets.ts'
-import { enter, flood, headerOf, Inbox, serve, tellHello, uuidOf } from '../support/stranger.ts'
+import { enter, Inbox, serve, tellHello, uuidOf } from '../support/stranger.ts'
 import { fromHex, toHex } from '../support/vectors.ts'
 
 /** An endpoint without a listener. */
@@ -51,26 +45,6 @@ async function undisturbed(t: Test, [alice, bob]: readonly [Node, Node]): Promis
 function countersOf({ lyre }: Node): Readonly<Record<string, number>> {
   return lyre.diagnostics().counters
 }
-
-t.test('W1: a JOIN or LEAVE with a wrong status is counted and accepted', async (t) => {
-  const nodes = await createNodes(t, ['alice', 'bob'])
-  const [alice] = nodes
-  const { mailbox, name } = await enter(t, alice, { index: 1 })
-  mailbox.tell({ type: 'join', group: 'CHAT', status: 200 })
-  mailbox.tell({ type: 'leave', group: 'CHAT', status: 7 })
-  mailbox.tell({ type: 'leave', group: 'NEVER', status: 7 })
-  mailbox.tell({ type: 'join', group: 'CHAT', status: 8 })
-  await alice.next('leave', name)
-  await alice.next('join', name)
-  t.equal(countersOf(alice)['wrong-status'], 3)
-  await undisturbed(t, nodes)
-  t.same(
-    fate(alice, name),
-    ['enter', 'join', 'leave', 'join'].map((type) =>
-      type === 'enter' ? `enter ${name}` : `${type} ${name} CHAT`,
-    ),
-  )
-})
 
 t.test('W2: a HELLO that ends after its endpoint is refused', async (t) => {
   const nodes = await createNodes(t, ['alice', 'bob'])
@@ -104,146 +78,6 @@ t.test('W2: an incomplete SHOUT ends only its sender', async (t) => {
     t.equal(text((await alice.next('shout')).content), 'whole\nmessage')
   }
   await undisturbed(t, nodes)
-})
-
-t.test('W3: frames behind a JOIN or PING are never read as another message', async (t) => {
-  const nodes = await createNodes(t, ['alice', 'bob'])
-  const [alice, bob] = nodes
-  const smuggled = [
-    encodeIdentity(bob.lyre.uuid),
-    headerOf({ type: 'whisper', content: [] }, 2),
-    Buffer.from('I am bob'),
-  ]
-  for (const [index, command] of [
-    { type: 'join', group: 'CHAT', status: 1 } as const,
-    { type: 'ping' } as const,
-    { type: 'goodbye' } as const,
-  ].entries()) {
-    const { mailbox, name } = await enter(t, alice, { index: index + 1 })
-    mailbox.send([headerOf(command, 2), ...smuggled])
-    t.match(await alice.next('exit', name), { cause: 'refused' })
-    await mailbox.gone
-  }
-  t.equal(countersOf(alice)['refused: zre.md 2.4'], 3)
-  await undisturbed(t, nodes)
-  t.same(
-    alice.story.filter((line) => /^(whisper|join) (?!bob)/.test(line)),
-    [],
-  )
-})
-
-t.test('W4: a connection in the name of a peer gets nothing, and the peer stays', async (t) => {
-  const nodes = await createNodes(t, ['alice', 'bob'])
-  const [alice, bob] = nodes
-  const { uuid } = bob.lyre
-  const trap = await Inbox.open(t)
-  const impostors = await Promise.all(
-    Array.from({ length: 3 }, () => dialAs(t, alice.lyre.endpoint as string, { uuid })),
-  )
-  for (const link of impostors) {
-    tellHello(link, { endpoint: trap.endpoint })
-    link.tell({ type: 'whisper', content: [Buffer.from('I am bob')] })
-    link.tell({ type: 'goodbye' })
-  }
-  alice.lyre.whisper(uuid, 'for bob alone')
-  t.equal(text((await bob.next('whisper', 'alice')).content), 'for bob alone')
-  await Promise.all(impostors.map(({ gone }) => gone))
-  t.equal(countersOf(alice)['second-connection'], 3)
-  await undisturbed(t, nodes)
-  t.same(trap.links.items, [], 'nobody was dialled')
-  t.same(
-    alice.lyre.peers().map(({ endpoint }) => endpoint),
-    [bob.lyre.endpoint],
-  )
-})
-
-t.test('W5: forged goodbye beacons cause no exit', async (t) => {
-  const beaconPort = await freePort()
-  const nodes = await createNodes(t, ['alice', 'bob'], { beaconPort })
-  const [alice, bob] = nodes
-  const goodbye = () => forgeBeacon(beaconPort, { uuid: bob.lyre.uuid, port: 0 })
-  const heard = () => alice.lyre.diagnostics().beacon?.heard.goodbye ?? 0
-  const known = () => alice.lyre.diagnostics().peers[0]
-  await goodbye()
-  await eventually('it is counted', () => heard() === 1)
-  await eventually('bob was asked', () => Number(known()?.sentSequence) > 1)
-  await eventually('bob has answered', () => Number(known()?.wantSequence) > 1)
-  for (let round = 2; round <= 20; round++) {
-    await goodbye()
-    await undisturbed(t, nodes)
-  }
-  await eventually('all are counted', () => heard() === 20)
-  await undisturbed(t, nodes)
-})
-
-t.test("W6: a HELLO with another peer's endpoint takes nothing from it", async (t) => {
-  const nodes = await createNodes(t, ['alice', 'bob'])
-  const [alice, bob] = nodes
-  const link = await dialAs(t, alice.lyre.endpoint as string, { uuid: uuidOf(1) })
-  tellHello(link, { endpoint: bob.lyre.endpoint as string })
-  await eventually('it is counted', () => Number(countersOf(alice)['endpoint-taken']) >= 1)
-  await undisturbed(t, nodes)
-  t.same(fate(alice, 'mallory'), [])
-  t.same(fate(bob, 'mallory'), [])
-})
-
-/** During a flood that both nodes receive, carol starts, enters and talks, and alice and bob continue. */
-async function newcomerEnters(t: Test, nodes: readonly [Node, Node], beaconPort: number) {
-  const [alice] = nodes
-  const heard = () => alice.lyre.diagnostics().beacon?.heard.alive ?? 0
-  await eventually('the flood was heard', () => heard() > 3_000)
-  await undisturbed(t, nodes)
-  const carol = createNode(t, { name: 'carol', beaconPort })
-  await carol.lyre.start()
-  for (const node of nodes) await node.next('enter', 'carol')
-  await carol.lyre.waitForPeers(2, { timeoutMs: 20_000 })
-  carol.lyre.whisper(alice.lyre.uuid, 'hello')
-  t.equal(text((await alice.next('whisper', 'carol')).content), 'hello')
-  alice.lyre.whisper(carol.lyre.uuid, 'welcome')
-  t.equal(text((await carol.next('whisper', 'alice')).content), 'welcome')
-  await undisturbed(t, nodes)
-  t.same([fate(alice, 'carol'), fate(carol, 'alice')], [['enter carol'], ['enter alice']])
-}
-
-t.test('W13: 3,000 forged beacons do not keep a new node out', async (t) => {
-  const beaconPort = await freePort()
-  const nodes = await createNodes(t, ['alice', 'bob'], { beaconPort })
-  const { end } = await flood(t, beaconPort, { port: 9 })
-  await newcomerEnters(t, nodes, beaconPort)
-  await end()
-  for (const { lyre } of nodes) {
-    const { peers, connections } = lyre.diagnostics()
-    t.ok(peers.length <= 1_024, `${peers.length} peers are known`)
-    t.ok(connections < 100, `${connections} connections`)
-  }
-})
-
-t.test('W13: HELLOs of many unreachable nodes do not keep a new node out', async (t) => {
-  const beaconPort = await freePort()
-  const limits = { peersMax: 100 }
-  const [alice, bob] = await createNodes(t, ['alice', 'bob'], { beaconPort, limits })
-  for (let index = 1; index <= 150; index++) {
-    const link = await dialAs(t, alice.lyre.endpoint as string, { uuid: uuidOf(index) })
-    tellHello(link, { endpoint: NOWHERE })
-  }
-  const carol = createNode(t, { name: 'carol', beaconPort })
-  await carol.lyre.start()
-  await alice.next('enter', 'carol')
-  t.ok(alice.lyre.diagnostics().peers.length <= 100)
-  await undisturbed(t, [alice, bob])
-})
-
-t.test('W13: forged beacons with silent endpoints do not keep a new node out', async (t) => {
-  const beaconPort = await freePort()
-  const limits = { dialsMax: 4 }
-  const nodes = await createNodes(t, ['alice', 'bob'], { beaconPort, limits })
-  // Each of these takes a dial until the handshake times out.
-  const swamps = Array.from({ length: 24 }, (_, index) => `127.0.1.${index + 1}`)
-  const port = await serve(t, () => {}, { host: swamps[0] as string })
-  for (const address of swamps.slice(1)) await serve(t, () => {}, { host: address, port })
-  const { end } = await flood(t, beaconPort, { from: swamps, port, count: 240 })
-  await newcomerEnters(t, nodes, beaconPort)
-  await end()
 })
 
 t.test('W14: an application that never reads its events delays no peer', async (t) => {
@@ -287,56 +121,6 @@ t.test('W16: a node that restarts sends beacons again and is found', async (t) =
   const dave = createNode(t, { name: 'dave', beaconPort, beaconIntervalMs: 60_000 })
   await dave.lyre.start()
   await Promise.all([dave.next('enter', 'carol'), carol.next('enter', 'dave')])
-  await undisturbed(t, nodes)
-})
-
-t.test('W18: a frame that announces terabytes is refused by its header', async (t) => {
-  const nodes = await createNodes(t, ['alice', 'bob'])
-  const [alice] = nodes
-  const before = memory('arrayBuffers')
-  const headers = ['02 0000ffffffffffff', '03 00000000 04000001', '02 ffffffffffffffff']
-  for (const header of headers) {
-    const link = await dialAs(t, alice.lyre.endpoint as string, { uuid: uuidOf(1) })
-    link.write(fromHex(header))
-    await link.gone
-  }
-  // A peer that has entered may send 64 MiB. Memory grows only with the bytes that arrived.
-  const strangers = await Promise.all([1, 2, 3].map((index) => enter(t, alice, { index })))
-  for (const { mailbox } of strangers) mailbox.write(fromHex('02 0000000004000000 aaa1'))
-  const { mailbox, name } = await enter(t, alice, { index: 4 })
-  mailbox.write(fromHex('02 0000000004000001'))
-  t.match(await alice.next('exit', name), { cause: 'refused' })
-  t.equal(countersOf(alice)['refused: zmtp.md 3.3'], headers.length + 1)
-  t.ok(memory('arrayBuffers') - before < 8 * 2 ** 20)
-  await undisturbed(t, nodes)
-})
-
-t.test('W18: groups and headers have limits, in a HELLO and after it', async (t) => {
-  const nodes = await createNodes(t, ['alice', 'bob'])
-  const [alice] = nodes
-  const names = (count: number) => Array.from({ length: count }, (_, index) => `G${index}`)
-  const rest = { endpoint: NOWHERE, status: 0, name: 'mallory' }
-  const headers = Object.fromEntries(names(65).map((key) => [key, '']))
-  const long = Object.fromEntries([['key', 'v'.repeat(4_097)]])
-  for (const hello of [
-    { ...rest, groups: names(1_025), headers: {} },
-    { ...rest, groups: [], headers },
-    { ...rest, groups: [], headers: long },
-    { ...rest, groups: ['g'.repeat(256)], headers: {} },
-  ]) {
-    const link = await dialAs(t, alice.lyre.endpoint as string, { uuid: uuidOf(1) })
-    link.tell({ type: 'hello', ...hello })
-    await link.gone
-  }
-  const refusals = countersOf(alice)
-  t.equal((refusals['refused: zre.md 2.6'] ?? 0) + (refusals['refused: zre.md 2.3'] ?? 0), 4)
-  const { mailbox, name } = await enter(t, alice, { index: 2 })
-  for (const [index, group] of names(1_025).entries()) {
-    mailbox.tell({ type: 'join', group, status: (index + 1) & 0xff })
-  }
-  t.match(await alice.next('exit', name), { cause: 'refused' })
-  t.equal(countersOf(alice)['peer-groups-limit'], 1)
-  t.same(alice.lyre.peerGroups(), [])
   await undisturbed(t, nodes)
 })
 
