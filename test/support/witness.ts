@@ -2,6 +2,7 @@
 
 import type { PeerEvent } from '../../protocol/index.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
+import { orderBrokenBy } from '../../sim/judge/event-order.ts'
 import { type Deed, isEvent } from './harmony.ts'
 
 type Watched = {
@@ -84,19 +85,20 @@ export class Witness {
     }
   }
 
-  /** Events of a peer are `enter *event exit`, with each change once (harmony.md 3.4). */
   #hear(event: PeerEvent): void {
     const { uuid, groups: listed } = event.peer
     const groups = this.present.get(uuid)
     const told = `${event.type} of ${uuid.slice(0, 4)}`
-    expect((groups === undefined) === (event.type === 'enter'), `${told} between enter and exit`)
+    const broken = orderBrokenBy(event, groups)
+    expect(broken === undefined, `${broken}, at ${told}`)
     if (event.type === 'enter') this.present.set(uuid, new Set())
     else if (event.type === 'exit') this.present.delete(uuid)
     else if (event.type === 'join') {
-      expect(groups?.has(event.group) === false && listed.includes(event.group), told)
+      expect(listed.includes(event.group), told)
       groups?.add(event.group)
     } else if (event.type === 'leave') {
-      expect(groups?.delete(event.group) === true && !listed.includes(event.group), told)
+      expect(!listed.includes(event.group), told)
+      groups?.delete(event.group)
     }
   }
 

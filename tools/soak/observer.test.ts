@@ -72,12 +72,16 @@ t.test('a run without a fault passes', async (t) => {
 
 t.test('events in an impossible order are found', async (t) => {
   const evasive: LyreEvent = { type: 'evasive', peer: BOB }
-  t.match(faultsOf(JOIN), [/join of bob, which is not here/])
-  t.match(faultsOf(ENTER, LINK, LINK), [/exit of bob, which is not here/])
-  t.match(faultsOf(ENTER, LINK, evasive), [/evasive of bob, which is not here/])
-  t.match(faultsOf(ENTER, ENTER), [/enter of bob, which is here/])
-  t.match(faultsOf(ENTER, JOIN, JOIN), [/second join of bob/])
-  t.match(faultsOf(ENTER, { ...JOIN, type: 'leave' } as LyreEvent), [/second leave of bob/])
+  t.match(faultsOf(JOIN), [/join of bob, expected events only between enter and exit/])
+  t.match(faultsOf(ENTER, LINK, LINK), [/exit of bob, expected events only between enter and exit/])
+  t.match(faultsOf(ENTER, LINK, evasive), [
+    /evasive of bob, expected events only between enter and exit/,
+  ])
+  t.match(faultsOf(ENTER, ENTER), [/enter of bob, expected an exit before the next enter/])
+  t.match(faultsOf(ENTER, JOIN, JOIN), [/join of bob, expected one join of a group/])
+  t.match(faultsOf(ENTER, { ...JOIN, type: 'leave' } as LyreEvent), [
+    /leave of bob, expected a join before a leave/,
+  ])
   t.match(faultsOf(ENTER, { type: 'stop' }), [/1 had no exit/])
   t.match(faultsOf(ENTER, { ...LINK, peer: { ...BOB, name: 'eve' } } as LyreEvent), [/became eve/])
   for (const cause of ['sequence', 'refused', 'limit']) {

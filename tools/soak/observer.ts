@@ -4,6 +4,7 @@
  */
 
 import { type Lyre, type LyreEvent, type Peer, text } from 'lyre'
+import { orderBrokenBy } from '../../sim/judge/event-order.ts'
 
 /** Every node joins this group before its start and never leaves it, so its shouts have no gaps. */
 export const EVERYBODY = 'EVERYBODY'
@@ -78,15 +79,13 @@ export class Observer {
     }
     const { type, peer } = event
     const contact = this.contacts.get(peer.uuid)
+    const broken = orderBrokenBy(event, contact?.groups)
+    if (broken !== undefined) this.#fault(`${type} of ${peer.name}, expected ${broken}`)
     if (type === 'enter') {
-      if (contact !== undefined) this.#fault(`enter of ${peer.name}, which is here`)
       this.#enter(peer)
       return
     }
-    if (contact === undefined) {
-      this.#fault(`${type} of ${peer.name}, which is not here`)
-      return
-    }
+    if (contact === undefined) return
     if (contact.name !== peer.name) this.#fault(`${contact.name} became ${peer.name}`)
     this.#during(event, contact)
   }
@@ -131,11 +130,10 @@ export class Observer {
     const { peer } = event
     switch (event.type) {
       case 'join':
-        if (contact.groups.has(event.group)) this.#fault(`second join of ${peer.name}`)
         contact.groups.add(event.group)
         break
       case 'leave':
-        if (!contact.groups.delete(event.group)) this.#fault(`second leave of ${peer.name}`)
+        contact.groups.delete(event.group)
         break
       case 'whisper':
       case 'shout':
