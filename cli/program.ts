@@ -3,7 +3,6 @@
 
 import { CommanderError } from 'commander'
 import manifest from '../package.json' with { type: 'json' }
-import { nameFlag } from './shared/flags.ts'
 import type { Surroundings } from './shared/surroundings.ts'
 import { type Call, Verb } from './shared/verb.ts'
 import { guard } from './terminal/controls.ts'
@@ -180,6 +179,8 @@ async function report(
   const { name = '', message = String(error), cause } = error instanceof Error ? error : {}
   const reason =
     cause instanceof Error && !message.includes(cause.message) ? ` (${cause.message})` : ''
+  // It loads the library, which --version and --help do not need.
+  const { nameFlag } = await import('./shared/flags.ts')
   const text = `lyre: ${nameFlag(message)}${reason}\n`
   surroundings.errors.write(await withoutSecrets(text, args, surroundings))
   // Compare the name, because importing the class would load all of Lyre.
