@@ -7,17 +7,17 @@ import { checkLinks } from '../support/tidy.ts'
 import { createProject, pack, ROOT, runProgram, TIMEOUT_MS, tool } from './project.ts'
 
 /** Lyre with its dependencies, as README.md states it. */
-const PACKAGES_COUNT = 8
-const PROMISE = 'eight packages'
+const PACKAGES_COUNT = 7
+const PROMISE = 'seven packages'
 const ALLOWED = [
   /^(package\.json|README\.md|CHANGELOG\.md|SECURITY\.md|LICENSE)$/,
   /^docs\/recording\.svg$/,
-  /^(docs\/guide|protocol\/(codecs|peers))\/[a-z0-9-]+\.md$/,
+  /^(docs\/guide|protocol\/[a-z]+)\/[a-z0-9-]+\.md$/,
   /^docs\/monitoring\/[a-z]+\.(json|yml)$/,
   /^examples\/[a-z-]+\.(ts|service|html)$/,
-  /^dist\/(src|protocol|sim|web)\/([a-z]+\/){0,2}[a-z-]+\.(js|d\.ts)$/,
-  /^dist\/((src|src\/services|src\/services\/files|src\/web|protocol|sim)\/index\.(mjs|d\.mts)|package\.json)$/,
-  /^dist\/src\/services\/documents\/(yjs|automerge)((-[a-z]+)?\.mjs|\.d\.mts)$/,
+  /^(cli|protocol|sim|src|web\/(client|server|shared))\/([a-z]+\/){0,2}[a-z-]+(\.d)?\.ts$/,
+  /^dist\/(chunks|src|protocol|sim|web)\/([a-z]+\/){0,2}[a-z\d-]+\.(m?js|d\.m?ts)(\.map)?$/,
+  /^dist\/(package\.json|licences\.txt)$/,
 ]
 
 t.setTimeout(TIMEOUT_MS)
@@ -42,22 +42,44 @@ function read(path: string): string {
   return readFileSync(join(lyre, path), 'utf8')
 }
 
-t.test('the package has only files for users, and none without a source', async (t) => {
+t.test('the package has only files for users', async (t) => {
   const strange = packed.filter((path) => !ALLOWED.some((pattern) => pattern.test(path)))
   t.same(strange, [])
   for (const path of ['README.md', 'CHANGELOG.md', 'LICENSE', 'docs/guide/getting-started.md']) {
     t.ok(packed.includes(path), path)
   }
-  const sources = packed
-    .filter((path) => /^dist\/.*\.(js|d\.ts)$/.test(path))
-    .map((path) => (path === 'dist/web/built.js' ? 'tools/build-web.mjs' : path))
-    .map((path) => path.replace(/^dist\/(.*?)\.(js|d\.ts)$/, '$1.ts'))
-  t.same(
-    sources.filter((path) => !existsSync(join(ROOT, path))),
-    [],
-    'each module has its source',
-  )
 })
+
+t.test('each map leads to sources in the package, except those of inlined packages', async (t) => {
+  const sources = packed
+    .filter((path) => path.endsWith('.map'))
+    .flatMap((path) => JSON.parse(read(path)).sources.map((source) => join(path, '..', source)))
+  t.ok(sources.includes('src/node/lyre.ts'))
+  const missing = sources.filter(
+    (path) => !packed.includes(path) && !/^node_modules|#built/.test(path),
+  )
+  t.same(missing, [])
+})
+
+t.test('inlined packages have their licences', async (t) => {
+  for (const name of ['uuid', '@noble/ciphers', 'uqr'])
+    t.match(read('dist/licences.txt'), `${name}\n`)
+})
+
+t.test(
+  'a stack trace has the names of the code, and with source maps its TypeScript',
+  async (t) => {
+    const stackOf = async (...flags) => {
+      const program = "require('lyre').createLyre({ beaconPort: -1 })"
+      return (await runProgram(project, process.execPath, [...flags, '-e', program])).stderr
+    }
+    t.match(await stackOf(), /at new Lyre \(.*src-node-lyre\.js:\d+/)
+    const [, line] = /at new Lyre \(.*src.node.lyre\.ts:(\d+)/.exec(
+      await stackOf('--enable-source-maps'),
+    )
+    t.match(read('src/node/lyre.ts').split('\n')[line - 1], 'resolveOptions(')
+  },
+)
 
 t.test('no file contains the path where it was built', async (t) => {
   t.same(

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { pack, ROOT, runProgram, succeed, TIMEOUT_MS, temporaryFolder, write } from './project.ts'
 
+const PREPARE = 'tools/build/prepare.mjs'
 const QUIET = ['--no-audit', '--no-fund', '--prefer-offline']
 const AUTHOR = ['-c', 'user.name=nobody', '-c', 'user.email=nobody@example.invalid']
 
@@ -54,20 +55,21 @@ t.test('npm install without development dependencies builds nothing', async (t) 
 
 t.test('npm install builds again only if a source has changed', async (t) => {
   const folder = temporaryFolder(t)
-  // The real build takes ten seconds, and the installation from git has already tested it.
-  const build = `node -e "fs.mkdirSync('dist/sim', { recursive: true }); fs.writeFileSync('dist/sim/index.d.mts', '')"`
+  // The real build takes long, and the installation from git has already tested it.
+  const build = `node -e "fs.mkdirSync('dist/src/services/documents', { recursive: true }); fs.writeFileSync('dist/src/services/documents/automerge.mjs', '')"`
   write(folder, {
     'package.json': JSON.stringify({ scripts: { build }, devDependencies: {} }),
     'protocol/zre/zre.ts': '',
     'src/index.ts': '',
     'sim/index.ts': '',
-    'tools/build-web.mjs': '',
+    'web/tsconfig.json': '',
+    'cli/main.ts': '',
   })
-  for (const name of ['prepare.mjs', 'build.mjs', 'tsconfig.json', 'tsconfig.build.json']) {
+  for (const name of [PREPARE, 'rollup.config.mjs', 'tsconfig.json', 'tsconfig.build.json']) {
     cpSync(join(ROOT, name), join(folder, name))
   }
   const isBuilt = async () => {
-    const { code, stderr } = await runProgram(folder, process.execPath, ['prepare.mjs'])
+    const { code, stderr } = await runProgram(folder, process.execPath, [PREPARE])
     t.equal(code, 0, stderr)
     return stderr.includes('building')
   }

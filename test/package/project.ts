@@ -1,5 +1,5 @@
 /**
- * Empty projects with the packed package installed. `npm run test:package` has built the package,
+ * Empty projects with the packed package installed. `.ci/run package` has built the package,
  * and package.json beside this file lists the tools.
  */
 

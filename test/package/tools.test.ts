@@ -119,6 +119,12 @@ t.test('a bundler makes a program one independent file', async (t) => {
       `${bundler} makes ${target}`,
     )
   }
+  const sealed = [join(folder, 'esbuild.mjs'), String(otherPort), 'sealed']
+  t.match(
+    await runProgram(folder, process.execPath, sealed),
+    { code: 0, stdout: withoutMdns },
+    'sealed',
+  )
 })
 
 t.test('a bundler makes the command one file, which can start processes', async (t) => {

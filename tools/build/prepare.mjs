@@ -16,7 +16,7 @@ const BUILT = 'dist/src/services/documents/automerge.mjs'
 if (!isInstalled())
   console.error('lyre: not built, because the development dependencies are missing')
 else if (!isBuilt()) {
-  console.error('lyre: building, which takes about ten seconds')
+  console.error('lyre: building, which takes about half a minute')
   process.exitCode =
     spawnSync('npm run --silent build', { shell: true, stdio: 'inherit' }).status ?? 1
 }
