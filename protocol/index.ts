@@ -1,4 +1,5 @@
 // Exports of 'lyre/protocol': the codecs and machines, for programs that speak the same protocols without a Lyre node.
+// Each name here is a promise. Lyre's own code imports from the folders.
 
 export {
   bitsOf,
@@ -28,14 +29,7 @@ export {
 } from './base/endpoints.ts'
 export { TamperError, WireError } from './base/errors.ts'
 export { FairSlots } from './base/fair-slots.ts'
-export { heapBytesOf, parseForeignJson } from './base/foreign-json.ts'
-export {
-  JSON_BYTES_MAX,
-  JSON_DEPTH_MAX,
-  type JsonSize,
-  jsonExcess,
-  measureJson,
-} from './base/json-size.ts'
+export type { JsonSize } from './base/json-size.ts'
 export {
   Callee,
   type CalleeHandlers,
