@@ -8,6 +8,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
 import { type Socket, Subscriber, XPublisher, XSubscriber } from 'zeromq'
 import {
@@ -34,7 +35,7 @@ import { findVector, fromHex, loadVectors, toHex } from '../support/vectors.ts'
 import { loadZmtpVectors } from '../support/zmtp.ts'
 
 const OPEN = { membership: new Membership(systemHost, undefined) }
-const SOURCE = new URL('./log.c', import.meta.url).pathname
+const SOURCE = fileURLToPath(new URL('./log.c', import.meta.url))
 const folder = mkdtempSync(join(tmpdir(), 'lyre-log-'))
 t.teardown(() => rmSync(folder, { recursive: true }))
 
