@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { text } from '../../src/index.ts'
+import { eventually } from '../support/heard.ts'
 import { createNodes } from '../support/nodes.ts'
 import { digest, pattern } from '../support/octets.ts'
 
@@ -106,7 +107,8 @@ t.test('100,000 whispers of one turn arrive once and in order', async (t) => {
   t.equal(queued, count)
   await done
   t.equal(wrong, 0)
-  t.equal(alice.lyre.diagnostics().peers[0]?.backlogBytes, 0)
+  // A heartbeat may be on its way just now.
+  await eventually('nothing waits', () => alice.lyre.diagnostics().peers[0]?.backlogBytes === 0)
 })
 
 t.test('both sides can send more than a socket takes at the same time', async (t) => {

@@ -14,21 +14,35 @@ t.test('somebody between two members reads nothing that they say', async (t) => 
   const { mailboxPort, endpoint: advertise } = relay
   const all = { beacon: false, networkKey: await createNetworkKey() }
   const hub = createNode(t, { name: 'kitchen', ...all, mailboxPort, advertise })
-  const ada = createNode(t, { name: 'ada', ...all, seeds: advertise, headers: { kind: 'lamp' } })
-  for (const { lyre } of [hub, ada]) lyre.join('SOUP')
+  const ada = createNode(t, {
+    name: 'adalbert',
+    ...all,
+    seeds: advertise,
+    headers: { kind: 'desk-lamp' },
+  })
+  for (const { lyre } of [hub, ada]) lyre.join('SOUP-FANS')
   for (const { lyre } of [hub, ada]) await lyre.start()
   await ada.next('join', 'kitchen')
   const large = pattern(200_000)
-  ada.lyre.shout('SOUP', ['dinner is ready', large])
-  const { peer, content } = await hub.next('shout', 'ada')
-  t.equal(peer.headers.kind, 'lamp')
+  ada.lyre.shout('SOUP-FANS', ['dinner is ready', large])
+  const { peer, content } = await hub.next('shout', 'adalbert')
+  t.equal(peer.headers.kind, 'desk-lamp')
   t.same(
     content.map((frame) => frame.length),
     [15, large.length],
   )
   t.equal(text(content[0] as Uint8Array), 'dinner is ready')
   t.ok(relay.heard.length > large.length)
-  const told = [hub.lyre.uuid, 'kitchen', 'ada', 'SOUP', 'lamp', 'dinner', large.subarray(0, 64)]
+  // Short words would be among so many random bytes by chance.
+  const told = [
+    hub.lyre.uuid,
+    'kitchen',
+    'adalbert',
+    'SOUP-FANS',
+    'desk-lamp',
+    'dinner',
+    large.subarray(0, 64),
+  ]
   for (const secret of told) t.notOk(relay.heard.includes(secret), String(secret).slice(0, 40))
 })
 
