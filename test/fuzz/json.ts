@@ -82,11 +82,13 @@ function attempt<Result>(read: () => Result): Result | Error {
   }
 }
 
+/** As in JsonSize: an empty array or object counts as if it had one item, and an object counts three more. */
 function sizeOf(data: unknown): { values: number; depth: number } {
   if (typeof data !== 'object' || data === null) return { values: 0, depth: 0 }
   const sizes = Object.values(data).map(sizeOf)
+  const own = Math.max(1, sizes.length) + (Array.isArray(data) ? 0 : 3)
   return {
-    values: sizes.reduce((sum, { values }) => sum + values, Math.max(1, sizes.length)),
+    values: sizes.reduce((sum, { values }) => sum + values, own),
     depth: 1 + Math.max(0, ...sizes.map(({ depth }) => depth)),
   }
 }
