@@ -20,6 +20,9 @@ export const NEEDS_LINKS = { skip: !canLink() && 'this user cannot create symbol
 /** For tests of the files below /proc. */
 export const NEEDS_PROC = { skip: process.platform !== 'linux' && 'only Linux has /proc' }
 
+/** For tests that remove a folder while a file in it is open. */
+export const NEEDS_UNLINK = { skip: IS_WINDOWS && 'Windows keeps the name of an open file' }
+
 /** The broadcast address of loopback. macOS and the BSDs have none. */
 export const LOOPBACK_BROADCAST = /darwin|bsd/.test(process.platform)
   ? undefined
@@ -33,7 +36,8 @@ export const PORT_NOT_SHARED = IS_WINDOWS ? /EACCES|EADDRINUSE/ : /EADDRINUSE/
 
 /** Asserts that only its owner can read and write the file. */
 export function assertPrivate(t: Test, path: string): void {
-  t.equal(statSync(path).mode & 0o777, 0o600, 'the file is private', { ...NEEDS_MODES })
+  if (NEEDS_MODES.skip) t.pass('the file is private', { ...NEEDS_MODES })
+  else t.equal(statSync(path).mode & 0o777, 0o600, 'the file is private')
 }
 
 function canLink(): boolean {

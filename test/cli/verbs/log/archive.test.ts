@@ -24,7 +24,7 @@ import { appendAsWindows, failure, replaceFiles } from '../../../support/files.t
 import { eventually } from '../../../support/heard.ts'
 import { holds } from '../../../support/holds.ts'
 import { logFolder, recordLine } from '../../../support/log-lines.ts'
-import { NEEDS_PROC } from '../../../support/platform.ts'
+import { IS_WINDOWS, NEEDS_PROC, NEEDS_UNLINK } from '../../../support/platform.ts'
 
 const NEVER = { bytesMax: Number.POSITIVE_INFINITY, ageMaxMs: Number.POSITIVE_INFINITY }
 
@@ -188,7 +188,7 @@ t.test('lines that are no log records are counted', async (t) => {
   t.same(await textsOf(file), { texts: ['2'], unreadable: bad.length })
 })
 
-t.test('a failure to save is reported once, and so is its end', async (t) => {
+t.test('a failure to save is reported once, and so is its end', NEEDS_UNLINK, async (t) => {
   const folder = join(logFolder(t), 'logs')
   const { archive, told } = archiveIn(t, folder)
   archive.add([recordLine(1)])
@@ -212,7 +212,7 @@ t.test('a failure to save is reported once, and so is its end', async (t) => {
   t.same(new Set((await textsOf(folder)).texts), new Set(['4']))
 })
 
-t.test('each recovery reports the records lost since the failure', async (t) => {
+t.test('each recovery reports the records lost since the failure', NEEDS_UNLINK, async (t) => {
   const folder = join(logFolder(t), 'logs')
   const { archive, told } = archiveIn(t, folder)
   const lostBefore: number[] = []
@@ -252,7 +252,7 @@ t.test('an unusable folder is an error at once', async (t) => {
   writeFileSync(join(folder, 'file'), '')
   const handlers = { failed: () => {}, recovered: () => {} }
   t.throws(() => new Archive(join(folder, 'file', 'logs'), NEVER, handlers), {
-    message: /^cannot save to .*: ENOTDIR/,
+    message: IS_WINDOWS ? /^cannot save to .*: ENO(ENT|TDIR)/ : /^cannot save to .*: ENOTDIR/,
   })
   // Node.js itself would search for a parent folder for ever.
   if (!NEEDS_PROC.skip) {
