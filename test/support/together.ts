@@ -20,7 +20,7 @@ export async function runTogether(folder: string, { except = [] as string[] } = 
 
 async function run(file: string): Promise<void> {
   // The time limit is that of one file.
-  t.setTimeout(t.options.timeout)
+  t.setTimeout(t.options.timeout ?? 0)
   const begunAt = performance.now()
   const used = performance.eventLoopUtilization()
   try {
