@@ -34,5 +34,4 @@ async function run(file: string): Promise<void> {
   const tookMs = Math.round(performance.now() - begunAt)
   const waitedMs = Math.round(performance.eventLoopUtilization(used).idle)
   t.comment(`test/${file} took ${tookMs} ms and waited for ${waitedMs} ms`)
-  const c = process.cpuUsage(cpu)
 }
