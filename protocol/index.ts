@@ -97,7 +97,7 @@ export {
   type Location,
   parseLocation,
 } from './discovery/gossip.ts'
-export type { GossipKind } from './discovery/gossip-kinds.ts'
+export type { GossipKind } from './discovery/gossip-table.ts'
 export {
   type Contact,
   chooseHubs,

@@ -18,8 +18,8 @@ import { userKeyFile, userVariables } from './system/user.ts'
 
 export type { Uuid } from '../protocol/base/bytes.ts'
 export { WireError } from '../protocol/base/errors.ts'
-export type { GossipKind } from '../protocol/discovery/gossip-kinds.ts'
 export type {
+  GossipKind,
   HeardTuple,
   TupleDiagnostics,
   TupleState,

@@ -12,7 +12,7 @@ import {
   GOSSIP_VALUE_BYTES_MAX,
   LEASE_PROPERTY,
 } from '../../protocol/discovery/gossip.ts'
-import type { GossipKind } from '../../protocol/discovery/gossip-kinds.ts'
+import type { GossipKind } from '../../protocol/discovery/gossip-table.ts'
 import {
   type Contact,
   chooseHubs,

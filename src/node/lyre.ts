@@ -1,5 +1,4 @@
 // The public class of a node. harmony.ts holds the state of its peers; pump.ts connects that to the network.
-// It is longer than 600 lines because users read the whole API of a node here, with its documentation.
 
 import { v4 } from 'uuid'
 import { bytesToUuid, isUuid, type Uuid, utf8 } from '../../protocol/base/bytes.ts'

@@ -4,6 +4,7 @@
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
 import type { Effect, PeerEvent, Trace } from '../../protocol/peers/effects.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
+import { ZMTP_LIMITS } from '../../protocol/zmtp/zmtp.ts'
 import type { Headers } from '../../protocol/zre/zre.ts'
 import type { LyreEvent, WarningEvent } from '../base/events.ts'
 import type { ConnectionChange, PeerChange } from '../base/part.ts'
@@ -12,11 +13,10 @@ import { UsageError } from '../errors.ts'
 import type { Diagnostics } from '../observation/diagnostics.ts'
 import type { Metrics } from '../observation/metrics.ts'
 import type { Observer } from '../parts/log/observer.ts'
+import type { MeshHandlers, MeshOptions } from '../transport/mesh.ts'
 import { Mesh } from '../transport/mesh.ts'
-import type { MeshHandlers } from '../transport/mesh-handlers.ts'
 import { AddressWatcher, type Situation } from './address-watcher.ts'
 import type { NodeContext } from './context.ts'
-import { meshOptionsOf } from './mesh-options.ts'
 import { NodeTimer } from './node-timer.ts'
 import { NodeParts } from './parts.ts'
 import type { Links, SimulationHooks } from './simulation-hooks.ts'
@@ -44,6 +44,8 @@ export interface PumpHandlers {
 }
 
 const NEVER = Number.POSITIVE_INFINITY
+/** Bytes that may wait in the operating system for one peer: enough to keep a fast network busy. */
+const BACKLOG_BYTES_MAX = 1_048_576
 
 /** Runs one node, over all its starts and stops. Call run() after each command to Harmony. */
 export class Pump {
@@ -511,4 +513,21 @@ function stopped(): UsageError {
 /** The same message with its own memory. */
 function copied(event: PeerEvent & { readonly type: 'whisper' | 'shout' }): LyreEvent {
   return { ...event, content: event.content.map((frame) => frame.slice()) }
+}
+
+/** The options of the mesh. `parts` count and report its messages. */
+function meshOptionsOf({ uuid, settings, membership }: NodeContext, parts: NodeParts): MeshOptions {
+  const { limits } = settings
+  const { messageBytesMax, messageFramesMax, arrivalsMax, queueBytesMax, unreadBytesMax } = limits
+  return {
+    uuid,
+    membership,
+    zmtp: { ...ZMTP_LIMITS, messageBytesMax, messageFramesMax },
+    handshakesMax: arrivalsMax,
+    backlogBytesMax: Math.min(BACKLOG_BYTES_MAX, queueBytesMax / 4),
+    unreadBytesMax,
+    keptBytesMax: queueBytesMax / 4,
+    traffic: parts.meter.traffic,
+    tap: parts.wire?.tap,
+  }
 }

@@ -5,7 +5,7 @@
 import { parseEndpoint } from '../../protocol/base/endpoints.ts'
 import { TamperError, WireError } from '../../protocol/base/errors.ts'
 import { FairSlots } from '../../protocol/base/fair-slots.ts'
-import type { Continuation } from '../../protocol/peers/effects.ts'
+import type { Continuation, LinkChange } from '../../protocol/peers/effects.ts'
 import type { Mailbox } from '../../protocol/peers/mailbox.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
 import type { ZreMessage } from '../../protocol/zre/zre.ts'
@@ -14,11 +14,43 @@ import { ConfirmationRequests } from './confirmation-requests.ts'
 import { FairTurns } from './fair-turns.ts'
 import { HandshakeFailures } from './handshake-failures.ts'
 import { InboxPorts, type PortRange } from './inbox-ports.ts'
-import type { CreateLink, Link, LinkEvent, LinkOwner } from './link.ts'
-import type { MeshHandlers, MeshOptions } from './mesh-handlers.ts'
+import type { ContactWith, CreateLink, Link, LinkEvent, LinkOptions, LinkOwner } from './link.ts'
 import { PendingDials } from './pending-dials.ts'
 import { UnreadMemory, worstOf } from './unread-memory.ts'
 import { zmtpLinks } from './zmtp-link.ts'
+
+/** Who the node is, and how much others can make it store. */
+export interface MeshOptions extends LinkOptions {
+  /** The most accepted connections whose handshake is not done. */
+  readonly handshakesMax: number
+  /** The most unsent bytes of a stream. Above it, messages stay in their mailbox, which has limits of its own. */
+  readonly backlogBytesMax: number
+  /** The most bytes of unfinished and unread messages, over all connections. */
+  readonly unreadBytesMax: number
+  /** The most unconfirmed bytes of a connection. Above it, messages stay in their mailbox. */
+  readonly keptBytesMax: number
+}
+
+/**
+ * The functions that the mesh calls. While one of its own methods runs, it calls only `mailbox`, `contactWith`, `written` and
+ * `sooner`.
+ */
+export interface MeshHandlers {
+  link(connection: ConnectionId, change: LinkChange): void
+  /** Bytes arrived. The calls for the messages in them follow with the same `now`, and then heard(). */
+  activity(connection: ConnectionId, now: number): void
+  message(connection: ConnectionId, message: ZreMessage, now: number): void
+  /** All messages that arrived have been reported. */
+  heard(): void
+  /** @returns the messages to write over a connection. */
+  mailbox(connection: ConnectionId): Mailbox | undefined
+  /** @returns what a node has to prove to continue its contact over a new connection. */
+  readonly contactWith: ContactWith
+  /** The mesh wrote as much to the connection as it takes. */
+  written(connection: ConnectionId): void
+  /** pollTimeout() is now earlier than before. */
+  sooner(): void
+}
 
 /** If a timer fires this late, the process was not running, and bytes that arrived in time may still be unread. */
 export const LATE_MS = 1_000

@@ -1,6 +1,6 @@
 /**
  * The contract of src/host.ts as a suite of tests. Run it on each new kind of Host: code that uses a Host must not notice a
- * difference. The file has more than 600 lines because it contains the whole contract.
+ * difference.
  */
 
 import type { Test } from 'tap'

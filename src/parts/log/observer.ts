@@ -20,7 +20,6 @@ import { UsageError } from '../../errors.ts'
 import type { Host } from '../../host.ts'
 import type { Membership } from '../../security/membership.ts'
 import { LogSender, type LogSenderDiagnostics } from './sender.ts'
-import type { Status } from './status.ts'
 
 /** The node and the settings of its log. */
 export interface ObserverOptions {
@@ -77,6 +76,28 @@ type Rest = Partial<Pick<Observation, 'peer' | 'group' | 'text' | 'fields'>>
 
 /** Causes of an exit that mean that the peer broke the protocol. */
 const REFUSALS: readonly string[] = ['refused', 'sequence']
+
+/** The fields of the log event `status`: the current peers, and counts since the last one. */
+export interface Status {
+  /** Peers that are here now. */
+  readonly peers: number
+  /** How many of them are evasive or silent. */
+  readonly evasive: number
+  /** Measured round trips. Without any, the next three fields are missing. */
+  readonly roundTrips: number
+  readonly roundTripMinMs?: number
+  /** The mean. */
+  readonly roundTripMs?: number
+  readonly roundTripMaxMs?: number
+  /** The longest delay of the node's timer. */
+  readonly lagMaxMs: number
+  /** Whispers and shouts sent, counted once for each recipient. */
+  readonly sent: number
+  /** Whispers and shouts received. */
+  readonly received: number
+  /** Messages that were lost, or dropped by the option `overflow`, counted once for each recipient. */
+  readonly dropped: number
+}
 
 /** Traces with a level and event of their own. The others have the level `debug` and the event `trace`. */
 const TRACES: Readonly<Record<string, readonly [LogLevel, LogEventName]>> = {

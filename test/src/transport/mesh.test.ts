@@ -1,4 +1,4 @@
-// Two or more meshes, in a world in memory. The file has more than 600 lines because all tests need the same helpers.
+// Two or more meshes, in a world in memory.
 
 import { createHash } from 'node:crypto'
 import t, { type Test } from 'tap'
@@ -20,8 +20,8 @@ import {
   type QueuedMessage,
 } from '../../../protocol/peers/mailbox.ts'
 import type { Stream } from '../../../src/host.ts'
+import type { MeshOptions } from '../../../src/transport/mesh.ts'
 import { Mesh } from '../../../src/transport/mesh.ts'
-import type { MeshOptions } from '../../../src/transport/mesh-handlers.ts'
 import { createTraffic } from '../../../src/transport/traffic.ts'
 import { type FakeStream, World } from '../../support/host.ts'
 import { digest, pattern } from '../../support/octets.ts'

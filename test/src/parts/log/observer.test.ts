@@ -6,13 +6,13 @@ import { UsageError } from '../../../../src/errors.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../../src/node/options.ts'
 import { Meter } from '../../../../src/observation/metrics.ts'
+import type { Status } from '../../../../src/parts/log/observer.ts'
 import {
   type Observation,
   Observer,
   type ObserverOptions,
 } from '../../../../src/parts/log/observer.ts'
 import { LogReceiver } from '../../../../src/parts/log/receiver.ts'
-import type { Status } from '../../../../src/parts/log/status.ts'
 import { type FakeStream, World } from '../../../support/host.ts'
 import { linesOf, recordsOf } from '../../../support/log-records.ts'
 import { AT, collectorAt, PORT, receiverOf } from '../../../support/log-world.ts'
