@@ -1,5 +1,6 @@
 // The public class of a node. harmony.ts holds the state of its peers; pump.ts connects that to the network.
 
+import { EventEmitter } from 'eventemitter3'
 import { v4 } from 'uuid'
 import { bytesToUuid, isUuid, type Uuid, utf8 } from '../../protocol/base/bytes.ts'
 import { canonicalEndpoint } from '../../protocol/base/endpoints.ts'
@@ -7,6 +8,7 @@ import { channelOfGroup, publicGroups } from '../../protocol/channels/channels.t
 import type { LogFields, LogLevel } from '../../protocol/logging/log.ts'
 import { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
+import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import {
   type Frames,
   fits,
@@ -18,6 +20,7 @@ import {
 } from '../../protocol/zre/zre.ts'
 import { captureSite } from '../base/call-site.ts'
 import { type Content, type ContentLimits, framesOf } from '../base/content.ts'
+import type { LyreEvents } from '../base/events.ts'
 import { EventStream, type LyreEvent, type OverrunEvent } from '../base/events.ts'
 import { lendClock, type NodeClock } from '../base/node-clock.ts'
 import { checkSignal, Waiters, type WaitLimits } from '../base/waiters.ts'
@@ -28,7 +31,7 @@ import { type MetricSource, withSources } from '../observation/library-metrics.t
 import type { Metrics } from '../observation/metrics.ts'
 import type { Channel, Withdrawal } from '../parts/channels/channel.ts'
 import { Channels } from '../parts/channels/channels.ts'
-import { ValueNode } from '../parts/values/value-node.ts'
+import type { OwnValue, ValueOptions } from '../parts/values/values.ts'
 import { Values } from '../parts/values/values.ts'
 import { Membership } from '../security/membership.ts'
 import type { LyreLimits, LyreOptions } from './options.ts'
@@ -39,11 +42,13 @@ import type { SimulationHooks } from './simulation-hooks.ts'
 import { State } from './state.ts'
 import type { StopHook } from './stop-hooks.ts'
 
+type Handler<Type extends keyof LyreEvents> = EventEmitter.EventListener<LyreEvents, Type>
+
 /**
  * A node of a local network. Create it with createLyre(), or in a test with `simulation.createLyre()`.
  * It emits {@link LyreEvents}: `lyre.on('shout', ({ peer, group, content }) => ...)`.
  */
-export class Lyre extends ValueNode {
+export class Lyre extends EventEmitter<LyreEvents> {
   /** Time and timers of this node. In a simulation they are virtual, so a program that uses them can be tested there. */
   readonly clock: NodeClock
   readonly #host: Host
@@ -70,7 +75,7 @@ export class Lyre extends ValueNode {
 
   /** @throws UsageError if an option is wrong. */
   constructor(options: LyreOptions, host: Host, hooks?: SimulationHooks) {
-    super(() => this.#openValues())
+    super()
     this.#host = host
     this.#hooks = hooks
     const woke = () => hooks?.handleWake()
@@ -305,6 +310,56 @@ export class Lyre extends ValueNode {
     return this.#channels.open(name)
   }
 
+  /**
+   * Says a value about this node to all peers, those of today and those that come later, until the node stops. This also works
+   * before start(), and the values are there again after the next start.
+   * @param value a Uint8Array, or data that JSON can hold. Undefined takes the value back.
+   * @throws UsageError if an argument is wrong, or above 256 values or 64 KiB for all of them with their keys.
+   */
+  set(key: string, value: unknown, options: ValueOptions = {}): void {
+    this.#openValues().set(key, value, options)
+  }
+
+  /**
+   * What peers say with set(): the values of `key`, or all. A node takes part from its first call of set(), values() or
+   * `on('value')`, and has the values of its peers a moment later: make one of these calls before start().
+   */
+  values(key?: string): PeerValue[] {
+    return this.#openValues().list(key)
+  }
+
+  /** What this node says with set(). */
+  ownValues(): OwnValue[] {
+    return this.#openValues().own()
+  }
+
+  override on<Type extends keyof LyreEvents>(
+    type: Type,
+    handler: Handler<Type>,
+    context?: unknown,
+  ): this {
+    if (type === 'value') this.#openValues()
+    return super.on(type, handler, context)
+  }
+
+  override once<Type extends keyof LyreEvents>(
+    type: Type,
+    handler: Handler<Type>,
+    context?: unknown,
+  ): this {
+    if (type === 'value') this.#openValues()
+    return super.once(type, handler, context)
+  }
+
+  override addListener<Type extends keyof LyreEvents>(
+    type: Type,
+    handler: Handler<Type>,
+    context?: unknown,
+  ): this {
+    return this.on(type, handler, context)
+  }
+
+  /** The first call lets this node take part in the exchange of values. */
   #openValues(): Values {
     this.#values ??= new Values({
       clock: this.#host.clock,

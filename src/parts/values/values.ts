@@ -5,6 +5,7 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { OwnValues } from '../../../protocol/values/own-values.ts'
+import type { PeerValue } from '../../../protocol/values/peer-values.ts'
 import { PeerValues, type ValueChange } from '../../../protocol/values/peer-values.ts'
 import {
   decodeValue,
@@ -16,7 +17,23 @@ import type { LyreEvent, ValueEvent } from '../../base/events.ts'
 import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host.ts'
 import type { Channel } from '../channels/channel.ts'
-import type { OwnValue, PeerValue, ValueOptions } from './value-node.ts'
+
+/** Who gets a value, and for how long. */
+export interface ValueOptions {
+  /** Only peers in this group get the value, also if they join it later. Default: all peers. */
+  readonly group?: string | undefined
+  /** How long others keep the value after this node is gone, in milliseconds, up to 7 days. Default: 0. */
+  readonly keepMs?: number | undefined
+}
+
+/** A live value of this node. */
+export interface OwnValue {
+  readonly key: string
+  readonly value: unknown
+  readonly ageMs: number
+  readonly group: string | undefined
+  readonly keepMs: number
+}
 
 /** The samples of the metrics of live values. */
 type ValueSamples = Record<
