@@ -6,6 +6,9 @@ import { WireError } from './errors.ts'
 /** The uuid of a node as text: 32 lower-case hexadecimal digits without dashes. */
 export type Uuid = string
 
+/** An empty array that all code shares. */
+export const NO_BYTES: Uint8Array = new Uint8Array(0)
+
 const encoder = new TextEncoder()
 // Keep a byte order mark: without it, two different group names would become equal.
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })

@@ -6,6 +6,7 @@ import {
   bytesToUuid,
   isEqual,
   isUuidOf,
+  NO_BYTES,
   Reader,
   type Uuid,
   uuidToBytes,
@@ -23,7 +24,6 @@ export const BEACON_MULTICAST_IPV6 = 'ff02::1'
 export const BEACON_BYTES = 22
 /** The size of a beacon of version 3, which has the public key of a node that only speaks CURVE. */
 export const SECURE_BEACON_BYTES = 54
-const NO_KEY = new Uint8Array(0)
 
 /**
  * One beacon. `port` is the port of the inbox, 1 to 65535; 0 says goodbye. Version 3 also has the node's long-term CURVE key of
@@ -88,7 +88,7 @@ export function encodeBeacon({ uuid, port, publicKey }: BeaconNode): Uint8Array 
     .u32(0x5a524500 + version)
     .bytes(uuidToBytes(uuid))
     .u16(port)
-  return writer.bytes(publicKey ?? NO_KEY).finish()
+  return writer.bytes(publicKey ?? NO_BYTES).finish()
 }
 
 function decodeNode(datagram: Uint8Array): { uuid: Uuid; port: number } {

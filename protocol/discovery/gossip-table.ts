@@ -7,6 +7,7 @@ import { isUuid, type Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint, publicEndpoint, reachable } from '../base/endpoints.ts'
 import { FairSlots } from '../base/fair-slots.ts'
 import { Queue } from '../base/queue.ts'
+import { NEVER } from '../base/time.ts'
 import {
   formatLocation,
   type GossipMessage,
@@ -179,7 +180,6 @@ const HELLOS_MAX = 16
 /** Nodes that are gone are tried again at the latest after this time, and then forgotten (gossip.md 4.7). */
 const RETRY_MAX_MS = 600_000
 const GONE_MAX_MS = 3_600_000
-const NEVER = Number.POSITIVE_INFINITY
 
 const NOTHING_TOLD: Readonly<Record<GossipKind, number>> = {
   told: 0,

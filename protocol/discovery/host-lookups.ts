@@ -5,6 +5,7 @@
 import { canonicalIpv6 } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { Queue } from '../base/queue.ts'
+import { NEVER } from '../base/time.ts'
 
 /** The result of a lookup: addresses, or none and the reason. */
 export interface Lookup {
@@ -18,7 +19,6 @@ const RETRY_MAX_MS = 30_000
 export const FAILURES_MAX = 7
 /** The most addresses that are used of one name. */
 const ADDRESSES_MAX = 512
-const NEVER = Number.POSITIVE_INFINITY
 
 /** The state of a host name. */
 export interface NameStatus {

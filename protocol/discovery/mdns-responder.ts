@@ -3,6 +3,7 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import type { Queue } from '../base/queue.ts'
+import { NEVER } from '../base/time.ts'
 import {
   instanceOf,
   isAsked,
@@ -36,7 +37,6 @@ export type MdnsEffect =
   | { readonly type: 'goodbye'; readonly uuid: Uuid }
 
 type RecordKind = keyof MdnsRecords
-const NEVER = Number.POSITIVE_INFINITY
 const KINDS: readonly RecordKind[] = ['services', 'pointer', 'srv', 'txt', 'address']
 
 /** Records that are added to an answer, because the receiver would ask for them next (mdns.md 4.2). */

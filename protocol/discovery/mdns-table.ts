@@ -4,6 +4,7 @@
 
 import { type Uuid, utf8 } from '../base/bytes.ts'
 import { Queue } from '../base/queue.ts'
+import { NEVER } from '../base/time.ts'
 import {
   hostOf,
   isAskable,
@@ -110,7 +111,6 @@ interface Told {
   txt: Extract<MdnsRecord, { type: 'TXT' }> | undefined
 }
 
-const NEVER = Number.POSITIVE_INFINITY
 /** The most instances that are remembered (mdns.md 6.1). */
 const INSTANCES_MAX = 1_024
 /** The most questions and records of one packet that are read (mdns.md 6.2). */

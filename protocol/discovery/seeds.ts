@@ -6,6 +6,7 @@ import { isAddress } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { formatEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import { Queue } from '../base/queue.ts'
+import { NEVER } from '../base/time.ts'
 import type { SeedOutcome } from '../peers/effects.ts'
 import type { ExitCause } from '../peers/peer-record.ts'
 import { FAILURES_MAX, type Lookup, type NameStatus, Names, retryMs } from './host-lookups.ts'
@@ -86,7 +87,6 @@ const BEST_FIRST: readonly SeedStage['type'][] = [
   'self',
   'given-up',
 ]
-const NEVER = Number.POSITIVE_INFINITY
 
 /** The seeds of one node. */
 export class Seeds {

@@ -3,6 +3,7 @@
 
 import { isEqual, type Uuid } from '../base/bytes.ts'
 import { Queue } from '../base/queue.ts'
+import { NEVER } from '../base/time.ts'
 import { PIECE_BYTES } from './files.ts'
 import { PieceSet } from './piece-set.ts'
 import type { PieceList } from './piece-table.ts'
@@ -24,7 +25,6 @@ const SLOW_FACTOR = 4
 const SLOW_MS = 1_000
 /** How many pieces are compared to find a rare one. */
 const SAMPLES = 8
-const NEVER = Number.POSITIVE_INFINITY
 
 /** What the caller has to do. */
 export type FetchEffect =

@@ -2,11 +2,11 @@
 // everything before it. All peers are asked together, so that a node sends few packets.
 // Spec: harmony.md 5.8.
 
+import { NEVER } from '../base/time.ts'
 import type { PeerRecord } from './peer-record.ts'
 
 /** The time between writing a message and asking its peer. */
 const INTERVAL_MS = 100
-const NEVER = Number.POSITIVE_INFINITY
 
 /** The peers that have to be asked soon. */
 export class Confirmations {

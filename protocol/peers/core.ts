@@ -4,6 +4,7 @@
 import type { Uuid } from '../base/bytes.ts'
 import type { OwnEndpoint } from '../base/endpoints.ts'
 import { Queue } from '../base/queue.ts'
+import { NEVER } from '../base/time.ts'
 import type { Headers } from '../zre/zre.ts'
 import { AddressBook } from './address-book.ts'
 import { Arrivals } from './arrivals.ts'
@@ -29,8 +30,6 @@ export interface Ending {
   /** Whether the node now has another uuid, so that no messages wait for this one. */
   readonly isReplaced?: boolean
 }
-
-const NEVER = Number.POSITIVE_INFINITY
 
 /** The state of one peer machine. */
 export class Core {

@@ -5,6 +5,7 @@
 import { isLoopback } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { Heap, type Heaped } from '../base/heap.ts'
+import { NEVER } from '../base/time.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 
 const BACKOFF_MIN_MS = 100
@@ -23,7 +24,6 @@ const VAIN_DIALS_SHARE = 4
 const TRUSTED = 0
 const UNTRIED = 1
 const TRIED = 2
-const NEVER = Number.POSITIVE_INFINITY
 
 /** A waiting peer. Peers that have waited longer have smaller numbers. */
 interface Turn extends Heaped {

@@ -11,6 +11,7 @@ import {
   parseEndpoint,
   reachable,
 } from '../base/endpoints.ts'
+import { NEVER } from '../base/time.ts'
 import {
   type Headers,
   type Hello,
@@ -57,7 +58,6 @@ const GREETED_WAIT_MS = 100
 const CROSSED_WAITS = 4
 /** If this node cannot connect to a peer for this long, the peer's own connection is used in both directions. */
 const SHARE_AFTER_MS = 1_000
-const NEVER = Number.POSITIVE_INFINITY
 /** The connection began a new contact, so its handshake does not say how many messages arrived. */
 const NOT_SAID = -1
 

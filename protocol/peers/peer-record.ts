@@ -3,6 +3,7 @@
 
 import { holderOf } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
+import { NEVER } from '../base/time.ts'
 import { publicGroups } from '../channels/channels.ts'
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import { type Headers, NO_HEADERS } from '../zre/zre.ts'
@@ -64,7 +65,6 @@ export type ExitCause =
   | 'stop'
 
 const NO_GROUPS: readonly string[] = Object.freeze([])
-const NEVER = Number.POSITIVE_INFINITY
 
 /** The record of one peer. Only the peer machine changes it. An instant is Infinity, or -Infinity, if there is none. */
 export class PeerRecord {

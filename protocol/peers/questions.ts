@@ -2,6 +2,7 @@
 // can be real or forged, so the peer is asked and has a short time to answer.
 // Spec: harmony.md 5.3 to 5.6.
 
+import { NEVER } from '../base/time.ts'
 import type { Arrival } from './arrivals.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
 
@@ -19,8 +20,6 @@ export interface Question {
   /** Whether another peer claims to be this node after a restart. */
   readonly isReplaced: boolean
 }
-
-const NEVER = Number.POSITIVE_INFINITY
 
 /** The open questions of a node. Few peers have one, so records of peers have no fields for them. */
 export class Questions {

@@ -3,6 +3,7 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import { parseEndpoint } from '../base/endpoints.ts'
+import { NEVER } from '../base/time.ts'
 import { ELSEWHERE_MS } from './address-book.ts'
 import { HELLO_TIMEOUT_MS } from './arrivals.ts'
 import { ask, handleAnswer } from './asking.ts'
@@ -32,7 +33,6 @@ const STABLE_MS = 10_000
 const ACTIVE_MS = 1_000
 const NO_HELLO =
   'we are connected to it, but its HELLO never came: check that it can reach our inbox'
-const NEVER = Number.POSITIVE_INFINITY
 
 interface Report {
   readonly uuid: Uuid

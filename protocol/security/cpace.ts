@@ -5,7 +5,7 @@
 // session, so that these times cannot be collected.
 
 import { assert } from '../base/assert.ts'
-import { utf8, Writer } from '../base/bytes.ts'
+import { NO_BYTES, utf8, Writer } from '../base/bytes.ts'
 import type { Ciphers, KeyPair } from './ciphers.ts'
 
 /** The data that both sides have to know before. */
@@ -27,7 +27,6 @@ export interface CpaceShare {
 
 const NAME = utf8('CPace255')
 const NAME_OF_KEY = utf8('CPace255_ISK')
-const NOTHING = new Uint8Array(0)
 /** SHA-512 reads blocks of this size. The secret has a block of its own. */
 const BLOCK_BYTES = 128
 const POINT_BYTES = 32
@@ -70,7 +69,7 @@ export function sharedKeyOf(
 ): Uint8Array | undefined {
   const product = multiply(ours, theirs)
   if (product === undefined) return undefined
-  const transcript = shares.flatMap(({ point, data = NOTHING }) => [point, data])
+  const transcript = shares.flatMap(({ point, data = NO_BYTES }) => [point, data])
   return digest(withLengths(NAME_OF_KEY, session, product, ...transcript))
 }
 

@@ -4,6 +4,7 @@
 
 import { fromUtf8, isEqual, type Uuid, utf8 } from '../base/bytes.ts'
 import { Queue } from '../base/queue.ts'
+import { NEVER } from '../base/time.ts'
 import type { Ciphers } from './ciphers.ts'
 import {
   decodePairing,
@@ -45,7 +46,6 @@ interface Guest {
 const FAILURES_MAX = 10
 const CODES = 1_000_000
 const CODE_DIGITS = 6
-const NEVER = Number.POSITIVE_INFINITY
 
 /** The member of one pairing. */
 export class PairingMember {

@@ -3,6 +3,7 @@
 
 import { fromUtf8, isEqual, type Uuid, utf8 } from '../base/bytes.ts'
 import { Queue } from '../base/queue.ts'
+import { NEVER } from '../base/time.ts'
 import type { Ciphers } from './ciphers.ts'
 import {
   decodePairing,
@@ -54,7 +55,6 @@ interface Invitation {
 /** How long after the first invitation another member may answer. All nodes answer the first beacon. */
 const CHOICE_MS = 500
 const NAME = /^[a-z]{1,16}-[a-z]{1,16}$/
-const NEVER = Number.POSITIVE_INFINITY
 
 /** The newcomer of one pairing. */
 export class PairingNewcomer {

@@ -3,7 +3,7 @@
 // Spec: pairing.md.
 
 import { assert } from '../base/assert.ts'
-import { type Uuid, utf8, uuidToBytes, Writer } from '../base/bytes.ts'
+import { NO_BYTES, type Uuid, utf8, uuidToBytes, Writer } from '../base/bytes.ts'
 import type { Ciphers, KeyPair } from './ciphers.ts'
 import { generatorOf, sharedKeyOf, withLengths } from './cpace.ts'
 
@@ -92,7 +92,6 @@ export interface PairingBox {
   open(sealed: Uint8Array): Uint8Array | undefined
 }
 
-const NOTHING = new Uint8Array(0)
 /** Each key seals one box, so the nonce need not differ. */
 const NONCE = new Uint8Array(24)
 
@@ -125,8 +124,8 @@ export class PairingExchange {
     if (shared === undefined) return undefined
     const tagKey = digest(join(utf8('CPaceMac'), session, shared))
     return {
-      newcomerTag: prove(tagKey, withLengths(first, NOTHING)),
-      memberTag: prove(tagKey, withLengths(second, NOTHING)),
+      newcomerTag: prove(tagKey, withLengths(first, NO_BYTES)),
+      memberTag: prove(tagKey, withLengths(second, NO_BYTES)),
       keyBox: this.#boxOf(prove(shared, utf8('LYRE-PAIRING KEY'))),
       nameBox: this.#boxOf(prove(shared, utf8('LYRE-PAIRING NAME'))),
     }

@@ -3,7 +3,7 @@
 // Spec: zmtp.md 8.
 
 import { assert } from '../base/assert.ts'
-import { isEqual, type Uuid, Writer } from '../base/bytes.ts'
+import { isEqual, NO_BYTES, type Uuid, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { decodeIdentity } from '../zre/zre.ts'
 import {
@@ -49,7 +49,6 @@ const TOKEN = commandName('TOKEN')
 const COUNT_BYTES = 8
 const PROOF_BYTES = 32
 const OFFER_BYTES = NONCE_BYTES + COUNT_BYTES
-const NOTHING = new Uint8Array(0)
 
 /** Our data for connections that we dial. */
 export interface DiallingOptions {
@@ -170,14 +169,14 @@ export class AcceptingMechanism implements Mechanism {
     if (offer === undefined) return undefined
     if (offer.length === TOKEN_BYTES) {
       this.agreement = { continues: false, token: tokenOf(offer), told: 0, read: 0 }
-      return NOTHING
+      return NO_BYTES
     }
     if (offer.length !== OFFER_BYTES) return undefined
     this.#isWaiting = true
     const { prove, random, contactWith } = this.#options
-    const uuid = decodeIdentity(peer.get('identity') ?? NOTHING)
+    const uuid = decodeIdentity(peer.get('identity') ?? NO_BYTES)
     const contact = uuid === undefined ? undefined : contactWith(uuid)
-    if (contact === undefined) return NOTHING
+    if (contact === undefined) return NO_BYTES
     const { token, received } = contact
     const ours = offerOf(random(NONCE_BYTES), received)
     const key = octetsOf(token)

@@ -2,6 +2,7 @@
 // Spec: zmtp.md 3, after 37/ZMTP "Framing".
 
 import type { Writer } from '../base/bytes.ts'
+import { NO_BYTES } from '../base/bytes.ts'
 import { COMMAND, LONG, LONG_HEADER_BYTES, MORE, SHORT_HEADER_BYTES } from './frames.ts'
 import { KeptFrames } from './kept-frames.ts'
 
@@ -23,7 +24,6 @@ const smallSpares: Uint8Array[] = []
 const SMALL_SPARES_MAX = 1_024
 /** Written parts are removed from the list in steps of this size, because the list of a busy link never becomes empty. */
 const WRITTEN_PARTS_MAX = 1_024
-const EMPTY = new Uint8Array(0)
 /** All idle writers share this list, which never changes. */
 const NOTHING: Uint8Array[] = []
 
@@ -34,7 +34,7 @@ export class FrameWriter {
   /** The index of the part that poll() returns next. */
   #partIndex = 0
   /** The memory for the next frames. */
-  #chunk: Uint8Array = EMPTY
+  #chunk: Uint8Array = NO_BYTES
   /** Where the last part begins in #chunk. */
   #start = 0
   /** Where the free memory begins in #chunk. */
@@ -184,7 +184,7 @@ export class FrameWriter {
       return undefined
     }
     const part = this.#parts[this.#partIndex] as Uint8Array
-    this.#parts[this.#partIndex++] = EMPTY
+    this.#parts[this.#partIndex++] = NO_BYTES
     this.#size -= part.length
     this.#kept?.add(part)
     if (this.#partIndex >= WRITTEN_PARTS_MAX && 2 * this.#partIndex >= this.#parts.length) {
@@ -261,7 +261,7 @@ export class FrameWriter {
 
   #leaveChunk(): void {
     this.#lend()
-    this.#chunk = EMPTY
+    this.#chunk = NO_BYTES
     this.#start = 0
     this.#end = 0
   }

@@ -1,6 +1,7 @@
 // Splits the bytes of a stream into ZMTP frames. This is the inner loop of the transport.
 // Spec: zmtp.md 3, after 37/ZMTP "Framing".
 
+import { NO_BYTES } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 
 // The bits of a frame's first byte. Other bits are ignored, as by libzmq (zmtp.md 3.1).
@@ -35,7 +36,6 @@ const GATHER_BYTES_MIN = 512
 const GATHER_BYTES_STEP = 65_536
 /** The same for a peer that we know. Its bodies are read directly into their final memory. */
 const TRUSTED_BYTES_STEP = 1_048_576
-const EMPTY = new Uint8Array(0)
 /**
  * Allocates memory with a buffer of its own. The bytes may have any value until they are written: clearing them first made
  * messages of 1 KiB to 1 MiB take 3 to 8 % longer.
@@ -60,13 +60,13 @@ export class FrameReader {
   /** The flags of the frame that next() found. */
   flags = 0
   /** Its body: these bytes, from `start` to before `end`. Valid until next() is called again. */
-  octets: Uint8Array = EMPTY
+  octets: Uint8Array = NO_BYTES
   start = 0
   end = 0
   /** Bytes that arrived. Those from #from to before #to are unread. */
-  #memory: Uint8Array = EMPTY
+  #memory: Uint8Array = NO_BYTES
   /** The buffer of #memory, because to ask #memory for it takes as long as to make a view of it. */
-  #buffer: ArrayBufferLike = EMPTY.buffer
+  #buffer: ArrayBufferLike = NO_BYTES.buffer
   #offset = 0
   #from = 0
   #to = 0
@@ -284,10 +284,10 @@ export class FrameReader {
 
   /** More bytes are needed. A quiet link frees its memory. */
   #rest(): boolean {
-    this.octets = EMPTY
+    this.octets = NO_BYTES
     if (this.#from === this.#to && !this.#isLent && (this.#isQuiet || !this.#isWindow)) {
       if (this.#isQuiet) this.#windowBytes = 0
-      this.#use(EMPTY)
+      this.#use(NO_BYTES)
       this.#isWindow = false
       this.#from = 0
       this.#to = 0

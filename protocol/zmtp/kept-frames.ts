@@ -2,11 +2,11 @@
 // the message objects instead takes three times as long.
 // Spec: zmtp.md 8.
 
+import { NO_BYTES } from '../base/bytes.ts'
 import { COMMAND, LONG, LONG_HEADER_BYTES, longSize, MORE, SHORT_HEADER_BYTES } from './frames.ts'
 
 /** Confirmed parts are removed from the list in steps of this size, because each removal moves all others. */
 const GAPS_MAX = 1_024
-const EMPTY = new Uint8Array(0)
 
 /** Everything that was written since the last confirmation. */
 export class KeptFrames {
@@ -64,7 +64,7 @@ export class KeptFrames {
       const { length } = parts[first] as Uint8Array
       if (this.#from + length > position) break
       this.#from += length
-      parts[first] = EMPTY
+      parts[first] = NO_BYTES
     }
     if (first === parts.length || first >= GAPS_MAX) {
       parts.splice(0, first)

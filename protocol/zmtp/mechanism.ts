@@ -2,7 +2,7 @@
 // Spec: zmtp.md 4, after 37/ZMTP "The NULL Security Mechanism".
 
 import { assert } from '../base/assert.ts'
-import { fromUtf8, Reader, Writer } from '../base/bytes.ts'
+import { fromUtf8, NO_BYTES, Reader, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 
 /** The types of our sockets. */
@@ -17,7 +17,6 @@ export const IDENTITY_BYTES_MAX = 255
 /** The most properties in a handshake, because each takes much more memory than its bytes. */
 const PROPERTIES_MAX = 64
 const READY = commandName('READY')
-const NO_IDENTITY = new Uint8Array(0)
 
 /** Changes everything that follows a handshake, for instance by encryption. */
 export interface Seal {
@@ -75,7 +74,7 @@ export class NullMechanism implements Mechanism {
     readonly identity?: Uint8Array
     readonly others?: Metadata
   }) {
-    const { socketType, identity = NO_IDENTITY, others = [] } = properties
+    const { socketType, identity = NO_BYTES, others = [] } = properties
     assert(identity.length <= IDENTITY_BYTES_MAX, 'our identity is too long')
     const writer = new Writer().bytes(READY).text1('Socket-Type').text4(socketType)
     if (socketType === 'ROUTER' || socketType === 'DEALER') {

@@ -4,7 +4,7 @@
 // Spec: zmtp.md, after 37/ZMTP and 23/ZMTP.
 
 import { assert } from '../base/assert.ts'
-import { fromUtf8, Reader, utf8, Writer } from '../base/bytes.ts'
+import { fromUtf8, NO_BYTES, Reader, utf8, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { encodeMessage, FrameWriter } from './frame-writer.ts'
 import { type Allocate, COMMAND, COMMAND_BYTES_MAX, FrameReader, MORE } from './frames.ts'
@@ -85,7 +85,6 @@ const PONGS_MAX = 16
 const FRAME_COST_BYTES = 256
 /** The rule that closes a connection after an ERROR of the other side. We do not answer it with an ERROR. */
 const REFUSED = 'zmtp.md 4.6'
-const EMPTY = new Uint8Array(0)
 /** All messages with only one frame share this list, which never changes. */
 const NO_FRAMES: Uint8Array[] = []
 // Encoded once, because large networks send PING and PONG more often than anything else.
@@ -103,7 +102,7 @@ const PONG = commandName('PONG')
 export class ZmtpMessage {
   readonly type = 'message'
   /** The memory that contains the first frame, from `start` up to, but not including, `end`. */
-  octets: Uint8Array = EMPTY
+  octets: Uint8Array = NO_BYTES
   start = 0
   end = 0
   /** The frames that follow the first one. */
@@ -451,7 +450,7 @@ export class ZmtpConnection {
         `a ${printable(fromUtf8(type))} socket cannot talk to a ${this.#socketType}`,
       )
     }
-    const identity = metadata.get('identity') ?? EMPTY
+    const identity = metadata.get('identity') ?? NO_BYTES
     if (identity.length > IDENTITY_BYTES_MAX) {
       throw new WireError('zmtp.md 4.4', `the identity is too long: ${identity.length} bytes`)
     }
@@ -519,7 +518,7 @@ export class ZmtpConnection {
     this.#framesBytes = 0
     const message = this.#message
     if (message === undefined) return
-    message.octets = EMPTY
+    message.octets = NO_BYTES
     message.rest = NO_FRAMES
     spareMessage = message
     this.#message = undefined

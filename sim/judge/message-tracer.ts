@@ -1,6 +1,7 @@
 // Adds the messages between nodes to a journal. Only a trace needs them, because decoding them takes longer than all checks.
 // Spec: zmtp.md 2 and 3; zre.md.
 
+import { NO_BYTES } from '../../protocol/base/bytes.ts'
 import { decodeZre, type ZreMessage } from '../../protocol/zre/zre.ts'
 import type {
   ConnectionRecord,
@@ -18,7 +19,6 @@ const LONG = 2
 const COMMAND = 4
 /** Longer frames are content. */
 const READ_BYTES_MAX = 70_000
-const NO_BYTES: Uint8Array = new Uint8Array(0)
 
 /** One connection. Only the side that dialled sends messages. */
 interface TracedConnection {

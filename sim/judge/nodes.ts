@@ -7,7 +7,7 @@ import type { Action } from '../../src/node/simulation-hooks.ts'
 import { OPEN_NETWORK, type RunNetwork } from '../runs/run-networks.ts'
 import type { Fault, SimulatedNode } from '../world/history.ts'
 
-const NEVER = Number.NEGATIVE_INFINITY
+const NOT_YET = Number.NEGATIVE_INFINITY
 const NO_GROUPS: ReadonlySet<string> = new Set()
 
 /** The knowledge of an application about a peer between its `enter` and its `exit`. */
@@ -27,11 +27,11 @@ export class JudgedNode {
   readonly uuid: Uuid
   readonly network: RunNetwork
   state: 'created' | 'started' | 'stopping' | 'stopped' | 'crashed' = 'created'
-  startedAt = NEVER
-  stoppingAt = NEVER
-  endedAt = NEVER
+  startedAt = NOT_YET
+  stoppingAt = NOT_YET
+  endedAt = NOT_YET
   /** When it last emitted an event. */
-  eventAt = NEVER
+  eventAt = NOT_YET
   readonly contacts = new Map<Uuid, KnownPeer>()
   /** When its application last got an `exit` of each peer. */
   readonly exits = new Map<Uuid, number>()

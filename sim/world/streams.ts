@@ -12,7 +12,7 @@ import { type Route, routeTo } from './routes.ts'
 import { isCrowded, serverAt } from './servers.ts'
 
 /** Stands for a missing time or number. Infinity would need memory of its own in each object. */
-const NEVER = -1
+const NONE = -1
 
 /**
  * One side of a connection. It keeps sent data until the data arrives. The clock runs it at the time of the next arrival.
@@ -56,11 +56,11 @@ export class End implements ClockEntry, Stream {
   /** Bytes that were read but not acknowledged. */
   #readBytes = 0
   /** When the current series of failed attempts to send began. */
-  #failedUs = NEVER
+  #failedUs = NONE
   /** Whether data is lost forever, because the address of one side has changed. */
   #isStranded: boolean
   /** How many more bytes may pass before a reset. */
-  #resetBytes = NEVER
+  #resetBytes = NONE
   /** Whether the other side got a reset, because it sent data to this closed side. */
   #isDenied = false
   /** Why the connection was reset, until the owner is informed. */
@@ -245,7 +245,7 @@ export class End implements ClockEntry, Stream {
       network.clock.set(this, this.#path.stalledUntilUs)
       return
     }
-    if (this.#flying === undefined && this.#failedUs !== NEVER) this.#awaitAnswer()
+    if (this.#flying === undefined && this.#failedUs !== NONE) this.#awaitAnswer()
     for (let parcel = this.#flying; parcel !== undefined; parcel = this.#flying) {
       if (parcel.arrivesUs > nowUs) break
       if (!this.#getsThrough(parcel)) return
@@ -265,13 +265,13 @@ export class End implements ClockEntry, Stream {
     const { lossy } = this.#path.link
     if (this.#isBlocked() || (type === 'dial' && this.#isCrowded())) return this.#fail(type)
     if (type === 'dial' && this.#isAnswerLost()) return this.#lose(type)
-    if (!lossy) this.#failedUs = NEVER
+    if (!lossy) this.#failedUs = NONE
     while (lossy && parcel.missingBytes > 0) {
       // The last attempt is not acknowledged, so the next one is already scheduled.
       if (this.at !== Number.POSITIVE_INFINITY) return false
       const { nowUs } = this.process.network.clock
       if (this.#path.faults.losesPacket(nowUs)) return this.#lose(type, isGapTold(parcel))
-      const isAgain = this.#failedUs !== NEVER
+      const isAgain = this.#failedUs !== NONE
       carry(parcel, isAgain ? nowUs : undefined)
       if (isAgain) this.#awaitAnswer()
     }
@@ -281,7 +281,7 @@ export class End implements ClockEntry, Stream {
   /** After a repeated packet, TCP waits for the acknowledgement before it sends more. */
   #awaitAnswer(): void {
     if (this.#isAnswerLost()) this.#lose('load')
-    else this.#failedUs = NEVER
+    else this.#failedUs = NONE
   }
 
   /**
@@ -301,7 +301,7 @@ export class End implements ClockEntry, Stream {
     const { latencyUs, jitterUs } = this.#path.link
     const patience = type === 'dial' ? DIAL_PATIENCE : LOAD_PATIENCE
     const roundTripUs = 2 * (latencyUs + jitterUs)
-    const isFirst = this.#failedUs === NEVER
+    const isFirst = this.#failedUs === NONE
     if (isFirst) this.#failedUs = nowUs
     const sinceUs = this.#failedUs
     if (nowUs >= sinceUs + patience.wholeUs) {
@@ -332,7 +332,7 @@ export class End implements ClockEntry, Stream {
       return
     }
     this.#flying = parcel
-    if (this.#failedUs === NEVER) clock.set(this, arrivesUs)
+    if (this.#failedUs === NONE) clock.set(this, arrivesUs)
   }
 
   /** Sends as much as the window allows. */
@@ -423,7 +423,7 @@ export class End implements ClockEntry, Stream {
       return
     }
     const resetBytes = (this.#other as End).#resetBytes
-    if (type === 'load' && resetBytes !== NEVER && parcel.bytes > resetBytes) {
+    if (type === 'load' && resetBytes !== NONE && parcel.bytes > resetBytes) {
       this.#takePart(parcel)
       return
     }
@@ -437,7 +437,7 @@ export class End implements ClockEntry, Stream {
   #takePart(parcel: Parcel): void {
     const other = this.#other as End
     const bytes = other.#resetBytes
-    other.#resetBytes = NEVER
+    other.#resetBytes = NONE
     if (parcel.load instanceof Uint8Array && bytes > 0) {
       this.#take({ ...parcel, load: parcel.load.slice(0, bytes), bytes, next: undefined })
     }
@@ -476,7 +476,7 @@ export class End implements ClockEntry, Stream {
       case 'load': {
         const load = parcel.load as Load
         if (load instanceof Uint8Array) network.history.octets('delivered', other, load)
-        if (other.#resetBytes !== NEVER) other.#resetBytes -= parcel.bytes
+        if (other.#resetBytes !== NONE) other.#resetBytes -= parcel.bytes
         this.#readBytes += parcel.bytes
         this.#acknowledge()
         this.#handlers?.receive(load, parcel.bytes)
@@ -540,7 +540,7 @@ export class End implements ClockEntry, Stream {
   #dropFlying(): void {
     this.#flying = undefined
     this.#flyingLast = undefined
-    this.#failedUs = NEVER
+    this.#failedUs = NONE
     this.process.network.unblock(this)
   }
 

@@ -6,6 +6,7 @@ import { isAddress } from '../../protocol/base/addresses.ts'
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { formatEndpoint, parseEndpoint } from '../../protocol/base/endpoints.ts'
 import { WireError } from '../../protocol/base/errors.ts'
+import { NEVER } from '../../protocol/base/time.ts'
 import {
   decodeGossip,
   encodeGossip,
@@ -100,7 +101,6 @@ const LIMITS = {
   messageBytesMax: GOSSIP_VALUE_BYTES_MAX + 1_024,
   messageFramesMax: 2,
 }
-const NEVER = Number.POSITIVE_INFINITY
 
 /** The gossip of one node. */
 export class GossipDiscovery implements Discovery {

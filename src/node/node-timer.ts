@@ -1,11 +1,11 @@
 // The one timer of a node. If it fires late because the process stood still, messages that have arrived meanwhile are read first:
 // otherwise their senders would count as silent.
 
+import { NEVER } from '../../protocol/base/time.ts'
 import type { Clock, Timer } from '../host.ts'
 
 /** If the timer is later than this, the process stood still. */
 const STANDSTILL_MS = 100
-const NEVER = Number.POSITIVE_INFINITY
 
 /** Calls back when something in the node is due, and says how late that is. */
 export class NodeTimer {

@@ -1,12 +1,12 @@
 // The warning `outsider`: a node was found that cannot talk with this one because of the network key.
 
+import { NEVER } from '../../protocol/base/time.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { ConnectionChange, NodePart } from '../base/part.ts'
 import { ofOutsider } from '../observation/findings/outsiders.ts'
 import type { Membership, OutsiderKind } from '../security/membership.ts'
 
-const NEVER = Number.POSITIVE_INFINITY
 /** Anybody can forge beacons from many addresses. */
 const OUTSIDERS_MAX = 16
 const WORDS: Readonly<Record<OutsiderKind, string>> = {

@@ -1,6 +1,7 @@
 // Runs a node. Harmony decides, and the pump carries that out: it dials and writes through the mesh, emits events to the application,
 // and calls the other parts of the node. There is no promise between the bytes of a message and its event.
 
+import { NEVER } from '../../protocol/base/time.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
 import type { Effect, PeerEvent, Trace } from '../../protocol/peers/effects.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
@@ -43,7 +44,6 @@ export interface PumpHandlers {
   readonly emit: (event: LyreEvent) => void
 }
 
-const NEVER = Number.POSITIVE_INFINITY
 /** Bytes that may wait in the operating system for one peer: enough to keep a fast network busy. */
 const BACKLOG_BYTES_MAX = 1_048_576
 

@@ -4,6 +4,7 @@
 
 import { isUuid, type Uuid } from '../../protocol/base/bytes.ts'
 import { parseEndpoint } from '../../protocol/base/endpoints.ts'
+import { NEVER } from '../../protocol/base/time.ts'
 import type { Seed } from '../../protocol/discovery/seeds.ts'
 import { ID_HEADER, INCARNATION_HEADER } from '../../protocol/zre/zre.ts'
 import type { WarningEvent } from '../base/events.ts'
@@ -31,7 +32,6 @@ const REFUSALS: readonly unknown[] = [
   'EACCES',
   'EPERM',
 ]
-const NEVER = Number.POSITIVE_INFINITY
 
 /** The state folder of one node. */
 export class State implements NodePart<{ readonly identity: StateDiagnostics }> {

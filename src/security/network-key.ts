@@ -1,5 +1,6 @@
 // The key of a sealed network. All members have the same one, and it is all that they need (docs/guide/security.md).
 
+import { NEVER } from '../../protocol/base/time.ts'
 import {
   decodeCertificate,
   decodeZ85,
@@ -21,7 +22,6 @@ export interface DatedKey {
 /** The longest time for which members accept a former key: 7 days. */
 export const FORMER_MAX_MS = 604_800_000
 
-const NEVER = Number.POSITIVE_INFINITY
 const COMMENTS = [
   'The key of a sealed network of Lyre and Zyre nodes.',
   'Whoever has this file can read and say everything there.',

@@ -5,6 +5,7 @@
 
 import type { WireError } from '../../protocol/base/errors.ts'
 import { FairSlots } from '../../protocol/base/fair-slots.ts'
+import { NEVER } from '../../protocol/base/time.ts'
 import {
   type Mechanism,
   type SocketType,
@@ -84,7 +85,6 @@ const BACKOFF_MAX_MS = 5_000
 const STABLE_MS = 10_000
 /** How many messages of one connection are read in a row before others get their turn. */
 const MESSAGES_AT_ONCE = 128
-const NEVER = Number.POSITIVE_INFINITY
 const CLOSED_BY_US = 'closed by us'
 
 class KeptTarget implements Target {

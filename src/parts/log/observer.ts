@@ -3,6 +3,7 @@
 // Spec: log.md.
 
 import { isUuid, type Uuid } from '../../../protocol/base/bytes.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
 import {
   LOG_EVENTS,
   LOG_HEADER,
@@ -115,7 +116,6 @@ const TRACES: Readonly<Record<string, readonly [LogLevel, LogEventName]>> = {
 const STATUS_INTERVAL_MS = 30_000
 /** After a longer delay, peers may have noticed the silence. */
 const LATE_MIN_MS = 1_000
-const NEVER = Number.POSITIVE_INFINITY
 
 const NOTHING: LogSenderDiagnostics = {
   records: 0,

@@ -1,6 +1,7 @@
 // Receives the logs of nodes: a SUB socket to which they connect. log-collector.ts orders the records.
 // Spec: log.md 6.
 
+import { NO_BYTES } from '../../../protocol/base/bytes.ts'
 import { formatEndpoint } from '../../../protocol/base/endpoints.ts'
 import {
   decodeSource,
@@ -57,7 +58,6 @@ const HELD_MAX = 16_384
 /** Nodes that are remembered, connected or not. */
 const NODES_MAX = 4_096
 const LIMITS = { ...ZMTP_LIMITS, messageBytesMax: LOG_RECORD_BYTES_MAX, messageFramesMax: 2 }
-const NO_CONTEXT = new Uint8Array(0)
 const PROPERTY = LOG_HEADER.toLowerCase()
 
 /** Receives the logs of other nodes. */
@@ -177,7 +177,7 @@ export class LogReceiver {
           this.#connections.flush(connection)
           break
         case 'ping':
-          zmtp?.ping(NO_CONTEXT)
+          zmtp?.ping(NO_BYTES)
           this.#connections.flush(connection)
           break
         case 'close':

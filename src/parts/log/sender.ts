@@ -4,6 +4,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { parseEndpoint } from '../../../protocol/base/endpoints.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
 import { LOG_HEADER, LOG_LEVELS, type LogLevel } from '../../../protocol/logging/log.ts'
 import { type LogEntry, LogPublisher } from '../../../protocol/logging/log-publisher.ts'
 import { NullMechanism, TOPIC_BYTES_MAX, ZMTP_LIMITS } from '../../../protocol/zmtp/zmtp.ts'
@@ -58,7 +59,6 @@ const CHUNK_BYTES = 65_536
 const LIMITS = { ...ZMTP_LIMITS, messageBytesMax: 1 + TOPIC_BYTES_MAX, messageFramesMax: 2 }
 /** How long collectors may read the last records after the level changed to `off`. */
 const LINGER_MS = 1_000
-const NEVER = Number.POSITIVE_INFINITY
 
 /** Sends the log of one node. Records between stop() and start() are kept and sent later. */
 export class LogSender {

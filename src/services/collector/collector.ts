@@ -4,6 +4,7 @@
 
 import { EventEmitter } from 'eventemitter3'
 import { parseEndpoint } from '../../../protocol/base/endpoints.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
 import { LOG_HEADER, LOG_LEVELS, type LogLevel } from '../../../protocol/logging/log.ts'
 import { checkSignal } from '../../base/waiters.ts'
 import { chooseInterfaces, isOffline, listInterfaces } from '../../discovery/interfaces.ts'
@@ -54,7 +55,6 @@ interface Session {
 const LOOPBACK = '127.0.0.1'
 const ANY = '0.0.0.0'
 const KEYS: readonly string[] = ['level', 'listen', 'holdMs', 'connectionsMax', 'node']
-const NEVER = Number.POSITIVE_INFINITY
 
 /**
  * Collects the logs of other nodes. Create it with createCollector(). It emits each log record as `record`. `gap` and `restart`

@@ -6,6 +6,7 @@
 // One of three empty frames comes first. What arrives before it was meant for a channel that this node has closed and opened again.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { NO_BYTES } from '../../../protocol/base/bytes.ts'
 import { Queue } from '../../../protocol/base/queue.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { UsageError } from '../../errors.ts'
@@ -37,8 +38,7 @@ const HEAD_BYTES = 1_024
 const BODY_BYTES_MAX = 268_435_456
 /** A peer causes at most one warning in this time. */
 const QUIET_MS = 60_000
-const EMPTY = new Uint8Array()
-const BEGINNING = [EMPTY, EMPTY, EMPTY]
+const BEGINNING = [NO_BYTES, NO_BYTES, NO_BYTES]
 
 interface WaitingMessage {
   readonly head: Uint8Array | string
@@ -120,7 +120,7 @@ export class DocumentChannel {
   }
 
   /** Sends a message, or keeps it until the peer has read enough. */
-  send(uuid: Uuid, head: Uint8Array | string, body: Uint8Array = EMPTY): void {
+  send(uuid: Uuid, head: Uint8Array | string, body: Uint8Array = NO_BYTES): void {
     const traffic = this.#trafficWith(uuid)
     if (traffic.isCut) return
     if (traffic.outboxBytes - (traffic.outbox.first?.body.length ?? 0) > BODY_BYTES_MAX) {
@@ -224,7 +224,7 @@ export class DocumentChannel {
     const traffic = this.#trafficWith(uuid)
     if (content.length === BEGINNING.length) traffic.hasBegun = true
     if (!traffic.hasBegun || traffic.isCut) return
-    const [head = EMPTY, last = EMPTY] = content
+    const [head = NO_BYTES, last = NO_BYTES] = content
     if (content.length === 1) {
       this.#readPart(traffic, head)
       return
