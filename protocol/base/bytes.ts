@@ -132,6 +132,17 @@ function hexDigit(value: number): number {
   return value < 10 ? 0x30 + value : 0x57 + value
 }
 
+/** A new array with the bytes of all parts. */
+export function concatenate(parts: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0))
+  let at = 0
+  for (const part of parts) {
+    whole.set(part, at)
+    at += part.length
+  }
+  return whole
+}
+
 /** Compares in constant time, so that the time does not show where the difference is. */
 export function isEqual(one: Uint8Array, other: Uint8Array): boolean {
   if (one.length !== other.length) return false

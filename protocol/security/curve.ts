@@ -3,7 +3,7 @@
 // Spec: curve.md, after 26/CURVEZMQ.
 
 import { assert } from '../base/assert.ts'
-import { fromUtf8, isEqual, Reader, utf8, Writer } from '../base/bytes.ts'
+import { concatenate, fromUtf8, isEqual, Reader, utf8, Writer } from '../base/bytes.ts'
 import { TamperError, WireError } from '../base/errors.ts'
 import type { Allocate } from '../zmtp/frames.ts'
 import {
@@ -189,14 +189,14 @@ abstract class CurveMechanism implements Mechanism {
   /** Seals a box whose nonce ends with random bytes. @returns these bytes, and the box. */
   protected box(prefix: Uint8Array, key: Uint8Array, message: Uint8Array): Uint8Array {
     const tail = this.ciphers.random(LONG_NONCE_BYTES)
-    const box = this.ciphers.box.seal(message, join(prefix, tail), key)
-    return join(tail, box)
+    const box = this.ciphers.box.seal(message, concatenate([prefix, tail]), key)
+    return concatenate([tail, box])
   }
 
   /** Opens the result of box(). */
   protected unbox(prefix: Uint8Array, key: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
     if (sealed.length < LONG_NONCE_BYTES) return undefined
-    const nonce = join(prefix, sealed.subarray(0, LONG_NONCE_BYTES))
+    const nonce = concatenate([prefix, sealed.subarray(0, LONG_NONCE_BYTES)])
     return this.ciphers.box.open(sealed.subarray(LONG_NONCE_BYTES), nonce, key)
   }
 
@@ -254,7 +254,7 @@ export class CurveClient extends CurveMechanism {
     const { ciphers, keyPair, serverKey } = this.#options
     const theirs = welcome.subarray(0, KEY_BYTES)
     const key = this.agree(this.#transient, theirs)
-    const vouch = join(this.#transient.publicKey, serverKey)
+    const vouch = concatenate([this.#transient.publicKey, serverKey])
     const content = new Writer()
       .bytes(keyPair.publicKey)
       .bytes(this.box(OF_VOUCH, this.agree(keyPair, theirs), vouch))
@@ -327,9 +327,9 @@ export class CurveServer extends CurveMechanism {
       if (ciphers.box.open(signature, nonce, key)?.length !== SIGNATURE.length) continue
       const transient = ciphers.createKeyPair()
       const cookieKey = ciphers.random(KEY_BYTES)
-      const cookie = this.box(OF_COOKIE, cookieKey, join(theirs, transient.secretKey))
-      const welcome = this.box(OF_WELCOME, key, join(transient.publicKey, cookie))
-      this.next = join(WELCOME, welcome)
+      const cookie = this.box(OF_COOKIE, cookieKey, concatenate([theirs, transient.secretKey]))
+      const welcome = this.box(OF_WELCOME, key, concatenate([transient.publicKey, cookie]))
+      this.next = concatenate([WELCOME, welcome])
       this.#welcomed = { cookieKey, transient, serverKey: keyPair.publicKey }
       return
     }
@@ -354,7 +354,7 @@ export class CurveServer extends CurveMechanism {
     const clientKey = initiate.bytes(KEY_BYTES)
     const sealed = initiate.bytes(LONG_NONCE_BYTES + VOUCH_BYTES)
     const vouch = this.unbox(OF_VOUCH, this.agree(transient, clientKey), sealed)
-    if (vouch === undefined || !isEqual(vouch, join(theirs, serverKey))) {
+    if (vouch === undefined || !isEqual(vouch, concatenate([theirs, serverKey]))) {
       throw new WireError('curve.md 4.4', 'the peer does not own the key that it names')
     }
     if (!this.#accepts(clientKey)) {
@@ -397,8 +397,4 @@ interface Welcomed {
 function dataOf({ name, data }: Command, expected: string, rule: string): Uint8Array {
   if (name === expected) return data
   throw new WireError(rule, `the peer sent ${printable(name)} instead of ${expected}`)
-}
-
-function join(first: Uint8Array, second: Uint8Array): Uint8Array {
-  return new Writer().bytes(first).bytes(second).finish()
 }

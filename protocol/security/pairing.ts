@@ -3,7 +3,7 @@
 // Spec: pairing.md.
 
 import { assert } from '../base/assert.ts'
-import { NO_BYTES, type Uuid, utf8, uuidToBytes, Writer } from '../base/bytes.ts'
+import { concatenate, NO_BYTES, type Uuid, utf8, uuidToBytes, Writer } from '../base/bytes.ts'
 import type { Ciphers, KeyPair } from './ciphers.ts'
 import { generatorOf, sharedKeyOf, withLengths } from './cpace.ts'
 
@@ -103,7 +103,7 @@ export class PairingExchange {
   readonly #session: Uint8Array
 
   constructor(ciphers: Ciphers, { code, newcomer, member, invited, offered }: ExchangeInputs) {
-    const session = join(invited, offered)
+    const session = concatenate([invited, offered])
     const channel = withLengths(uuidToBytes(newcomer), uuidToBytes(member))
     const generator = generatorOf(ciphers, { secret: utf8(code), channel, session })
     this.#ciphers = ciphers
@@ -122,7 +122,7 @@ export class PairingExchange {
     const shares = [{ point: first }, { point: second }] as const
     const shared = sharedKeyOf(this.#ciphers, { ours: this.#keys, theirs, session, shares })
     if (shared === undefined) return undefined
-    const tagKey = digest(join(utf8('CPaceMac'), session, shared))
+    const tagKey = digest(concatenate([utf8('CPaceMac'), session, shared]))
     return {
       newcomerTag: prove(tagKey, withLengths(first, NO_BYTES)),
       memberTag: prove(tagKey, withLengths(second, NO_BYTES)),
@@ -138,10 +138,4 @@ export class PairingExchange {
       open: (sealed) => box.open(sealed, NONCE, key),
     }
   }
-}
-
-function join(...parts: readonly Uint8Array[]): Uint8Array {
-  const writer = new Writer()
-  for (const part of parts) writer.bytes(part)
-  return writer.finish()
 }

@@ -1,7 +1,7 @@
 // Adds the messages between nodes to a journal. Only a trace needs them, because decoding them takes longer than all checks.
 // Spec: zmtp.md 2 and 3; zre.md.
 
-import { NO_BYTES } from '../../protocol/base/bytes.ts'
+import { concatenate, NO_BYTES } from '../../protocol/base/bytes.ts'
 import { decodeZre, type ZreMessage } from '../../protocol/zre/zre.ts'
 import type {
   ConnectionRecord,
@@ -151,7 +151,7 @@ class MessageReader {
         if (this.#skips === 0) this.#endFrame(found)
         continue
       }
-      this.#kept = joined(this.#kept, part)
+      this.#kept = concatenate([this.#kept, part])
       if (this.#kept.length < this.#needs) return
       if (this.#isHeader) this.#readHeader(found)
       else {
@@ -194,11 +194,4 @@ function decoded(frame: Uint8Array): ZreMessage | undefined {
   } catch {
     return undefined
   }
-}
-
-function joined(one: Uint8Array, other: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(one.length + other.length)
-  bytes.set(one)
-  bytes.set(other, one.length)
-  return bytes
 }

@@ -6,7 +6,7 @@
 // One of three empty frames comes first. What arrives before it was meant for a channel that this node has closed and opened again.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import { NO_BYTES } from '../../../protocol/base/bytes.ts'
+import { concatenate, NO_BYTES } from '../../../protocol/base/bytes.ts'
 import { Queue } from '../../../protocol/base/queue.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { UsageError } from '../../errors.ts'
@@ -288,14 +288,4 @@ export class DocumentChannel {
     }
     return traffic
   }
-}
-
-function concatenate(parts: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0))
-  let at = 0
-  for (const part of parts) {
-    whole.set(part, at)
-    at += part.length
-  }
-  return whole
 }

@@ -1,6 +1,6 @@
 // Reads the files and folders that the user shares.
 
-import { isEqual } from '../../../protocol/base/bytes.ts'
+import { concatenate, isEqual } from '../../../protocol/base/bytes.ts'
 import { conflictIn, isFileName } from '../../../protocol/files/file-names.ts'
 import {
   encodeManifest,
@@ -189,14 +189,4 @@ export class Sources {
       found.files.push({ name, path, bytes: entry.bytes, version: entry.version })
     } else if (entry !== undefined) found.leftOut.push(name)
   }
-}
-
-function concatenate(parts: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0))
-  let at = 0
-  for (const part of parts) {
-    whole.set(part, at)
-    at += part.length
-  }
-  return whole
 }

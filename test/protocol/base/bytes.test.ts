@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import t from 'tap'
 import {
   bytesToUuid,
+  concatenate,
   createUuid,
   fromUtf8,
   isUuid,
@@ -148,4 +149,11 @@ t.test('short texts are read back, in ASCII or not, cached or not', async (t) =>
     t.equal(reader.u8(), 7)
     reader.end()
   }
+})
+
+t.test('concatenate copies all parts in their order', async (t) => {
+  const parts = [fromHex('0102'), fromHex(''), fromHex('03')]
+  t.equal(toHex(concatenate(parts)), '010203')
+  t.not(concatenate([parts[0]]).buffer, parts[0].buffer)
+  t.equal(concatenate([]).length, 0)
 })
