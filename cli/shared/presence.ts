@@ -1,6 +1,7 @@
 // Remembers which peers are quiet, have left or are ignored, and recognizes a person who comes back under another name.
 
 import type { ExitCause, Lyre, LyreEvent, OverrunEvent, Peer } from '../../src/index.ts'
+import { dropOldest } from './recent.ts'
 
 /** How many peers that have left are remembered. */
 const GONE_MAX = 100
@@ -145,9 +146,4 @@ export class Presence {
   isIgnored({ uuid }: Peer): boolean {
     return this.#ignored.has(uuid)
   }
-}
-
-function dropOldest(map: Map<string, unknown> | Set<string>, countMax: number): void {
-  const [oldest] = map.keys()
-  if (map.size > countMax && oldest !== undefined) map.delete(oldest)
 }

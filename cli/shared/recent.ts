@@ -34,3 +34,9 @@ export class Recent<Key, Value> {
     this.#older.delete(key)
   }
 }
+
+/** Deletes the first entry if there are more than `countMax`. For small collections that need an exact limit or their order. */
+export function dropOldest<Key>(entries: Map<Key, unknown> | Set<Key>, countMax: number): void {
+  const [oldest] = entries.keys()
+  if (entries.size > countMax && oldest !== undefined) entries.delete(oldest)
+}

@@ -11,7 +11,8 @@ export class RecentMap<Key, Value> extends Map<Key, Value> {
 
   override set(key: Key, value: Value): this {
     this.delete(key)
-    if (this.size === this.#sizeMax) this.delete(this.keys().next().value as Key)
-    return super.set(key, value)
+    super.set(key, value)
+    if (this.size > this.#sizeMax) this.delete(this.keys().next().value as Key)
+    return this
   }
 }

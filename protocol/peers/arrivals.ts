@@ -5,6 +5,7 @@
 import type { Uuid } from '../base/bytes.ts'
 import { parseEndpoint } from '../base/endpoints.ts'
 import { FairSlots } from '../base/fair-slots.ts'
+import { RecentMap } from '../base/recent-map.ts'
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import type { Hello, ZreMessage } from '../zre/zre.ts'
 import type { ConnectionId } from './peer-record.ts'
@@ -43,12 +44,11 @@ const IGNORED_MAX = 64
 export class Arrivals {
   readonly #arrivals = new Map<ConnectionId, Arrival>()
   readonly #places: FairSlots<ConnectionId>
-  readonly #arrivalsMax: number
   /** By uuid, the oldest first (harmony.md 5.14). */
-  readonly #unheard = new Map<Uuid, Unheard>()
+  readonly #unheard: RecentMap<Uuid, Unheard>
 
   constructor(arrivalsMax: number) {
-    this.#arrivalsMax = arrivalsMax
+    this.#unheard = new RecentMap(arrivalsMax)
     this.#places = new FairSlots(arrivalsMax)
   }
 
@@ -101,10 +101,7 @@ export class Arrivals {
 
   #remember({ uuid, token }: Arrival, until: number): void {
     if (token === undefined) return
-    this.#unheard.delete(uuid)
     this.#unheard.set(uuid, { token, until })
-    const [oldest] = this.#unheard.keys()
-    if (this.#unheard.size > this.#arrivalsMax) this.#unheard.delete(oldest as Uuid)
   }
 
   /** The token of a node whose last connection has not sent its HELLO. */

@@ -2,37 +2,35 @@
 // and less often.
 // Spec: harmony.md 2.16, after 37/ZMTP "Error Handling".
 
+import { RecentMap } from '../base/recent-map.ts'
+
 const WAIT_MIN_MS = 1_000
 const WAIT_MAX_MS = 60_000
 
 interface Refusal {
   readonly reason: string
   readonly waitMs: number
-  readonly until: number
+  until: number
 }
 
 /** The latest refusals of a node, at most `endpointsMax`. */
 export class Refusals {
-  readonly #endpointsMax: number
   /** By endpoint, the oldest first. */
-  readonly #refusals = new Map<string, Refusal>()
+  readonly #refusals: RecentMap<string, Refusal>
 
   constructor(endpointsMax: number) {
-    this.#endpointsMax = endpointsMax
+    this.#refusals = new RecentMap(endpointsMax)
   }
 
   /** An inbox refused us. The pause before the next dial doubles each time. */
   add(endpoint: string, reason: string, now: number): void {
     const last = this.#refusals.get(endpoint)
     const waitMs = last === undefined ? WAIT_MIN_MS : Math.min(2 * last.waitMs, WAIT_MAX_MS)
-    this.#refusals.delete(endpoint)
     this.#refusals.set(endpoint, { reason, waitMs, until: now + waitMs })
-    const [oldest] = this.#refusals.keys()
-    if (this.#refusals.size > this.#endpointsMax) this.#refusals.delete(oldest as string)
   }
 
   /** The refusal that forbids dialling an endpoint now. Undefined if it may be dialled. */
-  at(endpoint: string, now: number): Refusal | undefined {
+  at(endpoint: string, now: number): Readonly<Refusal> | undefined {
     const refusal = this.#refusals.get(endpoint)
     return refusal !== undefined && now < refusal.until ? refusal : undefined
   }
@@ -40,7 +38,7 @@ export class Refusals {
   /** A node at this endpoint sent a HELLO. It may be another one or have new settings, so it can be dialled once. */
   excuse(endpoint: string): void {
     const refusal = this.#refusals.get(endpoint)
-    if (refusal !== undefined) this.#refusals.set(endpoint, { ...refusal, until: 0 })
+    if (refusal !== undefined) refusal.until = 0
   }
 
   /** The inbox accepted us. */

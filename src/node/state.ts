@@ -4,6 +4,7 @@
 
 import { isUuid, type Uuid } from '../../protocol/base/bytes.ts'
 import { parseEndpoint } from '../../protocol/base/endpoints.ts'
+import { RecentMap } from '../../protocol/base/recent-map.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import type { Seed } from '../../protocol/discovery/seeds.ts'
 import { ID_HEADER, INCARNATION_HEADER } from '../../protocol/zre/zre.ts'
@@ -43,7 +44,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   readonly #storage: Storage
   readonly #problems: string[] = []
   /** By stable id or endpoint, the last seen peer last. Undefined without `remember`. */
-  readonly #peers: Map<string, RememberedPeer> | undefined
+  readonly #peers: RecentMap<string, RememberedPeer> | undefined
   #incarnation: number
   /** The number of starts that the folder has. */
   #savedCount: number
@@ -78,7 +79,8 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     this.#incarnation = this.#savedCount
     if (options.remember) {
       const peers = this.#readOptional(PEERS, asPeers) ?? []
-      this.#peers = new Map(peers.map((peer) => [keyOf(peer), peer]))
+      this.#peers = new RecentMap(PEERS_MAX)
+      for (const peer of peers) this.#peers.set(keyOf(peer), peer)
     }
   }
 
@@ -141,11 +143,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     if (this.#peers === undefined || (type !== 'enter' && type !== 'exit')) return
     const id = headers[ID_HEADER] ?? ''
     const peer = { endpoint, name, id: isUuid(id) ? id : '', seenAt: this.#storage.date() }
-    const key = keyOf(peer)
-    this.#peers.delete(key)
-    this.#peers.set(key, peer)
-    const [oldest] = this.#peers.keys()
-    if (this.#peers.size > PEERS_MAX && oldest !== undefined) this.#peers.delete(oldest)
+    this.#peers.set(keyOf(peer), peer)
     if (this.#writeAt === NEVER) this.#writeAt = now + WRITE_AFTER_MS
   }
 

@@ -1,5 +1,6 @@
 // A real network, as one of its nodes sees it.
 
+import { RecentMap } from '../../protocol/base/recent-map.ts'
 import { type ExitCause, type Lyre, type LyreEvent, type Peer, text } from '../../src/index.ts'
 import { hubOf } from '../../src/services/calls/hub.ts'
 import { servers } from '../../src/services/calls/index.ts'
@@ -57,7 +58,7 @@ export class LiveView {
   readonly #lyre: Lyre
   readonly #changes: SceneEvent[] = []
   readonly #messages: SceneEvent[] = []
-  readonly #bars = new Map<number, [number, number]>()
+  readonly #bars = new RecentMap<number, [number, number]>(BARS)
   /** The node of each exit, as it was last. */
   readonly #exits = new WeakMap<SceneEvent, SceneNode>()
   #count = 0
@@ -115,7 +116,6 @@ export class LiveView {
     const bar = Math.floor(at / BAR_MS)
     const [all, problems] = this.#bars.get(bar) ?? [0, 0]
     this.#bars.set(bar, [all + 1, problems + Number(isProblem(event.kind))])
-    if (this.#bars.size > BARS) this.#bars.delete(this.#bars.keys().next().value as number)
   }
 }
 

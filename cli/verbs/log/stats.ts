@@ -2,7 +2,7 @@
 // times.
 
 import { type LogFields, type LogLine, UsageError } from '../../../src/index.ts'
-import { Recent } from '../../shared/recent.ts'
+import { dropOldest, Recent } from '../../shared/recent.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { perform } from '../../shared/visit.ts'
 import { clean, formatTime } from '../../shared/words.ts'
@@ -247,8 +247,7 @@ class NodeStats {
     if (event === 'enter' && this.#peers.get(peer) === false) this.flaps++
     this.#peers.delete(peer)
     this.#peers.set(peer, event === 'enter')
-    const [oldest] = this.#peers.keys()
-    if (this.#peers.size > PEERS_MAX && oldest !== undefined) this.#peers.delete(oldest)
+    dropOldest(this.#peers, PEERS_MAX)
   }
 }
 
