@@ -17,7 +17,7 @@ import {
   type NodePlace,
   type SimulationOptions,
 } from './options.ts'
-import { drawSimulatedKey } from './runs/run-networks.ts'
+import { drawSimulatedKey } from './world/ciphers.ts'
 import { VirtualClock } from './world/clock.ts'
 import {
   type Fault,

@@ -3,8 +3,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { hostname, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
+import { clean } from '../terminal/controls.ts'
 import type { NodeSettings } from './flags.ts'
-import { clean } from './words.ts'
 
 /** A name has at most 255 bytes. These are enough for any usual user and host name. */
 const PART_LENGTH_MAX = 31

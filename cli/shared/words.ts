@@ -14,14 +14,13 @@ import {
   type WarningEvent,
 } from '../../src/index.ts'
 import { type ColourDepth, Colours } from '../terminal/colours.ts'
-import { styled } from '../terminal/controls.ts'
+import { clean, MESSAGE_LENGTH_MAX, styled } from '../terminal/controls.ts'
 import type { Prompt } from '../terminal/terminal.ts'
 import { personOf } from './presence.ts'
 import type { RoomSummary } from './rooms.ts'
 
 /** Longer names and messages are cut. */
 const NAME_LENGTH_MAX = 40
-const MESSAGE_LENGTH_MAX = 10_000
 /** How many rooms with unread messages the prompt names, and how many characters of each name. */
 const PROMPT_ROOMS_MAX = 3
 const PROMPT_NAME_LENGTH_MAX = 20
@@ -273,15 +272,6 @@ export function headersOf({ headers }: Peer): string[] {
   return Object.entries(headers)
     .filter(([key]) => !/^(X-LYRE-|X-PUBLICKEY$|lyre-)/.test(key))
     .map(([key, value]) => `${key}=${value}`)
-}
-
-/** Removes control characters and those that change the direction of writing, and cuts a text that is too long. */
-export function clean(text: string, lengthMax = MESSAGE_LENGTH_MAX): string {
-  const printable = text
-    .slice(0, lengthMax + 1)
-    .replaceAll('\t', ' ')
-    .replaceAll(/[\p{Cc}\u2028\u2029]|(?![\u200c\u200d])\p{Cf}/gu, '')
-  return printable.length > lengthMax ? `${printable.slice(0, lengthMax)}…` : printable
 }
 
 /** A live value in a line. */

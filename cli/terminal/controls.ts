@@ -17,6 +17,9 @@ const UNSAFE = new RegExp(`[${CONTROLS}${LAYOUT}]`, 'g')
 const IN_TEXT = new RegExp(`${MARK}([^])|[${CONTROLS}${LAYOUT}]`, 'g')
 const IN_DATA = new RegExp(`${MARK}([^])|[${CONTROLS}]`, 'g')
 
+/** A longer text of a peer is cut. */
+export const MESSAGE_LENGTH_MAX = 10_000
+
 /** Matches the results of styled(), around their text. */
 export const STYLE = new RegExp(`((?:${MARK})?\\x1b\\[[\\d;]*m)`, 'g')
 
@@ -33,6 +36,15 @@ export function styled(text: string, on: number | string, off: number): string {
 /** Replaces each character that a terminal would obey with one that it shows, so that positions in the text stay the same. */
 export function visible(text: string): string {
   return text.replaceAll('\n', '⏎').replaceAll('\t', '⇥').replaceAll(UNSAFE, '\ufffd')
+}
+
+/** Removes control characters and those that change the direction of writing, and cuts a text that is too long. */
+export function clean(text: string, lengthMax = MESSAGE_LENGTH_MAX): string {
+  const printable = text
+    .slice(0, lengthMax + 1)
+    .replaceAll('\t', ' ')
+    .replaceAll(/[\p{Cc}\u2028\u2029]|(?![\u200c\u200d])\p{Cf}/gu, '')
+  return printable.length > lengthMax ? `${printable.slice(0, lengthMax)}…` : printable
 }
 
 /**

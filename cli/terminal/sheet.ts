@@ -1,9 +1,8 @@
 // Lines with a time, a name and a text in columns. Each name has a colour, and the column of names grows with them.
 
-import { clean } from '../shared/words.ts'
 import { Colours } from './colours.ts'
 import { textWidth } from './columns.ts'
-import { styled } from './controls.ts'
+import { clean, styled } from './controls.ts'
 import { fill } from './table.ts'
 import { colourDepth } from './terminal.ts'
 

@@ -15,7 +15,7 @@ import {
 import type { Surroundings } from '../shared/surroundings.ts'
 import { ARGUMENTS, type Verb, withChoice } from '../shared/verb.ts'
 import { type Visit, visit } from '../shared/visit.ts'
-import { clean } from '../shared/words.ts'
+import { clean } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre bench`. */

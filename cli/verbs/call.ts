@@ -25,7 +25,8 @@ import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../shared/json-
 import type { Surroundings } from '../shared/surroundings.ts'
 import type { Verb } from '../shared/verb.ts'
 import { type Visit, visit } from '../shared/visit.ts'
-import { clean, showValue } from '../shared/words.ts'
+import { showValue } from '../shared/words.ts'
+import { clean } from '../terminal/controls.ts'
 import { decodeStream } from '../terminal/decoding.ts'
 import { withoutMark } from '../terminal/lines.ts'
 

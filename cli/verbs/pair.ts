@@ -33,8 +33,7 @@ import { defaultName } from '../shared/person.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import { SharedFlag, type Verb } from '../shared/verb.ts'
 import { perform, type VisitHooks } from '../shared/visit.ts'
-import { clean } from '../shared/words.ts'
-import { control } from '../terminal/controls.ts'
+import { clean, control } from '../terminal/controls.ts'
 import { Questions } from '../terminal/questions.ts'
 
 /** The flags of `lyre pair`. */

@@ -24,7 +24,7 @@ import type { Surroundings } from '../shared/surroundings.ts'
 import { type Verb, withChoice } from '../shared/verb.ts'
 import { type Visit, visit } from '../shared/visit.ts'
 import { isVisitor } from '../shared/visitors.ts'
-import { clean } from '../shared/words.ts'
+import { clean } from '../terminal/controls.ts'
 
 /** The flags of `lyre send`. */
 interface SendSettings extends NodeSettings {

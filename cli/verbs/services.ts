@@ -12,7 +12,7 @@ import {
 import type { Surroundings } from '../shared/surroundings.ts'
 import type { Verb } from '../shared/verb.ts'
 import { visit } from '../shared/visit.ts'
-import { clean } from '../shared/words.ts'
+import { clean } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre services`. */

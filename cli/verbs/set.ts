@@ -15,7 +15,8 @@ import { defaultName } from '../shared/person.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import type { Verb } from '../shared/verb.ts'
 import { type Visit, visit } from '../shared/visit.ts'
-import { clean, showValue } from '../shared/words.ts'
+import { showValue } from '../shared/words.ts'
+import { clean } from '../terminal/controls.ts'
 import { readLines } from '../terminal/lines.ts'
 
 /** The flags of `lyre set`. */

@@ -13,7 +13,8 @@ import {
 import type { Surroundings } from '../shared/surroundings.ts'
 import type { Verb } from '../shared/verb.ts'
 import { type Visit, visit } from '../shared/visit.ts'
-import { clean, showValue } from '../shared/words.ts'
+import { showValue } from '../shared/words.ts'
+import { clean } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre values`. */

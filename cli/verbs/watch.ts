@@ -15,14 +15,8 @@ import {
 import type { Surroundings } from '../shared/surroundings.ts'
 import type { Verb } from '../shared/verb.ts'
 import { follow, OWN_WARNINGS, visit } from '../shared/visit.ts'
-import {
-  clean,
-  headersOf,
-  showValue,
-  Words,
-  warningLines,
-  withoutLineEnd,
-} from '../shared/words.ts'
+import { headersOf, showValue, Words, warningLines, withoutLineEnd } from '../shared/words.ts'
+import { clean } from '../terminal/controls.ts'
 import { Sheet } from '../terminal/sheet.ts'
 import { fill } from '../terminal/table.ts'
 

@@ -2,7 +2,6 @@
 // must always be true. After the calm, it also checks that all nodes agree.
 
 import type { Faults } from '../runs/faults.ts'
-import type { RunNetwork } from '../runs/run-networks.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNode } from '../world/history.ts'
 import { type Conditions, ContactChecks } from './contacts.ts'
@@ -11,6 +10,7 @@ import { Journal, nameOf } from './journal.ts'
 import { LimitChecks } from './limits.ts'
 import { MessageTracer } from './message-tracer.ts'
 import { MessageChecks } from './messages.ts'
+import type { RunNetwork } from './nodes.ts'
 import { JudgedNodes } from './nodes.ts'
 import { SealChecks } from './seals.ts'
 import { Troubles } from './troubles.ts'

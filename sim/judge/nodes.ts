@@ -4,8 +4,18 @@
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
-import { OPEN_NETWORK, type RunNetwork } from '../runs/run-networks.ts'
+import type { NetworkKey } from '../../src/security/network-key.ts'
 import type { Fault, SimulatedNode } from '../world/history.ts'
+
+/** A network. Its nodes meet only each other. */
+export interface RunNetwork {
+  readonly name: string
+  /** Each node has one of these keys. They accept each other. Empty: the network is open. */
+  readonly keys: readonly NetworkKey[]
+}
+
+/** The network of all nodes in most workloads. */
+export const OPEN_NETWORK: RunNetwork = { name: 'open', keys: [] }
 
 const NOT_YET = Number.NEGATIVE_INFINITY
 const NO_GROUPS: ReadonlySet<string> = new Set()

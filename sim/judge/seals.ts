@@ -2,11 +2,12 @@
 
 import { utf8 } from '../../protocol/base/bytes.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
-import { SLOT_HEADER } from '../runs/run-nodes.ts'
 import type { HistoryObserver, MessageRecord, OctetsRecord } from '../world/history.ts'
 import type { Report } from './findings.ts'
 import type { JudgedNode, JudgedNodes } from './nodes.ts'
 
+/** The header with the number of a node's slot. */
+export const SLOT_HEADER = 'X-SEAT'
 /** Each HELLO of a run contains this text, and each message of the workload `sealed`. */
 const SECRET = utf8(SLOT_HEADER)
 

@@ -3,6 +3,7 @@
 
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
+import { SLOT_HEADER } from '../judge/seals.ts'
 import type { Simulation } from '../simulation.ts'
 import type { Random } from '../world/random.ts'
 
@@ -16,9 +17,6 @@ export interface NodeSlot {
   state: 'stopped' | 'moving' | 'started' | 'crashed'
   asleep: boolean
 }
-
-/** The header with the number of a node's slot. */
-export const SLOT_HEADER = 'X-SEAT'
 
 /** Prepares a new node before it starts. */
 export type PrepareNode = (slot: NodeSlot) => void

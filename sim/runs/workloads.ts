@@ -5,14 +5,11 @@ import { utf8 } from '../../protocol/base/bytes.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
+import { OPEN_NETWORK, type RunNetwork } from '../judge/nodes.ts'
+import { SLOT_HEADER } from '../judge/seals.ts'
 import type { Random } from '../world/random.ts'
-import {
-  drawRotatedNetwork,
-  drawSealedNetwork,
-  OPEN_NETWORK,
-  type RunNetwork,
-} from './run-networks.ts'
-import { type NodeSlot, type RunNodes, SLOT_HEADER } from './run-nodes.ts'
+import { drawRotatedNetwork, drawSealedNetwork } from './run-networks.ts'
+import type { NodeSlot, RunNodes } from './run-nodes.ts'
 
 /** The names of all workloads. */
 export type WorkloadName =

@@ -2,9 +2,16 @@
 // changed byte fails here, too.
 
 import type { Cipher, Ciphers, KeyPair } from '../../src/host.ts'
+import { drawNetworkKey, type NetworkKey } from '../../src/security/network-key.ts'
+import type { Random } from './random.ts'
 
 const KEY_BYTES = 32
 const TAG_BYTES = 16
+
+/** Draws a network key from the seed. Only simulated nodes can use it. */
+export function drawSimulatedKey(random: Random): NetworkKey {
+  return drawNetworkKey(createCiphers((count) => random.bytes(count)))
+}
 
 /** Creates the operations of a process. @param random returns its random bytes. */
 export function createCiphers(random: (count: number) => Uint8Array): Ciphers {

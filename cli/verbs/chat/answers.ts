@@ -4,7 +4,8 @@ import type { Lyre, Peer } from '../../../src/index.ts'
 import type { Presence } from '../../shared/presence.ts'
 import type { Rooms } from '../../shared/rooms.ts'
 import { isVisitor } from '../../shared/visitors.ts'
-import { clean, formatTime, type Words } from '../../shared/words.ts'
+import { formatTime, type Words } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
 import type { Outcome } from './deliveries.ts'
 
 /** How many names one line lists; the others are counted. */

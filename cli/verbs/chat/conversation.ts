@@ -12,7 +12,8 @@ import { encodeLine, eventToJson, type JsonLine } from '../../../src/pipe/json.t
 import { Presence } from '../../shared/presence.ts'
 import { ROOM_LINES_MAX, Rooms } from '../../shared/rooms.ts'
 import { isVisitor } from '../../shared/visitors.ts'
-import { clean, formatTime, Words } from '../../shared/words.ts'
+import { formatTime, Words } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
 import type { Completion } from '../../terminal/editor.ts'
 import { colourDepth, type Terminal } from '../../terminal/terminal.ts'
 import {

@@ -11,7 +11,7 @@ import {
   type Share,
 } from '../../../src/services/files/index.ts'
 import { expandWildcards } from '../../shared/wildcards.ts'
-import { clean } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
 import { sizeOf } from '../../terminal/progress.ts'
 
 /** Offers arrive within this time after the first /get. */

@@ -7,7 +7,8 @@ import {
 } from '../../../src/services/files/index.ts'
 import type { NodeSettings } from '../../shared/flags.ts'
 import type { Visit } from '../../shared/visit.ts'
-import { clean, counted } from '../../shared/words.ts'
+import { counted } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
 import { Progress, sizeOf } from '../../terminal/progress.ts'
 
 /** The flags of `lyre fetch`. */

@@ -19,7 +19,8 @@ import {
   showOwnWarnings,
   type VisitHooks,
 } from '../../shared/visit.ts'
-import { clean, warningLines } from '../../shared/words.ts'
+import { warningLines } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { Archive, ROTATION } from './archive.ts'
 import { LogDatabase } from './database.ts'

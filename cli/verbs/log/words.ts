@@ -2,7 +2,7 @@
 
 import type { LogLine, LogLineNode } from '../../../src/index.ts'
 import { Recent } from '../../shared/recent.ts'
-import { clean } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
 import { Sheet } from '../../terminal/sheet.ts'
 import { fill } from '../../terminal/table.ts'
 

@@ -8,7 +8,7 @@ import {
   type Verdict,
 } from '../../../sim/index.ts'
 import type { JsonLine } from '../../../src/pipe/json.ts'
-import { clean } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
 import type { Order } from './settings.ts'
 
 /** The result of a run. */

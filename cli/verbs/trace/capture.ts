@@ -6,7 +6,7 @@ import { UsageError, type WireEvent, type ZreMessage } from '../../../src/index.
 import { formatLine, type JsonFrame, type JsonLine, jsonFrame } from '../../../src/pipe/json.ts'
 import { parseSavedObject } from '../../../src/pipe/saved-json.ts'
 import { type Damage, readEntries } from '../../shared/saved-lines.ts'
-import { clean } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
 
 /** The fields of every line except the first. */
 interface Moment {

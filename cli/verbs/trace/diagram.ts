@@ -2,8 +2,8 @@
 // nodes for which there is no column are described in words.
 
 import { Recent } from '../../shared/recent.ts'
-import { clean } from '../../shared/words.ts'
 import { textWidth } from '../../terminal/columns.ts'
+import { clean } from '../../terminal/controls.ts'
 import { fill } from '../../terminal/table.ts'
 import type { Captured } from './capture.ts'
 

@@ -19,7 +19,7 @@ import { type Damage, describeDamage } from '../../shared/saved-lines.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import { fit, follow, visit } from '../../shared/visit.ts'
-import { clean } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
 import { Output } from '../../terminal/output.ts'
 import {
   type Captured,
