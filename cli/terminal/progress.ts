@@ -1,6 +1,5 @@
 // The progress of a transfer: a bar with the amount, the speed and the time left.
 
-import type { Network } from '../shared/surroundings.ts'
 import { Bar } from './bar.ts'
 
 /** The speed is that of the last seconds, so that it follows the network. */
@@ -16,12 +15,12 @@ interface Amount {
 
 /** Draws the progress on a terminal. */
 export class Progress {
-  readonly #network: Pick<Network, 'now'>
+  readonly #network: { readonly now: number }
   readonly #bar = new Bar({ shown: true })
   #drawnAt = Number.NEGATIVE_INFINITY
   #samples: { readonly at: number; readonly bytes: number }[] = []
 
-  constructor(network: Pick<Network, 'now'>) {
+  constructor(network: { readonly now: number }) {
     this.#network = network
   }
 

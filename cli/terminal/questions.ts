@@ -1,9 +1,8 @@
 // Asks a person on the terminal, or reads the answers from standard input.
 
-import type { Writable } from 'node:stream'
+import type { Readable, Writable } from 'node:stream'
 import type { ReadStream } from 'node:tty'
 import { UsageError } from '../../src/index.ts'
-import type { Surroundings } from '../shared/surroundings.ts'
 import { type BadLine, readLines } from './lines.ts'
 
 /** Answers are codes and names. */
@@ -19,7 +18,10 @@ export class Questions {
   readonly #close: () => void
   #lines: (string | BadLine)[] = []
 
-  constructor({ input, errors }: Pick<Surroundings, 'input' | 'errors'>, signal: AbortSignal) {
+  constructor(
+    { input, errors }: { readonly input: Readable; readonly errors: Writable },
+    signal: AbortSignal,
+  ) {
     this.isPerson = (input as Partial<ReadStream>).isTTY === true
     this.#errors = errors
     this.#signal = signal

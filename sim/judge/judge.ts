@@ -1,7 +1,6 @@
 // Checks a run from outside, by comparing what the nodes tell their applications with the history. During faults, it checks what
 // must always be true. After the calm, it also checks that all nodes agree.
 
-import type { Faults } from '../runs/faults.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNode } from '../world/history.ts'
 import { type Conditions, ContactChecks } from './contacts.ts'
@@ -15,9 +14,15 @@ import { JudgedNodes } from './nodes.ts'
 import { SealChecks } from './seals.ts'
 import { Troubles } from './troubles.ts'
 
+/** The faults that change what the judge expects. runs/faults.ts describes them. */
+type JudgedFault =
+  | ('latencyMs' | 'jitterMs' | 'windowBytes' | 'bandwidthBytes' | 'chunkBytes')
+  | ('loss' | 'burstMs' | 'reorder' | 'damage' | 'deaf' | 'powerSaveMs')
+  | 'driftPpm'
+
 /** The properties of a run that the judge needs in advance. */
 export interface JudgeOptions {
-  readonly faults: Faults
+  readonly faults: Readonly<Record<JudgedFault, number>>
   readonly nodeCount: number
   /** Whether queues are so short that peers may exceed them. */
   readonly hasShortQueues: boolean
