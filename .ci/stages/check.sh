@@ -1,7 +1,8 @@
 # shellcheck shell=bash disable=SC2154
-# Types, the linter, the API reference, and the workflow with the scripts that it calls.
+# Types, the linter, the report and the reference of the API, and the workflow with the scripts that it calls.
 
 plain 300 npm run check
+plain 120 npm run api -- --check
 plain 120 npm run docs
 
 if command -v micromamba >/dev/null; then
