@@ -1,6 +1,6 @@
 /** Real nodes on loopback. Each test has its own beacon port, and its nodes stop with it. */
 
-import { createSocket, type Socket } from 'node:dgram'
+import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import type { Test } from 'tap'
 import { encodeBeacon } from '../../protocol/discovery/beacon.ts'
@@ -87,18 +87,12 @@ export async function freePort(): Promise<number> {
   }
 }
 
-/** A socket at an address of loopback that can send to `LOOPBACK_BEACONS`. */
-export async function openBeaconSocket(address = '127.0.0.1'): Promise<Socket> {
-  const socket = createSocket('udp4').bind(0, address)
+/** Sends a datagram to all nodes at a beacon port on loopback. */
+export async function broadcast(port: number, bytes: Uint8Array): Promise<void> {
+  const socket = createSocket('udp4').bind(0, '127.0.0.1')
   await once(socket, 'listening')
   socket.setBroadcast(true)
   socket.setMulticastInterface('127.0.0.1')
-  return socket
-}
-
-/** Sends a datagram to all nodes at a beacon port on loopback. */
-export async function broadcast(port: number, bytes: Uint8Array): Promise<void> {
-  const socket = await openBeaconSocket()
   await new Promise((resolve) => socket.send(bytes, port, LOOPBACK_BEACONS, resolve))
   socket.close()
 }

@@ -3,13 +3,10 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import type { Test } from 'tap'
-import { encodeBeacon } from '../../protocol/discovery/beacon.ts'
 import { encodeZre, type Hello } from '../../protocol/zre/zre.ts'
 import type { Lyre } from '../../src/index.ts'
 import { eventually, Heard } from './heard.ts'
 import { dialAs, Link } from './link.ts'
-import { openBeaconSocket } from './nodes.ts'
-import { LOOPBACK_BEACONS } from './platform.ts'
 
 /** The uuid of a stranger with this number. */
 export function uuidOf(index: number): string {
@@ -92,37 +89,4 @@ export async function enter(
 /** The only frame of a message without content. */
 export function headerOf(...message: Parameters<typeof encodeZre>): Uint8Array {
   return encodeZre(...message)[0] as Uint8Array
-}
-
-/**
- * Sends beacons of `count` strangers repeatedly, until the test or its caller ends it. Their inboxes are at
- * `port` of one of the addresses `from`.
- */
-export async function flood(
-  t: Pick<Test, 'teardown'>,
-  beaconPort: number,
-  options: { readonly port: number; readonly from?: readonly string[]; readonly count?: number },
-): Promise<{ end(): Promise<void> }> {
-  const { port, from = ['127.0.0.1'], count = 3_000 } = options
-  const sockets = await Promise.all(from.map((address) => openBeaconSocket(address)))
-  let over = false
-  const send = (index: number) => {
-    const beacon = encodeBeacon({ uuid: uuidOf(1_000 + (index % count)), port })
-    const socket = sockets[index % sockets.length]
-    return new Promise((sent) => socket?.send(beacon, beaconPort, LOOPBACK_BEACONS, sent))
-  }
-  const flooding = (async () => {
-    for (let index = 0; !over; index += 20) {
-      // As many as a receiver reads in one turn. More would be lost, together with beacons of other nodes.
-      await Promise.all(Array.from({ length: 20 }, (_, next) => send(index + next)))
-      await new Promise((resolve) => setImmediate(resolve))
-    }
-    for (const socket of sockets) socket.close()
-  })()
-  const end = async () => {
-    over = true
-    await flooding
-  }
-  t.teardown(end)
-  return { end }
 }
