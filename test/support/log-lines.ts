@@ -1,6 +1,7 @@
 /** Log lines as a collector emits them, and folders for them. */
 
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Test } from 'tap'
@@ -25,6 +26,7 @@ export function recordLine(
 /** A folder that is removed after the test. */
 export function logFolder(t: Pick<Test, 'teardown'>): string {
   const folder = mkdtempSync(join(tmpdir(), 'lyre-log-'))
-  t.teardown(() => rmSync(folder, { recursive: true, force: true }))
+  // Windows refuses to remove it while a file in it is still being closed.
+  t.teardown(() => rm(folder, { recursive: true, force: true, maxRetries: 5 }))
   return folder
 }
