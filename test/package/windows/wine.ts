@@ -22,12 +22,13 @@ export function windowsPath(path: string): string {
 
 /** Sets up a new Windows. It ends with the test, together with all its processes. */
 export function installWindows(t: Pick<Test, 'teardown'>): StartOnWindows {
-  const { NODE_OPTIONS: _, LYRE_WINDOWS_NODEJS: node, ...inherited } = process.env
+  const { LYRE_WINDOWS_NODEJS: node, PATH, HOME } = process.env
   if (!node) throw new Error('LYRE_WINDOWS_NODEJS names no node.exe: run `.ci/run windows`')
   const WINEPREFIX = mkdtempSync(join(tmpdir(), 'lyre-wine-'))
   // Without the overrides, Wine offers to download Mono and Gecko, and adds entries to the menu of the desktop.
   const WINEDLLOVERRIDES = 'mscoree,mshtml,winemenubuilder.exe='
-  const env = { ...inherited, WINEPREFIX, WINEDLLOVERRIDES, WINEDEBUG: '-all' }
+  // The locale decides how Wine spells file names.
+  const env = { PATH, HOME, LC_ALL: 'C.UTF-8', WINEPREFIX, WINEDLLOVERRIDES, WINEDEBUG: '-all' }
   const log = join(WINEPREFIX, 'output')
   const output = openSync(log, 'a')
   const options = { env, stdio: ['ignore', output, output] }
@@ -46,7 +47,9 @@ export function installWindows(t: Pick<Test, 'teardown'>): StartOnWindows {
     const server = createServer().listen(0, '127.0.0.1')
     await once(server, 'listening')
     const { port } = server.address() as AddressInfo
-    const wine = spawn('wine', [node, windowsPath(RELAY), String(port), ...args], options)
+    const relay = ['wine', node, windowsPath(RELAY), String(port), ...args]
+    // tap adds its hooks to every child process, with paths that Windows cannot load.
+    const wine = spawn('env', ['-u', 'NODE_OPTIONS', ...relay], options)
     t.teardown(() => void wine.kill('SIGKILL'))
     const ended = once(wine, 'exit').then(([code]) => {
       throw new Error(
