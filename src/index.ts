@@ -18,8 +18,8 @@ import { userKeyFile, userVariables } from './system/user.ts'
 
 export type { Uuid } from '../protocol/base/bytes.ts'
 export { WireError } from '../protocol/base/errors.ts'
-export type { GossipKind } from '../protocol/discovery/gossip-kinds.ts'
 export type {
+  GossipKind,
   HeardTuple,
   TupleDiagnostics,
   TupleState,
@@ -43,6 +43,7 @@ export type {
 } from '../protocol/logging/log-collector.ts'
 export type { PeerEvent, Trace } from '../protocol/peers/effects.ts'
 export type { ExitCause, Peer, PeerDiagnostics, PeerState } from '../protocol/peers/peer-record.ts'
+export type { PeerValue } from '../protocol/values/peer-values.ts'
 export type { Headers, ZreCommand, ZreMessage } from '../protocol/zre/zre.ts'
 export type { Content } from './base/content.ts'
 export {
@@ -121,7 +122,7 @@ export type { LogDiagnostics, Observation } from './parts/log/observer.ts'
 export type { LogReceiverDiagnostics } from './parts/log/receiver.ts'
 export type { LogSenderDiagnostics, LogTargetDiagnostics } from './parts/log/sender.ts'
 export { type LogStream, logStream } from './parts/log/stream.ts'
-export type { OwnValue, PeerValue, ValueOptions } from './parts/values/value-node.ts'
+export type { OwnValue, ValueOptions } from './parts/values/values.ts'
 export { looksLikeKey } from './security/key-text.ts'
 export type { SecurityDiagnostics } from './security/membership.ts'
 export { NetworkKey } from './security/network-key.ts'

@@ -6,6 +6,9 @@ import { WireError } from './errors.ts'
 /** The uuid of a node as text: 32 lower-case hexadecimal digits without dashes. */
 export type Uuid = string
 
+/** An empty array that all code shares. */
+export const NO_BYTES: Uint8Array = new Uint8Array(0)
+
 const encoder = new TextEncoder()
 // Keep a byte order mark: without it, two different group names would become equal.
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
@@ -127,6 +130,17 @@ function isText(octets: Uint8Array, start: number, text: string): boolean {
 
 function hexDigit(value: number): number {
   return value < 10 ? 0x30 + value : 0x57 + value
+}
+
+/** A new array with the bytes of all parts. */
+export function concatenate(parts: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0))
+  let at = 0
+  for (const part of parts) {
+    whole.set(part, at)
+    at += part.length
+  }
+  return whole
 }
 
 /** Compares in constant time, so that the time does not show where the difference is. */

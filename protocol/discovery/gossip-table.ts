@@ -7,6 +7,7 @@ import { isUuid, type Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint, publicEndpoint, reachable } from '../base/endpoints.ts'
 import { FairSlots } from '../base/fair-slots.ts'
 import { Queue } from '../base/queue.ts'
+import { NEVER } from '../base/time.ts'
 import {
   formatLocation,
   type GossipMessage,
@@ -14,7 +15,40 @@ import {
   type Location,
   parseLocation,
 } from './gossip.ts'
-import { GOSSIP_REASONS, type GossipKind } from './gossip-kinds.ts'
+
+/** How the node judged a gossip entry: a uuid with an endpoint. Only `told` leads to a peer. */
+export type GossipKind =
+  /** It is new, or renews a lease. */
+  | 'told'
+  /** The node has it already. */
+  | 'known'
+  /** It has our uuid and another endpoint: our own old entry, or a copy of this node. */
+  | 'impostor'
+  /** It contradicts an entry that its own node has confirmed. */
+  | 'outdated'
+  /** Its node has gone, and is not accepted again for a while. */
+  | 'gone'
+  /** It has a host name, or an address that this node cannot connect to. */
+  | 'unreachable'
+  /** Its node is in a sealed network with another key, or only one of the two nodes is in a sealed network. */
+  | 'secure'
+  /** The table is full. */
+  | 'full'
+  /** It is not a uuid with an endpoint. */
+  | 'noise'
+
+/** Why an entry of each kind is not used, or null if it is. */
+const GOSSIP_REASONS: Readonly<Record<GossipKind, string | null>> = {
+  told: null,
+  known: null,
+  impostor: 'it has our uuid with another endpoint',
+  outdated: 'its node has a lease for another endpoint',
+  gone: 'its node has left and has not renewed its lease',
+  unreachable: 'its endpoint has a host name, or an address that this node cannot reach',
+  secure: 'it has not the network key of this node',
+  full: 'the table is full',
+  noise: 'its key is not a uuid, or its value is not tcp://host:port',
+}
 
 /** The other side of a connection. */
 export interface Contact {
@@ -146,7 +180,6 @@ const HELLOS_MAX = 16
 /** Nodes that are gone are tried again at the latest after this time, and then forgotten (gossip.md 4.7). */
 const RETRY_MAX_MS = 600_000
 const GONE_MAX_MS = 3_600_000
-const NEVER = Number.POSITIVE_INFINITY
 
 const NOTHING_TOLD: Readonly<Record<GossipKind, number>> = {
   told: 0,

@@ -6,13 +6,14 @@ import { isAddress } from '../../protocol/base/addresses.ts'
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { formatEndpoint, parseEndpoint } from '../../protocol/base/endpoints.ts'
 import { WireError } from '../../protocol/base/errors.ts'
+import { NEVER } from '../../protocol/base/time.ts'
 import {
   decodeGossip,
   encodeGossip,
   GOSSIP_VALUE_BYTES_MAX,
   LEASE_PROPERTY,
 } from '../../protocol/discovery/gossip.ts'
-import type { GossipKind } from '../../protocol/discovery/gossip-kinds.ts'
+import type { GossipKind } from '../../protocol/discovery/gossip-table.ts'
 import {
   type Contact,
   chooseHubs,
@@ -100,7 +101,6 @@ const LIMITS = {
   messageBytesMax: GOSSIP_VALUE_BYTES_MAX + 1_024,
   messageFramesMax: 2,
 }
-const NEVER = Number.POSITIVE_INFINITY
 
 /** The gossip of one node. */
 export class GossipDiscovery implements Discovery {

@@ -3,6 +3,7 @@
 // Spec: log.md.
 
 import { isUuid, type Uuid } from '../../../protocol/base/bytes.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
 import {
   LOG_EVENTS,
   LOG_HEADER,
@@ -20,7 +21,6 @@ import { UsageError } from '../../errors.ts'
 import type { Host } from '../../host.ts'
 import type { Membership } from '../../security/membership.ts'
 import { LogSender, type LogSenderDiagnostics } from './sender.ts'
-import type { Status } from './status.ts'
 
 /** The node and the settings of its log. */
 export interface ObserverOptions {
@@ -78,6 +78,28 @@ type Rest = Partial<Pick<Observation, 'peer' | 'group' | 'text' | 'fields'>>
 /** Causes of an exit that mean that the peer broke the protocol. */
 const REFUSALS: readonly string[] = ['refused', 'sequence']
 
+/** The fields of the log event `status`: the current peers, and counts since the last one. */
+export interface Status {
+  /** Peers that are here now. */
+  readonly peers: number
+  /** How many of them are evasive or silent. */
+  readonly evasive: number
+  /** Measured round trips. Without any, the next three fields are missing. */
+  readonly roundTrips: number
+  readonly roundTripMinMs?: number
+  /** The mean. */
+  readonly roundTripMs?: number
+  readonly roundTripMaxMs?: number
+  /** The longest delay of the node's timer. */
+  readonly lagMaxMs: number
+  /** Whispers and shouts sent, counted once for each recipient. */
+  readonly sent: number
+  /** Whispers and shouts received. */
+  readonly received: number
+  /** Messages that were lost, or dropped by the option `overflow`, counted once for each recipient. */
+  readonly dropped: number
+}
+
 /** Traces with a level and event of their own. The others have the level `debug` and the event `trace`. */
 const TRACES: Readonly<Record<string, readonly [LogLevel, LogEventName]>> = {
   refused: ['warning', 'refused'],
@@ -94,7 +116,6 @@ const TRACES: Readonly<Record<string, readonly [LogLevel, LogEventName]>> = {
 const STATUS_INTERVAL_MS = 30_000
 /** After a longer delay, peers may have noticed the silence. */
 const LATE_MIN_MS = 1_000
-const NEVER = Number.POSITIVE_INFINITY
 
 const NOTHING: LogSenderDiagnostics = {
   records: 0,
