@@ -16,6 +16,7 @@ import type {
 } from '../../src/host.ts'
 import { Heard } from '../support/heard.ts'
 import { concat, digest, pattern } from '../support/octets.ts'
+import { IS_WINDOWS } from '../support/platform.ts'
 import { ciphersCompliance } from './ciphers.ts'
 import { multicastDnsCompliance } from './mdns.ts'
 
@@ -25,8 +26,8 @@ export interface HostUnderTest {
   readonly address: string
   /** The same for IPv6, if the host has it, in canonical text. */
   readonly ipv6?: string
-  /** The address of datagrams for all sockets at a port. */
-  readonly broadcast: string
+  /** The address of datagrams for all sockets at a port, if the network has one. */
+  readonly broadcast: string | undefined
   /** A free UDP port. */
   freePort(): Promise<number>
   /** Resolves to the next error given to surface(), as the host's process sees it. */
@@ -97,7 +98,8 @@ async function families(t: Test, subject: HostUnderTest): Promise<void> {
     t.equal(ipv4.heard.items.length + ipv6.heard.items.length, 2)
   })
 
-  t.test('a multicast group on an unknown interface is a NetworkError', async (t) => {
+  const skip = IS_WINDOWS && 'Windows takes an unknown zone for the default interface'
+  t.test('a multicast group on an unknown interface is a NetworkError', { skip }, async (t) => {
     const port = await subject.freePort()
     const options = { address: '::', port, shared: true, broadcast: false }
     const bad = open(t, subject, { ...options, multicast: 'ff02::1%no-such-link' })
@@ -265,23 +267,28 @@ async function open(
 async function datagrams(t: Test, subject: HostUnderTest): Promise<void> {
   const { address, broadcast } = subject
   const sender = { address, port: 0, shared: false, broadcast: true }
+  const skip = broadcast === undefined && 'this network has no broadcast'
 
-  t.test('all sockets at a shared port get each broadcast, the sender, too', async (t) => {
-    const port = await subject.freePort()
-    const options = { address: '0.0.0.0', port, shared: true, broadcast: false }
-    const listeners = [await open(t, subject, options), await open(t, subject, options)]
-    const { socket } = await open(t, subject, sender)
-    for (const size of [0, 1, 22, 1_400]) {
-      socket.send(pattern(size), { address: broadcast, port })
-      for (const { heard } of listeners) {
-        const { hex, from } = await heard.next(`${size} octets`)
-        t.equal(hex, digest(pattern(size)))
-        t.equal(from.address, address)
-        t.ok(from.port > 0)
+  t.test(
+    'all sockets at a shared port get each broadcast, the sender, too',
+    { skip },
+    async (t) => {
+      const port = await subject.freePort()
+      const options = { address: '0.0.0.0', port, shared: true, broadcast: false }
+      const listeners = [await open(t, subject, options), await open(t, subject, options)]
+      const { socket } = await open(t, subject, sender)
+      for (const size of [0, 1, 22, 1_400]) {
+        socket.send(pattern(size), { address: broadcast, port })
+        for (const { heard } of listeners) {
+          const { hex, from } = await heard.next(`${size} octets`)
+          t.equal(hex, digest(pattern(size)))
+          t.equal(from.address, address)
+          t.ok(from.port > 0)
+        }
       }
-    }
-    for (const { heard } of listeners) t.equal(heard.items.length, 4, 'each once')
-  })
+      for (const { heard } of listeners) t.equal(heard.items.length, 4, 'each once')
+    },
+  )
 
   t.test('all members of a multicast group on loopback get its datagrams', async (t) => {
     const port = await subject.freePort()
@@ -329,8 +336,10 @@ async function datagrams(t: Test, subject: HostUnderTest): Promise<void> {
     const { socket, failures } = await open(t, subject, { ...sender, broadcast: false })
     socket.send(new Uint8Array(100_000), { address, port })
     t.type(await failures.next('a failure'), Error)
-    socket.send(Uint8Array.of(1), { address: broadcast, port })
-    t.type(await failures.next('a failure: broadcasting was not asked for'), Error)
+    if (broadcast !== undefined) {
+      socket.send(Uint8Array.of(1), { address: broadcast, port })
+      t.type(await failures.next('a failure: broadcasting was not asked for'), Error)
+    }
     socket.send(Uint8Array.of(7), { address, port })
     t.equal((await listener.heard.next('07')).hex, '07')
     t.equal(listener.heard.items.length, 1)
