@@ -1,8 +1,9 @@
 # shellcheck shell=bash disable=SC2154
 # Whole machines, in network namespaces.
 
-# One of the foreign nodes is a hub of czmq, which the tests compile.
+# The foreign nodes are avahi, zyre.js, and a hub of czmq that the tests compile.
 debian iproute2 iptables avahi-daemon avahi-utils dbus gcc pkg-config libczmq-dev
+npm_packages test/interop
 if test/network/run true; then
   tests no-skips 600 test/network/run "${tap[@]}" test/network/*.test.ts
 else
