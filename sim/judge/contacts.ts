@@ -5,6 +5,7 @@
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
+import { orderBrokenBy } from './event-order.ts'
 import type { Report } from './findings.ts'
 import type { JudgedNode, JudgedNodes, KnownPeer } from './nodes.ts'
 import type { TroubleKind, Troubles } from './troubles.ts'
@@ -72,7 +73,7 @@ export class ContactChecks {
     }
     const contact = node.contacts.get(event.peer.uuid)
     const peer = this.#nodes.withUuid(event.peer.uuid)
-    const broken = orderBrokenBy(node, event, contact)
+    const broken = ruleBrokenBy(node, event, contact)
     if (broken !== undefined) this.#report('I3', { node, peer, expected: broken, seen: event.type })
     if (peer === undefined) return
     if (event.type === 'enter') this.#checkEnter(node, peer)
@@ -240,21 +241,17 @@ export class ContactChecks {
 }
 
 /** The rule about the order of events that an event breaks, or undefined. */
-function orderBrokenBy(
+function ruleBrokenBy(
   node: JudgedNode,
   event: EventAboutPeer,
   contact: KnownPeer | undefined,
 ): string | undefined {
-  if (event.type === 'enter') {
-    if (event.peer.uuid === node.uuid) return 'no event of a node about itself'
-    return contact === undefined ? undefined : 'an exit before the next enter'
+  if (event.type === 'enter' && event.peer.uuid === node.uuid) {
+    return 'no event of a node about itself'
   }
-  if (contact === undefined) return 'events only between enter and exit'
+  const broken = orderBrokenBy(event, contact?.groups)
+  if (broken !== undefined || contact === undefined) return broken
   switch (event.type) {
-    case 'join':
-      return contact.groups.has(event.group) ? 'one join of a group' : undefined
-    case 'leave':
-      return contact.groups.has(event.group) ? undefined : 'a join before a leave'
     case 'shout':
       return node.groups.has(event.group) ? undefined : 'shouts only to groups of the node'
     case 'silent':
