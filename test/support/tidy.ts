@@ -87,7 +87,7 @@ export function checkScripts(
 export function checkOrphans(files: readonly File[]): string[] {
   const sources = files.filter(
     ({ path }) =>
-      (SOURCE.test(path) || path.startsWith('test/support/')) && !path.endsWith('.d.ts'),
+      (SOURCE.test(path) || path.startsWith('test/support/')) && /(?<!\.d)\.tsx?$/.test(path),
   )
   const entries = files.filter(({ path }) => ENTRY.test(path))
   const tests = files.filter(({ path }) => /^(test|tools)\/.*\.test\.ts$/.test(path))
