@@ -106,7 +106,7 @@ t.test(
       }
     }
     await shoutAround({ ours: [alice, bob], theirs: [beacons.child, gossips.child] })
-    t.pass('each hears what each says, but for the two foreigners, who cannot find each other')
+    t.pass('each node hears all others, except the two foreign ones, which cannot find each other')
     for (const node of [alice, bob]) {
       const enters = node.child.heard.items.filter(({ event }) => event === 'enter')
       t.equal(enters.length, 3, `to ${node.name} each entered once`)
