@@ -1,7 +1,7 @@
 /** The measure, the reader and the writer of JSON, and data on the command line, each beside JSON.parse(). */
 
 import { isDeepStrictEqual } from 'node:util'
-import { measureJson } from '../../protocol/index.ts'
+import { measureJson } from '../../protocol/base/json-size.ts'
 import { UsageError } from '../../src/errors.ts'
 import { formatLine } from '../../src/pipe/json.ts'
 import { parseJson, salvageFields } from '../../src/pipe/json-reader.ts'

@@ -1,7 +1,8 @@
 /** Two nodes on a network that a test can break. They talk without a pause, and check every message. */
 
-import { type LyreEvent, type LyreOptions, text } from 'lyre'
-import type { Host, Lyre } from 'lyre/sim'
+import type { Host } from '../../src/host.ts'
+import { type LyreEvent, type LyreOptions, text } from '../../src/index.ts'
+import type { Lyre } from '../../src/node/lyre.ts'
 import { type BreakableNetwork, withoutDials } from '../../test/support/breakable-network.ts'
 import { eventually } from '../../test/support/heard.ts'
 import { Random } from '../fuzz/random.ts'
