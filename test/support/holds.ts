@@ -4,7 +4,14 @@
  * longer.
  */
 
-import { type Arbitrary, check, property, type RunDetails, stringify } from 'fast-check'
+import {
+  type Arbitrary,
+  asyncProperty,
+  check,
+  property,
+  type RunDetails,
+  stringify,
+} from 'fast-check'
 import type { Test } from 'tap'
 
 const RUNS_DEFAULT = 200
@@ -19,14 +26,31 @@ export function holds<T>(
   arbitrary: Arbitrary<T>,
   holder: (value: T) => unknown,
 ): void {
+  const accepts = (value: T) => holder(value) !== false
+  report(t, name, check(property(arbitrary, accepts), parameters()))
+}
+
+/** Like holds(), as a test of its own, for a `holder` that awaits something. */
+export function holdsLater<T>(
+  t: Pick<Test, 'test'>,
+  name: string,
+  arbitrary: Arbitrary<T>,
+  holder: (value: T) => Promise<boolean>,
+): void {
+  t.test(name, async (t) => {
+    report(t, name, await check(asyncProperty(arbitrary, holder), parameters()))
+  })
+}
+
+function parameters(): { numRuns: number; seed?: number } {
   const seed = numberFrom('LYRE_SEED')
-  const details = check(
-    property(arbitrary, (value) => holder(value) !== false),
-    {
-      numRuns: numberFrom('LYRE_RUNS') ?? RUNS_DEFAULT,
-      ...(seed === undefined ? {} : { seed }),
-    },
-  )
+  return {
+    numRuns: numberFrom('LYRE_RUNS') ?? RUNS_DEFAULT,
+    ...(seed === undefined ? {} : { seed }),
+  }
+}
+
+function report<T>(t: Pick<Test, 'pass' | 'fail'>, name: string, details: RunDetails<[T]>): void {
   if (details.failed) t.fail(`${name}: ${describeFailure(details)}`)
   else t.pass(name)
 }

@@ -196,6 +196,26 @@ t.test('a firewall may refuse dials at one address only (harmony.md 5.12)', asyn
   }
 })
 
+t.test('a new connection of that peer replaces the shared one (harmony.md 5.11)', async (t) => {
+  const machine = new Machine()
+  const contact = { continues: false, told: 0, read: 0, token: 'token' }
+  machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
+  machine.say(-1, helloOf(1))
+  machine.at(1_000)
+  t.same(machine.continue(-2, 1), ['close -1', 'hold -2', 'share -2', 'resume -2'])
+  machine.whisper(1, 'hi')
+  t.same(machine.settle(), ['send -2 whisper 2'])
+})
+
+t.test('a count of read messages confirms the contents among them', async (t) => {
+  const machine = met()
+  for (const text of ['read', 'read too', 'unread']) machine.whisper(1, text)
+  machine.settle()
+  // The HELLO counts as a message.
+  machine.harmony.mailbox(1)?.confirmCount(3, 1)
+  t.match(machine.diagnostics().messages, { sent: 3, confirmed: 2, unconfirmed: 1 })
+})
+
 t.test('the next connection of that peer is used at once (harmony.md 5.11)', async (t) => {
   const machine = new Machine()
   const contact = { continues: false, told: 0, read: 0, token: 'token' }
