@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import commonjs from '@rollup/plugin-commonjs'
 import { nodeResolve } from '@rollup/plugin-node-resolve'
 import { builtPage } from './tools/build/page.mjs'
 import { builtins, entryFiles, licences, typeScript } from './tools/build/plugins.mjs'
@@ -57,8 +58,9 @@ const commonJs = {
   plugins: [
     builtPage(),
     typeScript({ version }),
-    nodeResolve({ exportConditions: ['node'] }),
     builtins(),
+    nodeResolve({ exportConditions: ['node'] }),
+    commonjs({ include: /node_modules/ }),
     entryFiles({ libraries: LIBRARIES, adapters: ADAPTERS, version }),
     licences(),
   ],

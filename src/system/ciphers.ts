@@ -1,4 +1,4 @@
-// The cryptography of encrypted connections: boxes by the package @noble/ciphers, everything else by Node.js (docs/adr/0013).
+// The cryptography of encrypted connections: boxes by the package tweetnacl, everything else by Node.js (docs/adr/0013).
 
 import {
   createCipheriv,

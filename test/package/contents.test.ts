@@ -62,8 +62,7 @@ t.test('each map leads to sources in the package, except those of inlined packag
 })
 
 t.test('inlined packages have their licences', async (t) => {
-  for (const name of ['uuid', '@noble/ciphers', 'uqr'])
-    t.match(read('dist/licences.txt'), `${name}\n`)
+  for (const name of ['uuid', 'tweetnacl', 'uqr']) t.match(read('dist/licences.txt'), `${name}\n`)
 })
 
 t.test(

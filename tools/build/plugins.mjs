@@ -1,6 +1,7 @@
 // The plugins of rollup.config.mjs.
 
 import { chmodSync, readdirSync, readFileSync } from 'node:fs'
+import { isBuiltin } from 'node:module'
 import { posix, resolve } from 'node:path'
 import { transform } from 'esbuild'
 
@@ -21,9 +22,11 @@ export function typeScript({ version }) {
 export function builtins() {
   return {
     name: 'builtins',
+    resolveId: (id) =>
+      isBuiltin(id) ? { id: id.replace(/^(node:)?/, 'node:'), external: true } : null,
     renderChunk: (code) => ({
       code: code.replaceAll(
-        /^(const \w+ = )require\(('node:[\w/]+')\);$/gm,
+        /^(const [\w$]+ = )require\(('node:[\w/]+')\);$/gm,
         '$1process.getBuiltinModule?.($2) ?? require($2);',
       ),
       // Lines stay where they are.
@@ -65,7 +68,11 @@ export function licences() {
   return {
     name: 'licences',
     generateBundle(_, bundle) {
-      const source = licencesOf(Object.values(bundle).flatMap(({ moduleIds = [] }) => moduleIds))
+      const source = licencesOf(
+        Object.values(bundle)
+          .flatMap(({ moduleIds = [] }) => moduleIds)
+          .filter((id) => !id.startsWith('\0')),
+      )
       this.emitFile({ type: 'asset', fileName: 'licences.txt', source })
     },
   }
