@@ -5,7 +5,13 @@ import { resolve } from 'node:path'
 import commonjs from '@rollup/plugin-commonjs'
 import { nodeResolve } from '@rollup/plugin-node-resolve'
 import { builtPage } from './tools/build/page.mjs'
-import { builtins, entryFiles, licences, typeScript } from './tools/build/plugins.mjs'
+import {
+  builtins,
+  entryFiles,
+  licences,
+  optionalPackages,
+  typeScript,
+} from './tools/build/plugins.mjs'
 
 const { dependencies, peerDependencies, version } = JSON.parse(readFileSync('package.json', 'utf8'))
 
@@ -59,6 +65,7 @@ const commonJs = {
     builtPage(),
     typeScript({ version }),
     builtins(),
+    optionalPackages(),
     nodeResolve({ exportConditions: ['node'] }),
     commonjs({ include: /node_modules/ }),
     entryFiles({ libraries: LIBRARIES, adapters: ADAPTERS, version }),

@@ -68,14 +68,13 @@ t.test('inlined packages have their licences', async (t) => {
 t.test(
   'a stack trace has the names of the code, and with source maps its TypeScript',
   async (t) => {
-    const stackOf = async (...flags) => {
-      const program = "require('lyre').createLyre({ beaconPort: -1 })"
-      return (await runProgram(project, process.execPath, [...flags, '-e', program])).stderr
+    const stackOf = async (isMapped) => {
+      // tap turns source maps on in all processes that it starts.
+      const program = `process.setSourceMapsEnabled(${isMapped}); require('lyre').createLyre({ beaconPort: -1 })`
+      return (await runProgram(project, process.execPath, ['-e', program])).stderr
     }
-    t.match(await stackOf(), /at new Lyre \(.*src-node-lyre\.js:\d+/)
-    const [, line] = /at new Lyre \(.*src.node.lyre\.ts:(\d+)/.exec(
-      await stackOf('--enable-source-maps'),
-    )
+    t.match(await stackOf(false), /at new Lyre \(.*src-node-lyre\.js:\d+/)
+    const [, line] = /at new Lyre \(.*src.node.lyre\.ts:(\d+)/.exec(await stackOf(true))
     t.match(read('src/node/lyre.ts').split('\n')[line - 1], 'resolveOptions(')
   },
 )

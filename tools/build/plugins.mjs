@@ -36,6 +36,23 @@ export function builtins() {
 }
 
 /**
+ * Loads a package with a require() that stands where its import() stood. Rollup would put it into a callback, and bundlers accept a
+ * missing optional package only directly inside `try`.
+ */
+export function optionalPackages() {
+  return {
+    name: 'optional-packages',
+    renderDynamicImport: ({ targetChunk }) =>
+      targetChunk === null
+        ? {
+            left: 'Promise.resolve(require(',
+            right: ')).then((all) => ({ ...all, default: all }))',
+          }
+        : null,
+  }
+}
+
+/**
  * Writes what package.json names beside the CommonJS entries. The ES module of a library hands on the CommonJS one, so that a process
  * has one Lyre, however it is loaded.
  */
