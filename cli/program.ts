@@ -167,7 +167,25 @@ async function createProgram(
     // Completion scripts need the flags of all verbs.
     if (name === called || called === 'completion') (await load()).declare(verb)
   }
+  // A verb that fails may no longer be able to open files.
+  if (Object.hasOwn(VERBS, called)) await loadWording()
   return program
+}
+
+/** What the messages of errors need. */
+interface Wording {
+  nameFlag(message: string): string
+  hideSecrets(text: string, known: readonly string[]): string
+}
+
+let wording: Promise<Wording> | undefined
+
+/** It loads the library, which --version and --help do not need. */
+function loadWording(): Promise<Wording> {
+  wording ??= Promise.all([import('./shared/flags.ts'), import('../src/index.ts')]).then(
+    ([{ nameFlag }, { hideSecrets }]) => ({ nameFlag, hideSecrets }),
+  )
+  return wording
 }
 
 /** Writes an error message. @returns the exit code. */
@@ -179,8 +197,7 @@ async function report(
   const { name = '', message = String(error), cause } = error instanceof Error ? error : {}
   const reason =
     cause instanceof Error && !message.includes(cause.message) ? ` (${cause.message})` : ''
-  // It loads the library, which --version and --help do not need.
-  const { nameFlag } = await import('./shared/flags.ts')
+  const { nameFlag } = await loadWording()
   const text = `lyre: ${nameFlag(message)}${reason}\n`
   surroundings.errors.write(await withoutSecrets(text, args, surroundings))
   // Compare the name, because importing the class would load all of Lyre.
@@ -193,7 +210,7 @@ async function withoutSecrets(
   args: readonly string[],
   { variables }: Surroundings,
 ): Promise<string> {
-  const { hideSecrets } = await import('../src/index.ts')
+  const { hideSecrets } = await loadWording()
   const { LYRE_WEB_TOKEN = '' } = variables
   const typed = args.flatMap((arg, index) =>
     args[index - 1] === '--token' ? arg : (/^--token=(.*)/s.exec(arg)?.[1] ?? []),
