@@ -4,7 +4,7 @@ import { basename, relative } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
 import type { LogLevel, LyreOptions } from '../../src/index.ts'
 import type { HttpPlace, MetricsSettings } from './exporter.ts'
-import { type KeySettings, withKey } from './key-file.ts'
+import { type KeySettings, withKey } from './key-flags.ts'
 import { SharedFlag } from './verb.ts'
 
 /** Flags of the command line and their variables. */

@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path'
 import { hideSecrets, looksLikeKey, UsageError, userKeyFile } from '../../src/index.ts'
-import type { KeySettings } from './key-file.ts'
+import type { KeySettings } from './key-flags.ts'
 import type { Surroundings } from './surroundings.ts'
 
 /** The file in which a verb saves a key. @throws UsageError if there is no such place. */

@@ -27,7 +27,7 @@ import {
   withJson,
   withName,
 } from '../shared/flags.ts'
-import { KEY_FLAG, withKeyFile } from '../shared/key-file.ts'
+import { KEY_FLAG, withKeyFile } from '../shared/key-flags.ts'
 import { keyFileOf, sealingAdvice } from '../shared/key-use.ts'
 import { defaultName } from '../shared/person.ts'
 import type { Surroundings } from '../shared/surroundings.ts'

@@ -9,7 +9,7 @@ import {
   UsageError,
 } from '../../src/index.ts'
 import { ownCommand, withJson } from '../shared/flags.ts'
-import { KEY_FLAG, withKeyFile } from '../shared/key-file.ts'
+import { KEY_FLAG, withKeyFile } from '../shared/key-flags.ts'
 import { keyFileOf, sealingAdvice } from '../shared/key-use.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import type { Verb } from '../shared/verb.ts'
