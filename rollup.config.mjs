@@ -8,6 +8,7 @@ import { builtPage } from './tools/build/page.mjs'
 import {
   builtins,
   entryFiles,
+  inlinedSources,
   licences,
   optionalPackages,
   typeScript,
@@ -48,8 +49,7 @@ const OUTPUT = {
   hoistTransitiveImports: false,
   minifyInternalExports: false,
   sourcemap: true,
-  // The package has the sources, because go-to-definition needs them as files.
-  sourcemapExcludeSources: true,
+  plugins: [inlinedSources()],
 }
 
 /** A chunk is named after its last module, which imports the others: `src/node/lyre.ts` gives `src-node-lyre`. */

@@ -50,15 +50,20 @@ t.test('the package has only files for users', async (t) => {
   }
 })
 
-t.test('each map leads to sources in the package, except those of inlined packages', async (t) => {
-  const sources = packed
+t.test('each source of a map is in the package or in the map', async (t) => {
+  const files = packed
     .filter((path) => path.endsWith('.map'))
-    .flatMap((path) => JSON.parse(read(path)).sources.map((source) => join(path, '..', source)))
-  t.ok(sources.includes('src/node/lyre.ts'))
-  const missing = sources.filter(
-    (path) => !packed.includes(path) && !/^node_modules|#built/.test(path),
+    .flatMap((path) => {
+      const { sources, sourcesContent } = JSON.parse(read(path))
+      return sources.flatMap((source, index) =>
+        sourcesContent?.[index] ? [] : join(path, '..', source),
+      )
+    })
+  t.ok(files.includes('src/node/lyre.ts'))
+  t.same(
+    files.filter((path) => !packed.includes(path)),
+    [],
   )
-  t.same(missing, [])
 })
 
 t.test('inlined packages have their licences', async (t) => {

@@ -80,6 +80,24 @@ export function entryFiles({ libraries, adapters, version }) {
   }
 }
 
+/** The package has its own sources as files, because go-to-definition needs that. So maps keep only those of inlined packages. */
+export function inlinedSources() {
+  return {
+    name: 'inlined-sources',
+    generateBundle(_, bundle) {
+      for (const file of Object.values(bundle).filter(({ fileName }) =>
+        fileName.endsWith('.map'),
+      )) {
+        const map = JSON.parse(file.source)
+        const sourcesContent = map.sources.map((path, index) =>
+          path.includes('node_modules/') ? map.sourcesContent[index] : null,
+        )
+        file.source = JSON.stringify({ ...map, sourcesContent })
+      }
+    },
+  }
+}
+
 /** Writes the licences of the packages that are inlined. */
 export function licences() {
   return {
