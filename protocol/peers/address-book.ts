@@ -1,7 +1,8 @@
 // Knows the possible endpoints of each peer and the peer that is dialled at each endpoint, and chooses which peers give way to new ones. Anybody can
 // invent a node, so nodes that never entered are the first to go.
-// Spec: harmony.md 2.6, 2.10 and 7.1.
+// Spec: harmony.md 2.6, 2.10, 5.15 and 7.1.
 
+import { parseEndpoint } from '../base/endpoints.ts'
 import { FairSlots } from '../base/fair-slots.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 
@@ -44,10 +45,17 @@ export class AddressBook {
   }
 
   /**
-   * We have no connection to the peer's endpoint. Switches to the endpoint that was reported last, unless beacons still come from
-   * the present one.
+   * We have no connection to the peer's endpoint. Switches to an endpoint on the host that the peer is connected from (harmony.md
+   * 5.15). Without one, switches to the endpoint that was reported last, unless beacons still come from the present one.
    */
   follow(peer: PeerRecord, now: number): void {
+    const home = homeOf(peer)
+    if (home === peer.endpoint) return
+    if (home !== undefined) {
+      this.handleReport(peer, home)
+      this.turnPage(peer)
+      return
+    }
     if (now - peer.hereAt < ELSEWHERE_MS) return
     peer.hereAt = now
     this.turnPage(peer)
@@ -114,6 +122,13 @@ export class AddressBook {
     if (!isDoubted) return undefined
     return this.#strangers.oldest((stranger) => stranger.source === source)
   }
+}
+
+/** The first endpoint of a peer on the host that its connection comes from. */
+function homeOf(peer: PeerRecord): string | undefined {
+  if (peer.inbound === 0) return undefined
+  const endpoints = [peer.endpoint, ...(peer.otherEndpoints ?? [])]
+  return endpoints.find((endpoint) => parseEndpoint(endpoint)?.host === peer.reportedBy)
 }
 
 /** Whether anybody can report any number of nodes by this source. */

@@ -212,7 +212,7 @@ export function handleArrival(core: Core, connection: ConnectionId, up: Up): voi
   }
   const peer = core.peers.get(uuid)
   if (contact?.continues && peer?.heard) {
-    handleContinued(core, peer, connection, contact)
+    handleContinued(core, peer, connection, { ...contact, address })
     return
   }
   if (contact !== undefined && contact.told > 0) {
@@ -237,7 +237,7 @@ function handleContinued(
   core: Core,
   peer: PeerRecord,
   connection: ConnectionId,
-  { told, read }: ContactOffer,
+  { told, read, address }: ContactOffer & { readonly address: string },
 ): void {
   const wasShared = peer.isShared
   const isShareable = wasShared || peer.link !== 'up'
@@ -253,6 +253,7 @@ function handleContinued(
   core.connections.set(connection, peer)
   peer.inbound = connection
   peer.heardAt = core.now
+  peer.setReporter(address)
   peer.repeated = peer.received - told
   peer.read = read
   core.effects.push({ type: 'hold', connection })

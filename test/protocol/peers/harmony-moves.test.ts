@@ -207,6 +207,30 @@ t.test('a beacon from the address of its HELLO moves a dial (harmony.md 2.6)', a
   t.equal(machine.harmony.peer(uuidOf(1))?.endpoint, there)
 })
 
+for (const isReportedFirst of [true, false]) {
+  const when = isReportedFirst ? 'before' : 'after'
+  t.test(`one report ${when} a moved peer connects is enough (harmony.md 5.15)`, async (t) => {
+    const there = 'tcp://10.0.9.1:1'
+    const machine = new Machine()
+    const report = () => {
+      const node = { uuid: uuidOf(1), endpoint: there, source: 'gossip' } as const
+      machine.harmony.handleDiscovered(node, machine.now)
+      machine.settle()
+    }
+    machine.enterLyre(1)
+    machine.lost(-1)
+    machine.lost(1)
+    machine.at(3_000)
+    if (isReportedFirst) report()
+    const contact = { continues: true, told: 1, read: 1 }
+    t.match(machine.up(-2, uuidOf(1), { address: '10.0.9.1', contact }).join(), 'share -2')
+    if (!isReportedFirst) report()
+    t.equal(machine.harmony.peer(uuidOf(1))?.endpoint, there)
+    machine.discover(1, 'tcp://10.0.8.1:1')
+    t.equal(machine.harmony.peer(uuidOf(1))?.endpoint, there, 'and hearsay does not move it')
+  })
+}
+
 t.test('a node that slept asks its peers and dials again (harmony.md 4.10)', async (t) => {
   const machine = new Machine()
   machine.enter(1)
