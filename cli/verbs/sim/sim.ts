@@ -12,6 +12,7 @@ import {
 import { join } from 'node:path'
 import type { Writable } from 'node:stream'
 import { type Progress, reproOf, UsageError, type Verdict } from '../../../sim/index.ts'
+import { type Audience, CORES, WorkerPool } from '../../../sim/sweeps/pool.ts'
 import { hideSecrets } from '../../../src/index.ts'
 import { formatLine, type JsonLine } from '../../../src/pipe/json.ts'
 import type { RunServer } from '../../../web/server/index.ts'
@@ -47,7 +48,6 @@ import {
   type Outcome,
   speedOf,
 } from './words.ts'
-import { type Audience, CORES, WorkerPool } from './workers.ts'
 
 /** Exit codes, besides 2 for wrong use and those of signals. */
 const CODES: Readonly<Record<Exclude<Ending, 'interrupted'>, number>> = {

@@ -2,16 +2,10 @@
 // and reacts to Ctrl-C.
 
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
-import {
-  type LogLine,
-  type Moment,
-  type Plan,
-  type Progress,
-  run,
-  type Verdict,
-  type WireEvent,
-} from '../../../sim/index.ts'
-import { CONTENT_BYTES, captured, captureLine } from '../trace/capture.ts'
+import type { Moment } from '../../src/observation/moments.ts'
+import type { WireEvent } from '../../src/observation/wire.ts'
+import type { LogLine } from '../../src/parts/log/lines.ts'
+import { type Plan, type Progress, run, type Verdict } from '../runs/run.ts'
 
 /** A message to the thread. */
 export interface Task {
@@ -45,11 +39,14 @@ const port = parentPort as MessagePort
 const gate = workerData as Int32Array
 
 /** Plays each plan that the main thread sends. Call it in a worker thread. */
-export function playPlans(): void {
-  port.on('message', (task: Task) => void play(task))
+export function playPlans(formatWire: (event: WireEvent) => string): void {
+  port.on('message', (task: Task) => void play(task, formatWire))
 }
 
-async function play({ plan, untilMs, traced, wired, logged, narrated }: Task): Promise<void> {
+async function play(
+  { plan, untilMs, traced, wired, logged, narrated }: Task,
+  formatWire: (event: WireEvent) => string,
+): Promise<void> {
   let toldAt = 0
   const lines = new Lines('lines')
   const capture = new Lines('capture')
@@ -70,7 +67,7 @@ async function play({ plan, untilMs, traced, wired, logged, narrated }: Task): P
         trace: (line: string) => lines.add(`${line}\n`),
       }),
       ...(wired && {
-        wire: (event: WireEvent) => capture.add(captureLine(captured(event, CONTENT_BYTES))),
+        wire: (event: WireEvent) => capture.add(formatWire(event)),
       }),
       ...(narrated && {
         moment: (moment: Moment) => moments.add(`${JSON.stringify(moment)}\n`),

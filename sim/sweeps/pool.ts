@@ -3,8 +3,8 @@
 import { availableParallelism, totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { Worker } from 'node:worker_threads'
-import type { Progress, Verdict } from '../../../sim/index.ts'
-import type { Task, Told } from './worker.ts'
+import type { Progress, Verdict } from '../runs/run.ts'
+import type { Task, Told } from './thread.ts'
 
 /** Receives the output of a run. */
 export interface Audience {
