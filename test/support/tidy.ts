@@ -7,7 +7,7 @@ export type File = { readonly path: string; readonly text: string }
 
 const SOURCE = /^(protocol|src|sim|web|cli)\//
 /** Code that gets time and random numbers from the Host. biome.json denies the same files their globals. */
-const PURE = /^(protocol|src(?!\/(system|pipe)\/)|sim(?!\/sweeps\/)|web\/shared)\//
+const PURE = /^(protocol|src(?!\/(system|pipe)\/)|sim(?!\/(scenarios|sweeps)\/)|web\/shared)\//
 
 /** The files from which the build starts. */
 const ENTRY =
