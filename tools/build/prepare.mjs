@@ -13,9 +13,16 @@ const FOLDERS = ['protocol', 'src', 'sim', 'web', 'cli', 'tools/build']
 /** The build writes it last. */
 const BUILT = 'dist/src/services/documents/automerge.mjs'
 
-if (!isInstalled())
+if (!isInstalled()) {
   console.error('lyre: not built, because the development dependencies are missing')
-else if (!isBuilt()) {
+  // npm would hide that line, and install a package without code.
+  if (isBuildExpected() && !existsSync(BUILT)) {
+    console.error(
+      'In a checkout, run "npm install" first. To install globally from git, run "npm pack URL" and install that file.',
+    )
+    process.exitCode = 1
+  }
+} else if (!isBuilt()) {
   console.error('lyre: building, which takes about half a minute')
   process.exitCode =
     spawnSync('npm run --silent build', { shell: true, stdio: 'inherit' }).status ?? 1
@@ -28,6 +35,12 @@ function isInstalled() {
   return Object.keys(devDependencies).every((name) =>
     folders.some((folder) => existsSync(join(folder, name))),
   )
+}
+
+/** npm sets NODE_ENV for --omit=dev. pnpm does not report its --prod in that way. */
+function isBuildExpected() {
+  const { NODE_ENV, npm_config_user_agent: agent = '' } = process.env
+  return agent.startsWith('npm/') && NODE_ENV !== 'production'
 }
 
 function isBuilt() {
