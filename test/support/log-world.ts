@@ -1,13 +1,13 @@
-/** Logs in a world in memory: senders and receivers with their own timers, and plain ZMTP connections. */
+/** Logs on a simulated machine: senders and receivers with their own timers, and plain ZMTP connections. */
 
 import type { CollectedEvent } from '../../protocol/index.ts'
 import type { Host } from '../../src/host.ts'
 import { LogReceiver, type LogReceiverOptions } from '../../src/parts/log/receiver.ts'
 import { LogSender, type LogSenderOptions } from '../../src/parts/log/sender.ts'
-import type { World } from './host.ts'
 import { NODE, plain, RING } from './log.ts'
 import { OPEN } from './open.ts'
 import { Raw } from './raw.ts'
+import type { World } from './world.ts'
 
 export const PORT = 9_000
 export const AT = `tcp://127.0.0.1:${PORT}`

@@ -1,9 +1,9 @@
-/** Plain ZMTP connections in a world in memory, which send what a test wants, and a host that records dials. */
+/** Plain ZMTP connections on a simulated machine, which send what a test wants, and a host that records dials. */
 
 import type { Test } from 'tap'
 import type { SocketType } from '../../protocol/index.ts'
 import type { Address, Host, Stream, StreamHandlers } from '../../src/host.ts'
-import type { World } from './host.ts'
+import type { World } from './world.ts'
 import { connectionOf, eventsOf, type KeptEvent, outputOf } from './zmtp.ts'
 
 /** The socket type of an end, and its port on 127.0.0.1. */
@@ -39,7 +39,7 @@ export class Raw implements StreamHandlers {
       const raw = new Raw(socketType)
       raw.stream = stream
       raws.push(raw)
-      world.do(() => raw.open())
+      world.defer(() => raw.open())
       return raw
     })
     return raws

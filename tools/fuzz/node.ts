@@ -1,5 +1,5 @@
 /**
- * A whole node on a host in memory, with an honest Lyre peer, and attackers that complete the handshake,
+ * A whole node on a simulated machine, with an honest Lyre peer, and attackers that complete the handshake,
  * say HELLO, enter, and then send random data over both connections. The honest peer must stay, and all messages
  * between it and the node must arrive once, in order and unchanged.
  */
@@ -13,7 +13,7 @@ import type { StreamHandlers } from '../../src/host.ts'
 import { Lyre } from '../../src/node/lyre.ts'
 import type { LyreLimits } from '../../src/node/options.ts'
 import { uuidOf } from '../../test/support/harmony.ts'
-import type { FakeStream } from '../../test/support/host.ts'
+import type { WatchedStream } from '../../test/support/watched-stream.ts'
 import {
   BEACONS,
   Draft,
@@ -74,9 +74,9 @@ class Attacker {
   readonly impostor: boolean
   /** The endpoint in its HELLO and its beacon. */
   port = 0
-  mailbox: FakeStream | undefined
+  mailbox: WatchedStream | undefined
   /** The connection of the node's mailbox. It is `up` after greeting and READY. */
-  inbox: FakeStream | undefined
+  inbox: WatchedStream | undefined
   inboxZmtp: ZmtpConnection | undefined
   /** Whether the handshake was complete and valid. */
   greeted = false
@@ -196,7 +196,7 @@ class NodeTrial implements Trial {
       this.#attackers.push(attacker)
       const at = { address: '127.0.0.1', port: 0 }
       const server = await host.streams.listen(at, (stream) =>
-        this.#accept(attacker, stream as FakeStream),
+        this.#accept(attacker, stream as WatchedStream),
       )
       attacker.port = server.port
       this.#servers.push(server)
@@ -243,7 +243,7 @@ class NodeTrial implements Trial {
     this.#world.forget()
     expect(this.#grammar.present.size === 0, 'all have left')
     expect(this.#world.streams.length === 0, 'all streams are closed')
-    expect(this.#world.timerCount === 0, 'no timer is set')
+    expect(this.#world.nextAt === Number.POSITIVE_INFINITY, 'no timer is set')
     this.#surface()
   }
 
@@ -356,7 +356,7 @@ class NodeTrial implements Trial {
       },
     }
     const at = { address: '127.0.0.1', port: this.#port }
-    const stream = this.#world.host().streams.connect(at, handlers) as FakeStream
+    const stream = this.#world.host().streams.connect(at, handlers) as WatchedStream
     attacker.mailbox = stream
     this.#world.run()
   }
@@ -510,19 +510,19 @@ class NodeTrial implements Trial {
   }
 
   /** The node dials an attacker, which mostly answers correctly. */
-  #accept(attacker: Attacker, stream: FakeStream): StreamHandlers {
+  #accept(attacker: Attacker, stream: WatchedStream): StreamHandlers {
     const mechanism = new NullMechanism({ socketType: 'ROUTER', identity: attacker.identity })
     const options = { socketType: 'ROUTER', mechanism, limits: ZMTP_LIMITS } as const
     const zmtp = new ZmtpConnection(options, 0)
     const deaf = this.#random?.once(40) === true
     attacker.inbox = stream
     attacker.inboxZmtp = zmtp
-    if (stream.other !== undefined) stream.other.stalled = this.#random?.once(20) === true
+    if (this.#random?.once(20) === true) stream.other?.stall()
     const flush = () => {
       if (attacker.inbox !== stream) return
       for (let part = zmtp.pollOutput(); part; part = zmtp.pollOutput()) stream.write(part)
     }
-    if (!deaf) this.#world.do(flush)
+    if (!deaf) this.#world.defer(flush)
     return {
       open: () => {},
       receive: (octets) => {

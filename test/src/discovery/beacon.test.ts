@@ -4,9 +4,9 @@ import type { Place } from '../../../src/base/whereabouts.ts'
 import { BeaconDiscovery } from '../../../src/discovery/beacon.ts'
 import { NetworkError } from '../../../src/errors.ts'
 import type { Datagrams, NetworkInterface } from '../../../src/host.ts'
-import { World, whereabouts } from '../../support/host.ts'
 import { OPEN } from '../../support/open.ts'
 import { fromHex, loadVectors } from '../../support/vectors.ts'
+import { World, whereabouts } from '../../support/world.ts'
 
 const ALICE = 'a'.repeat(32)
 const BOB = 'b'.repeat(32)

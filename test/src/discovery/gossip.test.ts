@@ -5,9 +5,9 @@ import { connectInproc } from '../../../src/discovery/inproc.ts'
 import { NetworkError } from '../../../src/errors.ts'
 import type { Host } from '../../../src/host.ts'
 import { endpointOf, uuidOf } from '../../support/gossip.ts'
-import { World } from '../../support/host.ts'
 import { OPEN } from '../../support/open.ts'
 import { checkWaits, Raw, watchedHost } from '../../support/raw.ts'
+import { World } from '../../support/world.ts'
 
 const TTL_MS = 30_000
 const HUB = { address: '127.0.0.1', port: 5_671 }
@@ -52,16 +52,9 @@ class Gossiper {
 /** The host of the machine at 10.0.0.INDEX, where all ports are free. */
 function machineOf(world: World, index: number): Host {
   const host = world.host()
-  const portAt = (address: string, port: number) => port + 10_000 + Number(address.split('.')[3])
-  return {
-    ...host,
-    streams: {
-      listen: ({ address, port }, accept) =>
-        host.streams.listen({ address, port: portAt(`10.0.0.${index}`, port) }, accept),
-      connect: ({ address, port }, handlers) =>
-        host.streams.connect({ address, port: portAt(address, port) }, handlers),
-    },
-  }
+  const listen: Host['streams']['listen'] = ({ port }, accept) =>
+    host.streams.listen({ address: `10.0.0.${index}`, port }, accept)
+  return { ...host, streams: { ...host.streams, listen } }
 }
 
 /** A client that sends frames of any content. */
@@ -228,10 +221,10 @@ t.test('a client that does not read, or stops in the handshake, is closed', asyn
   const deaf = clientOf(world)
   await world.settle()
   const theirs = world.streams.at(-1)
-  if (theirs !== undefined) theirs.stalled = true
+  if (theirs !== undefined) theirs.stall()
   say(deaf, { type: 'hello' })
   await world.settle()
-  if (theirs !== undefined) theirs.backlogBytes = 5_000_000
+  if (theirs !== undefined) theirs.write(new Uint8Array(5_000_000))
   say(deaf, { type: 'ping' })
   await world.settle()
   t.equal(deaf.over, 'closed by the peer')
@@ -274,7 +267,7 @@ t.test('a silent hub is closed and dialled again', async (t) => {
 
 t.test('a taken port is a NetworkError', async (t) => {
   const world = new World()
-  world.taken.add(HUB.port)
+  await world.take(HUB.port)
   await t.rejects(hubOf(world), NetworkError)
 })
 
@@ -344,7 +337,7 @@ t.test('after a sleep a missing hub is dialled at once, others stay', async (t) 
   t.same(states(), ['connected', 'waiting'])
   const count = world.streams.length
   await client.gossip.renew()
-  t.equal(world.streams.length, count + 2, 'the one that waited')
+  t.equal(world.streams.length, count + 1, 'the one that waited')
   await world.advance(30_000)
   t.equal(client.gossip.diagnostics().hubs[0]?.lastError, null, 'who answers is left alone')
   world.now += 3_600_000
@@ -408,7 +401,7 @@ t.test('a hub whose address left the name is not dialled any more', async (t) =>
   const hubs = () => client.gossip.diagnostics().hubs
   await client.gossip.start({ endpoint: endpointOf(2), places: [] })
   await world.settle()
-  t.match(hubs(), [{ state: 'waiting', lastError: 'cannot look up hub' }])
+  t.match(hubs(), [{ state: 'waiting', lastError: /^cannot look up hub/ }])
   world.names.set('hub', ['10.0.0.8'])
   await world.advance(1_000)
   t.match(hubs(), [{ addresses: [{ endpoint: 'tcp://10.0.0.8:5671' }] }])

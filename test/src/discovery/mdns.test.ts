@@ -1,8 +1,9 @@
 import t from 'tap'
+import type { MdnsPacket } from '../../../protocol/index.ts'
 import { MdnsDiscovery } from '../../../src/discovery/mdns.ts'
 import type { MulticastDns } from '../../../src/host.ts'
-import { World, whereabouts } from '../../support/host.ts'
 import { OPEN } from '../../support/open.ts'
+import { World, whereabouts } from '../../support/world.ts'
 
 const ALICE = 'a'.repeat(32)
 const BOB = 'b'.repeat(32)
@@ -130,7 +131,7 @@ t.test('packets from another network are counted', async (t) => {
   await alice.discovery.start(whereabouts(world, 1_001))
   await new Tested(world, { uuid: BOB }).discovery.start(whereabouts(world, 1_002))
   await world.settle()
-  const { packet } = world.packets.at(-1) as (typeof world.packets)[number]
+  const packet = world.packets.at(-1) as MdnsPacket
   const before = alice.told.length
   world.multicast(packet, { address: '192.168.7.1', port: 5_353 })
   t.equal(alice.state.foreign, 1)
@@ -152,7 +153,7 @@ t.test('a neighbour on the same cable may have another subnet (mdns.md 7)', asyn
   const at = whereabouts({ interfaces: [card] }, 1_001)
   await alice.discovery.start(at)
   await new Tested(world, { uuid: BOB }).discovery.start(at)
-  const { packet } = world.packets.at(-1) as (typeof world.packets)[number]
+  const packet = world.packets.at(-1) as MdnsPacket
   await world.settle()
   alice.told.length = 0
   const answers = packet.answers.filter(({ type }) => type !== 'A')
@@ -207,7 +208,7 @@ t.test('an interface that gets its address back is joined again', async (t) => {
   await world.advance(5_000)
   t.match(alice.state, { open: true, opened: 2 })
   t.ok(
-    world.packets.some(({ packet }) => packet.answers.length === 5),
+    world.packets.some(({ answers }) => answers.length === 5),
     'and announced',
   )
   await alice.discovery.stop()

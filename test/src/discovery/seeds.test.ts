@@ -2,7 +2,7 @@ import t from 'tap'
 import type { SeedDiagnostics } from '../../../protocol/index.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options.ts'
-import { World } from '../../support/host.ts'
+import { World } from '../../support/world.ts'
 
 function node(world: World, options: LyreOptions): Lyre {
   return new Lyre({ beacon: false, ...options }, world.host())
@@ -89,7 +89,7 @@ t.test('a seed is dialled again only after its peer left (harmony.md 8.5)', asyn
   await Promise.all([bob.stop(), world.advance(10)])
   t.match(alice.diagnostics().seeds, [{ lastReason: 'its peer left: goodbye' }])
   await world.advance(90_000)
-  t.match(alice.diagnostics().seeds, [{ state: 'waiting', lastReason: 'nobody listens' }])
+  t.match(alice.diagnostics().seeds, [{ state: 'waiting', lastReason: /nobody listens/ }])
   const late = await target(world)
   await world.advance(31_000)
   t.match(alice.diagnostics().seeds, [{ state: 'entered', uuid: late.uuid }])

@@ -6,7 +6,7 @@ import { NetworkError } from '../../../src/errors.ts'
 import type { NetworkInterface } from '../../../src/host.ts'
 import { AddressWatcher } from '../../../src/node/address-watcher.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
-import { World } from '../../support/host.ts'
+import { World } from '../../support/world.ts'
 
 function interfaceOf(name: string, address: string): NetworkInterface {
   const loopback = name === 'lo'

@@ -6,7 +6,7 @@ import { NetworkError } from '../../../src/errors.ts'
 import type { Host, Stream } from '../../../src/host.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options.ts'
-import { World } from '../../support/host.ts'
+import { World } from '../../support/world.ts'
 
 const NOBODY = '0'.repeat(32)
 
@@ -129,12 +129,9 @@ t.test('invalid peers and groups are errors, unknown ones get 0 messages', async
 t.test('a group name that is no UTF-8 cannot be used for a shout', async (t) => {
   const { world, alice, bob } = await pair()
   // The name is changed in transit to one that is no UTF-8, and takes more bytes once decoded.
-  for (const stream of world.streams) {
-    const arrive = stream.arrive.bind(stream)
-    stream.arrive = (event) =>
-      arrive(
-        event instanceof Uint8Array ? event.map((octet) => (octet === 0x7e ? 255 : octet)) : event,
-      )
+  for (const { handlers } of world.streams) {
+    const { receive } = handlers
+    handlers.receive = (bytes) => receive(bytes.map((octet) => (octet === 0x7e ? 255 : octet)))
   }
   bob.join('~'.repeat(200))
   await world.settle()
@@ -253,8 +250,11 @@ for (const waitMs of [0, 250, 500, 750]) {
     // Bob gets a goodbye hint while he does not read, and answers at once.
     world.broadcast(encodeBeacon({ uuid: bob.uuid, port: 0 }), { port: 5_670 }, from)
     await world.settle()
+    // After the process did not run, timers fire first, as in Node.js, and data is read after them.
+    world.now += 1_600
+    world.ring(world.now)
     for (const stream of streams) stream.resume()
-    await world.standStill(1_600)
+    await world.advance(0)
     t.same(exits, [])
     t.match(alice.peers(), [{ name: 'bob' }])
     await Promise.all([alice.stop(), bob.stop(), world.advance(2_000)])
@@ -278,8 +278,8 @@ t.test('a handler can stop the node, which says goodbye', async (t) => {
 
 t.test('messages to a node that stops are reported as lost', async (t) => {
   const { world, alice, bob } = await pair()
-  const [dialled] = world.streams.filter(({ written }) => written.length > 0)
-  if (dialled !== undefined) dialled.stalled = true
+  const [dialled] = world.streams.filter(({ writeCount }) => writeCount > 0)
+  if (dialled !== undefined) dialled.stall()
   const exits: unknown[] = []
   for (const lyre of [alice, bob]) lyre.on('exit', ({ cause, lost }) => exits.push([cause, lost]))
   const stopping = alice.stop()
@@ -321,7 +321,7 @@ t.test('a peer that does not read exits, and its messages are dropped', async (t
   const { world, alice, bob } = await pair({ limits: { queueMessagesMax: 10 } })
   const exits: string[] = []
   alice.on('exit', ({ cause }) => exits.push(cause))
-  for (const stream of world.streams) stream.stalled = true
+  for (const stream of world.streams) stream.stall()
   let count = 0
   const content = new Uint8Array(2 ** 20)
   for (let index = 0; index < 20; index++) count += alice.whisper(bob.uuid, content)
@@ -338,7 +338,7 @@ t.test('a beacon of a stranger only causes a dial', async (t) => {
   t.equal(alice.diagnostics().peers.length, before + 1)
   t.match(
     alice.diagnostics().peers.find(({ uuid }) => uuid === NOBODY),
-    { unreachable: 'nobody listens' },
+    { unreachable: /nobody listens/ },
   )
   t.equal(alice.peers().length, 1)
   await world.advance(60_000)
@@ -347,7 +347,7 @@ t.test('a beacon of a stranger only causes a dial', async (t) => {
 
 t.test('other nodes get the advertised endpoint', async (t) => {
   const world = new World()
-  const alice = new Lyre({ advertise: 'tcp://127.0.0.1:40001' }, world.host())
+  const alice = new Lyre({ advertise: 'tcp://127.0.0.1:40001', mailboxPort: 40_001 }, world.host())
   const bob = new Lyre({ mailboxPort: 7_777 }, world.host())
   await alice.start()
   await bob.start()
@@ -360,7 +360,7 @@ t.test('other nodes get the advertised endpoint', async (t) => {
 t.test('drained() resolves when all messages have left', async (t) => {
   const { world, alice, bob } = await pair()
   await alice.drained()
-  for (const stream of world.streams) stream.stalled = true
+  for (const stream of world.streams) stream.stall()
   for (let index = 0; index < 4; index++) alice.whisper(bob.uuid, new Uint8Array(2 ** 20))
   await world.settle()
   let done = 0
@@ -372,13 +372,7 @@ t.test('drained() resolves when all messages have left', async (t) => {
   await world.advance(10)
   t.match(await late, /still wait to be sent after 10 ms/)
   t.equal(done, 0)
-  for (const stream of world.streams) {
-    stream.stalled = false
-    stream.backlogBytes = 0
-    // The queued rest must not be read.
-    stream.pause()
-  }
-  for (const stream of world.streams) stream.handlers?.drain()
+  for (const stream of world.streams) stream.flow()
   await world.settle()
   await Promise.all(waiting)
   t.equal(done, 2)

@@ -5,8 +5,8 @@ import { encodeIdentity } from '../../../protocol/index.ts'
 import { decodeZre, encodeZre, type ZreCommand } from '../../../protocol/zre/zre.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import { uuidOf } from '../../support/harmony.ts'
-import { World } from '../../support/host.ts'
 import { Raw } from '../../support/raw.ts'
+import { World } from '../../support/world.ts'
 
 const PORT = 49_999
 

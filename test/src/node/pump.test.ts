@@ -4,7 +4,7 @@ import t from 'tap'
 import { NetworkError, UsageError } from '../../../src/errors.ts'
 import type { Host, NetworkInterface } from '../../../src/host.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
-import { World } from '../../support/host.ts'
+import { World } from '../../support/world.ts'
 
 /** A host that refuses everything while `refuses()` is true, as the system does to a process without file descriptors. */
 function exhausted(host: Host, refuses: () => boolean): Host {

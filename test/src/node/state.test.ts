@@ -3,7 +3,7 @@ import { UsageError } from '../../../src/errors.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options.ts'
 import type { Observation } from '../../../src/parts/log/observer.ts'
-import { World } from '../../support/host.ts'
+import { World } from '../../support/world.ts'
 
 const PATH = '/var/lib/robot'
 
@@ -61,7 +61,7 @@ t.test('a state folder belongs to one node from start to stop', async (t) => {
   t.equal(second.headers['X-LYRE-INCARNATION'], '2')
   await t.rejects(first.start())
   await stopped(world, second)
-  t.same([...world.claimed], [])
+  t.same(world.claimed, [])
 })
 
 t.test('the start event has the stable id', async (t) => {
@@ -82,12 +82,12 @@ t.test('a failed start releases the folder', async (t) => {
   const alice = node(world)
   world.storageError = new UsageError('not a directory', { cause: { code: 'ENOTDIR' } })
   t.throws(() => node(world, { state: '/new' }), /not a directory/)
-  t.same([...world.claimed], [])
+  t.same(world.claimed, [])
   world.storageError = undefined
-  world.taken.add(4_000)
+  await world.take(4_000)
   const bob = node(world, { mailboxPort: 4_000 })
   await t.rejects(bob.start(), /cannot listen/)
-  t.same([...world.claimed], [])
+  t.same(world.claimed, [])
   await alice.start()
 })
 

@@ -14,7 +14,7 @@ import { chooseInterfaces } from '../../../src/discovery/interfaces.ts'
 import type { NetworkInterface } from '../../../src/host.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import { causesOf, type Evidence, findingsOf } from '../../../src/observation/findings.ts'
-import { World } from '../../support/host.ts'
+import { World } from '../../support/world.ts'
 
 const LO = at('lo', '127.0.0.1', '255.0.0.0')
 const ETH0 = at('eth0', '10.1.0.7')

@@ -12,7 +12,7 @@ import {
   type Metrics,
 } from '../../../src/observation/metrics.ts'
 import { defineService, serve, use } from '../../../src/services/calls/index.ts'
-import { World } from '../../support/host.ts'
+import { World } from '../../support/world.ts'
 
 /** The value of the only sample with these labels. */
 function value({ samples }: Metric, labels: MetricLabels = {}): number | undefined {

@@ -16,7 +16,7 @@ import { State } from '../../../src/node/state.ts'
 import { Membership } from '../../../src/security/membership.ts'
 import { drawNetworkKey, formatPublic, succeed } from '../../../src/security/network-key.ts'
 import { testCiphers } from '../../support/ciphers.ts'
-import { World } from '../../support/host.ts'
+import { World } from '../../support/world.ts'
 
 const DAY_MS = 86_400_000
 const OLD = drawNetworkKey(testCiphers)

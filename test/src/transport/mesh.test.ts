@@ -1,4 +1,4 @@
-// Two or more meshes, in a world in memory.
+// Two or more meshes on one simulated machine.
 
 import { createHash } from 'node:crypto'
 import t, { type Test } from 'tap'
@@ -23,10 +23,11 @@ import type { Stream } from '../../../src/host.ts'
 import type { MeshOptions } from '../../../src/transport/mesh.ts'
 import { Mesh } from '../../../src/transport/mesh.ts'
 import { createTraffic } from '../../../src/transport/traffic.ts'
-import { type FakeStream, World } from '../../support/host.ts'
 import { digest, pattern } from '../../support/octets.ts'
 import { OPEN } from '../../support/open.ts'
 import { toHex } from '../../support/vectors.ts'
+import type { WatchedStream } from '../../support/watched-stream.ts'
+import { World } from '../../support/world.ts'
 
 const ALICE = 'a'.repeat(32)
 const BOB = 'b'.repeat(32)
@@ -153,13 +154,13 @@ async function pair(
   readonly port: number
   readonly alice: Tested
   readonly bob: Tested
-  readonly mailbox: FakeStream
+  readonly mailbox: WatchedStream
 }> {
   const [alice, bob] = [new Tested(world, ALICE, options), new Tested(world, BOB, options)]
   const port = await alice.mesh.listen(ADDRESS, ANY)
   bob.mesh.dial(1, `tcp://${ADDRESS}:${port}`)
   await world.settle()
-  return { world, port, alice, bob, mailbox: world.streams[0] as FakeStream }
+  return { world, port, alice, bob, mailbox: world.streams[0] as WatchedStream }
 }
 
 inAllWays('both sides learn the uuid of the other', async (t, world) => {
@@ -204,11 +205,11 @@ t.test('an inbox names itself by byte 1 and its uuid', async (t) => {
 
 t.test('messages arrive in order, and those of one turn leave in few writes', async (t) => {
   const { world, alice, bob, mailbox } = await pair()
-  const before = mailbox.written.length
+  const before = mailbox.writeCount
   for (let count = 0; count < 100; count++) bob.send(1, [pattern(100)])
-  t.equal(mailbox.written.length, before, 'nothing leaves within the turn')
+  t.equal(mailbox.writeCount, before, 'nothing leaves within the turn')
   await world.settle()
-  t.ok(mailbox.written.length - before < 10, `${mailbox.written.length - before} writes`)
+  t.ok(mailbox.writeCount - before < 10, `${mailbox.writeCount - before} writes`)
   t.same(
     alice.told.slice(1),
     Array.from({ length: 100 }, (_, index) => `-1 whisper ${index + 1}`),
@@ -241,29 +242,27 @@ inAllWays(
 
 t.test('messages that a stream cannot take stay in the mailbox', async (t) => {
   const { world, bob, mailbox } = await pair()
-  mailbox.stalled = true
+  bob.greet(1)
+  await world.settle()
+  mailbox.stall()
   for (let count = 0; count < 20; count++) bob.send(1, [pattern(2 ** 18)])
   await world.settle()
   t.equal(bob.waiting, 16, 'a mebibyte has left')
   t.ok(bob.mesh.backlogBytes(1) > 2 ** 20 && bob.mesh.backlogBytes(1) < 2 ** 21)
-  mailbox.stalled = false
-  mailbox.backlogBytes = 0
   const before = bob.writtenCount
-  // What has left so far belongs to earlier messages.
-  world.streams[1]?.pause()
-  mailbox.handlers?.drain()
-  t.equal(bob.writtenCount, before + 1)
+  mailbox.flow()
   await world.settle()
+  t.ok(bob.writtenCount > before)
   t.equal(bob.waiting, 0)
 })
 
 t.test('large messages leave before the turn ends', async (t) => {
   const { bob, mailbox } = await pair()
-  const before = mailbox.written.length
+  const before = mailbox.writeCount
   bob.send(1, [pattern(100)])
-  t.equal(mailbox.written.length, before)
+  t.equal(mailbox.writeCount, before)
   bob.send(1, [pattern(2 ** 21)])
-  t.ok(mailbox.written.length > before)
+  t.ok(mailbox.writeCount > before)
 })
 
 inAllWays('a busy connection lets others go first', async (t, world) => {
@@ -385,12 +384,13 @@ t.test('messages to many peers leave unchanged, however slow those are', async (
       for (const frame of message.content) hashes[index]?.update(frame)
     }
   }
+  const dialled = [...world.streams]
   await world.settle()
   for (const index of others.keys()) alice.greet(index + 1)
   await world.settle()
   for (let turn = 0; turn < 400; turn++) {
     for (const index of others.keys()) {
-      const stream = world.streams[2 * index]?.other
+      const stream = dialled[index]?.other
       if ((turn + index) % 11 === 0) stream?.pause()
       if ((turn + index) % 11 === 4) stream?.resume()
       // Enough messages in one turn to fill a chunk.
@@ -457,15 +457,14 @@ inAllWays('a large message that arrives quickly is not dropped', async (t, world
 
 t.test('stop() does not overfill a stream', async (t) => {
   const { world, bob, mailbox } = await pair()
-  mailbox.stalled = true
+  bob.greet(1)
+  await world.settle()
+  mailbox.stall()
   for (let count = 0; count < 40; count++) bob.send(1, [pattern(2 ** 18)])
   const stopping = bob.mesh.stop(1_000)
   await world.settle()
   t.ok(bob.mesh.backlogBytes(1) < 2 ** 21)
-  mailbox.stalled = false
-  mailbox.backlogBytes = 0
-  world.streams[1]?.pause()
-  mailbox.handlers?.drain()
+  mailbox.flow()
   await world.settle()
   await stopping
   t.equal(bob.waiting, 0, 'and the rest as it takes it')
@@ -501,7 +500,7 @@ inAllWays(
       [5, 6, 7, 8, 9, 10].map((sequence) => `-2 whisper ${sequence}`),
     )
     t.match(bob.tally, { confirmed: 3, unconfirmed: 6 })
-    t.ok(mailbox.written.length > 0)
+    t.ok(mailbox.writeCount > 0)
   },
 )
 
@@ -578,7 +577,7 @@ t.test('a round trip is measured', async (t) => {
   const { world, bob, mailbox } = await pair()
   bob.mesh.measure(1)
   world.step()
-  t.ok(mailbox.written.length > 0)
+  t.ok(mailbox.writeCount > 0)
   world.now += 7
   await world.settle()
   t.same(bob.told.slice(1), ['1 measured 7'])
@@ -591,7 +590,7 @@ t.test('an invalid endpoint is refused, an unanswered one is lost', async (t) =>
   t.same(bob.told.length, 1, 'not from within dial()')
   await world.settle()
   t.same(bob.told.slice(1), [
-    '3 lost: nobody listens',
+    `3 lost: ECONNREFUSED: nobody listens at ${ADDRESS}:1`,
     '2 refused: ipc://somewhere is not an endpoint like tcp://192.168.1.7:49152',
   ])
 })
@@ -642,8 +641,7 @@ t.test('a dial must succeed within 15 s', async (t) => {
 })
 
 t.test('at most handshakesMax handshakes run at a time', async (t) => {
-  const { world, alice } = await pair({ handshakesMax: 1 })
-  const port = 40_001
+  const { world, port, alice } = await pair({ handshakesMax: 1 })
   const closed: number[] = []
   const dial = (index: number) =>
     world
@@ -667,7 +665,7 @@ t.test('at most handshakesMax handshakes run at a time', async (t) => {
 
 t.test('the first free port of a range is taken', async (t) => {
   const world = new World()
-  for (const port of [7_000, 7_001]) world.taken.add(port)
+  for (const port of [7_000, 7_001]) await world.take(port)
   const { mesh } = new Tested(world, ALICE)
   t.equal(await mesh.listen(ADDRESS, { from: 7_000, to: 7_005 }), 7_002)
   const other = new Tested(world, BOB)
@@ -711,10 +709,10 @@ t.test('a node asked after stop() does not answer', async (t) => {
   mailbox.end = () => {}
   const stopping = bob.mesh.stop(10)
   await world.settle()
-  const before = mailbox.written.length
+  const before = mailbox.writeCount
   world.streams[1]?.write(Uint8Array.of(4, 7, 4, 0x50, 0x49, 0x4e, 0x47, 0, 0))
   await world.settle()
-  t.equal(mailbox.written.length, before)
+  t.equal(mailbox.writeCount, before)
   await world.advance(10)
   await stopping
 })
@@ -722,7 +720,7 @@ t.test('a node asked after stop() does not answer', async (t) => {
 t.test('stop() lingers for the given time, and abort() ends that', async (t) => {
   for (const aborted of [false, true]) {
     const { world, bob, mailbox } = await pair()
-    mailbox.stalled = true
+    mailbox.stall()
     bob.send(1)
     let done = false
     const stopping = bob.mesh.stop(1_000).then(() => {

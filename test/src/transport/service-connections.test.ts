@@ -7,14 +7,17 @@ import {
   ServiceConnections,
 } from '../../../src/transport/service-connections.ts'
 import { testCiphers } from '../../support/ciphers.ts'
-import { type FakeStream, World } from '../../support/host.ts'
 import { OPEN } from '../../support/open.ts'
 import { Raw } from '../../support/raw.ts'
 import { fromHex } from '../../support/vectors.ts'
+import type { WatchedStream } from '../../support/watched-stream.ts'
+import { World } from '../../support/world.ts'
 
 const PORT = 9_000
 const AT = `tcp://127.0.0.1:${PORT}`
 const MESSAGE = Uint8Array.of(7)
+/** Fills a stalled stream, and is no message. */
+const PING = fromHex('0407 0450494e47 0000')
 
 /** Connections whose owner sends one message at a time, each after the previous one has left. */
 class Owner {
@@ -69,7 +72,7 @@ async function connected() {
   const owner = new Owner(world)
   owner.lines.keep(AT)
   await world.settle()
-  const [raw, stream] = [raws[0] as Raw, world.streams[0] as FakeStream]
+  const [raw, stream] = [raws[0] as Raw, world.streams[0] as WatchedStream]
   return { world, owner, raw, raws, stream, lines: owner.lines }
 }
 
@@ -102,15 +105,13 @@ t.test('all messages for a connection leave before it is closed', async (t) => {
 t.test('messages wait for room in the stream, also during stop()', async (t) => {
   const { world, owner, raw, stream, lines } = await connected()
   owner.left = 3
-  stream.stalled = true
-  stream.backlogBytes = 1
+  stream.stall()
+  stream.write(PING)
   const stop = stopping({ world, lines }, 1_000)
   await world.advance(500)
   t.equal(owner.left, 3)
   t.same(owner.told, [])
-  stream.stalled = false
-  stream.backlogBytes = 0
-  stream.handlers?.drain()
+  stream.flow()
   await world.settle()
   await stop.done
   t.equal(stop.at, 500)
@@ -120,8 +121,8 @@ t.test('messages wait for room in the stream, also during stop()', async (t) => 
 t.test('a connection that takes nothing is closed after its time', async (t) => {
   const { world, owner, raw, stream, lines } = await connected()
   owner.left = 3
-  stream.stalled = true
-  stream.backlogBytes = 1
+  stream.stall()
+  stream.write(PING)
   const stop = stopping({ world, lines }, 1_000)
   await world.advance(999)
   t.same(owner.told, [])
@@ -140,7 +141,7 @@ t.test('stop() shortens the time of connections dropped before', async (t) => {
     [100, 1_000, 100],
   ] as const) {
     const { world, stream, lines } = await connected()
-    stream.stalled = true
+    stream.stall()
     lines.drop(AT, droppedMs)
     const stop = stopping({ world, lines }, stoppedMs)
     await world.advance(2_000)
@@ -151,7 +152,7 @@ t.test('stop() shortens the time of connections dropped before', async (t) => {
 
 t.test('abort() ends all waits', async (t) => {
   const { world, stream, lines } = await connected()
-  stream.stalled = true
+  stream.stall()
   const stop = stopping({ world, lines }, 1_000)
   await world.advance(10)
   lines.abort()
@@ -163,7 +164,7 @@ t.test('abort() ends all waits', async (t) => {
 
 t.test('connections can be kept again after a drop or a stop', async (t) => {
   const { world, owner, raws, stream, lines } = await connected()
-  stream.stalled = true
+  stream.stall()
   lines.drop(AT, 1_000)
   lines.keep(AT)
   await world.settle()

@@ -14,7 +14,7 @@ import {
   type Machine,
 } from '../../../../cli/verbs/doctor/machine.ts'
 import { Lyre } from '../../../../src/node/lyre.ts'
-import { World } from '../../../support/host.ts'
+import { World } from '../../../support/world.ts'
 
 /** A machine that has only these files, folders and tools. */
 function machine(

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { Lyre } from '../../../../src/node/lyre.ts'
 import { causesOf } from '../../../../src/observation/findings.ts'
-import { World } from '../../../support/host.ts'
+import { World } from '../../../support/world.ts'
 
 t.test('a machine without any interface is a problem', async (t) => {
   const world = new World()

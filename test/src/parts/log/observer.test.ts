@@ -13,12 +13,13 @@ import {
   type ObserverOptions,
 } from '../../../../src/parts/log/observer.ts'
 import { LogReceiver } from '../../../../src/parts/log/receiver.ts'
-import { type FakeStream, World } from '../../../support/host.ts'
 import { linesOf, recordsOf } from '../../../support/log-records.ts'
 import { AT, collectorAt, PORT, receiverOf } from '../../../support/log-world.ts'
 import { OPEN } from '../../../support/open.ts'
 import type { Raw } from '../../../support/raw.ts'
 import { FIDELITIES } from '../../../support/simulation.ts'
+import type { WatchedStream } from '../../../support/watched-stream.ts'
+import { World } from '../../../support/world.ts'
 
 const COLLECTOR = { headers: { 'X-ZRELOG': `tcp://*:${PORT}` } }
 const INFO: LyreOptions = { log: { level: 'info' } }
@@ -229,8 +230,8 @@ t.test('an aborted signal ends a stop that waits for a collector', async (t) => 
     await Promise.all([alice.start(), bob.start()])
     await world.advance(1_000)
     const [raw] = raws as [Raw]
-    const ours = (raw.stream as FakeStream).other as FakeStream
-    ours.stalled = true
+    const ours = (raw.stream as WatchedStream).other as WatchedStream
+    ours.stall()
     const leaving = new AbortController()
     const began = world.now
     if (aborted === 'before') leaving.abort()

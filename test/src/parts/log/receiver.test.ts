@@ -2,12 +2,13 @@ import t from 'tap'
 import { encodeLog } from '../../../../protocol/index.ts'
 import { NetworkError } from '../../../../src/errors.ts'
 import { LogReceiver } from '../../../../src/parts/log/receiver.ts'
-import { EPOCH, type FakeStream, World } from '../../../support/host.ts'
 import { entryOf, NODE, PEER } from '../../../support/log.ts'
 import { AT, announce, nodeAt, PORT, receiverOf, senderOf } from '../../../support/log-world.ts'
 import { OPEN } from '../../../support/open.ts'
 import { Raw } from '../../../support/raw.ts'
 import { findVector, fromHex, loadVectors, toHex } from '../../../support/vectors.ts'
+import type { WatchedStream } from '../../../support/watched-stream.ts'
+import { EPOCH, World } from '../../../support/world.ts'
 import { outputOf } from '../../../support/zmtp.ts'
 
 /** A PING that promises to send again within 2.5 s. */
@@ -41,9 +42,9 @@ t.test('records of two nodes are put in one order', async (t) => {
   await world.advance(2)
   t.same(lines().slice(6), ['one', 'other'])
   const { nodes, held, connections, endpoints } = receiver.diagnostics()
-  t.match(nodes, [
-    { name: 'kitchen', records: 4, lost: 0 },
-    { name: 'hall', records: 4, lost: 0 },
+  t.same(nodes.map(({ name, records, lost }) => `${name} ${records} ${lost}`).sort(), [
+    'hall 4 0',
+    'kitchen 4 0',
   ])
   t.same({ held, connections, endpoints }, { held: 0, connections: 2, endpoints: [AT] })
   await Promise.all([world.settle(), receiver.stop(), ...senders.map((sender) => sender.stop())])
@@ -213,12 +214,12 @@ t.test('a node that vanished is asked, then closed (log.md 6.10)', async (t) => 
   old.stream = world.host().streams.connect({ address: '127.0.0.1', port: PORT }, old)
   await world.settle()
   t.equal(receiver.diagnostics().connections, 3)
-  const from = dead.stream as FakeStream
-  from.stalled = true
+  const from = dead.stream as WatchedStream
+  from.stall()
   await world.advance(9_000)
   quiet.send(ENTER)
   dead.send(ENTER)
-  const written = (raw: Raw) => (raw.stream as FakeStream).written.length
+  const written = (raw: Raw) => (raw.stream as WatchedStream).writeCount
   const before = [written(quiet), written(old)]
   await world.advance(1_000)
   t.same(lines(), [''], 'what was on its way when it died is lost')
@@ -240,8 +241,8 @@ t.test('a collector that slept asks again before it closes (log.md 6.10)', async
   const { receiver } = await receiverOf(world)
   const raw = nodeAt(world)
   await world.settle()
-  const stream = raw.stream as FakeStream
-  stream.stalled = true
+  const stream = raw.stream as WatchedStream
+  stream.stall()
   await world.advance(10_000)
   world.now += 60_000
   await world.advance(9_999)
@@ -259,9 +260,9 @@ t.test('a collector that slept extends all deadlines (log.md 6.10)', async (t) =
   raw.stream.write(PING_TTL_25)
   const silent = new Raw('PUB')
   silent.stream = world.host().streams.connect({ address: '127.0.0.1', port: PORT }, silent)
-  ;(silent.stream as FakeStream).stalled = true
+  ;(silent.stream as WatchedStream).stall()
   await world.settle()
-  for (const one of [raw, silent]) (one.stream as FakeStream).stalled = true
+  for (const one of [raw, silent]) (one.stream as WatchedStream).stall()
   world.now += 3_600_000
   await world.advance(2_499)
   t.equal(receiver.diagnostics().connections, 2)
@@ -274,6 +275,6 @@ t.test('a collector that slept extends all deadlines (log.md 6.10)', async (t) =
 
 t.test('a taken port is a NetworkError', async (t) => {
   const world = new World()
-  world.taken.add(PORT)
+  await world.take(PORT)
   await t.rejects(receiverOf(world), NetworkError)
 })

@@ -1,11 +1,12 @@
 import t from 'tap'
 import { decodeLog, type LogRecord, topicOf } from '../../../../protocol/index.ts'
 import type { LogSender } from '../../../../src/parts/log/sender.ts'
-import { EPOCH, type FakeStream, World } from '../../../support/host.ts'
 import { entryOf, NODE } from '../../../support/log.ts'
 import { AT, announce, collectorAt, receiverOf, senderOf } from '../../../support/log-world.ts'
 import { checkWaits, type Raw, watchedHost } from '../../../support/raw.ts'
 import { fromHex } from '../../../support/vectors.ts'
+import type { WatchedStream } from '../../../support/watched-stream.ts'
+import { EPOCH, World } from '../../../support/world.ts'
 
 /** A PING that promises to send again within 2.5 s. */
 const PING_TTL_25 = fromHex('0407 0450494e47 0019')
@@ -69,10 +70,10 @@ t.test('a collector gets kept records first, then new ones', async (t) => {
 
 t.test('records of one turn leave in one write', async (t) => {
   const { world, sender, raw } = await served()
-  const before = world.streams[0]?.written.length ?? 0
+  const before = world.streams[0]?.writeCount ?? 0
   for (let count = 0; count < 50; count++) sender.log(entryOf(String(count)))
   await world.settle()
-  t.equal(world.streams[0]?.written.length, before + 1)
+  t.equal(world.streams[0]?.writeCount, before + 1)
   t.equal(recordsOf(raw).length, 50)
   await stopped(world, sender)
 })
@@ -106,14 +107,14 @@ t.test('a collector that does not read is closed 1 s after level off', async (t)
   const sender = senderOf(world)
   announce(sender)
   await world.settle()
-  const stream = world.streams[0] as FakeStream
-  stream.stalled = true
+  const stream = world.streams[0] as WatchedStream
+  stream.stall()
   sender.setLevel('off')
   t.same(sender.diagnostics().collectors, [])
   await world.advance(999)
-  t.ok(stream.handlers)
+  t.ok(stream.owner)
   await world.advance(1)
-  t.notOk(stream.handlers)
+  t.notOk(stream.owner)
   sender.forget(AT)
   announce(sender, 'tcp://127.0.0.1:9001')
   sender.setLevel('info')
@@ -174,7 +175,7 @@ t.test('a sleep does not count as silence of a collector (zmtp.md 5.4)', async (
     const { world, sender, raw } = await served()
     raw.stream.write(PING_TTL_25)
     await world.settle()
-    ;(raw.stream as FakeStream).stalled = true
+    ;(raw.stream as WatchedStream).stall()
     // After a long sleep, the node may wake up less than a second behind the deadline of a collector.
     world.now += wakes ? 3_000 : 3_600_000
     if (wakes) sender.handleWake(world.now)
@@ -192,7 +193,7 @@ t.test('a collector that does not read takes no memory, and gets a gap', async (
   const { world, sender, raw } = await served()
   const ours = world.streams[0]
   if (ours === undefined) throw new Error('there is no stream')
-  ours.stalled = true
+  ours.stall()
   const text = 'x'.repeat(1_000)
   for (let count = 0; count < 20_000; count++) {
     sender.log(entryOf(text))
@@ -205,14 +206,11 @@ t.test('a collector that does not read takes no memory, and gets a gap', async (
   const { sent = 0, dropped = 0 } = collectors[0] ?? {}
   t.ok(dropped > 15_000, `${dropped} records were dropped`)
   t.equal(sent + dropped + kept, records)
-  ours.stalled = false
-  ours.backlogBytes = 0
-  ours.handlers?.drain()
+  ours.flow()
   await world.settle()
-  // Data that was written while the stream was stalled never arrived.
   const sequences = recordsOf(raw).map((record) => record.version === 2 && record.sequence)
   t.equal(sequences.at(-1), records)
-  t.equal(sequences.length, kept)
+  t.equal(sequences.length, sent + kept)
   await stopped(world, sender)
 })
 
@@ -284,15 +282,13 @@ t.test('after level off only records of the earlier topics leave (log.md 5.8)', 
   const { world, sender, raw } = await served()
   sender.log(entryOf('a detail', { level: 4 }))
   for (let count = 0; count < MANY; count++) sender.log(entryOf(LONG))
-  const ours = world.streams[0] as FakeStream
-  ours.stalled = true
+  const ours = world.streams[0] as WatchedStream
+  ours.stall()
   sender.setLevel('off')
   raw.zmtp.subscribe(topicOf(2, 4))
   raw.flush()
   await world.settle()
-  ours.stalled = false
-  ours.backlogBytes = 0
-  ours.handlers?.drain()
+  ours.flow()
   await world.settle()
   t.ok(raw.messages.length > 100)
   t.same(new Set(textsOf(raw)), new Set([LONG]))
@@ -307,8 +303,8 @@ t.test('stop() after level off waits no longer than lingerMs', async (t) => {
     const sender = senderOf(world)
     announce(sender)
     await world.settle()
-    const stream = world.streams[0] as FakeStream
-    stream.stalled = true
+    const stream = world.streams[0] as WatchedStream
+    stream.stall()
     sender.setLevel('off')
     let isOver = false
     const over = sender.stop(lingerMs).then(() => {
@@ -329,7 +325,7 @@ t.test('stop() does not wait for a collector that does not read', async (t) => {
   announce(sender)
   await subscribe(world, raws)
   const ours = world.streams[0]
-  if (ours !== undefined) ours.stalled = true
+  if (ours !== undefined) ours.stall()
   let isOver = false
   const over = sender.stop(1_000).then(() => {
     isOver = true
