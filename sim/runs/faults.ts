@@ -1,5 +1,5 @@
 // The faults of a run as plain numbers. They come from a list such as `loss=0.1,burst=3s,partition=halves,pause`, or from a seed.
-// Each kind has its own random numbers, so that removing one does not change the others. storm.ts causes the faults. A swarm
+// Each kind has its own random numbers, so that removing one does not change the others. draw.ts makes a schedule of them. A swarm
 // omits half of the kinds, because many faults at once can hide problems that a few alone would show.
 
 import { UsageError } from '../../src/errors.ts'
@@ -80,10 +80,32 @@ export interface Faults {
   readonly throws: number
   /** How applications read their streams of events. */
   readonly readers: readonly ReaderKind[]
+  /** Time between brownouts: the data of a machine no longer gets out, and then its power fails. */
+  readonly brownoutGapMs?: number
+  /** Time between power failures of all machines. */
+  readonly blackoutGapMs?: number
+  /** Longest time for which a whole machine sleeps. */
+  readonly sleepMs?: number
+  readonly sleepGapMs?: number
+  /** Largest step of a wall clock, forward or back. */
+  readonly clockMs?: number
+  readonly clockGapMs?: number
+  /** Longest time for which a disk is full. */
+  readonly fullMs?: number
+  readonly fullGapMs?: number
+  /** Longest time for which a disk is read-only. */
+  readonly readOnlyMs?: number
+  readonly readOnlyGapMs?: number
+  /** Time until the next machine is restored from a backup. */
+  readonly restoreGapMs?: number
+  /** Time until the next machine gets a copy of another's disk. */
+  readonly cloneGapMs?: number
+  /** Time until the next file on a disk is damaged. */
+  readonly corruptGapMs?: number
 }
 
 /** No faults. */
-export const NO_FAULTS: Faults = {
+export const NO_FAULTS: Required<Faults> = {
   loss: 0,
   burstMs: 0,
   burstGapMs: 0,
@@ -120,6 +142,19 @@ export const NO_FAULTS: Faults = {
   stutterGapMs: 0,
   throws: 0,
   readers: [],
+  brownoutGapMs: 0,
+  blackoutGapMs: 0,
+  sleepMs: 0,
+  sleepGapMs: 0,
+  clockMs: 0,
+  clockGapMs: 0,
+  fullMs: 0,
+  fullGapMs: 0,
+  readOnlyMs: 0,
+  readOnlyGapMs: 0,
+  restoreGapMs: 0,
+  cloneGapMs: 0,
+  corruptGapMs: 0,
 }
 
 const SHAPES: readonly PartitionShape[] = ['halves', 'coin', 'isolate', 'bridge', 'oneway']
@@ -144,9 +179,10 @@ type NumberOf<T> = { [Key in keyof T]: T[Key] extends number ? Key : never }[key
 const SHARE: Limit = { min: 0, max: 1 }
 const SHORT_GAP: Limit = { min: 100, max: DAY_MS }
 const GAP: Limit = { min: SECOND_MS, max: DAY_MS }
+const LENGTH: Limit = { min: 100, max: HOUR_MS }
 
 /** The ranges for which a run works and the judge is reliable. */
-const LIMITS: Readonly<Record<NumberOf<Faults>, Limit>> = {
+const LIMITS: Readonly<Record<NumberOf<Required<Faults>>, Limit>> = {
   loss: SHARE,
   burstMs: { min: 1, max: MINUTE_MS },
   burstGapMs: SHORT_GAP,
@@ -169,7 +205,7 @@ const LIMITS: Readonly<Record<NumberOf<Faults>, Limit>> = {
   partitionMs: { min: 1, max: HOUR_MS },
   partitionGapMs: GAP,
   swizzleGapMs: GAP,
-  pauseMs: { min: 100, max: HOUR_MS },
+  pauseMs: LENGTH,
   pauseGapMs: GAP,
   crashGapMs: GAP,
   downMs: { min: 1, max: HOUR_MS },
@@ -180,6 +216,19 @@ const LIMITS: Readonly<Record<NumberOf<Faults>, Limit>> = {
   stutterMs: { min: 1, max: MINUTE_MS },
   stutterGapMs: GAP,
   throws: SHARE,
+  brownoutGapMs: GAP,
+  blackoutGapMs: GAP,
+  sleepMs: LENGTH,
+  sleepGapMs: GAP,
+  clockMs: { min: 1, max: 1_000_000 * HOUR_MS },
+  clockGapMs: GAP,
+  fullMs: LENGTH,
+  fullGapMs: GAP,
+  readOnlyMs: LENGTH,
+  readOnlyGapMs: GAP,
+  restoreGapMs: GAP,
+  cloneGapMs: GAP,
+  corruptGapMs: GAP,
 }
 const WORDS: Readonly<Record<string, readonly string[]>> = {
   partitions: SHAPES,
@@ -191,7 +240,8 @@ const WORDS: Readonly<Record<string, readonly string[]>> = {
 interface FaultKind {
   /** @throws UsageError if the value is wrong. */
   read(value: string | undefined): Partial<Faults>
-  draw(random: Random): Partial<Faults>
+  /** Missing if swarms leave it out. */
+  draw?(random: Random): Partial<Faults>
 }
 
 /** By the names that readFaults() accepts. */
@@ -322,29 +372,68 @@ const KINDS: Readonly<Record<string, FaultKind>> = {
       return { readers: kinds.length > 0 ? kinds : READERS }
     },
   },
+  brownout: recurring('brownout', 'brownoutGapMs'),
+  blackout: recurring('blackout', 'blackoutGapMs'),
+  sleep: sized('sleep', 'sleep', MINUTE_MS),
+  clock: sized('clock', 'clock', DAY_MS),
+  full: sized('full', 'full', 10_000),
+  readonly: sized('readonly', 'readOnly', 10_000),
+  restore: recurring('restore', 'restoreGapMs'),
+  clone: recurring('clone', 'cloneGapMs'),
+  corrupt: recurring('corrupt', 'corruptGapMs'),
 }
+
+/**
+ * The faults that every program meets sooner or later, and that a correct one survives: about 15 in a minute. Each has the
+ * probability that a run has it, and how to draw it. Runs differ in their kinds, because a network that is always broken lets a
+ * program do too little to go wrong.
+ */
+const EVERYDAY: Readonly<Record<string, [number, (random: Random) => Partial<Faults>]>> = {
+  crash: [0.85, (random) => ({ crashes: CRASHES, crashGapMs: random.between(6_000, 20_000) })],
+  down: [1, (random) => ({ downMs: random.pick([300, 2_000, 6_000]) })],
+  portreuse: [0.3, () => ({ portReuse: true })],
+  brownout: [0.6, () => ({ brownoutGapMs: 25_000 })],
+  blackout: [0.3, () => ({ blackoutGapMs: MINUTE_MS })],
+  partition: [0.7, (random) => partition(SHAPES, random.pick([5_000, 20_000, 40_000]))],
+  stall: [0.5, () => ({ stallMs: 10_000, stallGapMs: 30_000 })],
+  reset: [0.5, () => reset(30_000)],
+  pause: [0.5, (random) => ({ pauseMs: random.pick([3_000, 40_000]), pauseGapMs: 30_000 })],
+  sleep: [0.4, (random) => ({ sleepMs: random.pick([10_000, 50_000]), sleepGapMs: 40_000 })],
+  clock: [0.6, () => ({ clockMs: DAY_MS, clockGapMs: 20_000 })],
+  move: [0.2, () => ({ moveGapMs: MINUTE_MS })],
+  loss: [0.25, (random) => ({ loss: random.between(1, 15) / 100 })],
+  latency: [0.4, (random) => slow(random.pick([5, 20, 100]))],
+}
+
+/** The faults of a scenario that names none, for readFaults(). */
+export const SCENARIO_FAULTS = 'everyday'
 
 /** The names of all faults, for readFaults(). */
 export const FAULT_KINDS: readonly string[] = Object.keys(KINDS)
 
 /**
- * Reads a list of faults with or without values, such as `loss=0.1,burst=3s,pause`. `none` is no fault, and `swarm` a random
- * choice. Later entries win, and `=0` removes a fault: `swarm,crash=0,loss=0.3`. Durations are `250ms`, `3s`, `1m`, `1h`.
+ * Reads a list of faults with or without values, such as `loss=0.1,burst=3s,pause`. `none` is no fault, `swarm` a random
+ * choice that tests Lyre, and `everyday` one that tests programs.
+ * Later entries win, and `=0` removes a fault: `swarm,crash=0,loss=0.3`. Durations are `250ms`, `3s`, `1m`, `1h`.
  * @throws UsageError if a name or a value is wrong.
  */
 export function readFaults(line: string, random: Random): Faults {
-  let faults = NO_FAULTS
+  let faults: Faults = NO_FAULTS
   for (const word of line.split(',').map((part) => part.trim())) {
     if (word === '' || word === 'none') continue
     if (word === 'swarm') {
-      faults = { ...faults, ...drawFaults(random) }
+      faults = { ...faults, ...drawSwarm(random) }
+      continue
+    }
+    if (word === SCENARIO_FAULTS) {
+      faults = { ...faults, ...drawEveryday(random.fork(word)) }
       continue
     }
     const [name = '', ...rest] = word.split('=')
     const kind = Object.hasOwn(KINDS, name) ? KINDS[name] : undefined
     if (kind === undefined) {
       throw new UsageError(
-        `there is no fault ${name}; there are swarm, none, ${FAULT_KINDS.join(', ')}`,
+        `there is no fault ${name}; there are swarm, none, ${FAULT_KINDS.join(', ')}, ${SCENARIO_FAULTS}`,
       )
     }
     const value = rest.length > 0 ? rest.join('=') : undefined
@@ -354,11 +443,21 @@ export function readFaults(line: string, random: Random): Faults {
 }
 
 /** Draws the faults of a swarm, each with a probability of one half. */
-export function drawFaults(random: Random): Faults {
-  let faults = NO_FAULTS
+function drawSwarm(random: Random): Partial<Faults> {
+  let faults: Partial<Faults> = {}
   for (const [name, kind] of Object.entries(KINDS)) {
+    if (kind.draw === undefined) continue
     const stream = random.fork(name)
-    if (stream.chance(0.5)) faults = { ...faults, ...kind.draw(stream) }
+    faults = { ...faults, ...(stream.chance(0.5) ? kind.draw(stream) : without(kind)) }
+  }
+  return faults
+}
+
+function drawEveryday(random: Random): Partial<Faults> {
+  let faults: Partial<Faults> = {}
+  for (const [name, [probability, draw]] of Object.entries(EVERYDAY)) {
+    const stream = random.fork(name)
+    if (stream.chance(probability)) faults = { ...faults, ...draw(stream) }
   }
   return faults
 }
@@ -399,6 +498,25 @@ function expectedOf(key: string, value: unknown): string | undefined {
 function without(kind: FaultKind): Partial<Faults> {
   const keys = Object.keys(kind.read(undefined)) as (keyof Faults)[]
   return Object.fromEntries(keys.map((key) => [key, NO_FAULTS[key]]))
+}
+
+/** A kind whose value is the mean time between two faults. */
+function recurring(name: string, key: `${string}GapMs` & keyof Faults): FaultKind {
+  return { read: (value) => ({ [key]: duration(name, value, { usual: MINUTE_MS, ...GAP }) }) }
+}
+
+/** A kind whose value is the size of the largest fault. */
+function sized(
+  name: string,
+  key: 'sleep' | 'clock' | 'full' | 'readOnly',
+  usual: number,
+): FaultKind {
+  return {
+    read: (value) => {
+      const ms = duration(name, value, { usual, ...LIMITS[`${key}Ms`] })
+      return { [`${key}Ms`]: ms, [`${key}GapMs`]: ms > 0 ? 20_000 : 0 }
+    },
+  }
 }
 
 function burst(burstMs: number): Partial<Faults> {

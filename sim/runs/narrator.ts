@@ -21,6 +21,7 @@ const NAMES_MAX = 4
 /** Observes a simulation, and reports moments. */
 export class Narrator implements HistoryObserver {
   readonly #report: (moment: Moment) => void
+  readonly #nameOf: (node: SimulatedNode | undefined) => string | undefined
   readonly #byUuid = new Map<Uuid, SimulatedNode>()
   readonly #byMachine = new Map<string, SimulatedNode>()
   /** Peers that a node takes for evasive. No event says when that ends. */
@@ -29,8 +30,10 @@ export class Narrator implements HistoryObserver {
   readonly #met = new WeakMap<SimulatedNode, Map<Uuid, string>>()
   #isLossy = false
 
-  constructor(report: (moment: Moment) => void) {
+  /** @param name returns the name under which people know a node. Default: as in findings, such as `n7`. */
+  constructor(report: (moment: Moment) => void, name?: (node: SimulatedNode) => string) {
     this.#report = report
+    this.#nameOf = (node) => node && (name ?? nameOf)(node)
   }
 
   /** Reports the peers that are heard again. Call it regularly. */
@@ -54,7 +57,7 @@ export class Narrator implements HistoryObserver {
       const peer = this.#byUuid.get(action.uuid)
       tell({
         kind: 'message',
-        text: `whispers to ${nameOf(peer) ?? 'a stranger'}`,
+        text: `whispers to ${this.#nameOf(peer) ?? 'a stranger'}`,
         peer: peer?.machine,
       })
     } else if (action.type === 'shout') {
@@ -99,7 +102,7 @@ export class Narrator implements HistoryObserver {
   }
 
   #tell(at: number, node: SimulatedNode | undefined, story: Story): void {
-    this.#report({ at, who: nameOf(node), node: node?.machine, ...story })
+    this.#report({ at, who: this.#nameOf(node), node: node?.machine, ...story })
   }
 
   #sighting(
@@ -110,7 +113,7 @@ export class Narrator implements HistoryObserver {
   ): Story {
     const other = this.#byUuid.get(uuid)
     const met = this.#met.get(node) ?? new Map<Uuid, string>()
-    const name = met.get(uuid) ?? nameOf(other) ?? `stranger ${uuid.slice(0, 6)}`
+    const name = met.get(uuid) ?? this.#nameOf(other) ?? `stranger ${uuid.slice(0, 6)}`
     this.#met.set(node, met.set(uuid, name))
     return { kind: 'change', text: describe(name), peer: other?.machine, sees: [name, condition] }
   }
@@ -121,7 +124,11 @@ export class Narrator implements HistoryObserver {
         const { uuid, machine, lyre } = fault.node
         this.#byUuid.set(uuid, fault.node)
         this.#byMachine.set(machine, fault.node)
-        const identity = { name: nameOf(fault.node) ?? '', uuid, headers: lyre?.headers ?? {} }
+        const identity = {
+          name: this.#nameOf(fault.node) ?? '',
+          uuid,
+          headers: lyre?.headers ?? {},
+        }
         // A hostile program has no node that would start.
         const condition = lyre === undefined ? 'here' : 'gone'
         return {
@@ -217,7 +224,9 @@ export class Narrator implements HistoryObserver {
 
   #list(machines: readonly string[]): string {
     if (machines.length === 0 || machines.length > NAMES_MAX) return `${machines.length} nodes`
-    return machines.map((machine) => nameOf(this.#byMachine.get(machine)) ?? machine).join(', ')
+    return machines
+      .map((machine) => this.#nameOf(this.#byMachine.get(machine)) ?? machine)
+      .join(', ')
   }
 }
 

@@ -119,8 +119,12 @@ export class RunNodes {
   /** Chooses a random node that is started and not paused. */
   pick(random: Random): NodeSlot | undefined {
     // Draws only one number, so that a missing node does not change later choices.
+    return this.awakeFrom(random.below(this.slots.length))
+  }
+
+  /** Finds the first node that is started and not paused, beginning at an index. */
+  awakeFrom(first: number): NodeSlot | undefined {
     const { slots } = this
-    const first = random.below(slots.length)
     for (let step = 0; step < slots.length; step++) {
       const slot = slots[(first + step) % slots.length] as NodeSlot
       if (slot.state === 'started' && !slot.asleep) return slot
@@ -143,6 +147,11 @@ export class RunNodes {
 /** The name of a slot's machine. */
 export function machineOf(index: number): string {
   return `seat-${index}`
+}
+
+/** The names of the machines of `count` slots. */
+export function machinesOf(count: number): string[] {
+  return Array.from({ length: count }, (_, index) => machineOf(index))
 }
 
 /** How a node returns: as a new node or not, with the old port, with the old uuid. */

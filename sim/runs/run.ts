@@ -21,8 +21,11 @@ import { Hostile } from './hostile.ts'
 import type { HostileProgram } from './hostile-program.ts'
 import { Interceptor } from './interceptor.ts'
 import { Narrator } from './narrator.ts'
-import { machineOf, RunNodes } from './run-nodes.ts'
-import { linksOf, Storm } from './storm.ts'
+import { Player } from './player.ts'
+import { type Round, roundsOf } from './rounds.ts'
+import { machineOf, machinesOf, RunNodes } from './run-nodes.ts'
+import { checkSchedule, type Schedule, type ScheduledFault } from './schedule.ts'
+import { WorkloadStage } from './workload-stage.ts'
 import { createWorkload, WORKLOADS, type WorkloadName } from './workloads.ts'
 
 /** The options of a run. Only `seed` is required. */
@@ -65,6 +68,11 @@ export interface Plan {
   /** How many additional programs send malformed data. */
   readonly hostiles: number
   readonly faults: Faults
+  /**
+   * The faults to cause, in place of those that the seed draws from `faults`. Pass the schedule of a verdict, or a part of it. The
+   * judge still allows for `faults`.
+   */
+  readonly schedule?: Schedule
   /** Missing if nodes do not log. */
   readonly log?: LogLevel
 }
@@ -126,6 +134,10 @@ export interface Verdict {
   readonly finding?: Finding
   /** All findings. */
   readonly findings?: readonly Finding[]
+  /**
+   * The faults that happened in a failed run, unless there were more than 10,000. `{ ...plan, schedule }` repeats the run.
+   */
+  readonly schedule?: Schedule
   readonly plan: Plan
 }
 
@@ -137,6 +149,8 @@ export interface Repro {
   readonly invariant: string
   readonly digest: string
   readonly plan: Plan
+  /** The faults that happened. They are there to be read: the plan alone repeats the run. */
+  readonly schedule?: Schedule
 }
 
 const NODES_MAX = 10_000
@@ -145,8 +159,8 @@ const NODES_MAX = 10_000
  * (harmony.md 4.4), one check of all peers, the longest pause between dials, and two beacons.
  */
 const CALM_MS = 50_000
-/** How much longer nodes need to forget former peers and to end all dials to them. */
-const SETTLE_MS = 12_000
+/** A longer schedule takes much memory, and is too slow to shrink. */
+const SCHEDULE_MAX = 10_000
 const SLICE_MS = 1_000
 /** How many nodes a collector remembers: a minimum, and a multiple of the nodes of the run, because some are replaced. */
 const COLLECTED_MIN = 1_024
@@ -207,15 +221,19 @@ const KEYS = ['seed', 'nodes', 'workload', 'faults', 'fidelity', 'ms', 'calmMs',
 
 /** The settings of a plan as lines `key=value`. */
 export function describePlan(plan: Plan): string[] {
-  const { faults, ...rest } = plan
+  const { faults, schedule = [], ...rest } = plan
   const lines = Object.entries(rest).map(([key, value]) => `${key}=${value}`)
   for (const [key, value] of Object.entries(faults)) lines.push(`faults.${key}=${value}`)
+  for (const [index, fault] of schedule.entries()) {
+    lines.push(`schedule.${index}=${JSON.stringify(fault)}`)
+  }
   return lines
 }
 
 /** The data that repeats a failed run. Undefined if the run did not fail. */
-export function reproOf({ plan, invariant, digest }: Verdict): Repro | undefined {
-  return invariant === undefined ? undefined : { lyre: 'repro', invariant, digest, plan }
+export function reproOf({ plan, invariant, digest, schedule }: Verdict): Repro | undefined {
+  if (invariant === undefined) return undefined
+  return { lyre: 'repro', invariant, digest, plan, ...(schedule !== undefined && { schedule }) }
 }
 
 /** Checks a repro or a plan that was read from JSON. @returns the plan. @throws UsageError if it is neither. */
@@ -235,7 +253,11 @@ export function readRepro(json: unknown): Plan {
   integer('stormMs', stormMs, { min: 1, max: 1e12 })
   integer('calmMs', calmMs, { min: 0, max: 1e12 })
   integer('hostiles', hostiles, { min: 0, max: NODES_MAX })
-  return { ...sound, stormMs, calmMs, hostiles, faults: { ...NO_FAULTS, ...faults } }
+  const read = { ...sound, stormMs, calmMs, hostiles, faults: { ...NO_FAULTS, ...faults } }
+  const schedule: unknown = plan.schedule
+  if (schedule === undefined) return read
+  checkSchedule(schedule, machinesOf(nodes))
+  return { ...read, schedule }
 }
 
 /**
@@ -247,6 +269,7 @@ export async function run(
   watch: Watch = {},
   { untilMs = Number.POSITIVE_INFINITY }: { readonly untilMs?: number } = {},
 ): Promise<Verdict> {
+  if (plan.schedule !== undefined) checkSchedule(plan.schedule, machinesOf(plan.nodes))
   const beganMs = watch.wallMs?.()
   const play = new RunInProgress(plan, watch, untilMs)
   await play.play()
@@ -268,7 +291,11 @@ class RunInProgress {
   readonly #applicationFaults: ApplicationFaults
   readonly #runNodes: RunNodes
   readonly #workload: ReturnType<typeof createWorkload>
-  readonly #storm: Storm
+  readonly #stage: WorkloadStage
+  readonly #player: Player
+  readonly #rounds: Iterable<Round>
+  /** The faults so far. Undefined if there were too many. */
+  #played: ScheduledFault[] | undefined = []
   readonly #untilMs: number
   /** Undefined if nodes do not log. */
   readonly #collector: Collector | undefined
@@ -286,7 +313,7 @@ class RunInProgress {
     this.#workload = createWorkload(plan.workload, random.fork('workload'))
     // With several subnets there are no routers, so only nodes with several interfaces connect them.
     const routed = this.#workload.subnets.length === 1
-    this.#simulation = new Simulation({ seed, fidelity, links: linksOf(faults, false), routed })
+    this.#simulation = new Simulation({ seed, fidelity, routed })
     const hasShortQueues = plan.workload === 'flap' || plan.workload === 'flood'
     const { trace, wire, moment } = this.#told()
     this.#narrator = moment && new Narrator(moment)
@@ -313,7 +340,14 @@ class RunInProgress {
       },
     })
     this.#collector = this.#createCollector()
-    this.#storm = new Storm(this.#runNodes, faults, random.fork('storm'))
+    this.#stage = new WorkloadStage(this.#runNodes)
+    this.#player = new Player(this.#stage, {
+      played: (fault) => {
+        if ((this.#played?.push(fault) ?? 0) > SCHEDULE_MAX) this.#played = undefined
+      },
+      ...(plan.schedule === undefined && { aim: (fault) => this.#stage.aim(fault) }),
+    })
+    this.#rounds = roundsOf(plan, { machines: machinesOf(nodes), random: random.fork('storm') })
     this.#hostiles = Array.from({ length: plan.hostiles }, (_, index) => {
       const machine = `hostile-${index}`
       const options = { machine, random: random.fork(machine) }
@@ -325,24 +359,15 @@ class RunInProgress {
   }
 
   async play(): Promise<void> {
-    const { ms, stormMs, calmMs, faults } = this.#plan
     try {
       await this.#collector?.start()
       for (const hostile of this.#hostiles) await hostile.open()
-      while (this.#simulation.now < ms && !this.#isOver) {
-        this.#workload.begin(this.#runNodes)
-        this.#storm.begin()
-        this.#applicationFaults.begin()
-        for (const hostile of this.#hostiles) hostile.begin()
-        await this.#pass(this.#simulation.now + stormMs)
-        this.#workload.end()
-        this.#applicationFaults.end()
-        for (const hostile of this.#hostiles) hostile.end()
-        await this.#pass(this.#storm.end())
-        // Nodes with slow clocks need more time.
-        await this.#pass(this.#simulation.now + Math.ceil(calmMs * (1 + faults.driftPpm / 1e6)))
+      for (const round of this.#rounds) {
+        if (this.#isOver) break
+        this.#beginStorm(round)
+        for (const at of [round.calmAt, round.stillAt, round.agreedAt]) await this.#pass(at)
         if (!this.#isOver) this.#judge.judgeCalm()
-        await this.#pass(this.#simulation.now + SETTLE_MS)
+        await this.#pass(round.endAt)
         if (!this.#isOver) this.#judge.judgeSettled()
       }
       if (!this.#isOver) await this.#simulation.stop()
@@ -379,6 +404,7 @@ class RunInProgress {
         invariant: finding.invariant,
         finding,
         findings: [...findings],
+        ...(this.#played !== undefined && { schedule: [...this.#played] }),
       }),
       plan: this.#plan,
     }
@@ -397,6 +423,24 @@ class RunInProgress {
         if (isDone) this.#judge.handleThrown(error)
       }
     }
+  }
+
+  #beginStorm({ schedule, calmAt }: Round): void {
+    const { portReuse: keepPort, sameUuid: keepUuid } = this.#plan.faults
+    this.#player.at(calmAt, () => {
+      this.#workload.end()
+      this.#applicationFaults.end()
+      for (const hostile of this.#hostiles) hostile.end()
+      // After the repairs of this time.
+      this.#player.at(calmAt, () => {
+        this.#stage.recover({ keepPort, keepUuid })
+        this.#simulation.heal()
+      })
+    })
+    this.#player.play(schedule)
+    this.#workload.begin(this.#runNodes)
+    this.#applicationFaults.begin()
+    for (const hostile of this.#hostiles) hostile.begin()
   }
 
   /** Wraps callbacks, so that they get nothing after the end of the run. */

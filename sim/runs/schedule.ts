@@ -1,0 +1,222 @@
+// The faults of a run as plain JSON. Each entry includes its repair, so every subset of a schedule is a schedule too.
+// draw.ts draws a schedule, player.ts plays it, and shrink.ts makes it smaller.
+
+import { UsageError } from '../../src/errors.ts'
+import { type LinkSettings, resolveLink } from '../world/links.ts'
+import { type MachineSettings, resolveMachine } from '../world/machines.ts'
+import type { CrashKind } from './faults.ts'
+
+/** One fault of a run, with its repair. */
+export type ScheduledFault = {
+  /** When it begins, in virtual milliseconds. */
+  readonly at: number
+  /** How long it lasts until it is repaired. */
+  readonly ms: number
+  /** The names of the machines that it hits. */
+  readonly machines: readonly string[]
+} & (
+  | {
+      /** The programs end without a goodbye, and start again afterwards. */
+      readonly kind: 'crash'
+      readonly by: CrashKind
+      /** Whether the new node has the port of the old one. */
+      readonly keepPort?: boolean
+      /** Whether the new node has the uuid of the old one. */
+      readonly keepUuid?: boolean
+    }
+  | {
+      /** `pause`: the processes stand still. `sleep`: the whole machines do, like closed laptops. */
+      readonly kind: 'pause' | 'sleep'
+    }
+  | {
+      /** The machines cannot reach `others`. */
+      readonly kind: 'partition'
+      /** Default: all other machines. */
+      readonly others?: readonly string[]
+      /** Whether only data to `others` is lost. */
+      readonly oneWay?: boolean
+    }
+  | {
+      /** Data of connections between the first machine and the others waits. */
+      readonly kind: 'stall'
+      /** Whether only data from the first machine waits. */
+      readonly oneWay?: boolean
+    }
+  | {
+      /** The connections between two machines break. */
+      readonly kind: 'reset'
+      /** They break after this many more bytes, or at the end of the fault. Default: 0. */
+      readonly afterBytes?: number
+    }
+  | {
+      /** Broadcasts of the first machine do not reach the second. */
+      readonly kind: 'deaf'
+    }
+  | {
+      /** The machines get new addresses. */
+      readonly kind: 'move'
+      /** Whether both sides of their connections get an error. */
+      readonly reset?: boolean
+    }
+  | {
+      /** All links have these settings. `machines` is empty. */
+      readonly kind: 'links'
+      readonly settings: Partial<LinkSettings>
+    }
+  | {
+      /** The machines have these settings. */
+      readonly kind: 'machine'
+      readonly settings: Partial<MachineSettings>
+    }
+  | {
+      /** The wall clocks jump, and jump back afterwards. */
+      readonly kind: 'clock'
+      readonly byMs: number
+    }
+  | {
+      /** The disks refuse writes. */
+      readonly kind: 'full' | 'readonly'
+    }
+  | {
+      /** The machines are switched off, and start again with their disks as they were at `backupAt`. */
+      readonly kind: 'restore'
+      readonly backupAt: number
+    }
+  | {
+      /** The second machine is switched off, and starts again with a copy of the disk of the first. */
+      readonly kind: 'clone'
+    }
+  | {
+      /** The machines are switched off, and start again with a damaged file. */
+      readonly kind: 'corrupt'
+    }
+)
+
+/** The faults of a run, in the order in which they begin. */
+export type Schedule = readonly ScheduledFault[]
+
+/** A fault of some kinds. */
+export type FaultOf<Kind extends ScheduledFault['kind']> = ScheduledFault & { readonly kind: Kind }
+
+/** Describes what a field should be. Undefined if the value is right. */
+type Check = (value: unknown) => string | undefined
+
+/** What a kind of fault needs besides its times. */
+interface Shape {
+  readonly machinesMin: number
+  readonly machinesMax?: number
+  readonly fields?: Readonly<Record<string, Check>>
+}
+
+/** The length of a fault that is never repaired. No run is longer. */
+export const WHOLE_RUN_MS = 4e12
+
+const time: Check = (value) =>
+  typeof value === 'number' && value >= 0 && value <= WHOLE_RUN_MS ? undefined : 'a number from 0'
+const flag: Check = (value) =>
+  value === undefined || typeof value === 'boolean' ? undefined : 'a boolean'
+const names: Check = (value) => {
+  const isList = Array.isArray(value) && value.every((name) => typeof name === 'string')
+  return isList && new Set(value).size === value.length ? undefined : 'a list of different names'
+}
+
+const SOME: Shape = { machinesMin: 1 }
+const PAIR: Shape = { machinesMin: 2, machinesMax: 2 }
+
+const SHAPES: Readonly<Record<ScheduledFault['kind'], Shape>> = {
+  crash: {
+    ...SOME,
+    fields: {
+      by: (value) => (value === 'power' || value === 'kill' ? undefined : 'power or kill'),
+      keepPort: flag,
+      keepUuid: flag,
+    },
+  },
+  pause: SOME,
+  sleep: SOME,
+  partition: { ...SOME, fields: { others: (value = []) => names(value), oneWay: flag } },
+  stall: { machinesMin: 2, fields: { oneWay: flag } },
+  reset: {
+    ...PAIR,
+    fields: {
+      afterBytes: (value = 0) => (Number.isInteger(value) ? time(value) : 'an integer from 0'),
+    },
+  },
+  deaf: PAIR,
+  move: { ...SOME, fields: { reset: flag } },
+  links: { machinesMin: 0, machinesMax: 0, fields: { settings: settingsFor(resolveLink) } },
+  machine: { ...SOME, fields: { settings: settingsFor(resolveMachine) } },
+  clock: {
+    ...SOME,
+    fields: { byMs: (value) => (Number.isFinite(value) ? undefined : 'a number') },
+  },
+  full: SOME,
+  readonly: SOME,
+  restore: { ...SOME, fields: { backupAt: time } },
+  clone: PAIR,
+  corrupt: SOME,
+}
+
+/** The fewest machines that a fault of this kind can have. */
+export function machinesMinOf({ kind }: ScheduledFault): number {
+  return SHAPES[kind].machinesMin
+}
+
+/** The time at which the last fault is repaired. 0 if there is none. */
+export function endOf(schedule: Schedule): number {
+  return schedule.reduce((endAt, { at, ms }) => Math.max(endAt, at + ms), 0)
+}
+
+/**
+ * Checks a schedule that comes from a file.
+ * @param machines the machines of the run. Default: any name is accepted.
+ * @throws UsageError if a fault is wrong.
+ */
+export function checkSchedule(
+  given: unknown,
+  machines?: readonly string[],
+): asserts given is Schedule {
+  if (!Array.isArray(given)) throw new UsageError('schedule has to be a list of faults')
+  const known = machines && new Set(machines)
+  for (const [index, fault] of given.entries()) {
+    const name = `schedule[${index}]`
+    checkFault(name, fault)
+    const others = (fault.kind === 'partition' && fault.others) || []
+    const missing = [...fault.machines, ...others].find((one) => known?.has(one) === false)
+    if (missing === undefined) continue
+    throw new UsageError(`${name} names the machine ${missing}, which this run does not have`)
+  }
+}
+
+function checkFault(name: string, given: unknown): asserts given is ScheduledFault {
+  const { kind, ...fault } = (given ?? {}) as Readonly<Record<string, unknown>>
+  if (typeof kind !== 'string' || !Object.hasOwn(SHAPES, kind)) {
+    const kinds = Object.keys(SHAPES).join(', ')
+    throw new UsageError(`${name}.kind has to be one of ${kinds}, not ${JSON.stringify(kind)}`)
+  }
+  const { machinesMin, machinesMax, fields } = SHAPES[kind as ScheduledFault['kind']]
+  const machines: Check = (value) => {
+    const count = Array.isArray(value) ? value.length : 0
+    if (count >= machinesMin && count <= (machinesMax ?? count)) return names(value)
+    return `a list of ${machinesMax === undefined ? 'at least ' : ''}${machinesMin} names`
+  }
+  const checks: Readonly<Record<string, Check>> = { at: time, ms: time, machines, ...fields }
+  for (const key of new Set([...Object.keys(checks), ...Object.keys(fault)])) {
+    if (!Object.hasOwn(checks, key)) throw new UsageError(`${name} has an unknown field ${key}`)
+    const right = checks[key]?.(fault[key])
+    if (right === undefined) continue
+    throw new UsageError(`${name}.${key} has to be ${right}, not ${JSON.stringify(fault[key])}`)
+  }
+}
+
+function settingsFor(resolve: (settings: object) => unknown): Check {
+  return (value) => {
+    if (typeof value !== 'object' || value === null) return 'an object'
+    try {
+      resolve(value)
+      return undefined
+    } catch (error) {
+      return `valid (${(error as Error).message})`
+    }
+  }
+}

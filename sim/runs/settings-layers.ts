@@ -1,0 +1,71 @@
+// The faults that are settings of links and machines. Several can last at the same time, and each can end without the others.
+
+import type { Simulation } from '../simulation.ts'
+import type { FaultOf } from './schedule.ts'
+
+/** A fault that consists of settings. */
+type Layer = FaultOf<'links' | 'deaf' | 'machine'>
+
+/** Combines the settings of all lasting faults. Later ones win. */
+export class SettingsLayers {
+  readonly #simulation: Simulation
+  readonly #links = new Set<FaultOf<'links'>>()
+  readonly #deaf = new Set<FaultOf<'deaf'>>()
+  readonly #byMachine = new Map<string, Set<FaultOf<'machine'>>>()
+  /** Faults that began or ended since apply(). */
+  #changed: Layer[] = []
+
+  constructor(simulation: Simulation) {
+    this.#simulation = simulation
+  }
+
+  /** Adds a fault, from the next apply() on. @returns a function that removes it. */
+  add(given: Layer): () => void {
+    // A schedule may have the same object twice.
+    const fault = { ...given }
+    const sets = this.#setsOf(fault)
+    for (const set of sets) set.add(fault)
+    this.#changed.push(fault)
+    return () => {
+      for (const set of sets) set.delete(fault)
+      this.#changed.push(fault)
+    }
+  }
+
+  /** Passes all changes to the simulation. */
+  apply(): void {
+    const changed = this.#changed
+    if (changed.length === 0) return
+    this.#changed = []
+    const simulation = this.#simulation
+    const isNewLink = changed.some(({ kind }) => kind === 'links')
+    if (isNewLink) simulation.setLinks(combine(this.#links))
+    const deaf = changed.filter((fault) => fault.kind === 'deaf')
+    for (const fault of deaf) if (!this.#deaf.has(fault)) this.#deafen(fault, false)
+    // A special link is a copy of the common one, so it has to be set again when that changes.
+    if (isNewLink || deaf.length > 0) for (const fault of this.#deaf) this.#deafen(fault, true)
+    const machines = changed.flatMap((fault) => (fault.kind === 'machine' ? fault.machines : []))
+    for (const name of new Set(machines)) simulation.setMachine(name, combine(this.#of(name)))
+  }
+
+  #deafen({ machines: [from = '', to = ''] }: FaultOf<'deaf'>, isDeaf: boolean): void {
+    this.#simulation.setLink(from, to, isDeaf ? { broadcast: false } : undefined, { oneWay: true })
+  }
+
+  #setsOf({ kind, machines }: Layer): Set<Layer>[] {
+    if (kind === 'machine') return machines.map((name) => this.#of(name))
+    return [kind === 'links' ? this.#links : this.#deaf]
+  }
+
+  #of(machine: string): Set<FaultOf<'machine'>> {
+    const faults = this.#byMachine.get(machine) ?? new Set()
+    this.#byMachine.set(machine, faults)
+    return faults
+  }
+}
+
+function combine<Settings extends object>(
+  faults: Iterable<{ readonly settings: Settings }>,
+): Settings {
+  return Object.assign({}, ...[...faults].map(({ settings }) => settings))
+}
