@@ -1,0 +1,14 @@
+// Recognizes the whispers in which nodes exchange live values. The history reports the values in their place.
+
+import { decodeMark } from '../../protocol/channels/channels.ts'
+import type { Frames } from '../../protocol/zre/zre.ts'
+
+/** Whether an action, an event or a message is a whisper in the channel of live values (values.md). */
+export function carriesValues(record: {
+  readonly type: string
+  readonly content?: Frames
+}): boolean {
+  if (record.type !== 'whisper' || record.content === undefined) return false
+  const mark = decodeMark(record.content)
+  return mark !== undefined && mark.type !== 'plain' && mark.name === 'lyre/values'
+}
