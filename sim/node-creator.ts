@@ -11,6 +11,7 @@ import type { LyreOptions } from '../src/node/options.ts'
 import { Collector, type CollectorOptions } from '../src/services/collector/collector.ts'
 import { Mesh } from '../src/transport/mesh.ts'
 import type { SimulationLoop } from './loop.ts'
+import { withApplication } from './world/application.ts'
 import type { SimulatedNode } from './world/history.ts'
 import { createHost } from './world/host.ts'
 import { messageLinks } from './world/message-link.ts'
@@ -93,7 +94,8 @@ export class NodeCreator {
 
   /** @param purpose gives the host random numbers of its own. */
   #createHost(process: Process, purpose: string): Host {
-    return createHost(process, { random: this.#random.fork(purpose), surface: this.#loop.fail })
+    const random = this.#random.fork(purpose)
+    return withApplication(createHost(process, { random, surface: this.#loop.fail }), process)
   }
 
   /** Creates a process. If its machine was off, connections to it may continue. */

@@ -153,6 +153,14 @@ export class SimulatedMachine {
   }
 }
 
+/** The program that runs in a process beside its node. */
+export interface Application {
+  /** Makes a call from the world into the process. */
+  enter(callback: () => void): void
+  /** Gets an error that a handler threw. */
+  fail(error: unknown): void
+}
+
 /** The process of a node. It can be paused and crash. */
 export class Process {
   readonly machine: SimulatedMachine
@@ -170,6 +178,9 @@ export class Process {
    * node stops.
    */
   awaited: 'all' | 'end' | 'nothing' = 'nothing'
+  /** Only scenarios set it, before the node starts. */
+  application: Application | undefined
+  #timersMax = TIMERS_MAX
   /** Calls that wait until it continues, in order. */
   #missed: (() => void)[] = []
 
@@ -201,14 +212,16 @@ export class Process {
   run(act: () => void): void {
     if (this.state === 'asleep') this.#missed.push(act)
     else if (this.state === 'running') {
-      act()
-      if (this.awaited !== 'nothing') this.network.woke()
+      if (this.application === undefined) act()
+      else this.application.enter(act)
+      if (this.awaited !== 'nothing' || this.application !== undefined) this.network.woke()
     }
   }
 
   addTimer(timer: { readonly at: number }): void {
-    if (this.timers.length >= TIMERS_MAX) {
+    if (this.timers.length >= this.#timersMax) {
       this.timers = this.timers.filter(({ at }) => at !== Number.POSITIVE_INFINITY)
+      this.#timersMax = Math.max(TIMERS_MAX, 2 * this.timers.length)
     }
     this.timers.push(timer)
   }

@@ -1,0 +1,152 @@
+// Calls the function of a scenario, and collects its programs and checks.
+
+import { UsageError } from '../../src/errors.ts'
+import { checkKeys } from '../options.ts'
+import { drawSimulatedKey } from '../world/ciphers.ts'
+import { type Broken, Checks } from './checks.ts'
+import { Copy, type CopySettings, type Surroundings } from './copy.ts'
+import type { Realm } from './realm.ts'
+import type { ProgramOptions, Programs, Scenario, ScenarioTools, SparedFault } from './scenario.ts'
+import { SPARED_FAULTS } from './spare.ts'
+import { describeError, userSite } from './stacks.ts'
+
+const COUNT_MAX = 1_000
+
+/** The programs and checks of one run. */
+export class Cast {
+  readonly checks = new Checks()
+  /** By their names, in the order in which they start. */
+  readonly copies = new Map<string, Copy>()
+  /** The programs whose `running` was read. If they do not return, a check may pass because it sees nothing. */
+  readonly #watched = new Set<string>()
+  readonly #surroundings: Surroundings
+  #isComplete = false
+
+  /** @throws UsageError if the scenario is wrong. */
+  constructor({ define }: Scenario, surroundings: Surroundings, realm: Realm) {
+    this.#surroundings = surroundings
+    let result: unknown
+    try {
+      result = realm.run(() => define(this.#tools()))
+    } catch (error) {
+      const site = userSite(error)
+      const at = site === undefined ? '' : ` at ${site}`
+      const text =
+        error instanceof UsageError
+          ? `the scenario is wrong${at}: ${error.message}`
+          : `the scenario threw${at}: ${describeError(error)}`
+      throw new UsageError(text, { cause: error })
+    }
+    this.#isComplete = true
+    if (result instanceof Promise) {
+      result.catch(() => {})
+      throw new UsageError(
+        'the function of the scenario is async: await at the top of the file, or in a program',
+      )
+    }
+    if (this.copies.size === 0) {
+      throw new UsageError("the scenario has no program: add program('name', ({ lyre }) => ...)")
+    }
+    if (this.checks.count === 0) {
+      throw new UsageError(
+        "the scenario has no check: add always('name', () => ...) or eventually('name', () => ...)",
+      )
+    }
+  }
+
+  /** What is not yet as it should be after the calm. A check of `running` may be true only because a program is missing there. */
+  judgeEnd(): Broken | undefined {
+    const broken = this.checks.judgeEnd()
+    for (const { name, status, obstacle, settings } of this.copies.values()) {
+      const { program } = settings
+      const failure = { kind: 'error', check: `${program} starts`, program: name } as const
+      if (status === 'down') {
+        return {
+          ...failure,
+          text: `the node of ${name} could not start: ${describeError(obstacle)}`,
+        }
+      }
+      if (status !== 'starting' || !this.#watched.has(program)) continue
+      const text =
+        `${name} had still not returned after the calm, so checks of \`running\` did not see it. ` +
+        'Let it return its state, and do its endless work without `await`'
+      return { ...failure, text }
+    }
+    return broken
+  }
+
+  #tools(): ScenarioTools {
+    const { simulation } = this.#surroundings
+    const early =
+      <Args extends unknown[], Result>(name: string, add: (...args: Args) => Result) =>
+      (...args: Args): Result => {
+        if (!this.#isComplete) return add(...args)
+        throw new UsageError(`call ${name}() in the function of the scenario itself, not later`)
+      }
+    const check = (kind: 'always' | 'eventually' | 'sometimes') =>
+      early(kind, (name: string, test: unknown) => this.checks.add(kind, name, test))
+    return {
+      program: early('program', this.#add.bind(this)) as ScenarioTools['program'],
+      always: check('always'),
+      eventually: check('eventually'),
+      sometimes: check('sometimes'),
+      now: () => simulation.now,
+      get networkKey() {
+        return drawSimulatedKey(simulation.random.fork('network key'))
+      },
+    }
+  }
+
+  #add(
+    program: string,
+    main: CopySettings['main'],
+    options: ProgramOptions = {},
+  ): Programs<unknown> {
+    if (typeof program !== 'string' || program === '' || typeof main !== 'function') {
+      throw new UsageError(
+        "program() needs a name and a function: program('name', ({ lyre }) => ...)",
+      )
+    }
+    checkKeys('a program', options, ['count', 'node', 'spare'])
+    const spared = sparedOf(options)
+    const copies = namesOf(program, options).map((name, index) => {
+      const isTaken = (other: Copy) => other.name === name || other.settings.program === program
+      if (index === 0 ? [...this.copies.values()].some(isTaken) : this.copies.has(name)) {
+        const taken = this.copies.has(name) ? name : program
+        throw new UsageError(`two programs have the name ${taken}: give each its own`)
+      }
+      const { node: given = {} } = options
+      const node = typeof given === 'function' ? given({ name, index }) : given
+      if (typeof node !== 'object' || node === null) {
+        throw new UsageError(`node has to be the options of createLyre(), not ${String(node)}`)
+      }
+      const copy = new Copy({ program, name, index, main, node, spared }, this.#surroundings)
+      this.copies.set(name, copy)
+      return copy
+    })
+    const watched = this.#watched
+    return {
+      copies,
+      get running() {
+        watched.add(program)
+        return copies.filter(({ status }) => status === 'running').map(({ state }) => state)
+      },
+    }
+  }
+}
+
+function namesOf(program: string, { count }: ProgramOptions): string[] {
+  if (count === undefined) return [program]
+  if (!Number.isInteger(count) || count < 1 || count > COUNT_MAX) {
+    throw new UsageError(`count has to be an integer from 1 to ${COUNT_MAX}, not ${String(count)}`)
+  }
+  return Array.from({ length: count }, (_, index) => `${program}-${index + 1}`)
+}
+
+function sparedOf({ spare = false }: ProgramOptions): readonly SparedFault[] {
+  if (typeof spare === 'boolean') return spare ? SPARED_FAULTS : []
+  if (Array.isArray(spare) && spare.every((word) => SPARED_FAULTS.includes(word))) return spare
+  throw new UsageError(
+    `spare has to be true or a list of ${SPARED_FAULTS.join(', ')}, not ${JSON.stringify(spare)}`,
+  )
+}

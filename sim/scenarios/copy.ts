@@ -1,0 +1,173 @@
+// One copy of a program on its machine. Each start is a new process with a new node and a new realm.
+
+import { UsageError } from '../../src/errors.ts'
+import type { Lyre } from '../../src/node/lyre.ts'
+import type { LyreOptions } from '../../src/node/options.ts'
+import type { CrashKind } from '../runs/faults.ts'
+import type { Comeback, Repair } from '../runs/player.ts'
+import type { Simulation } from '../simulation.ts'
+import type { SimulatedNodeRecord } from '../world/simulated-node.ts'
+import { outside, Realm, type RealmHandlers } from './realm.ts'
+import type { ProgramContext, ProgramCopy, SparedFault } from './scenario.ts'
+import { describeError } from './stacks.ts'
+import { viewOf } from './view.ts'
+
+/** What a scenario says about one copy. */
+export interface CopySettings {
+  readonly program: string
+  readonly name: string
+  readonly index: number
+  readonly main: (context: ProgramContext) => unknown
+  readonly node: LyreOptions
+  readonly spared: readonly SparedFault[]
+}
+
+/** What all copies of a run share. */
+export interface Surroundings {
+  readonly simulation: Simulation
+  readonly handlers: RealmHandlers
+  calm(): boolean
+}
+
+/** One process of a copy. */
+interface Life {
+  readonly lyre: Lyre
+  readonly record: SimulatedNodeRecord
+  readonly realm: Realm
+  readonly ended: AbortController
+  /** Undefined until the program has returned. */
+  result?: { readonly view: unknown }
+}
+
+/** How long a program may load before its node starts without it. */
+const LOAD_MS = 1_000
+/** The pause before the next try if a node cannot start, for example because its disk is full. */
+const RETRY_MS = 1_000
+
+/** A copy of a program, over all its starts. */
+export class Copy implements ProgramCopy<unknown> {
+  readonly settings: CopySettings
+  restarts = -1
+  /** Why its node did not start at the last try. */
+  obstacle: unknown
+  readonly #surroundings: Surroundings
+  #life: Life | undefined
+  /** The node that crashed last, until the simulation has replaced it. */
+  #crashed: Lyre | undefined
+
+  constructor(settings: CopySettings, surroundings: Surroundings) {
+    this.settings = settings
+    this.#surroundings = surroundings
+  }
+
+  get name(): string {
+    return this.settings.name
+  }
+
+  get index(): number {
+    return this.settings.index
+  }
+
+  get status(): ProgramCopy<unknown>['status'] {
+    if (this.#life === undefined) return 'down'
+    if (this.#life.record.state === 'asleep') return 'paused'
+    return this.#life.result === undefined ? 'starting' : 'running'
+  }
+
+  get state(): unknown {
+    return this.#life?.result?.view
+  }
+
+  /** Undefined while it is down. */
+  get lyre(): Lyre | undefined {
+    return this.#life?.lyre
+  }
+
+  /** Starts a new process. */
+  start(kept?: Comeback): void {
+    const { simulation, handlers, calm } = this.#surroundings
+    const { name, index, main } = this.settings
+    const lyre = this.#createNode(kept)
+    if (lyre === undefined) return
+    const restarts = ++this.restarts
+    const random = simulation.random.fork(`start ${restarts} of ${name}`)
+    const realm = new Realm({ name, clock: lyre.clock, random }, handlers)
+    const record = simulation.node(lyre) as SimulatedNodeRecord
+    const life: Life = { lyre, record, realm, ended: new AbortController() }
+    record.process.application = realm
+    this.#life = life
+    realm.enter(() => {
+      const cancel = lyre.clock.schedule(LOAD_MS, () => this.#startNode(life))
+      const returned = (state: unknown) => {
+        life.result = { view: viewOf(state, realm) }
+        cancel()
+        this.#startNode(life)
+      }
+      const { signal } = life.ended
+      const state = main({ lyre, calm, name, index, restarts, signal })
+      if (typeof (state as PromiseLike<unknown> | undefined)?.then !== 'function') returned(state)
+      else Promise.resolve(state).then(returned, (error) => realm.fail(error))
+    })
+  }
+
+  /** Ends the process without a goodbye. @returns a function that starts the next one. */
+  crash(by: CrashKind, kept?: Comeback): Repair {
+    const { simulation } = this.#surroundings
+    simulation.crash(this.lyre as Lyre, { by })
+    this.end()
+    // In a step of its own, so that no fault of the same time hits a node while it starts.
+    return () => void simulation.schedule(0, () => this.start(kept))
+  }
+
+  /** Makes sure that nothing more comes of the present process. */
+  end(): void {
+    const life = this.#life
+    if (life === undefined) return
+    this.#life = undefined
+    this.#crashed = life.lyre
+    life.realm.isOver = true
+    life.realm.run(() => life.ended.abort())
+    this.#surroundings.handlers.ran()
+  }
+
+  #createNode(kept: Comeback | undefined): Lyre | undefined {
+    const { simulation } = this.#surroundings
+    const { name, node } = this.settings
+    const crashed = this.#crashed
+    this.#crashed = undefined
+    try {
+      if (crashed !== undefined) return simulation.restart(crashed, kept)
+      return simulation.createLyre({ ...node, name: node.name ?? name }, { machine: name })
+    } catch (error) {
+      this.#retry(error)
+      return undefined
+    }
+  }
+
+  #startNode({ lyre, record, realm }: Life): void {
+    // The program may have started the node itself, and also stopped it.
+    if (realm.isOver || record.port !== undefined) return
+    lyre.start().then(
+      () => {
+        this.obstacle = undefined
+      },
+      (error) =>
+        outside(() => {
+          if (realm.isOver) return
+          this.crash('kill')
+          this.#retry(error)
+        }),
+    )
+  }
+
+  /** Tries again later, as a service manager does. Before any fault, the options have to be the cause. */
+  #retry(error: unknown): void {
+    const { simulation, handlers } = this.#surroundings
+    this.obstacle = error
+    if (simulation.now > 0) simulation.schedule(RETRY_MS, () => this.start())
+    else {
+      const text = `the node of ${this.name} cannot start: ${describeError(error)}`
+      handlers.refuse(new UsageError(text, { cause: error }))
+    }
+  }
+}

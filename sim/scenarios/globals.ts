@@ -1,0 +1,251 @@
+// Replaces the timers, clocks and random numbers of this thread by functions that ask for the current realm. Outside of a realm
+// they call the real ones. They stay installed, because modules keep the references that they took when they were imported.
+
+import nodeCrypto from 'node:crypto'
+import { syncBuiltinESMExports } from 'node:module'
+import timers, { type TimerOptions } from 'node:timers'
+import promises from 'node:timers/promises'
+import { currentRealm, outside, type Realm } from './realm.ts'
+import { ticks, VirtualTimer, wait } from './timers.ts'
+
+type AnyFunction = (...args: never[]) => unknown
+type Callback = (...args: unknown[]) => void
+
+let isInstalled = false
+
+/**
+ * Makes timers, clocks and random numbers virtual for the code of scenarios, and leaves them real for all other code. Call it before
+ * you import a scenario. It is idempotent.
+ */
+export function installVirtualGlobals(): void {
+  if (isInstalled) return
+  isInstalled = true
+  replaceTimers()
+  replacePromisedTimers()
+  replaceClocks()
+  replaceRandomness()
+  replaceProcess()
+  syncBuiltinESMExports()
+}
+
+/**
+ * Replaces a method by one that is virtual in a realm.
+ * @param virtual gets the realm, the arguments, and a function that calls the real method, by default with the same arguments.
+ */
+function replace<Args extends unknown[]>(
+  owner: object,
+  key: string,
+  virtual: (realm: Realm, args: Args, real: (args?: unknown[]) => unknown) => unknown,
+): void {
+  const real = Reflect.get(owner, key) as AnyFunction
+  function either(this: unknown, ...args: Args): unknown {
+    const realm = currentRealm()
+    if (realm === undefined) return Reflect.apply(real, this, args)
+    return virtual(realm, args, (given = args) => Reflect.apply(real, this, given))
+  }
+  const { prototype: _, ...members } = Object.getOwnPropertyDescriptors(real as object)
+  Reflect.set(owner, key, Object.defineProperties(either, members))
+}
+
+function replaceTimers(): void {
+  for (const owner of [globalThis, timers]) {
+    for (const [key, kind] of [
+      ['setTimeout', 'timeout'],
+      ['setInterval', 'interval'],
+      ['setImmediate', 'immediate'],
+    ] as const) {
+      replace(owner, key, (realm, [callback, ...rest]: [Callback, ...unknown[]], real) => {
+        // Node.js has the error for this.
+        if (typeof callback !== 'function') return real()
+        const ms = kind === 'immediate' ? undefined : (rest.shift() as number)
+        const timer: VirtualTimer = new VirtualTimer(
+          realm,
+          kind,
+          () => callback.apply(timer, rest),
+          ms,
+        )
+        return timer
+      })
+    }
+    for (const key of ['clearTimeout', 'clearInterval', 'clearImmediate'] as const) {
+      const real = owner[key] as (timer: unknown) => void
+      Reflect.set(owner, key, (given: unknown) => {
+        const timer = VirtualTimer.of(given, currentRealm())
+        if (timer === undefined) real(given)
+        else timer.close()
+      })
+    }
+  }
+  replace(AbortSignal, 'timeout', (realm, [ms]: [number], real) => {
+    if (!Number.isInteger(ms) || ms < 0) return real()
+    const controller = new AbortController()
+    const reason = new DOMException('The operation was aborted due to timeout', 'TimeoutError')
+    new VirtualTimer(realm, 'timeout', () => controller.abort(reason), ms)
+    return controller.signal
+  })
+}
+
+/** util.promisify() of the timers leads to these functions too. */
+function replacePromisedTimers(): void {
+  type Args = [ms?: number, value?: unknown, options?: TimerOptions]
+  replace(promises, 'setTimeout', (realm, [ms, value, options]: Args) =>
+    wait(realm, 'timeout', { ...options, ms, value }),
+  )
+  replace(promises, 'setInterval', (realm, [ms, value, options]: Args) =>
+    ticks(realm, { ...options, ms, value }),
+  )
+  replace(promises, 'setImmediate', (realm, [value, options]: [unknown?, TimerOptions?]) =>
+    wait(realm, 'immediate', { ...options, value }),
+  )
+  replace(promises.scheduler, 'wait', (realm, [ms, options]: [number, TimerOptions?]) =>
+    wait(realm, 'timeout', { ...options, ms, value: undefined }),
+  )
+  replace(promises.scheduler, 'yield', (realm) => wait(realm, 'immediate', { value: undefined }))
+}
+
+function read(realm: Realm, clock: 'now' | 'wall'): number {
+  realm.countSpin('reads the clock')
+  return realm.clock[clock]()
+}
+
+function replaceClocks(): void {
+  const RealDate = Date
+  replace(RealDate, 'now', (realm) => read(realm, 'wall'))
+  // A proxy keeps `instanceof` true for dates that were created before it, or by Node.js.
+  globalThis.Date = new Proxy(RealDate, {
+    apply: () => String(new Date()),
+    construct(target, args, newTarget) {
+      const realm = args.length === 0 ? currentRealm() : undefined
+      return Reflect.construct(target, realm ? [read(realm, 'wall')] : args, newTarget)
+    },
+  })
+  RealDate.prototype.constructor = Date
+  replace(performance, 'now', (realm) => read(realm, 'now'))
+  const { timeOrigin } = performance
+  Object.defineProperty(performance, 'timeOrigin', {
+    configurable: true,
+    get() {
+      const clock = currentRealm()?.clock
+      return clock === undefined ? timeOrigin : clock.wall() - Math.floor(clock.now())
+    },
+  })
+  const nanoseconds = (realm: Realm) => BigInt(Math.round(read(realm, 'now') * 1_000)) * 1_000n
+  replace(process.hrtime, 'bigint', nanoseconds)
+  replace(process, 'hrtime', (realm, [[seconds, rest] = [0, 0]]: [[number, number]?]) => {
+    const since = nanoseconds(realm) - BigInt(seconds) * 1_000_000_000n - BigInt(rest)
+    return [Number(since / 1_000_000_000n), Number(since % 1_000_000_000n)]
+  })
+  replace(process, 'uptime', (realm) => (read(realm, 'now') - realm.beganAt) / 1_000)
+}
+
+/** From 0 to below 1, with 53 random bits. */
+function fraction({ random }: Realm): number {
+  return ((random.u32() >>> 5) * 2 ** 26 + (random.u32() >>> 6)) / 2 ** 53
+}
+
+/** Overwrites what a real function has filled, so that Node.js checks the arguments. */
+function refill(realm: Realm, filled: unknown, offset = 0, count?: number): unknown {
+  const view = ArrayBuffer.isView(filled) ? filled : new Uint8Array(filled as ArrayBuffer)
+  const unit = (view as Partial<Uint8Array>).BYTES_PER_ELEMENT ?? 1
+  const bytes = count === undefined ? view.byteLength - offset * unit : count * unit
+  new Uint8Array(view.buffer, view.byteOffset + offset * unit).set(realm.random.bytes(bytes))
+  return filled
+}
+
+/** Returns a result, or passes it to the last argument if that is a callback. */
+function answer(
+  realm: Realm,
+  args: readonly unknown[],
+  draw: (args: unknown[]) => unknown,
+): unknown {
+  const callback = args.at(-1)
+  if (typeof callback !== 'function') return draw([...args])
+  const result = draw(args.slice(0, -1))
+  new VirtualTimer(realm, 'immediate', () => callback(null, result))
+  return undefined
+}
+
+function replaceRandomness(): void {
+  replace(Math, 'random', fraction)
+  const web = Object.getPrototypeOf(nodeCrypto.webcrypto) as object
+  replace(web, 'getRandomValues', (realm, _, real) => refill(realm, real()))
+  for (const owner of [web, nodeCrypto]) {
+    replace(owner, 'randomUUID', ({ random }) =>
+      'xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx'.replace(/[xy]/g, (digit) =>
+        (digit === 'x' ? random.below(16) : random.between(8, 11)).toString(16),
+      ),
+    )
+  }
+  replace(
+    nodeCrypto,
+    'randomFillSync',
+    (realm, [, offset, count]: [unknown, number?, number?], real) =>
+      refill(realm, real(), offset, count),
+  )
+  replace(nodeCrypto, 'randomFill', (realm, args) =>
+    answer(realm, args, (given) => Reflect.apply(nodeCrypto.randomFillSync, nodeCrypto, given)),
+  )
+  replace(nodeCrypto, 'randomBytes', (realm, args, real) =>
+    answer(realm, args, (given) => refill(realm, real(given))),
+  )
+  replace(nodeCrypto, 'randomInt', (realm, args, real) =>
+    answer(realm, args, (given) => {
+      real(given)
+      const [min, max] = (given[1] === undefined ? [0, given[0]] : given) as [number, number]
+      return min + Math.floor(fraction(realm) * (max - min))
+    }),
+  )
+  // These work in other threads, for a real time that differs from run to run.
+  const subtle = Object.getPrototypeOf(nodeCrypto.subtle) as object
+  for (const key of Object.getOwnPropertyNames(subtle)) {
+    if (key === 'constructor') continue
+    replace(subtle, key, (realm, _, real) => {
+      const work = outside(() => real()) as Promise<unknown>
+      return new Promise((resolve) => {
+        realm.handlers.hold(work, () => realm.clock.defer(() => resolve(work)))
+      })
+    })
+  }
+}
+
+/** What a program does to its process must not reach the real one. */
+function replaceProcess(): void {
+  for (const [owner, key] of [
+    [process, 'nextTick'],
+    [globalThis, 'queueMicrotask'],
+  ] as const) {
+    replace(owner, key, (realm, [callback, ...rest]: [Callback, ...unknown[]], real) => {
+      if (typeof callback !== 'function') return real()
+      realm.countSpin('queues ticks or microtasks')
+      const guarded = () => {
+        try {
+          callback(...rest)
+        } catch (error) {
+          realm.fail(error)
+        }
+      }
+      return real([guarded])
+    })
+  }
+  for (const stream of [process.stdout, process.stderr]) {
+    replace(stream, 'write', (realm, [chunk, ...rest]: [string | Uint8Array, ...unknown[]]) => {
+      if (!realm.isOver) realm.handlers.print(realm, Buffer.from(chunk).toString())
+      const done = rest.at(-1)
+      if (typeof done === 'function') process.nextTick(done)
+      return true
+    })
+  }
+  replace(process, 'exit', (realm, [code]: [number?]) => {
+    const error = new Error(`process.exit(${code ?? ''}) was called`)
+    realm.fail(error)
+    throw error
+  })
+  // A listener would not do: those of a test runner would also get the rejection, and fail the test.
+  replace(process, 'emit', (realm, [event, error], real) => {
+    if (event === 'unhandledRejection') realm.fail(error)
+    else if (event !== 'rejectionHandled') return real()
+    return true
+  })
+  // A simulated process gets no signals, and its listeners would keep each run in memory. once() calls on().
+  for (const key of ['on', 'addListener', 'prependListener']) replace(process, key, () => process)
+}

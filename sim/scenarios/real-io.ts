@@ -1,0 +1,44 @@
+// Notices when a program begins real I/O. Virtual time does not wait for it, so the run cannot be repeated.
+
+import { createHook } from 'node:async_hooks'
+import { currentRealm } from './realm.ts'
+
+/** What the resources of Node.js are for, by their type in `node:async_hooks`. */
+const REAL_IO: Readonly<Record<string, string | undefined>> = {
+  FSREQCALLBACK: 'files',
+  FSREQPROMISE: 'files',
+  FSEVENTWRAP: 'files',
+  TCPWRAP: 'sockets',
+  TCPSERVERWRAP: 'sockets',
+  UDPWRAP: 'sockets',
+  PIPECONNECTWRAP: 'sockets',
+  GETADDRINFOREQWRAP: 'DNS',
+  QUERYWRAP: 'DNS',
+  PROCESSWRAP: 'processes',
+  WORKER: 'threads',
+}
+
+/** Reports real I/O to the realm that begins it. @returns a function that ends this. */
+export function watchRealIo(): () => void {
+  const hook = createHook({
+    init(_id, type) {
+      const what = type === 'PROMISE' ? undefined : REAL_IO[type]
+      if (what === undefined) return
+      const realm = currentRealm()
+      realm?.handlers.leave(realm, what)
+    },
+  }).enable()
+  return () => void hook.disable()
+}
+
+/** The warning about real I/O. @param site the line that began it, if it is known. */
+export function describeRealIo(who: string, what: string, site: string | undefined): string {
+  const advice =
+    what === 'files'
+      ? 'Use the `disk` of the program, and import modules at the top of the file'
+      : 'Give the program a stand-in in the scenario'
+  return (
+    `${who} uses real ${what}${site === undefined ? '' : ` at ${site}`}. ` +
+    `Virtual time does not wait for real I/O, and faults do not reach it. ${advice}`
+  )
+}

@@ -1,0 +1,109 @@
+// The surroundings that the code of one process sees: its clock, its random numbers, and where its errors and its output go.
+// AsyncLocalStorage carries the realm through every `await`. The body and the checks of a scenario have a realm too.
+
+import { AsyncLocalStorage } from 'node:async_hooks'
+import type { NodeClock } from '../../src/base/node-clock.ts'
+import { UsageError } from '../../src/errors.ts'
+import type { Random } from '../world/random.ts'
+import { userSite } from './stacks.ts'
+
+/** The time and the timers of a realm. */
+export type RealmClock = Pick<NodeClock, 'now' | 'wall' | 'schedule' | 'defer'>
+
+/** The callbacks from realms to their run. */
+export interface RealmHandlers {
+  /** Code of a realm has run, so promises may have resolved, and checks may have changed. */
+  ran(): void
+  threw(realm: Realm, error: unknown): void
+  /** The scenario is wrong, whatever the faults are. */
+  refuse(error: UsageError): void
+  print(realm: Realm, text: string): void
+  /** @param text what the realm did, such as `set a timer of 5 ms`. */
+  note(realm: Realm, text: () => string): void
+  /** The realm began real I/O. @param what for example `files`. */
+  leave(realm: Realm, what: string): void
+  /** Holds virtual time until real work is done. Then the run calls `done`, in the order of these calls. */
+  hold(work: Promise<unknown>, done: () => void): void
+}
+
+/** How often a realm may do each thing while virtual time stands still. Each limit takes about a second to reach. */
+const SPINS_MAX = {
+  'runs callbacks without a delay': 200_000,
+  'queues ticks or microtasks': 2_000_000,
+  'reads the clock': 10_000_000,
+}
+
+const realms = new AsyncLocalStorage<Realm | undefined>()
+
+/** The realm of the code that runs now. Undefined outside of runs. */
+export function currentRealm(): Realm | undefined {
+  return realms.getStore()
+}
+
+/** Calls a function with the real timers, clock and output. */
+export function outside<Result>(act: () => Result): Result {
+  return realms.run(undefined, act)
+}
+
+/** The surroundings of one process. */
+export class Realm {
+  readonly name: string
+  readonly clock: RealmClock
+  readonly random: Random
+  readonly handlers: RealmHandlers
+  /** The time of its clock when it began. */
+  readonly beganAt: number
+  /** Whether its process has ended. Code that still runs in it has no effect. */
+  isOver = false
+  #spinAt = Number.NaN
+  #spinShare = 0
+
+  constructor(
+    { name, clock, random }: Pick<Realm, 'name' | 'clock' | 'random'>,
+    handlers: RealmHandlers,
+  ) {
+    this.name = name
+    this.clock = clock
+    this.random = random
+    this.handlers = handlers
+    this.beganAt = clock.now()
+  }
+
+  /** Calls a function in this realm. */
+  run<Result>(act: () => Result): Result {
+    return realms.run(this, act)
+  }
+
+  /** Calls a callback in this realm, as an event loop does: nothing is above it to catch its error. */
+  enter(callback: () => void): void {
+    if (this.isOver) return
+    try {
+      this.countSpin('runs callbacks without a delay')
+      realms.run(this, callback)
+    } catch (error) {
+      this.fail(error)
+    }
+    this.handlers.ran()
+  }
+
+  /** Reports an error that nothing caught. */
+  fail(error: unknown): void {
+    if (!this.isOver) this.handlers.threw(this, error)
+  }
+
+  /** Counts a step of what may be an endless loop. @throws UsageError if there were too many at this virtual time. */
+  countSpin(what: keyof typeof SPINS_MAX): void {
+    const now = this.clock.now()
+    if (now !== this.#spinAt) this.#spinShare = 0
+    this.#spinAt = now
+    this.#spinShare += 1 / SPINS_MAX[what]
+    if (this.#spinShare < 1) return
+    const site = userSite()
+    const error = new UsageError(
+      `${this.name} ${what} again and again${site === undefined ? '' : ` at ${site}`}, so virtual time is stuck. ` +
+        'It passes only while all programs wait: wait with a timer of 1 ms or more',
+    )
+    if (!this.isOver) this.handlers.refuse(error)
+    throw error
+  }
+}

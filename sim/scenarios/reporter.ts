@@ -1,0 +1,58 @@
+// Tells the watcher of a run what happens. Its callbacks run outside of all realms, so their own timers and output are real.
+
+import { Narrator } from '../runs/narrator.ts'
+import type { Simulation } from '../simulation.ts'
+import { outside } from './realm.ts'
+import { Recorder } from './records.ts'
+import { userSite } from './stacks.ts'
+import type { ScenarioFailure, ScenarioWatch } from './verdict.ts'
+
+/** Reports one run, until end(). */
+export class Reporter {
+  readonly #simulation: Simulation
+  readonly #narrator: Narrator | undefined
+  /** The beginning of a line that is not complete yet, by the name of its author. */
+  readonly #openLines = new Map<string, string>()
+  #watch: ScenarioWatch
+
+  constructor(simulation: Simulation, watch: ScenarioWatch) {
+    this.#simulation = simulation
+    this.#watch = watch
+    if (watch.record !== undefined)
+      simulation.observe(new Recorder((text) => this.record(() => text)))
+    if (watch.moment === undefined) return
+    this.#narrator = new Narrator(
+      (moment) => outside(() => this.#watch.moment?.(moment)),
+      ({ machine }) => machine,
+    )
+    simulation.observe(this.#narrator)
+  }
+
+  /** @param describe only called if records are wanted. */
+  record(describe: () => string): void {
+    if (this.#watch.record === undefined) return
+    const site = userSite()
+    const record = { at: this.#simulation.now, text: describe(), ...(site && { site }) }
+    outside(() => this.#watch.record?.(record))
+  }
+
+  print(name: string, text: string): void {
+    if (this.#watch.output === undefined) return
+    const lines = `${this.#openLines.get(name) ?? ''}${text}`.split(/\r?\n/)
+    this.#openLines.set(name, lines.pop() ?? '')
+    const at = this.#simulation.now
+    for (const line of lines) outside(() => this.#watch.output?.({ at, name, text: line }))
+  }
+
+  progress(ofMs: number): void {
+    const virtualMs = this.#simulation.now
+    this.#narrator?.look(virtualMs)
+    this.#watch.progress?.({ virtualMs: Math.min(virtualMs, ofMs), ofMs })
+  }
+
+  end(failure: ScenarioFailure | undefined): void {
+    for (const [name, line] of this.#openLines) if (line !== '') this.print(name, '\n')
+    if (failure !== undefined) this.record(() => failure.text)
+    this.#watch = {}
+  }
+}

@@ -1,0 +1,272 @@
+// One run of one scenario in this thread: its programs live through a schedule of faults and a calm, while its checks watch them.
+
+import { UsageError } from '../../src/errors.ts'
+import { checkKeys } from '../options.ts'
+import { drawSchedule } from '../runs/draw.ts'
+import { readFaults, SCENARIO_FAULTS } from '../runs/faults.ts'
+import { Player, type Stage } from '../runs/player.ts'
+import { checkSchedule, endOf, type ScheduledFault } from '../runs/schedule.ts'
+import { Simulation } from '../simulation.ts'
+import { MachineClock } from '../world/machines.ts'
+import { Random } from '../world/random.ts'
+import { turn } from '../world/turn.ts'
+import { Cast } from './cast.ts'
+import type { Broken } from './checks.ts'
+import type { Copy } from './copy.ts'
+import { installVirtualGlobals } from './globals.ts'
+import { describeRealIo, watchRealIo } from './real-io.ts'
+import { outside, Realm, type RealmClock, type RealmHandlers } from './realm.ts'
+import { Reporter } from './reporter.ts'
+import type { Scenario, ScenarioOptions } from './scenario.ts'
+import { spare } from './spare.ts'
+import { describeError, userSite, userStack } from './stacks.ts'
+import type { ScenarioFailure, ScenarioPlan, ScenarioVerdict, ScenarioWatch } from './verdict.ts'
+
+const STORM_MS = 60_000
+const CALM_MS = 50_000
+/** How long after the calm `eventually` may become true. At any single moment, a message of a correct program may be on its way. */
+const GRACE_MS = 5_000
+const SLICE_MS = 1_000
+const TIME_MS_MAX = 1e12
+
+/**
+ * Draws the plan of a run from its seed.
+ * @param options these replace the options of the scenario.
+ * @throws UsageError if an option or the scenario is wrong.
+ */
+export function planScenario(
+  scenario: Scenario,
+  options: ScenarioOptions & { readonly seed: number },
+): ScenarioPlan {
+  checkKeys('a run', options, ['seed', 'faults', 'stormMs', 'calmMs'])
+  const { seed } = options
+  const faults = options.faults ?? scenario.options.faults ?? SCENARIO_FAULTS
+  const stormMs = options.stormMs ?? scenario.options.stormMs ?? STORM_MS
+  const calmMs = options.calmMs ?? scenario.options.calmMs ?? CALM_MS
+  if (typeof faults !== 'string') {
+    throw new UsageError(`faults has to be a text such as 'crash,partition', not ${String(faults)}`)
+  }
+  const plan = { seed, stormMs, calmMs, schedule: [] }
+  const copies = outside(() => new ScenarioRun(scenario, plan, {}).copies)
+  const random = new Random(seed).fork('plan')
+  const schedule = drawSchedule(readFaults(faults, random.fork('faults')), {
+    machines: copies.map(({ name }) => name),
+    random: random.fork('schedule'),
+    ms: stormMs,
+  })
+  const spared = new Map(copies.map(({ name, settings }) => [name, settings.spared]))
+  return { ...plan, schedule: spare(schedule, spared) }
+}
+
+/**
+ * Runs a plan to its end, or to the first failure.
+ * @param options `untilMs`: the virtual time at which to stop early.
+ * @throws UsageError if the plan or the scenario is wrong.
+ */
+export function runScenario(
+  scenario: Scenario,
+  plan: ScenarioPlan,
+  watch: ScenarioWatch = {},
+  { untilMs = Number.POSITIVE_INFINITY }: { readonly untilMs?: number } = {},
+): Promise<ScenarioVerdict> {
+  return outside(async () => new ScenarioRun(scenario, plan, watch).play(untilMs))
+}
+
+/** A run in progress. */
+class ScenarioRun {
+  readonly #plan: ScenarioPlan
+  readonly #simulation: Simulation
+  readonly #reporter: Reporter
+  /** The realm of the scenario's own function and of its checks. */
+  readonly #realm: Realm
+  readonly #cast: Cast
+  readonly #calmAt: number
+  readonly #played: ScheduledFault[] = []
+  readonly #warnings = new Map<string, string>()
+  /** Real work for which virtual time waits. */
+  #held: { readonly work: Promise<unknown>; readonly done: () => void }[] = []
+  /** Whether code of a program has run since the checks were evaluated. */
+  #hasRun = true
+  #failure: ScenarioFailure | undefined
+  #refusal: UsageError | undefined
+
+  constructor(scenario: Scenario, plan: ScenarioPlan, watch: ScenarioWatch) {
+    checkDurations(plan)
+    checkSchedule(plan.schedule)
+    installVirtualGlobals()
+    const simulation = new Simulation({ seed: plan.seed })
+    const handlers = this.#handlers()
+    this.#plan = plan
+    this.#simulation = simulation
+    this.#calmAt = Math.max(plan.stormMs, endOf(plan.schedule))
+    this.#reporter = new Reporter(simulation, watch)
+    const random = simulation.random.fork('scenario')
+    this.#realm = new Realm({ name: 'scenario', clock: trueClock(simulation), random }, handlers)
+    const calm = () => simulation.now >= this.#calmAt
+    this.#cast = new Cast(scenario, { simulation, handlers, calm }, this.#realm)
+  }
+
+  get copies(): Copy[] {
+    return [...this.#cast.copies.values()]
+  }
+
+  async play(untilMs: number): Promise<ScenarioVerdict> {
+    const { schedule, calmMs } = this.#plan
+    const endAt = this.#calmAt + calmMs
+    const unwatch = watchRealIo()
+    try {
+      checkSchedule(schedule, [...this.#cast.copies.keys()])
+      for (const copy of this.copies) copy.start()
+      await turn()
+      const played = (fault: ScheduledFault) => this.#played.push(fault)
+      if (!this.#isOver) new Player(this.#stage(), { played }).play(schedule)
+      await this.#pass(Math.min(endAt, untilMs))
+      if (untilMs >= endAt) await this.#finish(endAt + GRACE_MS)
+      if (this.#refusal !== undefined) throw this.#refusal
+      return this.#verdict(untilMs < endAt)
+    } finally {
+      unwatch()
+      this.#reporter.end(this.#failure)
+      this.#realm.isOver = true
+      for (const copy of this.copies) copy.end()
+    }
+  }
+
+  get #isOver(): boolean {
+    return this.#failure !== undefined || this.#refusal !== undefined
+  }
+
+  /** Lets virtual time pass until `endAt`, the first failure, or until `isDone` is true. */
+  async #pass(endAt: number, isDone: () => boolean = () => false): Promise<void> {
+    const simulation = this.#simulation
+    let isEnded = this.#isOver
+    while (!isEnded) {
+      let isSliceOver = false
+      const cancel = simulation.schedule(Math.min(SLICE_MS, endAt - simulation.now), () => {
+        isSliceOver = true
+        // A check may depend on the time alone.
+        this.#hasRun = true
+      })
+      // The simulation asks when all that happens at one time has happened, so checks see no state in between.
+      const isPaused = () => {
+        if (this.#held.length > 0) return true
+        if (this.#hasRun) isEnded = this.#judge() || isDone()
+        return isEnded || isSliceOver
+      }
+      await simulation.runUntil(isPaused, { timeoutMs: 2 * SLICE_MS })
+      cancel()
+      if (this.#held.length > 0) await this.#awaitHeld()
+      else isEnded ||= simulation.now >= endAt - 0.0005
+      this.#reporter.progress(this.#calmAt + this.#plan.calmMs)
+    }
+  }
+
+  async #awaitHeld(): Promise<void> {
+    const held = this.#held
+    this.#held = []
+    await Promise.allSettled(held.map(({ work }) => work))
+    for (const { done } of held) done()
+  }
+
+  /** @returns whether the run is over. */
+  #judge(): boolean {
+    this.#hasRun = false
+    if (!this.#isOver) this.#fail(this.#realm.run(() => this.#cast.checks.judgeNow()))
+    return this.#isOver
+  }
+
+  /** Waits until each `eventually` has been true, at most until `lateAt`. */
+  async #finish(lateAt: number): Promise<void> {
+    let open: Broken | undefined
+    const isSettled = () => {
+      open = this.#realm.run(() => this.#cast.judgeEnd())
+      return open === undefined
+    }
+    if (this.#isOver || isSettled()) return
+    await this.#pass(lateAt, isSettled)
+    this.#fail(open)
+  }
+
+  #fail(broken: Broken | undefined): void {
+    if (broken !== undefined) this.#failure ??= { ...broken, at: this.#simulation.now }
+  }
+
+  #handlers(): RealmHandlers {
+    return {
+      ran: () => {
+        this.#hasRun = true
+      },
+      threw: ({ name }, error) => {
+        const program = this.#cast.copies.get(name)?.settings.program
+        const stack = userStack(error)
+        this.#fail({
+          kind: 'error',
+          check: `${program ?? 'the scenario'} does not throw`,
+          text: `${program === undefined ? 'the scenario' : name} threw ${describeError(error)}`,
+          ...(program !== undefined && { program: name }),
+          ...(stack !== undefined && { stack }),
+        })
+      },
+      refuse: (error) => {
+        if (!this.#isOver) this.#refusal = error
+      },
+      print: ({ name }, text) => this.#reporter.print(name, text),
+      note: ({ name }, describe) => this.#reporter.record(() => `${name} ${describe()}`),
+      leave: ({ name }, what) => {
+        const who = this.#cast?.copies.get(name)?.settings.program ?? name
+        if (this.#warnings.has(`${who} ${what}`)) return
+        this.#warnings.set(`${who} ${what}`, describeRealIo(who, what, userSite()))
+      },
+      hold: (work, done) => this.#held.push({ work, done }),
+    }
+  }
+
+  #stage(): Stage {
+    const simulation = this.#simulation
+    const { copies } = this.#cast
+    return {
+      simulation,
+      nodeOf: (machine) => copies.get(machine)?.lyre,
+      crash: (machine, by, comeback) => (copies.get(machine) as Copy).crash(by, comeback),
+    }
+  }
+
+  #verdict(isStopped: boolean): ScenarioVerdict {
+    const simulation = this.#simulation
+    const { checks, copies } = this.#cast
+    const failure = this.#failure
+    return {
+      verdict: failure !== undefined ? 'failed' : isStopped ? 'stopped' : 'passed',
+      seed: this.#plan.seed,
+      nodes: copies.size,
+      virtualSeconds: simulation.now / 1_000,
+      steps: simulation.statistics.steps,
+      digest: simulation.digest(),
+      ...(failure !== undefined && { failure }),
+      checks: checks.names,
+      sometimes: checks.hits,
+      warnings: [...this.#warnings.values()],
+      played: this.#played,
+      plan: this.#plan,
+    }
+  }
+}
+
+function checkDurations(plan: ScenarioPlan): void {
+  for (const key of ['stormMs', 'calmMs'] as const) {
+    const ms = plan[key]
+    if (Number.isInteger(ms) && ms >= 0 && ms <= TIME_MS_MAX) continue
+    throw new UsageError(`${key} has to be an integer from 0 to ${TIME_MS_MAX}, not ${String(ms)}`)
+  }
+}
+
+/** The clock of the scenario itself, which no fault changes. */
+function trueClock(simulation: Simulation): RealmClock {
+  const clock = new MachineClock()
+  return {
+    now: () => simulation.now,
+    wall: () => clock.wallMs(Math.round(simulation.now * 1_000)),
+    schedule: (ms, callback) => simulation.schedule(ms, callback),
+    defer: (callback) => void simulation.schedule(0, callback),
+  }
+}

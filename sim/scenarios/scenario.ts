@@ -1,0 +1,132 @@
+// What the author of a scenario writes: programs, and the checks that they have to pass under random faults.
+
+import { UsageError } from '../../src/errors.ts'
+import type { Lyre } from '../../src/node/lyre.ts'
+import type { LyreOptions } from '../../src/node/options.ts'
+import type { NetworkKey } from '../../src/security/network-key.ts'
+import { checkKeys } from '../options.ts'
+
+/** The faults of a scenario, and how long it runs. Flags of `lyre sim` and options of check() replace these. */
+export interface ScenarioOptions {
+  /** `none`, `everyday` for a random choice in each run, or a list such as `everyday,full,clock=0`. Default: `everyday`. */
+  readonly faults?: string | undefined
+  /** How long there are faults, in virtual milliseconds. Default: 60,000. */
+  readonly stormMs?: number | undefined
+  /** How long the run then goes on without faults. Nodes need up to 50,000 to find each other again. Default: 50,000. */
+  readonly calmMs?: number | undefined
+}
+
+/** What a program gets at each start. */
+export interface ProgramContext {
+  /**
+   * A new node with the name of this copy. It starts when the program has returned, so no handler misses an event. A program that
+   * needs it earlier calls `await lyre.start()`. If it does neither within a virtual second, the node starts then.
+   */
+  readonly lyre: Lyre
+  /** Whether the faults are over. Begin no new work then, so that `eventually` can become true. */
+  calm(): boolean
+  /** The name of this copy, of its machine and of its node: `store`, or with `count`, `till-1`, `till-2` and so on. */
+  readonly name: string
+  /** The number of this copy, from 0. */
+  readonly index: number
+  /** How often this copy ran before. 0 at its first start. */
+  readonly restarts: number
+  /** Aborted after the process has ended. Its node, disk and timers are dead by then: use it to update variables of the scenario. */
+  readonly signal: AbortSignal
+}
+
+/**
+ * Faults from which a program can be spared. `crash` is `power` and `kill`; `pause` includes sleep; `disk` is a full, read-only,
+ * restored, cloned or damaged disk; `network` is all that happens to the links of its machine alone.
+ */
+export type SparedFault = 'crash' | 'power' | 'kill' | 'pause' | 'clock' | 'disk' | 'network'
+
+/** The options of a program. */
+export interface ProgramOptions {
+  /** How many copies run, each on its own machine: 1 to 1,000. Default: one, whose name has no number. */
+  readonly count?: number | undefined
+  /** The options of its node, as for createLyre(), or a function that returns them for each copy. */
+  readonly node?:
+    | LyreOptions
+    | ((copy: { readonly name: string; readonly index: number }) => LyreOptions)
+    | undefined
+  /** The faults that never hit it, or true for all. Default: none. */
+  readonly spare?: boolean | readonly SparedFault[] | undefined
+}
+
+/** One copy of a program, over all its starts. */
+export interface ProgramCopy<State> {
+  readonly name: string
+  readonly index: number
+  /** `starting`: the program has not returned yet. `down`: it has crashed, and will start again. */
+  readonly status: 'starting' | 'running' | 'paused' | 'down'
+  /** What the program returned at its present start. Undefined while it is starting or down. */
+  readonly state: State | undefined
+  /** How often it has started again. */
+  readonly restarts: number
+}
+
+/** The copies of a program. */
+export interface Programs<State> {
+  /**
+   * What the copies returned, without those that are starting, paused or down. The methods and getters of these objects see the
+   * clock of their own machine.
+   */
+  readonly running: readonly State[]
+  /** All copies, in the order of their index. */
+  readonly copies: readonly ProgramCopy<State>[]
+}
+
+/** What the function of a scenario gets. A check is synchronous, and returns a boolean or throws. */
+export interface ScenarioTools {
+  /**
+   * Adds a program. `main` is called at the beginning, and again after each crash. An error that it does not catch fails the run.
+   * @param main returns or resolves to what checks need to see. If no check needs anything, it may run forever.
+   */
+  program<State>(
+    name: string,
+    main: (context: ProgramContext) => State,
+    options?: ProgramOptions,
+  ): Programs<Awaited<State>>
+  /** Adds a check that has to be true each time that programs have done something. */
+  always(name: string, check: () => boolean): void
+  /** Adds a check that has to be true at the end of the calm, or within five seconds after it. */
+  eventually(name: string, check: () => boolean): void
+  /** Adds a check that has to be true at some time in at least one of all runs. It shows that the runs reach a situation. */
+  sometimes(name: string, check: () => boolean): void
+  /** The virtual milliseconds since the run began. No fault changes this clock. */
+  now(): number
+  /** A key for the option `networkKey` of nodes, to seal their network. */
+  readonly networkKey: NetworkKey
+}
+
+/** The result of scenario(). Export it as the default of a file. */
+export interface Scenario {
+  readonly define: (tools: ScenarioTools) => void
+  readonly options: ScenarioOptions
+}
+
+/** A scenario may come from another copy of Lyre than the command that runs it. */
+const BRAND = Symbol.for('lyre.scenario')
+
+/**
+ * Describes programs and their checks, for `lyre sim FILE` and check(). Inside, timers, clocks and random numbers are virtual.
+ * @param define called again for each run. Its variables outlive the crashes of programs, so checks can keep their records there.
+ * Variables of modules outlive crashes and also runs, so programs must not keep their state in them.
+ * @throws UsageError if an argument is wrong.
+ */
+export function scenario(
+  define: (tools: ScenarioTools) => void,
+  options: ScenarioOptions = {},
+): Scenario {
+  if (typeof define !== 'function') {
+    throw new UsageError('scenario() needs a function: scenario(({ program, always }) => { ... })')
+  }
+  checkKeys('a scenario', options, ['faults', 'stormMs', 'calmMs'])
+  return Object.assign({ define, options }, { [BRAND]: true })
+}
+
+/** Whether a value is a result of scenario(). */
+export function isScenario(value: unknown): value is Scenario {
+  return typeof value === 'object' && value !== null && BRAND in value
+}

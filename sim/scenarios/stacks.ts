@@ -1,0 +1,64 @@
+// Describes errors, and finds the lines of the user's own code in their stacks.
+
+import { inspect, types } from 'node:util'
+
+/** Enough frames to get from the depths of a node to the program that called it. */
+const FRAMES_MAX = 40
+
+/** The folders of Lyre's own code. This file is in `sim/` of the sources or of the build, or in a chunk of the build. */
+const OWN = ((): readonly string[] => {
+  const path = placeOf(framesOf(new Error().stack)[0] ?? '').replaceAll('\\', '/')
+  const [, build] = /^(.*\/dist\/)(?:[^/]+\/){0,2}[^/]+$/.exec(path) ?? []
+  if (build !== undefined) return [build]
+  const [, root] = /^(.*\/)sim\/scenarios\/[^/]+$/.exec(path) ?? []
+  return root === undefined ? [] : ['protocol', 'src', 'sim', 'dist'].map((one) => `${root}${one}/`)
+})()
+
+function framesOf(stack: unknown): string[] {
+  if (typeof stack !== 'string') return []
+  return stack.split('\n').filter((line) => /^\s+at /.test(line))
+}
+
+/** The file, line and column of a frame. */
+function placeOf(frame: string): string {
+  const [, place = ''] = /\((.*)\)$/.exec(frame) ?? /at (?:async )?(.*)$/.exec(frame) ?? []
+  return place.replace(/^file:\/\/(\/(?=[A-Za-z]:))?/, '')
+}
+
+function isOfUser(frame: string): boolean {
+  const place = placeOf(frame).replaceAll('\\', '/')
+  if (!/:\d+:\d+$/.test(place) || place.startsWith('node:')) return false
+  return !OWN.some((folder) => place.startsWith(folder))
+}
+
+/** The frames of an error that are outside of Node.js and Lyre, or all frames if there are none. Undefined without a stack. */
+export function userStack(error: unknown): string | undefined {
+  const frames = framesOf((error as { readonly stack?: unknown } | null | undefined)?.stack)
+  const own = frames.filter(isOfUser)
+  return (own.length > 0 ? own : frames).map((frame) => frame.trim()).join('\n') || undefined
+}
+
+/** The file and line of the user's code that runs now, or that created an error. */
+export function userSite(error?: unknown): string | undefined {
+  const restore = deepenStacks()
+  const frames = framesOf(((error ?? new Error()) as Error).stack).filter(isOfUser)
+  restore()
+  const frame = frames.find((one) => !one.includes('node_modules')) ?? frames[0]
+  return frame && placeOf(frame)
+}
+
+/** Makes new stacks long enough to reach the user's code. @returns a function that ends this. */
+export function deepenStacks(): () => void {
+  const before = Error.stackTraceLimit
+  Error.stackTraceLimit = Math.max(before, FRAMES_MAX)
+  return () => {
+    Error.stackTraceLimit = before
+  }
+}
+
+/** The name and message of an error, or whatever else was thrown. */
+export function describeError(error: unknown): string {
+  return types.isNativeError(error) || error instanceof Error
+    ? `${error.name}: ${error.message.trim()}`
+    : inspect(error, { breakLength: Number.POSITIVE_INFINITY })
+}

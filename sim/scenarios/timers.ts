@@ -1,0 +1,162 @@
+// The timers of Node.js on the clock of a realm.
+
+import { AsyncResource } from 'node:async_hooks'
+import type { TimerOptions } from 'node:timers'
+import type { Realm } from './realm.ts'
+
+const DELAY_MS_MAX = 2 ** 31 - 1
+
+/** Timers that were turned into numbers. The numbers are negative, so that no real timer has one of them. */
+const numbered = new WeakMap<Realm, { readonly timers: Map<number, VirtualTimer>; count: number }>()
+
+/** What setTimeout(), setInterval() and setImmediate() return in a realm. */
+export class VirtualTimer {
+  readonly #realm: Realm
+  readonly #callback: () => void
+  /** Undefined for an immediate. */
+  readonly #delayMs: number | undefined
+  readonly #repeats: boolean
+  /** Carries the program's own AsyncLocalStorage to the callback. */
+  readonly #resource = new AsyncResource('VirtualTimer', { requireManualDestroy: true })
+  #cancel: (() => void) | undefined
+  /** Counts how often it was set, because a call that a paused process has missed cannot be cancelled. */
+  #setCount = 0
+  #number: number | undefined
+  #hasRef = true
+  #isClosed = false
+
+  constructor(realm: Realm, kind: 'timeout' | 'interval' | 'immediate', act: () => void, ms = 1) {
+    const delayMs = ms * 1
+    this.#realm = realm
+    this.#callback = act
+    this.#repeats = kind === 'interval'
+    if (kind !== 'immediate') {
+      this.#delayMs = delayMs >= 1 && delayMs <= DELAY_MS_MAX ? Math.trunc(delayMs) : 1
+      realm.handlers.note(realm, () => `set a timer of ${this.#delayMs} ms`)
+    }
+    this.refresh()
+  }
+
+  /** Finds the timer that was passed to clearTimeout() or its relatives. */
+  static of(given: unknown, realm: Realm | undefined): VirtualTimer | undefined {
+    if (given instanceof VirtualTimer) return given
+    if (realm === undefined || typeof given === 'object') return undefined
+    return numbered.get(realm)?.timers.get(Number(given))
+  }
+
+  ref(): this {
+    this.#hasRef = true
+    return this
+  }
+
+  unref(): this {
+    this.#hasRef = false
+    return this
+  }
+
+  hasRef(): boolean {
+    return this.#hasRef
+  }
+
+  refresh(): this {
+    if (this.#isClosed || this.#realm.isOver) return this
+    const { clock } = this.#realm
+    const setCount = ++this.#setCount
+    const fire = () => {
+      if (setCount === this.#setCount) this.#fire()
+    }
+    this.#cancel?.()
+    // An immediate waits until the promises of earlier callbacks have resolved, also after a pause.
+    if (this.#delayMs === undefined) clock.defer(fire)
+    else this.#cancel = clock.schedule(this.#delayMs, () => clock.defer(fire))
+    if (this.#number !== undefined) numbered.get(this.#realm)?.timers.set(this.#number, this)
+    return this
+  }
+
+  close(): this {
+    this.#isClosed = true
+    this.#setCount++
+    this.#cancel?.()
+    this.#forgetNumber()
+    return this
+  }
+
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
+  [Symbol.toPrimitive](): number {
+    const known = numbered.get(this.#realm) ?? { timers: new Map(), count: 0 }
+    numbered.set(this.#realm, known)
+    this.#number ??= -++known.count
+    if (!this.#isClosed) known.timers.set(this.#number, this)
+    return this.#number
+  }
+
+  #fire(): void {
+    if (this.#repeats) this.refresh()
+    else this.#forgetNumber()
+    this.#resource.runInAsyncScope(() => this.#realm.enter(() => this.#callback.call(this)))
+  }
+
+  #forgetNumber(): void {
+    if (this.#number !== undefined) numbered.get(this.#realm)?.timers.delete(this.#number)
+  }
+}
+
+/** The error of `node:timers/promises` for an aborted signal. */
+function abortError({ reason }: AbortSignal): Error {
+  const error = new Error('The operation was aborted', { cause: reason })
+  return Object.assign(error, { name: 'AbortError', code: 'ABORT_ERR' })
+}
+
+/** Like setTimeout() and setImmediate() of `node:timers/promises`. In a process that has ended, it never settles. */
+export function wait<Value>(
+  realm: Realm,
+  kind: 'timeout' | 'immediate',
+  { ms, value, signal }: TimerOptions & { readonly ms?: number | undefined; readonly value: Value },
+): Promise<Value> {
+  return new Promise((resolve, reject) => {
+    const abort = () => {
+      timer.close()
+      if (!realm.isOver) reject(abortError(signal as AbortSignal))
+    }
+    const finish = () => {
+      signal?.removeEventListener('abort', abort)
+      resolve(value)
+    }
+    const timer = new VirtualTimer(realm, kind, finish, ms)
+    if (signal?.aborted) abort()
+    else signal?.addEventListener('abort', abort, { once: true })
+  })
+}
+
+/** Like setInterval() of `node:timers/promises`: a slow reader gets all ticks that it has missed. */
+export async function* ticks<Value>(
+  realm: Realm,
+  { ms, value, signal }: TimerOptions & { readonly ms?: number | undefined; readonly value: Value },
+): AsyncGenerator<Value> {
+  let dueCount = 0
+  let wake = () => {}
+  const tick = () => {
+    dueCount++
+    wake()
+  }
+  const abort = () => realm.isOver || wake()
+  const timer = new VirtualTimer(realm, 'interval', tick, ms)
+  signal?.addEventListener('abort', abort, { once: true })
+  try {
+    while (!signal?.aborted) {
+      if (dueCount === 0) {
+        await new Promise<void>((resolve) => {
+          wake = resolve
+        })
+      }
+      for (; dueCount > 0; dueCount--) yield value
+    }
+    throw abortError(signal)
+  } finally {
+    timer.close()
+    signal?.removeEventListener('abort', abort)
+  }
+}

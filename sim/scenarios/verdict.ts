@@ -1,0 +1,83 @@
+// What goes into one run of a scenario, and what comes out. Plans and verdicts are plain JSON, so they pass between threads.
+
+import type { Moment } from '../../src/observation/moments.ts'
+import type { Schedule } from '../runs/schedule.ts'
+
+/** All settings of one run. The same plan and the same scenario repeat the run. */
+export interface ScenarioPlan {
+  readonly seed: number
+  /** How long there are faults, in virtual milliseconds. */
+  readonly stormMs: number
+  /** How long the run then goes on without faults. */
+  readonly calmMs: number
+  readonly schedule: Schedule
+}
+
+/** Why a run failed. */
+export interface ScenarioFailure {
+  /** `always` or `eventually`: a check failed. `error`: a program threw an error that nothing caught, or did not start. */
+  readonly kind: 'always' | 'eventually' | 'error'
+  /** The name of the check, or for an error a name such as `till does not throw`. Two failures with the same name are the same. */
+  readonly check: string
+  /** Virtual milliseconds. */
+  readonly at: number
+  /** What happened, without the time: `"sales are kept" was false`. */
+  readonly text: string
+  /** The copy of a program that failed, such as `till-2`. */
+  readonly program?: string
+  /** The lines of the stack that are outside of Node.js and the simulator, if something was thrown. */
+  readonly stack?: string
+}
+
+/** The result of one run. */
+export interface ScenarioVerdict {
+  /** `stopped`: the run ended early, without a failure. */
+  readonly verdict: 'passed' | 'failed' | 'stopped'
+  readonly seed: number
+  readonly nodes: number
+  readonly virtualSeconds: number
+  readonly steps: number
+  /** Two runs with the same digest were identical. */
+  readonly digest: string
+  readonly failure?: ScenarioFailure
+  /** The names of all `always` and `eventually` checks. */
+  readonly checks: readonly string[]
+  /** For each `sometimes` check, whether it was true in this run. */
+  readonly sometimes: Readonly<Record<string, boolean>>
+  /** What the programs did that a simulation cannot repeat, such as real I/O. */
+  readonly warnings: readonly string[]
+  /** The faults that had an effect before the run ended. A plan with only these repeats the run. */
+  readonly played: Schedule
+  readonly plan: ScenarioPlan
+}
+
+/** One thing that happened in a run. Repeatable runs have the same records. */
+export interface ScenarioRecord {
+  /** Virtual milliseconds. */
+  readonly at: number
+  /** A sentence without the time: `till-2 whispered "17" to store`. */
+  readonly text: string
+  /** The line of the program that did it, if there is one. */
+  readonly site?: string
+}
+
+/** A line that a program or a check printed. */
+export interface ScenarioOutput {
+  /** Virtual milliseconds. */
+  readonly at: number
+  /** The copy of a program, or `scenario`. */
+  readonly name: string
+  readonly text: string
+}
+
+/** Callbacks of a run. They do not change it. */
+export interface ScenarioWatch {
+  /** Called after each virtual second. */
+  progress?(progress: { readonly virtualMs: number; readonly ofMs: number }): void
+  /** Receives what happens, in words for people. serveRun() of `lyre/web` shows it. */
+  moment?(moment: Moment): void
+  /** Receives the records that firstDifference() compares. This makes the run several times slower. */
+  record?(record: ScenarioRecord): void
+  /** Receives what programs print. Without it, they print nothing. */
+  output?(output: ScenarioOutput): void
+}
