@@ -158,7 +158,7 @@ function stutters({ stutterMs, stutterGapMs }: Faults, span: Span): [string, num
     stutterGapMs,
     ({ random, at }) => {
       const ms = random.between(Math.min(10, stutterMs), stutterMs)
-      return [{ kind: 'pause', at, ms, machines: [name] }]
+      return [{ kind: 'stutter', at, ms, machines: [name] }]
     },
   ])
 }

@@ -21,8 +21,12 @@ export function describeFault(fault: ScheduledFault): string {
   return `at ${describeInstant(fault.at)} ${whatHappened(fault)}`
 }
 
-/** A fault in words, without the time at which it began. */
-export function whatHappened(fault: ScheduledFault): string {
+/** A step of a clock, such as `2.5 hours back`. */
+export function describeStep(byMs: number): string {
+  return `${duration(Math.abs(byMs))} ${byMs < 0 ? 'back' : 'ahead'}`
+}
+
+function whatHappened(fault: ScheduledFault): string {
   const who = list(fault.machines)
   const [first, ...rest] = fault.machines
   const was = rest.length > 0 ? 'were' : 'was'
@@ -37,6 +41,7 @@ export function whatHappened(fault: ScheduledFault): string {
       return `${who} ${was} killed, and started again ${duration(fault.ms)} later${same}`
     }
     case 'pause':
+    case 'stutter':
       return `${who} ${was} paused ${lasts}`
     case 'sleep':
       return `${who} slept ${lasts}`
@@ -60,10 +65,8 @@ export function whatHappened(fault: ScheduledFault): string {
       return `the network ${list(ofLinks(fault.settings))} ${lasts}`
     case 'machine':
       return `${who} ${list(ofMachine(fault.settings))} ${lasts}`
-    case 'clock': {
-      const step = `${duration(Math.abs(fault.byMs))} ${fault.byMs < 0 ? 'back' : 'ahead'}`
-      return `the clock of ${who} jumped ${step}, and was corrected ${duration(fault.ms)} later`
-    }
+    case 'clock':
+      return `the clock of ${who} jumped ${describeStep(fault.byMs)}, and was corrected ${duration(fault.ms)} later`
     case 'full':
       return `the disk of ${who} was full ${lasts}`
     case 'readonly':

@@ -101,6 +101,7 @@ export class Player {
         return machines.map((machine) => this.#crash(machine, by, { keepPort, keepUuid }))
       }
       case 'pause':
+      case 'stutter':
         return machines.map((machine) => this.#pause(machine, 'stop'))
       case 'sleep':
         return machines.map((machine) => this.#pause(machine, 'suspend'))

@@ -25,8 +25,11 @@ export type ScheduledFault = {
       readonly keepUuid?: boolean
     }
   | {
-      /** `pause`: the processes stand still. `sleep`: the whole machines do, like closed laptops. */
-      readonly kind: 'pause' | 'sleep'
+      /**
+       * `pause`: the processes stand still. `stutter`: the same, for processes to which it happens again and again. `sleep`: the
+       * whole machines stand still, like closed laptops.
+       */
+      readonly kind: 'pause' | 'stutter' | 'sleep'
     }
   | {
       /** The machines cannot reach `others`. */
@@ -133,6 +136,7 @@ const SHAPES: Readonly<Record<ScheduledFault['kind'], Shape>> = {
     },
   },
   pause: SOME,
+  stutter: SOME,
   sleep: SOME,
   partition: { ...SOME, fields: { others: (value = []) => names(value), oneWay: flag } },
   stall: { machinesMin: 2, fields: { oneWay: flag } },

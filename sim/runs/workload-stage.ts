@@ -7,7 +7,7 @@ import type { Comeback, Repair, Stage } from './player.ts'
 import { machineOf, type NodeSlot, type RunNodes } from './run-nodes.ts'
 import type { ScheduledFault } from './schedule.ts'
 
-/** The kinds that only hit a running node. */
+/** The kinds that can hit any running node. */
 const OF_NODES: ReadonlySet<string> = new Set(['crash', 'pause', 'sleep', 'move'])
 /** How long a user waits between stopping a node and starting it again. */
 const RESTART_MS = 1_500
