@@ -3,7 +3,7 @@
 
 import type { LyreEvent } from '../src/base/events.ts'
 import { TimeoutError, UsageError } from '../src/errors.ts'
-import type { Host } from '../src/host.ts'
+import type { CompleteHost } from '../src/host.ts'
 import type { Lyre } from '../src/node/lyre.ts'
 import type { LyreOptions } from '../src/node/options.ts'
 import type { NetworkKey } from '../src/security/network-key.ts'
@@ -19,6 +19,8 @@ import {
 } from './options.ts'
 import { drawSimulatedKey } from './world/ciphers.ts'
 import { VirtualClock } from './world/clock.ts'
+import { SimulatedDisk } from './world/disk/controls.ts'
+import { volumeOf } from './world/disk/file-system.ts'
 import {
   type Fault,
   type HistoryObserver,
@@ -168,19 +170,21 @@ export class Simulation {
   }
 
   /**
-   * Gives a test direct access to the network of a machine, to simulate a program that does not use Lyre. In the history, it is a
+   * Gives a test direct access to the network and the disk of a machine, to simulate a program that does not use Lyre. In the history, it is a
    * node without a `lyre`.
    * @throws UsageError if the machine exists on another subnet, or after stop().
    */
-  createHost(place: NodePlace = {}): Host {
+  createHost(place: NodePlace = {}): CompleteHost {
     checkKeys('place', place, ['machine', 'subnet'])
-    return this.#creator.createHost(this.#network.machine(place.machine, place.subnet))
+    const machine = this.#network.machine(place.machine, place.subnet)
+    return this.#creator.createHost(machine) as CompleteHost
   }
 
   /**
    * Ends a node without a goodbye. Its pending promises never settle.
-   * @param options `by`: `power` (the default): the machine loses power, so its connections end without a sign. If other nodes run
-   * on the machine, it still answers for them. `kill`: only the process ends, and the system closes its connections.
+   * @param options `by`: `power` (the default): the machine loses power, so its connections end without a sign, and its disk may
+   * lose what was not synced. If other nodes run on the machine, it stays on for them; cutPower() ends all. `kill`: only the
+   * process ends, the system closes its connections, and the disk keeps all writes.
    */
   crash(lyre: Lyre, { by = 'power' }: { readonly by?: 'power' | 'kill' } = {}): void {
     if (by !== 'power' && by !== 'kill') {
@@ -192,8 +196,32 @@ export class Simulation {
     this.#fault({ type: 'crash', node: record })
     if (by === 'kill') for (const end of [...process.ends]) end.destroy()
     process.vanish()
-    if (by === 'power' && process.machine.processes.size === 0) process.machine.isOn = false
+    if (by === 'power' && process.machine.processes.size === 0) this.#turnOff(process.machine)
     record.isStarted = false
+  }
+
+  /** Cuts the power of a machine: all its nodes and hosts crash, if it has any, and its disk may lose what was not synced. */
+  cutPower(place: MachineOrNode): void {
+    const machine = this.#machine(place)
+    for (const process of [...machine.processes]) {
+      // A collector has no node before its first start.
+      const record = process.node as SimulatedNodeRecord | undefined
+      if (record !== undefined) this.#fault({ type: 'crash', node: record })
+      process.vanish()
+      if (record !== undefined) record.isStarted = false
+    }
+    this.#turnOff(machine)
+  }
+
+  /**
+   * The disk of a machine, to look at its files, prepare them, and cause faults. A new name creates the machine, as in createLyre().
+   * Programs use `lyre.disk`.
+   */
+  disk(place: MachineOrNode): SimulatedDisk {
+    const machine =
+      typeof place === 'string' ? this.#network.machine(place, undefined) : this.#machine(place)
+    const record = (change: string) => this.#history.disk(machine.index, change)
+    return new SimulatedDisk(volumeOf(machine, this.#network), record)
   }
 
   /**
@@ -554,6 +582,12 @@ export class Simulation {
     const machine = this.#network.known(place)
     if (machine === undefined) throw new UsageError(`there is no machine ${place}`)
     return machine
+  }
+
+  #turnOff(machine: SimulatedMachine): void {
+    machine.isOn = false
+    machine.clock.cutPower()
+    volumeOf(machine, this.#network).cutPower()
   }
 
   #plug(place: MachineOrNode, subnet: string | undefined, isUp: boolean): void {

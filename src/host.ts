@@ -22,6 +22,9 @@ export interface Host {
   readonly datagrams: Datagrams
   readonly streams: Streams
   readonly multicastDns: MulticastDns
+  /** Without it, a node runs but `lyre.disk` throws. */
+  readonly disk?: Disk
+  /** A synchronous view of the same disk, for the state and the keys of a node. */
   readonly storage: Storage
   readonly channels: Channels
   /**
@@ -50,6 +53,12 @@ export interface Host {
   surface(error: unknown): void
 }
 
+/** A host that also has the optional members, as those of Lyre do. */
+export interface CompleteHost extends Host {
+  readonly clock: Required<Clock>
+  readonly disk: Disk
+}
+
 /** Time and timers, real or simulated. */
 export interface Clock {
   /** Monotonic time in milliseconds, from an arbitrary start. */
@@ -59,6 +68,10 @@ export interface Clock {
    * time. Lyre only compares it with now(), and writes it into records for people.
    */
   wall(): number
+  /** Milliseconds since the machine booted, including the time that it slept. Default: now(). */
+  uptime?(): number
+  /** 32 hexadecimal digits that change when the machine boots. Default: each node has its own. */
+  bootId?(): string
   /** Creates a timer that is not set. */
   timer(callback: () => void): Timer
   /** Calls back soon, after everything that can be read now has been read. */
@@ -198,6 +211,8 @@ export interface WriteOptions {
 
 /** A folder of small text files. If the folder cannot be used, all methods throw a UsageError whose `cause` has the `code` of the system. */
 export interface Folder {
+  /** Its path on the disk, with the home folder in place of `~`. */
+  readonly path?: string
   /**
    * @returns undefined if the file is absent, and an empty text if it is larger than 1 MiB. A link that leads nowhere is an error.
    */
@@ -277,40 +292,159 @@ export interface Stream {
   destroy(): void
 }
 
-/** The files of users, which can be large. Errors have the `code` of the system, for example `ENOSPC`. */
+/**
+ * The files of a machine, real or simulated. The functions have the names and arguments of node:fs/promises, and their errors have
+ * the `code` of the system, such as `ENOENT`. A wrong argument is a UsageError.
+ *
+ * A power cut can undo everything that was not synced: the content of a file, and the names in a folder. In a name that is not
+ * UTF-8, each wrong byte is a character from U+DC80 to U+DCFF, so that the name can be passed back.
+ */
 export interface Disk {
-  /** SHA-256. */
-  hash(bytes: Uint8Array): Uint8Array
-  /** A path in a folder. `name` has `/` between its folders. */
-  join(folder: string, name: string): string
-  /** The last name in a path, also for `.`. */
-  nameOf(path: string): string
-  /** The path without links. Fails if there is nothing. */
-  resolve(path: string): Promise<string>
-  /** What is at a path, without following a link there. Undefined: nothing. */
-  look(path: string): Promise<DiskEntry | undefined>
-  /** The names in a folder. */
-  list(folder: string): Promise<readonly string[]>
-  /** Reads up to this many bytes, fewer only at the end of the file. */
-  read(path: string, offset: number, bytes: number): Promise<Uint8Array>
-  /** Takes back a result of read() that is not needed any more. Its bytes change from now on. */
-  release(content: Uint8Array): void
-  /** Writes into a file. The file and its folders are created if needed. */
-  write(path: string, offset: number, content: Uint8Array): Promise<void>
-  /** Writes into a file that has to exist. */
-  change(path: string, offset: number, content: Uint8Array): Promise<void>
-  /** Resolves when the content of a file would survive a power failure. */
+  /** The functions of node:path for this disk. */
+  readonly path: DiskPaths
+  /** Reads a whole file. */
+  readFile(path: string): Promise<Uint8Array>
+  readFile(path: string, encoding: DiskEncoding): Promise<string>
+  /** Empties or creates a file, and then writes it. After a crash it can be empty or incomplete. */
+  writeFile(path: string, data: DiskData, options?: DiskWriteOptions | 'utf8'): Promise<void>
+  /** Writes at the end of a file, which is created if needed. */
+  appendFile(path: string, data: DiskData, options?: DiskWriteOptions | 'utf8'): Promise<void>
+  /**
+   * Opens a file. Close it when you are done.
+   * @param flags default: `r`.
+   * @param options a number is the `mode`.
+   */
+  open(path: string, flags?: DiskFlags, options?: number | DiskOpenOptions): Promise<DiskFile>
+  /** Resolves when the content of a file, or the names in a folder, would survive a power cut. */
   sync(path: string): Promise<void>
-  /** Replaces what is at `to`. */
+  stat(path: string): Promise<DiskStats>
+  /** Like stat(), but it describes a symbolic link and not its target. */
+  lstat(path: string): Promise<DiskStats>
+  /** The names in a folder, sorted. */
+  readdir(path: string): Promise<string[]>
+  /** Creates a folder. With `recursive`, it also creates the parents, and the folder may exist. */
+  mkdir(
+    path: string,
+    options?: { readonly recursive?: boolean; readonly mode?: number },
+  ): Promise<void>
+  /** Removes a file or link, or with `recursive` a folder with its content. With `force`, it may be absent. */
+  rm(
+    path: string,
+    options?: { readonly recursive?: boolean; readonly force?: boolean },
+  ): Promise<void>
+  /** Removes a file or link. */
+  unlink(path: string): Promise<void>
+  /** Removes an empty folder. */
+  rmdir(path: string): Promise<void>
+  /** Moves a file, link or folder. It replaces a file or link at `to` in one step, also in a power cut. */
   rename(from: string, to: string): Promise<void>
-  /** Removes a file, if it exists. */
-  remove(path: string): Promise<void>
+  /** Gives a file a second name. */
+  link(existing: string, path: string): Promise<void>
+  /** Creates a symbolic link at `path`. */
+  symlink(target: string, path: string): Promise<void>
+  /** The target of a symbolic link. */
+  readlink(path: string): Promise<string>
+  /** The absolute path without links. */
+  realpath(path: string): Promise<string>
+  chmod(path: string, mode: number): Promise<void>
+  /** Sets when a file was read and changed. Numbers are seconds since 1970. */
+  utimes(path: string, atime: number | Date, mtime: number | Date): Promise<void>
+  /**
+   * Calls back after an entry of a folder has changed, with its name if the system tells it. Folders inside need their own call.
+   * Systems can miss changes, as on network drives. Watching does not keep the process alive.
+   * @returns a function that ends the calls.
+   */
+  watch(folder: string, callback: (name: string | undefined) => void): () => void
 }
 
-/** What is at a path. */
-export interface DiskEntry {
-  readonly kind: 'file' | 'folder' | 'other'
-  readonly bytes: number
-  /** Differs after each change. */
-  readonly version: string
+/** An open file. Its calls run one after the other, in the order in which you make them. */
+export interface DiskFile extends AsyncDisposable {
+  /** Fills a part of `buffer`. It reads fewer bytes only at the end of the file. Without `position`, it continues after the last call. */
+  read(
+    buffer: Uint8Array,
+    offset?: number,
+    length?: number,
+    position?: number | null,
+  ): Promise<{ bytesRead: number; buffer: Uint8Array }>
+  /** Writes all bytes, or rejects. A full disk may have taken a part of them. */
+  write(text: string, position?: number | null): Promise<{ bytesWritten: number }>
+  write(
+    buffer: Uint8Array,
+    offset?: number,
+    length?: number,
+    position?: number | null,
+  ): Promise<{ bytesWritten: number }>
+  /** Reads the rest of the file. */
+  readFile(): Promise<Uint8Array>
+  readFile(encoding: DiskEncoding): Promise<string>
+  /** Like write() without a position. */
+  writeFile(data: DiskData): Promise<void>
+  /** The same as writeFile(), as in Node.js. Open the file with `a` to write at its end. */
+  appendFile(data: DiskData): Promise<void>
+  /** Cuts the file, or extends it with zeros. Default: 0 bytes. */
+  truncate(bytes?: number): Promise<void>
+  chmod(mode: number): Promise<void>
+  stat(): Promise<DiskStats>
+  /** Resolves when the content would survive a power cut. The name of a new file needs a sync of its folder. */
+  sync(): Promise<void>
+  /** Like sync(), but the dates of the file may stay unsynced, which is faster. */
+  datasync(): Promise<void>
+  /** Closes the file after the earlier calls. It does not sync. */
+  close(): Promise<void>
+}
+
+/** Bytes, or a text that is written as UTF-8. */
+export type DiskData = Uint8Array | string
+
+/** Asks for a text in place of bytes. */
+export type DiskEncoding = 'utf8' | 'utf-8' | { readonly encoding: 'utf8' | 'utf-8' }
+
+/**
+ * `r` reads. `w` empties or creates a file. `a` writes at the end, and `c` anywhere; both keep the content, or create the file.
+ * With `x`, the file must be new. With `+`, it can be both read and written.
+ */
+export type DiskFlags = `${'r' | 'w' | 'wx' | 'a' | 'ax' | 'c'}${'' | '+'}`
+
+/** How a file is opened. */
+export interface DiskOpenOptions {
+  /** The permissions of a new file, before the umask. Default: 0o666. */
+  readonly mode?: number | undefined
+  /** Whether the last name of the path may be a symbolic link. If not, a link fails with `ELOOP`, except on Windows. Default: true. */
+  readonly followLink?: boolean | undefined
+}
+
+/** How a whole file is written. */
+export interface DiskWriteOptions extends DiskOpenOptions {
+  /** Whether the content is synced. Default: false. */
+  readonly flush?: boolean | undefined
+  readonly flag?: DiskFlags | undefined
+  readonly encoding?: 'utf8' | 'utf-8' | undefined
+}
+
+/** What is at a path: a part of `Stats` of node:fs. */
+export interface DiskStats {
+  readonly size: number
+  /** The permissions are `mode & 0o777`. */
+  readonly mode: number
+  /** When the content changed, in milliseconds since 1970. */
+  readonly mtimeMs: number
+  /** When the content or the permissions changed. */
+  readonly ctimeMs: number
+  readonly ino: number
+  readonly nlink: number
+  readonly uid: number
+  readonly gid: number
+  isFile(): boolean
+  isDirectory(): boolean
+  isSymbolicLink(): boolean
+}
+
+/** A part of node:path. A simulated disk has the paths of Linux on all systems. */
+export interface DiskPaths {
+  readonly sep: string
+  join(...parts: string[]): string
+  resolve(...parts: string[]): string
+  dirname(path: string): string
+  basename(path: string): string
+  isAbsolute(path: string): boolean
 }

@@ -1,6 +1,7 @@
 // The exports of the package `lyre`, on the network of this machine.
 
 import { UsageError } from './errors.ts'
+import type { Disk } from './host.ts'
 import { Lyre } from './node/lyre.ts'
 import type { LyreOptions } from './node/options.ts'
 import { findKey, placeOf, readKeyFile, writeKeyFile } from './security/key-file.ts'
@@ -79,6 +80,17 @@ export {
   TimeoutError,
   UsageError,
 } from './errors.ts'
+export type {
+  Disk,
+  DiskData,
+  DiskEncoding,
+  DiskFile,
+  DiskFlags,
+  DiskOpenOptions,
+  DiskPaths,
+  DiskStats,
+  DiskWriteOptions,
+} from './host.ts'
 export type { LogOptions, LyreLimits, LyreOptions } from './node/options.ts'
 export type { StopHook } from './node/stop-hooks.ts'
 export type { Diagnostics, RememberedPeer, StateDiagnostics } from './observation/diagnostics.ts'
@@ -139,6 +151,9 @@ export { type PrometheusRegistry, registerMetrics } from './services/prometheus/
 export type { Variables } from './system/user.ts'
 export { userKeyFile } from './system/user.ts'
 export type { Collector, Lyre }
+
+/** The files of this machine. A node has them as `lyre.disk`, which is virtual in a simulation. */
+export const disk: Disk = systemHost.disk
 
 /**
  * Creates a node. It does nothing on the network until you call start().

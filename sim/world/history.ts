@@ -185,6 +185,7 @@ const CONNECTION = {
 const EVENT = 13
 const ACTION = 14
 const FAULT = 15
+const DISK = 17
 
 /** Computes the digest and calls the observers. */
 export class HistoryRecorder {
@@ -324,6 +325,13 @@ export class HistoryRecorder {
     if (this.#observers.length === 0) return
     const record = { at: this.#clock.now, node, action }
     for (const observer of this.#observers) observer.action?.(record)
+  }
+
+  /** Adds a call of a program to the disk of its machine, or a change that the test made there. */
+  disk(machine: number, call: string, paths = '', written?: Uint8Array): void {
+    const { trace } = this
+    trace.add(this.#clock.nowUs, DISK, machine, trace.name(paths, call))
+    if (written !== undefined) trace.addBytes(written)
   }
 
   fault(fault: Fault): void {

@@ -1,10 +1,14 @@
 // The host of a simulated node. Everything except time belongs to a process, which can be paused or crash.
 
-import { NetworkError, UsageError } from '../../src/errors.ts'
-import type { Clock, Folder, Host, Stream, StreamHandlers, Timer } from '../../src/host.ts'
+import { bytesToUuid } from '../../protocol/base/bytes.ts'
+import { createDisk } from '../../src/disk/disk.ts'
+import { createStorage } from '../../src/disk/storage.ts'
+import { NetworkError } from '../../src/errors.ts'
+import type { Clock, CompleteHost, Host, Stream, StreamHandlers, Timer } from '../../src/host.ts'
 import { createCiphers, mix } from './ciphers.ts'
 import { Alarm, type VirtualClock } from './clock.ts'
 import { VirtualSocket } from './datagrams.ts'
+import { createFileSystem } from './disk/file-system.ts'
 import { VirtualMulticastDnsSocket } from './mdns.ts'
 import type { Process, SimulatedMachine } from './network.ts'
 import type { EndHandlers } from './parcels.ts'
@@ -20,7 +24,8 @@ import { End } from './streams.ts'
 export function createHost(
   process: Process,
   { random, surface }: { readonly random: Random; readonly surface: (error: unknown) => void },
-): Host {
+): CompleteHost {
+  const files = createFileSystem(process)
   return {
     clock: createClock(process),
     datagrams: {
@@ -49,7 +54,8 @@ export function createHost(
         return new VirtualMulticastDnsSocket(process, options, handlers)
       },
     },
-    storage: { folder: (path) => folderOf(process, path), date: () => DATE + process.now },
+    disk: createDisk(files),
+    storage: createStorage(files),
     channels: NOBODY,
     resolve: (name) =>
       new Promise((found, failed) => {
@@ -78,40 +84,22 @@ export function createHost(
 /** Subscribers outside of the simulation must not change it, so there are none. */
 const NOBODY: Host['channels'] = { hasSubscribers: () => false, publish() {} }
 
-/** The time of day at the beginning of each simulation: 1 January 2026. */
-const DATE = 1_767_225_600_000
-
-/** A folder on the disk of a machine. Its files survive crashes. */
-function folderOf(process: Process, path: string): Folder {
-  const { files, claims } = process.machine
-  return {
-    read: (name) => files.get(`${path}/${name}`),
-    // Files have no dates here, so they count as old.
-    writtenAt: (name) => (files.has(`${path}/${name}`) ? 0 : undefined),
-    write: (name, text) => void files.set(`${path}/${name}`, text),
-    claim() {
-      const holder = claims.get(path)
-      if (holder !== undefined && holder.state !== 'crashed') {
-        throw new UsageError(`${path} is in use: give each node its own state folder`)
-      }
-      claims.set(path, process)
-      return () => void claims.delete(path)
-    },
-  }
-}
-
 /** Looks up the name of a machine. */
 function addressOf({ network }: Process, name: string): string | undefined {
   if (name === 'localhost') return '127.0.0.1'
   return network.machines.find((machine) => machine.name === name)?.address
 }
 
-function createClock(process: Process): Clock {
+function createClock(process: Process): Required<Clock> {
   const { clock } = process.network
+  const { machine } = process
+  const boot = machine.clock.boot(clock.nowUs)
   const defer = (callback: () => void) => clock.defer(() => process.run(callback))
   return {
     now: () => process.now,
     wall: () => process.machine.clock.wallMs(clock.nowUs),
+    uptime: () => machine.clock.uptimeMs(clock.nowUs),
+    bootId: () => bytesToUuid(machine.random.fork(`boot ${boot}`).bytes(16)),
     timer: (callback) => new VirtualTimer(process, clock, callback),
     defer,
     // Virtual time does not pass during a turn, so there is nothing to gain from gathering.

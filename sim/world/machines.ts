@@ -62,6 +62,26 @@ export class MachineClock {
   #sinceUs = 0
   /** The time of this clock at that moment. */
   #shownMs = 0
+  #bootCount = 0
+  /** What to add to the monotonic clock to get the uptime. Undefined while the machine is off. */
+  #uptimeOffsetMs: number | undefined
+
+  /** Starts the uptime if the machine is off. @returns the number of its present boot. */
+  boot(nowUs: number): number {
+    if (this.#uptimeOffsetMs !== undefined) return this.#bootCount
+    this.#uptimeOffsetMs = -this.ms(nowUs)
+    return ++this.#bootCount
+  }
+
+  /** Ends the present boot. */
+  cutPower(): void {
+    this.#uptimeOffsetMs = undefined
+  }
+
+  /** Milliseconds since the boot, including sleep, at a true time in microseconds. */
+  uptimeMs(nowUs: number): number {
+    return this.ms(nowUs) + (this.#uptimeOffsetMs ?? 0)
+  }
 
   /** Changes how much too fast the monotonic clock runs. */
   drift(ppm: number, nowUs: number): void {
@@ -86,6 +106,7 @@ export class MachineClock {
   /** Continues at `ms` after the machine slept, because its clock stood still. */
   standStill(ms: number, nowUs: number): void {
     this.stopCount++
+    if (this.#uptimeOffsetMs !== undefined) this.#uptimeOffsetMs += this.ms(nowUs) - ms
     this.#sinceUs = nowUs
     this.#shownMs = ms
   }

@@ -1,6 +1,7 @@
 // The clock that a node lends to programs. In a simulation it is virtual, so programs that use it can be tested there as they are.
 
-import type { Clock } from '../host.ts'
+import { bytesToUuid } from '../../protocol/base/bytes.ts'
+import type { Clock, Host } from '../host.ts'
 
 /** Time and timers of a node, real or simulated. */
 export interface NodeClock {
@@ -8,14 +9,40 @@ export interface NodeClock {
   now(): number
   /** The time of day in whole milliseconds since 1970. It may be set to any time. */
   wall(): number
+  /**
+   * Milliseconds since the machine booted. Unlike now(), it includes the time that the machine slept, and all processes of one
+   * boot agree on it. Use it for leases and ages.
+   */
+  uptime(): number
+  /** 32 hexadecimal digits that change when the machine boots. Values of uptime() can be compared only within one boot. */
+  bootId(): string
   /** Calls back once after `ms` milliseconds. @returns a function that prevents it. */
   schedule(ms: number, callback: () => void): () => void
   /** Calls back soon, after everything that can be read now has been read. */
   defer(callback: () => void): void
 }
 
+type LentClock = Omit<Required<Clock>, 'gather'>
+
+/** The clock of a host, with the defaults for a host that does not know its boot. */
+export function clockOf(host: Host): LentClock {
+  const { clock } = host
+  let bootId: string | undefined
+  return {
+    now: () => clock.now(),
+    wall: () => clock.wall(),
+    uptime: () => clock.uptime?.() ?? clock.now(),
+    bootId() {
+      bootId ??= clock.bootId?.() ?? bytesToUuid(host.random(16))
+      return bootId
+    },
+    timer: (callback) => clock.timer(callback),
+    defer: (callback) => clock.defer(callback),
+  }
+}
+
 /** @param woke called after each callback, because a promise may have been settled. */
-export function lendClock(clock: Clock, woke: () => void): NodeClock {
+export function lendClock(clock: LentClock, woke: () => void): NodeClock {
   const awaking = (callback: () => void) => () => {
     callback()
     woke()
@@ -23,6 +50,8 @@ export function lendClock(clock: Clock, woke: () => void): NodeClock {
   return {
     now: () => clock.now(),
     wall: () => clock.wall(),
+    uptime: () => clock.uptime(),
+    bootId: () => clock.bootId(),
     schedule(ms, callback) {
       const timer = clock.timer(awaking(callback))
       timer.set(clock.now() + ms)

@@ -22,10 +22,10 @@ import { captureSite } from '../base/call-site.ts'
 import { type Content, type ContentLimits, framesOf } from '../base/content.ts'
 import type { LyreEvents } from '../base/events.ts'
 import { EventStream, type LyreEvent, type OverrunEvent } from '../base/events.ts'
-import { lendClock, type NodeClock } from '../base/node-clock.ts'
+import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
 import { checkSignal, Waiters, type WaitLimits } from '../base/waiters.ts'
 import { UsageError } from '../errors.ts'
-import type { Host } from '../host.ts'
+import type { Disk, Host } from '../host.ts'
 import type { Diagnostics } from '../observation/diagnostics.ts'
 import { type MetricSource, withSources } from '../observation/library-metrics.ts'
 import type { Metrics } from '../observation/metrics.ts'
@@ -80,7 +80,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#hooks = hooks
     const woke = () => hooks?.handleWake()
     this.#waiters = new Waiters(host.clock, woke)
-    this.clock = lendClock(host.clock, woke)
+    this.clock = lendClock(clockOf(host), woke)
     const settings = resolveOptions(options)
     this.#settings = settings
     origins.set(this, { host, settings })
@@ -129,6 +129,55 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /** An id that stays the same over all starts with the same `state` folder: 32 hexadecimal digits. Undefined without `state`. */
   get stableId(): string | undefined {
     return this.#identity?.id
+  }
+
+  /**
+   * The files of this machine. In a simulation they are virtual and can lose power, so a program that uses them can be tested there.
+   * @throws UsageError if the host of this node has no disk.
+   */
+  get disk(): Disk {
+    const { disk } = this.#host
+    if (disk === undefined) throw new UsageError('the host of this node has no disk')
+    return disk
+  }
+
+  /**
+   * Creates a folder for a library or program in the state folder, so that it survives a power cut. It may exist already.
+   * @param name 1 to 100 lower-case letters, digits, `_` and `-`, such as `acme-scores`.
+   * @returns its absolute path on {@link Lyre.disk}.
+   * @throws UsageError if the name is wrong or the node has no option `state`; the errors of the disk.
+   */
+  async stateFolder(name: string): Promise<string> {
+    if (typeof name !== 'string' || !/^[\da-z_-]{1,100}$/.test(name)) {
+      throw new UsageError(
+        `the name of a folder has 1 to 100 lower-case letters, digits, _ and -, not ${String(name)}`,
+      )
+    }
+    if (this.#identity === undefined) {
+      throw new UsageError(`${name} needs a state folder: set the option state (--state)`)
+    }
+    const { disk } = this
+    const { diskPath } = this.#identity
+    await disk.mkdir(`${diskPath}/${name}`, { recursive: true })
+    await disk.sync(diskPath)
+    return disk.path.join(await disk.realpath(diskPath), name)
+  }
+
+  /** A random number from 0 to below 1, like that of `Math`. In a simulation it depends on the seed. */
+  random(): number {
+    const fractionOf = (fraction: number, byte: number) => (fraction + byte) / 256
+    return this.#host.random(6).reduce(fractionOf, 0)
+  }
+
+  /**
+   * Random bytes that cannot be guessed. In a simulation they depend on the seed.
+   * @throws UsageError unless `count` is an integer from 0 to 2^31 - 1.
+   */
+  randomBytes(count: number): Uint8Array {
+    if (!Number.isInteger(count) || count < 0 || count >= 2 ** 31) {
+      throw new UsageError(`count has to be an integer from 0 to 2^31 - 1, not ${String(count)}`)
+    }
+    return this.#host.random(count)
   }
 
   /** The option `limits`, with all defaults. Libraries on this node keep to them. */

@@ -88,6 +88,11 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     return { [ID_HEADER]: this.id, [INCARNATION_HEADER]: String(this.#incarnation) }
   }
 
+  /** Where the disk of the host has the folder. */
+  get diskPath(): string {
+    return this.#folder.path ?? this.#path
+  }
+
   /** The endpoints of the last peers, the latest first. */
   get seeds(): Seed[] {
     const peers = [...(this.#peers?.values() ?? [])].reverse()

@@ -3,6 +3,7 @@
 import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
 import type { Clock, Timer } from '../host.ts'
+import { bootId, createUptime } from './boot.ts'
 
 // Test frameworks may replace timers and clocks while a node runs, or before. The node keeps using the functions that these
 // modules had when this file was loaded.
@@ -14,9 +15,11 @@ const wall = Date.now
 const DELAY_MAX_MS = 2 ** 31 - 1
 
 /** The clock of this process. It starts with the process. */
-export const systemClock: Clock = {
+export const systemClock: Required<Clock> = {
   now,
   wall,
+  uptime: createUptime(now),
+  bootId,
   timer: (callback) => new SystemTimer(callback),
   defer: (callback) => void setImmediate(callback),
   gather(callback, amount) {

@@ -1,121 +1,120 @@
-// The files of users. Each call opens and closes its file, because an offer can have more files than a process may open.
+// The file system of Node.js.
 
-import { createHash } from 'node:crypto'
-import { constants } from 'node:fs'
-import {
-  type FileHandle,
-  lstat,
-  mkdir,
-  open,
-  readdir,
-  realpath,
-  rename,
-  rm,
-} from 'node:fs/promises'
-import { basename, dirname, join, resolve } from 'node:path'
-import { setTimeout } from 'node:timers/promises'
-import type { Disk } from '../host.ts'
+import { randomBytes } from 'node:crypto'
+import fs from 'node:fs'
+import { homedir } from 'node:os'
+import { basename, dirname, isAbsolute, join, resolve, sep } from 'node:path'
+import { createDisk } from '../disk/disk.ts'
+import { type FileCalls, type FileSystem, meaningOf, type Opening } from '../disk/file-system.ts'
+import { createStorage } from '../disk/storage.ts'
+import type { Disk, Storage } from '../host.ts'
+import { systemClock } from './clock.ts'
+import { decodePath, encodePath } from './file-names.ts'
+import { describeProcess, isRunning } from './processes.ts'
 
-/** Windows has no such flag. */
-const NO_LINK = constants.O_NOFOLLOW ?? 0
+type Name = keyof FileCalls
+type NodeFunction = (...args: unknown[]) => unknown
 
 const RENAMES_MAX = 10
 const RENAME_MS = 50
+/** Virus scanners on Windows open new files for a moment. */
+const SCANNED: readonly unknown[] = ['EPERM', 'EACCES', 'EBUSY']
+/** These calls return names, which may not be UTF-8. */
+const NAMING: readonly Name[] = ['readdir', 'readlink', 'realpath']
 
-/** Reads of this size use released memory. New memory for each would pile up until the garbage collector runs. */
-const SPARE_BYTES = 1_048_576
-const spare: WeakRef<ArrayBufferLike>[] = []
-
-/** The disks of this machine. */
-export const systemDisk: Disk = {
-  hash: (bytes) => new Uint8Array(createHash('sha256').update(bytes).digest()),
-  join,
-  nameOf: (path) => basename(resolve(path)),
-  resolve: (path) => realpath(path),
-  async look(path) {
-    try {
-      const stats = await lstat(path)
-      const { size, mtimeMs, ctimeMs, ino } = stats
-      const kind = stats.isFile() ? 'file' : stats.isDirectory() ? 'folder' : 'other'
-      return { kind, bytes: size, version: `${ino} ${size} ${mtimeMs} ${ctimeMs}` }
-    } catch (error) {
-      if (isMissing(error)) return undefined
-      throw error
-    }
+/** The file system of this machine. */
+export const systemFiles: FileSystem = {
+  call: (name, ...args) => decode(functionOf(name, 'Sync')(...encode(name, args))) as never,
+  request: (name, ...args) => request(name, encode(name, args)) as never,
+  watch(folder, callback) {
+    const options = { persistent: false, encoding: 'buffer' } as const
+    const watcher = fs.watch(encodePath(folder), options, (_, name) => {
+      callback(name === null ? undefined : decodePath(name))
+    })
+    watcher.on('error', () => callback(undefined))
+    return () => watcher.close()
   },
-  list: (folder) => readdir(folder),
-  read: (path, offset, bytes) =>
-    withFile(path, constants.O_RDONLY, async (file) => {
-      const used = bytes === SPARE_BYTES ? spare.pop()?.deref() : undefined
-      const content = new Uint8Array(used ?? new ArrayBuffer(bytes))
-      let done = 0
-      while (done < bytes) {
-        const { bytesRead } = await file.read(content, done, bytes - done, offset + done)
-        if (bytesRead === 0) break
-        done += bytesRead
-      }
-      return content.subarray(0, done)
-    }),
-  release({ buffer }) {
-    if (buffer.byteLength === SPARE_BYTES) spare.push(new WeakRef(buffer))
-  },
-  async write(path, offset, content) {
-    const flags = constants.O_WRONLY | constants.O_CREAT | NO_LINK
-    try {
-      await writeTo(path, flags, { offset, content })
-    } catch (error) {
-      if (!isMissing(error)) throw error
-      const folder = dirname(path)
-      // On a read-only disk, only the second call gives the reason.
-      await mkdir(folder, { recursive: true }).catch(() => mkdir(folder))
-      await writeTo(path, flags, { offset, content })
-    }
-  },
-  change: (path, offset, content) =>
-    writeTo(path, constants.O_WRONLY | NO_LINK, { offset, content }),
-  sync: (path) => withFile(path, constants.O_RDWR, (file) => file.datasync()),
-  async rename(from, to) {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        await rename(from, to)
-        return
-      } catch (error) {
-        // Virus scanners on Windows open new files for a moment.
-        if (process.platform !== 'win32' || attempt === RENAMES_MAX) throw error
-        await setTimeout(attempt * RENAME_MS)
-      }
-    }
-  },
-  remove: (path) => rm(path, { force: true }),
+  path: { sep, join, resolve, dirname, basename, isAbsolute },
+  home: homedir,
+  date: () => Date.now(),
+  draw: () => randomBytes(6).toString('hex'),
+  describeProcess,
+  isRunning,
 }
 
-function writeTo(
-  path: string,
-  flags: number,
-  { offset, content }: { readonly offset: number; readonly content: Uint8Array },
-): Promise<void> {
-  return withFile(path, flags, async (file) => {
-    for (let done = 0; done < content.length; ) {
-      const left = content.length - done
-      done += (await file.write(content, done, left, offset + done)).bytesWritten
-    }
-  })
-}
+/** The files of this machine. */
+export const systemDisk: Disk = createDisk(systemFiles)
 
-async function withFile<Result>(
-  path: string,
-  flags: number,
-  act: (file: FileHandle) => Promise<Result>,
-): Promise<Result> {
-  const file = await open(path, flags)
-  try {
-    return await act(file)
-  } finally {
-    await file.close()
+/** The same files for the state and the keys of nodes. */
+export const systemStorage: Storage = createStorage(systemFiles)
+
+async function request(name: Name, args: readonly unknown[]): Promise<unknown> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await new Promise((done, failed) => {
+        functionOf(name, '')(...args, (error: unknown, result: unknown) => {
+          if (error) failed(error)
+          else done(decode(result))
+        })
+      })
+    } catch (error) {
+      const isScanned =
+        name === 'rename' &&
+        process.platform === 'win32' &&
+        SCANNED.includes((error as NodeJS.ErrnoException).code)
+      if (!isScanned || attempt === RENAMES_MAX) {
+        // The error of a callback has no stack. Here it gets the lines of the functions that await it.
+        Error.captureStackTrace(error as Error)
+        throw error
+      }
+    }
+    await new Promise<void>((done) => {
+      systemClock.timer(done).set(systemClock.now() + attempt * RENAME_MS)
+    })
   }
 }
 
-function isMissing(error: unknown): boolean {
-  const { code } = error as NodeJS.ErrnoException
-  return code === 'ENOENT' || code === 'ENOTDIR'
+function functionOf(name: Name, suffix: 'Sync' | ''): NodeFunction {
+  // The other realpath() removes `..` before it follows links.
+  if (name === 'realpath') return fs[`${name}${suffix}`].native as NodeFunction
+  return fs[`${name}${suffix}`] as NodeFunction
+}
+
+/** The arguments of a call as Node.js takes them. All texts among them are paths. */
+function encode(name: Name, args: readonly unknown[]): unknown[] {
+  const encoded = args.map((arg) => (typeof arg === 'string' ? encodePath(arg) : arg))
+  if (NAMING.includes(name)) return [...encoded, 'buffer']
+  // Node.js takes a negative number for the present time, but not a negative text.
+  if (name === 'utimes') return [encoded[0], String(args[1]), String(args[2])]
+  if (name !== 'open') return encoded
+  const opening = args[1] as Opening
+  return [encoded[0], bitsOf(opening), opening.mode]
+}
+
+function decode(result: unknown): unknown {
+  if (Array.isArray(result)) return result.map(decodePath)
+  return Buffer.isBuffer(result) ? decodePath(result) : result
+}
+
+function bitsOf({ flags, followLink = true }: Opening): number {
+  const { reads, writes, creates, isExclusive, empties, appends } = meaningOf(flags)
+  // Windows has no O_NOFOLLOW.
+  const {
+    O_RDONLY,
+    O_WRONLY,
+    O_RDWR,
+    O_CREAT,
+    O_EXCL,
+    O_TRUNC,
+    O_APPEND,
+    O_NOFOLLOW = 0,
+  } = fs.constants
+  return (
+    (writes ? (reads ? O_RDWR : O_WRONLY) : O_RDONLY) |
+    (creates ? O_CREAT : 0) |
+    (isExclusive ? O_EXCL : 0) |
+    (empties ? O_TRUNC : 0) |
+    (appends ? O_APPEND : 0) |
+    (followLink ? 0 : O_NOFOLLOW)
+  )
 }

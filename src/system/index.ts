@@ -6,20 +6,21 @@ import { lookup } from 'node:dns'
 import { networkInterfaces } from 'node:os'
 import { getSystemErrorName } from 'node:util'
 import { NetworkError } from '../errors.ts'
-import type { Host, NetworkInterface } from '../host.ts'
+import type { CompleteHost, NetworkInterface } from '../host.ts'
 import { loadCiphers } from './ciphers.ts'
 import { systemClock } from './clock.ts'
 import { systemDatagrams } from './datagrams.ts'
+import { systemDisk, systemStorage } from './disk.ts'
 import { systemMulticastDns } from './mdns.ts'
-import { systemStorage } from './storage.ts'
 import { systemStreams } from './streams.ts'
 
 /** The machine on which this process runs. */
-export const systemHost: Host = {
+export const systemHost: CompleteHost = {
   clock: systemClock,
   datagrams: systemDatagrams,
   streams: systemStreams,
   multicastDns: systemMulticastDns,
+  disk: systemDisk,
   storage: systemStorage,
   channels: { hasSubscribers, publish: (name, message) => channel(name).publish(message) },
   resolve,

@@ -5,7 +5,6 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { uptime } from 'node:os'
 import { basename } from 'node:path'
-import { codeOf } from './replace-file.ts'
 
 /** The time of the boot is calculated from the clock, which gets corrected. No machine boots twice in this time. */
 const BOOT_TOLERANCE_MS = 20_000
@@ -40,7 +39,7 @@ function exists(pid: number): boolean {
   try {
     return process.kill(pid, 0)
   } catch (error) {
-    return codeOf(error) === 'EPERM'
+    return (error as NodeJS.ErrnoException).code === 'EPERM'
   }
 }
 
@@ -64,13 +63,6 @@ function bootedAt(): number {
 
 /** The name of the file that a process runs. Undefined if the system does not tell it. On Linux, processes can rename themselves. */
 function programOf(pid: number): string | undefined {
-  const run = (tool: string, ...args: string[]): string =>
-    execFileSync(tool, args, {
-      encoding: 'utf8',
-      stdio: ['ignore', 'pipe', 'ignore'],
-      timeout: TOOL_TIMEOUT_MS,
-      windowsHide: true,
-    })
   try {
     if (process.platform === 'darwin') {
       return run('/bin/ps', '-o', 'ucomm=', '-p', String(pid)).trim() || undefined
@@ -85,4 +77,14 @@ function programOf(pid: number): string | undefined {
 
 function shortened(program: string): string {
   return program.slice(0, NAME_LENGTH).toLowerCase()
+}
+
+/** The output of a tool of the system. @throws if it fails. */
+export function run(tool: string, ...args: string[]): string {
+  return execFileSync(tool, args, {
+    encoding: 'utf8',
+    stdio: ['ignore', 'pipe', 'ignore'],
+    timeout: TOOL_TIMEOUT_MS,
+    windowsHide: true,
+  })
 }

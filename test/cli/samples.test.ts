@@ -11,7 +11,7 @@ import { orderOfFile } from '../../cli/verbs/sim/settings.ts'
 import { type Captured, readCapture } from '../../cli/verbs/trace/capture.ts'
 import type { LogLine } from '../../src/index.ts'
 import { State } from '../../src/node/state.ts'
-import { systemStorage } from '../../src/system/storage.ts'
+import { systemStorage } from '../../src/system/disk.ts'
 
 const SAMPLES = fileURLToPath(new URL('../fixtures/samples/', import.meta.url))
 const fail = (message: string) => {

@@ -18,6 +18,7 @@ import { Heard } from '../support/heard.ts'
 import { concat, digest, pattern } from '../support/octets.ts'
 import { IS_WINDOWS } from '../support/platform.ts'
 import { ciphersCompliance } from './ciphers.ts'
+import { diskCompliance } from './disk.ts'
 import { multicastDnsCompliance } from './mdns.ts'
 
 export interface HostUnderTest {
@@ -53,6 +54,7 @@ export async function hostCompliance(t: Test, subject: HostUnderTest): Promise<v
     await t.test(`streams: back-pressure, ${way}`, (t) => backPressure(t, { ...subject, way }))
     await t.test(`streams: end, ${way}`, (t) => ends(t, { ...subject, way }))
   }
+  await t.test('disk', (t) => diskCompliance(t, subject.host))
   await t.test('storage', (t) => storage(t, subject))
   await t.test('ciphers', (t) => ciphersCompliance(t, subject))
   const { ipv6 } = subject

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import { posix } from 'node:path'
-import type { Disk, DiskEntry } from '../../src/host.ts'
+import type { FileStore, StoreEntry } from '../../src/services/files/store.ts'
 import { failure } from './files.ts'
 
 interface StoredFile {
@@ -10,7 +10,7 @@ interface StoredFile {
   version: number
 }
 
-export class MemoryDisk implements Disk {
+export class MemoryDisk implements FileStore {
   readonly files = new Map<string, StoredFile>()
   isFull = false
 
@@ -36,7 +36,7 @@ export class MemoryDisk implements Disk {
     return path
   }
 
-  async look(path: string): Promise<DiskEntry | undefined> {
+  async look(path: string): Promise<StoreEntry | undefined> {
     const file = this.files.get(path)
     if (file !== undefined) {
       return { kind: 'file', bytes: file.content.length, version: `${file.version}` }

@@ -14,7 +14,7 @@ import {
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { PieceTable } from '../../../protocol/files/piece-table.ts'
 import { UsageError } from '../../errors.ts'
-import type { Disk, DiskEntry } from '../../host.ts'
+import type { FileStore, StoreEntry } from './store.ts'
 
 /** The bytes of a number in the list of pieces. */
 const NUMBER_BYTES = 4
@@ -50,7 +50,7 @@ export interface DestinationOptions {
 export class Destination {
   readonly held: PieceSet
   readonly pieces: PieceTable
-  readonly #disk: Disk
+  readonly #disk: FileStore
   readonly #options: Omit<DestinationOptions, 'former'>
   readonly #files: TargetFile[]
   readonly #listPath: string
@@ -69,7 +69,7 @@ export class Destination {
   /** Files that will be replaced, and may have some of the same pieces. */
   readonly #replaced: number[] = []
 
-  constructor(disk: Disk, { former, ...options }: DestinationOptions) {
+  constructor(disk: FileStore, { former, ...options }: DestinationOptions) {
     const { folder, manifest } = options
     const series = options.series.slice(0, 8)
     this.#disk = disk
@@ -200,7 +200,7 @@ export class Destination {
   }
 
   /** Whether nothing is lost if a file is replaced. */
-  #mayReplace(path: string, { kind, bytes, version }: DiskEntry): boolean {
+  #mayReplace(path: string, { kind, bytes, version }: StoreEntry): boolean {
     if (kind !== 'file') return false
     return this.#options.overwrite || bytes === 0 || this.#formerVersions.get(path) === version
   }
@@ -227,7 +227,7 @@ export class Destination {
   }
 
   /** Takes a file that is there as it should be. @returns whether it is. */
-  async #adopt(index: number, entry: DiskEntry | undefined): Promise<boolean> {
+  async #adopt(index: number, entry: StoreEntry | undefined): Promise<boolean> {
     const { bytes } = this.#options.manifest.files[index] as FileEntry
     if (entry?.kind !== 'file' || entry.bytes !== bytes) return false
     const file = this.#files[index] as TargetFile

@@ -2,10 +2,10 @@
 
 import type { OfferId, OfferValue } from '../../../protocol/files/files.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
-import type { Disk } from '../../host.ts'
 import type { Destination } from './destination.ts'
 import type { Holding } from './holding.ts'
 import type { FilesHub } from './hub.ts'
+import type { FileStore } from './store.ts'
 
 /** How long to wait before a full disk is tried again. */
 const FULL_MS = 5_000
@@ -38,7 +38,7 @@ export class Fetch implements Holding {
   readonly key: string
   readonly manifest: Uint8Array
   readonly held: PieceSet
-  readonly #disk: Disk
+  readonly #disk: FileStore
   readonly #hub: FilesHub
   readonly #version: FetchSubject['version']
   readonly #destination: Destination
@@ -48,7 +48,11 @@ export class Fetch implements Holding {
   #isOver = false
   #report = () => {}
 
-  constructor(disk: Disk, hub: FilesHub, { key, version, manifest, destination }: FetchSubject) {
+  constructor(
+    disk: FileStore,
+    hub: FilesHub,
+    { key, version, manifest, destination }: FetchSubject,
+  ) {
     this.#disk = disk
     this.#hub = hub
     this.#version = version

@@ -1,9 +1,12 @@
-// Exports of 'lyre/files': files for a group, on the disks of this machine.
+// Exports of 'lyre/files': files for a group, on the disk of a node.
 
 import type { Lyre } from '../../node/lyre.ts'
+import { origins } from '../../node/origins.ts'
 import { systemDisk } from '../../system/disk.ts'
+import { sha256 } from '../../system/hash.ts'
 import type { Offer } from './offer.ts'
 import { type PublishOptions, Share } from './share.ts'
+import { createStore, type FileStore } from './store.ts'
 import { watchOffers } from './watch.ts'
 
 export type { FileEntry } from '../../../protocol/files/files.ts'
@@ -24,7 +27,7 @@ export async function publish(
   paths: readonly string[],
   options: PublishOptions = {},
 ): Promise<Share> {
-  const share = new Share(systemDisk, lyre, { ...options, group, paths })
+  const share = new Share(storeOf(lyre), lyre, { ...options, group, paths })
   await share.open()
   return share
 }
@@ -39,5 +42,11 @@ export function offers(
   group: string,
   handler: (offer: Offer) => unknown,
 ): { close(): void } {
-  return watchOffers(systemDisk, lyre, group, handler)
+  return watchOffers(storeOf(lyre), lyre, group, handler)
+}
+
+/** A node on a host without a disk uses that of this machine. */
+function storeOf(lyre: Lyre): FileStore {
+  const host = origins.get(lyre)?.host
+  return createStore(host !== undefined && host.disk === undefined ? systemDisk : lyre.disk, sha256)
 }

@@ -14,12 +14,12 @@ import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { manifestPiece } from '../../../protocol/files/piece-table.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { TimeoutError } from '../../errors.ts'
-import type { Disk } from '../../host.ts'
 import { Destination } from './destination.ts'
 import { OfferEndedError, TooLargeError } from './errors.ts'
 import { Fetch, type FetchProgress } from './fetch.ts'
 import type { FilesHub } from './hub.ts'
 import { explain, problemOf } from './problems.ts'
+import type { FileStore } from './store.ts'
 
 /** 16 GiB. */
 const BYTES_MAX = 17_179_869_184
@@ -55,7 +55,7 @@ export class Offer {
   readonly files: number
   /** The size of all files. */
   readonly bytes: number
-  readonly #disk: Disk
+  readonly #disk: FileStore
   readonly #hub: FilesHub
   readonly #key: string
   readonly #version: OfferValue
@@ -63,7 +63,7 @@ export class Offer {
   #fetched: Fetch | undefined
 
   /** Use offers(). */
-  constructor(disk: Disk, hub: FilesHub, { key, value }: { key: string; value: OfferValue }) {
+  constructor(disk: FileStore, hub: FilesHub, { key, value }: { key: string; value: OfferValue }) {
     this.id = value.id
     this.group = groupOfOffer(key) ?? ''
     this.name = value.name

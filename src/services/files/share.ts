@@ -10,11 +10,11 @@ import {
 } from '../../../protocol/files/files.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { UsageError } from '../../errors.ts'
-import type { Disk } from '../../host.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import type { Holding } from './holding.ts'
 import { type FilesHub, filesOf } from './hub.ts'
 import { type ReadProgress, type SourceState, Sources } from './sources.ts'
+import type { FileStore } from './store.ts'
 import { titleOf } from './title.ts'
 
 /** How long to wait when a file changes while it is read. */
@@ -50,7 +50,7 @@ export interface Holder {
 /** Files that this node offers. */
 export class Share {
   readonly group: string
-  readonly #disk: Disk
+  readonly #disk: FileStore
   readonly #hub: FilesHub
   readonly #sources: Sources
   readonly #options: PublishOptions
@@ -70,7 +70,7 @@ export class Share {
 
   /** Use publish(). */
   constructor(
-    disk: Disk,
+    disk: FileStore,
     lyre: Lyre,
     {
       group,

@@ -12,7 +12,7 @@ import {
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { PieceTable } from '../../../protocol/files/piece-table.ts'
 import { UsageError } from '../../errors.ts'
-import type { Disk } from '../../host.ts'
+import type { FileStore } from './store.ts'
 
 /** How many names an error lists. */
 const NAMES_MAX = 5
@@ -57,12 +57,12 @@ export interface Snapshot {
 
 /** Files and folders by the paths that the user gave. */
 export class Sources {
-  readonly #disk: Disk
+  readonly #disk: FileStore
   readonly #paths: readonly string[]
   /** The hashes of files that have not changed since the last read, by path and version. */
   #hashes = new Map<string, Uint8Array>()
 
-  constructor(disk: Disk, paths: readonly string[]) {
+  constructor(disk: FileStore, paths: readonly string[]) {
     this.#disk = disk
     this.#paths = paths
   }

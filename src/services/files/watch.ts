@@ -3,17 +3,17 @@
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { groupOfOffer, isNewer, type OfferId } from '../../../protocol/files/files.ts'
 import { TimeoutError } from '../../errors.ts'
-import type { Disk } from '../../host.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import { OfferEndedError } from './errors.ts'
 import { filesOf } from './hub.ts'
 import { Offer } from './offer.ts'
+import type { FileStore } from './store.ts'
 
 const KNOWN_MAX = 16_384
 
 /** As offers(), with the files on `disk`. */
 export function watchOffers(
-  disk: Disk,
+  disk: FileStore,
   lyre: Lyre,
   group: string,
   handler: (offer: Offer) => unknown,

@@ -3,11 +3,13 @@
 import fs from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { replaceFile } from '../../../src/system/replace-file.ts'
+import { replaceFile as replaceIn } from '../../../src/disk/replace-file.ts'
+import { systemFiles } from '../../../src/system/disk.ts'
 import { failure, replaceFiles } from '../../support/files.ts'
 import { limitFiles } from '../../support/full-disk.ts'
 
 const POSIX = { skip: process.platform === 'win32' && 'Windows has no modes' }
+const replaceFile = (path, text, isSecret) => replaceIn(systemFiles, path, text, isSecret)
 const read = (...parts) => fs.readFileSync(join(...parts), 'utf8')
 const modeOf = (path) => fs.statSync(path).mode & 0o777
 const refuse = (code) => () => {

@@ -25,7 +25,7 @@ const CONTENDER = `
 
 t.test('processes that claim a folder at once get it one after another', async (t) => {
   const path = t.testdir({})
-  const source = new URL('../../../src/system/storage.ts', import.meta.url).href
+  const source = new URL('../../../src/system/disk.ts', import.meta.url).href
   const contend = async () => {
     const args = ['--import=tsx', '--input-type=module', '-e', CONTENDER, source, path]
     const child = spawn(process.execPath, args, { env: {}, stdio: ['ignore', 'pipe', 'inherit'] })

@@ -12,7 +12,7 @@ import fs, {
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import t from 'tap'
-import { systemStorage } from '../../../src/system/storage.ts'
+import { systemStorage } from '../../../src/system/disk.ts'
 import { failure, replaceFiles } from '../../support/files.ts'
 import { NEEDS_LINKS, NEEDS_PROC } from '../../support/platform.ts'
 

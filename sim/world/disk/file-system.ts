@@ -1,0 +1,106 @@
+// The disk of a machine as one process sees it: calls take time, wait while the process is paused, and end with it.
+
+import { bytesToUuid } from '../../../protocol/base/bytes.ts'
+import type { FileCalls, FileSystem } from '../../../src/disk/file-system.ts'
+import type { Process, SimulatedMachine, SimulatedNetwork } from '../network.ts'
+import { SimulatedCalls } from './calls.ts'
+import type { Place } from './entries.ts'
+import { DiskError, PATHS } from './paths.ts'
+import { Volume } from './volume.ts'
+
+/** How long calls take. Syncs are as slow as on an SD card. */
+const CALL_US = [50, 500] as const
+const SYNC_US = [2_000, 20_000] as const
+
+const volumes = new WeakMap<SimulatedMachine, Volume>()
+/** How each process describes itself in a lock. */
+const descriptions = new WeakMap<Process, string>()
+
+/** The disk of a machine. It is empty at first. */
+export function volumeOf(machine: SimulatedMachine, { clock }: SimulatedNetwork): Volume {
+  const volume =
+    volumes.get(machine) ?? new Volume(clock, machine.clock, machine.random.fork('disk'))
+  volumes.set(machine, volume)
+  return volume
+}
+
+/** Creates the file system of a process. */
+export function createFileSystem(process: Process): FileSystem {
+  const { machine, network } = process
+  const volume = volumeOf(machine, network)
+  const { random } = volume
+  const calls = new SimulatedCalls(volume)
+  const draw = () => bytesToUuid(random.bytes(16)).slice(0, 12)
+  const call = (name: keyof FileCalls, ...args: unknown[]): never => {
+    try {
+      // Code of a process goes on until it returns, also if the test ended the process meanwhile.
+      if (process.state === 'crashed') throw new DiskError('EIO')
+      return Reflect.apply(calls[name], calls, args) as never
+    } catch (error) {
+      throw error instanceof DiskError ? explain(error, name, args) : error
+    }
+  }
+  const after = ([minUs, maxUs]: readonly [number, number], act: () => void) => {
+    if (process.state === 'crashed') return
+    network.clock.after(random.between(minUs, maxUs), () =>
+      process.run(() => {
+        act()
+        network.woke()
+      }),
+    )
+  }
+  return {
+    call,
+    async request(name, ...args): Promise<never> {
+      const isSync = name === 'fsync' || name === 'fdatasync'
+      const all = isSync ? [...args, network.clock.nowUs] : args
+      try {
+        return await new Promise<never>((done, failed) => {
+          after(isSync ? SYNC_US : CALL_US, () => {
+            const written = name === 'write' ? (args[1] as Uint8Array) : undefined
+            network.history.disk(machine.index, name, pathsIn(args).join(' '), written)
+            try {
+              done(call(name, ...all))
+            } catch (error) {
+              failed(error)
+            }
+          })
+        })
+      } catch (error) {
+        // The stack gets the lines of the functions that await the call, in place of the loop of the simulation.
+        Error.captureStackTrace?.(error as Error)
+        throw error
+      }
+    },
+    watch(path, callback) {
+      const watched = calls.folder(path)
+      const watcher = ({ folder, name }: Place) => {
+        if (process.state === 'crashed') volume.watchers.delete(watcher)
+        if (folder === watched) after(CALL_US, () => volume.watchers.has(watcher) && callback(name))
+      }
+      volume.watchers.add(watcher)
+      return () => void volume.watchers.delete(watcher)
+    },
+    path: PATHS,
+    home: () => '/home',
+    date: () => Math.floor(volume.date),
+    draw,
+    describeProcess() {
+      const description = descriptions.get(process) ?? `${random.between(2, 32_767)} ${draw()}`
+      descriptions.set(process, description)
+      return description
+    },
+    isRunning: (text) => [...machine.processes].some((other) => descriptions.get(other) === text),
+  }
+}
+
+/** Adds the call and its paths, as Node.js does. */
+function explain(error: DiskError, syscall: string, args: readonly unknown[]): Error {
+  const paths = pathsIn(args)
+  error.message += `, ${syscall} ${paths.map((path) => `'${path}'`).join(' -> ')}`.trimEnd()
+  return Object.assign(error, { syscall }, paths.length > 0 && { path: paths[0] })
+}
+
+function pathsIn(args: readonly unknown[]): string[] {
+  return args.filter((arg) => typeof arg === 'string')
+}

@@ -1,0 +1,117 @@
+// Paths on a simulated disk, which are those of Linux. The working folder of each process is the root.
+
+import type { DiskPaths } from '../../../src/host.ts'
+import { type Entry, FolderEntry, LinkEntry, type Place } from './entries.ts'
+
+const NAME_BYTES_MAX = 255
+const LINKS_MAX = 40
+
+const REASONS = {
+  EACCES: 'permission denied',
+  EBADF: 'bad file descriptor',
+  EBUSY: 'resource busy or locked',
+  EEXIST: 'file already exists',
+  EFBIG: 'file too large',
+  EINVAL: 'invalid argument',
+  EIO: 'i/o error',
+  EISDIR: 'illegal operation on a directory',
+  ELOOP: 'too many symbolic links encountered',
+  ENAMETOOLONG: 'name too long',
+  ENOENT: 'no such file or directory',
+  ENOSPC: 'no space left on device',
+  ENOTDIR: 'not a directory',
+  ENOTEMPTY: 'directory not empty',
+  EPERM: 'operation not permitted',
+  EROFS: 'read-only file system',
+} as const
+
+/** An error as Node.js reports it. */
+export class DiskError extends Error {
+  readonly code: keyof typeof REASONS
+
+  constructor(code: keyof typeof REASONS) {
+    super(`${code}: ${REASONS[code]}`)
+    this.code = code
+  }
+}
+
+/** The functions of node:path for Linux. */
+export const PATHS: DiskPaths = {
+  sep: '/',
+  join: (...parts) => normalize(parts.filter((part) => part !== '').join('/')),
+  resolve: (...parts) =>
+    trim(
+      normalize(parts.reduce((path, part) => (part[0] === '/' ? part : `${path}/${part}`), '/')),
+    ),
+  dirname(path) {
+    const end = trim(path).lastIndexOf('/')
+    return end < 0 ? '.' : path.slice(0, end) || '/'
+  },
+  basename: (path) => trim(path).split('/').at(-1) as string,
+  isAbsolute: (path) => path.startsWith('/'),
+}
+
+/** Where a path leads. */
+export interface Found extends Place {
+  /** Undefined if the folder has no such name. */
+  readonly entry: Entry | undefined
+  /** The places from the root to here. */
+  readonly trail: readonly Place[]
+}
+
+/**
+ * Follows a path. Its last name need not exist.
+ * @param follows whether a link at the last name is followed.
+ */
+export function find(root: FolderEntry, path: string, follows: boolean): Found {
+  if (path === '') throw new DiskError('ENOENT')
+  const names = namesOf(path)
+  const mustBeFolder = path.endsWith('/')
+  let trail: Place[] = []
+  const here = () => {
+    const last = trail.at(-1)
+    return last === undefined ? root : last.folder.entries.get(last.name)
+  }
+  let linkCount = 0
+  for (let name = names.shift(); name !== undefined; name = names.shift()) {
+    const folder = here()
+    if (!(folder instanceof FolderEntry)) throw new DiskError(folder ? 'ENOTDIR' : 'ENOENT')
+    if ((folder.mode & 0o100) === 0) throw new DiskError('EACCES')
+    if (isTooLong(name)) throw new DiskError('ENAMETOOLONG')
+    const entry = folder.entries.get(name)
+    if (entry instanceof LinkEntry && (follows || mustBeFolder || names.length > 0)) {
+      if (++linkCount > LINKS_MAX) throw new DiskError('ELOOP')
+      if (entry.target.startsWith('/')) trail = []
+      names.unshift(...namesOf(entry.target))
+    } else if (name === '..') trail.pop()
+    else if (name !== '.') trail.push({ folder, name })
+  }
+  const entry = here()
+  if (mustBeFolder && entry && !(entry instanceof FolderEntry)) throw new DiskError('ENOTDIR')
+  return { ...(trail.at(-1) ?? { folder: root, name: '' }), entry, trail }
+}
+
+function namesOf(path: string): string[] {
+  return path.split('/').filter((name) => name !== '')
+}
+
+/** A lone surrogate stands for one byte. */
+function isTooLong(name: string): boolean {
+  if (name.length <= NAME_BYTES_MAX / 3) return false
+  return new TextEncoder().encode(name.replace(/[\udc80-\udcff]/gu, '?')).length > NAME_BYTES_MAX
+}
+
+function trim(path: string): string {
+  return path.replace(/(?<=.)\/+$/, '')
+}
+
+function normalize(path: string): string {
+  const start = path.startsWith('/') ? '/' : ''
+  const names: string[] = []
+  for (const name of namesOf(path)) {
+    if (name === '..' && names.length > 0 && names.at(-1) !== '..') names.pop()
+    else if (name !== '.' && (name !== '..' || start === '')) names.push(name)
+  }
+  const whole = start + names.join('/') || '.'
+  return path.endsWith('/') && whole !== '/' ? `${whole}/` : whole
+}

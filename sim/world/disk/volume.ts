@@ -1,0 +1,182 @@
+// The disk of one machine: its entries, what of them is not synced, and its faults. calls.ts has the rules of each system call.
+
+import type { VirtualClock } from '../clock.ts'
+import type { MachineClock } from '../machines.ts'
+import type { Random } from '../random.ts'
+import { copyOf, type Entry, FileEntry, FolderEntry, filesIn, type Place } from './entries.ts'
+import { Journal, type Naming } from './journal.ts'
+import { DiskError } from './paths.ts'
+
+/** Systems write changes back without being asked. Linux does so within 35 seconds. */
+const WRITE_BACK_US = 60_000_000
+const BLOCK_BYTES = 4_096
+/** Files are in memory. */
+const FILE_BYTES_MAX = 2 ** 30
+
+/** The faults of a disk, which controls.ts describes. */
+export interface DiskCondition {
+  isFull: boolean
+  isReadOnly: boolean
+  isBroken: boolean
+  bytesMax: number
+}
+
+/** A simulated disk. It outlives the processes of its machine. */
+export class Volume {
+  readonly condition: DiskCondition = {
+    isFull: false,
+    isReadOnly: false,
+    isBroken: false,
+    bytesMax: Number.POSITIVE_INFINITY,
+  }
+  /** Each is called with the place of each change. */
+  readonly watchers = new Set<(place: Place) => void>()
+  readonly random: Random
+  root: FolderEntry
+  readonly #clock: VirtualClock
+  readonly #machineClock: MachineClock
+  readonly #unsynced = new Set<FileEntry>()
+  readonly #journal = new Journal()
+  #inodeCount = 0
+  #writeBackAtUs = WRITE_BACK_US
+
+  constructor(clock: VirtualClock, machineClock: MachineClock, random: Random) {
+    this.#clock = clock
+    this.#machineClock = machineClock
+    this.random = random
+    this.root = new FolderEntry(this.inode(0o755))
+    this.root.nlink = 1
+  }
+
+  /** The time of day of its machine. Microseconds tell changes apart that follow each other closely. */
+  get date(): number {
+    const { nowUs } = this.#clock
+    return this.#machineClock.wallMs(nowUs - (nowUs % 1_000)) + (nowUs % 1_000) / 1_000
+  }
+
+  /** What a new entry begins with. */
+  inode(mode: number): { readonly ino: number; readonly mode: number; readonly mtimeMs: number } {
+    return { ino: ++this.#inodeCount, mode, mtimeMs: this.date }
+  }
+
+  /** @throws DiskError if the disk is broken. */
+  checkReadable(): void {
+    if (this.condition.isBroken) throw new DiskError('EIO')
+  }
+
+  /** @throws DiskError if the disk takes no changes. */
+  checkWritable(): void {
+    this.checkReadable()
+    if (this.condition.isReadOnly) throw new DiskError('EROFS')
+  }
+
+  /** How much the files may grow. */
+  get freeBytes(): number {
+    const { isFull, bytesMax } = this.condition
+    if (isFull) return 0
+    if (bytesMax === Number.POSITIVE_INFINITY) return bytesMax
+    let free = bytesMax
+    for (const [, { size, nlink }] of filesIn(this.root)) free -= size / nlink
+    return Math.max(0, Math.round(free))
+  }
+
+  /** @returns how many bytes the disk took. */
+  write(file: FileEntry, offset: number, bytes: Uint8Array): number {
+    this.checkWritable()
+    if (offset + bytes.length > FILE_BYTES_MAX) throw new DiskError('EFBIG')
+    let endMax = file.size + this.freeBytes
+    // A write that needs another block still fills the one that the file has.
+    const blockEnd = Math.ceil(file.size / BLOCK_BYTES) * BLOCK_BYTES
+    if (this.condition.isFull && offset + bytes.length > blockEnd) endMax = blockEnd
+    const count = Math.min(bytes.length, endMax - offset)
+    if (count <= 0) throw new DiskError('ENOSPC')
+    file.write(offset, bytes.subarray(0, count), this.#clock.nowUs)
+    this.#changed(file, { mtimeMs: this.date })
+    return count
+  }
+
+  truncate(file: FileEntry, size: number): void {
+    this.checkWritable()
+    if (size > FILE_BYTES_MAX) throw new DiskError('EFBIG')
+    file.truncate(size, this.#clock.nowUs)
+    this.#changed(file, { mtimeMs: this.date })
+  }
+
+  /** Changes the mode or the date of an entry. */
+  describe(entry: Entry, change: { readonly mode: number } | { readonly mtimeMs: number }): void {
+    this.checkWritable()
+    if (entry instanceof FileEntry) entry.touch(this.#clock.nowUs)
+    this.#changed(entry, change)
+  }
+
+  /** Changes names in one step. */
+  name(...namings: readonly Naming[]): void {
+    this.checkWritable()
+    if (namings.some(([{ folder }]) => (folder.mode & 0o200) === 0)) throw new DiskError('EACCES')
+    // Moves of folders keep their order, or else two folders could end up inside each other.
+    const movesFolder = namings.length > 1 && namings.some(([, to]) => to instanceof FolderEntry)
+    this.#journal.change(namings, this.#clock.nowUs, movesFolder ? this.root : undefined)
+    for (const [place] of namings) {
+      place.folder.mtimeMs = this.date
+      place.folder.ctimeMs = this.date
+      this.#tell(place)
+    }
+  }
+
+  /** Gives an entry a name that is synced, whatever the faults of the disk. */
+  put(place: Place, entry: Entry): void {
+    this.#journal.change([[place, entry]], this.#clock.nowUs)
+    this.#journal.sync(place.folder, this.#clock.nowUs)
+    this.#tell(place)
+  }
+
+  /** Makes the changes of a file or folder up to this time survive a power cut. */
+  sync(entry: Entry, untilUs: number): void {
+    this.checkReadable()
+    if (entry instanceof FolderEntry) this.#journal.sync(entry, untilUs)
+    else if (entry instanceof FileEntry) this.#syncFile(entry, untilUs)
+  }
+
+  /** Loses some of what is not synced. */
+  cutPower(): void {
+    this.#writeBack()
+    for (const file of this.#unsynced) file.cutPower(this.random)
+    this.#unsynced.clear()
+    this.#journal.cutPower(this.random)
+  }
+
+  /** A copy of all entries, and the function that puts it on a disk in place of what that has. */
+  snapshot(): (onto: Volume) => void {
+    const [root, inodeCount] = [copyOf(this.root), this.#inodeCount]
+    return (onto) => {
+      onto.#unsynced.clear()
+      onto.#journal.syncAll(Number.POSITIVE_INFINITY)
+      onto.#inodeCount = Math.max(onto.#inodeCount, inodeCount)
+      onto.root = copyOf(root)
+      onto.root.nlink = 1
+    }
+  }
+
+  #changed(entry: Entry, change: object): void {
+    Object.assign(entry, change, { ctimeMs: this.date })
+    if (entry instanceof FileEntry) this.#unsynced.add(entry)
+    this.#tell(entry.place)
+  }
+
+  #tell(place: Place | undefined): void {
+    if (this.#clock.nowUs >= this.#writeBackAtUs) this.#writeBack()
+    if (place !== undefined) for (const watcher of this.watchers) watcher(place)
+  }
+
+  #syncFile(file: FileEntry, untilUs: number): void {
+    file.sync(untilUs)
+    if (file.isSynced) this.#unsynced.delete(file)
+  }
+
+  #writeBack(): void {
+    const { nowUs } = this.#clock
+    this.#writeBackAtUs = nowUs + WRITE_BACK_US
+    for (const file of this.#unsynced) this.#syncFile(file, nowUs - WRITE_BACK_US)
+    this.#journal.syncAll(nowUs - WRITE_BACK_US)
+  }
+}

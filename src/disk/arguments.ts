@@ -1,0 +1,49 @@
+// Checks the arguments of a disk, so that the real and the simulated one refuse the same.
+
+import { UsageError } from '../errors.ts'
+import type { DiskData, DiskEncoding, DiskFlags } from '../host.ts'
+
+/** @throws UsageError unless it is a text that systems accept. */
+export function checkPath(path: string): string {
+  if (typeof path === 'string' && !path.includes('\0')) return path
+  throw new UsageError(`a path has to be a text without NUL, not ${JSON.stringify(path)}`)
+}
+
+/** @throws UsageError if there are no such flags. */
+export function checkFlags(flags: DiskFlags): DiskFlags {
+  if (/^(r|wx?|ax?|c)\+?$/.test(flags)) return flags
+  throw new UsageError(`flags have to be r, w, wx, a, ax or c, with or without +, not ${flags}`)
+}
+
+/** @throws UsageError unless it is an integer from 0 to `max`. */
+export function checkCount(name: string, count: number, max = Number.MAX_SAFE_INTEGER): number {
+  if (Number.isInteger(count) && count >= 0 && count <= max) return count
+  throw new UsageError(`${name} has to be an integer from 0 to ${max}, not ${String(count)}`)
+}
+
+/** @throws UsageError unless it is a number such as 0o644. The type bits of a `mode` from stat() are dropped. */
+export function checkMode(mode: number): number {
+  return checkCount('mode', mode, 0o177777) & 0o7777
+}
+
+/** @returns whether a text is wanted. @throws UsageError if the encoding is not UTF-8. */
+export function isText(given: DiskEncoding | { readonly encoding?: unknown } | undefined): boolean {
+  const encoding = typeof given === 'object' ? given?.encoding : given
+  if (encoding === undefined || encoding === null) return false
+  if (encoding === 'utf8' || encoding === 'utf-8') return true
+  throw new UsageError(`the encoding has to be utf8, not ${String(encoding)}`)
+}
+
+/** @throws UsageError unless it is a text or bytes. */
+export function bytesOf(data: DiskData): Uint8Array {
+  if (typeof data === 'string') return new TextEncoder().encode(data)
+  if (ArrayBuffer.isView(data)) return new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
+  throw new UsageError(`data has to be a text or a Uint8Array, not ${typeof data}`)
+}
+
+/** @throws UsageError unless it is a date, or a number of seconds. */
+export function secondsOf(time: number | { getTime(): number }): number {
+  const seconds = typeof time === 'object' ? time?.getTime?.() / 1_000 : time
+  if (Number.isFinite(seconds)) return seconds
+  throw new UsageError(`a time has to be a Date or seconds since 1970, not ${String(time)}`)
+}

@@ -1,0 +1,113 @@
+// The disk that programs use, made from the calls of a file system.
+
+import { closeAfter, codeOf, isMissing } from '../base/files.ts'
+import { UsageError } from '../errors.ts'
+import type { Disk, DiskEncoding, DiskFlags } from '../host.ts'
+import { bytesOf, checkFlags, checkMode, checkPath, isText, secondsOf } from './arguments.ts'
+import { type FileSystem, UNSYNCABLE } from './file-system.ts'
+import { OpenFile } from './open-file.ts'
+
+/** Its functions do not need `this`, so programs can import them by name as from node:fs/promises. */
+export function createDisk(fs: FileSystem): Disk {
+  const { request } = fs
+  const open: Disk['open'] = async (path, flags = 'r', options = {}) => {
+    const { mode = 0o666, followLink } = typeof options === 'object' ? options : { mode: options }
+    const opening = { flags: checkFlags(flags), mode: checkMode(mode), followLink }
+    return new OpenFile(fs, path, await request('open', checkPath(path), opening))
+  }
+  const writer =
+    (flags: DiskFlags): Disk['writeFile'] =>
+    async (path, data, given = {}) => {
+      const bytes = bytesOf(data)
+      isText(given)
+      const options = typeof given === 'string' ? {} : given
+      await closeAfter(open(path, options.flag ?? flags, options), async (file) => {
+        await file.write(bytes)
+        if (options.flush) await file.sync()
+      })
+    }
+  const readFile = (path: string, encoding: DiskEncoding) =>
+    closeAfter(open(path), (file) => file.readFile(encoding))
+  return {
+    path: fs.path,
+    readFile: readFile as Disk['readFile'],
+    writeFile: writer('w'),
+    appendFile: writer('a'),
+    open,
+    async sync(path) {
+      try {
+        await closeAfter(open(path), (file) => file.sync())
+      } catch (error) {
+        if (!UNSYNCABLE.includes(codeOf(error))) throw error
+        if (!(await request('stat', path)).isDirectory()) throw error
+      }
+    },
+    stat: async (path) => await request('stat', checkPath(path)),
+    lstat: async (path) => await request('lstat', checkPath(path)),
+    async readdir(path, options?: unknown) {
+      if (typeof options === 'object') throw new UsageError('readdir() has no options: use lstat()')
+      return (await request('readdir', checkPath(path))).sort()
+    },
+    async mkdir(path, { recursive = false, mode = 0o777 } = {}) {
+      if (recursive) await makeFolders(fs, checkPath(path), checkMode(mode))
+      else await request('mkdir', checkPath(path), checkMode(mode))
+    },
+    rm: async (path, options = {}) => await remove(fs, checkPath(path), options),
+    unlink: async (path) => await request('unlink', checkPath(path)),
+    rmdir: async (path) => await request('rmdir', checkPath(path)),
+    rename: async (from, to) => await request('rename', checkPath(from), checkPath(to)),
+    link: async (existing, path) => await request('link', checkPath(existing), checkPath(path)),
+    symlink: async (target, path) => await request('symlink', checkPath(target), checkPath(path)),
+    readlink: async (path) => await request('readlink', checkPath(path)),
+    realpath: async (path) => await request('realpath', checkPath(path)),
+    chmod: async (path, mode) => await request('chmod', checkPath(path), checkMode(mode)),
+    utimes: async (path, atime, mtime) =>
+      await request('utimes', checkPath(path), secondsOf(atime), secondsOf(mtime)),
+    watch(folder, callback) {
+      if (typeof callback !== 'function') throw new UsageError('watch() needs a callback')
+      return fs.watch(checkPath(folder), callback)
+    },
+  }
+}
+
+/** Goes up only once, because the recursive mkdir() of Node.js never ends where no folder can be created, as in /proc. */
+async function makeFolders(fs: FileSystem, path: string, mode: number): Promise<void> {
+  const make = async () => {
+    try {
+      await fs.request('mkdir', path, mode)
+    } catch (error) {
+      const there = await fs.request('stat', path).catch(() => undefined)
+      if (!there?.isDirectory()) throw error
+    }
+  }
+  try {
+    await make()
+  } catch (error) {
+    const parent = fs.path.dirname(path)
+    if (codeOf(error) !== 'ENOENT' || parent === path) throw error
+    await makeFolders(fs, parent, mode)
+    await make()
+  }
+}
+
+async function remove(
+  fs: FileSystem,
+  path: string,
+  { recursive = false, force = false }: { readonly recursive?: boolean; readonly force?: boolean },
+): Promise<void> {
+  try {
+    // With a separator at its end, the path of a link would lead into its target.
+    const own = path.replace(fs.path.sep === '/' ? /(?<=[^/])\/+$/ : /(?<=[^/\\:])[/\\]+$/, '')
+    if (!(await fs.request('lstat', own)).isDirectory()) return await fs.request('unlink', own)
+    if (!recursive) {
+      const message = `EISDIR: ${path} is a folder: set recursive to remove it`
+      throw Object.assign(new Error(message), { code: 'EISDIR', path })
+    }
+    for (const name of await fs.request('readdir', own)) {
+      await remove(fs, own + fs.path.sep + name, { recursive, force: true })
+    }
+    await fs.request('rmdir', own)
+  } catch (error) {
+    if (!force || !isMissing(error)) throw error
+  }
+}

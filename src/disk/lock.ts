@@ -1,0 +1,112 @@
+// The lock of a folder: a file that describes the process that has it.
+
+import { codeOf } from '../base/files.ts'
+import { UsageError } from '../errors.ts'
+import type { FileSystem } from './file-system.ts'
+import { draftIn } from './replace-file.ts'
+import {
+  exists,
+  makeFolder,
+  pathIn,
+  readText,
+  remove,
+  statOf,
+  withFile,
+  writeAll,
+} from './steps.ts'
+
+/** The name of the lock in its folder. */
+export const LOCK = 'lyre.lock'
+/** Removing a lock never takes a process this long. */
+const CLEAR_MS = 10_000
+
+/**
+ * Locks a folder, which is created if needed.
+ * @returns a function that releases the lock.
+ * @throws UsageError if another process has it; the error of the system.
+ */
+export function claimFolder(fs: FileSystem, folder: string): () => void {
+  const path = pathIn(fs, folder, LOCK)
+  makeFolder(fs, folder)
+  while (!lock(fs, path)) {
+    const holder = holderOf(fs, path)
+    if (holder?.isRunning) {
+      const rest = `give each node its own state folder, or remove ${path} if that process is no node`
+      throw new UsageError(`${folder} is in use by process ${holder.pid}: ${rest}`)
+    }
+    if (holder !== undefined) clear(fs, path)
+  }
+  return () => remove(fs, path)
+}
+
+/** The process that has a lock, or had it when it died. */
+function holderOf(
+  fs: FileSystem,
+  path: string,
+): { readonly pid: string; readonly isRunning: boolean; readonly ageMs: number } | undefined {
+  const writtenAt = statOf(fs, path, 'lstat')?.mtimeMs
+  if (writtenAt === undefined) return undefined
+  const text = readText(fs, path)
+  if (text === undefined && !statOf(fs, path, 'lstat')?.isSymbolicLink()) return undefined
+  const [pid = ''] = (text ?? '').split(' ')
+  const ageMs = Math.abs(fs.date() - writtenAt)
+  return { pid, isRunning: fs.isRunning(text ?? '', writtenAt), ageMs }
+}
+
+/**
+ * Removes the lock of a dead process. Only one process at a time may do this, and it checks the lock again. No process can get
+ * a new lock while the old one exists.
+ */
+function clear(fs: FileSystem, path: string): void {
+  const turn = `${path}.clear`
+  if (lock(fs, turn)) {
+    try {
+      if (holderOf(fs, path)?.isRunning === false) remove(fs, path)
+    } finally {
+      remove(fs, turn)
+    }
+    return
+  }
+  // The process that was removing the lock may have died, or a power cut has brought its turn back.
+  const holder = holderOf(fs, turn)
+  if (holder !== undefined && (!holder.isRunning || holder.ageMs > CLEAR_MS)) remove(fs, turn)
+}
+
+/**
+ * Creates the lock file as a link, so that it is never empty: another process would take an empty one for that of a dead process.
+ * @returns false if the file exists.
+ */
+function lock(fs: FileSystem, path: string): boolean {
+  // The draft needs a new name: one that a power cut left is still the same file as the old lock.
+  const draft = draftIn(fs, fs.path.dirname(path))
+  try {
+    describeIn(fs, draft)
+    fs.call('link', draft, path)
+    return true
+  } catch (error) {
+    if (codeOf(error) === 'EEXIST') return false
+    // FAT, Android and others refuse links, each with its own code. Any other problem also occurs at the next attempt.
+  } finally {
+    if (exists(fs, draft)) remove(fs, draft)
+  }
+  try {
+    describeIn(fs, path)
+    return true
+  } catch (error) {
+    if (codeOf(error) === 'EEXIST') return false
+    throw error
+  }
+}
+
+/** Creates a file that describes this process. */
+function describeIn(fs: FileSystem, path: string): void {
+  const bytes = new TextEncoder().encode(fs.describeProcess())
+  const opened = fs.call('open', path, { flags: 'wx', mode: 0o644 })
+  try {
+    withFile(fs, opened, (file) => writeAll(fs, file, bytes))
+  } catch (error) {
+    // A full disk may have room for the name, but not for the text.
+    remove(fs, path)
+    throw error
+  }
+}

@@ -1,0 +1,185 @@
+// An open file of a disk.
+
+import { codeOf } from '../base/files.ts'
+import { UsageError } from '../errors.ts'
+import type { DiskData, DiskEncoding, DiskFile, DiskStats } from '../host.ts'
+import { bytesOf, checkCount, checkMode, isText } from './arguments.ts'
+import { type FileSystem, UNSYNCABLE } from './file-system.ts'
+import { checkWritten, extended, textOf } from './steps.ts'
+
+/** The most that one call of Node.js reads or writes. */
+const CALL_BYTES_MAX = 2 ** 31 - 1
+
+/** Runs its calls in order, so that none uses the descriptor after close(), when it may belong to another file. */
+export class OpenFile implements DiskFile {
+  readonly #fs: FileSystem
+  readonly #path: string
+  #descriptor: number | undefined
+  #last: Promise<unknown> = Promise.resolve()
+
+  constructor(fs: FileSystem, path: string, descriptor: number) {
+    this.#fs = fs
+    this.#path = path
+    this.#descriptor = descriptor
+  }
+
+  async read(
+    buffer: Uint8Array,
+    offset = 0,
+    length?: number,
+    position: number | null = null,
+  ): Promise<{ bytesRead: number; buffer: Uint8Array }> {
+    if (!ArrayBuffer.isView(buffer)) throw new UsageError('read() needs a Uint8Array to fill')
+    const part = partOf(bytesOf(buffer), offset, length)
+    const at = checkPosition(position)
+    return { bytesRead: await this.#inTurn((file) => this.#fill(file, part, at)), buffer }
+  }
+
+  async write(
+    data: DiskData,
+    offset?: number | null,
+    length?: number,
+    position?: number | null,
+  ): Promise<{ bytesWritten: number }> {
+    const isString = typeof data === 'string'
+    const bytes = isString ? bytesOf(data) : partOf(bytesOf(data), offset ?? 0, length)
+    const at = checkPosition((isString ? offset : position) ?? null)
+    await this.#inTurn(async (file) => {
+      for (let done = 0; done < bytes.length; ) {
+        const left = Math.min(bytes.length - done, CALL_BYTES_MAX)
+        const from = at === null ? null : at + done
+        done += checkWritten(await this.#fs.request('write', file, bytes, done, left, from))
+      }
+    })
+    return { bytesWritten: bytes.length }
+  }
+
+  readFile(): Promise<Uint8Array>
+  readFile(encoding: DiskEncoding): Promise<string>
+  async readFile(encoding?: DiskEncoding): Promise<Uint8Array | string> {
+    const wantsText = isText(encoding)
+    return await this.#inTurn(async (file) => {
+      // One more byte shows whether the file ends there: it may grow, and files in /proc have no size.
+      let bytes: Uint8Array = new Uint8Array((await this.#fs.request('fstat', file)).size + 1)
+      let done = await this.#fill(file, bytes, null)
+      while (done === bytes.length) {
+        bytes = extended(bytes, 2 * done + 4_096)
+        done += await this.#fill(file, bytes.subarray(done), null)
+      }
+      return wantsText ? textOf(bytes.subarray(0, done)) : bytes.slice(0, done)
+    })
+  }
+
+  async writeFile(data: DiskData): Promise<void> {
+    await this.write(data)
+  }
+
+  appendFile(data: DiskData): Promise<void> {
+    return this.writeFile(data)
+  }
+
+  async truncate(bytes = 0): Promise<void> {
+    checkCount('the size', bytes)
+    await this.#inTurn((file) =>
+      this.#change(file, (to) => this.#fs.request('ftruncate', to, bytes)),
+    )
+  }
+
+  async chmod(mode: number): Promise<void> {
+    const checked = checkMode(mode)
+    await this.#inTurn((file) => this.#fs.request('fchmod', file, checked))
+  }
+
+  stat(): Promise<DiskStats> {
+    return this.#inTurn((file) => this.#fs.request('fstat', file))
+  }
+
+  sync(): Promise<void> {
+    return this.#sync('fsync')
+  }
+
+  datasync(): Promise<void> {
+    return this.#sync('fdatasync')
+  }
+
+  async close(): Promise<void> {
+    if (this.#descriptor === undefined) return void (await this.#last)
+    const closed = this.#inTurn((file) => this.#fs.request('close', file))
+    this.#descriptor = undefined
+    await closed
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  #sync(how: 'fsync' | 'fdatasync'): Promise<void> {
+    return this.#inTurn(async (file) => {
+      try {
+        await this.#change(file, (to) => this.#fs.request(how, to))
+      } catch (error) {
+        if (!UNSYNCABLE.includes(codeOf(error))) throw error
+        if (!(await this.#fs.request('fstat', file)).isDirectory()) throw error
+      }
+    })
+  }
+
+  /** Windows neither truncates a file that is open for appending, nor syncs one that is open for reading. Opening it again helps. */
+  async #change(file: number, act: (file: number) => Promise<void>): Promise<void> {
+    try {
+      await act(file)
+    } catch (error) {
+      if (codeOf(error) !== 'EPERM') throw error
+      const fs = this.#fs
+      const other = await fs.request('open', this.#path, { flags: 'r+' }).catch(() => undefined)
+      if (other === undefined) throw error
+      try {
+        const [ours, theirs] = [await fs.request('fstat', file), await fs.request('fstat', other)]
+        if (ours.ino !== theirs.ino) throw error
+        await act(other)
+      } finally {
+        await fs.request('close', other)
+      }
+    }
+  }
+
+  /** @returns how many bytes were read. */
+  async #fill(file: number, bytes: Uint8Array, at: number | null): Promise<number> {
+    let done = 0
+    while (done < bytes.length) {
+      const left = Math.min(bytes.length - done, CALL_BYTES_MAX)
+      const from = at === null ? null : at + done
+      const count = await this.#fs.request('read', file, bytes, done, left, from)
+      if (count === 0) break
+      done += count
+    }
+    return done
+  }
+
+  async #inTurn<Result>(act: (file: number) => Promise<Result>): Promise<Result> {
+    const file = this.#descriptor
+    if (file === undefined) {
+      throw Object.assign(new Error(`EBADF: ${this.#path} is closed`), { code: 'EBADF' })
+    }
+    const before = this.#last
+    let end = () => {}
+    this.#last = new Promise<void>((resolve) => {
+      end = resolve
+    })
+    try {
+      await before
+      return await act(file)
+    } finally {
+      end()
+    }
+  }
+}
+
+function partOf(bytes: Uint8Array, offset: number, length: number | undefined): Uint8Array {
+  const rest = bytes.length - checkCount('offset', offset, bytes.length)
+  return bytes.subarray(offset, offset + checkCount('length', length ?? rest, rest))
+}
+
+function checkPosition(position: number | null): number | null {
+  return position === null ? null : checkCount('position', position)
+}

@@ -1,0 +1,65 @@
+// Small files that outlive the process: the synchronous view of a disk.
+
+import { UsageError } from '../errors.ts'
+import type { Folder, Storage } from '../host.ts'
+import type { FileSystem } from './file-system.ts'
+import { claimFolder, LOCK } from './lock.ts'
+import { replaceFile } from './replace-file.ts'
+import { exists, pathIn, readText, statOf } from './steps.ts'
+
+/** The folders of a file system. */
+export function createStorage(fs: FileSystem): Storage {
+  return { folder: (path) => folderOf(fs, path), date: () => fs.date() }
+}
+
+function folderOf(fs: FileSystem, given: string): Folder {
+  // Only shells expand the tilde. A folder that really has this name keeps its data.
+  const isAtHome = /^~([/\\]|$)/.test(given) && !exists(fs, given)
+  const folder = isAtHome
+    ? attempt(`cannot find ${given}`, () => pathIn(fs, fs.home(), `.${given.slice(1)}`))
+    : given
+  const at = <Result>(verb: string, name: string, act: (path: string) => Result): Result => {
+    const path = pathIn(fs, folder, name)
+    return attempt(`cannot ${verb} ${path}`, () => act(path))
+  }
+  return {
+    path: folder,
+    read: (name) =>
+      at('read', name, (path) => {
+        const text = readText(fs, path)
+        if (text === undefined) checkLinks(fs, path)
+        return text
+      }),
+    writtenAt: (name) =>
+      at('read', name, (path) => {
+        const status = statOf(fs, path)
+        return status?.isFile() ? status.mtimeMs : undefined
+      }),
+    write: (name, text, { isSecret = false } = {}) =>
+      at('write', name, (path) => replaceFile(fs, path, text, isSecret)),
+    claim: () => at('write', LOCK, () => claimFolder(fs, folder)),
+  }
+}
+
+function attempt<Result>(what: string, act: () => Result): Result {
+  try {
+    return act()
+  } catch (error) {
+    if (error instanceof UsageError) throw error
+    // The system adds its call and a path, which may be that of a draft, or part of a secret.
+    const { message, syscall, code } = error as Error & { syscall?: string; code?: string }
+    const [reason] = message.split(`, ${syscall}`)
+    const cause = Object.assign(new Error(reason), { code })
+    throw new UsageError(`${what}: ${reason}`, { cause })
+  }
+}
+
+/** A file is not absent if a link on its path leads nowhere, for example to a disk that is not mounted. @throws Error then. */
+function checkLinks(fs: FileSystem, path: string): void {
+  const parent = fs.path.dirname(path)
+  if (exists(fs, path) || parent === path) return
+  checkLinks(fs, parent)
+  if (statOf(fs, path, 'lstat')?.isSymbolicLink()) {
+    throw new Error(`the link ${path} leads nowhere (ENOENT)`)
+  }
+}

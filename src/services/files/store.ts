@@ -1,0 +1,95 @@
+// Pieces of files on a disk. Each call opens and closes its file, because an offer can have more files than a process may open.
+
+import { closeAfter, isMissing } from '../../base/files.ts'
+import type { Disk, DiskFlags } from '../../host.ts'
+
+/** The files of users, which can be large. Errors have the `code` of the system, for example `ENOSPC`. */
+export interface FileStore {
+  /** SHA-256. */
+  hash(bytes: Uint8Array): Uint8Array
+  /** A path in a folder. `name` has `/` between its folders. */
+  join(folder: string, name: string): string
+  /** The last name in a path, also for `.`. */
+  nameOf(path: string): string
+  /** The path without links. Fails if there is nothing. */
+  resolve(path: string): Promise<string>
+  /** What is at a path, without following a link there. Undefined: nothing. */
+  look(path: string): Promise<StoreEntry | undefined>
+  /** The names in a folder. */
+  list(folder: string): Promise<readonly string[]>
+  /** Reads up to this many bytes, fewer only at the end of the file. */
+  read(path: string, offset: number, bytes: number): Promise<Uint8Array>
+  /** Takes back a result of read() that is not needed any more. Its bytes change from now on. */
+  release(content: Uint8Array): void
+  /** Writes into a file. The file and its folders are created if needed. */
+  write(path: string, offset: number, content: Uint8Array): Promise<void>
+  /** Writes into a file that has to exist. */
+  change(path: string, offset: number, content: Uint8Array): Promise<void>
+  /** Resolves when the content of a file would survive a power failure. */
+  sync(path: string): Promise<void>
+  /** Replaces what is at `to`. */
+  rename(from: string, to: string): Promise<void>
+  /** Removes a file, if it exists. */
+  remove(path: string): Promise<void>
+}
+
+/** What is at a path. */
+export interface StoreEntry {
+  readonly kind: 'file' | 'folder' | 'other'
+  readonly bytes: number
+  /** Differs after each change. */
+  readonly version: string
+}
+
+/** Reads of this size use released memory. New memory for each would pile up until the garbage collector runs. */
+const SPARE_BYTES = 1_048_576
+const spare: WeakRef<ArrayBufferLike>[] = []
+
+/** The files of users on a disk. */
+export function createStore(disk: Disk, hash: FileStore['hash']): FileStore {
+  const { join, basename, dirname, resolve } = disk.path
+  const writeTo = (path: string, flags: DiskFlags, offset: number, content: Uint8Array) =>
+    closeAfter(disk.open(path, flags, { followLink: false }), async (file) => {
+      await file.write(content, 0, content.length, offset)
+    })
+  return {
+    hash,
+    join,
+    nameOf: (path) => basename(resolve(path)),
+    resolve: (path) => disk.realpath(path),
+    async look(path) {
+      try {
+        const stats = await disk.lstat(path)
+        const { size, mtimeMs, ctimeMs, ino } = stats
+        const kind = stats.isFile() ? 'file' : stats.isDirectory() ? 'folder' : 'other'
+        return { kind, bytes: size, version: `${ino} ${size} ${mtimeMs} ${ctimeMs}` }
+      } catch (error) {
+        if (isMissing(error)) return undefined
+        throw error
+      }
+    },
+    list: (folder) => disk.readdir(folder),
+    read: (path, offset, bytes) =>
+      closeAfter(disk.open(path), async (file) => {
+        const used = bytes === SPARE_BYTES ? spare.pop()?.deref() : undefined
+        const content = new Uint8Array(used ?? new ArrayBuffer(bytes))
+        return content.subarray(0, (await file.read(content, 0, bytes, offset)).bytesRead)
+      }),
+    release({ buffer }) {
+      if (buffer.byteLength === SPARE_BYTES) spare.push(new WeakRef(buffer))
+    },
+    async write(path, offset, content) {
+      try {
+        await writeTo(path, 'c', offset, content)
+      } catch (error) {
+        if (!isMissing(error)) throw error
+        await disk.mkdir(dirname(path), { recursive: true })
+        await writeTo(path, 'c', offset, content)
+      }
+    },
+    change: (path, offset, content) => writeTo(path, 'r+', offset, content),
+    sync: (path) => closeAfter(disk.open(path, 'r+'), (file) => file.datasync()),
+    rename: (from, to) => disk.rename(from, to),
+    remove: (path) => disk.rm(path, { force: true }),
+  }
+}

@@ -1,0 +1,52 @@
+// The time since this machine booted, and the id of that boot.
+
+import { createHash, randomUUID } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import os from 'node:os'
+import { run } from './processes.ts'
+
+/** The uptime of Linux and Windows advances in steps of 10 to 16 ms, and that of macOS and BSD in seconds. */
+const STEP_MS = ['linux', 'android', 'win32'].includes(process.platform) ? 20 : 1_000
+const WINDOWS_KEY =
+  'HKLM\\SYSTEM\\CurrentControlSet\\Control\\Session Manager\\Memory Management\\PrefetchParameters'
+
+let knownId: string | undefined
+
+/**
+ * Creates a clock that counts sleep. It follows `now`, which is finer, and jumps forward when the uptime of the system is ahead
+ * by more than its step. So it never goes back.
+ */
+export function createUptime(now: () => number): () => number {
+  let offsetMs = Number.NEGATIVE_INFINITY
+  return () => {
+    const systemMs = os.uptime() * 1_000
+    const nowMs = now()
+    if (systemMs - nowMs > offsetMs + STEP_MS) offsetMs = systemMs - nowMs
+    return nowMs + offsetMs
+  }
+}
+
+/** 32 hexadecimal digits. If the system does not tell its boot, each process has its own id: that never joins two boots. */
+export function bootId(): string {
+  knownId ??= createHash('sha256')
+    .update(describeBoot() || randomUUID())
+    .digest('hex')
+    .slice(0, 32)
+  return knownId
+}
+
+function describeBoot(): string | undefined {
+  try {
+    if (process.platform === 'darwin') {
+      return run('/usr/sbin/sysctl', '-n', 'kern.bootsessionuuid').trim()
+    }
+    if (process.platform !== 'win32') {
+      return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
+    }
+    // Windows only counts its boots.
+    const count = /0x[\da-f]+/i.exec(run('reg', 'query', WINDOWS_KEY, '/v', 'BootId'))?.[0]
+    return count && `${os.hostname()} ${count}`
+  } catch {
+    return undefined
+  }
+}
