@@ -8,6 +8,7 @@ import type { Address } from '../../src/host.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
 import { HistoryDigest } from './digest.ts'
+import { carriesValues } from './value-traffic.ts'
 
 /** A node in a simulation, and its machine. */
 export interface SimulatedNode {
@@ -92,7 +93,7 @@ export interface EventRecord {
   readonly event: LyreEvent
 }
 
-/** A call of the application to its node, such as start(), join() or shout(). */
+/** A call of the application to its node, such as start(), join(), shout() or set(). */
 export interface ActionRecord {
   readonly at: number
   readonly node: SimulatedNode
@@ -311,7 +312,7 @@ export class HistoryRecorder {
     const name = trace.name(more, event.type)
     trace.add(this.#clock.nowUs, EVENT, node.index, uuid, name)
     if ('content' in event) for (const frame of event.content) trace.addBytes(frame)
-    if (this.#observers.length === 0) return
+    if (this.#observers.length === 0 || carriesValues(event)) return
     const record = { at: this.#clock.now, node, event }
     for (const observer of this.#observers) observer.event?.(record)
   }
@@ -322,7 +323,7 @@ export class HistoryRecorder {
     const name = trace.name(about, action.type)
     trace.add(this.#clock.nowUs, ACTION, node.index, name, 'count' in action ? action.count : 0)
     if ('content' in action) for (const frame of action.content) trace.addBytes(frame)
-    if (this.#observers.length === 0) return
+    if (this.#observers.length === 0 || carriesValues(action)) return
     const record = { at: this.#clock.now, node, action }
     for (const observer of this.#observers) observer.action?.(record)
   }

@@ -367,6 +367,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   set(key: string, value: unknown, options: ValueOptions = {}): void {
     this.#openValues().set(key, value, options)
+    this.#hooks?.handleAction({ type: 'value', key, value })
   }
 
   /**
@@ -417,7 +418,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
       peer: (uuid) => this.#harmony.peer(uuid),
       congested: (options) => this.congested(options),
       drained: (options) => this.drained(options),
-      tell: (event) => this.#tell(event),
+      tell: (event) => {
+        this.#hooks?.handleEvent(event)
+        this.#tell(event)
+      },
       count: (reason) => this.#harmony.count(reason),
       beforeStop: (hook) => this.beforeStop(hook),
       addMetrics: (source) => this.addMetrics(source),

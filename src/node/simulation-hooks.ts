@@ -24,6 +24,8 @@ export type Action =
       readonly content: Frames
       readonly count: number
     }
+  /** A call of set(). `value` is undefined if it was taken back. */
+  | { readonly type: 'value'; readonly key: string; readonly value: unknown }
 
 /** The hooks that a simulation passes to each of its nodes. */
 export interface SimulationHooks {
