@@ -1,6 +1,7 @@
 // Tells the history of a run as moments that a person can follow. It changes nothing in the run.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
+import { channelOfGroup } from '../../protocol/channels/channels.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { LastingFault, Moment, NodeCondition } from '../../src/observation/moments.ts'
 import { nameOf } from '../judge/journal.ts'
@@ -13,10 +14,19 @@ import type {
   SimulatedNode,
 } from '../world/history.ts'
 import type { LinkSettings } from '../world/links.ts'
+import { describeStep } from './fault-words.ts'
+import type { ScheduledFault } from './schedule.ts'
 
 type Story = Omit<Moment, 'at'>
 
 const NAMES_MAX = 4
+const DISK_FAULTS: Readonly<Partial<Record<ScheduledFault['kind'], string>>> = {
+  full: 'is full',
+  readonly: 'is read-only',
+  restore: 'is restored from a backup',
+  clone: 'is replaced by a copy',
+  corrupt: 'is damaged',
+}
 
 /** Observes a simulation, and reports moments. */
 export class Narrator implements HistoryObserver {
@@ -28,6 +38,9 @@ export class Narrator implements HistoryObserver {
   readonly #quiet = new Map<string, readonly [SimulatedNode, Uuid]>()
   /** The name under which each node has met a peer, because the successor of a peer may keep its uuid. */
   readonly #met = new WeakMap<SimulatedNode, Map<Uuid, string>>()
+  /** The key of each partition. Two partitions may have equal sides. */
+  readonly #partitions = new WeakMap<object, string>()
+  #partitionCount = 0
   #isLossy = false
 
   /** @param name returns the name under which people know a node. Default: as in findings, such as `n7`. */
@@ -51,6 +64,18 @@ export class Narrator implements HistoryObserver {
     }
   }
 
+  /** Reports a fault of a schedule that hits disks. The history has all other faults. */
+  played({ kind, at, ms, machines }: ScheduledFault): void {
+    const what = DISK_FAULTS[kind]
+    if (what === undefined) return
+    const source = kind === 'clone' ? ` of that of ${this.#list(machines.slice(0, 1))}` : ''
+    for (const node of machines.slice(kind === 'clone' ? 1 : 0)) {
+      const text = `The disk of ${this.#list([node])} ${what}${source}`
+      const story = begin({ key: `${kind} ${node} ${at};`, text, untilAt: at + ms })
+      this.#tell(at, undefined, { ...story, node })
+    }
+  }
+
   action({ at, node, action }: ActionRecord): void {
     const tell = (story: Story): void => this.#tell(at, node, story)
     if (action.type === 'whisper') {
@@ -63,6 +88,7 @@ export class Narrator implements HistoryObserver {
     } else if (action.type === 'shout') {
       tell({ kind: 'message', text: `shouts to ${action.group}`, group: action.group })
     } else if ('group' in action) {
+      if (channelOfGroup(action.group) !== undefined) return
       const facts = { groups: node.lyre?.ownGroups() ?? [] }
       tell({ kind: 'change', text: `${action.type}s ${action.group}`, group: action.group, facts })
     } else {
@@ -87,6 +113,11 @@ export class Narrator implements HistoryObserver {
       this.#quiet.set(`${node.index} ${peer.uuid}`, [node, peer.uuid])
       const story = this.#sighting(node, peer, type, (name) => `does not hear ${name} (${type})`)
       this.#tell(at, node, { ...story, kind: 'trouble' })
+    } else if (event.type === 'value') {
+      const peer = this.#byUuid.get(event.peer.uuid)
+      const verb = event.value === undefined ? 'loses' : 'gets'
+      const text = `${verb} the value ${event.key} of ${this.#nameOf(peer) ?? 'a stranger'}`
+      this.#tell(at, node, { kind: 'message', text })
     } else if (event.type === 'exit') {
       const { peer, cause } = event
       const story = this.#sighting(node, peer, 'gone', (name) => `sees ${name} exit (${cause})`)
@@ -151,14 +182,20 @@ export class Narrator implements HistoryObserver {
   #ofNetwork(fault: Exclude<Fault, { node: SimulatedNode }>): Story | undefined {
     switch (fault.type) {
       case 'partition': {
+        const key = `partition ${++this.#partitionCount};`
+        this.#partitions.set(fault.sides, key)
         const [one, other = 'all others'] = fault.sides.map((side) => this.#list(side))
         const text = `The network separates ${one} from ${other}${fault.oneWay ? ', one way' : ''}`
-        return begin({ key: `partition ${JSON.stringify(fault.sides)}`, text, sides: fault.sides })
+        return begin({ key, text, sides: fault.sides, isPartition: true })
       }
       case 'heal': {
         const text =
           fault.sides === undefined ? 'A time without faults begins' : 'A separation ends'
-        return { kind: 'change', text, ends: `partition ${JSON.stringify(fault.sides) ?? ''}` }
+        return {
+          kind: 'change',
+          text,
+          ends: (fault.sides && this.#partitions.get(fault.sides)) ?? 'partition',
+        }
       }
       case 'stall':
       case 'reset': {
@@ -182,14 +219,14 @@ export class Narrator implements HistoryObserver {
       case 'wall':
         return {
           kind: 'fault',
-          text: `The clock of ${this.#list([fault.machine])} jumps`,
+          text: `The clock of ${this.#list([fault.machine])} jumps ${describeStep(fault.byMs)}`,
           node: fault.machine,
         }
       case 'machine': {
         const settings = Object.entries(fault.settings).map((entry) => entry.join('='))
         return {
           kind: 'change',
-          text: `${fault.machine} runs with ${settings.join(', ')}`,
+          text: `${fault.machine} runs with ${settings.join(', ') || 'its usual settings'}`,
           node: fault.machine,
         }
       }

@@ -343,6 +343,7 @@ class RunInProgress {
     this.#stage = new WorkloadStage(this.#runNodes)
     this.#player = new Player(this.#stage, {
       played: (fault) => {
+        this.#narrator?.played(fault)
         if ((this.#played?.push(fault) ?? 0) > SCHEDULE_MAX) this.#played = undefined
       },
       ...(plan.schedule === undefined && { aim: (fault) => this.#stage.aim(fault) }),

@@ -25,6 +25,8 @@ export interface LastingFault {
   readonly untilAt?: number
   /** Machines that cannot reach those on another side. A single side is cut off from all others. */
   readonly sides?: readonly (readonly string[])[]
+  /** Whether the sides are those of a partition. A stall also has sides. */
+  readonly isPartition?: boolean
 }
 
 /** One thing that happened, and what it changed. */

@@ -48,6 +48,49 @@ t.test('a recording has the contacts and faults of any time, in any order', asyn
   ])
 })
 
+/** Records a simulation whose nodes are named after their machines. */
+async function record(...machines) {
+  const simulation = new Simulation({ seed: 1 })
+  const recording = new Recording('')
+  const name = ({ machine }) => machine
+  simulation.observe(new Narrator((moment) => recording.add(moment), name))
+  const nodes = machines.map((machine) => simulation.createLyre({}, { machine }))
+  await Promise.all(nodes.map((node) => node.start()))
+  return { simulation, recording, nodes }
+}
+
+t.test('a recording has the sides of all partitions of a time, but not of stalls', async (t) => {
+  const { simulation, recording } = await record('a', 'b', 'c', 'd')
+  const during = (at, ms, sides) =>
+    simulation.schedule(at, () => simulation.schedule(ms, simulation.partition(sides)))
+  simulation.stall('a', 'b', { ms: 1_000 })
+  during(1_000, 1_500, [['a'], ['b', 'c']])
+  during(2_000, 3_000, [['a'], ['b', 'c']])
+  during(4_000, 2_000, [['c']])
+  await simulation.run(7_000)
+  const at = (ms) => recording.scene({ at: ms }).run.sides.map((side) => side.join(''))
+  t.same([500, 1_000, 3_000, 4_000, 5_000, 6_000].map(at), [
+    [],
+    ['a', 'bc'],
+    ['a', 'bc'],
+    ['a', 'b', 'c', 'd'],
+    ['abd', 'c'],
+    [],
+  ])
+})
+
+t.test('a failed check stands among the events at its time', async (t) => {
+  const { simulation, recording } = await record('store', 'till')
+  simulation.schedule(3_000, () => simulation.heal())
+  await simulation.run(4_000)
+  const failure = { check: { name: 'kept', at: 2_000 }, faults: [{ at: 1, text: 'a fault' }] }
+  recording.end({ verdict: 'failed', ...failure })
+  const { events, nodes, run } = recording.scene({ at: 2_000 })
+  t.match(events[0], { at: 2_000, text: 'The check “kept” fails' })
+  t.match(nodes, [{ name: 'store' }, { name: 'till' }])
+  t.match(run.result, failure)
+})
+
 t.test('a run is the same with and without moments', async (t) => {
   const plan = planRun({ seed: 5, nodes: 4, ms: 70_000, workload: 'roam' })
   const moments = []

@@ -14,10 +14,11 @@ export function MapPane(props: PaneProps): VNode {
   const graph = useRef<Graph | null>(null)
   const { node, group } = viewer
   const own = chat.lyre?.uuid
+  const sides = JSON.stringify(scene.run?.sides)
   useEffect(() => {
     graph.current ??= new Graph(canvas.current!, (id) => viewer.choose(id))
     graph.current.show(scene, { node, group, own })
-  }, [scene.nodes, scene.links, scene.events, node, group, own])
+  }, [scene.nodes, scene.links, scene.events, sides, node, group, own])
   const groups = groupsOf(scene.nodes, FILTERS_MAX)
   if (group !== undefined && !groups.some(([name]) => name === group)) groups.push([group, 0])
   const faults = scene.run?.faults ?? []
@@ -109,6 +110,12 @@ function Legend({ scene: { run } }: PaneProps): VNode {
         <li>
           <span class="line cut" />
           cut
+        </li>
+      )}
+      {run && (
+        <li>
+          <span class="side" />
+          sides of a partition
         </li>
       )}
     </ul>

@@ -1,7 +1,7 @@
 // The timeline. For a simulated run it also has the controls and the verdict.
 
 import type { VNode } from 'preact'
-import { BARS, type RunPosition, type Timeline } from '../shared/scene.ts'
+import { BARS, type RunPosition, type RunResult, type Timeline } from '../shared/scene.ts'
 import { IconButton, type PaneProps } from './parts.tsx'
 import { plain, runTime } from './words.ts'
 
@@ -96,9 +96,10 @@ function Player(props: RunProps): VNode {
 }
 
 function Finding({ viewer, run }: RunProps): VNode | null {
-  const finding = run.result?.finding
-  if (finding === undefined) return null
-  const { invariant, at, node, peer, expected, seen } = finding
+  const { finding, check, faults = [] } = run.result ?? {}
+  const at = (finding ?? check)?.at
+  if (at === undefined) return null
+  const { node, peer, expected, seen }: Partial<RunResult['finding']> = { ...check, ...finding }
   const show = (): void => {
     viewer.change({ node: run.failedNode, group: undefined })
     viewer.goTo(at)
@@ -107,16 +108,27 @@ function Finding({ viewer, run }: RunProps): VNode | null {
     <div class="finding">
       <p>
         <b>
-          Check {invariant} failed at {runTime(at)}
+          Check {finding?.invariant ?? `“${plain(check?.name ?? '', 200)}”`} failed at {runTime(at)}
           {node && `, ${node}`}
           {peer && ` and ${peer}`}
         </b>
-        <span>Expected: {plain(expected, 200)}</span>
-        <span>Seen: {plain(seen, 200)}</span>
+        {expected !== undefined && <span>Expected: {plain(expected, 200)}</span>}
+        {seen !== undefined && <span>Seen: {plain(seen, 200)}</span>}
       </p>
       <button type="button" onClick={show}>
         Go to the failure
       </button>
+      {faults.length > 0 && (
+        <ol aria-label="Faults of the run">
+          {faults.map((fault) => (
+            <li key={fault.text}>
+              <button type="button" class="sentence" onClick={() => viewer.goTo(fault.at)}>
+                {plain(fault.text, 300)}
+              </button>
+            </li>
+          ))}
+        </ol>
+      )}
     </div>
   )
 }

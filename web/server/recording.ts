@@ -12,12 +12,22 @@ import {
   type SceneQuery,
   type Timeline,
 } from '../shared/scene.ts'
-import { advance, detailsOf, faultsOf, linksOf, nodesOf, type RunState } from './run-state.ts'
+import {
+  advance,
+  detailsOf,
+  faultsOf,
+  linksOf,
+  nodesOf,
+  type RunState,
+  sidesOf,
+} from './run-state.ts'
 
 /** A longer run loses its beginning, because a failure is at the end. */
 const MOMENTS_MAX = 500_000
 /** How many messages the list has, and how many other events. */
 const LISTED_MAX = 50
+/** How many faults the result names. The latest are closest to a failure. */
+const FAULTS_MAX = 200
 
 /** A run that may still be going on. */
 export class Recording {
@@ -41,7 +51,16 @@ export class Recording {
     for (const old of this.#moments.splice(0, MOMENTS_MAX / 10)) advance(this.#first, old)
   }
 
-  end({ verdict, virtualSeconds = 0, finding }: RunResult): void {
+  end({ verdict, virtualSeconds = 0, finding, check, faults }: RunResult): void {
+    if (check !== undefined) {
+      const failed: Moment = {
+        at: check.at,
+        kind: 'fault',
+        text: `The check “${check.name}” fails`,
+      }
+      this.#moments.splice(this.#stepAt(check.at) - this.#first.step, 0, failed)
+      this.#state = structuredClone(this.#first)
+    }
     const at = Math.max(1_000 * virtualSeconds, this.#moments.at(-1)?.at ?? 0)
     this.add({
       at,
@@ -49,7 +68,12 @@ export class Recording {
       text: `The run ends: ${verdict}`,
     })
     this.#failedNode = finding && this.#moments.findLast(({ who }) => who === finding.node)?.node
-    this.#result = { verdict, ...(finding && { finding }) }
+    this.#result = {
+      verdict,
+      ...(finding && { finding }),
+      ...(check && { check }),
+      ...(faults && { faults: faults.slice(-FAULTS_MAX) }),
+    }
   }
 
   scene(query: SceneQuery): Scene {
@@ -82,6 +106,7 @@ export class Recording {
         at,
         step,
         faults,
+        sides: sidesOf(state, at),
         result: this.#result,
         failedNode: this.#failedNode,
       },

@@ -56,6 +56,22 @@ export function faultsOf({ faults }: RunState, at: number): LastingFault[] {
   return [...faults.values()].filter(({ untilAt }) => untilAt === undefined || untilAt > at)
 }
 
+/** The sides into which partitions divide the nodes. Two nodes share a side if they do so in each partition. */
+export function sidesOf(state: RunState, at: number): string[][] {
+  const partitions = faultsOf(state, at).flatMap(({ sides, isPartition }) =>
+    isPartition && sides ? [sideFinder(sides)] : [],
+  )
+  const sides = new Map<string, string[]>()
+  for (const id of state.nodes.keys()) {
+    const places = partitions.map((sideOf) => sideOf(id))
+    if (places.every((place) => place === undefined)) continue
+    const side = sides.get(places.join()) ?? []
+    sides.set(places.join(), side)
+    side.push(id)
+  }
+  return [...sides.values()]
+}
+
 /** The contacts between nodes. If they are too many: those of the chosen node, or else some that have a problem. */
 export function linksOf(
   state: RunState,
@@ -84,10 +100,17 @@ export function linksOf(
 function separationBy(
   sides: readonly (readonly string[])[],
 ): (one: string, other: string) => boolean {
+  const sideOf = sideFinder(sides)
+  return (one, other) => {
+    const [here, there] = [sideOf(one), sideOf(other)]
+    return here !== undefined && there !== undefined && here !== there
+  }
+}
+
+/** Returns a function that finds the side of a node. With a single side, all other nodes form the second. */
+function sideFinder(sides: readonly (readonly string[])[]): (id: string) => number | undefined {
   const sideOf = new Map(sides.flatMap((side, index) => side.map((id) => [id, index] as const)))
-  return (one, other) =>
-    sideOf.get(one) !== sideOf.get(other) &&
-    (sides.length === 1 || (sideOf.has(one) && sideOf.has(other)))
+  return (id) => sideOf.get(id) ?? (sides.length === 1 ? 1 : undefined)
 }
 
 /** The details of a node. */

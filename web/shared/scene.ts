@@ -66,6 +66,15 @@ export interface RunResult {
     readonly expected: string
     readonly seen: string
   }
+  /** The check of a scenario that failed. */
+  readonly check?: {
+    readonly name: string
+    readonly at: number
+    /** More about the failure, such as the error that the check threw. */
+    readonly seen?: string
+  }
+  /** The faults of the run in words, and when each began. */
+  readonly faults?: readonly { readonly at: number; readonly text: string }[]
 }
 
 /** The place in a recorded run. */
@@ -75,6 +84,8 @@ export interface RunPosition {
   readonly step: number
   /** The faults at this time. */
   readonly faults: readonly string[]
+  /** The ids of the nodes on each side of the partitions at this time. Nodes that reach all others are on no side. */
+  readonly sides: readonly (readonly string[])[]
   /** Null while the run is being computed. */
   readonly result: RunResult | null
   /** The id of the node in the finding. */

@@ -13,6 +13,8 @@ const PULSES_MAX = 12
 const QUOTES_MAX = 2
 /** With more nodes, only those that matter have a name. */
 const NAMES_MAX = 60
+/** How many colours the style sheet has for the sides of partitions. */
+const SIDE_COLOURS = 4
 
 const LINKS: Readonly<Record<SceneLink[2], Stroke>> = {
   up: { colour: 'faint' },
@@ -102,6 +104,7 @@ export class Graph {
     const quoted = this.#pulses.filter(
       ({ event, begunAt }) => event.quote && now - begunAt < QUOTE_MS,
     )
+    this.#drawSides(painter)
     this.#drawLines(painter)
     for (const { event, begunAt } of moving)
       this.#drawPulse(painter, event, (now - begunAt) / PULSE_MS)
@@ -121,6 +124,17 @@ export class Graph {
         )
     }
     return isMoving || moving.length + quoted.length > 0
+  }
+
+  /** Each side of a partition stands on an island of its own colour. */
+  #drawSides(painter: Painter): void {
+    const { sides, radius, isRing } = this.#layout
+    for (const [index, side] of sides.entries()) {
+      const colour = `side-${index % SIDE_COLOURS}`
+      for (const island of isRing ? [side] : side.map((spot) => [spot])) {
+        painter.island(island, 2.4 * radius, colour)
+      }
+    }
   }
 
   #drawLines(painter: Painter): void {

@@ -1,5 +1,5 @@
 // Finds a place for each node. In a real network, members gather around their groups. In a run, each machine keeps its place, so that
-// the eye can follow the contacts.
+// the eye can follow the contacts, until a partition moves its sides apart.
 
 import {
   forceCollide,
@@ -16,6 +16,8 @@ import { groupsOf } from '../words.ts'
 /** More groups than these would hide the nodes. The others are among the filters. */
 const GROUPS_MAX = 12
 const RING_MAX = 40
+/** The share of its way to a new seat that a node moves in one frame. */
+const GLIDE = 0.15
 const GOLDEN_ANGLE = Math.PI * (3 - Math.sqrt(5))
 
 /** A node or a group in the picture. */
@@ -37,13 +39,22 @@ export function groupKey(group: string): string {
 export class Layout {
   spots = new Map<string, Spot>()
   memberships: { readonly source: Spot; readonly target: Spot }[] = []
+  /** The nodes on each side of the partitions of a run. */
+  sides: Spot[][] = []
   /** The size of a node, in pixels. */
   radius = 10
   readonly #forces = forceSimulation<Spot>().stop().alphaDecay(0.03)
   #shape = ''
+  /** The seats of the nodes that are on their way. */
+  readonly #seats = new Map<Spot, { readonly x: number; readonly y: number }>()
 
   get isMoving(): boolean {
-    return this.#forces.alpha() > 0.01
+    return this.#forces.alpha() > 0.01 || this.#seats.size > 0
+  }
+
+  /** Whether the nodes of a run sit in a ring, so that those of one side are next to each other. */
+  get isRing(): boolean {
+    return this.spots.size <= RING_MAX
   }
 
   /** @param aspect the width of the canvas divided by its height. */
@@ -80,7 +91,7 @@ export class Layout {
       this.memberships.length,
       ...[...this.spots.keys()].sort(),
     ].join()
-    if (scene.run) this.#seat()
+    if (scene.run) this.#seat(scene.run.sides, shape !== this.#shape)
     else if (shape !== this.#shape)
       this.#shake(aspect, Math.abs(former.size - this.spots.size) > former.size / 3)
     this.#shape = shape
@@ -88,7 +99,8 @@ export class Layout {
 
   /** Moves the nodes a little, or to their final places, and fits them into the canvas. */
   advance(width: number, height: number, isAtOnce: boolean): void {
-    if (this.isMoving) this.#forces.tick(isAtOnce ? 150 : 1)
+    if (this.#seats.size > 0) this.#glide(isAtOnce ? 1 : GLIDE)
+    else if (this.isMoving) this.#forces.tick(isAtOnce ? 150 : 1)
     const spots = [...this.spots.values()]
     const [across, down] = [extentOf(spots.map(({ x }) => x)), extentOf(spots.map(({ y }) => y))]
     // Few nodes are drawn large, and need more room at the edge.
@@ -106,19 +118,34 @@ export class Layout {
     }
   }
 
-  #seat(): void {
-    const { size } = this.spots
-    const radius = Math.max(160, 8 * size)
-    for (const [index, spot] of [...this.spots.values()].entries()) {
-      const angle = (2 * Math.PI * index) / size
-      Object.assign(
-        spot,
-        size > RING_MAX
-          ? onSpiral(index + 0.5, 28)
-          : { x: radius * Math.sin(angle), y: -radius * Math.cos(angle) },
-      )
+  #seat(sides: readonly (readonly string[])[], isAtOnce: boolean): void {
+    this.sides = sides
+      .map((side) => side.flatMap((id) => this.spots.get(id) ?? []))
+      .filter((side) => side.length > 0)
+    const parted = new Set(this.sides.flat())
+    const rest = [...this.spots.values()].filter((spot) => !parted.has(spot))
+    const parts = rest.length > 0 ? [...this.sides, rest] : this.sides
+    // Empty seats stand between the sides.
+    const gap = parts.length > 1 ? Array<undefined>(Math.ceil(this.spots.size / 8)) : []
+    const seats = parts.flatMap((part) => [...part, ...gap])
+    const radius = Math.max(160, 8 * seats.length)
+    this.#seats.clear()
+    for (const [index, spot] of seats.entries()) {
+      if (spot === undefined) continue
+      const angle = (2 * Math.PI * index) / seats.length
+      const onRing = { x: radius * Math.sin(angle), y: -radius * Math.cos(angle) }
+      this.#seats.set(spot, this.isRing ? onRing : onSpiral(index + 0.5, 28))
     }
+    this.#glide(isAtOnce ? 1 : 0)
     this.#forces.alpha(0)
+  }
+
+  #glide(share: number): void {
+    for (const [spot, seat] of this.#seats) {
+      spot.x += share * (seat.x - spot.x)
+      spot.y += share * (seat.y - spot.y)
+      if (Math.hypot(seat.x - spot.x, seat.y - spot.y) < 0.5) this.#seats.delete(spot)
+    }
   }
 
   #shake(aspect: number, isNew: boolean): void {

@@ -76,6 +76,17 @@ export class Painter {
     else context.stroke()
   }
 
+  /** Fills a polygon, and a margin around it. */
+  island(corners: readonly Point[], margin: number, colour: string): void {
+    for (const corner of corners) this.circle(corner, margin, { colour })
+    const context = this.#use({ colour, width: 2 * margin })
+    context.lineJoin = 'round'
+    for (const { left, top } of corners) context.lineTo(left, top)
+    context.closePath()
+    context.fill()
+    context.stroke()
+  }
+
   node(at: Point, { kind, condition }: SceneNode, radius: number): void {
     const colour = kind === 'host' ? 'ink' : COLOURS[condition]
     const sign = SIGNS[condition]
