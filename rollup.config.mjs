@@ -30,6 +30,8 @@ const ADAPTERS = {
   'src/services/documents/yjs': 'src/services/documents/yjs.ts',
   'src/services/documents/automerge': 'src/services/documents/automerge.ts',
 }
+/** The command, and the file from which threads start. Other copies of Lyre look for it beside `sim/index.js`. */
+const PROGRAMS = { 'src/cli/main': 'cli/main.ts', 'sim/thread': 'sim/sweeps/thread-main.ts' }
 
 /** All other packages are inlined. */
 const EXTERNAL = [
@@ -60,7 +62,7 @@ function chunkName({ moduleIds }) {
 
 const commonJs = {
   ...INPUT,
-  input: { ...LIBRARIES, ...ADAPTERS, 'src/cli/main': 'cli/main.ts', 'web/built': '#built' },
+  input: { ...LIBRARIES, ...ADAPTERS, ...PROGRAMS, 'web/built': '#built' },
   plugins: [
     builtPage(),
     typeScript({ version }),

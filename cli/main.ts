@@ -10,9 +10,9 @@ const LEAVE_TIMEOUT_MS = 5_000
 
 async function main(): Promise<void> {
   if (!isMainThread) {
-    const { playPlans } = await import('../sim/sweeps/thread.ts')
+    const { playTasks } = await import('../sim/sweeps/thread.ts')
     const { CONTENT_BYTES, captured, captureLine } = await import('./verbs/trace/capture.ts')
-    playPlans((event) => captureLine(captured(event, CONTENT_BYTES)))
+    await playTasks((event) => captureLine(captured(event, CONTENT_BYTES)))
     return
   }
   const { argv, stdin: input, stdout: output, stderr: errors, env: variables } = process

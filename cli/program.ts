@@ -69,7 +69,10 @@ const VERBS: Readonly<Record<string, VerbEntry>> = {
     load: () => import('./verbs/secure.ts'),
   },
   log: { what: 'collect the logs of all nodes', load: () => import('./verbs/log/log.ts') },
-  sim: { what: 'test Lyre in a simulated network', load: () => import('./verbs/sim/sim.ts') },
+  sim: {
+    what: 'test your program, or Lyre, in a simulated network with faults',
+    load: () => import('./verbs/sim/sim.ts'),
+  },
   demo: { what: 'try Lyre on this machine alone', load: () => import('./verbs/demo/demo.ts') },
   completion: {
     what: 'print a script that completes lyre in a shell',

@@ -67,8 +67,22 @@ export {
   type Verdict,
   type Watch,
 } from './runs/run.ts'
+export type { Schedule, ScheduledFault } from './runs/schedule.ts'
 export { WORKLOADS, type WorkloadName } from './runs/workloads.ts'
+export {
+  type ProgramContext,
+  type ProgramCopy,
+  type ProgramOptions,
+  type Programs,
+  type Scenario,
+  type ScenarioOptions,
+  type ScenarioTools,
+  type SparedFault,
+  scenario,
+} from './scenarios/scenario.ts'
 export { type MachineOrNode, Simulation, type Statistics } from './simulation.ts'
+export { check } from './sweeps/check.ts'
+export type { CheckOptions, CheckResult } from './sweeps/check-types.ts'
 export type {
   ActionRecord,
   ConnectionRecord,

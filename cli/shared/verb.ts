@@ -140,7 +140,7 @@ export class Verb extends Command {
 
   override parseOptions(args: string[]): ParseOptionsResult {
     const { operands, unknown } = super.parseOptions(args)
-    if (this.registeredArguments.length === 0) return { operands, unknown }
+    if (!this.#takesText) return { operands, unknown }
     const isFlag = (word: string) => FLAG.test(word)
     const words = unknown.filter((word) => !isFlag(word))
     return { operands: [...operands, ...words], unknown: unknown.filter(isFlag) }
@@ -153,7 +153,7 @@ export class Verb extends Command {
       case 'commander.excessArguments':
         return super.error(`${this.#explainExcess()}\n${help}`, options)
       case 'commander.unknownOption':
-        if (this.registeredArguments.length === 0) break
+        if (!this.#takesText) break
         return super.error(
           `${message}\nIf this is text, write -- before it: ${this.#path} [options] -- -x\n${help}`,
           options,
@@ -162,10 +162,15 @@ export class Verb extends Command {
     return super.error(`${message}\n${help}`, options)
   }
 
+  /** A verb with verbs of its own passes on the words after their name as they are. */
+  get #takesText(): boolean {
+    return this.registeredArguments.length > 0 && this.commands.length === 0
+  }
+
   #explainExcess(): string {
     const word = this.args[this.registeredArguments.length]
     const verbs = this.commands.map((verb) => `${this.#path} ${verb.name()}`)
-    if (verbs.length > 0) {
+    if (verbs.length > 0 && this.registeredArguments.length === 0) {
       return `error: unknown command '${this.#path} ${word}'. Known are: ${verbs.join(', ')}.`
     }
     const count = this.registeredArguments.length

@@ -195,7 +195,7 @@ function zshFunction(path: string, { flags, verbs, words, takesFile }: Verb): st
     return `'${isList ? '*' : ''}${flag}[${zshQuoted(what)}]${value}'`
   })
   if (words.length > 0) specs.push(`'1: :(${words.join(' ')})'`)
-  if (takesFile) specs.push("'1:file:_files'")
+  if (takesFile && verbs.length === 0) specs.push("'1:file:_files'")
   const name = `_lyre_${path.replaceAll(' ', '_')}`
   if (verbs.length === 0) return `${name}() {\n  _arguments ${specs.join(' \\\n    ')}\n}`
   return `${name}() {
@@ -203,7 +203,7 @@ function zshFunction(path: string, { flags, verbs, words, takesFile }: Verb): st
   _arguments -C ${specs.join(' \\\n    ')} \\
     '1: :->verb' '*:: :->rest'
   case $state in
-    verb) ${zshDescribe(verbs)} ;;
+    verb) ${zshDescribe(verbs)}${takesFile ? '; _files' : ''} ;;
     rest) (( $+functions[${name}_$words[1]] )) && ${name}_$words[1] ;;
   esac
 }`

@@ -1,22 +1,26 @@
-// The threads that play runs.
+// The threads of one command or one check(): it starts them, shares the memory among them, watches them, and ends them.
 
+import { existsSync, realpathSync, statSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
+import { dirname, join } from 'node:path'
 import { getHeapStatistics } from 'node:v8'
-import { Worker } from 'node:worker_threads'
-import type { Progress, Verdict } from '../runs/run.ts'
-import type { Task, Told } from './thread.ts'
+import { UsageError } from '../../src/errors.ts'
+import { type Compiler, compilersFor, resolveFrom } from './import-file.ts'
+import { RunThread, ScenarioRefused, ThreadEnded } from './run-thread.ts'
+import { WATCH_GAP_MS } from './watchdog.ts'
 
-/** Receives the output of a run. */
-export interface Audience {
-  progress?(progress: Progress): void
-  /** Lines of --trace. The run waits if several promises are still pending. */
-  lines?(text: string): Promise<void> | undefined
-  /** Lines of --trace-zre, in the same way. */
-  capture?(text: string): Promise<void> | undefined
-  /** Lines of --log, in the same way. */
-  log?(text: string): Promise<void> | undefined
-  /** Lines of --web, in the same way. */
-  moments?(text: string): Promise<void> | undefined
+/** What the threads of a pool play. */
+export interface PoolOptions {
+  /** The file that calls playTasks(). A scenario runs with the Lyre of its own project, if it has one. */
+  readonly entry: string | undefined
+  /** The path of the scenario, as the user gave it. Without it, the threads play Lyre's own workloads. */
+  readonly scenario?: string | undefined
+  /** How many runs are played at the same time. */
+  readonly count: number
+  /** The processor time that one callback of a scenario may take. */
+  readonly hangMs?: number | undefined
+  /** Ends all threads at once. */
+  readonly signal?: AbortSignal | undefined
 }
 
 /** The number of processor cores. */
@@ -25,88 +29,121 @@ export const CORES = availableParallelism()
 const MIB = 2 ** 20
 /** The share of the memory for all threads. A thousand nodes need more than the default of Node.js. */
 const MEMORY_SHARE = 0.75
-/** Nearly all objects are short-lived. A larger young generation is collected less often. */
-const YOUNG_MIB = 96
+/** A program that leaks fills this in seconds, and leaves the rest of the machine alone. */
+const SCENARIO_HEAP_MIB = 2_048
 
-/** Creates threads when they are needed, and keeps them for the next run. */
+/** Starts threads, and ends them. */
 export class WorkerPool {
-  readonly #file: string
+  readonly #options: PoolOptions
+  readonly #scenario: string | undefined
+  readonly #entry: string
   readonly #heapMib: number
-  readonly #idle: RunWorker[] = []
-  readonly #all = new Set<RunWorker>()
+  /** Buffers are outside of the heap, so only the size of the process shows that a program leaks them. */
+  readonly #rssBytesMax: number
+  readonly #threads = new Set<RunThread>()
+  readonly #timer: NodeJS.Timeout
+  /** The first one has not failed yet. */
+  #compilers: readonly (Compiler | undefined)[]
+  #watched = { at: performance.now(), usage: process.cpuUsage() }
+  #isEnded = false
 
-  /** @param file the file of the command. @param count the largest number of threads. */
-  constructor(file: string, count: number) {
-    this.#file = file
-    const heap = getHeapStatistics().heap_size_limit / MIB
-    this.#heapMib = Math.floor(Math.max(heap, (totalmem() / MIB) * MEMORY_SHARE) / count)
+  /** @throws UsageError if there is no such scenario. */
+  constructor(options: PoolOptions) {
+    const { scenario, count, signal } = options
+    this.#options = options
+    this.#scenario = scenario === undefined ? undefined : pathOf(scenario)
+    const entry = (this.#scenario && entryNear(this.#scenario)) ?? options.entry
+    if (entry === undefined) throw new UsageError(`${scenario}: its project has no package lyre`)
+    this.#entry = entry
+    this.#compilers = this.#scenario === undefined ? [undefined] : compilersFor(this.#scenario)
+    const memoryMib = (totalmem() / MIB) * MEMORY_SHARE
+    const shareMib = Math.max(getHeapStatistics().heap_size_limit / MIB, memoryMib) / count
+    this.#heapMib = Math.floor(Math.min(shareMib, scenario ? SCENARIO_HEAP_MIB : shareMib))
+    this.#rssBytesMax = process.memoryUsage.rss() + 1.25 * (count + 1) * this.#heapMib * MIB
+    this.#timer = setInterval(() => this.#watch(), WATCH_GAP_MS).unref()
+    signal?.addEventListener('abort', this.#abort)
+    this.#isEnded = signal?.aborted === true
   }
 
-  /** Plays one plan. The promise rejects if the thread dies. */
-  async play(task: Task, audience: Audience = {}): Promise<Verdict> {
-    const player = this.#idle.pop() ?? new RunWorker(this.#file, this.#heapMib)
-    this.#all.add(player)
+  /** Whether end() was called, or the signal was aborted. */
+  get isEnded(): boolean {
+    return this.#isEnded
+  }
+
+  /** The scenario as the user named it. */
+  get scenario(): string | undefined {
+    return this.#options.scenario
+  }
+
+  /**
+   * Starts a thread in which no run has been played.
+   * @throws UsageError if the scenario cannot be loaded, ThreadEnded if the pool has ended.
+   */
+  async open(): Promise<RunThread> {
+    if (this.#isEnded) throw new ThreadEnded('it was interrupted')
+    const compilers = this.#compilers
+    const thread = new RunThread({
+      entry: this.#entry,
+      scenario: this.#scenario,
+      compiler: compilers[0],
+      heapMib: this.#heapMib,
+      hangMs: this.#options.hangMs,
+    })
+    this.#threads.add(thread)
     try {
-      const verdict = await player.play(task, audience)
-      this.#idle.push(player)
-      return verdict
+      await thread.loaded
+      return thread
     } catch (error) {
-      this.#all.delete(player)
-      throw error
+      await thread.end()
+      if (this.#isEnded || this.#scenario === undefined) throw error
+      if (error instanceof ScenarioRefused && error.mayCompile && compilers.length > 1) {
+        if (this.#compilers === compilers) this.#compilers = compilers.slice(1)
+        return await this.open()
+      }
+      const when = error instanceof ThreadEnded ? 'while it is imported, ' : ''
+      throw new UsageError(`${this.scenario}: ${when}${(error as Error).message}`)
     }
   }
 
-  /** Ends all threads at once. Pending promises of play() never settle. */
+  /** Ends all threads at once. */
   async end(): Promise<void> {
-    await Promise.all([...this.#all].map((player) => player.end()))
+    this.#isEnded = true
+    clearInterval(this.#timer)
+    this.#options.signal?.removeEventListener('abort', this.#abort)
+    await Promise.all([...this.#threads].map((thread) => thread.end()))
+  }
+
+  readonly #abort = (): void => void this.end()
+
+  /** Node.js 20 reports processor time only for the whole process, and busy threads get equal shares of it. */
+  #watch(): void {
+    const before = this.#watched
+    this.#watched = { at: performance.now(), usage: process.cpuUsage() }
+    const { at, usage } = this.#watched
+    const cpuMs = (usage.user + usage.system - before.usage.user - before.usage.system) / 1_000
+    for (const thread of this.#threads) if (thread.isEnded) this.#threads.delete(thread)
+    const busy = [...this.#threads].filter(({ isWatched }) => isWatched)
+    const isFull = busy.length > 0 && process.memoryUsage.rss() > this.#rssBytesMax
+    for (const thread of busy) {
+      if (isFull) void thread.end('it ran out of memory')
+      else void thread.watch(at - before.at, cpuMs / busy.length)
+    }
   }
 }
 
-class RunWorker {
-  readonly #gate = new Int32Array(new SharedArrayBuffer(4))
-  readonly #worker: Worker
+function pathOf(scenario: string): string {
+  const stats = statSync(scenario, { throwIfNoEntry: false })
+  if (stats?.isFile() === true) return realpathSync(scenario)
+  throw new UsageError(
+    stats === undefined
+      ? `there is no scenario file ${scenario}`
+      : `${scenario} is a folder; name the file of one scenario`,
+  )
+}
 
-  constructor(file: string, heapMib: number) {
-    // In a worker, the command only plays plans.
-    this.#worker = new Worker(file, {
-      workerData: this.#gate,
-      resourceLimits: { maxOldGenerationSizeMb: heapMib, maxYoungGenerationSizeMb: YOUNG_MIB },
-    })
-  }
-
-  play(task: Task, audience: Audience): Promise<Verdict> {
-    const worker = this.#worker
-    return new Promise((resolve, reject) => {
-      const settle = () => {
-        worker.off('message', hear)
-        worker.off('error', fail)
-      }
-      const hear = (told: Told) => {
-        if (told.type === 'progress') audience.progress?.(told.progress)
-        else if (told.type !== 'verdict') {
-          void this.#written(audience[told.type]?.(told.text))
-        } else {
-          settle()
-          resolve(told.verdict)
-        }
-      }
-      const fail = (error: Error) => {
-        settle()
-        reject(error)
-      }
-      worker.on('message', hear)
-      worker.on('error', fail)
-      worker.postMessage(task)
-    })
-  }
-
-  async end(): Promise<void> {
-    await this.#worker.terminate()
-  }
-
-  async #written(writing: Promise<void> | undefined): Promise<void> {
-    await writing
-    Atomics.sub(this.#gate, 0, 1)
-    Atomics.notify(this.#gate, 0)
-  }
+/** The entry for threads of the Lyre that a file imports. Nodes and libraries such as `lyre/files` have to be of one copy. */
+export function entryNear(file: string): string | undefined {
+  const index = resolveFrom(file, 'lyre/sim')
+  const entry = index && join(dirname(index), 'thread.js')
+  return entry && existsSync(entry) ? entry : undefined
 }

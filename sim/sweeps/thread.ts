@@ -1,33 +1,25 @@
-// Plays plans in a thread, one after the other. A run keeps its thread busy, while the main thread draws the progress bar, writes lines
+// Plays runs in a thread, one after the other. A run keeps its thread busy, while the main thread shows the progress, writes lines
 // and reacts to Ctrl-C.
 
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
 import type { Moment } from '../../src/observation/moments.ts'
 import type { WireEvent } from '../../src/observation/wire.ts'
-import type { LogLine } from '../../src/parts/log/lines.ts'
-import { type Plan, type Progress, run, type Verdict } from '../runs/run.ts'
-
-/** A message to the thread. */
-export interface Task {
-  readonly plan: Plan
-  readonly untilMs: number
-  readonly traced: boolean
-  /** Whether to send the messages between nodes. */
-  readonly wired: boolean
-  /** Whether to send the logs of all nodes. */
-  readonly logged: boolean
-  /** Whether to send the moments for the page. */
-  readonly narrated: boolean
-}
-
-/** A message from the thread. */
-export type Told =
-  | { readonly type: 'progress'; readonly progress: Progress }
-  /** Lines for a file. The gate counts texts that are not written yet. */
-  | { readonly type: LinesType; readonly text: string }
-  | { readonly type: 'verdict'; readonly verdict: Verdict }
-
-type LinesType = 'lines' | 'capture' | 'log' | 'moments'
+import { type Plan, run } from '../runs/run.ts'
+import { installVirtualGlobals } from '../scenarios/globals.ts'
+import { planScenario, runScenario } from '../scenarios/run.ts'
+import { isScenario, type Scenario } from '../scenarios/scenario.ts'
+import type { ScenarioPlan } from '../scenarios/verdict.ts'
+import { explainImport, importDefault } from './import-file.ts'
+import {
+  type AnyProgress,
+  type AnyVerdict,
+  PROTOCOL,
+  type Setup,
+  SHARED,
+  type Stream,
+  type Task,
+  type Told,
+} from './messages.ts'
 
 /** Time between two reports of progress. */
 const PROGRESS_GAP_MS = 100
@@ -36,80 +28,155 @@ const LINES_LENGTH = 100_000
 const LINES_WAITING_MAX = 4
 
 const port = parentPort as MessagePort
-const gate = workerData as Int32Array
+const setup = workerData as Setup
+/** The real clock, also after a scenario has replaced it. */
+const now = performance.now.bind(performance)
 
-/** Plays each plan that the main thread sends. Call it in a worker thread. */
-export function playPlans(formatWire: (event: WireEvent) => string): void {
-  port.on('message', (task: Task) => void play(task, formatWire))
+/**
+ * Loads the scenario, if there is one, and plays each task that the main thread sends. Call it in a worker thread.
+ * @param formatWire makes the lines of the stream `capture`.
+ */
+export async function playTasks(formatWire?: (event: WireEvent) => string): Promise<void> {
+  tell({ type: 'started', protocol: PROTOCOL })
+  const scenario = setup.scenario === undefined ? undefined : await load(setup.scenario)
+  if (scenario === null) return
+  port.on('message', async (task: Task) => {
+    const output = new RunOutput(task.streams)
+    try {
+      const verdict = await (scenario === undefined
+        ? playWorkload(task, output, formatWire)
+        : playScenario(scenario, task, output))
+      output.flush()
+      tell({ type: 'verdict', verdict })
+    } catch (error) {
+      output.flush()
+      if (scenario === undefined || (error as Error)?.name !== 'UsageError') throw error
+      tell({ type: 'refused', reason: (error as Error).message })
+    }
+  })
+  tell({ type: 'loaded' })
 }
 
-async function play(
-  { plan, untilMs, traced, wired, logged, narrated }: Task,
-  formatWire: (event: WireEvent) => string,
-): Promise<void> {
-  let toldAt = 0
-  const lines = new Lines('lines')
-  const capture = new Lines('capture')
-  const log = new Lines('log')
-  const moments = new Lines('moments')
-  const verdict = await run(
-    plan,
+/** @returns null if the file has no scenario. */
+async function load(file: string): Promise<Scenario | null> {
+  setInterval(() => Atomics.add(setup.shared, SHARED.turns, 1), PROGRESS_GAP_MS).unref()
+  const { exit } = process
+  process.exit = (code) => {
+    tell({ type: 'exiting', stack: String(new Error().stack) })
+    return exit(code)
+  }
+  installVirtualGlobals()
+  try {
+    const exported = await importDefault(file, setup.compiler)
+    if (isScenario(exported)) return exported
+    const what = isEmpty(exported)
+      ? 'it has no default export'
+      : 'its default export is no scenario'
+    const advice = 'write `export default scenario(...)`, or `module.exports = scenario(...)`'
+    tell({ type: 'refused', reason: `${what}; ${advice}` })
+  } catch (error) {
+    tell({ type: 'refused', ...explainImport(file, error) })
+  }
+  return null
+}
+
+function isEmpty(exported: unknown): boolean {
+  return typeof exported !== 'function' && Object.keys(exported ?? {}).length === 0
+}
+
+function playWorkload(
+  { job, untilMs }: Task,
+  output: RunOutput,
+  formatWire: ((event: WireEvent) => string) | undefined,
+): Promise<AnyVerdict> {
+  const [trace, capture, log] = [output.to('trace'), output.to('capture'), output.to('log')]
+  return run(
+    (job as { readonly plan: Plan }).plan,
     {
-      progress: (progress) => {
-        const now = performance.now()
-        if (now - toldAt < PROGRESS_GAP_MS) return
-        toldAt = now
-        moments.flush()
-        tell({ type: 'progress', progress })
-      },
-      wallMs: () => performance.now(),
-      ...(traced && {
-        trace: (line: string) => lines.add(`${line}\n`),
-      }),
-      ...(wired && {
-        wire: (event: WireEvent) => capture.add(formatWire(event)),
-      }),
-      ...(narrated && {
-        moment: (moment: Moment) => moments.add(`${JSON.stringify(moment)}\n`),
-      }),
-      ...(logged && {
-        log: (line: LogLine) => log.add(`${JSON.stringify(line)}\n`),
+      ...output.watch(),
+      wallMs: now,
+      ...(trace && { trace: (line: string) => trace(`${line}\n`) }),
+      ...(capture && formatWire && { wire: (event: WireEvent) => capture(formatWire(event)) }),
+      ...(log && { log: (line: object) => log(jsonLine(line)) }),
+    },
+    { untilMs },
+  )
+}
+
+function playScenario(
+  scenario: Scenario,
+  { job, untilMs }: Task,
+  output: RunOutput,
+): Promise<AnyVerdict> {
+  const [trace, printed] = [output.to('trace'), output.to('printed')]
+  return runScenario(
+    scenario,
+    'plan' in job ? (job.plan as ScenarioPlan) : planScenario(scenario, job.settings),
+    {
+      ...output.watch(),
+      ...(trace && { record: (record: object) => trace(jsonLine(record)) }),
+      ...(printed && {
+        output: ({ at, name, text }) =>
+          printed(`${(at / 1_000).toFixed(3).padStart(8)} s  ${name}: ${text.trimEnd()}\n`),
       }),
     },
     { untilMs },
   )
-  lines.flush()
-  capture.flush()
-  log.flush()
-  moments.flush()
-  tell({ type: 'verdict', verdict })
 }
 
-/** Collects lines and sends them together. It waits if they are written too slowly. */
-class Lines {
-  readonly #type: LinesType
-  #text = ''
+/** Sends the progress and the lines of one run. It waits if they are written too slowly. */
+class RunOutput {
+  /** The lines that are not sent yet. */
+  readonly #texts: Map<Stream, string>
+  #toldAt = 0
 
-  constructor(type: LinesType) {
-    this.#type = type
+  constructor(streams: readonly Stream[]) {
+    this.#texts = new Map(streams.map((stream) => [stream, '']))
   }
 
-  add(line: string): void {
-    this.#text += line
-    if (this.#text.length >= LINES_LENGTH) this.flush()
+  /** The callbacks that both kinds of run have. */
+  watch(): { progress(progress: AnyProgress): void; moment?(moment: Moment): void } {
+    const moments = this.to('moments')
+    return {
+      progress: (progress) => {
+        Atomics.add(setup.shared, SHARED.seconds, 1)
+        if (now() - this.#toldAt < PROGRESS_GAP_MS) return
+        this.#toldAt = now()
+        this.flush()
+        tell({ type: 'progress', progress })
+      },
+      ...(moments && { moment: (moment: Moment) => moments(jsonLine(moment)) }),
+    }
+  }
+
+  /** A function that adds a line to a stream. Undefined if the stream is not wanted. */
+  to(stream: Stream): ((line: string) => void) | undefined {
+    if (!this.#texts.has(stream)) return undefined
+    return (line) => {
+      const text = this.#texts.get(stream) + line
+      this.#texts.set(stream, text)
+      // The last line that a program prints may be the clue to its endless loop.
+      if (text.length >= LINES_LENGTH || stream === 'printed') this.flush()
+    }
   }
 
   flush(): void {
-    if (this.#text === '') return
-    Atomics.add(gate, 0, 1)
-    tell({ type: this.#type, text: this.#text })
-    this.#text = ''
-    for (;;) {
-      const waiting = Atomics.load(gate, 0)
-      if (waiting < LINES_WAITING_MAX) return
-      Atomics.wait(gate, 0, waiting)
+    const { shared } = setup
+    for (const [stream, text] of this.#texts) {
+      if (text === '') continue
+      this.#texts.set(stream, '')
+      let waiting = Atomics.add(shared, SHARED.waiting, 1) + 1
+      tell({ type: 'lines', stream, text })
+      while (waiting >= LINES_WAITING_MAX) {
+        Atomics.wait(shared, SHARED.waiting, waiting)
+        waiting = Atomics.load(shared, SHARED.waiting)
+      }
     }
   }
+}
+
+function jsonLine(value: object): string {
+  return `${JSON.stringify(value)}\n`
 }
 
 function tell(told: Told): void {

@@ -11,7 +11,7 @@ const PURE = /^(protocol|src(?!\/(system|pipe)\/)|sim(?!\/(scenarios|sweeps)\/)|
 
 /** The files from which the build starts. */
 const ENTRY =
-  /^((protocol|sim|src|src\/services\/[^/]+|web\/(server|client))\/index|(cli|web\/page)\/main|web\/client\/worker|src\/services\/documents\/(yjs|automerge))\.tsx?$/
+  /^((protocol|sim|src|src\/services\/[^/]+|web\/(server|client))\/index|(cli|web\/page)\/main|web\/client\/worker|sim\/sweeps\/thread-main|src\/services\/documents\/(yjs|automerge))\.tsx?$/
 
 /** Biome denies whole globals only, and the other members of these are harmless. */
 const BANNED: Readonly<Record<string, string>> = {

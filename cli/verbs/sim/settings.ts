@@ -1,6 +1,5 @@
 // The flags of `lyre sim`, and the runs that they describe.
 
-import { randomInt } from 'node:crypto'
 import { closeSync, openSync, readSync } from 'node:fs'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import {
@@ -13,6 +12,9 @@ import {
   WORKLOADS,
   type WorkloadName,
 } from '../../../sim/index.ts'
+import type { ScenarioSettings } from '../../../sim/sweeps/messages.ts'
+import { commandLine } from '../../../sim/sweeps/scenario-report.ts'
+import type { Seeds } from '../../../sim/sweeps/totals.ts'
 import { LOG_LEVELS, type LogLevel } from '../../../src/index.ts'
 import { parseForeignJson } from '../../../src/pipe/saved-json.ts'
 import type { HttpPlace } from '../../shared/exporter.ts'
@@ -48,12 +50,13 @@ export interface SimSettings {
   readonly budget?: number
   /** The folder for repro files. */
   readonly repro: string
-}
-
-/** A range of seeds. */
-export interface Seeds {
-  readonly first: number
-  readonly last: number
+  /** A file for a JUnit report. */
+  readonly junit?: string
+  /** Milliseconds of processor time. */
+  readonly hang?: number
+  /** The scenario of a replay, in place of the one that the file names. */
+  readonly scenario?: string
+  readonly shrunk?: true
 }
 
 /** A run to play. */
@@ -82,27 +85,35 @@ ${Object.entries(WORKLOADS)
   .join('\n')}
 
 Faults, separated by commas:
-${wrapped('swarm', 'a random choice, made by the seed')}
+${wrapped('swarm', 'a random choice, made by the seed; the default of workloads')}
+${wrapped('everyday', 'crashes, power cuts, partitions, pauses, clock steps and bad links; the default of scenarios')}
 ${wrapped('none', 'no faults')}
 ${wrapped('kinds', FAULT_KINDS.join(', '))}
-${wrapped('', 'some take a value: loss=0.3, stall=20s, partition=halves+oneway; swarm,crash=0 is the random choice without crashes')}`
+${wrapped('', 'some take a value: loss=0.3, stall=20s, partition=halves+oneway; everyday,full adds full disks; swarm,crash=0 leaves out crashes')}`
 
 /** Adds the flags that describe a run. */
 export function withPlan(command: Command): Command {
   return command
     .option('--seed <n>', 'seed of the run; the same seed repeats it (default random)', integer(0))
     .addOption(
-      new Option('--seeds <a..b>', 'play a run for each seed from A to B').argParser(parseSeeds),
+      new Option(
+        '--seeds <a..b>',
+        'play a run for each seed from A to B (default 1..100 for a file)',
+      ).argParser(parseSeeds),
     )
     .option('--nodes <n>', 'number of nodes (default 10)', integer(2, NODES_MAX))
     .option('--hours <n>', 'virtual time, added to --minutes', positive)
-    .option('--minutes <n>', 'virtual time (default 10)', positive)
+    .option(
+      '--minutes <n>',
+      'virtual time (default 10); for a file, the time with faults (default 1)',
+      positive,
+    )
     .addOption(
       new Option('--workload <name>', 'what the nodes do (default book)').choices(
         Object.keys(WORKLOADS),
       ),
     )
-    .option('--faults <line>', 'network faults, such as loss=0.1,burst=3s (default swarm)')
+    .option('--faults <line>', 'faults, such as loss=0.1,burst=3s; see below')
     .addOption(
       new Option(
         '--fidelity <kind>',
@@ -121,6 +132,7 @@ export function withPlan(command: Command): Command {
     )
     .option('--budget <duration>', 'with --seeds: start no run after this time', parseDuration)
     .option('--repro <folder>', 'folder for files that repeat a failed run', '.')
+    .option('--junit <file>', 'write a JUnit report, with a test for each check')
 }
 
 /** Adds the flags that a run from a seed and a repeated run have in common. */
@@ -138,20 +150,43 @@ export function withWatch(command: Command): Command {
       ),
     )
     .option('--twice', 'play it twice, and end with 3 if the runs differ')
+    .option(
+      '--hang <duration>',
+      'processor time after which a callback of a scenario counts as an endless loop (default 10s)',
+      parseDuration,
+    )
+}
+
+/** The flags that only Lyre's own workloads have. */
+export const WORKLOAD_FLAGS = [
+  'nodes',
+  'workload',
+  'fidelity',
+  'traceZre',
+  'log',
+  'logLevel',
+  'shrunk',
+] as const
+
+/** The first of these flags that is set, as users type it. */
+export function firstFlag(
+  settings: SimSettings,
+  names: readonly (keyof SimSettings)[],
+): string | undefined {
+  const name = names.find((one) => settings[one] !== undefined)
+  return name && `--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
+}
+
+/** What the flags replace in the options of a scenario. */
+export function scenarioSettingsOf(settings: SimSettings): ScenarioSettings {
+  const { faults, calm } = settings
+  return { faults, stormMs: timeOf(settings).ms, calmMs: calm && Math.round(calm) }
 }
 
 /**
- * The run that the flags describe.
+ * The run of a workload that the flags describe.
  * @throws UsageError if the flags contradict each other.
  */
-export function orderOf(settings: SimSettings): Order {
-  if (settings.jobs !== undefined || settings.budget !== undefined) {
-    throw new UsageError('--jobs and --budget need --seeds A..B')
-  }
-  return orderOfSeed(settings, settings.seed ?? randomInt(2 ** 32))
-}
-
-/** As orderOf(), for one of many seeds. */
 export function orderOfSeed(settings: SimSettings, seed: number): Order {
   const { nodes, workload, faults = 'swarm', fidelity, calm } = settings
   const log = levelOf(settings)
@@ -182,26 +217,36 @@ export function orderOfSeed(settings: SimSettings, seed: number): Order {
     ...(calm === undefined ? [] : ['--calm', `${calm}ms`]),
     ...(log === undefined ? [] : ['--log-level', log]),
   ]
-  return { plan, options, replay: commandLine(words) }
+  return { plan, options, replay: commandLine(ownCommand(), words) }
 }
 
-/**
- * The run of a repro file. Another log level makes it a different run.
- * @throws UsageError if the file is not a repro file.
- */
-export function orderOfFile(file: string, settings: SimSettings): Order {
-  let json: unknown
+/** The JSON of a repro file. @throws UsageError if it has none. */
+export function readReproFile(file: string): unknown {
   try {
-    json = parseForeignJson(decodeText(bytesOf(file), 'it'), REPRO_BYTES_MAX)
+    return parseForeignJson(decodeText(bytesOf(file), 'it'), REPRO_BYTES_MAX)
   } catch (error) {
     throw new UsageError(`${file} cannot be read as a repro file: ${(error as Error).message}`)
   }
+}
+
+/**
+ * The run of a workload's repro file. Another log level makes it a different run.
+ * @throws UsageError if the file is not a repro file.
+ */
+export function orderOfFile(file: string, whole: unknown, settings: SimSettings): Order {
+  const json: unknown = settings.shrunk ? Object(whole).shrunk : whole
+  if (json === undefined) throw new UsageError(`${file} has no shrunk run; leave out --shrunk`)
   const told = readRepro(json)
   const log = settings.logLevel ?? told.log ?? levelOf(settings)
   const plan = log === undefined ? told : { ...told, log }
   const { invariant, digest } = json as Record<string, unknown>
   const isOther = log !== told.log
-  const replay = commandLine(['replay', file, ...(isOther ? ['--log-level', String(log)] : [])])
+  const replay = commandLine(ownCommand(), [
+    'replay',
+    file,
+    ...(settings.shrunk ? ['--shrunk'] : []),
+    ...(isOther ? ['--log-level', String(log)] : []),
+  ])
   if (isOther || typeof invariant !== 'string' || typeof digest !== 'string') {
     return { plan, replay }
   }
@@ -233,17 +278,6 @@ function timeOf({ hours, minutes }: SimSettings): { readonly ms?: number } {
   const ms = Math.round((hours ?? 0) * HOUR_MS + (minutes ?? 0) * MINUTE_MS)
   if (ms >= 1_000 && ms <= MS_MAX) return { ms }
   throw new UsageError('the time of --hours and --minutes has to be from a second to 30 years')
-}
-
-/** A command line for a shell. */
-function commandLine(words: readonly (string | number)[]): string {
-  const quoted = words.map((word) => {
-    const text = String(word)
-    // cmd.exe knows only double quotes, and PowerShell makes a list of words with commas.
-    if (process.platform === 'win32') return /^[\w.:=+/\\-]+$/.test(text) ? text : `"${text}"`
-    return /^[\w.,:=+/@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
-  })
-  return [ownCommand(), 'sim', ...quoted].join(' ')
 }
 
 function positive(text: string): number {

@@ -1,55 +1,24 @@
-// Describes the result of a run, in words and as JSON.
+// Describes the result of a workload's run, in words and as JSON.
 
+import { describePlan, type Finding, type Verdict } from '../../../sim/index.ts'
 import {
-  describePlan,
-  type Finding,
-  type Plan,
-  type Progress,
-  type Verdict,
-} from '../../../sim/index.ts'
+  type Outcome as AnyOutcome,
+  endingOf,
+  failureOf,
+  type ShrunkRun,
+  scheduleOf,
+} from '../../../sim/sweeps/outcome.ts'
+import { describeShrinking, faultLines, figure, indent } from '../../../sim/sweeps/story.ts'
 import type { JsonLine } from '../../../src/pipe/json.ts'
 import { clean } from '../../terminal/controls.ts'
 import type { Order } from './settings.ts'
+import { NO_PROOF } from './subject.ts'
 
-/** The result of a run. */
-export type Outcome =
-  | { readonly type: 'ended'; readonly verdict: Verdict; readonly twin?: Verdict }
-  /** Ended by Ctrl-C or another signal. */
-  | {
-      readonly type: 'interrupted'
-      readonly progress: Progress | undefined
-      readonly wallMs: number
-    }
-  /** The thread died, because of its memory or a bug in the simulator. */
-  | { readonly type: 'died'; readonly reason: string }
-
-/** The result in a word. */
-export type Ending = 'passed' | 'failed' | 'stopped' | 'nondeterministic' | 'interrupted' | 'died'
+type Outcome = AnyOutcome<Verdict>
 
 /** Longer chains of causes are cut. */
 const CHAIN_LENGTH_MAX = 30
 const SEEN_LENGTH_MAX = 4_000
-
-/** If two runs of a seed differ, their verdicts do not count. */
-export function endingOf(outcome: Outcome): Ending {
-  if (outcome.type !== 'ended') return outcome.type
-  const { verdict, twin } = outcome
-  return twin === undefined || isSame(verdict, twin) ? verdict.verdict : 'nondeterministic'
-}
-
-/** Whether two runs were the same. */
-export function isSame(
-  one: { readonly digest: string; readonly invariant?: string },
-  other: { readonly digest: string; readonly invariant?: string },
-): boolean {
-  return one.digest === other.digest && one.invariant === other.invariant
-}
-
-/** Describes a run in a line, before it starts. */
-export function headline({ seed, nodes, workload, fidelity, ms }: Plan): string {
-  const time = instant(ms, { withMs: false })
-  return `seed ${seed}, ${nodes} nodes, ${workload}, ${fidelity}, ${time} of virtual time`
-}
 
 /** Describes the result of a run. */
 export function describeOutcome(order: Order, outcome: Outcome, repro: string | undefined): string {
@@ -77,6 +46,8 @@ export function describeOutcome(order: Order, outcome: Outcome, repro: string | 
   lines.push(...recordLines(order, verdict))
   if (verdict.verdict === 'failed') lines.push(`  replay  ${replay}`)
   if (repro !== undefined) lines.push(`  file    ${repro}`)
+  if (order.recorded !== undefined && verdict.verdict === 'passed') lines.push(NO_PROOF)
+  lines.push(...shrunkLines(outcome.shrunk))
   return lines.join('\n')
 }
 
@@ -95,7 +66,14 @@ export function describeShortly(order: Order, outcome: Outcome, repro: string | 
   const { invariant, at, expected, seen } = finding
   const [first = ''] = clean(seen, SEEN_LENGTH_MAX).split('\n')
   const what = `expected ${clean(expected)}; seen ${first}`
-  return `FAILED  seed ${seed}: ${invariant} at ${instant(at)}${who(finding)}: ${what}${replay}${file}`
+  const head = `FAILED  seed ${seed}: ${invariant} at ${instant(at)}${who(finding)}: ${what}`
+  return [`${head}${replay}${file}`, ...shrunkLines(outcome.shrunk)].join('\n')
+}
+
+/** The smallest failure of a seed as JSON. */
+export function shrunkJson({ verdict, ...search }: ShrunkRun): JsonLine {
+  const { digest } = verdict
+  return { schedule: scheduleOf(verdict), at: failureOf(verdict)?.at, digest, ...search }
 }
 
 /** The result of a run as JSON. */
@@ -117,7 +95,7 @@ export function jsonOf(
     return { ...head, virtualSeconds, wallSeconds, speed, events, replay, plan }
   }
   const { verdict, twin } = outcome
-  const { plan: _, verdict: __, findings, finding, invariant, ...figures } = verdict
+  const { plan: _, verdict: __, schedule: ___, findings, finding, invariant, ...figures } = verdict
   const failed = ending === 'failed' || ending === 'nondeterministic'
   return {
     ...head,
@@ -128,6 +106,7 @@ export function jsonOf(
     ...(failed && { replay: ending === 'failed' ? replay : `${replay} --twice` }),
     ...(repro !== undefined && { repro }),
     ...(findings !== undefined && { finding, findings }),
+    ...(outcome.shrunk !== undefined && { shrunk: shrunkJson(outcome.shrunk) }),
     ...(failed && { options, plan }),
   }
 }
@@ -138,11 +117,6 @@ export function instant(ms: number, { withMs = true } = {}): string {
   const rest = Math.floor(ms / 1_000) % 60
   const text = [hours, minutes, rest].map((number) => String(number).padStart(2, '0')).join(':')
   return withMs ? `${text}.${String(Math.floor(ms) % 1_000).padStart(3, '0')}` : text
-}
-
-/** A number with separators, as 1,234,567. */
-export function figure(number: number): string {
-  return number.toLocaleString('en-US')
 }
 
 /** A speed, compared with real time. */
@@ -172,6 +146,20 @@ function recordLines({ recorded }: Order, verdict: Verdict): string[] {
   return [
     `  file    not the same: it says ${recorded.invariant}, digest ${recorded.digest};`,
     '          another version of Lyre may have written it',
+  ]
+}
+
+function isSame(recorded: NonNullable<Order['recorded']>, verdict: Verdict): boolean {
+  return recorded.digest === verdict.digest && recorded.invariant === verdict.invariant
+}
+
+function shrunkLines(shrunk: ShrunkRun<Verdict> | undefined): string[] {
+  const finding = shrunk?.verdict.finding
+  if (shrunk === undefined || finding === undefined) return []
+  const end = `at ${(finding.at / 1_000).toFixed(1)} s ${finding.invariant} broke${who(finding)}`
+  return [
+    `  shrunk  ${describeShrinking(shrunk)}; replay the file with --shrunk`,
+    ...indent(indent([...faultLines(shrunk.verdict), end])),
   ]
 }
 

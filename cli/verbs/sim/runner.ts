@@ -1,0 +1,314 @@
+// Plays the runs of one `lyre sim`, and writes their results. Runs are played in threads, so that the progress, the output and Ctrl-C
+// need not wait for them.
+
+import { once } from 'node:events'
+import { createWriteStream, openSync, type WriteStream } from 'node:fs'
+import type { Writable } from 'node:stream'
+import { UsageError } from '../../../sim/index.ts'
+import { JunitFile } from '../../../sim/sweeps/junit-file.ts'
+import { Lane, type Shrinking } from '../../../sim/sweeps/lane.ts'
+import type { AnyProgress } from '../../../sim/sweeps/messages.ts'
+import { type Ending, endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'
+import { CORES, WorkerPool } from '../../../sim/sweeps/pool.ts'
+import type { Audience } from '../../../sim/sweeps/run-thread.ts'
+import { counted, figure, pageResultOf, WORDS } from '../../../sim/sweeps/story.ts'
+import { sweep } from '../../../sim/sweeps/sweep.ts'
+import { type Seeds, Totals } from '../../../sim/sweeps/totals.ts'
+import { hideSecrets } from '../../../src/index.ts'
+import { formatLine, type JsonLine } from '../../../src/pipe/json.ts'
+import type { RunServer } from '../../../web/server/index.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { styled } from '../../terminal/controls.ts'
+import { Output } from '../../terminal/output.ts'
+import { isColoured } from '../../terminal/terminal.ts'
+import { Archive, hasLogs, ROTATION } from '../log/archive.ts'
+import { CONTENT_BYTES, captureHead } from '../trace/capture.ts'
+import { SimProgress } from './progress.ts'
+import type { SimSettings } from './settings.ts'
+import type { Subject, Told } from './subject.ts'
+import { barOf, describeTotals, totalsJson } from './summary.ts'
+import { instant, speedOf } from './words.ts'
+
+/** Exit codes, besides 2 for wrong use and those of signals. */
+const CODES: Readonly<Record<Exclude<Ending, 'interrupted'>, number>> = {
+  passed: 0,
+  stopped: 0,
+  failed: 1,
+  nondeterministic: 3,
+  died: 4,
+}
+const UNWRITTEN = 4
+
+/** Plays the runs of one command, and reports their results. */
+export class SimRunner {
+  readonly #subject: Subject
+  readonly #settings: SimSettings
+  readonly #json: boolean
+  readonly #output: Output
+  readonly #errors: Writable
+  readonly #file: string
+  readonly #trace: Output | undefined
+  readonly #capture: Output | undefined
+  readonly #archive: Archive | undefined
+  readonly #junit: JunitFile | undefined
+  readonly #files: WriteStream[] = []
+  readonly #progress: SimProgress
+  /** Aborted by a signal, or when nobody reads the output any more. */
+  readonly #leaving = new AbortController()
+  readonly #aborted: Promise<unknown>
+  readonly #beganAt = performance.now()
+  #page: RunServer | undefined
+
+  constructor(
+    subject: Subject,
+    settings: SimSettings,
+    { output, errors, signal, file }: Surroundings,
+  ) {
+    if (settings.listen && !settings.web) throw new UsageError('--listen needs --web')
+    this.#subject = subject
+    this.#file = file
+    const { trace, traceZre, log, junit, json = false } = settings
+    this.#settings = settings
+    this.#json = json
+    const leave = () => this.#leaving.abort(signal.reason)
+    this.#aborted = once(this.#leaving.signal, 'abort')
+    if (signal.aborted) leave()
+    signal.addEventListener('abort', leave)
+    this.#errors = errors
+    this.#output = new Output(output, leave, errors)
+    const open = (path: string) => {
+      const file = openTrace(path)
+      this.#files.push(file)
+      return new Output(file, leave, errors)
+    }
+    this.#trace = typeof trace === 'string' ? open(trace) : undefined
+    this.#capture = traceZre === undefined ? undefined : open(traceZre)
+    this.#capture?.write(captureHead(CONTENT_BYTES))
+    this.#archive = log === undefined ? undefined : openArchive(log, errors)
+    if (trace === true) this.#trace = this.#output
+    this.#progress = new SimProgress(errors, { hasBar: !json && trace !== true })
+    this.#junit = junit === undefined ? undefined : new JunitFile(junit, subject.title)
+  }
+
+  /** Plays one run, or the same run twice. @returns the exit code. */
+  async playOne(seed: number): Promise<number> {
+    const totals = new Totals({ first: seed, last: seed })
+    const headline = `seed ${seed}, ${this.#subject.title}`
+    try {
+      const outcome = await this.#withPool(1, totals, async (pool) => {
+        this.#say(headline)
+        await this.#openPage(headline)
+        return await this.#playAlone(new Lane(pool, this.#settings.until), seed)
+      })
+      totals.add(seed, outcome)
+      const { text, json } = this.#subject.tellAlone(seed, outcome, totals)
+      this.#report(outcome, { text, json: { ...json, rssBytesMax: rssBytesMax() } })
+      const ending = endingOf(outcome)
+      await this.#finish(totals, ending === 'interrupted')
+      if (this.#page !== undefined) {
+        if (ending !== 'interrupted') this.#say(`it stays at ${this.#page.url} until Ctrl-C`)
+        await this.#aborted
+      }
+      return this.#code(ending)
+    } finally {
+      await this.#page?.close()
+    }
+  }
+
+  /** Plays a run for each seed, several at the same time. @returns the exit code. */
+  async playMany(seeds: Seeds): Promise<number> {
+    const { jobs = CORES, budget, twice } = this.#settings
+    const subject = this.#subject
+    const totals = new Totals(seeds)
+    const lanes = Math.min(jobs, totals.of)
+    await this.#withPool(lanes, totals, (pool) => {
+      this.#say(`seeds ${seeds.first}..${seeds.last}, ${subject.title}`)
+      return sweep(pool, totals, {
+        lanes,
+        budgetMs: budget,
+        twice,
+        jobOf: (seed) => subject.jobOf(seed),
+        progress: (shrinking) => {
+          const [share, facts] = barOf(totals, this.#wallMs, budget)
+          if (shrinking.length > 0) facts.splice(2, 0, `shrinking seed ${shrinking.join(', ')}`)
+          this.#progress.show(this.#wallMs, share, facts)
+        },
+        ended: (seed, outcome) => {
+          this.#report(outcome, subject.tellAmongMany(seed, outcome))
+          return this.#output.ready()
+        },
+      })
+    })
+    const isInterrupted = this.#leaving.signal.aborted
+    const end = { subject, isInterrupted, wallSeconds: this.#wallMs / 1_000 }
+    this.#say(coloured(describeTotals(totals, end)))
+    this.#tell({ ...totalsJson(totals, end), rssBytesMax: rssBytesMax() })
+    await this.#finish(totals, isInterrupted)
+    return this.#code(isInterrupted ? 'interrupted' : totals.ending)
+  }
+
+  get #wallMs(): number {
+    return performance.now() - this.#beganAt
+  }
+
+  /** Has threads for some work. If the scenario is wrong, the JUnit report says so. */
+  async #withPool<Result>(
+    count: number,
+    totals: Totals,
+    work: (pool: WorkerPool) => Promise<Result>,
+  ): Promise<Result> {
+    const { scenario } = this.#subject
+    const { signal } = this.#leaving
+    let pool: WorkerPool | undefined
+    try {
+      pool = new WorkerPool({
+        entry: this.#file,
+        scenario,
+        count,
+        hangMs: this.#settings.hang,
+        signal,
+      })
+      return await work(pool)
+    } catch (error) {
+      this.#junit?.end(totals, (error as Error).message)
+      throw error
+    } finally {
+      this.#progress.clear()
+      await pool?.end()
+    }
+  }
+
+  async #playAlone(lane: Lane, seed: number): Promise<Outcome> {
+    const { twice = false } = this.#settings
+    let outcome = await lane.play(this.#subject.jobOf(seed), this.#audience(), { twice })
+    this.#page?.end(pageResultOf(outcome))
+    if (outcome.type !== 'ended') return outcome
+    if (endingOf(outcome) === 'failed' && !this.#subject.isReplay) {
+      const progress = ({ runs, faults }: Shrinking) =>
+        this.#progress.show(this.#wallMs, 1, [
+          `failed; ${counted(faults, 'fault')} left after ${counted(runs, 'run')}`,
+        ])
+      outcome = await lane.examine(outcome, { progress })
+    }
+    return await lane.explain(outcome)
+  }
+
+  #audience(): Audience {
+    const to = (output: Output) => (text: string) => {
+      output.write(text)
+      return output.ready()
+    }
+    const linesOf = (text: string) => text.trimEnd().split('\n')
+    const [trace, capture, archive, page] = [this.#trace, this.#capture, this.#archive, this.#page]
+    return {
+      progress: (progress) => this.#showRun(progress),
+      streams: {
+        ...(trace && { trace: to(trace) }),
+        ...(capture && { capture: to(capture) }),
+        ...(archive && { log: (text: string) => archive.addTexts(linesOf(text)) }),
+        ...(page && {
+          moments: (text: string) => {
+            for (const line of linesOf(text)) page.moment(JSON.parse(line))
+          },
+        }),
+        printed: (text) => {
+          this.#progress.clear()
+          if (!this.#json && trace !== this.#output) return to(this.#output)(text)
+          return void this.#errors.write(text)
+        },
+      },
+    }
+  }
+
+  #showRun({ virtualMs, ofMs, events, nodes, pairs = 0 }: AnyProgress): void {
+    const { until = ofMs } = this.#settings
+    this.#progress.show(this.#wallMs, virtualMs / Math.min(ofMs, until), [
+      instant(virtualMs, { withMs: false }),
+      speedOf(virtualMs / this.#wallMs),
+      ...(events === undefined
+        ? []
+        : [`${figure(events)} events`, `${nodes} nodes, ${figure(pairs)} peers`]),
+    ])
+  }
+
+  async #openPage(title: string): Promise<void> {
+    const { web, listen } = this.#settings
+    if (!web) return
+    const { serveRun } = await import('../../../web/server/index.ts')
+    this.#page = await serveRun(title, listen)
+    this.#say(`the run is at ${this.#page.url}`)
+    this.#tell({ event: 'web', url: this.#page.url })
+  }
+
+  #report(outcome: Outcome, { text, json }: Told): void {
+    if (text !== undefined) {
+      this.#progress.clear()
+      this.#say(coloured(text))
+      this.#junit?.add(outcome, text.trimEnd())
+    }
+    this.#tell(json)
+  }
+
+  #say(text: string): void {
+    if (this.#json) return
+    if (this.#trace === this.#output) this.#errors.write(`${text}\n`)
+    else this.#output.write(`${text}\n`)
+  }
+
+  #tell(line: JsonLine): void {
+    if (this.#json) this.#output.write(formatLine(line))
+  }
+
+  /** Resolves when all output is written. */
+  async #finish(totals: Totals, isInterrupted: boolean): Promise<void> {
+    this.#junit?.end(totals, isInterrupted ? 'it was interrupted' : undefined)
+    await this.#output.ready()
+    await Promise.all(this.#files.map((file) => new Promise((resolve) => file.end(resolve))))
+    this.#archive?.close()
+  }
+
+  #code(ending: Ending): number {
+    const isLost = this.#archive !== undefined && this.#archive.counts.lost > 0
+    if (isLost || this.#output.broken || this.#trace?.broken || this.#capture?.broken) {
+      return UNWRITTEN
+    }
+    return ending === 'interrupted' ? Number(this.#leaving.signal.reason) : CODES[ending]
+  }
+}
+
+function openTrace(file: string): WriteStream {
+  try {
+    return createWriteStream('', { fd: openSync(file, 'w') })
+  } catch (error) {
+    throw new UsageError(`the trace cannot be written: ${(error as Error).message}`)
+  }
+}
+
+function openArchive(folder: string, errors: Writable): Archive {
+  const complain = (what: string) => errors.write(`lyre: ${hideSecrets(what)}\n`)
+  if (hasLogs(folder)) {
+    throw new UsageError(
+      `${folder} already has logs; two runs have the same virtual time, so give another folder`,
+    )
+  }
+  try {
+    return new Archive(folder, ROTATION, {
+      failed: ({ message }) => complain(`the log cannot be saved to ${folder}: ${message}`),
+      recovered: (count) => complain(`saving to ${folder} works again; ${count} lines were lost`),
+    })
+  } catch (error) {
+    throw new UsageError((error as Error).message)
+  }
+}
+
+/** The first word of a report is green if all is well, else red. */
+function coloured(text: string): string {
+  if (!isColoured()) return text
+  const word = Object.values(WORDS).find((one) => text.startsWith(one)) ?? ''
+  return styled(word, word === WORDS.passed ? 32 : 31, 39) + text.slice(word.length)
+}
+
+/** The largest amount of memory that the process and its threads had at any time. */
+function rssBytesMax(): number {
+  return process.resourceUsage().maxRSS * 1_024
+}

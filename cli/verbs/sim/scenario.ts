@@ -1,0 +1,117 @@
+// `lyre sim FILE`: a scenario of the user.
+
+import manifest from '../../../package.json' with { type: 'json' }
+import type { Job, ScenarioSettings, ScenarioVerdict } from '../../../sim/sweeps/messages.ts'
+import { endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'
+import type { SavedRun } from '../../../sim/sweeps/repro-file.ts'
+import {
+  ScenarioReport,
+  type SeedStory,
+  seedArguments,
+} from '../../../sim/sweeps/scenario-report.ts'
+import { checkLines } from '../../../sim/sweeps/story.ts'
+import type { Totals } from '../../../sim/sweeps/totals.ts'
+import type { JsonLine } from '../../../src/pipe/json.ts'
+import { ownCommand } from '../../shared/flags.ts'
+import { NO_PROOF, type Subject, type Told } from './subject.ts'
+import { instant, shrunkJson } from './words.ts'
+
+/** Where the runs of a scenario come from: seeds and flags, or a repro file. */
+export type ScenarioSource =
+  | { readonly scenario: string; readonly settings: ScenarioSettings; readonly folder: string }
+  | (SavedRun & { readonly replay: readonly string[] })
+
+/** A scenario, with one seed or many. */
+export class ScenarioSubject implements Subject {
+  readonly scenario: string
+  readonly isReplay: boolean
+  readonly title: string
+  readonly json: JsonLine
+  readonly #source: ScenarioSource
+  readonly #report: ScenarioReport
+
+  constructor(source: ScenarioSource) {
+    const { scenario } = source
+    this.scenario = scenario
+    this.isReplay = 'plan' in source
+    this.title = scenario
+    this.json = { scenario }
+    this.#source = source
+    this.#report = new ScenarioReport({
+      scenario,
+      folder: 'plan' in source ? undefined : source.folder,
+      command: ownCommand(),
+      argumentsOf: (seed) =>
+        'plan' in source ? source.replay : seedArguments(scenario, { ...source.settings, seed }),
+    })
+  }
+
+  jobOf(seed: number): Job {
+    const source = this.#source
+    return 'plan' in source ? { plan: source.plan } : { settings: { ...source.settings, seed } }
+  }
+
+  tellAlone(seed: number, outcome: Outcome<ScenarioVerdict>, totals: Totals): Told {
+    const isFailed = outcome.type === 'ended' && outcome.verdict.failure !== undefined
+    const story = this.#report.add(seed, isFailed ? { ...outcome, isExamined: true } : outcome)
+    const lines = [story?.text ?? describeGood(outcome), ...checkLines(totals)]
+    const json = this.#jsonOf(seed, outcome, story)
+    if (outcome.type !== 'ended') return { text: lines.join('\n'), json }
+    const { verdict, twin, shrunk } = outcome
+    lines.push(`  digest  ${(shrunk?.verdict ?? verdict).digest}`)
+    if (twin !== undefined && endingOf(outcome) !== 'nondeterministic') {
+      lines.push('  twice   the same')
+    }
+    if (!('recorded' in this.#source) || verdict.verdict === 'stopped') {
+      return { text: lines.join('\n'), json }
+    }
+    const { recorded } = this.#source
+    const same = recorded.digest === verdict.digest && recorded.check === verdict.failure?.check
+    lines.push(`  file    ${same ? 'the same as it says' : describeChange(recorded)}`)
+    if (endingOf(outcome) === 'passed') lines.push(NO_PROOF)
+    return { text: lines.join('\n'), json: { ...json, recorded, same } }
+  }
+
+  tellAmongMany(seed: number, outcome: Outcome<ScenarioVerdict>): Told {
+    const story = this.#report.add(seed, outcome)
+    return { text: story && `${story.text}\n`, json: this.#jsonOf(seed, outcome, story) }
+  }
+
+  #jsonOf(seed: number, outcome: Outcome<ScenarioVerdict>, story: SeedStory | undefined): JsonLine {
+    const head = { verdict: endingOf(outcome), seed, ...this.json }
+    const { text, ...repeat } = story ?? {}
+    const tail = { ...repeat, ...(text !== undefined && { story: text }) }
+    if (outcome.type === 'died') return { ...head, reason: outcome.reason, ...tail }
+    if (outcome.type === 'interrupted') {
+      return { ...head, virtualSeconds: (outcome.progress?.virtualMs ?? 0) / 1_000 }
+    }
+    const { verdict, twin, shrunk, difference } = outcome
+    const { nodes, virtualSeconds, steps, digest, sometimes, warnings, failure } = verdict
+    return {
+      ...{ ...head, nodes, virtualSeconds, steps, digest, sometimes, warnings },
+      ...(twin !== undefined && { digests: [digest, twin.digest] }),
+      ...(difference !== undefined && { difference }),
+      ...(failure !== undefined && { check: failure.check, failure }),
+      ...(shrunk !== undefined && { shrunk: shrunkJson(shrunk) }),
+      ...tail,
+    }
+  }
+}
+
+function describeGood(outcome: Outcome<ScenarioVerdict>): string {
+  if (outcome.type !== 'ended') {
+    const virtualMs = outcome.type === 'interrupted' ? outcome.progress?.virtualMs : undefined
+    return `INTERRUPTED  at ${instant(virtualMs ?? 0)}, no check failed until then`
+  }
+  const { verdict, virtualSeconds } = outcome.verdict
+  if (verdict === 'passed') return 'PASSED  no check failed'
+  return `STOPPED  at ${instant(virtualSeconds * 1_000)}, no check failed until then`
+}
+
+function describeChange({ check, digest, version }: SavedRun['recorded']): string {
+  const cause =
+    version === manifest.version
+      ? 'the program, the scenario or Lyre has changed'
+      : `Lyre ${version} wrote it, and this is ${manifest.version}`
+  return `not the same: it says that "${check}" failed, digest ${digest};\n          ${cause}`
+}

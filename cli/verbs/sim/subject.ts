@@ -1,0 +1,35 @@
+// What `lyre sim` plays: one of Lyre's own workloads, or a scenario of the user.
+
+import type { Job } from '../../../sim/sweeps/messages.ts'
+import type { Outcome } from '../../../sim/sweeps/outcome.ts'
+import type { Totals } from '../../../sim/sweeps/totals.ts'
+import type { JsonLine } from '../../../src/pipe/json.ts'
+
+/** The result of a seed, for a person and for a program. */
+export interface Told {
+  /** Undefined if a person need not read it. */
+  readonly text: string | undefined
+  readonly json: JsonLine
+}
+
+/** Makes the runs of one command, and tells their results. */
+export interface Subject {
+  /** The path of the scenario. Undefined for a workload. */
+  readonly scenario: string | undefined
+  /** Whether the run comes from a repro file, and so is neither shrunk nor saved. */
+  readonly isReplay: boolean
+  /** What is played, in a few words. */
+  readonly title: string
+  /** The keys of the last line of JSON that say what was played. */
+  readonly json: JsonLine
+  jobOf(seed: number): Job
+  /** Tells the only run of a command, and saves it if it failed. */
+  tellAlone(seed: number, outcome: Outcome, totals: Totals): Told
+  /** As tellAlone(), in fewer words. */
+  tellAmongMany(seed: number, outcome: Outcome): Told
+}
+
+/** Follows a replay that passed. */
+export const NO_PROOF =
+  '  A replay that passes proves no fix: other code has other timing, so the same faults\n' +
+  '  may miss the bug. Play many seeds again.'

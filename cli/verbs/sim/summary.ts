@@ -1,0 +1,92 @@
+// The results of many seeds, in words and as JSON.
+
+import { checkLines, describeCounts, figure, listSeeds } from '../../../sim/sweeps/story.ts'
+import type { Totals } from '../../../sim/sweeps/totals.ts'
+import type { JsonLine } from '../../../src/pipe/json.ts'
+import type { Subject } from './subject.ts'
+import { instant, seconds, speedOf } from './words.ts'
+
+/** How the command ended. */
+interface End {
+  readonly subject: Subject
+  readonly isInterrupted: boolean
+  readonly wallSeconds: number
+}
+
+/** Results of runs that did not end by themselves. */
+const SHOWN_MAX = 20
+
+/** The share that is done, and the texts of the progress bar. */
+export function barOf(
+  totals: Totals,
+  wallMs: number,
+  budgetMs: number | undefined,
+): [share: number, facts: string[]] {
+  const { ran, of, passed, running, events } = totals
+  const virtualMs = [...running.values()].map((progress) => progress?.virtualMs ?? 0)
+  const sum = virtualMs.reduce((one, other) => one + other, totals.virtualMs)
+  const budget = budgetMs === undefined ? '' : ` of ${seconds(budgetMs / 1_000)}`
+  const facts = [
+    `${figure(ran)} of ${figure(of)} seeds`,
+    ...(ran > passed ? [`${ran - passed} failed`] : []),
+    speedOf(sum / wallMs),
+    `${seconds(wallMs / 1_000)}${budget}`,
+    ...(events > 0 ? [`${figure(events)} events`] : []),
+  ]
+  return [Math.max(ran / of, budgetMs === undefined ? 0 : wallMs / budgetMs), facts]
+}
+
+/** The report for a person. */
+export function describeTotals(
+  totals: Totals,
+  { subject, isInterrupted, wallSeconds }: End,
+): string {
+  const { ran, of, virtualMs, events, twice, digest } = totals
+  const lines = [describeCounts(totals, isInterrupted)]
+  const isScenario = subject.scenario !== undefined
+  if (ran < of && !isInterrupted) {
+    const isDead = isScenario && totals.seedsOf('died').length > 0
+    lines.push(`  ${isDead ? 'a run died' : 'the time of --budget was over'} before the rest`)
+  }
+  const bad = (['failed', 'nondeterministic', 'died'] as const).flatMap((one) =>
+    totals.seedsOf(one),
+  )
+  if (isScenario) lines.push(...checkLines(totals))
+  else if (bad.length > 0) lines.push(`  seeds   ${listSeeds(bad)}`)
+  const time = `${instant(virtualMs, { withMs: false })} of virtual time in ${seconds(wallSeconds)}`
+  const speed = `${speedOf(virtualMs / 1_000 / wallSeconds)} real time`
+  lines.push(
+    `  ${time}, ${speed}${isScenario ? '' : `; ${figure(events)} events`}`,
+    `  ${twice} of them ran twice, to compare the runs`,
+    `  digest  ${digest}`,
+  )
+  for (const [seed, progress] of [...totals.running].slice(0, SHOWN_MAX)) {
+    lines.push(`  seed ${seed} was at ${instant(progress?.virtualMs ?? 0)}`)
+  }
+  return lines.join('\n')
+}
+
+/** The report for a program: the keys of a single run as far as possible, and counts. */
+export function totalsJson(totals: Totals, { subject, isInterrupted, wallSeconds }: End): JsonLine {
+  const { seeds, events, steps, digest, of, ran, twice, passed, missed } = totals
+  const virtualSeconds = totals.virtualMs / 1_000
+  const sorted = (list: readonly number[]) => list.toSorted((one, other) => one - other)
+  return {
+    verdict: isInterrupted ? 'interrupted' : totals.ending,
+    seeds: [seeds.first, seeds.last],
+    ...subject.json,
+    ...{ virtualSeconds, wallSeconds, speed: virtualSeconds / wallSeconds },
+    ...(subject.scenario === undefined && { events }),
+    ...{ steps, digest, of, ran, twice, passed },
+    failed: totals.seedsOf('failed'),
+    nondeterministic: totals.seedsOf('nondeterministic'),
+    died: totals.seedsOf('died'),
+    running: [...totals.running.keys()],
+    ...(subject.scenario !== undefined && {
+      checks: Object.fromEntries([...totals.checks].map(([name, list]) => [name, sorted(list)])),
+      sometimes: Object.fromEntries(totals.sometimes),
+      missed,
+      warnings: [...totals.warnings],
+    }),
+  }
+}

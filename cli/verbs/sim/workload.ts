@@ -1,0 +1,71 @@
+// `lyre sim` without a file: Lyre's own workloads.
+
+import { join } from 'node:path'
+import type { Writable } from 'node:stream'
+import manifest from '../../../package.json' with { type: 'json' }
+import { reproOf, type Verdict } from '../../../sim/index.ts'
+import type { Job } from '../../../sim/sweeps/messages.ts'
+import { endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'
+import { writeRepro } from '../../../sim/sweeps/repro-file.ts'
+import type { Totals } from '../../../sim/sweeps/totals.ts'
+import type { JsonLine } from '../../../src/pipe/json.ts'
+import type { Order } from './settings.ts'
+import type { Subject, Told } from './subject.ts'
+import { describeOutcome, describeShortly, instant, jsonOf } from './words.ts'
+
+/** A workload, with one seed or many. */
+export class WorkloadSubject implements Subject {
+  readonly scenario = undefined
+  readonly isReplay: boolean
+  readonly title: string
+  readonly json: JsonLine
+  readonly #orderOf: (seed: number) => Order
+  readonly #folder: string | undefined
+  readonly #errors: Writable
+
+  /** @param folder for repro files; undefined for a replay. @throws UsageError if the flags are wrong. */
+  constructor(orderOf: (seed: number) => Order, folder: string | undefined, errors: Writable) {
+    const { nodes, workload, fidelity, ms } = orderOf(0).plan
+    const time = instant(ms, { withMs: false })
+    this.isReplay = folder === undefined
+    this.title = `${nodes} nodes, ${workload}, ${fidelity}, ${time} of virtual time`
+    this.json = { nodes, workload, fidelity }
+    this.#orderOf = orderOf
+    this.#folder = folder
+    this.#errors = errors
+  }
+
+  jobOf(seed: number): Job {
+    return { plan: this.#orderOf(seed).plan }
+  }
+
+  tellAlone(seed: number, outcome: Outcome<Verdict>, _: Totals): Told {
+    const order = this.#orderOf(seed)
+    const repro = this.#save(order, outcome)
+    return { text: describeOutcome(order, outcome, repro), json: jsonOf(order, outcome, repro) }
+  }
+
+  tellAmongMany(seed: number, outcome: Outcome<Verdict>): Told {
+    const order = this.#orderOf(seed)
+    const repro = this.#save(order, outcome)
+    const text = endingOf(outcome) === 'passed' ? undefined : describeShortly(order, outcome, repro)
+    return { text, json: jsonOf(order, outcome, repro) }
+  }
+
+  /** Writes a repro file for a failed run. It repeats the run of the seed, and with --shrunk the smaller one. @returns its path. */
+  #save({ replay, options }: Order, outcome: Outcome<Verdict>): string | undefined {
+    if (outcome.type !== 'ended' || this.#folder === undefined) return undefined
+    const { verdict } = outcome
+    const repro = reproOf(verdict)
+    if (repro === undefined) return undefined
+    const { seed, finding } = verdict
+    const shrunk = outcome.shrunk && reproOf(outcome.shrunk.verdict)
+    const saved = { ...repro, version: manifest.version, options, replay, finding, shrunk }
+    try {
+      return writeRepro(join(this.#folder, `repro-${seed}-${repro.invariant}`), saved)
+    } catch (error) {
+      this.#errors.write(`lyre: the repro file cannot be written: ${(error as Error).message}\n`)
+      return undefined
+    }
+  }
+}

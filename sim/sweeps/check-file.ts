@@ -1,0 +1,114 @@
+// A sweep of a scenario whose result is a promise.
+
+import { existsSync, mkdirSync } from 'node:fs'
+import { isAbsolute, join, relative, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { workerData } from 'node:worker_threads'
+import { UsageError } from '../../src/errors.ts'
+import { checkKeys } from '../options.ts'
+import type { ScenarioVerdict } from '../scenarios/verdict.ts'
+import type { CheckOptions, CheckResult } from './check-types.ts'
+import { JunitFile } from './junit-file.ts'
+import type { Outcome } from './outcome.ts'
+import { CORES, entryNear, WorkerPool } from './pool.ts'
+import { ScenarioReport, seedArguments } from './scenario-report.ts'
+import { checkLines, describeCounts } from './story.ts'
+import { sweep } from './sweep.ts'
+import { SCENARIO_SEEDS, type Seeds, Totals } from './totals.ts'
+
+const NUMBERS = { budgetMs: 0, jobs: 1, stormMs: 0, calmMs: 0, hangMs: 1 } as const
+const TEXTS = ['faults', 'repro', 'junit'] as const
+
+/** See check(). */
+export async function checkFile(file: unknown, options: CheckOptions): Promise<CheckResult> {
+  if (workerData?.lyre === 'sim') {
+    throw new UsageError('a scenario cannot call check(); give it a file of its own')
+  }
+  checkOptions(options)
+  const { jobs = CORES, budgetMs, hangMs, faults, stormMs, calmMs, repro = '.', signal } = options
+  const scenario = pathOf(file)
+  const totals = new Totals(seedsOf(options.seeds))
+  const settingsOf = (seed: number) => ({ seed, faults, stormMs, calmMs })
+  const report = new ScenarioReport({
+    scenario,
+    folder: repro,
+    command: 'npx lyre',
+    argumentsOf: (seed) => seedArguments(scenario, settingsOf(seed)),
+  })
+  mkdirSync(repro, { recursive: true })
+  const junit = options.junit === undefined ? undefined : new JunitFile(options.junit, scenario)
+  const stories: string[] = []
+  const lanes = Math.min(jobs, totals.of)
+  try {
+    const pool = new WorkerPool({ entry: ownEntry(), scenario, count: lanes, hangMs, signal })
+    await sweep(pool, totals, {
+      lanes,
+      budgetMs,
+      jobOf: (seed) => ({ settings: settingsOf(seed) }),
+      ended: (seed, outcome) => {
+        const story = report.add(seed, outcome as Outcome<ScenarioVerdict>)
+        if (story === undefined) return
+        stories.push(story.text)
+        junit?.add(outcome, story.text)
+      },
+    })
+  } catch (error) {
+    junit?.end(totals, (error as Error).message)
+    throw error
+  }
+  const isInterrupted = signal?.aborted === true
+  junit?.end(totals, isInterrupted ? 'it was interrupted' : undefined)
+  if (totals.ending !== 'passed') {
+    const summary = [
+      `${describeCounts(totals, isInterrupted)} (${scenario})`,
+      ...checkLines(totals),
+    ]
+    throw new Error([...stories, summary.join('\n')].join('\n\n'))
+  }
+  signal?.throwIfAborted()
+  const { ran, sometimes, warnings, digest } = totals
+  for (const warning of warnings) process.emitWarning(`${scenario}: ${warning}`)
+  return { ran, sometimes: Object.fromEntries(sometimes), warnings: [...warnings], digest }
+}
+
+function checkOptions(options: CheckOptions): void {
+  checkKeys('check()', options, ['seeds', ...Object.keys(NUMBERS), ...TEXTS, 'signal'])
+  const refuse = (key: keyof CheckOptions, right: string) => {
+    throw new UsageError(`${key} has to be ${right}, not ${String(options[key])}`)
+  }
+  for (const [key, min] of Object.entries(NUMBERS) as [keyof typeof NUMBERS, number][]) {
+    const value = options[key] ?? min
+    if (!Number.isSafeInteger(value) || value < min) refuse(key, `an integer from ${min}`)
+  }
+  for (const key of TEXTS) if (typeof (options[key] ?? '') !== 'string') refuse(key, 'a string')
+  if (options.signal && !('aborted' in Object(options.signal))) refuse('signal', 'an AbortSignal')
+}
+
+function seedsOf(seeds: CheckOptions['seeds'] = SCENARIO_SEEDS): Seeds {
+  const { first, last }: Seeds =
+    typeof seeds === 'number' ? { first: 1, last: seeds } : Object(seeds)
+  if (Number.isSafeInteger(first) && Number.isSafeInteger(last) && first >= 0 && first <= last) {
+    return { first, last }
+  }
+  throw new UsageError(
+    'seeds has to be a count such as 200, or a range such as { first: 1, last: 200 }',
+  )
+}
+
+/** Test runners have their own class URL, so only `href` shows that a value is one. */
+function pathOf(file: unknown): string {
+  const text: unknown = typeof file === 'string' ? file : Object(file).href
+  if (typeof text !== 'string' || (text !== file && !text.startsWith('file:'))) {
+    throw new UsageError(
+      "check() needs the file of a scenario, because threads load it: check(new URL('./shop.mjs', import.meta.url))",
+    )
+  }
+  const path = text.startsWith('file:') ? fileURLToPath(text) : text
+  return isAbsolute(path) ? relative('.', path) || '.' : path
+}
+
+/** A bundle has no entry beside it, and an ES module no `__dirname`. The project of the test then has the package. */
+function ownEntry(): string | undefined {
+  const beside = typeof __dirname === 'string' ? join(__dirname, '../sim/thread.js') : ''
+  return existsSync(beside) ? beside : entryNear(resolve('package.json'))
+}

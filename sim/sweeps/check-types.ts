@@ -1,0 +1,37 @@
+// The options and the result of check().
+
+/** The options of check(). */
+export interface CheckOptions {
+  /** How many seeds to play, from 1 on, or a range. Default: 100. */
+  readonly seeds?: number | { readonly first: number; readonly last: number } | undefined
+  /** Real milliseconds after which no run begins. Default: no limit. */
+  readonly budgetMs?: number | undefined
+  /** How many runs are played at the same time. Default: one for each processor core. */
+  readonly jobs?: number | undefined
+  /** Replaces the option of the scenario. */
+  readonly faults?: string | undefined
+  /** Replaces the option of the scenario. */
+  readonly stormMs?: number | undefined
+  /** Replaces the option of the scenario. */
+  readonly calmMs?: number | undefined
+  /** The folder for repro files. Default: the working folder. */
+  readonly repro?: string | undefined
+  /** A file for a JUnit report. Default: none. */
+  readonly junit?: string | undefined
+  /** The processor time after which a callback counts as an endless loop. Default: 10,000, and more on a slow machine. */
+  readonly hangMs?: number | undefined
+  /** Ends all runs. check() then rejects with the failures so far, or else with the reason of the signal. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The result of a check() that found nothing. */
+export interface CheckResult {
+  /** How many seeds were played. `budgetMs` can make it fewer than were asked for. */
+  readonly ran: number
+  /** For each `sometimes` check, the number of runs in which it was true. */
+  readonly sometimes: Readonly<Record<string, number>>
+  /** What the programs did that a simulation cannot repeat. */
+  readonly warnings: readonly string[]
+  /** A hash of everything that happened in all runs. */
+  readonly digest: string
+}

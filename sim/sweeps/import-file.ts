@@ -1,0 +1,96 @@
+// Imports a file of the user in a thread. Threads do not inherit the compilers of test runners, so TypeScript gets the one that the
+// project has.
+
+import { spawnSync } from 'node:child_process'
+import { createRequire } from 'node:module'
+import { pathToFileURL } from 'node:url'
+import { ownStack } from './stacks.ts'
+
+/** A package that compiles TypeScript, and the path of its entry. */
+export interface Compiler {
+  readonly name: 'tsx' | 'vite'
+  readonly path: string
+}
+
+type Exports = Readonly<Record<string, unknown>>
+
+/** The file that `name` means in the file `from`, if there is one. */
+export function resolveFrom(from: string, name: string): string | undefined {
+  try {
+    return createRequire(from).resolve(name)
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * The ways to load a file, in the order in which to try them. Undefined is Node.js by itself. It comes last for TypeScript, because it
+ * knows no enums and no imports without an extension.
+ */
+export function compilersFor(file: string): (Compiler | undefined)[] {
+  const tsx = resolveFrom(file, 'tsx/esm/api')
+  const vite = resolveFrom(resolveFrom(file, 'vitest/package.json') ?? file, 'vite')
+  const first: Compiler[] = tsx === undefined ? [] : [{ name: 'tsx', path: tsx }]
+  const last: Compiler[] = vite === undefined ? [] : [{ name: 'vite', path: vite }]
+  return isTypeScript(file) ? [...first, undefined, ...last] : [undefined, ...first, ...last]
+}
+
+function isTypeScript(file: string): boolean {
+  return /\.[cm]?tsx?$/.test(file)
+}
+
+/** The default export of a file, which is `module.exports` for CommonJS. */
+export async function importDefault(
+  file: string,
+  compiler: Compiler | undefined,
+): Promise<unknown> {
+  const { default: exported } = await importFile(file, compiler)
+  // CommonJS that was compiled from an ES module has its default export one level deeper.
+  const isCompiled = typeof exported === 'object' && exported !== null && 'default' in exported
+  return isCompiled ? exported.default : exported
+}
+
+/** Describes an error of importDefault(). `mayCompile`: another compiler may be able to load the file. */
+export function explainImport(
+  file: string,
+  error: unknown,
+): { readonly reason: string; readonly mayCompile: boolean } {
+  const { name, code = '', message = '', stack } = Object(error) as NodeJS.ErrnoException
+  if (/^ERR_UNKNOWN_FILE_EXTENSION/.test(code) && /"\.[cm]?tsx?"/.test(message)) {
+    const reason = `Node.js ${process.versions.node} does not run TypeScript by itself; install tsx with \`npm install --save-dev tsx\`, or use Node.js 22.18 or later`
+    return { reason, mayCompile: true }
+  }
+  const isSyntax = name === 'SyntaxError'
+  const mayCompile = isSyntax || /MODULE_NOT_FOUND|UNSUPPORTED_DIR_IMPORT/.test(code)
+  const lines = [`it cannot be loaded: ${ownStack(stack ?? String(error))}`]
+  if (/Cannot find (package|module) 'lyre/.test(message)) {
+    lines.push('Install Lyre in the project of the scenario: npm install lyre')
+  } else if (mayCompile && isTypeScript(file) && compilersFor(file).length === 1) {
+    lines.push('Node.js runs only a part of TypeScript. For all of it: npm install --save-dev tsx')
+  } else if (isSyntax && stack?.startsWith('SyntaxError')) lines.push(...syntaxErrorIn(file))
+  return { reason: lines.join('\n'), mayCompile }
+}
+
+/** The line with the error. For an ES module, Node.js names it only when it ends the process. */
+function syntaxErrorIn(file: string): string[] {
+  const { stderr } = spawnSync(process.execPath, ['--check', file], { encoding: 'utf8' })
+  return /^.*:\d+\n.*\n.*\^/m.exec(stderr ?? '')?.slice(0, 1) ?? []
+}
+
+async function importFile(file: string, compiler: Compiler | undefined): Promise<Exports> {
+  if (compiler?.name === 'vite') {
+    const { runnerImport } = await importPath(compiler.path)
+    return (await (runnerImport as (file: string) => Promise<{ module: Exports }>)(file)).module
+  }
+  if (compiler?.name === 'tsx') {
+    const require = createRequire(file)
+    require('tsx/cjs/api').register()
+    require(compiler.path).register()
+  }
+  return await importPath(file)
+}
+
+/** Bundlers turn each import() that they see into require(), or into a search among the bundled files. */
+function importPath(path: string): Promise<Exports> {
+  return new Function('url', 'return import(url)')(pathToFileURL(path).href)
+}

@@ -1,0 +1,80 @@
+// The JUnit report of a sweep: one test for each check, over all seeds.
+
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { UsageError } from '../../src/errors.ts'
+import { formatJunit, type TestCase } from './junit.ts'
+import { endingOf, failureOf, type Outcome } from './outcome.ts'
+import { counted, describeSometimes, figure, listSeeds } from './story.ts'
+import type { Totals } from './totals.ts'
+
+const FINISH = 'the runs come to their end'
+const REPEAT = 'the same seed gives the same run'
+const STORIES_MAX = 3
+
+/** Collects the stories of failures, and writes the file at the end. */
+export class JunitFile {
+  readonly #path: string
+  readonly #suite: string
+  readonly #beganAt = performance.now()
+  /** The stories of checks, and of the two other bad endings. */
+  readonly #stories = new Map<string, string[]>()
+
+  /**
+   * Writes a report of an unfinished sweep, so that a job that is killed leaves no earlier result.
+   * @throws UsageError if the file cannot be written.
+   */
+  constructor(path: string, suite: string) {
+    this.#path = path
+    this.#suite = suite
+    this.#write([{ name: FINISH, problem: { type: 'error', text: 'the process was killed' } }])
+  }
+
+  /** Keeps the story of a seed. */
+  add(outcome: Outcome, story: string): void {
+    const check = outcome.type === 'ended' ? failureOf(outcome.verdict)?.check : FINISH
+    const names = [check, endingOf(outcome) === 'nondeterministic' ? REPEAT : undefined]
+    for (const name of names.filter((one) => one !== undefined)) {
+      this.#stories.set(name, [...(this.#stories.get(name) ?? []), story].slice(0, STORIES_MAX))
+    }
+  }
+
+  /**
+   * Writes the results.
+   * @param reason why the sweep ended early, if it did.
+   * @throws UsageError if the file cannot be written.
+   */
+  end(totals: Totals, reason?: string): void {
+    const sometimes = [...totals.sometimes].map(([name, count]): TestCase => {
+      if (count > 0) return { name }
+      const type = totals.missed.includes(name) ? 'failure' : 'skipped'
+      return { name, problem: { type, text: describeSometimes(totals, name) } }
+    })
+    const isCompared = totals.twice > 0
+    this.#write([
+      ...[...totals.checks].map(([name, seeds]) => this.#case(totals, name, seeds)),
+      ...sometimes,
+      ...(isCompared ? [this.#case(totals, REPEAT, totals.seedsOf('nondeterministic'))] : []),
+      reason === undefined
+        ? this.#case(totals, FINISH, totals.seedsOf('died'))
+        : { name: FINISH, problem: { type: 'error', text: reason } },
+    ])
+  }
+
+  #case({ ran }: Totals, name: string, seeds: readonly number[]): TestCase {
+    if (seeds.length === 0) return { name }
+    const count = `${figure(seeds.length)} of ${counted(ran, 'seed')}: ${listSeeds(seeds)}`
+    const text = [...(this.#stories.get(name) ?? []), count].join('\n\n')
+    return { name, problem: { type: name === FINISH ? 'error' : 'failure', text } }
+  }
+
+  #write(cases: readonly TestCase[]): void {
+    const seconds = (performance.now() - this.#beganAt) / 1_000
+    try {
+      mkdirSync(dirname(this.#path), { recursive: true })
+      writeFileSync(this.#path, formatJunit(this.#suite, cases, seconds))
+    } catch (error) {
+      throw new UsageError(`the JUnit report cannot be written: ${(error as Error).message}`)
+    }
+  }
+}

@@ -1,0 +1,193 @@
+// Plays one seed after the other, and examines failures: it repeats them in a fresh thread, shrinks them, and finds out why two runs
+// differ.
+
+import { UsageError } from '../../src/errors.ts'
+import type { Schedule } from '../runs/schedule.ts'
+import { type Failure, shrink } from '../runs/shrink.ts'
+import { firstDifference } from '../scenarios/records.ts'
+import type { ScenarioRecord } from '../scenarios/verdict.ts'
+import type { AnyProgress, AnyVerdict, Job } from './messages.ts'
+import {
+  type Difference,
+  type Ended,
+  endingOf,
+  failureOf,
+  isOfScenario,
+  isSame,
+  type Outcome,
+  scheduleOf,
+} from './outcome.ts'
+import type { WorkerPool } from './pool.ts'
+import { type Audience, type RunThread, ScenarioRefused, ThreadEnded } from './run-thread.ts'
+
+/** How far the search for a smaller failure has come. */
+export interface Shrinking {
+  readonly runs: number
+  readonly faults: number
+}
+
+/** Limits the search for a smaller failure, and watches it. */
+export interface ExamineOptions {
+  /** Whether the time is over. The search then ends with the smallest failure so far. */
+  isLate?(): boolean
+  progress?(shrinking: Shrinking): void
+}
+
+const SHRINK_RUNS_MAX = 100
+/**
+ * Steps of the simulator for one search, so that a long run gets fewer attempts. A limit of time would let the speed of the machine
+ * decide what a repro file holds.
+ */
+const SHRINK_STEPS_MAX = { scenario: 30_000_000, workload: 1_000_000 }
+
+/** One of the runs that are played at the same time. */
+export class Lane {
+  readonly #pool: WorkerPool
+  readonly #untilMs: number
+  #thread: RunThread | undefined
+
+  /** @param untilMs the virtual time at which runs stop early. */
+  constructor(pool: WorkerPool, untilMs = Number.POSITIVE_INFINITY) {
+    this.#pool = pool
+    this.#untilMs = untilMs
+  }
+
+  /**
+   * Plays a run. With `twice`, it plays it again in the same thread, without the streams.
+   * @throws UsageError if the scenario is wrong.
+   */
+  async play(job: Job, audience: Audience, { twice = false } = {}): Promise<Outcome> {
+    const beganAt = performance.now()
+    let progress: AnyProgress | undefined
+    const watch = (seen: AnyProgress) => {
+      progress = seen
+      audience.progress?.(seen)
+    }
+    try {
+      const verdict = await this.#play(job, { ...audience, progress: watch })
+      if (!twice) return { type: 'ended', verdict }
+      const twin = await this.#play(job, { progress: (seen) => audience.progress?.(seen) })
+      return { type: 'ended', verdict, twin }
+    } catch (error) {
+      if (!(error instanceof ThreadEnded)) throw error
+      if (!this.#pool.isEnded) return { type: 'died', reason: error.message }
+      return { type: 'interrupted', progress, wallMs: performance.now() - beganAt }
+    }
+  }
+
+  /** Repeats a failed run in a fresh thread, and shrinks it if it is the same there. After a signal, it returns what it knows. */
+  async examine(failed: Ended, options: ExamineOptions = {}): Promise<Ended> {
+    const ended: Ended = { ...failed, isExamined: true }
+    // A workload of hours is too long to be played many times.
+    const isLong = !isOfScenario(ended.verdict) && ended.verdict.steps > SHRINK_STEPS_MAX.workload
+    if (endingOf(ended) !== 'failed' || isLong) return ended
+    return await unlessEnded(ended, async () => {
+      const twin = await this.#playFresh(ended.verdict)
+      if (!isSame(ended.verdict, twin)) return { ...ended, twin }
+      const schedule = scheduleOf(ended.verdict)
+      if (schedule === undefined) return ended
+      const shrunk = await this.#shrink(ended.verdict, schedule, options)
+      if (shrunk.verdict === ended.verdict) return { ...ended, shrunk }
+      // The repro file has to repeat in a new process, and this thread has played other runs.
+      const fresh = await unlessEnded(shrunk.verdict, () => this.#playFresh(shrunk.verdict))
+      if (isSame(shrunk.verdict, fresh)) return { ...ended, shrunk }
+      return { ...ended, verdict: shrunk.verdict, twin: fresh }
+    })
+  }
+
+  /** Adds why the two runs of a scenario differ. */
+  async explain(ended: Ended): Promise<Ended> {
+    const { verdict } = ended
+    if (endingOf(ended) !== 'nondeterministic' || !isOfScenario(verdict)) return ended
+    return await unlessEnded(ended, async () => ({
+      ...ended,
+      difference: await this.#differenceOf(verdict),
+    }))
+  }
+
+  async #differenceOf({ plan }: AnyVerdict): Promise<Difference> {
+    const record = async (play: (audience: Audience) => Promise<AnyVerdict>) => {
+      const records: ScenarioRecord[] = []
+      const trace = (text: string) => {
+        for (const line of text.trimEnd().split('\n')) records.push(JSON.parse(line))
+      }
+      return { verdict: await play({ streams: { trace } }), records }
+    }
+    const one = await record((audience) => this.#playFresh({ plan }, audience))
+    const other = await record((audience) => this.#playFresh({ plan }, audience))
+    if (!isSame(one.verdict, other.verdict)) {
+      return { cause: 'outside', where: firstDifference(one.records, other.records) }
+    }
+    const used = await record((audience) => this.#play({ plan }, audience))
+    const cause = isSame(one.verdict, used.verdict) ? 'outside' : 'modules'
+    return { cause, where: firstDifference(one.records, used.records) }
+  }
+
+  async #shrink(verdict: AnyVerdict, schedule: Schedule, { isLate, progress }: ExamineOptions) {
+    const stepsMax = SHRINK_STEPS_MAX[isOfScenario(verdict) ? 'scenario' : 'workload']
+    let steps = 0
+    let isDead = false
+    const failed = (played: AnyVerdict) => {
+      const failure = failureOf(played)
+      return failure && { ...failure, verdict: played }
+    }
+    const { failure, runs, isMinimal } = await shrink(
+      { schedule, failure: failed(verdict) as Failure & { readonly verdict: AnyVerdict } },
+      async (fewer) => {
+        // Other faults may make the program hang, and each hang takes long.
+        const outcome = await this.play({ plan: { ...verdict.plan, schedule: fewer } }, {})
+        isDead = outcome.type !== 'ended'
+        if (outcome.type !== 'ended') return undefined
+        steps += outcome.verdict.steps
+        return failed(outcome.verdict)
+      },
+      {
+        runsMax: SHRINK_RUNS_MAX,
+        signal: {
+          get aborted() {
+            return isDead || steps + verdict.steps > stepsMax || isLate?.() === true
+          },
+        },
+        ...(progress && { progress }),
+      },
+    )
+    return { verdict: failure.verdict, faultsBefore: schedule.length, runs, isMinimal }
+  }
+
+  async #play(job: Job, audience: Audience): Promise<AnyVerdict> {
+    if (this.#thread?.isEnded !== false) this.#thread = await this.#pool.open()
+    return await this.#playIn(this.#thread, job, audience)
+  }
+
+  async #playFresh({ plan }: Pick<AnyVerdict, 'plan'>, audience: Audience = {}) {
+    const thread = await this.#pool.open()
+    try {
+      return await this.#playIn(thread, { plan }, audience)
+    } finally {
+      await thread.end()
+    }
+  }
+
+  async #playIn(thread: RunThread, job: Job, audience: Audience): Promise<AnyVerdict> {
+    try {
+      return await thread.play(job, this.#untilMs, audience)
+    } catch (error) {
+      if (!(error instanceof ScenarioRefused)) throw error
+      throw new UsageError(`${this.#pool.scenario}, seed ${seedOf(job)}: ${error.message}`)
+    }
+  }
+}
+
+function seedOf(job: Job): number {
+  return ('plan' in job ? job.plan : job.settings).seed
+}
+
+/** The result of some work, or what was known before if a thread ends. */
+async function unlessEnded<Result>(known: Result, work: () => Promise<Result>): Promise<Result> {
+  try {
+    return await work()
+  } catch (error) {
+    if (error instanceof ThreadEnded) return known
+    throw error
+  }
+}

@@ -1,0 +1,165 @@
+// Tells the results of a sweep in words.
+
+import { describeFault, describeInstant } from '../runs/fault-words.ts'
+import type { Schedule } from '../runs/schedule.ts'
+import type { ScenarioVerdict } from '../scenarios/verdict.ts'
+import type { AnyVerdict } from './messages.ts'
+import {
+  type Difference,
+  type Ended,
+  type Ending,
+  endingOf,
+  isOfScenario,
+  type Outcome,
+  type ShrunkRun,
+  scheduleOf,
+} from './outcome.ts'
+import type { Totals } from './totals.ts'
+
+/** The first words of a report. */
+export const WORDS: Readonly<Record<Ending, string>> = {
+  passed: 'PASSED',
+  stopped: 'STOPPED',
+  failed: 'FAILED',
+  nondeterministic: 'NOT DETERMINISTIC',
+  interrupted: 'INTERRUPTED',
+  died: 'DIED',
+}
+
+const FAULTS_SHOWN_MAX = 10
+const SEEDS_SHOWN_MAX = 12
+const TEXT_LENGTH_MAX = 2_000
+
+const CAUSES: Readonly<Record<Difference['cause'], readonly string[]>> = {
+  modules: [
+    'The run depends on earlier runs. Variables of modules survive crashes and seeds:',
+    'move counters and caches into the function of the program, or of the scenario.',
+  ],
+  outside: [
+    'The program uses something that is not simulated: real I/O such as node:fs or sockets,',
+    'process.pid, or variables of modules, which survive crashes and seeds.',
+  ],
+}
+
+/** A number with separators, as 1,234,567. */
+export function figure(number: number): string {
+  return number.toLocaleString('en-US')
+}
+
+/** A number and a noun, as `1 fault` or `2 faults`. */
+export function counted(number: number, noun: string): string {
+  return `${figure(number)} ${noun}${number === 1 ? '' : 's'}`
+}
+
+/** The first seeds of a list. */
+export function listSeeds(seeds: readonly number[]): string {
+  const shown = seeds.toSorted((one, other) => one - other).slice(0, SEEDS_SHOWN_MAX)
+  const more = seeds.length - shown.length
+  return `${shown.join(' ')}${more > 0 ? ` and ${figure(more)} more` : ''}`
+}
+
+/** The faults that began before a run failed, one a line. */
+export function faultLines(verdict: AnyVerdict): string[] {
+  const faults = playedOf(verdict)
+  if (faults.length === 0) return ['no fault had happened']
+  const hidden = faults.length - FAULTS_SHOWN_MAX
+  const lines = faults.slice(-FAULTS_SHOWN_MAX).map((fault) => describeFault(fault))
+  return hidden > 0 ? [`after ${counted(hidden, 'earlier fault')}:`, ...lines] : lines
+}
+
+/** How much a failure has shrunk. */
+export function describeShrinking({ verdict, faultsBefore, runs, isMinimal }: ShrunkRun): string {
+  const after = scheduleOf(verdict)?.length ?? 0
+  const rest = isMinimal ? '' : '; fewer may be enough'
+  return `from ${counted(faultsBefore, 'fault')} to ${after} in ${counted(runs, 'run')}${rest}`
+}
+
+/** Tells a run of a scenario that failed or did not repeat. */
+export function storyOf(ended: Ended<ScenarioVerdict>): string[] {
+  const { verdict, twin, shrunk, difference } = ended
+  if (endingOf(ended) === 'failed') {
+    const [summary] = verdict.failure?.text.slice(0, TEXT_LENGTH_MAX).split('\n') ?? []
+    return [
+      `${WORDS.failed}  seed ${verdict.seed}: ${summary}`,
+      ...indent(failureLines(shrunk?.verdict ?? verdict)),
+      ...(shrunk !== undefined && shrunk.runs > 0
+        ? [`  shrunk  ${describeShrinking(shrunk)}`]
+        : []),
+    ]
+  }
+  const failed = [verdict, twin].find((one) => one?.failure !== undefined)
+  return [
+    `${WORDS.nondeterministic}  seed ${verdict.seed}: two runs of the same seed differ`,
+    ...indent(difference?.where === undefined ? [] : [difference.where]),
+    ...indent(difference === undefined ? [] : CAUSES[difference.cause]),
+    ...indent(failed === undefined ? [] : ['a run also failed:', ...indent(failureLines(failed))]),
+  ]
+}
+
+/** The first line of a summary. */
+export function describeCounts(totals: Totals, isInterrupted: boolean): string {
+  const { ran, of, passed } = totals
+  const counts = [`${figure(passed)} passed`]
+  for (const ending of ['failed', 'nondeterministic', 'died'] as const) {
+    const { length } = totals.seedsOf(ending)
+    if (length > 0) counts.push(`${figure(length)} ${WORDS[ending].toLowerCase()}`)
+  }
+  const word = WORDS[isInterrupted ? 'interrupted' : totals.ending]
+  const missed = totals.missed.length > 0 ? ', but a situation was never reached' : ''
+  return `${word}  ${figure(ran)} of ${figure(of)} seeds ran: ${counts.join(', ')}${missed}`
+}
+
+/** The results of the checks of a scenario, and its warnings. */
+export function checkLines(totals: Totals): string[] {
+  const failed = [...totals.checks].filter(([, seeds]) => seeds.length > 0)
+  return indent([
+    ...(totals.of === 1 ? [] : failed).map(
+      ([name, seeds]) =>
+        `"${name}" failed with ${counted(seeds.length, 'seed')}: ${listSeeds(seeds)}`,
+    ),
+    ...[...totals.sometimes.keys()].map((name) => describeSometimes(totals, name)),
+    ...[...totals.warnings].map((warning) => `warning: ${warning}`),
+  ])
+}
+
+/** How often a `sometimes` check was true. */
+export function describeSometimes(totals: Totals, name: string): string {
+  const count = totals.sometimes.get(name) ?? 0
+  const runs = counted(totals.ran, 'run')
+  if (count > 0) return `"${name}" was true in ${figure(count)} of ${runs}`
+  return totals.missed.includes(name)
+    ? `"${name}" was never true in ${runs}: run more seeds, or add the faults that lead there`
+    : `"${name}" was not true in ${runs}, which counts only if many seeds ran and all passed`
+}
+
+/** The end of a run, for end() of the page. */
+export function pageResultOf(outcome: Outcome) {
+  const ending = endingOf(outcome)
+  if (outcome.type !== 'ended') return { verdict: ending }
+  const { verdict } = outcome
+  const faults = playedOf(verdict).map((fault) => ({ at: fault.at, text: describeFault(fault) }))
+  if (!isOfScenario(verdict)) return { ...verdict, verdict: ending, faults }
+  const { virtualSeconds, failure } = verdict
+  const check = failure && { name: failure.check, at: failure.at, seen: failure.text }
+  return { verdict: ending, virtualSeconds, faults, ...(check && { check }) }
+}
+
+/** Indents each line of some texts. */
+export function indent(texts: readonly string[]): string[] {
+  return texts.flatMap((text) => text.split('\n').map((line) => `  ${line}`))
+}
+
+/** The faults that had begun when the run ended. */
+function playedOf(verdict: AnyVerdict): Schedule {
+  return (isOfScenario(verdict) ? verdict.played : verdict.schedule) ?? []
+}
+
+function failureLines(verdict: ScenarioVerdict): string[] {
+  const { at = 0, text = '', stack = '' } = verdict.failure ?? {}
+  const frames = stack.split('\n').flatMap((line) => (line.trim() === '' ? [] : line.trim()))
+  return [
+    ...faultLines(verdict),
+    `at ${describeInstant(at)} ${text.slice(0, TEXT_LENGTH_MAX)}`,
+    ...indent(frames),
+  ]
+}

@@ -1,0 +1,130 @@
+// Plays a run for each seed, several at the same time, and decides which failures are examined. The results do not depend on how
+// many runs are played at once.
+
+import { Lane } from './lane.ts'
+import type { Job } from './messages.ts'
+import { endingOf, failureOf, type Outcome } from './outcome.ts'
+import type { WorkerPool } from './pool.ts'
+import type { Totals } from './totals.ts'
+
+/** What to play, and who gets the results. */
+export interface SweepOptions {
+  /** How many runs are played at the same time. */
+  readonly lanes: number
+  /** Real time after which no run begins, except the first. */
+  readonly budgetMs?: number | undefined
+  /** Whether to play each seed twice, and not only some. */
+  readonly twice?: boolean | undefined
+  jobOf(seed: number): Job
+  /** Called often while runs are played. @param shrinking the seeds whose failures are being shrunk. */
+  progress?(shrinking: readonly number[]): void
+  /** Gets the result of each seed, after `totals` has counted it. The lane waits for the promise. */
+  ended(seed: number, outcome: Outcome): Promise<void> | void
+}
+
+/** One of this many seeds is played twice. */
+const TWICE_GAP = 50
+/** How many failures of one check are shrunk. Several bugs can break the same check, and some seeds shrink better than others. */
+const EXAMINED_MAX = 3
+
+/**
+ * Plays the seeds of `totals`, and counts their results there. It ends the pool.
+ * @throws UsageError if the scenario is wrong.
+ */
+export async function sweep(
+  pool: WorkerPool,
+  totals: Totals,
+  options: SweepOptions,
+): Promise<void> {
+  const running = new Sweep(pool, totals, options)
+  const lanes = Array.from({ length: options.lanes }, () => running.play(new Lane(pool)))
+  try {
+    await Promise.all(lanes)
+  } finally {
+    await pool.end()
+    await Promise.allSettled(lanes)
+  }
+}
+
+/** A sweep in progress. */
+class Sweep {
+  readonly #pool: WorkerPool
+  readonly #totals: Totals
+  readonly #options: SweepOptions
+  readonly #beganAt = performance.now()
+  /** For each check, how many of its failures are examined. */
+  readonly #examined = new Map<string, number>()
+  /** For each seed that is being played, whether it is to be examined. */
+  readonly #decisions = new Set<Promise<unknown>>()
+  readonly #shrinking = new Set<number>()
+  #next: number
+  #isExplained = false
+  #isStopped = false
+
+  constructor(pool: WorkerPool, totals: Totals, options: SweepOptions) {
+    this.#pool = pool
+    this.#totals = totals
+    this.#options = options
+    this.#next = totals.seeds.first
+  }
+
+  async play(lane: Lane): Promise<void> {
+    const { first, last } = this.#totals.seeds
+    while (this.#next <= last && !this.#pool.isEnded && !this.#isStopped) {
+      if (this.#isLate() && this.#next > first) break
+      const seed = this.#next++
+      const outcome = await this.#playSeed(lane, seed)
+      if (outcome.type === 'interrupted') break
+      // A program that hangs or fills the memory would do so with most seeds, and each would take long.
+      if (outcome.type === 'died' && this.#pool.scenario !== undefined) this.#isStopped = true
+      this.#totals.add(seed, outcome)
+      await this.#options.ended(seed, outcome)
+    }
+  }
+
+  async #playSeed(lane: Lane, seed: number): Promise<Outcome> {
+    const { jobOf, twice = false } = this.#options
+    const progress = () => this.#options.progress?.([...this.#shrinking])
+    const { running, seeds } = this.#totals
+    running.set(seed, undefined)
+    const playing = lane.play(
+      jobOf(seed),
+      {
+        progress: (seen) => {
+          running.set(seed, seen)
+          progress()
+        },
+      },
+      { twice: twice || (seed - seeds.first) % TWICE_GAP === 0 },
+    )
+    const decision = this.#decide(playing, [...this.#decisions])
+    this.#decisions.add(decision)
+    const isExamined = await decision.finally(() => this.#decisions.delete(decision))
+    let outcome = await playing
+    if (outcome.type !== 'ended') return outcome
+    if (isExamined) {
+      this.#shrinking.add(seed)
+      outcome = await lane.examine(outcome, { isLate: () => this.#isLate(), progress })
+      this.#shrinking.delete(seed)
+    }
+    if (endingOf(outcome) !== 'nondeterministic' || this.#isExplained) return outcome
+    this.#isExplained = true
+    return await lane.explain(outcome)
+  }
+
+  /** The lowest failing seeds of each check are examined, so a failure waits for the seeds before it. */
+  async #decide(playing: Promise<Outcome>, earlier: readonly Promise<unknown>[]): Promise<boolean> {
+    const outcome = await playing
+    const check = outcome.type === 'ended' ? failureOf(outcome.verdict)?.check : undefined
+    if (check === undefined || this.#examined.get(check) === EXAMINED_MAX) return false
+    await Promise.allSettled(earlier)
+    const count = this.#examined.get(check) ?? 0
+    if (count < EXAMINED_MAX) this.#examined.set(check, count + 1)
+    return count < EXAMINED_MAX
+  }
+
+  #isLate(): boolean {
+    const { budgetMs = Number.POSITIVE_INFINITY } = this.#options
+    return performance.now() - this.#beganAt >= budgetMs
+  }
+}

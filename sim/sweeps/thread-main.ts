@@ -1,0 +1,5 @@
+// The file from which threads start. The command has its own, so that it also works as one bundled file.
+
+import { playTasks } from './thread.ts'
+
+void playTasks()

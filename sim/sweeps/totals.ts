@@ -1,0 +1,116 @@
+// Counts the results of many seeds. Of a seed that passed, nothing remains.
+
+import { createHash } from 'node:crypto'
+import type { AnyProgress } from './messages.ts'
+import { type Ending, endingOf, failureOf, isOfScenario, type Outcome } from './outcome.ts'
+
+/** A range of seeds. */
+export interface Seeds {
+  readonly first: number
+  readonly last: number
+}
+
+/** How many seeds a scenario plays by default. */
+export const SCENARIO_SEEDS = 100
+
+/** The endings that make a sweep fail, the worst first. If two runs of a seed differ, no other result can be repeated. */
+const BAD_ENDINGS = ['nondeterministic', 'failed', 'died'] as const
+
+/** Programs may put changing text into warnings. */
+const WARNINGS_MAX = 20
+
+/** The results of a sweep so far. */
+export class Totals {
+  readonly seeds: Seeds
+  /** The number of seeds. */
+  readonly of: number
+  /** The seeds that are being played. */
+  readonly running = new Map<number, AnyProgress | undefined>()
+  /** For each check of a scenario, and each broken invariant of a workload, the seeds in which it failed. */
+  readonly checks = new Map<string, number[]>()
+  /** For each `sometimes` check, the number of runs in which it was true. */
+  readonly sometimes = new Map<string, number>()
+  readonly warnings = new Set<string>()
+  ran = 0
+  passed = 0
+  twice = 0
+  virtualMs = 0
+  events = 0
+  steps = 0
+  readonly #bad = new Map<Ending, number[]>(BAD_ENDINGS.map((ending) => [ending, []]))
+  readonly #hash = createHash('sha256')
+  /** The lines of seeds that ended before an earlier one. */
+  readonly #unhashed = new Map<number, string>()
+  #hashedUpTo: number
+
+  constructor(seeds: Seeds) {
+    this.seeds = seeds
+    this.of = seeds.last - seeds.first + 1
+    this.#hashedUpTo = seeds.first
+  }
+
+  /** Counts the result of a seed. */
+  add(seed: number, outcome: Outcome): void {
+    if (outcome.type === 'interrupted') return
+    const ending = endingOf(outcome)
+    this.running.delete(seed)
+    this.ran++
+    if (ending === 'passed') this.passed++
+    this.#bad.get(ending)?.push(seed)
+    this.#unhashed.set(seed, outcome.type === 'ended' ? `${seed} ${outcome.verdict.digest}\n` : '')
+    for (; this.#unhashed.has(this.#hashedUpTo); this.#unhashed.delete(this.#hashedUpTo++)) {
+      this.#hash.update(this.#unhashed.get(this.#hashedUpTo) ?? '')
+    }
+    if (outcome.type !== 'ended') return
+    const { verdict, twin } = outcome
+    if (twin !== undefined) this.twice++
+    this.virtualMs += Math.round(1_000 * verdict.virtualSeconds)
+    this.steps += verdict.steps
+    if (isOfScenario(verdict)) {
+      for (const name of verdict.checks) this.#seedsOfCheck(name)
+      for (const [name, wasTrue] of Object.entries(verdict.sometimes)) {
+        this.sometimes.set(name, (this.sometimes.get(name) ?? 0) + Number(wasTrue))
+      }
+      for (const warning of verdict.warnings) {
+        if (this.warnings.size < WARNINGS_MAX) this.warnings.add(warning)
+      }
+    } else this.events += verdict.events
+    const failure = failureOf(verdict)
+    if (failure !== undefined) this.#seedsOfCheck(failure.check).push(seed)
+  }
+
+  /** The seeds with a bad ending, in rising order. */
+  seedsOf(ending: Ending): number[] {
+    return (this.#bad.get(ending) ?? []).toSorted((one, other) => one - other)
+  }
+
+  /**
+   * The `sometimes` checks that fail the sweep. They are judged only if many seeds ran and all passed: a failure ends a run early,
+   * and the speed of the machine decides how many seeds fit into a budget.
+   */
+  get missed(): string[] {
+    if (this.of === 1 || this.passed < this.of) return []
+    return [...this.sometimes].filter(([, count]) => count === 0).map(([name]) => name)
+  }
+
+  /** The worst result. */
+  get ending(): 'passed' | (typeof BAD_ENDINGS)[number] {
+    const worst = BAD_ENDINGS.find((ending) => this.#bad.get(ending)?.length !== 0)
+    return worst ?? (this.missed.length > 0 ? 'failed' : 'passed')
+  }
+
+  /** A digest of all digests, in the order of their seeds. Two machines with the same digest had the same runs. */
+  get digest(): string {
+    const hash = this.#hash.copy()
+    for (const [, line] of [...this.#unhashed].sort(([one], [other]) => one - other)) {
+      hash.update(line)
+    }
+    return hash.digest('hex')
+  }
+
+  #seedsOfCheck(name: string): number[] {
+    const seeds = this.checks.get(name) ?? []
+    this.checks.set(name, seeds)
+    return seeds
+  }
+}
