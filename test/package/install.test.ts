@@ -47,6 +47,14 @@ t.test('npm installs the same files from git and from a tarball', async (t) => {
   t.same(filesIn(fromGit), filesIn(fromTarball))
 })
 
+t.test('npm reports a checkout that it cannot build', async (t) => {
+  const project = temporaryFolder(t)
+  write(project, { 'package.json': '{ "private": true }' })
+  const { code, stderr } = await runProgram(project, 'npm', ['install', ...QUIET, checkout])
+  t.not(code, 0)
+  t.match(stderr, 'run "npm install" first')
+})
+
 t.test('npm install without development dependencies builds nothing', async (t) => {
   const { code, stderr } = await runProgram(checkout, 'npm', ['install', '--omit=dev', ...QUIET])
   t.equal(code, 0, stderr)
