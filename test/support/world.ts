@@ -6,6 +6,8 @@
 import type { MdnsPacket } from '../../protocol/index.ts'
 import { VirtualClock } from '../../sim/world/clock.ts'
 import type { VirtualSocket } from '../../sim/world/datagrams.ts'
+import { SimulatedDisk } from '../../sim/world/disk/controls.ts'
+import { volumeOf } from '../../sim/world/disk/file-system.ts'
 import { HistoryRecorder } from '../../sim/world/history.ts'
 import { createHost } from '../../sim/world/host.ts'
 import { resolveLink } from '../../sim/world/links.ts'
@@ -102,9 +104,8 @@ export class World {
     return Math.min(...this.#timers.values())
   }
 
-  /** Texts by folder and name. */
-  get files(): Map<string, string> {
-    return this.#process.machine.files
+  get disk(): SimulatedDisk {
+    return new SimulatedDisk(volumeOf(this.#process.machine, this.#process.network), () => {})
   }
 
   /** The folders that are claimed. */

@@ -141,7 +141,7 @@ t.test('a damaged file is reported and replaced', async (t) => {
   ]) {
     const world = new World()
     for (const name of ['identity', 'starts', 'peers']) {
-      world.files.set(`${PATH}/lyre-${name}.json`, broken)
+      world.disk.writeFile(`${PATH}/lyre-${name}.json`, broken)
     }
     const lyre = node(world, { remember: true })
     await lyre.start()
@@ -164,7 +164,10 @@ t.test('a damaged file is reported and replaced', async (t) => {
   ]
   for (const peer of peers) {
     const world = new World()
-    world.files.set(`${PATH}/lyre-peers.json`, JSON.stringify({ lyre: 'peers', peers: [peer] }))
+    world.disk.writeFile(
+      `${PATH}/lyre-peers.json`,
+      JSON.stringify({ lyre: 'peers', peers: [peer] }),
+    )
     t.same(node(world, { remember: true }).diagnostics().identity?.remembered, [])
   }
 })
@@ -177,9 +180,9 @@ t.test('known peers are dialled at the next start, and given up (harmony.md 8.7)
   const alice = node(world, { ...options, seeds: 'tcp://127.0.0.1:4000' })
   await alice.start()
   await world.advance(1_000)
-  t.equal(world.files.has(`${PATH}/lyre-peers.json`), false, 'peers come in crowds')
+  t.equal(world.disk.paths().includes(`${PATH}/lyre-peers.json`), false, 'peers come in crowds')
   await world.advance(5_000)
-  t.equal(world.files.has(`${PATH}/lyre-peers.json`), true)
+  t.equal(world.disk.paths().includes(`${PATH}/lyre-peers.json`), true)
   t.match(alice.diagnostics().identity?.remembered, [
     { endpoint: 'tcp://127.0.0.1:4000', name: 'bob', id: '', seenAt: Number },
   ])
@@ -221,7 +224,7 @@ t.test('the 64 peers seen last are remembered', async (t) => {
   const peers = Array.from({ length: 64 }, (_, index) => {
     return { endpoint: `tcp://10.0.0.1:${index + 1}`, name: `p${index}`, id: '', seenAt: index }
   })
-  world.files.set(`${PATH}/lyre-peers.json`, JSON.stringify({ lyre: 'peers', peers }))
+  world.disk.writeFile(`${PATH}/lyre-peers.json`, JSON.stringify({ lyre: 'peers', peers }))
   const alice = node(world, { remember: true })
   const bob = new Lyre({ name: 'bob' }, world.host())
   await Promise.all([alice.start(), bob.start()])
@@ -263,8 +266,8 @@ t.test('the latest start is found if two peers have the same id', async (t) => {
   await world.advance(2_000)
   // As if the disk had been copied.
   for (const name of ['identity', 'starts']) {
-    const text = world.files.get(`${PATH}/lyre-${name}.json`) ?? ''
-    world.files.set(`/copy/lyre-${name}.json`, text)
+    const text = world.disk.readFile(`${PATH}/lyre-${name}.json`, 'utf8') ?? ''
+    world.disk.writeFile(`/copy/lyre-${name}.json`, text)
   }
   const copy = node(world, { state: '/copy' })
   await copy.start()

@@ -131,7 +131,7 @@ function machine() {
   const world = new World()
   const host = world.host()
   const key = succeed(testCiphers, OLD, host.clock.wall() + DAY_MS)
-  world.files.set('./key', key.format())
+  world.disk.writeFile('./key', key.format())
   const start = async (networkKey, state) => {
     const membership = new Membership(host, networkKey, state)
     await membership.prepare()
@@ -169,8 +169,8 @@ t.test('a former key ends in time although the clock is behind and the disk is f
 t.test('the end of a former key does not overwrite a newer key file', async (t) => {
   const { world, start } = machine()
   const running = await start('key')
-  world.files.set('./key', TEXT)
+  world.disk.writeFile('./key', TEXT)
   world.wallAheadMs = DAY_MS
   running.handleTimeout()
-  t.equal(world.files.get('./key'), TEXT)
+  t.equal(world.disk.readFile('./key', 'utf8'), TEXT)
 })
