@@ -5,6 +5,7 @@
 import { UsageError } from '../../src/errors.ts'
 import { checkKeys } from '../options.ts'
 import type { Random } from '../world/random.ts'
+import { drawEveryday } from './everyday.ts'
 
 /**
  * How a partition divides the machines. `halves`: in two halves. `coin`: at random. `isolate`: one machine from the others.
@@ -383,29 +384,7 @@ const KINDS: Readonly<Record<string, FaultKind>> = {
   corrupt: recurring('corrupt', 'corruptGapMs'),
 }
 
-/**
- * The faults that every program meets sooner or later, and that a correct one survives: about 15 in a minute. Each has the
- * probability that a run has it, and how to draw it. Runs differ in their kinds, because a network that is always broken lets a
- * program do too little to go wrong.
- */
-const EVERYDAY: Readonly<Record<string, [number, (random: Random) => Partial<Faults>]>> = {
-  crash: [0.85, (random) => ({ crashes: CRASHES, crashGapMs: random.between(6_000, 20_000) })],
-  down: [1, (random) => ({ downMs: random.pick([300, 2_000, 6_000]) })],
-  portreuse: [0.3, () => ({ portReuse: true })],
-  brownout: [0.6, () => ({ brownoutGapMs: 25_000 })],
-  blackout: [0.3, () => ({ blackoutGapMs: MINUTE_MS })],
-  partition: [0.7, (random) => partition(SHAPES, random.pick([5_000, 20_000, 40_000]))],
-  stall: [0.5, () => ({ stallMs: 10_000, stallGapMs: 30_000 })],
-  reset: [0.5, () => reset(30_000)],
-  pause: [0.5, (random) => ({ pauseMs: random.pick([3_000, 40_000]), pauseGapMs: 30_000 })],
-  sleep: [0.4, (random) => ({ sleepMs: random.pick([10_000, 50_000]), sleepGapMs: 40_000 })],
-  clock: [0.6, () => ({ clockMs: DAY_MS, clockGapMs: 20_000 })],
-  move: [0.2, () => ({ moveGapMs: MINUTE_MS })],
-  loss: [0.25, (random) => ({ loss: random.between(1, 15) / 100 })],
-  latency: [0.4, (random) => slow(random.pick([5, 20, 100]))],
-}
-
-/** The faults of a scenario that names none, for readFaults(). */
+/** The faults of a scenario that names none, for readFaults(). everyday.ts draws them. */
 export const SCENARIO_FAULTS = 'everyday'
 
 /** The names of all faults, for readFaults(). */
@@ -449,15 +428,6 @@ function drawSwarm(random: Random): Partial<Faults> {
     if (kind.draw === undefined) continue
     const stream = random.fork(name)
     faults = { ...faults, ...(stream.chance(0.5) ? kind.draw(stream) : without(kind)) }
-  }
-  return faults
-}
-
-function drawEveryday(random: Random): Partial<Faults> {
-  let faults: Partial<Faults> = {}
-  for (const [name, [probability, draw]] of Object.entries(EVERYDAY)) {
-    const stream = random.fork(name)
-    if (stream.chance(probability)) faults = { ...faults, ...draw(stream) }
   }
   return faults
 }
