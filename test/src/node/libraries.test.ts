@@ -1,0 +1,80 @@
+/** What a library gets from its node: a folder, randomness, the uptime and the id of the boot. */
+
+import t from 'tap'
+import { Simulation } from '../../../sim/index.ts'
+import { Lyre } from '../../../src/node/lyre.ts'
+
+t.test('a library gets a folder in the state folder, which survives a power cut', async (t) => {
+  for (let seed = 1; seed <= 8; seed++) {
+    const simulation = new Simulation({ seed })
+    const lyre = simulation.createLyre({ state: '~/robot' })
+    const folder = await simulation.runUntil(lyre.stateFolder('scores'))
+    t.equal(folder, '/home/robot/scores')
+    simulation.crash(lyre)
+    t.same(await simulation.runUntil(simulation.restart(lyre).disk.readdir(folder)), [])
+  }
+})
+
+t.test('a folder needs the option state and a plain name', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  await t.rejects(simulation.createLyre().stateFolder('scores'), /scores needs a state folder/)
+  for (const name of ['', '..', 'a/b', 'lyre.lock', undefined]) {
+    await t.rejects(simulation.createLyre({ state: '/s' }).stateFolder(name), /name of a folder/)
+  }
+})
+
+t.test('randomness follows the seed, and differs after a restart', async (t) => {
+  const draw = (seed) => {
+    const simulation = new Simulation({ seed })
+    const lyre = simulation.createLyre()
+    simulation.crash(lyre)
+    return [lyre, simulation.restart(lyre)].map((node) => `${node.random()} ${node.randomBytes(4)}`)
+  }
+  t.same(draw(1), draw(1))
+  t.equal(new Set([...draw(1), ...draw(2)]).size, 4)
+  const lyre = new Simulation({ seed: 1 }).createLyre()
+  const tenths = Array.from({ length: 200 }, () => Math.floor(10 * lyre.random()))
+  t.same([...new Set(tenths)].sort(), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9])
+  t.throws(() => lyre.randomBytes(-1), /count has to be an integer/)
+})
+
+t.test('the uptime counts sleep, whatever the wall clock does', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  await simulation.run(500)
+  const lyre = simulation.createLyre()
+  await simulation.run(1_000)
+  simulation.pause(lyre, { by: 'suspend' })
+  simulation.setWallClock(lyre, -60_000)
+  await simulation.run(60_000)
+  simulation.resume(lyre)
+  t.same([lyre.clock.uptime(), lyre.clock.now()], [61_000, 1_500])
+})
+
+t.test('a power cut begins a new boot, and a kill does not', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  let lyre = simulation.createLyre()
+  const first = lyre.clock.bootId()
+  const boots = []
+  for (const by of ['kill', 'power']) {
+    simulation.crash(lyre, { by })
+    await simulation.run(1_000)
+    lyre = simulation.restart(lyre)
+    boots.push([lyre.clock.bootId() === first, lyre.clock.uptime()])
+  }
+  t.same(boots, [
+    [true, 1_000],
+    [false, 0],
+  ])
+  t.not(simulation.createLyre().clock.bootId(), first)
+})
+
+t.test('a host with storage, but without a disk and a boot, runs a node', async (t) => {
+  const { disk, clock, ...host } = new Simulation({ seed: 1 }).createHost()
+  const { uptime, bootId, ...plainClock } = clock
+  const lyre = new Lyre({ state: '/state' }, { ...host, clock: plainClock })
+  await lyre.start()
+  t.match(lyre.diagnostics().identity, { incarnation: 1 })
+  t.equal(lyre.clock.uptime(), lyre.clock.now())
+  t.equal(lyre.clock.bootId(), lyre.clock.bootId())
+  t.throws(() => lyre.disk, /the host of this node has no disk/)
+})

@@ -1,0 +1,39 @@
+/** `lyre/files` uses the disks and the clock of a simulation. */
+
+import t from 'tap'
+import { Simulation } from '../../../../sim/index.ts'
+import { offers, publish } from '../../../../src/services/files/index.ts'
+
+/** Sends a folder to a machine that loses power on the way. */
+async function send(seed) {
+  const simulation = new Simulation({ seed, links: { bandwidthBytes: 2_000_000 } })
+  const large = simulation.random.bytes(2_500_000)
+  simulation.disk('ada').writeFile('/app/large', large)
+  simulation.disk('ada').writeFile('/app/lib/small', 'text')
+  const ada = simulation.createLyre({}, { machine: 'ada' })
+  await ada.start()
+  await simulation.runUntil(publish(ada, 'G', ['/app']))
+  const fetch = (lyre, onProgress) =>
+    new Promise((resolve) => {
+      offers(lyre, 'G', (offer) => resolve(offer.fetch({ to: '/in', onProgress })))
+      lyre.start()
+    })
+  const bob = simulation.createLyre({}, { machine: 'bob' })
+  let bytes = 0
+  fetch(bob, (progress) => (bytes = progress.bytes))
+  await simulation.runUntil(() => bytes > 1_000_000)
+  simulation.crash(bob)
+  await simulation.runUntil(fetch(simulation.restart(bob)))
+  const disk = simulation.disk('bob')
+  const isWhole = Buffer.compare(disk.readFile('/in/app/large'), large) === 0
+  await simulation.stop()
+  const small = disk.readFile('/in/app/lib/small', 'utf8')
+  return { paths: disk.paths(), isWhole, small, digest: simulation.digest() }
+}
+
+t.test('a folder arrives after a power cut, and the same seed repeats the run', async (t) => {
+  const first = await send(1)
+  t.has(first, { isWhole: true, small: 'text' })
+  t.same(first.paths, ['/in/app/large', '/in/app/lib/small'])
+  t.same(await send(1), first)
+})
