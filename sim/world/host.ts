@@ -119,6 +119,8 @@ class VirtualTimer implements Timer {
     this.#machine = process.machine
     this.#alarm = new Alarm(() =>
       process.run(() => {
+        // An earlier call that the process had missed may have cancelled it.
+        if (this.#at === Number.POSITIVE_INFINITY) return
         const { stopCount } = process.machine.clock
         // The clock stands still while the machine sleeps, so the timer may be too early.
         if (stopCount > this.#stopCount && process.now < this.#at) this.set(this.#at)

@@ -25,3 +25,19 @@ t.test('the virtual host is a Host', async (t) => {
   isDone = true
   await driven
 })
+
+t.test('a timer that came due in a pause does not fire if an earlier one cancels it', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  const lyre = simulation.createLyre()
+  const fired = []
+  const cancel = lyre.clock.schedule(20, () => fired.push('later'))
+  lyre.clock.schedule(10, () => {
+    fired.push('earlier')
+    cancel()
+  })
+  simulation.pause(lyre)
+  await simulation.run(30)
+  simulation.resume(lyre)
+  await simulation.run(1)
+  t.same(fired, ['earlier'])
+})
