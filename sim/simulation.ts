@@ -220,7 +220,7 @@ export class Simulation {
   disk(place: MachineOrNode): SimulatedDisk {
     const machine =
       typeof place === 'string' ? this.#network.machine(place, undefined) : this.#machine(place)
-    const record = (change: string) => this.#history.disk(machine.index, change)
+    const record = (change: string) => this.#history.disk(machine, change)
     return new SimulatedDisk(volumeOf(machine, this.#network), record)
   }
 

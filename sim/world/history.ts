@@ -100,6 +100,18 @@ export interface ActionRecord {
   readonly action: Action
 }
 
+/** An asynchronous call of a program to its disk, when it takes effect; or a change that the test made to a disk. */
+export interface DiskRecord {
+  readonly at: number
+  readonly machine: string
+  /** The system call, such as `write` or `fsync`; or the change, such as `isFull true`. */
+  readonly call: string
+  /** The paths of the call, with a space between them. Empty for calls on an open file. */
+  readonly paths: string
+  /** Do not change these bytes, and copy them if you keep them. */
+  readonly written: Uint8Array | undefined
+}
+
 /** A change that the test made: it created a node, or caused or ended a fault. */
 export type Fault =
   | { readonly type: 'crash'; readonly node: SimulatedNode }
@@ -166,6 +178,7 @@ export interface HistoryObserver {
   connection?(record: ConnectionRecord): void
   event?(record: EventRecord): void
   action?(record: ActionRecord): void
+  disk?(record: DiskRecord): void
   fault?(record: FaultRecord): void
 }
 
@@ -328,11 +341,17 @@ export class HistoryRecorder {
     for (const observer of this.#observers) observer.action?.(record)
   }
 
-  /** Adds a call of a program to the disk of its machine, or a change that the test made there. */
-  disk(machine: number, call: string, paths = '', written?: Uint8Array): void {
+  disk(
+    machine: { readonly index: number; readonly name: string },
+    call: string,
+    paths = '',
+    written?: Uint8Array,
+  ): void {
     const { trace } = this
-    trace.add(this.#clock.nowUs, DISK, machine, trace.name(paths, call))
+    trace.add(this.#clock.nowUs, DISK, machine.index, trace.name(paths, call))
     if (written !== undefined) trace.addBytes(written)
+    const record = { at: this.#clock.now, machine: machine.name, call, paths, written }
+    for (const observer of this.#observers) observer.disk?.(record)
   }
 
   fault(fault: Fault): void {

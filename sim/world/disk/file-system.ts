@@ -58,7 +58,7 @@ export function createFileSystem(process: Process): FileSystem {
         return await new Promise<never>((done, failed) => {
           after(isSync ? SYNC_US : CALL_US, () => {
             const written = name === 'write' ? (args[1] as Uint8Array) : undefined
-            network.history.disk(machine.index, name, pathsIn(args).join(' '), written)
+            network.history.disk(machine, name, pathsIn(args).join(' '), written)
             try {
               done(call(name, ...all))
             } catch (error) {

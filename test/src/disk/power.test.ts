@@ -11,7 +11,7 @@ import { testCiphers } from '../../support/ciphers.ts'
 
 const SEEDS = 8
 
-/** A process on the machine `pi`, which loses power before the call with this number. It has the same pid in each boot. */
+/** A process on the machine `pi`, which loses power before the call with this number. */
 function boot(simulation, cutAt = 0) {
   let process
   const end = simulation.observe({ fault: ({ fault }) => (process = fault.node.process) })

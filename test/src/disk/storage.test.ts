@@ -102,6 +102,12 @@ t.test('another process with the pid of a dead one does not hold the folder', as
   t.end()
 })
 
+t.test('a lock and its draft from before a power cut do not hold the same pid', async (t) => {
+  const path = t.testdir({ 'lyre.lock': `${process.pid} 7@another-start` })
+  fs.linkSync(join(path, 'lyre.lock'), join(path, `lyre.lock.${process.pid}`))
+  t.doesNotThrow(() => systemStorage.folder(path).claim()())
+})
+
 t.test('a file is absent only if no link on its path leads nowhere', NEEDS_LINKS, async (t) => {
   const path = t.testdir({
     file: '',

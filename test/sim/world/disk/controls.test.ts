@@ -106,6 +106,15 @@ t.test('what a program writes is part of the digest', async (t) => {
   t.same(digests.map((digest) => digests.indexOf(digest)), [0, 0, 2])
 })
 
+t.test('an observer sees the calls and the faults of a disk', async (t) => {
+  const { simulation, files, disk } = start()
+  const seen = []
+  simulation.observe({ disk: ({ machine, call, paths }) => seen.push(`${machine} ${call} ${paths}`) })
+  await simulation.runUntil(disk.rename('/data/a', '/b'))
+  files.isFull = true
+  t.same(seen, ['pi rename /data/a /b', 'pi isFull true '])
+})
+
 t.test('paths are those of Linux', async (t) => {
   const { path } = start().disk
   for (const one of ['', '.', '/', 'a', '/a', 'a/', '/a/b/', 'a/../..', '/../a', './a//b', '../a']) {
