@@ -104,7 +104,7 @@ export class Copy implements ProgramCopy<unknown> {
         this.#startNode(life)
       }
       const { signal } = life.ended
-      const state = main({ lyre, calm, name, index, restarts, signal })
+      const state = main({ lyre, disk: lyre.disk, calm, name, index, restarts, signal })
       if (typeof (state as PromiseLike<unknown> | undefined)?.then !== 'function') returned(state)
       else Promise.resolve(state).then(returned, (error) => realm.fail(error))
     })
@@ -127,7 +127,6 @@ export class Copy implements ProgramCopy<unknown> {
     this.#crashed = life.lyre
     life.realm.isOver = true
     life.realm.run(() => life.ended.abort())
-    this.#surroundings.handlers.ran()
   }
 
   #createNode(kept: Comeback | undefined): Lyre | undefined {

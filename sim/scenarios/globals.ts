@@ -3,6 +3,7 @@
 
 import nodeCrypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
+import os from 'node:os'
 import timers, { type TimerOptions } from 'node:timers'
 import promises from 'node:timers/promises'
 import { currentRealm, outside, type Realm } from './realm.ts'
@@ -103,7 +104,7 @@ function replacePromisedTimers(): void {
   replace(promises.scheduler, 'yield', (realm) => wait(realm, 'immediate', { value: undefined }))
 }
 
-function read(realm: Realm, clock: 'now' | 'wall'): number {
+function read(realm: Realm, clock: 'now' | 'wall' | 'uptime'): number {
   realm.countSpin('reads the clock')
   return realm.clock[clock]()
 }
@@ -135,6 +136,7 @@ function replaceClocks(): void {
     const since = nanoseconds(realm) - BigInt(seconds) * 1_000_000_000n - BigInt(rest)
     return [Number(since / 1_000_000_000n), Number(since % 1_000_000_000n)]
   })
+  replace(os, 'uptime', (realm) => read(realm, 'uptime') / 1_000)
   replace(process, 'uptime', (realm) => (read(realm, 'now') - realm.beganAt) / 1_000)
 }
 

@@ -8,12 +8,10 @@ import type { Random } from '../world/random.ts'
 import { userSite } from './stacks.ts'
 
 /** The time and the timers of a realm. */
-export type RealmClock = Pick<NodeClock, 'now' | 'wall' | 'schedule' | 'defer'>
+export type RealmClock = Omit<NodeClock, 'bootId'>
 
 /** The callbacks from realms to their run. */
 export interface RealmHandlers {
-  /** Code of a realm has run, so promises may have resolved, and checks may have changed. */
-  ran(): void
   threw(realm: Realm, error: unknown): void
   /** The scenario is wrong, whatever the faults are. */
   refuse(error: UsageError): void
@@ -26,11 +24,11 @@ export interface RealmHandlers {
   hold(work: Promise<unknown>, done: () => void): void
 }
 
-/** How often a realm may do each thing while virtual time stands still. Each limit takes about a second to reach. */
+/** How often a realm may do each thing while virtual time stands still. Each limit takes less than a second to reach. */
 const SPINS_MAX = {
   'runs callbacks without a delay': 200_000,
-  'queues ticks or microtasks': 2_000_000,
-  'reads the clock': 10_000_000,
+  'queues ticks or microtasks': 500_000,
+  'reads the clock': 3_000_000,
 }
 
 const realms = new AsyncLocalStorage<Realm | undefined>()
@@ -83,7 +81,6 @@ export class Realm {
     } catch (error) {
       this.fail(error)
     }
-    this.handlers.ran()
   }
 
   /** Reports an error that nothing caught. */

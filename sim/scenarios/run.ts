@@ -85,7 +85,7 @@ class ScenarioRun {
   readonly #warnings = new Map<string, string>()
   /** Real work for which virtual time waits. */
   #held: { readonly work: Promise<unknown>; readonly done: () => void }[] = []
-  /** Whether code of a program has run since the checks were evaluated. */
+  /** Whether code of a program may have run since the checks were evaluated. */
   #hasRun = true
   #failure: ScenarioFailure | undefined
   #refusal: UsageError | undefined
@@ -144,13 +144,11 @@ class ScenarioRun {
       let isSliceOver = false
       const cancel = simulation.schedule(Math.min(SLICE_MS, endAt - simulation.now), () => {
         isSliceOver = true
-        // A check may depend on the time alone.
-        this.#hasRun = true
       })
       // The simulation asks when all that happens at one time has happened, so checks see no state in between.
       const isPaused = () => {
         if (this.#held.length > 0) return true
-        if (this.#hasRun) isEnded = this.#judge() || isDone()
+        isEnded = this.#hasRun ? this.#judge() || isDone() : this.#isOver
         return isEnded || isSliceOver
       }
       await simulation.runUntil(isPaused, { timeoutMs: 2 * SLICE_MS })
@@ -171,6 +169,10 @@ class ScenarioRun {
   /** @returns whether the run is over. */
   #judge(): boolean {
     this.#hasRun = false
+    // The simulation lets promises resolve only after it has called a program, and most of its steps call none.
+    void Promise.resolve().then(() => {
+      this.#hasRun = true
+    })
     if (!this.#isOver) this.#fail(this.#realm.run(() => this.#cast.checks.judgeNow()))
     return this.#isOver
   }
@@ -193,9 +195,6 @@ class ScenarioRun {
 
   #handlers(): RealmHandlers {
     return {
-      ran: () => {
-        this.#hasRun = true
-      },
       threw: ({ name }, error) => {
         const program = this.#cast.copies.get(name)?.settings.program
         const stack = userStack(error)
@@ -265,6 +264,7 @@ function trueClock(simulation: Simulation): RealmClock {
   const clock = new MachineClock()
   return {
     now: () => simulation.now,
+    uptime: () => simulation.now,
     wall: () => clock.wallMs(Math.round(simulation.now * 1_000)),
     schedule: (ms, callback) => simulation.schedule(ms, callback),
     defer: (callback) => void simulation.schedule(0, callback),

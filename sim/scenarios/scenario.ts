@@ -1,6 +1,7 @@
 // What the author of a scenario writes: programs, and the checks that they have to pass under random faults.
 
 import { UsageError } from '../../src/errors.ts'
+import type { Disk } from '../../src/host.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
 import type { NetworkKey } from '../../src/security/network-key.ts'
@@ -23,6 +24,8 @@ export interface ProgramContext {
    * needs it earlier calls `await lyre.start()`. If it does neither within a virtual second, the node starts then.
    */
   readonly lyre: Lyre
+  /** The disk of the machine. It outlives the process, but a power cut may take what was not synced. */
+  readonly disk: Disk
   /** Whether the faults are over. Begin no new work then, so that `eventually` can become true. */
   calm(): boolean
   /** The name of this copy, of its machine and of its node: `store`, or with `count`, `till-1`, `till-2` and so on. */

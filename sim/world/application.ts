@@ -12,10 +12,7 @@ export function withApplication(host: Host, process: Process): Host {
     const entered = { ...handlers }
     for (const key of keys) {
       const handler = handlers[key] as (...args: unknown[]) => void
-      const enter = (...args: unknown[]) => {
-        application.enter(() => handler.apply(handlers, args))
-        process.network.woke()
-      }
+      const enter = (...args: unknown[]) => application.enter(() => handler.apply(handlers, args))
       entered[key] = enter as Handlers[keyof Handlers]
     }
     return entered

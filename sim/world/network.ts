@@ -62,9 +62,6 @@ export class SimulatedMachine {
   /** Paths to other machines by their index. A path is created when it is first used. */
   readonly paths: (Path | undefined)[] = []
   readonly clock = new MachineClock()
-  /** The files on its disk, which survive crashes, and the processes that have claimed a folder. */
-  readonly files = new Map<string, string>()
-  readonly claims = new Map<string, Process>()
   settings: MachineSettings = MACHINE_DEFAULTS
   /** WiFi power saving in microseconds: datagrams from other machines arrive at multiples of it. */
   powerSaveUs = 0
@@ -214,7 +211,7 @@ export class Process {
     else if (this.state === 'running') {
       if (this.application === undefined) act()
       else this.application.enter(act)
-      if (this.awaited !== 'nothing' || this.application !== undefined) this.network.woke()
+      if (this.awaited !== 'nothing') this.network.woke()
     }
   }
 

@@ -1,0 +1,178 @@
+/** The life of programs: how they start, crash, pause and fail. */
+
+import { readFile } from 'node:fs/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
+import t from 'tap'
+import { planScenario } from '../../../sim/scenarios/run.ts'
+import { scenario } from '../../../sim/scenarios/scenario.ts'
+import { defineService, serve, use } from '../../../src/services/calls/index.ts'
+import { fault, play, playProgram, seenBy } from '../../support/scenarios.ts'
+
+t.test('a program starts again after a crash, and its timers die with it', async (t) => {
+  const main = (see, { lyre, restarts, signal }) => {
+    see(`${lyre.name} ${restarts}`)
+    setTimeout(see, 2_000, `timer ${restarts}`)
+    signal.addEventListener('abort', () => restarts === 0 && see('ended'))
+  }
+  const seen = await seenBy(main, [fault('power', 1_000, 500)])
+  t.same(seen, ['ada 0', 'ended', 'ada 1', 'timer 1'])
+})
+
+t.test('a program finds its disk again, and calls that were under way die with it', async (t) => {
+  const main = async (see, { disk, restarts }) => {
+    if (restarts > 0) return see(await disk.readFile('note', 'utf8'))
+    await disk.writeFile('note', 'kept')
+    await sleep(1_000 - performance.now())
+    await disk.writeFile('note', 'lost', { flag: 'r+' }).finally(() => see('settled'))
+  }
+  t.same(await seenBy(main, [fault('kill', 1_000, 500)]), ['kept'])
+})
+
+t.test('the timers of a paused program wait, and promises resolve between them', async (t) => {
+  const main = (see) => {
+    void sleep(1_500).then(() => {
+      see(performance.now())
+      clearTimeout(second)
+    })
+    const second = setTimeout(see, 1_600, 'second')
+  }
+  t.same(await seenBy(main, [fault('pause', 1_000, 3_000)]), [4_000])
+})
+
+t.test('code that goes on after its process has died has no effect', async (t) => {
+  let release = () => {}
+  const gate = new Promise<void>((resolve) => {
+    release = resolve
+  })
+  const main = async (see, { restarts }) => {
+    if (restarts > 0) return release()
+    await gate
+    setTimeout(see, 1, 'timer')
+    throw new Error('too late')
+  }
+  t.same(await seenBy(main, [fault('kill', 100, 100)]), [])
+})
+
+t.test('a program that loads first misses no event', async (t) => {
+  const met = []
+  await play(({ program, always }) => {
+    const main = async ({ lyre, index }) => {
+      await sleep(500 * index)
+      lyre.on('enter', ({ peer }) => met.push(peer.name))
+    }
+    program('till', main, { count: 2 })
+    always('nothing', () => true)
+  })
+  t.same(met.sort(), ['till-1', 'till-2'])
+})
+
+t.test('programs that never return call each other on a sealed network', async (t) => {
+  const clock = defineService('clock')
+  let answer: unknown
+  const { verdict } = await play(({ program, eventually, networkKey }) => {
+    const serving = ({ lyre }) =>
+      serve(lyre, clock, { read: () => sleep(100, new Date().getUTCFullYear()) })
+    const asking = async ({ lyre }) => {
+      for (;;) answer = await use(lyre, clock).read()
+    }
+    program('server', serving, { node: { networkKey } })
+    program('client', asking, { node: () => ({ networkKey }) })
+    program('outsider', ({ lyre }) => lyre.on('enter', () => t.fail('an outsider got in')))
+    eventually('answered', () => answer === 2026)
+  })
+  t.equal(verdict, 'passed')
+})
+
+t.test('running has the copies that have returned and are neither paused nor down', async (t) => {
+  const seen = new Set()
+  const schedule = [fault('pause', 2_000, 1_000), fault('kill', 4_000, 1_000)]
+  await play(({ program, always }) => {
+    const adas = program('ada', ({ restarts }) => sleep(100, restarts))
+    always('look', () => Boolean(seen.add(`${adas.copies[0].status} [${adas.running}]`)))
+  }, schedule)
+  t.same([...seen], ['starting []', 'running [0]', 'paused []', 'down []', 'running [1]'])
+})
+
+t.test('a method that a check calls sees the clock of its machine', async (t) => {
+  class Lease {
+    #at = 0
+    renew() {
+      this.#at = performance.now()
+    }
+    get isFresh() {
+      return performance.now() - this.#at < 500
+    }
+    isAsOldAs(other) {
+      return this.#at === other.#at
+    }
+  }
+  const { failure } = await play(
+    ({ program, always }) => {
+      const leases = program('ada', async () => {
+        const lease = new Lease()
+        setInterval(() => lease.renew(), 100)
+        return sleep(200, Object.freeze(lease))
+      })
+      always('fresh', () => leases.running.every((one) => one.isFresh && one.isAsOldAs(one)))
+    },
+    [fault('sleep', 1_000, 5_000)],
+  )
+  t.equal(failure, undefined)
+})
+
+t.test('an error that a program does not catch fails the run, with its line', async (t) => {
+  const boom = () => {
+    throw new Error('boom')
+  }
+  const mains = {
+    start: boom,
+    'async start': () => sleep(1).then(boom),
+    timer: () => setTimeout(boom, 1),
+    promise: () => void sleep(1).then(boom),
+    tick: () => process.nextTick(boom),
+    microtask: () => queueMicrotask(boom),
+    listener: () => AbortSignal.timeout(1).addEventListener('abort', boom),
+    handler: ({ lyre }) =>
+      lyre
+        .on('stop', boom)
+        .start()
+        .then(() => lyre.stop()),
+    clock: ({ lyre }) => lyre.clock.schedule(1, boom),
+  }
+  for (const [where, main] of Object.entries(mains)) {
+    const { failure } = await playProgram(main)
+    const expected = { kind: 'error', check: 'ada does not throw', text: 'ada threw Error: boom' }
+    t.match(failure, { ...expected, program: 'ada', stack: /^at .*programs\.test\.ts:\d+/ }, where)
+  }
+})
+
+t.test('a program cannot end the real process, or leave listeners on it', async (t) => {
+  const count = process.listenerCount('SIGTERM')
+  const { failure } = await playProgram(() => process.once('SIGTERM', () => {}).exit(3))
+  t.match(failure.text, 'process.exit(3)')
+  t.equal(process.listenerCount('SIGTERM'), count)
+})
+
+t.test('a program that uses real I/O is told so', async (t) => {
+  const { warnings } = await playProgram(() => void readFile('package.json'))
+  t.match(warnings, [/^ada uses real files at .*programs\.test\.ts:\d+.*Use the `disk`/])
+})
+
+t.test('a spared program is not hit by those faults', (t) => {
+  const spared = scenario(({ program, always }) => {
+    program('judge', () => {}, { spare: true })
+    program('store', () => {}, { spare: ['power', 'clock'] })
+    program('till', () => {}, { count: 3 })
+    always('nothing', () => true)
+  })
+  const kinds = { judge: new Set(), store: new Set(), 'till-1': new Set() }
+  for (let seed = 1; seed <= 30; seed++) {
+    for (const { kind, by = kind, machines, others = [] } of planScenario(spared, { seed })
+      .schedule) {
+      for (const name of [...machines, ...others]) kinds[name]?.add(by)
+    }
+  }
+  t.same([...kinds.judge], [])
+  t.same([...kinds['till-1']].filter((kind) => !kinds.store.has(kind)).sort(), ['clock', 'power'])
+  t.end()
+})

@@ -1,0 +1,30 @@
+import { runScenario } from '../../sim/scenarios/run.ts'
+import { scenario } from '../../sim/scenarios/scenario.ts'
+
+/** Runs a scenario for ten virtual seconds under these faults. */
+export function play(define, schedule = [], { watch = {}, seed = 1, calmMs = 10_000 } = {}) {
+  return runScenario(scenario(define), { seed, stormMs: 0, calmMs, schedule }, watch)
+}
+
+/** Runs one program called `ada`. @returns the verdict. */
+export function playProgram(main, schedule = [], options = {}) {
+  const define = ({ program, always }) => {
+    program('ada', main)
+    always('nothing', () => true)
+  }
+  return play(define, schedule, options)
+}
+
+/** What a program passes to `see`. The run has to pass. */
+export async function seenBy(main, schedule = [], options = {}) {
+  const seen = []
+  const see = (...values) => void seen.push(...values)
+  const { failure } = await playProgram((context) => main(see, context), schedule, options)
+  if (failure !== undefined) throw new Error(`${failure.text}\n${failure.stack}`)
+  return seen
+}
+
+export function fault(kind, at, ms, more = {}) {
+  const how = kind === 'power' || kind === 'kill' ? { kind: 'crash', by: kind } : { kind }
+  return { ...how, at, ms, machines: ['ada'], ...more }
+}
