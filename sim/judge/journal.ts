@@ -52,14 +52,14 @@ export class Journal implements HistoryObserver {
 
   action({ at, node, action }: ActionRecord): void {
     const peer = 'uuid' in action ? this.#byUuid.get(action.uuid) : undefined
-    const detail = 'group' in action ? action.group : ''
+    const detail = subjectOf(action)
     const cause = this.causeOf(node, at)
     this.add({ at, kind: 'action', node, peer, command: action.type, detail, cause })
   }
 
   event({ at, node, event }: EventRecord): void {
     const peer = 'peer' in event ? this.#byUuid.get(event.peer.uuid) : undefined
-    let detail = 'group' in event ? event.group : ''
+    let detail = subjectOf(event)
     if (event.type === 'exit') detail = `${event.cause} lost ${event.lost}`
     const cause = this.causeOf(node, at)
     this.add({ at, kind: 'event', node, peer, command: event.type, detail, cause })
@@ -119,6 +119,11 @@ export class Journal implements HistoryObserver {
   #get(id: number): JournalRecord | undefined {
     return id > this.#count - RECORDS_MAX ? this.#records[id & (RECORDS_MAX - 1)] : undefined
   }
+}
+
+/** The group of a message, or the key of a live value. */
+function subjectOf({ group, key }: { type: string; group?: string; key?: string }): string {
+  return group ?? key ?? ''
 }
 
 function chainRecordOf(id: number, record: JournalRecord): ChainRecord {

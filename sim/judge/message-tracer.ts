@@ -11,6 +11,7 @@ import type {
   OctetsRecord,
   SimulatedNode,
 } from '../world/history.ts'
+import { carriesValues } from '../world/value-traffic.ts'
 import type { Journal } from './journal.ts'
 
 const GREETING_BYTES = 64
@@ -19,6 +20,8 @@ const LONG = 2
 const COMMAND = 4
 /** Longer frames are content. */
 const READ_BYTES_MAX = 70_000
+/** The second frame of a whisper may name a channel. A longer one is content. */
+const MARK_BYTES_MAX = 256
 
 /** One connection. Only the side that dialled sends messages. */
 interface TracedConnection {
@@ -112,7 +115,8 @@ export class MessageTracer implements HistoryObserver {
   ): number {
     const { message, ...rest } = about
     const group = message !== undefined && 'group' in message ? ` ${message.group}` : ''
-    const { type: command = 'noise', sequence = -1 } = message ?? {}
+    const { type = 'noise', sequence = -1 } = message ?? {}
+    const command = message !== undefined && carriesValues(message) ? 'value' : type
     return this.#journal.add({
       at,
       kind,
@@ -130,12 +134,13 @@ class MessageReader {
   readBytes = 0
   /** How many bytes to skip: of the greeting, a command, or content. */
   #skips = GREETING_BYTES
-  /** The beginning of a header or of the first frame of a message. */
+  /** The beginning of a header, or of a frame that is read. */
   #kept = NO_BYTES
   #isHeader = true
   #needs = 1
   #flags = COMMAND
-  #isFirstFrame = true
+  /** How many frames of the message have ended. */
+  #frameCount = 0
   #message: ZreMessage | undefined
 
   /** @param found receives each complete message, or undefined for one that is malformed. */
@@ -155,10 +160,18 @@ class MessageReader {
       if (this.#kept.length < this.#needs) return
       if (this.#isHeader) this.#readHeader(found)
       else {
-        this.#message = decoded(this.#kept)
+        const message = this.#message
+        this.#message =
+          message?.type === 'whisper' ? { ...message, content: [this.#kept] } : decoded(this.#kept)
         this.#endFrame(found)
       }
     }
+  }
+
+  /** The size up to which the next frame is read. */
+  get #readBytesMax(): number {
+    if (this.#frameCount === 0) return READ_BYTES_MAX
+    return this.#frameCount === 1 && this.#message?.type === 'whisper' ? MARK_BYTES_MAX : 0
   }
 
   #readHeader(found: (message: ZreMessage | undefined) => void): void {
@@ -169,7 +182,7 @@ class MessageReader {
     this.#flags = flags
     this.#kept = NO_BYTES
     if (size === 0) this.#endFrame(found)
-    else if ((flags & COMMAND) === 0 && this.#isFirstFrame && size <= READ_BYTES_MAX) {
+    else if ((flags & COMMAND) === 0 && size <= this.#readBytesMax) {
       this.#isHeader = false
       this.#needs = size
     } else this.#skips = size
@@ -180,8 +193,8 @@ class MessageReader {
     this.#needs = 1
     this.#kept = NO_BYTES
     if ((this.#flags & COMMAND) !== 0) return
-    this.#isFirstFrame = (this.#flags & MORE) === 0
-    if (!this.#isFirstFrame) return
+    this.#frameCount = (this.#flags & MORE) === 0 ? 0 : this.#frameCount + 1
+    if (this.#frameCount > 0) return
     found(this.#message)
     this.#message = undefined
   }

@@ -87,6 +87,9 @@ export class Narrator implements HistoryObserver {
       })
     } else if (action.type === 'shout') {
       tell({ kind: 'message', text: `shouts to ${action.group}`, group: action.group })
+    } else if (action.type === 'value') {
+      const verb = action.value === undefined ? 'takes back' : 'sets'
+      tell({ kind: 'message', text: `${verb} the value ${action.key}` })
     } else if ('group' in action) {
       if (channelOfGroup(action.group) !== undefined) return
       const facts = { groups: node.lyre?.ownGroups() ?? [] }

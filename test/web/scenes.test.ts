@@ -91,6 +91,18 @@ t.test('a failed check stands among the events at its time', async (t) => {
   t.match(run.result, failure)
 })
 
+t.test('a recording tells live values as values', async (t) => {
+  const { simulation, recording, nodes } = await record('store', 'till')
+  nodes[0].set('open', true)
+  nodes[1].values()
+  await simulation.run(2_000)
+  const { events } = recording.scene({ at: 2_000 })
+  t.same(
+    events.filter(({ kind }) => kind === 'message').map(({ who, text }) => `${who} ${text}`),
+    ['till gets the value open of store', 'store sets the value open'],
+  )
+})
+
 t.test('a run is the same with and without moments', async (t) => {
   const plan = planRun({ seed: 5, nodes: 4, ms: 70_000, workload: 'roam' })
   const moments = []
