@@ -40,6 +40,9 @@ export interface PlayerOptions {
   readonly aim?: (fault: ScheduledFault) => ScheduledFault
 }
 
+type SimulatedDisk = ReturnType<Simulation['disk']>
+type DiskSnapshot = ReturnType<SimulatedDisk['snapshot']>
+
 const NEW_NODE: Comeback = { keepPort: false, keepUuid: false }
 const NO_REPAIR: Repair = () => {}
 
@@ -51,6 +54,8 @@ export class Player {
   readonly #layers: SettingsLayers
   /** The steps of each time to come. They run together, so that no node sees a state in between. */
   readonly #steps = new Map<number, (() => void)[]>()
+  /** The backups for each fault that restores machines. */
+  readonly #backups = new WeakMap<ScheduledFault, readonly DiskSnapshot[]>()
 
   constructor(stage: Stage, options: PlayerOptions = {}) {
     this.#stage = stage
@@ -62,6 +67,7 @@ export class Player {
   /** Adds faults. Those whose time has come begin before it returns. */
   play(schedule: Schedule): void {
     for (const fault of schedule) {
+      if (fault.kind === 'restore') this.#planBackup(fault)
       this.at(fault.at, () => this.#begin(this.#options.aim?.(fault) ?? fault))
     }
     this.#perform(this.#simulation.now)
@@ -123,10 +129,35 @@ export class Player {
       case 'links':
       case 'deaf':
       case 'machine':
+      case 'full':
+      case 'readonly':
         return [this.#layers.add(fault)]
-      default:
-        return machines.slice(-1).map((machine) => this.#crash(machine, 'power', NEW_NODE))
+      case 'restore':
+        return machines.map((machine, index) => {
+          const backup = this.#backups.get(fault)?.[index] as DiskSnapshot
+          return this.#whileOff(machine, (disk) => disk.restore(backup))
+        })
+      case 'clone': {
+        const [from = '', to = ''] = machines
+        return [this.#whileOff(to, (disk) => disk.restore(this.#simulation.disk(from).snapshot()))]
+      }
+      case 'corrupt':
+        return machines.map((machine) => this.#whileOff(machine, (disk) => disk.damage()))
     }
+  }
+
+  #planBackup(fault: FaultOf<'restore'>): void {
+    const snapshotOf = (machine: string): DiskSnapshot => this.#simulation.disk(machine).snapshot()
+    this.at(Math.min(fault.backupAt, fault.at), () => {
+      this.#backups.set(fault, fault.machines.map(snapshotOf))
+    })
+  }
+
+  /** Changes a disk while its machine is off, so that the program finds the change when it starts. */
+  #whileOff(machine: string, change: (disk: SimulatedDisk) => void): Repair {
+    const start = this.#crash(machine, 'power', NEW_NODE)
+    change(this.#simulation.disk(machine))
+    return start ?? NO_REPAIR
   }
 
   #crash(machine: string, by: CrashKind, comeback: Comeback): Repair | undefined {

@@ -1,17 +1,17 @@
-// The faults that are settings of links and machines. Several can last at the same time, and each can end without the others.
+// The faults that are settings of links, machines and disks. Several can last at the same time, and each can end without the others.
 
 import type { Simulation } from '../simulation.ts'
 import type { FaultOf } from './schedule.ts'
 
 /** A fault that consists of settings. */
-type Layer = FaultOf<'links' | 'deaf' | 'machine'>
+type Layer = FaultOf<'links' | 'deaf' | 'machine' | 'full' | 'readonly'>
 
 /** Combines the settings of all lasting faults. Later ones win. */
 export class SettingsLayers {
   readonly #simulation: Simulation
   readonly #links = new Set<FaultOf<'links'>>()
   readonly #deaf = new Set<FaultOf<'deaf'>>()
-  readonly #byMachine = new Map<string, Set<FaultOf<'machine'>>>()
+  readonly #byMachine = new Map<string, Set<Layer>>()
   /** Faults that began or ended since apply(). */
   #changed: Layer[] = []
 
@@ -44,8 +44,17 @@ export class SettingsLayers {
     for (const fault of deaf) if (!this.#deaf.has(fault)) this.#deafen(fault, false)
     // A special link is a copy of the common one, so it has to be set again when that changes.
     if (isNewLink || deaf.length > 0) for (const fault of this.#deaf) this.#deafen(fault, true)
-    const machines = changed.flatMap((fault) => (fault.kind === 'machine' ? fault.machines : []))
-    for (const name of new Set(machines)) simulation.setMachine(name, combine(this.#of(name)))
+    for (const kind of ['machine', 'full', 'readonly'] as const) {
+      const machines = changed.flatMap((fault) => (fault.kind === kind ? fault.machines : []))
+      for (const name of new Set(machines)) this.#set(name, kind)
+    }
+  }
+
+  #set(machine: string, kind: 'machine' | 'full' | 'readonly'): void {
+    const faults = [...this.#of(machine)].filter((fault) => fault.kind === kind)
+    if (kind === 'full') this.#simulation.disk(machine).isFull = faults.length > 0
+    else if (kind === 'readonly') this.#simulation.disk(machine).isReadOnly = faults.length > 0
+    else this.#simulation.setMachine(machine, combine(faults as FaultOf<'machine'>[]))
   }
 
   #deafen({ machines: [from = '', to = ''] }: FaultOf<'deaf'>, isDeaf: boolean): void {
@@ -53,11 +62,11 @@ export class SettingsLayers {
   }
 
   #setsOf({ kind, machines }: Layer): Set<Layer>[] {
-    if (kind === 'machine') return machines.map((name) => this.#of(name))
-    return [kind === 'links' ? this.#links : this.#deaf]
+    if (kind === 'links') return [this.#links]
+    return kind === 'deaf' ? [this.#deaf] : machines.map((name) => this.#of(name))
   }
 
-  #of(machine: string): Set<FaultOf<'machine'>> {
+  #of(machine: string): Set<Layer> {
     const faults = this.#byMachine.get(machine) ?? new Set()
     this.#byMachine.set(machine, faults)
     return faults
