@@ -1,7 +1,7 @@
 /** A simulated connection whose writes a test can count and delay, and whose reads it can cut into pieces. */
 
 import type { End } from '../../sim/world/streams.ts'
-import type { Clock, Stream, StreamHandlers } from '../../src/host.ts'
+import type { Stream, StreamHandlers } from '../../src/host.ts'
 
 /** The size of a read if the receiver offers no memory. */
 const SHARED_BYTES = 65_536
@@ -9,9 +9,10 @@ const SHARED_BYTES = 65_536
 /** What the streams of a test share. */
 export interface Watch {
   readonly streams: readonly WatchedStream[]
-  readonly defer: Clock['defer']
   /** If set, data is written into memory of its receivers, in pieces of the returned size. */
   readonly pieceBytes: ((bytesMax: number) => number) | undefined
+  defer(task: () => void): void
+  later(task: () => void): void
   /** Whether the next write has to wait for a turn. */
   isLate(): boolean
 }
@@ -83,7 +84,7 @@ export class WatchedStream implements Stream {
     this.writeCount++
     if (!this.#isStalled && this.#delayed.length === 0) {
       if (!this.#watch.isLate()) return this.simulated.write(...parts)
-      this.#watch.defer(() => this.#release())
+      this.#watch.later(() => this.#release())
     }
     this.#delayed.push(...parts)
     return false

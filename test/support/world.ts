@@ -123,6 +123,11 @@ export class World {
     this.#clock.after(0, task)
   }
 
+  /** Calls a function after the deferred ones, so that these can first reuse their memory. */
+  later(task: () => void): void {
+    this.#clock.defer(task)
+  }
+
   /** One turn of the event loop: everything that is ready, then the deferred functions. */
   step(): void {
     const clock = this.#clock

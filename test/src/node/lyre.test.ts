@@ -372,7 +372,11 @@ t.test('drained() resolves when all messages have left', async (t) => {
   await world.advance(10)
   t.match(await late, /still wait to be sent after 10 ms/)
   t.equal(done, 0)
-  for (const stream of world.streams) stream.flow()
+  for (const stream of world.streams) {
+    // The sender reads no answers, so only the room in the stream lets it continue.
+    if (stream.backlogBytes > 0) stream.pause()
+    stream.flow()
+  }
   await world.settle()
   await Promise.all(waiting)
   t.equal(done, 2)

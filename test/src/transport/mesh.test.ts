@@ -250,6 +250,8 @@ t.test('messages that a stream cannot take stay in the mailbox', async (t) => {
   t.equal(bob.waiting, 16, 'a mebibyte has left')
   t.ok(bob.mesh.backlogBytes(1) > 2 ** 20 && bob.mesh.backlogBytes(1) < 2 ** 21)
   const before = bob.writtenCount
+  // It reads no answers, so only the room in the stream lets it continue.
+  mailbox.pause()
   mailbox.flow()
   await world.settle()
   t.ok(bob.writtenCount > before)
@@ -464,10 +466,14 @@ t.test('stop() does not overfill a stream', async (t) => {
   const stopping = bob.mesh.stop(1_000)
   await world.settle()
   t.ok(bob.mesh.backlogBytes(1) < 2 ** 21)
+  // It reads no answers, so only the room in the stream lets it continue.
+  mailbox.pause()
   mailbox.flow()
   await world.settle()
-  await stopping
   t.equal(bob.waiting, 0, 'and the rest as it takes it')
+  mailbox.resume()
+  await world.settle()
+  await stopping
   t.equal(world.now, 0)
 })
 

@@ -182,6 +182,7 @@ t.test('connections can be kept again after a drop or a stop', async (t) => {
 
 t.test('a busy connection lets others go first, and can be dropped', async (t) => {
   const { world, owner, raw, lines } = await connected()
+  world.isLate = () => false
   const many = Array.from({ length: 300 }, () => MESSAGE)
   raw.send(...many)
   world.step()
