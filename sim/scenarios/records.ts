@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import type { Frames } from '../../protocol/zre/zre.ts'
 import type {
   ActionRecord,
+  DiskRecord,
   EventRecord,
   FaultRecord,
   HistoryObserver,
@@ -30,6 +31,7 @@ export class Recorder implements HistoryObserver {
         `whispered ${quote(action.content)} to ${this.#machines.get(action.uuid) ?? action.uuid}`,
       )
     } else if (action.type === 'shout') tell(`shouted ${quote(action.content)} to ${action.group}`)
+    else if (action.type === 'value') tell(`set ${action.key} to ${quoteValue(action.value)}`)
     else tell(`called ${action.type}(${'group' in action ? JSON.stringify(action.group) : ''})`)
   }
 
@@ -38,15 +40,24 @@ export class Recorder implements HistoryObserver {
     this.#report(`${node.machine} got the event ${event.type}${about}`)
   }
 
-  /** Channels, calls and values send without an action. */
+  /** Channels and calls send without an action. */
   octets({ type, sender, receiver, bytes }: OctetsRecord): void {
     if (type !== 'written') return
     this.#report(`${sender.machine} sent ${quote([bytes])} to ${receiver?.machine ?? 'a peer'}`)
   }
 
+  disk({ machine, call, paths, written }: DiskRecord): void {
+    const what = written === undefined ? `called ${call}(${paths})` : `wrote ${quote([written])}`
+    this.#report(`${machine} ${what} on its disk`)
+  }
+
   fault({ fault }: FaultRecord): void {
     if (fault.type === 'create') this.#machines.set(fault.node.uuid, fault.node.machine)
   }
+}
+
+function quoteValue(value: unknown): string {
+  return quote([Buffer.from(JSON.stringify(value) ?? 'undefined')])
 }
 
 /** The readable part of some content. A hash stands for the rest. */

@@ -1,6 +1,7 @@
 // Tells the watcher of a run what happens. Its callbacks run outside of all realms, so their own timers and output are real.
 
 import { Narrator } from '../runs/narrator.ts'
+import type { ScheduledFault } from '../runs/schedule.ts'
 import type { Simulation } from '../simulation.ts'
 import { outside } from './realm.ts'
 import { Recorder } from './records.ts'
@@ -42,6 +43,10 @@ export class Reporter {
     this.#openLines.set(name, lines.pop() ?? '')
     const at = this.#simulation.now
     for (const line of lines) outside(() => this.#watch.output?.({ at, name, text: line }))
+  }
+
+  played(fault: ScheduledFault): void {
+    this.#narrator?.played(fault)
   }
 
   progress(ofMs: number): void {

@@ -118,7 +118,10 @@ class ScenarioRun {
       checkSchedule(schedule, [...this.#cast.copies.keys()])
       for (const copy of this.copies) copy.start()
       await turn()
-      const played = (fault: ScheduledFault) => this.#played.push(fault)
+      const played = (fault: ScheduledFault) => {
+        this.#played.push(fault)
+        this.#reporter.played(fault)
+      }
       if (!this.#isOver) new Player(this.#stage(), { played }).play(schedule)
       await this.#pass(Math.min(endAt, untilMs))
       if (untilMs >= endAt) await this.#finish(endAt + GRACE_MS)

@@ -20,6 +20,7 @@ function wordsOf(fault: ScheduledFault): readonly SparedFault[] {
     case 'crash':
       return ['crash', fault.by]
     case 'pause':
+    case 'stutter':
     case 'sleep':
       return ['pause']
     case 'clock':
