@@ -108,11 +108,6 @@ export class World {
     return new SimulatedDisk(volumeOf(this.#process.machine, this.#process.network), () => {})
   }
 
-  /** The folders that are claimed. */
-  get claimed(): string[] {
-    return [...this.#process.machine.claims.keys()]
-  }
-
   /** Whether a write has to wait for a turn: in one of three cases. */
   isLate(): boolean {
     return ++this.#writeCount % 3 === 0

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { LOCK } from '../../../src/disk/lock.ts'
 import { UsageError } from '../../../src/errors.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options.ts'
@@ -9,6 +10,10 @@ const PATH = '/var/lib/robot'
 
 function node(world: World, options: LyreOptions = {}): Lyre {
   return new Lyre({ name: 'robot', state: PATH, ...options }, world.host())
+}
+
+function locksOf(world: World): string[] {
+  return world.disk.paths().filter((path) => path.includes(LOCK))
 }
 
 async function stopped(world: World, ...nodes: readonly Lyre[]): Promise<void> {
@@ -55,13 +60,14 @@ t.test('a state folder belongs to one node from start to stop', async (t) => {
   const world = new World()
   const [first, second] = [node(world), node(world)]
   await first.start()
+  t.equal(locksOf(world).length, 1)
   await t.rejects(second.start(), { name: 'UsageError', message: /in use/ })
   await stopped(world, first)
   await second.start()
   t.equal(second.headers['X-LYRE-INCARNATION'], '2')
   await t.rejects(first.start())
   await stopped(world, second)
-  t.same(world.claimed, [])
+  t.same(locksOf(world), [])
 })
 
 t.test('the start event has the stable id', async (t) => {
@@ -82,12 +88,12 @@ t.test('a failed start releases the folder', async (t) => {
   const alice = node(world)
   world.storageError = new UsageError('not a directory', { cause: { code: 'ENOTDIR' } })
   t.throws(() => node(world, { state: '/new' }), /not a directory/)
-  t.same(world.claimed, [])
+  t.same(locksOf(world), [])
   world.storageError = undefined
   await world.take(4_000)
   const bob = node(world, { mailboxPort: 4_000 })
   await t.rejects(bob.start(), /cannot listen/)
-  t.same(world.claimed, [])
+  t.same(locksOf(world), [])
   await alice.start()
 })
 
