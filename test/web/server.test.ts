@@ -1,5 +1,6 @@
 /** Who gets what from the web server. */
 
+import dns from 'node:dns'
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { join } from 'node:path'
@@ -13,8 +14,14 @@ import { createNodes, freePort } from '../support/nodes.ts'
 import { NEEDS_LINKS } from '../support/platform.ts'
 
 const POST = JSON.stringify({ tab: 'a'.repeat(16), isNew: true, seen: 0, first: 1, commands: [] })
-/** The server takes this spelling of loopback for an address in a LAN. */
-const ELSEWHERE = '127.1'
+
+/** A spelling of loopback that the server takes for an address in a LAN. The test resolves it, because not every system does. */
+function elsewhere(t) {
+  const short = '127.1'
+  const { lookup } = dns
+  t.capture(dns, 'lookup', (host, ...rest) => lookup(host === short ? '127.0.0.1' : host, ...rest))
+  return short
+}
 
 async function ask({ port }, path, headers = {}, body = undefined) {
   const method = body === undefined ? 'GET' : 'POST'
@@ -58,7 +65,7 @@ t.test('other sites and other names are refused', async (t) => {
 })
 
 t.test('beyond loopback, events and commands need the token', async (t) => {
-  const { server } = await start(t, { host: ELSEWHERE })
+  const { server } = await start(t, { host: elsewhere(t) })
   const [, token] = server.url.split('#token=')
   t.match(await ask(server, '/lyre/events', { authorization: 'Bearer none' }), { status: 401 })
   t.match(await ask(server, '/lyre/post', { authorization: 'Bearer none' }, POST), { status: 401 })
@@ -71,8 +78,9 @@ t.test('the page of a sealed network stays on loopback, and its tabs are members
   const [{ lyre }, ada] = await createNodes(t, ['host', 'ada'], {
     networkKey: await createNetworkKey(),
   })
-  await t.rejects(serveWeb(lyre, { port: 0, host: ELSEWHERE }), /--in-the-clear/)
-  await t.resolves(serveWeb(lyre, { port: 0, host: ELSEWHERE, inTheClear: true }))
+  const host = elsewhere(t)
+  await t.rejects(serveWeb(lyre, { port: 0, host }), /--in-the-clear/)
+  await t.resolves(serveWeb(lyre, { port: 0, host, inTheClear: true }))
   const server = await serveWeb(lyre, { port: 0 })
   t.match(server.url, '#token=')
   const authorization = `Bearer ${server.url.split('=')[1]}`
@@ -118,7 +126,7 @@ t.test('a server that cannot open says why, and one that can ends with its node'
 })
 
 t.test('lyre web prints a code and a link, until Ctrl-C', async (t) => {
-  const web = callCommand(t, ['web', '--listen', `${ELSEWHERE}:0`, ...(await network())])
+  const web = callCommand(t, ['web', '--listen', `${elsewhere(t)}:0`, ...(await network())])
   await web.next('███')
   const url = new URL((await web.next('the network is at')).split(' ').at(-1))
   t.match(await ask(url, '/lyre.js'), { status: 200 })
