@@ -44,7 +44,7 @@ export function* roundsOf(
     // Nodes with slow clocks need more time.
     const agreedAt = stillAt + Math.ceil(calmMs * (1 + faults.driftPpm / 1e6))
     const endAt = agreedAt + SETTLE_MS
-    const schedule = given?.filter(({ at }) => at >= from && at < endAt)
+    const schedule = given?.filter(({ at }) => at >= from && at < calmAt)
     yield { schedule: schedule ?? [...conditions, ...storm], calmAt, stillAt, agreedAt, endAt }
     conditions = []
     from = endAt

@@ -70,7 +70,7 @@ export interface Plan {
   readonly faults: Faults
   /**
    * The faults to cause, in place of those that the seed draws from `faults`. Pass the schedule of a verdict, or a part of it. The
-   * judge still allows for `faults`.
+   * judge still allows for `faults`. Faults that would begin during a calm are left out.
    */
   readonly schedule?: Schedule
   /** Missing if nodes do not log. */

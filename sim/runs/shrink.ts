@@ -41,6 +41,10 @@ export type PlaySchedule<Result> = (schedule: Schedule) => Promise<Result | unde
 const RUNS_MAX = 100
 /** People understand a failure with this many faults. */
 const FEW = 3
+/** How many runs may try small sets of faults. There are too many to try all. */
+const SUBSETS_MAX = 30
+/** By how much faults are moved to an earlier time. The steps are uneven, because timers of programs are even. */
+const SHIFTS_MS = [130, 290, 470, 710, 1_130, 1_870]
 /** Shorter faults are no easier to understand. */
 const SHORT_MS = 1_000
 /** How often the length of a fault is halved. */
@@ -59,6 +63,7 @@ export async function shrink<Result extends Failure>(
   await removeMany(search)
   await removeEach(search)
   if (search.schedule.length > FEW && (await keepFew(search))) await removeEach(search)
+  while (search.schedule.length > 1 && (await removeByShift(search))) await removeEach(search)
   await simplify(search)
   const isMinimal = await removeEach(search)
   return { schedule: search.schedule, failure: search.failure, runs: search.runs, isMinimal }
@@ -142,15 +147,32 @@ async function removeEach(search: Search): Promise<boolean> {
 }
 
 /**
- * Tries each set of a few faults, the latest first. In a race, many faults matter only because they shift the timing, so that
+ * Tries sets of a few faults, the latest first. In a race, many faults matter only because they shift the timing, so that
  * none can go alone.
  */
 async function keepFew(search: Search): Promise<boolean> {
   const latest = [...search.schedule].reverse()
+  const runsMax = search.runs + SUBSETS_MAX
   for (let size = 1; size <= FEW; size++) {
     for (const some of subsets(latest, size)) {
-      if (search.isOver) return false
+      if (search.isOver || search.runs >= runsMax) return false
       if (await search.keep((fault) => some.includes(fault))) return true
+    }
+  }
+  return false
+}
+
+/**
+ * Removes one fault, and lets the others begin a little earlier. A fault may be needed only because it moves a narrow moment of
+ * the program to the time of another fault, and it would then mislead the reader.
+ */
+async function removeByShift(search: Search): Promise<boolean> {
+  const { schedule } = search
+  for (const ms of SHIFTS_MS) {
+    const shifted = schedule.map((fault) => ({ ...fault, at: Math.max(0, fault.at - ms) }))
+    for (const fault of shifted) {
+      if (search.isOver) return false
+      if (await search.attempt(shifted.filter((other) => other !== fault))) return true
     }
   }
   return false

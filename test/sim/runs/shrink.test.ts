@@ -56,6 +56,12 @@ t.test(
   },
 )
 
+t.test('a fault that only shifts the timing is removed', async (t) => {
+  const [first, second] = pauses(2)
+  const fails = (times) => times.join() === '0,5000' || times.some((at) => at > 4_000 && at < 4_600)
+  t.same((await shrunk([first, { ...second, at: 5_000 }], fails)).times, [4_530])
+})
+
 t.test('a remaining fault hits fewer machines and ends sooner', async (t) => {
   const crash = { kind: 'crash', at: 5, by: 'power' }
   const schedule = [{ ...crash, ms: 16_000, machines: ['a', 'b', 'c'], keepPort: true }]
