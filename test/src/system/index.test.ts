@@ -57,8 +57,9 @@ t.test('the clock runs while a test framework replaces timers', async (t) => {
 t.test('the clock runs if performance was replaced before Lyre was loaded', async (t) => {
   // Jest replaces `performance` in each file with `fakeTimers: { enableGlobally: true }`.
   t.intercept(globalThis, 'performance', { value: { now: () => 0 }, configurable: true })
-  type Module = typeof import('../../../src/system/clock.ts')
-  const { systemClock } = await t.mockImport<Module>('../../../src/system/clock.ts')
+  // The query loads the module again. t.mockImport() never returns on Node.js 22 with tsx.
+  const { systemClock } = await import('../../../src/system/clock.ts?again')
+  t.not(systemClock, systemHost.clock)
   t.ok(systemClock.now() > 0)
 })
 
