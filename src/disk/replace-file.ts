@@ -5,6 +5,7 @@ import { codeOf } from '../base/files.ts'
 import type { DiskStats } from '../host.ts'
 import type { FileSystem } from './file-system.ts'
 import {
+  extended,
   makeFolder,
   pathIn,
   readUpTo,
@@ -114,15 +115,17 @@ function removeOldDrafts(fs: FileSystem, folder: string): void {
 
 function rewrite(fs: FileSystem, target: string, { bytes, isSecret }: Content): void {
   withFile(fs, fs.call('open', target, { flags: 'r+' }), (file) => {
-    const { mode, size } = fs.call('fstat', file)
+    const { mode, size: oldSize } = fs.call('fstat', file)
     if (isSecret && (mode & EVERYBODY) !== 0) fs.call('fchmod', file, mode & 0o777 & ~EVERYBODY)
-    const before = readUpTo(fs, file, size)
-    // Empty lines cover the rest of a longer text, so that the file is valid before it is truncated.
-    const padded = new Uint8Array(Math.max(bytes.length, before.length)).fill(0x0a)
-    padded.set(bytes)
+    const before = readUpTo(fs, file, oldSize)
+    // Empty lines give both texts the same length, so that the size never changes together with the text. A disk overwrites a
+    // sector, which holds a whole key file, in one step.
+    const size = Math.max(bytes.length, before.length)
     try {
-      writeAll(fs, file, padded)
-      fs.call('fsync', file)
+      for (const text of before.length < size ? [before, bytes] : [bytes]) {
+        writeAll(fs, file, extended(text, size).fill(0x0a, text.length))
+        fs.call('fsync', file)
+      }
     } catch (error) {
       fs.call('ftruncate', file, before.length)
       writeAll(fs, file, before)

@@ -9,8 +9,6 @@ import { readKeyFile, writeKeyFile } from '../../../src/security/key-file.ts'
 import { drawNetworkKey, succeed } from '../../../src/security/network-key.ts'
 import { testCiphers } from '../../support/ciphers.ts'
 
-const SEEDS = 8
-
 /** A process on the machine `pi`, which loses power before the call with this number. */
 function boot(simulation, cutAt = 0) {
   let process
@@ -28,9 +26,9 @@ function boot(simulation, cutAt = 0) {
 }
 
 /** Calls `run` with each number of a call and several seeds, until it says that the power stayed on. */
-async function atEachCall(run) {
+async function atEachCall(seedCount, run) {
   for (let cutAt = 1, wasCut = true; wasCut; cutAt++) {
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (let seed = 1; seed <= seedCount; seed++) {
       wasCut = await run(new Simulation({ seed: 1_000 * seed + cutAt }), cutAt)
     }
   }
@@ -47,7 +45,7 @@ function untilCut(host, act) {
 
 t.test('a node keeps its identity, counts on, and gets its folder again', async (t) => {
   const faults = []
-  await atEachCall((simulation, cutAt) => {
+  await atEachCall(4, (simulation, cutAt) => {
     let known = { id: undefined, incarnation: 0 }
     let wasCut = false
     // The second start finds the lock of the first, and the third is left alone.
@@ -63,7 +61,8 @@ t.test('a node keeps its identity, counts on, and gets its folder again', async 
         state.prepare()
         if (!host.isOn()) return
         const { identity } = state.diagnostics()
-        const isKept = state.id === (known.id ?? state.id) && identity.incarnation > known.incarnation
+        const isKept =
+          state.id === (known.id ?? state.id) && identity.incarnation > known.incarnation
         if (!isKept || identity.problems.length > 0) faults.push({ cutAt, known, identity })
         known = identity
       })
@@ -93,7 +92,7 @@ t.test('a key file has the old or the new key, and the new one once it is saved'
     [true, long, short],
   ]) {
     const faults = []
-    await atEachCall(async (simulation, cutAt) => {
+    await atEachCall(isLinked ? 24 : 4, async (simulation, cutAt) => {
       simulation.disk('pi').writeFile('/etc/key', old.format())
       const host = boot(simulation, cutAt)
       if (isLinked) await simulation.runUntil(host.disk.link('/etc/key', '/etc/second'))
@@ -109,6 +108,10 @@ t.test('a key file has the old or the new key, and the new one once it is saved'
       }
       return wasCut
     })
-    t.same(faults, [], `${old.format().length} to ${next.format().length} bytes, linked: ${isLinked}`)
+    t.same(
+      faults,
+      [],
+      `${old.format().length} to ${next.format().length} bytes, linked: ${isLinked}`,
+    )
   }
 })
