@@ -309,6 +309,8 @@ export interface Disk {
   writeFile(path: string, data: DiskData, options?: DiskWriteOptions | 'utf8'): Promise<void>
   /** Writes at the end of a file, which is created if needed. */
   appendFile(path: string, data: DiskData, options?: DiskWriteOptions | 'utf8'): Promise<void>
+  /** Cuts a file, or extends it with zeros. Default: 0 bytes. */
+  truncate(path: string, bytes?: number): Promise<void>
   /**
    * Opens a file. Close it when you are done.
    * @param flags default: `r`.

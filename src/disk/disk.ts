@@ -33,6 +33,7 @@ export function createDisk(fs: FileSystem): Disk {
     readFile: readFile as Disk['readFile'],
     writeFile: writer('w'),
     appendFile: writer('a'),
+    truncate: (path, bytes) => closeAfter(open(path, 'r+'), (file) => file.truncate(bytes)),
     open,
     async sync(path) {
       try {

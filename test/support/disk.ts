@@ -1,4 +1,4 @@
-/** A disk in memory. It outlives the nodes of a simulation, and can be full. */
+/** A store of files whose calls take no time, and which tests replace one by one to inject a fault. */
 
 import { createHash } from 'node:crypto'
 import { posix } from 'node:path'

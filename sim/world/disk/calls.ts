@@ -105,7 +105,7 @@ export class SimulatedCalls implements FileCalls {
   }
 
   lstat(path: string): DiskStats {
-    return statsOf(this.#existing(path, false).entry)
+    return statsOf(this.#existing(path, path.endsWith('/')).entry)
   }
 
   readdir(path: string): string[] {
@@ -135,6 +135,7 @@ export class SimulatedCalls implements FileCalls {
   rename(from: string, to: string): void {
     const source = this.#existing(from, false)
     const target = find(this.#volume.root, to, false)
+    if (to.endsWith('/') && !(source.entry instanceof FolderEntry)) throw new DiskError('ENOTDIR')
     const [{ entry }, { entry: replaced }] = [source, target]
     if (entry === replaced) return
     if (source.name === '' || target.name === '') throw new DiskError('EBUSY')
@@ -189,6 +190,7 @@ export class SimulatedCalls implements FileCalls {
   #create(path: string, entry: Entry): void {
     const found = find(this.#volume.root, path, false)
     if (found.entry !== undefined) throw new DiskError('EEXIST')
+    if (path.endsWith('/') && !(entry instanceof FolderEntry)) throw new DiskError('ENOENT')
     this.#volume.checkWritable()
     if (!(entry instanceof FileEntry) && this.#volume.freeBytes === 0) throw new DiskError('ENOSPC')
     this.#volume.name([found, entry])

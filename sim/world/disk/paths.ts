@@ -79,7 +79,7 @@ export function find(root: FolderEntry, path: string, follows: boolean): Found {
     if ((folder.mode & 0o100) === 0) throw new DiskError('EACCES')
     if (isTooLong(name)) throw new DiskError('ENAMETOOLONG')
     const entry = folder.entries.get(name)
-    if (entry instanceof LinkEntry && (follows || mustBeFolder || names.length > 0)) {
+    if (entry instanceof LinkEntry && (follows || names.length > 0)) {
       if (++linkCount > LINKS_MAX) throw new DiskError('ELOOP')
       if (entry.target.startsWith('/')) trail = []
       names.unshift(...namesOf(entry.target))

@@ -42,8 +42,12 @@ t.test('a small disk cuts the write that fills it, and has room after a removal'
 t.test('a read-only disk can be read, and a broken one cannot', async (t) => {
   const { files, disk, codeOf } = start()
   const codes = () =>
-    [disk.readFile('/data/a'), disk.sync('/data'), disk.writeFile('/data/a', ''), disk.rm('/data/a')]
-      .map((call) => call.then(() => 'none').catch(({ code }) => code))
+    [
+      disk.readFile('/data/a'),
+      disk.sync('/data'),
+      disk.writeFile('/data/a', ''),
+      disk.rm('/data/a'),
+    ].map((call) => call.then(() => 'none').catch(({ code }) => code))
   files.isReadOnly = true
   const refused = Promise.all(codes())
   await codeOf(refused)
@@ -103,13 +107,18 @@ t.test('what a program writes is part of the digest', async (t) => {
     await simulation.runUntil(disk.writeFile('/a', text))
     digests.push(simulation.digest())
   }
-  t.same(digests.map((digest) => digests.indexOf(digest)), [0, 0, 2])
+  t.same(
+    digests.map((digest) => digests.indexOf(digest)),
+    [0, 0, 2],
+  )
 })
 
 t.test('an observer sees the calls and the faults of a disk', async (t) => {
   const { simulation, files, disk } = start()
   const seen = []
-  simulation.observe({ disk: ({ machine, call, paths }) => seen.push(`${machine} ${call} ${paths}`) })
+  simulation.observe({
+    disk: ({ machine, call, paths }) => seen.push(`${machine} ${call} ${paths}`),
+  })
   await simulation.runUntil(disk.rename('/data/a', '/b'))
   files.isFull = true
   t.same(seen, ['pi rename /data/a /b', 'pi isFull true '])
@@ -117,7 +126,19 @@ t.test('an observer sees the calls and the faults of a disk', async (t) => {
 
 t.test('paths are those of Linux', async (t) => {
   const { path } = start().disk
-  for (const one of ['', '.', '/', 'a', '/a', 'a/', '/a/b/', 'a/../..', '/../a', './a//b', '../a']) {
+  for (const one of [
+    '',
+    '.',
+    '/',
+    'a',
+    '/a',
+    'a/',
+    '/a/b/',
+    'a/../..',
+    '/../a',
+    './a//b',
+    '../a',
+  ]) {
     for (const name of ['dirname', 'basename', 'isAbsolute', 'join']) {
       t.equal(path[name](one), posix[name](one), `${name} of ${one}`)
     }

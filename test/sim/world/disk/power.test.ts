@@ -76,22 +76,28 @@ t.test('a rename can survive without the content of its file', async (t) => {
   t.same(await outcomes(program, textOf('/data/a')), ['', '\0', 'N'])
 })
 
-t.test('write, sync, rename and sync of the folder lose nothing, whenever the cut comes', async (t) => {
-  let saved = 0
-  const program = async (disk) => {
-    saved = 0
-    await disk.mkdir('/new/inner', { recursive: true })
-    for (let version = 1; ; version++) {
-      await disk.writeFile('/data/draft', `${version}.`, { flush: true })
-      await disk.rename('/data/draft', '/new/inner/a')
-      await disk.sync('/new/inner')
-      saved = version
+t.test(
+  'write, sync, rename and sync of the folder lose nothing, whenever the cut comes',
+  async (t) => {
+    let saved = 0
+    const program = async (disk) => {
+      saved = 0
+      await disk.mkdir('/new/inner', { recursive: true })
+      for (let version = 1; ; version++) {
+        await disk.writeFile('/data/draft', `${version}.`, { flush: true })
+        await disk.rename('/data/draft', '/new/inner/a')
+        await disk.sync('/new/inner')
+        saved = version
+      }
     }
-  }
-  const ahead = (files) =>
-    Number(/^(\d+)\.$/.exec(files.readFile('/new/inner/a', 'utf8') ?? '0.')[1]) - saved
-  t.same(await outcomes(program, ahead, { atMs: (random) => random.below(100_000) / 1_000 }), [0, 1])
-})
+    const ahead = (files) =>
+      Number(/^(\d+)\.$/.exec(files.readFile('/new/inner/a', 'utf8') ?? '0.')[1]) - saved
+    t.same(
+      await outcomes(program, ahead, { atMs: (random) => random.below(100_000) / 1_000 }),
+      [0, 1],
+    )
+  },
+)
 
 t.test('moves never lose a file, and never give it two names', async (t) => {
   const program = async (disk) => {
