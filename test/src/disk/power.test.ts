@@ -11,10 +11,11 @@ import { testCiphers } from '../../support/ciphers.ts'
 
 /** A process on the machine `pi`, which loses power before the call with this number. */
 function boot(simulation, cutAt = 0) {
-  let process
-  const end = simulation.observe({ fault: ({ fault }) => (process = fault.node.process) })
+  const created = []
+  const end = simulation.observe({ fault: ({ fault }) => created.push(fault.node) })
   const host = simulation.createHost({ machine: 'pi' })
   end()
+  const [{ process }] = created
   const fs = createFileSystem(process)
   let count = 0
   const call = (...args) => {
