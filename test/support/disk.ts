@@ -82,6 +82,8 @@ export class MemoryDisk implements FileStore {
 
   async sync(): Promise<void> {}
 
+  async syncFolder(): Promise<void> {}
+
   async rename(from: string, to: string): Promise<void> {
     const file = this.files.get(from)
     if (file === undefined) throw failure('ENOENT')

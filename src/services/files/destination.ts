@@ -163,9 +163,13 @@ export class Destination {
     if (file.missing === 0 && !this.#versions.has(file.path)) await this.#complete(index)
   }
 
-  /** All files are complete. */
+  /** All files are complete. Resolves when their names would survive a power cut. */
   async end(): Promise<void> {
     await this.#disk.remove(this.#listPath)
+    const { folder } = this.#options
+    for (const name of [...this.#folderNames(), '.', '..']) {
+      await this.#disk.syncFolder(this.#disk.join(folder, name))
+    }
   }
 
   /** The drafts of files that the next version does not have. */
@@ -188,8 +192,8 @@ export class Destination {
   /** Gives a file its name. */
   async #complete(index: number): Promise<void> {
     const { path, draft, total } = this.#files[index] as TargetFile
-    // Waiting for the disk would make thousands of small files slow. If one is empty after a power failure, it is fetched again.
-    if (total > 1) await this.#disk.sync(draft)
+    // Without this, a power cut could leave a part of the file under its name, and that would be in the way of the next fetch.
+    if (total > 0) await this.#disk.sync(draft)
     const entry = await this.#disk.look(path)
     // Another program may have fetched the same file.
     if (await this.#adopt(index, entry)) await this.#disk.remove(draft)
@@ -209,16 +213,21 @@ export class Destination {
     this.#versions.set(path, (await this.#disk.look(path))?.version ?? '')
   }
 
-  /** A link in place of a folder would lead out of the folder that the user chose. */
-  async #checkFolders(): Promise<void> {
-    const { folder, manifest } = this.#options
+  /** The names of all folders in the offer. */
+  #folderNames(): Set<string> {
     const names = new Set<string>()
-    for (const { name } of manifest.files) {
+    for (const { name } of this.#options.manifest.files) {
       for (let end = name.lastIndexOf('/'); end > 0; end = name.lastIndexOf('/', end - 1)) {
         names.add(name.slice(0, end))
       }
     }
-    for (const name of names) {
+    return names
+  }
+
+  /** A link in place of a folder would lead out of the folder that the user chose. */
+  async #checkFolders(): Promise<void> {
+    const { folder } = this.#options
+    for (const name of this.#folderNames()) {
       const entry = await this.#disk.look(this.#disk.join(folder, name))
       if (entry !== undefined && entry.kind !== 'folder') {
         throw new UsageError(`${this.#disk.join(folder, name)} is no folder: remove it first`)

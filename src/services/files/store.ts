@@ -27,6 +27,8 @@ export interface FileStore {
   change(path: string, offset: number, content: Uint8Array): Promise<void>
   /** Resolves when the content of a file would survive a power failure. */
   sync(path: string): Promise<void>
+  /** Resolves when the names in a folder would survive a power failure. The folder may be gone. */
+  syncFolder(path: string): Promise<void>
   /** Replaces what is at `to`. */
   rename(from: string, to: string): Promise<void>
   /** Removes a file, if it exists. */
@@ -89,6 +91,10 @@ export function createStore(disk: Disk, hash: FileStore['hash']): FileStore {
     },
     change: (path, offset, content) => writeTo(path, 'r+', offset, content),
     sync: (path) => closeAfter(disk.open(path, 'r+'), (file) => file.datasync()),
+    syncFolder: (path) =>
+      disk.sync(path).catch((error) => {
+        if (!isMissing(error)) throw error
+      }),
     rename: (from, to) => disk.rename(from, to),
     remove: (path) => disk.rm(path, { force: true }),
   }

@@ -6,9 +6,7 @@
 import t from 'tap'
 import { type Lyre, type Random, Simulation } from '../../../../sim/index.ts'
 import { TimeoutError } from '../../../../src/index.ts'
-import { Share } from '../../../../src/services/files/share.ts'
-import { watchOffers } from '../../../../src/services/files/watch.ts'
-import { MemoryDisk } from '../../../support/disk.ts'
+import { offers, publish } from '../../../../src/services/files/index.ts'
 
 const NODES = 4
 const STORM_MS = 60_000
@@ -21,7 +19,6 @@ class Run {
   readonly #simulation: Simulation
   readonly #random: Random
   readonly #nodes: Lyre[] = []
-  readonly #disks: MemoryDisk[] = []
   readonly #files: Readonly<Record<string, Uint8Array>>
 
   constructor(seed: number) {
@@ -39,8 +36,11 @@ class Run {
   async judge(): Promise<void> {
     const simulation = this.#simulation
     for (let index = 0; index < NODES; index++) {
-      this.#disks.push(new MemoryDisk(index === 0 ? this.#files : {}))
-      this.#add(simulation.createLyre({ name: `node ${index}` }), index)
+      const lyre = simulation.createLyre({ name: `node ${index}` })
+      for (const [path, content] of Object.entries(index === 0 ? this.#files : {})) {
+        simulation.disk(lyre).writeFile(path, content)
+      }
+      this.#add(lyre, index)
     }
     for (let count = 0; count < 8; count++) {
       simulation.schedule(this.#random.between(3_000, STORM_MS), () => this.#harm())
@@ -48,10 +48,11 @@ class Run {
     await simulation.run(STORM_MS)
     simulation.heal()
     await simulation.run(CALM_MS)
-    for (const [index, { files }] of this.#disks.entries()) {
-      if (files.size !== 3) this.faults.push(`node ${index} has ${[...files.keys()].join()}`)
+    for (const [index, lyre] of this.#nodes.entries()) {
+      const disk = simulation.disk(lyre)
+      if (disk.paths().length !== 3) this.faults.push(`node ${index} has ${disk.paths()}`)
       for (const [path, content] of Object.entries(this.#files)) {
-        const found = files.get(path)?.content
+        const found = disk.readFile(path)
         if (found === undefined || Buffer.compare(found, content) !== 0) {
           this.faults.push(`node ${index} has a wrong ${path}`)
         }
@@ -62,12 +63,11 @@ class Run {
 
   #add(lyre: Lyre, index: number): void {
     this.#nodes[index] = lyre
-    const disk = this.#disks[index] as MemoryDisk
     const fail = (error: unknown) => {
       if (!(error instanceof TimeoutError)) this.faults.push(`node ${index}: ${error}`)
     }
-    if (index === 0) new Share(disk, lyre, { group: 'G', paths: ['/all'] }).open().catch(fail)
-    else watchOffers(disk, lyre, 'G', (offer) => offer.fetch({ to: '/' }).catch(fail))
+    if (index === 0) publish(lyre, 'G', ['/all']).catch(fail)
+    else offers(lyre, 'G', (offer) => offer.fetch({ to: '/' }).catch(fail))
     void lyre.start()
   }
 
@@ -76,7 +76,7 @@ class Run {
     const random = this.#random
     const index = random.below(NODES)
     const lyre = this.#nodes[index] as Lyre
-    const disk = this.#disks[index] as MemoryDisk
+    const disk = simulation.disk(lyre)
     if (simulation.node(lyre).state !== 'running') return
     const ms = random.between(10, 30_000)
     switch (random.below(5)) {

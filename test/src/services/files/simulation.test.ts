@@ -37,3 +37,22 @@ t.test('a folder arrives after a power cut, and the same seed repeats the run', 
   t.same(first.paths, ['/in/app/large', '/in/app/lib/small'])
   t.same(await send(1), first)
 })
+
+t.test('small files survive a power cut right after their fetch', async (t) => {
+  for (let seed = 1; seed <= 6; seed++) {
+    const simulation = new Simulation({ seed })
+    const [ada, bob] = [simulation.createLyre(), simulation.createLyre()]
+    const paths = ['/app/a', '/app/lib/b']
+    for (const path of paths) simulation.disk(ada).writeFile(path, path)
+    await Promise.all([ada.start(), bob.start()])
+    await simulation.runUntil(publish(ada, 'G', ['/app']))
+    const offer = await simulation.runUntil(new Promise((found) => offers(bob, 'G', found)))
+    await simulation.runUntil(offer.fetch({ to: '/new/in' }))
+    simulation.crash(bob)
+    const disk = simulation.disk(bob)
+    t.same(
+      disk.paths().map((path) => disk.readFile(path, 'utf8')),
+      paths,
+    )
+  }
+})
