@@ -350,6 +350,7 @@ export interface Disk {
   realpath(path: string): Promise<string>
   chmod(path: string, mode: number): Promise<void>
   /** Sets when a file was read and changed. Numbers are seconds since 1970. */
+  // biome-ignore lint/style/noRestrictedGlobals: this is only the type of an argument.
   utimes(path: string, atime: number | Date, mtime: number | Date): Promise<void>
   /**
    * Calls back after an entry of a folder has changed, with its name if the system tells it. Folders inside need their own call.
