@@ -6,10 +6,14 @@ export type {
   Address,
   Channels,
   Clock,
+  CompleteHost,
   DatagramHandlers,
   DatagramOptions,
   DatagramSocket,
   Datagrams,
+  Disk,
+  DiskFile,
+  DiskStats,
   Folder,
   Host,
   MulticastDns,
@@ -83,10 +87,12 @@ export {
 export { type MachineOrNode, Simulation, type Statistics } from './simulation.ts'
 export { check } from './sweeps/check.ts'
 export type { CheckOptions, CheckResult } from './sweeps/check-types.ts'
+export type { DiskSnapshot, SimulatedDisk } from './world/disk/controls.ts'
 export type {
   ActionRecord,
   ConnectionRecord,
   DatagramRecord,
+  DiskRecord,
   EventRecord,
   Fault,
   FaultRecord,

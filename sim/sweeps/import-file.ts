@@ -13,6 +13,7 @@ export interface Compiler {
 }
 
 type Exports = Readonly<Record<string, unknown>>
+type Vite = { runnerImport?(file: string): Promise<{ readonly module: Exports }> }
 
 /** The file that `name` means in the file `from`, if there is one. */
 export function resolveFrom(from: string, name: string): string | undefined {
@@ -23,16 +24,16 @@ export function resolveFrom(from: string, name: string): string | undefined {
   }
 }
 
-/**
- * The ways to load a file, in the order in which to try them. Undefined is Node.js by itself. It comes last for TypeScript, because it
- * knows no enums and no imports without an extension.
- */
+/** The ways to load a file, in the order in which to try them. Undefined is Node.js by itself, which knows only a part of TypeScript. */
 export function compilersFor(file: string): (Compiler | undefined)[] {
   const tsx = resolveFrom(file, 'tsx/esm/api')
+  if (tsx !== undefined) {
+    // Its build for require() does not find its own hooks.
+    const compiler = { name: 'tsx', path: tsx.replace(/\.cjs$/, '.mjs') } as const
+    return isTypeScript(file) ? [compiler] : [undefined, compiler]
+  }
   const vite = resolveFrom(resolveFrom(file, 'vitest/package.json') ?? file, 'vite')
-  const first: Compiler[] = tsx === undefined ? [] : [{ name: 'tsx', path: tsx }]
-  const last: Compiler[] = vite === undefined ? [] : [{ name: 'vite', path: vite }]
-  return isTypeScript(file) ? [...first, undefined, ...last] : [undefined, ...first, ...last]
+  return vite === undefined ? [undefined] : [undefined, { name: 'vite', path: vite }]
 }
 
 function isTypeScript(file: string): boolean {
@@ -65,7 +66,7 @@ export function explainImport(
   const lines = [`it cannot be loaded: ${ownStack(stack ?? String(error))}`]
   if (/Cannot find (package|module) 'lyre/.test(message)) {
     lines.push('Install Lyre in the project of the scenario: npm install lyre')
-  } else if (mayCompile && isTypeScript(file) && compilersFor(file).length === 1) {
+  } else if (mayCompile && isTypeScript(file) && !compilersFor(file).some(Boolean)) {
     lines.push('Node.js runs only a part of TypeScript. For all of it: npm install --save-dev tsx')
   } else if (isSyntax && stack?.startsWith('SyntaxError')) lines.push(...syntaxErrorIn(file))
   return { reason: lines.join('\n'), mayCompile }
@@ -79,18 +80,19 @@ function syntaxErrorIn(file: string): string[] {
 
 async function importFile(file: string, compiler: Compiler | undefined): Promise<Exports> {
   if (compiler?.name === 'vite') {
-    const { runnerImport } = await importPath(compiler.path)
-    return (await (runnerImport as (file: string) => Promise<{ module: Exports }>)(file)).module
+    // Vite has this function from version 6.1 on.
+    const { runnerImport } = await importPath<Vite>(compiler.path)
+    if (runnerImport !== undefined) return (await runnerImport(file)).module
   }
   if (compiler?.name === 'tsx') {
-    const require = createRequire(file)
-    require('tsx/cjs/api').register()
-    require(compiler.path).register()
+    createRequire(file)('tsx/cjs/api').register()
+    const { register } = await importPath<{ register(): void }>(compiler.path)
+    register()
   }
   return await importPath(file)
 }
 
 /** Bundlers turn each import() that they see into require(), or into a search among the bundled files. */
-function importPath(path: string): Promise<Exports> {
+function importPath<Module = Exports>(path: string): Promise<Module> {
   return new Function('url', 'return import(url)')(pathToFileURL(path).href)
 }

@@ -143,7 +143,7 @@ function pathOf(scenario: string): string {
 
 /** The entry for threads of the Lyre that a file imports. Nodes and libraries such as `lyre/files` have to be of one copy. */
 export function entryNear(file: string): string | undefined {
-  const index = resolveFrom(file, 'lyre/sim')
-  const entry = index && join(dirname(index), 'thread.js')
+  const manifest = resolveFrom(file, 'lyre/package.json')
+  const entry = manifest && join(dirname(manifest), 'dist/sim/thread.js')
   return entry && existsSync(entry) ? entry : undefined
 }

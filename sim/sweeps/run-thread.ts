@@ -12,7 +12,7 @@ import {
   type Stream,
   type Told,
 } from './messages.ts'
-import { placeIn, ownStack, stackOf } from './stacks.ts'
+import { ownStack, placeIn, stackOf } from './stacks.ts'
 import { type Hang, Watchdog } from './watchdog.ts'
 
 /** Receives the output of a run. */
@@ -56,6 +56,8 @@ const HANGS: Readonly<Record<Hang, string>> = {
   crawls: 'it hangs: its callbacks multiply, or cause each other without end',
   waits: 'it hangs: it waits for something real, such as a socket or another process',
 }
+
+const HANG_ADVICE = 'If it only needs longer, raise --hang, or hangMs of check().'
 
 /** A thread. It does one thing at a time: first it loads, then it plays. */
 export class RunThread {
@@ -117,7 +119,7 @@ export class RunThread {
     const hang = this.#watchdog?.watch({ wallMs, cpuMs, turns, seconds })
     if (hang === undefined) return
     this.#watchdog = undefined
-    await this.end(HANGS[hang] + placeIn(await stackOf(this.#worker)))
+    await this.end(`${HANGS[hang]}${placeIn(await stackOf(this.#worker))}\n  ${HANG_ADVICE}`)
   }
 
   /** Ends the thread at once. Its work rejects with this reason. */
@@ -154,8 +156,7 @@ export class RunThread {
     else if (told.type === 'verdict') this.#finish()?.resolve(told.verdict)
     else if (told.type === 'progress') this.#audience.progress?.(told.progress)
     else if (told.type === 'lines') void this.#write(told.stream, told.text)
-    else if (told.type === 'exiting')
-      void this.end(`it calls process.exit()${placeIn(told.stack)}`)
+    else if (told.type === 'exiting') void this.end(`it calls process.exit()${placeIn(told.stack)}`)
     else if (told.type === 'refused') {
       this.#finish()?.reject(new ScenarioRefused(told.reason, told.mayCompile))
     }

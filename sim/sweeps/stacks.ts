@@ -6,7 +6,8 @@ import { userSite } from '../scenarios/stacks.ts'
 /** How long a thread may take to report its stack. Without an answer, the report of the hang has no line. */
 const ANSWER_MS = 3_000
 /** Frames of the inspector's expression, of compilers, and of another copy of Lyre. */
-const FOREIGN = /^\s+at .*(<anonymous>:\d|node_modules[\\/](lyre|tsx|vite|esbuild|@tapjs)[\\/]).*$/gm
+const FOREIGN =
+  /^\s+at .*(<anonymous>:\d|node_modules[\\/](lyre|tsx|vite|esbuild|@tapjs)[\\/]).*$/gm
 
 /** The message of a stack, and the place in the user's code. */
 export function ownStack(stack: string): string {

@@ -46,7 +46,11 @@ export function describeTotals(
   const isScenario = subject.scenario !== undefined
   if (ran < of && !isInterrupted) {
     const isDead = isScenario && totals.seedsOf('died').length > 0
-    lines.push(`  ${isDead ? 'a run died' : 'the time of --budget was over'} before the rest`)
+    lines.push(
+      isDead
+        ? '  no seed begins after a run has died'
+        : '  the time of --budget was over before the rest',
+    )
   }
   const bad = (['failed', 'nondeterministic', 'died'] as const).flatMap((one) =>
     totals.seedsOf(one),
