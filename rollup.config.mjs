@@ -30,7 +30,7 @@ const ADAPTERS = {
   'src/services/documents/yjs': 'src/services/documents/yjs.ts',
   'src/services/documents/automerge': 'src/services/documents/automerge.ts',
 }
-/** The command, and the file from which threads start. Other copies of Lyre look for it beside `sim/index.js`. */
+/** The command, and the file from which threads start. Other copies of Lyre look for it at this path. */
 const PROGRAMS = { 'src/cli/main': 'cli/main.ts', 'sim/thread': 'sim/sweeps/thread-main.ts' }
 
 /** All other packages are inlined. */
@@ -91,8 +91,10 @@ const esModules = Object.entries(ADAPTERS).map(([name, source]) => ({
   plugins: [
     {
       name: 'shared-errors',
-      resolveId: (id) =>
-        id === '../../errors.ts' ? { id: '../../index.mjs', external: 'absolute' } : null,
+      resolveId: (id, importer) =>
+        importer && resolve(importer, '..', id) === resolve('src/errors.ts')
+          ? { id: '../../index.mjs', external: 'absolute' }
+          : null,
     },
     typeScript({ version }),
   ],
