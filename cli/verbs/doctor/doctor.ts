@@ -80,7 +80,7 @@ export function doctor(
     const { lyre, failures } = await open(visit, settings, machine)
     try {
       const facts = gatherFacts(machine)
-      const course = await watchTurns(() => (lyre === undefined ? undefined : visit.pause(wait)))
+      const course = await watchTurns(() => (lyre === undefined ? undefined : listen(visit, wait)))
       const node = lyre?.diagnostics()
       const ports = { beaconPort, mailboxPorts }
       const sealing = settings.key && sealingCall(settings.key, surroundings)
@@ -190,6 +190,11 @@ function without(
     case 'other':
       return undefined
   }
+}
+
+/** Waits in short steps, because a process receives nothing while it stands still, as when it starts a tool on a busy machine. */
+async function listen({ pause }: Visit, ms: number): Promise<void> {
+  for (let leftMs = ms; leftMs > 0; leftMs -= TURN_MS) await pause(Math.min(leftMs, TURN_MS))
 }
 
 /** Measures, while `act` runs, how late the process got its turns and how far the two clocks drifted apart. */

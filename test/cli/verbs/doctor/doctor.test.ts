@@ -6,6 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
+import { REAL_NETWORK } from '../../../../cli/shared/visit.ts'
 import type { Diagnosis } from '../../../../cli/verbs/doctor/examination.ts'
 import { callCommand, ended, lyre, network, startPipe } from '../../../support/command.ts'
 import { broadcast, freePort } from '../../../support/nodes.ts'
@@ -44,6 +45,20 @@ test('a node without neighbours gets a warning, not a problem', async (t) => {
   t.match(text, /\n {9}do: {2}start another node on this machine with beaconPort/)
   t.match(text, /\nok {7}beacons leave by lo \(127\.0\.0\.1\)/)
   t.match(text, /\n\n0 problems, \d+ warnings?, \d+ notes?, \d+ ok$/)
+})
+
+test('a process that stood still listens afterwards, and blames no firewall', async (t) => {
+  const stalled = {
+    ...REAL_NETWORK,
+    // After a stall, Node.js calls the timers that are due before it reads any socket.
+    schedule(_ms: number, callback: () => void) {
+      stalled.schedule = REAL_NETWORK.schedule
+      queueMicrotask(callback)
+      return () => {}
+    },
+  }
+  const { text } = await lyre(['doctor', ...WAIT, ...(await network())], { network: stalled })
+  t.match(text, '[only-own-beacons]')
 })
 
 test('a node with peers has no problem, and --json has the details', async (t) => {
