@@ -2,12 +2,13 @@
 // they call the real ones. They stay installed, because modules keep the references that they took when they were imported.
 
 import nodeCrypto from 'node:crypto'
+import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import os from 'node:os'
 import timers, { type TimerOptions } from 'node:timers'
 import promises from 'node:timers/promises'
 import { currentRealm, outside, type Realm } from './realm.ts'
-import { ticks, VirtualTimer, wait } from './timers.ts'
+import { Timeout, ticks, wait } from './timers.ts'
 
 type AnyFunction = (...args: never[]) => unknown
 type Callback = (...args: unknown[]) => void
@@ -26,6 +27,7 @@ export function installVirtualGlobals(): void {
   replaceClocks()
   replaceRandomness()
   replaceProcess()
+  noticeWrites()
   syncBuiltinESMExports()
 }
 
@@ -59,19 +61,14 @@ function replaceTimers(): void {
         // Node.js has the error for this.
         if (typeof callback !== 'function') return real()
         const ms = kind === 'immediate' ? undefined : (rest.shift() as number)
-        const timer: VirtualTimer = new VirtualTimer(
-          realm,
-          kind,
-          () => callback.apply(timer, rest),
-          ms,
-        )
+        const timer: Timeout = new Timeout(realm, kind, () => callback.apply(timer, rest), ms)
         return timer
       })
     }
     for (const key of ['clearTimeout', 'clearInterval', 'clearImmediate'] as const) {
       const real = owner[key] as (timer: unknown) => void
       Reflect.set(owner, key, (given: unknown) => {
-        const timer = VirtualTimer.of(given, currentRealm())
+        const timer = Timeout.of(given, currentRealm())
         if (timer === undefined) real(given)
         else timer.close()
       })
@@ -81,7 +78,7 @@ function replaceTimers(): void {
     if (!Number.isInteger(ms) || ms < 0) return real()
     const controller = new AbortController()
     const reason = new DOMException('The operation was aborted due to timeout', 'TimeoutError')
-    new VirtualTimer(realm, 'timeout', () => controller.abort(reason), ms)
+    new Timeout(realm, 'timeout', () => controller.abort(reason), ms)
     return controller.signal
   })
 }
@@ -163,7 +160,7 @@ function answer(
   const callback = args.at(-1)
   if (typeof callback !== 'function') return draw([...args])
   const result = draw(args.slice(0, -1))
-  new VirtualTimer(realm, 'immediate', () => callback(null, result))
+  new Timeout(realm, 'immediate', () => callback(null, result))
   return undefined
 }
 
@@ -250,4 +247,14 @@ function replaceProcess(): void {
   })
   // A simulated process gets no signals, and its listeners would keep each run in memory. once() calls on().
   for (const key of ['on', 'addListener', 'prependListener']) replace(process, key, () => process)
+}
+
+/** Synchronous calls create nothing that real-io.ts could see. What they write would outlive each power cut, and the run. */
+function noticeWrites(): void {
+  for (const key of ['writeFileSync', 'appendFileSync', 'renameSync']) {
+    replace(fs, key, (realm, _, real) => {
+      realm.handlers.leave(realm, 'files')
+      return real()
+    })
+  }
 }

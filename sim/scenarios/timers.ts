@@ -7,17 +7,17 @@ import type { Realm } from './realm.ts'
 const DELAY_MS_MAX = 2 ** 31 - 1
 
 /** Timers that were turned into numbers. The numbers are negative, so that no real timer has one of them. */
-const numbered = new WeakMap<Realm, { readonly timers: Map<number, VirtualTimer>; count: number }>()
+const numbered = new WeakMap<Realm, { readonly timers: Map<number, Timeout>; count: number }>()
 
-/** What setTimeout(), setInterval() and setImmediate() return in a realm. */
-export class VirtualTimer {
+/** What setTimeout(), setInterval() and setImmediate() return in a realm. Stacks show its name, as in Node.js. */
+export class Timeout {
   readonly #realm: Realm
   readonly #callback: () => void
   /** Undefined for an immediate. */
   readonly #delayMs: number | undefined
   readonly #repeats: boolean
   /** Carries the program's own AsyncLocalStorage to the callback. */
-  readonly #resource = new AsyncResource('VirtualTimer', { requireManualDestroy: true })
+  readonly #resource = new AsyncResource('Timeout', { requireManualDestroy: true })
   #cancel: (() => void) | undefined
   /** Counts how often it was set, because a call that a paused process has missed cannot be cancelled. */
   #setCount = 0
@@ -38,8 +38,8 @@ export class VirtualTimer {
   }
 
   /** Finds the timer that was passed to clearTimeout() or its relatives. */
-  static of(given: unknown, realm: Realm | undefined): VirtualTimer | undefined {
-    if (given instanceof VirtualTimer) return given
+  static of(given: unknown, realm: Realm | undefined): Timeout | undefined {
+    if (given instanceof Timeout) return given
     if (realm === undefined || typeof given === 'object') return undefined
     return numbered.get(realm)?.timers.get(Number(given))
   }
@@ -125,7 +125,7 @@ export function wait<Value>(
       signal?.removeEventListener('abort', abort)
       resolve(value)
     }
-    const timer = new VirtualTimer(realm, kind, finish, ms)
+    const timer = new Timeout(realm, kind, finish, ms)
     if (signal?.aborted) abort()
     else signal?.addEventListener('abort', abort, { once: true })
   })
@@ -143,7 +143,7 @@ export async function* ticks<Value>(
     wake()
   }
   const abort = () => realm.isOver || wake()
-  const timer = new VirtualTimer(realm, 'interval', tick, ms)
+  const timer = new Timeout(realm, 'interval', tick, ms)
   signal?.addEventListener('abort', abort, { once: true })
   try {
     while (!signal?.aborted) {

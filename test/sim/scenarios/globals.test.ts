@@ -7,6 +7,7 @@ import { setInterval as every, scheduler, setTimeout as sleep } from 'node:timer
 import { promisify } from 'node:util'
 import t from 'tap'
 import { installVirtualGlobals } from '../../../sim/scenarios/globals.ts'
+import { Timeout } from '../../../sim/scenarios/timers.ts'
 import { fault, play, playProgram, seenBy } from '../../support/scenarios.ts'
 
 const NEW_YEAR = Date.UTC(2026, 0, 1)
@@ -140,10 +141,10 @@ t.test('code outside of programs keeps the real timers, also during a run', asyn
   const look = () => {
     const timer = setTimeout(() => {}, 1)
     clearTimeout(timer)
-    kinds.add(timer.constructor.name)
+    kinds.add(timer instanceof Timeout ? 'virtual' : 'real')
   }
   const watch = { progress: look, moment: look, record: look, output: look }
   await playProgram(() => console.log('hello'), [], { watch })
   look()
-  t.same([...kinds], ['Timeout'])
+  t.same([...kinds], ['real'])
 })

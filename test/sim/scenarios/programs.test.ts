@@ -1,5 +1,6 @@
 /** The life of programs: how they start, crash, pause and fail. */
 
+import { writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
@@ -154,8 +155,22 @@ t.test('a program cannot end the real process, or leave listeners on it', async 
 })
 
 t.test('a program that uses real I/O is told so', async (t) => {
-  const { warnings } = await playProgram(() => void readFile('package.json'))
-  t.match(warnings, [/^ada uses real files at .*programs\.test\.ts:\d+.*Use the `disk`/])
+  const file = `${t.testdir()}/note`
+  for (const main of [() => writeFileSync(file, ''), () => void readFile('package.json')]) {
+    const { warnings } = await playProgram(main)
+    t.match(warnings, [/^ada uses real files at .*programs\.test\.ts:\d+.*Use the `disk`/])
+  }
+})
+
+t.test('a node that cannot start on a broken disk is started again later', async (t) => {
+  const define = ({ program, eventually }) => {
+    const adas = program('ada', ({ lyre }) => lyre, { node: { state: 'state' } })
+    eventually('started', () => adas.running.some((lyre) => lyre.endpoint !== undefined))
+  }
+  for (const kind of ['full', 'readonly']) {
+    const { failure } = await play(define, [fault(kind, 0, 3_000), fault('kill', 100, 100)])
+    t.equal(failure, undefined, kind)
+  }
 })
 
 t.test('a spared program is not hit by those faults', (t) => {
