@@ -2,8 +2,9 @@
 
 import type { Lyre } from '../../node/lyre.ts'
 import { origins } from '../../node/origins.ts'
-import { systemDisk } from '../../system/disk.ts'
+
 import { sha256 } from '../../system/hash.ts'
+import { systemHost } from '../../system/index.ts'
 import type { Offer } from './offer.ts'
 import { type PublishOptions, Share } from './share.ts'
 import { createStore, type FileStore } from './store.ts'
@@ -48,5 +49,8 @@ export function offers(
 /** A node on a host without a disk uses that of this machine. */
 function storeOf(lyre: Lyre): FileStore {
   const host = origins.get(lyre)?.host
-  return createStore(host !== undefined && host.disk === undefined ? systemDisk : lyre.disk, sha256)
+  return createStore(
+    host !== undefined && host.disk === undefined ? systemHost.disk : lyre.disk,
+    sha256,
+  )
 }
