@@ -86,6 +86,7 @@ t.test('collected events of all nodes explain an exit', async (t) => {
   await log.next('start')
   const kitchen = createNode(t, { name: 'kitchen', beaconPort, log: { level: 'info' } })
   await kitchen.lyre.start()
+  await log.heard.next('the first word', ({ record }) => record?.event === 'start')
   const pipe = callChild(t, ['pipe', ...network, '--name', 'ada', '--group', 'CHAT'])
   await kitchen.next('join', 'ada')
   kitchen.lyre.log('warning', 'the soup boils over', { degrees: 100 })
