@@ -134,12 +134,16 @@ export class Lane {
     const { failure, runs, isMinimal } = await shrink(
       { schedule, failure: failed(verdict) as Failure & { readonly verdict: AnyVerdict } },
       async (fewer) => {
-        // Other faults may make the program hang, and each hang takes long.
-        const outcome = await this.play({ plan: { ...verdict.plan, schedule: fewer } }, {})
-        isDead = outcome.type !== 'ended'
-        if (outcome.type !== 'ended') return undefined
-        steps += outcome.verdict.steps
-        return failed(outcome.verdict)
+        try {
+          const played = await this.#play({ plan: { ...verdict.plan, schedule: fewer } }, {})
+          steps += played.steps
+          return failed(played)
+        } catch (error) {
+          if (!(error instanceof ThreadEnded || error instanceof UsageError)) throw error
+          // Other faults may make the program hang or spin. Each attempt would take long, and the failure so far is worth telling.
+          isDead = true
+          return undefined
+        }
       },
       {
         runsMax: SHRINK_RUNS_MAX,

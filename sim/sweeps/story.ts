@@ -82,7 +82,7 @@ export function storyOf(ended: Ended<ScenarioVerdict>): string[] {
     return [
       `${WORDS.failed}  seed ${verdict.seed}: ${summary}`,
       ...indent(failureLines(shrunk?.verdict ?? verdict)),
-      ...(shrunk !== undefined && shrunk.runs > 0
+      ...(shrunk !== undefined && shrunk.faultsBefore > 0
         ? [`  shrunk  ${describeShrinking(shrunk)}`]
         : []),
     ]
@@ -117,7 +117,9 @@ export function checkLines(totals: Totals): string[] {
       ([name, seeds]) =>
         `"${name}" failed with ${counted(seeds.length, 'seed')}: ${listSeeds(seeds)}`,
     ),
-    ...[...totals.sometimes.keys()].map((name) => describeSometimes(totals, name)),
+    ...(totals.passed === 0 ? [] : [...totals.sometimes.keys()]).map((name) =>
+      describeSometimes(totals, name),
+    ),
     ...[...totals.warnings].map((warning) => `warning: ${warning}`),
   ])
 }

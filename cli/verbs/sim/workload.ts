@@ -13,6 +13,9 @@ import type { Order } from './settings.ts'
 import type { Subject, Told } from './subject.ts'
 import { describeOutcome, describeShortly, instant, jsonOf } from './words.ts'
 
+/** How many seeds that end in the same way are told in words. All have their repro file and their line of JSON. */
+const TOLD_MAX = 10
+
 /** A workload, with one seed or many. */
 export class WorkloadSubject implements Subject {
   readonly scenario = undefined
@@ -22,6 +25,8 @@ export class WorkloadSubject implements Subject {
   readonly #orderOf: (seed: number) => Order
   readonly #folder: string | undefined
   readonly #errors: Writable
+  /** How many seeds have ended in each way. */
+  readonly #counts = new Map<string, number>()
 
   /** @param folder for repro files; undefined for a replay. @throws UsageError if the flags are wrong. */
   constructor(orderOf: (seed: number) => Order, folder: string | undefined, errors: Writable) {
@@ -48,7 +53,13 @@ export class WorkloadSubject implements Subject {
   tellAmongMany(seed: number, outcome: Outcome<Verdict>): Told {
     const order = this.#orderOf(seed)
     const repro = this.#save(order, outcome)
-    const text = endingOf(outcome) === 'passed' ? undefined : describeShortly(order, outcome, repro)
+    const ending = endingOf(outcome)
+    const kind = `${ending} ${outcome.type === 'ended' ? outcome.verdict.invariant : ''}`
+    const count = (this.#counts.get(kind) ?? 0) + 1
+    this.#counts.set(kind, count)
+    const isShrunk = outcome.type === 'ended' && outcome.shrunk !== undefined
+    const isTold = ending !== 'passed' && (count <= TOLD_MAX || isShrunk)
+    const text = isTold ? describeShortly(order, outcome, repro) : undefined
     return { text, json: jsonOf(order, outcome, repro) }
   }
 
