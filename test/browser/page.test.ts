@@ -151,3 +151,43 @@ t.test('a failed run can be stepped through from its repro file', async (t) => {
   replay.process.kill('SIGINT')
   t.equal(await replay.exited, 1)
 })
+
+/** Each node takes itself for alone as soon as it misses one peer. */
+const SPLIT = `import { scenario } from 'lyre/sim'
+export default scenario(({ program, always }) => {
+  let isSplit = false
+  const main = ({ lyre }) => void lyre.on('exit', () => { isSplit = true })
+  program('store', main)
+  program('till', main, { count: 4 })
+  always('nobody is lost', () => !isSplit)
+}, { faults: 'partition=halves' })`
+
+/** How many colours of sides the map has. */
+function sideColoursOf(canvas) {
+  const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height)
+  const counts = new Map()
+  for (let at = 0; at < data.length; at += 4) {
+    const colour = `#${((data[at] << 16) | (data[at + 1] << 8) | data[at + 2]).toString(16)}`
+    counts.set(colour, (counts.get(colour) ?? 0) + 1)
+  }
+  const style = getComputedStyle(canvas)
+  return [0, 1, 2].filter((side) => counts.get(style.getPropertyValue(`--side-${side}`)) > 500)
+    .length
+}
+
+t.test('a failed scenario shows its check, its fault and the sides of a partition', async (t) => {
+  const folder = t.testdir({ 'split.mjs': SPLIT })
+  const file = join(folder, 'split.mjs')
+  const { lines } = await run(t, 'sim', file, '--seeds', '1..4', '--json', '--repro', folder)
+  const { repro } = lines.map((line) => JSON.parse(line)).find((line) => line.repro)
+  const replay = startCommand(t, ['sim', 'replay', repro, '--web', '--listen', '0', '--json'])
+  const page = await (await openBrowser(t)).open(JSON.parse(await replay.next('"web"')).url)
+  await page.getByRole('button', { name: 'Go to the failure' }).click()
+  await shows(page, 'Timeline', /Check “nobody is lost” failed at \d\d:\d\d.*a partition/)
+  await shows(page, 'Events', 'The check “nobody is lost” fails')
+  await shows(page, 'Nodes', 'till-4')
+  await page.waitForFunction(`(${sideColoursOf})(document.querySelector('canvas')) === 2`)
+  t.same(await barriersOf(page), [])
+  await page.setViewportSize(PHONE)
+  t.same(await barriersOf(page), [], 'on a phone')
+})
