@@ -62,7 +62,7 @@ export function drawConditions(faults: Faults, span: Span): Schedule {
 
 /** Draws the faults of one storm. All are repaired at its end, except stalls, which end by themselves. */
 export function drawStorm(given: Faults, span: Span): Schedule {
-  const faults = { ...NO_FAULTS, ...given }
+  const faults = { ...NO_FAULTS, ...given } as Required<Faults>
   const { machines, from = 0, ms } = span
   const endAt = from + ms
   const schedule = [...weather(faults, span), ...deafness(faults, span)]
@@ -187,12 +187,14 @@ function partition({ faults, machines: all, random, at }: Draw): ScheduledFault[
   const order = random.shuffle(all)
   const ms = random.between(Math.ceil(partitionMs / 20), 2 * partitionMs)
   const bridge = shape === 'bridge' ? 1 : 0
-  const machines =
+  const side = new Set(
     shape === 'coin'
       ? order.filter(() => random.chance(0.5))
-      : order.slice(bridge, shape === 'isolate' ? 1 : Math.ceil(order.length / 2))
-  const side = new Set(machines)
-  const others = order.slice(bridge).filter((name) => !side.has(name))
+      : order.slice(bridge, shape === 'isolate' ? 1 : Math.ceil(order.length / 2)),
+  )
+  // In their usual order, because people read them.
+  const machines = all.filter((name) => side.has(name))
+  const others = all.filter((name) => !side.has(name) && (bridge === 0 || name !== order[0]))
   const oneWay = shape === 'oneway' || random.chance(0.2)
   if (machines.length === 0 || others.length === 0) return []
   return [{ kind: 'partition', at, ms, machines, others, oneWay }]

@@ -106,7 +106,7 @@ export interface Faults {
 }
 
 /** No faults. */
-export const NO_FAULTS: Required<Faults> = {
+export const NO_FAULTS: Faults = {
   loss: 0,
   burstMs: 0,
   burstGapMs: 0,
@@ -156,7 +156,7 @@ export const NO_FAULTS: Required<Faults> = {
   restoreGapMs: 0,
   cloneGapMs: 0,
   corruptGapMs: 0,
-}
+} satisfies Required<Faults>
 
 const SHAPES: readonly PartitionShape[] = ['halves', 'coin', 'isolate', 'bridge', 'oneway']
 const CRASHES: readonly CrashKind[] = ['power', 'kill']
