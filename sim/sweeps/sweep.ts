@@ -24,8 +24,11 @@ export interface SweepOptions {
 
 /** One of this many seeds is played twice. */
 const TWICE_GAP = 50
-/** How many failures of one check are shrunk. Several bugs can break the same check, and some seeds shrink better than others. */
-const EXAMINED_MAX = 3
+/**
+ * How many failures of one check are shrunk. Several bugs can break the same check, and some seeds shrink better than others. A workload
+ * has ten times the faults, so one is enough work.
+ */
+const EXAMINED_MAX = { scenario: 3, workload: 1 }
 
 /**
  * Plays the seeds of `totals`, and counts their results there. It ends the pool.
@@ -116,11 +119,12 @@ class Sweep {
   async #decide(playing: Promise<Outcome>, earlier: readonly Promise<unknown>[]): Promise<boolean> {
     const outcome = await playing
     const check = outcome.type === 'ended' ? failureOf(outcome.verdict)?.check : undefined
-    if (check === undefined || this.#examined.get(check) === EXAMINED_MAX) return false
+    const max = EXAMINED_MAX[this.#pool.scenario === undefined ? 'workload' : 'scenario']
+    if (check === undefined || this.#examined.get(check) === max) return false
     await Promise.allSettled(earlier)
     const count = this.#examined.get(check) ?? 0
-    if (count < EXAMINED_MAX) this.#examined.set(check, count + 1)
-    return count < EXAMINED_MAX
+    if (count < max) this.#examined.set(check, count + 1)
+    return count < max
   }
 
   #isLate(): boolean {

@@ -233,7 +233,11 @@ export function readReproFile(file: string): unknown {
  * The run of a workload's repro file. Another log level makes it a different run.
  * @throws UsageError if the file is not a repro file.
  */
-export function orderOfFile(file: string, whole: unknown, settings: SimSettings): Order {
+export function orderOfFile(
+  file: string,
+  settings: SimSettings,
+  whole = readReproFile(file),
+): Order {
   const json: unknown = settings.shrunk ? Object(whole).shrunk : whole
   if (json === undefined) throw new UsageError(`${file} has no shrunk run; leave out --shrunk`)
   const told = readRepro(json)

@@ -123,7 +123,7 @@ function replay(settings: SimSettings, surroundings: Surroundings, file: string)
     const subject = new ScenarioSubject({ ...saved, replay })
     return new SimRunner(subject, settings, surroundings).playOne(saved.plan.seed)
   }
-  const order = orderOfFile(file, json, settings)
+  const order = orderOfFile(file, settings, json)
   if (scenario !== undefined) throw new UsageError(`${file} is of a workload; leave out --scenario`)
   const subject = new WorkloadSubject(() => order, undefined, surroundings.errors)
   return new SimRunner(subject, settings, surroundings).playOne(order.plan.seed)

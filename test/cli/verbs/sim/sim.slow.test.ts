@@ -267,6 +267,9 @@ t.test('a failure can be repeated from its line and from its file', async (t) =>
   t.equal(readdirSync(again).length, 1, 'a run leaves a file, a file leaves none')
   t.equal(file.json.same, true)
   t.match(file.json.replay, `sim replay ${failure.repro}`)
+  const { json: small } = await sim(t, 'replay', failure.repro, '--shrunk', '--json')
+  t.same([small.same, small.digest], [true, failure.shrunk.digest], 'the file has a smaller run')
+  t.ok(failure.shrunk.runs > 0)
   t.equal(spoken.code, 1)
   t.match(spoken.text, new RegExp(`^FAILED {2}${failure.invariant} at 00:`, 'm'))
   for (const part of ['  expected  ', '  seen      ', '  faults.loss=', '  calmMs=10']) {
