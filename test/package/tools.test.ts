@@ -3,19 +3,21 @@
  * has a CommonJS project, another an ESM project.
  */
 
-import { readFileSync } from 'node:fs'
+import { readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
 import { freePort } from '../support/nodes.ts'
 import {
   createProject,
+  ROOT,
   runProgram,
   SPOKEN,
   succeed,
   TIMEOUT_MS,
   temporaryFolder,
   tool,
+  write,
 } from './project.ts'
 
 const BUNDLE = fileURLToPath(new URL('bundle.mjs', import.meta.url))
@@ -41,6 +43,17 @@ const IMPORTS = `import { createRequire } from 'node:module'
   import * as sim from 'lyre/sim'
   import { converse } from '../conversation.cjs'`
 
+/** A short scenario in TypeScript, with an enum, which Node.js does not run by itself. */
+const SCENARIO = `import { scenario } from 'lyre/sim'
+  enum Count { Nodes = 2 }
+  export default scenario(({ program, eventually }) => {
+    const nodes = program('node', ({ lyre }) => lyre, { count: Count.Nodes })
+    eventually('they meet', (): boolean => nodes.running.every((lyre) => lyre.peers().length === 1))
+  }, { faults: 'none', stormMs: 0, calmMs: 3_000 })`
+const CHECKS = (file: string) => `test('check() plays a scenario', async () => {
+    expect((await check(${file}, { seeds: 1 })).ran).toBe(1)
+  }, ${TIMEOUT_MS})`
+
 t.setTimeout(TIMEOUT_MS)
 const commonjs = await createProject(t, 'commonjs', {
   'conversation.cjs': CONVERSATION,
@@ -61,15 +74,28 @@ const commonjs = await createProject(t, 'commonjs', {
       const simulated: Lyre = new Simulation({ seed: 1 }).createLyre()
       expect(simulated.uuid).toHaveLength(32)
     })`,
+  'defaults/check.test.js': `const { check } = require('lyre/sim')
+    ${CHECKS("require.resolve('../meet.cjs')")}`,
+  'meet.cjs': `module.exports = require('lyre/sim').scenario(({ program, always }) => {
+      program('node', () => {})
+      always('true', () => true)
+    }, { stormMs: 0, calmMs: 0 })`,
+  'meet.ts': SCENARIO,
   'require.cjs': `require('./conversation.cjs').tell(require('lyre'))`,
 })
 const module = await createProject(t, 'module', {
   'conversation.cjs': CONVERSATION,
   'defaults/lyre.test.js': [IMPORTS, TALKS, IS_ONE].join('\n'),
+  'meet.ts': SCENARIO,
   'import.mjs': `import * as lyre from 'lyre'
     import { tell } from './conversation.cjs'
     await tell(lyre)`,
 })
+
+/** Lets a project have a package that is installed elsewhere. */
+function link(project: string, name: string, folder: string): void {
+  symlinkSync(folder, join(project, 'node_modules', name), 'junction')
+}
 
 /** Runs a tool in a project, which has to succeed. */
 async function passes(t: Test, folder: string, args: readonly string[]): Promise<void> {
@@ -95,8 +121,18 @@ t.test('Jest loads Lyre for tests that are ES modules', async (t) => {
   await passes(t, module, ['--experimental-vm-modules', tool('jest/bin/jest.js')])
 })
 
-t.test('Vitest loads Lyre', async (t) => {
+t.test('Vitest loads Lyre, and compiles a scenario', async (t) => {
+  link(module, 'vitest', tool('vitest'))
+  write(module, {
+    'check.test.js': `import { check } from 'lyre/sim'
+      ${CHECKS("new URL('meet.ts', import.meta.url)")}`,
+  })
   await passes(t, module, [tool('vitest/vitest.mjs'), 'run', '--globals'])
+})
+
+t.test('another copy of the command plays a scenario in TypeScript, with tsx', async (t) => {
+  link(commonjs, 'tsx', join(ROOT, 'node_modules/tsx'))
+  await passes(t, commonjs, [join(module, MAIN), 'sim', 'meet.ts', '--seeds', '1..2'])
 })
 
 t.test('a bundler makes a program one independent file', async (t) => {
