@@ -76,6 +76,8 @@ async function main(words: readonly string[]): Promise<number> {
     if (takes !== OPTIONS) return 0
   }
   if (takes === undefined && args.length > 0) return refuse(`${name} takes no arguments`)
+  const flag = takes === OPTIONS ? undefined : args.find((arg) => arg.startsWith('-'))
+  if (flag !== undefined) return refuse(`${name} has no option ${flag}`)
   return run([...command, programPath(name), ...args])
 }
 

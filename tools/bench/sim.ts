@@ -2,18 +2,21 @@
  * The speed of the simulator: `npm run bench -- sim`, or `npm run bench -- sim --nodes 100 --fidelity message --seconds 60`.
  * Each line is the median of some runs, with the digest on: virtual seconds for each second of real time and of
  * processor time, which a busy machine changes less, and the number of events. First come whole runs, as `lyre sim --faults none`
- * runs them, with all checkers. With `--bare`, only the core runs, with an observer of all events. Last comes a full mesh.
+ * runs them, with all checkers. With `--bare`, only the core runs, with an observer of all events. Then comes a full mesh, and
+ * last the figures of scenarios (sweeps.ts).
  *
  * `--lyre DIR` compares this build with another one: a package or its dist/. Each round measures both, each in a new process, and
  * the result is the median of the ratios within the rounds.
  */
 
 import { execFile } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { parseArgs, promisify } from 'node:util'
 import type { Lyre } from 'lyre'
 import type { Observer, Random, Simulation } from 'lyre/sim'
+import { benchSweeps } from './sweeps.ts'
 
 const HELP = `npm run bench -- sim [options]
 
@@ -23,23 +26,54 @@ const HELP = `npm run bench -- sim [options]
   --runs N         how often each case runs; default: 5
   --bare           the core alone, without the judge
   --mesh           a full mesh
+  --scenarios      only lyre sim FILE: speed, memory, shrinking and repro files
+  --seeds N        how many seeds each scenario plays; default: 200
   --lyre DIR       compares this build with another one: a package or its dist/
   --help           this`
 
-const { values } = parseArgs({
-  options: {
-    nodes: { type: 'string' },
-    fidelity: { type: 'string' },
-    seconds: { type: 'string', default: '60' },
-    runs: { type: 'string', default: '5' },
-    bare: { type: 'boolean', default: false },
-    mesh: { type: 'boolean', default: false },
-    lyre: { type: 'string' },
-    help: { type: 'boolean', default: false },
-    // Measures this build once and prints the figures as JSON: what each process of a comparison does.
-    entry: { type: 'string' },
-  },
-})
+/** Ends the process with a message if a flag is wrong. */
+function readOptions() {
+  try {
+    const { values } = parseArgs({
+      options: {
+        nodes: { type: 'string' },
+        fidelity: { type: 'string' },
+        seconds: { type: 'string', default: '60' },
+        runs: { type: 'string', default: '5' },
+        bare: { type: 'boolean', default: false },
+        scenarios: { type: 'boolean', default: false },
+        seeds: { type: 'string', default: '200' },
+        mesh: { type: 'boolean', default: false },
+        lyre: { type: 'string' },
+        help: { type: 'boolean', default: false },
+        // Measures this build once and prints the figures as JSON: what each process of a comparison does.
+        entry: { type: 'string' },
+      },
+    })
+
+    for (const flag of ['nodes', 'seconds', 'runs', 'seeds'] as const) {
+      if (!/^[1-9]\d*$/.test(values[flag] ?? '1'))
+        throw new Error(`--${flag} has to be a positive integer, not ${values[flag]}`)
+    }
+    if (!/^(wire|message)$/.test(values.fidelity ?? 'wire'))
+      throw new Error(`--fidelity has to be wire or message, not ${values.fidelity}`)
+    if (values.lyre !== undefined && !existsSync(entryOf(values.lyre)))
+      throw new Error(
+        `--lyre has to be a package or its dist/; there is no ${entryOf(values.lyre)}`,
+      )
+    return values
+  } catch (error) {
+    console.error(`${(error as Error).message}\n\n${HELP}`)
+    return process.exit(2)
+  }
+}
+
+/** The file of `lyre/sim` in another build. */
+function entryOf(folder: string): string {
+  return resolve(basename(folder) === 'dist' ? folder : join(folder, 'dist'), 'sim/index.js')
+}
+
+const values = readOptions()
 
 if (values.help) {
   console.log(HELP)
@@ -206,8 +240,7 @@ async function apart(entry: string, { nodes, fidelity, seconds }: Case): Promise
 
 /** Compares this build with another one. */
 async function compare(one: Case, folder: string): Promise<void> {
-  const dist = basename(folder) === 'dist' ? folder : join(folder, 'dist')
-  const theirs = pathToFileURL(resolve(dist, 'sim/index.js')).href
+  const theirs = pathToFileURL(entryOf(folder)).href
   const ratios: number[] = []
   for (let round = 0; round < Number(values.runs); round++) {
     const ours = await apart(OURS, one)
@@ -277,6 +310,10 @@ async function mesh(nodes: number): Promise<void> {
   console.log(`${nodes} nodes, message, judged: then ${speed.toFixed(2)}x real time; ${mib()} MiB`)
 }
 
+function scenarios(): void {
+  if (!benchSweeps(Number(values.seeds), Number(values.runs))) process.exitCode = 1
+}
+
 /** The highest memory use so far. */
 function mib(): number {
   return Math.round(process.resourceUsage().maxRSS / 1_024)
@@ -297,9 +334,14 @@ if (values.entry !== undefined && chosen !== undefined) {
   console.log(JSON.stringify(await (values.bare ? measure(chosen, 1) : judged(chosen, 1))))
 } else if (values.lyre !== undefined) {
   for (const one of cases) await compare(one, values.lyre)
+} else if (values.scenarios) {
+  scenarios()
 } else if (values.mesh) {
   await mesh(Number(nodes ?? 1_000))
 } else {
   for (const one of cases) await (values.bare ? bench(one) : benchJudged(one))
-  if (chosen === undefined && !values.bare) await mesh(1_000)
+  if (chosen === undefined && !values.bare) {
+    await mesh(1_000)
+    scenarios()
+  }
 }
