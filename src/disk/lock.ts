@@ -20,6 +20,9 @@ export const LOCK = 'lyre.lock'
 /** Removing a lock never takes a process this long. */
 const CLEAR_MS = 10_000
 
+/** The paths of locks that a process has released but could not remove, because its disk failed or was read-only. */
+const released = new WeakMap<FileSystem, Set<string>>()
+
 /**
  * Locks a folder, which is created if needed.
  * @returns a function that releases the lock.
@@ -36,7 +39,15 @@ export function claimFolder(fs: FileSystem, folder: string): () => void {
     }
     if (holder !== undefined) clear(fs, path)
   }
-  return () => remove(fs, path)
+  released.get(fs)?.delete(path)
+  return () => {
+    try {
+      remove(fs, path)
+    } catch (error) {
+      released.set(fs, (released.get(fs) ?? new Set<string>()).add(path))
+      throw error
+    }
+  }
 }
 
 /** The process that has a lock, or had it when it died. */
@@ -50,7 +61,9 @@ function holderOf(
   if (text === undefined && !statOf(fs, path, 'lstat')?.isSymbolicLink()) return undefined
   const [pid = ''] = (text ?? '').split(' ')
   const ageMs = Math.abs(fs.date() - writtenAt)
-  return { pid, isRunning: fs.isRunning(text ?? '', writtenAt), ageMs }
+  // A description can contain the time of the boot, which varies, so only the numbers are compared.
+  const isReleased = released.get(fs)?.has(path) && fs.describeProcess().startsWith(`${pid} `)
+  return { pid, isRunning: !isReleased && fs.isRunning(text ?? '', writtenAt), ageMs }
 }
 
 /**

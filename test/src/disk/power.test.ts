@@ -84,6 +84,20 @@ t.test('a turn to clear the lock that a power cut left does not hold up the star
   t.same(simulation.disk('pi').paths(), [])
 })
 
+t.test('a lock that a failing disk kept does not stop the next start', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  const lyre = simulation.createLyre({ state: '/state' }, { machine: 'pi' })
+  lyre.on('warning', () => {})
+  for (const isReadOnly of [true, true, false, false]) {
+    await lyre.start()
+    simulation.disk('pi').isReadOnly = isReadOnly
+    await simulation.runUntil(lyre.stop())
+  }
+  const folder = boot(simulation).storage.folder('/state')
+  folder.claim()
+  t.throws(() => folder.claim(), /is in use/)
+})
+
 t.test('a key file has the old or the new key, and the new one once it is saved', async (t) => {
   const short = drawNetworkKey(testCiphers)
   const long = succeed(testCiphers, short, 4_000_000_000_000)
