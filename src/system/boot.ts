@@ -1,14 +1,16 @@
 // The time since this machine booted, and the id of that boot.
 
 import { createHash, randomUUID } from 'node:crypto'
-import { readFileSync } from 'node:fs'
+import fs from 'node:fs'
 import os from 'node:os'
-import { run } from './processes.ts'
+import { run, startOf } from './processes.ts'
 
 /** The uptime of Linux and Windows advances in steps of 10 to 16 ms, and that of macOS and BSD in seconds. */
 const STEP_MS = ['linux', 'android', 'win32'].includes(process.platform) ? 20 : 1_000
 const WINDOWS_KEY =
   'HKLM\\SYSTEM\\CurrentControlSet\\Control\\Session Manager\\Memory Management\\PrefetchParameters'
+/** The type of file systems that programs provide, as LXC does for /proc/uptime. */
+const FUSE = 0x65735546
 
 let knownId: string | undefined
 
@@ -41,12 +43,22 @@ function describeBoot(): string | undefined {
       return run('/usr/sbin/sysctl', '-n', 'kern.bootsessionuuid').trim()
     }
     if (process.platform !== 'win32') {
-      return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
+      // The uptime of such a container begins with its first process, while the kernel keeps its id.
+      if (hasOwnUptime()) return startOf(1)
+      return fs.readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
     }
     // Windows only counts its boots.
     const count = /0x[\da-f]+/i.exec(run('reg', 'query', WINDOWS_KEY, '/v', 'BootId'))?.[0]
     return count && `${os.hostname()} ${count}`
   } catch {
     return undefined
+  }
+}
+
+function hasOwnUptime(): boolean {
+  try {
+    return fs.statfsSync('/proc/uptime').type === FUSE
+  } catch {
+    return false
   }
 }

@@ -47,7 +47,7 @@ function exists(pid: number): boolean {
  * The start time of a process in ticks since the machine started, and the id of that start of the machine. Empty if the system
  * does not provide them.
  */
-function startOf(pid: number): string {
+export function startOf(pid: number): string {
   try {
     const [, rest = ''] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(/\) (?=[^)]*$)/)
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()

@@ -1,5 +1,6 @@
 /** The uptime and the boot of this machine. */
 
+import fs from 'node:fs'
 import os from 'node:os'
 import t from 'tap'
 import { bootId, createUptime } from '../../../src/system/boot.ts'
@@ -27,3 +28,23 @@ t.test(
     t.match(bootId(), /^[\da-f]{32}$/)
   },
 )
+
+t.test(
+  'a container with its own uptime has its own id, because the kernel outlives it',
+  { skip: process.platform !== 'linux' },
+  async (t) => {
+    const { statfsSync } = fs
+    t.teardown(() => Object.assign(fs, { statfsSync }))
+    const ofKernel = await idOn(0x9fa0, 'kernel')
+    const ofContainer = await idOn(0x65735546, 'container')
+    t.not(ofContainer, ofKernel)
+    t.equal(await idOn(0x65735546, 'other'), ofContainer)
+  },
+)
+
+/** The id that a new process finds if /proc/uptime is on a file system of this type. */
+async function idOn(type, processName) {
+  const { bootId } = await import(`../../../src/system/boot.ts?${processName}`)
+  fs.statfsSync = () => ({ type })
+  return bootId()
+}
