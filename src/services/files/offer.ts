@@ -13,6 +13,8 @@ import {
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { manifestPiece } from '../../../protocol/files/piece-table.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import { onAbort } from '../../base/signals.ts'
+import { checkSignal } from '../../base/waiters.ts'
 import { TimeoutError } from '../../errors.ts'
 import { Destination } from './destination.ts'
 import { OfferEndedError, TooLargeError } from './errors.ts'
@@ -90,7 +92,7 @@ export class Offer {
   }: {
     readonly signal?: AbortSignal | undefined
   } = {}): Promise<Manifest['files']> {
-    return (await this.#load(this.#endingWith(signal))).decoded.files
+    return (await this.#untilAborted(signal, (ending) => this.#load(ending))).decoded.files
   }
 
   /**
@@ -99,14 +101,15 @@ export class Offer {
    * reason; TimeoutError if the node stops.
    */
   async fetch(options: FetchOptions): Promise<FetchedFile[]> {
-    const signal = this.#endingWith(options.signal)
-    try {
-      return await this.#hub.inTurn(this.#key, () => this.#fetch({ ...options, signal }))
-    } catch (error) {
-      if (signal.aborted || error instanceof OfferEndedError) throw error
-      this.#hub.report(this.#key, this.id, problemOf(error))
-      throw explain(error, { name: this.name, to: options.to })
-    }
+    return await this.#untilAborted(options.signal, async (signal) => {
+      try {
+        return await this.#hub.inTurn(this.#key, () => this.#fetch({ ...options, signal }))
+      } catch (error) {
+        if (signal.aborted || error instanceof OfferEndedError) throw error
+        this.#hub.report(this.#key, this.id, problemOf(error))
+        throw explain(error, { name: this.name, to: options.to })
+      }
+    })
   }
 
   /** Ends serving what fetch() has written. */
@@ -170,10 +173,20 @@ export class Offer {
     return this.#manifest
   }
 
-  /** Aborted by the caller, or when the node stops. */
-  #endingWith(signal: AbortSignal | undefined): AbortSignal {
+  /** Gives `act` a signal that the caller or the stop of the node aborts. AbortSignal.any() would leave something in both for each call. */
+  async #untilAborted<Result>(
+    signal: AbortSignal | undefined,
+    act: (ending: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
     const { lyre, stopping } = this.#hub
     if (lyre.endpoint === undefined) throw new TimeoutError('this node is not started')
-    return signal === undefined ? stopping : AbortSignal.any([signal, stopping])
+    checkSignal(signal)
+    const ending = new AbortController()
+    const ends = [signal, stopping].map((one) => onAbort(one, () => ending.abort(one?.reason)))
+    try {
+      return await act(ending.signal)
+    } finally {
+      for (const end of ends) end()
+    }
   }
 }

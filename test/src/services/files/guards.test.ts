@@ -1,7 +1,9 @@
 /** What users and their machines do to files, in virtual time. */
 
+import { getEventListeners } from 'node:events'
 import t, { type Test } from 'tap'
 import type { Lyre } from '../../../../src/index.ts'
+import { filesOf } from '../../../../src/services/files/hub.ts'
 import type { Offer } from '../../../../src/services/files/offer.ts'
 import { Share } from '../../../../src/services/files/share.ts'
 import { watchOffers } from '../../../../src/services/files/watch.ts'
@@ -62,6 +64,22 @@ t.test('files can be listed while they are fetched', async (t) => {
   const both = Promise.all([offer.list(), offer.fetch({ to: '/in' }), offer.list()])
   const [listed] = await simulation.runUntil(both, { timeoutMs: 5_000 })
   t.same(listed, [{ name: 'a', bytes: 3 * MIB }])
+})
+
+t.test('a fetch or list with a signal leaves nothing in the signals', async (t) => {
+  const { simulation, bob, offer } = await start(t, { '/a': Uint8Array.of(1) })
+  const { signal } = new AbortController()
+  const traces = () =>
+    [signal, filesOf(bob).stopping].map((one) => [
+      getEventListeners(one, 'abort').length,
+      // AbortSignal.any() keeps its results in a set of each source.
+      Reflect.ownKeys(one).filter((key) => one[key]?.size > 0 && /Dependant/.test(String(key))),
+    ])
+  const before = traces()
+  await simulation.runUntil(offer.list({ signal }))
+  await simulation.runUntil(offer.fetch({ to: '/in', signal }))
+  await t.rejects(offer.fetch({ to: '/in', signal, bytesMax: 0 }))
+  t.same(traces(), before)
 })
 
 t.test('a failed handler becomes a warning', async (t) => {
