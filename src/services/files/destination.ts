@@ -137,7 +137,7 @@ export class Destination {
     for (const [index, file] of this.#files.entries()) {
       if (file.missing > 0 || this.#versions.has(file.path)) continue
       if (file.total === 0) await this.#disk.write(file.draft, 0, new Uint8Array())
-      await this.#complete(index)
+      await this.#complete(index, { isSynced: file.total === 0 })
     }
   }
 
@@ -145,9 +145,12 @@ export class Destination {
   async write(piece: number, content: Uint8Array): Promise<void> {
     const { file: index, offset } = this.pieces.placeOf(piece)
     const file = this.#files[index] as TargetFile
+    // Syncing a small file while it is open saves two calls, which counts for thousands of files.
+    const flush = file.total === 1
     if (!this.held.has(piece)) {
       try {
-        if (file.missing === file.total) await this.#disk.write(file.draft, offset, content)
+        if (file.missing === file.total)
+          await this.#disk.write(file.draft, offset, content, { flush })
         else await this.#disk.change(file.draft, offset, content)
       } catch (error) {
         if (!isMissing(error)) throw error
@@ -160,7 +163,8 @@ export class Destination {
       this.held.add(piece)
       file.missing--
     }
-    if (file.missing === 0 && !this.#versions.has(file.path)) await this.#complete(index)
+    if (file.missing === 0 && !this.#versions.has(file.path))
+      await this.#complete(index, { isSynced: flush })
   }
 
   /** All files are complete. Resolves when their names would survive a power cut. */
@@ -190,10 +194,10 @@ export class Destination {
   }
 
   /** Gives a file its name. */
-  async #complete(index: number): Promise<void> {
-    const { path, draft, total } = this.#files[index] as TargetFile
+  async #complete(index: number, { isSynced }: { readonly isSynced: boolean }): Promise<void> {
+    const { path, draft } = this.#files[index] as TargetFile
     // Without this, a power cut could leave a part of the file under its name, and that would be in the way of the next fetch.
-    if (total > 0) await this.#disk.sync(draft)
+    if (!isSynced) await this.#disk.sync(draft)
     const entry = await this.#disk.look(path)
     // Another program may have fetched the same file.
     if (await this.#adopt(index, entry)) await this.#disk.remove(draft)

@@ -21,8 +21,13 @@ export interface FileStore {
   read(path: string, offset: number, bytes: number): Promise<Uint8Array>
   /** Takes back a result of read() that is not needed any more. Its bytes change from now on. */
   release(content: Uint8Array): void
-  /** Writes into a file. The file and its folders are created if needed. */
-  write(path: string, offset: number, content: Uint8Array): Promise<void>
+  /** Writes into a file. The file and its folders are created if needed. With `flush`, it also syncs. */
+  write(
+    path: string,
+    offset: number,
+    content: Uint8Array,
+    options?: { readonly flush: boolean },
+  ): Promise<void>
   /** Writes into a file that has to exist. */
   change(path: string, offset: number, content: Uint8Array): Promise<void>
   /** Resolves when the content of a file would survive a power failure. */
@@ -50,9 +55,16 @@ const spare: WeakRef<ArrayBufferLike>[] = []
 /** The files of users on a disk. */
 export function createStore(disk: Disk, hash: FileStore['hash']): FileStore {
   const { join, basename, dirname, resolve } = disk.path
-  const writeTo = (path: string, flags: DiskFlags, offset: number, content: Uint8Array) =>
+  const writeTo = (
+    path: string,
+    flags: DiskFlags,
+    offset: number,
+    content: Uint8Array,
+    flush = false,
+  ) =>
     closeAfter(disk.open(path, flags, { followLink: false }), async (file) => {
       await file.write(content, 0, content.length, offset)
+      if (flush) await file.datasync()
     })
   return {
     hash,
@@ -80,13 +92,13 @@ export function createStore(disk: Disk, hash: FileStore['hash']): FileStore {
     release({ buffer }) {
       if (buffer.byteLength === SPARE_BYTES) spare.push(new WeakRef(buffer))
     },
-    async write(path, offset, content) {
+    async write(path, offset, content, options) {
       try {
-        await writeTo(path, 'c', offset, content)
+        await writeTo(path, 'c', offset, content, options?.flush)
       } catch (error) {
         if (!isMissing(error)) throw error
         await disk.mkdir(dirname(path), { recursive: true })
-        await writeTo(path, 'c', offset, content)
+        await writeTo(path, 'c', offset, content, options?.flush)
       }
     },
     change: (path, offset, content) => writeTo(path, 'r+', offset, content),
