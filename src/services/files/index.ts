@@ -1,8 +1,8 @@
 // Exports of 'lyre/files': files for a group, on the disk of a node.
 
+import type { Disk } from '../../host.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import { origins } from '../../node/origins.ts'
-
 import { sha256 } from '../../system/hash.ts'
 import { systemHost } from '../../system/index.ts'
 import type { Offer } from './offer.ts'
@@ -46,11 +46,9 @@ export function offers(
   return watchOffers(storeOf(lyre), lyre, group, handler)
 }
 
-/** A node on a host without a disk uses that of this machine. */
+/** A node on a host without a disk, and a wrapper of a node that passes none on, use the disk of this machine. */
 function storeOf(lyre: Lyre): FileStore {
-  const host = origins.get(lyre)?.host
-  return createStore(
-    host !== undefined && host.disk === undefined ? systemHost.disk : lyre.disk,
-    sha256,
-  )
+  const origin = origins.get(lyre)
+  const disk: Disk | undefined = origin === undefined ? lyre.disk : origin.host.disk
+  return createStore(disk ?? systemHost.disk, sha256)
 }

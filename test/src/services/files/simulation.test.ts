@@ -56,3 +56,33 @@ t.test('small files survive a power cut right after their fetch', async (t) => {
     )
   }
 })
+
+t.test('a fetch that commit 08de43b began goes on', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  const [ada, bob] = [simulation.createLyre({ name: 'ada' }), simulation.createLyre()]
+  const large = Buffer.concat([1, 2, 3].map((byte) => Buffer.alloc(2 ** 20, byte)))
+  const list = '0a87f67ba4586b6541e890e5eec92699df84eab78290e536232b847ebe22775600000001'
+  const disk = simulation.disk(bob)
+  simulation.disk(ada).writeFile('/large', large)
+  disk.writeFile('/in/.lyre-91507aac.pieces', Buffer.from(list, 'hex'))
+  disk.writeFile('/in/large.91507aac.part', Buffer.alloc(2 ** 21, 2).fill(0, 0, 2 ** 20))
+  await Promise.all([ada.start(), bob.start()])
+  await simulation.runUntil(publish(ada, 'G', ['/large']))
+  const offer = await simulation.runUntil(new Promise((found) => offers(bob, 'G', found)))
+  const progress = []
+  await simulation.runUntil(offer.fetch({ to: '/in', onProgress: (one) => progress.push(one) }))
+  t.has(progress[0], { bytes: 2 ** 20, isChecking: true })
+  t.same(disk.paths(), ['/in/large'])
+  t.ok(large.equals(disk.readFile('/in/large')))
+})
+
+t.test('a wrapper of a node that has no disk offers the files of this machine', async (t) => {
+  const lyre = new Simulation({ seed: 1 }).createLyre()
+  await lyre.start()
+  const wrapper = new Proxy(lyre, {
+    get: (_, key) => (key === 'disk' ? undefined : (lyre[key]?.bind?.(lyre) ?? lyre[key])),
+  })
+  const share = await publish(wrapper, 'G', [t.testdir({ a: 'text' })])
+  t.match(lyre.ownGroups(), ['G'])
+  share.close()
+})
