@@ -324,10 +324,10 @@ export interface Disk {
   lstat(path: string): Promise<DiskStats>
   /** The names in a folder, sorted. */
   readdir(path: string): Promise<string[]>
-  /** Creates a folder. With `recursive`, it also creates the parents, and the folder may exist. */
+  /** Creates a folder. With `recursive`, it also creates the parents, and the folder may exist. A number is the `mode`. */
   mkdir(
     path: string,
-    options?: { readonly recursive?: boolean; readonly mode?: number },
+    options?: number | { readonly recursive?: boolean; readonly mode?: number },
   ): Promise<void>
   /** Removes a file or link, or with `recursive` a folder with its content. With `force`, it may be absent. */
   rm(
@@ -380,10 +380,16 @@ export interface DiskFile extends AsyncDisposable {
   /** Reads the rest of the file. */
   readFile(): Promise<Uint8Array>
   readFile(encoding: DiskEncoding): Promise<string>
-  /** Like write() without a position. */
-  writeFile(data: DiskData): Promise<void>
+  /** Like write() without a position. `flush: true` also syncs. */
+  writeFile(
+    data: DiskData,
+    options?: Pick<DiskWriteOptions, 'flush' | 'encoding'> | 'utf8',
+  ): Promise<void>
   /** The same as writeFile(), as in Node.js. Open the file with `a` to write at its end. */
-  appendFile(data: DiskData): Promise<void>
+  appendFile(
+    data: DiskData,
+    options?: Pick<DiskWriteOptions, 'flush' | 'encoding'> | 'utf8',
+  ): Promise<void>
   /** Cuts the file, or extends it with zeros. Default: 0 bytes. */
   truncate(bytes?: number): Promise<void>
   chmod(mode: number): Promise<void>

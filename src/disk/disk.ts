@@ -17,14 +17,13 @@ export function createDisk(fs: FileSystem): Disk {
   }
   const writer =
     (flags: DiskFlags): Disk['writeFile'] =>
-    async (path, data, given = {}) => {
+    async (path, data, given) => {
       const bytes = bytesOf(data)
       isText(given)
-      const options = typeof given === 'string' ? {} : given
-      await closeAfter(open(path, options.flag ?? flags, options), async (file) => {
-        await file.write(bytes)
-        if (options.flush) await file.sync()
-      })
+      const options = typeof given === 'string' ? {} : (given ?? {})
+      await closeAfter(open(path, options.flag ?? flags, options), (file) =>
+        file.writeFile(bytes, options),
+      )
     }
   const readFile = (path: string, encoding: DiskEncoding) =>
     closeAfter(open(path), (file) => file.readFile(encoding))
@@ -49,7 +48,8 @@ export function createDisk(fs: FileSystem): Disk {
       if (typeof options === 'object') throw new UsageError('readdir() has no options: use lstat()')
       return (await request('readdir', checkPath(path))).sort()
     },
-    async mkdir(path, { recursive = false, mode = 0o777 } = {}) {
+    async mkdir(path, options = {}) {
+      const { recursive, mode = 0o777 } = typeof options === 'object' ? options : { mode: options }
       if (recursive) await makeFolders(fs, checkPath(path), checkMode(mode))
       else await request('mkdir', checkPath(path), checkMode(mode))
     },

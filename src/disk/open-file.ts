@@ -2,7 +2,7 @@
 
 import { codeOf } from '../base/files.ts'
 import { UsageError } from '../errors.ts'
-import type { DiskData, DiskEncoding, DiskFile, DiskStats } from '../host.ts'
+import type { DiskData, DiskEncoding, DiskFile, DiskStats, DiskWriteOptions } from '../host.ts'
 import { bytesOf, checkCount, checkMode, isText } from './arguments.ts'
 import { type FileSystem, UNSYNCABLE } from './file-system.ts'
 import { checkWritten, extended, textOf } from './steps.ts'
@@ -42,6 +42,8 @@ export class OpenFile implements DiskFile {
     position?: number | null,
   ): Promise<{ bytesWritten: number }> {
     const isString = typeof data === 'string'
+    // For a text, Node.js takes the encoding in place of the length.
+    if (isString) isText(length as DiskEncoding | undefined)
     const bytes = isString ? bytesOf(data) : partOf(bytesOf(data), offset ?? 0, length)
     const at = checkPosition((isString ? offset : position) ?? null)
     await this.#inTurn(async (file) => {
@@ -70,12 +72,15 @@ export class OpenFile implements DiskFile {
     })
   }
 
-  async writeFile(data: DiskData): Promise<void> {
-    await this.write(data)
+  async writeFile(data: DiskData, options?: DiskWriteOptions | 'utf8'): Promise<void> {
+    isText(options)
+    const written = this.write(data)
+    // The sync takes its turn now, before a close() that the program does not delay.
+    await Promise.all([written, typeof options === 'object' && options?.flush && this.sync()])
   }
 
-  appendFile(data: DiskData): Promise<void> {
-    return this.writeFile(data)
+  appendFile(data: DiskData, options?: DiskWriteOptions | 'utf8'): Promise<void> {
+    return this.writeFile(data, options)
   }
 
   async truncate(bytes = 0): Promise<void> {

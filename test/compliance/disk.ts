@@ -1,6 +1,7 @@
 /** What every disk does, real or simulated. */
 
 import type { Test } from 'tap'
+import { closeAfter } from '../../src/base/files.ts'
 import type { Host } from '../../src/host.ts'
 import { IS_WINDOWS, NEEDS_LINKS } from '../support/platform.ts'
 
@@ -71,6 +72,8 @@ function contents(test, { disk, storage, clock }) {
       disk.chmod(at('a'), '644'),
       disk.utimes(at('a'), 0, Number.NaN),
       disk.readdir(at(), { withFileTypes: true }),
+      closeAfter(disk.open(at('a'), 'r+'), (file) => file.writeFile('ff', 'hex')),
+      closeAfter(disk.open(at('a'), 'r+'), (file) => file.write('ff', 0, 'hex')),
     ]
     for (const code of await Promise.all(calls.map(codeOf))) t.equal(code, 'ERR_LYRE_USAGE')
     t.equal(await disk.readFile(at('a'), 'utf8'), 'kept')
@@ -176,7 +179,9 @@ function folders(test, { disk }) {
       await disk.writeFile(at('file'), '')
       for (const [code, call, ...names] of [
         ['EEXIST', 'mkdir', 'file'],
+        ['EEXIST', 'mkdir', 'file/'],
         ['ENOENT', 'mkdir', 'no/parent'],
+        ['EINVAL', 'rmdir', 'empty/.'],
         ['ENOTDIR', 'stat', 'file/inner'],
         ['ENOTDIR', 'readdir', 'file'],
         ['ENOTDIR', 'rmdir', 'file'],
@@ -272,6 +277,8 @@ function attributes(test, { disk }) {
       await disk.writeFile(at('a'), '', { mode: 0o600 })
       await disk.mkdir(at('b'), { mode: 0o700 })
       t.same([await modeOf('a'), await modeOf('b')], [0o100600, 0o40700])
+      await disk.mkdir(at('c'), 0o700)
+      t.equal(await modeOf('c'), 0o40700)
       await disk.chmod(at('a'), 0o775)
       t.equal(await modeOf('a'), 0o100775)
     },

@@ -3,7 +3,7 @@
 import { type FileCalls, meaningOf, type Opening } from '../../../src/disk/file-system.ts'
 import type { DiskStats } from '../../../src/host.ts'
 import { type Entry, FileEntry, FolderEntry, LinkEntry } from './entries.ts'
-import { DiskError, type Found, find } from './paths.ts'
+import { DiskError, type Found, find, PATHS, trim } from './paths.ts'
 import type { Volume } from './volume.ts'
 
 const UMASK = 0o022
@@ -121,6 +121,7 @@ export class SimulatedCalls implements FileCalls {
   rmdir(path: string): void {
     const found = this.#existing(path, false)
     if (!(found.entry instanceof FolderEntry)) throw new DiskError('ENOTDIR')
+    if (PATHS.basename(path) === '.') throw new DiskError('EINVAL')
     if (found.name === '') throw new DiskError('EBUSY')
     if (found.entry.entries.size > 0) throw new DiskError('ENOTEMPTY')
     this.#volume.name([found, undefined])
@@ -188,7 +189,7 @@ export class SimulatedCalls implements FileCalls {
   }
 
   #create(path: string, entry: Entry): void {
-    const found = find(this.#volume.root, path, false)
+    const found = find(this.#volume.root, trim(path), false)
     if (found.entry !== undefined) throw new DiskError('EEXIST')
     if (path.endsWith('/') && !(entry instanceof FolderEntry)) throw new DiskError('ENOENT')
     this.#volume.checkWritable()

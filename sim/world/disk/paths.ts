@@ -101,7 +101,8 @@ function isTooLong(name: string): boolean {
   return new TextEncoder().encode(name.replace(/[\udc80-\udcff]/gu, '?')).length > NAME_BYTES_MAX
 }
 
-function trim(path: string): string {
+/** A path without the separators at its end. */
+export function trim(path: string): string {
   return path.replace(/(?<=.)\/+$/, '')
 }
 

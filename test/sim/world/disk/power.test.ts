@@ -30,6 +30,15 @@ t.test('an unsynced append is kept, dropped, cut, or ends in zeros', async (t) =
   t.same(found, ['old', 'old\0\0', 'old1', 'old1\0', 'old12'])
 })
 
+t.test('flush syncs what is written, by path and through an open file', async (t) => {
+  const program = async (disk) => {
+    await disk.appendFile('/data/a', '1', { flush: true })
+    const file = await disk.open('/data/a', 'a')
+    await file.appendFile('2', { flush: true })
+  }
+  t.same(await outcomes(program, textOf('/data/a')), ['old12'])
+})
+
 t.test('a file that is written again can be empty', async (t) => {
   const found = await outcomes((disk) => disk.writeFile('/data/a', 'N'), textOf('/data/a'))
   t.same(found, ['', '\0', 'N', 'old'])
