@@ -28,6 +28,8 @@ export interface Shrinking {
 
 /** Limits the search for a smaller failure, and watches it. */
 export interface ExamineOptions {
+  /** Default: 100. */
+  readonly runsMax?: number | undefined
   /** Whether the time is over. The search then ends with the smallest failure so far. */
   isLate?(): boolean
   progress?(shrinking: Shrinking): void
@@ -123,7 +125,11 @@ export class Lane {
     return { cause, where: firstDifference(one.records, used.records) }
   }
 
-  async #shrink(verdict: AnyVerdict, schedule: Schedule, { isLate, progress }: ExamineOptions) {
+  async #shrink(
+    verdict: AnyVerdict,
+    schedule: Schedule,
+    { runsMax = SHRINK_RUNS_MAX, isLate, progress }: ExamineOptions,
+  ) {
     const stepsMax = SHRINK_STEPS_MAX[isOfScenario(verdict) ? 'scenario' : 'workload']
     let steps = 0
     let isDead = false
@@ -146,7 +152,7 @@ export class Lane {
         }
       },
       {
-        runsMax: SHRINK_RUNS_MAX,
+        runsMax,
         signal: {
           get aborted() {
             return isDead || steps + verdict.steps > stepsMax || isLate?.() === true

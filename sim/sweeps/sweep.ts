@@ -15,6 +15,8 @@ export interface SweepOptions {
   readonly budgetMs?: number | undefined
   /** Whether to play each seed twice, and not only some. */
   readonly twice?: boolean | undefined
+  /** The most runs that the shrinking of one failure may take. */
+  readonly shrinkRunsMax?: number | undefined
   jobOf(seed: number): Job
   /** Called often while runs are played. @param shrinking the seeds whose failures are being shrunk. */
   progress?(shrinking: readonly number[]): void
@@ -107,7 +109,11 @@ class Sweep {
     if (outcome.type !== 'ended') return outcome
     if (isExamined) {
       this.#shrinking.add(seed)
-      outcome = await lane.examine(outcome, { isLate: () => this.#isLate(), progress })
+      outcome = await lane.examine(outcome, {
+        runsMax: this.#options.shrinkRunsMax,
+        isLate: () => this.#isLate(),
+        progress,
+      })
       this.#shrinking.delete(seed)
     }
     if (endingOf(outcome) !== 'nondeterministic' || this.#isExplained) return outcome

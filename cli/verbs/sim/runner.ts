@@ -126,6 +126,7 @@ export class SimRunner {
       return sweep(pool, totals, {
         lanes,
         budgetMs: budget,
+        shrinkRunsMax: this.#settings.shrink,
         twice,
         jobOf: (seed) => subject.jobOf(seed),
         progress: (shrinking) => {
@@ -188,7 +189,7 @@ export class SimRunner {
         this.#progress.show(this.#wallMs, 1, [
           `failed; ${counted(faults, 'fault')} left after ${counted(runs, 'run')}`,
         ])
-      outcome = await lane.examine(outcome, { progress })
+      outcome = await lane.examine(outcome, { runsMax: this.#settings.shrink, progress })
     }
     return await lane.explain(outcome)
   }

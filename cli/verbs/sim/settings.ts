@@ -50,6 +50,8 @@ export interface SimSettings {
   readonly budget?: number
   /** The folder for repro files. */
   readonly repro: string
+  /** The most runs that the shrinking of one failure may take. */
+  readonly shrink?: number
   /** A file for a JUnit report. */
   readonly junit?: string
   /** Milliseconds of processor time. */
@@ -132,6 +134,7 @@ export function withPlan(command: Command): Command {
     )
     .option('--budget <duration>', 'with --seeds: start no run after this time', parseDuration)
     .option('--repro <folder>', 'folder for files that repeat a failed run', '.')
+    .option('--shrink <runs>', 'most runs in the search for fewer faults (default 100)', integer(0))
     .option('--junit <file>', 'write a JUnit report, with a test for each check')
 }
 

@@ -42,7 +42,8 @@ async function endOf(command: Command): Promise<End> {
 }
 
 function sim(t: Test, ...args: readonly string[]): Promise<End> {
-  return endOf(callCommand(t, ['sim', ...args]))
+  // A whole search for fewer faults takes many seconds.
+  return endOf(callCommand(t, ['sim', ...args], { variables: { LYRE_SIM_SHRINK: '3' } }))
 }
 
 function folder(t: Test): string {
@@ -269,7 +270,7 @@ t.test('a failure can be repeated from its line and from its file', async (t) =>
   t.match(file.json.replay, `sim replay ${failure.repro}`)
   const { json: small } = await sim(t, 'replay', failure.repro, '--shrunk', '--json')
   t.same([small.same, small.digest], [true, failure.shrunk.digest], 'the file has a smaller run')
-  t.ok(failure.shrunk.runs > 0)
+  t.equal(failure.shrunk.runs, 3)
   t.equal(spoken.code, 1)
   t.match(spoken.text, new RegExp(`^FAILED {2}${failure.invariant} at 00:`, 'm'))
   for (const part of ['  expected  ', '  seen      ', '  faults.loss=', '  calmMs=10']) {
