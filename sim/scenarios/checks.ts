@@ -80,6 +80,8 @@ function evaluate(check: Check): Broken | undefined {
       ...(stack !== undefined && { stack }),
     }
   }
+  // `copy.state?.isDone` while the copy is down. A forgotten `return` still shows: the check is never true.
+  if (kind === 'sometimes' && result === undefined) return undefined
   if (typeof result !== 'boolean') throw wrongResult(check, result)
   check.isMet ||= result
   if (result || kind === 'sometimes') return undefined

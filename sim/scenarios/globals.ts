@@ -1,12 +1,14 @@
 // Replaces the timers, clocks and random numbers of this thread by functions that ask for the current realm. Outside of a realm
 // they call the real ones. They stay installed, because modules keep the references that they took when they were imported.
 
+import { AsyncResource } from 'node:async_hooks'
 import nodeCrypto from 'node:crypto'
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import os from 'node:os'
 import timers, { type TimerOptions } from 'node:timers'
 import promises from 'node:timers/promises'
+import zlib from 'node:zlib'
 import { currentRealm, outside, type Realm } from './realm.ts'
 import { Timeout, ticks, wait } from './timers.ts'
 
@@ -26,8 +28,9 @@ export function installVirtualGlobals(): void {
   replacePromisedTimers()
   replaceClocks()
   replaceRandomness()
+  replaceThreadWork()
   replaceProcess()
-  noticeWrites()
+  noticeRealWork()
   syncBuiltinESMExports()
 }
 
@@ -47,7 +50,20 @@ function replace<Args extends unknown[]>(
     return virtual(realm, args, (given = args) => Reflect.apply(real, this, given))
   }
   const { prototype: _, ...members } = Object.getOwnPropertyDescriptors(real as object)
-  Reflect.set(owner, key, Object.defineProperties(either, members))
+  const value = Object.defineProperties(either, members)
+  if (!Reflect.set(owner, key, value)) Reflect.defineProperty(owner, key, { value })
+}
+
+/** Replaces a property that does not change by one that is virtual in a realm. */
+function replaceValue(owner: object, key: string, virtual: (realm: Realm) => unknown): void {
+  const real: unknown = Reflect.get(owner, key)
+  Object.defineProperty(owner, key, {
+    configurable: true,
+    get() {
+      const realm = currentRealm()
+      return realm === undefined ? real : virtual(realm)
+    },
+  })
 }
 
 function replaceTimers(): void {
@@ -119,22 +135,30 @@ function replaceClocks(): void {
   })
   RealDate.prototype.constructor = Date
   replace(performance, 'now', (realm) => read(realm, 'now'))
-  const { timeOrigin } = performance
-  Object.defineProperty(performance, 'timeOrigin', {
-    configurable: true,
-    get() {
-      const clock = currentRealm()?.clock
-      return clock === undefined ? timeOrigin : clock.wall() - Math.floor(clock.now())
-    },
-  })
+  replaceValue(performance, 'timeOrigin', ({ clock }) => clock.wall() - Math.floor(clock.now()))
   const nanoseconds = (realm: Realm) => BigInt(Math.round(read(realm, 'now') * 1_000)) * 1_000n
   replace(process.hrtime, 'bigint', nanoseconds)
   replace(process, 'hrtime', (realm, [[seconds, rest] = [0, 0]]: [[number, number]?]) => {
     const since = nanoseconds(realm) - BigInt(seconds) * 1_000_000_000n - BigInt(rest)
     return [Number(since / 1_000_000_000n), Number(since % 1_000_000_000n)]
   })
+  replaceFormats()
   replace(os, 'uptime', (realm) => read(realm, 'uptime') / 1_000)
   replace(process, 'uptime', (realm) => (read(realm, 'now') - realm.beganAt) / 1_000)
+}
+
+/** Without a date, Intl formats the present time. */
+function replaceFormats(): void {
+  const { prototype } = Intl.DateTimeFormat
+  const orNow = (date: unknown) => (date === undefined ? Date.now() : date)
+  replace(prototype, 'formatToParts', (_, [date], real) => real([orNow(date)]))
+  const bind = Object.getOwnPropertyDescriptor(prototype, 'format')?.get as () => Callback
+  Object.defineProperty(prototype, 'format', {
+    get() {
+      const format = bind.call(this)
+      return (date: unknown) => format(orNow(date))
+    },
+  })
 }
 
 /** From 0 to below 1, with 53 random bits. */
@@ -194,21 +218,52 @@ function replaceRandomness(): void {
       return min + Math.floor(fraction(realm) * (max - min))
     }),
   )
-  // These work in other threads, for a real time that differs from run to run.
+}
+
+/** Holds virtual time until real work is done, and then tells the realm. */
+function awaitWork(realm: Realm, work: Promise<unknown>, done: () => void): void {
+  realm.handlers.hold(work, () => realm.clock.defer(done))
+}
+
+/** These functions compute in other threads, for a real time that differs from run to run. */
+function replaceThreadWork(): void {
   const subtle = Object.getPrototypeOf(nodeCrypto.subtle) as object
   for (const key of Object.getOwnPropertyNames(subtle)) {
     if (key === 'constructor') continue
     replace(subtle, key, (realm, _, real) => {
       const work = outside(() => real()) as Promise<unknown>
-      return new Promise((resolve) => {
-        realm.handlers.hold(work, () => realm.clock.defer(() => resolve(work)))
-      })
+      return new Promise((resolve) => awaitWork(realm, work, () => resolve(work)))
     })
+  }
+  for (const owner of [zlib, nodeCrypto]) {
+    // Each has a twin that blocks, except for two that block if they get no callback.
+    const isThreaded = (key: string) => `${key}Sync` in owner || key === 'sign' || key === 'verify'
+    for (const key of Object.keys(owner).filter(isThreaded)) {
+      if (key === 'randomFill') continue
+      replace(owner, key, (realm, args, real) => {
+        const callback = args.at(-1)
+        if (typeof callback !== 'function') return real()
+        let results: unknown[] = []
+        let finish = () => {}
+        const work = new Promise<void>((resolve) => {
+          finish = resolve
+        })
+        const keep = (...given: unknown[]) => {
+          results = given
+          finish()
+        }
+        outside(() => real([...args.slice(0, -1), keep]))
+        const call = AsyncResource.bind(() => realm.enter(() => callback(...results)))
+        return awaitWork(realm, work, call)
+      })
+    }
   }
 }
 
 /** What a program does to its process must not reach the real one. */
 function replaceProcess(): void {
+  replaceValue(process, 'pid', ({ pid }) => pid)
+  replace(os, 'hostname', ({ name }) => name)
   for (const [owner, key] of [
     [process, 'nextTick'],
     [globalThis, 'queueMicrotask'],
@@ -249,12 +304,20 @@ function replaceProcess(): void {
   for (const key of ['on', 'addListener', 'prependListener']) replace(process, key, () => process)
 }
 
-/** Synchronous calls create nothing that real-io.ts could see. What they write would outlive each power cut, and the run. */
-function noticeWrites(): void {
-  for (const key of ['writeFileSync', 'appendFileSync', 'renameSync']) {
-    replace(fs, key, (realm, _, real) => {
-      realm.handlers.leave(realm, 'files')
-      return real()
-    })
+/**
+ * What real-io.ts cannot see. Synchronous calls create no resource, and what they write would outlive each power cut, and the run.
+ * The resource of a zlib stream is also that of the synchronous functions.
+ */
+function noticeRealWork(): void {
+  for (const [owner, keys, what] of [
+    [fs, ['writeFileSync', 'appendFileSync', 'renameSync'], 'files'],
+    [zlib, Object.keys(zlib).filter((key) => key.startsWith('create')), 'zlib streams'],
+  ] as const) {
+    for (const key of keys) {
+      replace(owner, key, (realm, _, real) => {
+        realm.handlers.leave(realm, what)
+        return real()
+      })
+    }
   }
 }

@@ -18,6 +18,13 @@ const REAL_IO: Readonly<Record<string, string | undefined>> = {
   WORKER: 'threads',
 }
 
+const ADVICE: Readonly<Record<string, string | undefined>> = {
+  files: 'Use the `disk` of the program, and import modules at the top of the file',
+  sockets:
+    'Use the `lyre` of the program, not createLyre(), and give it a stand-in for other servers',
+  'zlib streams': 'Use gzip() or gzipSync() and their relatives',
+}
+
 /** Reports real I/O to the realm that begins it. @returns a function that ends this. */
 export function watchRealIo(): () => void {
   const hook = createHook({
@@ -33,10 +40,7 @@ export function watchRealIo(): () => void {
 
 /** The warning about real I/O. @param site the line that began it, if it is known. */
 export function describeRealIo(who: string, what: string, site: string | undefined): string {
-  const advice =
-    what === 'files'
-      ? 'Use the `disk` of the program, and import modules at the top of the file'
-      : 'Give the program a stand-in in the scenario'
+  const advice = ADVICE[what] ?? 'Give the program a stand-in in the scenario'
   return (
     `${who} uses real ${what}${site === undefined ? '' : ` at ${site}`}. ` +
     `Virtual time does not wait for real I/O, and faults do not reach it. ${advice}`

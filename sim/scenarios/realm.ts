@@ -31,6 +31,9 @@ const SPINS_MAX = {
   'reads the clock': 3_000_000,
 }
 
+/** Above the pids of real systems, so that process.kill() finds no process. */
+const PID_MIN = 2 ** 30
+
 const realms = new AsyncLocalStorage<Realm | undefined>()
 
 /** The realm of the code that runs now. Undefined outside of runs. */
@@ -49,6 +52,7 @@ export class Realm {
   readonly clock: RealmClock
   readonly random: Random
   readonly handlers: RealmHandlers
+  readonly pid: number
   /** The time of its clock when it began. */
   readonly beganAt: number
   /** Whether its process has ended. Code that still runs in it has no effect. */
@@ -64,6 +68,7 @@ export class Realm {
     this.clock = clock
     this.random = random
     this.handlers = handlers
+    this.pid = PID_MIN + random.fork('pid').below(PID_MIN)
     this.beganAt = clock.now()
   }
 

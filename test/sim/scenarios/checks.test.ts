@@ -44,6 +44,14 @@ t.test('sometimes is reported, and fails no run', async (t) => {
   t.match(verdict, { verdict: 'passed', sometimes: { seven: true, negative: false } })
 })
 
+t.test('sometimes may look at the state of a copy that is down', async (t) => {
+  const define = ({ program, sometimes }) => {
+    const [ada] = program('ada', ({ restarts }) => ({ isBack: restarts > 0 })).copies
+    sometimes('back', () => ada.state?.isBack)
+  }
+  t.same((await play(define, [fault('kill', 100, 100)])).sometimes, { back: true })
+})
+
 t.test('the calm begins when the last fault is repaired', async (t) => {
   const { failure } = await play(
     ({ program, always }) => {

@@ -1,10 +1,12 @@
 /** Timers, clocks and random numbers inside a program, and outside of it. */
 
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { randomBytes, randomInt, randomUUID } from 'node:crypto'
+import { generateKeyPair, randomBytes, randomInt, randomUUID, scrypt, sign } from 'node:crypto'
+import { hostname } from 'node:os'
 import { setTimeout as setTimeoutOfModule } from 'node:timers'
 import { setInterval as every, scheduler, setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { gunzip, gzip } from 'node:zlib'
 import t from 'tap'
 import { installVirtualGlobals } from '../../../sim/scenarios/globals.ts'
 import { Timeout } from '../../../sim/scenarios/timers.ts'
@@ -104,6 +106,38 @@ t.test('virtual time waits for crypto.subtle', async (t) => {
   })
   t.same(seen, [32, 10])
 })
+
+t.test('virtual time waits for compression and for slow cryptography', async (t) => {
+  const seen = await seenBy(async (see) => {
+    await sleep(10)
+    see(String(await promisify(gunzip)(await promisify(gzip)('log'))))
+    see(await promisify(gunzip)('no archive').catch((error) => error.code))
+    see((await promisify(scrypt)('password', 'salt', 8)).length)
+    const { privateKey } = await promisify(generateKeyPair)('ed25519')
+    see(sign(null, Buffer.from('at once'), privateKey).length, performance.now())
+  })
+  t.same(seen, ['log', 'Z_DATA_ERROR', 8, 64, 10])
+})
+
+t.test('Intl formats the time of the machine', async (t) => {
+  const format = new Intl.DateTimeFormat('en', { dateStyle: 'short', timeZone: 'UTC' })
+  const seen = await seenBy((see) =>
+    see(format.format(), format.formatToParts()[2].value, format.format(0)),
+  )
+  t.same(seen, ['1/1/26', '1', '1/1/70'])
+})
+
+t.test(
+  'each start has its own pid, which no real process has, on a host with its name',
+  async (t) => {
+    const draw = () => seenBy((see) => see(process.pid), [fault('kill', 100, 100)])
+    const pids = await draw()
+    t.same(await draw(), pids)
+    t.equal(new Set([...pids, process.pid]).size, 3)
+    t.throws(() => process.kill(pids[0], 0), { code: 'ESRCH' })
+    t.same(await seenBy((see) => see(hostname())), ['ada'])
+  },
+)
 
 t.test('references that a module took at its import are virtual', async (t) => {
   installVirtualGlobals()

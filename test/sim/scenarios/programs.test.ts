@@ -3,6 +3,7 @@
 import { writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { createGzip, gzip, gzipSync } from 'node:zlib'
 import t from 'tap'
 import { planScenario } from '../../../sim/scenarios/run.ts'
 import { scenario } from '../../../sim/scenarios/scenario.ts'
@@ -160,6 +161,13 @@ t.test('a program that uses real I/O is told so', async (t) => {
     const { warnings } = await playProgram(main)
     t.match(warnings, [/^ada uses real files at .*programs\.test\.ts:\d+.*Use the `disk`/])
   }
+})
+
+t.test('a program that compresses a stream is told that this takes real time', async (t) => {
+  const streaming = await playProgram(() => void createGzip().end('log'))
+  t.match(streaming.warnings, [/^ada uses real zlib streams at .*programs\.test\.ts:\d+.*gzip\(\)/])
+  const whole = await playProgram(() => gzip(gzipSync('log'), () => {}))
+  t.same(whole.warnings, [])
 })
 
 t.test('a node that cannot start on a broken disk is started again later', async (t) => {
