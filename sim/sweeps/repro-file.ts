@@ -4,8 +4,21 @@ import { existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, resolve, sep } from 'node:path'
 import manifest from '../../package.json' with { type: 'json' }
 import { UsageError } from '../../src/errors.ts'
-import { isScenarioRepro, readScenarioRepro, type ScenarioRepro } from '../runs/repro.ts'
+import { checkSchedule } from '../runs/schedule.ts'
 import type { ScenarioPlan, ScenarioVerdict } from '../scenarios/verdict.ts'
+
+/** The JSON of a scenario's repro file. Readers ignore fields that they do not know. */
+interface ScenarioRepro extends ScenarioPlan {
+  readonly lyre: 'repro'
+  /** The version of Lyre that wrote it. Only that version repeats the same run. */
+  readonly version: string
+  /** The path from the folder of the file to the scenario. */
+  readonly scenario: string
+  /** The name of the check that failed. */
+  readonly check: string
+  /** The digest of the run. */
+  readonly digest: string
+}
 
 /** A run of a scenario, as its repro file has it. */
 export interface SavedRun {
@@ -64,13 +77,37 @@ export function readRun(
   json: unknown,
   given: string | undefined,
 ): SavedRun | undefined {
-  if (!isScenarioRepro(json)) return undefined
-  const { lyre: _, scenario, check, digest, version, ...plan } = readScenarioRepro(json)
+  const fields = Object(json)
+  if (!('scenario' in fields || 'check' in fields)) return undefined
+  const repro = readingRepro(file, () => checkRepro(fields))
+  const { scenario, check, digest, version, seed, stormMs, calmMs, schedule } = repro
   return {
     scenario: given ?? findScenario(file, scenario),
-    plan: plan as ScenarioPlan,
+    plan: { seed, stormMs, calmMs, schedule },
     recorded: { check, digest, version },
   }
+}
+
+/** Calls a step of reading a repro file. @throws UsageError that names the file, if the step throws. */
+export function readingRepro<Result>(file: string, read: () => Result): Result {
+  try {
+    return read()
+  } catch (error) {
+    throw new UsageError(`${file} cannot be read as a repro file: ${(error as Error).message}`)
+  }
+}
+
+function checkRepro(repro: ScenarioRepro): ScenarioRepro {
+  for (const key of ['scenario', 'check', 'version', 'digest'] as const) {
+    if (typeof repro[key] !== 'string') throw new UsageError(`${key} has to be a string`)
+  }
+  if (repro.scenario === '') throw new UsageError('scenario has to be a path')
+  for (const key of ['seed', 'stormMs', 'calmMs'] as const) {
+    if (Number.isSafeInteger(repro[key]) && repro[key] >= 0) continue
+    throw new UsageError(`${key} has to be an integer from 0, not ${JSON.stringify(repro[key])}`)
+  }
+  checkSchedule(repro.schedule)
+  return repro
 }
 
 /** A file from the artifacts of a CI job is no longer where it was written, but its user stands in the project. */

@@ -13,6 +13,7 @@ import {
   type WorkloadName,
 } from '../../../sim/index.ts'
 import type { ScenarioSettings } from '../../../sim/sweeps/messages.ts'
+import { readingRepro } from '../../../sim/sweeps/repro-file.ts'
 import { commandLine } from '../../../sim/sweeps/scenario-report.ts'
 import type { Seeds } from '../../../sim/sweeps/totals.ts'
 import { LOG_LEVELS, type LogLevel } from '../../../src/index.ts'
@@ -225,11 +226,9 @@ export function orderOfSeed(settings: SimSettings, seed: number): Order {
 
 /** The JSON of a repro file. @throws UsageError if it has none. */
 export function readReproFile(file: string): unknown {
-  try {
-    return parseForeignJson(decodeText(bytesOf(file), 'it'), REPRO_BYTES_MAX)
-  } catch (error) {
-    throw new UsageError(`${file} cannot be read as a repro file: ${(error as Error).message}`)
-  }
+  return readingRepro(file, () =>
+    parseForeignJson(decodeText(bytesOf(file), 'it'), REPRO_BYTES_MAX),
+  )
 }
 
 /**
@@ -243,7 +242,7 @@ export function orderOfFile(
 ): Order {
   const json: unknown = settings.shrunk ? Object(whole).shrunk : whole
   if (json === undefined) throw new UsageError(`${file} has no shrunk run; leave out --shrunk`)
-  const told = readRepro(json)
+  const told = readingRepro(file, () => readRepro(json))
   const log = settings.logLevel ?? told.log ?? levelOf(settings)
   const plan = log === undefined ? told : { ...told, log }
   const { invariant, digest } = json as Record<string, unknown>

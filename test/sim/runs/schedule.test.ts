@@ -4,7 +4,6 @@ import t from 'tap'
 import { FAULT_KINDS, Random, readFaults } from '../../../sim/index.ts'
 import { drawSchedule } from '../../../sim/runs/draw.ts'
 import { describeFault } from '../../../sim/runs/fault-words.ts'
-import { isScenarioRepro, readScenarioRepro } from '../../../sim/runs/repro.ts'
 import { checkSchedule, endOf } from '../../../sim/runs/schedule.ts'
 
 const MACHINES = ['store', 'ada', 'bob', 'eve', 'max']
@@ -92,14 +91,4 @@ t.test('a wrong fault is refused with its place', async (t) => {
   }
   t.throws(() => checkSchedule([null]), /kind has to be/)
   t.throws(() => checkSchedule({}), /has to be a list/)
-})
-
-t.test('the repro of a scenario is checked, and keeps fields of later versions', async (t) => {
-  const texts = { scenario: 'shop.mjs', check: 'kept', version: '9.0.0', digest: 'ab' }
-  const repro = { lyre: 'repro', ...texts, seed: 1, schedule: draw('everyday', 1), more: 1 }
-  t.same(readScenarioRepro(repro), repro)
-  t.same([repro, { plan: {} }, null].map(isScenarioRepro), [true, false, false])
-  t.throws(() => readScenarioRepro({ ...repro, check: 1 }), /check has to be a string/)
-  t.throws(() => readScenarioRepro({ ...repro, seed: '1' }), /seed has to be an integer/)
-  t.throws(() => readScenarioRepro({ ...repro, schedule: [{}] }), /schedule\[0\]/)
 })
