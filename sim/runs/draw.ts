@@ -4,7 +4,7 @@
 import type { LinkSettings } from '../world/links.ts'
 import type { MachineSettings } from '../world/machines.ts'
 import type { Random } from '../world/random.ts'
-import { type Faults, NO_FAULTS } from './faults.ts'
+import { type CrashKind, type Faults, NO_FAULTS } from './faults.ts'
 import type { Schedule, ScheduledFault } from './schedule.ts'
 
 /** The machines and the time for which faults are drawn. */
@@ -29,7 +29,7 @@ interface Draw {
 /** Draws the faults that one occurrence of a kind consists of. */
 type DrawKind = (draw: Draw) => ScheduledFault[]
 
-/** The mean time until a machine starts again, if the faults do not say. */
+/** The mean time until the power returns after a brownout or a blackout, if the faults do not say. */
 const DOWN_MS = 5_000
 /** The longest time for which a brownout holds data back. */
 const BROWNOUT_MS = 3_000
@@ -220,15 +220,16 @@ function lasting(kind: 'pause' | 'sleep' | 'full' | 'readonly', msMax: number): 
 function crash(draw: Draw): ScheduledFault[] {
   const { faults, random } = draw
   const machines = [random.pick(draw.machines)]
-  return [crashOf(draw, machines, random.pick(faults.crashes))]
+  return [crashOf(draw, machines, random.pick(faults.crashes), Math.max(1, faults.downMs))]
 }
 
 function crashOf(
   { faults, random, at }: Draw,
   machines: readonly string[],
-  by: 'power' | 'kill',
+  by: CrashKind,
+  downMs = faults.downMs || DOWN_MS,
 ): ScheduledFault {
-  const ms = 1 + random.exponential(faults.downMs || DOWN_MS)
+  const ms = 1 + random.exponential(downMs)
   const port = faults.portReuse && { keepPort: true }
   const uuid = faults.sameUuid && { keepUuid: true }
   return { kind: 'crash', at, ms, machines, by, ...port, ...uuid }

@@ -1,7 +1,7 @@
 /** Schedules: how they are drawn, checked and told. */
 
 import t from 'tap'
-import { FAULT_KINDS, Random, readFaults } from '../../../sim/index.ts'
+import { FAULT_KINDS, NO_FAULTS, Random, readFaults } from '../../../sim/index.ts'
 import { drawSchedule } from '../../../sim/runs/draw.ts'
 import { describeFault } from '../../../sim/runs/fault-words.ts'
 import { checkSchedule, endOf } from '../../../sim/runs/schedule.ts'
@@ -51,6 +51,12 @@ t.test('adding a kind changes no other fault', async (t) => {
     more.find(({ kind }) => kind === 'full'),
     { kind: 'full' },
   )
+})
+
+t.test('hand-written crashes without downMs end at once', async (t) => {
+  const faults = { ...NO_FAULTS, crashes: ['kill'], crashGapMs: 1_000 }
+  const schedule = drawSchedule(faults, { machines: MACHINES, random: new Random(1), ms: 60_000 })
+  t.ok(schedule.length > 0 && schedule.every(({ ms }) => ms < 20))
 })
 
 t.test('a fault is told in words', async (t) => {
