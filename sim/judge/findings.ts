@@ -43,6 +43,8 @@ export interface Finding {
   /** The name of the node, as in the chain. */
   readonly node: string
   readonly peer: string
+  /** The machines of the node and of the peer, as faults name them. */
+  readonly machines?: readonly string[]
   readonly expected: string
   readonly seen: string
   /** Earlier records, the newest first: the causes, then other records of the two nodes. A trace also has the messages. */

@@ -147,6 +147,7 @@ export class Judge {
       at: this.#simulation.now,
       node: nameOf(node) ?? '',
       peer: nameOf(peer) ?? '',
+      machines: nodes.map(({ machine }) => machine),
       expected,
       seen,
       chain: this.#journal.chain(nodes),

@@ -16,6 +16,8 @@ import {
 } from './outcome.ts'
 import type { Totals } from './totals.ts'
 
+export { describeInstant }
+
 /** The first words of a report. */
 export const WORDS: Readonly<Record<Ending, string>> = {
   passed: 'PASSED',

@@ -8,7 +8,13 @@ import {
   type ShrunkRun,
   scheduleOf,
 } from '../../../sim/sweeps/outcome.ts'
-import { describeShrinking, faultLines, figure, indent } from '../../../sim/sweeps/story.ts'
+import {
+  describeInstant,
+  describeShrinking,
+  faultLines,
+  figure,
+  indent,
+} from '../../../sim/sweeps/story.ts'
 import type { JsonLine } from '../../../src/pipe/json.ts'
 import { clean } from '../../terminal/controls.ts'
 import type { Order } from './settings.ts'
@@ -156,7 +162,9 @@ function isSame(recorded: NonNullable<Order['recorded']>, verdict: Verdict): boo
 function shrunkLines(shrunk: ShrunkRun<Verdict> | undefined): string[] {
   const finding = shrunk?.verdict.finding
   if (shrunk === undefined || finding === undefined) return []
-  const end = `at ${(finding.at / 1_000).toFixed(1)} s ${finding.invariant} broke${who(finding)}`
+  const { at, invariant, machines = [] } = finding
+  const where = machines.length > 0 ? ` on ${machines.join(' and ')}` : ''
+  const end = `at ${describeInstant(at)} ${invariant} broke${who(finding)}${where}`
   return [
     `  shrunk  ${describeShrinking(shrunk)}; replay the file with --shrunk`,
     ...indent(indent([...faultLines(shrunk.verdict), end])),

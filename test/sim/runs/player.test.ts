@@ -111,8 +111,9 @@ t.test('faults of disks are told as moments', async (t) => {
 t.test('the schedule of a failed workload repeats its run, also from JSON', async (t) => {
   const faults = 'crash,partition,pause,loss,latency,drift'
   const plan = planRun({ seed: 3, nodes: 4, ms: 30_000, calmMs: 1, faults, fidelity: 'message' })
-  const { verdict, schedule, digest } = await run(plan)
+  const { verdict, schedule, digest, finding } = await run(plan)
   t.equal(verdict, 'failed')
+  t.match(finding.machines, [/^seat-\d$/], 'faults and the finding name the same machines')
   const saved = JSON.parse(JSON.stringify({ plan: { ...plan, schedule } }))
   t.match(await run(readRepro(saved)), { digest, schedule })
   t.not((await run({ ...plan, schedule: schedule.slice(1) })).digest, digest)
