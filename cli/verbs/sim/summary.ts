@@ -1,6 +1,6 @@
 // The results of many seeds, in words and as JSON.
 
-import { checkLines, describeCounts, figure, listSeeds } from '../../../sim/sweeps/story.ts'
+import { checkLines, describeCounts, figure } from '../../../sim/sweeps/story.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'
 import type { JsonLine } from '../../../src/pipe/json.ts'
 import type { Subject } from './subject.ts'
@@ -13,7 +13,7 @@ interface End {
   readonly wallSeconds: number
 }
 
-/** Results of runs that did not end by themselves. */
+/** How many interrupted runs the summary names. */
 const SHOWN_MAX = 20
 
 /** The share that is done, and the texts of the progress bar. */
@@ -56,7 +56,7 @@ export function describeTotals(
     totals.seedsOf(one),
   )
   if (isScenario) lines.push(...checkLines(totals))
-  else if (bad.length > 0) lines.push(`  seeds   ${listSeeds(bad)}`)
+  else if (bad.length > 0) lines.push(`  seeds   ${sorted(bad).join(' ')}`)
   const time = `${instant(virtualMs, { withMs: false })} of virtual time in ${seconds(wallSeconds)}`
   const speed = `${speedOf(virtualMs / 1_000 / wallSeconds)} real time`
   lines.push(
@@ -74,7 +74,6 @@ export function describeTotals(
 export function totalsJson(totals: Totals, { subject, isInterrupted, wallSeconds }: End): JsonLine {
   const { seeds, events, steps, digest, of, ran, twice, passed, missed } = totals
   const virtualSeconds = totals.virtualMs / 1_000
-  const sorted = (list: readonly number[]) => list.toSorted((one, other) => one - other)
   return {
     verdict: isInterrupted ? 'interrupted' : totals.ending,
     seeds: [seeds.first, seeds.last],
@@ -93,4 +92,8 @@ export function totalsJson(totals: Totals, { subject, isInterrupted, wallSeconds
       warnings: [...totals.warnings],
     }),
   }
+}
+
+function sorted(seeds: readonly number[]): number[] {
+  return seeds.toSorted((one, other) => one - other)
 }
