@@ -34,7 +34,7 @@ t.test('a failure rejects with a few shrunk stories, however many seeds fail', a
   )
   t.match(message, '"one restart" failed with 6 seeds')
   t.same(readdirSync(repro).sort(), ['repro-1.json', 'repro-2.json', 'repro-3.json'])
-  t.match(readFileSync(junit, 'utf8'), /name="one restart">\n *<failure message="FAILED {2}seed/)
+  t.match(readFileSync(junit, 'utf8'), /name="one restart" .*>\n *<failure message="FAILED {2}seed/)
   t.match(stack, 'check.slow.test.ts')
 })
 

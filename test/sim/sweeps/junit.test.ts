@@ -16,7 +16,7 @@ t.test('a report counts its tests by their problem', async (t) => {
     xml,
     '<testsuite name="shop.mjs" tests="4" failures="1" errors="1" skipped="1" time="1.500">',
   )
-  t.match(xml, '<testcase classname="shop.mjs" name="good"/>')
+  t.match(xml, '<testcase classname="shop.mjs" name="good" time="0.375"/>')
   t.match(xml, '<failure message="first">first\nsecond</failure>')
 })
 
