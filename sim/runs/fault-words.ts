@@ -1,4 +1,4 @@
-// Tells a fault of a schedule in words.
+// Describes a fault of a schedule in words.
 
 import type { LinkSettings } from '../world/links.ts'
 import type { MachineSettings } from '../world/machines.ts'

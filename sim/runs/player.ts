@@ -3,6 +3,7 @@
 
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { Simulation } from '../simulation.ts'
+import type { DiskSnapshot, SimulatedDisk } from '../world/disk/controls.ts'
 import type { CrashKind } from './faults.ts'
 import type { FaultOf, Schedule, ScheduledFault } from './schedule.ts'
 import { SettingsLayers } from './settings-layers.ts'
@@ -39,9 +40,6 @@ export interface PlayerOptions {
   /** Returns the fault to cause in place of one whose time has come. */
   readonly aim?: (fault: ScheduledFault) => ScheduledFault
 }
-
-type SimulatedDisk = ReturnType<Simulation['disk']>
-type DiskSnapshot = ReturnType<SimulatedDisk['snapshot']>
 
 const NEW_NODE: Comeback = { keepPort: false, keepUuid: false }
 const NO_REPAIR: Repair = () => {}

@@ -28,7 +28,7 @@ export interface Shrunk<Result extends Failure = Failure> extends FailedSchedule
 /** Limits of a search. */
 export interface ShrinkOptions {
   /** Default: 100. */
-  readonly runsMax?: number
+  readonly runsMax?: number | undefined
   /** Ends the search after the current run. The result is the smallest schedule so far. */
   readonly signal?: { readonly aborted: boolean }
   /** Called after each run. */

@@ -4,7 +4,7 @@
 import { spawnSync } from 'node:child_process'
 import { createRequire } from 'node:module'
 import { pathToFileURL } from 'node:url'
-import { ownStack } from './stacks.ts'
+import { messageWithPlace } from './places.ts'
 
 /** A package that compiles TypeScript, and the path of its entry. */
 export interface Compiler {
@@ -63,7 +63,7 @@ export function explainImport(
   }
   const isSyntax = name === 'SyntaxError'
   const mayCompile = isSyntax || /MODULE_NOT_FOUND|UNSUPPORTED_DIR_IMPORT/.test(code)
-  const lines = [`it cannot be loaded: ${ownStack(stack ?? String(error))}`]
+  const lines = [`it cannot be loaded: ${messageWithPlace(stack ?? String(error))}`]
   if (/Cannot find (package|module) 'lyre/.test(message)) {
     lines.push('Install Lyre in the project of the scenario: npm install lyre')
   } else if (mayCompile && isTypeScript(file) && !compilersFor(file).some(Boolean)) {

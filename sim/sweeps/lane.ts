@@ -35,7 +35,6 @@ export interface ExamineOptions {
   progress?(shrinking: Shrinking): void
 }
 
-const SHRINK_RUNS_MAX = 100
 /**
  * Steps of the simulator for one search, so that a long run gets fewer attempts. A limit of time would let the speed of the machine
  * decide what a repro file holds.
@@ -128,7 +127,7 @@ export class Lane {
   async #shrink(
     verdict: AnyVerdict,
     schedule: Schedule,
-    { runsMax = SHRINK_RUNS_MAX, isLate, progress }: ExamineOptions,
+    { runsMax, isLate, progress }: ExamineOptions,
   ) {
     const stepsMax = SHRINK_STEPS_MAX[isOfScenario(verdict) ? 'scenario' : 'workload']
     let steps = 0
@@ -146,7 +145,7 @@ export class Lane {
           return failed(played)
         } catch (error) {
           if (!(error instanceof ThreadEnded || error instanceof UsageError)) throw error
-          // Other faults may make the program hang or spin. Each attempt would take long, and the failure so far is worth telling.
+          // Other faults may make the program hang or spin. Each attempt would take long, and the failure so far is worth reporting.
           isDead = true
           return undefined
         }

@@ -58,7 +58,7 @@ export type AnyVerdict = Verdict | ScenarioVerdict
 export type AnyProgress = Partial<Progress> & Pick<Progress, 'virtualMs' | 'ofMs'>
 
 /** A message from the thread. */
-export type Told =
+export type ThreadMessage =
   | { readonly type: 'started'; readonly protocol: number }
   | { readonly type: 'loaded' }
   /** The scenario is wrong. */

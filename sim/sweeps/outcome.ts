@@ -11,7 +11,7 @@ export interface Ended<Verdict = AnyVerdict> {
   readonly verdict: Verdict
   /** A second run of the same plan. */
   readonly twin?: Verdict
-  /** Whether this failure was chosen to be shrunk and told. */
+  /** Whether this failure was chosen to be shrunk and reported. */
   readonly isExamined?: true
   /** Why the two runs of a scenario differ. */
   readonly difference?: Difference

@@ -2,6 +2,7 @@
 
 import { Worker } from 'node:worker_threads'
 import { UsageError } from '../../src/errors.ts'
+import { stackOf } from './inspector.ts'
 import {
   type AnyProgress,
   type AnyVerdict,
@@ -10,9 +11,9 @@ import {
   type Setup,
   SHARED,
   type Stream,
-  type Told,
+  type ThreadMessage,
 } from './messages.ts'
-import { ownStack, placeIn, stackOf } from './stacks.ts'
+import { messageWithPlace, placeIn } from './places.ts'
 import { type Hang, Watchdog } from './watchdog.ts'
 
 /** Receives the output of a run. */
@@ -86,7 +87,7 @@ export class RunThread {
     })
     if (isMuted) for (const stream of [this.#worker.stdout, this.#worker.stderr]) stream.resume()
     this.#worker
-      .on('message', (told: Told) => this.#hear(told))
+      .on('message', (message: ThreadMessage) => this.#receive(message))
       .on('error', (error) => void this.end(this.#reasonOf(error)))
       .on('exit', () => void this.end('it awaits a promise that nothing settles'))
     this.loaded = this.#begin()
@@ -149,16 +150,17 @@ export class RunThread {
     return work
   }
 
-  #hear(told: Told): void {
+  #receive(message: ThreadMessage): void {
     if (this.isEnded) return
-    if (told.type === 'started') this.#started(told.protocol)
-    else if (told.type === 'loaded') this.#finish()?.resolve()
-    else if (told.type === 'verdict') this.#finish()?.resolve(told.verdict)
-    else if (told.type === 'progress') this.#audience.progress?.(told.progress)
-    else if (told.type === 'lines') void this.#write(told.stream, told.text)
-    else if (told.type === 'exiting') void this.end(`it calls process.exit()${placeIn(told.stack)}`)
-    else if (told.type === 'refused') {
-      this.#finish()?.reject(new ScenarioRefused(told.reason, told.mayCompile))
+    if (message.type === 'started') this.#started(message.protocol)
+    else if (message.type === 'loaded') this.#finish()?.resolve()
+    else if (message.type === 'verdict') this.#finish()?.resolve(message.verdict)
+    else if (message.type === 'progress') this.#audience.progress?.(message.progress)
+    else if (message.type === 'lines') void this.#write(message.stream, message.text)
+    else if (message.type === 'exiting')
+      void this.end(`it calls process.exit()${placeIn(message.stack)}`)
+    else if (message.type === 'refused') {
+      this.#finish()?.reject(new ScenarioRefused(message.reason, message.mayCompile))
     }
   }
 
@@ -180,6 +182,6 @@ export class RunThread {
   #reasonOf(error: unknown): string {
     const { code, stack = String(error) } = Object(error) as NodeJS.ErrnoException
     if (code === 'ERR_WORKER_OUT_OF_MEMORY') return 'it ran out of memory'
-    return this.#options.scenario === undefined ? stack : `it threw ${ownStack(stack)}`
+    return this.#options.scenario === undefined ? stack : `it threw ${messageWithPlace(stack)}`
   }
 }

@@ -1,4 +1,4 @@
-// Chooses which results of a scenario are told, and saves their repro files.
+// Chooses which results of a scenario are reported, and saves their repro files.
 
 import type { ScenarioVerdict } from '../scenarios/verdict.ts'
 import type { ScenarioSettings } from './messages.ts'
@@ -18,7 +18,7 @@ export interface ReportOptions {
   readonly command: string
 }
 
-/** What is told of a seed. */
+/** The report of one seed. */
 export interface SeedStory {
   readonly text: string
   /** The command line that repeats it. */
@@ -27,7 +27,7 @@ export interface SeedStory {
   readonly repro?: string
 }
 
-/** Tells the few seeds that a person needs to read. The summary counts the others. */
+/** Reports the few seeds that a person needs to read. The summary counts the others. */
 export class ScenarioReport {
   readonly #options: ReportOptions
   #hasDied = false
@@ -36,7 +36,7 @@ export class ScenarioReport {
     this.#options = options
   }
 
-  /** @returns undefined if there is nothing to tell of this seed. */
+  /** @returns undefined if there is nothing to report of this seed. */
   add(seed: number, outcome: Outcome<ScenarioVerdict>): SeedStory | undefined {
     const { scenario, folder, argumentsOf } = this.#options
     const again = argumentsOf(seed)

@@ -1,4 +1,4 @@
-// Tells the results of a sweep in words.
+// Describes the results of a sweep in words.
 
 import { describeFault, describeInstant } from '../runs/fault-words.ts'
 import type { Schedule } from '../runs/schedule.ts'
@@ -76,7 +76,7 @@ export function describeShrinking({ verdict, faultsBefore, runs, isMinimal }: Sh
   return `from ${counted(faultsBefore, 'fault')} to ${after} in ${counted(runs, 'run')}${rest}`
 }
 
-/** Tells a run of a scenario that failed or did not repeat. */
+/** Describes a run of a scenario that failed or did not repeat. */
 export function storyOf(ended: Ended<ScenarioVerdict>): string[] {
   const { verdict, twin, shrunk, difference } = ended
   if (endingOf(ended) === 'failed') {

@@ -18,7 +18,7 @@ import {
   SHARED,
   type Stream,
   type Task,
-  type Told,
+  type ThreadMessage,
 } from './messages.ts'
 
 /** Time between two reports of progress. */
@@ -37,7 +37,7 @@ const now = performance.now.bind(performance)
  * @param formatWire makes the lines of the stream `capture`.
  */
 export async function playTasks(formatWire?: (event: WireEvent) => string): Promise<void> {
-  tell({ type: 'started', protocol: PROTOCOL })
+  send({ type: 'started', protocol: PROTOCOL })
   const scenario = setup.scenario === undefined ? undefined : await load(setup.scenario)
   if (scenario === null) return
   port.on('message', async (task: Task) => {
@@ -47,14 +47,14 @@ export async function playTasks(formatWire?: (event: WireEvent) => string): Prom
         ? playWorkload(task, output, formatWire)
         : playScenario(scenario, task, output))
       output.flush()
-      tell({ type: 'verdict', verdict })
+      send({ type: 'verdict', verdict })
     } catch (error) {
       output.flush()
       if (scenario === undefined || (error as Error)?.name !== 'UsageError') throw error
-      tell({ type: 'refused', reason: (error as Error).message })
+      send({ type: 'refused', reason: (error as Error).message })
     }
   })
-  tell({ type: 'loaded' })
+  send({ type: 'loaded' })
 }
 
 /** @returns null if the file has no scenario. */
@@ -62,7 +62,7 @@ async function load(file: string): Promise<Scenario | null> {
   setInterval(() => Atomics.add(setup.shared, SHARED.turns, 1), PROGRESS_GAP_MS).unref()
   const { exit } = process
   process.exit = (code) => {
-    tell({ type: 'exiting', stack: String(new Error().stack) })
+    send({ type: 'exiting', stack: String(new Error().stack) })
     return exit(code)
   }
   installVirtualGlobals()
@@ -73,9 +73,9 @@ async function load(file: string): Promise<Scenario | null> {
       ? 'it has no default export'
       : 'its default export is no scenario'
     const advice = 'write `export default scenario(...)`, or `module.exports = scenario(...)`'
-    tell({ type: 'refused', reason: `${what}; ${advice}` })
+    send({ type: 'refused', reason: `${what}; ${advice}` })
   } catch (error) {
-    tell({ type: 'refused', ...explainImport(file, error) })
+    send({ type: 'refused', ...explainImport(file, error) })
   }
   return null
 }
@@ -128,7 +128,7 @@ function playScenario(
 class RunOutput {
   /** The lines that are not sent yet. */
   readonly #texts: Map<Stream, string>
-  #toldAt = 0
+  #sentAt = 0
 
   constructor(streams: readonly Stream[]) {
     this.#texts = new Map(streams.map((stream) => [stream, '']))
@@ -140,10 +140,10 @@ class RunOutput {
     return {
       progress: (progress) => {
         Atomics.add(setup.shared, SHARED.seconds, 1)
-        if (now() - this.#toldAt < PROGRESS_GAP_MS) return
-        this.#toldAt = now()
+        if (now() - this.#sentAt < PROGRESS_GAP_MS) return
+        this.#sentAt = now()
         this.flush()
-        tell({ type: 'progress', progress })
+        send({ type: 'progress', progress })
       },
       ...(moments && { moment: (moment: Moment) => moments(jsonLine(moment)) }),
     }
@@ -166,7 +166,7 @@ class RunOutput {
       if (text === '') continue
       this.#texts.set(stream, '')
       let waiting = Atomics.add(shared, SHARED.waiting, 1) + 1
-      tell({ type: 'lines', stream, text })
+      send({ type: 'lines', stream, text })
       while (waiting >= LINES_WAITING_MAX) {
         Atomics.wait(shared, SHARED.waiting, waiting)
         waiting = Atomics.load(shared, SHARED.waiting)
@@ -179,6 +179,6 @@ function jsonLine(value: object): string {
   return `${JSON.stringify(value)}\n`
 }
 
-function tell(told: Told): void {
-  port.postMessage(told)
+function send(message: ThreadMessage): void {
+  port.postMessage(message)
 }

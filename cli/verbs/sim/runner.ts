@@ -25,7 +25,7 @@ import { Archive, hasLogs, ROTATION } from '../log/archive.ts'
 import { CONTENT_BYTES, captureHead } from '../trace/capture.ts'
 import { SimProgress } from './progress.ts'
 import type { SimSettings } from './settings.ts'
-import type { Subject, Told } from './subject.ts'
+import type { SeedReport, Subject } from './subject.ts'
 import { barOf, describeTotals, totalsJson } from './summary.ts'
 import { instant, speedOf } from './words.ts'
 
@@ -53,7 +53,7 @@ export class SimRunner {
   readonly #junit: JunitFile | undefined
   readonly #files: WriteStream[] = []
   readonly #progress: SimProgress
-  /** Aborted by a signal, or when nobody reads the output any more. */
+  /** Aborted by a signal, or when the output is closed. */
   readonly #leaving = new AbortController()
   readonly #aborted: Promise<unknown>
   readonly #beganAt = performance.now()
@@ -101,7 +101,7 @@ export class SimRunner {
         return await this.#playAlone(new Lane(pool, this.#settings.until), seed)
       })
       totals.add(seed, outcome)
-      const { text, json } = this.#subject.tellAlone(seed, outcome, totals)
+      const { text, json } = this.#subject.reportAlone(seed, outcome, totals)
       this.#report(outcome, { text, json: { ...json, rssBytesMax: rssBytesMax() } })
       const ending = endingOf(outcome)
       await this.#finish(totals, ending === 'interrupted')
@@ -135,7 +135,7 @@ export class SimRunner {
           this.#progress.show(this.#wallMs, share, facts)
         },
         ended: (seed, outcome) => {
-          this.#report(outcome, subject.tellAmongMany(seed, outcome))
+          this.#report(outcome, subject.reportAmongMany(seed, outcome))
           return this.#output.ready()
         },
       })
@@ -152,7 +152,7 @@ export class SimRunner {
     return performance.now() - this.#beganAt
   }
 
-  /** Has threads for some work. If the scenario is wrong, the JUnit report says so. */
+  /** Opens a pool for some work, and ends it. If the scenario is wrong, the JUnit report says so. */
   async #withPool<Result>(
     count: number,
     totals: Totals,
@@ -241,7 +241,7 @@ export class SimRunner {
     this.#tell({ event: 'web', url: this.#page.url })
   }
 
-  #report(outcome: Outcome, { text, json }: Told): void {
+  #report(outcome: Outcome, { text, json }: SeedReport): void {
     if (text !== undefined) {
       this.#progress.clear()
       this.#say(coloured(text))

@@ -13,7 +13,7 @@ import { checkLines } from '../../../sim/sweeps/story.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'
 import type { JsonLine } from '../../../src/pipe/json.ts'
 import { ownCommand } from '../../shared/flags.ts'
-import { NO_PROOF, type Subject, type Told } from './subject.ts'
+import { NO_PROOF, type SeedReport, type Subject } from './subject.ts'
 import { instant, shrunkJson } from './words.ts'
 
 /** Where the runs of a scenario come from: seeds and flags, or a repro file. */
@@ -51,7 +51,7 @@ export class ScenarioSubject implements Subject {
     return 'plan' in source ? { plan: source.plan } : { settings: { ...source.settings, seed } }
   }
 
-  tellAlone(seed: number, outcome: Outcome<ScenarioVerdict>, totals: Totals): Told {
+  reportAlone(seed: number, outcome: Outcome<ScenarioVerdict>, totals: Totals): SeedReport {
     const isFailed = outcome.type === 'ended' && outcome.verdict.failure !== undefined
     const story = this.#report.add(seed, isFailed ? { ...outcome, isExamined: true } : outcome)
     const lines = [story?.text ?? describeGood(outcome), ...checkLines(totals)]
@@ -72,7 +72,7 @@ export class ScenarioSubject implements Subject {
     return { text: lines.join('\n'), json: { ...json, recorded, same } }
   }
 
-  tellAmongMany(seed: number, outcome: Outcome<ScenarioVerdict>): Told {
+  reportAmongMany(seed: number, outcome: Outcome<ScenarioVerdict>): SeedReport {
     const story = this.#report.add(seed, outcome)
     return { text: story && `${story.text}\n`, json: this.#jsonOf(seed, outcome, story) }
   }

@@ -6,13 +6,13 @@ import type { Totals } from '../../../sim/sweeps/totals.ts'
 import type { JsonLine } from '../../../src/pipe/json.ts'
 
 /** The result of a seed, for a person and for a program. */
-export interface Told {
+export interface SeedReport {
   /** Undefined if a person need not read it. */
   readonly text: string | undefined
   readonly json: JsonLine
 }
 
-/** Makes the runs of one command, and tells their results. */
+/** Makes the runs of one command, and reports their results. */
 export interface Subject {
   /** The path of the scenario. Undefined for a workload. */
   readonly scenario: string | undefined
@@ -23,10 +23,10 @@ export interface Subject {
   /** The keys of the last line of JSON that say what was played. */
   readonly json: JsonLine
   jobOf(seed: number): Job
-  /** Tells the only run of a command, and saves it if it failed. */
-  tellAlone(seed: number, outcome: Outcome, totals: Totals): Told
-  /** As tellAlone(), in fewer words. */
-  tellAmongMany(seed: number, outcome: Outcome): Told
+  /** Reports the only run of a command, and saves it if it failed. */
+  reportAlone(seed: number, outcome: Outcome, totals: Totals): SeedReport
+  /** As reportAlone(), in fewer words. */
+  reportAmongMany(seed: number, outcome: Outcome): SeedReport
 }
 
 /** Follows a replay that passed. */

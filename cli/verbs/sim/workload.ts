@@ -7,14 +7,13 @@ import { reproOf, type Verdict } from '../../../sim/index.ts'
 import type { Job } from '../../../sim/sweeps/messages.ts'
 import { endingOf, type Outcome } from '../../../sim/sweeps/outcome.ts'
 import { writeRepro } from '../../../sim/sweeps/repro-file.ts'
-import type { Totals } from '../../../sim/sweeps/totals.ts'
 import type { JsonLine } from '../../../src/pipe/json.ts'
 import type { Order } from './settings.ts'
-import type { Subject, Told } from './subject.ts'
+import type { SeedReport, Subject } from './subject.ts'
 import { describeOutcome, describeShortly, instant, jsonOf } from './words.ts'
 
-/** How many seeds that end in the same way are told in words. All have their repro file and their line of JSON. */
-const TOLD_MAX = 10
+/** How many seeds that end in the same way are described in words. All have their repro file and their line of JSON. */
+const DESCRIBED_MAX = 10
 
 /** A workload, with one seed or many. */
 export class WorkloadSubject implements Subject {
@@ -44,13 +43,13 @@ export class WorkloadSubject implements Subject {
     return { plan: this.#orderOf(seed).plan }
   }
 
-  tellAlone(seed: number, outcome: Outcome<Verdict>, _: Totals): Told {
+  reportAlone(seed: number, outcome: Outcome<Verdict>): SeedReport {
     const order = this.#orderOf(seed)
     const repro = this.#save(order, outcome)
     return { text: describeOutcome(order, outcome, repro), json: jsonOf(order, outcome, repro) }
   }
 
-  tellAmongMany(seed: number, outcome: Outcome<Verdict>): Told {
+  reportAmongMany(seed: number, outcome: Outcome<Verdict>): SeedReport {
     const order = this.#orderOf(seed)
     const repro = this.#save(order, outcome)
     const ending = endingOf(outcome)
@@ -58,8 +57,8 @@ export class WorkloadSubject implements Subject {
     const count = (this.#counts.get(kind) ?? 0) + 1
     this.#counts.set(kind, count)
     const isShrunk = outcome.type === 'ended' && outcome.shrunk !== undefined
-    const isTold = ending !== 'passed' && (count <= TOLD_MAX || isShrunk)
-    const text = isTold ? describeShortly(order, outcome, repro) : undefined
+    const isDescribed = ending !== 'passed' && (count <= DESCRIBED_MAX || isShrunk)
+    const text = isDescribed ? describeShortly(order, outcome, repro) : undefined
     return { text, json: jsonOf(order, outcome, repro) }
   }
 

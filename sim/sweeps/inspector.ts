@@ -1,24 +1,9 @@
-// Finds the line of the user's program: in the stack of an error, and in a thread that does not answer.
+// Asks a thread that does not answer for its stack.
 
 import type { Worker } from 'node:worker_threads'
-import { userSite } from '../scenarios/stacks.ts'
 
 /** How long a thread may take to report its stack. Without an answer, the report of the hang has no line. */
 const ANSWER_MS = 3_000
-/** Frames of the inspector's expression, of compilers, and of another copy of Lyre. */
-const FOREIGN =
-  /^\s+at .*(<anonymous>:\d|node_modules[\\/](lyre|tsx|vite|esbuild|@tapjs)[\\/]).*$/gm
-
-/** The message of a stack, and the place in the user's code. */
-export function ownStack(stack: string): string {
-  return stack.replaceAll(/\n\s+at .*/g, '').trimEnd() + placeIn(stack)
-}
-
-/** The place in the user's code as a line to append, if a stack has one. */
-export function placeIn(stack: string): string {
-  const site = userSite({ stack: stack.replaceAll(FOREIGN, '') })
-  return site === undefined ? '' : `\n  at ${site}`
-}
 
 /** The stack of a busy thread. Only the inspector can interrupt it, and not every runtime has one. */
 export async function stackOf(worker: Worker): Promise<string> {
