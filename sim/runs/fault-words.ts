@@ -18,7 +18,8 @@ export function describeInstant(at: number): string {
 
 /** A fault in words, such as `at 12.4 s the power of store failed for 3.1 s`. */
 export function describeFault(fault: ScheduledFault): string {
-  return `at ${describeInstant(fault.at)} ${whatHappened(fault)}`
+  const after = fault.kind === 'crash' && fault.after ? `, just after ${fault.after},` : ''
+  return `at ${describeInstant(fault.at)}${after} ${whatHappened(fault)}`
 }
 
 /** A step of a clock, such as `2.5 hours back`. */

@@ -23,6 +23,12 @@ export type ScheduledFault = {
       readonly keepPort?: boolean
       /** Whether the new node has the uuid of the old one. */
       readonly keepUuid?: boolean
+      /** In a scenario: it waits for a disk call of its machine, and comes after so many calls. See scenarios/ambush.ts. */
+      readonly diskCalls?: number
+      /** It waits for a call that the machine has not made for so long. Default: 0. */
+      readonly restedMs?: number
+      /** For people: the disk calls that it followed. */
+      readonly after?: string
     }
   | {
       /**
@@ -133,6 +139,9 @@ const SHAPES: Readonly<Record<ScheduledFault['kind'], Shape>> = {
       by: (value) => (value === 'power' || value === 'kill' ? undefined : 'power or kill'),
       keepPort: flag,
       keepUuid: flag,
+      diskCalls: (value = 0) => time(value),
+      restedMs: (value = 0) => time(value),
+      after: (value = '') => (typeof value === 'string' ? undefined : 'a text'),
     },
   },
   pause: SOME,
