@@ -10,6 +10,7 @@ import { Simulation } from '../simulation.ts'
 import { MachineClock } from '../world/machines.ts'
 import { Random } from '../world/random.ts'
 import { turn } from '../world/turn.ts'
+import { Ambushes, addAmbushes, isAmbush } from './ambush.ts'
 import { Cast } from './cast.ts'
 import type { Broken } from './checks.ts'
 import type { Copy } from './copy.ts'
@@ -49,11 +50,13 @@ export function planScenario(
   const plan = { seed, stormMs, calmMs, schedule: [] }
   const copies = outside(() => new ScenarioRun(scenario, plan, {}).copies)
   const random = new Random(seed).fork('plan')
-  const schedule = drawSchedule(readFaults(faults, random.fork('faults')), {
-    machines: copies.map(({ name }) => name),
+  const machines = copies.map(({ name }) => name)
+  const timed = drawSchedule(readFaults(faults, random.fork('faults')), {
+    machines,
     random: random.fork('schedule'),
     ms: stormMs,
   })
+  const schedule = addAmbushes(timed, machines, random.fork('ambushes'))
   const spared = new Map(copies.map(({ name, settings }) => [name, settings.spared]))
   return { ...plan, schedule: spare(schedule, spared) }
 }
@@ -118,11 +121,7 @@ class ScenarioRun {
       checkSchedule(schedule, [...this.#cast.copies.keys()])
       for (const copy of this.copies) copy.start()
       await turn()
-      const played = (fault: ScheduledFault) => {
-        this.#played.push(fault)
-        this.#reporter.played(fault)
-      }
-      if (!this.#isOver) new Player(this.#stage(), { played }).play(schedule)
+      if (!this.#isOver) this.#beginFaults()
       await this.#pass(Math.min(endAt, untilMs))
       if (untilMs >= endAt) await this.#finish(endAt + GRACE_MS)
       if (this.#refusal !== undefined) throw this.#refusal
@@ -133,6 +132,21 @@ class ScenarioRun {
       this.#realm.isOver = true
       for (const copy of this.copies) copy.end()
     }
+  }
+
+  #beginFaults(): void {
+    const { schedule } = this.#plan
+    const simulation = this.#simulation
+    const played = (fault: ScheduledFault) => {
+      this.#played.push(fault)
+      this.#reporter.played(fault)
+    }
+    const player = new Player(this.#stage(), { played })
+    const strike = (crash: ScheduledFault) => {
+      if (crash.at + crash.ms <= this.#calmAt) player.play([crash])
+    }
+    simulation.observe(new Ambushes(simulation, schedule.filter(isAmbush), strike))
+    player.play(schedule.filter((fault) => !isAmbush(fault)))
   }
 
   get #isOver(): boolean {

@@ -1,0 +1,83 @@
+// Crashes that wait for disk calls. A program is between two of its calls for a few milliseconds, which a crash at a random time
+// nearly always misses. Such a crash also stays on its target while the shrinker removes other faults.
+
+import type { FaultOf, Schedule, ScheduledFault } from '../runs/schedule.ts'
+import type { Simulation } from '../simulation.ts'
+import type { DiskRecord, HistoryObserver } from '../world/history.ts'
+import type { Random } from '../world/random.ts'
+
+type Crash = FaultOf<'crash'>
+
+/** Without a rest, frequent calls such as those for a log would hide rare ones, such as those for a snapshot. */
+const RESTS_MS = [0, 0, 2_500, 7_500]
+/** Replacing a file safely takes eight calls. */
+const CALLS_MAX = 10
+/** The share of crashes that wait from the beginning, when programs create their files. */
+const EARLY_SHARE = 0.1
+/** The shortest time of the simulation. The crash comes after the call, and before the next one. */
+const STRIKE_MS = 0.001
+
+/** Adds a crash that waits for disk calls for each crash of a schedule. Programs that use no disk do not notice them. */
+export function addAmbushes(
+  schedule: Schedule,
+  machines: readonly string[],
+  random: Random,
+): Schedule {
+  const crashes = schedule.filter((fault) => fault.kind === 'crash')
+  const ambushes = crashes.map((crash) => ({
+    ...crash,
+    at: random.chance(EARLY_SHARE) ? 0 : random.below(Math.floor(crash.at) + 1),
+    machines: [random.pick(machines)],
+    // Short sequences of calls are the most common.
+    diskCalls: random.between(1, random.between(1, CALLS_MAX)),
+    restedMs: random.pick(RESTS_MS),
+  }))
+  return [...schedule, ...ambushes].sort((one, other) => one.at - other.at)
+}
+
+/** Whether a fault waits for disk calls. */
+export function isAmbush(fault: ScheduledFault): fault is Crash {
+  return fault.kind === 'crash' && fault.diskCalls !== undefined
+}
+
+/** Observes the disks of a run, and turns each waiting crash into one with a time. */
+export class Ambushes implements HistoryObserver {
+  readonly #simulation: Simulation
+  readonly #strike: (crash: Crash) => void
+  /** The crashes that still wait, with the calls that each has counted. */
+  readonly #counts: Map<Crash, number>
+  /** When each machine last made each call. */
+  readonly #madeAt = new Map<string, number>()
+  /** The last open() of each machine, until a close(). Calls on an open file name no path. */
+  readonly #opened = new Map<string, string>()
+
+  constructor(simulation: Simulation, crashes: readonly Crash[], strike: (crash: Crash) => void) {
+    this.#simulation = simulation
+    this.#strike = strike
+    this.#counts = new Map(crashes.map((crash) => [crash, 0]))
+  }
+
+  disk({ at, machine, call, paths }: DiskRecord): void {
+    if (this.#counts.size === 0) return
+    const words = `${call}(${paths})`
+    const restedMs = at - (this.#madeAt.get(`${machine} ${words}`) ?? Number.NEGATIVE_INFINITY)
+    this.#madeAt.set(`${machine} ${words}`, at)
+    const opened = paths === '' ? this.#opened.get(machine) : undefined
+    if (call === 'open') this.#opened.set(machine, words)
+    else if (call === 'close') this.#opened.delete(machine)
+    for (const [crash, count] of this.#counts) {
+      const { diskCalls = 1, restedMs: restMs = 0, ...plain } = crash
+      if (at < crash.at || !crash.machines.includes(machine)) continue
+      if (count === 0 && restedMs < restMs) continue
+      this.#counts.set(crash, count + 1)
+      if (count + 1 >= diskCalls) {
+        this.#counts.delete(crash)
+        const after = opened === undefined ? words : `${opened} and ${words}`
+        const simulation = this.#simulation
+        simulation.schedule(STRIKE_MS, () => this.#strike({ ...plain, at: simulation.now, after }))
+      }
+      // The others wait for their turn, or they would all hit the same moment.
+      return
+    }
+  }
+}
