@@ -5,7 +5,7 @@ import { UsageError } from '../../src/errors.ts'
 import type { Schedule } from '../runs/schedule.ts'
 import { type Failure, shrink } from '../runs/shrink.ts'
 import { firstDifference } from '../scenarios/records.ts'
-import type { ScenarioRecord } from '../scenarios/verdict.ts'
+import type { ScenarioRecord, ScenarioVerdict } from '../scenarios/verdict.ts'
 import type { AnyProgress, AnyVerdict, Job } from './messages.ts'
 import {
   type Difference,
@@ -106,7 +106,7 @@ export class Lane {
     }))
   }
 
-  async #differenceOf({ plan }: AnyVerdict): Promise<Difference> {
+  async #differenceOf({ plan, warnings }: ScenarioVerdict): Promise<Difference> {
     const record = async (play: (audience: Audience) => Promise<AnyVerdict>) => {
       const records: ScenarioRecord[] = []
       const trace = (text: string) => {
@@ -120,7 +120,8 @@ export class Lane {
       return { cause: 'outside', where: firstDifference(one.records, other.records) }
     }
     const used = await record((audience) => this.#play({ plan }, audience))
-    const cause = isSame(one.verdict, used.verdict) ? 'outside' : 'modules'
+    // With real I/O, two fresh runs may be the same by chance.
+    const cause = warnings.length > 0 || isSame(one.verdict, used.verdict) ? 'outside' : 'modules'
     return { cause, where: firstDifference(one.records, used.records) }
   }
 

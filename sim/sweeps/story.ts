@@ -39,7 +39,7 @@ const CAUSES: Readonly<Record<Difference['cause'], readonly string[]>> = {
   ],
   outside: [
     'The program uses something that is not simulated: real I/O such as node:fs or sockets,',
-    'process.pid, or variables of modules, which survive crashes and seeds.',
+    'import() in a program, or variables of modules, which survive crashes and seeds.',
   ],
 }
 
@@ -80,10 +80,11 @@ export function describeShrinking({ verdict, faultsBefore, runs, isMinimal }: Sh
 export function storyOf(ended: Ended<ScenarioVerdict>): string[] {
   const { verdict, twin, shrunk, difference } = ended
   if (endingOf(ended) === 'failed') {
-    const [summary] = verdict.failure?.text.slice(0, TEXT_LENGTH_MAX).split('\n') ?? []
+    const smallest = shrunk?.verdict ?? verdict
+    const [summary] = smallest.failure?.text.slice(0, TEXT_LENGTH_MAX).split('\n') ?? []
     return [
       `${WORDS.failed}  seed ${verdict.seed}: ${summary}`,
-      ...indent(failureLines(shrunk?.verdict ?? verdict)),
+      ...indent(failureLines(smallest)),
       ...(shrunk !== undefined && shrunk.faultsBefore > 0
         ? [`  shrunk  ${describeShrinking(shrunk)}`]
         : []),

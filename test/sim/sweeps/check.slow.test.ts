@@ -43,6 +43,11 @@ t.test('runs that differ are told with their first difference and its cause', as
   const { message } = await errorOf(t, counter)
   t.match(message, /one run: .* whispered 'id 0' .*scenario\.mjs:4:/)
   t.match(message, 'The run depends on earlier runs')
+  const real = scenarioFile(t, {
+    top: "import { readFile } from 'node:fs'; let next = 0",
+    main: `readFile(new URL(import.meta.url), () => {}); ${WHISPER('next++')}`,
+  })
+  t.match((await errorOf(t, real)).message, 'is not simulated', 'real I/O is the first suspect')
   const top = "import { threadId } from 'node:worker_threads'"
   const outside = scenarioFile(t, { top, main: WHISPER('threadId'), checks: RESTARTS })
   const other = await errorOf(t, outside)
