@@ -1,6 +1,6 @@
 // A sweep of a scenario whose result is a promise.
 
-import { existsSync, mkdirSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { isAbsolute, join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { workerData } from 'node:worker_threads'
@@ -11,6 +11,7 @@ import type { CheckOptions, CheckResult } from './check-types.ts'
 import { JunitFile } from './junit-file.ts'
 import type { Outcome } from './outcome.ts'
 import { CORES, entryNear, WorkerPool } from './pool.ts'
+import { createReproFolder } from './repro-file.ts'
 import { ScenarioReport, seedArguments } from './scenario-report.ts'
 import { checkLines, describeCounts } from './story.ts'
 import { sweep } from './sweep.ts'
@@ -35,7 +36,7 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
     command: 'npx lyre',
     argumentsOf: (seed) => seedArguments(scenario, settingsOf(seed)),
   })
-  mkdirSync(repro, { recursive: true })
+  createReproFolder(repro)
   const junit = options.junit === undefined ? undefined : new JunitFile(options.junit, scenario)
   const stories: string[] = []
   const lanes = Math.min(jobs, totals.of)

@@ -1,6 +1,6 @@
 // Saves repro files, and finds the scenario that such a file names, also after the project has moved.
 
-import { existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, resolve, sep } from 'node:path'
 import manifest from '../../package.json' with { type: 'json' }
 import { UsageError } from '../../src/errors.ts'
@@ -31,6 +31,16 @@ export interface SavedRun {
 
 /** Limit for repro files with the same name. */
 const REPROS_MAX = 1_000
+
+/** Creates the folder for repro files, if it is missing. @throws UsageError if that fails. */
+export function createReproFolder(folder: string): void {
+  try {
+    mkdirSync(folder, { recursive: true })
+  } catch (error) {
+    const { message } = error as Error
+    throw new UsageError(`there is no folder ${folder} to write repro files to: ${message}`)
+  }
+}
 
 /**
  * Writes a new file, unless there is one with the same text.

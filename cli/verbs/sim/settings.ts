@@ -101,7 +101,7 @@ export function withPlan(command: Command): Command {
     .addOption(
       new Option(
         '--seeds <a..b>',
-        'play a run for each seed from A to B (default 1..100 for a file)',
+        'play a run for each seed from A to B; N is 1..N (default 1..100 for a file)',
       ).argParser(parseSeeds),
     )
     .option('--nodes <n>', 'number of nodes (default 10)', integer(2, NODES_MAX))
@@ -293,10 +293,10 @@ function positive(text: string): number {
 }
 
 function parseSeeds(text: string): Seeds {
-  const [, from = '', to = ''] = /^(\d+)\.\.(\d+)$/.exec(text) ?? []
+  const [, from = '1', to = ''] = /^(?:(\d+)\.\.)?(\d+)$/.exec(text) ?? []
   const [first, last] = [Number(from), Number(to)]
-  if (from !== '' && first <= last && last <= Number.MAX_SAFE_INTEGER) return { first, last }
-  throw new InvalidArgumentError('Seeds are FIRST..LAST, such as 1..500.')
+  if (to !== '' && first <= last && last <= Number.MAX_SAFE_INTEGER) return { first, last }
+  throw new InvalidArgumentError('Seeds are FIRST..LAST, such as 1..500, or a count.')
 }
 
 function parseInstant(text: string): number {

@@ -1,9 +1,9 @@
 // `lyre sim`: tests a scenario of the user, or Lyre itself, in a simulated network with random faults. The same seed repeats the run.
 
 import { randomInt } from 'node:crypto'
-import { existsSync, statSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { UsageError } from '../../../sim/index.ts'
-import { readRun } from '../../../sim/sweeps/repro-file.ts'
+import { createReproFolder, readRun } from '../../../sim/sweeps/repro-file.ts'
 import { SCENARIO_SEEDS } from '../../../sim/sweeps/totals.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { ARGUMENTS, type Verb, withChoice } from '../../shared/verb.ts'
@@ -82,9 +82,6 @@ function simulate(
   if (settings.seeds !== undefined && alone !== undefined) {
     throw new UsageError(`--seeds cannot be used with ${alone}, which is for one run`)
   }
-  if (statSync(repro, { throwIfNoEntry: false })?.isDirectory() !== true) {
-    throw new UsageError(`there is no folder ${repro} to write repro files to`)
-  }
   const isSwept = file !== undefined && alone === undefined
   const { seeds = isSwept ? { first: 1, last: SCENARIO_SEEDS } : undefined } = settings
   if (seeds === undefined && firstFlag(settings, ['jobs', 'budget']) !== undefined) {
@@ -94,6 +91,7 @@ function simulate(
     file === undefined
       ? new WorkloadSubject((seed) => orderOfSeed(settings, seed), repro, surroundings.errors)
       : scenarioOf(file, settings)
+  createReproFolder(repro)
   const runner = new SimRunner(subject, settings, surroundings)
   return seeds ? runner.playMany(seeds) : runner.playOne(settings.seed ?? randomInt(2 ** 32))
 }

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { ended, lyre, startCommand } from '../../../support/command.ts'
+import { NEEDS_SIGNALS } from '../../../support/platform.ts'
 import { folderOf, RESTARTS, scenarioFile } from '../../../support/scenario-files.ts'
 
 const ROOT = fileURLToPath(new URL('../../../..', import.meta.url))
@@ -31,8 +32,7 @@ t.test('the first scenario of the guide finds its bug, and passes with the fix',
 t.test('a repro file repeats its digest, also after the project has moved', async (t) => {
   const file = scenarioFile(t, { main: "console.log('hello', restarts)", checks: RESTARTS })
   const folder = join(dirname(file), 'repros')
-  mkdirSync(folder)
-  const { code, lines } = await sim(file, '--seeds', '1..1', '--json', '--repro', folder)
+  const { code, lines } = await sim(file, '--seeds', '1', '--json', '--repro', folder)
   const [failure, totals, ...rest] = lines.map((line) => JSON.parse(line))
   t.same([code, rest], [1, []])
   t.match(failure, {
@@ -86,7 +86,7 @@ t.test('a program that fills the memory ends the sweep', async (t) => {
   t.match(await ended(command), { code: 4, text: /DIED {2}seed 1: it ran out of memory/ })
 })
 
-t.test('Ctrl-C ends with what is known', async (t) => {
+t.test('Ctrl-C ends with what is known', NEEDS_SIGNALS, async (t) => {
   const junit = join(folderOf(t), 'report.xml')
   const file = scenarioFile(t, {})
   const command = startCommand(t, [

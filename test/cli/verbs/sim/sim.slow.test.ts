@@ -14,14 +14,16 @@ import {
   startCommand,
   startOnTerminal,
 } from '../../../support/command.ts'
+import { NEEDS_SIGNALS } from '../../../support/platform.ts'
 import { Screen } from '../../../support/screen.ts'
 
 /** A short run of few nodes. */
 const SMALL = ['--nodes', '3', '--minutes', '0.5'] as const
 /** A run in which all nodes have to agree at once. */
-const HASTY = ['--nodes', '6', '--minutes', '1', '--calm', '10ms'] as const
+const HASTY = ['--nodes', '4', '--minutes', '1', '--calm', '10ms'] as const
 /** At least one of these seeds fails, and at least one passes. */
 const HASTY_SEEDS = '3..6'
+const SAMPLE = new URL('../../../fixtures/samples/repro', import.meta.url)
 
 interface End {
   readonly code: number | string
@@ -41,9 +43,10 @@ async function endOf(command: Command): Promise<End> {
   return { code, lines: [...items], text: items.join('\n'), errors: command.errors, json }
 }
 
+/** Starts a process, because each thread of this one would first load the compilers of the tests. */
 function sim(t: Test, ...args: readonly string[]): Promise<End> {
   // A whole search for fewer faults takes many seconds.
-  return endOf(callCommand(t, ['sim', ...args], { variables: { LYRE_SIM_SHRINK: '3' } }))
+  return endOf(startCommand(t, ['sim', ...args], [], { LYRE_SIM_SHRINK: '3' }))
 }
 
 function folder(t: Test): string {
@@ -276,26 +279,23 @@ t.test('a failure can be repeated from its line and from its file', async (t) =>
   for (const part of ['  expected  ', '  seen      ', '  faults.loss=', '  calmMs=10']) {
     t.match(spoken.text, part)
   }
-  t.match(spoken.text, `\n  seed=${failure.seed}\n  nodes=6\n`, 'options, one a line')
+  t.match(spoken.text, `\n  seed=${failure.seed}\n  nodes=4\n`, 'options, one a line')
   t.match(spoken.text, `  replay  ${failure.replay}\n`)
   t.match(spoken.text, `  file    ${failure.repro}`, 'which is there already, and says the same')
 })
 
 t.test('replay reports that a file no longer fails', async (t) => {
-  const { failure } = await failed(t)
-  const repro = JSON.parse(readFileSync(failure.repro, 'utf8'))
-  writeFileSync(
-    failure.repro,
-    JSON.stringify({ ...repro, plan: { ...repro.plan, calmMs: 38_000 } }),
-  )
-  const { code, text } = await sim(t, 'replay', failure.repro)
+  const repro = JSON.parse(readFileSync(SAMPLE, 'utf8'))
+  const file = join(folder(t), 'repro.json')
+  writeFileSync(file, JSON.stringify({ ...repro, plan: { ...repro.plan, calmMs: 38_000 } }))
+  const { code, text } = await sim(t, 'replay', file)
   t.equal(code, 0)
   t.match(text, 'PASSED')
-  t.match(text, `not the same: it says ${failure.invariant}, digest ${failure.digest}`)
+  t.match(text, `not the same: it says ${repro.invariant}, digest ${repro.digest}`)
 })
 
 t.test('the verdicts do not depend on --jobs', async (t) => {
-  const args = [...HASTY, '--seeds', HASTY_SEEDS, '--repro', folder(t)] as const
+  const args = [...HASTY, '--seeds', HASTY_SEEDS, '--repro', folder(t), '--shrink', '0'] as const
   const [one, two] = await Promise.all([
     sim(t, ...args, '--json', '--jobs', '1'),
     sim(t, ...args, '--json', '--jobs', '3'),
@@ -310,7 +310,7 @@ t.test('the verdicts do not depend on --jobs', async (t) => {
   t.equal(verdicts(one).length, 4)
   t.same(verdicts(one), verdicts(two))
   t.equal(one.json.digest, two.json.digest)
-  t.match(one.json, { verdict: 'failed', seeds: [3, 6], nodes: 6, of: 4, ran: 4, twice: 1 })
+  t.match(one.json, { verdict: 'failed', seeds: [3, 6], nodes: 4, of: 4, ran: 4, twice: 1 })
   t.equal(one.json.passed + one.json.failed.length, 4)
   t.ok(one.json.passed > 0)
   const words = await sim(t, ...args)
@@ -351,7 +351,7 @@ t.test('--trace writes the history to a file or to the output', async (t) => {
   t.equal(both.json.digest, plain.json.digest, 'who looks on changes nothing')
 })
 
-t.test('Ctrl-C reports the progress', async (t) => {
+t.test('Ctrl-C reports the progress', NEEDS_SIGNALS, async (t) => {
   const long = ['--nodes', '10', '--hours', '1000'] as const
   const one = startCommand(t, ['sim', ...long, '--seed', '7', '--trace', '--json'])
   await one.lines.next('a line', () => true)
@@ -402,7 +402,8 @@ t.test('wrong usage ends with 2 and advice', async (t) => {
     [['--sed', '1'], /unknown option '--sed'\n\(Did you mean --seed\?\)\nTry lyre sim --help/],
     [['--seed', '-1'], /argument missing|integer from 0/],
     [['--seed', 'x'], /'x' is invalid. It has to be an integer from 0 to 9007199254740991/],
-    [['--seeds', '5'], /Seeds are FIRST..LAST, such as 1..500/],
+    [['--seeds', '1-5'], /Seeds are FIRST..LAST, such as 1..500/],
+    [['--seeds', '0'], /Seeds are FIRST..LAST/],
     [['--seeds', '5..1'], /Seeds are FIRST..LAST/],
     [['--seeds', '1..2', '--seed', '1'], /--seeds cannot be used with --seed/],
     [['--seeds', '1..2', '--trace'], /--seeds cannot be used with --trace/],
@@ -418,7 +419,7 @@ t.test('wrong usage ends with 2 and advice', async (t) => {
     [['--jobs', '2'], /--jobs and --budget need --seeds A..B/],
     [['--budget', '1m'], /--jobs and --budget need --seeds/],
     [['--seeds', '1..2', '--jobs', '0'], /integer from 1 to/],
-    [['--repro', '/nix/nowhere'], /there is no folder \/nix\/nowhere to write repro files to/],
+    [['--repro', join(file, 'out')], /there is no folder .*out to write repro files to/],
     [['--trace', '/nix/nowhere/file'], /the trace cannot be written: ENOENT/],
     [['replay'], /missing required argument 'file'/],
     [['replay', '/nix/nowhere'], /\/nix\/nowhere cannot be read as a repro file: ENOENT/],
@@ -427,7 +428,7 @@ t.test('wrong usage ends with 2 and advice', async (t) => {
     [['frobnicate'], /too many arguments|unknown command/],
   ] as const
   for (const [args, message] of wrong) {
-    const { code, errors } = await sim(t, ...args)
+    const { code, errors } = await endOf(callCommand(t, ['sim', ...args]))
     t.equal(code, 2, args.join(' '))
     t.match(errors, message)
   }
