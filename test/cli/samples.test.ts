@@ -12,6 +12,7 @@ import { type Captured, readCapture } from '../../cli/verbs/trace/capture.ts'
 import type { LogLine } from '../../src/index.ts'
 import { State } from '../../src/node/state.ts'
 import { systemStorage } from '../../src/system/disk.ts'
+import { run } from '../support/command.ts'
 
 const SAMPLES = fileURLToPath(new URL('../fixtures/samples/', import.meta.url))
 const fail = (message: string) => {
@@ -44,6 +45,23 @@ t.test('a repro file is read', async (t) => {
   const { plan, recorded } = orderOfFile(join(SAMPLES, 'repro'), { repro: '.' })
   t.match(plan, { seed: 8, nodes: 3, workload: 'book', fidelity: 'wire', ms: 60_000, calmMs: 10 })
   t.match(recorded, { invariant: 'I5', digest: /^[0-9a-f]{64}$/ })
+})
+
+t.test('the repro file of a workload is played with its shrunk schedule', async (t) => {
+  const file = join(SAMPLES, 'repro-shrunk')
+  const { plan } = orderOfFile(file, { repro: '.', shrunk: true })
+  t.match([plan.schedule?.length, plan.schedule?.[1]], [2, { kind: 'partition' }])
+  const args = ['replay', file, '--shrunk', '--until', '10s', '--trace']
+  const { code, text } = await run(t, 'sim', ...args)
+  t.equal(code, 0)
+  t.match(text, /"t":8\d{3}.*partition/)
+})
+
+t.test('the repro file of a scenario is played', async (t) => {
+  // It names ../fixtures/scenarios/restarts.mjs.
+  const { code, text } = await run(t, 'sim', 'replay', join(SAMPLES, 'repro-scenario'), '--json')
+  t.equal(code, 1)
+  t.match(JSON.parse(text), { check: 'one restart', recorded: { check: 'one restart' } })
 })
 
 t.test('a state folder is read', async (t) => {
