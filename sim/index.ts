@@ -72,6 +72,7 @@ export {
   type Watch,
 } from './runs/run.ts'
 export type { Schedule, ScheduledFault } from './runs/schedule.ts'
+export type { RunWifi } from './runs/wifi.ts'
 export { WORKLOADS, type WorkloadName } from './runs/workloads.ts'
 export {
   type ProgramContext,
@@ -104,3 +105,5 @@ export type {
 export type { LinkSettings } from './world/links.ts'
 export type { MachineSettings } from './world/machines.ts'
 export { Random } from './world/random.ts'
+export type { Airtime, AirtimePurpose, AirtimeShare } from './world/wifi/airtime.ts'
+export type { WifiOption, WifiSettings } from './world/wifi/settings.ts'

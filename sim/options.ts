@@ -2,6 +2,7 @@
 
 import { UsageError } from '../src/errors.ts'
 import type { LinkSettings } from './world/links.ts'
+import type { WifiOption } from './world/wifi/settings.ts'
 
 /** The options of a simulation. Only `seed` is required. */
 export interface SimulationOptions {
@@ -16,6 +17,11 @@ export interface SimulationOptions {
   readonly links?: Partial<LinkSettings>
   /** Whether connections, and datagrams to a single machine, can go from one subnet to another. Default: true. */
   readonly routed?: boolean
+  /**
+   * Gives each subnet an access point, whose air all its machines share: `'g'`, `'n'`, or settings. Links then have no latency of
+   * their own by default. Default: cables.
+   */
+  readonly wifi?: WifiOption | undefined
 }
 
 /** The machine and subnet of a node. */
@@ -31,7 +37,7 @@ export interface NodePlace {
 
 /** @throws UsageError if an option is wrong. */
 export function checkOptions(options: SimulationOptions): void {
-  checkKeys('Simulation', options, ['seed', 'fidelity', 'links', 'routed'])
+  checkKeys('Simulation', options, ['seed', 'fidelity', 'links', 'routed', 'wifi'])
   const { seed, fidelity = 'wire', links = {}, routed = true } = options
   if (!Number.isSafeInteger(seed) || seed < 0) {
     throw new UsageError(`seed has to be an integer from 0 to 2^53 - 1, not ${String(seed)}`)

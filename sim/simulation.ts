@@ -27,11 +27,13 @@ import {
   HistoryRecorder,
   type SimulatedNode,
 } from './world/history.ts'
-import { type LinkSettings, resolveLink } from './world/links.ts'
+import { type LinkSettings, resolveLink, WIFI_LINK } from './world/links.ts'
 import { type MachineSettings, resolveMachine } from './world/machines.ts'
 import { type OpenConnection, type SimulatedMachine, SimulatedNetwork } from './world/network.ts'
 import { Random } from './world/random.ts'
 import type { SimulatedNodeRecord } from './world/simulated-node.ts'
+import type { Airtime } from './world/wifi/airtime.ts'
+import { resolveWifi } from './world/wifi/settings.ts'
 
 /** A machine: its name, or a node on it. */
 export type MachineOrNode = Lyre | string
@@ -70,6 +72,7 @@ export class Simulation {
   constructor(options: SimulationOptions) {
     checkOptions(options)
     const { seed, fidelity = 'wire', links = {}, routed = true } = options
+    const wifi = options.wifi === undefined ? undefined : resolveWifi(options.wifi)
     const random = new Random(seed)
     this.seed = seed
     this.fidelity = fidelity
@@ -79,8 +82,9 @@ export class Simulation {
       clock: this.#clock,
       history: this.#history,
       random: random.fork('network'),
-      link: resolveLink(links),
+      link: resolveLink(links, wifi && WIFI_LINK),
       routed,
+      wifi,
       woke: this.#loop.wake,
     })
     this.#creator = new NodeCreator(this.#network, this.#loop, {
@@ -112,6 +116,26 @@ export class Simulation {
       connections: this.#network.connectionCount,
       records: this.#history.trace.count,
     }
+  }
+
+  /**
+   * How much of the air was used since the subnet was created, or since the last reset.
+   * @param options `subnet`: default: the one with the highest mean. `reset`: whether a new measurement begins now, on that subnet
+   * or else on all.
+   * @throws UsageError without the option `wifi`, or if there is no such subnet.
+   */
+  airtime(options: { readonly subnet?: string; readonly reset?: boolean } = {}): Airtime {
+    this.#needWifi('airtime()')
+    checkKeys('airtime()', options, ['subnet', 'reset'])
+    const { subnet, reset = false } = options
+    let busiest: Airtime | undefined
+    for (const { name, air } of this.#network.subnets.values()) {
+      if (air === undefined || name !== (subnet ?? name)) continue
+      const airtime = { subnet: name, ...air.measure(reset) }
+      if (busiest === undefined || airtime.mean > busiest.mean) busiest = airtime
+    }
+    if (busiest !== undefined) return busiest
+    throw new UsageError(`there is no subnet ${subnet ?? 'yet: create a node first'}`)
   }
 
   /**
@@ -352,7 +376,9 @@ export class Simulation {
    */
   setMachine(place: MachineOrNode, settings: Partial<MachineSettings>): void {
     const machine = this.#machine(place)
-    machine.set(resolveMachine(settings), this.#clock.nowUs)
+    const resolved = resolveMachine(settings)
+    if (resolved.wifiRateMbps !== 0) this.#needWifi('wifiRateMbps')
+    machine.set(resolved, this.#clock.nowUs)
     this.#fault({ type: 'machine', machine: machine.name, settings })
   }
 
@@ -396,7 +422,7 @@ export class Simulation {
 
   /** Changes the links between all machines, except those of setLink(). Settings that you leave out return to their defaults. */
   setLinks(settings: Partial<LinkSettings>): void {
-    this.#network.setLink(resolveLink(settings))
+    this.#network.setLink(resolveLink(settings, this.#network.wifi && WIFI_LINK))
     this.#fault({ type: 'links', from: '', to: '', settings })
   }
 
@@ -566,6 +592,11 @@ export class Simulation {
   /** Calls stop() at the end of the block: `await using simulation = new Simulation({ seed })`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop()
+  }
+
+  #needWifi(what: string): void {
+    if (this.#network.wifi !== undefined) return
+    throw new UsageError(`${what} needs a WiFi: new Simulation({ seed, wifi: { standard: 'n' } })`)
   }
 
   #record(lyre: Lyre): SimulatedNodeRecord {

@@ -26,6 +26,8 @@ export interface JudgeOptions {
   readonly nodeCount: number
   /** Whether queues are so short that peers may exceed them. */
   readonly hasShortQueues: boolean
+  /** Whether nodes share the air, so that data waits for that of others. */
+  readonly hasWifi?: boolean
   /** The network of each machine. */
   readonly networks?: ReadonlyMap<string, RunNetwork>
   /** Receives the history without beacons, as lines of JSON. */
@@ -50,7 +52,7 @@ export class Judge {
 
   constructor(simulation: Simulation, { trace, ...options }: JudgeOptions) {
     const nodes = new JudgedNodes(simulation, options.networks)
-    const troubles = new Troubles(simulation)
+    const troubles = new Troubles(simulation, options)
     const run = { clock: simulation, nodes, troubles }
     const report: Report = (invariant, about) => this.#find(invariant, about)
     const conditions = conditionsOf(options)
@@ -155,10 +157,15 @@ export class Judge {
   }
 }
 
-function conditionsOf({ faults, nodeCount, hasShortQueues }: JudgeOptions): Conditions {
+function conditionsOf({
+  faults,
+  nodeCount,
+  hasShortQueues,
+  hasWifi = false,
+}: JudgeOptions): Conditions {
   const { latencyMs, jitterMs, windowBytes, bandwidthBytes, chunkBytes } = faults
   const { loss, burstMs, reorder, damage, deaf, powerSaveMs } = faults
-  const isSlow = windowBytes < WINDOW_BYTES_MIN || bandwidthBytes > 0 || chunkBytes < 16
+  const isSlow = hasWifi || windowBytes < WINDOW_BYTES_MIN || bandwidthBytes > 0 || chunkBytes < 16
   return {
     // An exponential distribution exceeds 16 times its mean once in ten million times.
     travelMs: latencyMs + 16 * jitterMs,

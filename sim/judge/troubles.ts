@@ -2,6 +2,7 @@
 // two nodes.
 
 import type { ConnectionRecord, Fault, SimulatedNode } from '../world/history.ts'
+import type { MachineSettings } from '../world/machines.ts'
 
 /** Events that can separate two nodes. */
 export type TroubleKind =
@@ -9,6 +10,7 @@ export type TroubleKind =
   | 'stop'
   | 'crash'
   | 'pause'
+  | 'power save'
   | 'move'
   | 'unplugged'
   | 'partition'
@@ -45,10 +47,15 @@ export class Troubles {
   readonly #clock: { readonly now: number }
   /** By the name of a machine, or of a pair of machines. */
   readonly #byPlace = new Map<string, Trouble[]>()
+  readonly #hasWifi: boolean
   #partitions: PartitionTrouble[] = []
 
-  constructor(clock: { readonly now: number }) {
+  constructor(
+    clock: { readonly now: number },
+    { hasWifi = false }: { readonly hasWifi?: boolean },
+  ) {
     this.#clock = clock
+    this.#hasWifi = hasWifi
   }
 
   /** Records a trouble of one node, or between two. */
@@ -92,9 +99,15 @@ export class Troubles {
             partition.until = this.#clock.now
         }
         break
+      case 'machine': {
+        // On WiFi, each step of a handshake waits until the radio wakes up, which can take seconds.
+        const { powerSaveMs = 0 } = fault.settings as Partial<MachineSettings>
+        if (!this.#hasWifi || powerSaveMs === 0) this.#end('power save', fault.machine)
+        else this.#add('power save', fault.machine, Number.POSITIVE_INFINITY)
+        break
+      }
       case 'create':
       case 'links':
-      case 'machine':
       case 'wall':
         break
     }

@@ -15,6 +15,8 @@ import type { RunNetwork } from '../judge/nodes.ts'
 import { checkKeys } from '../options.ts'
 import { Simulation } from '../simulation.ts'
 import { Random } from '../world/random.ts'
+import type { Airtime } from '../world/wifi/airtime.ts'
+import type { WifiSettings } from '../world/wifi/settings.ts'
 import { ApplicationFaults } from './application-faults.ts'
 import { checkFaults, type Faults, NO_FAULTS, readFaults } from './faults.ts'
 import { Hostile } from './hostile.ts'
@@ -25,6 +27,7 @@ import { Player } from './player.ts'
 import { type Round, roundsOf } from './rounds.ts'
 import { machineOf, machinesOf, RunNodes } from './run-nodes.ts'
 import { checkSchedule, type Schedule, type ScheduledFault } from './schedule.ts'
+import { drawWifi, planWifi, type RunWifi } from './wifi.ts'
 import { WorkloadStage } from './workload-stage.ts'
 import { createWorkload, WORKLOADS, type WorkloadName } from './workloads.ts'
 
@@ -52,6 +55,8 @@ export interface RunOptions {
    * another run with `log` than without. Default: no logs and no collector.
    */
   readonly log?: LogLevel
+  /** The WiFi, as in SimulationOptions, or `none`. Default: none, but `swarm` draws one for a quarter of the runs of up to 20 nodes. */
+  readonly wifi?: RunWifi
 }
 
 /** All settings of a run, as plain JSON. The same plan repeats the run. */
@@ -75,6 +80,8 @@ export interface Plan {
   readonly schedule?: Schedule
   /** Missing if nodes do not log. */
   readonly log?: LogLevel
+  /** Missing if machines have cables. */
+  readonly wifi?: WifiSettings
 }
 
 /** The progress of a run. */
@@ -128,6 +135,8 @@ export interface Verdict {
   readonly records: number
   /** Two runs with the same digest were identical. */
   readonly digest: string
+  /** The use of the air, if the plan has `wifi`. */
+  readonly airtime?: Airtime
   /** The invariant that broke first. */
   readonly invariant?: string
   /** The first finding. */
@@ -141,7 +150,10 @@ export interface Verdict {
   readonly plan: Plan
 }
 
-type Figures = Pick<Verdict, 'virtualSeconds' | 'events' | 'steps' | 'records' | 'digest'>
+type Figures = Pick<
+  Verdict,
+  'virtualSeconds' | 'events' | 'steps' | 'records' | 'digest' | 'airtime'
+>
 
 /** A failed run, as plain JSON, to repeat it. */
 export interface Repro {
@@ -197,6 +209,8 @@ export function planRun(options: RunOptions): Plan {
   const random = new Random(seed).fork('plan')
   const stormMs = random.fork('rounds').between(20_000, 300_000)
   const share = random.fork('hostiles').between(1, 10) / 100
+  const isSwarm = faults.split(',').some((word) => word.trim() === 'swarm')
+  const { wifi = isSwarm ? drawWifi(random.fork('wifi'), { nodes, workload }) : 'none' } = options
   return {
     seed,
     nodes,
@@ -208,6 +222,7 @@ export function planRun(options: RunOptions): Plan {
     hostiles: hostilesOf(workload, nodes * share),
     faults: readFaults(faults, random.fork('faults')),
     ...(log !== undefined && { log }),
+    ...planWifi(wifi),
   }
 }
 
@@ -217,13 +232,14 @@ function hostilesOf(workload: WorkloadName, count: number): number {
   return workload === 'hostile' ? Math.max(1, Math.round(count)) : 0
 }
 
-const KEYS = ['seed', 'nodes', 'workload', 'faults', 'fidelity', 'ms', 'calmMs', 'log']
+const KEYS = ['seed', 'nodes', 'workload', 'faults', 'fidelity', 'ms', 'calmMs', 'log', 'wifi']
 
 /** The settings of a plan as lines `key=value`. */
 export function describePlan(plan: Plan): string[] {
-  const { faults, schedule = [], ...rest } = plan
+  const { faults, schedule = [], wifi = {}, ...rest } = plan
   const lines = Object.entries(rest).map(([key, value]) => `${key}=${value}`)
   for (const [key, value] of Object.entries(faults)) lines.push(`faults.${key}=${value}`)
+  for (const [key, value] of Object.entries(wifi)) lines.push(`wifi.${key}=${value}`)
   for (const [index, fault] of schedule.entries()) {
     lines.push(`schedule.${index}=${JSON.stringify(fault)}`)
   }
@@ -253,7 +269,14 @@ export function readRepro(json: unknown): Plan {
   integer('stormMs', stormMs, { min: 1, max: 1e12 })
   integer('calmMs', calmMs, { min: 0, max: 1e12 })
   integer('hostiles', hostiles, { min: 0, max: NODES_MAX })
-  const read = { ...sound, stormMs, calmMs, hostiles, faults: { ...NO_FAULTS, ...faults } }
+  const read = {
+    ...sound,
+    ...planWifi(plan.wifi),
+    stormMs,
+    calmMs,
+    hostiles,
+    faults: { ...NO_FAULTS, ...faults },
+  }
   const schedule: unknown = plan.schedule
   if (schedule === undefined) return read
   checkSchedule(schedule, machinesOf(nodes))
@@ -305,7 +328,7 @@ class RunInProgress {
   readonly #hostiles: readonly HostileProgram[]
 
   constructor(plan: Plan, watch: Watch, untilMs: number) {
-    const { seed, fidelity, faults, nodes } = plan
+    const { seed, fidelity, faults, nodes, wifi } = plan
     const random = new Random(seed)
     this.#plan = plan
     this.#watch = watch
@@ -313,13 +336,20 @@ class RunInProgress {
     this.#workload = createWorkload(plan.workload, random.fork('workload'))
     // With several subnets there are no routers, so only nodes with several interfaces connect them.
     const routed = this.#workload.subnets.length === 1
-    this.#simulation = new Simulation({ seed, fidelity, routed })
+    this.#simulation = new Simulation({ seed, fidelity, routed, wifi })
     const hasShortQueues = plan.workload === 'flap' || plan.workload === 'flood'
     const { trace, wire, moment } = this.#told()
     this.#narrator = moment && new Narrator(moment)
     if (this.#narrator !== undefined) this.#simulation.observe(this.#narrator)
     const networks = this.#networks()
-    const judgeOptions = { faults, nodeCount: nodes, hasShortQueues, networks, trace }
+    const judgeOptions = {
+      faults,
+      nodeCount: nodes,
+      hasShortQueues,
+      hasWifi: wifi !== undefined,
+      networks,
+      trace,
+    }
     this.#judge = new Judge(this.#simulation, judgeOptions)
     this.#applicationFaults = new ApplicationFaults(this.#simulation, {
       faults,
@@ -387,6 +417,7 @@ class RunInProgress {
       steps,
       records,
       digest: this.#simulation.digest(),
+      ...(this.#plan.wifi !== undefined && { airtime: this.#simulation.airtime() }),
     }
   }
 

@@ -9,8 +9,10 @@ import type { Realm } from './realm.ts'
 import type { ProgramOptions, Programs, Scenario, ScenarioTools, SparedFault } from './scenario.ts'
 import { SPARED_FAULTS } from './spare.ts'
 import { describeError, userSite } from './stacks.ts'
+import type { CapacityTrial } from './verdict.ts'
 
-const COUNT_MAX = 1_000
+/** The most copies of one program. */
+export const COUNT_MAX = 1_000
 
 /** The programs and checks of one run. */
 export class Cast {
@@ -20,10 +22,17 @@ export class Cast {
   /** The programs whose `running` was read. If they do not return, a check may pass because it sees nothing. */
   readonly #watched = new Set<string>()
   readonly #surroundings: Surroundings
+  readonly #trial: CapacityTrial | undefined
   #isComplete = false
 
   /** @throws UsageError if the scenario is wrong. */
-  constructor({ define }: Scenario, surroundings: Surroundings, realm: Realm) {
+  constructor(
+    { define }: Scenario,
+    surroundings: Surroundings,
+    realm: Realm,
+    trial?: CapacityTrial,
+  ) {
+    this.#trial = trial
     this.#surroundings = surroundings
     let result: unknown
     try {
@@ -47,7 +56,13 @@ export class Cast {
     if (this.copies.size === 0) {
       throw new UsageError("the scenario has no program: add program('name', ({ lyre }) => ...)")
     }
-    if (this.checks.count === 0) {
+    const programs = new Set([...this.copies.values()].map(({ settings }) => settings.program))
+    if (trial !== undefined && !programs.has(trial.program)) {
+      throw new UsageError(
+        `the scenario has no program ${trial.program} for --capacity; it has ${[...programs].join(', ')}`,
+      )
+    }
+    if (trial === undefined && this.checks.count === 0) {
       throw new UsageError(
         "the scenario has no check: add always('name', () => ...) or eventually('name', () => ...)",
       )
@@ -84,7 +99,9 @@ export class Cast {
         throw new UsageError(`call ${name}() in the function of the scenario itself, not later`)
       }
     const check = (kind: 'always' | 'eventually' | 'sometimes') =>
-      early(kind, (name: string, test: unknown) => this.checks.add(kind, name, test))
+      early(kind, (name: string, test: unknown) => {
+        if (this.#trial === undefined) this.checks.add(kind, name, test)
+      })
     return {
       program: early('program', this.#add.bind(this)) as ScenarioTools['program'],
       always: check('always'),
@@ -109,21 +126,23 @@ export class Cast {
     }
     checkKeys('a program', options, ['count', 'node', 'spare'])
     const spared = sparedOf(options)
-    const copies = namesOf(program, options).map((name, index) => {
-      const isTaken = (other: Copy) => other.name === name || other.settings.program === program
-      if (index === 0 ? [...this.copies.values()].some(isTaken) : this.copies.has(name)) {
-        const taken = this.copies.has(name) ? name : program
-        throw new UsageError(`two programs have the name ${taken}: give each its own`)
-      }
-      const { node: given = {} } = options
-      const node = typeof given === 'function' ? given({ name, index }) : given
-      if (typeof node !== 'object' || node === null) {
-        throw new UsageError(`node has to be the options of createLyre(), not ${String(node)}`)
-      }
-      const copy = new Copy({ program, name, index, main, node, spared }, this.#surroundings)
-      this.copies.set(name, copy)
-      return copy
-    })
+    const copies = namesOf(program, program === this.#trial?.program ? this.#trial : options).map(
+      (name, index) => {
+        const isTaken = (other: Copy) => other.name === name || other.settings.program === program
+        if (index === 0 ? [...this.copies.values()].some(isTaken) : this.copies.has(name)) {
+          const taken = this.copies.has(name) ? name : program
+          throw new UsageError(`two programs have the name ${taken}: give each its own`)
+        }
+        const { node: given = {} } = options
+        const node = typeof given === 'function' ? given({ name, index }) : given
+        if (typeof node !== 'object' || node === null) {
+          throw new UsageError(`node has to be the options of createLyre(), not ${String(node)}`)
+        }
+        const copy = new Copy({ program, name, index, main, node, spared }, this.#surroundings)
+        this.copies.set(name, copy)
+        return copy
+      },
+    )
     const watched = this.#watched
     return {
       copies,

@@ -6,6 +6,7 @@ import { drawSchedule } from '../runs/draw.ts'
 import { readFaults, SCENARIO_FAULTS } from '../runs/faults.ts'
 import { Player, type Stage } from '../runs/player.ts'
 import { checkSchedule, endOf, type ScheduledFault } from '../runs/schedule.ts'
+import { planWifi } from '../runs/wifi.ts'
 import { Simulation } from '../simulation.ts'
 import { MachineClock } from '../world/machines.ts'
 import { Random } from '../world/random.ts'
@@ -21,7 +22,13 @@ import { Reporter } from './reporter.ts'
 import type { Scenario, ScenarioOptions } from './scenario.ts'
 import { spare } from './spare.ts'
 import { describeError, userSite, userStack } from './stacks.ts'
-import type { ScenarioFailure, ScenarioPlan, ScenarioVerdict, ScenarioWatch } from './verdict.ts'
+import type {
+  CapacityTrial,
+  ScenarioFailure,
+  ScenarioPlan,
+  ScenarioVerdict,
+  ScenarioWatch,
+} from './verdict.ts'
 
 const STORM_MS = 60_000
 const CALM_MS = 50_000
@@ -29,6 +36,16 @@ const CALM_MS = 50_000
 const GRACE_MS = 5_000
 const SLICE_MS = 1_000
 const TIME_MS_MAX = 1e12
+/** In a trial of the capacity, each node gets this time to connect to each earlier one. All at once would jam the air for minutes. */
+const CONNECT_MS = 10
+/** It also gets a random time up to this, so that the timers of the programs do not fire together. */
+const START_GAP_MS = 200
+/** While the air is fuller than this, the next node waits, in steps. Air that stays so full for the longest wait will not clear. */
+const JAMMED_SHARE = 0.9
+const JAM_STEP_MS = 200
+const JAM_MS_MAX = 10_000
+/** The time from the last start to the measurement. */
+const SETTLE_MS = 30_000
 
 /**
  * Draws the plan of a run from its seed.
@@ -37,17 +54,27 @@ const TIME_MS_MAX = 1e12
  */
 export function planScenario(
   scenario: Scenario,
-  options: ScenarioOptions & { readonly seed: number },
+  options: ScenarioOptions & { readonly seed: number; readonly capacity?: CapacityTrial },
 ): ScenarioPlan {
-  checkKeys('a run', options, ['seed', 'faults', 'stormMs', 'calmMs'])
-  const { seed } = options
+  checkKeys('a run', options, ['seed', 'faults', 'stormMs', 'calmMs', 'wifi', 'capacity'])
+  const { seed, capacity } = options
   const faults = options.faults ?? scenario.options.faults ?? SCENARIO_FAULTS
   const stormMs = options.stormMs ?? scenario.options.stormMs ?? STORM_MS
   const calmMs = options.calmMs ?? scenario.options.calmMs ?? CALM_MS
   if (typeof faults !== 'string') {
     throw new UsageError(`faults has to be a text such as 'crash,partition', not ${String(faults)}`)
   }
-  const plan = { seed, stormMs, calmMs, schedule: [] }
+  const plan = {
+    seed,
+    stormMs,
+    calmMs,
+    schedule: [],
+    ...planWifi(options.wifi ?? scenario.options.wifi),
+  }
+  if (capacity !== undefined) {
+    if (plan.wifi === undefined) throw new UsageError('--capacity needs a WiFi: add --wifi n')
+    return { ...plan, calmMs: 0, capacity }
+  }
   const copies = outside(() => new ScenarioRun(scenario, plan, {}).copies)
   const random = new Random(seed).fork('plan')
   const machines = copies.map(({ name }) => name)
@@ -83,7 +110,9 @@ class ScenarioRun {
   /** The realm of the scenario's own function and of its checks. */
   readonly #realm: Realm
   readonly #cast: Cast
-  readonly #calmAt: number
+  #calmAt: number
+  /** When each copy starts in a trial of the capacity. */
+  readonly #startsAt: readonly number[]
   readonly #played: ScheduledFault[] = []
   readonly #warnings = new Map<string, string>()
   /** Real work for which virtual time waits. */
@@ -97,16 +126,18 @@ class ScenarioRun {
     checkDurations(plan)
     checkSchedule(plan.schedule)
     installVirtualGlobals()
-    const simulation = new Simulation({ seed: plan.seed })
+    const simulation = new Simulation({ seed: plan.seed, wifi: plan.wifi })
     const handlers = this.#handlers()
     this.#plan = plan
     this.#simulation = simulation
-    this.#calmAt = Math.max(plan.stormMs, endOf(plan.schedule))
     this.#reporter = new Reporter(simulation, watch)
     const random = simulation.random.fork('scenario')
     this.#realm = new Realm({ name: 'scenario', clock: trueClock(simulation), random }, handlers)
     const calm = () => simulation.now >= this.#calmAt
-    this.#cast = new Cast(scenario, { simulation, handlers, calm }, this.#realm)
+    this.#cast = new Cast(scenario, { simulation, handlers, calm }, this.#realm, plan.capacity)
+    this.#startsAt = drawStarts(plan.capacity ? this.#cast.copies.size : 0, random.fork('starts'))
+    const stormAt = plan.capacity ? (this.#startsAt.at(-1) as number) + SETTLE_MS : 0
+    this.#calmAt = Math.max(stormAt + plan.stormMs, endOf(plan.schedule))
   }
 
   get copies(): Copy[] {
@@ -115,13 +146,14 @@ class ScenarioRun {
 
   async play(untilMs: number): Promise<ScenarioVerdict> {
     const { schedule, calmMs } = this.#plan
-    const endAt = this.#calmAt + calmMs
     const unwatch = watchRealIo()
     try {
       checkSchedule(schedule, [...this.#cast.copies.keys()])
-      for (const copy of this.copies) copy.start()
+      if (this.#plan.capacity !== undefined) await this.#startInTurn()
+      else for (const copy of this.copies) copy.start()
       await turn()
       if (!this.#isOver) this.#beginFaults()
+      const endAt = this.#calmAt + calmMs
       await this.#pass(Math.min(endAt, untilMs))
       if (untilMs >= endAt) await this.#finish(endAt + GRACE_MS)
       if (this.#refusal !== undefined) throw this.#refusal
@@ -147,6 +179,35 @@ class ScenarioRun {
     }
     simulation.observe(new Ambushes(simulation, schedule.filter(isAmbush), strike))
     player.play(schedule.filter((fault) => !isAmbush(fault)))
+  }
+
+  /** Starts one copy after the other, and begins to measure the air when the network has settled. */
+  async #startInTurn(): Promise<void> {
+    let lateMs = 0
+    let mayClear = true
+    for (const [index, copy] of this.copies.entries()) {
+      await this.#pass((this.#startsAt[index] as number) + lateMs)
+      const waitedMs: number = index > 0 && mayClear ? await this.#awaitClearAir() : 0
+      mayClear &&= waitedMs < JAM_MS_MAX
+      lateMs += waitedMs
+      this.#calmAt += waitedMs
+      if (this.#isOver) return
+      copy.start()
+    }
+    await this.#pass(this.#calmAt - this.#plan.stormMs)
+    if (!this.#isOver) this.#simulation.airtime({ reset: true })
+  }
+
+  /** @returns how long it has waited. */
+  async #awaitClearAir(): Promise<number> {
+    const simulation = this.#simulation
+    let waitedMs = 0
+    do {
+      simulation.airtime({ reset: true })
+      await this.#pass(simulation.now + JAM_STEP_MS)
+      waitedMs += JAM_STEP_MS
+    } while (waitedMs < JAM_MS_MAX && !this.#isOver && simulation.airtime().mean > JAMMED_SHARE)
+    return waitedMs
   }
 
   get #isOver(): boolean {
@@ -259,6 +320,7 @@ class ScenarioRun {
       steps: simulation.statistics.steps,
       digest: simulation.digest(),
       ...(failure !== undefined && { failure }),
+      ...(this.#plan.wifi !== undefined && { airtime: simulation.airtime() }),
       checks: checks.names,
       sometimes: checks.hits,
       warnings: [...this.#warnings.values()],
@@ -266,6 +328,17 @@ class ScenarioRun {
       plan: this.#plan,
     }
   }
+}
+
+function drawStarts(count: number, random: Random): number[] {
+  const startsAt: number[] = []
+  for (let index = 0; index < count; index++) {
+    const before = startsAt.at(-1)
+    startsAt.push(
+      before === undefined ? 0 : before + CONNECT_MS * index + random.below(START_GAP_MS),
+    )
+  }
+  return startsAt
 }
 
 function checkDurations(plan: ScenarioPlan): void {

@@ -6,6 +6,7 @@ import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
 import type { NetworkKey } from '../../src/security/network-key.ts'
 import { checkKeys } from '../options.ts'
+import type { RunWifi } from '../runs/wifi.ts'
 
 /** The faults of a scenario, and how long it runs. Flags of `lyre sim` and options of check() replace these. */
 export interface ScenarioOptions {
@@ -15,6 +16,8 @@ export interface ScenarioOptions {
   readonly stormMs?: number | undefined
   /** How long the run then goes on without faults. Nodes need up to 50,000 to find each other again. Default: 50,000. */
   readonly calmMs?: number | undefined
+  /** The WiFi that all machines share: `'g'`, `'n'`, its settings, or `'none'` for cables. Default: `'none'`. */
+  readonly wifi?: RunWifi | undefined
 }
 
 /** What a program gets at each start. */
@@ -125,7 +128,7 @@ export function scenario(
   if (typeof define !== 'function') {
     throw new UsageError('scenario() needs a function: scenario(({ program, always }) => { ... })')
   }
-  checkKeys('a scenario', options, ['faults', 'stormMs', 'calmMs'])
+  checkKeys('a scenario', options, ['faults', 'stormMs', 'calmMs', 'wifi'])
   return Object.assign({ define, options }, { [BRAND]: true })
 }
 

@@ -2,6 +2,14 @@
 
 import type { Moment } from '../../src/observation/moments.ts'
 import type { Schedule } from '../runs/schedule.ts'
+import type { Airtime } from '../world/wifi/airtime.ts'
+import type { WifiSettings } from '../world/wifi/settings.ts'
+
+/** A run that measures the air with `count` copies of one program. It has no faults and no checks. */
+export interface CapacityTrial {
+  readonly program: string
+  readonly count: number
+}
 
 /** All settings of one run. The same plan and the same scenario repeat the run. */
 export interface ScenarioPlan {
@@ -11,6 +19,10 @@ export interface ScenarioPlan {
   /** How long the run then goes on without faults. */
   readonly calmMs: number
   readonly schedule: Schedule
+  /** Missing if machines have cables. */
+  readonly wifi?: WifiSettings
+  /** With it, `stormMs` is the time that is measured. */
+  readonly capacity?: CapacityTrial
 }
 
 /** Why a run failed. */
@@ -40,6 +52,8 @@ export interface ScenarioVerdict {
   /** Two runs with the same digest were identical. */
   readonly digest: string
   readonly failure?: ScenarioFailure
+  /** The use of the air, if the plan has `wifi`. */
+  readonly airtime?: Airtime
   /** The names of all `always` and `eventually` checks. */
   readonly checks: readonly string[]
   /** For each `sometimes` check, whether it was true in this run. */

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { workerData } from 'node:worker_threads'
 import { UsageError } from '../../src/errors.ts'
 import { checkKeys } from '../options.ts'
+import { planWifi } from '../runs/wifi.ts'
 import type { ScenarioVerdict } from '../scenarios/verdict.ts'
 import type { CheckOptions, CheckResult } from './check-types.ts'
 import { JunitFile } from './junit-file.ts'
@@ -29,7 +30,10 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
   const { jobs = CORES, budgetMs, hangMs, faults, stormMs, calmMs, repro = '.', signal } = options
   const scenario = pathOf(file)
   const totals = new Totals(seedsOf(options.seeds))
-  const settingsOf = (seed: number) => ({ seed, faults, stormMs, calmMs })
+  const wifi = options.wifi !== undefined && {
+    wifi: planWifi(options.wifi).wifi ?? ('none' as const),
+  }
+  const settingsOf = (seed: number) => ({ seed, faults, stormMs, calmMs, ...wifi })
   const report = new ScenarioReport({
     scenario,
     folder: repro,
@@ -73,7 +77,7 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
 }
 
 function checkOptions(options: CheckOptions): void {
-  checkKeys('check()', options, ['seeds', ...Object.keys(NUMBERS), ...TEXTS, 'signal'])
+  checkKeys('check()', options, ['seeds', ...Object.keys(NUMBERS), ...TEXTS, 'wifi', 'signal'])
   const refuse = (key: keyof CheckOptions, right: string) => {
     throw new UsageError(`${key} has to be ${right}, not ${String(options[key])}`)
   }

@@ -1,5 +1,7 @@
 // The options and the result of check().
 
+import type { RunWifi } from '../runs/wifi.ts'
+
 /** The options of check(). */
 export interface CheckOptions {
   /** How many seeds to play, from 1 on, or a range. Default: 100. */
@@ -14,6 +16,8 @@ export interface CheckOptions {
   readonly stormMs?: number | undefined
   /** Replaces the option of the scenario. */
   readonly calmMs?: number | undefined
+  /** Replaces the option of the scenario. */
+  readonly wifi?: RunWifi | undefined
   /** The folder for repro files. Default: the working folder. */
   readonly repro?: string | undefined
   /** A file for a JUnit report. Default: none. */

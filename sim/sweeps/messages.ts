@@ -1,7 +1,8 @@
 // What passes between the main thread and a thread that plays runs. The two may belong to different copies of Lyre.
 
 import type { Plan, Progress, Verdict } from '../runs/run.ts'
-import type { ScenarioPlan, ScenarioVerdict } from '../scenarios/verdict.ts'
+import type { RunWifi } from '../runs/wifi.ts'
+import type { CapacityTrial, ScenarioPlan, ScenarioVerdict } from '../scenarios/verdict.ts'
 import type { Compiler } from './import-file.ts'
 
 export type { ScenarioVerdict }
@@ -31,6 +32,9 @@ export interface ScenarioSettings {
   readonly faults?: string | undefined
   readonly stormMs?: number | undefined
   readonly calmMs?: number | undefined
+  /** Left out if it is not given, because earlier copies of Lyre refuse the key. */
+  readonly wifi?: RunWifi
+  readonly capacity?: CapacityTrial
 }
 
 /** A run to play. Only the thread can plan the run of a scenario, because it knows the machines. */

@@ -5,6 +5,7 @@ import { dirname, join, relative, resolve, sep } from 'node:path'
 import manifest from '../../package.json' with { type: 'json' }
 import { UsageError } from '../../src/errors.ts'
 import { checkSchedule } from '../runs/schedule.ts'
+import { planWifi } from '../runs/wifi.ts'
 import type { ScenarioPlan, ScenarioVerdict } from '../scenarios/verdict.ts'
 
 /** The JSON of a scenario's repro file. Readers ignore fields that they do not know. */
@@ -90,10 +91,11 @@ export function readRun(
   const fields = Object(json)
   if (!('scenario' in fields || 'check' in fields)) return undefined
   const repro = readingRepro(file, () => checkRepro(fields))
+  const wifi = readingRepro(file, () => planWifi(repro.wifi))
   const { scenario, check, digest, version, seed, stormMs, calmMs, schedule } = repro
   return {
     scenario: given ?? findScenario(file, scenario),
-    plan: { seed, stormMs, calmMs, schedule },
+    plan: { seed, stormMs, calmMs, schedule, ...wifi },
     recorded: { check, digest, version },
   }
 }

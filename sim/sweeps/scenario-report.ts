@@ -5,6 +5,7 @@ import type { ScenarioSettings } from './messages.ts'
 import { endingOf, type Outcome } from './outcome.ts'
 import { saveRun } from './repro-file.ts'
 import { indent, storyOf, WORDS } from './story.ts'
+import { wifiLine } from './wifi-line.ts'
 
 /** What a report needs to know. */
 export interface ReportOptions {
@@ -79,12 +80,13 @@ export function commandLine(command: string, words: readonly (string | number)[]
 /** The arguments of `lyre sim` that play one seed of a scenario. */
 export function seedArguments(
   scenario: string,
-  { seed, faults, stormMs, calmMs }: ScenarioSettings & { readonly seed: number },
+  { seed, faults, stormMs, calmMs, wifi }: ScenarioSettings & { readonly seed: number },
 ): (string | number)[] {
   return [
     ...[scenario, '--seed', seed],
     ...(faults === undefined ? [] : ['--faults', faults]),
     ...(stormMs === undefined ? [] : ['--minutes', stormMs / 60_000]),
     ...(calmMs === undefined ? [] : ['--calm', `${calmMs}ms`]),
+    ...(wifi === undefined ? [] : ['--wifi', wifiLine(wifi)]),
   ]
 }

@@ -14,6 +14,8 @@ import type {
   SimulatedMachine,
   Subnet,
 } from './network.ts'
+import type { Air, Packet } from './wifi/air.ts'
+import { fragmentCount, sendDatagram } from './wifi/udp.ts'
 
 /** The longest datagram of UDP over IPv4. */
 const DATAGRAM_BYTES_MAX = 65_507
@@ -220,12 +222,27 @@ class Flight implements ClockEntry {
   toOne(): void {
     const { network } = this.socket.process
     const receiver = network.machineAt(this.to.address, this.#machine)
-    if (receiver === undefined) {
-      this.drop(undefined, 'unreachable')
-      return
-    }
+    const { air } = this.#subnet
     this.#receiver = receiver
-    this.#schedule(network.path(this.#machine, receiver).delayUs())
+    if (air === undefined || receiver === this.#machine) this.#travelToOne()
+    else {
+      const to = receiver && network.cardAt(this.to.address)?.subnet.air?.stationOf(receiver)
+      this.#cross(air, to, () => this.#travelToOne())
+    }
+  }
+
+  #travelToOne(): void {
+    const { network } = this.socket.process
+    if (this.#receiver === undefined) this.drop(undefined, 'unreachable')
+    else this.#schedule(network.path(this.#machine, this.#receiver).delayUs())
+  }
+
+  /** Sends it through the air of a WiFi, and then calls `travel` for the rest of its way. */
+  #cross(air: Air, to: Packet['to'], travel: () => void): void {
+    sendDatagram(this, { from: air.stationOf(this.#machine), to }, (reason) => {
+      if (reason === undefined) travel()
+      else this.drop(undefined, reason)
+    })
   }
 
   /** Sends a broadcast or a multicast on loopback. */
@@ -234,8 +251,21 @@ class Flight implements ClockEntry {
     this.#schedule(this.socket.process.network.path(this.#machine, this.#machine).delayUs())
   }
 
-  /** Sends one flight for each kind of link, because receivers with the same kind of link receive it at the same time. */
+  /** Sends a broadcast. On WiFi, its own machine gets it without the air. */
   toAll(): void {
+    const { air } = this.#subnet
+    if (air === undefined) {
+      this.#travelToAll()
+      return
+    }
+    if (this.#machine.sockets.has(this.to.port)) {
+      new Flight(this.socket, this, this.datagram).toItself()
+    }
+    this.#cross(air, 'all', () => this.#travelToAll())
+  }
+
+  /** Sends one flight for each kind of link, because receivers with the same kind of link receive it at the same time. */
+  #travelToAll(): void {
     const { network } = this.socket.process
     const links = new Set([network.link])
     const listeners = this.#subnet.listeners.get(this.to.port) ?? []
@@ -301,12 +331,27 @@ class Flight implements ClockEntry {
   /** A sleeping radio receives datagrams when it wakes up. Its access point keeps them until then. */
   #arrive(socket: OpenSocket): void {
     const { network, machine } = socket.process
+    if (this.#subnet.air !== undefined) {
+      if (this.#link === undefined || this.#isHeard(this.#subnet.air, socket)) this.#reach(socket)
+      return
+    }
     if (machine.powerSaveUs === 0 || machine === this.#machine) {
       this.#reach(socket)
       return
     }
     const waitUs = machine.powerSaveUs - (network.clock.nowUs % machine.powerSaveUs)
     network.clock.after(waitUs, () => this.#reach(socket))
+  }
+
+  /** Whether a station receives a broadcast that the access point sends. */
+  #isHeard(air: Air, { process }: OpenSocket): boolean {
+    if (process.machine === this.#machine) return false
+    for (let count = fragmentCount(this); count > 0; count--) {
+      if (!air.losesBroadcast()) continue
+      this.drop(process.node, 'loss')
+      return false
+    }
+    return true
   }
 
   /** Delivers it, unless a partition or the link prevents that. */

@@ -79,6 +79,9 @@ const RANGES: Readonly<Record<string, { min: number; max: number; whole?: boolea
   damage: { min: 0, max: 1 },
 }
 
+/** The defaults on WiFi, where the air decides how long data takes. */
+export const WIFI_LINK: LinkSettings = { ...DEFAULTS, latencyMs: 0, jitterMs: 0 }
+
 /** The path from a machine to itself. */
 export const LOOPBACK: PathSettings = resolveLink({ latencyMs: 0.02, jitterMs: 0 })
 

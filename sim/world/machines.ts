@@ -8,9 +8,14 @@ export interface MachineSettings {
   readonly driftPpm: number
   /**
    * WiFi power saving: datagrams from other machines are held, and delivered together at this interval in milliseconds, 0 to
-   * 60,000. Default: 0, no power saving.
+   * 60,000. With the option `wifi`, TCP is held too, and broadcasts follow `dtimMs`. Default: 0, no power saving.
    */
   readonly powerSaveMs: number
+  /**
+   * The rate between the machine and its access point, 1 to 600 Mb/s, and at most 54 on 802.11g. It needs the option `wifi`.
+   * Default: 0, the usual rate of the standard.
+   */
+  readonly wifiRateMbps: number
   /**
    * How many sockets each process may have, servers and connections included. Above it, outgoing connections fail with
    * `EMFILE`, and incoming ones are closed without an error. Default: Infinity.
@@ -22,12 +27,14 @@ export interface MachineSettings {
 export const MACHINE_DEFAULTS: MachineSettings = {
   driftPpm: 0,
   powerSaveMs: 0,
+  wifiRateMbps: 0,
   descriptorsMax: Number.POSITIVE_INFINITY,
 }
 
 const RANGES: Readonly<Record<keyof MachineSettings, { min: number; max: number }>> = {
   driftPpm: { min: -100_000, max: 100_000 },
   powerSaveMs: { min: 0, max: 60_000 },
+  wifiRateMbps: { min: 1, max: 600 },
   descriptorsMax: { min: 0, max: Number.POSITIVE_INFINITY },
 }
 
@@ -42,6 +49,7 @@ export function resolveMachine(given: Partial<MachineSettings>): MachineSettings
       throw new UsageError(`there is no setting ${key} of a machine; the settings are ${keys}`)
     }
     const { min, max } = RANGES[key as keyof MachineSettings]
+    if (value === MACHINE_DEFAULTS[key as keyof MachineSettings]) continue
     if (typeof value === 'number' && value >= min && value <= max) continue
     throw new UsageError(`${key} has to be a number from ${min} to ${max}, not ${String(value)}`)
   }

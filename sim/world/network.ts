@@ -9,6 +9,8 @@ import { MACHINE_DEFAULTS, MachineClock, type MachineSettings } from './machines
 import type { EndHandlers } from './parcels.ts'
 import type { Random } from './random.ts'
 import { Slab } from './slab.ts'
+import { Air } from './wifi/air.ts'
+import type { WifiSettings } from './wifi/settings.ts'
 
 /** The range of ports that the system chooses itself. */
 const PORT_MIN = 32_768
@@ -29,6 +31,8 @@ export interface Subnet {
   hostCount: number
   /** Whether its switch works. Without it, nothing gets from one machine to another. */
   isUp: boolean
+  /** Its access point. Undefined without WiFi. */
+  readonly air: Air | undefined
 }
 
 /** A network card: it connects a machine to a subnet. */
@@ -310,6 +314,8 @@ export class SimulatedNetwork {
   readonly machines: SimulatedMachine[] = []
   readonly slab = new Slab()
   readonly subnets = new Map<string, Subnet>()
+  /** The settings of the access point of each subnet. Undefined if machines have cables. */
+  readonly wifi: WifiSettings | undefined
   /** Whether all datagrams arrive, so that paths need not be checked. */
   harmless: boolean
   /** Whether some paths between machines have settings of their own. */
@@ -337,11 +343,13 @@ export class SimulatedNetwork {
     readonly random: Random
     readonly link: PathSettings
     readonly routed: boolean
+    readonly wifi: WifiSettings | undefined
     readonly woke: () => void
   }) {
     this.clock = options.clock
     this.history = options.history
     this.woke = options.woke
+    this.wifi = options.wifi
     this.#random = options.random
     this.#routed = options.routed
     this.#link = options.link
@@ -568,7 +576,14 @@ export class SimulatedNetwork {
     }
     const broadcast = `10.${index}.255.255`
     const listeners = new Map()
-    const subnet: Subnet = { name, index, broadcast, listeners, hostCount: 0, isUp: true }
+    const hasSleeper = () =>
+      this.machines.some(
+        ({ powerSaveUs, up, cards }) =>
+          powerSaveUs > 0 && up && cards.some((card) => card.isUp && card.subnet === subnet),
+      )
+    const random = this.#random.fork(`air of ${name}`)
+    const air = this.wifi && new Air(this.wifi, { clock: this.clock, random, hasSleeper })
+    const subnet: Subnet = { name, index, broadcast, listeners, hostCount: 0, isUp: true, air }
     this.subnets.set(name, subnet)
     return subnet
   }

@@ -18,8 +18,8 @@ export interface Parcel extends Cargo {
   readonly type: 'dial' | 'accept' | 'load' | 'end' | 'reset'
   readonly load: Load | undefined
   readonly bytes: number
-  /** When it arrives without loss. */
-  readonly arrivesUs: number
+  /** When it arrives without loss. Infinity until it has crossed the air of a WiFi. */
+  arrivesUs: number
   next: Parcel | undefined
 }
 

@@ -5,7 +5,8 @@
 export const PACKET_BYTES = 1_460
 /** TCP notices a loss at once if this many packets arrive behind the lost one. */
 const PACKETS_BEHIND = 3
-const WAIT_US_MAX = 120_000_000
+/** The longest pause between two attempts. */
+export const WAIT_US_MAX = 120_000_000
 
 /** How long TCP waits before the second attempt, and when it gives up. */
 interface RetryTimes {

@@ -2,6 +2,7 @@
 
 import type { Path } from './links.ts'
 import type { Card, SimulatedMachine, SimulatedNetwork } from './network.ts'
+import type { Station } from './wifi/air.ts'
 
 /** Takes the place of both cards if a connection stays within its machine. */
 const INSIDE = { connected: true, address: '' }
@@ -15,6 +16,11 @@ export interface Route {
   readonly far: Card | typeof INSIDE
   /** Whether no data gets through, because no machine has the address, or because there is no way to it. */
   readonly isDead: boolean
+}
+
+/** A machine at the access point of one of its cards. Undefined without WiFi, and within a machine. */
+export function stationAt(card: Route['near'], machine: SimulatedMachine): Station | undefined {
+  return 'subnet' in card ? card.subnet.air?.stationOf(machine) : undefined
 }
 
 /** Finds the route from a machine to an address. */

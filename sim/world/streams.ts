@@ -8,8 +8,9 @@ import type { Path } from './links.ts'
 import type { Card, Process, SimulatedMachine } from './network.ts'
 import { type EndHandlers, type Load, type Parcel, waitingParcel } from './parcels.ts'
 import { carry, DIAL_PATIENCE, isGapTold, LOAD_PATIENCE, nextAttemptUs } from './retransmission.ts'
-import { type Route, routeTo } from './routes.ts'
+import { type Route, routeTo, stationAt } from './routes.ts'
 import { isCrowded, serverAt } from './servers.ts'
+import { Flow, SEGMENT_BYTES } from './wifi/tcp.ts'
 
 /** Stands for a missing time or number. Infinity would need memory of its own in each object. */
 const NONE = -1
@@ -31,6 +32,8 @@ export class End implements ClockEntry, Stream {
   readonly #to: Address
   readonly #near: Route['near']
   readonly #far: Route['far']
+  /** Carries the data through the air first. Undefined without WiFi. */
+  readonly #flow: Flow | undefined
   #handlers: EndHandlers | undefined
   #other: End | undefined
   /** `ending`: this side sends no more data. `over`: it is closed. */
@@ -57,7 +60,7 @@ export class End implements ClockEntry, Stream {
   #readBytes = 0
   /** When the current series of failed attempts to send began. */
   #failedUs = NONE
-  /** Whether data is lost forever, because the address of one side has changed. */
+  /** Whether data is lost forever, because an address has changed or leads nowhere. */
   #isStranded: boolean
   /** How many more bytes may pass before a reset. */
   #resetBytes = NONE
@@ -77,7 +80,8 @@ export class End implements ClockEntry, Stream {
     this.#path = route.path
     this.#near = route.near
     this.#far = route.far
-    this.#isStranded = route.isDead
+    this.#flow = process.network.wifi && this.#createFlow(route)
+    this.#isStranded = route.isDead || this.#flow?.isIsolated === true
     process.ends.add(this)
   }
 
@@ -312,7 +316,22 @@ export class End implements ClockEntry, Stream {
     return false
   }
 
-  #launch(type: Parcel['type'], load: Load | undefined, bytes: number): void {
+  #createFlow({ near, far, path, isDead }: Route): Flow | undefined {
+    const { machine, network, node } = this.process
+    const from = stationAt(near, machine)
+    if (from === undefined) return undefined
+    const { clock, machines } = network
+    const land = (parcel: Parcel) => {
+      parcel.arrivesUs = this.#travel(parcel.bytes)
+      const isNext = parcel === this.#flying && this.at === Number.POSITIVE_INFINITY
+      if (isNext) clock.set(this, parcel.arrivesUs)
+    }
+    const to = isDead ? undefined : stationAt(far, machines[path.to] as SimulatedMachine)
+    return new Flow({ clock, node, land, isBlocked: () => this.#isBlocked() }, from, to)
+  }
+
+  /** Puts data on the link. @returns when it arrives without loss. */
+  #travel(bytes: number): number {
     const { clock } = this.process.network
     const { bandwidthBytes } = this.#path.link
     let leavesUs = clock.nowUs
@@ -320,13 +339,22 @@ export class End implements ClockEntry, Stream {
       leavesUs = Math.max(leavesUs, this.#freeUs) + Math.ceil((bytes * 1_000_000) / bandwidthBytes)
       this.#freeUs = leavesUs
     }
+    return leavesUs + this.#path.delayUs()
+  }
+
+  #launch(type: Parcel['type'], load: Load | undefined, bytes: number): void {
+    const { clock } = this.process.network
     const last = this.#flyingLast
-    const arrivesUs = Math.max(last?.arrivesUs ?? 0, leavesUs + this.#path.delayUs())
+    const arrivesUs =
+      this.#flow === undefined
+        ? Math.max(last?.arrivesUs ?? 0, this.#travel(bytes))
+        : Number.POSITIVE_INFINITY
     const sentUs = this.#path.link.lossy ? clock.nowUs : 0
     // The acknowledgement of the dial has arrived, so this one cannot get lost.
     const missingBytes = type === 'accept' ? 0 : Math.max(1, bytes)
     const parcel: Parcel = { type, load, bytes, arrivesUs, sentUs, missingBytes, next: undefined }
     this.#flyingLast = parcel
+    this.#flow?.send(parcel)
     if (last !== undefined) {
       last.next = parcel
       return
@@ -347,6 +375,7 @@ export class End implements ClockEntry, Stream {
       if (load instanceof Uint8Array) {
         const start = this.#sentBytes
         bytes = Math.min(load.length - start, room, chunkBytes)
+        if (this.#flow !== undefined) bytes = Math.min(bytes, SEGMENT_BYTES)
         isWhole = start + bytes === load.length
         this.#sentBytes = isWhole ? 0 : start + bytes
         load = this.process.network.slab.copy(load, start, start + bytes)
@@ -382,6 +411,7 @@ export class End implements ClockEntry, Stream {
     end.localAddress = this.#to.address
     end.remoteAddress = this.#to.address.startsWith('127.') ? '127.0.0.1' : this.localAddress
     this.#other = end
+    if (end.#flow !== undefined) this.#flow?.pair(end.#flow)
     network.history.connection('accepted', end)
     end.#launch('accept', undefined, 0)
     if (server.process.state === 'asleep') server.waiting.add(end)
@@ -540,6 +570,7 @@ export class End implements ClockEntry, Stream {
   #dropFlying(): void {
     this.#flying = undefined
     this.#flyingLast = undefined
+    this.#flow?.clear()
     this.#failedUs = NONE
     this.process.network.unblock(this)
   }

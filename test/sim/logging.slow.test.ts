@@ -15,7 +15,15 @@ for (const [seed, workload] of [
   for (const fidelity of FIDELITIES) {
     t.test(`a run of ${workload} with a log passes the judge, ${fidelity}`, async (t) => {
       const lines: LogLine[] = []
-      const plan = planRun({ seed, workload, fidelity, nodes: 6, ms: 100_000, log: 'debug' })
+      const plan = planRun({
+        seed,
+        workload,
+        fidelity,
+        nodes: 6,
+        ms: 100_000,
+        log: 'debug',
+        wifi: 'none',
+      })
       const { verdict, finding } = await run(plan, { log: (line) => lines.push(line) })
       t.equal(verdict, 'passed', `${finding?.invariant}: ${finding?.expected}, ${finding?.seen}`)
       const names = new Set(lines.map(({ node }) => node.name))

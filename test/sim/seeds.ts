@@ -2,7 +2,7 @@
 
 import type { RunOptions } from '../../sim/index.ts'
 
-/** A run, and the fault that it found. */
+/** A run, and the fault that it found. Without `wifi`, it has cables. */
 export type KeptSeed = RunOptions & { readonly found: string }
 
 const MS = 150_000
@@ -175,5 +175,13 @@ export const SEEDS: readonly KeptSeed[] = [
     nodes: 5,
     ms: 60_000,
     found: 'node: encrypted data that was changed on its way ended the contact (curve.md 6.6)',
+  },
+  {
+    seed: 341,
+    workload: 'sealed',
+    fidelity: 'message',
+    ms: 180_000,
+    wifi: { standard: 'n', basicRateMbps: 24, broadcastLoss: 0.05 },
+    found: 'judge: on WiFi, a radio that sleeps for seconds also delays a goodbye',
   },
 ]

@@ -40,6 +40,11 @@ const BENCHMARKS = new Map<string, Benchmark>(
       ],
     },
     values: { about: 'live values of 100 nodes' },
+    wifi: {
+      about: 'the load of many nodes on a simulated WiFi, and how many fit',
+      takes: '[figures] [table]',
+      command: [process.execPath, '--max-old-space-size=4096'],
+    },
   }),
 )
 

@@ -30,7 +30,7 @@ import { barOf, describeTotals, totalsJson } from './summary.ts'
 import { instant, speedOf } from './words.ts'
 
 /** Exit codes, besides 2 for wrong use and those of signals. */
-const CODES: Readonly<Record<Exclude<Ending, 'interrupted'>, number>> = {
+export const CODES: Readonly<Record<Exclude<Ending, 'interrupted'>, number>> = {
   passed: 0,
   stopped: 0,
   failed: 1,

@@ -14,7 +14,7 @@ import type { Totals } from '../../../sim/sweeps/totals.ts'
 import type { JsonLine } from '../../../src/pipe/json.ts'
 import { ownCommand } from '../../shared/flags.ts'
 import { NO_PROOF, type SeedReport, type Subject } from './subject.ts'
-import { instant, shrunkJson } from './words.ts'
+import { airLines, instant, shrunkJson } from './words.ts'
 
 /** Where the runs of a scenario come from: seeds and flags, or a repro file. */
 export type ScenarioSource =
@@ -58,7 +58,7 @@ export class ScenarioSubject implements Subject {
     const json = this.#jsonOf(seed, outcome, story)
     if (outcome.type !== 'ended') return { text: lines.join('\n'), json }
     const { verdict, twin, shrunk } = outcome
-    lines.push(`  digest  ${(shrunk?.verdict ?? verdict).digest}`)
+    lines.push(`  digest  ${(shrunk?.verdict ?? verdict).digest}`, ...airLines(verdict))
     if (twin !== undefined && endingOf(outcome) !== 'nondeterministic') {
       lines.push('  twice   the same')
     }
@@ -86,9 +86,10 @@ export class ScenarioSubject implements Subject {
       return { ...head, virtualSeconds: (outcome.progress?.virtualMs ?? 0) / 1_000 }
     }
     const { verdict, twin, shrunk, difference } = outcome
-    const { nodes, virtualSeconds, steps, digest, sometimes, warnings, failure } = verdict
+    const { nodes, virtualSeconds, steps, digest, sometimes, warnings, failure, airtime } = verdict
     return {
       ...{ ...head, nodes, virtualSeconds, steps, digest, sometimes, warnings },
+      ...(airtime !== undefined && { airtime }),
       ...(twin !== undefined && { digests: [digest, twin.digest] }),
       ...(difference !== undefined && { difference }),
       ...(failure !== undefined && { check: failure.check, failure }),

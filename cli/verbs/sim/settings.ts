@@ -7,6 +7,7 @@ import {
   type Plan,
   planRun,
   type RunOptions,
+  type RunWifi,
   readRepro,
   UsageError,
   WORKLOADS,
@@ -16,6 +17,7 @@ import type { ScenarioSettings } from '../../../sim/sweeps/messages.ts'
 import { readingRepro } from '../../../sim/sweeps/repro-file.ts'
 import { commandLine } from '../../../sim/sweeps/scenario-report.ts'
 import type { Seeds } from '../../../sim/sweeps/totals.ts'
+import { readWifi, wifiLine } from '../../../sim/sweeps/wifi-line.ts'
 import { LOG_LEVELS, type LogLevel } from '../../../src/index.ts'
 import { parseForeignJson } from '../../../src/pipe/saved-json.ts'
 import type { HttpPlace } from '../../shared/exporter.ts'
@@ -32,6 +34,9 @@ export interface SimSettings {
   readonly workload?: WorkloadName
   readonly faults?: string
   readonly fidelity?: 'wire' | 'message'
+  readonly wifi?: RunWifi
+  /** The program of a scenario whose copies are counted. */
+  readonly capacity?: string
   /** Milliseconds, like `until` and `budget`. */
   readonly calm?: number
   readonly json?: true
@@ -92,7 +97,11 @@ ${wrapped('swarm', 'a random choice, made by the seed; the default of workloads'
 ${wrapped('everyday', 'crashes, power cuts, partitions, pauses, clock steps and bad links; the default of scenarios')}
 ${wrapped('none', 'no faults')}
 ${wrapped('kinds', FAULT_KINDS.join(', '))}
-${wrapped('', 'some take a value: loss=0.3, stall=20s, partition=halves+oneway; everyday,full adds full disks; swarm,crash=0 leaves out crashes')}`
+${wrapped('', 'some take a value: loss=0.3, stall=20s, partition=halves+oneway; everyday,full adds full disks; swarm,crash=0 leaves out crashes')}
+
+WiFi:
+${wrapped('g, n', '802.11g or 802.11n. Settings may follow: n,basicRateMbps=6,broadcastLoss=0.05,dtimMs=205,isolation')}
+${wrapped('none', 'cables; the default, except that swarm draws a WiFi for some runs of a workload')}`
 
 /** Adds the flags that describe a run. */
 export function withPlan(command: Command): Command {
@@ -117,6 +126,8 @@ export function withPlan(command: Command): Command {
       ),
     )
     .option('--faults <line>', 'faults, such as loss=0.1,burst=3s; see below')
+    .option('--wifi <line>', 'all nodes share an access point: g or n; see below', parseWifi)
+    .option('--capacity <program>', 'with a file and --wifi: how many copies of that program fit')
     .addOption(
       new Option(
         '--fidelity <kind>',
@@ -183,8 +194,9 @@ export function firstFlag(
 
 /** What the flags replace in the options of a scenario. */
 export function scenarioSettingsOf(settings: SimSettings): ScenarioSettings {
-  const { faults, calm } = settings
-  return { faults, stormMs: timeOf(settings).ms, calmMs: calm && Math.round(calm) }
+  const { faults, calm, wifi } = settings
+  const times = { stormMs: timeOf(settings).ms, calmMs: calm && Math.round(calm) }
+  return { faults, ...times, ...(wifi !== undefined && { wifi }) }
 }
 
 /**
@@ -192,7 +204,7 @@ export function scenarioSettingsOf(settings: SimSettings): ScenarioSettings {
  * @throws UsageError if the flags contradict each other.
  */
 export function orderOfSeed(settings: SimSettings, seed: number): Order {
-  const { nodes, workload, faults = 'swarm', fidelity, calm } = settings
+  const { nodes, workload, faults = 'swarm', fidelity, calm, wifi } = settings
   const log = levelOf(settings)
   const plan = planRun({
     seed,
@@ -203,7 +215,9 @@ export function orderOfSeed(settings: SimSettings, seed: number): Order {
     ...(fidelity !== undefined && { fidelity }),
     ...(calm !== undefined && { calmMs: calm }),
     ...(log !== undefined && { log }),
+    ...(wifi !== undefined && { wifi }),
   })
+  const planned = plan.wifi ?? wifi
   // With all defaults, so that a later version repeats the same run.
   const options: RunOptions = {
     seed,
@@ -214,12 +228,14 @@ export function orderOfSeed(settings: SimSettings, seed: number): Order {
     ms: plan.ms,
     ...(calm !== undefined && { calmMs: calm }),
     ...(log !== undefined && { log }),
+    ...(planned !== undefined && { wifi: planned }),
   }
   const words = [
     ...['--seed', plan.seed, '--nodes', plan.nodes, '--workload', plan.workload],
     ...['--faults', faults, '--fidelity', plan.fidelity, '--minutes', plan.ms / MINUTE_MS],
     ...(calm === undefined ? [] : ['--calm', `${calm}ms`]),
     ...(log === undefined ? [] : ['--log-level', log]),
+    ...(planned === undefined ? [] : ['--wifi', wifiLine(planned)]),
   ]
   return { plan, options, replay: commandLine(ownCommand(), words) }
 }
@@ -290,6 +306,14 @@ function positive(text: string): number {
   const number = /^(\d*\.)?\d+$/.test(text) ? Number(text) : 0
   if (number > 0) return number
   throw new InvalidArgumentError('It has to be a number above 0, such as 24 or 0.5.')
+}
+
+function parseWifi(text: string): RunWifi {
+  try {
+    return readWifi(text)
+  } catch (error) {
+    throw new InvalidArgumentError(`${(error as Error).message}.`)
+  }
 }
 
 function parseSeeds(text: string): Seeds {

@@ -7,6 +7,7 @@ import { createReproFolder, readRun } from '../../../sim/sweeps/repro-file.ts'
 import { SCENARIO_SEEDS } from '../../../sim/sweeps/totals.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { ARGUMENTS, type Verb, withChoice } from '../../shared/verb.ts'
+import { CapacityRunner } from './capacity.ts'
 import { SimRunner } from './runner.ts'
 import { ScenarioSubject } from './scenario.ts'
 import {
@@ -41,6 +42,7 @@ ${SIM_WORDS}
 Examples:
   lyre sim shop.mjs
   lyre sim shop.mjs --seeds 1..500 --budget 5m --junit report.xml
+  lyre sim shop.mjs --wifi n --capacity till
   lyre sim replay repro-3.json --web
   lyre sim
   lyre sim --web
@@ -78,6 +80,15 @@ function simulate(
   file: string | undefined,
 ): Promise<number> {
   const { repro } = settings
+  if (settings.capacity !== undefined) {
+    if (file === undefined) {
+      throw new UsageError(
+        '--capacity needs a scenario: lyre sim shop.mjs --wifi n --capacity till',
+      )
+    }
+    refuseWorkloadFlags(settings)
+    return new CapacityRunner(file, settings, surroundings).search()
+  }
   const alone = firstFlag(settings, ALONE_FLAGS)
   if (settings.seeds !== undefined && alone !== undefined) {
     throw new UsageError(`--seeds cannot be used with ${alone}, which is for one run`)

@@ -1,6 +1,7 @@
 // Describes the result of a workload's run, in words and as JSON.
 
-import { describePlan, type Finding, type Verdict } from '../../../sim/index.ts'
+import { type Airtime, describePlan, type Finding, type Verdict } from '../../../sim/index.ts'
+import type { AnyVerdict } from '../../../sim/sweeps/messages.ts'
 import {
   type Outcome as AnyOutcome,
   endingOf,
@@ -15,6 +16,7 @@ import {
   figure,
   indent,
 } from '../../../sim/sweeps/story.ts'
+import { wifiLine } from '../../../sim/sweeps/wifi-line.ts'
 import type { JsonLine } from '../../../src/pipe/json.ts'
 import { clean } from '../../terminal/controls.ts'
 import type { Order } from './settings.ts'
@@ -48,6 +50,7 @@ export function describeOutcome(order: Order, outcome: Outcome, repro: string | 
     lines.push('', 'all options:', ...describePlan(plan).map((line) => `  ${line}`), '')
   } else lines.push(endOf(verdict))
   lines.push(`  ${measures(verdict)}`, `  digest  ${verdict.digest}`)
+  lines.push(...airLines(verdict))
   if (twin !== undefined) lines.push('  twice   the same')
   lines.push(...recordLines(order, verdict))
   if (verdict.verdict === 'failed') lines.push(`  replay  ${replay}`)
@@ -128,6 +131,21 @@ export function instant(ms: number, { withMs = true } = {}): string {
 /** A speed, compared with real time. */
 export function speedOf(speed: number): string {
   return `${speed < 10 ? speed.toFixed(1) : figure(Math.round(speed))}x`
+}
+
+/** A share from 0 to 1. */
+export function percent(share: number): string {
+  return `${Math.round(100 * share)} %`
+}
+
+/** The mean and the peak of the airtime. */
+export function describeAirtime({ mean, peak }: Airtime): string {
+  return `${percent(mean)} of the airtime, ${percent(peak)} in the busiest second`
+}
+
+/** The WiFi of a run and its load, if it had one. */
+export function airLines({ plan: { wifi }, airtime }: AnyVerdict): string[] {
+  return wifi && airtime ? [`  wifi    ${wifiLine(wifi)}: ${describeAirtime(airtime)}`] : []
 }
 
 /** Real time. */

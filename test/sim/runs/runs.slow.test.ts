@@ -17,7 +17,7 @@ import { SEEDS } from '../seeds.ts'
 for (const { found, ...options } of SEEDS) {
   const { seed, workload = 'book', fidelity } = options
   t.test(`${workload}, seed ${seed}, ${fidelity}, passes: ${found}`, async (t) => {
-    const { verdict, finding } = await run(planRun(options))
+    const { verdict, finding } = await run(planRun({ wifi: 'none', ...options }))
     t.equal(verdict, 'passed', `${finding?.invariant ?? 'nothing'}: ${finding?.expected ?? ''}`)
   })
 }

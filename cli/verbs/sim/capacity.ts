@@ -1,0 +1,178 @@
+// `lyre sim FILE --wifi n --capacity NAME`: how many copies of a program one access point carries.
+
+import { type Airtime, UsageError } from '../../../sim/index.ts'
+import {
+  assumptionsOf,
+  CapacitySearch,
+  COUNT_MAX,
+  PLAYED_MAX,
+} from '../../../sim/sweeps/capacity.ts'
+import { Lane } from '../../../sim/sweeps/lane.ts'
+import type { AnyProgress, ScenarioVerdict } from '../../../sim/sweeps/messages.ts'
+import type { Outcome } from '../../../sim/sweeps/outcome.ts'
+import { WorkerPool } from '../../../sim/sweeps/pool.ts'
+import { indent, WORDS } from '../../../sim/sweeps/story.ts'
+import { formatLine, type JsonLine } from '../../../src/pipe/json.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { clean } from '../../terminal/controls.ts'
+import { Output } from '../../terminal/output.ts'
+import { SimProgress } from './progress.ts'
+import { CODES } from './runner.ts'
+import { firstFlag, type SimSettings, scenarioSettingsOf } from './settings.ts'
+import { describeAirtime, instant, percent } from './words.ts'
+
+/** Up to the first share of the airtime a network is comfortable. From the second, delays grow quickly. */
+const SHARES = [0.5, 0.8] as const
+const TEXT_LENGTH_MAX = 1_000
+const OTHER_FLAGS = [
+  ...(['seeds', 'faults', 'calm', 'jobs', 'budget', 'junit'] as const),
+  ...(['web', 'listen', 'until', 'trace', 'twice'] as const),
+]
+
+/** Ends a search because a run gave no figure. */
+class NoFigure extends Error {
+  readonly ending: 'failed' | 'died' | 'interrupted'
+
+  constructor(ending: NoFigure['ending'], reason: string) {
+    super(reason)
+    this.ending = ending
+  }
+}
+
+/** A run that has measured the air. */
+interface Measured {
+  readonly count: number
+  readonly verdict: ScenarioVerdict
+  readonly airtime: Airtime
+}
+
+/** One search for the capacity of an access point. */
+export class CapacityRunner {
+  readonly #scenario: string
+  readonly #program: string
+  readonly #settings: SimSettings
+  readonly #surroundings: Surroundings
+  readonly #output: Output
+  readonly #progress: SimProgress
+  readonly #unread = new AbortController()
+  readonly #beganAt = performance.now()
+  readonly #runs: Measured[] = []
+
+  /** @throws UsageError if a flag does not fit. */
+  constructor(scenario: string, settings: SimSettings, surroundings: Surroundings) {
+    const flag = firstFlag(settings, OTHER_FLAGS)
+    if (flag !== undefined) throw new UsageError(`--capacity cannot be used with ${flag}`)
+    this.#scenario = scenario
+    this.#program = settings.capacity as string
+    this.#settings = settings
+    this.#surroundings = surroundings
+    this.#output = new Output(surroundings.output, () => this.#unread.abort(), surroundings.errors)
+    this.#progress = new SimProgress(surroundings.errors, { hasBar: !settings.json })
+  }
+
+  /** @returns the exit code. @throws UsageError if the scenario is wrong. */
+  async search(): Promise<number> {
+    const { file: entry, signal } = this.#surroundings
+    const pool = new WorkerPool({
+      entry,
+      scenario: this.#scenario,
+      count: 1,
+      hangMs: this.#settings.hang,
+      signal: AbortSignal.any([signal, this.#unread.signal]),
+    })
+    const lane = new Lane(pool)
+    const search = new CapacitySearch((count) => this.#measure(lane, count))
+    try {
+      this.#tellResult(await search.find(SHARES[0]), await search.find(SHARES[1]))
+      return this.#output.broken ? CODES.died : CODES.passed
+    } catch (error) {
+      if (!(error instanceof NoFigure)) throw error
+      const { ending, message: reason } = error
+      const word = ending === 'interrupted' ? 'INTERRUPTED' : WORDS[ending]
+      this.#tell([`${word}  ${clean(reason, TEXT_LENGTH_MAX)}`], { verdict: ending, reason })
+      if (ending !== 'interrupted') return CODES[ending]
+      return this.#output.broken ? CODES.died : Number(signal.reason ?? 0)
+    } finally {
+      this.#progress.clear()
+      await pool.end()
+      await this.#output.ready()
+    }
+  }
+
+  /** @returns the mean airtime. @throws NoFigure */
+  async #measure(lane: Lane, count: number): Promise<number> {
+    const { seed = 1 } = this.#settings
+    const capacity = { program: this.#program, count }
+    const copies = this.#copies(count)
+    const progress = ({ virtualMs, ofMs }: AnyProgress) =>
+      this.#progress.show(performance.now() - this.#beganAt, virtualMs / ofMs, [copies])
+    const settings = { ...scenarioSettingsOf(this.#settings), seed, capacity }
+    const outcome = (await lane.play({ settings }, { progress })) as Outcome<ScenarioVerdict>
+    if (outcome.type === 'interrupted') throw new NoFigure('interrupted', `with ${copies}`)
+    if (outcome.type === 'died') throw new NoFigure('died', `with ${copies}: ${outcome.reason}`)
+    const { verdict } = outcome
+    const { failure } = verdict
+    const airtime = verdict.airtime as Airtime
+    if (failure === undefined) {
+      this.#runs.push({ count, verdict, airtime })
+      this.#tell([`${copies}: ${describeAirtime(airtime)}`], { ...capacity, airtime })
+      return airtime.mean
+    }
+    const text = `${copies}: at ${instant(failure.at)} ${failure.text}`
+    // On full air, calls time out, so a program may well throw.
+    if (count === 1 || airtime.peak < SHARES[1]) throw new NoFigure('failed', `with ${text}`)
+    this.#tell([`${clean(text, TEXT_LENGTH_MAX)}; this counts as full air`], {
+      ...capacity,
+      failure,
+    })
+    return 1
+  }
+
+  #tellResult(half: number | undefined, most: number | undefined): void {
+    const distance = ({ airtime }: Measured) => Math.abs(airtime.mean - SHARES[0])
+    const [nearest] = this.#runs.toSorted((one, other) => distance(one) - distance(other))
+    const { count, verdict, airtime } = nearest as Measured
+    const { plan, warnings } = verdict
+    const uses = Object.entries(airtime.byPurpose)
+      .filter(([, { mean }]) => mean >= 0.005)
+      .sort(([, one], [, other]) => other.mean - one.mean)
+      .map(([purpose, { mean }]) => `${purpose} ${percent(mean)}`)
+    const assumptions = assumptionsOf(verdict)
+    if ((most ?? COUNT_MAX) > PLAYED_MAX) {
+      assumptions.push(`above ${PLAYED_MAX} copies, the load grows as it did in these runs`)
+    }
+    const lines = [
+      `CAPACITY  ${this.#describeRange(half, most)}`,
+      ...indent([`with ${count}: ${uses.join(', ')}`, 'it assumes:']),
+      ...indent(indent(assumptions)),
+      ...indent(warnings.map((warning) => `warning: ${warning}`)),
+    ]
+    this.#tell(lines, {
+      ...{ verdict: 'passed', scenario: this.#scenario, program: this.#program, seed: plan.seed },
+      ...{
+        countAt50: half ?? null,
+        countAt80: most ?? null,
+        wifi: plan.wifi,
+        assumptions,
+        warnings,
+      },
+    })
+  }
+
+  #describeRange(half: number | undefined, most: number | undefined): string {
+    const [low, high] = SHARES.map(percent)
+    if (half === undefined) return `${this.#copies(COUNT_MAX)} stay below ${low} of the airtime`
+    if (most === 1) return `${this.#copies(1)} already takes ${high} of the airtime or more`
+    const upper = this.#copies(most ?? COUNT_MAX)
+    return `${half} to ${most === undefined ? 'over ' : ''}${upper} take ${low} to ${high} of the airtime`
+  }
+
+  #copies(count: number): string {
+    return `${count} ${count === 1 ? 'copy' : 'copies'} of ${this.#program}`
+  }
+
+  #tell(lines: readonly string[], json: JsonLine): void {
+    this.#progress.clear()
+    this.#output.write(this.#settings.json ? formatLine(json) : `${lines.join('\n')}\n`)
+  }
+}

@@ -1,0 +1,115 @@
+// Searches for the number of copies of a program at which the air reaches a given load. Large runs take long, so it interpolates,
+// and extrapolates beyond the largest run.
+
+import { COUNT_MAX } from '../scenarios/cast.ts'
+import type { ScenarioVerdict } from '../scenarios/verdict.ts'
+import { STANDARDS } from '../world/wifi/frames.ts'
+import type { WifiSettings } from '../world/wifi/settings.ts'
+import { counted } from './story.ts'
+
+export { COUNT_MAX }
+
+/** The mean airtime with a number of copies. */
+interface Load {
+  readonly count: number
+  readonly mean: number
+}
+
+/** The most copies in a run. The time of a run grows with their fourth power, and few access points admit more stations. */
+export const PLAYED_MAX = 128
+/** A load that is this close to the wanted one ends the search. */
+const CLOSE = 0.01
+/** Above this, the air is full, and its load does not tell by how much. */
+const FULL = 0.95
+/** The count grows at most by these factors, because a run on overloaded air is the slowest. */
+const GROWTH = { small: 4, large: 2 }
+const SMALL_COUNT_MAX = 16
+
+/** Remembers the loads of all runs, so that a second search begins with them. */
+export class CapacitySearch {
+  readonly #measure: (count: number) => Promise<number>
+  /** Ordered by count. */
+  readonly #loads: Load[] = []
+
+  /** @param measure plays a run with this many copies, and returns its mean airtime. */
+  constructor(measure: (count: number) => Promise<number>) {
+    this.#measure = measure
+  }
+
+  /** The smallest count whose airtime reaches `share`. Undefined if COUNT_MAX copies stay below it. */
+  async find(share: number): Promise<number | undefined> {
+    if (this.#loads.length === 0) await this.#add(1)
+    for (;;) {
+      const index = this.#loads.findIndex(({ mean }) => mean >= share)
+      if (index === 0) return 1
+      const above = this.#loads[index]
+      const below = this.#loads.at(index < 0 ? -1 : index - 1) as Load
+      if (above === undefined && below.count === PLAYED_MAX) return this.#estimate(share)
+      if (above?.count === below.count + 1) return above.count
+      const count = above === undefined ? this.#grow(share) : between(below, above, share)
+      const near = [below, above].find((load) => load && Math.abs(load.mean - share) <= CLOSE)
+      if (near !== undefined && Math.abs(count - near.count) <= 0.02 * count) return count
+      await this.#add(count === above?.count ? count - 1 : count)
+    }
+  }
+
+  /** Continues the parabola through three runs, because load consists of a constant, a part for each node, and one for each pair. */
+  #estimate(share: number): number | undefined {
+    const halfOf = (load: Load) =>
+      this.#loads.findLast(({ count }) => 2 * count <= load.count) as Load
+    const large = this.#loads.at(-1) as Load
+    const middle = halfOf(large)
+    const small = halfOf(middle)
+    const slope = slopeOf(middle, large)
+    const bend = Math.max(0, (slope - slopeOf(small, middle)) / (large.count - small.count))
+    for (let count = large.count + 1; count <= COUNT_MAX; count++) {
+      const growth = (count - large.count) * (slope + bend * (count - middle.count))
+      if (large.mean + growth >= share) return count
+    }
+    return undefined
+  }
+
+  #grow(share: number): number {
+    const [before, last] = [this.#loads.at(-2), this.#loads.at(-1) as Load]
+    const growth = last.count <= SMALL_COUNT_MAX ? GROWTH.small : GROWTH.large
+    const countMax = Math.min(growth * last.count, PLAYED_MAX)
+    if (before === undefined || before.mean >= last.mean) return countMax
+    return Math.min(countMax, onLine(before, last, share))
+  }
+
+  async #add(count: number): Promise<void> {
+    this.#loads.push({ count, mean: await this.#measure(count) })
+    this.#loads.sort((one, other) => one.count - other.count)
+  }
+}
+
+/** What the figures of a run depend on, in words. */
+export function assumptionsOf({ plan, nodes }: ScenarioVerdict): string[] {
+  const { standard, basicRateMbps, broadcastLoss, isolation } = plan.wifi as WifiSettings
+  const lostPercent = Number((100 * broadcastLoss).toFixed(2))
+  const others = counted(nodes - (plan.capacity?.count ?? 0), 'other node')
+  return [
+    `one access point with 802.11${standard}; all stations are awake, and send at ${STANDARDS[standard].rateMbps} Mb/s`,
+    `broadcasts go at ${basicRateMbps} Mb/s, and ${lostPercent} % of them are lost`,
+    ...(isolation ? ['client isolation, so the nodes do not reach each other'] : []),
+    `${others} in the scenario, and a machine for each node`,
+    `nodes start one after the other; then ${plan.stormMs / 1_000} s without faults are measured`,
+    'no other traffic, neighbours or weak signals: this is a model, and real air carries less',
+  ]
+}
+
+function between(below: Load, above: Load, share: number): number {
+  if (above.mean > FULL) return Math.ceil((below.count + above.count) / 2)
+  return onLine(below, above, share)
+}
+
+function slopeOf(one: Load, other: Load): number {
+  return (other.mean - one.mean) / (other.count - one.count)
+}
+
+/** The first count at which the line through two loads reaches `share`. */
+function onLine(one: Load, other: Load, share: number): number {
+  const base = other.mean < share ? other : one
+  const count = base.count + Math.ceil((share - base.mean) / slopeOf(one, other))
+  return base === one ? Math.min(count, other.count) : count
+}

@@ -1,0 +1,231 @@
+// Carries one direction of a TCP connection through the air: packets, their acknowledgements, and a congestion window. Packets that
+// find a queue full are sent again. The faults of links and machines come afterwards, in streams.ts.
+
+import { Alarm, type VirtualClock } from '../clock.ts'
+import type { SimulatedNode } from '../history.ts'
+import type { Parcel } from '../parcels.ts'
+import { DIAL_PATIENCE, LOAD_PATIENCE, WAIT_US_MAX } from '../retransmission.ts'
+import type { Packet, Station } from './air.ts'
+import { isHeartbeat, payerOf } from './purposes.ts'
+
+/** The most data in one packet. */
+export const SEGMENT_BYTES = 1_448
+/** The headers of IPv4 and of TCP with timestamps. */
+const HEADER_BYTES = 52
+/** The congestion window in packets: at first, as on Linux, and at most, for buffers of 64 KiB. */
+const WINDOW_FIRST = 10
+const WINDOW_MAX = 45
+/** The receiver acknowledges each second packet, or a single one after this time. */
+const ACK_DELAY_US = 40_000
+const NEVER = Number.POSITIVE_INFINITY
+
+/** The side of a connection whose data a flow carries. */
+export interface FlowOwner {
+  readonly clock: VirtualClock
+  readonly node: SimulatedNode
+  /** Whether the other side gets nothing at present, and so acknowledges nothing. */
+  isBlocked(): boolean
+  /** Gets each parcel that has crossed the air, in order. */
+  land(parcel: Parcel): void
+}
+
+/** The data of one packet. */
+interface Segment {
+  readonly bytes: number
+  readonly purpose: Packet['purpose']
+  /** The parcels that end in it. */
+  readonly parcels: readonly Parcel[]
+  hasArrived: boolean
+}
+
+/** The sender and the receiver of one direction. Each packet gets a new number, also if it repeats a segment. */
+export class Flow {
+  /** The opposite direction. Its packets carry our acknowledgements. */
+  #back: Flow | undefined
+  readonly #owner: FlowOwner
+  readonly #from: Station
+  readonly #to: Station | undefined
+  /** The first parcel that is not completely in segments. The later ones are linked to it. */
+  #unsent: Parcel | undefined
+  #takenBytes = 0
+  #isFlushDue = false
+  /** Segments that have not landed, in order. */
+  readonly #segments: Segment[] = []
+  /** Dropped segments that were not sent again, with the numbers of their packets. */
+  readonly #dropped: { readonly number: number; readonly segment: Segment }[] = []
+  #window = WINDOW_FIRST
+  #threshold = WINDOW_MAX
+  #sentNumber = 0
+  #ackedNumber = 0
+  /** The last packet that was dropped, or whose acknowledgement was. */
+  #missedNumber = 0
+  /** The last packet that was sent before the window shrank. Losses up to it do not shrink it again. */
+  #recoveryNumber = 0
+  #timeoutUs = DIAL_PATIENCE.firstUs
+  readonly #timeout = new Alarm(() => this.#handleTimeout())
+  /** The last packet that has arrived, when it was sent, and the last one for which an acknowledgement has left. */
+  #arrivedNumber = 0
+  #arrivedSentUs = 0
+  #answeredNumber = 0
+  #arrivedPurpose: Packet['purpose'] = 'messages'
+  readonly #ackDelay = new Alarm(() => this.#acknowledge())
+
+  /** @param to undefined if no machine has the address. */
+  constructor(owner: FlowOwner, from: Station, to: Station | undefined) {
+    this.#owner = owner
+    this.#from = from
+    this.#to = to
+  }
+
+  /** Whether client isolation keeps the two machines apart. */
+  get isIsolated(): boolean {
+    return this.#from.air.isolates(this.#to)
+  }
+
+  /** Joins the two directions of a connection. */
+  pair(back: Flow): void {
+    this.#back = back
+    back.#back = this
+  }
+
+  /** Sends a parcel that is linked to the one before. Data of the same instant shares packets. */
+  send(parcel: Parcel): void {
+    this.#unsent ??= parcel
+    if (this.#isFlushDue) return
+    this.#isFlushDue = true
+    this.#owner.clock.defer(() => {
+      this.#isFlushDue = false
+      this.#flush()
+    })
+  }
+
+  /** Forgets the data that waits. */
+  clear(): void {
+    this.#unsent = undefined
+    this.#takenBytes = 0
+    for (const { segment } of this.#dropped.splice(0)) segment.hasArrived = true
+  }
+
+  /** Sends as much as the window allows. Segments that are known to be lost go first. */
+  #flush(): void {
+    while (this.#sentNumber - this.#ackedNumber < Math.floor(this.#window)) {
+      const index = this.#dropped.findIndex(({ number }) => number <= this.#ackedNumber)
+      const lost = index < 0 ? undefined : this.#dropped.splice(index, 1)[0]
+      if (lost === undefined && this.#unsent === undefined) return
+      this.#transmit(lost?.segment ?? this.#cutSegment())
+    }
+  }
+
+  #cutSegment(): Segment {
+    const parcels: Parcel[] = []
+    let bytes = 0
+    let purpose: Packet['purpose'] = 'heartbeats'
+    while (this.#unsent !== undefined && bytes < SEGMENT_BYTES) {
+      const parcel: Parcel = this.#unsent
+      if (!isHeartbeat(parcel.load)) purpose = 'messages'
+      const taken = Math.min(parcel.bytes - this.#takenBytes, SEGMENT_BYTES - bytes)
+      bytes += taken
+      this.#takenBytes += taken
+      if (this.#takenBytes < parcel.bytes) break
+      parcels.push(parcel)
+      this.#unsent = parcel.next
+      this.#takenBytes = 0
+    }
+    const segment = { bytes, purpose, parcels, hasArrived: false }
+    this.#segments.push(segment)
+    return segment
+  }
+
+  #transmit(segment: Segment): void {
+    const number = ++this.#sentNumber
+    const sentUs = this.#owner.clock.nowUs
+    const ack = this.#back === undefined ? undefined : this.#back.#takeAck()
+    this.#from.air.send(this.#from, {
+      bytes: HEADER_BYTES + segment.bytes,
+      to: this.#to,
+      node: payerOf(this.#owner.node),
+      purpose: segment.purpose,
+      arrive: () => {
+        this.#receive(segment, number, sentUs)
+        ack?.arrive()
+      },
+      drop: () => {
+        this.#dropped.push({ number, segment })
+        this.#miss(number)
+        ack?.drop()
+      },
+    })
+  }
+
+  #receive(segment: Segment, number: number, sentUs: number): void {
+    segment.hasArrived = true
+    while (this.#segments[0]?.hasArrived) {
+      for (const parcel of (this.#segments.shift() as Segment).parcels) this.#owner.land(parcel)
+    }
+    this.#arrivedNumber = number
+    this.#arrivedSentUs = sentUs
+    this.#arrivedPurpose = segment.purpose
+    const { clock } = this.#owner
+    if (number - this.#answeredNumber > 1) this.#acknowledge()
+    else clock.set(this.#ackDelay, clock.nowUs + ACK_DELAY_US)
+  }
+
+  /** Sends an acknowledgement in a packet of its own. */
+  #acknowledge(): void {
+    const ack = this.#takeAck()
+    if (ack === undefined) return
+    // streams.ts holds the data back in this case, so the window only has to open again.
+    if (this.#to === undefined || this.#owner.isBlocked()) {
+      ack.arrive()
+      return
+    }
+    const [node, purpose] = [payerOf(this.#owner.node), this.#arrivedPurpose]
+    this.#to.air.send(this.#to, { bytes: HEADER_BYTES, to: this.#from, node, purpose, ...ack })
+  }
+
+  /** The acknowledgement that the receiver owes, if any. */
+  #takeAck(): Pick<Packet, 'arrive' | 'drop'> | undefined {
+    const [number, sentUs] = [this.#arrivedNumber, this.#arrivedSentUs]
+    if (number === this.#answeredNumber) return undefined
+    this.#answeredNumber = number
+    this.#owner.clock.set(this.#ackDelay, NEVER)
+    return { arrive: () => this.#handleAck(number, sentUs), drop: () => this.#miss(number) }
+  }
+
+  #handleAck(number: number, sentUs: number): void {
+    const { clock } = this.#owner
+    this.#timeoutUs = LOAD_PATIENCE.firstUs + clock.nowUs - sentUs
+    const count = number - this.#ackedNumber
+    if (count <= 0) return
+    this.#ackedNumber = number
+    clock.set(this.#timeout, number < this.#missedNumber ? clock.nowUs + this.#timeoutUs : NEVER)
+    if (this.#dropped.some((lost) => lost.number > this.#recoveryNumber && lost.number < number)) {
+      this.#shrink()
+    } else {
+      const growth = this.#window < this.#threshold ? count : count / this.#window
+      this.#window = Math.min(WINDOW_MAX, this.#window + growth)
+    }
+    this.#flush()
+  }
+
+  /** The timer only runs after a drop, because a needless timeout is rare in a real network. */
+  #miss(number: number): void {
+    const { clock } = this.#owner
+    this.#missedNumber = Math.max(this.#missedNumber, number)
+    if (this.#timeout.at === NEVER) clock.set(this.#timeout, clock.nowUs + this.#timeoutUs)
+  }
+
+  #handleTimeout(): void {
+    this.#shrink()
+    this.#window = 1
+    this.#ackedNumber = this.#sentNumber
+    this.#timeoutUs = Math.min(WAIT_US_MAX, 2 * this.#timeoutUs)
+    this.#flush()
+  }
+
+  #shrink(): void {
+    this.#threshold = Math.max(2, this.#window / 2)
+    this.#window = this.#threshold
+    this.#recoveryNumber = this.#sentNumber
+  }
+}
