@@ -21,7 +21,7 @@ export interface Visitor {
 /** An accepted connection without a HELLO, or one that waits until its peer has been asked. */
 export interface Arrival extends Visitor {
   readonly connection: ConnectionId
-  deadline: number
+  readonly deadline: number
   /** Messages that arrived before the HELLO. */
   ignoredCount: number
   /** Its HELLO, while it waits. */
@@ -132,20 +132,14 @@ export class Arrivals {
     return ++arrival.ignoredCount > IGNORED_MAX
   }
 
-  /**
-   * The connections whose HELLO is late.
-   * @param sleptMs how long this node did not run. That time does not count.
-   */
-  late(now: number, sleptMs: number): Arrival[] {
+  /** The connections whose HELLO is late. */
+  late(now: number): Arrival[] {
     for (const [uuid, { until }] of this.#unheard) {
       if (now >= until) this.#unheard.delete(uuid)
     }
     const late: Arrival[] = []
     for (const arrival of this.#arrivals.values()) {
-      if (arrival.hello !== undefined) continue
-      // A connection that was accepted right after the sleep did not wait during it.
-      arrival.deadline = Math.min(arrival.deadline + sleptMs, now + HELLO_TIMEOUT_MS)
-      if (now >= arrival.deadline) late.push(arrival)
+      if (arrival.hello === undefined && now >= arrival.deadline) late.push(arrival)
     }
     return late
   }

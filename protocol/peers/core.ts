@@ -8,6 +8,7 @@ import { NEVER } from '../base/time.ts'
 import type { Headers } from '../zre/zre.ts'
 import { AddressBook } from './address-book.ts'
 import { Arrivals } from './arrivals.ts'
+import { AwakeClock } from './awake-clock.ts'
 import { Confirmations } from './confirmations.ts'
 import { type ContactEvent, changeOf } from './contact.ts'
 import { Dials } from './dials.ts'
@@ -34,6 +35,7 @@ export interface Ending {
 /** The state of one peer machine. */
 export class Core {
   readonly options: HarmonyOptions
+  readonly clock = new AwakeClock()
   readonly peers = new Map<Uuid, PeerRecord>()
   /** The connections whose peer is known. `arrivals` has the others. */
   readonly connections = new Map<ConnectionId, PeerRecord>()
@@ -51,8 +53,6 @@ export class Core {
   readonly endings = new Map<PeerRecord, Ending>()
   /** Peers that enter after the present input. */
   readonly entering = new Set<PeerRecord>()
-  /** The time of the present input. */
-  now = 0
   /** When to call handleTimeout(). */
   wakeAt = NEVER
   /** When to check all peers next. */
@@ -74,6 +74,11 @@ export class Core {
     this.groups = new Groups(limits)
     this.outbox = new Outbox(limits, overflow)
     this.refusals = new Refusals(limits.peersMax)
+  }
+
+  /** The time of the present input. */
+  get now(): number {
+    return this.clock.now
   }
 
   /** The contact with a peer is over. The first reason in an input counts. */

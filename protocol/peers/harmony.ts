@@ -83,7 +83,7 @@ export class Harmony {
   /** The node has slept. Asks all connected peers whether they are there, and dials the others (harmony.md 4.10). */
   handleWake(now: number): void {
     const core = this.#begin(now)
-    core.questions.excuse(now)
+    core.questions.renew(core.now)
     for (const peer of core.peers.values()) {
       if (peer.link === 'up' && !peer.answers) ping(core, peer)
       else if (peer.link === 'up') measure(core, peer)
@@ -91,7 +91,7 @@ export class Harmony {
         takeBack(core, peer, 'this node slept, and a new dial is faster than the old one')
         retrySoon(core, peer)
       } else {
-        core.dials.hurry(peer, now)
+        core.dials.hurry(peer, core.now)
         core.wake(peer.dialAt)
       }
     }
@@ -258,7 +258,7 @@ export class Harmony {
     const core = this.#begin(now)
     const peer = core.connections.get(connection)
     if (peer === undefined || connection !== peer.inbound) return
-    peer.heardAt = now
+    peer.heardAt = core.now
     revive(core, peer)
   }
 
@@ -312,8 +312,9 @@ export class Harmony {
   }
 
   /** Does everything that is due. Calling it too early is harmless. */
-  handleTimeout(now: number): void {
-    const core = this.#begin(now)
+  handleTimeout(callerNow: number): void {
+    const core = this.#begin(callerNow)
+    const { now } = core
     if (now < core.wakeAt) return
     if (now >= core.sweepAt) sweep(core)
     for (const peer of core.questions.due(now)) handleNoAnswer(core, peer)
@@ -337,8 +338,9 @@ export class Harmony {
   }
 
   #begin(now: number): Core {
-    this.#core.now = now
-    return this.#core
+    const core = this.#core
+    if (core.clock.advance(now, core.sweepAt)) core.questions.renew(core.now)
+    return core
   }
 
   /**
@@ -508,9 +510,10 @@ export class Harmony {
     readonly messages: MessageCounts
     readonly counters: Readonly<Record<string, number>>
   } {
-    const { peers, connections, dials, arrivals, counters } = this.#core
+    const { peers, connections, dials, arrivals, counters, clock, sweepAt } = this.#core
+    const at = clock.peek(now, sweepAt)
     return {
-      peers: [...peers.values()].filter((peer) => !peer.isSeed).map((peer) => diagnose(peer, now)),
+      peers: [...peers.values()].filter((peer) => !peer.isSeed).map((peer) => diagnose(peer, at)),
       connections: connections.size + arrivals.count,
       dials: dials.count,
       arrivals: arrivals.count,
@@ -565,7 +568,7 @@ export class Harmony {
 
   /** When to call handleTimeout(); Infinity if nothing waits. */
   pollTimeout(): number {
-    return this.#core.wakeAt
+    return this.#core.clock.toCaller(this.#core.wakeAt)
   }
 }
 

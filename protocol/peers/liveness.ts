@@ -18,19 +18,13 @@ export interface LastHeard {
 export type Silence = 'none' | 'quiet' | 'evasive' | 'silent' | 'expired'
 
 /** The longest time between two checks. */
-export const SWEEP_INTERVAL_MS = 1_000
+const SWEEP_INTERVAL_MS = 1_000
 /** The part of the evasive timeout after which a peer is asked. */
 const QUIET_SHARE = 0.6
 
 /** How often to check all peers: often enough to ask each one before it becomes evasive. */
 export function sweepIntervalMs({ evasiveTimeoutMs }: SilenceTimeouts): number {
   return Math.min(SWEEP_INTERVAL_MS, evasiveTimeoutMs * (1 - QUIET_SHARE))
-}
-
-/** How late a check is, if it is so late that the node itself must have slept. Otherwise 0. */
-export function pausedMs(now: number, sweepAt: number): number {
-  const lateMs = now - sweepAt
-  return lateMs > SWEEP_INTERVAL_MS ? lateMs : 0
 }
 
 /** How long a peer has been silent. Beacons alone keep it alive only for half of the expired timeout. */

@@ -68,8 +68,8 @@ export class Questions {
     }
   }
 
-  /** This node did not run for a while, so all peers get the full time again. */
-  excuse(now: number): void {
+  /** This node has slept, and its network may not be back yet. All peers get the full time again. */
+  renew(now: number): void {
     for (const question of this.#questions.values()) {
       if (question.until !== NEVER) question.until = now + ANSWER_TIMEOUT_MS
     }

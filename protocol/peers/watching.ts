@@ -18,7 +18,7 @@ import {
   takeBack,
 } from './dialling.ts'
 import { closeArrival, closeOutbound, forget, renewOutbound, retrySoon } from './disconnecting.ts'
-import { isQuiet, judgeSilence, pausedMs, silenceMs, sweepIntervalMs } from './liveness.ts'
+import { isQuiet, judgeSilence, silenceMs, sweepIntervalMs } from './liveness.ts'
 import { isOneWay, share } from './meeting.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 import { ping } from './speaking.ts'
@@ -135,32 +135,18 @@ function isReporters({ reportedBy }: PeerRecord, endpoint: string): boolean {
 /** Checks all peers. Called at regular intervals. */
 export function sweep(core: Core): void {
   const { now, options, arrivals, dials, peers } = core
-  // A node that did not run, like a laptop that slept, heard nothing. That says nothing about its peers.
-  const sleptMs = pausedMs(now, core.sweepAt)
-  for (const arrival of arrivals.late(now, sleptMs)) {
+  for (const arrival of arrivals.late(now)) {
     core.count('hello-timeout')
     closeArrival(core, arrival, `no HELLO within ${HELLO_TIMEOUT_MS} ms`)
     arrivals.interrupt(arrival, now + options.expiredTimeoutMs)
   }
-  if (sleptMs > 0) core.questions.excuse(now)
   dials.sweep()
   for (const peer of peers.values()) {
-    if (sleptMs > 0) excuse(peer, sleptMs, now)
     if (peer.present) watch(core, peer)
     else watchAbsent(core, peer)
     if (isOneWay(peer, now)) share(core, peer)
   }
   core.sweepAt = peers.size === 0 && arrivals.idle ? NEVER : now + sweepIntervalMs(options)
-}
-
-function excuse(peer: PeerRecord, sleptMs: number, now: number): void {
-  const later = (at: number) => Math.min(now, at + sleptMs)
-  peer.heardAt = later(peer.heardAt)
-  peer.beaconAt = later(peer.beaconAt)
-  peer.hereAt = later(peer.hereAt)
-  peer.sinceAt = later(peer.sinceAt)
-  peer.dialledAt = later(peer.dialledAt)
-  peer.downAt = later(peer.downAt)
 }
 
 /** How long a present peer has been silent. */

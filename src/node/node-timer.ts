@@ -27,6 +27,8 @@ export class NodeTimer {
   /** @param now the current time, or a little less. */
   set(at: number, now: number): void {
     if (at === this.#setTo || this.#isClosed) return
+    // After a standstill the timer is about to fire, and has to say how late it is.
+    if (now - this.#dueAt >= STANDSTILL_MS) return
     this.#setTo = at
     this.#dueAt = at > now ? at : this.#clock.now()
     this.#timer.set(at)
@@ -54,6 +56,7 @@ export class NodeTimer {
 
   #handle(lateMs: number): void {
     this.#setTo = NEVER
+    this.#dueAt = NEVER
     this.#fire(lateMs)
   }
 }

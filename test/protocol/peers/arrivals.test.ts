@@ -19,19 +19,18 @@ t.test('without a free place, the busiest address loses its oldest connection', 
   t.equal(arrivals.count, 2)
 })
 
-t.test('a HELLO has five seconds, in which this node does not sleep', async (t) => {
+t.test('a HELLO has five seconds', async (t) => {
   const arrivals = new Arrivals(2)
   const { arrival } = open(arrivals, -1)
-  t.same(arrivals.late(4_999, 0), [])
-  t.same(arrivals.late(64_999, 60_000), [])
-  t.same(arrivals.late(65_000, 0), [arrival])
+  t.same(arrivals.late(4_999), [])
+  t.same(arrivals.late(5_000), [arrival])
 })
 
 t.test('a connection that waits for its peer to fail has no deadline', async (t) => {
   const arrivals = new Arrivals(1)
   const { arrival } = open(arrivals, -1)
   if (arrival !== undefined) arrival.hello = helloOf(1)
-  t.same(arrivals.late(5_000, 0), [])
+  t.same(arrivals.late(5_000), [])
 })
 
 t.test('64 messages may come before the HELLO', async (t) => {

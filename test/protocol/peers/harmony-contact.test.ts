@@ -386,6 +386,19 @@ t.test('a dead connection that carried only our HELLO is renewed (harmony.md 5.1
   t.same(machine.at(9_000), [])
 })
 
+t.test('our sleep does not make a greeted peer late (harmony.md 4.7)', async (t) => {
+  const machine = new Machine()
+  const contact = { continues: false, told: 0, read: 0, token: 'token' }
+  machine.tokens.set(1, 'token')
+  machine.discover(1)
+  machine.up(1, uuidOf(1), { contact })
+  machine.at(500)
+  machine.now = 61_000
+  machine.harmony.handleWake(machine.now)
+  t.same(machine.settle(), [])
+  t.same(machine.at(64_000), ['close 1', AGAIN], 'its time goes on from there')
+})
+
 t.test('a peer that lost its first connection can greet again (harmony.md 5.4)', async (t) => {
   const machine = new Machine()
   const contact = { continues: false, told: 0, read: 0, token: 'token' }

@@ -1,12 +1,7 @@
 /** What the silence of a peer means. */
 
 import t from 'tap'
-import {
-  judgeSilence,
-  pausedMs,
-  silenceMs,
-  sweepIntervalMs,
-} from '../../../protocol/peers/liveness.ts'
+import { judgeSilence, silenceMs, sweepIntervalMs } from '../../../protocol/peers/liveness.ts'
 
 const TIMEOUTS = { evasiveTimeoutMs: 5_000, silentTimeoutMs: 10_000, expiredTimeoutMs: 30_000 }
 
@@ -31,9 +26,4 @@ t.test('beacons keep a peer alive for half of the expired timeout', async (t) =>
 t.test('short timeouts cause frequent sweeps', async (t) => {
   t.equal(sweepIntervalMs(TIMEOUTS), 1_000)
   t.equal(sweepIntervalMs({ ...TIMEOUTS, evasiveTimeoutMs: 100 }), 40)
-})
-
-t.test('a node whose sweep is more than a second late has slept', async (t) => {
-  t.equal(pausedMs(2_000, 1_000), 0)
-  t.equal(pausedMs(61_000, 1_000), 60_000)
 })

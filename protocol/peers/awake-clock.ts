@@ -1,0 +1,44 @@
+// The time of the peer machine. It stops while the node does not run, because a node that sleeps hears nothing, and that says nothing
+// about its peers. All instants in this folder are on this clock, so no rule has to know about sleep.
+// Spec: harmony.md 4.7.
+
+/** A node that is later than this for its regular check has slept. */
+const LATE_MS = 1_000
+/** More than the error of adding two times, and less than anybody notices. */
+const ROUNDING_MS = 0.001
+
+/** Converts between the time of the caller and the time in which this node has run. */
+export class AwakeClock {
+  #now = 0
+  #sleptMs = 0
+
+  /** The time of the present input. */
+  get now(): number {
+    return this.#now
+  }
+
+  /**
+   * An input has arrived.
+   * @param dueAt when the node has to run at the latest. If it is far too late for that, the clock stopped there.
+   * @returns whether the node has slept.
+   */
+  advance(callerNow: number, dueAt: number): boolean {
+    this.#now = callerNow - this.#sleptMs
+    if (this.#now - dueAt <= LATE_MS) return false
+    this.#sleptMs = callerNow - dueAt
+    this.#now = dueAt
+    return true
+  }
+
+  /** The time that advance() would set. */
+  peek(callerNow: number, dueAt: number): number {
+    const now = callerNow - this.#sleptMs
+    return now - dueAt <= LATE_MS ? now : dueAt
+  }
+
+  /** The time of the caller at which this clock has reached an instant. */
+  toCaller(at: number): number {
+    const callerAt = at + this.#sleptMs
+    return callerAt - this.#sleptMs < at ? callerAt + ROUNDING_MS : callerAt
+  }
+}
