@@ -17,7 +17,7 @@ import { Groups } from './groups.ts'
 import type { HarmonyOptions } from './options.ts'
 import { Outbox } from './outbox.ts'
 import type { ConnectionId, ExitCause, PeerRecord } from './peer-record.ts'
-import { Questions } from './questions.ts'
+import { Probes } from './probes.ts'
 import { Refusals } from './refusals.ts'
 
 /** Why a contact ends. */
@@ -45,7 +45,7 @@ export class Core {
   readonly dials: Dials
   readonly groups: Groups
   readonly outbox: Outbox
-  readonly questions = new Questions()
+  readonly probes = new Probes()
   readonly refusals: Refusals
   readonly effects = new Queue<Effect>()
   readonly counters = new Map<string, number>()
@@ -125,7 +125,7 @@ export class Core {
     this.peers.clear()
     this.endings.clear()
     this.entering.clear()
-    this.questions.clear()
+    this.probes.clear()
     this.refusals.clear()
     this.wakeAt = NEVER
     this.sweepAt = NEVER

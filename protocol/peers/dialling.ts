@@ -3,11 +3,11 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import { parseEndpoint } from '../base/endpoints.ts'
-import { ask } from './asking.ts'
 import type { Core } from './core.ts'
 import { closeInbound, closeOutbound, detach, forget, retry, retrySoon } from './disconnecting.ts'
 import { sweepIntervalMs } from './liveness.ts'
 import { PeerRecord, type Source } from './peer-record.ts'
+import { startProbe } from './probing.ts'
 
 /** Why a dial failed. */
 export interface DialFailure {
@@ -122,7 +122,7 @@ export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFai
     return
   }
   markUnreachable(core, peer, reason)
-  core.questions.withdraw(peer)
+  core.probes.withdraw(peer)
   core.change(peer, 'lose-ours')
   // The time for this peer ended earlier, but its dial could still have succeeded (harmony.md 6.3).
   if (core.now - peer.sinceAt >= core.options.expiredTimeoutMs) {
@@ -140,7 +140,7 @@ export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFai
 function handleAbsence(core: Core, peer: PeerRecord, failure: DialFailure): void {
   const { reason, isForgotten = false } = failure
   if (peer.absentCount >= ABSENT_MAX && (isForgotten || peer.inbound === 0)) {
-    core.end(peer, { cause: core.questions.about(peer)?.cause ?? 'link', reason })
+    core.end(peer, { cause: core.probes.about(peer)?.cause ?? 'link', reason })
   } else {
     core.dials.wait(peer, core.now + ABSENT_WAIT_MS)
     core.wake(peer.dialAt)
@@ -155,12 +155,12 @@ function dialElsewhere(core: Core, peer: PeerRecord): void {
 }
 
 /**
- * Closes the connections of a lasting peer that does not answer. The contact continues at its endpoint or, if no beacons come from
+ * Closes the connections of a resumable peer that does not answer. The contact continues at its endpoint or, if no beacons come from
  * there, at the endpoint that was reported last.
  */
 export function reconnect(core: Core, peer: PeerRecord, reason: string): void {
   core.trace({ type: 'link-lost', uuid: peer.uuid, reason })
-  core.questions.withdraw(peer)
+  core.probes.withdraw(peer)
   closeOutbound(core, peer, reason)
   closeInbound(core, peer, reason)
   core.addressBook.follow(peer, core.now)
@@ -178,7 +178,7 @@ export function goElsewhere(core: Core, peer: PeerRecord): void {
 /** Ends a dial or connection. The peer is dialled again later. */
 export function takeBack(core: Core, peer: PeerRecord, reason: string): void {
   closeOutbound(core, peer, reason)
-  core.questions.withdraw(peer)
+  core.probes.withdraw(peer)
   // The contact with a present peer continues without connections.
   if (!peer.present) core.change(peer, 'lose-ours')
 }
@@ -260,9 +260,9 @@ function waitForEndpoint(core: Core, peer: PeerRecord, owner: PeerRecord): void 
   core.addressBook.turnPage(peer)
   // Only doubt the owner if this peer was heard after the owner got the endpoint.
   const isNews = peer.inbound !== 0 || peer.beaconAt >= Math.max(owner.sinceAt, owner.heardAt)
-  if (isNews || !owner.present) ask(core, owner, 'expired')
-  if (core.questions.isAsked(owner)) {
-    core.dials.wait(peer, core.questions.about(owner)?.until ?? core.now)
+  if (isNews || !owner.present) startProbe(core, owner, 'expired')
+  if (core.probes.isProbed(owner)) {
+    core.dials.wait(peer, core.probes.about(owner)?.until ?? core.now)
     core.wake(peer.dialAt)
   } else {
     retry(core, peer)

@@ -50,7 +50,7 @@ export function close(core: Core, connection: ConnectionId, reason: string): voi
 export function closeArrival(core: Core, arrival: Arrival, reason: string): void {
   core.trace({ type: 'arrival-closed', uuid: arrival.uuid, reason })
   core.arrivals.remove(arrival)
-  if (arrival.hello !== undefined) core.questions.dismiss(arrival)
+  if (arrival.hello !== undefined) core.probes.dismiss(arrival)
   close(core, arrival.connection, reason)
 }
 
@@ -67,7 +67,7 @@ export function retrySoon(core: Core, peer: PeerRecord): void {
   core.wake(peer.dialAt)
 }
 
-/** Connects to a lasting peer again. Its contact goes on. */
+/** Connects to a resumable peer again. Its contact goes on. */
 export function renewOutbound(core: Core, peer: PeerRecord, reason: string): void {
   core.trace({ type: 'link-lost', uuid: peer.uuid, reason })
   closeOutbound(core, peer, reason)
@@ -85,7 +85,7 @@ export function forget(core: Core, peer: PeerRecord, reason: string, uuid?: Uuid
   const { endpoint, isSeed, contact } = peer
   closeOutbound(core, peer, reason)
   closeInbound(core, peer, reason)
-  const newcomer = core.questions.close(peer)?.newcomer
+  const newcomer = core.probes.close(peer)?.newcomer
   if (newcomer !== undefined) closeArrival(core, newcomer, reason)
   core.dials.remove(peer)
   core.addressBook.forget(peer)

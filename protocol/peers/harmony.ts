@@ -9,7 +9,6 @@ import type { Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import type { Frames, ZreMessage } from '../zre/zre.ts'
-import { ask, handleAnswer } from './asking.ts'
 import { Core } from './core.ts'
 import { dial, takeBack } from './dialling.ts'
 import { abandon, close, forget, retrySoon } from './disconnecting.ts'
@@ -36,6 +35,7 @@ import {
   type PeerRecord,
   type Source,
 } from './peer-record.ts'
+import { handleAnswer, startProbe } from './probing.ts'
 import { askRead, askReadLater, measure, ping, shout, tellStatus, whisper } from './speaking.ts'
 import { handleNoAnswer, handleReport, quietMs, revive, sweep } from './watching.ts'
 
@@ -83,7 +83,7 @@ export class Harmony {
   /** The node has slept. Asks all connected peers whether they are there, and dials the others (harmony.md 4.10). */
   handleWake(now: number): void {
     const core = this.#begin(now)
-    core.questions.renew(core.now)
+    core.probes.renew(core.now)
     for (const peer of core.peers.values()) {
       if (peer.link === 'up' && !peer.answers) ping(core, peer)
       else if (peer.link === 'up') measure(core, peer)
@@ -185,7 +185,7 @@ export class Harmony {
     const peer = core.peers.get(uuid)
     if (peer === undefined) return
     // A forged datagram must not discard the messages that wait for a peer.
-    if (peer.present) ask(core, peer, 'goodbye')
+    if (peer.present) startProbe(core, peer, 'goodbye')
     else if (!peer.heard && peer.mailbox.waiting.messages === 0) forget(core, peer, 'said goodbye')
     this.#finish()
   }
@@ -233,7 +233,7 @@ export class Harmony {
       core.count(`arrival-${change.type}`)
       core.trace({ type: 'arrival-ended', uuid: arrival.uuid, reason: change.reason })
       core.arrivals.interrupt(arrival, core.now + core.options.expiredTimeoutMs)
-      core.questions.dismiss(arrival)
+      core.probes.dismiss(arrival)
     } else if (change.type === 'refused') {
       core.trace({ type: 'refused', reason: change.reason })
     }
@@ -250,7 +250,7 @@ export class Harmony {
     peer.measured = undefined
     if (mark !== undefined) peer.mailbox.confirm(mark)
     if (!peer.mailbox.settled) askReadLater(core, peer)
-    if (peer.lasting || core.questions.about(peer)?.cause === 'link') handleAnswer(core, peer)
+    if (peer.resumable || core.probes.about(peer)?.cause === 'link') handleAnswer(core, peer)
   }
 
   /** Data arrived over a connection, perhaps only a part of a message. It is a sign of life. */
@@ -317,7 +317,7 @@ export class Harmony {
     const { now } = core
     if (now < core.wakeAt) return
     if (now >= core.sweepAt) sweep(core)
-    for (const peer of core.questions.due(now)) handleNoAnswer(core, peer)
+    for (const peer of core.probes.due(now)) handleNoAnswer(core, peer)
     this.#finish()
     // One by one, because each dial can make place for a peer that came earlier.
     for (let peer = core.dials.due(now); peer; peer = core.dials.due(now)) {
@@ -328,18 +328,18 @@ export class Harmony {
       if (peer.answers) measure(core, peer)
       else askRead(core, peer)
     }
-    const { sweepAt, confirmations, dials, questions } = core
+    const { sweepAt, confirmations, dials, probes } = core
     core.wakeAt = Math.min(
       sweepAt,
       confirmations.pollTimeout(),
       dials.pollTimeout(),
-      questions.pollTimeout(),
+      probes.pollTimeout(),
     )
   }
 
   #begin(now: number): Core {
     const core = this.#core
-    if (core.clock.advance(now, core.sweepAt)) core.questions.renew(core.now)
+    if (core.clock.advance(now, core.sweepAt)) core.probes.renew(core.now)
     return core
   }
 
@@ -398,7 +398,7 @@ export class Harmony {
     return count
   }
 
-  // Questions.
+  // Queries.
 
   /** Whether this node is in a group. */
   isIn(group: string): boolean {
@@ -577,8 +577,8 @@ function isCongested(peer: PeerRecord | undefined): boolean {
 }
 
 /** Whether messages wait until this node is connected to a peer again. */
-function isInterrupted({ present, lasting, link, mailbox }: PeerRecord): boolean {
-  return present && lasting && link !== 'up' && mailbox.waiting.messages + mailbox.unconfirmed > 0
+function isInterrupted({ present, resumable, link, mailbox }: PeerRecord): boolean {
+  return present && resumable && link !== 'up' && mailbox.waiting.messages + mailbox.unconfirmed > 0
 }
 
 /** Whether a peer is not a Lyre node. Only inboxes of Lyre identify themselves. */

@@ -21,7 +21,7 @@ export function isNext(peer: PeerRecord, { sequence, type }: ZreMessage): boolea
   return true
 }
 
-/** Handles all messages except HELLO and answers to questions. */
+/** Handles all messages except HELLO and answers to probes. */
 export function handleCommand(core: Core, peer: PeerRecord, message: ZreMessage): void {
   switch (message.type) {
     case 'whisper':
@@ -61,11 +61,11 @@ export function handleCommand(core: Core, peer: PeerRecord, message: ZreMessage)
 }
 
 /**
- * Whether our connection to a peer is dead. A lasting peer sends a PING of ZRE only if it has received nothing from this node for
+ * Whether our connection to a peer is dead. A resumable peer sends a PING of ZRE only if it has received nothing from this node for
  * seconds. If it also has not confirmed what was written before, nothing arrives there (harmony.md 5.7).
  */
-function isUnheard({ lasting, measured, travelMs }: PeerRecord, now: number): boolean {
-  return lasting && measured !== undefined && now - measured.at >= UNHEARD_MS + 2 * travelMs
+function isUnheard({ resumable, measured, travelMs }: PeerRecord, now: number): boolean {
+  return resumable && measured !== undefined && now - measured.at >= UNHEARD_MS + 2 * travelMs
 }
 
 /** If all peers together are in too many groups, the peer in the most groups has to go (harmony.md 7.2). */

@@ -20,7 +20,6 @@ import {
   type ZreMessage,
 } from '../zre/zre.ts'
 import { type Arrival, HELLO_TIMEOUT_MS, refusalOf } from './arrivals.ts'
-import { ask, expectAnswer } from './asking.ts'
 import type { Core } from './core.ts'
 import {
   type DialFailure,
@@ -47,7 +46,8 @@ import type { ContactOffer, LinkChange } from './effects.ts'
 import { limitGroups } from './hearing.ts'
 import { leave } from './parting.ts'
 import type { ConnectionId, PeerRecord } from './peer-record.ts'
-import { ANSWER_TIMEOUT_MS } from './questions.ts'
+import { ANSWER_TIMEOUT_MS } from './probes.ts'
+import { expectAnswer, startProbe } from './probing.ts'
 
 type Up = LinkChange & { readonly type: 'up' }
 type HelloMessage = ZreMessage & { readonly type: 'hello' }
@@ -84,7 +84,7 @@ export function handleReached(core: Core, peer: PeerRecord, up: Up): void {
   peer.link = 'up'
   peer.named = uuid !== undefined
   peer.answers = answers
-  peer.lasting = contact !== undefined
+  peer.resumable = contact !== undefined
   peer.told = contact?.continues ? contact.told : NOT_SAID
   peer.absentCount = 0
   peer.reachedEndpoint = peer.endpoint
@@ -116,7 +116,7 @@ function leaveEndpoint(core: Core, peer: PeerRecord, failure: DialFailure): void
 function greet(core: Core, peer: PeerRecord): void {
   peer.greetedAt = core.now
   // It may enter now, so it gets the full time again before it is forgotten.
-  if (peer.lasting) peer.sinceAt = core.now
+  if (peer.resumable) peer.sinceAt = core.now
   peer.epoch++
   peer.mailbox.begin({
     type: 'hello',
@@ -191,8 +191,8 @@ function hasSaidRead(peer: PeerRecord): boolean {
 }
 
 /** Whether a peer can connect to this node but not the other way round. */
-export function isOneWay({ lasting, inbound, link, downAt }: PeerRecord, now: number): boolean {
-  return lasting && inbound !== 0 && link !== 'up' && now - downAt >= SHARE_AFTER_MS
+export function isOneWay({ resumable, inbound, link, downAt }: PeerRecord, now: number): boolean {
+  return resumable && inbound !== 0 && link !== 'up' && now - downAt >= SHARE_AFTER_MS
 }
 
 // Connections that we accepted.
@@ -271,7 +271,7 @@ export function handleStranger(core: Core, arrival: Arrival, message: ZreMessage
   if (message.type !== 'hello') {
     core.count('before-hello')
     // libzmq connects again by itself and continues as if nothing had happened. Our next HELLO makes its node greet again.
-    if (peer?.contact === 'greeted' && !core.questions.isAsked(peer)) {
+    if (peer?.contact === 'greeted' && !core.probes.isProbed(peer)) {
       expectAnswer(core, peer, { cause: 'link', ms: ANSWER_TIMEOUT_MS })
     }
     if (core.arrivals.ignore(arrival)) closeArrival(core, arrival, 'no HELLO came first')
@@ -291,17 +291,16 @@ export function handleStranger(core: Core, arrival: Arrival, message: ZreMessage
 
 /** Another connection sends a HELLO with the uuid of a peer. It waits while we ask the peer (harmony.md 5.4). */
 function handleNewcomer(core: Core, peer: PeerRecord, arrival: Arrival, hello: Hello): void {
-  const { questions } = core
-  const question = questions.about(peer)
-  if (question?.newcomer !== undefined) {
+  const { probes } = core
+  const probe = probes.about(peer)
+  if (probe?.newcomer !== undefined) {
     core.count('second-connection')
     closeArrival(core, arrival, 'another connection claims to be this peer already')
     return
   }
   arrival.hello = hello
-  if (question === undefined)
-    questions.open(peer, { cause: 'restart', until: NEVER, newcomer: arrival })
-  else question.newcomer = arrival
+  if (probe === undefined) probes.open(peer, { cause: 'restart', until: NEVER, newcomer: arrival })
+  else probe.newcomer = arrival
   core.effects.push({ type: 'hold', connection: arrival.connection })
   if (!peer.present) {
     core.addressBook.handleReport(peer, reachable(hello.endpoint, arrival.address))
@@ -312,7 +311,7 @@ function handleNewcomer(core: Core, peer: PeerRecord, arrival: Arrival, hello: H
   } else if (isSuccessor(hello.headers, peer.headers) && isLost(peer)) {
     endReplaced(core, peer, false)
   } else {
-    ask(core, peer, 'restart')
+    startProbe(core, peer, 'restart')
   }
 }
 
@@ -333,7 +332,7 @@ export function accept(core: Core, arrival: Arrival, hello: Hello): void {
   const waitMs = goWhereItSays(core, peer, { endpoint, address })
   learn(core, peer, hello)
   peer.token = token
-  peer.lasting = token !== undefined
+  peer.resumable = token !== undefined
   peer.read = NOT_SAID
   if (peer.link !== 'up') peer.downAt = core.now
   endFormer(core, peer)
@@ -395,7 +394,7 @@ function learn(core: Core, peer: PeerRecord, hello: Hello): void {
 
 /** Both greetings are valid: the application sees the peer from now on. */
 export function enter(core: Core, peer: PeerRecord): void {
-  core.questions.withdraw(peer)
+  core.probes.withdraw(peer)
   core.addressBook.handleEntered(peer)
   core.presentCount++
   peer.met = true
@@ -412,9 +411,10 @@ export function enter(core: Core, peer: PeerRecord): void {
   peer.mailbox.open()
   core.effects.push({ type: 'write', connection: peer.outbound })
   if (peer.inbound < 0) core.effects.push({ type: 'resume', connection: peer.inbound })
-  if (core.questions.about(peer)?.newcomer !== undefined) ask(core, peer, 'restart')
+  if (core.probes.about(peer)?.newcomer !== undefined) startProbe(core, peer, 'restart')
   // We greeted the peer some time ago, so it may have forgotten that. Ask it.
-  if (peer.lasting && core.now - peer.greetedAt >= ANSWER_TIMEOUT_MS) ask(core, peer, 'link')
+  if (peer.resumable && core.now - peer.greetedAt >= ANSWER_TIMEOUT_MS)
+    startProbe(core, peer, 'link')
   limitGroups(core, peer)
 }
 
@@ -426,13 +426,13 @@ export function handleRestart(core: Core, peer: PeerRecord, hello: HelloMessage)
     core.end(peer, { cause: hello.sequence === 1 ? 'refused' : 'sequence', reason: refusal })
     return
   }
-  if (peer.lasting) {
+  if (peer.resumable) {
     core.end(peer, { cause: 'sequence', reason: 'it sent two HELLOs over one connection' })
     return
   }
   if (core.change(peer, 'lose-ours')) leave(core, peer, 'restart')
   closeOutbound(core, peer, 'the peer has started again')
-  core.questions.withdraw(peer)
+  core.probes.withdraw(peer)
   peer.reset()
   peer.sinceAt = core.now
   learn(core, peer, hello)
@@ -446,7 +446,7 @@ export function handleRestart(core: Core, peer: PeerRecord, hello: HelloMessage)
  */
 export function hearOverOurs(core: Core, peer: PeerRecord, message: ZreMessage): boolean {
   const isHello = message.type === 'hello'
-  if (!peer.lasting || peer.link !== 'up' || (!isHello && !peer.heard)) {
+  if (!peer.resumable || peer.link !== 'up' || (!isHello && !peer.heard)) {
     core.count('message-from-inbox')
     return false
   }
@@ -541,7 +541,7 @@ function endFormer(core: Core, successor: PeerRecord): void {
     if (!isFormer && !isSameStart(successor.headers, peer.headers)) continue
     core.count('superseded')
     if (isFormer && isLost(peer)) endReplaced(core, peer, true)
-    else ask(core, peer, 'restart', true)
+    else startProbe(core, peer, 'restart', true)
   }
 }
 

@@ -2,7 +2,6 @@
 // Spec: harmony.md 5.2, 5.7, 5.9 and 6.
 
 import type { Arrival } from './arrivals.ts'
-import { expectAnswer } from './asking.ts'
 import type { Core, Ending } from './core.ts'
 import { handleDialFailure } from './dialling.ts'
 import {
@@ -16,7 +15,8 @@ import {
 } from './disconnecting.ts'
 import type { LinkChange } from './effects.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
-import { ANSWER_TIMEOUT_MS } from './questions.ts'
+import { ANSWER_TIMEOUT_MS } from './probes.ts'
+import { expectAnswer } from './probing.ts'
 import { measure } from './speaking.ts'
 
 /** How long to wait for the last messages of a peer after a connection broke. */
@@ -42,7 +42,7 @@ export function handleOutboundLoss(core: Core, peer: PeerRecord, loss: Loss): vo
     }
     handleDialFailure(core, peer, loss)
     if (link === 'dialling') core.dials.desert(endpoint, peer, core.now)
-  } else if (peer.lasting) {
+  } else if (peer.resumable) {
     core.trace({ type: 'link-lost', uuid: peer.uuid, reason: loss.reason })
     // A peer that closes each connection at once must not keep us busy.
     if (core.now - peer.dialledAt < FLEETING_MS) retry(core, peer)
@@ -61,7 +61,7 @@ export function handleInboundLoss(core: Core, peer: PeerRecord, loss: Loss): voi
   if (loss.type === 'refused') {
     core.count('peer-refused')
     core.end(peer, { cause: 'refused', reason })
-  } else if (peer.lasting && peer.heard) {
+  } else if (peer.resumable && peer.heard) {
     // The peer will connect again and report then which messages it has.
     core.trace({ type: 'link-lost', uuid: peer.uuid, reason })
     measure(core, peer)
@@ -73,9 +73,9 @@ export function handleInboundLoss(core: Core, peer: PeerRecord, loss: Loss): voi
   }
 }
 
-/** If a question about the peer was open, the lost connection is its answer. */
+/** If a probe of the peer was open, the lost connection is its answer. */
 function causeOf(core: Core, peer: PeerRecord): ExitCause {
-  return core.questions.about(peer)?.cause ?? 'link'
+  return core.probes.about(peer)?.cause ?? 'link'
 }
 
 /**
@@ -85,12 +85,12 @@ function causeOf(core: Core, peer: PeerRecord): ExitCause {
 export function end(core: Core, peer: PeerRecord, ending: Ending): Arrival | undefined {
   const { cause, reason, keepsOutbound = false } = ending
   core.trace({ type: 'drop', uuid: peer.uuid, endpoint: peer.endpoint, reason })
-  const question = core.questions.close(peer)
-  const newcomer = question?.newcomer
-  const isReplaced = ending.isReplaced === true || question?.isReplaced === true
+  const probe = core.probes.close(peer)
+  const newcomer = probe?.newcomer
+  const isReplaced = ending.isReplaced === true || probe?.isReplaced === true
   const wasPresent = peer.present
-  // A lasting peer that still reads from our connection gets everything that was written to it.
-  const isRead = keepsOutbound && peer.lasting
+  // A resumable peer that still reads from our connection gets everything that was written to it.
+  const isRead = keepsOutbound && peer.resumable
   if (core.change(peer, keepsOutbound ? 'lose-theirs' : 'end')) {
     leave(core, peer, cause, { isReplaced, isRead })
   } else if (cause === 'limit') {

@@ -104,8 +104,8 @@ export class PeerRecord {
   /** Whether its ZMTP answers a PING. */
   answers = false
   /** Whether the contact can continue over another connection. True for Lyre nodes. */
-  lasting = false
-  /** Proves that a connection comes from this peer, if it is lasting. */
+  resumable = false
+  /** Proves that a connection comes from this peer, if it is resumable. */
   token: ContactToken | undefined = undefined
   /** How many of its messages arrived. */
   received = 0

@@ -1,4 +1,4 @@
-// Watches peers from outside: beacons, silence, and questions without an answer.
+// Watches peers from outside: beacons, silence, and probes without an answer.
 // Spec: harmony.md 4.4 to 4.7, 5.3 to 5.6, 5.13 and 6.3.
 
 import type { Uuid } from '../base/bytes.ts'
@@ -6,7 +6,6 @@ import { parseEndpoint } from '../base/endpoints.ts'
 import { NEVER } from '../base/time.ts'
 import { ELSEWHERE_MS } from './address-book.ts'
 import { HELLO_TIMEOUT_MS } from './arrivals.ts'
-import { ask, handleAnswer } from './asking.ts'
 import type { Core } from './core.ts'
 import {
   goElsewhere,
@@ -21,6 +20,7 @@ import { closeArrival, closeOutbound, forget, renewOutbound, retrySoon } from '.
 import { isQuiet, judgeSilence, silenceMs, sweepIntervalMs } from './liveness.ts'
 import { isOneWay, share } from './meeting.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
+import { handleAnswer, startProbe } from './probing.ts'
 import { ping } from './speaking.ts'
 
 /** A peer whose beacons come from elsewhere is asked, but not again within this time. */
@@ -59,8 +59,8 @@ function handleKnownPlace(core: Core, peer: PeerRecord, { endpoint, source }: Re
   if (endpoint === peer.endpoint) {
     peer.hereAt = now
   } else if (peer.present) {
-    // While the peer has to answer a question, a beacon from another endpoint is no sign of life.
-    if (core.questions.isAsked(peer)) return
+    // While the peer has to answer a probe, a beacon from another endpoint is no sign of life.
+    if (core.probes.isProbed(peer)) return
     if (peer.usesTheirs) {
       core.addressBook.handleReport(peer, endpoint)
       core.addressBook.follow(peer, now)
@@ -96,18 +96,18 @@ function handleNewPlace(core: Core, peer: PeerRecord, endpoint: string): void {
   if (peer.present) {
     core.addressBook.handleReport(peer, endpoint)
     if (peer.usesTheirs) core.addressBook.follow(peer, core.now)
-    if (peer.link === 'up' || !peer.lasting) ask(core, peer, 'link')
+    if (peer.link === 'up' || !peer.resumable) startProbe(core, peer, 'link')
     else follow(core, peer)
     return
   }
   // A HELLO counts more than other reports, unless they come from the same host.
   if (!peer.heard || isReporters(peer, endpoint)) core.addressBook.handleReport(peer, endpoint)
   if (peer.heard) comeAfter(core, peer, endpoint)
-  else ask(core, peer, 'expired')
+  else startProbe(core, peer, 'expired')
 }
 
 /**
- * A lasting peer without a connection was reported at another endpoint. It is dialled there, unless the present dial may still
+ * A resumable peer without a connection was reported at another endpoint. It is dialled there, unless the present dial may still
  * succeed.
  */
 function follow(core: Core, peer: PeerRecord): void {
@@ -177,7 +177,7 @@ function watch(core: Core, peer: PeerRecord): void {
   if (peer.silence === 'evasive') core.fallSilent(peer, 'silent')
   // Its connections may be dead without an error.
   const isLate = ms >= options.silentTimeoutMs + peer.travelMs
-  if (isLate && peer.lasting && peer.link === 'up') reconnect(core, peer, 'it does not answer')
+  if (isLate && peer.resumable && peer.link === 'up') reconnect(core, peer, 'it does not answer')
 }
 
 /**
@@ -206,14 +206,14 @@ function watchAbsent(core: Core, peer: PeerRecord): void {
     const reason = peer.contact === 'greeted' ? NO_HELLO : 'no answer from its inbox'
     markUnreachable(core, peer, reason)
   }
-  if (peer.contact === 'greeted' && peer.lasting) checkGreeted(core, peer)
+  if (peer.contact === 'greeted' && peer.resumable) checkGreeted(core, peer)
   // A dial that is not late may still succeed, and the other side may then see us enter.
   const isDialled = peer.link === 'dialling' && core.now - peer.dialledAt < DIAL_TIMEOUT_MS
   if (ageMs >= expiredTimeoutMs && !isDialled) forget(core, peer, peer.unreachable)
 }
 
 /**
- * A lasting peer that cannot dial this node sends its HELLO over our connection. Neither side notices if that connection is dead, so
+ * A resumable peer that cannot dial this node sends its HELLO over our connection. Neither side notices if that connection is dead, so
  * the peer is asked, and our connection is renewed if there is no answer (harmony.md 5.13).
  */
 function checkGreeted(core: Core, peer: PeerRecord): void {
@@ -231,17 +231,17 @@ function checkGreeted(core: Core, peer: PeerRecord): void {
 
 /** A peer has not answered in time. */
 export function handleNoAnswer(core: Core, peer: PeerRecord): void {
-  const question = core.questions.about(peer)
-  if (question === undefined) return
-  const { cause, newcomer, isReplaced } = question
+  const probe = core.probes.about(peer)
+  if (probe === undefined) return
+  const { cause, newcomer, isReplaced } = probe
   const isActive = peer.whole && core.now - peer.heardAt < ACTIVE_MS
   if (peer.contact === 'greeted') {
-    core.questions.withdraw(peer)
+    core.probes.withdraw(peer)
     closeOutbound(core, peer, NO_HELLO)
     handleDialFailure(core, peer, { reason: NO_HELLO })
-  } else if (peer.lasting && newcomer === undefined && !isReplaced) {
-    core.questions.withdraw(peer)
-    // The question went over our connection. The peer's own connection may still work.
+  } else if (peer.resumable && newcomer === undefined && !isReplaced) {
+    core.probes.withdraw(peer)
+    // The probe went over our connection. The peer's own connection may still work.
     if (isActive && cause === 'link') {
       renewOutbound(core, peer, 'it did not answer in time')
       core.addressBook.turnPage(peer)
@@ -251,9 +251,9 @@ export function handleNoAnswer(core: Core, peer: PeerRecord): void {
   } else {
     const reason = peer.whole ? 'it did not answer in time' : 'its connection did not come back'
     const isElsewhere = cause === 'link' && peer.whole
-    // A lasting peer that sends another HELLO still knows us if it answers over our connection.
+    // A resumable peer that sends another HELLO still knows us if it answers over our connection.
     const isAnswered = peer.link === 'up' && peer.measured === undefined
-    const keepsOutbound = peer.lasting && newcomer !== undefined && isAnswered
+    const keepsOutbound = peer.resumable && newcomer !== undefined && isAnswered
     core.end(peer, { cause, reason, isElsewhere, keepsOutbound })
   }
 }

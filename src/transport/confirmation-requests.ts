@@ -7,13 +7,13 @@ import type { Link } from './link.ts'
 import { PingNumbers } from './ping-numbers.ts'
 
 /**
- * A peer is asked after this many bytes, or after a quarter of `keptBytesMax` if that is less. Each question costs both sides a
+ * A peer is asked after this many bytes, or after a quarter of `keptBytesMax` if that is less. Each request costs both sides a
  * system call and a turn: with one for each 128 KiB, small messages take a twentieth longer.
  */
 const LINK_BYTES = 1_048_576
 const KEPT_SHARE = 4
 /**
- * All links together may write this many bytes between two questions, because memory that can be used again soon is faster than new
+ * All links together may write this many bytes between two requests, because memory that can be used again soon is faster than new
  * memory. A single link may always write the other number.
  */
 const TOTAL_BYTES = 8_388_608
@@ -31,10 +31,10 @@ export class ConfirmationRequests {
     this.#linkBytes = Math.min(LINK_BYTES, keptBytesMax / KEPT_SHARE)
   }
 
-  /** Whether a link has written enough since the last question. */
+  /** Whether a link has written enough since the last request. */
   isDue(link: Link, linkCount: number): boolean {
     const shareBytes = Math.max(LINK_BYTES_MIN, TOTAL_BYTES / linkCount)
-    return link.lasting && link.unaskedBytes >= Math.min(this.#linkBytes, shareBytes)
+    return link.resumable && link.unaskedBytes >= Math.min(this.#linkBytes, shareBytes)
   }
 
   /** Asks behind everything that was written. */

@@ -131,7 +131,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
    */
   writes: boolean
   /** Whether both sides can continue their contact over another connection. */
-  lasting = false
+  resumable = false
   token: ContactToken = ''
   /** Whether a mailbox was written over this link. */
   hasMailbox = false
@@ -207,7 +207,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
    */
   ask(number: number, now: number, mailbox: Mailbox | undefined): void {
     const pings = this.#pings ?? []
-    if (!this.heartbeats || pings.length >= (this.lasting ? PINGS_MAX : 1)) return
+    if (!this.heartbeats || pings.length >= (this.resumable ? PINGS_MAX : 1)) return
     this.#pings = pings
     const { position } = this
     const count = mailbox?.writtenCount ?? 0
@@ -228,7 +228,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
     if (ping === undefined) return undefined
     this.#pings?.splice(0, index + 1)
     if (this.#pings?.length === 0) this.#pings = undefined
-    if (this.lasting) {
+    if (this.resumable) {
       this.confirmed = Math.max(this.confirmed, ping.count)
       this.free(ping.position)
     }
@@ -237,7 +237,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
 
   /** Applies the result of the handshake about the contact. */
   agree({ continues, token, read }: Agreement): void {
-    this.lasting = true
+    this.resumable = true
     this.token = token
     this.confirmed = read
     if (continues) this.trust()

@@ -595,7 +595,7 @@ export class Mesh {
   /** Writes the mailbox of a peer over this link from now on. Messages that the peer has not confirmed are written again first. */
   #begin(link: Link, mailbox: Mailbox): void {
     link.hasMailbox = true
-    if (!link.lasting) return
+    if (!link.resumable) return
     link.keep()
     const { kept } = mailbox
     mailbox.kept = link

@@ -1,20 +1,25 @@
-// Asks peers whether they are still there, and handles their answers.
+// Probes whether peers are still there, and handles their answers.
 // Spec: harmony.md 5.3 to 5.6.
 
 import type { Core } from './core.ts'
 import { closeArrival } from './disconnecting.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
-import { ANSWER_TIMEOUT_MS } from './questions.ts'
+import { ANSWER_TIMEOUT_MS } from './probes.ts'
 import { measure, ping } from './speaking.ts'
 
-/** Asks a peer for a sign of life, unless it has been asked already. @param cause why it exits if it does not answer. */
-export function ask(core: Core, peer: PeerRecord, cause: ExitCause, isReplaced = false): void {
-  const { questions } = core
-  if (questions.isAsked(peer)) return
-  if (peer.link === 'up' && peer.answers && (peer.lasting || (cause === 'link' && peer.named))) {
+/** Asks a peer for a sign of life, unless it is being probed already. @param cause why it exits if it does not answer. */
+export function startProbe(
+  core: Core,
+  peer: PeerRecord,
+  cause: ExitCause,
+  isReplaced = false,
+): void {
+  const { probes } = core
+  if (probes.isProbed(peer)) return
+  if (peer.link === 'up' && peer.answers && (peer.resumable || (cause === 'link' && peer.named))) {
     // Unlike a PING of ZRE, it has no sequence.
     measure(core, peer)
-  } else if (!ping(core, peer) && !(peer.present && peer.lasting)) {
+  } else if (!ping(core, peer) && !(peer.present && peer.resumable)) {
     return
   }
   core.trace({ type: 'probe', uuid: peer.uuid, reason: cause })
@@ -32,8 +37,8 @@ export function expectAnswer(
   }: { readonly cause: ExitCause; readonly ms: number; readonly isReplaced?: boolean },
 ): void {
   const until = core.now + ms + peer.travelMs
-  const newcomer = core.questions.about(peer)?.newcomer
-  core.questions.open(peer, { cause, until, newcomer, isReplaced })
+  const newcomer = core.probes.about(peer)?.newcomer
+  core.probes.open(peer, { cause, until, newcomer, isReplaced })
   core.wake(until)
 }
 
@@ -41,7 +46,7 @@ export function expectAnswer(
 export function handleAnswer(core: Core, peer: PeerRecord): void {
   // An answer means little unless both connections work.
   if (!peer.whole) return
-  const newcomer = core.questions.close(peer)?.newcomer
+  const newcomer = core.probes.close(peer)?.newcomer
   if (newcomer === undefined) return
   core.count('second-connection')
   closeArrival(core, newcomer, 'the peer it claims to be is alive')
