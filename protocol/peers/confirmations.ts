@@ -13,11 +13,10 @@ export class Confirmations {
   readonly #peers = new Set<PeerRecord>()
   #at = NEVER
 
-  /** Something was written to a peer. @returns when to call take(). */
-  add(peer: PeerRecord, now: number): number {
+  /** Something was written to a peer. */
+  add(peer: PeerRecord, now: number): void {
     this.#peers.add(peer)
     if (this.#at === NEVER) this.#at = now + INTERVAL_MS
-    return this.#at
   }
 
   remove(peer: PeerRecord): void {

@@ -53,8 +53,6 @@ export class Core {
   readonly endings = new Map<PeerRecord, Ending>()
   /** Peers that enter after the present input. */
   readonly entering = new Set<PeerRecord>()
-  /** When to call handleTimeout(). */
-  wakeAt = NEVER
   /** When to check all peers next. */
   sweepAt = NEVER
   /** The endpoint of this node; undefined while it is stopped. */
@@ -70,7 +68,7 @@ export class Core {
     this.options = options
     this.headers = options.headers
     this.arrivals = new Arrivals(limits.arrivalsMax)
-    this.dials = new Dials({ uuid, dialsMax: limits.dialsMax })
+    this.dials = new Dials(this.clock, { uuid, dialsMax: limits.dialsMax })
     this.groups = new Groups(limits)
     this.outbox = new Outbox(limits, overflow)
     this.refusals = new Refusals(limits.peersMax)
@@ -105,8 +103,10 @@ export class Core {
     return ++this.#dialCount
   }
 
-  wake(at: number): void {
-    if (at < this.wakeAt) this.wakeAt = at
+  /** When something is due. Each part knows its own next deadline. */
+  get wakeAt(): number {
+    const { sweepAt, confirmations, dials, probes } = this
+    return Math.min(sweepAt, confirmations.pollTimeout(), dials.pollTimeout(), probes.pollTimeout())
   }
 
   count(reason: string): void {
@@ -127,7 +127,6 @@ export class Core {
     this.entering.clear()
     this.probes.clear()
     this.refusals.clear()
-    this.wakeAt = NEVER
     this.sweepAt = NEVER
   }
 }

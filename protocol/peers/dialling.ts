@@ -4,7 +4,7 @@
 import type { Uuid } from '../base/bytes.ts'
 import { parseEndpoint } from '../base/endpoints.ts'
 import type { Core } from './core.ts'
-import { closeInbound, closeOutbound, detach, forget, retry, retrySoon } from './disconnecting.ts'
+import { closeInbound, closeOutbound, detach, forget } from './disconnecting.ts'
 import { sweepIntervalMs } from './liveness.ts'
 import { PeerRecord, type Source } from './peer-record.ts'
 import { startProbe } from './probing.ts'
@@ -44,8 +44,7 @@ export function know(
   peers.set(uuid, peer)
   core.addressBook.handleDiscovered(peer)
   sweepLater(core)
-  dials.waitFirst(peer, now)
-  core.wake(peer.dialAt)
+  dials.waitFirst(peer)
   core.trace({ type: 'discovered', uuid, endpoint, reason: source })
   return peer
 }
@@ -54,7 +53,6 @@ export function know(
 export function sweepLater(core: Core): void {
   if (core.sweepAt !== Number.POSITIVE_INFINITY) return
   core.sweepAt = core.now + sweepIntervalMs(core.options)
-  core.wake(core.sweepAt)
 }
 
 /** Dials a peer whose turn has come. */
@@ -74,12 +72,11 @@ export function dial(core: Core, peer: PeerRecord): void {
     if (refusal !== undefined) markUnreachable(core, peer, refusal.reason)
     const dialAt = Math.max(until, refusal?.until ?? until)
     if (now < dialAt) {
-      dials.wait(peer, dialAt)
-      core.wake(dialAt)
+      dials.waitUntil(peer, dialAt)
       return
     }
   }
-  const late = dials.begin(peer, now)
+  const late = dials.begin(peer)
   if (late !== undefined) {
     const reason = 'its inbox did not answer while other peers were waiting'
     closeOutbound(core, late, reason)
@@ -130,7 +127,7 @@ export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFai
     return
   }
   core.addressBook.turnPage(peer)
-  retry(core, peer)
+  core.dials.retry(peer)
 }
 
 /**
@@ -142,16 +139,14 @@ function handleAbsence(core: Core, peer: PeerRecord, failure: DialFailure): void
   if (peer.absentCount >= ABSENT_MAX && (isForgotten || peer.inbound === 0)) {
     core.end(peer, { cause: core.probes.about(peer)?.cause ?? 'link', reason })
   } else {
-    core.dials.wait(peer, core.now + ABSENT_WAIT_MS)
-    core.wake(peer.dialAt)
+    core.dials.waitUntil(peer, core.now + ABSENT_WAIT_MS)
   }
 }
 
 /** A present peer does not answer at its endpoint. */
 function dialElsewhere(core: Core, peer: PeerRecord): void {
   core.addressBook.turnPage(peer)
-  core.dials.waitLonger(peer, core.now)
-  core.wake(peer.dialAt)
+  core.dials.retry(peer)
 }
 
 /**
@@ -165,14 +160,14 @@ export function reconnect(core: Core, peer: PeerRecord, reason: string): void {
   closeInbound(core, peer, reason)
   core.addressBook.follow(peer, core.now)
   peer.absentCount = 0
-  retrySoon(core, peer)
+  core.dials.retrySoon(peer)
 }
 
 /** Dials a peer at the endpoint that was reported last. */
 export function goElsewhere(core: Core, peer: PeerRecord): void {
   core.addressBook.turnPage(peer)
   peer.absentCount = 0
-  retrySoon(core, peer)
+  core.dials.retrySoon(peer)
 }
 
 /** Ends a dial or connection. The peer is dialled again later. */
@@ -184,8 +179,8 @@ export function takeBack(core: Core, peer: PeerRecord, reason: string): void {
 }
 
 /** Whether a dial has had no answer for so long that the peer is probably not there. */
-export function isUnanswered({ link, dialledAt }: PeerRecord, now: number): boolean {
-  return link === 'dialling' && now - dialledAt >= UNANSWERED_MS
+export function isUnanswered({ link, backoff }: PeerRecord, now: number): boolean {
+  return link === 'dialling' && now - backoff.dialledAt >= UNANSWERED_MS
 }
 
 /** Whether the HELLO of a peer came from the host that it names. */
@@ -212,11 +207,11 @@ export function inherit(core: Core, peer: PeerRecord): boolean {
   const owner = core.addressBook.ownerOf(peer.endpoint)
   if (owner === undefined || !isAtHome(peer) || !isUnclaimed(owner)) return false
   if (owner.mailbox.waiting.messages + peer.mailbox.waiting.messages > 0) return false
-  const { outbound, mailbox, answers, measured, greetedAt, dialledAt, localAddress } = owner
+  const { outbound, mailbox, answers, measured, greetedAt, localAddress } = owner
   detach(core, owner)
   core.dials.remove(peer)
   owner.mailbox = peer.mailbox
-  Object.assign(peer, { outbound, mailbox, answers, measured, greetedAt, dialledAt, localAddress })
+  Object.assign(peer, { outbound, mailbox, answers, measured, greetedAt, localAddress })
   peer.link = 'up'
   peer.named = false
   peer.epoch++
@@ -262,16 +257,15 @@ function waitForEndpoint(core: Core, peer: PeerRecord, owner: PeerRecord): void 
   const isNews = peer.inbound !== 0 || peer.beaconAt >= Math.max(owner.sinceAt, owner.heardAt)
   if (isNews || !owner.present) startProbe(core, owner, 'expired')
   if (core.probes.isProbed(owner)) {
-    core.dials.wait(peer, core.probes.about(owner)?.until ?? core.now)
-    core.wake(peer.dialAt)
+    core.dials.waitUntil(peer, core.probes.about(owner)?.until ?? core.now)
   } else {
-    retry(core, peer)
+    core.dials.retry(peer)
   }
 }
 
 /** Removes a peer that never entered to make room, because anybody can invent nodes (harmony.md 7.1). */
 function makePlace(core: Core, source: Source, reporter: string): boolean {
-  const isDoubted = core.dials.isDoubted(source, core.now)
+  const isDoubted = core.dials.isDoubted(source)
   const evicted = core.addressBook.leastProven({ source, reporter, isDoubted })
   if (evicted === undefined) return false
   core.count('stranger-evicted')

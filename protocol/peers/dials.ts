@@ -1,15 +1,14 @@
-// Decides when peers are dialled: it has the queue of waiting peers, the dials in progress and the pauses after failures, and
-// keeps a single source from using all dials.
+// Decides when peers are dialled: it has the queue of waiting peers and the dials in progress, and keeps
+// a single source from using all dials.
 // Spec: harmony.md 2.8, 2.14, 7.3 and 7.11.
 
 import { isLoopback } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { Heap, type Heaped } from '../base/heap.ts'
 import { NEVER } from '../base/time.ts'
+import type { AwakeClock } from './awake-clock.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 
-const BACKOFF_MIN_MS = 100
-const BACKOFF_MAX_MS = 2_000
 /** The first dials are spread over this time when a hundred or more nodes appear at once. */
 const CROWD_SPREAD_MS = 200
 /** How long a dial may take while other peers wait. */
@@ -29,8 +28,17 @@ const TRIED = 2
 interface Turn extends Heaped {
   readonly peer: PeerRecord
   readonly number: number
-  /** Undefined until it waits for the first time. */
-  line: DialPool | undefined
+  dialAt: number
+  line: DialPool
+}
+
+/** A dial in progress. */
+interface Dial {
+  readonly beganAt: number
+  /** The holder of the address whose share it uses, if any. */
+  readonly reporter: string | undefined
+  /** The source that it delays if it gets no answer. */
+  readonly source: Source | undefined
 }
 
 /**
@@ -40,7 +48,7 @@ interface Turn extends Heaped {
  */
 interface DialPool {
   /** Dials in progress, the oldest first. */
-  readonly dials: Set<PeerRecord>
+  readonly dials: Map<PeerRecord, Dial>
   /** Peers whose time has not come, the next one first. */
   readonly later: Heap<Turn>
   /** Peers that can be dialled now, the one that has waited longest first. */
@@ -55,6 +63,7 @@ interface Deserted {
 
 /** The dials of one node. */
 export class Dials {
+  readonly #clock: AwakeClock
   readonly #uuid: Uuid
   readonly #dialsMax: number
   /** How much delay the unanswered dials of one source may add up to before its next dial has to wait. */
@@ -70,10 +79,13 @@ export class Dials {
   readonly #deserted = new Map<string, Deserted>()
   /** For each source of hearsay, until when its unanswered dials delay others. */
   readonly #vainUntil = new Map<Source, number>()
-  /** The source of each dial in progress that may get no answer. */
-  readonly #doubtful = new Map<PeerRecord, Source>()
+  #wakeAt = NEVER
 
-  constructor({ uuid, dialsMax }: { readonly uuid: Uuid; readonly dialsMax: number }) {
+  constructor(
+    clock: AwakeClock,
+    { uuid, dialsMax }: { readonly uuid: Uuid; readonly dialsMax: number },
+  ) {
+    this.#clock = clock
     this.#uuid = uuid
     this.#dialsMax = dialsMax
     this.#vainMs = VAIN_DIAL_MS * VAIN_DIALS_SHARE * dialsMax
@@ -84,51 +96,61 @@ export class Dials {
     return this.#proven.dials.size + this.#strange.dials.size
   }
 
-  isWaiting(peer: PeerRecord): boolean {
-    return this.#waiting.has(peer)
-  }
-
   /**
    * Plans the first dial to a peer. All nodes of a crowd hear of each other in the same order, so without a random part they
    * would all dial the same few at once.
    */
-  waitFirst(peer: PeerRecord, now: number): void {
+  waitFirst(peer: PeerRecord): void {
     const crowd = Math.min(1, (this.#waiting.size + this.count) / 100)
-    this.wait(peer, now + Math.floor(CROWD_SPREAD_MS * crowd * this.#share(peer)))
+    this.waitUntil(peer, this.#clock.now + Math.floor(CROWD_SPREAD_MS * crowd * this.#share(peer)))
   }
 
   /** Plans the next dial to a peer. Call this again if the waiting peer sends a HELLO or gets another reporter. */
-  wait(peer: PeerRecord, dialAt: number): void {
-    const turn = this.#waiting.get(peer) ?? this.#enqueue(peer)
-    takeOut(turn)
-    peer.dialAt = dialAt
-    turn.line = this.#lineOf(peer)
-    turn.line.later.push(turn)
+  waitUntil(peer: PeerRecord, dialAt: number): void {
+    const line = this.#lineOf(peer)
+    let turn = this.#waiting.get(peer)
+    if (turn === undefined) {
+      turn = { peer, number: ++this.#turnCount, dialAt, line, place: -1 }
+      this.#waiting.set(peer, turn)
+    } else {
+      takeOut(turn)
+      turn.dialAt = dialAt
+      turn.line = line
+    }
+    line.later.push(turn)
+    this.#wakeAt = Math.min(this.#wakeAt, dialAt)
   }
 
-  #enqueue(peer: PeerRecord): Turn {
-    const turn = { peer, number: ++this.#turnCount, line: undefined, place: -1 }
-    this.#waiting.set(peer, turn)
-    return turn
+  /** Plans the next dial within this time. An earlier plan stays. */
+  waitAtMost(peer: PeerRecord, ms: number): void {
+    const plannedAt = this.#waiting.get(peer)?.dialAt ?? NEVER
+    this.waitUntil(peer, Math.min(plannedAt, this.#clock.now + ms))
   }
 
-  /**
-   * Plans the next dial after a failure or a lost connection. Both sides lose a connection at the same time, so each pair of
-   * nodes waits a different time.
-   */
-  waitLonger(peer: PeerRecord, now: number): void {
-    const backoffMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** peer.failureCount)
-    peer.failureCount++
-    peer.failedAt = now
-    this.wait(peer, now + Math.round(backoffMs * (0.5 + this.#share(peer) / 2)))
+  /** Plans the next dial after a failure. */
+  retry(peer: PeerRecord): void {
+    this.waitUntil(peer, peer.backoff.handleFailure(this.#clock.now, this.#share(peer)))
+  }
+
+  /** Plans the next dial as soon as that is allowed. */
+  retrySoon(peer: PeerRecord): void {
+    this.waitUntil(peer, peer.backoff.soonest(this.#clock.now))
+  }
+
+  /** The peer was heard, so it need not wait for the rest of a pause. */
+  hurry(peer: PeerRecord): void {
+    if (peer.backoff.failureCount === 0) return
+    const turn = this.#waiting.get(peer)
+    if (turn !== undefined && peer.backoff.soonest(this.#clock.now) < turn.dialAt)
+      this.retrySoon(peer)
   }
 
   /**
    * A peer was not found at an endpoint. Other peers that were reported there wait until it has been looked for (harmony.md
    * 2.14).
    */
-  desert(endpoint: string, peer: PeerRecord, now: number): void {
-    if (this.isWaiting(peer)) this.#deserted.set(endpoint, { peer, at: now })
+  desert(endpoint: string, peer: PeerRecord): void {
+    if (this.#waiting.has(peer)) this.#deserted.set(endpoint, { peer, at: this.#clock.now })
   }
 
   /**
@@ -136,87 +158,76 @@ export class Dials {
    * wait.
    */
   desertedUntil(peer: PeerRecord): number {
-    const { endpoint, inbound, beaconAt } = peer
-    const deserted = this.#deserted.get(endpoint)
+    const deserted = this.#deserted.get(peer.endpoint)
     if (deserted === undefined || deserted.peer === peer) return -NEVER
-    const isHeard = inbound !== 0 || beaconAt >= deserted.at
-    return isHeard || !this.isWaiting(deserted.peer) ? -NEVER : deserted.peer.dialAt
+    const isHeard = peer.inbound !== 0 || peer.beaconAt >= deserted.at
+    return isHeard ? -NEVER : (this.#waiting.get(deserted.peer)?.dialAt ?? -NEVER)
   }
 
   /** Forgets endpoints for which no peer waits. */
   sweep(): void {
     for (const [endpoint, { peer }] of this.#deserted) {
-      if (!this.isWaiting(peer)) this.#deserted.delete(endpoint)
+      if (!this.#waiting.has(peer)) this.#deserted.delete(endpoint)
     }
   }
 
-  /** The peer was heard, so its next dial can be earlier. A minimum pause remains, so that a peer cannot keep us busy. */
-  hurry(peer: PeerRecord, now: number): void {
-    if (!this.#waiting.has(peer) || peer.failureCount === 0) return
-    const soonest = this.soonest(peer, now)
-    if (soonest < peer.dialAt) this.wait(peer, soonest)
-  }
-
-  /** The earliest time for the next dial to a peer. */
-  soonest(peer: PeerRecord, now: number): number {
-    return Math.max(now, peer.failedAt + BACKOFF_MIN_MS)
-  }
-
-  /** The next peer that can be dialled now. Peers whose reporter caused the fewest dials in progress come first. */
-  due(now: number): PeerRecord | undefined {
+  /**
+   * The next peer that can be dialled now. Peers whose reporter caused the fewest dials in progress come first. Call this until
+   * there is none.
+   */
+  due(): PeerRecord | undefined {
+    const { now } = this.#clock
     const one = this.#dueIn(this.#proven, now)
     const other = this.#dueIn(this.#strange, now)
-    const next = one && other && this.#isBefore(other, one, now) ? other : (one ?? other)
-    return next?.peer
+    const next = one && other && this.#isBefore(other, one) ? other : (one ?? other)
+    if (next !== undefined) return next.peer
+    this.#wakeAt = Math.min(this.#nextAt(this.#proven), this.#nextAt(this.#strange))
+    return undefined
   }
 
   /** When to call due(). May fire early, at most once per waiting peer. */
   pollTimeout(): number {
-    return Math.min(this.#wakeAt(this.#proven), this.#wakeAt(this.#strange))
+    return this.#wakeAt
   }
 
   /** A dial begins. @returns an older dial that has to end for it, if any. */
-  begin(peer: PeerRecord, now: number): PeerRecord | undefined {
+  begin(peer: PeerRecord): PeerRecord | undefined {
+    const { now } = this.#clock
     this.remove(peer)
     const { dials } = this.#lineOf(peer)
-    const [oldest] = dials
+    const [oldest] = dials.keys()
     const isFull = dials.size >= this.#dialsMax
-    dials.add(peer)
-    peer.dialAt = NEVER
-    peer.dialledAt = now
-    peer.dialReporter = peer.met || isLoopback(peer.reportedBy) ? '' : peer.reporterHolder
-    if (peer.dialReporter !== '') {
-      this.#byReporter.set(peer.dialReporter, (this.#byReporter.get(peer.dialReporter) ?? 0) + 1)
-    }
+    const reporter = peer.met || isLoopback(peer.reportedBy) ? undefined : peer.reporterHolder
     const source = sourceOf(peer)
+    dials.set(peer, { beganAt: now, reporter, source })
+    peer.backoff.handleDial(now)
+    if (reporter) this.#byReporter.set(reporter, (this.#byReporter.get(reporter) ?? 0) + 1)
     if (source !== undefined) {
-      this.#doubtful.set(peer, source)
       this.#vainUntil.set(source, Math.max(now, this.#vainUntilOf(source)) + VAIN_DIAL_MS)
     }
     return isFull ? oldest : undefined
   }
 
-  /** A dial ended. @param isAnswered whether the peer answered. @returns whether another peer waits for the free place. */
-  end(peer: PeerRecord, { isAnswered }: { readonly isAnswered: boolean }): boolean {
-    const source = this.#doubtful.get(peer)
-    this.#doubtful.delete(peer)
+  /** A dial ended. Another peer may be waiting for its place. @param isAnswered whether the peer answered. */
+  end(peer: PeerRecord, { isAnswered }: { readonly isAnswered: boolean }): void {
+    const proven = this.#proven.dials
+    const strange = this.#strange.dials
+    const { source, reporter = '' } = (proven.get(peer) ?? strange.get(peer)) as Dial
     if (source !== undefined && isAnswered) {
       this.#vainUntil.set(source, this.#vainUntilOf(source) - VAIN_DIAL_MS)
     }
-    const told = this.#byReporter.get(peer.dialReporter) ?? 0
-    const proven = this.#proven.dials
-    const strange = this.#strange.dials
+    const told = this.#byReporter.get(reporter) ?? 0
     const fullest = Math.max(proven.size, strange.size, told * REPORTER_SHARE)
     proven.delete(peer)
     strange.delete(peer)
-    if (told > 1) this.#byReporter.set(peer.dialReporter, told - 1)
-    else this.#byReporter.delete(peer.dialReporter)
-    return fullest >= this.#dialsMax && this.#waiting.size > 0
+    if (told > 1) this.#byReporter.set(reporter, told - 1)
+    else this.#byReporter.delete(reporter)
+    if (fullest >= this.#dialsMax && this.#waiting.size > 0) this.#wakeAt = this.#clock.now
   }
 
   /** Whether most peers of a source do not answer where it reports them. */
-  isDoubted(source: Source, now: number): boolean {
-    return this.#vainUntilOf(source) - now > this.#vainMs / 2
+  isDoubted(source: Source): boolean {
+    return this.#vainUntilOf(source) - this.#clock.now > this.#vainMs / 2
   }
 
   /** The peer no longer has to be dialled. */
@@ -233,31 +244,31 @@ export class Dials {
     this.#strange.dials.clear()
     this.#byReporter.clear()
     this.#deserted.clear()
-    this.#doubtful.clear()
+    this.#wakeAt = NEVER
     this.#vainUntil.clear()
   }
 
   /** The next peer of a pool that can be dialled now, if there is one. */
   #dueIn(line: DialPool, now: number): Turn | undefined {
     const { later, ripe } = line
-    for (let turn = later.first; turn && now >= turn.peer.dialAt; turn = later.first) {
+    for (let turn = later.first; turn && now >= turn.dialAt; turn = later.first) {
       later.remove(turn)
       ripe.push(turn)
     }
     const { first } = ripe
     if (first === undefined || now < this.#placeAt(line)) return undefined
     // Usually no source is in doubt, and the peer that has waited longest is next.
-    if (this.#told(first.peer) === 0 && !this.#hasDoubts(now)) return first
+    if (this.#told(first.peer) === 0 && !this.#hasDoubts()) return first
     let next: Turn | undefined
     for (const turn of ripe.items) {
       if (now < this.#readyAt(turn)) continue
-      if (next === undefined || this.#isBefore(turn, next, now)) next = turn
+      if (next === undefined || this.#isBefore(turn, next)) next = turn
     }
     return next
   }
 
-  #wakeAt({ later, ripe, dials }: DialPool): number {
-    let at = later.first?.peer.dialAt ?? NEVER
+  #nextAt({ later, ripe, dials }: DialPool): number {
+    let at = later.first?.dialAt ?? NEVER
     for (const turn of ripe.items) {
       at = Math.min(at, this.#readyAt(turn))
       if (at === -NEVER) break
@@ -268,15 +279,15 @@ export class Dials {
   /** When another dial can begin: now if there is room, otherwise when the oldest dial has had its time. */
   #placeAt({ dials }: Pick<DialPool, 'dials'>): number {
     if (dials.size < this.#dialsMax) return -NEVER
-    const [oldest] = dials
-    return (oldest as PeerRecord).dialledAt + PATIENCE_MS
+    const [oldest] = dials.values()
+    return (oldest as Dial).beganAt + PATIENCE_MS
   }
 
-  #isBefore(one: Turn, other: Turn, now: number): boolean {
+  #isBefore(one: Turn, other: Turn): boolean {
     const more = this.#told(one.peer) - this.#told(other.peer)
     if (more !== 0) return more < 0
-    const rank = this.#rankOf(one, now)
-    const otherRank = this.#rankOf(other, now)
+    const rank = this.#rankOf(one)
+    const otherRank = this.#rankOf(other)
     if (rank !== otherRank) return rank < otherRank
     return one.number < other.number !== (rank === UNTRIED)
   }
@@ -285,14 +296,14 @@ export class Dials {
    * The rank of a peer while most dials for its source get no answer. Peers that were never tried come first, the newest before
    * the others, so that a flood that came earlier does not delay them.
    */
-  #rankOf({ peer }: Turn, now: number): number {
+  #rankOf({ peer }: Turn): number {
     const source = sourceOf(peer)
-    if (source === undefined || !this.isDoubted(source, now)) return TRUSTED
-    return peer.failureCount === 0 ? UNTRIED : TRIED
+    if (source === undefined || !this.isDoubted(source)) return TRUSTED
+    return peer.backoff.failureCount === 0 ? UNTRIED : TRIED
   }
 
-  #hasDoubts(now: number): boolean {
-    for (const source of this.#vainUntil.keys()) if (this.isDoubted(source, now)) return true
+  #hasDoubts(): boolean {
+    for (const source of this.#vainUntil.keys()) if (this.isDoubted(source)) return true
     return false
   }
 
@@ -335,15 +346,15 @@ function sourceOf({ met, proven, source }: PeerRecord): Source | undefined {
 function createLine(): DialPool {
   const isFirst = (one: Turn, other: Turn) => one.number < other.number
   const isSooner = (one: Turn, other: Turn) => {
-    const gapMs = one.peer.dialAt - other.peer.dialAt
+    const gapMs = one.dialAt - other.dialAt
     return gapMs < 0 || (gapMs === 0 && isFirst(one, other))
   }
-  return { dials: new Set(), later: new Heap(isSooner), ripe: new Heap(isFirst) }
+  return { dials: new Map(), later: new Heap(isSooner), ripe: new Heap(isFirst) }
 }
 
 function takeOut(turn: Turn): void {
-  turn.line?.later.remove(turn)
-  turn.line?.ripe.remove(turn)
+  turn.line.later.remove(turn)
+  turn.line.ripe.remove(turn)
 }
 
 function tail(uuid: Uuid): number {

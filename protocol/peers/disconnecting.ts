@@ -25,7 +25,7 @@ export function closeInbound(core: Core, peer: PeerRecord, reason: string): void
 
 /** Our connection to a peer ended. */
 export function detach(core: Core, peer: PeerRecord): void {
-  if (peer.link === 'dialling') endDial(core, peer, false)
+  if (peer.link === 'dialling') core.dials.end(peer, { isAnswered: false })
   else peer.downAt = core.now
   core.addressBook.vacate(peer)
   core.confirmations.remove(peer)
@@ -33,11 +33,6 @@ export function detach(core: Core, peer: PeerRecord): void {
   peer.outbound = 0
   peer.measured = undefined
   peer.mailbox.detach()
-}
-
-/** A dial ended. Another peer may be waiting for its place. */
-export function endDial(core: Core, peer: PeerRecord, isAnswered: boolean): void {
-  if (core.dials.end(peer, { isAnswered })) core.wake(0)
 }
 
 /** Closes any connection. */
@@ -54,24 +49,11 @@ export function closeArrival(core: Core, arrival: Arrival, reason: string): void
   close(core, arrival.connection, reason)
 }
 
-/** Dials a peer again after a pause. */
-export function retry(core: Core, peer: PeerRecord): void {
-  core.dials.waitLonger(peer, core.now)
-  core.wake(peer.dialAt)
-}
-
-/** Dials a peer again as soon as that is allowed. */
-export function retrySoon(core: Core, peer: PeerRecord): void {
-  const { dials, now } = core
-  dials.wait(peer, dials.soonest(peer, now))
-  core.wake(peer.dialAt)
-}
-
 /** Connects to a resumable peer again. Its contact goes on. */
 export function renewOutbound(core: Core, peer: PeerRecord, reason: string): void {
   core.trace({ type: 'link-lost', uuid: peer.uuid, reason })
   closeOutbound(core, peer, reason)
-  retrySoon(core, peer)
+  core.dials.retrySoon(peer)
 }
 
 /** The messages for a peer are lost. The application only sees this in its counters. */

@@ -11,7 +11,7 @@ import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import type { Frames, ZreMessage } from '../zre/zre.ts'
 import { Core } from './core.ts'
 import { dial, takeBack } from './dialling.ts'
-import { abandon, close, forget, retrySoon } from './disconnecting.ts'
+import { abandon, close, forget } from './disconnecting.ts'
 import type { Effect, LinkChange } from './effects.ts'
 import { handleCommand, isNext } from './hearing.ts'
 import type { Mailbox, MessageCounts, Withdrawal } from './mailbox.ts'
@@ -75,7 +75,7 @@ export class Harmony {
       if (toldEndpoint(core, peer) === before[index]) continue
       takeBack(core, peer, 'it knows only an old endpoint of this node')
       peer.mailbox.forsake()
-      retrySoon(core, peer)
+      core.dials.retrySoon(peer)
     }
     this.#finish()
   }
@@ -89,10 +89,9 @@ export class Harmony {
       else if (peer.link === 'up') measure(core, peer)
       else if (peer.link === 'dialling') {
         takeBack(core, peer, 'this node slept, and a new dial is faster than the old one')
-        retrySoon(core, peer)
+        core.dials.retrySoon(peer)
       } else {
-        core.dials.hurry(peer, core.now)
-        core.wake(peer.dialAt)
+        core.dials.hurry(peer)
       }
     }
     this.#finish()
@@ -320,7 +319,7 @@ export class Harmony {
     for (const peer of core.probes.due(now)) handleNoAnswer(core, peer)
     this.#finish()
     // One by one, because each dial can make place for a peer that came earlier.
-    for (let peer = core.dials.due(now); peer; peer = core.dials.due(now)) {
+    for (let peer = core.dials.due(); peer; peer = core.dials.due()) {
       dial(core, peer)
       this.#finish()
     }
@@ -328,13 +327,6 @@ export class Harmony {
       if (peer.answers) measure(core, peer)
       else askRead(core, peer)
     }
-    const { sweepAt, confirmations, dials, probes } = core
-    core.wakeAt = Math.min(
-      sweepAt,
-      confirmations.pollTimeout(),
-      dials.pollTimeout(),
-      probes.pollTimeout(),
-    )
   }
 
   #begin(now: number): Core {

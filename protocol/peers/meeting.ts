@@ -32,16 +32,7 @@ import {
   sweepLater,
   takeBack,
 } from './dialling.ts'
-import {
-  close,
-  closeArrival,
-  closeInbound,
-  closeOutbound,
-  endDial,
-  forget,
-  retry,
-  retrySoon,
-} from './disconnecting.ts'
+import { close, closeArrival, closeInbound, closeOutbound, forget } from './disconnecting.ts'
 import type { ContactOffer, LinkChange } from './effects.ts'
 import { limitGroups } from './hearing.ts'
 import { leave } from './parting.ts'
@@ -80,7 +71,7 @@ export function handleReached(core: Core, peer: PeerRecord, up: Up): void {
     leaveEndpoint(core, peer, { reason: 'it does not know this contact', isForgotten: true })
     return
   }
-  endDial(core, peer, true)
+  core.dials.end(peer, { isAnswered: true })
   peer.link = 'up'
   peer.named = uuid !== undefined
   peer.answers = answers
@@ -101,7 +92,7 @@ export function handleReached(core: Core, peer: PeerRecord, up: Up): void {
   }
   core.count('continued')
   core.trace({ type: 'returned', uuid: peer.uuid, endpoint: peer.endpoint })
-  peer.failureCount = 0
+  peer.backoff.handleResumed()
   core.change(peer, 'greet')
   core.effects.push({ type: 'write', connection: peer.outbound })
 }
@@ -152,7 +143,7 @@ export function share(core: Core, peer: PeerRecord, isNew = false): void {
       core.end(peer, { cause: 'link', reason: 'it does not know this contact' })
     } else {
       closeInbound(core, peer, reason)
-      retrySoon(core, peer)
+      core.dials.retrySoon(peer)
     }
     return
   }
@@ -342,8 +333,7 @@ export function accept(core: Core, arrival: Arrival, hello: Hello): void {
   core.effects.push({ type: 'hold', connection })
   if (peer.link !== 'down') return
   // The peer is there, so its dial can be soon. A minimum pause remains, so that a peer cannot keep us busy.
-  core.dials.wait(peer, Math.min(peer.dialAt, core.now + waitMs))
-  core.wake(peer.dialAt)
+  core.dials.waitAtMost(peer, waitMs)
 }
 
 /**
@@ -437,7 +427,7 @@ export function handleRestart(core: Core, peer: PeerRecord, hello: HelloMessage)
   peer.sinceAt = core.now
   learn(core, peer, hello)
   core.effects.push({ type: 'hold', connection: peer.inbound })
-  retry(core, peer)
+  core.dials.retry(peer)
 }
 
 /**

@@ -4,15 +4,7 @@
 import type { Arrival } from './arrivals.ts'
 import type { Core, Ending } from './core.ts'
 import { handleDialFailure } from './dialling.ts'
-import {
-  abandon,
-  closeInbound,
-  closeOutbound,
-  detach,
-  forget,
-  retry,
-  retrySoon,
-} from './disconnecting.ts'
+import { abandon, closeInbound, closeOutbound, detach, forget } from './disconnecting.ts'
 import type { LinkChange } from './effects.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
 import { ANSWER_TIMEOUT_MS } from './probes.ts'
@@ -41,12 +33,12 @@ export function handleOutboundLoss(core: Core, peer: PeerRecord, loss: Loss): vo
       core.refusals.add(endpoint, loss.reason, core.now)
     }
     handleDialFailure(core, peer, loss)
-    if (link === 'dialling') core.dials.desert(endpoint, peer, core.now)
+    if (link === 'dialling') core.dials.desert(endpoint, peer)
   } else if (peer.resumable) {
     core.trace({ type: 'link-lost', uuid: peer.uuid, reason: loss.reason })
     // A peer that closes each connection at once must not keep us busy.
-    if (core.now - peer.dialledAt < FLEETING_MS) retry(core, peer)
-    else retrySoon(core, peer)
+    if (core.now - peer.backoff.dialledAt < FLEETING_MS) core.dials.retry(peer)
+    else core.dials.retrySoon(peer)
   } else if (peer.inbound === 0) {
     core.end(peer, { cause: causeOf(core, peer), reason: loss.reason })
   } else {
@@ -108,7 +100,7 @@ export function end(core: Core, peer: PeerRecord, ending: Ending): Arrival | und
     forget(core, peer, reason)
   } else {
     if (ending.isElsewhere) core.addressBook.turnPage(peer)
-    retry(core, peer)
+    core.dials.retry(peer)
   }
   return undefined
 }

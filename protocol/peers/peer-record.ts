@@ -7,6 +7,7 @@ import { NEVER } from '../base/time.ts'
 import { publicGroups } from '../channels/channels.ts'
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import { type Headers, NO_HEADERS } from '../zre/zre.ts'
+import { Backoff } from './backoff.ts'
 import type { ContactState } from './contact.ts'
 import type { Mailbox, Mark } from './mailbox.ts'
 
@@ -139,12 +140,7 @@ export class PeerRecord {
   doubtedAt = -NEVER
   /** Since when this node has no connection to it. */
   downAt: number
-  /** When to dial next. */
-  dialAt = NEVER
-  /** When the last dial failed. */
-  failedAt = -NEVER
-  /** How many dials failed in a row. */
-  failureCount = 0
+  readonly backoff = new Backoff()
   /** Where our last successful dial reached it; empty if none did. */
   reachedEndpoint = ''
   /** How many dials found that nobody listens since the last success. */
@@ -154,10 +150,6 @@ export class PeerRecord {
    * that nobody listens.
    */
   barrier: 'none' | 'unanswered' | 'refused' = 'none'
-  /** The reporter for which the dial in progress counts; empty if none. */
-  dialReporter = ''
-  /** When the last dial began. */
-  dialledAt = -NEVER
   /** Whether it has ever sent a HELLO. Until then, anybody may have invented it with one datagram. */
   proven = false
   /** Whether it has ever entered. */
@@ -317,7 +309,7 @@ export function diagnose(peer: PeerRecord, now: number): PeerDiagnostics {
     heardMsAgo: now - peer.heardAt,
     beaconMsAgo: now - peer.beaconAt,
     roundTripMs: Number.isNaN(peer.roundTripMs) ? null : peer.roundTripMs,
-    failureCount: peer.failureCount,
+    failureCount: peer.backoff.failureCount,
     connections: { inbound: peer.inbound, outbound: peer.outbound },
   }
 }

@@ -78,6 +78,7 @@ export class Probes {
   /** The next deadline. */
   pollTimeout(): number {
     let at = NEVER
+    if (this.#probes.size === 0) return at
     for (const { until } of this.#probes.values()) at = Math.min(at, until)
     return at
   }

@@ -39,7 +39,6 @@ export function expectAnswer(
   const until = core.now + ms + peer.travelMs
   const newcomer = core.probes.about(peer)?.newcomer
   core.probes.open(peer, { cause, until, newcomer, isReplaced })
-  core.wake(until)
 }
 
 /** A peer is still there. Another connection that claims to be it is closed. */

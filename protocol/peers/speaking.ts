@@ -84,7 +84,7 @@ export function askRead(core: Core, { mailbox, outbound: connection }: PeerRecor
 
 /** Asks a peer soon what it has read, at the same time as other peers. */
 export function askReadLater(core: Core, peer: PeerRecord): void {
-  if (peer.measured === undefined) core.wake(core.confirmations.add(peer, core.now))
+  if (peer.measured === undefined) core.confirmations.add(peer, core.now)
 }
 
 function endSlowest(core: Core, peer: PeerRecord): void {

@@ -16,7 +16,7 @@ import {
   reconnect,
   takeBack,
 } from './dialling.ts'
-import { closeArrival, closeOutbound, forget, renewOutbound, retrySoon } from './disconnecting.ts'
+import { closeArrival, closeOutbound, forget, renewOutbound } from './disconnecting.ts'
 import { isQuiet, judgeSilence, silenceMs, sweepIntervalMs } from './liveness.ts'
 import { isOneWay, share } from './meeting.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
@@ -27,8 +27,6 @@ import { ping } from './speaking.ts'
 const ELSEWHERE_REST_MS = 30_000
 /** How long a dial may take on a busy machine before the peer is forgotten (harmony.md 6.3). */
 const DIAL_TIMEOUT_MS = 15_000
-/** After a connection that lasted this long, the pauses between dials start short again. */
-const STABLE_MS = 10_000
 /** Data in the last second also counts as an answer, because a large message may delay the answer. */
 const ACTIVE_MS = 1_000
 const NO_HELLO =
@@ -77,9 +75,7 @@ function handleKnownPlace(core: Core, peer: PeerRecord, { endpoint, source }: Re
     if (!peer.present) comeAfter(core, peer, endpoint)
     else if (endpoint !== peer.endpoint) follow(core, peer)
   }
-  if (peer.failureCount === 0) return
-  dials.hurry(peer, now)
-  core.wake(peer.dialAt)
+  dials.hurry(peer)
 }
 
 /** Whether a peer with several endpoints seems to have left the one to which we are connected. */
@@ -156,10 +152,7 @@ export function quietMs(core: Core, peer: PeerRecord): number {
 
 function watch(core: Core, peer: PeerRecord): void {
   const { now, options } = core
-  if (peer.failureCount > 0 && peer.link === 'up' && now - peer.dialledAt >= STABLE_MS) {
-    peer.failureCount = 0
-    core.refusals.forget(peer.endpoint)
-  }
+  if (peer.link === 'up' && peer.backoff.handleConnected(now)) core.refusals.forget(peer.endpoint)
   const ms = quietMs(core, peer)
   const silence = judgeSilence(ms, options)
   if (silence === 'none') {
@@ -208,7 +201,7 @@ function watchAbsent(core: Core, peer: PeerRecord): void {
   }
   if (peer.contact === 'greeted' && peer.resumable) checkGreeted(core, peer)
   // A dial that is not late may still succeed, and the other side may then see us enter.
-  const isDialled = peer.link === 'dialling' && core.now - peer.dialledAt < DIAL_TIMEOUT_MS
+  const isDialled = peer.link === 'dialling' && core.now - peer.backoff.dialledAt < DIAL_TIMEOUT_MS
   if (ageMs >= expiredTimeoutMs && !isDialled) forget(core, peer, peer.unreachable)
 }
 
@@ -225,7 +218,7 @@ function checkGreeted(core: Core, peer: PeerRecord): void {
     ping(core, peer)
   } else if (isQuiet(now - measured.at, options)) {
     takeBack(core, peer, 'it does not answer')
-    retrySoon(core, peer)
+    core.dials.retrySoon(peer)
   }
 }
 

@@ -1,0 +1,58 @@
+// The pauses between the dials to one peer.
+// Spec: harmony.md 2.8.
+
+import { NEVER } from '../base/time.ts'
+
+const PAUSE_MIN_MS = 100
+const PAUSE_MAX_MS = 2_000
+/** After a connection that lasted this long, the pauses start short again. */
+const STABLE_MS = 10_000
+
+/** When a peer was last dialled, and how often that failed. */
+export class Backoff {
+  #failureCount = 0
+  #failedAt = -NEVER
+  #dialledAt = -NEVER
+
+  /** How many dials failed in a row. */
+  get failureCount(): number {
+    return this.#failureCount
+  }
+
+  /** When the last dial began. */
+  get dialledAt(): number {
+    return this.#dialledAt
+  }
+
+  handleDial(now: number): void {
+    this.#dialledAt = now
+  }
+
+  /**
+   * A dial failed, or a connection was lost.
+   * @param share from 0 to 1. Both sides lose a connection at the same time, so each pair of nodes waits a different time.
+   * @returns when to dial next.
+   */
+  handleFailure(now: number, share: number): number {
+    const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** this.#failureCount++)
+    this.#failedAt = now
+    return now + Math.round(pauseMs * (0.5 + share / 2))
+  }
+
+  /** The peer has proved that it knows its contact. */
+  handleResumed(): void {
+    this.#failureCount = 0
+  }
+
+  /** The connection is still there. @returns whether that has just ended a row of failures. */
+  handleConnected(now: number): boolean {
+    if (this.#failureCount === 0 || now - this.#dialledAt < STABLE_MS) return false
+    this.#failureCount = 0
+    return true
+  }
+
+  /** The earliest time for the next dial. A minimum pause remains, so that a peer cannot keep us busy. */
+  soonest(now: number): number {
+    return Math.max(now, this.#failedAt + PAUSE_MIN_MS)
+  }
+}
