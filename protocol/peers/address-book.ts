@@ -13,8 +13,6 @@ export const ELSEWHERE_MS = 2_500
 
 /** Which peer has which endpoint, and which peers were only reported. */
 export class AddressBook {
-  /** One peer for each endpoint, because an inbox keeps one connection from this node. */
-  readonly #owners = new Map<string, PeerRecord>()
   /** Peers that never said HELLO, the oldest first. */
   readonly #strangers = new FairSlots<PeerRecord>(Number.POSITIVE_INFINITY)
   /** Peers that never entered and cannot be reached, the oldest first. */
@@ -61,21 +59,6 @@ export class AddressBook {
     this.turnPage(peer)
   }
 
-  /** The peer that is connected or dialled at an endpoint. */
-  ownerOf(endpoint: string): PeerRecord | undefined {
-    return this.#owners.get(endpoint)
-  }
-
-  /** A peer is connected or dialled at its endpoint from now on. */
-  occupy(peer: PeerRecord): void {
-    this.#owners.set(peer.endpoint, peer)
-  }
-
-  /** The connection or dial of a peer has ended. */
-  vacate(peer: PeerRecord): void {
-    if (this.#owners.get(peer.endpoint) === peer) this.#owners.delete(peer.endpoint)
-  }
-
   handleDiscovered(peer: PeerRecord): void {
     if (isHearsay(peer.source)) this.#strangers.take(peer, peer.reportedBy)
   }
@@ -99,7 +82,6 @@ export class AddressBook {
   }
 
   clear(): void {
-    this.#owners.clear()
     this.#strangers.clear()
     this.#unreached.clear()
   }
@@ -126,7 +108,7 @@ export class AddressBook {
 
 /** The first endpoint of a peer on the host that its connection comes from. */
 function homeOf(peer: PeerRecord): string | undefined {
-  if (peer.inbound === 0) return undefined
+  if (peer.inbound === undefined) return undefined
   const endpoints = [peer.endpoint, ...(peer.otherEndpoints ?? [])]
   return endpoints.find((endpoint) => parseEndpoint(endpoint)?.host === peer.reportedBy)
 }

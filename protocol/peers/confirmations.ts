@@ -3,31 +3,67 @@
 // Spec: harmony.md 5.8.
 
 import { NEVER } from '../base/time.ts'
+import type { Mark } from './mailbox.ts'
 import type { PeerRecord } from './peer-record.ts'
 
 /** The time between writing a message and asking its peer. */
 const INTERVAL_MS = 100
 
-/** The peers that have to be asked soon. */
+/** A PING of ZMTP that has no answer yet, and how far data was written before it. */
+export interface Request extends Mark {
+  readonly at: number
+}
+
+/** The peers that have to be asked soon, and those that have not answered. */
 export class Confirmations {
   readonly #peers = new Set<PeerRecord>()
+  readonly #requests = new Map<PeerRecord, Request>()
   #at = NEVER
 
   /** Something was written to a peer. */
   add(peer: PeerRecord, now: number): void {
+    if (this.#requests.has(peer)) return
     this.#peers.add(peer)
     if (this.#at === NEVER) this.#at = now + INTERVAL_MS
   }
 
+  /** The request that a peer has not answered. */
+  requestTo(peer: PeerRecord): Request | undefined {
+    return this.#requests.get(peer)
+  }
+
+  /** A peer is asked now. @returns false if it has not answered the last request. */
+  request(peer: PeerRecord, now: number): boolean {
+    if (this.#requests.has(peer)) return false
+    const { messages, contents } = peer.mailbox.mark()
+    this.#requests.set(peer, { messages, contents, at: now })
+    return true
+  }
+
+  /** A peer has read everything up to a position. Without one, up to our request. */
+  handleAnswer(peer: PeerRecord, mark: Mark | undefined = this.#requests.get(peer)): void {
+    this.#requests.delete(peer)
+    if (mark !== undefined) peer.mailbox.confirm(mark)
+  }
+
+  /** The link of one peer becomes that of another one, who will answer. */
+  handOver(from: PeerRecord, to: PeerRecord): void {
+    const request = this.#requests.get(from)
+    if (request !== undefined) this.#requests.set(to, request)
+  }
+
+  /** The link of a peer is gone. */
   remove(peer: PeerRecord): void {
     this.#peers.delete(peer)
+    this.#requests.delete(peer)
   }
 
   /** The peers to ask now. */
   take(now: number): PeerRecord[] {
     if (now < this.#at) return []
     const peers = [...this.#peers]
-    this.clear()
+    this.#peers.clear()
+    this.#at = NEVER
     return peers
   }
 
@@ -36,6 +72,7 @@ export class Confirmations {
   }
 
   clear(): void {
+    this.#requests.clear()
     this.#peers.clear()
     this.#at = NEVER
   }

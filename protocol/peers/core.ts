@@ -10,13 +10,14 @@ import { AddressBook } from './address-book.ts'
 import { Arrivals } from './arrivals.ts'
 import { AwakeClock } from './awake-clock.ts'
 import { Confirmations } from './confirmations.ts'
+import { Connections } from './connections.ts'
 import { type ContactEvent, changeOf } from './contact.ts'
 import { Dials } from './dials.ts'
 import type { Effect, Trace } from './effects.ts'
 import { Groups } from './groups.ts'
 import type { HarmonyOptions } from './options.ts'
 import { Outbox } from './outbox.ts'
-import type { ConnectionId, ExitCause, PeerRecord } from './peer-record.ts'
+import type { ExitCause, PeerRecord } from './peer-record.ts'
 import { Probes } from './probes.ts'
 import { Refusals } from './refusals.ts'
 
@@ -37,8 +38,7 @@ export class Core {
   readonly options: HarmonyOptions
   readonly clock = new AwakeClock()
   readonly peers = new Map<Uuid, PeerRecord>()
-  /** The connections whose peer is known. `arrivals` has the others. */
-  readonly connections = new Map<ConnectionId, PeerRecord>()
+  readonly connections: Connections
   readonly addressBook = new AddressBook()
   readonly arrivals: Arrivals
   readonly confirmations = new Confirmations()
@@ -61,7 +61,6 @@ export class Core {
   headers: Headers
   /** How many peers are present. */
   presentCount = 0
-  #dialCount = 0
 
   constructor(options: HarmonyOptions) {
     const { uuid, limits, overflow } = options
@@ -69,6 +68,7 @@ export class Core {
     this.headers = options.headers
     this.arrivals = new Arrivals(limits.arrivalsMax)
     this.dials = new Dials(this.clock, { uuid, dialsMax: limits.dialsMax })
+    this.connections = new Connections(this)
     this.groups = new Groups(limits)
     this.outbox = new Outbox(limits, overflow)
     this.refusals = new Refusals(limits.peersMax)
@@ -96,11 +96,6 @@ export class Core {
   fallSilent(peer: PeerRecord, silence: 'evasive' | 'silent'): void {
     peer.silence = silence
     this.effects.push({ type: silence, peer: peer.view() })
-  }
-
-  /** A number for a new connection of this node. */
-  nextConnection(): ConnectionId {
-    return ++this.#dialCount
   }
 
   /** When something is due. Each part knows its own next deadline. */

@@ -4,7 +4,7 @@
 import type { Uuid } from '../base/bytes.ts'
 import { parseEndpoint } from '../base/endpoints.ts'
 import type { Core } from './core.ts'
-import { closeInbound, closeOutbound, detach, forget } from './disconnecting.ts'
+import { forget } from './disconnecting.ts'
 import { sweepIntervalMs } from './liveness.ts'
 import { PeerRecord, type Source } from './peer-record.ts'
 import { startProbe } from './probing.ts'
@@ -57,8 +57,8 @@ export function sweepLater(core: Core): void {
 
 /** Dials a peer whose turn has come. */
 export function dial(core: Core, peer: PeerRecord): void {
-  const { addressBook, dials, refusals, now } = core
-  const owner = addressBook.ownerOf(peer.endpoint)
+  const { connections, dials, refusals, now } = core
+  const owner = connections.ownerOf(peer.endpoint)
   if (inherit(core, peer)) return
   if (owner !== undefined && !givesWay(core, owner, peer)) {
     if (!peer.isSeed) waitForEndpoint(core, peer, owner)
@@ -79,18 +79,14 @@ export function dial(core: Core, peer: PeerRecord): void {
   const late = dials.begin(peer)
   if (late !== undefined) {
     const reason = 'its inbox did not answer while other peers were waiting'
-    closeOutbound(core, late, reason)
+    core.connections.closeOutbound(late, reason)
     handleDialFailure(core, late, { reason })
   }
   begin(core, peer)
 }
 
 function begin(core: Core, peer: PeerRecord): void {
-  const connection = core.nextConnection()
-  peer.link = 'dialling'
-  peer.outbound = connection
-  core.connections.set(connection, peer)
-  core.addressBook.occupy(peer)
+  const connection = core.connections.dial(peer)
   const { endpoint, uuid, received, mailbox } = peer
   const { kept } = mailbox
   const continues = kept && { kept, received }
@@ -136,7 +132,7 @@ export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFai
  */
 function handleAbsence(core: Core, peer: PeerRecord, failure: DialFailure): void {
   const { reason, isForgotten = false } = failure
-  if (peer.absentCount >= ABSENT_MAX && (isForgotten || peer.inbound === 0)) {
+  if (peer.absentCount >= ABSENT_MAX && (isForgotten || peer.inbound === undefined)) {
     core.end(peer, { cause: core.probes.about(peer)?.cause ?? 'link', reason })
   } else {
     core.dials.waitUntil(peer, core.now + ABSENT_WAIT_MS)
@@ -156,8 +152,8 @@ function dialElsewhere(core: Core, peer: PeerRecord): void {
 export function reconnect(core: Core, peer: PeerRecord, reason: string): void {
   core.trace({ type: 'link-lost', uuid: peer.uuid, reason })
   core.probes.withdraw(peer)
-  closeOutbound(core, peer, reason)
-  closeInbound(core, peer, reason)
+  core.connections.closeOutbound(peer, reason)
+  core.connections.closeInbound(peer, reason)
   core.addressBook.follow(peer, core.now)
   peer.absentCount = 0
   core.dials.retrySoon(peer)
@@ -172,7 +168,7 @@ export function goElsewhere(core: Core, peer: PeerRecord): void {
 
 /** Ends a dial or connection. The peer is dialled again later. */
 export function takeBack(core: Core, peer: PeerRecord, reason: string): void {
-  closeOutbound(core, peer, reason)
+  core.connections.closeOutbound(peer, reason)
   core.probes.withdraw(peer)
   // The contact with a present peer continues without connections.
   if (!peer.present) core.change(peer, 'lose-ours')
@@ -180,12 +176,12 @@ export function takeBack(core: Core, peer: PeerRecord, reason: string): void {
 
 /** Whether a dial has had no answer for so long that the peer is probably not there. */
 export function isUnanswered({ link, backoff }: PeerRecord, now: number): boolean {
-  return link === 'dialling' && now - backoff.dialledAt >= UNANSWERED_MS
+  return link.state === 'dialling' && now - backoff.dialledAt >= UNANSWERED_MS
 }
 
 /** Whether the HELLO of a peer came from the host that it names. */
 export function isAtHome({ inbound, reportedBy, endpoint }: PeerRecord): boolean {
-  return inbound !== 0 && reportedBy === parseEndpoint(endpoint)?.host
+  return inbound !== undefined && reportedBy === parseEndpoint(endpoint)?.host
 }
 
 /** Says why a peer cannot be reached. */
@@ -204,19 +200,14 @@ export function markUnreachable(core: Core, peer: PeerRecord, reason: string): v
  * (harmony.md 2.15).
  */
 export function inherit(core: Core, peer: PeerRecord): boolean {
-  const owner = core.addressBook.ownerOf(peer.endpoint)
+  const owner = core.connections.ownerOf(peer.endpoint)
   if (owner === undefined || !isAtHome(peer) || !isUnclaimed(owner)) return false
   if (owner.mailbox.waiting.messages + peer.mailbox.waiting.messages > 0) return false
-  const { outbound, mailbox, answers, measured, greetedAt, localAddress } = owner
-  detach(core, owner)
-  core.dials.remove(peer)
+  const { mailbox, greetedAt } = owner
+  core.connections.handOver(owner, peer)
   owner.mailbox = peer.mailbox
-  Object.assign(peer, { outbound, mailbox, answers, measured, greetedAt, localAddress })
-  peer.link = 'up'
-  peer.named = false
+  Object.assign(peer, { mailbox, greetedAt })
   peer.epoch++
-  core.connections.set(outbound, peer)
-  core.addressBook.occupy(peer)
   handleDialFailure(core, owner, { reason: 'another peer sent a HELLO from its endpoint' })
   core.change(peer, 'greet')
   return true
@@ -224,7 +215,7 @@ export function inherit(core: Core, peer: PeerRecord): boolean {
 
 /** Whether an inbox got our HELLO for this peer, and did not say that it belongs to this peer. */
 function isUnclaimed({ contact, link, named, isSeed }: PeerRecord): boolean {
-  return contact === 'greeted' && link === 'up' && !named && !isSeed
+  return contact === 'greeted' && link.state === 'own' && !named && !isSeed
 }
 
 /**
@@ -233,11 +224,11 @@ function isUnclaimed({ contact, link, named, isSeed }: PeerRecord): boolean {
  * present peer (harmony.md 2.10).
  */
 function givesWay(core: Core, owner: PeerRecord, peer: PeerRecord): boolean {
-  const isAbsent = owner.inbound === 0 || isUnanswered(owner, core.now)
-  const isAtItsPlace = isAtHome(peer) || (peer.present && !owner.proven && owner.link !== 'up')
+  const isAbsent = owner.inbound === undefined || isUnanswered(owner, core.now)
+  const isAtItsPlace = isAtHome(peer) || (peer.present && !owner.proven && !owner.isUp)
   if (!isAtItsPlace || owner.present || !isAbsent) return false
   const reason = 'another peer sent a HELLO from its endpoint'
-  closeOutbound(core, owner, reason)
+  core.connections.closeOutbound(owner, reason)
   handleDialFailure(core, owner, { reason })
   return true
 }
@@ -246,7 +237,7 @@ function givesWay(core: Core, owner: PeerRecord, peer: PeerRecord): boolean {
 function waitForEndpoint(core: Core, peer: PeerRecord, owner: PeerRecord): void {
   core.count('endpoint-taken')
   const reason = 'another peer is at its endpoint'
-  if (peer.present && owner.link === 'up' && owner.named) {
+  if (peer.present && owner.isUp && owner.named) {
     // The inbox there said that it belongs to the other peer.
     handleDialFailure(core, peer, { reason, nobodyListens: true })
     return
@@ -254,7 +245,8 @@ function waitForEndpoint(core: Core, peer: PeerRecord, owner: PeerRecord): void 
   markUnreachable(core, peer, reason)
   core.addressBook.turnPage(peer)
   // Only doubt the owner if this peer was heard after the owner got the endpoint.
-  const isNews = peer.inbound !== 0 || peer.beaconAt >= Math.max(owner.sinceAt, owner.heardAt)
+  const isNews =
+    peer.inbound !== undefined || peer.beaconAt >= Math.max(owner.sinceAt, owner.heardAt)
   if (isNews || !owner.present) startProbe(core, owner, 'expired')
   if (core.probes.isProbed(owner)) {
     core.dials.waitUntil(peer, core.probes.about(owner)?.until ?? core.now)

@@ -56,6 +56,9 @@ export type LinkChange =
       readonly mark?: Mark | undefined
     }
 
+/** A connection is ready. */
+export type Up = LinkChange & { readonly type: 'up' }
+
 /** An event about a peer. */
 export type PeerEvent =
   /** A peer is here: both sides can send. */

@@ -9,9 +9,10 @@ import type { Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import type { Frames, ZreMessage } from '../zre/zre.ts'
+import { isAccepted } from './connections.ts'
 import { Core } from './core.ts'
 import { dial, takeBack } from './dialling.ts'
-import { abandon, close, forget } from './disconnecting.ts'
+import { abandon, forget } from './disconnecting.ts'
 import type { Effect, LinkChange } from './effects.ts'
 import { handleCommand, isNext } from './hearing.ts'
 import type { Mailbox, MessageCounts, Withdrawal } from './mailbox.ts'
@@ -26,7 +27,7 @@ import {
   toldEndpoint,
 } from './meeting.ts'
 import type { HarmonyOptions } from './options.ts'
-import { end, handleInboundLoss, handleOutboundLoss, leave } from './parting.ts'
+import { end, handleLoss, leave } from './parting.ts'
 import {
   type ConnectionId,
   diagnose,
@@ -36,7 +37,7 @@ import {
   type Source,
 } from './peer-record.ts'
 import { handleAnswer, startProbe } from './probing.ts'
-import { askRead, askReadLater, measure, ping, shout, tellStatus, whisper } from './speaking.ts'
+import { askRead, measure, ping, shout, tellStatus, whisper, write } from './speaking.ts'
 import { handleNoAnswer, handleReport, quietMs, revive, sweep } from './watching.ts'
 
 /** One node's view of its peers and groups. */
@@ -55,7 +56,7 @@ export class Harmony {
   start(endpoint: string, homes: readonly OwnEndpoint[] = [], headers = this.#core.headers): void {
     const core = this.#core
     core.headers = headers
-    core.connections.clear()
+    core.connections.finish()
     core.endpoint = endpoint
     core.ownEndpoints = homes
   }
@@ -85,9 +86,9 @@ export class Harmony {
     const core = this.#begin(now)
     core.probes.renew(core.now)
     for (const peer of core.peers.values()) {
-      if (peer.link === 'up' && !peer.answers) ping(core, peer)
-      else if (peer.link === 'up') measure(core, peer)
-      else if (peer.link === 'dialling') {
+      if (peer.isUp && !peer.answers) ping(core, peer)
+      else if (peer.isUp) measure(core, peer)
+      else if (peer.link.state === 'dialling') {
         takeBack(core, peer, 'this node slept, and a new dial is faster than the old one')
         core.dials.retrySoon(peer)
       } else {
@@ -123,18 +124,17 @@ export class Harmony {
     // Stop reading first: an answer to a PING would say that messages were read, but the application no longer gets them
     // (harmony.md 6.5).
     for (const { inbound: connection } of core.peers.values()) {
-      if (connection !== 0) core.effects.push({ type: 'hold', connection })
+      if (connection !== undefined) core.effects.push({ type: 'hold', connection })
     }
     for (const connection of core.arrivals.connections)
       core.effects.push({ type: 'hold', connection })
-    core.connections.clear()
+    core.connections.stop()
     for (const peer of core.peers.values()) {
-      if (peer.link === 'up') {
+      if (peer.isUp) {
         // Peers that have not sent a HELLO get none of the waiting messages.
         if (!peer.present) peer.mailbox.clear()
         peer.mailbox.push({ type: 'goodbye', bytes: 0, holders: 0 })
-        core.connections.set(peer.outbound, peer)
-        core.effects.push({ type: 'write', connection: peer.outbound })
+        write(core, peer)
       } else {
         abandon(core, peer)
       }
@@ -145,8 +145,7 @@ export class Harmony {
 
   /** All connections were closed after stop(). Counts the messages that were not sent as lost. */
   finish(): void {
-    for (const peer of this.#core.connections.values()) abandon(this.#core, peer)
-    this.#core.connections.clear()
+    for (const peer of this.#core.connections.finish()) abandon(this.#core, peer)
   }
 
   // Inputs.
@@ -193,12 +192,13 @@ export class Harmony {
   handleLink(connection: ConnectionId, change: LinkChange, now: number): void {
     const core = this.#begin(now)
     if (core.endpoint === undefined) {
-      if (change.type === 'up' && connection < 0) close(core, connection, 'we stop')
+      if (change.type === 'up' && isAccepted(connection))
+        core.connections.close(connection, 'we stop')
       return
     }
-    const peer = core.connections.get(connection)
+    const peer = core.connections.peerAt(connection)
     if (peer !== undefined) this.#handlePeerLink(peer, connection, change)
-    else if (change.type === 'up' && connection < 0) handleArrival(core, connection, change)
+    else if (change.type === 'up' && isAccepted(connection)) handleArrival(core, connection, change)
     else if (change.type !== 'up' && change.type !== 'measured')
       this.#handleArrivalLoss(connection, change)
     this.#finish()
@@ -207,18 +207,11 @@ export class Harmony {
   #handlePeerLink(peer: PeerRecord, connection: ConnectionId, change: LinkChange): void {
     const core = this.#core
     if (change.type === 'up') {
-      handleReached(core, peer, change)
+      if (peer.link.state === 'dialling') handleReached(core, peer, peer.link.connection, change)
     } else if (change.type === 'measured') {
       if (connection === peer.outbound) this.#handleMeasured(peer, change)
     } else {
-      core.connections.delete(connection)
-      const isInbound = connection === peer.inbound
-      if (connection === peer.outbound) {
-        if (isInbound) peer.inbound = 0
-        handleOutboundLoss(core, peer, change)
-      } else if (isInbound) {
-        handleInboundLoss(core, peer, change)
-      }
+      handleLoss(core, peer, connection, change)
     }
   }
 
@@ -241,21 +234,20 @@ export class Harmony {
   /** A peer answered a PING, so it has read everything that was written before it. */
   #handleMeasured(
     peer: PeerRecord,
-    { roundTripMs, mark = peer.measured }: LinkChange & { readonly type: 'measured' },
+    { roundTripMs, mark }: LinkChange & { readonly type: 'measured' },
   ): void {
     const core = this.#core
     peer.roundTripMs = roundTripMs
     peer.wholeAt = core.now
-    peer.measured = undefined
-    if (mark !== undefined) peer.mailbox.confirm(mark)
-    if (!peer.mailbox.settled) askReadLater(core, peer)
+    core.confirmations.handleAnswer(peer, mark)
+    if (!peer.mailbox.settled) core.confirmations.add(peer, core.now)
     if (peer.resumable || core.probes.about(peer)?.cause === 'link') handleAnswer(core, peer)
   }
 
   /** Data arrived over a connection, perhaps only a part of a message. It is a sign of life. */
   handleActivity(connection: ConnectionId, now: number): void {
     const core = this.#begin(now)
-    const peer = core.connections.get(connection)
+    const peer = core.connections.peerAt(connection)
     if (peer === undefined || connection !== peer.inbound) return
     peer.heardAt = core.now
     revive(core, peer)
@@ -264,17 +256,17 @@ export class Harmony {
   /** A whole message arrived over a connection. */
   handleMessage(connection: ConnectionId, message: ZreMessage, now: number): void {
     const core = this.#begin(now)
-    const peer = core.connections.get(connection)
+    const peer = core.connections.peerAt(connection)
     if (peer === undefined) {
       const arrival = core.arrivals.at(connection)
       if (arrival !== undefined) handleStranger(core, arrival, message)
-    } else if (connection === peer.inbound || hearOverOurs(core, peer, message)) {
-      this.#handlePeer(peer, message)
+    } else if (connection === peer.inbound || hearOverOurs(core, peer, connection, message)) {
+      this.#handlePeer(peer, connection, message)
     }
     this.#finish()
   }
 
-  #handlePeer(peer: PeerRecord, message: ZreMessage): void {
+  #handlePeer(peer: PeerRecord, connection: ConnectionId, message: ZreMessage): void {
     const core = this.#core
     peer.heardAt = core.now
     peer.wholeAt = core.now
@@ -286,7 +278,7 @@ export class Harmony {
     }
     peer.received++
     if (message.type === 'hello') {
-      handleRestart(core, peer, message)
+      handleRestart(core, peer, connection, message)
     } else if (!isNext(peer, message)) {
       core.count('wrong-sequence')
       const reason = `sequence ${message.sequence} came after ${peer.wantSequence}`
@@ -304,10 +296,10 @@ export class Harmony {
   /** A connection can take no more data now, or everything was written. */
   handleWritten(connection: ConnectionId, now: number): void {
     const core = this.#begin(now)
-    const peer = core.connections.get(connection)
+    const peer = core.connections.peerAt(connection)
     if (peer === undefined || core.endpoint === undefined) return
-    if (connection !== peer.outbound || peer.link !== 'up' || peer.mailbox.settled) return
-    askReadLater(core, peer)
+    if (connection !== peer.outbound || peer.mailbox.settled) return
+    core.confirmations.add(peer, core.now)
   }
 
   /** Does everything that is due. Calling it too early is harmless. */
@@ -506,7 +498,7 @@ export class Harmony {
     const at = clock.peek(now, sweepAt)
     return {
       peers: [...peers.values()].filter((peer) => !peer.isSeed).map((peer) => diagnose(peer, at)),
-      connections: connections.size + arrivals.count,
+      connections: connections.count + arrivals.count,
       dials: dials.count,
       arrivals: arrivals.count,
       messages: this.messages(),
@@ -517,15 +509,15 @@ export class Harmony {
   /** The uuid of the node at the other end of a connection, if known. */
   uuidAt(connection: ConnectionId): Uuid | undefined {
     const { connections, arrivals } = this.#core
-    return (connections.get(connection) ?? arrivals.at(connection))?.uuid
+    return (connections.peerAt(connection) ?? arrivals.at(connection))?.uuid
   }
 
   /** The sequence up to which the peer at a connection has read our messages, and the connection over which they were sent. */
   readTo(
     connection: ConnectionId,
   ): { readonly connection: ConnectionId; readonly sequence: number } | undefined {
-    const peer = this.#core.connections.get(connection)
-    if (peer?.link !== 'up') return undefined
+    const peer = this.#core.connections.peerAt(connection)
+    if (peer?.outbound === undefined) return undefined
     return { connection: peer.outbound, sequence: peer.mailbox.readSequence }
   }
 
@@ -554,8 +546,8 @@ export class Harmony {
 
   /** The mailbox to write to a connection. Undefined if nothing may be written. */
   mailbox(connection: ConnectionId): Mailbox | undefined {
-    const peer = this.#core.connections.get(connection)
-    return peer?.link === 'up' && connection === peer.outbound ? peer.mailbox : undefined
+    const peer = this.#core.connections.peerAt(connection)
+    return connection === peer?.outbound ? peer.mailbox : undefined
   }
 
   /** When to call handleTimeout(); Infinity if nothing waits. */
@@ -569,11 +561,11 @@ function isCongested(peer: PeerRecord | undefined): boolean {
 }
 
 /** Whether messages wait until this node is connected to a peer again. */
-function isInterrupted({ present, resumable, link, mailbox }: PeerRecord): boolean {
-  return present && resumable && link !== 'up' && mailbox.waiting.messages + mailbox.unconfirmed > 0
+function isInterrupted({ present, resumable, isUp, mailbox }: PeerRecord): boolean {
+  return present && resumable && !isUp && mailbox.waiting.messages + mailbox.unconfirmed > 0
 }
 
 /** Whether a peer is not a Lyre node. Only inboxes of Lyre identify themselves. */
-function isForeign({ present, link, named }: PeerRecord): boolean {
-  return present && link === 'up' && !named
+function isForeign({ present, isUp, named }: PeerRecord): boolean {
+  return present && isUp && !named
 }

@@ -42,7 +42,7 @@ export function handleCommand(core: Core, peer: PeerRecord, message: ZreMessage)
       handleLeave(core, peer, message)
       break
     case 'ping':
-      if (isUnheard(peer, core.now))
+      if (isUnheard(core, peer))
         renewOutbound(core, peer, 'the peer does not receive what we write')
       if (peer.mailbox.answered) core.count('ping-unanswered')
       else post(core, peer, { type: 'ping-ok', bytes: 0, holders: 0 })
@@ -64,8 +64,11 @@ export function handleCommand(core: Core, peer: PeerRecord, message: ZreMessage)
  * Whether our connection to a peer is dead. A resumable peer sends a PING of ZRE only if it has received nothing from this node for
  * seconds. If it also has not confirmed what was written before, nothing arrives there (harmony.md 5.7).
  */
-function isUnheard({ resumable, measured, travelMs }: PeerRecord, now: number): boolean {
-  return resumable && measured !== undefined && now - measured.at >= UNHEARD_MS + 2 * travelMs
+function isUnheard({ confirmations, now }: Core, peer: PeerRecord): boolean {
+  const request = confirmations.requestTo(peer)
+  return (
+    peer.resumable && request !== undefined && now - request.at >= UNHEARD_MS + 2 * peer.travelMs
+  )
 }
 
 /** If all peers together are in too many groups, the peer in the most groups has to go (harmony.md 7.2). */

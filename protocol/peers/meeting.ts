@@ -20,6 +20,7 @@ import {
   type ZreMessage,
 } from '../zre/zre.ts'
 import { type Arrival, HELLO_TIMEOUT_MS, refusalOf } from './arrivals.ts'
+import { isAccepted } from './connections.ts'
 import type { Core } from './core.ts'
 import {
   type DialFailure,
@@ -32,15 +33,15 @@ import {
   sweepLater,
   takeBack,
 } from './dialling.ts'
-import { close, closeArrival, closeInbound, closeOutbound, forget } from './disconnecting.ts'
-import type { ContactOffer, LinkChange } from './effects.ts'
+import { closeArrival, forget } from './disconnecting.ts'
+import type { ContactOffer, Up } from './effects.ts'
 import { limitGroups } from './hearing.ts'
 import { leave } from './parting.ts'
 import type { ConnectionId, PeerRecord } from './peer-record.ts'
 import { ANSWER_TIMEOUT_MS } from './probes.ts'
 import { expectAnswer, startProbe } from './probing.ts'
+import { write } from './speaking.ts'
 
-type Up = LinkChange & { readonly type: 'up' }
 type HelloMessage = ZreMessage & { readonly type: 'hello' }
 
 /** How long a peer whose HELLO arrived waits for our dial. */
@@ -55,9 +56,13 @@ const NOT_SAID = -1
 // Connections that we dialled.
 
 /** A dial succeeded. The node at the endpoint may be another one that now has the port. */
-export function handleReached(core: Core, peer: PeerRecord, up: Up): void {
-  if (peer.link !== 'dialling') return
-  const { uuid, answers, contact } = up
+export function handleReached(
+  core: Core,
+  peer: PeerRecord,
+  connection: ConnectionId,
+  up: Up,
+): void {
+  const { uuid, contact } = up
   if (peer.isSeed && uuid !== undefined && !identify(core, peer, uuid)) return
   if (uuid !== peer.uuid && (uuid !== undefined || peer.named)) {
     core.count('wrong-owner')
@@ -71,16 +76,12 @@ export function handleReached(core: Core, peer: PeerRecord, up: Up): void {
     leaveEndpoint(core, peer, { reason: 'it does not know this contact', isForgotten: true })
     return
   }
-  core.dials.end(peer, { isAnswered: true })
-  peer.link = 'up'
-  peer.named = uuid !== undefined
-  peer.answers = answers
+  core.connections.handleReached(peer, connection, up)
   peer.resumable = contact !== undefined
   peer.told = contact?.continues ? contact.told : NOT_SAID
   peer.absentCount = 0
   peer.reachedEndpoint = peer.endpoint
   peer.barrier = 'none'
-  peer.localAddress = up.localAddress ?? ''
   if (!isContinued && !peer.present) {
     greet(core, peer)
     return
@@ -94,12 +95,12 @@ export function handleReached(core: Core, peer: PeerRecord, up: Up): void {
   core.trace({ type: 'returned', uuid: peer.uuid, endpoint: peer.endpoint })
   peer.backoff.handleResumed()
   core.change(peer, 'greet')
-  core.effects.push({ type: 'write', connection: peer.outbound })
+  write(core, peer)
 }
 
 /** Another node is at the endpoint of a peer. Nothing is sent to it. */
 function leaveEndpoint(core: Core, peer: PeerRecord, failure: DialFailure): void {
-  closeOutbound(core, peer, failure.reason)
+  core.connections.closeOutbound(peer, failure.reason)
   handleDialFailure(core, peer, failure)
 }
 
@@ -117,13 +118,14 @@ function greet(core: Core, peer: PeerRecord): void {
     name: core.options.name,
     headers: core.headers,
   })
-  core.effects.push({ type: 'write', connection: peer.outbound })
+  write(core, peer)
   core.change(peer, 'greet')
   if (peer.isSeed) expectAnswer(core, peer, { cause: 'link', ms: HELLO_TIMEOUT_MS })
 }
 
 /** The endpoint of this node that a peer gets in our HELLO (harmony.md 2.11 and 2.12). */
-export function toldEndpoint(core: Core, { endpoint, localAddress }: PeerRecord): string {
+export function toldEndpoint(core: Core, { endpoint, link }: PeerRecord): string {
+  const localAddress = link.state === 'own' ? link.localAddress : undefined
   const { host } = parseEndpoint(endpoint) as { readonly host: string }
   return helloEndpoint(
     ownEndpointFor(host, core.ownEndpoints, localAddress) ?? (core.endpoint as string),
@@ -135,35 +137,32 @@ export function toldEndpoint(core: Core, { endpoint, localAddress }: PeerRecord)
  * @param isNew whether the handshake has just said how many messages the peer has.
  */
 export function share(core: Core, peer: PeerRecord, isNew = false): void {
-  closeOutbound(core, peer, 'its own connection is used in both directions')
+  const { inbound } = peer
+  if (inbound === undefined) return
+  core.connections.closeOutbound(peer, 'its own connection is used in both directions')
   const { kept } = peer.mailbox
   if (kept !== undefined && !hasSaidRead(peer)) {
     const reason = 'it has to say what it has read'
     if (isNew) {
       core.end(peer, { cause: 'link', reason: 'it does not know this contact' })
     } else {
-      closeInbound(core, peer, reason)
+      core.connections.closeInbound(peer, reason)
       core.dials.retrySoon(peer)
     }
     return
   }
-  core.dials.remove(peer)
   core.addressBook.follow(peer, core.now)
   if (peer.absentCount > 0) peer.barrier = 'refused'
   // Not after a new connection: if both nodes did this each time, they would close all their connections.
   else if (peer.barrier !== 'refused') peer.barrier = isNew ? 'none' : 'unanswered'
   peer.absentCount = 0
-  peer.outbound = peer.inbound
-  peer.link = 'up'
-  peer.named = true
-  peer.answers = true
-  core.effects.push({ type: 'share', connection: peer.outbound })
+  core.connections.share(peer, inbound)
   if (kept === undefined && !peer.present) {
     greet(core, peer)
     return
   }
   core.change(peer, 'greet')
-  core.effects.push({ type: 'write', connection: peer.outbound })
+  write(core, peer)
 }
 
 /** Whether the peer can have this many of our messages: at least those that it confirmed, at most those that were written. */
@@ -182,8 +181,10 @@ function hasSaidRead(peer: PeerRecord): boolean {
 }
 
 /** Whether a peer can connect to this node but not the other way round. */
-export function isOneWay({ resumable, inbound, link, downAt }: PeerRecord, now: number): boolean {
-  return resumable && inbound !== 0 && link !== 'up' && now - downAt >= SHARE_AFTER_MS
+export function isOneWay({ resumable, inbound, link }: PeerRecord, now: number): boolean {
+  return (
+    resumable && inbound !== undefined && 'downAt' in link && now - link.downAt >= SHARE_AFTER_MS
+  )
 }
 
 // Connections that we accepted.
@@ -193,12 +194,12 @@ export function handleArrival(core: Core, connection: ConnectionId, up: Up): voi
   const { uuid, address, contact } = up
   if (uuid === undefined || uuid === core.options.uuid) {
     core.count('arrival-identity')
-    close(core, connection, 'it did not identify itself as another ZRE node')
+    core.connections.close(connection, 'it did not identify itself as another ZRE node')
     return
   }
   if (up.sequence !== undefined) {
     core.count('return-refused')
-    close(core, connection, 'a contact with an older Lyre begins again')
+    core.connections.close(connection, 'a contact with an older Lyre begins again')
     return
   }
   const peer = core.peers.get(uuid)
@@ -207,7 +208,7 @@ export function handleArrival(core: Core, connection: ConnectionId, up: Up): voi
     return
   }
   if (contact !== undefined && contact.told > 0) {
-    close(core, connection, 'its contact has just ended')
+    core.connections.close(connection, 'its contact has just ended')
     return
   }
   const token = contact?.token
@@ -218,7 +219,7 @@ export function handleArrival(core: Core, connection: ConnectionId, up: Up): voi
     const reason = 'too many connections without a HELLO, and most come from its address'
     core.count('arrivals-limit')
     if (evicted !== undefined) closeArrival(core, evicted, reason)
-    else close(core, connection, reason)
+    else core.connections.close(connection, reason)
   }
   if (arrival !== undefined) sweepLater(core)
 }
@@ -230,19 +231,18 @@ function handleContinued(
   connection: ConnectionId,
   { told, read, address }: ContactOffer & { readonly address: string },
 ): void {
-  const wasShared = peer.isShared
-  const isShareable = wasShared || peer.link !== 'up'
+  const { inbound } = peer
+  const wasShared = inbound !== undefined && inbound === peer.outbound
+  const isShareable = wasShared || !peer.isUp
   // Accepted connections have the numbers -1, -2, -3, ... If we already write to the peer, it may have confirmed more since it dialled.
-  const isDelayed = connection > peer.inbound && peer.inbound < 0
+  const isDelayed = inbound !== undefined && connection > inbound
   if (isDelayed || (isShareable && read < (peer.mailbox.kept?.confirmed ?? 0))) {
-    close(core, connection, 'its handshake was delayed')
+    core.connections.close(connection, 'its handshake was delayed')
     return
   }
-  closeInbound(core, peer, 'the peer continues over a new connection')
+  core.connections.replaceInbound(peer, connection, 'the peer continues over a new connection')
   core.count('went-on')
   core.trace({ type: 'went-on', uuid: peer.uuid, endpoint: peer.endpoint })
-  core.connections.set(connection, peer)
-  peer.inbound = connection
   peer.heardAt = core.now
   peer.setReporter(address)
   peer.repeated = peer.received - told
@@ -296,7 +296,7 @@ function handleNewcomer(core: Core, peer: PeerRecord, arrival: Arrival, hello: H
   if (!peer.present) {
     core.addressBook.handleReport(peer, reachable(hello.endpoint, arrival.address))
   }
-  if (!peer.present && peer.inbound === 0) {
+  if (!peer.present && peer.inbound === undefined) {
     // No connection is left that could belong to another node.
     core.end(peer, { cause: 'restart', reason: 'it greets this node again' })
   } else if (isSuccessor(hello.headers, peer.headers) && isLost(peer)) {
@@ -313,11 +313,10 @@ export function accept(core: Core, arrival: Arrival, hello: Hello): void {
   core.arrivals.remove(arrival)
   const peer = core.peers.get(uuid) ?? know(core, { uuid, endpoint, source: 'hello' })
   if (peer === undefined) {
-    close(core, connection, 'we know too many peers')
+    core.connections.close(connection, 'we know too many peers')
     return
   }
-  core.connections.set(connection, peer)
-  peer.inbound = connection
+  core.connections.accept(peer, connection)
   peer.heardAt = core.now
   peer.setReporter(address)
   const waitMs = goWhereItSays(core, peer, { endpoint, address })
@@ -325,13 +324,12 @@ export function accept(core: Core, arrival: Arrival, hello: Hello): void {
   peer.token = token
   peer.resumable = token !== undefined
   peer.read = NOT_SAID
-  if (peer.link !== 'up') peer.downAt = core.now
   endFormer(core, peer)
   core.change(peer, 'hello')
-  if (peer.present || (peer.link === 'down' && inherit(core, peer))) return
+  if (peer.present || (peer.link.state === 'down' && inherit(core, peer))) return
   if (isAtHome(peer)) core.refusals.excuse(peer.endpoint)
   core.effects.push({ type: 'hold', connection })
-  if (peer.link !== 'down') return
+  if (peer.link.state !== 'down') return
   // The peer is there, so its dial can be soon. A minimum pause remains, so that a peer cannot keep us busy.
   core.dials.waitAtMost(peer, waitMs)
 }
@@ -351,7 +349,7 @@ function goWhereItSays(
     core.addressBook.handleReport(peer, endpoint)
     const isElsewhere = !leadsTo(core, address, peer)
     const isDoubtful = isElsewhere || (!peer.named && peer.mailbox.waiting.messages > 0)
-    if (peer.link !== 'down' && isDoubtful) {
+    if (peer.link.state !== 'down' && isDoubtful) {
       // We are connected to a node that only hearsay gave this uuid, and anybody can use any uuid.
       core.count('greeted-elsewhere')
       takeBack(core, peer, 'its HELLO names another endpoint')
@@ -364,7 +362,7 @@ function goWhereItSays(
     // The peer was probably not there when that dial began. TCP repeats its packets less and less often, so a new dial is faster.
     takeBack(core, peer, 'its HELLO arrived, but the dial had no answer')
   }
-  if (isNew && peer.link === 'down') core.addressBook.turnPage(peer)
+  if (isNew && peer.link.state === 'down') core.addressBook.turnPage(peer)
   return waitMs
 }
 
@@ -399,8 +397,10 @@ export function enter(core: Core, peer: PeerRecord): void {
     core.effects.push({ type: 'join', peer: peer.view(), group })
   }
   peer.mailbox.open()
-  core.effects.push({ type: 'write', connection: peer.outbound })
-  if (peer.inbound < 0) core.effects.push({ type: 'resume', connection: peer.inbound })
+  write(core, peer)
+  const { inbound: connection } = peer
+  if (connection !== undefined && isAccepted(connection))
+    core.effects.push({ type: 'resume', connection })
   if (core.probes.about(peer)?.newcomer !== undefined) startProbe(core, peer, 'restart')
   // We greeted the peer some time ago, so it may have forgotten that. Ask it.
   if (peer.resumable && core.now - peer.greetedAt >= ANSWER_TIMEOUT_MS)
@@ -409,7 +409,12 @@ export function enter(core: Core, peer: PeerRecord): void {
 }
 
 /** Another HELLO over the same connection means that the peer started again (harmony.md 5.1). */
-export function handleRestart(core: Core, peer: PeerRecord, hello: HelloMessage): void {
+export function handleRestart(
+  core: Core,
+  peer: PeerRecord,
+  connection: ConnectionId,
+  hello: HelloMessage,
+): void {
   const refusal = refusalOf(hello, core.options.limits.peerGroupsMax)
   if (refusal !== undefined) {
     core.count('hello-refused')
@@ -421,12 +426,12 @@ export function handleRestart(core: Core, peer: PeerRecord, hello: HelloMessage)
     return
   }
   if (core.change(peer, 'lose-ours')) leave(core, peer, 'restart')
-  closeOutbound(core, peer, 'the peer has started again')
+  core.connections.closeOutbound(peer, 'the peer has started again')
   core.probes.withdraw(peer)
   peer.reset()
   peer.sinceAt = core.now
   learn(core, peer, hello)
-  core.effects.push({ type: 'hold', connection: peer.inbound })
+  core.effects.push({ type: 'hold', connection })
   core.dials.retry(peer)
 }
 
@@ -434,14 +439,18 @@ export function handleRestart(core: Core, peer: PeerRecord, hello: HelloMessage)
  * A peer that cannot connect to this node sends over our connection.
  * @returns whether the message still has to be handled.
  */
-export function hearOverOurs(core: Core, peer: PeerRecord, message: ZreMessage): boolean {
+export function hearOverOurs(
+  core: Core,
+  peer: PeerRecord,
+  connection: ConnectionId,
+  message: ZreMessage,
+): boolean {
   const isHello = message.type === 'hello'
-  if (!peer.resumable || peer.link !== 'up' || (!isHello && !peer.heard)) {
+  if (!peer.resumable || !peer.isUp || (!isHello && !peer.heard)) {
     core.count('message-from-inbox')
     return false
   }
-  closeInbound(core, peer, 'the peer now sends over our connection')
-  peer.inbound = peer.outbound
+  core.connections.replaceInbound(peer, connection, 'the peer now sends over our connection')
   // The token of the connection that brings the HELLO is used from now on.
   if (isHello) peer.token = undefined
   // Messages that arrived over its own connection after our handshake are repeated, with the HELLO if we had reported none.
@@ -475,7 +484,7 @@ export function hearOverOurs(core: Core, peer: PeerRecord, message: ZreMessage):
 function identify(core: Core, seed: PeerRecord, uuid: Uuid): boolean {
   const { endpoint } = seed
   const peer = core.peers.get(uuid)
-  const isReached = peer !== undefined && (peer.present || peer.link === 'up')
+  const isReached = peer !== undefined && (peer.present || peer.isUp)
   const isHeard = peer !== undefined && (peer.heard || peer.mailbox.waiting.messages > 0)
   if (uuid === core.options.uuid || isReached || isHeard) {
     forget(core, seed, 'its node is known already', uuid)
@@ -492,7 +501,7 @@ function identify(core: Core, seed: PeerRecord, uuid: Uuid): boolean {
   seed.uuid = uuid
   seed.changed()
   core.trace({ type: 'discovered', uuid, endpoint, reason: 'seed' })
-  const greeted = seed.link === 'up'
+  const greeted = seed.isUp
   core.effects.push({ type: 'seed', endpoint, uuid, greeted, reason: '' })
   return true
 }
@@ -504,7 +513,7 @@ function identify(core: Core, seed: PeerRecord, uuid: Uuid): boolean {
 function seedOf(core: Core, { address }: Arrival, { endpoint }: Hello): PeerRecord | undefined {
   const { port } = parseEndpoint(endpoint) as { readonly port: number }
   for (const host of [address, '127.0.0.1', '::1']) {
-    const owner = core.addressBook.ownerOf(formatEndpoint(host, port))
+    const owner = core.connections.ownerOf(formatEndpoint(host, port))
     if (owner?.isSeed && leadsTo(core, address, owner)) return owner
   }
   return undefined

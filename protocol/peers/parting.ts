@@ -2,11 +2,12 @@
 // Spec: harmony.md 5.2, 5.7, 5.9 and 6.
 
 import type { Arrival } from './arrivals.ts'
+import type { Link } from './connections.ts'
 import type { Core, Ending } from './core.ts'
 import { handleDialFailure } from './dialling.ts'
-import { abandon, closeInbound, closeOutbound, detach, forget } from './disconnecting.ts'
+import { abandon, forget } from './disconnecting.ts'
 import type { LinkChange } from './effects.ts'
-import type { ExitCause, PeerRecord } from './peer-record.ts'
+import type { ConnectionId, ExitCause, PeerRecord } from './peer-record.ts'
 import { ANSWER_TIMEOUT_MS } from './probes.ts'
 import { expectAnswer } from './probing.ts'
 import { measure } from './speaking.ts'
@@ -22,24 +23,36 @@ const KEEPING: ReadonlySet<ExitCause> = new Set(['link', 'restart', 'sequence', 
 
 type Loss = LinkChange & { readonly type: 'lost' | 'refused' }
 
+/** A connection of a peer is lost. */
+export function handleLoss(
+  core: Core,
+  peer: PeerRecord,
+  connection: ConnectionId,
+  loss: Loss,
+): void {
+  const { link } = peer
+  core.connections.handleLoss(connection)
+  if (connection === link.connection) handleOutboundLoss(core, peer, link, loss)
+  else handleInboundLoss(core, peer, loss)
+}
+
 /** Our connection to a peer is lost, or its dial failed. */
-export function handleOutboundLoss(core: Core, peer: PeerRecord, loss: Loss): void {
-  const { link, endpoint } = peer
-  detach(core, peer)
-  if (link === 'up' && peer.present && loss.type === 'refused') {
+function handleOutboundLoss(core: Core, peer: PeerRecord, { state }: Link, loss: Loss): void {
+  const { endpoint } = peer
+  if (state !== 'dialling' && peer.present && loss.type === 'refused') {
     core.end(peer, { cause: 'refused', reason: loss.reason })
-  } else if (link === 'dialling' || !peer.present) {
+  } else if (state === 'dialling' || !peer.present) {
     if (loss.type === 'refused' && !peer.present) {
       core.refusals.add(endpoint, loss.reason, core.now)
     }
     handleDialFailure(core, peer, loss)
-    if (link === 'dialling') core.dials.desert(endpoint, peer)
+    if (state === 'dialling') core.dials.desert(endpoint, peer)
   } else if (peer.resumable) {
     core.trace({ type: 'link-lost', uuid: peer.uuid, reason: loss.reason })
     // A peer that closes each connection at once must not keep us busy.
     if (core.now - peer.backoff.dialledAt < FLEETING_MS) core.dials.retry(peer)
     else core.dials.retrySoon(peer)
-  } else if (peer.inbound === 0) {
+  } else if (peer.inbound === undefined) {
     core.end(peer, { cause: causeOf(core, peer), reason: loss.reason })
   } else {
     expectAnswer(core, peer, { cause: causeOf(core, peer), ms: LAST_WORDS_MS })
@@ -47,9 +60,8 @@ export function handleOutboundLoss(core: Core, peer: PeerRecord, loss: Loss): vo
 }
 
 /** The connection that came from a peer is lost. */
-export function handleInboundLoss(core: Core, peer: PeerRecord, loss: Loss): void {
+function handleInboundLoss(core: Core, peer: PeerRecord, loss: Loss): void {
   const { reason } = loss
-  peer.inbound = 0
   if (loss.type === 'refused') {
     core.count('peer-refused')
     core.end(peer, { cause: 'refused', reason })
@@ -59,7 +71,7 @@ export function handleInboundLoss(core: Core, peer: PeerRecord, loss: Loss): voi
     measure(core, peer)
   } else {
     const cause = causeOf(core, peer)
-    const isAnswer = peer.link === 'up' && core.now - peer.greetedAt < GREET_AGAIN_MS
+    const isAnswer = peer.isUp && core.now - peer.greetedAt < GREET_AGAIN_MS
     const keepsOutbound = !peer.present || (isAnswer && (cause === 'link' || cause === 'restart'))
     core.end(peer, { cause, reason, keepsOutbound })
   }
@@ -88,8 +100,8 @@ export function end(core: Core, peer: PeerRecord, ending: Ending): Arrival | und
   } else if (cause === 'limit') {
     abandon(core, peer)
   }
-  if (!keepsOutbound) closeOutbound(core, peer, reason)
-  closeInbound(core, peer, reason)
+  if (!keepsOutbound) core.connections.closeOutbound(peer, reason)
+  core.connections.closeInbound(peer, reason)
   peer.reset()
   // The time after which an absent peer is forgotten begins with its last message, as for a peer that expires.
   if (wasPresent) peer.sinceAt = Math.max(peer.heardAt, peer.beaconAt)

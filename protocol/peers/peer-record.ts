@@ -8,11 +8,12 @@ import { publicGroups } from '../channels/channels.ts'
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import { type Headers, NO_HEADERS } from '../zre/zre.ts'
 import { Backoff } from './backoff.ts'
+import type { Link } from './connections.ts'
 import type { ContactState } from './contact.ts'
-import type { Mailbox, Mark } from './mailbox.ts'
+import type { Mailbox } from './mailbox.ts'
 
 /**
- * The number of a connection of this node. Dialled ones are 1, 2, 3, ..., counted by harmony.ts. Accepted ones are -1, -2, -3,
+ * The number of a connection of this node. Dialled ones are 1, 2, 3, ..., counted by the peer machine. Accepted ones are -1, -2, -3,
  * ..., counted by the mesh. 0 means no connection.
  */
 export type ConnectionId = number
@@ -95,15 +96,11 @@ export class PeerRecord {
   mailbox: Mailbox
   /** How many HELLO messages this node has sent to it. */
   epoch = 0
-  /** The connection over which this node sends. */
-  link: LinkState = 'down'
-  outbound: ConnectionId = 0
-  /** The connection over which the peer sends. It may be the same one. */
-  inbound: ConnectionId = 0
+  link: Link
+  /** The connection over which the peer sends. It may be that of the link. */
+  inbound: ConnectionId | undefined = undefined
   /** Whether its inbox sends the uuid of the peer in its handshake. Inboxes of Lyre do. */
   named = false
-  /** Whether its ZMTP answers a PING. */
-  answers = false
   /** Whether the contact can continue over another connection. True for Lyre nodes. */
   resumable = false
   /** Proves that a connection comes from this peer, if it is resumable. */
@@ -116,10 +113,6 @@ export class PeerRecord {
   told = -1
   /** How many of our messages it had at the last handshake of its connection. */
   read = 0
-  /** When the PING that has no answer was sent, and how far data was written before it. */
-  measured: (Mark & { readonly at: number }) | undefined = undefined
-  /** This node's address on the connection; empty if unknown. */
-  localAddress = ''
   /** The sequence of its last message. */
   wantSequence = 0
   /** Whether it sent ids 8 to 10. Nodes that count modulo 65,535 never do. */
@@ -138,8 +131,6 @@ export class PeerRecord {
   wholeAt: number
   /** When the peer was last asked because its beacons come from another endpoint. */
   doubtedAt = -NEVER
-  /** Since when this node has no connection to it. */
-  downAt: number
   readonly backoff = new Backoff()
   /** Where our last successful dial reached it; empty if none did. */
   reachedEndpoint = ''
@@ -174,7 +165,7 @@ export class PeerRecord {
     this.beaconAt = now
     this.hereAt = now
     this.wholeAt = now
-    this.downAt = now
+    this.link = { state: 'down', downAt: now }
   }
 
   /** Whether only its endpoint is known. */
@@ -192,14 +183,21 @@ export class PeerRecord {
     return Number.isNaN(this.roundTripMs) ? 0 : this.roundTripMs
   }
 
-  /** Whether one connection is used in both directions. */
-  get isShared(): boolean {
-    return this.inbound !== 0 && this.inbound === this.outbound
+  /** The connection over which this node can send now. */
+  get outbound(): ConnectionId | undefined {
+    const { link } = this
+    return link.state === 'dialling' ? undefined : link.connection
   }
 
-  /** Whether we have no connection to its endpoint, because we send over the connection that came from the peer. */
-  get usesTheirs(): boolean {
-    return this.outbound < 0
+  /** Whether this node can send now. */
+  get isUp(): boolean {
+    return this.outbound !== undefined
+  }
+
+  /** Whether a PING of ZMTP can be sent now, and will be answered. */
+  get answers(): boolean {
+    const { link } = this
+    return link.state === 'shared' || (link.state === 'own' && link.answers)
   }
 
   /** Whether its HELLO is valid. */
@@ -209,7 +207,7 @@ export class PeerRecord {
 
   /** Whether both sides can send now. */
   get whole(): boolean {
-    return this.link === 'up' && this.inbound !== 0
+    return this.isUp && this.inbound !== undefined
   }
 
   get groupCount(): number {
@@ -218,8 +216,8 @@ export class PeerRecord {
 
   get state(): PeerState {
     if (this.contact === 'entered') return this.silence
-    if (this.contact === 'greeted' && this.link === 'up') return 'greeted'
-    return this.link === 'dialling' ? 'dialling' : 'discovered'
+    if (this.contact === 'greeted' && this.isUp) return 'greeted'
+    return this.link.state === 'dialling' ? 'dialling' : 'discovered'
   }
 
   /** The snapshot that the application gets. */
@@ -294,12 +292,13 @@ export interface PeerDiagnostics extends Peer {
 
 /** A snapshot of a peer for diagnostics(). */
 export function diagnose(peer: PeerRecord, now: number): PeerDiagnostics {
+  const { state, connection: outbound = 0 } = peer.link
   return {
     ...peer.view(),
     source: peer.source,
     unreachable: peer.unreachable === '' ? null : peer.unreachable,
     epoch: peer.epoch,
-    link: peer.link,
+    link: state === 'own' || state === 'shared' ? 'up' : state,
     waiting: peer.mailbox.waiting.messages,
     waitingBytes: peer.mailbox.waiting.bytes,
     unconfirmed: peer.mailbox.unconfirmed,
@@ -310,6 +309,6 @@ export function diagnose(peer: PeerRecord, now: number): PeerDiagnostics {
     beaconMsAgo: now - peer.beaconAt,
     roundTripMs: Number.isNaN(peer.roundTripMs) ? null : peer.roundTripMs,
     failureCount: peer.backoff.failureCount,
-    connections: { inbound: peer.inbound, outbound: peer.outbound },
+    connections: { inbound: peer.inbound ?? 0, outbound },
   }
 }

@@ -16,7 +16,7 @@ export function startProbe(
 ): void {
   const { probes } = core
   if (probes.isProbed(peer)) return
-  if (peer.link === 'up' && peer.answers && (peer.resumable || (cause === 'link' && peer.named))) {
+  if (peer.answers && (peer.resumable || (cause === 'link' && peer.named))) {
     // Unlike a PING of ZRE, it has no sequence.
     measure(core, peer)
   } else if (!ping(core, peer) && !(peer.present && peer.resumable)) {

@@ -55,36 +55,34 @@ export function tellStatus(core: Core, type: 'join' | 'leave', group: string): v
 /** @returns how many peers get the message: 1, or 0 if the peer does not have our HELLO or there is no room. */
 export function post(core: Core, peer: PeerRecord, message: QueuedMessage): number {
   // A peer that has our HELLO but no connection gets the message over its next connection.
-  if (peer.link !== 'up' && peer.mailbox.kept === undefined && !peer.present) return 0
+  if (!peer.isUp && peer.mailbox.kept === undefined && !peer.present) return 0
   const slowest = core.outbox.slowest(peer, message, core.peers)
   if (slowest !== undefined) endSlowest(core, slowest)
   if (slowest === peer) return 0
-  if (peer.mailbox.push(message) && peer.link === 'up') {
-    core.effects.push({ type: 'write', connection: peer.outbound })
-  }
+  if (peer.mailbox.push(message)) write(core, peer)
   return 1
+}
+
+/** Has the mailbox of a peer written, if there is a connection for it. */
+export function write(core: Core, { outbound: connection }: PeerRecord): void {
+  if (connection !== undefined) core.effects.push({ type: 'write', connection })
 }
 
 /** Sends a PING of ZRE. @returns false if there is no connection to the peer. */
 export function ping(core: Core, peer: PeerRecord): boolean {
-  return peer.link === 'up' && post(core, peer, { type: 'ping', bytes: 0, holders: 0 }) > 0
+  return peer.isUp && post(core, peer, { type: 'ping', bytes: 0, holders: 0 }) > 0
 }
 
 /** Asks a peer by a PING of ZMTP what it has read, if it can answer one. */
 export function measure(core: Core, peer: PeerRecord): void {
-  if (peer.measured !== undefined || !peer.answers || peer.link !== 'up') return
-  peer.measured = { ...peer.mailbox.mark(), at: core.now }
-  core.effects.push({ type: 'measure', connection: peer.outbound })
+  const { outbound: connection, answers } = peer
+  if (connection === undefined || !answers) return
+  if (core.confirmations.request(peer, core.now)) core.effects.push({ type: 'measure', connection })
 }
 
 /** Asks a peer by a PING of ZRE what it has read, unless a PING already follows our last content. */
-export function askRead(core: Core, { mailbox, outbound: connection }: PeerRecord): void {
-  if (mailbox.ask()) core.effects.push({ type: 'write', connection })
-}
-
-/** Asks a peer soon what it has read, at the same time as other peers. */
-export function askReadLater(core: Core, peer: PeerRecord): void {
-  if (peer.measured === undefined) core.confirmations.add(peer, core.now)
+export function askRead(core: Core, peer: PeerRecord): void {
+  if (peer.mailbox.ask()) write(core, peer)
 }
 
 function endSlowest(core: Core, peer: PeerRecord): void {

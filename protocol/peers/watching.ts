@@ -16,7 +16,7 @@ import {
   reconnect,
   takeBack,
 } from './dialling.ts'
-import { closeArrival, closeOutbound, forget, renewOutbound } from './disconnecting.ts'
+import { closeArrival, forget, renewOutbound } from './disconnecting.ts'
 import { isQuiet, judgeSilence, silenceMs, sweepIntervalMs } from './liveness.ts'
 import { isOneWay, share } from './meeting.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
@@ -59,7 +59,7 @@ function handleKnownPlace(core: Core, peer: PeerRecord, { endpoint, source }: Re
   } else if (peer.present) {
     // While the peer has to answer a probe, a beacon from another endpoint is no sign of life.
     if (core.probes.isProbed(peer)) return
-    if (peer.usesTheirs) {
+    if (peer.link.state === 'shared') {
       core.addressBook.handleReport(peer, endpoint)
       core.addressBook.follow(peer, now)
     } else if (isElsewhere(peer, now)) {
@@ -70,7 +70,7 @@ function handleKnownPlace(core: Core, peer: PeerRecord, { endpoint, source }: Re
   }
   peer.beaconAt = now
   revive(core, peer)
-  if (peer.link !== 'up') {
+  if (!peer.isUp) {
     core.addressBook.handleReport(peer, endpoint)
     if (!peer.present) comeAfter(core, peer, endpoint)
     else if (endpoint !== peer.endpoint) follow(core, peer)
@@ -91,8 +91,8 @@ function handleNewPlace(core: Core, peer: PeerRecord, endpoint: string): void {
   core.count('endpoint-changed')
   if (peer.present) {
     core.addressBook.handleReport(peer, endpoint)
-    if (peer.usesTheirs) core.addressBook.follow(peer, core.now)
-    if (peer.link === 'up' || !peer.resumable) startProbe(core, peer, 'link')
+    if (peer.link.state === 'shared') core.addressBook.follow(peer, core.now)
+    if (peer.isUp || !peer.resumable) startProbe(core, peer, 'link')
     else follow(core, peer)
     return
   }
@@ -107,8 +107,8 @@ function handleNewPlace(core: Core, peer: PeerRecord, endpoint: string): void {
  * succeed.
  */
 function follow(core: Core, peer: PeerRecord): void {
-  if (peer.link === 'dialling' && !isUnanswered(peer, core.now)) return
-  closeOutbound(core, peer, 'it was reported at another endpoint')
+  if (peer.link.state === 'dialling' && !isUnanswered(peer, core.now)) return
+  core.connections.closeOutbound(peer, 'it was reported at another endpoint')
   goElsewhere(core, peer)
 }
 
@@ -152,7 +152,7 @@ export function quietMs(core: Core, peer: PeerRecord): number {
 
 function watch(core: Core, peer: PeerRecord): void {
   const { now, options } = core
-  if (peer.link === 'up' && peer.backoff.handleConnected(now)) core.refusals.forget(peer.endpoint)
+  if (peer.isUp && peer.backoff.handleConnected(now)) core.refusals.forget(peer.endpoint)
   const ms = quietMs(core, peer)
   const silence = judgeSilence(ms, options)
   if (silence === 'none') {
@@ -170,7 +170,7 @@ function watch(core: Core, peer: PeerRecord): void {
   if (peer.silence === 'evasive') core.fallSilent(peer, 'silent')
   // Its connections may be dead without an error.
   const isLate = ms >= options.silentTimeoutMs + peer.travelMs
-  if (isLate && peer.resumable && peer.link === 'up') reconnect(core, peer, 'it does not answer')
+  if (isLate && peer.resumable && peer.isUp) reconnect(core, peer, 'it does not answer')
 }
 
 /**
@@ -180,9 +180,8 @@ function watch(core: Core, peer: PeerRecord): void {
 function assure(core: Core, peer: PeerRecord): void {
   if (!isQuiet(peer.heardAt - peer.wholeAt, core.options)) return
   peer.wholeAt = core.now
-  if (peer.link === 'up' && peer.answers) {
-    core.effects.push({ type: 'measure', connection: peer.outbound })
-  }
+  const { outbound: connection, answers } = peer
+  if (connection !== undefined && answers) core.effects.push({ type: 'measure', connection })
 }
 
 /** Something arrived from a peer, which ends its silence without an event. */
@@ -201,7 +200,8 @@ function watchAbsent(core: Core, peer: PeerRecord): void {
   }
   if (peer.contact === 'greeted' && peer.resumable) checkGreeted(core, peer)
   // A dial that is not late may still succeed, and the other side may then see us enter.
-  const isDialled = peer.link === 'dialling' && core.now - peer.backoff.dialledAt < DIAL_TIMEOUT_MS
+  const isDialled =
+    peer.link.state === 'dialling' && core.now - peer.backoff.dialledAt < DIAL_TIMEOUT_MS
   if (ageMs >= expiredTimeoutMs && !isDialled) forget(core, peer, peer.unreachable)
 }
 
@@ -211,12 +211,12 @@ function watchAbsent(core: Core, peer: PeerRecord): void {
  */
 function checkGreeted(core: Core, peer: PeerRecord): void {
   const { now, options } = core
-  const { measured } = peer
+  const request = core.confirmations.requestTo(peer)
   if (!isQuiet(now - Math.max(peer.greetedAt, peer.wholeAt), options)) return
-  if (measured === undefined) {
+  if (request === undefined) {
     // If the peer sends over a dead connection, this PING makes it open another one.
     ping(core, peer)
-  } else if (isQuiet(now - measured.at, options)) {
+  } else if (isQuiet(now - request.at, options)) {
     takeBack(core, peer, 'it does not answer')
     core.dials.retrySoon(peer)
   }
@@ -230,7 +230,7 @@ export function handleNoAnswer(core: Core, peer: PeerRecord): void {
   const isActive = peer.whole && core.now - peer.heardAt < ACTIVE_MS
   if (peer.contact === 'greeted') {
     core.probes.withdraw(peer)
-    closeOutbound(core, peer, NO_HELLO)
+    core.connections.closeOutbound(peer, NO_HELLO)
     handleDialFailure(core, peer, { reason: NO_HELLO })
   } else if (peer.resumable && newcomer === undefined && !isReplaced) {
     core.probes.withdraw(peer)
@@ -238,14 +238,14 @@ export function handleNoAnswer(core: Core, peer: PeerRecord): void {
     if (isActive && cause === 'link') {
       renewOutbound(core, peer, 'it did not answer in time')
       core.addressBook.turnPage(peer)
-    } else if (!isActive && peer.link === 'up') reconnect(core, peer, 'it did not answer in time')
+    } else if (!isActive && peer.isUp) reconnect(core, peer, 'it did not answer in time')
   } else if (isActive) {
     handleAnswer(core, peer)
   } else {
     const reason = peer.whole ? 'it did not answer in time' : 'its connection did not come back'
     const isElsewhere = cause === 'link' && peer.whole
     // A resumable peer that sends another HELLO still knows us if it answers over our connection.
-    const isAnswered = peer.link === 'up' && peer.measured === undefined
+    const isAnswered = peer.isUp && core.confirmations.requestTo(peer) === undefined
     const keepsOutbound = peer.resumable && newcomer !== undefined && isAnswered
     core.end(peer, { cause, reason, isElsewhere, keepsOutbound })
   }
