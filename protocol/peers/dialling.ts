@@ -87,9 +87,9 @@ export function dial(core: Core, peer: PeerRecord): void {
 
 function begin(core: Core, peer: PeerRecord): void {
   const connection = core.connections.dial(peer)
-  const { endpoint, uuid, received, mailbox } = peer
+  const { endpoint, uuid, resumption, mailbox } = peer
   const { kept } = mailbox
-  const continues = kept && { kept, received }
+  const continues = kept && { kept, received: resumption.received }
   core.effects.push({ type: 'dial', connection, endpoint, sequence: undefined, continues })
   core.trace({ type: 'dial', uuid, endpoint })
 }

@@ -14,6 +14,7 @@ import { Core } from './core.ts'
 import { dial, takeBack } from './dialling.ts'
 import { abandon, forget } from './disconnecting.ts'
 import type { Effect, LinkChange } from './effects.ts'
+import { toldEndpoint } from './greeting.ts'
 import { handleCommand, isNext } from './hearing.ts'
 import type { Mailbox, MessageCounts, Withdrawal } from './mailbox.ts'
 import {
@@ -23,8 +24,6 @@ import {
   handleReached,
   handleRestart,
   handleStranger,
-  hearOverOurs,
-  toldEndpoint,
 } from './meeting.ts'
 import type { HarmonyOptions } from './options.ts'
 import { end, handleLoss, leave } from './parting.ts'
@@ -37,6 +36,7 @@ import {
   type Source,
 } from './peer-record.ts'
 import { handleAnswer, startProbe } from './probing.ts'
+import { hearOverOurs } from './sharing.ts'
 import { askRead, measure, ping, shout, tellStatus, whisper, write } from './speaking.ts'
 import { handleNoAnswer, handleReport, quietMs, revive, sweep } from './watching.ts'
 
@@ -271,12 +271,7 @@ export class Harmony {
     peer.heardAt = core.now
     peer.wholeAt = core.now
     revive(core, peer)
-    if (peer.repeated > 0) {
-      // It already arrived before the last connection broke.
-      peer.repeated--
-      return
-    }
-    peer.received++
+    if (!peer.resumption.handleMessage()) return
     if (message.type === 'hello') {
       handleRestart(core, peer, connection, message)
     } else if (!isNext(peer, message)) {
@@ -526,8 +521,9 @@ export class Harmony {
     const { peers, arrivals } = this.#core
     const peer = peers.get(uuid)
     // A peer that never connected to this node knows the token of our own connection.
-    const token = peer?.token ?? (peer?.heard ? peer.mailbox.kept?.token : undefined)
-    if (peer !== undefined && token !== undefined) return { token, received: peer.received }
+    const token = peer?.resumption.token ?? (peer?.heard ? peer.mailbox.kept?.token : undefined)
+    if (peer !== undefined && token !== undefined)
+      return { token, received: peer.resumption.received }
     const unheard = arrivals.tokenOf(uuid)
     return unheard === undefined ? undefined : { token: unheard, received: 0 }
   }

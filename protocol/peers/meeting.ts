@@ -1,16 +1,9 @@
-// How nodes greet each other: accepted connections, the HELLO of each side, and the moment at which a peer enters.
-// Spec: harmony.md 2.1 to 2.7, 2.11 to 2.13, 3.2, 3.3, 5.1, 5.4, 5.7, 5.14, 8.2, 8.3 and 9.
+// How nodes meet: connections that are ready, the peer to which each of them belongs, and the moment at which a peer enters.
+// Spec: harmony.md 2.1 to 2.7, 2.13, 3.2, 3.3, 5.1, 5.4, 5.7, 5.14, 8.2, 8.3 and 9.
 
 import { isLoopback } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
-import {
-  formatEndpoint,
-  helloEndpoint,
-  type OwnEndpoint,
-  ownEndpointFor,
-  parseEndpoint,
-  reachable,
-} from '../base/endpoints.ts'
+import { formatEndpoint, type OwnEndpoint, parseEndpoint, reachable } from '../base/endpoints.ts'
 import { NEVER } from '../base/time.ts'
 import {
   type Headers,
@@ -19,7 +12,7 @@ import {
   INCARNATION_HEADER,
   type ZreMessage,
 } from '../zre/zre.ts'
-import { type Arrival, HELLO_TIMEOUT_MS, refusalOf } from './arrivals.ts'
+import { type Arrival, refusalOf } from './arrivals.ts'
 import { isAccepted } from './connections.ts'
 import type { Core } from './core.ts'
 import {
@@ -35,11 +28,14 @@ import {
 } from './dialling.ts'
 import { closeArrival, forget } from './disconnecting.ts'
 import type { ContactOffer, Up } from './effects.ts'
+import { greet, learn } from './greeting.ts'
 import { limitGroups } from './hearing.ts'
 import { leave } from './parting.ts'
 import type { ConnectionId, PeerRecord } from './peer-record.ts'
 import { ANSWER_TIMEOUT_MS } from './probes.ts'
 import { expectAnswer, startProbe } from './probing.ts'
+import { canHaveRead } from './resumption.ts'
+import { shareResumed } from './sharing.ts'
 import { write } from './speaking.ts'
 
 type HelloMessage = ZreMessage & { readonly type: 'hello' }
@@ -48,10 +44,6 @@ type HelloMessage = ZreMessage & { readonly type: 'hello' }
 const GREETED_WAIT_MS = 100
 /** How many times longer it waits if it will probably dial us again first. */
 const CROSSED_WAITS = 4
-/** If this node cannot connect to a peer for this long, the peer's own connection is used in both directions. */
-const SHARE_AFTER_MS = 1_000
-/** The connection began a new contact, so its handshake does not say how many messages arrived. */
-const NOT_SAID = -1
 
 // Connections that we dialled.
 
@@ -70,15 +62,15 @@ export function handleReached(
     return
   }
   const { kept } = peer.mailbox
-  const isContinued = kept !== undefined && contact?.continues && canHaveRead(peer, contact.read)
+  const isContinued =
+    kept !== undefined && contact?.continues && canHaveRead(peer.mailbox, contact.read)
   if (peer.present && kept !== undefined && !isContinued) {
     // Another node may be pretending to be this peer.
     leaveEndpoint(core, peer, { reason: 'it does not know this contact', isForgotten: true })
     return
   }
   core.connections.handleReached(peer, connection, up)
-  peer.resumable = contact !== undefined
-  peer.told = contact?.continues ? contact.told : NOT_SAID
+  peer.resumption.handleReached(contact)
   peer.absentCount = 0
   peer.reachedEndpoint = peer.endpoint
   peer.barrier = 'none'
@@ -102,89 +94,6 @@ export function handleReached(
 function leaveEndpoint(core: Core, peer: PeerRecord, failure: DialFailure): void {
   core.connections.closeOutbound(peer, failure.reason)
   handleDialFailure(core, peer, failure)
-}
-
-/** Sends our HELLO, always as the first message (harmony.md 2.1). */
-function greet(core: Core, peer: PeerRecord): void {
-  peer.greetedAt = core.now
-  // It may enter now, so it gets the full time again before it is forgotten.
-  if (peer.resumable) peer.sinceAt = core.now
-  peer.epoch++
-  peer.mailbox.begin({
-    type: 'hello',
-    endpoint: toldEndpoint(core, peer),
-    groups: [...core.groups.own],
-    status: core.groups.ownStatus,
-    name: core.options.name,
-    headers: core.headers,
-  })
-  write(core, peer)
-  core.change(peer, 'greet')
-  if (peer.isSeed) expectAnswer(core, peer, { cause: 'link', ms: HELLO_TIMEOUT_MS })
-}
-
-/** The endpoint of this node that a peer gets in our HELLO (harmony.md 2.11 and 2.12). */
-export function toldEndpoint(core: Core, { endpoint, link }: PeerRecord): string {
-  const localAddress = link.state === 'own' ? link.localAddress : undefined
-  const { host } = parseEndpoint(endpoint) as { readonly host: string }
-  return helloEndpoint(
-    ownEndpointFor(host, core.ownEndpoints, localAddress) ?? (core.endpoint as string),
-  )
-}
-
-/**
- * This node cannot connect to a peer, so it also sends over the connection that came from the peer (harmony.md 5.11).
- * @param isNew whether the handshake has just said how many messages the peer has.
- */
-export function share(core: Core, peer: PeerRecord, isNew = false): void {
-  const { inbound } = peer
-  if (inbound === undefined) return
-  core.connections.closeOutbound(peer, 'its own connection is used in both directions')
-  const { kept } = peer.mailbox
-  if (kept !== undefined && !hasSaidRead(peer)) {
-    const reason = 'it has to say what it has read'
-    if (isNew) {
-      core.end(peer, { cause: 'link', reason: 'it does not know this contact' })
-    } else {
-      core.connections.closeInbound(peer, reason)
-      core.dials.retrySoon(peer)
-    }
-    return
-  }
-  core.addressBook.follow(peer, core.now)
-  if (peer.absentCount > 0) peer.barrier = 'refused'
-  // Not after a new connection: if both nodes did this each time, they would close all their connections.
-  else if (peer.barrier !== 'refused') peer.barrier = isNew ? 'none' : 'unanswered'
-  peer.absentCount = 0
-  core.connections.share(peer, inbound)
-  if (kept === undefined && !peer.present) {
-    greet(core, peer)
-    return
-  }
-  core.change(peer, 'greet')
-  write(core, peer)
-}
-
-/** Whether the peer can have this many of our messages: at least those that it confirmed, at most those that were written. */
-function canHaveRead({ mailbox }: PeerRecord, count: number): boolean {
-  return count >= (mailbox.kept?.confirmed ?? 0) && count <= mailbox.writtenCount
-}
-
-/**
- * Whether the last handshake of the peer's connection said how many messages it has since our last HELLO. If the peer has confirmed
- * nothing since, it may not know that HELLO, and mean those since an earlier one.
- */
-function hasSaidRead(peer: PeerRecord): boolean {
-  const { epoch, read, mailbox } = peer
-  const isAboutLast = read === 0 || epoch <= 1 || (mailbox.kept?.confirmed ?? 0) > 0
-  return isAboutLast && canHaveRead(peer, read)
-}
-
-/** Whether a peer can connect to this node but not the other way round. */
-export function isOneWay({ resumable, inbound, link }: PeerRecord, now: number): boolean {
-  return (
-    resumable && inbound !== undefined && 'downAt' in link && now - link.downAt >= SHARE_AFTER_MS
-  )
 }
 
 // Connections that we accepted.
@@ -229,8 +138,9 @@ function handleContinued(
   core: Core,
   peer: PeerRecord,
   connection: ConnectionId,
-  { told, read, address }: ContactOffer & { readonly address: string },
+  offer: ContactOffer & { readonly address: string },
 ): void {
+  const { read, address } = offer
   const { inbound } = peer
   const wasShared = inbound !== undefined && inbound === peer.outbound
   const isShareable = wasShared || !peer.isUp
@@ -245,10 +155,9 @@ function handleContinued(
   core.trace({ type: 'went-on', uuid: peer.uuid, endpoint: peer.endpoint })
   peer.heardAt = core.now
   peer.setReporter(address)
-  peer.repeated = peer.received - told
-  peer.read = read
+  peer.resumption.handleResumed(offer)
   core.effects.push({ type: 'hold', connection })
-  if (wasShared || peer.barrier !== 'none' || isOneWay(peer, core.now)) share(core, peer, true)
+  shareResumed(core, peer, { wasShared })
   if (peer.present && peer.inbound === connection) core.effects.push({ type: 'resume', connection })
 }
 
@@ -321,9 +230,7 @@ export function accept(core: Core, arrival: Arrival, hello: Hello): void {
   peer.setReporter(address)
   const waitMs = goWhereItSays(core, peer, { endpoint, address })
   learn(core, peer, hello)
-  peer.token = token
-  peer.resumable = token !== undefined
-  peer.read = NOT_SAID
+  peer.resumption.handleAccepted(token)
   endFormer(core, peer)
   core.change(peer, 'hello')
   if (peer.present || (peer.link.state === 'down' && inherit(core, peer))) return
@@ -364,20 +271,6 @@ function goWhereItSays(
   }
   if (isNew && peer.link.state === 'down') core.addressBook.turnPage(peer)
   return waitMs
-}
-
-function learn(core: Core, peer: PeerRecord, hello: Hello): void {
-  peer.proven = true
-  core.addressBook.handleHello(peer)
-  peer.name = hello.name
-  peer.headers = hello.headers
-  peer.groups = hello.groups.length > 0 ? new Set(hello.groups) : undefined
-  peer.status = hello.status
-  peer.wantSequence = 1
-  peer.received = 1
-  peer.repeated = 0
-  peer.extended = false
-  peer.changed()
 }
 
 /** Both greetings are valid: the application sees the peer from now on. */
@@ -433,45 +326,6 @@ export function handleRestart(
   learn(core, peer, hello)
   core.effects.push({ type: 'hold', connection })
   core.dials.retry(peer)
-}
-
-/**
- * A peer that cannot connect to this node sends over our connection.
- * @returns whether the message still has to be handled.
- */
-export function hearOverOurs(
-  core: Core,
-  peer: PeerRecord,
-  connection: ConnectionId,
-  message: ZreMessage,
-): boolean {
-  const isHello = message.type === 'hello'
-  if (!peer.resumable || !peer.isUp || (!isHello && !peer.heard)) {
-    core.count('message-from-inbox')
-    return false
-  }
-  core.connections.replaceInbound(peer, connection, 'the peer now sends over our connection')
-  // The token of the connection that brings the HELLO is used from now on.
-  if (isHello) peer.token = undefined
-  // Messages that arrived over its own connection after our handshake are repeated, with the HELLO if we had reported none.
-  if (!isHello || (peer.heard && peer.told === 0)) {
-    peer.repeated = peer.received - Math.max(0, peer.told)
-    return true
-  }
-  const refusal = refusalOf(message, core.options.limits.peerGroupsMax)
-  if (refusal !== undefined) {
-    core.count('hello-refused')
-    core.end(peer, { cause: 'refused', reason: refusal })
-    return false
-  }
-  if (peer.heard) {
-    // It did not continue what it sent over its own connection.
-    if (core.change(peer, 'lose-theirs')) leave(core, peer, 'restart', { isRead: true })
-    peer.reset()
-  }
-  learn(core, peer, message)
-  core.change(peer, 'hello')
-  return false
 }
 
 // Seeds: nodes of which only the endpoint is known.

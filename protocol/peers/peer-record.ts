@@ -5,12 +5,12 @@ import { holderOf } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { NEVER } from '../base/time.ts'
 import { publicGroups } from '../channels/channels.ts'
-import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import { type Headers, NO_HEADERS } from '../zre/zre.ts'
 import { Backoff } from './backoff.ts'
 import type { Link } from './connections.ts'
 import type { ContactState } from './contact.ts'
 import type { Mailbox } from './mailbox.ts'
+import { Resumption } from './resumption.ts'
 
 /**
  * The number of a connection of this node. Dialled ones are 1, 2, 3, ..., counted by the peer machine. Accepted ones are -1, -2, -3,
@@ -101,18 +101,7 @@ export class PeerRecord {
   inbound: ConnectionId | undefined = undefined
   /** Whether its inbox sends the uuid of the peer in its handshake. Inboxes of Lyre do. */
   named = false
-  /** Whether the contact can continue over another connection. True for Lyre nodes. */
-  resumable = false
-  /** Proves that a connection comes from this peer, if it is resumable. */
-  token: ContactToken | undefined = undefined
-  /** How many of its messages arrived. */
-  received = 0
-  /** How many of the next messages arrived before and have to be ignored. */
-  repeated = 0
-  /** How many of its messages we reported in the handshake of our connection; -1 if that began a new contact. */
-  told = -1
-  /** How many of our messages it had at the last handshake of its connection. */
-  read = 0
+  readonly resumption = new Resumption()
   /** The sequence of its last message. */
   wantSequence = 0
   /** Whether it sent ids 8 to 10. Nodes that count modulo 65,535 never do. */
@@ -200,6 +189,11 @@ export class PeerRecord {
     return link.state === 'shared' || (link.state === 'own' && link.answers)
   }
 
+  /** Whether the contact can continue over another connection. True for Lyre nodes. */
+  get resumable(): boolean {
+    return this.resumption.isAgreed
+  }
+
   /** Whether its HELLO is valid. */
   get heard(): boolean {
     return this.contact === 'entered' || this.contact === 'heard'
@@ -251,9 +245,7 @@ export class PeerRecord {
     this.status = 0
     this.wantSequence = 0
     this.silence = 'entered'
-    this.token = undefined
-    this.received = 0
-    this.repeated = 0
+    this.resumption.reset()
     this.roundTripMs = Number.NaN
     this.#view = undefined
   }

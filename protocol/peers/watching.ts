@@ -1,5 +1,5 @@
 // Watches peers from outside: beacons, silence, and probes without an answer.
-// Spec: harmony.md 4.4 to 4.7, 5.3 to 5.6, 5.13 and 6.3.
+// Spec: harmony.md 4.4 to 4.7, 5.3 to 5.6 and 6.3.
 
 import type { Uuid } from '../base/bytes.ts'
 import { parseEndpoint } from '../base/endpoints.ts'
@@ -18,9 +18,9 @@ import {
 } from './dialling.ts'
 import { closeArrival, forget, renewOutbound } from './disconnecting.ts'
 import { isQuiet, judgeSilence, silenceMs, sweepIntervalMs } from './liveness.ts'
-import { isOneWay, share } from './meeting.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 import { handleAnswer, startProbe } from './probing.ts'
+import { checkGreeted, shareIfOneWay } from './sharing.ts'
 import { ping } from './speaking.ts'
 
 /** A peer whose beacons come from elsewhere is asked, but not again within this time. */
@@ -140,7 +140,7 @@ export function sweep(core: Core): void {
   for (const peer of peers.values()) {
     if (peer.present) watch(core, peer)
     else watchAbsent(core, peer)
-    if (isOneWay(peer, now)) share(core, peer)
+    shareIfOneWay(core, peer)
   }
   core.sweepAt = peers.size === 0 && arrivals.idle ? NEVER : now + sweepIntervalMs(options)
 }
@@ -198,28 +198,11 @@ function watchAbsent(core: Core, peer: PeerRecord): void {
     const reason = peer.contact === 'greeted' ? NO_HELLO : 'no answer from its inbox'
     markUnreachable(core, peer, reason)
   }
-  if (peer.contact === 'greeted' && peer.resumable) checkGreeted(core, peer)
+  if (peer.contact === 'greeted') checkGreeted(core, peer)
   // A dial that is not late may still succeed, and the other side may then see us enter.
   const isDialled =
     peer.link.state === 'dialling' && core.now - peer.backoff.dialledAt < DIAL_TIMEOUT_MS
   if (ageMs >= expiredTimeoutMs && !isDialled) forget(core, peer, peer.unreachable)
-}
-
-/**
- * A resumable peer that cannot dial this node sends its HELLO over our connection. Neither side notices if that connection is dead, so
- * the peer is asked, and our connection is renewed if there is no answer (harmony.md 5.13).
- */
-function checkGreeted(core: Core, peer: PeerRecord): void {
-  const { now, options } = core
-  const request = core.confirmations.requestTo(peer)
-  if (!isQuiet(now - Math.max(peer.greetedAt, peer.wholeAt), options)) return
-  if (request === undefined) {
-    // If the peer sends over a dead connection, this PING makes it open another one.
-    ping(core, peer)
-  } else if (isQuiet(now - request.at, options)) {
-    takeBack(core, peer, 'it does not answer')
-    core.dials.retrySoon(peer)
-  }
 }
 
 /** A peer has not answered in time. */

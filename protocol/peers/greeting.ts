@@ -1,0 +1,52 @@
+// Sends our HELLO to a peer, and takes in that of the peer.
+// Spec: harmony.md 2.1, 2.11 and 2.12.
+
+import { helloEndpoint, ownEndpointFor, parseEndpoint } from '../base/endpoints.ts'
+import type { Hello } from '../zre/zre.ts'
+import { HELLO_TIMEOUT_MS } from './arrivals.ts'
+import type { Core } from './core.ts'
+import type { PeerRecord } from './peer-record.ts'
+import { expectAnswer } from './probing.ts'
+import { write } from './speaking.ts'
+
+/** Sends our HELLO, always as the first message (harmony.md 2.1). */
+export function greet(core: Core, peer: PeerRecord): void {
+  peer.greetedAt = core.now
+  // It may enter now, so it gets the full time again before it is forgotten.
+  if (peer.resumable) peer.sinceAt = core.now
+  peer.epoch++
+  peer.mailbox.begin({
+    type: 'hello',
+    endpoint: toldEndpoint(core, peer),
+    groups: [...core.groups.own],
+    status: core.groups.ownStatus,
+    name: core.options.name,
+    headers: core.headers,
+  })
+  write(core, peer)
+  core.change(peer, 'greet')
+  if (peer.isSeed) expectAnswer(core, peer, { cause: 'link', ms: HELLO_TIMEOUT_MS })
+}
+
+/** The endpoint of this node that a peer gets in our HELLO (harmony.md 2.11 and 2.12). */
+export function toldEndpoint(core: Core, { endpoint, link }: PeerRecord): string {
+  const localAddress = link.state === 'own' ? link.localAddress : undefined
+  const { host } = parseEndpoint(endpoint) as { readonly host: string }
+  return helloEndpoint(
+    ownEndpointFor(host, core.ownEndpoints, localAddress) ?? (core.endpoint as string),
+  )
+}
+
+/** The HELLO of a peer is valid. */
+export function learn(core: Core, peer: PeerRecord, hello: Hello): void {
+  peer.proven = true
+  core.addressBook.handleHello(peer)
+  peer.name = hello.name
+  peer.headers = hello.headers
+  peer.groups = hello.groups.length > 0 ? new Set(hello.groups) : undefined
+  peer.status = hello.status
+  peer.wantSequence = 1
+  peer.resumption.handleHello()
+  peer.extended = false
+  peer.changed()
+}

@@ -1,0 +1,107 @@
+// Counts the messages between this node and a Lyre node, so that their contact can continue over another connection without a gap
+// and without a repetition.
+// Spec: harmony.md 5.7, zmtp.md 8.
+
+import type { ContactToken } from '../zmtp/contact-mechanism.ts'
+import type { ContactOffer } from './effects.ts'
+import type { Mailbox } from './mailbox.ts'
+
+/** What the handshakes with one peer have agreed, and how many of its messages have arrived. */
+export class Resumption {
+  #isAgreed = false
+  #token: ContactToken | undefined = undefined
+  #received = 0
+  /** How many of the next messages arrived before. */
+  #repeated = 0
+  /** How many of its messages we reported in the handshake of our connection, if that continued the contact. */
+  #told: number | undefined = undefined
+  /** How many of our messages it reported in the handshake of its connection, if that continued the contact. */
+  #read: number | undefined = undefined
+
+  /** Whether the contact can continue over another connection. */
+  get isAgreed(): boolean {
+    return this.#isAgreed
+  }
+
+  /** Proves that a connection comes from the peer. Undefined unless its HELLO came over a connection that it dialled. */
+  get token(): ContactToken | undefined {
+    return this.#token
+  }
+
+  /** How many messages of the peer have arrived in this contact. */
+  get received(): number {
+    return this.#received
+  }
+
+  /** The handshake of our connection is done. */
+  handleReached(offer: ContactOffer | undefined): void {
+    this.#isAgreed = offer !== undefined
+    this.#told = offer?.continues ? offer.told : undefined
+  }
+
+  /** A connection of the peer begins a contact. */
+  handleAccepted(token: ContactToken | undefined): void {
+    this.#isAgreed = token !== undefined
+    this.#token = token
+    this.#read = undefined
+  }
+
+  /** A connection of the peer continues the contact. It repeats what arrived after our side of the handshake. */
+  handleResumed({ told, read }: ContactOffer): void {
+    this.#repeated = this.#received - told
+    this.#read = read
+  }
+
+  /**
+   * The peer sends over our connection from now on. It repeats what arrived over its own one after our handshake, with the HELLO if we
+   * had reported no message.
+   * @returns whether its first message continues the contact. Otherwise that is a HELLO which begins one.
+   */
+  handleShared({ isHello }: { readonly isHello: boolean }): boolean {
+    // The token of the connection that brings the HELLO is used from now on.
+    if (isHello) this.#token = undefined
+    if (isHello && (this.#received === 0 || this.#told !== 0)) return false
+    this.#repeated = this.#received - (this.#told ?? 0)
+    return true
+  }
+
+  /** The HELLO of the peer is the first message of a contact. */
+  handleHello(): void {
+    this.#received = 1
+    this.#repeated = 0
+  }
+
+  /** Another message has arrived. @returns false if it already arrived over an earlier connection. */
+  handleMessage(): boolean {
+    if (this.#repeated > 0) {
+      this.#repeated--
+      return false
+    }
+    this.#received++
+    return true
+  }
+
+  /**
+   * Whether the last handshake of the peer's connection said how many messages it has since our last HELLO. If the peer has confirmed
+   * nothing since, it may not know that HELLO, and mean those since an earlier one.
+   * @param epoch how many HELLO messages we have sent.
+   */
+  hasSaidRead(mailbox: Mailbox, epoch: number): boolean {
+    const read = this.#read
+    if (read === undefined) return false
+    const isAboutLast = read === 0 || epoch <= 1 || (mailbox.kept?.confirmed ?? 0) > 0
+    return isAboutLast && canHaveRead(mailbox, read)
+  }
+
+  /** The contact is over. */
+  reset(): void {
+    this.#token = undefined
+    this.#received = 0
+    this.#repeated = 0
+  }
+}
+
+/** Whether a peer can have this many of our messages: at least those that it confirmed, at most those that were written. */
+export function canHaveRead({ kept, writtenCount }: Mailbox, count: number): boolean {
+  return count >= (kept?.confirmed ?? 0) && count <= writtenCount
+}

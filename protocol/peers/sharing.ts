@@ -1,0 +1,124 @@
+// One connection in both directions, for Lyre nodes of which only one can connect to the other.
+// Spec: harmony.md 5.11 and 5.13.
+
+import type { ZreMessage } from '../zre/zre.ts'
+import { refusalOf } from './arrivals.ts'
+import type { Core } from './core.ts'
+import { takeBack } from './dialling.ts'
+import { greet, learn } from './greeting.ts'
+import { isQuiet } from './liveness.ts'
+import { leave } from './parting.ts'
+import type { ConnectionId, PeerRecord } from './peer-record.ts'
+import { ping, write } from './speaking.ts'
+
+/** If this node cannot connect to a peer for this long, the peer's own connection is used in both directions. */
+const SHARE_AFTER_MS = 1_000
+
+/** Whether this node and a peer may use one connection in both directions. Each way to that asks here first. */
+function mayShare(peer: PeerRecord): boolean {
+  return peer.resumable
+}
+
+// We send over the connection of the peer.
+
+/** Uses the connection of a peer if we have had none of our own for too long. */
+export function shareIfOneWay(core: Core, peer: PeerRecord): void {
+  if (isOneWay(peer, core.now)) share(core, peer, { isNew: false })
+}
+
+/** A peer has continued its contact over a new connection. Uses it if the last one was used, or if we cannot dial the peer. */
+export function shareResumed(
+  core: Core,
+  peer: PeerRecord,
+  { wasShared }: { readonly wasShared: boolean },
+): void {
+  if (wasShared || peer.barrier !== 'none' || isOneWay(peer, core.now))
+    share(core, peer, { isNew: true })
+}
+
+function isOneWay({ link }: PeerRecord, now: number): boolean {
+  return 'downAt' in link && now - link.downAt >= SHARE_AFTER_MS
+}
+
+/** @param isNew whether the handshake has just said how many messages the peer has. */
+function share(core: Core, peer: PeerRecord, { isNew }: { readonly isNew: boolean }): void {
+  const { inbound } = peer
+  if (inbound === undefined || !mayShare(peer)) return
+  core.connections.closeOutbound(peer, 'its own connection is used in both directions')
+  const { kept } = peer.mailbox
+  if (kept !== undefined && !peer.resumption.hasSaidRead(peer.mailbox, peer.epoch)) {
+    const reason = 'it has to say what it has read'
+    if (isNew) {
+      core.end(peer, { cause: 'link', reason: 'it does not know this contact' })
+    } else {
+      core.connections.closeInbound(peer, reason)
+      core.dials.retrySoon(peer)
+    }
+    return
+  }
+  core.addressBook.follow(peer, core.now)
+  if (peer.absentCount > 0) peer.barrier = 'refused'
+  // Not after a new connection: if both nodes did this each time, they would close all their connections.
+  else if (peer.barrier !== 'refused') peer.barrier = isNew ? 'none' : 'unanswered'
+  peer.absentCount = 0
+  core.connections.share(peer, inbound)
+  if (kept === undefined && !peer.present) {
+    greet(core, peer)
+    return
+  }
+  core.change(peer, 'greet')
+  write(core, peer)
+}
+
+// The peer sends over our connection.
+
+/**
+ * A peer that cannot connect to this node sends over our connection.
+ * @returns whether the message still has to be handled.
+ */
+export function hearOverOurs(
+  core: Core,
+  peer: PeerRecord,
+  connection: ConnectionId,
+  message: ZreMessage,
+): boolean {
+  const isHello = message.type === 'hello'
+  if (!mayShare(peer) || !peer.isUp || (!isHello && !peer.heard)) {
+    core.count('message-from-inbox')
+    return false
+  }
+  core.connections.replaceInbound(peer, connection, 'the peer now sends over our connection')
+  if (peer.resumption.handleShared({ isHello }) || !isHello) return true
+  const refusal = refusalOf(message, core.options.limits.peerGroupsMax)
+  if (refusal !== undefined) {
+    core.count('hello-refused')
+    core.end(peer, { cause: 'refused', reason: refusal })
+    return false
+  }
+  if (peer.heard) {
+    // It did not continue what it sent over its own connection.
+    if (core.change(peer, 'lose-theirs')) leave(core, peer, 'restart', { isRead: true })
+    peer.reset()
+  }
+  learn(core, peer, message)
+  core.change(peer, 'hello')
+  return false
+}
+
+/**
+ * A peer that cannot dial this node sends its HELLO over our connection. Neither side notices if that connection is dead, so
+ * the peer is asked, and our connection is renewed if there is no answer (harmony.md 5.13).
+ */
+export function checkGreeted(core: Core, peer: PeerRecord): void {
+  if (!mayShare(peer)) return
+  const { now, options } = core
+  const request = core.confirmations.requestTo(peer)
+  if (!isQuiet(now - Math.max(peer.greetedAt, peer.wholeAt), options)) return
+  if (request === undefined) {
+    // If the peer sends over a dead connection, this PING makes it open another one.
+    ping(core, peer)
+  } else if (isQuiet(now - request.at, options)) {
+    takeBack(core, peer, 'it does not answer')
+    core.dials.retrySoon(peer)
+  }
+}
