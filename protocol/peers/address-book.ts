@@ -1,119 +1,182 @@
-// Knows the possible endpoints of each peer and the peer that is dialled at each endpoint, and chooses which peers give way to new ones. Anybody can
-// invent a node, so nodes that never entered are the first to go.
-// Spec: harmony.md 2.6, 2.10, 5.15 and 7.1.
+// Knows where a peer may be, and chooses the endpoint of its next dial. Others only report what they have heard and what has happened.
+// Spec: harmony.md 2.6, 5.5, 5.7, 5.12 and 5.15.
 
+import { holderOf } from '../base/addresses.ts'
 import { parseEndpoint } from '../base/endpoints.ts'
-import { FairSlots } from '../base/fair-slots.ts'
-import type { PeerRecord, Source } from './peer-record.ts'
+import { NEVER } from '../base/time.ts'
 
 /** The limit for other endpoints of a peer: enough for a node on four networks with IPv4 and IPv6. */
 const OTHER_ENDPOINTS_MAX = 7
 /** If beacons come only from other endpoints for this long, the peer has probably left its endpoint. */
-export const ELSEWHERE_MS = 2_500
+const ELSEWHERE_MS = 2_500
+/** A peer whose beacons come from elsewhere is doubted, but not again within this time. */
+const ELSEWHERE_REST_MS = 30_000
+/** A peer is gone after this many dials that did not find it. */
+const ABSENT_MAX = 2
 
-/** Which peer has which endpoint, and which peers were only reported. */
+/**
+ * What happened at the endpoint of a peer. `failed`: a dial failed. `absent`: the machine answers, but the peer does not listen there.
+ * `forgotten`: the peer does not know the contact. `taken`: another peer has the endpoint. `unanswered`: our connection brought no answer.
+ * `moved`: the peer is known to be where it was reported last.
+ */
+export type Outcome = 'failed' | 'absent' | 'forgotten' | 'taken' | 'unanswered' | 'moved'
+
+/** The endpoints of one peer. */
 export class AddressBook {
-  /** Peers that never said HELLO, the oldest first. */
-  readonly #strangers = new FairSlots<PeerRecord>(Number.POSITIVE_INFINITY)
-  /** Peers that never entered and cannot be reached, the oldest first. */
-  readonly #unreached = new Set<PeerRecord>()
+  #endpoint: string
+  /** Other endpoints at which the peer was reported. The first is tried next. */
+  #others: string[] | undefined = undefined
+  #reportedBy: string
+  #reporterHolder: string
+  /** When the last beacon arrived from the endpoint that we dial. */
+  #hereAt: number
+  /** When the peer was last doubted because its beacons come from another endpoint. */
+  #doubtedAt = -NEVER
+  /** Where our last successful dial reached the peer. */
+  #reached: string | undefined = undefined
+  /** How many dials did not find the peer since the last success. */
+  #absentCount = 0
+  /** What happened to our dials while the peer could connect to us. `refused`: a firewall may say that nobody listens. */
+  #barrier: 'none' | 'unanswered' | 'refused' = 'none'
 
-  /** A peer was reported at an endpoint, which is tried next. @returns whether the endpoint is new. */
-  handleReport(peer: PeerRecord, endpoint: string): boolean {
-    const others = peer.otherEndpoints
-    if (endpoint === peer.endpoint || endpoint === others?.[0]) return false
-    if (others === undefined) {
-      peer.otherEndpoints = [endpoint]
-      return true
+  constructor(endpoint: string, now: number) {
+    this.#endpoint = endpoint
+    this.#reportedBy = parseEndpoint(endpoint)?.host ?? ''
+    this.#reporterHolder = holderOf(this.#reportedBy)
+    this.#hereAt = now
+  }
+
+  /** The endpoint that this node dials. */
+  get endpoint(): string {
+    return this.#endpoint
+  }
+
+  /** The address that reported the peer. Once it has connected to us, the address of that connection. */
+  get reportedBy(): string {
+    return this.#reportedBy
+  }
+
+  /** The holder of that address, which shares limits (harmony.md 7.10). */
+  get reporterHolder(): string {
+    return this.#reporterHolder
+  }
+
+  /** Whether our dials have failed although the peer could connect to us. */
+  get isBarred(): boolean {
+    return this.#barrier !== 'none'
+  }
+
+  /** Whether the peer was not at its endpoint so often that it is gone. */
+  get isGone(): boolean {
+    return this.#absentCount >= ABSENT_MAX
+  }
+
+  has(endpoint: string): boolean {
+    return endpoint === this.#endpoint || this.#others?.includes(endpoint) === true
+  }
+
+  /** Whether an endpoint is on the host that reported the peer. */
+  isReporters(endpoint: string): boolean {
+    return this.#reportedBy === parseEndpoint(endpoint)?.host
+  }
+
+  // Reports.
+
+  /** The peer was reported at an endpoint, which is tried next. */
+  handleReport(endpoint: string): void {
+    if (endpoint === this.#endpoint || endpoint === this.#others?.[0]) return
+    const others = this.#others?.filter((other) => other !== endpoint) ?? []
+    this.#others = [endpoint, ...others].slice(0, OTHER_ENDPOINTS_MAX)
+  }
+
+  /** The peer has shown that it is at the endpoint that we dial. */
+  handleHere(now: number): void {
+    this.#hereAt = now
+  }
+
+  /**
+   * A beacon has come from another endpoint.
+   * @param heardAt when data of the peer last arrived.
+   * @returns whether to doubt that the peer is still at the endpoint to which we are connected.
+   */
+  handleElsewhere(heardAt: number, now: number): boolean {
+    const isQuiet = now - Math.max(heardAt, this.#hereAt) >= ELSEWHERE_MS
+    const isRested = this.#doubtedAt < this.#hereAt || now - this.#doubtedAt >= ELSEWHERE_REST_MS
+    if (isQuiet && isRested) this.#doubtedAt = now
+    return isQuiet && isRested
+  }
+
+  /** The peer has connected to us from an address. */
+  handleAccepted(address: string): void {
+    this.#reportedBy = address
+    this.#reporterHolder = holderOf(address)
+  }
+
+  // Outcomes.
+
+  /** A dial has reached the peer. */
+  handleReached(): void {
+    this.#reached = this.#endpoint
+    this.#absentCount = 0
+    this.#barrier = 'none'
+  }
+
+  /**
+   * The endpoint did not lead to the peer. Chooses the next one.
+   * @param isPresent whether the peer has entered. Such a peer is looked for again where it was absent, because that may end its contact.
+   * @returns whether the peer counts as absent.
+   */
+  handleOutcome(outcome: Outcome, { isPresent = false } = {}): boolean {
+    // Anybody can report a present peer at an endpoint where it never was.
+    const isHearsay = isPresent && (this.#reached ?? this.#endpoint) !== this.#endpoint
+    const isMissed =
+      outcome === 'forgotten' || (outcome === 'absent' && this.#barrier !== 'refused')
+    const isAbsent = isMissed && !isHearsay
+    if (isAbsent) this.#absentCount++
+    if (outcome === 'moved') this.#absentCount = 0
+    if (!isAbsent || !isPresent) this.#turnPage()
+    return isAbsent
+  }
+
+  /** We have closed both connections of a peer that does not answer. */
+  handleSilence(now: number): void {
+    this.#absentCount = 0
+    this.#leaveIfQuiet(now)
+  }
+
+  /** We send over the connection of the peer from now on. @param isNew whether that connection has just come. */
+  handleShared(now: number, { isNew }: { readonly isNew: boolean }): void {
+    this.follow(now)
+    if (this.#absentCount > 0) this.#barrier = 'refused'
+    // Not after a new connection: if both nodes did this each time, they would close all their connections.
+    else if (this.#barrier !== 'refused') this.#barrier = isNew ? 'none' : 'unanswered'
+    this.#absentCount = 0
+  }
+
+  /** While we send over the connection of the peer, its endpoint is one on the host that this comes from (harmony.md 5.15). */
+  follow(now: number): void {
+    if (this.isReporters(this.#endpoint)) return
+    const home = this.#others?.find((endpoint) => this.isReporters(endpoint))
+    if (home === undefined) {
+      this.#leaveIfQuiet(now)
+      return
     }
-    const place = others.indexOf(endpoint)
-    if (place > 0) others.splice(place, 1)
-    others.unshift(endpoint)
-    if (others.length > OTHER_ENDPOINTS_MAX) others.pop()
-    return place < 0
+    this.handleReport(home)
+    this.#turnPage()
+  }
+
+  /** Switches to the endpoint that was reported last, unless beacons still come from the present one. */
+  #leaveIfQuiet(now: number): void {
+    if (now - this.#hereAt < ELSEWHERE_MS) return
+    this.#hereAt = now
+    this.#turnPage()
   }
 
   /** Switches to the endpoint that was reported last. The present one becomes the last choice. */
-  turnPage(peer: PeerRecord): void {
-    const next = peer.otherEndpoints?.shift()
+  #turnPage(): void {
+    const next = this.#others?.shift()
     if (next === undefined) return
-    peer.otherEndpoints?.push(peer.endpoint)
-    peer.endpoint = next
-    peer.changed()
+    this.#others?.push(this.#endpoint)
+    this.#endpoint = next
   }
-
-  /**
-   * We have no connection to the peer's endpoint. Switches to an endpoint on the host that the peer is connected from (harmony.md
-   * 5.15). Without one, switches to the endpoint that was reported last, unless beacons still come from the present one.
-   */
-  follow(peer: PeerRecord, now: number): void {
-    const home = homeOf(peer)
-    if (home === peer.endpoint) return
-    if (home !== undefined) {
-      this.handleReport(peer, home)
-      this.turnPage(peer)
-      return
-    }
-    if (now - peer.hereAt < ELSEWHERE_MS) return
-    peer.hereAt = now
-    this.turnPage(peer)
-  }
-
-  handleDiscovered(peer: PeerRecord): void {
-    if (isHearsay(peer.source)) this.#strangers.take(peer, peer.reportedBy)
-  }
-
-  handleHello(peer: PeerRecord): void {
-    this.#strangers.free(peer)
-  }
-
-  handleEntered(peer: PeerRecord): void {
-    this.#unreached.delete(peer)
-  }
-
-  handleUnreachable(peer: PeerRecord): void {
-    const isWanted = peer.source === 'manual' || peer.source === 'seed'
-    if (!peer.met && !isWanted) this.#unreached.add(peer)
-  }
-
-  forget(peer: PeerRecord): void {
-    this.#strangers.free(peer)
-    this.#unreached.delete(peer)
-  }
-
-  clear(): void {
-    this.#strangers.clear()
-    this.#unreached.clear()
-  }
-
-  /**
-   * The peer that has to give way to a new one, if there is one.
-   * @param isDoubted whether most nodes that the source of the new one reports are not there. Only then does hearsay replace
-   * hearsay: otherwise the oldest stranger is about to be dialled.
-   */
-  leastProven(newcomer: {
-    readonly source: Source
-    readonly reporter: string
-    readonly isDoubted: boolean
-  }): PeerRecord | undefined {
-    const { source, reporter, isDoubted } = newcomer
-    const rival = this.#strangers.rival(reporter)
-    const [unreached] = this.#unreached
-    if (rival !== undefined || unreached !== undefined) return rival ?? unreached
-    if (!isHearsay(source)) return this.#strangers.oldest()
-    if (!isDoubted) return undefined
-    return this.#strangers.oldest((stranger) => stranger.source === source)
-  }
-}
-
-/** The first endpoint of a peer on the host that its connection comes from. */
-function homeOf(peer: PeerRecord): string | undefined {
-  if (peer.inbound === undefined) return undefined
-  const endpoints = [peer.endpoint, ...(peer.otherEndpoints ?? [])]
-  return endpoints.find((endpoint) => parseEndpoint(endpoint)?.host === peer.reportedBy)
-}
-
-/** Whether anybody can report any number of nodes by this source. */
-function isHearsay(source: Source): boolean {
-  return source === 'beacon' || source === 'gossip' || source === 'mdns'
 }

@@ -6,7 +6,6 @@ import type { OwnEndpoint } from '../base/endpoints.ts'
 import { Queue } from '../base/queue.ts'
 import { NEVER } from '../base/time.ts'
 import type { Headers } from '../zre/zre.ts'
-import { AddressBook } from './address-book.ts'
 import { Arrivals } from './arrivals.ts'
 import { AwakeClock } from './awake-clock.ts'
 import { Confirmations } from './confirmations.ts'
@@ -20,6 +19,7 @@ import { Outbox } from './outbox.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
 import { Probes } from './probes.ts'
 import { Refusals } from './refusals.ts'
+import { Strangers } from './strangers.ts'
 
 /** Why a contact ends. */
 export interface Ending {
@@ -39,7 +39,6 @@ export class Core {
   readonly clock = new AwakeClock()
   readonly peers = new Map<Uuid, PeerRecord>()
   readonly connections: Connections
-  readonly addressBook = new AddressBook()
   readonly arrivals: Arrivals
   readonly confirmations = new Confirmations()
   readonly dials: Dials
@@ -47,6 +46,7 @@ export class Core {
   readonly outbox: Outbox
   readonly probes = new Probes()
   readonly refusals: Refusals
+  readonly strangers = new Strangers()
   readonly effects = new Queue<Effect>()
   readonly counters = new Map<string, number>()
   /** Contacts that end after the present input. */
@@ -114,7 +114,7 @@ export class Core {
 
   /** Forgets everything except the groups of this node. */
   clear(): void {
-    for (const part of [this.addressBook, this.arrivals, this.confirmations, this.dials]) {
+    for (const part of [this.strangers, this.arrivals, this.confirmations, this.dials]) {
       part.clear()
     }
     this.peers.clear()

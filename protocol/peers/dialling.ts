@@ -3,6 +3,7 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import { parseEndpoint } from '../base/endpoints.ts'
+import type { Outcome } from './address-book.ts'
 import type { Core } from './core.ts'
 import { forget } from './disconnecting.ts'
 import { sweepIntervalMs } from './liveness.ts'
@@ -24,8 +25,6 @@ export interface DialFailure {
 const UNANSWERED_MS = 1_000
 /** Time between two dials to a present peer if nobody listens at its endpoint. */
 const ABSENT_WAIT_MS = 250
-/** A peer is gone after this many such dials. */
-const ABSENT_MAX = 2
 
 /** Adds a node. @returns undefined if there are too many. */
 export function know(
@@ -40,9 +39,8 @@ export function know(
   }
   const { uuid, endpoint, source } = node
   const peer = new PeerRecord(node, core.outbox.create(), now)
-  peer.setReporter(reporter)
   peers.set(uuid, peer)
-  core.addressBook.handleDiscovered(peer)
+  core.strangers.handleDiscovered(peer)
   sweepLater(core)
   dials.waitFirst(peer)
   core.trace({ type: 'discovered', uuid, endpoint, reason: source })
@@ -96,18 +94,14 @@ function begin(core: Core, peer: PeerRecord): void {
 
 /** A dial to a peer failed, or the connection broke before the peer entered. */
 export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFailure): void {
-  const { reason, nobodyListens, isEarly, isForgotten } = failure
-  const isGone = nobodyListens || (isEarly && peer.silence !== 'entered')
-  // Anybody can report a present peer at an endpoint where it never was.
-  const isHearsay =
-    peer.present && peer.reachedEndpoint !== '' && peer.endpoint !== peer.reachedEndpoint
-  const isAbsent = !isHearsay && (isForgotten || (isGone && peer.barrier !== 'refused'))
-  if (isAbsent) peer.absentCount++
+  const { reason } = failure
+  const outcome = outcomeOf(peer, failure)
   core.count('dial-failed')
   core.trace({ type: 'dial-failed', uuid: peer.uuid, endpoint: peer.endpoint, reason })
   if (peer.present) {
-    if (isAbsent) handleAbsence(core, peer, failure)
-    else dialElsewhere(core, peer)
+    if (peer.addressBook.handleOutcome(outcome, { isPresent: true }))
+      handleAbsence(core, peer, failure)
+    else core.dials.retry(peer)
     return
   }
   if (peer.isSeed) {
@@ -122,8 +116,16 @@ export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFai
     forget(core, peer, reason)
     return
   }
-  core.addressBook.turnPage(peer)
+  peer.addressBook.handleOutcome(outcome)
   core.dials.retry(peer)
+}
+
+function outcomeOf(
+  peer: PeerRecord,
+  { nobodyListens, isEarly, isForgotten }: DialFailure,
+): Outcome {
+  if (isForgotten) return 'forgotten'
+  return nobodyListens || (isEarly && peer.silence !== 'entered') ? 'absent' : 'failed'
 }
 
 /**
@@ -132,17 +134,11 @@ export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFai
  */
 function handleAbsence(core: Core, peer: PeerRecord, failure: DialFailure): void {
   const { reason, isForgotten = false } = failure
-  if (peer.absentCount >= ABSENT_MAX && (isForgotten || peer.inbound === undefined)) {
+  if (peer.addressBook.isGone && (isForgotten || peer.inbound === undefined)) {
     core.end(peer, { cause: core.probes.about(peer)?.cause ?? 'link', reason })
   } else {
     core.dials.waitUntil(peer, core.now + ABSENT_WAIT_MS)
   }
-}
-
-/** A present peer does not answer at its endpoint. */
-function dialElsewhere(core: Core, peer: PeerRecord): void {
-  core.addressBook.turnPage(peer)
-  core.dials.retry(peer)
 }
 
 /**
@@ -154,15 +150,13 @@ export function reconnect(core: Core, peer: PeerRecord, reason: string): void {
   core.probes.withdraw(peer)
   core.connections.closeOutbound(peer, reason)
   core.connections.closeInbound(peer, reason)
-  core.addressBook.follow(peer, core.now)
-  peer.absentCount = 0
+  peer.addressBook.handleSilence(core.now)
   core.dials.retrySoon(peer)
 }
 
 /** Dials a peer at the endpoint that was reported last. */
 export function goElsewhere(core: Core, peer: PeerRecord): void {
-  core.addressBook.turnPage(peer)
-  peer.absentCount = 0
+  peer.addressBook.handleOutcome('moved')
   core.dials.retrySoon(peer)
 }
 
@@ -180,8 +174,8 @@ export function isUnanswered({ link, backoff }: PeerRecord, now: number): boolea
 }
 
 /** Whether the HELLO of a peer came from the host that it names. */
-export function isAtHome({ inbound, reportedBy, endpoint }: PeerRecord): boolean {
-  return inbound !== undefined && reportedBy === parseEndpoint(endpoint)?.host
+export function isAtHome({ inbound, addressBook, endpoint }: PeerRecord): boolean {
+  return inbound !== undefined && addressBook.isReporters(endpoint)
 }
 
 /** Says why a peer cannot be reached. */
@@ -189,7 +183,7 @@ export function markUnreachable(core: Core, peer: PeerRecord, reason: string): v
   if (peer.unreachable === '') {
     const { uuid, endpoint } = peer
     core.trace({ type: 'unreachable', uuid, endpoint, reason })
-    core.addressBook.handleUnreachable(peer)
+    core.strangers.handleUnreachable(peer)
   }
   peer.unreachable = reason
 }
@@ -243,7 +237,7 @@ function waitForEndpoint(core: Core, peer: PeerRecord, owner: PeerRecord): void 
     return
   }
   markUnreachable(core, peer, reason)
-  core.addressBook.turnPage(peer)
+  peer.addressBook.handleOutcome('taken')
   // Only doubt the owner if this peer was heard after the owner got the endpoint.
   const isNews =
     peer.inbound !== undefined || peer.beaconAt >= Math.max(owner.sinceAt, owner.heardAt)
@@ -258,7 +252,7 @@ function waitForEndpoint(core: Core, peer: PeerRecord, owner: PeerRecord): void 
 /** Removes a peer that never entered to make room, because anybody can invent nodes (harmony.md 7.1). */
 function makePlace(core: Core, source: Source, reporter: string): boolean {
   const isDoubted = core.dials.isDoubted(source)
-  const evicted = core.addressBook.leastProven({ source, reporter, isDoubted })
+  const evicted = core.strangers.leastProven({ source, reporter, isDoubted })
   if (evicted === undefined) return false
   core.count('stranger-evicted')
   forget(core, evicted, 'it never entered, and a new peer needed its place')

@@ -197,7 +197,8 @@ export class Dials {
     const { dials } = this.#lineOf(peer)
     const [oldest] = dials.keys()
     const isFull = dials.size >= this.#dialsMax
-    const reporter = peer.met || isLoopback(peer.reportedBy) ? undefined : peer.reporterHolder
+    const { reportedBy, reporterHolder } = peer.addressBook
+    const reporter = peer.met || isLoopback(reportedBy) ? undefined : reporterHolder
     const source = sourceOf(peer)
     dials.set(peer, { beganAt: now, reporter, source })
     peer.backoff.handleDial(now)
@@ -323,8 +324,8 @@ export class Dials {
   }
 
   /** Dials in progress because of the same reporter. 0 for peers that have entered before. */
-  #told({ met, reporterHolder }: PeerRecord): number {
-    return met ? 0 : (this.#byReporter.get(reporterHolder) ?? 0)
+  #told({ met, addressBook }: PeerRecord): number {
+    return met ? 0 : (this.#byReporter.get(addressBook.reporterHolder) ?? 0)
   }
 
   #lineOf({ proven }: PeerRecord): DialPool {

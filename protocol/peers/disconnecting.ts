@@ -34,7 +34,7 @@ export function forget(core: Core, peer: PeerRecord, reason: string, uuid?: Uuid
   const newcomer = core.probes.close(peer)?.newcomer
   if (newcomer !== undefined) closeArrival(core, newcomer, reason)
   core.dials.remove(peer)
-  core.addressBook.forget(peer)
+  core.strangers.forget(peer)
   abandon(core, peer)
   core.peers.delete(peer.uuid)
   core.trace({ type: 'forgotten', uuid: peer.uuid, endpoint, reason })

@@ -40,7 +40,7 @@ export function toldEndpoint(core: Core, { endpoint, link }: PeerRecord): string
 /** The HELLO of a peer is valid. */
 export function learn(core: Core, peer: PeerRecord, hello: Hello): void {
   peer.proven = true
-  core.addressBook.handleHello(peer)
+  core.strangers.handleHello(peer)
   peer.name = hello.name
   peer.headers = hello.headers
   peer.groups = hello.groups.length > 0 ? new Set(hello.groups) : undefined

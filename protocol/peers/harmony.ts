@@ -425,7 +425,7 @@ export class Harmony {
     if (!peer?.present) return []
     const { host } = parseEndpoint(peer.endpoint) as { readonly host: string }
     const reached = peer.named && isAddress(host) ? [host] : []
-    return [...reached, peer.reportedBy].filter((address) => address !== '')
+    return [...reached, peer.addressBook.reportedBy].filter((address) => address !== '')
   }
 
   /** How long a peer has been silent; Infinity if it has not entered. */

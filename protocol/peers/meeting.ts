@@ -71,9 +71,7 @@ export function handleReached(
   }
   core.connections.handleReached(peer, connection, up)
   peer.resumption.handleReached(contact)
-  peer.absentCount = 0
-  peer.reachedEndpoint = peer.endpoint
-  peer.barrier = 'none'
+  peer.addressBook.handleReached()
   if (!isContinued && !peer.present) {
     greet(core, peer)
     return
@@ -154,7 +152,7 @@ function handleContinued(
   core.count('went-on')
   core.trace({ type: 'went-on', uuid: peer.uuid, endpoint: peer.endpoint })
   peer.heardAt = core.now
-  peer.setReporter(address)
+  peer.addressBook.handleAccepted(address)
   peer.resumption.handleResumed(offer)
   core.effects.push({ type: 'hold', connection })
   shareResumed(core, peer, { wasShared })
@@ -203,7 +201,7 @@ function handleNewcomer(core: Core, peer: PeerRecord, arrival: Arrival, hello: H
   else probe.newcomer = arrival
   core.effects.push({ type: 'hold', connection: arrival.connection })
   if (!peer.present) {
-    core.addressBook.handleReport(peer, reachable(hello.endpoint, arrival.address))
+    peer.addressBook.handleReport(reachable(hello.endpoint, arrival.address))
   }
   if (!peer.present && peer.inbound === undefined) {
     // No connection is left that could belong to another node.
@@ -227,7 +225,7 @@ export function accept(core: Core, arrival: Arrival, hello: Hello): void {
   }
   core.connections.accept(peer, connection)
   peer.heardAt = core.now
-  peer.setReporter(address)
+  peer.addressBook.handleAccepted(address)
   const waitMs = goWhereItSays(core, peer, { endpoint, address })
   learn(core, peer, hello)
   peer.resumption.handleAccepted(token)
@@ -253,7 +251,7 @@ function goWhereItSays(
   const isNew = endpoint !== peer.endpoint
   let waitMs = GREETED_WAIT_MS
   if (isNew) {
-    core.addressBook.handleReport(peer, endpoint)
+    peer.addressBook.handleReport(endpoint)
     const isElsewhere = !leadsTo(core, address, peer)
     const isDoubtful = isElsewhere || (!peer.named && peer.mailbox.waiting.messages > 0)
     if (peer.link.state !== 'down' && isDoubtful) {
@@ -269,21 +267,21 @@ function goWhereItSays(
     // The peer was probably not there when that dial began. TCP repeats its packets less and less often, so a new dial is faster.
     takeBack(core, peer, 'its HELLO arrived, but the dial had no answer')
   }
-  if (isNew && peer.link.state === 'down') core.addressBook.turnPage(peer)
+  if (isNew && peer.link.state === 'down') peer.addressBook.handleOutcome('moved')
   return waitMs
 }
 
 /** Both greetings are valid: the application sees the peer from now on. */
 export function enter(core: Core, peer: PeerRecord): void {
   core.probes.withdraw(peer)
-  core.addressBook.handleEntered(peer)
+  core.strangers.handleEntered(peer)
   core.presentCount++
   peer.met = true
   peer.silence = 'entered'
   peer.unreachable = ''
   peer.sinceAt = core.now
   peer.heardAt = core.now
-  peer.hereAt = core.now
+  peer.addressBook.handleHere(core.now)
   core.effects.push({ type: 'enter', peer: peer.view() })
   core.groups.enter(peer)
   for (const group of peer.groups ?? []) {
@@ -343,7 +341,7 @@ function identify(core: Core, seed: PeerRecord, uuid: Uuid): boolean {
   if (uuid === core.options.uuid || isReached || isHeard) {
     forget(core, seed, 'its node is known already', uuid)
     if (peer === undefined) return false
-    core.addressBook.handleReport(peer, endpoint)
+    peer.addressBook.handleReport(endpoint)
     if (isReached) return false
     takeBack(core, peer, 'it is reached elsewhere')
     goElsewhere(core, peer)

@@ -111,7 +111,7 @@ export function end(core: Core, peer: PeerRecord, ending: Ending): Arrival | und
   } else if (cause === 'goodbye' || cause === 'expired' || isReplaced) {
     forget(core, peer, reason)
   } else {
-    if (ending.isElsewhere) core.addressBook.turnPage(peer)
+    if (ending.isElsewhere) peer.addressBook.handleOutcome('unanswered')
     core.dials.retry(peer)
   }
   return undefined

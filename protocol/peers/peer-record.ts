@@ -1,11 +1,11 @@
 // The data of one peer, and its view for the application. A record is one small flat object, because a simulation of a thousand
 // nodes has a million of them.
 
-import { holderOf } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { NEVER } from '../base/time.ts'
 import { publicGroups } from '../channels/channels.ts'
 import { type Headers, NO_HEADERS } from '../zre/zre.ts'
+import { AddressBook } from './address-book.ts'
 import { Backoff } from './backoff.ts'
 import type { Link } from './connections.ts'
 import type { ContactState } from './contact.ts'
@@ -73,14 +73,7 @@ export class PeerRecord {
   /** The endpoint instead of a uuid while a seed has not identified itself (harmony.md 8.1). */
   uuid: Uuid
   readonly source: Source
-  /** The endpoint that this node dials. */
-  endpoint: string
-  /** Other endpoints at which it was reported. The first is tried next. */
-  otherEndpoints: string[] | undefined = undefined
-  /** The address that reported it. */
-  reportedBy = ''
-  /** The holder of that address, which shares limits (harmony.md 7.10). */
-  reporterHolder = ''
+  readonly addressBook: AddressBook
   // From its HELLO.
   name = ''
   headers: Headers = NO_HEADERS
@@ -114,22 +107,9 @@ export class PeerRecord {
   heardAt: number
   /** When its last beacon arrived. */
   beaconAt: number
-  /** When the last beacon arrived from the endpoint that we dial. */
-  hereAt: number
   /** When a whole message last arrived, or when we last sent the peer a sign of life. */
   wholeAt: number
-  /** When the peer was last asked because its beacons come from another endpoint. */
-  doubtedAt = -NEVER
   readonly backoff = new Backoff()
-  /** Where our last successful dial reached it; empty if none did. */
-  reachedEndpoint = ''
-  /** How many dials found that nobody listens since the last success. */
-  absentCount = 0
-  /**
-   * What happened to our dials when the peer was connected to us, so that we send over its connection. `refused`: a firewall may say
-   * that nobody listens.
-   */
-  barrier: 'none' | 'unanswered' | 'refused' = 'none'
   /** Whether it has ever sent a HELLO. Until then, anybody may have invented it with one datagram. */
   proven = false
   /** Whether it has ever entered. */
@@ -147,14 +127,18 @@ export class PeerRecord {
   ) {
     this.mailbox = mailbox
     this.uuid = identity.uuid
-    this.endpoint = identity.endpoint
+    this.addressBook = new AddressBook(identity.endpoint, now)
     this.source = identity.source
     this.sinceAt = now
     this.heardAt = now
     this.beaconAt = now
-    this.hereAt = now
     this.wholeAt = now
     this.link = { state: 'down', downAt: now }
+  }
+
+  /** The endpoint that this node dials. */
+  get endpoint(): string {
+    return this.addressBook.endpoint
   }
 
   /** Whether only its endpoint is known. */
@@ -217,7 +201,7 @@ export class PeerRecord {
   /** The snapshot that the application gets. */
   view(state: PeerState = this.state): Peer {
     const view = this.#view
-    if (view !== undefined && view.state === state) return view
+    if (view?.state === state && view.endpoint === this.endpoint) return view
     this.#view = Object.freeze({
       uuid: this.uuid,
       name: this.name,
@@ -227,11 +211,6 @@ export class PeerRecord {
       state,
     })
     return this.#view
-  }
-
-  setReporter(address: string): void {
-    this.reportedBy = address
-    this.reporterHolder = holderOf(address)
   }
 
   /** Call this when something in view() has changed. */

@@ -32,7 +32,7 @@ export function shareResumed(
   peer: PeerRecord,
   { wasShared }: { readonly wasShared: boolean },
 ): void {
-  if (wasShared || peer.barrier !== 'none' || isOneWay(peer, core.now))
+  if (wasShared || peer.addressBook.isBarred || isOneWay(peer, core.now))
     share(core, peer, { isNew: true })
 }
 
@@ -56,11 +56,7 @@ function share(core: Core, peer: PeerRecord, { isNew }: { readonly isNew: boolea
     }
     return
   }
-  core.addressBook.follow(peer, core.now)
-  if (peer.absentCount > 0) peer.barrier = 'refused'
-  // Not after a new connection: if both nodes did this each time, they would close all their connections.
-  else if (peer.barrier !== 'refused') peer.barrier = isNew ? 'none' : 'unanswered'
-  peer.absentCount = 0
+  peer.addressBook.handleShared(core.now, { isNew })
   core.connections.share(peer, inbound)
   if (kept === undefined && !peer.present) {
     greet(core, peer)

@@ -2,9 +2,7 @@
 // Spec: harmony.md 4.4 to 4.7, 5.3 to 5.6 and 6.3.
 
 import type { Uuid } from '../base/bytes.ts'
-import { parseEndpoint } from '../base/endpoints.ts'
 import { NEVER } from '../base/time.ts'
-import { ELSEWHERE_MS } from './address-book.ts'
 import { HELLO_TIMEOUT_MS } from './arrivals.ts'
 import type { Core } from './core.ts'
 import {
@@ -23,8 +21,6 @@ import { handleAnswer, startProbe } from './probing.ts'
 import { checkGreeted, shareIfOneWay } from './sharing.ts'
 import { ping } from './speaking.ts'
 
-/** A peer whose beacons come from elsewhere is asked, but not again within this time. */
-const ELSEWHERE_REST_MS = 30_000
 /** How long a dial may take on a busy machine before the peer is forgotten (harmony.md 6.3). */
 const DIAL_TIMEOUT_MS = 15_000
 /** Data in the last second also counts as an answer, because a large message may delay the answer. */
@@ -42,12 +38,8 @@ interface Report {
 export function handleReport(core: Core, report: Report): void {
   const peer = core.peers.get(report.uuid)
   if (peer === undefined) know(core, report)
-  else if (isKnownAt(peer, report.endpoint)) handleKnownPlace(core, peer, report)
+  else if (peer.addressBook.has(report.endpoint)) handleKnownPlace(core, peer, report)
   else handleNewPlace(core, peer, report.endpoint)
-}
-
-function isKnownAt({ endpoint, otherEndpoints }: PeerRecord, reported: string): boolean {
-  return reported === endpoint || otherEndpoints?.includes(reported) === true
 }
 
 function handleKnownPlace(core: Core, peer: PeerRecord, { endpoint, source }: Report): void {
@@ -55,15 +47,14 @@ function handleKnownPlace(core: Core, peer: PeerRecord, { endpoint, source }: Re
   if (source === 'gossip') return
   const { now, dials } = core
   if (endpoint === peer.endpoint) {
-    peer.hereAt = now
+    peer.addressBook.handleHere(now)
   } else if (peer.present) {
     // While the peer has to answer a probe, a beacon from another endpoint is no sign of life.
     if (core.probes.isProbed(peer)) return
     if (peer.link.state === 'shared') {
-      core.addressBook.handleReport(peer, endpoint)
-      core.addressBook.follow(peer, now)
-    } else if (isElsewhere(peer, now)) {
-      peer.doubtedAt = now
+      peer.addressBook.handleReport(endpoint)
+      peer.addressBook.follow(now)
+    } else if (peer.addressBook.handleElsewhere(peer.heardAt, now)) {
       handleNewPlace(core, peer, endpoint)
       return
     }
@@ -71,17 +62,11 @@ function handleKnownPlace(core: Core, peer: PeerRecord, { endpoint, source }: Re
   peer.beaconAt = now
   revive(core, peer)
   if (!peer.isUp) {
-    core.addressBook.handleReport(peer, endpoint)
+    peer.addressBook.handleReport(endpoint)
     if (!peer.present) comeAfter(core, peer, endpoint)
     else if (endpoint !== peer.endpoint) follow(core, peer)
   }
   dials.hurry(peer)
-}
-
-/** Whether a peer with several endpoints seems to have left the one to which we are connected. */
-function isElsewhere({ heardAt, hereAt, doubtedAt }: PeerRecord, now: number): boolean {
-  const isQuiet = now - heardAt >= ELSEWHERE_MS && now - hereAt >= ELSEWHERE_MS
-  return isQuiet && (doubtedAt < hereAt || now - doubtedAt >= ELSEWHERE_REST_MS)
 }
 
 /**
@@ -90,14 +75,14 @@ function isElsewhere({ heardAt, hereAt, doubtedAt }: PeerRecord, now: number): b
 function handleNewPlace(core: Core, peer: PeerRecord, endpoint: string): void {
   core.count('endpoint-changed')
   if (peer.present) {
-    core.addressBook.handleReport(peer, endpoint)
-    if (peer.link.state === 'shared') core.addressBook.follow(peer, core.now)
+    peer.addressBook.handleReport(endpoint)
+    if (peer.link.state === 'shared') peer.addressBook.follow(core.now)
     if (peer.isUp || !peer.resumable) startProbe(core, peer, 'link')
     else follow(core, peer)
     return
   }
   // A HELLO counts more than other reports, unless they come from the same host.
-  if (!peer.heard || isReporters(peer, endpoint)) core.addressBook.handleReport(peer, endpoint)
+  if (!peer.heard || peer.addressBook.isReporters(endpoint)) peer.addressBook.handleReport(endpoint)
   if (peer.heard) comeAfter(core, peer, endpoint)
   else startProbe(core, peer, 'expired')
 }
@@ -117,15 +102,10 @@ function follow(core: Core, peer: PeerRecord): void {
  * HELLO.
  */
 function comeAfter(core: Core, peer: PeerRecord, endpoint: string): void {
-  const isNews = peer.heard && endpoint !== peer.endpoint && isReporters(peer, endpoint)
+  const isNews = peer.heard && endpoint !== peer.endpoint && peer.addressBook.isReporters(endpoint)
   if (!isNews || !isUnanswered(peer, core.now)) return
   takeBack(core, peer, 'no answer from the endpoint in its HELLO')
   goElsewhere(core, peer)
-}
-
-/** Whether an endpoint is on the host that reported a peer. Once its HELLO has arrived, that is the host that sent it. */
-function isReporters({ reportedBy }: PeerRecord, endpoint: string): boolean {
-  return reportedBy === parseEndpoint(endpoint)?.host
 }
 
 /** Checks all peers. Called at regular intervals. */
@@ -220,7 +200,7 @@ export function handleNoAnswer(core: Core, peer: PeerRecord): void {
     // The probe went over our connection. The peer's own connection may still work.
     if (isActive && cause === 'link') {
       renewOutbound(core, peer, 'it did not answer in time')
-      core.addressBook.turnPage(peer)
+      peer.addressBook.handleOutcome('unanswered')
     } else if (!isActive && peer.isUp) reconnect(core, peer, 'it did not answer in time')
   } else if (isActive) {
     handleAnswer(core, peer)

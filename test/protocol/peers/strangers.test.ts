@@ -1,17 +1,16 @@
 /** Which peer gives way to a new one when too many are known. */
 
 import t from 'tap'
-import { AddressBook } from '../../../protocol/peers/address-book.ts'
+import { Strangers } from '../../../protocol/peers/strangers.ts'
 import { peerOf } from '../../support/peers.ts'
 
 const NEWCOMER = { source: 'hello', reporter: '10.0.0.9', isDoubted: false } as const
 
 /** A book of peers that were only reported, each by its own address. */
 function strangers(count: number) {
-  const book = new AddressBook()
+  const book = new Strangers()
   const peers = Array.from({ length: count }, (_, index) => peerOf(index + 1))
-  for (const [index, peer] of peers.entries()) {
-    peer.setReporter(`10.0.0.${index + 1}`)
+  for (const peer of peers) {
     book.handleDiscovered(peer)
   }
   return { book, peers }

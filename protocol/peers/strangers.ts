@@ -1,0 +1,64 @@
+// Chooses which peers give way to new ones. Anybody can invent a node, so nodes that never entered are the first to go.
+// Spec: harmony.md 7.1.
+
+import { FairSlots } from '../base/fair-slots.ts'
+import type { PeerRecord, Source } from './peer-record.ts'
+
+/** The peers that have never entered. */
+export class Strangers {
+  /** Peers that never said HELLO, the oldest first. */
+  readonly #strangers = new FairSlots<PeerRecord>(Number.POSITIVE_INFINITY)
+  /** Peers that never entered and cannot be reached, the oldest first. */
+  readonly #unreached = new Set<PeerRecord>()
+
+  handleDiscovered(peer: PeerRecord): void {
+    if (isHearsay(peer.source)) this.#strangers.take(peer, peer.addressBook.reportedBy)
+  }
+
+  handleHello(peer: PeerRecord): void {
+    this.#strangers.free(peer)
+  }
+
+  handleEntered(peer: PeerRecord): void {
+    this.#unreached.delete(peer)
+  }
+
+  handleUnreachable(peer: PeerRecord): void {
+    const isWanted = peer.source === 'manual' || peer.source === 'seed'
+    if (!peer.met && !isWanted) this.#unreached.add(peer)
+  }
+
+  forget(peer: PeerRecord): void {
+    this.#strangers.free(peer)
+    this.#unreached.delete(peer)
+  }
+
+  clear(): void {
+    this.#strangers.clear()
+    this.#unreached.clear()
+  }
+
+  /**
+   * The peer that has to give way to a new one, if there is one.
+   * @param isDoubted whether most nodes that the source of the new one reports are not there. Only then does hearsay replace
+   * hearsay: otherwise the oldest stranger is about to be dialled.
+   */
+  leastProven(newcomer: {
+    readonly source: Source
+    readonly reporter: string
+    readonly isDoubted: boolean
+  }): PeerRecord | undefined {
+    const { source, reporter, isDoubted } = newcomer
+    const rival = this.#strangers.rival(reporter)
+    const [unreached] = this.#unreached
+    if (rival !== undefined || unreached !== undefined) return rival ?? unreached
+    if (!isHearsay(source)) return this.#strangers.oldest()
+    if (!isDoubted) return undefined
+    return this.#strangers.oldest((stranger) => stranger.source === source)
+  }
+}
+
+/** Whether anybody can report any number of nodes by this source. */
+function isHearsay(source: Source): boolean {
+  return source === 'beacon' || source === 'gossip' || source === 'mdns'
+}
