@@ -10,7 +10,7 @@ import { Arrivals } from './arrivals.ts'
 import { AwakeClock } from './awake-clock.ts'
 import { Confirmations } from './confirmations.ts'
 import { Connections } from './connections.ts'
-import { type ContactEvent, changeOf } from './contact.ts'
+import type { ContactEvent } from './contact.ts'
 import { Dials } from './dials.ts'
 import type { Effect, Trace } from './effects.ts'
 import { Groups } from './groups.ts'
@@ -86,16 +86,9 @@ export class Core {
 
   /** Changes a contact. @returns whether the application has to get an exit. An enter follows later, through `entering`. */
   change(peer: PeerRecord, event: ContactEvent): boolean {
-    const { to, tell } = changeOf(peer.contact, event)
-    peer.contact = to
+    const tell = peer.change(event)
     if (tell === 'enter') this.entering.add(peer)
     return tell === 'exit' && !this.entering.delete(peer)
-  }
-
-  /** A present peer has been silent for a long time or cannot be reached. */
-  fallSilent(peer: PeerRecord, silence: 'evasive' | 'silent'): void {
-    peer.silence = silence
-    this.effects.push({ type: silence, peer: peer.view() })
   }
 
   /** When something is due. Each part knows its own next deadline. */

@@ -125,7 +125,7 @@ function outcomeOf(
   { nobodyListens, isEarly, isForgotten }: DialFailure,
 ): Outcome {
   if (isForgotten) return 'forgotten'
-  return nobodyListens || (isEarly && peer.silence !== 'entered') ? 'absent' : 'failed'
+  return nobodyListens || (isEarly && peer.liveness.state !== 'entered') ? 'absent' : 'failed'
 }
 
 /**
@@ -180,12 +180,10 @@ export function isAtHome({ inbound, addressBook, endpoint }: PeerRecord): boolea
 
 /** Says why a peer cannot be reached. */
 export function markUnreachable(core: Core, peer: PeerRecord, reason: string): void {
-  if (peer.unreachable === '') {
-    const { uuid, endpoint } = peer
-    core.trace({ type: 'unreachable', uuid, endpoint, reason })
-    core.strangers.handleUnreachable(peer)
-  }
-  peer.unreachable = reason
+  if (!peer.handleUnreachable(reason)) return
+  const { uuid, endpoint } = peer
+  core.trace({ type: 'unreachable', uuid, endpoint, reason })
+  core.strangers.handleUnreachable(peer)
 }
 
 /**
@@ -197,11 +195,8 @@ export function inherit(core: Core, peer: PeerRecord): boolean {
   const owner = core.connections.ownerOf(peer.endpoint)
   if (owner === undefined || !isAtHome(peer) || !isUnclaimed(owner)) return false
   if (owner.mailbox.waiting.messages + peer.mailbox.waiting.messages > 0) return false
-  const { mailbox, greetedAt } = owner
   core.connections.handOver(owner, peer)
-  owner.mailbox = peer.mailbox
-  Object.assign(peer, { mailbox, greetedAt })
-  peer.epoch++
+  peer.inheritGreeting(owner)
   handleDialFailure(core, owner, { reason: 'another peer sent a HELLO from its endpoint' })
   core.change(peer, 'greet')
   return true
@@ -240,7 +235,8 @@ function waitForEndpoint(core: Core, peer: PeerRecord, owner: PeerRecord): void 
   peer.addressBook.handleOutcome('taken')
   // Only doubt the owner if this peer was heard after the owner got the endpoint.
   const isNews =
-    peer.inbound !== undefined || peer.beaconAt >= Math.max(owner.sinceAt, owner.heardAt)
+    peer.inbound !== undefined ||
+    peer.liveness.beaconAt >= Math.max(owner.sinceAt, owner.liveness.heardAt)
   if (isNews || !owner.present) startProbe(core, owner, 'expired')
   if (core.probes.isProbed(owner)) {
     core.dials.waitUntil(peer, core.probes.about(owner)?.until ?? core.now)

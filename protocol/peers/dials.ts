@@ -160,7 +160,7 @@ export class Dials {
   desertedUntil(peer: PeerRecord): number {
     const deserted = this.#deserted.get(peer.endpoint)
     if (deserted === undefined || deserted.peer === peer) return -NEVER
-    const isHeard = peer.inbound !== undefined || peer.beaconAt >= deserted.at
+    const isHeard = peer.inbound !== undefined || peer.liveness.beaconAt >= deserted.at
     return isHeard ? -NEVER : (this.#waiting.get(deserted.peer)?.dialAt ?? -NEVER)
   }
 

@@ -11,10 +11,7 @@ import { write } from './speaking.ts'
 
 /** Sends our HELLO, always as the first message (harmony.md 2.1). */
 export function greet(core: Core, peer: PeerRecord): void {
-  peer.greetedAt = core.now
-  // It may enter now, so it gets the full time again before it is forgotten.
-  if (peer.resumable) peer.sinceAt = core.now
-  peer.epoch++
+  peer.handleGreeted(core.now)
   peer.mailbox.begin({
     type: 'hello',
     endpoint: toldEndpoint(core, peer),
@@ -39,14 +36,6 @@ export function toldEndpoint(core: Core, { endpoint, link }: PeerRecord): string
 
 /** The HELLO of a peer is valid. */
 export function learn(core: Core, peer: PeerRecord, hello: Hello): void {
-  peer.proven = true
   core.strangers.handleHello(peer)
-  peer.name = hello.name
-  peer.headers = hello.headers
-  peer.groups = hello.groups.length > 0 ? new Set(hello.groups) : undefined
-  peer.status = hello.status
-  peer.wantSequence = 1
-  peer.resumption.handleHello()
-  peer.extended = false
-  peer.changed()
+  peer.handleHello(hello)
 }

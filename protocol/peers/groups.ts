@@ -71,37 +71,27 @@ export class Groups {
 
   /** Adds a peer that enters to the groups of its HELLO. */
   enter(peer: PeerRecord): void {
-    for (const group of peer.groups ?? []) this.#add(peer, group)
+    for (const group of peer.groups) this.#add(peer, group)
   }
 
   /** Removes a peer that exits from all of its groups. */
   exit(peer: PeerRecord): void {
-    for (const group of peer.groups ?? []) this.#remove(peer, group)
+    for (const group of peer.groups) this.#remove(peer, group)
   }
 
   handleJoin(peer: PeerRecord, group: string): JoinOutcome {
-    peer.groups ??= new Set()
     if (peer.groups.has(group)) return 'known'
     if (peer.groups.size >= this.#limits.peerGroupsMax) return 'refused'
-    peer.groups.add(group)
-    peer.changed()
+    peer.join(group)
     this.#add(peer, group)
     return 'joined'
   }
 
   /** @returns false if the peer was not in the group. */
   handleLeave(peer: PeerRecord, group: string): boolean {
-    if (!peer.groups?.delete(group)) return false
-    peer.changed()
+    if (!peer.leave(group)) return false
     this.#remove(peer, group)
     return true
-  }
-
-  /** Takes over the status of a JOIN or LEAVE. @returns whether it was the expected one. */
-  follow(peer: PeerRecord, status: number): boolean {
-    const isNext = status === next(peer.status)
-    peer.status = status
-    return isNext
   }
 
   /** The peer in the most groups, if all peers together are in too many. `newest` wins a tie. */
@@ -109,7 +99,7 @@ export class Groups {
     if (this.#membershipCount <= this.#limits.peerGroupsTotalMax) return undefined
     let greediest = newest
     for (const peer of peers) {
-      if (peer.present && peer.groupCount > greediest.groupCount) greediest = peer
+      if (peer.present && peer.groups.size > greediest.groups.size) greediest = peer
     }
     return greediest
   }
@@ -123,7 +113,7 @@ export class Groups {
 
   /** A message says that a peer has won an election. @returns false if that is not possible, or not new. */
   elect(group: string, peer: PeerRecord | undefined): boolean {
-    if (!peer?.present || !peer.groups?.has(group)) return false
+    if (!peer?.present || !peer.groups.has(group)) return false
     return this.#leaders.elect(group, peer.uuid)
   }
 

@@ -1,7 +1,7 @@
 // The peer machine: one node's view of its peers and groups. Its inputs are events of connections and the messages on them; its
 // outputs are effects. It has no clock, no randomness and no socket: the same inputs give the same effects. This file has the
-// inputs, the commands of the application and the outputs. The rules are in the files beside it: dialling, meeting, hearing,
-// speaking, watching, parting.
+// inputs, the commands of the application and the outputs. The rules are in the files beside it: dialling, meeting, greeting,
+// sharing, hearing, speaking, watching, probing, parting.
 // Spec: harmony.md, after 36/ZRE and the Harmony pattern of the ZeroMQ guide, chapter 8.
 
 import { isAddress } from '../base/addresses.ts'
@@ -15,7 +15,7 @@ import { dial, takeBack } from './dialling.ts'
 import { abandon, forget } from './disconnecting.ts'
 import type { Effect, LinkChange } from './effects.ts'
 import { toldEndpoint } from './greeting.ts'
-import { handleCommand, isNext } from './hearing.ts'
+import { handleCommand } from './hearing.ts'
 import type { Mailbox, MessageCounts, Withdrawal } from './mailbox.ts'
 import {
   accept,
@@ -38,7 +38,7 @@ import {
 import { handleAnswer, startProbe } from './probing.ts'
 import { hearOverOurs } from './sharing.ts'
 import { askRead, measure, ping, shout, tellStatus, whisper, write } from './speaking.ts'
-import { handleNoAnswer, handleReport, quietMs, revive, sweep } from './watching.ts'
+import { handleNoAnswer, handleReport, sweep } from './watching.ts'
 
 /** One node's view of its peers and groups. */
 export class Harmony {
@@ -237,8 +237,7 @@ export class Harmony {
     { roundTripMs, mark }: LinkChange & { readonly type: 'measured' },
   ): void {
     const core = this.#core
-    peer.roundTripMs = roundTripMs
-    peer.wholeAt = core.now
+    peer.liveness.handleAnswer(roundTripMs, core.now)
     core.confirmations.handleAnswer(peer, mark)
     if (!peer.mailbox.settled) core.confirmations.add(peer, core.now)
     if (peer.resumable || core.probes.about(peer)?.cause === 'link') handleAnswer(core, peer)
@@ -249,8 +248,7 @@ export class Harmony {
     const core = this.#begin(now)
     const peer = core.connections.peerAt(connection)
     if (peer === undefined || connection !== peer.inbound) return
-    peer.heardAt = core.now
-    revive(core, peer)
+    peer.liveness.handleData(core.now)
   }
 
   /** A whole message arrived over a connection. */
@@ -268,13 +266,11 @@ export class Harmony {
 
   #handlePeer(peer: PeerRecord, connection: ConnectionId, message: ZreMessage): void {
     const core = this.#core
-    peer.heardAt = core.now
-    peer.wholeAt = core.now
-    revive(core, peer)
+    peer.liveness.handleMessage(core.now)
     if (!peer.resumption.handleMessage()) return
     if (message.type === 'hello') {
       handleRestart(core, peer, connection, message)
-    } else if (!isNext(peer, message)) {
+    } else if (!peer.followSequence(message)) {
       core.count('wrong-sequence')
       const reason = `sequence ${message.sequence} came after ${peer.wantSequence}`
       core.end(peer, { cause: 'sequence', reason })
@@ -298,19 +294,18 @@ export class Harmony {
   }
 
   /** Does everything that is due. Calling it too early is harmless. */
-  handleTimeout(callerNow: number): void {
-    const core = this.#begin(callerNow)
-    const { now } = core
-    if (now < core.wakeAt) return
-    if (now >= core.sweepAt) sweep(core)
-    for (const peer of core.probes.due(now)) handleNoAnswer(core, peer)
+  handleTimeout(now: number): void {
+    const core = this.#begin(now)
+    if (core.now < core.wakeAt) return
+    if (core.now >= core.sweepAt) sweep(core)
+    for (const peer of core.probes.due(core.now)) handleNoAnswer(core, peer)
     this.#finish()
     // One by one, because each dial can make place for a peer that came earlier.
     for (let peer = core.dials.due(); peer; peer = core.dials.due()) {
       dial(core, peer)
       this.#finish()
     }
-    for (const peer of core.confirmations.take(now)) {
+    for (const peer of core.confirmations.take(core.now)) {
       if (peer.answers) measure(core, peer)
       else askRead(core, peer)
     }
@@ -432,7 +427,9 @@ export class Harmony {
   quietMs(uuid: Uuid, now: number): number {
     const core = this.#begin(now)
     const peer = core.peers.get(uuid)
-    return peer?.present ? quietMs(core, peer) : Number.POSITIVE_INFINITY
+    return peer?.present
+      ? peer.liveness.silenceMs(core.options, core.now)
+      : Number.POSITIVE_INFINITY
   }
 
   /** The peers of a group, or all, in the order in which they joined or became known. */
@@ -451,8 +448,8 @@ export class Harmony {
   /** How many peers are evasive or silent. */
   quietCount(): number {
     let count = 0
-    for (const { present, silence } of this.#core.peers.values()) {
-      if (present && silence !== 'entered') count++
+    for (const { present, liveness } of this.#core.peers.values()) {
+      if (present && liveness.state !== 'entered') count++
     }
     return count
   }
@@ -470,7 +467,7 @@ export class Harmony {
     const { peers } = this.#core
     if (uuid !== undefined) return isCongested(peers.get(uuid))
     for (const peer of this.#members(group)) {
-      if (peer.silence === 'entered' && isCongested(peer)) return true
+      if (peer.liveness.state === 'entered' && isCongested(peer)) return true
     }
     return false
   }

@@ -11,16 +11,6 @@ import { post } from './speaking.ts'
 /** How late a confirmation may be when a peer asks whether this node is still there. */
 const UNHEARD_MS = 1_000
 
-/** Whether a message has the next sequence of its peer. Some nodes count modulo 65,535 (harmony.md 4.2). */
-export function isNext(peer: PeerRecord, { sequence, type }: ZreMessage): boolean {
-  const next = (peer.wantSequence + 1) & 0xffff
-  const skips = next === 0xffff && sequence === 0 && !peer.extended
-  if (sequence !== next && !skips) return false
-  peer.wantSequence = sequence
-  if (type === 'elect' || type === 'leader' || type === 'goodbye') peer.extended = true
-  return true
-}
-
 /** Handles all messages except HELLO and answers to probes. */
 export function handleCommand(core: Core, peer: PeerRecord, message: ZreMessage): void {
   switch (message.type) {
@@ -67,7 +57,9 @@ export function handleCommand(core: Core, peer: PeerRecord, message: ZreMessage)
 function isUnheard({ confirmations, now }: Core, peer: PeerRecord): boolean {
   const request = confirmations.requestTo(peer)
   return (
-    peer.resumable && request !== undefined && now - request.at >= UNHEARD_MS + 2 * peer.travelMs
+    peer.resumable &&
+    request !== undefined &&
+    now - request.at >= UNHEARD_MS + 2 * peer.liveness.travelMs
   )
 }
 
@@ -110,7 +102,7 @@ function handleLeave(
 /** A wrong status is counted and accepted, because some nodes count modulo 255 (harmony.md 4.3). */
 function checkStatus(core: Core, peer: PeerRecord, status: number): void {
   const before = peer.status
-  if (core.groups.follow(peer, status)) return
+  if (peer.followStatus(status)) return
   core.count('wrong-status')
   core.trace({ type: 'wrong-status', uuid: peer.uuid, reason: `${before} to ${status}` })
 }

@@ -1,17 +1,11 @@
-// Judges the silence of a peer from times alone. Harmony checks all peers at regular intervals.
-// Spec: harmony.md 4.4 to 4.7.
+// Remembers the signs of life of a peer, and judges its silence. Harmony checks all peers at regular intervals.
+// Spec: harmony.md 4.4 to 4.6 and 4.11.
 
 /** How long a peer has to be silent for each state, in milliseconds: evasive < silent < expired. */
 export interface SilenceTimeouts {
   readonly evasiveTimeoutMs: number
   readonly silentTimeoutMs: number
   readonly expiredTimeoutMs: number
-}
-
-/** When a peer was last heard: by data over TCP, and by a beacon. */
-export interface LastHeard {
-  readonly heardAt: number
-  readonly beaconAt: number
 }
 
 /** The result of a silence. `quiet`: ask the peer now, so that a healthy peer never becomes evasive. */
@@ -27,15 +21,6 @@ export function sweepIntervalMs({ evasiveTimeoutMs }: SilenceTimeouts): number {
   return Math.min(SWEEP_INTERVAL_MS, evasiveTimeoutMs * (1 - QUIET_SHARE))
 }
 
-/** How long a peer has been silent. Beacons alone keep it alive only for half of the expired timeout. */
-export function silenceMs(
-  { heardAt, beaconAt }: LastHeard,
-  { expiredTimeoutMs }: SilenceTimeouts,
-  now: number,
-): number {
-  return now - Math.max(heardAt, Math.min(beaconAt, heardAt + expiredTimeoutMs / 2))
-}
-
 /** Whether to ask a peer after this much silence. */
 export function isQuiet(ms: number, { evasiveTimeoutMs }: SilenceTimeouts): boolean {
   return ms >= evasiveTimeoutMs * QUIET_SHARE
@@ -47,4 +32,108 @@ export function judgeSilence(ms: number, timeouts: SilenceTimeouts): Silence {
   if (ms < timeouts.evasiveTimeoutMs) return 'quiet'
   if (ms < timeouts.silentTimeoutMs) return 'evasive'
   return ms < timeouts.expiredTimeoutMs ? 'silent' : 'expired'
+}
+
+/** The signs of life of one peer. */
+export class Liveness {
+  #heardAt: number
+  #beaconAt: number
+  /** When a whole message last arrived, or when we last sent the peer a sign of life. */
+  #wholeAt: number
+  #state: 'entered' | 'evasive' | 'silent' = 'entered'
+  #roundTripMs: number | undefined = undefined
+
+  constructor(now: number) {
+    this.#heardAt = now
+    this.#beaconAt = now
+    this.#wholeAt = now
+  }
+
+  /** When data last arrived over TCP. */
+  get heardAt(): number {
+    return this.#heardAt
+  }
+
+  /** When the last beacon arrived. */
+  get beaconAt(): number {
+    return this.#beaconAt
+  }
+
+  /** When data or a beacon last arrived. */
+  get lastAt(): number {
+    return Math.max(this.#heardAt, this.#beaconAt)
+  }
+
+  /** When a whole message or an answer last arrived. */
+  get wholeAt(): number {
+    return this.#wholeAt
+  }
+
+  /** What the application was last told about the silence of the peer. */
+  get state(): 'entered' | 'evasive' | 'silent' {
+    return this.#state
+  }
+
+  /** The last measured round trip. */
+  get roundTripMs(): number | undefined {
+    return this.#roundTripMs
+  }
+
+  /** The time to allow for a round trip. */
+  get travelMs(): number {
+    return this.#roundTripMs ?? 0
+  }
+
+  /** Data has arrived, perhaps only a part of a message. That ends a silence without an event. */
+  handleData(now: number): void {
+    this.#heardAt = now
+    this.#state = 'entered'
+  }
+
+  handleMessage(now: number): void {
+    this.handleData(now)
+    this.#wholeAt = now
+  }
+
+  /** The peer has answered a PING of ZMTP. */
+  handleAnswer(roundTripMs: number, now: number): void {
+    this.#roundTripMs = roundTripMs
+    this.#wholeAt = now
+  }
+
+  handleBeacon(timeouts: SilenceTimeouts, now: number): void {
+    this.#beaconAt = now
+    if (this.silenceMs(timeouts, now) < timeouts.evasiveTimeoutMs) this.#state = 'entered'
+  }
+
+  /** How long the peer has been silent. Beacons alone keep it alive only for half of the expired timeout. */
+  silenceMs({ expiredTimeoutMs }: SilenceTimeouts, now: number): number {
+    const heardAt = this.#heardAt
+    return now - Math.max(heardAt, Math.min(this.#beaconAt, heardAt + expiredTimeoutMs / 2))
+  }
+
+  /** Goes one state further if a silence is that long. @returns the event for the application. */
+  fall(silence: Silence): 'evasive' | 'silent' | undefined {
+    if (this.#state === 'entered' && (silence === 'evasive' || silence === 'silent')) {
+      this.#state = 'evasive'
+    } else if (this.#state === 'evasive' && silence === 'silent') {
+      this.#state = 'silent'
+    } else {
+      return undefined
+    }
+    return this.#state
+  }
+
+  /** Whether the peer has been sending one message for so long that it needs a sign of life now (harmony.md 4.11). */
+  takeAssurance(timeouts: SilenceTimeouts, now: number): boolean {
+    if (!isQuiet(this.#heardAt - this.#wholeAt, timeouts)) return false
+    this.#wholeAt = now
+    return true
+  }
+
+  /** The contact is over. */
+  reset(): void {
+    this.#state = 'entered'
+    this.#roundTripMs = undefined
+  }
 }

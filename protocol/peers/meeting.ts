@@ -76,11 +76,8 @@ export function handleReached(
     greet(core, peer)
     return
   }
-  if (isContinued) {
-    // Its proof of the contact is a sign of life.
-    peer.heardAt = core.now
-    peer.silence = 'entered'
-  }
+  // Its proof of the contact is a sign of life.
+  if (isContinued) peer.liveness.handleData(core.now)
   core.count('continued')
   core.trace({ type: 'returned', uuid: peer.uuid, endpoint: peer.endpoint })
   peer.backoff.handleResumed()
@@ -151,7 +148,7 @@ function handleContinued(
   core.connections.replaceInbound(peer, connection, 'the peer continues over a new connection')
   core.count('went-on')
   core.trace({ type: 'went-on', uuid: peer.uuid, endpoint: peer.endpoint })
-  peer.heardAt = core.now
+  peer.liveness.handleData(core.now)
   peer.addressBook.handleAccepted(address)
   peer.resumption.handleResumed(offer)
   core.effects.push({ type: 'hold', connection })
@@ -224,7 +221,7 @@ export function accept(core: Core, arrival: Arrival, hello: Hello): void {
     return
   }
   core.connections.accept(peer, connection)
-  peer.heardAt = core.now
+  peer.liveness.handleData(core.now)
   peer.addressBook.handleAccepted(address)
   const waitMs = goWhereItSays(core, peer, { endpoint, address })
   learn(core, peer, hello)
@@ -276,15 +273,10 @@ export function enter(core: Core, peer: PeerRecord): void {
   core.probes.withdraw(peer)
   core.strangers.handleEntered(peer)
   core.presentCount++
-  peer.met = true
-  peer.silence = 'entered'
-  peer.unreachable = ''
-  peer.sinceAt = core.now
-  peer.heardAt = core.now
-  peer.addressBook.handleHere(core.now)
+  peer.handleEntered(core.now)
   core.effects.push({ type: 'enter', peer: peer.view() })
   core.groups.enter(peer)
-  for (const group of peer.groups ?? []) {
+  for (const group of peer.groups) {
     core.effects.push({ type: 'join', peer: peer.view(), group })
   }
   peer.mailbox.open()
@@ -319,8 +311,7 @@ export function handleRestart(
   if (core.change(peer, 'lose-ours')) leave(core, peer, 'restart')
   core.connections.closeOutbound(peer, 'the peer has started again')
   core.probes.withdraw(peer)
-  peer.reset()
-  peer.sinceAt = core.now
+  peer.reset(core.now)
   learn(core, peer, hello)
   core.effects.push({ type: 'hold', connection })
   core.dials.retry(peer)
@@ -350,8 +341,7 @@ function identify(core: Core, seed: PeerRecord, uuid: Uuid): boolean {
   if (peer !== undefined) forget(core, peer, 'it is reached as a seed')
   core.peers.delete(seed.uuid)
   core.peers.set(uuid, seed)
-  seed.uuid = uuid
-  seed.changed()
+  seed.identify(uuid)
   core.trace({ type: 'discovered', uuid, endpoint, reason: 'seed' })
   const greeted = seed.isUp
   core.effects.push({ type: 'seed', endpoint, uuid, greeted, reason: '' })
@@ -422,5 +412,5 @@ function incarnationOf(headers: Headers): number {
 
 /** Whether a peer does not answer, or cannot because a connection is missing. */
 function isLost(peer: PeerRecord): boolean {
-  return !peer.whole || peer.silence === 'silent'
+  return !peer.whole || peer.liveness.state === 'silent'
 }

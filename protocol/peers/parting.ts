@@ -102,9 +102,8 @@ export function end(core: Core, peer: PeerRecord, ending: Ending): Arrival | und
   }
   if (!keepsOutbound) core.connections.closeOutbound(peer, reason)
   core.connections.closeInbound(peer, reason)
-  peer.reset()
   // The time after which an absent peer is forgotten begins with its last message, as for a peer that expires.
-  if (wasPresent) peer.sinceAt = Math.max(peer.heardAt, peer.beaconAt)
+  peer.reset(wasPresent ? peer.liveness.lastAt : peer.sinceAt)
   if (newcomer !== undefined) return newcomer
   if (keepsOutbound) {
     if (wasPresent) expectAnswer(core, peer, { cause: 'link', ms: ANSWER_TIMEOUT_MS })

@@ -1,14 +1,15 @@
-// The data of one peer, and its view for the application. A record is one small flat object, because a simulation of a thousand
-// nodes has a million of them.
+// The data of one peer, and its view for the application. The record has who the peer is and how far its contact has come. Each other
+// subject has a part of its own. Everything is small, because a simulation of a thousand nodes has a million records.
 
 import type { Uuid } from '../base/bytes.ts'
 import { NEVER } from '../base/time.ts'
 import { publicGroups } from '../channels/channels.ts'
-import { type Headers, NO_HEADERS } from '../zre/zre.ts'
+import { type Headers, type Hello, NO_HEADERS, type ZreMessage } from '../zre/zre.ts'
 import { AddressBook } from './address-book.ts'
 import { Backoff } from './backoff.ts'
 import type { Link } from './connections.ts'
-import type { ContactState } from './contact.ts'
+import { type ContactChange, type ContactEvent, type ContactState, changeOf } from './contact.ts'
+import { Liveness } from './liveness.ts'
 import type { Mailbox } from './mailbox.ts'
 import { Resumption } from './resumption.ts'
 
@@ -66,58 +67,52 @@ export type ExitCause =
   | 'refused'
   | 'stop'
 
+const NO_MEMBERSHIPS: ReadonlySet<string> = new Set()
 const NO_GROUPS: readonly string[] = Object.freeze([])
 
-/** The record of one peer. Only the peer machine changes it. An instant is Infinity, or -Infinity, if there is none. */
+/** The record of one peer. Only its own methods change it, except that Connections writes `link`, `inbound` and `named`. */
 export class PeerRecord {
   /** The endpoint instead of a uuid while a seed has not identified itself (harmony.md 8.1). */
   uuid: Uuid
   readonly source: Source
   readonly addressBook: AddressBook
-  // From its HELLO.
-  name = ''
-  headers: Headers = NO_HEADERS
-  /** Undefined while the peer is in no group, which saves memory in a large mesh. */
-  groups: Set<string> | undefined = undefined
-  /** Its own count of its joins and leaves, modulo 256. */
-  status = 0
-  /** Which greetings are valid. */
-  contact: ContactState = 'strange'
-  /** The result of its silence while it is present. */
-  silence: 'entered' | 'evasive' | 'silent' = 'entered'
+  readonly backoff = new Backoff()
+  readonly liveness: Liveness
+  readonly resumption = new Resumption()
   /** The messages that wait for it. */
   mailbox: Mailbox
-  /** How many HELLO messages this node has sent to it. */
-  epoch = 0
+
   link: Link
   /** The connection over which the peer sends. It may be that of the link. */
   inbound: ConnectionId | undefined = undefined
   /** Whether its inbox sends the uuid of the peer in its handshake. Inboxes of Lyre do. */
   named = false
-  readonly resumption = new Resumption()
-  /** The sequence of its last message. */
-  wantSequence = 0
-  /** Whether it sent ids 8 to 10. Nodes that count modulo 65,535 never do. */
-  extended = false
-  /** When the peer became known. While it is present: when it entered. */
-  sinceAt: number
-  /** When our HELLO was sent. */
+
+  /** Which greetings are valid. */
+  contact: ContactState = 'strange'
+  /** How many HELLO messages this node has sent to it. */
+  epoch = 0
+  /** When our last HELLO was sent. */
   greetedAt = -NEVER
-  /** When data last arrived over TCP. */
-  heardAt: number
-  /** When its last beacon arrived. */
-  beaconAt: number
-  /** When a whole message last arrived, or when we last sent the peer a sign of life. */
-  wholeAt: number
-  readonly backoff = new Backoff()
+  /** Since when it has been expected. While it is present: when it entered. */
+  sinceAt: number
   /** Whether it has ever sent a HELLO. Until then, anybody may have invented it with one datagram. */
   proven = false
   /** Whether it has ever entered. */
   met = false
-  /** Why it cannot be reached; empty if no reason is known. */
-  unreachable = ''
-  /** The last measured round trip in milliseconds, or NaN. */
-  roundTripMs = Number.NaN
+  /** Why it cannot be reached, if a reason is known. */
+  unreachable: string | undefined = undefined
+
+  name = ''
+  headers: Headers = NO_HEADERS
+  /** Its own count of its joins and leaves, modulo 256. */
+  status = 0
+  /** The sequence of its last message. */
+  wantSequence = 0
+  /** Undefined while the peer is in no group, which saves memory in a large mesh. */
+  #groups: Set<string> | undefined = undefined
+  /** Whether it sent ids 8 to 10. Nodes that count modulo 65,535 never do. */
+  #isExtended = false
   #view: Peer | undefined = undefined
 
   constructor(
@@ -130,9 +125,7 @@ export class PeerRecord {
     this.addressBook = new AddressBook(identity.endpoint, now)
     this.source = identity.source
     this.sinceAt = now
-    this.heardAt = now
-    this.beaconAt = now
-    this.wholeAt = now
+    this.liveness = new Liveness(now)
     this.link = { state: 'down', downAt: now }
   }
 
@@ -149,11 +142,6 @@ export class PeerRecord {
   /** Whether the application sees the peer: from `enter` until `exit`. */
   get present(): boolean {
     return this.contact === 'entered'
-  }
-
-  /** The last measured round trip, or 0. */
-  get travelMs(): number {
-    return Number.isNaN(this.roundTripMs) ? 0 : this.roundTripMs
   }
 
   /** The connection over which this node can send now. */
@@ -188,12 +176,12 @@ export class PeerRecord {
     return this.isUp && this.inbound !== undefined
   }
 
-  get groupCount(): number {
-    return this.groups?.size ?? 0
+  get groups(): ReadonlySet<string> {
+    return this.#groups ?? NO_MEMBERSHIPS
   }
 
   get state(): PeerState {
-    if (this.contact === 'entered') return this.silence
+    if (this.contact === 'entered') return this.liveness.state
     if (this.contact === 'greeted' && this.isUp) return 'greeted'
     return this.link.state === 'dialling' ? 'dialling' : 'discovered'
   }
@@ -207,26 +195,112 @@ export class PeerRecord {
       name: this.name,
       endpoint: this.endpoint,
       headers: this.headers,
-      groups: this.groups === undefined ? NO_GROUPS : Object.freeze(publicGroups(this.groups)),
+      groups: this.#groups === undefined ? NO_GROUPS : Object.freeze(publicGroups(this.groups)),
       state,
     })
     return this.#view
   }
 
-  /** Call this when something in view() has changed. */
-  changed(): void {
+  // The contact.
+
+  /** A seed has said who it is. */
+  identify(uuid: Uuid): void {
+    this.uuid = uuid
     this.#view = undefined
   }
 
-  /** Forgets the data of its HELLO and of its contact. */
-  reset(): void {
-    this.groups = undefined
+  /** @returns what the application has to be told. */
+  change(event: ContactEvent): ContactChange['tell'] {
+    const { to, tell } = changeOf(this.contact, event)
+    this.contact = to
+    return tell
+  }
+
+  /** Our HELLO is sent. */
+  handleGreeted(now: number): void {
+    this.greetedAt = now
+    this.epoch++
+    // It may enter now, so it gets the full time again before it is forgotten.
+    if (this.resumable) this.sinceAt = now
+  }
+
+  /** The HELLO that we sent for another peer went to this one (harmony.md 2.15). */
+  inheritGreeting(other: PeerRecord): void {
+    const { mailbox } = other
+    other.mailbox = this.mailbox
+    this.mailbox = mailbox
+    this.greetedAt = other.greetedAt
+    this.epoch++
+  }
+
+  /** @returns whether that is news. */
+  handleUnreachable(reason: string): boolean {
+    const isNews = this.unreachable === undefined
+    this.unreachable = reason
+    return isNews
+  }
+
+  handleEntered(now: number): void {
+    this.met = true
+    this.unreachable = undefined
+    this.sinceAt = now
+    this.liveness.handleData(now)
+    this.addressBook.handleHere(now)
+  }
+
+  /** Forgets the data of its HELLO and of its contact. @param sinceAt from when on its next HELLO is expected. */
+  reset(sinceAt = this.sinceAt): void {
+    this.sinceAt = sinceAt
     this.status = 0
     this.wantSequence = 0
-    this.silence = 'entered'
-    this.resumption.reset()
-    this.roundTripMs = Number.NaN
+    this.#groups = undefined
     this.#view = undefined
+    this.liveness.reset()
+    this.resumption.reset()
+  }
+
+  // What the peer says about itself.
+
+  handleHello({ name, headers, groups, status }: Hello): void {
+    this.proven = true
+    this.name = name
+    this.headers = headers
+    this.status = status
+    this.wantSequence = 1
+    this.#groups = groups.length > 0 ? new Set(groups) : undefined
+    this.#isExtended = false
+    this.#view = undefined
+    this.resumption.handleHello()
+  }
+
+  /** @returns false if a message does not have the next sequence. Some nodes count modulo 65,535 (harmony.md 4.2). */
+  followSequence({ sequence, type }: ZreMessage): boolean {
+    const next = (this.wantSequence + 1) & 0xffff
+    const skips = next === 0xffff && sequence === 0 && !this.#isExtended
+    if (sequence !== next && !skips) return false
+    this.wantSequence = sequence
+    if (type === 'elect' || type === 'leader' || type === 'goodbye') this.#isExtended = true
+    return true
+  }
+
+  /** Takes over the status of a JOIN or LEAVE. @returns whether it was the expected one. */
+  followStatus(status: number): boolean {
+    const isNext = status === ((this.status + 1) & 0xff)
+    this.status = status
+    return isNext
+  }
+
+  join(group: string): void {
+    this.#groups ??= new Set()
+    this.#groups.add(group)
+    this.#view = undefined
+  }
+
+  /** @returns false if the peer was not in the group. */
+  leave(group: string): boolean {
+    if (!this.#groups?.delete(group)) return false
+    this.#view = undefined
+    return true
   }
 }
 
@@ -267,7 +341,7 @@ export function diagnose(peer: PeerRecord, now: number): PeerDiagnostics {
   return {
     ...peer.view(),
     source: peer.source,
-    unreachable: peer.unreachable === '' ? null : peer.unreachable,
+    unreachable: peer.unreachable ?? null,
     epoch: peer.epoch,
     link: state === 'own' || state === 'shared' ? 'up' : state,
     waiting: peer.mailbox.waiting.messages,
@@ -276,9 +350,9 @@ export function diagnose(peer: PeerRecord, now: number): PeerDiagnostics {
     confirms: peer.answers,
     sentSequence: peer.mailbox.sequence,
     wantSequence: peer.wantSequence,
-    heardMsAgo: now - peer.heardAt,
-    beaconMsAgo: now - peer.beaconAt,
-    roundTripMs: Number.isNaN(peer.roundTripMs) ? null : peer.roundTripMs,
+    heardMsAgo: now - peer.liveness.heardAt,
+    beaconMsAgo: now - peer.liveness.beaconAt,
+    roundTripMs: peer.liveness.roundTripMs ?? null,
     failureCount: peer.backoff.failureCount,
     connections: { inbound: peer.inbound ?? 0, outbound },
   }

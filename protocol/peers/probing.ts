@@ -36,7 +36,7 @@ export function expectAnswer(
     isReplaced = false,
   }: { readonly cause: ExitCause; readonly ms: number; readonly isReplaced?: boolean },
 ): void {
-  const until = core.now + ms + peer.travelMs
+  const until = core.now + ms + peer.liveness.travelMs
   const newcomer = core.probes.about(peer)?.newcomer
   core.probes.open(peer, { cause, until, newcomer, isReplaced })
 }

@@ -109,7 +109,7 @@ export function checkGreeted(core: Core, peer: PeerRecord): void {
   if (!mayShare(peer)) return
   const { now, options } = core
   const request = core.confirmations.requestTo(peer)
-  if (!isQuiet(now - Math.max(peer.greetedAt, peer.wholeAt), options)) return
+  if (!isQuiet(now - Math.max(peer.greetedAt, peer.liveness.wholeAt), options)) return
   if (request === undefined) {
     // If the peer sends over a dead connection, this PING makes it open another one.
     ping(core, peer)

@@ -15,7 +15,7 @@ import {
   takeBack,
 } from './dialling.ts'
 import { closeArrival, forget, renewOutbound } from './disconnecting.ts'
-import { isQuiet, judgeSilence, silenceMs, sweepIntervalMs } from './liveness.ts'
+import { judgeSilence, sweepIntervalMs } from './liveness.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 import { handleAnswer, startProbe } from './probing.ts'
 import { checkGreeted, shareIfOneWay } from './sharing.ts'
@@ -54,13 +54,12 @@ function handleKnownPlace(core: Core, peer: PeerRecord, { endpoint, source }: Re
     if (peer.link.state === 'shared') {
       peer.addressBook.handleReport(endpoint)
       peer.addressBook.follow(now)
-    } else if (peer.addressBook.handleElsewhere(peer.heardAt, now)) {
+    } else if (peer.addressBook.handleElsewhere(peer.liveness.heardAt, now)) {
       handleNewPlace(core, peer, endpoint)
       return
     }
   }
-  peer.beaconAt = now
-  revive(core, peer)
+  peer.liveness.handleBeacon(core.options, now)
   if (!peer.isUp) {
     peer.addressBook.handleReport(endpoint)
     if (!peer.present) comeAfter(core, peer, endpoint)
@@ -125,15 +124,10 @@ export function sweep(core: Core): void {
   core.sweepAt = peers.size === 0 && arrivals.idle ? NEVER : now + sweepIntervalMs(options)
 }
 
-/** How long a present peer has been silent. */
-export function quietMs(core: Core, peer: PeerRecord): number {
-  return silenceMs(peer, core.options, core.now)
-}
-
 function watch(core: Core, peer: PeerRecord): void {
   const { now, options } = core
   if (peer.isUp && peer.backoff.handleConnected(now)) core.refusals.forget(peer.endpoint)
-  const ms = quietMs(core, peer)
+  const ms = peer.liveness.silenceMs(options, now)
   const silence = judgeSilence(ms, options)
   if (silence === 'none') {
     assure(core, peer)
@@ -144,12 +138,11 @@ function watch(core: Core, peer: PeerRecord): void {
     return
   }
   ping(core, peer)
-  if (silence === 'quiet') return
-  if (peer.silence === 'entered') core.fallSilent(peer, 'evasive')
-  if (silence !== 'silent') return
-  if (peer.silence === 'evasive') core.fallSilent(peer, 'silent')
+  for (let type = peer.liveness.fall(silence); type; type = peer.liveness.fall(silence)) {
+    core.effects.push({ type, peer: peer.view() })
+  }
   // Its connections may be dead without an error.
-  const isLate = ms >= options.silentTimeoutMs + peer.travelMs
+  const isLate = ms >= options.silentTimeoutMs + peer.liveness.travelMs
   if (isLate && peer.resumable && peer.isUp) reconnect(core, peer, 'it does not answer')
 }
 
@@ -158,23 +151,16 @@ function watch(core: Core, peer: PeerRecord): void {
  * message has arrived. This has to be a PING of ZMTP, because a PING of ZRE means that this node does not hear the peer.
  */
 function assure(core: Core, peer: PeerRecord): void {
-  if (!isQuiet(peer.heardAt - peer.wholeAt, core.options)) return
-  peer.wholeAt = core.now
+  if (!peer.liveness.takeAssurance(core.options, core.now)) return
   const { outbound: connection, answers } = peer
   if (connection !== undefined && answers) core.effects.push({ type: 'measure', connection })
-}
-
-/** Something arrived from a peer, which ends its silence without an event. */
-export function revive(core: Core, peer: PeerRecord): void {
-  if (peer.silence === 'entered' || !peer.present) return
-  if (quietMs(core, peer) < core.options.evasiveTimeoutMs) peer.silence = 'entered'
 }
 
 /** Marks a peer that has not entered as unreachable after a while, and forgets it later. */
 function watchAbsent(core: Core, peer: PeerRecord): void {
   const { evasiveTimeoutMs, expiredTimeoutMs } = core.options
   const ageMs = core.now - peer.sinceAt
-  if (ageMs >= evasiveTimeoutMs && peer.unreachable === '') {
+  if (ageMs >= evasiveTimeoutMs && peer.unreachable === undefined) {
     const reason = peer.contact === 'greeted' ? NO_HELLO : 'no answer from its inbox'
     markUnreachable(core, peer, reason)
   }
@@ -182,7 +168,7 @@ function watchAbsent(core: Core, peer: PeerRecord): void {
   // A dial that is not late may still succeed, and the other side may then see us enter.
   const isDialled =
     peer.link.state === 'dialling' && core.now - peer.backoff.dialledAt < DIAL_TIMEOUT_MS
-  if (ageMs >= expiredTimeoutMs && !isDialled) forget(core, peer, peer.unreachable)
+  if (ageMs >= expiredTimeoutMs && !isDialled) forget(core, peer, peer.unreachable ?? '')
 }
 
 /** A peer has not answered in time. */
@@ -190,7 +176,7 @@ export function handleNoAnswer(core: Core, peer: PeerRecord): void {
   const probe = core.probes.about(peer)
   if (probe === undefined) return
   const { cause, newcomer, isReplaced } = probe
-  const isActive = peer.whole && core.now - peer.heardAt < ACTIVE_MS
+  const isActive = peer.whole && core.now - peer.liveness.heardAt < ACTIVE_MS
   if (peer.contact === 'greeted') {
     core.probes.withdraw(peer)
     core.connections.closeOutbound(peer, NO_HELLO)

@@ -1,7 +1,7 @@
 /** What the silence of a peer means. */
 
 import t from 'tap'
-import { judgeSilence, silenceMs, sweepIntervalMs } from '../../../protocol/peers/liveness.ts'
+import { judgeSilence, Liveness, sweepIntervalMs } from '../../../protocol/peers/liveness.ts'
 
 const TIMEOUTS = { evasiveTimeoutMs: 5_000, silentTimeoutMs: 10_000, expiredTimeoutMs: 30_000 }
 
@@ -18,7 +18,11 @@ t.test('a peer is pinged, then becomes evasive, silent and expired', async (t) =
 })
 
 t.test('beacons keep a peer alive for half of the expired timeout', async (t) => {
-  const silenceAt = (now: number) => silenceMs({ heardAt: 0, beaconAt: now }, TIMEOUTS, now)
+  const liveness = new Liveness(0)
+  const silenceAt = (now: number) => {
+    liveness.handleBeacon(TIMEOUTS, now)
+    return liveness.silenceMs(TIMEOUTS, now)
+  }
   t.equal(silenceAt(15_000), 0)
   t.equal(silenceAt(20_000), 5_000)
 })
