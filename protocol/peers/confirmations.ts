@@ -1,6 +1,6 @@
 // Decides when to ask peers what they have read. ZRE has no confirmations, but a peer answers a PING only after it has read
 // everything before it. All peers are asked together, so that a node sends few packets.
-// Spec: harmony.md 5.8.
+// Spec: harmony.md 5.8 and 5.16.
 
 import { NEVER } from '../base/time.ts'
 import type { Mark } from './mailbox.ts'
@@ -12,6 +12,8 @@ const INTERVAL_MS = 100
 /** A PING of ZMTP that has no answer yet, and how far data was written before it. */
 export interface Request extends Mark {
   readonly at: number
+  /** When data last came back over the link, or `at`. */
+  progressAt: number
 }
 
 /** The peers that have to be asked soon, and those that have not answered. */
@@ -28,7 +30,7 @@ export class Confirmations {
   }
 
   /** The request that a peer has not answered. */
-  requestTo(peer: PeerRecord): Request | undefined {
+  requestTo(peer: PeerRecord): Readonly<Request> | undefined {
     return this.#requests.get(peer)
   }
 
@@ -36,8 +38,20 @@ export class Confirmations {
   request(peer: PeerRecord, now: number): boolean {
     if (this.#requests.has(peer)) return false
     const { messages, contents } = peer.mailbox.mark()
-    this.#requests.set(peer, { messages, contents, at: now })
+    this.#peers.delete(peer)
+    this.#requests.set(peer, { messages, contents, at: now, progressAt: now })
     return true
+  }
+
+  /** Whether a message is so rare that it is cheaper to ask in the same packet than later. */
+  isOccasional({ liveness }: PeerRecord, now: number): boolean {
+    return now - liveness.answeredAt >= INTERVAL_MS
+  }
+
+  /** Data has come back over the link of a peer. */
+  handleProgress(peer: PeerRecord, now: number): void {
+    const request = this.#requests.get(peer)
+    if (request !== undefined) request.progressAt = now
   }
 
   /** A peer has read everything up to a position. Without one, up to our request. */

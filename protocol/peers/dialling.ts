@@ -5,6 +5,7 @@ import type { Uuid } from '../base/bytes.ts'
 import { parseEndpoint } from '../base/endpoints.ts'
 import type { Outcome } from './address-book.ts'
 import type { Core } from './core.ts'
+import { shareOf } from './dials.ts'
 import { forget } from './disconnecting.ts'
 import { sweepIntervalMs } from './liveness.ts'
 import { PeerRecord, type Source } from './peer-record.ts'
@@ -50,7 +51,8 @@ export function know(
 /** Starts the regular checks of peers, if they are not running. */
 export function sweepLater(core: Core): void {
   if (core.sweepAt !== Number.POSITIVE_INFINITY) return
-  core.sweepAt = core.now + sweepIntervalMs(core.options)
+  const { options, now } = core
+  core.sweepAt = now + Math.ceil(sweepIntervalMs(options) * (1 - shareOf(options.uuid)))
 }
 
 /** Dials a peer whose turn has come. */

@@ -332,9 +332,9 @@ export class Dials {
     return proven ? this.#proven : this.#strange
   }
 
-  /** A number from 0 to 1 for each pair of nodes, which spreads the actions of a crowd over time. */
+  /** The share of this node and a peer. */
   #share(peer: PeerRecord): number {
-    return (tail(this.#uuid) ^ tail(peer.uuid)) / 0x10000
+    return shareOf(this.#uuid, peer.uuid)
   }
 }
 
@@ -356,6 +356,11 @@ function createLine(): DialPool {
 function takeOut(turn: Turn): void {
   turn.line.later.remove(turn)
   turn.line.ripe.remove(turn)
+}
+
+/** A number from 0 to 1 for a node or a pair of nodes, which spreads the actions of a crowd over time. */
+export function shareOf(uuid: Uuid, other: Uuid = '0'): number {
+  return (tail(uuid) ^ tail(other)) / 0x10000
 }
 
 function tail(uuid: Uuid): number {

@@ -14,6 +14,8 @@ export interface ContactOffer {
   readonly told: number
   /** How many messages of this node the peer had. */
   readonly read: number
+  /** Whether the peer reports progress while it reads (zmtp.md 8.7). */
+  readonly reportsProgress?: boolean
   /** For a connection that the peer dialled: proves later that another connection comes from the same peer. */
   readonly token?: ContactToken | undefined
 }

@@ -247,8 +247,9 @@ export class Harmony {
   handleActivity(connection: ConnectionId, now: number): void {
     const core = this.#begin(now)
     const peer = core.connections.peerAt(connection)
-    if (peer === undefined || connection !== peer.inbound) return
-    peer.liveness.handleData(core.now)
+    if (peer === undefined) return
+    if (connection === peer.link.connection) core.confirmations.handleProgress(peer, core.now)
+    if (connection === peer.inbound || peer.isWatchful) peer.liveness.handleData(core.now)
   }
 
   /** A whole message arrived over a connection. */

@@ -1,5 +1,7 @@
 // Remembers the signs of life of a peer, and judges its silence. Harmony checks all peers at regular intervals.
-// Spec: harmony.md 4.4 to 4.6 and 4.11.
+// Spec: harmony.md 4.4 to 4.6, 4.11 to 4.13 and 5.16.
+
+import { NEVER } from '../base/time.ts'
 
 /** How long a peer has to be silent for each state, in milliseconds: evasive < silent < expired. */
 export interface SilenceTimeouts {
@@ -15,6 +17,8 @@ export type Silence = 'none' | 'quiet' | 'evasive' | 'silent' | 'expired'
 const SWEEP_INTERVAL_MS = 1_000
 /** The part of the evasive timeout after which a peer is asked. */
 const QUIET_SHARE = 0.6
+/** The part of the evasive timeout for which a connection may make no progress. */
+const STALL_SHARE = 0.8
 
 /** How often to check all peers: often enough to ask each one before it becomes evasive. */
 export function sweepIntervalMs({ evasiveTimeoutMs }: SilenceTimeouts): number {
@@ -40,6 +44,11 @@ export class Liveness {
   #beaconAt: number
   /** When a whole message last arrived, or when we last sent the peer a sign of life. */
   #wholeAt: number
+  #answeredAt = -NEVER
+  /** Until when beacons count even without data. */
+  #trustedUntil = -NEVER
+  /** How often the time for an answer is doubled. Below 0, it is halved. */
+  #doublings = 0
   #state: 'entered' | 'evasive' | 'silent' = 'entered'
   #roundTripMs: number | undefined = undefined
 
@@ -67,6 +76,11 @@ export class Liveness {
   /** When a whole message or an answer last arrived. */
   get wholeAt(): number {
     return this.#wholeAt
+  }
+
+  /** When the peer last answered a PING of ZMTP. */
+  get answeredAt(): number {
+    return this.#answeredAt
   }
 
   /** What the application was last told about the silence of the peer. */
@@ -98,6 +112,8 @@ export class Liveness {
   /** The peer has answered a PING of ZMTP. */
   handleAnswer(roundTripMs: number, now: number): void {
     this.#roundTripMs = roundTripMs
+    this.#answeredAt = now
+    this.#doublings = 0
     this.#wholeAt = now
   }
 
@@ -106,10 +122,38 @@ export class Liveness {
     if (this.silenceMs(timeouts, now) < timeouts.evasiveTimeoutMs) this.#state = 'entered'
   }
 
-  /** How long the peer has been silent. Beacons alone keep it alive only for half of the expired timeout. */
+  /** The peer is watchful and owes no answer, so its beacons count until the next check. */
+  trustBeacons(timeouts: SilenceTimeouts, now: number): void {
+    this.#trustedUntil = now + sweepIntervalMs(timeouts)
+  }
+
+  /** How long the peer has been silent. Unless they are trusted, beacons keep it alive only for half of the expired timeout. */
   silenceMs({ expiredTimeoutMs }: SilenceTimeouts, now: number): number {
     const heardAt = this.#heardAt
-    return now - Math.max(heardAt, Math.min(this.#beaconAt, heardAt + expiredTimeoutMs / 2))
+    const countUntil = Math.max(heardAt + expiredTimeoutMs / 2, this.#trustedUntil)
+    return now - Math.max(heardAt, Math.min(this.#beaconAt, countUntil))
+  }
+
+  /** Whether an idle peer has not been asked for so long that it may have its turn. */
+  isUntested({ expiredTimeoutMs }: SilenceTimeouts, now: number): boolean {
+    return now - this.#answeredAt >= expiredTimeoutMs / 2
+  }
+
+  /**
+   * Whether to give up our connection now, because the peer runs and our data does not arrive there.
+   * @param progressAt since when we have been waiting for an answer without any data over that connection.
+   */
+  takeStall(progressAt: number, timeouts: SilenceTimeouts, now: number): boolean {
+    const waitedMs = (now - progressAt - this.travelMs) / 2 ** this.#doublings
+    if (this.lastAt <= progressAt || waitedMs < timeouts.evasiveTimeoutMs * STALL_SHARE)
+      return false
+    this.#doublings++
+    return true
+  }
+
+  /** The peer has given up a connection that looked sound, so ours is probably dead as well. */
+  suspectStall(): void {
+    if (this.#doublings === 0) this.#doublings = -1
   }
 
   /** Goes one state further if a silence is that long. @returns the event for the application. */
@@ -134,6 +178,7 @@ export class Liveness {
   /** The contact is over. */
   reset(): void {
     this.#state = 'entered'
+    this.#doublings = 0
     this.#roundTripMs = undefined
   }
 }

@@ -36,7 +36,7 @@ import { ANSWER_TIMEOUT_MS } from './probes.ts'
 import { expectAnswer, startProbe } from './probing.ts'
 import { canHaveRead } from './resumption.ts'
 import { shareResumed } from './sharing.ts'
-import { write } from './speaking.ts'
+import { measure, write } from './speaking.ts'
 
 type HelloMessage = ZreMessage & { readonly type: 'hello' }
 
@@ -118,7 +118,8 @@ export function handleArrival(core: Core, connection: ConnectionId, up: Up): voi
   const token = contact?.token
   const former = contact?.continues ? core.arrivals.withToken(token) : undefined
   if (former !== undefined) closeArrival(core, former, 'its node continues over a new connection')
-  const { arrival, evicted } = core.arrivals.add(connection, { uuid, address, token }, core.now)
+  const visitor = { uuid, address, token, reportsProgress: contact?.reportsProgress === true }
+  const { arrival, evicted } = core.arrivals.add(connection, visitor, core.now)
   if (arrival === undefined || evicted !== undefined) {
     const reason = 'too many connections without a HELLO, and most come from its address'
     core.count('arrivals-limit')
@@ -154,6 +155,10 @@ function handleContinued(
   core.effects.push({ type: 'hold', connection })
   shareResumed(core, peer, { wasShared })
   if (peer.present && peer.inbound === connection) core.effects.push({ type: 'resume', connection })
+  if (inbound !== undefined && !wasShared && peer.isWatchful) {
+    peer.liveness.suspectStall()
+    measure(core, peer)
+  }
 }
 
 /** A message arrived over a connection that has not sent its HELLO. */
@@ -212,7 +217,7 @@ function handleNewcomer(core: Core, peer: PeerRecord, arrival: Arrival, hello: H
 
 /** A connection now belongs to its peer. Reading stops until our own connection is ready. */
 export function accept(core: Core, arrival: Arrival, hello: Hello): void {
-  const { connection, uuid, address, token } = arrival
+  const { connection, uuid, address } = arrival
   const endpoint = reachable(hello.endpoint, address)
   core.arrivals.remove(arrival)
   const peer = core.peers.get(uuid) ?? know(core, { uuid, endpoint, source: 'hello' })
@@ -225,7 +230,7 @@ export function accept(core: Core, arrival: Arrival, hello: Hello): void {
   peer.addressBook.handleAccepted(address)
   const waitMs = goWhereItSays(core, peer, { endpoint, address })
   learn(core, peer, hello)
-  peer.resumption.handleAccepted(token)
+  peer.resumption.handleAccepted(arrival)
   endFormer(core, peer)
   core.change(peer, 'hello')
   if (peer.present || (peer.link.state === 'down' && inherit(core, peer))) return

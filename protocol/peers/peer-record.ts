@@ -166,6 +166,11 @@ export class PeerRecord {
     return this.resumption.isAgreed
   }
 
+  /** Whether the peer notices by itself if its connection is dead (harmony.md 4.12). */
+  get isWatchful(): boolean {
+    return this.resumption.reportsProgress && this.whole
+  }
+
   /** Whether its HELLO is valid. */
   get heard(): boolean {
     return this.contact === 'entered' || this.contact === 'heard'

@@ -3,12 +3,14 @@
 // Spec: harmony.md 5.7, zmtp.md 8.
 
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
+import type { Visitor } from './arrivals.ts'
 import type { ContactOffer } from './effects.ts'
 import type { Mailbox } from './mailbox.ts'
 
 /** What the handshakes with one peer have agreed, and how many of its messages have arrived. */
 export class Resumption {
   #isAgreed = false
+  #reportsProgress = false
   #token: ContactToken | undefined = undefined
   #received = 0
   /** How many of the next messages arrived before. */
@@ -23,9 +25,19 @@ export class Resumption {
     return this.#isAgreed
   }
 
+  /** Whether the peer says that our data arrives while it reads. */
+  get reportsProgress(): boolean {
+    return this.#reportsProgress
+  }
+
   /** Proves that a connection comes from the peer. Undefined unless its HELLO came over a connection that it dialled. */
   get token(): ContactToken | undefined {
     return this.#token
+  }
+
+  /** Whether the peer has shown that it can connect to this node. */
+  get hasDialled(): boolean {
+    return this.#token !== undefined
   }
 
   /** How many messages of the peer have arrived in this contact. */
@@ -36,11 +48,13 @@ export class Resumption {
   /** The handshake of our connection is done. */
   handleReached(offer: ContactOffer | undefined): void {
     this.#isAgreed = offer !== undefined
+    this.#reportsProgress = offer?.reportsProgress === true
     this.#told = offer?.continues ? offer.told : undefined
   }
 
   /** A connection of the peer begins a contact. */
-  handleAccepted(token: ContactToken | undefined): void {
+  handleAccepted({ token, reportsProgress }: Visitor): void {
+    this.#reportsProgress = reportsProgress
     this.#isAgreed = token !== undefined
     this.#token = token
     this.#read = undefined

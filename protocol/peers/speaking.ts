@@ -59,7 +59,10 @@ export function post(core: Core, peer: PeerRecord, message: QueuedMessage): numb
   const slowest = core.outbox.slowest(peer, message, core.peers)
   if (slowest !== undefined) endSlowest(core, slowest)
   if (slowest === peer) return 0
-  if (peer.mailbox.push(message)) write(core, peer)
+  if (peer.mailbox.push(message)) {
+    write(core, peer)
+    if (core.confirmations.isOccasional(peer, core.now)) measure(core, peer)
+  }
   return 1
 }
 

@@ -16,6 +16,8 @@ import {
 
 /** The property of READY that a contact uses (zmtp.md 8.1). */
 export const CONTACT_PROPERTY = 'X-Lyre-Contact'
+/** The property by which a side promises to report progress (zmtp.md 8.7). */
+const PROGRESS_PROPERTY = 'X-Lyre-Progress'
 /** The size of a token. */
 export const TOKEN_BYTES = 32
 const NONCE_BYTES = 16
@@ -76,7 +78,7 @@ export class DiallingMechanism implements Mechanism {
     this.#contact = contact
     this.#token = random(TOKEN_BYTES)
     this.#offer = contact && offerOf(random(NONCE_BYTES), contact.received)
-    const others = new Map([[CONTACT_PROPERTY, this.#offer ?? this.#token]])
+    const others = propertiesOf(this.#offer ?? this.#token)
     this.#null = new NullMechanism({ socketType: 'DEALER', identity, others })
   }
 
@@ -146,7 +148,7 @@ export class AcceptingMechanism implements Mechanism {
     const theirs = new NullMechanism({ socketType: 'ROUTER', identity })
     theirs.handleCommand(command)
     const answer = this.#answer(theirs.peer as Metadata)
-    const others = answer === undefined ? undefined : new Map([[CONTACT_PROPERTY, answer]])
+    const others = answer && propertiesOf(answer)
     this.#null = new NullMechanism({ socketType: 'ROUTER', identity, ...(others && { others }) })
     this.#null.handleCommand(command)
   }
@@ -185,6 +187,18 @@ export class AcceptingMechanism implements Mechanism {
     const proof = prove(key, proofText('inbox', offer, ours))
     return new Writer().bytes(ours).bytes(proof).finish()
   }
+}
+
+/** Whether the other side of a handshake promises to report progress. */
+export function promisesProgress(metadata: Metadata): boolean {
+  return metadata.has(PROGRESS_PROPERTY.toLowerCase())
+}
+
+function propertiesOf(contact: Uint8Array): Map<string, Uint8Array> {
+  return new Map([
+    [CONTACT_PROPERTY, contact],
+    [PROGRESS_PROPERTY, NO_BYTES],
+  ])
 }
 
 /** Converts bytes to a token. */

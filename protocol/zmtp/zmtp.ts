@@ -292,6 +292,11 @@ export class ZmtpConnection {
     this.#writer().command(OUR_PING, context)
   }
 
+  /** Queues a PONG that answers no PING, which tells the other side that its data arrives (zmtp.md 8.7). */
+  reportProgress(): void {
+    this.#pong(NO_BYTES)
+  }
+
   /** Keeps everything that is written from now on until confirm(), so that it can be written again over another connection. */
   keep(): void {
     this.#keeps = true
@@ -546,6 +551,10 @@ export class ZmtpConnection {
     const context = reader.bytes(Math.min(reader.left, PING_CONTEXT_BYTES_MAX))
     this.#ttlMs = ttlDeciseconds === 0 ? undefined : ttlDeciseconds * 100
     this.#deadline = this.#ttlMs === undefined ? undefined : now + this.#ttlMs
+    this.#pong(context)
+  }
+
+  #pong(context: Uint8Array): void {
     if (this.#pongs++ < PONGS_MAX) this.#writer().command(PONG, context)
   }
 

@@ -5,12 +5,7 @@ import type { Uuid } from '../../protocol/base/bytes.ts'
 import { WireError } from '../../protocol/base/errors.ts'
 import type { Continuation } from '../../protocol/peers/effects.ts'
 import type { KeptMessages } from '../../protocol/peers/mailbox.ts'
-import {
-  type Agreement,
-  type ContactToken,
-  TOKEN_BYTES,
-  tokenOf,
-} from '../../protocol/zmtp/contact-mechanism.ts'
+import { type ContactToken, TOKEN_BYTES, tokenOf } from '../../protocol/zmtp/contact-mechanism.ts'
 import type { ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
 import type { Host } from '../../src/host.ts'
 import type { Membership } from '../../src/security/membership.ts'
@@ -135,8 +130,8 @@ class MessageLink extends Link {
     const [told, read] = continues ? [ours.received, theirs.received] : [0, 0]
     const dialled = this.connection > 0 ? ours : theirs
     const token = continues ? dialled.token : dialled.newToken
-    const agreement: Agreement | undefined =
-      token === undefined ? undefined : { continues, token, told, read }
+    const agreement =
+      token === undefined ? undefined : { continues, token, told, read, reportsProgress: true }
     return { type: 'ready', uuid, sequence: undefined, agreement }
   }
 
@@ -172,6 +167,7 @@ class MessageLink extends Link {
       if (message !== undefined) return this.#check(message, bytes)
       if (control?.type === 'ping') {
         this.#tell({ type: 'pong', number: control.number }, PING_BYTES)
+        this.readingSince = undefined
         continue
       }
       return control?.type === 'greeting' ? this.#handleGreeting(control) : control
@@ -207,6 +203,10 @@ class MessageLink extends Link {
 
   protected ping(number: number): void {
     this.#tell({ type: 'ping', number }, PING_BYTES)
+  }
+
+  protected reportProgress(): void {
+    this.#tell({ type: 'pong', number: undefined }, PING_BYTES)
   }
 
   protected get position(): number {

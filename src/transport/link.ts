@@ -4,7 +4,7 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { WireError } from '../../protocol/base/errors.ts'
-import type { Continuation } from '../../protocol/peers/effects.ts'
+import type { ContactOffer, Continuation } from '../../protocol/peers/effects.ts'
 import type { KeptMessages, Mailbox, Mark, Wire } from '../../protocol/peers/mailbox.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
 import type {
@@ -48,7 +48,7 @@ export type LinkEvent =
       readonly type: 'ready'
       readonly uuid: Uuid | undefined
       readonly sequence: number | undefined
-      readonly agreement: Agreement | undefined
+      readonly agreement: (Agreement & ContactOffer) | undefined
     }
   /** The answer to the ping() with this number. */
   | { readonly type: 'pong'; readonly number: number | undefined }
@@ -97,6 +97,10 @@ interface Ping {
 
 /** The most PINGs without an answer, because the other side does not answer more at once (zmtp.md 5.3). */
 const PINGS_MAX = 16
+/** How long the other side may send without hearing that its data arrives (zmtp.md 8.7). */
+const PROGRESS_MS = 1_000
+/** A piece of this size may have been on its way for a long time. */
+const LARGE_PIECE_BYTES = 32_768
 
 /** One connection, accepted or dialled. If its contact can be continued, it keeps unconfirmed messages, even after it is lost. */
 export abstract class Link implements StreamHandlers, Wire, KeptMessages {
@@ -121,6 +125,8 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   dirty = false
   /** Whether Mesh.write() was called since the last flush. */
   told = false
+  /** Whether a PING has to follow the messages of the next flush. */
+  asks = false
   /** Whether the stream has to end once the mailbox is empty, because the mesh stops. */
   ending = false
   /** Whether the stream has ended, so that nothing can be written. */
@@ -141,6 +147,10 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   #pings: Ping[] | undefined = undefined
   /** The position at which the last PING was queued. */
   #pingedTo = 0
+
+  /** Since when data arrives whose sender waits for an answer. */
+  readingSince: number | undefined = undefined
+  #reportedAt = Number.NEGATIVE_INFINITY
 
   /** Bytes of the message that poll() returned last, without the ZMTP framing. */
   messageBytes = 0
@@ -178,6 +188,8 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   protected abstract queue(command: ZreCommand, sequence: number): number
   /** Queues a PING behind all messages that were queued before it. */
   protected abstract ping(number: number): void
+  /** Queues a PONG that answers no PING. */
+  protected abstract reportProgress(): void
   /** How many bytes were queued since keep(). */
   protected abstract get position(): number
   /** Memory of everything that is kept until the other side confirms it. */
@@ -233,6 +245,24 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
       this.free(ping.position)
     }
     return ping
+  }
+
+  /** Bytes have arrived. */
+  handleBytes(bytes: number, now: number): void {
+    if (this.up) this.readingSince ??= bytes < LARGE_PIECE_BYTES ? now : this.#reportedAt
+  }
+
+  /** Everything that has arrived was read. Tells the other side so if it has had no answer for a while. */
+  handleRead(now: number): void {
+    const since = this.readingSince
+    if (since === undefined || !this.resumable) return
+    if (this.outputBytes > 0) {
+      this.readingSince = undefined
+    } else if (now - since >= PROGRESS_MS) {
+      this.readingSince = now
+      this.#reportedAt = now
+      this.reportProgress()
+    }
   }
 
   /** Applies the result of the handshake about the contact. */

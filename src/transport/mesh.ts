@@ -167,12 +167,12 @@ export class Mesh {
     }
   }
 
-  /** Asks the other side by a PING of ZMTP what it has read, if it knows PING. */
+  /** Asks the other side by a PING of ZMTP what it has read, if it knows PING. That leaves together with the messages of this turn. */
   measure(connection: ConnectionId): void {
     const link = this.#links.get(connection)
     if (link === undefined) return
-    this.#confirmationRequests.send(link, this.#mailboxOf(link))
-    if (link.outputBytes > 0) this.#schedule(link)
+    link.asks = true
+    this.#schedule(link)
   }
 
   /** Writes the mailbox of a peer over the connection that the peer dialled. */
@@ -300,6 +300,7 @@ export class Mesh {
         return now
       },
       read: (link, bytes, now) => {
+        link.handleBytes(bytes, now)
         this.#turns.spend(link, bytes)
         if (link.held && link.unreadBytes > HELD_BYTES_MAX) this.#pause(link)
         this.#read(link, now)
@@ -441,6 +442,7 @@ export class Mesh {
     }
     if (cost > 0) this.#turns.spend(link, cost)
     if (!link.live) return
+    link.handleRead(now)
     if (link.outputBytes > 0) this.#schedule(link)
     if (link.held) return
     if (link.pollTimeout() !== Number.POSITIVE_INFINITY) this.#time(link)
@@ -479,6 +481,7 @@ export class Mesh {
         break
       }
       case 'pong': {
+        link.readingSince = undefined
         // A PONG that answers no PING of ours confirms nothing.
         const ping = link.handlePong(event.number)
         if (ping === undefined) break
@@ -504,6 +507,7 @@ export class Mesh {
     link.unreadSince = undefined
     const { type } = message
     if (type === 'hello') link.trust()
+    else if (type === 'ping' || type === 'ping-ok') link.readingSince = undefined
     const { traffic, tap } = this.#options
     // Most messages are whispers, and a constant name is found faster.
     const count = type === 'whisper' ? traffic.received.whisper : traffic.received[type]
@@ -575,7 +579,8 @@ export class Mesh {
   /** Passes the queue of a link to its stream. After many bytes, it also asks the peer what it has read, to free kept messages. */
   #write(link: Link, mailbox: Mailbox | undefined): void {
     const requests = this.#confirmationRequests
-    if (requests.isDue(link, this.#links.size)) requests.send(link, mailbox)
+    if (link.asks || requests.isDue(link, this.#links.size)) requests.send(link, mailbox)
+    link.asks = false
     link.writeOutput()
   }
 

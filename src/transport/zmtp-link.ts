@@ -4,7 +4,11 @@
 import { WireError } from '../../protocol/base/errors.ts'
 import type { KeptMessages } from '../../protocol/peers/mailbox.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
-import { AcceptingMechanism, DiallingMechanism } from '../../protocol/zmtp/contact-mechanism.ts'
+import {
+  AcceptingMechanism,
+  DiallingMechanism,
+  promisesProgress,
+} from '../../protocol/zmtp/contact-mechanism.ts'
 import { ZmtpConnection, type ZmtpMessage } from '../../protocol/zmtp/zmtp.ts'
 import {
   contentOf,
@@ -134,7 +138,8 @@ class ZmtpLink extends Link {
       case 'ready': {
         const uuid = decodeIdentity(event.identity)
         const sequence = decodeSequence(event.metadata.get(SEQUENCE_PROPERTY.toLowerCase()))
-        const agreement = this.#contact?.agreement
+        const agreed = this.#contact?.agreement
+        const agreement = agreed && { ...agreed, reportsProgress: promisesProgress(event.metadata) }
         this.#contact = undefined
         return { type: 'ready', uuid, sequence, agreement }
       }
@@ -174,6 +179,10 @@ class ZmtpLink extends Link {
 
   protected ping(number: number): void {
     this.zmtp.ping(encodeNumber(number))
+  }
+
+  protected reportProgress(): void {
+    this.zmtp.reportProgress()
   }
 
   protected get position(): number {

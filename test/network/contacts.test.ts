@@ -80,3 +80,19 @@ t.test('connections can break under load', { buffered: true }, async (t) => {
   }
   await nothingIsLost(t, alice, bob)
 })
+
+t.test('connections can be dropped without a sign under load', { buffered: true }, async (t) => {
+  const { a, b } = createMachines(t)
+  const alice = await a.node({ name: 'alice' })
+  const bob = await b.node({ name: 'bob' })
+  await meet(alice, bob)
+  await pour(alice, bob)
+  a.dropConnections()
+  t.comment(`they paused for ${await hearEachOther(alice, bob)} ms`)
+  const reports = [await alice.report(), await bob.report()]
+  t.ok(
+    reports.some(({ diagnostics }) => diagnostics.counters.stalled > 0),
+    'a sender noticed it',
+  )
+  await nothingIsLost(t, alice, bob)
+})

@@ -119,6 +119,16 @@ export class Machine {
     enter(this.#namespace, 'ss', '--kill', '--tcp', 'state', 'established')
   }
 
+  /** A firewall drops all packets of the connections that exist now, without a sign. New connections work. */
+  dropConnections(): void {
+    const list = [netOf(this.#namespace), 'ss', '-Htn', 'state', 'established']
+    const ports = execFileSync('nsenter', list, { encoding: 'utf8' }).matchAll(/:(\d+) +\S+:(\d+)/g)
+    for (const [, ours, theirs] of ports) {
+      const what = ['-p', 'tcp', '--dport', `${ours}`, '--sport', `${theirs}`]
+      enter(this.#namespace, 'iptables', '-A', 'INPUT', ...what, '-j', 'DROP')
+    }
+  }
+
   /** Starts a node that talks (node.mjs), and waits for it. */
   async node(options: LyreOptions): Promise<Talker> {
     const child = this.start(process.execPath, NODE, JSON.stringify(options))

@@ -332,7 +332,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'lets a healthy peer go',
     breaks: ['I9'],
     make: () => {
-      const choose = nth(300)
+      const choose = nth(50)
       return wrap(Harmony.prototype, 'handleMessage', (original, _self, args) => {
         const message = args[1] as unknown as { sequence: number }
         const changed = { ...message, sequence: message.sequence + 7 }
@@ -360,14 +360,15 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'pings without end',
     breaks: ['I13'],
     make: () =>
-      wrap(Mailbox.prototype, 'push', (original, _self, args) => {
-        const { type } = args[0] as unknown as AnyLetter
-        const told = original(...args)
-        if (type !== 'ping') return told
+      effects((effect, self) => {
+        const { type, connection = 0 } = effect
+        const mailbox = type === 'measure' ? (self as Harmony).mailbox(connection) : undefined
+        // Only idle peers get them, so that the answers cause no further pings.
+        if (!mailbox?.settled) return effect
         for (let count = 0; count < 200; count++) {
-          original({ type: 'ping', bytes: 0, holders: 0 } as never)
+          mailbox.push({ type: 'ping', bytes: 0, holders: 0 })
         }
-        return told
+        return effect
       }),
   },
   {
@@ -384,7 +385,8 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'leaks connections',
-    breaks: ['I9', 'I12', 'I13'],
+    // A leaked connection still answers pings, so its other side may never greet again.
+    breaks: ['I8', 'I9', 'I12', 'I13'],
     faults: 'pause=3m',
     make: () => effects((effect) => (effect.type === 'close' ? undefined : effect)),
   },
@@ -392,7 +394,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'throws',
     breaks: ['I14'],
     make: () => {
-      const choose = nth(500)
+      const choose = nth(50)
       return wrap(Harmony.prototype, 'handleMessage', (original, _self, args) => {
         if (choose()) throw new RangeError('broken on purpose')
         return original(...args)
@@ -401,8 +403,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'holds messages back for some seconds',
-    breaks: ['I10', 'I15', 'I5', 'I17'],
-    workload: 'book',
+    breaks: ['I10', 'I15', 'I5', 'I6', 'I17'],
     make: () => {
       let now = 0
       return all(

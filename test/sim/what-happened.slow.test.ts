@@ -154,10 +154,16 @@ async function saved(t: Test, lines: readonly LogLine[]): Promise<LogLine[]> {
   return read
 }
 
+/** Drawn power cuts may be over before peers miss the machine, and then they look like a killed program. */
+const POWER_CUTS = [6_000, 10_000, 20_000, 45_000].map((ms, seat) => {
+  return { kind: 'crash', at: 10_000 + 21_300 * seat, ms, machines: [`seat-${seat}`], by: 'power' }
+})
+
 async function logOf(t: Test, options: RunOptions): Promise<LogLine[]> {
   const lines: LogLine[] = []
+  const plan = planRun({ workload: 'soak', nodes: 6, ms: 200_000, log: 'info', ...options })
   const { verdict, finding } = await run(
-    planRun({ workload: 'soak', nodes: 6, ms: 200_000, log: 'info', ...options }),
+    options.faults === 'crash=power' ? { ...plan, schedule: POWER_CUTS } : plan,
     { log: (line) => lines.push(line) },
   )
   t.equal(verdict, 'passed', `${finding?.invariant} was not broken`)

@@ -270,10 +270,10 @@ export class Machine {
     return lines
   }
 
-  /** Peer `n` enters in the same way, and is a Lyre node that can continue its contact. */
-  enterLyre(peer: number, hello: Partial<Hello> = {}): string[] {
+  /** Peer `n` enters in the same way, and is a Lyre node that can continue its contact. By default, it is an earlier version. */
+  enterLyre(peer: number, hello: Partial<Hello> = {}, { reportsProgress = false } = {}): string[] {
     const token = `token ${peer}`
-    const contact = { continues: false, told: 0, read: 0, token }
+    const contact = { continues: false, told: 0, read: 0, token, reportsProgress }
     const lines = this.discover(peer)
     this.tokens.set(peer, token)
     lines.push(...this.up(peer, uuidOf(peer), { contact }))
@@ -285,8 +285,14 @@ export class Machine {
    * A connection continues the contact with peer `n`.
    * @param told how many messages this node said that it has, `read` how many of ours the peer has.
    */
-  continue(connection: ConnectionId, peer: number, { told = 1, read = 1 } = {}): string[] {
-    return this.up(connection, uuidOf(peer), { contact: { continues: true, told, read } })
+  continue(
+    connection: ConnectionId,
+    peer: number,
+    { told = 1, read = 1, reportsProgress = false } = {},
+  ): string[] {
+    return this.up(connection, uuidOf(peer), {
+      contact: { continues: true, told, read, reportsProgress },
+    })
   }
 
   join(group: string): string[] {

@@ -81,7 +81,7 @@ t.test('a message sent during enter leaves in the same drain (harmony.md 3.2)', 
     seen.push(effect.type)
     if (seen.at(-1) === 'enter') machine.harmony.whisper(uuidOf(1), content('hi'), machine.now)
   }
-  t.same(seen, ['enter', 'write', 'resume', 'write'])
+  t.same(seen, ['enter', 'write', 'resume', 'write', 'measure'])
 })
 
 t.test('each group of the HELLO is reported as a join (harmony.md 3.3)', async (t) => {

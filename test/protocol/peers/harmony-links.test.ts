@@ -233,6 +233,7 @@ t.test('dials wait twice as long each time, up to 2 s (harmony.md 2.8)', async (
   const far = new Machine({ node: 0xfffe })
   far.discover(1)
   far.lost(1)
+  far.at(99)
   t.equal(far.harmony.pollTimeout(), 100, 'all of it between fffe and 0001')
 })
 

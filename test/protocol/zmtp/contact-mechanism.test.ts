@@ -7,6 +7,7 @@ import {
   AcceptingMechanism,
   DiallingMechanism,
   type KnownContact,
+  promisesProgress,
   TOKEN_BYTES,
 } from '../../../protocol/zmtp/contact-mechanism.ts'
 import { type Command, type Mechanism, NullMechanism } from '../../../protocol/zmtp/mechanism.ts'
@@ -125,4 +126,15 @@ t.test('other nodes ignore our contact, and get none from us (zmtp.md 8.1)', asy
   pass(strange, other)
   t.equal(other.agreement, undefined)
   t.ok(other.peer)
+})
+
+t.test('both sides promise to report progress, but only to Lyre nodes (zmtp.md 8.7)', async (t) => {
+  const lyre = new DiallingMechanism(options(BOB), undefined)
+  const foreign = new NullMechanism({ socketType: 'DEALER', identity: encodeIdentity(BOB) })
+  for (const bob of [lyre, foreign]) {
+    const alice = accepting()
+    pass(bob, alice)
+    pass(alice, bob)
+    t.same([alice.peer, bob.peer].map(promisesProgress), [bob === lyre, bob === lyre])
+  }
 })

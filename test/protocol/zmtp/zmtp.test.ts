@@ -508,6 +508,12 @@ t.test('at most 16 PONGs wait (zmtp.md 5.3)', async (t) => {
   t.equal(outputOf(connection).length, 16 * pong.length, 'once they are written, 16 more')
 })
 
+t.test('progress is reported by a PONG without a context (zmtp.md 8.7)', async (t) => {
+  const connection = readyConnection()
+  connection.reportProgress()
+  t.same(outputOf(connection), vector('pong-empty-context'))
+})
+
 t.test('a peer that is quiet for longer than its TTL is closed (zmtp.md 5.4)', async (t) => {
   const connection = readyConnection()
   feed(connection, vector('ping-ttl-25'), 1_000)

@@ -110,7 +110,12 @@ t.test('faults of disks are told as moments', async (t) => {
 
 t.test('the schedule of a failed workload repeats its run, also from JSON', async (t) => {
   const faults = 'crash,partition,pause,loss,latency,drift'
-  const plan = planRun({ seed: 3, nodes: 4, ms: 30_000, calmMs: 1, faults, fidelity: 'message' })
+  const planOf = (seed: number) =>
+    planRun({ seed, nodes: 4, ms: 30_000, calmMs: 1, faults, fidelity: 'message' })
+  // Without a calm many seeds fail, and each change of the protocol changes which.
+  let seed = 1
+  while (seed < 20 && (await run(planOf(seed))).verdict !== 'failed') seed++
+  const plan = planOf(seed)
   const { verdict, schedule, digest, finding } = await run(plan)
   t.equal(verdict, 'failed')
   t.match(finding.machines, [/^seat-\d$/], 'faults and the finding name the same machines')

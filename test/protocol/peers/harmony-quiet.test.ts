@@ -1,0 +1,171 @@
+// Lyre nodes that watch their own connections need few pings, and replace dead connections soon. Rules 4.12, 4.13 and 5.16.
+
+import t from 'tap'
+import { endpointOf, harmonyOf, helloOf, line, Machine, uuidOf } from '../../support/harmony.ts'
+
+const NEW = { reportsProgress: true }
+
+/** A node whose peers 1, 2, ... send a beacon each second, and answer PINGs of ZMTP except over `dead` connections. */
+class Village {
+  readonly machine = new Machine()
+  readonly dead = new Set<number>()
+  /** The peers that send beacons. */
+  readonly running = new Set<number>()
+
+  constructor(count: number, options = NEW) {
+    for (let peer = 1; peer <= count; peer++) {
+      this.machine.enterLyre(peer, {}, options)
+      this.running.add(peer)
+    }
+    this.machine.at(100)
+    for (const peer of this.running) this.machine.pong(peer)
+  }
+
+  /** @returns everything that the node did, each line with its time. */
+  until(end: number): string[] {
+    const { machine } = this
+    const { harmony } = machine
+    const lines: string[] = []
+    while (machine.now < end) {
+      machine.now += 100
+      if (machine.now % 1_000 === 500) for (const peer of this.running) this.#beacon(peer)
+      harmony.handleTimeout(machine.now)
+      for (const deed of machine.effects()) {
+        if (deed.type !== 'trace') lines.push(`${machine.now} ${line(deed)}`)
+        if (deed.type !== 'measure' || this.dead.has(deed.connection)) continue
+        harmony.handleActivity(deed.connection, machine.now)
+        harmony.handleLink(deed.connection, { type: 'measured', roundTripMs: 0 }, machine.now)
+      }
+    }
+    return lines
+  }
+
+  #beacon(peer: number): void {
+    const node = { uuid: uuidOf(peer), endpoint: endpointOf(peer), source: 'beacon' } as const
+    this.machine.harmony.handleDiscovered(node, this.machine.now)
+  }
+}
+
+t.test('idle peers are pinged in turn, one in each step (harmony.md 4.13)', async (t) => {
+  const turns = Array.from(
+    { length: 100 },
+    (_, index) => `${16_000 + 1_000 * index} measure ${(index % 40) + 1}`,
+  )
+  t.same(new Village(40).until(115_000), turns)
+  t.same(new Village(1).until(50_000), ['16000 measure 1', '31000 measure 1', '46000 measure 1'])
+})
+
+t.test(
+  'an earlier Lyre is pinged in a way that tests its connection (harmony.md 4.4)',
+  async (t) => {
+    t.same(new Village(1, { reportsProgress: false }).until(18_000), [
+      '18000 send 1 ping 2',
+      '18000 measure 1',
+    ])
+  },
+)
+
+t.test('peers that may be unable to dial us wait for no turn (harmony.md 4.13)', async (t) => {
+  const village = new Village(1)
+  const { machine } = village
+  for (const peer of [2, 3]) {
+    machine.discover(peer)
+    machine.up(peer, uuidOf(peer), { contact: { continues: false, told: 0, read: 0, ...NEW } })
+    machine.say(peer, helloOf(peer))
+    machine.pong(peer)
+    village.running.add(peer)
+  }
+  village.until(1_000)
+  t.same(village.until(18_000), ['16000 measure 2', '16000 measure 3', '18000 measure 1'])
+})
+
+t.test('a machine without power is noticed long before its turn (harmony.md 4.12)', async (t) => {
+  const village = new Village(100)
+  village.until(60_000)
+  village.running.delete(100)
+  village.dead.add(100)
+  const events = village.until(95_000).filter((line) => line.includes('p100'))
+  t.same(events, ['65000 evasive p100', '66000 silent p100', '90000 exit p100 expired'])
+})
+
+t.test('a peer whose beacons are lost is pinged, and stays (harmony.md 4.12)', async (t) => {
+  const village = new Village(1)
+  village.running.clear()
+  t.same(village.until(10_000), ['3000 measure 1', '6000 measure 1', '9000 measure 1'])
+})
+
+t.test(
+  'forged beacons keep a dead peer only until its turn is over (harmony.md 4.13)',
+  async (t) => {
+    const village = new Village(1)
+    village.dead.add(1)
+    t.same(
+      village.until(50_000).filter((line) => line.includes('exit')),
+      ['47000 exit p1 expired'],
+    )
+  },
+)
+
+t.test('an occasional message takes its PING along (harmony.md 5.8)', async (t) => {
+  const village = new Village(1)
+  const { machine } = village
+  machine.now = 200
+  machine.whisper(1, 'rare')
+  t.same(machine.effects().map(line), ['send 1 whisper 2', 'measure 1'])
+  machine.pong(1)
+  machine.whisper(1, 'frequent')
+  t.same(machine.effects().map(line), ['send 1 whisper 3'])
+  t.same(village.until(2_000), ['300 measure 1'])
+})
+
+t.test('unconfirmed data outranks beacons, with growing patience (harmony.md 5.16)', async (t) => {
+  const village = new Village(1)
+  const { machine } = village
+  village.until(1_000)
+  village.dead.add(1).add(2)
+  machine.whisper(1, 'lost on the way')
+  t.match(village.until(5_000).slice(2), ['5000 close 1', /^5000 dial 2 .* again/])
+  machine.continue(2, 1, NEW)
+  t.match(village.until(14_000), ['5100 measure 2', '14000 close 2', /^14000 dial 3/])
+})
+
+t.test('a slow link that makes progress is not renewed (harmony.md 5.16)', async (t) => {
+  const village = new Village(1)
+  const { machine } = village
+  village.dead.add(1)
+  machine.whisper(1, 'long')
+  village.until(1_000)
+  for (let at = 3_000; at < 60_000; at += 2_000) {
+    machine.harmony.handleActivity(1, machine.now)
+    t.same(village.until(at), [])
+  }
+})
+
+t.test('an earlier Lyre reports no progress, and gets its time (harmony.md 5.16)', async (t) => {
+  const village = new Village(1, { reportsProgress: false })
+  village.dead.add(1)
+  village.machine.whisper(1, 'long')
+  t.notMatch(village.until(17_000).join(), 'close')
+})
+
+t.test('a peer that gives up its connection makes us test ours (harmony.md 5.16)', async (t) => {
+  const village = new Village(1)
+  village.until(1_400)
+  village.dead.add(1)
+  village.machine.continue(-2, 1)
+  t.match(village.until(4_000), ['4000 close 1', /^4000 dial 2/])
+})
+
+t.test(
+  'nodes that start together check their peers at different times (harmony.md 4.6)',
+  async (t) => {
+    const firstSteps = [0x4000, 0xc000].map((node) => {
+      const harmony = harmonyOf({ node })
+      harmony.start(endpointOf(9))
+      harmony.handleDiscovered({ uuid: uuidOf(1), endpoint: endpointOf(1), source: 'beacon' }, 0)
+      harmony.handleTimeout(0)
+      return harmony.pollTimeout()
+    })
+    t.same(firstSteps, [750, 250])
+  },
+)

@@ -1,0 +1,74 @@
+/** What nodes write besides the messages of their programs, and that a slow link keeps its connections. */
+
+import t from 'tap'
+import { Simulation } from '../../sim/index.ts'
+import { Told } from '../support/simulation.ts'
+
+/** Nodes that have met. `writes()` counts what is written to all connections within some seconds. */
+async function village(count: number, links = {}) {
+  const simulation = new Simulation({ seed: 3, fidelity: 'wire', links })
+  const lyres = Array.from({ length: count }, (_, index) =>
+    simulation.createLyre({ name: `n${index}` }),
+  )
+  for (const lyre of lyres) await lyre.start()
+  await simulation.run(20_000)
+  const writes = async (seconds: number) => {
+    let count = 0
+    const end = simulation.observe({
+      octets: ({ type }) => {
+        if (type === 'written') count++
+      },
+    })
+    await simulation.run(1_000 * seconds)
+    end()
+    return count
+  }
+  return { simulation, lyres, writes, told: new Told(simulation) }
+}
+
+t.test(
+  'each idle node causes two messages a second, also after an outage (harmony.md 4.13)',
+  async (t) => {
+    const { simulation, lyres, writes, told } = await village(24, { loss: 0.1 })
+    const before = (await writes(30)) / 30
+    t.ok(before <= 2.5 * lyres.length, `${before} a second`)
+    t.same(told.all, [])
+    simulation.partition([lyres.slice(0, 12)])
+    await simulation.run(10_000)
+    simulation.heal()
+    await simulation.run(20_000)
+    const after = (await writes(30)) / 30
+    t.ok(after <= 2.5 * lyres.length, `${after} a second over shared connections`)
+  },
+)
+
+t.test('an occasional message and its confirmation take two writes (harmony.md 5.8)', async (t) => {
+  const { lyres, writes } = await village(2)
+  const [ada, bob] = lyres
+  ada.whisper(bob.uuid, 'hi')
+  t.equal(await writes(2), 2)
+  t.match(ada.diagnostics().messages, { sent: 1, confirmed: 1 })
+})
+
+for (const [count, bytes, chunkBytes] of [
+  [1, 600_000, 1_448],
+  [3_000, 200, 1_448],
+  [2, 300_000, 65_536],
+]) {
+  t.test(
+    `${count} x ${bytes} bytes cross a slow link over one connection (zmtp.md 8.7)`,
+    async (t) => {
+      const { simulation, lyres, told } = await village(2, {
+        bandwidthBytes: 20_000,
+        chunkBytes,
+      })
+      const [ada, bob] = lyres
+      const { connections } = simulation.statistics
+      for (let sent = 0; sent < count; sent++) ada.whisper(bob.uuid, new Uint8Array(bytes))
+      await simulation.run(80_000)
+      t.match(ada.diagnostics().messages, { confirmed: count })
+      t.equal(simulation.statistics.connections, connections)
+      t.notMatch(told.all.join(), 'evasive')
+    },
+  )
+}
