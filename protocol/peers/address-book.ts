@@ -11,7 +11,7 @@ const OTHER_ENDPOINTS_MAX = 7
 const ELSEWHERE_MS = 2_500
 /** A peer whose beacons come from elsewhere is doubted, but not again within this time. */
 const ELSEWHERE_REST_MS = 30_000
-/** A peer is gone after this many dials that did not find it. */
+/** A peer is missing after this many dials that did not find it. */
 const ABSENT_MAX = 2
 
 /**
@@ -36,6 +36,8 @@ export class AddressBook {
   #reached: string | undefined = undefined
   /** How many dials did not find the peer since the last success. */
   #absentCount = 0
+  /** When the first of them failed. */
+  #absentAt = -NEVER
   /** What happened to our dials while the peer could connect to us. `refused`: a firewall may say that nobody listens. */
   #barrier: 'none' | 'unanswered' | 'refused' = 'none'
 
@@ -66,9 +68,9 @@ export class AddressBook {
     return this.#barrier !== 'none'
   }
 
-  /** Whether the peer was not at its endpoint so often that it is gone. */
-  get isGone(): boolean {
-    return this.#absentCount >= ABSENT_MAX
+  /** Since when the peer has not been at its endpoint, if several dials have found that. */
+  get missingSince(): number | undefined {
+    return this.#absentCount >= ABSENT_MAX ? this.#absentAt : undefined
   }
 
   has(endpoint: string): boolean {
@@ -123,18 +125,18 @@ export class AddressBook {
 
   /**
    * The endpoint did not lead to the peer. Chooses the next one.
-   * @param isPresent whether the peer has entered. Such a peer is looked for again where it was absent, because that may end its contact.
+   * @param isPresent whether the peer has entered. Such a peer is looked for a second time where it was absent, because that may end its contact.
    * @returns whether the peer counts as absent.
    */
-  handleOutcome(outcome: Outcome, { isPresent = false } = {}): boolean {
+  handleOutcome(outcome: Outcome, now: number, { isPresent = false } = {}): boolean {
     // Anybody can report a present peer at an endpoint where it never was.
     const isHearsay = isPresent && (this.#reached ?? this.#endpoint) !== this.#endpoint
     const isMissed =
       outcome === 'forgotten' || (outcome === 'absent' && this.#barrier !== 'refused')
     const isAbsent = isMissed && !isHearsay
-    if (isAbsent) this.#absentCount++
+    if (isAbsent && this.#absentCount++ === 0) this.#absentAt = now
     if (outcome === 'moved') this.#absentCount = 0
-    if (!isAbsent || !isPresent) this.#turnPage()
+    if (!isAbsent || !isPresent || this.#absentCount >= ABSENT_MAX) this.#turnPage()
     return isAbsent
   }
 
@@ -147,7 +149,7 @@ export class AddressBook {
   /** We send over the connection of the peer from now on. @param isNew whether that connection has just come. */
   handleShared(now: number, { isNew }: { readonly isNew: boolean }): void {
     this.follow(now)
-    if (this.#absentCount > 0) this.#barrier = 'refused'
+    if (this.#absentCount > 0 && this.#reached === undefined) this.#barrier = 'refused'
     // Not after a new connection: if both nodes did this each time, they would close all their connections.
     else if (this.#barrier !== 'refused') this.#barrier = isNew ? 'none' : 'unanswered'
     this.#absentCount = 0

@@ -7,7 +7,7 @@ import type { Outcome } from './address-book.ts'
 import type { Core } from './core.ts'
 import { shareOf } from './dials.ts'
 import { forget } from './disconnecting.ts'
-import { sweepIntervalMs } from './liveness.ts'
+import { isQuiet, sweepIntervalMs } from './liveness.ts'
 import { PeerRecord, type Source } from './peer-record.ts'
 import { startProbe } from './probing.ts'
 
@@ -26,6 +26,8 @@ export interface DialFailure {
 const UNANSWERED_MS = 1_000
 /** Time between two dials to a present peer if nobody listens at its endpoint. */
 const ABSENT_WAIT_MS = 250
+/** The same, once the peer is missing. */
+const MISSING_WAIT_MS = 500
 
 /** Adds a node. @returns undefined if there are too many. */
 export function know(
@@ -101,7 +103,7 @@ export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFai
   core.count('dial-failed')
   core.trace({ type: 'dial-failed', uuid: peer.uuid, endpoint: peer.endpoint, reason })
   if (peer.present) {
-    if (peer.addressBook.handleOutcome(outcome, { isPresent: true }))
+    if (peer.addressBook.handleOutcome(outcome, core.now, { isPresent: true }))
       handleAbsence(core, peer, failure)
     else core.dials.retry(peer)
     return
@@ -118,7 +120,7 @@ export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFai
     forget(core, peer, reason)
     return
   }
-  peer.addressBook.handleOutcome(outcome)
+  peer.addressBook.handleOutcome(outcome, core.now)
   core.dials.retry(peer)
 }
 
@@ -130,17 +132,30 @@ function outcomeOf(
   return nobodyListens || (isEarly && peer.liveness.state !== 'entered') ? 'absent' : 'failed'
 }
 
-/**
- * Nobody listens at the endpoint of a present peer. Its contact ends only if that happens twice and the peer has no connection to
- * us, or if it says twice that it does not know the contact.
- */
+/** A present peer is not at its endpoint. If something else says that it is gone, its contact ends without the wait of endIfGone(). */
 function handleAbsence(core: Core, peer: PeerRecord, failure: DialFailure): void {
-  const { reason, isForgotten = false } = failure
-  if (peer.addressBook.isGone && (isForgotten || peer.inbound === undefined)) {
-    core.end(peer, { cause: core.probes.about(peer)?.cause ?? 'link', reason })
-  } else {
-    core.dials.waitUntil(peer, core.now + ABSENT_WAIT_MS)
+  const { reason, isForgotten, nobodyListens } = failure
+  const cause = core.probes.about(peer)?.cause ?? 'link'
+  const isMissing = peer.addressBook.missingSince !== undefined
+  // A closed handshake counts only for a peer that is evasive already.
+  const isExpected = cause === 'goodbye' || cause === 'restart' || !nobodyListens
+  if (isMissing && (isForgotten || (isExpected && peer.inbound === undefined))) {
+    core.end(peer, { cause, reason })
+  } else if (!endIfGone(core, peer)) {
+    core.dials.waitUntil(peer, core.now + (isMissing ? MISSING_WAIT_MS : ABSENT_WAIT_MS))
   }
+}
+
+/**
+ * Ends the contact with a peer that has been missing for a while without a sign of life. A firewall that resets connections, or a
+ * machine that has got the address of the peer, looks like a crash at first (harmony.md 5.7).
+ */
+export function endIfGone(core: Core, peer: PeerRecord): boolean {
+  const { missingSince } = peer.addressBook
+  if (missingSince === undefined || peer.inbound !== undefined) return false
+  if (!isQuiet(core.now - Math.max(missingSince, peer.liveness.lastAt), core.options)) return false
+  core.end(peer, { cause: 'link', reason: 'it no longer listens at its endpoint' })
+  return true
 }
 
 /**
@@ -158,7 +173,7 @@ export function reconnect(core: Core, peer: PeerRecord, reason: string): void {
 
 /** Dials a peer at the endpoint that was reported last. */
 export function goElsewhere(core: Core, peer: PeerRecord): void {
-  peer.addressBook.handleOutcome('moved')
+  peer.addressBook.handleOutcome('moved', core.now)
   core.dials.retrySoon(peer)
 }
 
@@ -234,7 +249,7 @@ function waitForEndpoint(core: Core, peer: PeerRecord, owner: PeerRecord): void 
     return
   }
   markUnreachable(core, peer, reason)
-  peer.addressBook.handleOutcome('taken')
+  peer.addressBook.handleOutcome('taken', core.now)
   // Only doubt the owner if this peer was heard after the owner got the endpoint.
   const isNews =
     peer.inbound !== undefined ||

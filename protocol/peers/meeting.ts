@@ -269,7 +269,7 @@ function goWhereItSays(
     // The peer was probably not there when that dial began. TCP repeats its packets less and less often, so a new dial is faster.
     takeBack(core, peer, 'its HELLO arrived, but the dial had no answer')
   }
-  if (isNew && peer.link.state === 'down') peer.addressBook.handleOutcome('moved')
+  if (isNew && peer.link.state === 'down') peer.addressBook.handleOutcome('moved', core.now)
   return waitMs
 }
 

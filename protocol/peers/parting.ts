@@ -110,7 +110,7 @@ export function end(core: Core, peer: PeerRecord, ending: Ending): Arrival | und
   } else if (cause === 'goodbye' || cause === 'expired' || isReplaced) {
     forget(core, peer, reason)
   } else {
-    if (ending.isElsewhere) peer.addressBook.handleOutcome('unanswered')
+    if (ending.isElsewhere) peer.addressBook.handleOutcome('unanswered', core.now)
     core.dials.retry(peer)
   }
   return undefined

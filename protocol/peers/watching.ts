@@ -6,6 +6,7 @@ import { NEVER } from '../base/time.ts'
 import { HELLO_TIMEOUT_MS } from './arrivals.ts'
 import type { Core } from './core.ts'
 import {
+  endIfGone,
   goElsewhere,
   handleDialFailure,
   isUnanswered,
@@ -161,6 +162,7 @@ function watchLink(core: Core, peer: PeerRecord): void {
 function watch(core: Core, peer: PeerRecord): void {
   const { now, options } = core
   if (peer.isUp) watchLink(core, peer)
+  else if (endIfGone(core, peer)) return
   const ms = peer.liveness.silenceMs(options, now)
   const silence = judgeSilence(ms, options)
   if (silence === 'none') {
@@ -221,7 +223,7 @@ export function handleNoAnswer(core: Core, peer: PeerRecord): void {
     // The probe went over our connection. The peer's own connection may still work.
     if (isActive && cause === 'link') {
       renewOutbound(core, peer, 'it did not answer in time')
-      peer.addressBook.handleOutcome('unanswered')
+      peer.addressBook.handleOutcome('unanswered', core.now)
     } else if (!isActive && peer.isUp) reconnect(core, peer, 'it did not answer in time')
   } else if (isActive) {
     handleAnswer(core, peer)

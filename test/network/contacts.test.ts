@@ -96,3 +96,16 @@ t.test('connections can be dropped without a sign under load', { buffered: true 
   )
   await nothingIsLost(t, alice, bob)
 })
+
+t.test('a firewall can reset everything while beacons go on', { buffered: true }, async (t) => {
+  const { a, b } = createMachines(t)
+  const alice = await a.node({ name: 'alice' })
+  const bob = await b.node({ name: 'bob' })
+  await meet(alice, bob)
+  await talk(alice, bob)
+  const ends = [a.resetPackets(), b.resetPackets()]
+  await alice.beacons(2)
+  for (const end of ends) end()
+  await hearEachOther(alice, bob)
+  await nothingIsLost(t, alice, bob)
+})

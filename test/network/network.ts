@@ -119,6 +119,25 @@ export class Machine {
     enter(this.#namespace, 'ss', '--kill', '--tcp', 'state', 'established')
   }
 
+  /** A firewall answers all TCP packets with resets. @returns a function that ends this. */
+  resetPackets(): () => void {
+    const rule = [
+      'INPUT',
+      '-p',
+      'tcp',
+      '!',
+      '--tcp-flags',
+      'RST',
+      'RST',
+      '-j',
+      'REJECT',
+      '--reject-with',
+      'tcp-reset',
+    ]
+    enter(this.#namespace, 'iptables', '-A', ...rule)
+    return () => enter(this.#namespace, 'iptables', '-D', ...rule)
+  }
+
   /** A firewall drops all packets of the connections that exist now, without a sign. New connections work. */
   dropConnections(): void {
     const list = [netOf(this.#namespace), 'ss', '-Htn', 'state', 'established']

@@ -124,7 +124,7 @@ t.test('both fidelities give the same events in the same order for each pair', a
 
 for (const fidelity of FIDELITIES) {
   t.test(
-    `the loss of a killed process is noticed at once, that of power is not, ${fidelity}`,
+    `the loss of a killed process is noticed soon, that of power is not, ${fidelity}`,
     async (t) => {
       for (const [by, isSoon] of [
         ['kill', true],
@@ -136,7 +136,7 @@ for (const fidelity of FIDELITIES) {
         for (const lyre of [ada, bob]) await lyre.start()
         await simulation.run(5_000)
         simulation.crash(bob, { by })
-        await simulation.run(1_000)
+        await simulation.run(4_000)
         t.equal(ada.peers().length === 0, isSoon, by)
         await simulation.stop()
       }

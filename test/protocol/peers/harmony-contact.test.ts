@@ -5,6 +5,7 @@ import { endpointOf, helloOf, Machine, uuidOf } from '../../support/harmony.ts'
 
 const PING_OK = { type: 'ping-ok' } as const
 const WHISPER = { type: 'whisper', content: [] } as const
+const REFUSED = { type: 'lost', reason: 'connection refused', nobodyListens: true } as const
 const AGAIN = 'dial 2 tcp://10.0.0.1:49152 again'
 
 /** Peer 1 is a Lyre node that entered over connections 1 and -1. */
@@ -58,14 +59,68 @@ t.test('a repeated message is not reported again (harmony.md 5.7)', async (t) =>
   t.same(machine.say(-2, WHISPER, 4), ['whisper p1'])
 })
 
+/** Refuses each dial until an instant. @returns the events, each with its time. */
+function refuse(machine: Machine, first: string[], end: number, eachStep = () => {}) {
+  const events: string[] = []
+  for (let lines = first; machine.now < end; lines = machine.at(machine.now + 50)) {
+    eachStep()
+    const dial = lines.findLast((line) => line.startsWith('dial'))?.split(' ')[1]
+    if (dial !== undefined) lines.push(...machine.link(Number(dial), REFUSED))
+    events.push(...exitsOf(lines).map((line) => `${machine.now} ${line}`))
+  }
+  return events
+}
+
 t.test('a peer whose process ended exits soon (harmony.md 5.7)', async (t) => {
   const machine = met()
-  const gone = { type: 'lost', reason: 'connection refused', nobodyListens: true } as const
-  t.same([...machine.lost(-1), ...machine.lost(1)], [AGAIN])
-  t.same(machine.link(2, gone), [])
-  t.same(machine.at(1_250), ['dial 3 tcp://10.0.0.1:49152 again'])
-  t.same(machine.link(3, gone), ['exit p1 link'])
+  t.same(refuse(machine, [...machine.lost(-1), ...machine.lost(1)], 5_000), ['4000 exit p1 link'])
 })
+
+t.test('a peer that says goodbye and stops listening exits at once (harmony.md 5.7)', async (t) => {
+  const machine = met()
+  machine.harmony.handleGoodbyeHint(uuidOf(1), machine.now)
+  t.same(refuse(machine, [...machine.lost(-1), ...machine.lost(1)], 2_000), [
+    '1250 exit p1 goodbye',
+  ])
+})
+
+t.test('short resets end no contact, even without beacons (harmony.md 5.7)', async (t) => {
+  const machine = met()
+  machine.at(2_900)
+  t.same(refuse(machine, [...machine.lost(-1), ...machine.lost(1)], 4_900), [])
+})
+
+t.test('resets end no contact while beacons go on (harmony.md 5.7)', async (t) => {
+  const machine = met()
+  const beacon = () => {
+    const node = { uuid: uuidOf(1), endpoint: endpointOf(1), source: 'beacon' } as const
+    if (machine.now % 1_000 === 0) machine.harmony.handleDiscovered(node, machine.now)
+  }
+  t.same(refuse(machine, [...machine.lost(-1), ...machine.lost(1)], 15_000, beacon), [])
+})
+
+t.test('a crash after short resets is noticed soon (harmony.md 5.12)', async (t) => {
+  const machine = met()
+  refuse(machine, machine.lost(1), 1_900)
+  t.match(machine.continue(-2, 1), ['close -1', 'hold -2', 'resume -2'])
+  t.match(machine.at(2_000).join(), 'share -2')
+  t.same(refuse(machine, machine.lost(-2), 6_000), ['5000 exit p1 link'])
+})
+
+t.test(
+  'a peer that is missing is also looked for where it was reported (harmony.md 5.7)',
+  async (t) => {
+    const machine = met()
+    machine.discover(1, endpointOf(9), 'gossip')
+    machine.lost(-1)
+    machine.lost(1)
+    machine.link(2, REFUSED)
+    machine.at(1_250)
+    machine.link(3, REFUSED)
+    t.same(machine.at(1_750), [`dial 4 ${endpointOf(9)} again`])
+    t.same(exitsOf(machine.at(4_000)), ['exit p1 link'], 'no answer from there delays nothing')
+  },
+)
 
 t.test('a peer that cannot be reached expires after its time (harmony.md 4.5)', async (t) => {
   const machine = met()
@@ -109,8 +164,7 @@ t.test(
     machine.continue(2, 1)
     machine.pong(2)
     machine.at(10_000)
-    const refused = { type: 'lost', reason: 'connection refused', nobodyListens: true } as const
-    t.same(machine.link(3, refused), [])
+    t.same(machine.link(3, REFUSED), [])
     t.match(
       machine.at(11_000),
       [`dial 4 ${endpointOf(9)} again`],
@@ -166,14 +220,13 @@ t.test('a firewall that refuses our dials ends no contact (harmony.md 5.12)', as
   const contact = { continues: false, told: 0, read: 0, token: 'token' }
   machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
   machine.say(-1, helloOf(1))
-  const refused = { type: 'lost', reason: 'connection refused', nobodyListens: true } as const
-  const lines = [...machine.link(1, refused), ...machine.at(900)]
+  const lines = [...machine.link(1, REFUSED), ...machine.at(900)]
   t.match(lines, ['dial 2 tcp://10.0.0.1:49152'])
-  machine.link(2, refused)
+  machine.link(2, REFUSED)
   t.same(exitsOf(machine.at(1_000)), ['enter p1'])
   machine.lost(-1)
   for (const connection of [3, 4, 5]) {
-    t.same(exitsOf(machine.link(connection, refused)), [])
+    t.same(exitsOf(machine.link(connection, REFUSED)), [])
     t.match(machine.at(machine.now + 1_000), [`dial ${connection + 1} tcp://10.0.0.1:49152`])
   }
   t.match(machine.continue(-2, 1), ['hold -2', 'close 6', 'share -2', 'resume -2'])
@@ -184,14 +237,13 @@ t.test('a firewall may refuse dials at one address only (harmony.md 5.12)', asyn
   const contact = { continues: false, told: 0, read: 0, token: 'token' }
   machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
   machine.say(-1, helloOf(1))
-  const refused = { type: 'lost', reason: 'connection refused', nobodyListens: true } as const
-  machine.link(1, refused)
+  machine.link(1, REFUSED)
   machine.at(100)
   machine.lost(2)
   t.match(machine.at(1_000).join(), /share -1.*enter p1/)
   machine.lost(-1)
   for (const connection of [3, 4, 5]) {
-    t.same(exitsOf(machine.link(connection, refused)), [])
+    t.same(exitsOf(machine.link(connection, REFUSED)), [])
     machine.at(machine.now + 1_000)
   }
 })
@@ -266,12 +318,12 @@ t.test(
 
 t.test('a contact continues after an unconfirmed second HELLO (harmony.md 5.7)', async (t) => {
   const machine = met()
-  const refused = { type: 'lost', reason: 'connection refused', nobodyListens: true } as const
+  const forgotten = { contact: { continues: false, told: 0, read: 0 } }
   machine.lost(-1)
   machine.lost(1)
-  machine.link(2, refused)
+  machine.up(2, uuidOf(1), forgotten)
   machine.at(1_300)
-  t.same(machine.link(3, refused), ['exit p1 link'])
+  t.same(exitsOf(machine.up(3, uuidOf(1), forgotten)), ['exit p1 link'])
   machine.at(2_000)
   const contact = { continues: false, told: 0, read: 0, token: 'new' }
   machine.tokens.set(4, 'new')
@@ -332,7 +384,8 @@ t.test('a peer ends if another node took its port (harmony.md 5.7)', async (t) =
   machine.link(2, { type: 'lost', reason: 'reset' })
   t.same(machine.discover(2, endpointOf(1)), [`dial 3 ${endpointOf(1)}`])
   machine.up(3, uuidOf(2), { contact: { continues: false, told: 0, read: 0, token: 'new' } })
-  t.same(exitsOf([...machine.at(1_100), ...machine.at(1_400)]), ['exit p1 link'])
+  t.same(exitsOf(machine.at(4_000)), [], 'the two may have swapped addresses')
+  t.same(exitsOf(machine.at(4_500)), ['exit p1 link'])
 })
 
 t.test('a peer behind a forwarded port ends once it is evasive (harmony.md 5.7)', async (t) => {

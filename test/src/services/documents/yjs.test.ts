@@ -109,7 +109,7 @@ t.test('the awareness of a peer that exits vanishes at once', async (t) => {
   await simulation.run(100)
   t.same(namesSeenBy(ada), ['ada', 'bob', 'eve'])
   simulation.crash(eve.lyre, { by: 'kill' })
-  await simulation.run(1_000)
+  await simulation.run(4_000)
   t.same(namesSeenBy(ada), ['ada', 'bob'])
   bob.provider.close()
   await simulation.run(100)
