@@ -230,8 +230,9 @@ export function handleNoAnswer(core: Core, peer: PeerRecord): void {
   } else {
     const reason = peer.whole ? 'it did not answer in time' : 'its connection did not come back'
     const isElsewhere = cause === 'link' && peer.whole
-    // A resumable peer that sends another HELLO still knows us if it answers over our connection.
-    const isAnswered = peer.isUp && core.confirmations.requestTo(peer) === undefined
+    // A resumable peer that sends another HELLO still knows us if it answers over a connection that is only ours.
+    const isOurs = peer.link.state === 'own' && peer.outbound !== peer.inbound
+    const isAnswered = isOurs && core.confirmations.requestTo(peer) === undefined
     const keepsOutbound = peer.resumable && newcomer !== undefined && isAnswered
     core.end(peer, { cause, reason, isElsewhere, keepsOutbound })
   }

@@ -463,6 +463,24 @@ t.test('a peer that lost its first connection can greet again (harmony.md 5.4)',
   t.match(machine.at(2_000).join(), /share -2,send -2 hello 1,enter p1,resume -2/)
 })
 
+t.test(
+  'a peer that greets again ends our HELLO on a shared connection (harmony.md 5.4)',
+  async (t) => {
+    const machine = met()
+    machine.continue(-2, 1)
+    machine.lost(1)
+    machine.up(-3, uuidOf(1), { contact: { continues: false, told: 0, read: 0, token: 'new' } })
+    machine.say(-3, helloOf(1))
+    t.match(machine.at(2_000).join(), 'share -2')
+    t.same(
+      exitsOf(machine.at(2_500)),
+      ['exit p1 restart'],
+      'our old HELLO ended with that connection',
+    )
+    t.match(machine.at(4_000).join(), 'send -3 hello 1,enter p1')
+  },
+)
+
 t.test('a connection whose HELLO has not come can be continued (harmony.md 5.14)', async (t) => {
   const contact = { continues: false, told: 0, read: 0, token: 'token' }
   const again = { ...contact, continues: true }
