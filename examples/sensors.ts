@@ -75,7 +75,8 @@ const SLOWEST_MS = 60_000
 /** Controllers keep the values of a sensor that is gone for so long. */
 const KEEP_MS = 60_000
 
-function createNode(role: string): Lyre {
+/** @param want the keys of the values that other nodes send to this one. */
+function createNode(role: string, want: readonly string[]): Lyre {
   const [from = 0, to = from] = given['mailbox-port'].split('-').map(Number)
   return createLyre({
     ...(given.name === '' ? {} : { name: given.name }),
@@ -84,13 +85,15 @@ function createNode(role: string): Lyre {
     interface: given.interface,
     beaconPort: Number(given.port),
     headers: { 'X-ROLE': role },
+    want,
     // Small messages need little memory.
     limits: { messageBytesMax: 131_072, queueBytesMax: 2 ** 20, queueTotalBytesMax: 2 ** 24 },
   })
 }
 
 function runSensor(): Lyre {
-  const lyre = createNode('sensor')
+  // Sensors do not need the readings of each other.
+  const lyre = createNode('sensor', [])
   const everyMs = 1_000 * positive('every')
   const againMs = 1_000 * positive('again')
   const last = new Map<string, { readonly value: number; readonly at: number }>()
@@ -163,7 +166,7 @@ interface Limit {
 }
 
 function runController(): Lyre {
-  const lyre = createNode('controller')
+  const lyre = createNode('controller', Object.keys(KINDS))
   const sensors = new Map<string, Sensor>()
   const [hot, busy] = [finite('hot'), finite('busy')]
 
@@ -204,8 +207,7 @@ function runController(): Lyre {
   }
 
   lyre.on('value', ({ peer, key, value }) => {
-    // Other programs may have values of their own.
-    if (!Object.hasOwn(KINDS, key) || value === undefined) return
+    if (value === undefined) return
     const sensor = sensorOf(peer)
     if (!isReading(key, value)) {
       if (!sensor.isBad) show(`${peer.name} has a wrong ${key}: ${excerpt(JSON.stringify(value))}`)

@@ -66,7 +66,8 @@ export function nodeOptions(settings: NodeSettings): LyreOptions {
 /** Changes the name of an option at the beginning of an error message into that of its flag: `seeds` into `--connect`. */
 export function nameFlag(message: string): string {
   const [word = ''] = message.split(' ', 1)
-  const [flag] = Object.entries(OPTIONS).find(([, option]) => option === word) ?? []
+  const [flag] =
+    Object.entries({ ...OPTIONS, want: 'want' }).find(([, option]) => option === word) ?? []
   if (flag === undefined || !message.startsWith(`${word} has to be `)) return message
   const typed = flag.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
   return `--${typed}${message.slice(word.length)}`

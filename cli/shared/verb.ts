@@ -15,6 +15,7 @@ const LISTS: readonly string[] = [
   'LYRE_LOG_NODE',
   'LYRE_LOG_EVENT',
   'LYRE_LOG_GROUP',
+  'LYRE_PIPE_WANT',
   'LYRE_WEB_ALIAS',
 ]
 /** The values that turn a switch on or off. */

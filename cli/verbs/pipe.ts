@@ -12,6 +12,7 @@ import { Room } from '../../src/pipe/room.ts'
 import { PipeSession } from '../../src/pipe/session.ts'
 import { serveMetrics } from '../shared/exporter.ts'
 import {
+  listed,
   type NodeSettings,
   nodeOptions,
   withGroups,
@@ -37,7 +38,10 @@ const UNREAD_BYTES_MAX = 4_194_304
 const LINGER_MS = 10_000
 
 /** The flags of `lyre pipe`. */
-interface PipeSettings extends NodeSettings, JsonLimitSettings {}
+interface PipeSettings extends NodeSettings, JsonLimitSettings {
+  readonly want?: readonly string[]
+  readonly wantNothing?: boolean
+}
 
 /** What commands work on. */
 interface Pipe {
@@ -51,6 +55,8 @@ interface Pipe {
 /** Adds the flags of `lyre pipe`, and what it does. */
 export function declare(verb: Verb): void {
   withJsonLimit(withMetrics(withHeaders(withGroups(withName(verb)))), 'a command or a call')
+    .option('--want <key>', 'get only the values of this key; room/* is a beginning', listed)
+    .option('--want-nothing', 'get no values, except those of --want')
   withNetwork(withJson(verb, 'accepted and not needed: it always writes JSON')).addHelpText(
     'after',
     `
@@ -82,7 +88,8 @@ Examples:
 /** @returns 0, or 1 if nobody reads its output any more. */
 async function pipe(settings: PipeSettings, surroundings: Surroundings): Promise<number> {
   const { network = REAL_NETWORK, input, errors, signal } = surroundings
-  const lyre = network.createLyre({ ...nodeOptions(settings), ...limitsOf(settings) })
+  const want = settings.want ?? (settings.wantNothing ? [] : undefined)
+  const lyre = network.createLyre({ ...nodeOptions(settings), ...limitsOf(settings), want })
   for (const group of settings.group ?? []) lyre.join(group)
   const leaving = new AbortController()
   const leave = () => leaving.abort()

@@ -60,29 +60,33 @@ function setValue(
 ): Promise<number> {
   const { name = defaultName(), keep: keepMs, group: [group] = [] } = settings
   // A node need not be in the group.
-  return visit({ ...settings, name, group: [] }, surroundings, async (visit) => {
-    const { lyre, signal, say, tell, warn } = visit
-    const warned = new Set<string>()
-    const set = (line: string) => {
-      const { value, warning } = parseData(line, lyre.limits.jsonBytesMax)
-      lyre.set(key, value, { group, keepMs })
-      // A stream of such lines gets each warning once.
-      if (warning !== undefined && !warned.has(warning)) {
-        warned.add(warning)
-        warn(`the value ${warning}`)
+  return visit(
+    { ...settings, name, group: [], options: { want: [] } },
+    surroundings,
+    async (visit) => {
+      const { lyre, signal, say, tell, warn } = visit
+      const warned = new Set<string>()
+      const set = (line: string) => {
+        const { value, warning } = parseData(line, lyre.limits.jsonBytesMax)
+        lyre.set(key, value, { group, keepMs })
+        // A stream of such lines gets each warning once.
+        if (warning !== undefined && !warned.has(warning)) {
+          warned.add(warning)
+          warn(`the value ${warning}`)
+        }
+        say(`${clean(key)}  ${showValue(value)}`)
+        tell({ reply: 'set', key, value })
       }
-      say(`${clean(key)}  ${showValue(value)}`)
-      tell({ reply: 'set', key, value })
-    }
-    // A wrong key or flag ends the command before any line is read.
-    if (said === '-') lyre.set(key, undefined, { group, keepMs })
-    else set(said)
-    const events = lyre.events({ signal })
-    await lyre.start({ signal })
-    if (said === '-') await readValues(surroundings, visit, set)
-    for await (const _ of events);
-    return 0
-  })
+      // A wrong key or flag ends the command before any line is read.
+      if (said === '-') lyre.set(key, undefined, { group, keepMs })
+      else set(said)
+      const events = lyre.events({ signal })
+      await lyre.start({ signal })
+      if (said === '-') await readValues(surroundings, visit, set)
+      for await (const _ of events);
+      return 0
+    },
+  )
 }
 
 /** Sets each line of standard input, until it ends or a signal arrives. After a bad line, the last value stays. */

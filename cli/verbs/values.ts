@@ -5,6 +5,7 @@ import { eventToJson, peerValueToJson } from '../../src/pipe/json.ts'
 import {
   type NodeSettings,
   parsePatience,
+  parseText,
   withGroups,
   withJson,
   withName,
@@ -33,7 +34,7 @@ const HEADS = ['NAME', 'KEY', 'VALUE', 'AGE']
 /** Adds the flags of `lyre values`, and what it does. */
 export function declare(verb: Verb): void {
   verb
-    .argument('[key]', 'show only the values of this key')
+    .argument('[key]', 'show only the values of this key', parseText)
     .option('--wait <duration>', 'how long to look (default 2s)', parsePatience)
     .option('--watch', 'show each change instead, until Ctrl-C')
   withNetwork(withJson(withGroups(withName(verb)))).addHelpText(
@@ -55,10 +56,10 @@ function showValues(
   surroundings: Surroundings,
   key: string | undefined,
 ): Promise<number> {
-  return visit(settings, surroundings, async (visit) => {
+  // A key may contain *, and a wish only ends with it.
+  const want = key?.replace(/\*.*/s, '*') ?? '*'
+  return visit({ ...settings, options: { want } }, surroundings, async (visit) => {
     const { lyre, say, tell, complain } = visit
-    // From this call on, the node takes part.
-    lyre.values()
     if (settings.watch) return watchValues(visit, key)
     const { wait = WAIT_MS } = settings
     await lyre.start({ signal: visit.signal })

@@ -24,6 +24,8 @@ const HASH_BYTES = 32
 const PIECES_MAX = MANIFEST_BYTES_MAX / HASH_BYTES
 const VERSION = 1
 const KEY_START = 'lyre/files/'
+/** The wish for the live values of all offers. */
+export const OFFERS_WISH = `${KEY_START}*`
 const ID = /^[0-9a-f]{64}$/
 const KEY = /^lyre\/files\/([0-9a-f]{32})\/(.+)$/s
 /** Live values have a limit together, and offers of peers are copied into own values. */

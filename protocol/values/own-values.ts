@@ -9,6 +9,7 @@ import {
   VALUES_OVERHEAD_BYTES,
   type ValueEntry,
 } from './values.ts'
+import { isWanted, NO_KEY } from './wishes.ts'
 
 /** A value of this node. */
 export interface OwnValueRecord {
@@ -38,6 +39,7 @@ const AGE_MAX_MS = 2 ** 32 - 1
 /** The live values of one node. After each change, call take() for the peers in `pending`. */
 export class OwnValues {
   readonly #isIn: (uuid: Uuid, group: string) => boolean
+  readonly #wishesOf: (uuid: Uuid) => ReadonlySet<string> | undefined
   readonly #bytesMax: number
   readonly #values = new Map<string, OwnValueRecord>()
   readonly #readers = new Map<Uuid, Reader>()
@@ -46,9 +48,15 @@ export class OwnValues {
   /**
    * @param isIn whether a peer is in a group now.
    * @param messageBytesMax the longest message that may be sent. It can lower the limit of all values.
+   * @param wishesOf the wishes of a peer now (values.md 4), or undefined if it wants all values.
    */
-  constructor(isIn: (uuid: Uuid, group: string) => boolean, messageBytesMax: number) {
+  constructor(
+    isIn: (uuid: Uuid, group: string) => boolean,
+    messageBytesMax: number,
+    wishesOf: (uuid: Uuid) => ReadonlySet<string> | undefined = () => undefined,
+  ) {
     this.#isIn = isIn
+    this.#wishesOf = wishesOf
     this.#bytesMax = Math.max(
       0,
       Math.min(VALUES_BYTES_MAX, messageBytesMax - VALUES_OVERHEAD_BYTES),
@@ -84,9 +92,16 @@ export class OwnValues {
 
   /** The peers that have to be told something. */
   get pending(): Uuid[] {
-    return [...this.#readers].flatMap(([uuid, { isNew, changed }]) =>
-      isNew || changed.size > 0 ? [uuid] : [],
-    )
+    return [...this.#readers.keys()].filter((uuid) => this.isPending(uuid))
+  }
+
+  /** Whether a peer has to be told something. */
+  isPending(uuid: Uuid): boolean {
+    const reader = this.#readers.get(uuid)
+    if (reader === undefined) return false
+    if (!reader.isNew) return reader.changed.size > 0
+    const wishes = this.#wishesOf(uuid)
+    return !(wishes?.size === 1 && wishes.has(NO_KEY))
   }
 
   /** A peer entered the channel. */
@@ -108,13 +123,20 @@ export class OwnValues {
     }
   }
 
+  /** A peer made or withdrew a wish. */
+  handleWishes(uuid: Uuid): void {
+    const reader = this.#readers.get(uuid)
+    if (reader === undefined) return
+    for (const key of this.#values.keys()) if (!reader.held.has(key)) this.#mark(uuid, reader, key)
+  }
+
   /**
    * The messages that tell a peer all that it does not know. Send them at once and in this order: what was taken back goes first, so
    * that the peer never holds more than we have.
    */
   take(uuid: Uuid, now: number): Uint8Array[] {
     const reader = this.#readers.get(uuid)
-    if (reader === undefined) return []
+    if (reader === undefined || !this.isPending(uuid)) return []
     const { isNew, held, changed } = reader
     const keys = isNew ? [...this.#values.keys()] : [...changed]
     reader.isNew = false
@@ -141,8 +163,10 @@ export class OwnValues {
     else changed.delete(key)
   }
 
-  /** The value of a key, if this peer may know it. */
+  /** The value of a key, if this peer wants it and may know it. */
   #visible(uuid: Uuid, key: string): OwnValueRecord | undefined {
+    const wishes = this.#wishesOf(uuid)
+    if (wishes !== undefined && !isWanted(wishes, key)) return undefined
     const value = this.#values.get(key)
     if (value?.group === undefined || this.#isIn(uuid, value.group)) return value
     return undefined

@@ -9,6 +9,7 @@ import type { LogFields, LogLevel } from '../../protocol/logging/log.ts'
 import { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
+import { EVERY_KEY } from '../../protocol/values/wishes.ts'
 import {
   type Frames,
   fits,
@@ -31,6 +32,7 @@ import { type MetricSource, withSources } from '../observation/library-metrics.t
 import type { Metrics } from '../observation/metrics.ts'
 import type { Channel, Withdrawal } from '../parts/channels/channel.ts'
 import { Channels } from '../parts/channels/channels.ts'
+import { checkWishes } from '../parts/values/own-wishes.ts'
 import type { OwnValue, ValueOptions } from '../parts/values/values.ts'
 import { Values } from '../parts/values/values.ts'
 import { Membership } from '../security/membership.ts'
@@ -198,6 +200,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   async start({ signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     checkSignal(signal)
+    if (this.#settings.want?.length) this.#openValues()
     this.#startCount++
     try {
       await this.#pump.start(signal)
@@ -371,11 +374,23 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * What peers say with set(): the values of `key`, or all. A node takes part from its first call of set(), values() or
-   * `on('value')`, and has the values of its peers a moment later: make one of these calls before start().
+   * What peers say with set(): the values of `key`, or all that this node wants. A node takes part from its first call of set(),
+   * values(), want() or `on('value')`, and has the values of its peers a moment later: make one of these calls before start().
    */
   values(key?: string): PeerValue[] {
     return this.#openValues().list(key)
+  }
+
+  /**
+   * Asks peers for more values than the option `want` names. Their present values follow a moment later. Wishes add up, so a library
+   * can call this for its own keys, and takes nothing from the application.
+   * @param keys a key, the beginning of keys with `*` at its end, such as `room/*`, or a list of these.
+   * @returns a function that withdraws the wish. Values that no other wish matches are then gone for this node.
+   * @throws UsageError if a key is wrong, or above 128 different wishes.
+   */
+  want(keys: string | readonly string[]): () => void {
+    const wishes = checkWishes(keys)
+    return this.#openValues().want(wishes)
   }
 
   /** What this node says with set(). */
@@ -414,7 +429,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#values ??= new Values({
       clock: this.#host.clock,
       messageBytesMax: this.#settings.limits.messageBytesMax,
+      wishes: this.#settings.want ?? [EVERY_KEY],
       channel: (name) => this.channel(name),
+      join: (group) => this.#join(group),
+      leave: (group) => this.#leave(group),
+      peerGroups: () => this.#harmony.peerGroups(),
+      members: (group) => this.#harmony.peers(group),
       peer: (uuid) => this.#harmony.peer(uuid),
       congested: (options) => this.congested(options),
       drained: (options) => this.drained(options),
@@ -675,12 +695,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
   #emit(given: LyreEvent): void {
     this.#hooks?.handleEvent(given)
     const event = this.#channels === undefined ? given : this.#channels.take(given)
+    this.#values?.handleEvent(given)
     if (event === undefined || isOfChannel(event)) {
       this.#hooks?.handleWake()
       this.#waiters.settle()
       return
     }
-    this.#values?.handleEvent(event)
     this.#tell(event)
   }
 

@@ -18,6 +18,12 @@ export interface LyreOptions {
    */
   readonly headers?: Readonly<Record<string, string>> | undefined
   /**
+   * The live values that peers send to this node: a key, the beginning of keys with `*` at its end, such as `room/*`, or a list of up
+   * to 128. `[]` is for a node that only calls set(). `lyre.want()` adds wishes, as libraries do. Default: all values, once the node
+   * uses any.
+   */
+  readonly want?: string | readonly string[] | undefined
+  /**
    * Endpoints of other nodes, `tcp://HOST:PORT`, one or up to 64. Use them where beacons do not pass. A host name
    * stands for a node at each of its addresses. The node goes on trying for as long as it runs, at least every 30
    * seconds. Default: none.

@@ -18,6 +18,7 @@ import {
 import { UsageError } from '../errors.ts'
 import type { Address } from '../host.ts'
 import type { WireEvent } from '../observation/wire.ts'
+import { checkWishes } from '../parts/values/own-wishes.ts'
 import { refuseKey } from '../security/key-text.ts'
 import { NetworkKey } from '../security/network-key.ts'
 import type { LogOptions, LyreLimits, LyreOptions } from './options.ts'
@@ -52,6 +53,8 @@ interface LogSettings {
 export interface Settings {
   readonly name: string | undefined
   readonly headers: Headers
+  /** Undefined: all values, once the application uses any. */
+  readonly want: readonly string[] | undefined
   readonly seeds: readonly string[]
   readonly state: string | undefined
   readonly keepUuid: boolean
@@ -105,6 +108,7 @@ export function resolveOptions(options: LyreOptions): Settings {
   return {
     name: options.name === undefined ? undefined : textOption('name', options.name),
     headers: resolveHeaders(options),
+    want: options.want === undefined ? undefined : checkWishes(options.want),
     seeds: resolveSeeds(options.seeds),
     ...resolveState(options),
     networkKey: resolveNetworkKey(options.networkKey),
@@ -140,6 +144,7 @@ export function resolveOptions(options: LyreOptions): Settings {
 const KEYS = new Set([
   'name',
   'headers',
+  'want',
   'seeds',
   'state',
   'keepUuid',

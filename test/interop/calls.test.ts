@@ -1,9 +1,10 @@
-/** Calls between this version and the first one with services, in one process on loopback. */
+/** Calls and live values between this version and the first one that has them, in one process on loopback. */
 
 import { createRequire } from 'node:module'
 import t from 'tap'
 import { createLyre } from '../../src/index.ts'
 import { callContext, defineService, serve, servers, use } from '../../src/services/calls/index.ts'
+import { eventually } from '../support/heard.ts'
 import { freePort } from '../support/nodes.ts'
 import { buildRelease } from './release.ts'
 
@@ -49,4 +50,22 @@ t.test('nodes of both versions call each other, with what JSON can hold', async 
     [...servers(lyre), ...former.servers(old)],
     [{ services: ['box'] }, { services: ['box'] }],
   )
+})
+
+t.test('a node with wishes exchanges values with one that knows no wishes', async (t) => {
+  const network = { interface: '127.0.0.1', beaconPort: await freePort() }
+  const old = former.createLyre({ name: 'old', ...network })
+  const lyre = createLyre({ name: 'new', want: 'door', ...network })
+  t.teardown(() => Promise.all([old.stop(), lyre.stop()]))
+  const keysOf = (node) => node.values().map(({ key }) => key)
+  old.set('light', 'on')
+  old.set('door', 'open')
+  lyre.set('fan', 'off')
+  await Promise.all([old.start(), lyre.start()])
+  await eventually('both have a value', () => [old, lyre].every((node) => keysOf(node).length > 0))
+  t.same([keysOf(old), keysOf(lyre)], [['fan'], ['door']])
+  lyre.want('light')
+  await eventually('the late wish has its value', () => keysOf(lyre).includes('light'))
+  t.same(old.peerGroups(), [])
+  t.notOk(old.diagnostics().counters['values-refused'])
 })

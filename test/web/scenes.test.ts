@@ -132,3 +132,15 @@ t.test('the list of events keeps only the beginning of each value', async (t) =>
   t.ok(memory('heapUsed') - before < 10_000_000)
   t.match(view.scene({}).events[0], { text: /^set text to "499x+…$/ })
 })
+
+t.test('the page shows values, also if the program of its node wants none', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { want: [] }, { name: 'ada' })
+  const [host, ada] = nodes
+  const view = new LiveView(host)
+  ada.set('door', 'open')
+  await simulation.run(2_000)
+  t.match(view.scene({}).events[0], { who: 'ada', text: 'set door to "open"' })
+  view.close()
+  await simulation.run(1)
+  t.same(host.values(), [])
+})

@@ -61,16 +61,19 @@ export class LiveView {
   readonly #bars = new RecentMap<number, [number, number]>(BARS)
   /** The node of each exit, as it was last. */
   readonly #exits = new WeakMap<SceneEvent, SceneNode>()
+  readonly #withdrawWish: () => void
   #count = 0
 
   constructor(lyre: Lyre) {
     this.#lyre = lyre
     // From this call on, the node learns what peers serve.
     servers(lyre)
+    this.#withdrawWish = lyre.want('*')
     for (const type of TYPES) lyre.on(type, this.#add, this)
   }
 
   close(): void {
+    this.#withdrawWish()
     for (const type of TYPES) this.#lyre.off(type, this.#add, this)
   }
 

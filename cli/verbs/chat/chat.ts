@@ -34,7 +34,7 @@ export async function chat(settings: ChatSettings, signal: AbortSignal): Promise
   let lyre: Lyre
   const person = withIdentity(settings)
   const create = (name = settings.name ?? defaultName()) => {
-    lyre = createLyre(nodeOptions({ ...person, name }))
+    lyre = createLyre({ ...nodeOptions({ ...person, name }), want: [] })
     return lyre
   }
   await serveMetrics(settings, () => lyre)

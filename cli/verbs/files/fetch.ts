@@ -62,7 +62,7 @@ function fetch(
   const { group: [group] = [], to, list, name = defaultName() } = settings
   if (group === undefined) throw new UsageError('name the group that has the files: --group GROUP')
   if (to === undefined && !list) throw new UsageError('name the folder for the files: --to FOLDER')
-  return visit({ ...settings, name }, surroundings, async (visit) => {
+  return visit({ ...settings, name, options: { want: [] } }, surroundings, async (visit) => {
     const { lyre, network, signal, say, complain, pause } = visit
     lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(clean(text), []))
     const found: Offer[] = []

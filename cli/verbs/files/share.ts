@@ -70,7 +70,7 @@ function share(
   const { count = Number.POSITIVE_INFINITY } = settings
   if (group === undefined) throw new UsageError('name the group that gets the files: --group GROUP')
   const paths = patterns.flatMap(expandWildcards)
-  return visit({ ...settings, name }, surroundings, async (visit) => {
+  return visit({ ...settings, name, options: { want: [] } }, surroundings, async (visit) => {
     const { lyre, signal, say, complain } = visit
     lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(clean(text), []))
     const share = await read(visit, { group, as, paths })

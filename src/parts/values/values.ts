@@ -12,11 +12,13 @@ import {
   encodeValueOrThrow,
   VALUE_KEY_BYTES_MAX,
 } from '../../../protocol/values/values.ts'
+import { isWanted, PeerWishes, wishOfGroup } from '../../../protocol/values/wishes.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import type { LyreEvent, ValueEvent } from '../../base/events.ts'
 import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host.ts'
 import type { Channel } from '../channels/channel.ts'
+import { OwnWishes, type WishesNode } from './own-wishes.ts'
 
 /** Who gets a value, and for how long. */
 export interface ValueOptions {
@@ -42,10 +44,15 @@ type ValueSamples = Record<
 >
 
 /** What the values need of their node. */
-export interface ValuesNode {
+export interface ValuesNode extends WishesNode {
   readonly clock: Clock
   readonly messageBytesMax: number
+  /** The option `want`. */
+  readonly wishes: readonly string[]
   channel(name: string): Channel
+  /** All groups that peers are in, also those that the application does not see. */
+  peerGroups(): string[]
+  members(group: string): Peer[]
   peer(uuid: Uuid): Peer | undefined
   congested(options: { readonly peer: Uuid }): boolean
   drained(options: { readonly peer: Uuid }): Promise<void>
@@ -69,6 +76,11 @@ export class Values {
   readonly #own: OwnValues
   readonly #theirs = new PeerValues()
   readonly #timer: Timer
+  readonly #ownWishes: OwnWishes
+  readonly #peerWishes = new PeerWishes()
+  /** The wishes whose values the application sees. They follow #ownWishes in the next turn, so that want() itself emits no event. */
+  #shown: readonly string[]
+  readonly #showTimer: Timer
   /** Peers with a long queue. What changes meanwhile is sent once, when there is room. */
   readonly #busy = new Set<Uuid>()
   readonly #changeCounts = { in: 0, out: 0 }
@@ -77,9 +89,19 @@ export class Values {
   constructor(node: ValuesNode) {
     this.#node = node
     const isIn = (uuid: Uuid, group: string) => node.peer(uuid)?.groups.includes(group) === true
-    this.#own = new OwnValues(isIn, node.messageBytesMax - HEADER_BYTES_MAX)
+    const wishesOf = (uuid: Uuid) => this.#peerWishes.of(uuid)
+    this.#own = new OwnValues(isIn, node.messageBytesMax - HEADER_BYTES_MAX, wishesOf)
     this.#timer = node.clock.timer(() => this.#forget(this.#theirs.handleTimeout(node.clock.now())))
+    this.#showTimer = node.clock.timer(() => this.#show())
+    // Before the channel opens, or peers would send everything (values.md 4.2).
+    this.#ownWishes = new OwnWishes(node, node.wishes)
+    this.#shown = this.#ownWishes.list()
     this.#channel = node.channel('lyre/values')
+    for (const group of node.peerGroups()) {
+      const wish = wishOfGroup(group)
+      if (wish === undefined) continue
+      for (const { uuid } of node.members(group)) this.#peerWishes.add(uuid, wish)
+    }
     this.#channel.on('enter', ({ peer }) => this.#enter(peer))
     this.#channel.on('exit', ({ peer }) => {
       this.#own.handleExit(peer.uuid)
@@ -137,15 +159,50 @@ export class Values {
   }
 
   list(key: string | undefined): PeerValue[] {
-    return this.#theirs.list(key, this.#node.clock.now())
+    const known = this.#theirs.list(key, this.#node.clock.now())
+    return known.filter((value) => isWanted(this.#shown, value.key))
   }
 
-  /** The node emits this event next. */
+  /** @returns a function that withdraws the wishes. @throws UsageError if a limit is exceeded. */
+  want(wishes: readonly string[]): () => void {
+    const withdraw = this.#ownWishes.add(wishes)
+    const showSoon = () => this.#showTimer.set(this.#node.clock.now())
+    showSoon()
+    return () => {
+      withdraw()
+      showSoon()
+    }
+  }
+
+  /** The node has this event, which may be about a group that the application does not see. */
   handleEvent(event: LyreEvent): void {
     if (event.type === 'join' || event.type === 'leave') {
-      this.#own.handleGroup(event.peer.uuid, event.group)
-      this.#writeAll()
-    } else if (event.type === 'stop') this.#forget(this.#theirs.clear())
+      const { uuid } = event.peer
+      const wish = wishOfGroup(event.group)
+      if (wish === undefined) this.#own.handleGroup(uuid, event.group)
+      else {
+        if (event.type === 'join') this.#peerWishes.add(uuid, wish)
+        else this.#peerWishes.remove(uuid, wish)
+        this.#own.handleWishes(uuid)
+      }
+      if (this.#own.isPending(uuid)) this.#write(uuid)
+    } else if (event.type === 'exit') this.#peerWishes.handleExit(event.peer.uuid)
+    else if (event.type === 'stop') this.#forget(this.#theirs.clear())
+  }
+
+  /** Tells the application of the values that a new wish shows, and of those that a withdrawn one hides (values.md 4.6). */
+  #show(): void {
+    const [before, after] = [this.#shown, this.#ownWishes.list()]
+    if (before.length === after.length && before.every((wish) => after.includes(wish))) return
+    this.#shown = after
+    const changes: ValueChange[] = []
+    for (const { peer, key, value } of this.#theirs.list(undefined, this.#node.clock.now())) {
+      const isShown = isWanted(after, key)
+      if (isShown === isWanted(before, key)) continue
+      if (isShown) changes.push({ peer, key, value, previous: undefined })
+      else changes.push({ peer, key, value: undefined, previous: value })
+    }
+    this.#emit(changes)
   }
 
   #samples(): ValueSamples {
@@ -207,6 +264,10 @@ export class Values {
   }
 
   #tell(changes: readonly ValueChange[]): void {
+    this.#emit(changes.filter(({ key }) => isWanted(this.#shown, key)))
+  }
+
+  #emit(changes: readonly ValueChange[]): void {
     this.#changeCounts.in += changes.length
     for (const change of changes) this.#node.tell({ type: 'value', ...change })
   }

@@ -12,6 +12,7 @@ import {
   type FilesProblem,
   groupOfOffer,
   isNewer,
+  OFFERS_WISH,
   type OfferId,
   type OfferValue,
   offerKey,
@@ -89,6 +90,7 @@ export class FilesHub {
       this.#tellTransfers(peer.uuid)
     })
     this.#channel.on('message', ({ peer, content }) => this.#read(peer.uuid, content))
+    lyre.want(OFFERS_WISH)
     lyre.on('value', ({ peer, key, value }) => this.#handleValue(peer, key, value))
     lyre.on('stop', () => {
       this.#stopping.abort(new TimeoutError('this node stopped before all files were here'))

@@ -93,3 +93,21 @@ t.test('set keeps digits, warns once of almost JSON, and goes on after a bad lin
   t.equal(await set.exited, 0)
   t.match(set.errors.trimEnd().split('\n'), [/is not JSON/, /would become Infinity/, /lose digits/])
 })
+
+t.test('pipe gets only the values that its flags name', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' })
+  for (const key of ['door', 'room/1', 'light']) nodes[0].set(key, 1)
+  // The wait for a second peer gives the values time to arrive.
+  const input = '{"set":"a","value":1}\n{"waitForPeers":2,"timeoutMs":3000}\n{"values":true}'
+  const keysWith = async (...flags) => {
+    const { lines } = await lyre(['pipe', ...flags], { simulation, input })
+    const { values } = lines.map((line) => JSON.parse(line)).find(({ reply }) => reply === 'values')
+    return values.map(({ key }) => key)
+  }
+  t.same(await keysWith('--want', 'door', '--want', 'room/*'), ['door', 'room/1'])
+  t.same(await keysWith('--want-nothing'), [])
+  t.match(await lyre(['pipe', '--want', '*/1'], { simulation }), {
+    code: 2,
+    errors: /--want has to be a key, or a beginning with \* at its end, not \*\/1/,
+  })
+})

@@ -18,6 +18,7 @@ t.test('each option has its documented default', async (t) => {
   t.same(resolveOptions({}), {
     name: undefined,
     headers: {},
+    want: undefined,
     seeds: [],
     state: undefined,
     keepUuid: false,

@@ -12,9 +12,13 @@ import { startNodes } from '../../../support/simulation.ts'
 
 const MIB = 1_048_576
 
-/** A node that shares /a and /b, and another one that has seen the offer. */
+/** A node that shares /a and /b, and another one that has seen the offer. Their programs want no values. */
 async function start(t: Test) {
-  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
+  const { simulation, nodes } = await startNodes(
+    t,
+    { name: 'ada', want: [] },
+    { name: 'bob', want: [] },
+  )
   const [ada, bob] = nodes as [Lyre, Lyre]
   const theirs = new MemoryDisk({ '/a': new Uint8Array(4 * MIB), '/b': Uint8Array.of(7) })
   const mine = new MemoryDisk()
