@@ -361,6 +361,20 @@ export class Simulation {
     this.#plug(place, subnet, true)
   }
 
+  /**
+   * Creates a subnet that is smaller than the usual /16, as the option `scan` needs. Call it before the first node is there.
+   * @param options `bits`: the length of its prefix, 16 to 30.
+   * @throws UsageError if `bits` is wrong, or if the subnet exists.
+   */
+  createSubnet(name: string, options: { readonly bits: number }): void {
+    checkKeys('createSubnet()', options, ['bits'])
+    const { bits } = options
+    if (!Number.isInteger(bits) || bits < 16 || bits > 30) {
+      throw new UsageError(`bits has to be an integer from 16 to 30, not ${String(bits)}`)
+    }
+    this.#network.createSubnet(name, bits)
+  }
+
   /** Turns the switch of a subnet off or on. While it is off, nothing gets through, but all machines keep their addresses. */
   switch(subnet: string, isUp: boolean): void {
     const known = this.#network.subnets.get(subnet)

@@ -26,6 +26,7 @@ export type {
   TupleState,
 } from '../protocol/discovery/gossip-table.ts'
 export type { MdnsInstance, MdnsKind } from '../protocol/discovery/mdns-table.ts'
+export type { ScanProgress } from '../protocol/discovery/scan.ts'
 export type { SeedDiagnostics } from '../protocol/discovery/seeds.ts'
 export type {
   LogEventName,
@@ -73,6 +74,7 @@ export type {
 } from './discovery/gossip.ts'
 export type { InterfaceChoice, SkipCode, SkippedInterface } from './discovery/interfaces.ts'
 export type { MdnsDiagnostics } from './discovery/mdns.ts'
+export type { ScanDiagnostics } from './discovery/scan.ts'
 export {
   NetworkError,
   PairingError,

@@ -24,6 +24,7 @@ export interface NodeSettings extends KeySettings, MetricsSettings {
   /** Milliseconds. */
   readonly beaconInterval?: number
   readonly mdns?: boolean
+  readonly scan?: boolean
   readonly ipv6?: boolean
   readonly awaitInterface?: boolean
   readonly logLevel?: LogLevel | 'off'
@@ -46,6 +47,7 @@ const OPTIONS = {
   gossipConnect: 'gossipConnect',
   beaconInterval: 'beaconIntervalMs',
   mdns: 'mdns',
+  scan: 'scan',
   ipv6: 'ipv6',
   awaitInterface: 'awaitInterface',
   header: 'headers',
@@ -84,6 +86,9 @@ export function withName(
 /** The heading of the network's flags in --help. */
 const NETWORK = 'Network (the same for all verbs):'
 
+/** How long verbs look for peers with --scan, unless --wait is given. A round on a /24 takes 13 s. */
+export const SCAN_WAIT_MS = 15_000
+
 /** Adds the flags that choose the network. --help lists them below all others. */
 export function withNetwork(command: Command): Command {
   command.optionsGroup(NETWORK)
@@ -110,8 +115,18 @@ export function withNetwork(command: Command): Command {
   )
   withKey(command)
   shared(command, '--mdns', 'also find nodes by multicast DNS')
+  shared(
+    command,
+    '--scan',
+    'also send beacons to each address of the subnet; verbs then look for 15s',
+  )
   shared(command, '--ipv6', 'also use IPv6')
   shared(command, '--log-level <level>', 'send logs to lyre log (default off)', parseLogLevel)
+  command.hook('preAction', () => {
+    const { scan, wait } = command.opts<{ scan?: boolean; wait?: number }>()
+    const hasWait = command.options.some(({ long }) => long === '--wait')
+    if (scan && hasWait && wait === undefined) command.setOptionValue('wait', SCAN_WAIT_MS)
+  })
   return command.optionsGroup('Options:')
 }
 

@@ -58,6 +58,7 @@ export interface Visit extends VisitHooks {
 export const OWN_WARNINGS: readonly string[] = [
   'state-unwritten',
   'no-interface',
+  'scan-refused',
   'stop-hook-failed',
 ]
 /** All peers have been found if no new one came for this time. */

@@ -17,6 +17,7 @@ import {
   parsePath,
   parsePatience,
   parseText,
+  SCAN_WAIT_MS,
   withJson,
   withName,
   withNetwork,
@@ -91,12 +92,13 @@ async function callMethod(
     const { lyre, signal, output, say, tell, complain } = visit
     const { peer: wanted, timeout: timeoutMs = TIMEOUT_MS } = settings
     const definition = defineService(service)
-    const options = { timeoutMs, findMs: FIND_MS, signal }
+    const findMs = settings.scan ? SCAN_WAIT_MS : FIND_MS
+    const options = { timeoutMs, findMs, signal }
     // From this call on, the node takes part.
     use(lyre, definition, options)
     await lyre.start({ signal })
     try {
-      const peer = wanted === undefined ? undefined : await findPeer(visit, wanted)
+      const peer = wanted === undefined ? undefined : await findPeer(visit, wanted, findMs)
       const remote = use(lyre, definition, { ...options, peer })
       for await (const value of methodOf(remote, method)(...args)) {
         if (settings.json) tell({ reply: 'value', value: valueToJson(value) })
@@ -167,9 +169,13 @@ function showResult(value: unknown): string {
 }
 
 /** @throws TimeoutError if the peer is not there, UsageError if several have the name. */
-async function findPeer({ lyre, find }: Visit, wanted: string): Promise<string | undefined> {
+async function findPeer(
+  { lyre, find }: Visit,
+  wanted: string,
+  timeoutMs: number,
+): Promise<string | undefined> {
   const poll = () => (peersOf(lyre, wanted).length > 0 ? peersOf(lyre, wanted) : undefined)
-  const peers = await find({ timeoutMs: FIND_MS, poll }).catch((error: unknown) => {
+  const peers = await find({ timeoutMs, poll }).catch((error: unknown) => {
     throw error instanceof TimeoutError ? new TimeoutError(`${wanted} is not here`) : error
   })
   if (peers.length === 1) return peers[0]?.uuid

@@ -70,7 +70,9 @@ export class VirtualSocket implements DatagramSocket, OpenSocket {
     const { process } = this
     if (!this.#isOpen || process.state === 'crashed') return
     const { machine, network } = process
-    const isBroadcast = to.address.endsWith('.255.255')
+    const isBroadcast =
+      to.address.endsWith('.255.255') ||
+      machine.cards.some(({ subnet }) => subnet.broadcast === to.address)
     if (bytes.length > DATAGRAM_BYTES_MAX) {
       this.#fail(`EMSGSIZE: a datagram can have at most ${DATAGRAM_BYTES_MAX} bytes`)
     } else if (isBroadcast && !this.#broadcasts) {
@@ -304,7 +306,8 @@ class Flight implements ClockEntry {
           ? socket.multicast === address
           : socket.address === '0.0.0.0' || socket.address === address,
       )
-      const all = isMulticast || address.endsWith('.255.255') ? receivers : receivers.slice(-1)
+      const isBroadcast = address.endsWith('.255.255') || address === this.#subnet.broadcast
+      const all = isMulticast || isBroadcast ? receivers : receivers.slice(-1)
       if (all.length === 0) this.drop(undefined, 'nobody listens')
       for (const socket of all) this.#arrive(socket)
       return

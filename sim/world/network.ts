@@ -1,5 +1,6 @@
 // The machines of a simulation, their subnets, and partitions. datagrams.ts and streams.ts carry data between them.
 
+import { isNear } from '../../protocol/base/addresses.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
 import type { NetworkInterface, Stream } from '../../src/host.ts'
 import type { VirtualClock } from './clock.ts'
@@ -25,7 +26,9 @@ const ORDINARY = { family: 'IPv4', broadcasts: true } as const
 export interface Subnet {
   readonly name: string
   readonly index: number
-  readonly broadcast: string
+  /** The length of its prefix, if it is smaller than /16. */
+  bits?: number
+  broadcast: string
   /** Sockets by UDP port. The lists are replaced, not changed, so a loop over one can go on. */
   readonly listeners: Map<number, readonly OpenSocket[]>
   hostCount: number
@@ -33,6 +36,15 @@ export interface Subnet {
   isUp: boolean
   /** Its access point. Undefined without WiFi. */
   readonly air: Air | undefined
+}
+
+/** How many addresses a subnet has, with that of the network and the broadcast. */
+function sizeOf({ bits = 16 }: Subnet): number {
+  return 2 ** (32 - bits)
+}
+
+function lowBytesOf(number: number): string {
+  return `${number >> 8}.${number & 0xff}`
 }
 
 /** A network card: it connects a machine to a subnet. */
@@ -106,8 +118,9 @@ export class SimulatedMachine {
     const list: NetworkInterface[] = [
       { name: 'lo', address: '127.0.0.1', netmask: '255.0.0.0', loopback: true, ...ORDINARY },
     ]
-    for (const { name, address, isUp } of this.cards) {
-      if (isUp) list.push({ name, address, netmask: '255.255.0.0', loopback: false, ...ORDINARY })
+    for (const { name, address, isUp, subnet } of this.cards) {
+      const netmask = `255.255.${lowBytesOf(65_536 - sizeOf(subnet))}`
+      if (isUp) list.push({ name, address, netmask, loopback: false, ...ORDINARY })
     }
     return list
   }
@@ -431,11 +444,13 @@ export class SimulatedNetwork {
    * @throws UsageError if the address is on no subnet, or in use.
    */
   move(machine: SimulatedMachine, card: Card, address: string): void {
-    const subnet = [...this.subnets.values()].find(({ index }) =>
-      address.startsWith(`10.${index}.`),
+    const subnet = [...this.subnets.values()].find(({ index, bits = 16 }) =>
+      isNear(address, `10.${index}.0.0`, bits),
     )
     if (subnet === undefined || !/^10\.\d{1,3}\.\d{1,3}\.\d{1,3}$/.test(address)) {
-      const names = [...this.subnets.values()].map(({ index }) => `10.${index}.0.0/16`).join(', ')
+      const names = [...this.subnets.values()]
+        .map(({ index, bits = 16 }) => `10.${index}.0.0/${bits}`)
+        .join(', ')
       throw new UsageError(`the address ${address} is on no subnet; there are ${names}`)
     }
     if (this.#byAddress.has(address)) throw new UsageError(`the address ${address} is in use`)
@@ -468,6 +483,16 @@ export class SimulatedNetwork {
     card.isUp = isUp
     this.retry()
     return true
+  }
+
+  /** Creates a subnet with a prefix of this length. @throws UsageError if it exists. */
+  createSubnet(name: string, bits: number): void {
+    if (this.subnets.has(name)) {
+      throw new UsageError(`the subnet ${name} exists already: create it before its first node`)
+    }
+    const subnet = this.#subnet(name)
+    subnet.bits = bits
+    subnet.broadcast = `10.${subnet.index}.${lowBytesOf(sizeOf(subnet) - 1)}`
   }
 
   /** Turns the switch of a subnet on or off. */
@@ -591,7 +616,10 @@ export class SimulatedNetwork {
   #freeAddress(subnet: Subnet): string {
     for (;;) {
       const host = ++subnet.hostCount
-      const address = `10.${subnet.index}.${host >> 8}.${host & 0xff}`
+      if (host >= sizeOf(subnet) - 1) {
+        throw new UsageError(`the subnet ${subnet.name} has no free address`)
+      }
+      const address = `10.${subnet.index}.${lowBytesOf(host)}`
       if (!this.#byAddress.has(address)) return address
     }
   }

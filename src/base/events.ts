@@ -15,7 +15,8 @@ export interface WarningEvent {
    * a problem with an offer of `lyre/files`. `no-interface`: the machine has no usable interface; the node joins when one comes.
    * `state-unwritten`: the folder of the option `state` cannot be written. `stop-hook-failed`: a hook of beforeStop() threw or ran
    * out of time. `document-refused`: a message of a peer about a shared document exceeds a limit. `handler-failed`: a handler of a
-   * service has thrown; it is emitted at most once a minute for each method.
+   * service has thrown; it is emitted at most once a minute for each method. `scan-refused`: the node is on a subnet that is too
+   * large for the option `scan`.
    */
   readonly code:
     | 'nobody-heard'
@@ -27,6 +28,7 @@ export interface WarningEvent {
     | 'stop-hook-failed'
     | 'document-refused'
     | 'handler-failed'
+    | 'scan-refused'
   /** The problem in a sentence. */
   readonly text: string
   /** Possible causes, the likeliest first. Empty if the node sees none. */

@@ -12,6 +12,8 @@ import {
   encodeBeacon,
   isBeaconOf,
 } from '../../protocol/discovery/beacon.ts'
+import { PortSharers } from '../../protocol/discovery/port-sharers.ts'
+import { isScanPort } from '../../protocol/discovery/scan.ts'
 import type { ChosenInterface, Place, Whereabouts } from '../base/whereabouts.ts'
 import { NetworkError } from '../errors.ts'
 import type { Address, DatagramHandlers, DatagramSocket, Host, NetworkInterface } from '../host.ts'
@@ -46,6 +48,8 @@ export interface BeaconHandlers {
   heardElsewhere?(): void
   /** A neighbour cannot talk with this node because of the network key. */
   outsider?(kind: OutsiderKind, address: string): void
+  /** A beacon from this address is part of a scan. */
+  scanned?(address: string): void
 }
 
 /** The result of decoding a datagram. */
@@ -59,6 +63,8 @@ interface Verdict {
   readonly publicKey: Uint8Array | undefined
   /** The address of the sender. */
   readonly address: string
+  /** Whether it comes from another node at an address of this one, except on loopback. */
+  readonly isSharer: boolean
   readonly endpoint: string
   /** The interface on which it arrived, if the node does not use that interface, or uses it only because of such beacons. */
   readonly elsewhere: NetworkInterface | undefined
@@ -119,6 +125,7 @@ export class BeaconDiscovery implements Discovery {
    */
   readonly #verdicts = new Map<number, Verdict>()
   readonly #networks = new Map<string, Map<BeaconKind, BeaconCounter>>()
+  readonly #sharers = new PortSharers()
   #listener: { readonly socket: DatagramSocket; readonly multicast: string | null } | undefined
   #places: readonly Place[] = []
   #unused: readonly NetworkInterface[] = []
@@ -233,7 +240,7 @@ export class BeaconDiscovery implements Discovery {
   /** @param at the interface of the listener, if it has only one. */
   #listenerHandlers(at: ChosenInterface | undefined): DatagramHandlers {
     return {
-      receive: (bytes, from) => this.#receive(bytes, from, at),
+      receive: (bytes, from) => this.receive(bytes, from, at),
       fail: (error) => this.#fail(error),
     }
   }
@@ -253,7 +260,7 @@ export class BeaconDiscovery implements Discovery {
 
   async stop(): Promise<void> {
     this.#beaconAt = Number.POSITIVE_INFINITY
-    const beacon = this.#encode(0)
+    const beacon = this.encode(0)
     for (const sender of this.#senders) this.#transmit({ ...sender, beacon })
     const sockets = this.#senders.flatMap(({ socket, listener }) => [socket, listener])
     sockets.push(this.#listener?.socket)
@@ -287,7 +294,7 @@ export class BeaconDiscovery implements Discovery {
         { address, port: 0, shared: false, broadcast, multicast },
         { receive: () => {}, fail: (error) => this.#fail(error, chosen) },
       )
-      const beacon = this.#encode(inboxPort)
+      const beacon = this.encode(inboxPort)
       return { socket, listener, chosen, inboxPort, beacon }
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error
@@ -349,7 +356,8 @@ export class BeaconDiscovery implements Discovery {
     }
   }
 
-  #encode(port: number): Uint8Array {
+  /** The beacon of this node for an inbox at this port. */
+  encode(port: number): Uint8Array {
     const { uuid, membership } = this.#options
     return encodeBeacon({ uuid, port, publicKey: membership.publicKeyBytes })
   }
@@ -366,11 +374,15 @@ export class BeaconDiscovery implements Discovery {
     socket.send(beacon, { address: chosen.beaconsTo, port: this.#options.port })
   }
 
-  #receive(bytes: Uint8Array, { address, port }: Address, at: ChosenInterface | undefined): void {
+  /** Reads a datagram. @param at the interface on which it arrived, if that is known. */
+  receive(bytes: Uint8Array, from: Address, at?: ChosenInterface): void {
+    const { address, port } = from
     const verdict = this.#recall(bytes, address) ?? this.#judge(bytes, address, at)
     this.#count(verdict, port)
     const { kind, uuid, counts } = verdict
     if (uuid === null) return
+    if (verdict.isSharer) this.#sharers.handleBeacon(uuid, verdict, counts.at)
+    else if (isScanPort(port, this.#options.port)) this.#handleScan(from, counts.at)
     if (verdict.elsewhere !== undefined) this.#handleElsewhere(uuid, verdict.elsewhere)
     if (kind === 'alive') {
       this.#estimateLoss(verdict, counts.at)
@@ -380,6 +392,17 @@ export class BeaconDiscovery implements Discovery {
     else if (kind === 'secure') {
       const { isSealed } = this.#options.membership
       this.#handlers.outsider?.(isSealed ? 'other-key' : 'sealed', address)
+    }
+  }
+
+  /** Answers for the other nodes of this machine, which have not received the datagram (scan.md 3.2). */
+  #handleScan(from: Address, now: number): void {
+    const chosen = this.#senderFor(from.address)?.chosen
+    if (chosen?.family !== 'IPv4') return
+    this.#handlers.scanned?.(from.address)
+    // A firewall lets the answer in only if it comes from the port to which the scan went.
+    for (const beacon of this.#sharers.answer(chosen.address, now)) {
+      this.#listener?.socket.send(beacon, from)
     }
   }
 
@@ -441,6 +464,7 @@ export class BeaconDiscovery implements Discovery {
         uuid: null,
         port: 0,
         publicKey: undefined,
+        isSharer: false,
         endpoint: '',
         elsewhere: undefined,
       }
@@ -456,10 +480,11 @@ export class BeaconDiscovery implements Discovery {
     const isNeighbour = isOurs && port > 0 && uuid !== this.#options.uuid
     const isElsewhere = isNeighbour && (chosen === undefined || chosen.heard === true)
     const elsewhere = isElsewhere ? (chosen ?? unused) : undefined
+    const isSharer = chosen?.address === address && !chosen.loopback && uuid !== this.#options.uuid
     const as = (kind: BeaconKind, reason: string | null = null): Verdict => {
       const endpoint = kind === 'alive' ? formatEndpoint(address, port) : ''
       const counts = this.#counterOf(address, kind)
-      const place = { port, publicKey, address, endpoint, elsewhere }
+      const place = { port, publicKey, address, isSharer, endpoint, elsewhere }
       return { kind, uuid, reason, ...place, counts, heardAt, gapMs }
     }
     if (uuid === this.#options.uuid) {

@@ -3,6 +3,7 @@
 import type { Seed, SeedDiagnostics } from '../../protocol/discovery/seeds.ts'
 import type { SeedOutcome } from '../../protocol/peers/effects.ts'
 import type { Source } from '../../protocol/peers/peer-record.ts'
+import type { WarningEvent } from '../base/events.ts'
 import type { AddressChange, NodePart, PartHandlers, PeerChange } from '../base/part.ts'
 import type { Whereabouts } from '../base/whereabouts.ts'
 import { BeaconDiscovery } from '../discovery/beacon.ts'
@@ -10,6 +11,7 @@ import type { BeaconDiagnostics } from '../discovery/beacon-diagnostics.ts'
 import type { Discovery, DiscoveryHandlers } from '../discovery/discovery.ts'
 import { type GossipDiagnostics, GossipDiscovery } from '../discovery/gossip.ts'
 import { type MdnsDiagnostics, MdnsDiscovery } from '../discovery/mdns.ts'
+import { type ScanDiagnostics, ScanDiscovery } from '../discovery/scan.ts'
 import { SeedDiscovery } from '../discovery/seeds.ts'
 import type { OutsiderKind } from '../security/membership.ts'
 import type { NodeContext } from './context.ts'
@@ -20,6 +22,7 @@ export interface DiscoveriesHandlers extends PartHandlers {
   readonly heardElsewhere: () => void
   /** A neighbour cannot talk with this node because of the network key. */
   readonly outsider: (kind: OutsiderKind, address: string) => void
+  readonly warn: (warning: WarningEvent) => void
 }
 
 /** The diagnostics of each way. */
@@ -27,6 +30,7 @@ export interface DiscoveriesDiagnostics {
   readonly beacon: BeaconDiagnostics | null
   readonly gossip: GossipDiagnostics | null
   readonly mdns: readonly MdnsDiagnostics[] | null
+  readonly scan: readonly ScanDiagnostics[] | null
   readonly seeds: readonly SeedDiagnostics[]
 }
 
@@ -36,6 +40,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
   readonly #handlers: DiscoveriesHandlers
   // Created by each start, so that diagnostics count from there.
   #beacon: BeaconDiscovery | undefined
+  #scan: ScanDiscovery | undefined
   #mdns: MdnsDiscovery | undefined
   #gossip: GossipDiscovery | undefined
   #seeds: SeedDiscovery | undefined
@@ -49,10 +54,12 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
   async start(at: Whereabouts): Promise<void> {
     const { settings } = this.#node
     this.#beacon = settings.beacon ? this.#createBeacon() : undefined
+    this.#scan = settings.scan && this.#beacon ? this.#createScan(this.#beacon) : undefined
     this.#mdns = settings.mdns ? this.#createMdns() : undefined
     this.#gossip = this.#createGossip()
     this.#seeds = this.#createSeeds()
-    const all = [this.#beacon, this.#mdns, this.#gossip, this.#seeds]
+    // The scan is first, so that a node whose start it refuses has announced nothing.
+    const all = [this.#scan, this.#beacon, this.#mdns, this.#gossip, this.#seeds]
     this.#used = all.filter((discovery) => discovery !== undefined)
     for (const discovery of this.#used) await discovery.start(at)
   }
@@ -77,6 +84,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
 
   stop(): void {
     this.#beacon = undefined
+    this.#scan = undefined
     this.#mdns = undefined
     this.#gossip = undefined
     this.#seeds = undefined
@@ -105,6 +113,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
 
   handlePeer(event: PeerChange, now: number): void {
     const { uuid } = event.peer
+    this.#scan?.handlePeer(event, now)
     if (event.type === 'enter') this.#seeds?.handleEnter(uuid)
     if (event.type !== 'exit') return
     for (const discovery of this.#used) discovery.handleExit?.({ uuid, cause: event.cause }, now)
@@ -115,6 +124,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
       beacon: this.#beacon?.diagnostics() ?? null,
       gossip: this.#gossip?.diagnostics() ?? null,
       mdns: this.#mdns?.diagnostics() ?? null,
+      scan: this.#scan?.diagnostics() ?? null,
       seeds: this.#seeds?.diagnostics() ?? [],
     }
   }
@@ -123,8 +133,20 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
     const { host, settings, uuid, membership } = this.#node
     const { beaconPort: port, beaconIntervalMs: intervalMs } = settings
     const { heardElsewhere, outsider } = this.#handlers
-    const handlers = { ...this.#handlersOf('beacon'), heardElsewhere, outsider }
+    const scanned = (address: string) => this.#scan?.handleOtherScan(address)
+    const handlers = { ...this.#handlersOf('beacon'), heardElsewhere, outsider, scanned }
     return new BeaconDiscovery(host, { uuid, port, intervalMs, membership }, handlers)
+  }
+
+  #createScan(beacon: BeaconDiscovery): ScanDiscovery {
+    const { host, settings, harmony } = this.#node
+    return new ScanDiscovery(host, settings.beaconPort, {
+      beacon: (inboxPort) => beacon.encode(inboxPort),
+      receive: (bytes, from) => beacon.receive(bytes, from),
+      peerCount: () => harmony.peerCount(),
+      refused: (text) =>
+        this.#handlers.warn({ type: 'warning', code: 'scan-refused', text, causes: [] }),
+    })
   }
 
   #createMdns(): MdnsDiscovery {

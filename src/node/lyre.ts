@@ -196,7 +196,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * Joins the network. Resolves once other nodes can find this one. A started node stays as it is. If the machine has no
    * interface, the node starts with the warning `no-interface`, and joins when one comes up.
    * @param options if `signal` is aborted, the node stops again and start() rejects with the signal's reason.
-   * @throws UsageError if no interface fits the option `interface`, NetworkError if a port is in use.
+   * @throws UsageError if no interface fits the option `interface` or `scan`, NetworkError if a port is in use.
    */
   async start({ signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     checkSignal(signal)

@@ -68,6 +68,11 @@ export interface LyreOptions {
    */
   readonly mdns?: boolean | undefined
   /**
+   * Whether to send the beacon to each address of the node's own IPv4 subnets too, 20 a second at most. Use it where an access point
+   * drops broadcasts. It refuses subnets that are larger than /22. Default: false.
+   */
+  readonly scan?: boolean | undefined
+  /**
    * Whether to use IPv6 beside IPv4. Default: only on interfaces without an IPv4 address, and where `interface` names
    * an IPv6 address or network. A second family doubles beacons and inboxes, and a global address may be reached from
    * far away.

@@ -1,7 +1,6 @@
 // The list of the parts of a node. A new feature gets one line here.
 
 import { LOG_HEADER } from '../../protocol/logging/log.ts'
-import type { WarningEvent } from '../base/events.ts'
 import type { NodePart } from '../base/part.ts'
 import { Traces } from '../base/traces.ts'
 import type { Host } from '../host.ts'
@@ -17,13 +16,12 @@ import { OutsiderWarning } from './outsider-warning.ts'
 /** The callbacks from the parts to the pump. */
 export interface NodePartsHandlers extends Omit<DiscoveriesHandlers, 'outsider'> {
   readonly diagnostics: () => Diagnostics
-  readonly warn: (warning: WarningEvent) => void
 }
 
 /** The fields of diagnostics() that come from parts. */
 type PartFields = Pick<
   Diagnostics,
-  'beacon' | 'gossip' | 'mdns' | 'seeds' | 'identity' | 'log' | 'security'
+  'beacon' | 'gossip' | 'mdns' | 'scan' | 'seeds' | 'identity' | 'log' | 'security'
 >
 
 /** All parts that the settings of a node ask for. pump.ts calls them through `list`, and a few also by name. */

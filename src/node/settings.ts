@@ -64,6 +64,7 @@ export interface Settings {
   readonly beaconPort: number
   readonly beaconIntervalMs: number
   readonly mdns: boolean
+  readonly scan: boolean
   /** Undefined: use IPv6 only where an interface has no IPv4 address. */
   readonly ipv6: boolean | undefined
   readonly awaitInterface: boolean
@@ -119,6 +120,7 @@ export function resolveOptions(options: LyreOptions): Settings {
       max: 60_000,
     }),
     mdns: typed('mdns', options.mdns, 'boolean') ?? false,
+    scan: resolveScan(options),
     ipv6: typed('ipv6', options.ipv6, 'boolean'),
     awaitInterface: typed('awaitInterface', options.awaitInterface, 'boolean') ?? false,
     interfaces: resolveInterfaces(options.interface ?? []),
@@ -154,6 +156,7 @@ const KEYS = new Set([
   'beaconPort',
   'beaconIntervalMs',
   'mdns',
+  'scan',
   'ipv6',
   'interface',
   'awaitInterface',
@@ -192,6 +195,13 @@ function resolveTimeouts(
     )
   }
   return { evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs }
+}
+
+function resolveScan({ scan = false, beacon }: LyreOptions): boolean {
+  if (typed('scan', scan, 'boolean') && beacon === false) {
+    throw new UsageError('scan sends beacons: leave out beacon: false')
+  }
+  return scan
 }
 
 function resolveLonely(lonelyAfterMs: number): number {

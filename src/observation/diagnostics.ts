@@ -8,6 +8,7 @@ import type { BeaconDiagnostics } from '../discovery/beacon-diagnostics.ts'
 import type { GossipDiagnostics } from '../discovery/gossip.ts'
 import type { InterfaceChoice } from '../discovery/interfaces.ts'
 import type { MdnsDiagnostics } from '../discovery/mdns.ts'
+import type { ScanDiagnostics } from '../discovery/scan.ts'
 import type { LogDiagnostics } from '../parts/log/observer.ts'
 import type { SecurityDiagnostics } from '../security/membership.ts'
 
@@ -28,6 +29,8 @@ export interface Diagnostics {
   readonly gossip: GossipDiagnostics | null
   /** One entry for each interface. Null unless started, and without `mdns`. */
   readonly mdns: readonly MdnsDiagnostics[] | null
+  /** One entry for each subnet. Null unless started, and without `scan`. */
+  readonly scan: readonly ScanDiagnostics[] | null
   /** Null in an open network. */
   readonly security: SecurityDiagnostics | null
   /** Null without `state`. */

@@ -10,6 +10,7 @@ import type { Evidence, SeedEvidence } from './findings/evidence.ts'
 import { ofInterfaces } from './findings/interfaces.ts'
 import { ofRefusedKeys } from './findings/outsiders.ts'
 import { ofPeers } from './findings/peers.ts'
+import { ofScan } from './findings/scan.ts'
 import { countOf, fine, listOf } from './findings/words.ts'
 
 export type { Finding, FindingCode, Severity } from '../base/finding.ts'
@@ -28,6 +29,7 @@ export function findingsOf(given: Evidence): Finding[] {
   const found = [
     ...ofInterfaces(evidence),
     ...ofPeers(evidence),
+    ...ofScan(evidence),
     ...(evidence.beacon === null ? ofNoBeacons(evidence) : ofBeacons(evidence, evidence.beacon)),
     ...ofRefusedKeys(evidence),
     ...ofGossip(evidence.gossip),

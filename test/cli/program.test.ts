@@ -111,6 +111,18 @@ t.test('an endpoint may lack tcp://', async (t) => {
   t.match(text, 'ada')
 })
 
+t.test('with LYRE_SCAN, a verb looks for as long as a round takes', async (t) => {
+  await using simulation = new Simulation({ seed: 1, links: { broadcast: false } })
+  simulation.createSubnet('lan', { bits: 24 })
+  await simulation.createLyre({ name: 'ada' }).start()
+  const { text } = await lyre(['peers'], { simulation, variables: { LYRE_SCAN: '1' } })
+  t.match(text, 'ada')
+  const hasty = await lyre(['send', '--to', 'bob', 'hi', '--scan', '--wait', '0.2s'], {
+    simulation,
+  })
+  t.match(hasty.errors, /the scan has reached \d of 253 addresses/)
+})
+
 t.test('each flag has a variable, and the command line overrides it', async (t) => {
   await using simulation = new Simulation({ seed: 1 })
   const variables = {

@@ -1,4 +1,4 @@
-/** Networks without broadcast: gossip and multicast DNS, killed hubs, and nodes that die. */
+/** Networks without broadcast: scans, gossip and multicast DNS, killed hubs, and nodes that die. */
 
 import t from 'tap'
 import { type Machine, Network, type Segment } from './network.ts'
@@ -50,6 +50,29 @@ t.test('gossip and mDNS work where broadcasts are lost', { buffered: true }, asy
   t.equal(await settle(t, gossip1, gossip2), 0)
   t.equal(await settle(t, mdns1, mdns2), 0)
 })
+
+t.test(
+  'a scan finds all nodes of a machine where broadcasts are lost',
+  { buffered: true },
+  async (t) => {
+    const network = new Network(t)
+    const segment = network.segment('one')
+    // These two machines have all addresses of their subnet.
+    const [a, b] = [1, 2].map((host) => {
+      const machine = network.machine(`machine${host}`)
+      machine.plug(segment, { name: 'eth0', address: `10.1.0.${host}/30` })
+      machine.dropBroadcasts('eth0')
+      return machine
+    }) as [Machine, Machine]
+    const bob = await b.node({ name: 'bob', interface: 'eth0' })
+    const carol = await b.node({ name: 'carol', interface: 'eth0' })
+    await Promise.all([meet(bob, carol), bob.beacons(3)])
+    const alice = await a.node({ name: 'alice', interface: 'eth0', scan: true })
+    await meet(alice, bob, carol)
+    const { diagnostics } = await alice.report()
+    t.match(diagnostics.scan, [{ network: '10.1.0.0/30', addresses: 1, refusal: null }])
+  },
+)
 
 t.test(
   'gossip on one segment works together with beacons on another',

@@ -140,6 +140,7 @@ function failureOf(error: Error, { gossipBind }: LyreOptions, { platform }: Mach
   const { message, cause } = error
   const code = cause instanceof Error && 'code' in cause ? String(cause.code) : ''
   const about = { message, code }
+  if (/^scan refuses /.test(message)) return { what: 'scan', ...about }
   if (error instanceof UsageError) return { what: 'interface', ...about }
   if (/^cannot list /.test(message)) return { what: 'interfaces', ...about }
   if (/ UDP port /.test(message)) return { what: 'beacon-port', ...about }
@@ -168,8 +169,10 @@ function without(
 ): LyreOptions | undefined {
   const { mailboxPort, gossipBind, ...rest } = options
   switch (what) {
+    case 'scan':
+      return { ...options, scan: false }
     case 'beacon-port':
-      return options.beacon === false ? undefined : { ...options, beacon: false }
+      return options.beacon === false ? undefined : { ...options, beacon: false, scan: false }
     case 'mailbox-port':
       if (mailboxPort === undefined) return undefined
       return {

@@ -11,6 +11,7 @@ export interface StartFailure {
   readonly what:
     | 'interface'
     | 'interfaces'
+    | 'scan'
     | 'beacon-port'
     | 'mailbox-port'
     | 'gossip-port'
@@ -146,6 +147,13 @@ function ofFailure(failure: StartFailure, { beaconPort, node, facts }: Examined)
         why: 'a node with default settings takes its addresses from that list',
         remedy:
           'give an address of this machine (interface, --interface 192.168.1.7), or allow the list: in a systemd unit, add AF_NETLINK to RestrictAddressFamilies',
+      }
+    case 'scan':
+      return {
+        ...problem,
+        code: 'scan-refused',
+        why: 'a node with --scan does not start on this network',
+        remedy: 'leave out --scan (LYRE_SCAN)',
       }
     case 'beacon-port':
       return code === 'EACCES' && holder === undefined

@@ -8,6 +8,7 @@ import { networkOf } from '../../discovery/interfaces.ts'
 import type { Evidence } from './evidence.ts'
 import { hasNoNeighbours } from './interfaces.ts'
 import { ofOutsider } from './outsiders.ts'
+import { couldScan } from './scan.ts'
 import { fine, isThere, listOf, nameOf, secondsOf } from './words.ts'
 
 /** After how many missed beacons, and at least how long, a sender counts as gone. */
@@ -51,7 +52,7 @@ export function ofBeacons(evidence: Evidence, beacon: BeaconDiagnostics): Findin
   if (alive > 0) found.push(ofNeighbours(beacon, isAlone))
   // Any received beacon shows that the network carries broadcasts.
   else if (isOpen && secure + open + foreign + otherVersion + impostor + elsewhere.length === 0) {
-    found.push(ofSolitude(beacon, hearing, isAlone))
+    found.push(ofSolitude(evidence, beacon, hearing))
   }
   return [...found, ...ofStrangers(evidence, beacon, isAlone)]
 }
@@ -147,10 +148,12 @@ function ofDeafness(beacon: BeaconDiagnostics, chosen: ChosenInterface): Finding
 }
 
 function ofSolitude(
+  evidence: Evidence,
   { port }: BeaconDiagnostics,
   hearing: readonly ChosenInterface[],
-  isAlone: boolean,
 ): Finding {
+  const isAlone = !evidence.peers.some(isThere)
+  const scan = couldScan(evidence, hearing) ? 'start the nodes with --scan (scan: true), or ' : ''
   const isLocal = hearing.every(({ loopback }) => loopback)
   const hasIpv4 = hearing.some(({ family }) => family === 'IPv4')
   const hasIpv6 = hearing.some(({ family }) => family === 'IPv6')
@@ -165,7 +168,7 @@ function ofSolitude(
       : `no other node runs, or the others have another subnet or port, ${other}or the network blocks broadcasts, as many guest networks, VPNs and clouds do`,
     remedy: isLocal
       ? `start another node on this machine with beaconPort ${port} (--port ${port})`
-      : `check that all nodes have the same subnet and port; if the network blocks broadcasts, start one node with --gossip-bind tcp://${all}:5671 and the others with --gossip-connect tcp://${one}:5671`,
+      : `check that all nodes have the same subnet and port; if the network blocks broadcasts, ${scan}start one node with --gossip-bind tcp://${all}:5671 and the others with --gossip-connect tcp://${one}:5671`,
   }
 }
 

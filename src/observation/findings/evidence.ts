@@ -5,6 +5,7 @@ import type { BeaconDiagnostics } from '../../discovery/beacon-diagnostics.ts'
 import type { GossipDiagnostics } from '../../discovery/gossip.ts'
 import type { InterfaceChoice } from '../../discovery/interfaces.ts'
 import type { MdnsDiagnostics } from '../../discovery/mdns.ts'
+import type { ScanDiagnostics } from '../../discovery/scan.ts'
 
 /** The diagnostics that findingsOf() needs. `lyre.diagnostics()` has all of them. */
 export interface Evidence {
@@ -13,6 +14,7 @@ export interface Evidence {
   readonly beacon: BeaconDiagnostics | null
   readonly gossip: GossipDiagnostics | null
   readonly mdns: readonly MdnsDiagnostics[] | null
+  readonly scan?: readonly ScanDiagnostics[] | null
   readonly peers: readonly PeerDiagnostics[]
   /** Null in an open network. */
   readonly security?: object | null

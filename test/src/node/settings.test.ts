@@ -27,6 +27,7 @@ t.test('each option has its documented default', async (t) => {
     beaconPort: 5_670,
     beaconIntervalMs: 1_000,
     mdns: false,
+    scan: false,
     ipv6: undefined,
     awaitInterface: false,
     interfaces: [],
@@ -173,6 +174,7 @@ t.test('an error about a text in place of a number shows the text', async (t) =>
   t.match(complaint({ mailboxPort: '49152' }), /not the text "49152"$/)
   t.match(complaint({ lonelyAfterMs: '0' }), /not the text "0"$/)
   t.match(complaint({ limits: { peersMax: '9' } }), /^limits.peersMax .* not the text "9"$/)
+  t.equal(complaint({ scan: true, beacon: false }), 'scan sends beacons: leave out beacon: false')
   t.equal(complaint({ mdns: 'true' }), 'mdns has to be a boolean, not the text "true"')
 })
 

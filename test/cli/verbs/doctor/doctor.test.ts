@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { REAL_NETWORK } from '../../../../cli/shared/visit.ts'
 import type { Diagnosis } from '../../../../cli/verbs/doctor/examination.ts'
+import { Simulation } from '../../../../sim/index.ts'
 import { callCommand, ended, lyre, network, startPipe } from '../../../support/command.ts'
 import { broadcast, freePort } from '../../../support/nodes.ts'
 import { PORT_NOT_SHARED } from '../../../support/platform.ts'
@@ -45,6 +46,15 @@ test('a node without neighbours gets a warning, not a problem', async (t) => {
   t.match(text, /\n {9}do: {2}start another node on this machine with beaconPort/)
   t.match(text, /\nok {7}beacons leave by lo \(127\.0\.0\.1\)/)
   t.match(text, /\n\n0 problems, \d+ warnings?, \d+ notes?, \d+ ok$/)
+})
+
+test('a subnet that is too large for --scan is a problem, and the rest is examined', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  t.teardown(() => simulation.stop())
+  const { code, text } = await lyre(['doctor', '--scan', ...WAIT], { simulation })
+  t.equal(code, 1)
+  t.match(text, /PROBLEM {2}scan refuses 10\.0\.0\.0\/16 on eth0, .*\[scan-refused\]/)
+  t.match(text, '[interface-used]')
 })
 
 test('a process that stood still listens afterwards, and blames no firewall', async (t) => {

@@ -28,25 +28,28 @@ function tap(lyre) {
   return messages
 }
 
-t.test('sensors that want nothing send their readings only to the display (values.md 4.2)', async (t) => {
-  const sensors = Array.from({ length: 20 }, () => ({ want: [] }))
-  const { simulation, nodes } = await startNodes(t, { want: 'level' }, ...sensors)
-  const [display, ...others] = nodes
-  for (const sensor of others) sensor.set('level', 0)
-  const taps = others.map(tap)
-  await simulation.run(2_000)
-  const sent = () => others.reduce((sum, sensor) => sum + sensor.diagnostics().messages.sent, 0)
-  const before = sent()
-  for (const sensor of others) sensor.set('level', 1)
-  await simulation.run(500)
-  t.equal(sent() - before, 20)
-  t.same(taps.flat(), [])
-  t.same(
-    display.values().map(({ value }) => value),
-    Array(20).fill(1),
-  )
-  t.same([display.ownGroups(), display.peerGroups()], [[], []])
-})
+t.test(
+  'sensors that want nothing send their readings only to the display (values.md 4.2)',
+  async (t) => {
+    const sensors = Array.from({ length: 20 }, () => ({ want: [] }))
+    const { simulation, nodes } = await startNodes(t, { want: 'level' }, ...sensors)
+    const [display, ...others] = nodes
+    for (const sensor of others) sensor.set('level', 0)
+    const taps = others.map(tap)
+    await simulation.run(2_000)
+    const sent = () => others.reduce((sum, sensor) => sum + sensor.diagnostics().messages.sent, 0)
+    const before = sent()
+    for (const sensor of others) sensor.set('level', 1)
+    await simulation.run(500)
+    t.equal(sent() - before, 20)
+    t.same(taps.flat(), [])
+    t.same(
+      display.values().map(({ value }) => value),
+      Array(20).fill(1),
+    )
+    t.same([display.ownGroups(), display.peerGroups()], [[], []])
+  },
+)
 
 t.test('wishes add up, and a key is wanted until the last one is withdrawn', async (t) => {
   const { simulation, nodes } = await startNodes(t, {}, { want: 'door' })

@@ -1,0 +1,110 @@
+/** The order and the pace of a scan. */
+
+import fc from 'fast-check'
+import t from 'tap'
+import { decodeBeacon } from '../../../protocol/discovery/beacon.ts'
+import { PortSharers } from '../../../protocol/discovery/port-sharers.ts'
+import { isScannable, isScanPort, Scan } from '../../../protocol/discovery/scan.ts'
+import { uuidOf } from '../../support/harmony.ts'
+import { holds } from '../../support/holds.ts'
+
+function scanOf(bits: number, address = '192.168.5.9', seed = 7): Scan {
+  return new Scan({ address, bits, seed }, 0)
+}
+
+/** The next datagrams, as time and address. */
+function take(scan: Scan, count: number, peerCount = 0): [number, string | undefined][] {
+  return Array.from({ length: count }, () => {
+    const at = scan.pollTimeout(peerCount)
+    return [at, scan.take(at, peerCount)]
+  })
+}
+
+t.test('a round reaches each other host of the subnet once (scan.md 2.1)', async (t) => {
+  const hosts = Array.from({ length: 1_022 }, (_, index) => {
+    return `192.168.${4 + ((index + 1) >> 8)}.${(index + 1) & 0xff}`
+  })
+  const others = hosts.filter((host) => host !== '192.168.5.9').sort()
+  holds(t, 'with any seed', fc.nat(2 ** 24 - 1), (seed) => {
+    const round = take(scanOf(22, '192.168.5.9', seed), 1_021).map(([, address]) => address)
+    return round.sort().join() === others.join()
+  })
+  t.same(take(scanOf(31), 1), [[0, '192.168.5.8']])
+  t.equal(scanOf(32).pollTimeout(0), Number.POSITIVE_INFINITY)
+})
+
+t.test('datagrams keep their distance, also after a late timer (scan.md 2.3)', async (t) => {
+  const scan = scanOf(24)
+  t.ok(scan.take(9_000, 0))
+  t.equal(scan.take(9_049, 0), undefined)
+  t.ok(scan.take(9_050, 0))
+  t.same(scan.progress, { addresses: 253, reached: 2, rounds: 0 })
+})
+
+t.test('other scans of the subnet delay this one, but not for ever (scan.md 2.4)', async (t) => {
+  const scan = scanOf(24)
+  for (const address of ['192.168.5.1', '192.168.6.1', '192.168.5.9'])
+    scan.handleOtherScan(address, 0)
+  t.equal(scan.pollTimeout(0), 2_530)
+  for (let count = 0; count < 99; count++) scan.handleOtherScan('192.168.5.1', 0)
+  t.equal(scan.pollTimeout(0), 30_000)
+})
+
+t.test('the pause grows with the peers, and a restart ends it (scan.md 2.5, 2.7)', async (t) => {
+  const scan = scanOf(24)
+  take(scan, 253)
+  t.same(scan.progress, { addresses: 253, reached: 0, rounds: 1 })
+  t.same([scan.pollTimeout(0), scan.pollTimeout(9)], [12_600 + 25_300, 12_600 + 253_000])
+  scan.restart()
+  t.equal(scan.pollTimeout(9), 12_650)
+})
+
+t.test(
+  'the address of a lost peer is tried again, more and more seldom (scan.md 2.6)',
+  async (t) => {
+    const scan = scanOf(29)
+    for (const address of ['192.168.5.10', '192.168.5.11', '10.0.0.1', 'host'])
+      scan.handleExit(address, 0)
+    scan.handleEnter('192.168.5.11')
+    const retries = take(scan, 13, 99).slice(5)
+    t.same(
+      retries,
+      [2, 6, 14, 30, 62, 126, 254, 510].map((seconds) => [1_000 * seconds, '192.168.5.10']),
+    )
+    t.equal(scan.pollTimeout(99), 1_000_200)
+  },
+)
+
+t.test('only IPv4 subnets up to /22 are scanned (scan.md 2.2)', async (t) => {
+  t.ok(isScannable('10.0.0.1', 22))
+  t.notOk(isScannable('10.0.0.1', 21))
+  t.notOk(isScannable('fd00::1', 120))
+})
+
+t.test('a scan is known by the port from which it comes (scan.md 3.1)', async (t) => {
+  const ports = [25_669, 25_670, 25_700, 25_797, 25_798]
+  t.same(
+    ports.filter((port) => isScanPort(port, 25_700)),
+    [25_670, 25_797],
+  )
+})
+
+t.test('an answer is the beacon of another node, with its key (scan.md 3.2)', async (t) => {
+  const sharers = new PortSharers()
+  const beacon = { port: 7, publicKey: new Uint8Array(32).fill(1) }
+  sharers.handleBeacon(uuidOf(1), { address: '10.0.0.1', ...beacon }, 0)
+  t.match(sharers.answer('10.0.0.1', 0).map(decodeBeacon), [{ uuid: uuidOf(1), ...beacon }])
+})
+
+t.test('answers have limits, and name only nodes that are here (scan.md 3.3)', async (t) => {
+  const sharers = new PortSharers()
+  const beacon = { address: '10.0.0.1', port: 1, publicKey: undefined }
+  for (let index = 0; index < 99; index++) sharers.handleBeacon(uuidOf(index), beacon, 0)
+  const countAt = (now, address = beacon.address) => sharers.answer(address, now).length
+  t.same(
+    [0, 1, 2, 3, 4].map((now) => countAt(now)),
+    [64, 64, 64, 64, 0],
+  )
+  sharers.handleBeacon(uuidOf(98), { ...beacon, port: 0 }, 0)
+  t.same([countAt(1_000), countAt(1_000, '10.1.0.1'), countAt(65_000)], [63, 0, 0])
+})
