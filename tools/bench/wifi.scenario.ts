@@ -9,7 +9,7 @@ const LINE_GAP_MS = 30_000
 const LINE = 'x'.repeat(100)
 
 /** A sensor only sets a value, and a display reads it. */
-export const SENSOR_OPTIONS = {}
+export const SENSOR_OPTIONS = { want: [] }
 
 /** Does something again and again, from a random time on. */
 function every(ms: number, act: () => void): void {
