@@ -28,6 +28,8 @@ const UNANSWERED_MS = 1_000
 const ABSENT_WAIT_MS = 250
 /** The same, once the peer is missing. */
 const MISSING_WAIT_MS = 500
+/** The longest time that a missing peer stays without a sign of life, so that long timeouts do not hide a crash. */
+const MISSING_MS_MAX = 3_000
 
 /** Adds a node. @returns undefined if there are too many. */
 export function know(
@@ -153,7 +155,8 @@ function handleAbsence(core: Core, peer: PeerRecord, failure: DialFailure): void
 export function endIfGone(core: Core, peer: PeerRecord): boolean {
   const { missingSince } = peer.addressBook
   if (missingSince === undefined || peer.inbound !== undefined) return false
-  if (!isQuiet(core.now - Math.max(missingSince, peer.liveness.lastAt), core.options)) return false
+  const ms = core.now - Math.max(missingSince, peer.liveness.lastAt)
+  if (ms < MISSING_MS_MAX && !isQuiet(ms, core.options)) return false
   core.end(peer, { cause: 'link', reason: 'it no longer listens at its endpoint' })
   return true
 }

@@ -153,7 +153,11 @@ function watchLink(core: Core, peer: PeerRecord): void {
   const request = core.confirmations.requestTo(peer)
   if (request === undefined) {
     if (peer.isWatchful) peer.liveness.trustBeacons(options, now)
-  } else if (peer.liveness.takeStall(request.progressAt, options, now)) {
+    return
+  }
+  // A new connection begins a large message again, so one that has come far gets more time.
+  const graceMs = Math.min(request.progressAt - request.at, options.evasiveTimeoutMs * 2)
+  if (peer.liveness.takeStall(request.progressAt, options, now - graceMs)) {
     core.count('stalled')
     renewOutbound(core, peer, 'the peer does not confirm what we write')
   }

@@ -527,6 +527,7 @@ function meshOptionsOf({ uuid, settings, membership }: NodeContext, parts: NodeP
     backlogBytesMax: Math.min(BACKLOG_BYTES_MAX, queueBytesMax / 4),
     unreadBytesMax,
     keptBytesMax: queueBytesMax / 4,
+    progressMs: settings.evasiveTimeoutMs / 5,
     traffic: parts.meter.traffic,
     tap: parts.wire?.tap,
   }

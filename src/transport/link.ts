@@ -253,12 +253,12 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   }
 
   /** Everything that has arrived was read. Tells the other side so if it has had no answer for a while. */
-  handleRead(now: number): void {
+  handleRead(now: number, progressMs: number): void {
     const since = this.readingSince
     if (since === undefined || !this.resumable) return
     if (this.outputBytes > 0) {
       this.readingSince = undefined
-    } else if (now - since >= PROGRESS_MS) {
+    } else if (now - since >= Math.min(PROGRESS_MS, progressMs)) {
       this.readingSince = now
       this.#reportedAt = now
       this.reportProgress()

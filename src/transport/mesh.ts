@@ -29,6 +29,8 @@ export interface MeshOptions extends LinkOptions {
   readonly unreadBytesMax: number
   /** The most unconfirmed bytes of a connection. Above it, messages stay in their mailbox. */
   readonly keptBytesMax: number
+  /** How long a peer may send without hearing that its data arrives, if that is less than a second (zmtp.md 8.7). */
+  readonly progressMs: number
 }
 
 /**
@@ -442,7 +444,7 @@ export class Mesh {
     }
     if (cost > 0) this.#turns.spend(link, cost)
     if (!link.live) return
-    link.handleRead(now)
+    link.handleRead(now, this.#options.progressMs)
     if (link.outputBytes > 0) this.#schedule(link)
     if (link.held) return
     if (link.pollTimeout() !== Number.POSITIVE_INFINITY) this.#time(link)

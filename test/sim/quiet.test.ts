@@ -4,11 +4,13 @@ import t from 'tap'
 import { Simulation } from '../../sim/index.ts'
 import { Told } from '../support/simulation.ts'
 
+const FAST_WIFI = { bandwidthBytes: 100_000, chunkBytes: 8_000 }
+
 /** Nodes that have met. `writes()` counts what is written to all connections within some seconds. */
-async function village(count: number, links = {}) {
+async function village(count: number, links = {}, options = {}) {
   const simulation = new Simulation({ seed: 3, fidelity: 'wire', links })
   const lyres = Array.from({ length: count }, (_, index) =>
-    simulation.createLyre({ name: `n${index}` }),
+    simulation.createLyre({ name: `n${index}`, ...options }),
   )
   for (const lyre of lyres) await lyre.start()
   await simulation.run(20_000)
@@ -72,3 +74,43 @@ for (const [count, bytes, chunkBytes] of [
     },
   )
 }
+
+t.test('short timeouts make progress be reported more often (zmtp.md 8.7)', async (t) => {
+  const timeouts = { evasiveTimeoutMs: 300, silentTimeoutMs: 600, expiredTimeoutMs: 1_500 }
+  const { simulation, lyres, told } = await village(2, FAST_WIFI, timeouts)
+  const [ada, bob] = lyres
+  ada.whisper(bob.uuid, new Uint8Array(500_000))
+  await simulation.run(7_000)
+  t.match(ada.diagnostics().messages, { confirmed: 1 })
+  t.notMatch(told.all.join(), 'evasive')
+})
+
+t.test(
+  'a pause does not restart a large message that has come far (harmony.md 5.16)',
+  async (t) => {
+    const { simulation, lyres } = await village(2, FAST_WIFI)
+    const [ada, bob] = lyres
+    const { connections } = simulation.statistics
+    ada.whisper(bob.uuid, new Uint8Array(2_000_000))
+    await simulation.run(15_000)
+    simulation.stall(ada, bob, { ms: 5_000 })
+    await simulation.run(12_000)
+    t.match(ada.diagnostics().messages, { confirmed: 1 })
+    t.equal(simulation.statistics.connections, connections)
+  },
+)
+
+t.test(
+  'a killed program exits within seconds, also with long timeouts (harmony.md 5.7)',
+  async (t) => {
+    const timeouts = {
+      evasiveTimeoutMs: 30_000,
+      silentTimeoutMs: 35_000,
+      expiredTimeoutMs: 120_000,
+    }
+    const { simulation, lyres, told } = await village(2, {}, timeouts)
+    simulation.crash(lyres[1], { by: 'kill' })
+    await simulation.run(5_000)
+    t.same(told.take('n0', 'n1'), ['exit link'])
+  },
+)

@@ -65,6 +65,7 @@ class Tested {
       backlogBytesMax: 2 ** 20,
       unreadBytesMax: 2 ** 28,
       keptBytesMax: 2 ** 26,
+      progressMs: 1_000,
     }
     this.mesh = new Mesh(
       world.host(),
