@@ -2,7 +2,7 @@
 
 import { createRequire } from 'node:module'
 import t from 'tap'
-import { createLyre } from '../../src/index.ts'
+import { createLyre, type Lyre } from '../../src/index.ts'
 import { callContext, defineService, serve, servers, use } from '../../src/services/calls/index.ts'
 import { eventually } from '../support/heard.ts'
 import { freePort } from '../support/nodes.ts'
@@ -57,7 +57,7 @@ t.test('a node with wishes exchanges values with one that knows no wishes', asyn
   const old = former.createLyre({ name: 'old', ...network })
   const lyre = createLyre({ name: 'new', want: 'door', ...network })
   t.teardown(() => Promise.all([old.stop(), lyre.stop()]))
-  const keysOf = (node) => node.values().map(({ key }) => key)
+  const keysOf = (node: Lyre) => node.values().map(({ key }) => key)
   old.set('light', 'on')
   old.set('door', 'open')
   lyre.set('fan', 'off')
