@@ -74,7 +74,7 @@ export class World {
     const [clock, random] = [this.#clock, new Random(1)]
     const history = new HistoryRecorder(clock)
     const options = { clock, history, random, link: INSTANT, routed: false, woke() {} }
-    const network = new SimulatedNetwork(options)
+    const network = new SimulatedNetwork({ ...options, wifi: undefined })
     const machine = network.machine('world', undefined)
     network.setPath(machine, machine, INSTANT)
     // Tests invent interfaces, so every address is one of this machine.
