@@ -14,7 +14,7 @@ const ALLOWED = [
   /^docs\/recording\.svg$/,
   /^(docs\/guide|protocol\/[a-z]+)\/[a-z0-9-]+\.md$/,
   /^docs\/monitoring\/[a-z]+\.(json|yml)$/,
-  /^examples\/[a-z-]+\.(ts|service|html)$/,
+  /^examples\/[a-z-]+\.(ts|scenario\.ts|service|html)$/,
   /^(cli|protocol|sim|src|web\/(client|server|shared))\/([a-z]+\/){0,2}[a-z-]+(\.d)?\.ts$/,
   /^dist\/(chunks|src|protocol|sim|web)\/([a-z]+\/){0,2}[a-z\d-]+\.(m?js|d\.m?ts)(\.map)?$/,
   /^dist\/(package\.json|licences\.txt)$/,
