@@ -6,7 +6,7 @@ const PURPOSES = ['accessPoint', 'beacons', 'datagrams', 'heartbeats', 'messages
  * What airtime is used for. `accessPoint`: its own beacons. `beacons`: those of nodes. `datagrams`: all other UDP. `heartbeats`:
  * pings and their answers. `messages`: all other TCP, and heartbeats that are encrypted.
  */
-export type AirtimePurpose = (typeof PURPOSES)[number]
+export type AirtimePurpose = 'accessPoint' | 'beacons' | 'datagrams' | 'heartbeats' | 'messages'
 
 /** A share of the time, from 0 to 1. It includes the gaps between frames, so 1 is a full medium. */
 export interface AirtimeShare {
