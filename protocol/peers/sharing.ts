@@ -78,6 +78,11 @@ export function hearOverOurs(
   connection: ConnectionId,
   message: ZreMessage,
 ): boolean {
+  if (core.endpoint === undefined) {
+    // A node that stops still needs the answers to its PINGs, so it holds its own connection only now (harmony.md 6.5).
+    core.effects.push({ type: 'hold', connection })
+    return false
+  }
   const isHello = message.type === 'hello'
   if (!mayShare(peer) || !peer.isUp || (!isHello && !peer.heard)) {
     core.count('message-from-inbox')

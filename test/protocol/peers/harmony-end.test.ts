@@ -244,6 +244,17 @@ t.test('a node that stops reads no more messages (harmony.md 6.5)', async (t) =>
   t.same(machine.up(3), [], 'what we dialled is closed by who carries out the stop')
 })
 
+t.test(
+  'nor does it read a peer that begins to share our connection (harmony.md 6.5)',
+  async (t) => {
+    const machine = new Machine()
+    machine.enter(1)
+    machine.harmony.stop()
+    machine.lines()
+    t.same(machine.say(1, { type: 'ping' }), ['hold 1'])
+  },
+)
+
 t.test('a node that stops says GOODBYE and keeps its groups (harmony.md 6.4)', async (t) => {
   const machine = new Machine()
   machine.harmony.join('CHAT', machine.now)
