@@ -28,6 +28,7 @@ class Network {
   readonly comings: string[] = []
   /** The nodes that cannot resume a contact over another connection, as those of Zyre. */
   readonly #foreign = new Set<string | undefined>()
+  readonly #silentCuts = new Set<number>()
   #whisperCount = 0
 
   constructor(seed: number, links: SimulationOptions['links'] = {}) {
@@ -37,7 +38,7 @@ class Network {
   /** Starts a node on a machine, in the place of the last one there. */
   async add(machine: number, { isForeign = false, subnet = ['lan'], ...options } = {}) {
     const host = this.simulation.createHost({ machine: String(machine), subnet })
-    const faulty = new FaultyHost(host, this.walled)
+    const faulty = new FaultyHost(host, this.walled, this.#silentCuts)
     const lyre: Lyre = new Lyre({ mailboxPort: PORT, ...options }, faulty.host, {
       ...HOOKS,
       createMesh: (meshOptions, handlers) => {
@@ -76,6 +77,13 @@ class Network {
   cut(index: number, notice: (typeof NOTICES)[number]): void {
     const ends = this.members.flatMap(({ faulty }) => [...faulty.ends])
     ends[index % ends.length]?.cut(notice)
+  }
+
+  /** Drops what TCP still repeats over connections that were cut, because each late packet would be a sign of life. */
+  finishCuts(): void {
+    for (const { faulty } of this.members) {
+      for (const end of faulty.ends) if (this.#silentCuts.has(end.connection)) end.cut('nobody')
+    }
   }
 
   /** Sends a beacon in the name of a node from any machine. Port 0 says goodbye. */
@@ -323,6 +331,7 @@ holdsLater(
     for (const [name, ...given] of troubles) await make[name](...given)
     network.simulation.setLinks(LINKS)
     make.together()
+    network.finishCuts()
     // The time to notice that a silent peer is gone, to forget it and to meet it again.
     await make.pass(60_000)
     const { length } = network.comings

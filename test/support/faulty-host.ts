@@ -9,13 +9,18 @@ export class FaultyHost {
   readonly host: Host
   /** The ends of its open connections. */
   readonly ends = new Set<End>()
+  readonly silentCuts: Set<number>
   dialCount = 0
   #isDead = false
 
-  /** @param walled addresses that cannot be dialled. */
-  constructor(host: Host, walled: ReadonlySet<string>) {
+  /**
+   * @param walled addresses that cannot be dialled.
+   * @param silentCuts gets the connections that are cut without a notice to the other end.
+   */
+  constructor(host: Host, walled: ReadonlySet<string>, silentCuts: Set<number>) {
+    this.silentCuts = silentCuts
     const { clock, streams, datagrams } = host
-    const add = (stream: (handlers: StreamHandlers) => Stream) => new End(clock, this.ends, stream)
+    const add = (stream: (handlers: StreamHandlers) => Stream) => new End(clock, this, stream)
     this.host = {
       ...host,
       streams: {
@@ -61,21 +66,28 @@ class End implements Stream {
     close: (reason, nobodyListens) => void (this.#isCut || this.#close(reason, nobodyListens)),
   }
   readonly #clock: Clock
-  readonly #open: Set<End>
+  readonly #host: FaultyHost
   readonly #stream: Stream
   #isCut = false
 
-  constructor(clock: Clock, open: Set<End>, stream: (handlers: StreamHandlers) => Stream) {
+  constructor(clock: Clock, host: FaultyHost, stream: (handlers: StreamHandlers) => Stream) {
     this.#clock = clock
-    this.#open = open.add(this)
+    this.#host = host
+    host.ends.add(this)
     this.#stream = stream(this.handlers)
   }
 
-  /** Nothing passes any more in either direction. */
+  /** Nothing passes this end any more. What it has sent before may still arrive. */
   cut(notice: Notice): void {
     this.#isCut = true
     if (notice === 'both' || notice === 'other end') this.#stream.destroy()
+    else this.#host.silentCuts.add(this.connection)
     if (notice === 'both' || notice === 'this end') this.destroy()
+  }
+
+  /** The number that both ends have in the simulator. */
+  get connection(): number {
+    return (this.#stream as Stream & { connection: number }).connection
   }
 
   get localAddress(): string {
@@ -113,6 +125,6 @@ class End implements Stream {
   }
 
   #close(reason: string, nobodyListens?: boolean): void {
-    if (this.#open.delete(this)) this.owner.close(reason, nobodyListens)
+    if (this.#host.ends.delete(this)) this.owner.close(reason, nobodyListens)
   }
 }
