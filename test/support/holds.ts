@@ -1,7 +1,7 @@
 /**
  * Properties, checked by fast-check, with one TAP line each. A failure shows how to repeat it: the seed, the
  * path and the smallest counterexample. `LYRE_SEED=7 npm test` repeats a run, `LYRE_RUNS=10000` runs
- * longer.
+ * longer. Each run draws a fresh seed, except in CI, where no commit should depend on chance.
  */
 
 import {
@@ -15,6 +15,7 @@ import {
 import type { Test } from 'tap'
 
 const RUNS_DEFAULT = 200
+const SEED_OF_CI = 1
 
 /**
  * Asserts that `holder` accepts all values of `arbitrary`. It rejects a value by returning false or throwing,
@@ -43,7 +44,7 @@ export function holdsLater<T>(
 }
 
 function parameters(): { numRuns: number; seed?: number } {
-  const seed = numberFrom('LYRE_SEED')
+  const seed = numberFrom('LYRE_SEED') ?? (process.env.CI ? SEED_OF_CI : undefined)
   return {
     numRuns: numberFrom('LYRE_RUNS') ?? RUNS_DEFAULT,
     ...(seed === undefined ? {} : { seed }),
