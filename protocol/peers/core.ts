@@ -55,8 +55,6 @@ export class Core {
   readonly entering = new Set<PeerRecord>()
   /** When to check all peers next. */
   sweepAt = NEVER
-  /** From when on the next idle peer may have its turn (harmony.md 4.13). */
-  turnAt = -NEVER
   /** The endpoint of this node; undefined while it is stopped. */
   endpoint: string | undefined
   ownEndpoints: readonly OwnEndpoint[] = []

@@ -35,11 +35,6 @@ export class Resumption {
     return this.#token
   }
 
-  /** Whether the peer has shown that it can connect to this node. */
-  get hasDialled(): boolean {
-    return this.#token !== undefined
-  }
-
   /** How many messages of the peer have arrived in this contact. */
   get received(): number {
     return this.#received

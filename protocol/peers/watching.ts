@@ -1,5 +1,5 @@
 // Watches peers from outside: beacons, silence, and probes without an answer.
-// Spec: harmony.md 4.4 to 4.6, 4.11 to 4.13, 5.3 to 5.6, 5.16 and 6.3.
+// Spec: harmony.md 4.4 to 4.6, 4.11, 4.12, 5.3 to 5.6, 5.16 and 6.3.
 
 import type { Uuid } from '../base/bytes.ts'
 import { NEVER } from '../base/time.ts'
@@ -21,6 +21,7 @@ import type { PeerRecord, Source } from './peer-record.ts'
 import { handleAnswer, startProbe } from './probing.ts'
 import { checkGreeted, shareIfOneWay } from './sharing.ts'
 import { measure, ping } from './speaking.ts'
+import { pingInTurn } from './turns.ts'
 
 /** How long a dial may take on a busy machine before the peer is forgotten (harmony.md 6.3). */
 const DIAL_TIMEOUT_MS = 15_000
@@ -124,25 +125,6 @@ export function sweep(core: Core): void {
   }
   pingInTurn(core)
   core.sweepAt = peers.size === 0 && arrivals.idle ? NEVER : now + sweepIntervalMs(options)
-}
-
-/** Pings the watchful peers that cannot wait, and the one that has waited longest if a turn is left (harmony.md 4.13). */
-function pingInTurn(core: Core): void {
-  const { now, options } = core
-  const useTurn = (peer: PeerRecord) => {
-    const turnAt = Math.max(core.turnAt, now) + sweepIntervalMs(options)
-    core.turnAt = Math.min(turnAt, now + options.expiredTimeoutMs)
-    measure(core, peer)
-  }
-  let next: PeerRecord | undefined
-  for (const peer of core.peers.values()) {
-    const { liveness, resumption } = peer
-    if (!liveness.isUntested(options, now) || !peer.present || !peer.isWatchful) continue
-    if (core.confirmations.requestTo(peer) !== undefined) continue
-    if (!resumption.hasDialled) useTurn(peer)
-    else if (next === undefined || liveness.answeredAt < next.liveness.answeredAt) next = peer
-  }
-  if (next !== undefined && now >= core.turnAt) useTurn(next)
 }
 
 /** Beacons say that a peer runs, but only its answers say that our connection works (harmony.md 4.12 and 5.16). */

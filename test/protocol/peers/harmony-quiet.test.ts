@@ -21,6 +21,16 @@ class Village {
     for (const peer of this.running) this.machine.pong(peer)
   }
 
+  /** A peer enters that does not dial this node. */
+  enterOverOurs(peer: number): void {
+    const { machine } = this
+    machine.discover(peer)
+    machine.up(peer, uuidOf(peer), { contact: { continues: false, told: 0, read: 0, ...NEW } })
+    machine.say(peer, helloOf(peer))
+    machine.pong(peer)
+    this.running.add(peer)
+  }
+
   /** @returns everything that the node did, each line with its time. */
   until(end: number): string[] {
     const { machine } = this
@@ -65,18 +75,37 @@ t.test(
   },
 )
 
-t.test('peers that may be unable to dial us wait for no turn (harmony.md 4.13)', async (t) => {
-  const village = new Village(1)
+t.test('peers that speak over our connection share the turns (harmony.md 4.13)', async (t) => {
+  const village = new Village(10)
+  for (let peer = 11; peer <= 50; peer++) village.enterOverOurs(peer)
+  village.until(15_000)
+  const pings = village.until(215_000).map((line) => line.split(' measure '))
+  t.equal(pings.length, 200)
+  t.equal(new Set(pings.map(([, peer]) => peer)).size, 50)
+})
+
+t.test('a peer that can no longer dial us gets more turns (harmony.md 4.13)', async (t) => {
+  const village = new Village(100)
+  village.until(120_000)
+  village.machine.say(100, { type: 'ping-ok' }, 2)
+  t.equal(village.until(180_000).filter((line) => line.endsWith('measure 100')).length, 4)
+})
+
+t.test('behind a firewall, other machines wait for no turn (harmony.md 4.13)', async (t) => {
+  const village = new Village(0)
   const { machine } = village
-  for (const peer of [2, 3]) {
-    machine.discover(peer)
-    machine.up(peer, uuidOf(peer), { contact: { continues: false, told: 0, read: 0, ...NEW } })
-    machine.say(peer, helloOf(peer))
-    machine.pong(peer)
-    village.running.add(peer)
-  }
+  const endpoint = 'tcp://10.0.0.0:49153'
+  const contact = { continues: false, told: 0, read: 0, token: 'token', ...NEW }
+  machine.discover(1, endpoint)
+  machine.up(1, uuidOf(1), { contact })
+  machine.up(-1, uuidOf(1), { address: '10.0.0.0', contact })
+  machine.say(-1, helloOf(1, { endpoint }))
+  for (const peer of [2, 3, 4]) village.enterOverOurs(peer)
   village.until(1_000)
-  t.same(village.until(18_000), ['16000 measure 2', '16000 measure 3', '18000 measure 1'])
+  t.same(
+    village.until(18_000).filter((line) => !line.endsWith('measure 1')),
+    ['16100 measure 2', '16100 measure 3', '16100 measure 4'],
+  )
 })
 
 t.test('a machine without power is noticed long before its turn (harmony.md 4.12)', async (t) => {
