@@ -1,0 +1,77 @@
+// Decides when gathered writes leave.
+
+import { performance } from 'node:perf_hooks'
+import timers from 'node:timers'
+
+// Test frameworks may replace these later, as clock.ts explains.
+const { setImmediate } = timers
+const now = performance.now.bind(performance)
+
+/**
+ * The limits of gather(), which combines writes like a network card combines interrupts. If turns of the event loop follow each
+ * other closely and each brings a little more to write, system calls would take most of the time. So writing waits for another
+ * turn if the last write was less than GATHER_MS ago, and goes on waiting while each turn brings more. If a turn brings nothing,
+ * as when one message is answered by one, the next WAITLESS_COUNT writes do not wait. With messages of 100 bytes in each turn,
+ * this doubles the throughput and does not lengthen round trips.
+ */
+const GATHER_MS = 0.02
+const TURNS_MAX = 15
+const WAITLESS_COUNT = 31
+let gathering: { readonly callback: () => void; readonly amount: () => number }[] = []
+let gatheredAmount = 0
+let turnCount = 0
+let waitlessCount = 0
+let turnedAt = 0
+
+/** Implements Clock.gather(). */
+export function gather(callback: () => void, amount: () => number): void {
+  gathering.push({ callback, amount })
+  if (gathering.length === 1) setImmediate(endTurn)
+}
+
+function endTurn(): void {
+  const endedAt = now()
+  const isClose = endedAt - turnedAt < GATHER_MS
+  turnedAt = endedAt
+  if (isClose && (turnCount > 0 ? turnCount < TURNS_MAX && hasGrown() : isWorthWaiting())) {
+    turnCount++
+    setImmediate(endTurn)
+    return
+  }
+  turnCount = 0
+  gatheredAmount = 0
+  const ended = gathering
+  gathering = []
+  let index = 0
+  try {
+    for (const { callback } of ended) {
+      index++
+      callback()
+    }
+  } finally {
+    // A throwing callback must not stop the others.
+    if (index < ended.length) {
+      gathering.unshift(...ended.slice(index))
+      setImmediate(endTurn)
+    }
+  }
+  turnedAt = now()
+}
+
+function isWorthWaiting(): boolean {
+  if (waitlessCount > 0) {
+    waitlessCount--
+    return false
+  }
+  hasGrown()
+  return true
+}
+
+function hasGrown(): boolean {
+  let amount = 0
+  for (const each of gathering) amount += each.amount()
+  const isMore = amount > gatheredAmount
+  gatheredAmount = amount
+  if (!isMore) waitlessCount = WAITLESS_COUNT
+  return isMore
+}
