@@ -1,12 +1,13 @@
 // Decides when peers are dialled: it has the queue of waiting peers and the dials in progress, and keeps
 // a single source from using all dials.
-// Spec: harmony.md 2.8, 2.14, 7.3 and 7.11.
+// Spec: harmony.md 2.8, 2.14, 7.3, 7.11 and 7.12.
 
 import { isLoopback } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { Heap, type Heaped } from '../base/heap.ts'
 import { NEVER } from '../base/time.ts'
 import type { AwakeClock } from './awake-clock.ts'
+import { DialPace } from './dial-pace.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 
 /** The first dials are spread over this time when a hundred or more nodes appear at once. */
@@ -35,6 +36,8 @@ interface Turn extends Heaped {
 /** A dial in progress. */
 interface Dial {
   readonly beganAt: number
+  /** Whether it stays on this machine, and so needs no pace. */
+  readonly isLocal: boolean
   /** The holder of the address whose share it uses, if any. */
   readonly reporter: string | undefined
   /** The source that it delays if it gets no answer. */
@@ -53,6 +56,7 @@ interface DialPool {
   readonly later: Heap<Turn>
   /** Peers that can be dialled now, the one that has waited longest first. */
   readonly ripe: Heap<Turn>
+  readonly pace: DialPace
 }
 
 /** An endpoint at which a peer was not found. */
@@ -110,6 +114,8 @@ export class Dials {
     const line = this.#lineOf(peer)
     let turn = this.#waiting.get(peer)
     if (turn === undefined) {
+      if (this.#waiting.size + this.count === 0)
+        for (const { pace } of [this.#proven, this.#strange]) pace.reset()
       turn = { peer, number: ++this.#turnCount, dialAt, line, place: -1 }
       this.#waiting.set(peer, turn)
     } else {
@@ -194,14 +200,16 @@ export class Dials {
   begin(peer: PeerRecord): PeerRecord | undefined {
     const { now } = this.#clock
     this.remove(peer)
-    const { dials } = this.#lineOf(peer)
+    const { dials, pace } = this.#lineOf(peer)
     const [oldest] = dials.keys()
     const isFull = dials.size >= this.#dialsMax
     const { reportedBy, reporterHolder } = peer.addressBook
-    const reporter = peer.met || isLoopback(reportedBy) ? undefined : reporterHolder
+    const isLocal = isLoopback(reportedBy)
+    const reporter = peer.met || isLocal ? undefined : reporterHolder
     const source = sourceOf(peer)
-    dials.set(peer, { beganAt: now, reporter, source })
+    dials.set(peer, { beganAt: now, isLocal, reporter, source })
     peer.backoff.handleDial(now)
+    if (!isLocal) pace.handleDial(this.#waiting.size, now)
     if (reporter) this.#byReporter.set(reporter, (this.#byReporter.get(reporter) ?? 0) + 1)
     if (source !== undefined) {
       this.#vainUntil.set(source, Math.max(now, this.#vainUntilOf(source)) + VAIN_DIAL_MS)
@@ -211,19 +219,25 @@ export class Dials {
 
   /** A dial ended. Another peer may be waiting for its place. @param isAnswered whether the peer answered. */
   end(peer: PeerRecord, { isAnswered }: { readonly isAnswered: boolean }): void {
-    const proven = this.#proven.dials
-    const strange = this.#strange.dials
-    const { source, reporter = '' } = (proven.get(peer) ?? strange.get(peer)) as Dial
+    const { now } = this.#clock
+    const { dials, pace } = this.#proven.dials.has(peer) ? this.#proven : this.#strange
+    const { beganAt, isLocal, source, reporter = '' } = dials.get(peer) as Dial
+    if (isAnswered && !isLocal) pace.handleAnswer(now - beganAt, now)
     if (source !== undefined && isAnswered) {
       this.#vainUntil.set(source, this.#vainUntilOf(source) - VAIN_DIAL_MS)
     }
     const told = this.#byReporter.get(reporter) ?? 0
-    const fullest = Math.max(proven.size, strange.size, told * REPORTER_SHARE)
-    proven.delete(peer)
-    strange.delete(peer)
+    dials.delete(peer)
     if (told > 1) this.#byReporter.set(reporter, told - 1)
     else this.#byReporter.delete(reporter)
-    if (fullest >= this.#dialsMax && this.#waiting.size > 0) this.#wakeAt = this.#clock.now
+    if (this.#waiting.size > 0) this.#wakeAt = now
+  }
+
+  /** Whether a peer still waits for its first dial because the network is slow. */
+  isHeldBack(peer: PeerRecord): boolean {
+    const { dialledAt, failureCount } = peer.backoff
+    const isUntried = dialledAt === -NEVER && failureCount === 0 && this.#waiting.has(peer)
+    return isUntried && this.#lineOf(peer).pace.isSlow(this.#clock.now)
   }
 
   /** Whether most peers of a source do not answer where it reports them. */
@@ -268,18 +282,19 @@ export class Dials {
     return next
   }
 
-  #nextAt({ later, ripe, dials }: DialPool): number {
+  #nextAt(line: DialPool): number {
+    const { later, ripe } = line
     let at = later.first?.dialAt ?? NEVER
     for (const turn of ripe.items) {
       at = Math.min(at, this.#readyAt(turn))
       if (at === -NEVER) break
     }
-    return Math.max(at, this.#placeAt({ dials }))
+    return Math.max(at, this.#placeAt(line))
   }
 
-  /** When another dial can begin: now if there is room, otherwise when the oldest dial has had its time. */
-  #placeAt({ dials }: Pick<DialPool, 'dials'>): number {
-    if (dials.size < this.#dialsMax) return -NEVER
+  /** When another dial can begin: at the pace of the pool if there is room, otherwise when the oldest dial has had its time. */
+  #placeAt({ dials, pace }: DialPool): number {
+    if (dials.size < this.#dialsMax) return pace.nextAt(dials.size)
     const [oldest] = dials.values()
     return (oldest as Dial).beganAt + PATIENCE_MS
   }
@@ -350,7 +365,12 @@ function createLine(): DialPool {
     const gapMs = one.dialAt - other.dialAt
     return gapMs < 0 || (gapMs === 0 && isFirst(one, other))
   }
-  return { dials: new Map(), later: new Heap(isSooner), ripe: new Heap(isFirst) }
+  return {
+    dials: new Map(),
+    later: new Heap(isSooner),
+    ripe: new Heap(isFirst),
+    pace: new DialPace(),
+  }
 }
 
 function takeOut(turn: Turn): void {

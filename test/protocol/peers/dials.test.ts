@@ -98,10 +98,34 @@ t.test('the address with fewer dials in flight goes first (harmony.md 7.3)', asy
     machine.discover(peer, `tcp://10.0.0.${host}:${peer}`)
   for (const peer of [1, 2]) tell(peer, 66)
   for (let peer = 11; peer <= 20; peer++) tell(peer, peer)
-  machine.at(1_000)
+  machine.at(2_000)
   t.equal(machine.diagnostics().dials, 12)
   tell(3, 66)
   tell(21, 21)
-  machine.at(2_000)
+  machine.at(3_000)
   t.match(machine.lost(12), [/^dial 13 tcp:..10.0.0.21:21$/], 'though it was told of later')
+})
+
+/** A node that has just heard of a hundred others, and dials the first two. */
+function inCrowd(): Machine {
+  const machine = new Machine()
+  for (let peer = 1; peer <= 100; peer++) machine.discover(peer)
+  return machine
+}
+
+const dialsIn = (lines: readonly string[]) => lines.filter((line) => /^dial/.test(line)).length
+
+t.test('quick answers speed dials up, and dead peers cost little (harmony.md 7.12)', async (t) => {
+  const machine = inCrowd()
+  t.equal(machine.diagnostics().dials, 2)
+  t.equal(dialsIn(machine.at(90)), 0)
+  t.equal(dialsIn(machine.up(1, uuidOf(1))), 2)
+  t.equal(dialsIn(machine.at(90 + 3 * 150)), 3)
+})
+
+t.test('a slow answer makes dials pause (harmony.md 7.12)', async (t) => {
+  const machine = inCrowd()
+  machine.at(600)
+  t.equal(dialsIn([...machine.up(1, uuidOf(1)), ...machine.at(2_000)]), 0)
+  t.equal(dialsIn(machine.at(15_000)), 3)
 })

@@ -36,6 +36,7 @@ t.test(
     t.match(tell(full, 21, 21), /^close 1,.*tcp:..10.0.0.21:21$/)
     const busy = new Machine({ limits: { dialsMax: 4 } })
     for (let peer = 1; peer <= 20; peer++) tell(busy, peer, 66 + (peer % 4))
+    busy.at(1_000)
     t.equal(busy.diagnostics().dials, 4)
     t.equal(tell(busy, 21, 21), '', 'all places are taken')
     t.match(busy.at(5_000).join(), /^close 1,dial 5 tcp:..10.0.0.21:21,/, 'it is the next')
@@ -71,7 +72,7 @@ t.test('a burst of beacons causes at most dialsMax dials (harmony.md 7.3, W13)',
 t.test('two nodes dial the same hundred peers in different orders (harmony.md 7.3)', async (t) => {
   const crowd = Array.from({ length: 100 }, (_, index) => ({
     uuid: uuidOf((index * 7_919) % 65_536),
-    endpoint: endpointOf(index),
+    endpoint: `tcp://127.0.0.1:${50_000 + index}`,
   }))
   const orders = [12_345, 54_321].map((node) => {
     const harmony = harmonyOf({ node, limits: { dialsMax: 100 } })
