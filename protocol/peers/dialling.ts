@@ -130,8 +130,16 @@ function outcomeOf(
   peer: PeerRecord,
   { nobodyListens, isEarly, isForgotten }: DialFailure,
 ): Outcome {
-  if (isForgotten) return 'forgotten'
+  if (isForgotten) return mayLackHello(peer) ? 'failed' : 'forgotten'
   return nobodyListens || (isEarly && peer.liveness.state !== 'entered') ? 'absent' : 'failed'
+}
+
+/**
+ * Whether our HELLO went over the connection of the peer, and may be unread. Then its inbox cannot know the contact, but its next dial
+ * continues it (harmony.md 5.7).
+ */
+function mayLackHello({ addressBook, mailbox }: PeerRecord): boolean {
+  return addressBook.isBarred && mailbox.kept?.confirmed === 0
 }
 
 /** A present peer is not at its endpoint. If something else says that it is gone, its contact ends without the wait of endIfGone(). */
