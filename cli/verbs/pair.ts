@@ -48,12 +48,12 @@ interface PairSettings {
   readonly port?: number
   readonly mailboxPort?: { readonly from: number; readonly to: number }
   readonly connect?: readonly string[]
+  readonly scan?: true
   readonly name?: string
   readonly json?: true
 }
 
 const MEMBER_WAIT_MS = 300_000
-const NEWCOMER_WAIT_MS = 30_000
 const WAIT_MAX_MS = 3_600_000
 
 /** Adds the flags of `lyre pair`, and what it does. */
@@ -62,7 +62,11 @@ export function declare(verb: Verb): void {
     .option('--join', 'get the key from a machine that shows a code')
     .option('--from <name>', 'with --join: the name that this machine shows', parseText)
     .option('--replace', 'with --join: replace the key that is in the file')
-    .option('--wait <duration>', 'how long to wait (default 5m; with --join 30s)', parseWait)
+    .option(
+      '--wait <duration>',
+      'how long to wait (default 5m; with --join 30s, or 2m with --scan)',
+      parseWait,
+    )
     .addOption(
       new SharedFlag('--interface <name>', 'network interface: name, address or pattern').argParser(
         (name: string, others: readonly string[] = []) => [...others, name],
@@ -75,6 +79,7 @@ export function declare(verb: Verb): void {
       ),
     )
     .option('--connect <endpoint>', 'where the other machine is, HOST:PORT', listedEndpoints)
+    .addOption(new SharedFlag('--scan', 'also send beacons to each address of the subnet'))
   withKeyFile(verb, KEY_FLAG)
   withJson(withName(verb, 'with --join: what the other machine calls this one')).addHelpText(
     'after',
@@ -103,6 +108,9 @@ async function pair(settings: PairSettings, surroundings: Surroundings): Promise
     } catch (error) {
       if (!(error instanceof PairingError || error instanceof TimeoutError)) throw error
       stage.complain(error.message)
+      if (join && !settings.scan && error instanceof TimeoutError) {
+        stage.complain('if the access point drops broadcasts, add --scan')
+      }
       return 1
     }
   })
@@ -210,7 +218,7 @@ async function getKey(
   questions: Questions,
   signal: AbortSignal,
 ): Promise<NetworkKey> {
-  const { name = defaultName(), wait: timeoutMs = NEWCOMER_WAIT_MS, formerKey } = settings
+  const { name = defaultName(), wait: timeoutMs, formerKey } = settings
   let { from } = settings
   let code = await askCode(questions, 'Code on the other machine: ')
   for (;;) {
@@ -248,8 +256,8 @@ async function askCode(questions: Questions, question: string): Promise<string> 
 }
 
 function networkOf(settings: PairSettings): PairingNetwork {
-  const { interface: wanted, port, mailboxPort, connect } = settings
-  return { interface: wanted, beaconPort: port, mailboxPort, seeds: connect }
+  const { interface: wanted, port, mailboxPort, scan, connect } = settings
+  return { interface: wanted, beaconPort: port, mailboxPort, scan, seeds: connect }
 }
 
 function durationOf(ms: number): string {

@@ -27,9 +27,10 @@ import { pairingName } from './pairing-names.ts'
 import { PairingNode } from './pairing-node.ts'
 
 /**
- * The options that both sides of a pairing have. `seeds` and `mailboxPort` are for networks without broadcasts, and for firewalls.
+ * The options that both sides of a pairing have. `scan`, `seeds` and `mailboxPort` are for networks without broadcasts, and for firewalls.
  */
-export interface PairingNetwork extends Pick<LyreOptions, 'interface' | 'mailboxPort' | 'seeds'> {
+export interface PairingNetwork
+  extends Pick<LyreOptions, 'interface' | 'mailboxPort' | 'scan' | 'seeds'> {
   /** The UDP port on which the two machines find each other. Default: 5669. */
   readonly beaconPort?: number | undefined
   /** Ends the pairing when it is aborted. */
@@ -55,7 +56,7 @@ export interface PairWithOptions extends PairingNetwork {
    * touch with machines that do not have the new key yet.
    */
   readonly formerKey?: NetworkKey | undefined
-  /** How long to try, in milliseconds, 1 to 3,600,000. Default: 30,000. */
+  /** How long to try, in milliseconds, 1 to 3,600,000. Default: 30,000, and with `scan` 120,000. */
   readonly timeoutMs?: number | undefined
 }
 
@@ -72,6 +73,9 @@ export interface PairingPlace {
 }
 
 const DURATION = { min: 1, max: 3_600_000 }
+const JOIN_MS = 30_000
+/** A round on the largest subnet takes 51 s, and longer while others scan. */
+const SCAN_JOIN_MS = 120_000
 /** Errors name at most this many machines. */
 const NAMES_MAX = 10
 
@@ -203,7 +207,7 @@ export async function pairAt(
   options: PairWithOptions,
 ): Promise<NetworkKey> {
   checkKeys(options, ['from', 'name', 'formerKey', 'timeoutMs'])
-  const { from, name, formerKey, timeoutMs = 30_000, signal } = options
+  const { from, name, formerKey, scan, timeoutMs = scan ? SCAN_JOIN_MS : JOIN_MS, signal } = options
   checkSignal(signal)
   integer('timeoutMs', timeoutMs, DURATION)
   const code = String(typed).replaceAll(/[\s-]/g, '')
@@ -247,7 +251,7 @@ function outcomeOf(
 
 /** @throws UsageError if an option does not exist, so that a typing error is found. */
 function checkKeys(options: object, own: readonly string[]): void {
-  const known = [...own, 'interface', 'mailboxPort', 'seeds', 'beaconPort', 'signal']
+  const known = [...own, 'interface', 'mailboxPort', 'scan', 'seeds', 'beaconPort', 'signal']
   const unknown = Object.keys(options).find((key) => !known.includes(key))
   if (unknown === undefined) return
   throw new UsageError(`there is no option ${unknown}; the options are ${known.join(', ')}`)
@@ -256,10 +260,10 @@ function checkKeys(options: object, own: readonly string[]): void {
 /** Creates a node that tells nothing about its machine. */
 async function createNode(
   { host, createLyre }: PairingPlace,
-  { interface: wanted, beaconPort = PAIRING_PORT, mailboxPort, seeds }: PairingNetwork,
+  { interface: wanted, beaconPort = PAIRING_PORT, mailboxPort, scan, seeds }: PairingNetwork,
 ): Promise<{ readonly lyre: Lyre; readonly host: Host; readonly ciphers: Ciphers }> {
   const name = pairingName(host.random(2))
-  const network = { interface: wanted, beaconPort, mailboxPort, seeds }
+  const network = { interface: wanted, beaconPort, mailboxPort, scan, seeds }
   const lyre = createLyre({ name, ...network, lonelyAfterMs: 0 })
   return { lyre, host, ciphers: await host.ciphers() }
 }

@@ -109,7 +109,9 @@ t.test('pair says what to do if it cannot begin', async (t) => {
   t.match(silent, { code: 2, errors: 'there was no answer' })
   const given = { variables, input: '123456' }
   const alone = await lyre(['pair', '--join', ...network, '--wait', '50ms'], given)
-  t.match(alone, { code: 1, errors: 'no machine of this network is pairing' })
+  t.match(alone, { code: 1, errors: /no machine of this network is pairing.* --scan/s })
+  const scan = await lyre(['pair', '--join', ...network, '--scan'], given)
+  t.match(scan, { code: 2, errors: 'scan refuses 127.0.0.0/8' })
   t.notOk(existsSync(userKey))
   const late = await lyre(['pair', ...network, '--key', memberKey, '--wait', '50ms'])
   t.match(late, { code: 1, errors: 'no machine joined in time' })
