@@ -181,6 +181,7 @@ function assure(core: Core, peer: PeerRecord): void {
 
 /** Marks a peer that has not entered as unreachable after a while, and forgets it later. */
 function watchAbsent(core: Core, peer: PeerRecord): void {
+  if (core.dials.isHeldBack(peer)) return
   const { evasiveTimeoutMs, expiredTimeoutMs } = core.options
   const ageMs = core.now - peer.sinceAt
   if (ageMs >= evasiveTimeoutMs && peer.unreachable === undefined) {
