@@ -36,7 +36,7 @@ const CALM_MS = 50_000
 const GRACE_MS = 5_000
 const SLICE_MS = 1_000
 const TIME_MS_MAX = 1e12
-/** In a trial of the capacity, each node gets this time to connect to each earlier one. All at once would jam the air for minutes. */
+/** In a trial of the capacity, each node gets this time to connect to each earlier one, so that the air stays clear. */
 const CONNECT_MS = 10
 /** It also gets a random time up to this, so that the timers of the programs do not fire together. */
 const START_GAP_MS = 200
@@ -44,6 +44,8 @@ const START_GAP_MS = 200
 const JAMMED_SHARE = 0.9
 const JAM_STEP_MS = 200
 const JAM_MS_MAX = 10_000
+/** A trial ends early if the air stays full for this time, and for a third of its measurement. Runs on full air are the slowest. */
+const FULL_MS_MIN = 20_000
 /** The time from the last start to the measurement. */
 const SETTLE_MS = 30_000
 
@@ -121,6 +123,8 @@ class ScenarioRun {
   #hasRun = true
   #failure: ScenarioFailure | undefined
   #refusal: UsageError | undefined
+  /** For how long the air of a trial has been full. */
+  #fullMs = 0
 
   constructor(scenario: Scenario, plan: ScenarioPlan, watch: ScenarioWatch) {
     checkDurations(plan)
@@ -149,7 +153,7 @@ class ScenarioRun {
     const unwatch = watchRealIo()
     try {
       checkSchedule(schedule, [...this.#cast.copies.keys()])
-      if (this.#plan.capacity !== undefined) await this.#startInTurn()
+      if (this.#plan.capacity !== undefined) await this.#playTrial()
       else for (const copy of this.copies) copy.start()
       await turn()
       if (!this.#isOver) this.#beginFaults()
@@ -181,8 +185,8 @@ class ScenarioRun {
     player.play(schedule.filter((fault) => !isAmbush(fault)))
   }
 
-  /** Starts one copy after the other, and begins to measure the air when the network has settled. */
-  async #startInTurn(): Promise<void> {
+  /** Starts one copy after the other, and measures the air when the network has settled. */
+  async #playTrial(): Promise<void> {
     let lateMs = 0
     let mayClear = true
     for (const [index, copy] of this.copies.entries()) {
@@ -194,8 +198,29 @@ class ScenarioRun {
       if (this.#isOver) return
       copy.start()
     }
-    await this.#pass(this.#calmAt - this.#plan.stormMs)
+    await this.#passUnlessFull(this.#calmAt - this.#plan.stormMs)
     if (!this.#isOver) this.#simulation.airtime({ reset: true })
+    await this.#passUnlessFull(this.#calmAt)
+  }
+
+  /** Lets time pass, and ends a trial of several copies whose air does not clear. */
+  async #passUnlessFull(endAt: number): Promise<void> {
+    const simulation = this.#simulation
+    const { stormMs, capacity } = this.#plan
+    const fullMsMax = Math.max(FULL_MS_MIN, stormMs / 3)
+    const usedMs = () => {
+      const { mean, ms } = simulation.airtime()
+      return mean * ms
+    }
+    while (!this.#isOver && simulation.now + SLICE_MS <= endAt) {
+      const beforeMs = usedMs()
+      await this.#pass(simulation.now + SLICE_MS)
+      this.#fullMs = usedMs() - beforeMs > JAMMED_SHARE * SLICE_MS ? this.#fullMs + SLICE_MS : 0
+      if (this.#fullMs < fullMsMax || capacity?.count === 1) continue
+      const text = `the air has not cleared for ${this.#fullMs / 1_000} s`
+      this.#fail({ kind: 'always', check: 'the air clears', text })
+    }
+    await this.#pass(endAt)
   }
 
   /** @returns how long it has waited. */

@@ -19,6 +19,8 @@ interface Load {
 export const PLAYED_MAX = 128
 /** A load that is this close to the wanted one ends the search. */
 const CLOSE = 0.01
+/** A count that is within this share of the true one ends it, too. */
+const PRECISION = 0.02
 /** Above this, the air is full, and its load does not tell by how much. */
 const FULL = 0.95
 /** The count grows at most by these factors, because a run on overloaded air is the slowest. */
@@ -46,9 +48,12 @@ export class CapacitySearch {
       const below = this.#loads.at(index < 0 ? -1 : index - 1) as Load
       if (above === undefined && below.count === PLAYED_MAX) return this.#estimate(share)
       if (above?.count === below.count + 1) return above.count
+      if (above !== undefined && above.count - below.count <= 2 * PRECISION * below.count) {
+        return between(below, above, share)
+      }
       const count = above === undefined ? this.#grow(share) : between(below, above, share)
       const near = [below, above].find((load) => load && Math.abs(load.mean - share) <= CLOSE)
-      if (near !== undefined && Math.abs(count - near.count) <= 0.02 * count) return count
+      if (near !== undefined && Math.abs(count - near.count) <= PRECISION * count) return count
       await this.#add(count === above?.count ? count - 1 : count)
     }
   }
@@ -74,7 +79,9 @@ export class CapacitySearch {
     const growth = last.count <= SMALL_COUNT_MAX ? GROWTH.small : GROWTH.large
     const countMax = Math.min(growth * last.count, PLAYED_MAX)
     if (before === undefined || before.mean >= last.mean) return countMax
-    return Math.min(countMax, onLine(before, last, share))
+    // A line would lead far into full air if the load grows with the pairs.
+    const onCurve = last.count > SMALL_COUNT_MAX ? this.#estimate(share) : undefined
+    return Math.min(countMax, onCurve ?? countMax, onLine(before, last, share))
   }
 
   async #add(count: number): Promise<void> {

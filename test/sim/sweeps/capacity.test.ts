@@ -32,6 +32,13 @@ t.test('it finds both counts within 2 %, in a few runs, however the load grows',
   }
 })
 
+t.test('few runs are on full air, also if the air jams all of a sudden', async (t) => {
+  const load = (count: number) => (count < 111 ? 0.01 + 0.0017 * count + count ** 2 / 29_000 : 1)
+  const { counts, tried } = await search(load)
+  t.ok(Math.abs(counts[1] - 111) <= 2, `${counts}`)
+  t.ok(tried.length <= 9, `runs with ${tried}`)
+})
+
 t.test('one copy may fill the air, and a thousand may not', async (t) => {
   t.same(await search(() => 1), { counts: [1, 1], tried: [1] })
   t.same((await search(() => 0.1)).counts, [undefined, undefined])

@@ -28,6 +28,7 @@ t.test('--capacity finds the range of a program, and says what it assumes', asyn
   const { code, text } = await sim(file, '--wifi', 'g', '--capacity', 'node', '--minutes', '0.1')
   // Six nodes send 4.4 Mb/s, seven 6.2, eight 8.3 and nine 10.7. The air carries about 11.
   t.match(text, 'CAPACITY  7 to 9 copies of node take 50 % to 80 % of the airtime')
+  t.match(text, /\d+ copies of node: .* the air has not cleared for 20 s; this counts as full air/)
   t.match(text, /802\.11g.*54 Mb\/s.*broadcasts go at 1 Mb\/s.*this is a model/s)
   t.equal(code, 0)
 })
