@@ -62,8 +62,12 @@ export class FrameWriter {
   /** Whether the writer can be freed: nothing waits, all chunks are free, all messages are confirmed, and little was written last. */
   get idle(): boolean {
     const isEmpty = this.#size === 0 && this.#lent === NOTHING
-    const isConfirmed = (this.#kept?.unconfirmedBytes ?? 0) <= this.#commandBytes
-    return isEmpty && isConfirmed && this.#chunkBytes === CHUNK_BYTES_MIN
+    return isEmpty && this.#isConfirmed && this.#chunkBytes === CHUNK_BYTES_MIN
+  }
+
+  /** Whether no message that poll() returned has to be kept. */
+  get #isConfirmed(): boolean {
+    return (this.#kept?.unconfirmedBytes ?? 0) <= this.#commandBytes
   }
 
   /** From now on, everything that is written is kept until confirm(). */
@@ -85,7 +89,9 @@ export class FrameWriter {
   confirm(position: number): void {
     if (this.#kept === undefined) return
     for (const chunk of this.#kept.confirm(position)) reuse(chunk)
-    if (this.#size === 0 && this.#kept.unconfirmedBytes <= this.#commandBytes) this.#leaveChunk()
+    if (this.#size > 0 || !this.#isConfirmed) return
+    this.#leaveChunk()
+    this.#shrink()
   }
 
   /** The unconfirmed messages, each as its frames. Nothing can be written afterwards. */
@@ -133,7 +139,7 @@ export class FrameWriter {
     const start = this.#end
     if (size > 0xff) {
       chunk[start] = flags | LONG
-      writeLongSize(chunk, { start: start + 1, size })
+      writeLongSize(chunk, start + 1, size)
     } else {
       chunk[start] = flags
       chunk[start + 1] = size
@@ -204,7 +210,12 @@ export class FrameWriter {
     if (this.#kept === undefined) this.#leaveChunk()
     this.#lentCount = this.#lent.length
     if (isTaken) this.drained()
-    // The next chunk becomes smaller if less than half of its size was written this time.
+    // While messages wait for their confirmation, chunks only grow, so that many small writes share few of them.
+    if (this.#isConfirmed) this.#shrink()
+  }
+
+  /** The next chunk becomes smaller if less than half of its size was written since the last call. */
+  #shrink(): void {
     const bytes = this.#chunkBytes
     this.#chunkBytes = this.#givenBytes > bytes / 2 ? bytes : Math.max(CHUNK_BYTES_MIN, bytes / 2)
     this.#givenBytes = 0
@@ -316,10 +327,12 @@ function spareOf(bytes: number, count: number): Uint8Array | undefined {
   return bytes === CHUNK_BYTES_MAX ? spares.pop() : undefined
 }
 
-function writeLongSize(bytes: Uint8Array, { start, size }: { start: number; size: number }): void {
-  let rest = size
-  for (let index = start + 7; index >= start; index--) {
-    bytes[index] = rest % 0x100
-    rest = Math.floor(rest / 0x100)
+function writeLongSize(bytes: Uint8Array, start: number, size: number): void {
+  // Shifts are faster than divisions, but have only 32 bits.
+  const high = size / 2 ** 32
+  for (let index = 0; index < 4; index++) {
+    const shift = 24 - 8 * index
+    bytes[start + index] = high >>> shift
+    bytes[start + 4 + index] = size >>> shift
   }
 }

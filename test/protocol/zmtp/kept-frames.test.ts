@@ -78,3 +78,24 @@ t.test('a writer that keeps nothing ignores confirmations', async (t) => {
   writer.confirm(100)
   t.same([numbersOf(writer), writer.position, writer.keptBytes], [[], 0, 0])
 })
+
+t.test(
+  'small messages that leave one by one share few chunks until they are confirmed',
+  async (t) => {
+    const writer = new FrameWriter(true)
+    const chunks = new Set()
+    for (let number = 0; number < 1_000; number++) {
+      send(writer, number, 100)
+      for (let part = writer.poll(); part; part = writer.poll()) chunks.add(part.buffer)
+      writer.release(true)
+    }
+    t.ok(chunks.size < 16, `${chunks.size} chunks`)
+  },
+)
+
+t.test('a writer that keeps messages can be freed after it wrote only a command', async (t) => {
+  const writer = new FrameWriter(true)
+  writer.command(Uint8Array.of(4, 80, 79, 78, 71), Uint8Array.of(0, 0))
+  give(writer)
+  t.ok(writer.idle)
+})
