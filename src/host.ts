@@ -78,7 +78,8 @@ export interface Clock {
   defer(callback: () => void): void
   /**
    * Like defer(), for work that is cheaper in larger amounts. If such calls follow each other closely, the callback may come some
-   * turns of the event loop later, as long as `amount` grows in each turn.
+   * turns of the event loop later, as long as `amount` grows in each turn. If a handler of a stream calls this and waiting has
+   * gained nothing lately, the callback may come as soon as that handler has returned.
    */
   gather(callback: () => void, amount: () => number): void
 }

@@ -22,11 +22,39 @@ let gatheredAmount = 0
 let turnCount = 0
 let waitlessCount = 0
 let turnedAt = 0
+/** Whether a read is being handled, and nothing was gathered before it. */
+let isReading = false
+/** The amount at the end of the read that began this gathering. Undefined if no read began it. */
+let answerAmount: number | undefined
+/** How many more answers leave at the end of their read. */
+let promptCount = 0
 
 /** Implements Clock.gather(). */
 export function gather(callback: () => void, amount: () => number): void {
   gathering.push({ callback, amount })
-  if (gathering.length === 1) setImmediate(endTurn)
+  if (gathering.length === 1 && !isReading) setImmediate(endTurn)
+}
+
+/** A stream begins to handle bytes that arrived. endRead() has to follow. */
+export function beginRead(): void {
+  isReading = gathering.length === 0
+}
+
+/**
+ * Everything that was gathered during a read is its answer. If an answer waits for the end of the turn and nothing joins it, the
+ * next WAITLESS_COUNT answers leave at once.
+ */
+export function endRead(): void {
+  if (!isReading) return
+  isReading = false
+  if (gathering.length === 0) return
+  if (promptCount > 0) {
+    promptCount--
+    callAll()
+  } else {
+    answerAmount = totalAmount()
+    setImmediate(endTurn)
+  }
 }
 
 function endTurn(): void {
@@ -40,6 +68,13 @@ function endTurn(): void {
   }
   turnCount = 0
   gatheredAmount = 0
+  if (answerAmount !== undefined && answerAmount === totalAmount()) promptCount = WAITLESS_COUNT
+  answerAmount = undefined
+  callAll()
+  turnedAt = now()
+}
+
+function callAll(): void {
   const ended = gathering
   gathering = []
   let index = 0
@@ -55,7 +90,6 @@ function endTurn(): void {
       setImmediate(endTurn)
     }
   }
-  turnedAt = now()
 }
 
 function isWorthWaiting(): boolean {
@@ -68,10 +102,15 @@ function isWorthWaiting(): boolean {
 }
 
 function hasGrown(): boolean {
-  let amount = 0
-  for (const each of gathering) amount += each.amount()
+  const amount = totalAmount()
   const isMore = amount > gatheredAmount
   gatheredAmount = amount
   if (!isMore) waitlessCount = WAITLESS_COUNT
   return isMore
+}
+
+function totalAmount(): number {
+  let amount = 0
+  for (const each of gathering) amount += each.amount()
+  return amount
 }

@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { createServer, isIP, Socket, type SocketConstructorOpts } from 'node:net'
 import { NetworkError } from '../errors.ts'
 import type { Stream, StreamHandlers, Streams } from '../host.ts'
+import { beginRead, endRead } from './gathering.ts'
 
 /** How many connections may wait until they are accepted. It is high, because all nodes of a network may dial a new one at once. */
 const BACKLOG = 1_024
@@ -189,7 +190,12 @@ class SystemStream implements Stream {
 /** Node.js calls this as a method of the socket. All sockets share it, because a function for each would take a hundred bytes. */
 function handleRead(this: unknown, count: number): boolean {
   const { stream } = this as Tcp
-  stream.filled(count)
+  beginRead()
+  try {
+    stream.filled(count)
+  } finally {
+    endRead()
+  }
   return true
 }
 
