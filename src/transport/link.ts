@@ -16,7 +16,7 @@ import type { ZmtpLimits } from '../../protocol/zmtp/zmtp.ts'
 import { HELLO_BYTES_MAX, type ZreCommand, type ZreMessage } from '../../protocol/zre/zre.ts'
 import type { Stream, StreamHandlers } from '../host.ts'
 import type { Membership } from '../security/membership.ts'
-import type { Counts, Tap, Traffic } from './traffic.ts'
+import { type Counts, countMessage, type Tap, type Traffic } from './traffic.ts'
 
 /** The data about a node that its links need. */
 export interface LinkOptions {
@@ -282,10 +282,7 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   send(command: ZreCommand, sequence: number): void {
     const bytes = this.queue(command, sequence)
     const { sent, tap } = this.owner
-    // Most messages are whispers, and a constant name is found faster.
-    const count = command.type === 'whisper' ? sent.whisper : sent[command.type]
-    count.messages++
-    count.bytes += bytes
+    countMessage(sent, command.type, bytes)
     const { connection } = this
     tap?.({ direction: 'out', connection, message: { ...command, sequence }, bytes })
   }

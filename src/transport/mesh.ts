@@ -16,6 +16,7 @@ import { HandshakeFailures } from './handshake-failures.ts'
 import { InboxPorts, type PortRange } from './inbox-ports.ts'
 import type { ContactWith, CreateLink, Link, LinkEvent, LinkOptions, LinkOwner } from './link.ts'
 import { PendingDials } from './pending-dials.ts'
+import { countMessage } from './traffic.ts'
 import { UnreadMemory, worstOf } from './unread-memory.ts'
 import { zmtpLinks } from './zmtp-link.ts'
 
@@ -511,10 +512,7 @@ export class Mesh {
     if (type === 'hello') link.trust()
     else if (type === 'ping' || type === 'ping-ok') link.readingSince = undefined
     const { traffic, tap } = this.#options
-    // Most messages are whispers, and a constant name is found faster.
-    const count = type === 'whisper' ? traffic.received.whisper : traffic.received[type]
-    count.messages++
-    count.bytes += bytes
+    countMessage(traffic.received, type, bytes)
     tap?.({ direction: 'in', connection, message, bytes })
     this.#handlers.message(connection, message, now)
   }

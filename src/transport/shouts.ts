@@ -73,9 +73,10 @@ export function decodeWithGroup(message: ZmtpMessage): ZreMessage {
 /** Whether a header frame is equal to that of the last shout, except for its sequence. */
 function isSameGroup({ octets, start, end, rest }: ZmtpMessage): boolean {
   if (headerBytes === 0 || end - start !== headerBytes || rest.length === 0) return false
-  for (let index = headerBytes - 1; index >= 0; index--) {
-    const isSequence = index === SEQUENCE_AT || index === SEQUENCE_AT + 1
-    if (!isSequence && octets[start + index] !== header[index]) return false
+  header[SEQUENCE_AT] = octets[start + SEQUENCE_AT] as number
+  header[SEQUENCE_AT + 1] = octets[start + SEQUENCE_AT + 1] as number
+  for (let index = end - start - 1; index >= 0; index--) {
+    if (octets[start + index] !== header[index]) return false
   }
   return true
 }

@@ -51,6 +51,14 @@ export function createTraffic(): Traffic {
   return { received: createCounts(), sent: createCounts() }
 }
 
+/** Counts a message. */
+export function countMessage(counts: Counts, type: ZreMessage['type'], bytes: number): void {
+  // Most messages are whispers or shouts, and a constant name is found faster.
+  const count = type === 'whisper' ? counts.whisper : type === 'shout' ? counts.shout : counts[type]
+  count.messages++
+  count.bytes += bytes
+}
+
 /** Adds the bytes of frames to `bytes`. */
 export function bytesWith(bytes: number, frames: Frames): number {
   let sum = bytes
