@@ -307,6 +307,8 @@ export class Pump {
         this.#emit(this.#node.settings.copy ? copied(effect) : effect)
         break
       case 'write':
+        mesh?.write(effect.connection)
+        break
       case 'measure':
       case 'hold':
       case 'resume':
