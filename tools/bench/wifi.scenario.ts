@@ -28,7 +28,7 @@ function chat(lyre: Lyre): void {
 export default scenario(({ program }) => {
   const { LYRE_BENCH_PROGRAM: name = 'idle' } = process.env
   if (name === 'sensor') {
-    program('display', () => {}, { count: DISPLAYS })
+    program('display', ({ lyre }) => void lyre.on('value', () => {}), { count: DISPLAYS })
     program(name, ({ lyre }) => sense(lyre), { node: SENSOR_OPTIONS })
   } else program(name, ({ lyre }) => name === 'chat' && chat(lyre))
 })
