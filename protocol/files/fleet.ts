@@ -1,0 +1,88 @@
+// What a node tells the publisher of an offer about its own copy.
+// Spec: fleet.md.
+
+import { groupOfOffer, type OfferId, type SeriesId, seriesOf } from './files.ts'
+
+const KEY_START = 'lyre/fleet/'
+const OFFER_KEY_START = 'lyre/files/'
+/** The wish for the statuses of all offers. */
+export const FLEET_WISH = `${KEY_START}*`
+const STATES = ['fetching', 'trying', 'done', 'failed'] as const
+const ID = /^[0-9a-f]{64}$/
+/** All live values of a node share one limit. */
+const ENTRIES_MAX = 5
+const REASON_LENGTH_MAX = 300
+const ENTRY_LENGTH_MAX = 150
+
+/** What a node does with a version. `trying`: the version is on trial. */
+export type FleetState = (typeof STATES)[number]
+
+/** A file, folder or link that a node could not write. */
+export interface FailedEntry {
+  readonly name: string
+  readonly reason: string
+}
+
+/** What a node says about one offer. */
+export interface FleetStatus {
+  readonly state: FleetState
+  /** The version that the state is about. */
+  readonly id: OfferId
+  /** The whole version that the node has. */
+  readonly has?: OfferId | undefined
+  /** Why it failed, for people. */
+  readonly reason?: string | undefined
+  /** What it could not write. */
+  readonly entries?: readonly FailedEntry[] | undefined
+  /** How many further entries it could not write. */
+  readonly more?: number | undefined
+}
+
+/** The key of the status that belongs to the key of an offer. Both have the same length. */
+export function statusKey(offerKey: string): string {
+  const series: SeriesId = seriesOf(offerKey)
+  return `${KEY_START}${series}/${groupOfOffer(offerKey)}`
+}
+
+/** The key of the offer that a status belongs to. Other keys stay as they are. */
+export function offerKeyOf(key: string): string {
+  return key.startsWith(KEY_START) ? OFFER_KEY_START + key.slice(KEY_START.length) : key
+}
+
+/** Reads a status, and shortens it to the limits (fleet.md 2.2). @returns undefined if it is none (fleet.md 2.1). */
+export function readStatus(value: unknown): FleetStatus | undefined {
+  const { state, id, has, reason, entries, more }: Record<string, unknown> = Object(value)
+  const known = STATES.find((one) => one === state)
+  if (known === undefined || !isId(id)) return undefined
+  const status = { state: known, id, ...(isId(has) && { has }) }
+  if (known !== 'failed') return status
+  const all = Array.isArray(entries) ? entries.filter(isEntry) : []
+  const named = all.slice(0, ENTRIES_MAX).map((entry) => ({
+    name: shorten(entry.name, ENTRY_LENGTH_MAX),
+    reason: shorten(entry.reason, ENTRY_LENGTH_MAX),
+  }))
+  const unnamed = Number.isSafeInteger(more) ? Math.max(0, Number(more)) : 0
+  return {
+    ...status,
+    reason: typeof reason === 'string' ? shorten(reason, REASON_LENGTH_MAX) : '',
+    entries: named,
+    more: unnamed + all.length - named.length,
+  }
+}
+
+function isId(value: unknown): value is OfferId {
+  return typeof value === 'string' && ID.test(value)
+}
+
+function isEntry(value: unknown): value is FailedEntry {
+  const { name, reason } = Object(value)
+  return typeof name === 'string' && typeof reason === 'string'
+}
+
+/** Leaves out the middle, because a path ends with the name of its file. */
+function shorten(text: string, lengthMax: number): string {
+  if (text.length <= lengthMax) return text
+  const half = lengthMax / 2
+  const start = text.slice(0, half).replace(/[\ud800-\udbff]$/, '')
+  return `${start}…${text.slice(1 - half).replace(/^[\udc00-\udfff]/, '')}`
+}

@@ -1,0 +1,63 @@
+// Tells publishers how far this node is with their offers.
+// Spec: fleet.md.
+
+import { utf8 } from '../../../protocol/base/bytes.ts'
+import { groupOfOffer } from '../../../protocol/files/files.ts'
+import { type FleetStatus, readStatus, statusKey } from '../../../protocol/files/fleet.ts'
+import { UsageError } from '../../errors.ts'
+import type { Lyre } from '../../node/lyre.ts'
+
+/** Statuses are live values, and leave most of their limits to offers and to the program. */
+const STATUSES_MAX = 64
+const BYTES_MAX = 16_384
+
+const fleets = new WeakMap<Lyre, OwnStatuses>()
+
+/** The statuses of a node. They are created at the first use. */
+export function fleetOf(lyre: Lyre): OwnStatuses {
+  const fleet = fleets.get(lyre) ?? new OwnStatuses(lyre)
+  fleets.set(lyre, fleet)
+  return fleet
+}
+
+/** What one node says about the offers that it fetches. */
+export class OwnStatuses {
+  readonly #lyre: Lyre
+  /** By the key of the offer, the oldest first. */
+  readonly #said = new Map<string, { readonly status: FleetStatus; readonly bytes: number }>()
+
+  constructor(lyre: Lyre) {
+    this.#lyre = lyre
+  }
+
+  /**
+   * Says a status, also to publishers that start later. It never throws, and shortens long texts and lists.
+   * Say `fetching` before the first piece is offered: a node with all pieces and no status counts as done (fleet.md 3.1).
+   * @param key of the offer.
+   * @param given without `has`, the node has `id` if it is done, and else what it had. Undefined takes the status back.
+   */
+  say(key: string, given: FleetStatus | undefined): void {
+    const had = given?.state === 'done' ? given.id : this.#said.get(key)?.status.has
+    const status = given && readStatus({ ...given, has: given.has ?? had })
+    this.#said.delete(key)
+    if (status !== undefined) {
+      this.#said.set(key, { status, bytes: utf8(key + JSON.stringify(status)).length })
+      this.#trim()
+    }
+    try {
+      this.#lyre.set(statusKey(key), status, { group: groupOfOffer(key) })
+    } catch (error) {
+      // The program has used up the live values. A fetch must not fail for that.
+      if (!(error instanceof UsageError)) throw error
+    }
+  }
+
+  #trim(): void {
+    let bytes = [...this.#said.values()].reduce((sum, said) => sum + said.bytes, 0)
+    for (const [key, said] of this.#said) {
+      if (bytes <= BYTES_MAX && this.#said.size <= STATUSES_MAX) return
+      bytes -= said.bytes
+      this.say(key, undefined)
+    }
+  }
+}
