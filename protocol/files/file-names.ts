@@ -49,3 +49,17 @@ export function conflictIn(names: readonly string[]): string | undefined {
 function placeOf(name: string): string {
   return name.normalize('NFC').toLowerCase()
 }
+
+/** The folder that an entry is in. It is empty at the top of an offer. */
+export function parentOf(name: string): string {
+  return name.slice(0, Math.max(0, name.lastIndexOf('/')))
+}
+
+/** All folders that these entries are in, each after its parent. */
+export function foldersOf(names: readonly string[]): string[] {
+  const folders = new Set<string>()
+  for (const name of names) {
+    for (let up = parentOf(name); up !== '' && !folders.has(up); up = parentOf(up)) folders.add(up)
+  }
+  return [...folders].sort()
+}

@@ -4,7 +4,7 @@
 import { bytesToUuid, Reader, utf8, uuidToBytes, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import type { Frames } from '../zre/zre.ts'
-import { conflictIn, isFileName } from './file-names.ts'
+import { conflictIn, foldersOf, isFileName } from './file-names.ts'
 
 /** The channel in which nodes exchange files. */
 export const FILES_CHANNEL = 'lyre/files'
@@ -43,11 +43,38 @@ export type OfferId = string
 /** All versions of one offer: 32 lower-case hexadecimal digits. */
 export type SeriesId = string
 
+/** What an entry has besides its name and content. Earlier versions of Lyre publish neither field. */
+export interface Attributes {
+  /** The permissions, at most 0o777. Windows publishes none. */
+  readonly mode?: number
+  /** Whole milliseconds since 1970. */
+  readonly modifiedAt?: number
+}
+
 /** A file of an offer. */
-export interface FileEntry {
+export interface FileEntry extends Attributes {
   /** Relative, with `/` between folders. */
   readonly name: string
   readonly bytes: number
+}
+
+/** A folder of an offer. */
+export interface FolderEntry extends Attributes {
+  readonly name: string
+}
+
+/** A symbolic link of an offer. */
+export interface LinkEntry extends Attributes {
+  readonly name: string
+  /** With `/` between folders. */
+  readonly target: string
+}
+
+/** An entry of a shared folder that does not arrive. */
+export interface LeftOutEntry {
+  readonly name: string
+  /** For people: `it changes all the time`. */
+  readonly reason: string
 }
 
 /** What an offer contains. */
@@ -55,6 +82,22 @@ export interface Manifest {
   readonly files: readonly FileEntry[]
   /** The SHA-256 of all pieces, one after the other. */
   readonly hashes: Uint8Array
+  /** All of them, also empty ones. Each comes after the folder that it is in. */
+  readonly folders: readonly FolderEntry[]
+  /** They may lead anywhere: see leavingLinks(). */
+  readonly links: readonly LinkEntry[]
+  /** What the publisher could not offer. These names are only for comparing and showing. */
+  readonly leftOut: readonly LeftOutEntry[]
+  /** Set in a plain manifest, which cannot list links, empty folders, or files whose names fail isFileName(). */
+  readonly isPlain?: true
+}
+
+/** The files of a version that earlier versions of Lyre can fetch. Their pieces are the first ones. */
+export interface PlainVersion {
+  readonly id: OfferId
+  readonly files: number
+  readonly bytes: number
+  readonly pieces: number
 }
 
 /** What a node says about an offer in its live value. */
@@ -75,6 +118,8 @@ export interface OfferValue {
   readonly held: number
   /** Whether the node waits for room on its disk. */
   readonly full: boolean
+  /** Absent if the version is plain itself. A node that fetches the version repeats this. */
+  readonly plain?: PlainVersion | undefined
 }
 
 /** A message between two nodes. */
@@ -103,7 +148,7 @@ export function piecesOf(bytes: number): number {
 }
 
 /** Encodes a manifest. The caller has checked the names. */
-export function encodeManifest({ files, hashes }: Manifest): Uint8Array {
+export function encodeManifest({ files, hashes }: Pick<Manifest, 'files' | 'hashes'>): Uint8Array {
   const writer = new Writer().u8(VERSION).u32(files.length)
   for (const { name, bytes } of files) writer.text4(name).u64(bytes)
   return writer.bytes(hashes).finish()
@@ -134,11 +179,16 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
     throw new WireError('files.md 2.4', 'two files need the same place')
   }
   // The view could keep a larger buffer in memory.
-  return { files, hashes: new Uint8Array(reader.rest()) }
+  const hashes = new Uint8Array(reader.rest())
+  const folders = foldersOf(files.map(({ name }) => name)).map((name) => ({ name }))
+  return { files, hashes, folders, links: [], leftOut: [], isPlain: true }
 }
 
 /** Users agree to the sizes in an offer. @throws WireError if the manifest has other ones (files.md 2.7). */
-export function checkSizes({ files }: Manifest, offer: Pick<OfferValue, 'files' | 'bytes'>): void {
+export function checkSizes(
+  { files }: Pick<Manifest, 'files'>,
+  offer: Pick<OfferValue, 'files' | 'bytes'>,
+): void {
   const total = files.reduce((sum, { bytes }) => sum + bytes, 0)
   if (files.length === offer.files && total === offer.bytes) return
   throw new WireError('files.md 2.7', 'the files are not those that were offered')

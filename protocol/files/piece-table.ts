@@ -24,11 +24,11 @@ export interface PiecePlace {
 /** The pieces of a manifest. */
 export class PieceTable implements PieceList {
   readonly count: number
-  readonly #manifest: Manifest
+  readonly #manifest: Pick<Manifest, 'files' | 'hashes'>
   /** The first piece of each file, and the number of all pieces at the end. */
   readonly #firsts: Uint32Array
 
-  constructor(manifest: Manifest) {
+  constructor(manifest: Pick<Manifest, 'files' | 'hashes'>) {
     this.#manifest = manifest
     this.#firsts = new Uint32Array(manifest.files.length + 1)
     let count = 0

@@ -39,7 +39,8 @@ const FILES = [
 
 t.test('a manifest is encoded as its grammar says', async (t) => {
   t.same(encodeManifest({ files: FILES, hashes: HASHES }), MANIFEST)
-  t.same(decodeManifest(MANIFEST), { files: FILES, hashes: HASHES })
+  const others = { folders: [{ name: 'a' }], links: [], leftOut: [], isPlain: true }
+  t.same(decodeManifest(MANIFEST), { files: FILES, hashes: HASHES, ...others })
 })
 
 t.test('a manifest that does not match the grammar is refused (files.md 2.2)', async (t) => {
