@@ -353,6 +353,10 @@ export interface Disk {
   /** Sets when a file was read and changed. Numbers are seconds since 1970. */
   // biome-ignore lint/style/noRestrictedGlobals: this is only the type of an argument.
   utimes(path: string, atime: number | Date, mtime: number | Date): Promise<void>
+  /** Like utimes(), but for a symbolic link and not its target. Hosts of users may lack it. */
+  lutimes?: Disk['utimes']
+  /** Like sync() for each path, but faster for many. It may also sync other files. Hosts of users may lack it. */
+  syncAll?(paths: readonly string[]): Promise<void>
   /**
    * Calls back after an entry of a folder has changed, with its name if the system tells it. Folders inside need their own call.
    * Systems can miss changes, as on network drives. Watching does not keep the process alive.

@@ -24,3 +24,22 @@ export async function closeAfter<Result>(
     await file.close()
   }
 }
+
+/** So many calls keep a disk busy, and take few descriptors. */
+const AT_ONCE = 8
+
+/** Calls `act` for several items at a time. After an error it begins no more, and rejects when the others have ended. */
+export async function forEachAtOnce<Item>(
+  items: Iterable<Item>,
+  act: (item: Item) => Promise<unknown>,
+): Promise<void> {
+  const rest = items[Symbol.iterator]()
+  const errors: unknown[] = []
+  const work = async () => {
+    for (let next = rest.next(); !next.done && errors.length === 0; next = rest.next()) {
+      await act(next.value).catch((error: unknown) => errors.push(error))
+    }
+  }
+  await Promise.all(Array.from({ length: AT_ONCE }, work))
+  if (errors.length > 0) throw errors[0]
+}

@@ -1,11 +1,14 @@
 // The disk that programs use, made from the calls of a file system.
 
-import { closeAfter, codeOf, isMissing } from '../base/files.ts'
+import { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/files.ts'
 import { UsageError } from '../errors.ts'
 import type { Disk, DiskEncoding, DiskFlags } from '../host.ts'
 import { bytesOf, checkFlags, checkMode, checkPath, isText, secondsOf } from './arguments.ts'
 import { type FileSystem, UNSYNCABLE } from './file-system.ts'
 import { OpenFile } from './open-file.ts'
+
+/** From so many paths on, one sync of their file system takes less time than a sync of each. */
+const MANY = 64
 
 /** Its functions do not need `this`, so programs can import them by name as from node:fs/promises. */
 export function createDisk(fs: FileSystem): Disk {
@@ -27,6 +30,14 @@ export function createDisk(fs: FileSystem): Disk {
     }
   const readFile = (path: string, encoding: DiskEncoding) =>
     closeAfter(open(path), (file) => file.readFile(encoding))
+  const sync: Disk['sync'] = async (path) => {
+    try {
+      await closeAfter(open(path), (file) => file.sync())
+    } catch (error) {
+      if (!UNSYNCABLE.includes(codeOf(error))) throw error
+      if (!(await request('stat', path)).isDirectory()) throw error
+    }
+  }
   return {
     path: fs.path,
     readFile: readFile as Disk['readFile'],
@@ -34,13 +45,11 @@ export function createDisk(fs: FileSystem): Disk {
     appendFile: writer('a'),
     truncate: (path, bytes) => closeAfter(open(path, 'r+'), (file) => file.truncate(bytes)),
     open,
-    async sync(path) {
-      try {
-        await closeAfter(open(path), (file) => file.sync())
-      } catch (error) {
-        if (!UNSYNCABLE.includes(codeOf(error))) throw error
-        if (!(await request('stat', path)).isDirectory()) throw error
-      }
+    sync,
+    async syncAll(paths) {
+      for (const path of paths) checkPath(path)
+      if (paths.length >= MANY && (await fs.syncVolumes?.(paths))) return
+      await forEachAtOnce(paths, sync)
     },
     stat: async (path) => await request('stat', checkPath(path)),
     lstat: async (path) => await request('lstat', checkPath(path)),
@@ -64,6 +73,8 @@ export function createDisk(fs: FileSystem): Disk {
     chmod: async (path, mode) => await request('chmod', checkPath(path), checkMode(mode)),
     utimes: async (path, atime, mtime) =>
       await request('utimes', checkPath(path), secondsOf(atime), secondsOf(mtime)),
+    lutimes: async (path, atime, mtime) =>
+      await request('lutimes', checkPath(path), secondsOf(atime), secondsOf(mtime)),
     watch(folder, callback) {
       if (typeof callback !== 'function') throw new UsageError('watch() needs a callback')
       return fs.watch(checkPath(folder), callback)

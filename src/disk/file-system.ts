@@ -32,6 +32,7 @@ export interface FileCalls {
   realpath(path: string): string
   chmod(path: string, mode: number): void
   utimes(path: string, atimeSeconds: number, mtimeSeconds: number): void
+  lutimes(path: string, atimeSeconds: number, mtimeSeconds: number): void
 }
 
 /** A file system, as one process sees it. */
@@ -46,6 +47,8 @@ export interface FileSystem {
     name: Name,
     ...args: Parameters<FileCalls[Name]>
   ): Promise<ReturnType<FileCalls[Name]>>
+  /** Syncs the whole file systems that have these paths. @returns false if it cannot promise that all of them are synced. */
+  syncVolumes?(paths: readonly string[]): Promise<boolean>
   readonly watch: Disk['watch']
   readonly path: DiskPaths
   /** The home folder of the user. */

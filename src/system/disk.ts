@@ -85,7 +85,7 @@ function encode(name: Name, args: readonly unknown[]): unknown[] {
   const encoded = args.map((arg) => (typeof arg === 'string' ? encodePath(arg) : arg))
   if (NAMING.includes(name)) return [...encoded, 'buffer']
   // Node.js takes a negative number for the present time, but not a negative text.
-  if (name === 'utimes') return [encoded[0], String(args[1]), String(args[2])]
+  if (name.endsWith('utimes')) return [encoded[0], String(args[1]), String(args[2])]
   if (name !== 'open') return encoded
   const opening = args[1] as Opening
   return [encoded[0], bitsOf(opening), opening.mode]

@@ -177,8 +177,11 @@ export class SimulatedCalls implements FileCalls {
   }
 
   utimes(path: string, _atimeSeconds: number, mtimeSeconds: number): void {
-    const mtimeMs = Math.round(mtimeSeconds * 1_000_000) / 1_000
-    this.#volume.describe(this.#existing(path, true).entry, { mtimeMs })
+    this.#date(this.#existing(path, true).entry, mtimeSeconds)
+  }
+
+  lutimes(path: string, _atimeSeconds: number, mtimeSeconds: number): void {
+    this.#date(this.#existing(path, false).entry, mtimeSeconds)
   }
 
   /** @throws DiskError unless there is a folder at the path. */
@@ -186,6 +189,10 @@ export class SimulatedCalls implements FileCalls {
     const { entry } = this.#existing(path, true)
     if (!(entry instanceof FolderEntry)) throw new DiskError('ENOTDIR')
     return entry
+  }
+
+  #date(entry: Entry, seconds: number): void {
+    this.#volume.describe(entry, { mtimeMs: Math.round(seconds * 1_000_000) / 1_000 })
   }
 
   #create(path: string, entry: Entry): void {
