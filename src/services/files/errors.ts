@@ -1,9 +1,21 @@
 // The errors that only files have.
 
+import type { FailedEntry } from '../../../protocol/files/fleet.ts'
 import { UsageError } from '../../errors.ts'
 
 /** An offer exceeds `bytesMax`. */
 export class TooLargeError extends UsageError {}
+
+/** Some entries of an offer are not in the folder. The fetch has deleted nothing. */
+export class IncompleteFetchError extends UsageError {
+  /** Each file, folder and link that is missing, and why. */
+  readonly entries: readonly FailedEntry[]
+
+  constructor(message: string, entries: readonly FailedEntry[], cause?: unknown) {
+    super(message, cause === undefined ? undefined : { cause })
+    this.entries = entries
+  }
+}
 
 /** There is a newer version of the files. The handler of offers() gets it as a new offer. */
 export class OfferEndedError extends Error {

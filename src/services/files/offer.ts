@@ -17,8 +17,9 @@ import { onAbort } from '../../base/signals.ts'
 import { checkSignal } from '../../base/waiters.ts'
 import { TimeoutError } from '../../errors.ts'
 import { Destination } from './destination.ts'
-import { OfferEndedError, TooLargeError } from './errors.ts'
+import { IncompleteFetchError, OfferEndedError, TooLargeError } from './errors.ts'
 import { Fetch, type FetchProgress } from './fetch.ts'
+import { fleetOf } from './fleet.ts'
 import type { FilesHub } from './hub.ts'
 import { explain, problemOf } from './problems.ts'
 import type { FileStore } from './store.ts'
@@ -37,6 +38,30 @@ export interface FetchOptions {
   readonly overwrite?: boolean | undefined
   /** The most that the offer may take, checked before anything is written. Default: 16 GiB. */
   readonly bytesMax?: number | undefined
+  /** Whether entries of earlier versions are removed if this one lacks them and the user has not changed them. Default: false. */
+  readonly delete?: boolean | undefined
+}
+
+/** Where and how to fetch a version that gets a folder of its own. */
+export interface VersionOptions extends FetchOptions {
+  /** A folder with an earlier version, which is not changed. Content and the modes of the user come from there. */
+  readonly like?: string | undefined
+}
+
+/** What other parts of `lyre/files` need of an offer. */
+export interface OfferInternals {
+  readonly key: string
+  readonly version: OfferValue
+  manifest(signal: AbortSignal | undefined): Promise<Manifest>
+  /** Like fetch() of the offer, but the fleet is not told that this node is done. */
+  fetch(options: VersionOptions): Promise<FetchedFile[]>
+}
+
+const internals = new WeakMap<Offer, OfferInternals>()
+
+/** The parts of an offer that are not in the API. */
+export function internalsOf(offer: Offer): OfferInternals {
+  return internals.get(offer) as OfferInternals
 }
 
 /** A file that was fetched. */
@@ -76,6 +101,12 @@ export class Offer {
     this.#hub = hub
     this.#key = key
     this.#version = value
+    internals.set(this, {
+      key,
+      version: value,
+      manifest: (signal) => this.#list(signal),
+      fetch: (options) => this.#fetchInTurn(options),
+    })
   }
 
   /** The peers that have all of it now, or a part. */
@@ -92,7 +123,7 @@ export class Offer {
   }: {
     readonly signal?: AbortSignal | undefined
   } = {}): Promise<Manifest['files']> {
-    return (await this.#untilAborted(signal, (ending) => this.#load(ending))).decoded.files
+    return (await this.#list(signal)).files
   }
 
   /**
@@ -101,13 +132,27 @@ export class Offer {
    * reason; TimeoutError if the node stops.
    */
   async fetch(options: FetchOptions): Promise<FetchedFile[]> {
+    const fetched = await this.#fetchInTurn(options)
+    fleetOf(this.#hub.lyre).say(this.#key, { state: 'done', id: this.id })
+    return fetched
+  }
+
+  async #list(signal: AbortSignal | undefined): Promise<Manifest> {
+    return (await this.#untilAborted(signal, (ending) => this.#load(ending))).decoded
+  }
+
+  async #fetchInTurn(options: VersionOptions): Promise<FetchedFile[]> {
     return await this.#untilAborted(options.signal, async (signal) => {
       try {
         return await this.#hub.inTurn(this.#key, () => this.#fetch({ ...options, signal }))
       } catch (error) {
         if (signal.aborted || error instanceof OfferEndedError) throw error
+        const explained = explain(error, { name: this.name, to: options.to })
+        const reason = explained instanceof Error ? explained.message : String(explained)
+        const entries = error instanceof IncompleteFetchError ? error.entries : []
+        fleetOf(this.#hub.lyre).say(this.#key, { state: 'failed', id: this.id, reason, entries })
         this.#hub.report(this.#key, this.id, problemOf(error))
-        throw explain(error, { name: this.name, to: options.to })
+        throw explained
       }
     })
   }
@@ -119,6 +164,7 @@ export class Offer {
 
   async #fetch(options: FetchOptions & { readonly signal: AbortSignal }): Promise<FetchedFile[]> {
     const { to: folder, signal, onProgress, overwrite = false, bytesMax = BYTES_MAX } = options
+    fleetOf(this.#hub.lyre).say(this.#key, { state: 'fetching', id: this.id })
     const total = this.bytes
     if (total > bytesMax) {
       throw new TooLargeError(

@@ -1,10 +1,12 @@
 // Pieces of files on a disk. Each call opens and closes its file, because an offer can have more files than a process may open.
 
 import { closeAfter, isMissing } from '../../base/files.ts'
-import type { Disk, DiskFlags } from '../../host.ts'
+import type { Disk, DiskFlags, DiskStats } from '../../host.ts'
 
 /** The files of users, which can be large. Errors have the `code` of the system, for example `ENOSPC`. */
 export interface FileStore {
+  /** For all other calls. */
+  readonly disk: Disk
   /** SHA-256. */
   hash(bytes: Uint8Array): Uint8Array
   /** A path in a folder. `name` has `/` between its folders. */
@@ -42,8 +44,14 @@ export interface FileStore {
 
 /** What is at a path. */
 export interface StoreEntry {
-  readonly kind: 'file' | 'folder' | 'other'
+  readonly kind: 'file' | 'folder' | 'link' | 'other'
   readonly bytes: number
+  /** The permissions, without setuid, setgid and the sticky bit. */
+  readonly mode: number
+  /** In whole milliseconds since 1970. */
+  readonly modifiedAt: number
+  /** Whether a file has other names, too. */
+  readonly isLinked: boolean
   /** Differs after each change. */
   readonly version: string
 }
@@ -67,6 +75,7 @@ export function createStore(disk: Disk, hash: FileStore['hash']): FileStore {
       if (flush) await file.datasync()
     })
   return {
+    disk,
     hash,
     join,
     nameOf: (path) => basename(resolve(path)),
@@ -75,8 +84,14 @@ export function createStore(disk: Disk, hash: FileStore['hash']): FileStore {
       try {
         const stats = await disk.lstat(path)
         const { size, mtimeMs, ctimeMs, ino } = stats
-        const kind = stats.isFile() ? 'file' : stats.isDirectory() ? 'folder' : 'other'
-        return { kind, bytes: size, version: `${ino} ${size} ${mtimeMs} ${ctimeMs}` }
+        return {
+          kind: kindOf(stats),
+          bytes: size,
+          mode: stats.mode & 0o777,
+          modifiedAt: Math.floor(mtimeMs),
+          isLinked: stats.nlink > 1,
+          version: `${ino} ${size} ${mtimeMs} ${ctimeMs}`,
+        }
       } catch (error) {
         if (isMissing(error)) return undefined
         throw error
@@ -110,4 +125,10 @@ export function createStore(disk: Disk, hash: FileStore['hash']): FileStore {
     rename: (from, to) => disk.rename(from, to),
     remove: (path) => disk.rm(path, { force: true }),
   }
+}
+
+function kindOf(stats: DiskStats): StoreEntry['kind'] {
+  if (stats.isFile()) return 'file'
+  if (stats.isDirectory()) return 'folder'
+  return stats.isSymbolicLink() ? 'link' : 'other'
 }
