@@ -1,10 +1,10 @@
 // What a node tells the publisher of an offer about its own copy.
 // Spec: fleet.md.
 
-import { groupOfOffer, type OfferId, type SeriesId, seriesOf } from './files.ts'
+import { utf8 } from '../base/bytes.ts'
+import { groupOfOffer, type OfferId, seriesOf } from './files.ts'
 
 const KEY_START = 'lyre/fleet/'
-const OFFER_KEY_START = 'lyre/files/'
 /** The wish for the statuses of all offers. */
 export const FLEET_WISH = `${KEY_START}*`
 const STATES = ['fetching', 'trying', 'done', 'failed'] as const
@@ -30,6 +30,10 @@ export interface FleetStatus {
   readonly id: OfferId
   /** The whole version that the node has. */
   readonly has?: OfferId | undefined
+  /** A number for the folder into which the node writes. It is the same after a restart. */
+  readonly place?: number | undefined
+  /** Whether the node will not try the failed version again. */
+  readonly isFinal?: boolean | undefined
   /** Why it failed, for people. */
   readonly reason?: string | undefined
   /** What it could not write. */
@@ -40,21 +44,26 @@ export interface FleetStatus {
 
 /** The key of the status that belongs to the key of an offer. Both have the same length. */
 export function statusKey(offerKey: string): string {
-  const series: SeriesId = seriesOf(offerKey)
-  return `${KEY_START}${series}/${groupOfOffer(offerKey)}`
+  return `${KEY_START}${seriesOf(offerKey)}/${groupOfOffer(offerKey)}`
 }
 
-/** The key of the offer that a status belongs to. Other keys stay as they are. */
-export function offerKeyOf(key: string): string {
-  return key.startsWith(KEY_START) ? OFFER_KEY_START + key.slice(KEY_START.length) : key
+/** The number for a folder: FNV-1a of its path. The path itself is no business of the publisher. */
+export function placeOf(folder: string): number {
+  return utf8(folder).reduce((hash, byte) => Math.imul(hash ^ byte, 0x01000193) >>> 0, 0x811c9dc5)
 }
 
 /** Reads a status, and shortens it to the limits (fleet.md 2.2). @returns undefined if it is none (fleet.md 2.1). */
 export function readStatus(value: unknown): FleetStatus | undefined {
-  const { state, id, has, reason, entries, more }: Record<string, unknown> = Object(value)
+  const { state, id, has, place, isFinal, reason, entries, more }: Record<string, unknown> =
+    Object(value)
   const known = STATES.find((one) => one === state)
   if (known === undefined || !isId(id)) return undefined
-  const status = { state: known, id, ...(isId(has) && { has }) }
+  const status = {
+    state: known,
+    id,
+    ...(isId(has) && { has }),
+    ...(typeof place === 'number' && { place }),
+  }
   if (known !== 'failed') return status
   const all = Array.isArray(entries) ? entries.filter(isEntry) : []
   const named = all.slice(0, ENTRIES_MAX).map((entry) => ({
@@ -64,6 +73,7 @@ export function readStatus(value: unknown): FleetStatus | undefined {
   const unnamed = Number.isSafeInteger(more) ? Math.max(0, Number(more)) : 0
   return {
     ...status,
+    isFinal: isFinal === true,
     reason: typeof reason === 'string' ? shorten(reason, REASON_LENGTH_MAX) : '',
     entries: named,
     more: unnamed + all.length - named.length,

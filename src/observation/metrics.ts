@@ -93,6 +93,23 @@ const LIBRARY_METRICS = {
   lyre_value_changes_total: counter('Changes of live values. Direction `out`: calls of set().', [
     'direction',
   ]),
+  lyre_file_offers: gauge('Offers that the node serves, by role: `publisher` or `holder`.', [
+    'role',
+  ]),
+  lyre_file_bytes_total: {
+    ...counter('Bytes of pieces and manifests received and sent.', ['direction']),
+    ...bytes,
+  },
+  lyre_file_damaged_pieces_total: counter('Pieces that arrived damaged.'),
+  lyre_file_fetches_total: counter('Fetches and updates that ended: `done` or `failed`.', [
+    'outcome',
+  ]),
+  lyre_file_fetches_open: gauge('Fetches and updates that run: `fetching` or `trying`.', ['state']),
+  lyre_file_fleet: gauge('Machines by their state with the latest version of an own offer.', [
+    'offer',
+    'group',
+    'state',
+  ]),
 } as const
 
 /** The descriptions of all metrics by name. The label `peer` is a uuid. */

@@ -3,13 +3,19 @@
 
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { groupOfOffer } from '../../../protocol/files/files.ts'
-import { type FleetStatus, readStatus, statusKey } from '../../../protocol/files/fleet.ts'
+import { type FleetStatus, placeOf, readStatus, statusKey } from '../../../protocol/files/fleet.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
+import { samplesOf } from './metrics.ts'
 
 /** Statuses are live values, and leave most of their limits to offers and to the program. */
 const STATUSES_MAX = 64
 const BYTES_MAX = 16_384
+
+/** A status, with the absolute path of the folder into which the node writes. */
+export interface OwnStatus extends Omit<FleetStatus, 'place'> {
+  readonly to?: string | undefined
+}
 
 const fleets = new WeakMap<Lyre, OwnStatuses>()
 
@@ -25,20 +31,34 @@ export class OwnStatuses {
   readonly #lyre: Lyre
   /** By the key of the offer, the oldest first. */
   readonly #said = new Map<string, { readonly status: FleetStatus; readonly bytes: number }>()
+  readonly #outcomes = { done: 0, failed: 0 }
 
   constructor(lyre: Lyre) {
     this.#lyre = lyre
+    lyre.addMetrics(() => ({
+      lyre_file_fetches_total: samplesOf('outcome', this.#outcomes),
+      lyre_file_fetches_open: samplesOf('state', {
+        fetching: this.#count('fetching'),
+        trying: this.#count('trying'),
+      }),
+    }))
   }
 
   /**
    * Says a status, also to publishers that start later. It never throws, and shortens long texts and lists.
    * Say `fetching` before the first piece is offered: a node with all pieces and no status counts as done (fleet.md 3.1).
    * @param key of the offer.
-   * @param given without `has`, the node has `id` if it is done, and else what it had. Undefined takes the status back.
+   * @param given without `has`, the node has `id` if it is done, and else what it had. `to` also stays. Undefined takes the status back.
    */
-  say(key: string, given: FleetStatus | undefined): void {
-    const had = given?.state === 'done' ? given.id : this.#said.get(key)?.status.has
-    const status = given && readStatus({ ...given, has: given.has ?? had })
+  say(key: string, given: OwnStatus | undefined): void {
+    const former = this.#said.get(key)?.status
+    const has = given?.has ?? (given?.state === 'done' ? given.id : former?.has)
+    const place = given?.to === undefined ? former?.place : placeOf(given.to)
+    const status = given && readStatus({ ...given, has, place })
+    const wasOpen = former?.state === 'fetching' || former?.state === 'trying'
+    if (wasOpen && (status?.state === 'done' || status?.state === 'failed')) {
+      this.#outcomes[status.state]++
+    }
     this.#said.delete(key)
     if (status !== undefined) {
       this.#said.set(key, { status, bytes: utf8(key + JSON.stringify(status)).length })
@@ -50,6 +70,10 @@ export class OwnStatuses {
       // The program has used up the live values. A fetch must not fail for that.
       if (!(error instanceof UsageError)) throw error
     }
+  }
+
+  #count(state: FleetStatus['state']): number {
+    return [...this.#said.values()].filter(({ status }) => status.state === state).length
   }
 
   #trim(): void {

@@ -1,0 +1,235 @@
+// What a publisher knows about the machines that fetch one of its offers, also about those that have left.
+// Spec: fleet.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { parseEndpoint } from '../../../protocol/base/endpoints.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { type OfferId, readOffer } from '../../../protocol/files/files.ts'
+import {
+  type FailedEntry,
+  FLEET_WISH,
+  type FleetState,
+  type FleetStatus,
+  readStatus,
+  statusKey,
+} from '../../../protocol/files/fleet.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { ValueEvent } from '../../base/events.ts'
+import type { FilesHub } from './hub.ts'
+import { samplesOf } from './metrics.ts'
+
+/** How many machines are remembered. */
+const MEMBERS_MAX = 4_096
+
+/** A machine that has fetched a version of an offer, or has begun to. */
+export interface FleetMember {
+  /** Its latest node. */
+  readonly peer: Peer
+  /** False after that node has exited. The other fields are then its last ones. */
+  readonly isHere: boolean
+  /** How far it is with the latest version. `behind`: it has not begun with it. `trying`: the version is on trial there. */
+  readonly state: FleetState | 'behind'
+  /** The id of the whole version that it has, which may be an earlier one. */
+  readonly version: OfferId | undefined
+  /** How much of the latest version it has, from 0 to 1. */
+  readonly progress: number
+  /** Whether its disk is full. It goes on when there is room. */
+  readonly isDiskFull: boolean
+  /** Why it failed. The text comes from the peer. */
+  readonly failure: FleetFailure | undefined
+}
+
+/** Why a machine has not got a version. */
+export interface FleetFailure {
+  readonly reason: string
+  /** The first entries that it could not write. */
+  readonly entries: readonly FailedEntry[]
+  /** How many further entries it could not write. */
+  readonly more: number
+  /** Whether the version failed its trial, so that the machine will not try it again. */
+  readonly isFinal: boolean
+}
+
+/** The version that a publisher offers now. */
+export interface Published {
+  /** Of the live value. */
+  readonly key: string
+  readonly id: OfferId
+  readonly name: string
+  readonly group: string
+  /** The peers that have pieces of it. */
+  readonly holders: readonly ({ readonly peer: Peer } & Transferred)[]
+}
+
+type Transferred = Pick<FleetMember, 'progress' | 'isDiskFull'>
+
+interface MemberRecord {
+  readonly peer: Peer
+  status: FleetStatus
+  /** Whether the peer has said the status itself. That of an earlier Lyre is derived from its offer and its messages. */
+  isOwnStatus: boolean
+  /** Of the version in `status`. */
+  transferred: Transferred
+}
+
+const NOTHING: Transferred = { progress: 0, isDiskFull: false }
+
+/** The fleet of one offer. */
+export class FleetView {
+  readonly #hub: FilesHub
+  readonly #published: () => Published | undefined
+  /** By uuid, the peer that has changed last at the end. */
+  readonly #records = new RecentMap<Uuid, MemberRecord>(MEMBERS_MAX)
+  /** The key and the id that the records were last compared with. */
+  #seen: Pick<Published, 'key' | 'id'> | undefined
+  #ends: (() => void)[] = []
+
+  /** @param published returns undefined while nothing is offered. */
+  constructor(hub: FilesHub, published: () => Published | undefined) {
+    this.#hub = hub
+    this.#published = published
+  }
+
+  /** Begins to listen. Call it before the files are read, so that statuses have time to arrive. */
+  open(): void {
+    const { lyre, warnings } = this.#hub
+    const handleValue = (event: ValueEvent) => this.#handleValue(event)
+    this.#ends = [
+      lyre.want(FLEET_WISH),
+      warnings.watchFailures((uuid, key, reason) => this.#handleFailure(uuid, key, reason)),
+      lyre.addMetrics(() => ({ lyre_file_fleet: this.#samples() })),
+      () => lyre.off('value', handleValue),
+    ]
+    lyre.on('value', handleValue)
+  }
+
+  /** The members stay as they are now. */
+  close(): void {
+    for (const end of this.#ends.splice(0)) end()
+  }
+
+  /** All machines, sorted by name. */
+  list(): FleetMember[] {
+    this.#follow()
+    const id = this.#seen?.id
+    const members = [...this.#records.values()].map(({ peer, status, transferred }) => {
+      const state = stateOf(status, id)
+      const { reason = '', entries = [], more = 0, isFinal = false } = status
+      const isWhole = state === 'done' || state === 'trying'
+      return {
+        peer,
+        isHere: this.#hub.lyre.peer(peer.uuid) !== undefined,
+        state,
+        version: status.has,
+        ...(isWhole ? { ...NOTHING, progress: 1 } : state === 'behind' ? NOTHING : transferred),
+        failure: state === 'failed' ? { reason, entries, more, isFinal } : undefined,
+      }
+    })
+    return members.sort(({ peer: one }, { peer: other }) =>
+      one.name === other.name ? compare(one.uuid, other.uuid) : compare(one.name, other.name),
+    )
+  }
+
+  /** Reads all values again if there is another version. @returns that which is offered now. */
+  #follow(): Published | undefined {
+    const published = this.#published()
+    if (published === undefined) return undefined
+    const { key, id } = published
+    if (this.#seen?.key === key && this.#seen.id === id) return published
+    const { lyre } = this.#hub
+    const isFirst = this.#seen?.key !== key
+    this.#seen = { key, id }
+    if (isFirst) {
+      this.#records.clear()
+      for (const { peer, value } of lyre.values(statusKey(key))) this.#handleStatus(peer, value)
+    }
+    const speakers = new Set(lyre.values(statusKey(key)).map(({ peer }) => peer.uuid))
+    for (const { peer, value } of lyre.values(key)) {
+      // The node before a restart has a status and no record.
+      if (speakers.has(peer.uuid) && !this.#records.has(peer.uuid)) continue
+      this.#handleOffer(peer, value, published)
+    }
+    return published
+  }
+
+  #handleValue({ peer, key, value }: ValueEvent): void {
+    const published = this.#follow()
+    if (published === undefined) return
+    if (key === statusKey(published.key)) this.#handleStatus(peer, value)
+    else if (key === published.key) {
+      // One message can have both values, and the event of the status may be the next one.
+      if (!this.#records.has(peer.uuid)) {
+        const statuses = this.#hub.lyre.values(statusKey(key))
+        this.#handleStatus(peer, statuses.find((said) => said.peer.uuid === peer.uuid)?.value)
+      }
+      this.#handleOffer(peer, value, published)
+    }
+  }
+
+  #handleStatus(peer: Peer, value: unknown): void {
+    const status = readStatus(value)
+    if (status === undefined) return
+    const former = this.#records.get(peer.uuid)
+    if (former?.isOwnStatus !== true) this.#forgetFormerNodes(peer, status)
+    const transferred = former?.status.id === status.id ? former.transferred : NOTHING
+    this.#records.set(peer.uuid, { peer, status, isOwnStatus: true, transferred })
+  }
+
+  #handleOffer(peer: Peer, value: unknown, { id: latest, holders }: Published): void {
+    const offer = readOffer(value)
+    if (offer === undefined || offer.source) return
+    const holder = holders.find((one) => one.peer.uuid === peer.uuid)
+    const { progress, isDiskFull } = holder ?? NOTHING
+    const former = this.#records.get(peer.uuid)
+    if (former?.isOwnStatus) {
+      if (holder !== undefined) former.transferred = { progress, isDiskFull }
+      return
+    }
+    const id = holder === undefined ? offer.id : latest
+    const status: FleetStatus =
+      offer.held === offer.pieces
+        ? { state: 'done', id, has: id }
+        : { state: 'fetching', id, has: former?.status.has }
+    const transferred = { progress, isDiskFull }
+    this.#records.set(peer.uuid, { peer, status, isOwnStatus: false, transferred })
+  }
+
+  #handleFailure(uuid: Uuid, key: string, reason: string): void {
+    const [published, peer] = [this.#follow(), this.#hub.lyre.peer(uuid)]
+    const former = this.#records.get(uuid)
+    if (published?.key !== key || peer === undefined || former?.isOwnStatus) return
+    const status = { state: 'failed', id: published.id, has: former?.status.has, reason } as const
+    this.#records.set(uuid, { peer, status, isOwnStatus: false, transferred: NOTHING })
+  }
+
+  /** A machine that restarts has another uuid, and must not count twice (fleet.md 3.3). */
+  #forgetFormerNodes(peer: Peer, { place }: FleetStatus): void {
+    if (place === undefined) return
+    for (const [uuid, former] of this.#records) {
+      const isSame = former.status.place === place && former.peer.name === peer.name
+      if (isSame && hostOf(former.peer) === hostOf(peer)) this.#records.delete(uuid)
+    }
+  }
+
+  #samples() {
+    const published = this.#published()
+    if (published === undefined) return []
+    const counts = { behind: 0, fetching: 0, trying: 0, done: 0, failed: 0 }
+    for (const { state } of this.list()) counts[state]++
+    return samplesOf('state', counts, { offer: published.name, group: published.group })
+  }
+}
+
+/** A machine that has returned to the latest version after a later one failed is done (fleet.md 3.2). */
+function stateOf(status: FleetStatus, latest: OfferId | undefined): FleetMember['state'] {
+  if (status.id === latest) return status.state
+  return status.state === 'failed' && status.has === latest ? 'done' : 'behind'
+}
+
+function hostOf({ endpoint }: Peer): string | undefined {
+  return parseEndpoint(endpoint)?.host
+}
+
+function compare(one: string, other: string): number {
+  return one < other ? -1 : 1
+}

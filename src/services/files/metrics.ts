@@ -1,0 +1,37 @@
+// Counts the traffic of files for the metrics of a node.
+
+import type { Lyre } from '../../node/lyre.ts'
+import type { MetricSample } from '../../observation/metrics.ts'
+import type { Holding } from './holding.ts'
+
+/** The counts of one node. */
+export class FileMetrics {
+  /** Of pieces and manifests. */
+  readonly bytes = { in: 0, out: 0 }
+  damagedCount = 0
+
+  /** @param holdings returns all that the node serves. */
+  constructor(lyre: Lyre, holdings: () => Iterable<Holding>) {
+    lyre.addMetrics(() => {
+      const roles = { publisher: 0, holder: 0 }
+      for (const { value } of holdings()) roles[value.source ? 'publisher' : 'holder']++
+      return {
+        lyre_file_offers: samplesOf('role', roles),
+        lyre_file_bytes_total: samplesOf('direction', this.bytes),
+        lyre_file_damaged_pieces_total: [{ labels: {}, value: this.damagedCount }],
+      }
+    })
+  }
+}
+
+/** A sample for each count, with its key as the value of a label. @param more further labels of all samples. */
+export function samplesOf(
+  label: string,
+  counts: Readonly<Record<string, number>>,
+  more: Readonly<Record<string, string>> = {},
+): MetricSample[] {
+  return Object.entries(counts).map(([key, value]) => ({
+    labels: { ...more, [label]: key },
+    value,
+  }))
+}

@@ -1,0 +1,135 @@
+// Chooses the series of an own offer, and another one if a clone of this node has the same.
+// Spec: fleet.md.
+
+import { utf8 } from '../../../protocol/base/bytes.ts'
+import {
+  bytesToId,
+  groupOfOffer,
+  isNewer,
+  type OfferValue,
+  offerKey,
+  readOffer,
+  type SeriesId,
+} from '../../../protocol/files/files.ts'
+import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import type { Holding } from './holding.ts'
+import type { FilesHub } from './hub.ts'
+
+/** Of two clones, the one with the later version takes another series. An earlier Lyre does not, so the other one only waits this long. */
+const PATIENCE_MS = 3_000
+/** In the state folder. */
+const FOLDER = 'lyre-files'
+const SERIES = /^[0-9a-f]{32}$/
+
+/** The offer whose series is chosen. */
+export interface OwnOffer {
+  /** What is offered now. */
+  holding(): Holding | undefined
+  /** Offers this in its place. The key may be another one. */
+  replace(holding: Holding): void
+}
+
+/** The series of one offer of this node. */
+export class OwnSeries {
+  readonly #hub: FilesHub
+  readonly #hash: (bytes: Uint8Array) => Uint8Array
+  readonly #offer: OwnOffer
+  /** The usual series for the name of the offer, and the one that is used in its place. */
+  #chosen: { readonly usual: SeriesId; series: SeriesId } | undefined
+  /** While this node waits for a clone to give way: the version of that clone. */
+  #waiting: { readonly theirs: OfferValue; readonly cancel: () => void } | undefined
+  #endWatching = () => {}
+
+  constructor(hub: FilesHub, hash: (bytes: Uint8Array) => Uint8Array, offer: OwnOffer) {
+    this.#hub = hub
+    this.#hash = hash
+    this.#offer = offer
+  }
+
+  /** Finds out the series for an offer with this name. Call it before key(). */
+  async load(name: string): Promise<void> {
+    const { lyre } = this.#hub
+    const usual = this.#seriesOf(`${lyre.stableId ?? lyre.name}\0${name}`)
+    if (this.#chosen?.usual === usual) return
+    const saved = await this.#atState(usual, (path) => lyre.disk.readFile(path, 'utf8'))
+    this.#chosen = { usual, series: saved !== undefined && SERIES.test(saved) ? saved : usual }
+  }
+
+  /** The key for a version that is offered now, in the same turn. */
+  key(group: string, id: string): string {
+    const key = offerKey(this.#chosen?.series ?? '', group)
+    return this.#cloneAt(key, id) === undefined ? key : this.#giveWay(group)
+  }
+
+  /** Begins to watch for clones. */
+  open(): void {
+    this.#endWatching = this.#hub.watch(() => this.#look())
+  }
+
+  close(): void {
+    this.#endWatching()
+    this.#waiting?.cancel()
+  }
+
+  /** @param isLate the clone has had its time. */
+  #look(isLate = false): void {
+    const own = this.#offer.holding()
+    if (own === undefined || !this.#hub.has(own)) return
+    const theirs = this.#cloneAt(own.key, own.value.id)
+    const waiting = this.#waiting
+    if (theirs !== undefined && !isLate && isNewer(theirs, own.value)) {
+      const cancel =
+        waiting?.cancel ?? this.#hub.lyre.clock.schedule(PATIENCE_MS, () => this.#look(true))
+      this.#waiting = { theirs, cancel }
+    } else {
+      waiting?.cancel()
+      this.#waiting = undefined
+      if (theirs !== undefined) {
+        this.#offer.replace({ ...own, key: this.#giveWay(groupOfOffer(own.key) ?? '') })
+      } else if (waiting !== undefined) {
+        // Peers may have begun to fetch the version of the clone in this series.
+        const at = Math.max(own.value.at, waiting.theirs.at + 1)
+        this.#offer.replace({ ...own, value: { ...own.value, at } })
+      }
+    }
+  }
+
+  /** What a peer with our stable id publishes under a key. If it is the same version, it hides nothing. */
+  #cloneAt(key: string, id: string): OfferValue | undefined {
+    const { lyre } = this.#hub
+    if (lyre.stableId === undefined) return undefined
+    const clones = lyre.values(key).filter(({ peer }) => peer.headers[ID_HEADER] === lyre.stableId)
+    return clones.map(({ value }) => readOffer(value)).find((one) => one?.source && one.id !== id)
+  }
+
+  /** Takes a series that no other node has, and keeps it for later starts. @returns the new key. */
+  #giveWay(group: string): string {
+    const { lyre } = this.#hub
+    const { usual = '', series: former } = this.#chosen ?? {}
+    const series = this.#seriesOf(`${lyre.uuid}\0${former}`)
+    this.#chosen = { usual, series }
+    void this.#atState(usual, async (path) => {
+      await lyre.disk.writeFile(path, series, { flush: true })
+      await lyre.disk.sync(lyre.disk.path.dirname(path))
+    })
+    return offerKey(series, group)
+  }
+
+  /** Uses the file of a series in the state folder. If that fails, the clones part again after the next start. */
+  async #atState<Result>(
+    usual: SeriesId,
+    act: (path: string) => Promise<Result>,
+  ): Promise<Result | undefined> {
+    const { lyre } = this.#hub
+    if (lyre.stableId === undefined) return undefined
+    try {
+      return await act(lyre.disk.path.join(await lyre.stateFolder(FOLDER), `${usual}.series`))
+    } catch {
+      return undefined
+    }
+  }
+
+  #seriesOf(text: string): SeriesId {
+    return bytesToId(this.#hash(utf8(text))).slice(0, 32)
+  }
+}
