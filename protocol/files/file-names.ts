@@ -1,4 +1,4 @@
-// Which names of files can be written on every system, and never outside the folder of the receiver.
+// Which names stay inside the folder of the receiver, and which of those every system can write.
 // Spec: files.md.
 
 import { utf8 } from '../base/bytes.ts'
@@ -6,48 +6,56 @@ import { utf8 } from '../base/bytes.ts'
 /** File systems allow 255 bytes, and a file is called `NAME.SERIES.part` until it is complete. */
 const SEGMENT_BYTES_MAX = 255 - '.12345678.part'.length
 const DEPTH_MAX = 51
+const PLAIN_BYTES_MAX = 1_024
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it looks for.
 const FORBIDDEN = /[\u0000-\u001f\u007f-\u009f<>:"\\|?*\ufffd]/
 /** Windows takes these for devices, in any folder and with any extension. */
 const DEVICE = /^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)/i
+const UNSAFE = /(^|\/)\.{0,2}(\/|$)|\0/
 
-/** Whether a name is relative, has no `..`, and is allowed on Windows (files.md 2.3). */
+/** Whether a name is relative, and has no NUL and no segment that is empty, `.` or `..` (files.md 2.3). */
+export function isSafeName(name: string): boolean {
+  return !UNSAFE.test(name)
+}
+
+/** Whether a plain manifest can have a name: it is safe and short, and Windows allows it (files.md 2.3). */
 export function isFileName(name: string): boolean {
   const segments = name.split('/')
-  if (segments.length > DEPTH_MAX) return false
+  if (segments.length > DEPTH_MAX || !fits(name, PLAIN_BYTES_MAX)) return false
   return segments.every((segment) => {
     if (segment === '' || /[. ]$/.test(segment) || FORBIDDEN.test(segment)) return false
-    return !DEVICE.test(segment) && utf8(segment).length <= SEGMENT_BYTES_MAX
+    return !DEVICE.test(segment) && fits(segment, SEGMENT_BYTES_MAX)
   })
 }
 
-/**
- * Finds a file that cannot be in one folder with the others, also if its disk ignores case (files.md 2.4).
- * @returns its name, or undefined if there is none.
- */
-export function conflictIn(names: readonly string[]): string | undefined {
-  const places = new Map<string, string>()
-  for (const name of names) {
-    const place = placeOf(name)
-    if (places.has(place)) return name
-    places.set(place, name)
-  }
-  const folders = new Set<string>()
-  for (const [place, name] of places) {
-    // Once a folder is known, so are those around it.
-    for (let end = place.lastIndexOf('/'); end > 0; end = place.lastIndexOf('/', end - 1)) {
-      const folder = place.slice(0, end)
-      if (folders.has(folder)) break
-      folders.add(folder)
-      // A file cannot be in the place of a folder.
-      if (places.has(folder)) return name
-    }
-  }
-  return undefined
+/** Whether a text has at most so many bytes of UTF-8. */
+export function fits(text: string, bytesMax: number): boolean {
+  return text.length * 3 <= bytesMax || utf8(text).length <= bytesMax
 }
 
-function placeOf(name: string): string {
-  return name.normalize('NFC').toLowerCase()
+/**
+ * Separates the files that a plain manifest can have from the others. Of two that need the same place on a disk that ignores case, it
+ * takes the first (files.md 2.4).
+ */
+export function sortOutPlain<File extends { readonly name: string }>(
+  files: readonly File[],
+): { readonly plain: File[]; readonly others: File[] } {
+  const [plain, others]: [File[], File[]] = [[], []]
+  const places = new Set<string>()
+  const folders = new Set([''])
+  for (const file of files) {
+    const place = file.name.normalize('NFC').toLowerCase()
+    const needed: string[] = []
+    for (let up = parentOf(place); !folders.has(up); up = parentOf(up)) needed.push(up)
+    const isTaken = folders.has(place) || [place, ...needed].some((one) => places.has(one))
+    if (isTaken || !isFileName(file.name)) others.push(file)
+    else {
+      plain.push(file)
+      places.add(place)
+      for (const folder of needed) folders.add(folder)
+    }
+  }
+  return { plain, others }
 }
 
 /** The folder that an entry is in. It is empty at the top of an offer. */

@@ -1,10 +1,11 @@
 // What nodes say about files for a group: manifests, offers and messages.
 // Spec: files.md.
 
-import { bytesToUuid, Reader, utf8, uuidToBytes, Writer } from '../base/bytes.ts'
+import { bytesToUuid, concatenate, cut, Reader, uuidToBytes, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import type { Frames } from '../zre/zre.ts'
-import { conflictIn, foldersOf, isFileName } from './file-names.ts'
+import { foldersOf, isFileName, isSafeName, parentOf, sortOutPlain } from './file-names.ts'
+import type { PieceSet } from './piece-set.ts'
 
 /** The channel in which nodes exchange files. */
 export const FILES_CHANNEL = 'lyre/files'
@@ -16,13 +17,24 @@ export const PART_BYTES = 65_536
 export const MANIFEST_PIECE = 0xffffffff
 /** The largest manifest. */
 export const MANIFEST_BYTES_MAX = 16_777_216
-/** How many files an offer can have. */
+/** How many files an offer can have. The same limit holds for its folders, its links, and what it leaves out. */
 export const FILES_MAX = 100_000
+/** The longest name, and the longest target of a link. */
+export const NAME_BYTES_MAX = 4_096
 
-const NAME_BYTES_MAX = 1_024
+const REASON_BYTES_MAX = 255
 const HASH_BYTES = 32
 const PIECES_MAX = MANIFEST_BYTES_MAX / HASH_BYTES
-const VERSION = 1
+const GRAMMAR = 'files.md 2.2'
+/** The first byte of a manifest. */
+const PLAIN = 1
+const WHOLE = 2
+const HAS_MODE = 0x8000
+const HAS_DATE = 0x4000
+const BEFORE_1970 = 0x2000
+const PERMISSIONS = 0o777
+/** The latest date of JavaScript. */
+const DATE_MAX = 8.64e15
 const KEY_START = 'lyre/files/'
 /** The wish for the live values of all offers. */
 export const OFFERS_WISH = `${KEY_START}*`
@@ -92,6 +104,8 @@ export interface Manifest {
   readonly isPlain?: true
 }
 
+type Content = Pick<Manifest, 'files' | 'hashes'>
+
 /** The files of a version that earlier versions of Lyre can fetch. Their pieces are the first ones. */
 export interface PlainVersion {
   readonly id: OfferId
@@ -147,41 +161,150 @@ export function piecesOf(bytes: number): number {
   return Math.ceil(bytes / PIECE_BYTES)
 }
 
-/** Encodes a manifest. The caller has checked the names. */
-export function encodeManifest({ files, hashes }: Pick<Manifest, 'files' | 'hashes'>): Uint8Array {
-  const writer = new Writer().u8(VERSION).u32(files.length)
-  for (const { name, bytes } of files) writer.text4(name).u64(bytes)
-  return writer.bytes(hashes).finish()
+/**
+ * Encodes a manifest. The caller has checked the names.
+ * @param plainCount so many files at the beginning form the plain manifest: see sortOutPlain().
+ */
+export function encodeManifest(manifest: Manifest, plainCount = 0): Uint8Array {
+  const { files, hashes, folders, links, leftOut } = manifest
+  const plainFiles = files.slice(0, plainCount)
+  const plainBytes = sizeOf(plainFiles).pieces * HASH_BYTES
+  const plain = encodePlainManifest({ files: plainFiles, hashes: hashes.subarray(0, plainBytes) })
+  const writer = new Writer().u8(WHOLE).u32(plain.length).bytes(plain)
+  writeFiles(writer, { files: files.slice(plainCount), hashes: hashes.subarray(plainBytes) })
+  for (const file of files) writeAttributes(writer, file)
+  writer.u32(folders.length)
+  for (const folder of folders) writeAttributes(writer.text4(folder.name), folder)
+  writer.u32(links.length)
+  for (const link of links) writeAttributes(writer.text4(link.name).text4(link.target), link)
+  writer.u32(leftOut.length)
+  for (const { name, reason } of leftOut) writer.text4(name).text4(cut(reason, REASON_BYTES_MAX))
+  return writer.finish()
 }
 
-/** Decodes a manifest. @throws WireError if it is wrong or unsafe (files.md 2.2, 2.3 and 2.4). */
+/** Encodes the manifest that earlier versions of Lyre read. */
+export function encodePlainManifest(manifest: Content): Uint8Array {
+  return writeFiles(new Writer().u8(PLAIN), manifest).finish()
+}
+
+/** A view of the plain manifest in a correct one of either kind. */
+export function plainManifestIn(encoded: Uint8Array): Uint8Array {
+  const reader = new Reader(encoded, GRAMMAR)
+  return reader.u8() === PLAIN ? encoded : reader.bytes(reader.u32())
+}
+
+/** Decodes a manifest of either kind. @throws WireError if it is wrong or unsafe (files.md 2.2, 2.3 and 2.4). */
 export function decodeManifest(bytes: Uint8Array): Manifest {
-  const rule = 'files.md 2.2'
-  if (bytes.length > MANIFEST_BYTES_MAX) throw new WireError(rule, 'the manifest is too large')
-  const reader = new Reader(bytes, rule)
-  const version = reader.u8()
-  if (version !== VERSION) throw new WireError(rule, `a manifest of the unknown version ${version}`)
-  const count = reader.u32()
-  if (count > FILES_MAX) throw new WireError(rule, `${count} files, limit ${FILES_MAX}`)
-  const files: FileEntry[] = []
-  let pieceCount = 0
-  for (let index = 0; index < count; index++) {
-    const name = reader.text4({ bytesMax: NAME_BYTES_MAX, rule })
-    if (!isFileName(name)) throw new WireError('files.md 2.3', 'the name of a file is not safe')
-    const size = reader.u64()
-    files.push({ name, bytes: size })
-    pieceCount += piecesOf(size)
+  if (bytes.length > MANIFEST_BYTES_MAX) throw new WireError(GRAMMAR, 'the manifest is too large')
+  if (bytes[0] !== WHOLE) return decodePlainManifest(bytes)
+  const reader = new Reader(bytes.subarray(1), GRAMMAR)
+  const plain = readPlain(reader.bytes(reader.u32()))
+  const others = readFiles(reader)
+  checkCount(plain.files.length + others.files.length)
+  const text = (bytesMax = NAME_BYTES_MAX) => reader.text4({ bytesMax, rule: GRAMMAR })
+  const manifest = {
+    files: [...plain.files, ...others.files].map(({ name, bytes }) =>
+      readAttributes(reader, { name, bytes }),
+    ),
+    hashes: concatenate([plain.hashes, others.hashes]),
+    folders: readList(reader, () => readAttributes(reader, { name: text() })),
+    links: readList(reader, () => readAttributes(reader, { name: text(), target: text() })),
+    leftOut: readList(reader, () => ({ name: text(), reason: text(REASON_BYTES_MAX) })),
   }
-  if (reader.left !== pieceCount * HASH_BYTES) {
-    throw new WireError(rule, 'the number of hashes does not fit the sizes')
-  }
-  if (conflictIn(files.map(({ name }) => name)) !== undefined) {
+  reader.end()
+  checkPlaces(manifest)
+  return manifest
+}
+
+function decodePlainManifest(bytes: Uint8Array): Manifest {
+  const { files, hashes } = readPlain(bytes)
+  const names = files.map(({ name }) => name)
+  if (!names.every(isFileName))
+    throw new WireError('files.md 2.3', 'the name of a file is not safe')
+  if (sortOutPlain(files).others.length > 0) {
     throw new WireError('files.md 2.4', 'two files need the same place')
   }
+  const folders = foldersOf(names).map((name) => ({ name }))
   // The view could keep a larger buffer in memory.
-  const hashes = new Uint8Array(reader.rest())
-  const folders = foldersOf(files.map(({ name }) => name)).map((name) => ({ name }))
-  return { files, hashes, folders, links: [], leftOut: [], isPlain: true }
+  return { files, hashes: new Uint8Array(hashes), folders, links: [], leftOut: [], isPlain: true }
+}
+
+function checkPlaces({ files, folders, links }: Manifest): void {
+  const taken = new Set<string>()
+  const parents = new Set([''])
+  for (const entries of [folders, files, links]) {
+    for (const { name } of entries) {
+      if (!isSafeName(name)) throw new WireError('files.md 2.3', 'the name of an entry is not safe')
+      if (taken.has(name)) throw new WireError('files.md 2.4', 'two entries have the same name')
+      if (!parents.has(parentOf(name)))
+        throw new WireError('files.md 2.4', 'an entry has no folder')
+      taken.add(name)
+      if (entries === folders) parents.add(name)
+    }
+  }
+  if (links.some(({ target }) => target === '' || target.includes('\0'))) {
+    throw new WireError('files.md 2.3', 'the target of a link is no path')
+  }
+}
+
+function writeFiles(writer: Writer, { files, hashes }: Content): Writer {
+  writer.u32(files.length)
+  for (const { name, bytes } of files) writer.text4(name).u64(bytes)
+  return writer.bytes(hashes)
+}
+
+function readPlain(bytes: Uint8Array): Content {
+  const reader = new Reader(bytes, GRAMMAR)
+  const version = reader.u8()
+  if (version !== PLAIN)
+    throw new WireError(GRAMMAR, `a manifest of the unknown version ${version}`)
+  const content = readFiles(reader)
+  reader.end()
+  return content
+}
+
+function readFiles(reader: Reader): Content {
+  const limit = { bytesMax: NAME_BYTES_MAX, rule: GRAMMAR }
+  const files = readList(reader, () => ({ name: reader.text4(limit), bytes: reader.u64() }))
+  return { files, hashes: reader.bytes(sizeOf(files).pieces * HASH_BYTES) }
+}
+
+function readList<Entry>(reader: Reader, read: () => Entry): Entry[] {
+  return Array.from({ length: checkCount(reader.u32()) }, read)
+}
+
+function checkCount(count: number): number {
+  if (count > FILES_MAX) throw new WireError(GRAMMAR, `${count} entries, limit ${FILES_MAX}`)
+  return count
+}
+
+function writeAttributes(writer: Writer, { mode, modifiedAt }: Attributes): void {
+  const hasDate = modifiedAt !== undefined && Math.abs(modifiedAt) <= DATE_MAX
+  const flags = hasDate ? HAS_DATE | (modifiedAt < 0 ? BEFORE_1970 : 0) : 0
+  writer.u16(flags | (mode === undefined ? 0 : HAS_MODE | (mode & PERMISSIONS)))
+  if (hasDate) writer.u64(Math.abs(modifiedAt))
+}
+
+/** Adds the attributes to `entry`. A copy with other fields would take several times the memory. */
+function readAttributes<Entry extends object>(reader: Reader, entry: Entry): Entry & Attributes {
+  const whole: Entry & { mode?: number; modifiedAt?: number } = entry
+  const flags = reader.u16()
+  if (flags & HAS_MODE) whole.mode = flags & PERMISSIONS
+  if (flags & HAS_DATE) {
+    const ms = Math.min(reader.u64(), DATE_MAX)
+    whole.modifiedAt = flags & BEFORE_1970 ? -ms : ms
+  }
+  return whole
+}
+
+/** How many files, bytes and pieces these are. */
+export function sizeOf(files: readonly FileEntry[]): Omit<PlainVersion, 'id'> {
+  const size = { files: files.length, bytes: 0, pieces: 0 }
+  for (const { bytes } of files) {
+    size.bytes += bytes
+    size.pieces += piecesOf(bytes)
+  }
+  return size
 }
 
 /** Users agree to the sizes in an offer. @throws WireError if the manifest has other ones (files.md 2.7). */
@@ -189,8 +312,7 @@ export function checkSizes(
   { files }: Pick<Manifest, 'files'>,
   offer: Pick<OfferValue, 'files' | 'bytes'>,
 ): void {
-  const total = files.reduce((sum, { bytes }) => sum + bytes, 0)
-  if (files.length === offer.files && total === offer.bytes) return
+  if (files.length === offer.files && sizeOf(files).bytes === offer.bytes) return
   throw new WireError('files.md 2.7', 'the files are not those that were offered')
 }
 
@@ -211,20 +333,56 @@ export function seriesOf(key: string): SeriesId {
 
 /** Reads the live value of an offer. @returns undefined if it is none (files.md 2.5). */
 export function readOffer(value: unknown): OfferValue | undefined {
-  if (typeof value !== 'object' || value === null) return undefined
-  const { id, at, source, files, bytes, pieces, held, full } = value as Partial<OfferValue>
-  const { name, from } = value as Partial<OfferValue>
-  if (typeof id !== 'string' || !ID.test(id)) return undefined
-  if (!isTitle(name) || !isTitle(from)) return undefined
-  if (!isCount(at) || !isCount(files, FILES_MAX) || !isCount(bytes)) return undefined
-  if (!isCount(pieces, PIECES_MAX) || !isCount(held, pieces)) return undefined
-  const flags = { source: source === true, full: full === true }
-  return { id, at, name, from, files, bytes, pieces, held, ...flags }
+  const outer = readVersion(value)
+  if (outer === undefined) return undefined
+  const { at, source, full, name, from, whole } = value as Partial<OfferValue> & { whole?: unknown }
+  if (!isTitle(name) || !isTitle(from) || !isCount(at)) return undefined
+  const common = { at, name, from, source: source === true, full: full === true }
+  if (whole === undefined) return { ...common, ...outer }
+  const inner = readVersion(whole)
+  const { held: _, ...plain } = outer
+  return inner && plain.pieces <= inner.pieces ? { ...common, ...inner, plain } : undefined
 }
 
-/** Whether one version of an offer replaces another one (files.md 2.6). */
+/** The live value of an offer. Earlier versions of Lyre read only its outer fields, so those describe the plain version. */
+export function writeOffer({ plain, ...value }: OfferValue, pieceSet: PieceSet): object {
+  if (plain === undefined) return value
+  const { id, files, bytes, pieces, held } = value
+  let plainHeld = pieceSet.size
+  for (let piece = plain.pieces; piece < pieces; piece++) if (pieceSet.has(piece)) plainHeld--
+  const outer = { ...plain, held: Math.min(held, plainHeld) }
+  return { ...value, ...outer, whole: { id, files, bytes, pieces, held } }
+}
+
+function readVersion(value: unknown): (PlainVersion & { readonly held: number }) | undefined {
+  if (typeof value !== 'object' || value === null) return undefined
+  const { id, files, bytes, pieces, held } = value as Partial<OfferValue>
+  if (typeof id !== 'string' || !ID.test(id)) return undefined
+  if (!isCount(files, FILES_MAX) || !isCount(bytes)) return undefined
+  if (!isCount(pieces, PIECES_MAX) || !isCount(held, pieces)) return undefined
+  return { id, files, bytes, pieces, held }
+}
+
+/** Whether one version of an offer replaces another one. A plain version never replaces its whole (files.md 2.6 and 2.9). */
 export function isNewer(one: OfferValue, other: OfferValue): boolean {
-  return one.at > other.at || (one.at === other.at && one.id > other.id)
+  if (one.id === other.plain?.id) return false
+  return one.plain?.id === other.id || isLater(one, other)
+}
+
+/** The version that replaces all others. */
+export function newestOf(values: readonly OfferValue[]): OfferValue | undefined {
+  const latestOf = (some: readonly OfferValue[]) =>
+    some.reduce((latest, value) => (isLater(value, latest) ? value : latest))
+  if (values.length === 0) return undefined
+  const latest = latestOf(values)
+  const wholes = values.filter(({ plain }) => plain?.id === latest.id)
+  return wholes.length === 0 ? latest : { ...latestOf(wholes), at: latest.at }
+}
+
+function isLater(one: OfferValue, other: OfferValue): boolean {
+  // Earlier versions of Lyre compare the plain ids, and all nodes have to agree.
+  const rankOf = ({ id, plain }: OfferValue) => (plain?.id ?? '') + id
+  return one.at > other.at || (one.at === other.at && rankOf(one) > rankOf(other))
 }
 
 /** Encodes a message. The content is not copied. */
@@ -279,11 +437,6 @@ export function idToBytes(id: OfferId): Uint8Array {
   bytes.set(uuidToBytes(id.slice(0, 32)))
   bytes.set(uuidToBytes(id.slice(32)), 16)
   return bytes
-}
-
-/** Whether a name has at most the length that a manifest can hold. */
-export function isShortName(name: string): boolean {
-  return utf8(name).length <= NAME_BYTES_MAX
 }
 
 function isTitle(value: unknown): value is string {

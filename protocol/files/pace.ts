@@ -31,9 +31,9 @@ export class Pace {
   #formerMs = Number.POSITIVE_INFINITY
   #measuredAt = Number.NEGATIVE_INFINITY
 
-  /** Whether another part may be sent. */
-  get isOpen(): boolean {
-    return this.#sentBytes + PART_BYTES <= this.#window
+  /** Whether another part of this size may be sent. */
+  hasRoomFor(bytes: number): boolean {
+    return this.#sentBytes + bytes <= this.#window
   }
 
   handleSent(bytes: number, now: number): void {

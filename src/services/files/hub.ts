@@ -12,12 +12,14 @@ import {
   type FilesProblem,
   groupOfOffer,
   isNewer,
+  newestOf,
   OFFERS_WISH,
   type OfferId,
   type OfferValue,
   offerKey,
   PART_BYTES,
   readOffer,
+  writeOffer,
 } from '../../../protocol/files/files.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { TimeoutError, UsageError } from '../../errors.ts'
@@ -117,8 +119,8 @@ export class FilesHub {
    * @throws UsageError above 256 live values.
    */
   add(holding: Holding): void {
-    const { key, value } = holding
-    this.lyre.set(key, value, { group: groupOfOffer(key) })
+    const { key, value, held } = holding
+    this.lyre.set(key, writeOffer(value, held), { group: groupOfOffer(key) })
     // The order of the map says which holding is the oldest.
     this.#holdings.delete(key)
     this.#holdings.set(key, holding)
@@ -171,16 +173,15 @@ export class FilesHub {
 
   /** The latest version that a peer has. */
   newest(key: string): OfferValue | undefined {
-    let newest: OfferValue | undefined
-    for (const { value } of this.#holders.get(key)?.values() ?? []) {
-      if (newest === undefined || isNewer(value, newest)) newest = value
-    }
-    return newest
+    return newestOf([...(this.#holders.get(key)?.values() ?? [])].map(({ value }) => value))
   }
 
-  /** The peers that have a version, or a part of it. */
+  /** The peers that have a version, or a part of it. Earlier versions of Lyre have the id of its plain version. */
   holders(key: string, id: OfferId): HolderRecord[] {
-    return [...(this.#holders.get(key)?.values() ?? [])].filter(({ value }) => value.id === id)
+    const all = [...(this.#holders.get(key)?.values() ?? [])]
+    const own = this.own(key)
+    const version = own?.id === id ? own : all.find(({ value }) => value.id === id)?.value
+    return all.filter(({ value }) => value.id === id || value.id === version?.plain?.id)
   }
 
   /** The keys of all offers of peers. */
@@ -241,9 +242,9 @@ export class FilesHub {
   ): Promise<void> {
     signal.throwIfAborted()
     const peers: TransferPeers = {
-      send: (uuid, message) => this.#send(uuid, message),
+      send: (uuid, message) => this.#send(uuid, { ...message, id: this.#idAt(transfer, uuid) }),
       blame: (uuid) => {
-        this.#send(uuid, { type: 'problem', id: version.id, problem: 'damaged' })
+        peers.send(uuid, { type: 'problem', id: version.id, problem: 'damaged' })
         const piece = `a piece of ${version.name} from ${this.#nameOf(uuid)}`
         this.warnings.warn(`${piece} arrived damaged, and is requested again`)
       },
@@ -308,8 +309,16 @@ export class FilesHub {
     const wanted = this.#transfers.get(transfer)
     const value = wanted && this.#holders.get(wanted.key)?.get(uuid)?.value
     const isHere = this.#channel.peers().some((peer) => peer.uuid === uuid)
-    const hasIt = isHere && value?.id === transfer.id
+    const hasIt = isHere && value?.id === this.#idAt(transfer, uuid)
     transfer.handleHolder(uuid, hasIt ? value.held : undefined)
+  }
+
+  /** What a peer calls the version of a transfer. A holder of the plain version has the first pieces, but another manifest. */
+  #idAt(transfer: Transfer, uuid: Uuid): OfferId {
+    const wanted = this.#transfers.get(transfer)
+    if (wanted === undefined || transfer.isManifest) return transfer.id
+    const id = this.#holders.get(wanted.key)?.get(uuid)?.value.id
+    return id !== undefined && id === wanted.version.plain?.id ? id : transfer.id
   }
 
   #read(uuid: Uuid, content: readonly Uint8Array[]): void {
@@ -334,7 +343,7 @@ export class FilesHub {
     } else {
       if (message.type === 'part') this.#send(uuid, { type: 'taken', id, piece: message.piece })
       for (const transfer of this.#transfers.keys()) {
-        if (transfer.id === id) transfer.handleMessage(uuid, message)
+        if (this.#idAt(transfer, uuid) === id) transfer.handleMessage(uuid, message)
       }
     }
   }
@@ -343,7 +352,9 @@ export class FilesHub {
   #find(uuid: Uuid, id: OfferId): Holding | undefined {
     const groups = this.lyre.peer(uuid)?.groups ?? []
     for (const [key, holding] of this.#holdings) {
-      if (holding.value.id === id && groups.includes(groupOfOffer(key) ?? '')) return holding
+      const { value } = holding
+      if (value.id !== id && value.plain?.id !== id) continue
+      if (groups.includes(groupOfOffer(key) ?? '')) return holding
     }
     return undefined
   }

@@ -3,28 +3,23 @@
 import {
   bytesToId,
   isNewer,
+  type LeftOutEntry,
   type OfferId,
   type OfferValue,
   offerKey,
   TITLE_LENGTH_MAX,
 } from '../../../protocol/files/files.ts'
+import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import type { Holding } from './holding.ts'
 import { type FilesHub, filesOf } from './hub.ts'
-import { type ReadProgress, type SourceState, Sources } from './sources.ts'
+import { SourceTree } from './source-tree.ts'
+import type { ReadProgress, Snapshot } from './sources.ts'
 import type { FileStore } from './store.ts'
-import { titleOf } from './title.ts'
-
-/** How long to wait when a file changes while it is read. */
-const CHANGE_MS = 1_000
-/** After so many changes the user learns that a file never rests. */
-const ATTEMPTS_MAX = 10
-/** How often to look for changes, at most. */
-const LOOK_MS = 2_000
-/** Looking takes at most this part of the time. */
-const LOOK_SHARE = 0.05
+import { listOf } from './title.ts'
+import { Versions } from './versions.ts'
 
 /** How to offer files. */
 export interface PublishOptions {
@@ -33,6 +28,8 @@ export interface PublishOptions {
    * files and folders.
    */
   readonly name?: string | undefined
+  /** Entries that are not offered, as in a .gitignore in each shared folder: `['*.log', '/cache/']`. */
+  readonly exclude?: readonly string[] | undefined
   readonly signal?: AbortSignal | undefined
   /** Called while the files are read for the first time, which takes some seconds for each GiB. */
   readonly onProgress?: ((progress: ReadProgress) => void) | undefined
@@ -45,6 +42,8 @@ export interface Holder {
   readonly progress: number
   /** Whether its disk is full. It goes on when there is room. */
   readonly isDiskFull: boolean
+  /** What it cannot get, because it runs an earlier version of Lyre. Such a peer gets no dates and permissions either. */
+  readonly lacks: readonly LeftOutEntry[]
 }
 
 /** Files that this node offers. */
@@ -52,20 +51,14 @@ export class Share {
   readonly group: string
   readonly #disk: FileStore
   readonly #hub: FilesHub
-  readonly #sources: Sources
+  readonly #versions: Versions
   readonly #options: PublishOptions
+  #name = ''
   #holding: Holding | undefined
-  #leftOut: readonly string[] = []
-  /** Of the files that are offered now. */
-  #offered: string | undefined
-  /** Of the files at the last look. */
-  #seen: string | undefined
-  /** When they began to look like that. */
-  #seenAt = 0
+  #snapshot: Snapshot | undefined
+  /** The earlier nodes that the user was warned of, for this version. */
+  #warned = new Set<string>()
   #endWatching = () => {}
-  #cancelLook = () => {}
-  /** Whether it looks for changes. */
-  #isAwake = false
   #isClosed = false
 
   /** Use publish(). */
@@ -84,11 +77,15 @@ export class Share {
     this.#disk = disk
     this.#hub = filesOf(lyre)
     this.group = group
-    this.#sources = new Sources(disk, paths)
+    const tree = new SourceTree(disk, paths, options.exclude)
+    this.#versions = new Versions(disk, lyre, tree, {
+      onVersion: (snapshot) => this.#offer(snapshot),
+      onProblem: (error) => this.#warn(error),
+    })
     this.#options = options
   }
 
-  /** The SHA-256 of the manifest. It changes when a file does. Undefined after close(). */
+  /** The SHA-256 of the manifest. It changes when an entry does, also its date or mode. Undefined after close(). */
   get id(): OfferId | undefined {
     return this.#value?.id
   }
@@ -108,17 +105,23 @@ export class Share {
     return this.#value?.bytes ?? 0
   }
 
-  /** The paths of links, devices and so on in the folders. They are not shared. */
+  /** The names of the entries that cannot be offered, such as devices and links that lead outside. */
   get leftOut(): readonly string[] {
-    return this.#leftOut
+    return this.omissions.map(({ name }) => name)
+  }
+
+  /** The same entries, with the reasons. */
+  get omissions(): readonly LeftOutEntry[] {
+    return this.#snapshot?.leftOut ?? []
   }
 
   /** The peers that have fetched the files, or are doing so. */
   get holders(): Holder[] {
     if (this.#holding === undefined) return []
     const { key, value } = this.#holding
-    return this.#hub.holders(key, value.id).map(({ peer, value: { held, pieces, full } }) => {
-      return { peer, progress: pieces === 0 ? 1 : held / pieces, isDiskFull: full }
+    return this.#hub.holders(key, value.id).map(({ peer, value: { id, held, pieces, full } }) => {
+      const lacks = id === value.id ? [] : (this.#snapshot?.lacks ?? [])
+      return { peer, progress: pieces === 0 ? 1 : held / pieces, isDiskFull: full, lacks }
     })
   }
 
@@ -134,42 +137,37 @@ export class Share {
   close(): void {
     this.#isClosed = true
     this.#endWatching()
-    this.#cancelLook()
-    this.#withdraw()
+    this.#versions.stop()
+    if (this.#holding !== undefined) this.#hub.remove(this.#holding)
   }
 
   /** Reads all files and offers them. */
   async open(): Promise<void> {
     const { lyre } = this.#hub
     this.#hub.join(this.group)
-    await this.#openOnce()
-    // Changes only matter while there are peers. A stopped program can end.
-    const wake = () => {
-      if (!this.#isAwake) this.#lookLater(0)
+    try {
+      const snapshot = await this.#versions.first(this.#options)
+      this.#name = this.#options.name ?? snapshot.title
+      this.#offer(snapshot)
+    } catch (error) {
+      this.#versions.stop()
+      throw error
     }
-    const sleep = () => {
-      this.#cancelLook()
-      this.#isAwake = false
-    }
-    const endWatching = this.#hub.watch(() => this.#outdo())
-    lyre.on('enter', wake).on('stop', sleep)
+    if (this.#isClosed) return
+    // Without timers, a program can end when its node has stopped.
+    const start = () => this.#versions.start()
+    const stop = () => this.#versions.stop()
+    const endWatching = this.#hub.watch((key) => {
+      if (key !== this.#holding?.key) return
+      this.#outdo()
+      this.#warnOfLacks()
+    })
+    lyre.on('enter', start).on('stop', stop)
     this.#endWatching = () => {
       endWatching()
-      lyre.off('enter', wake).off('stop', sleep)
+      lyre.off('enter', start).off('stop', stop)
     }
-    if (lyre.peers().length > 0) this.#lookLater(LOOK_MS)
-  }
-
-  async #openOnce(): Promise<void> {
-    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      if (await this.#offer(await this.#sources.look(this.#options.signal))) return
-      await new Promise<void>((resolve) => void this.#clock.schedule(CHANGE_MS, resolve))
-    }
-    throw new UsageError('a file changes all the time: share a copy of it')
-  }
-
-  get #clock() {
-    return this.#hub.lyre.clock
+    start()
   }
 
   /** What this node says. Undefined also if it has published again under the same name. */
@@ -191,38 +189,41 @@ export class Share {
     return isNewer(newest, own) ? newest : undefined
   }
 
-  /** @returns whether the files could be read before they changed again. */
-  async #offer(state: SourceState): Promise<boolean> {
-    const { name = titleOf(state.files) } = this.#options
-    const isFirst = this.#holding === undefined
-    const snapshot = await this.#sources.read(state, isFirst ? this.#options : {})
-    if (snapshot === undefined) return false
+  #offer(snapshot: Snapshot): void {
     if (this.#isReplaced) this.close()
-    if (this.#isClosed) return true
-    const { manifest, held } = snapshot
-    const read = (piece: number) =>
-      snapshot.read(piece).catch((error) => void this.#warn(error, `reading ${name}`))
-    const { name: from, stableId } = this.#hub.lyre
+    if (this.#isClosed) return
+    const { manifest, version } = snapshot
+    const former = this.#snapshot
+    const name = this.#name
+    const { name: from, stableId, clock } = this.#hub.lyre
     const series = this.#disk.hash(new TextEncoder().encode(`${stableId ?? from}\0${name}`))
-    const key = offerKey(bytesToId(series).slice(0, 32), this.group)
-    const id = bytesToId(this.#disk.hash(manifest))
-    const size = { files: state.files.length, bytes: state.bytes, pieces: held.total }
-    const now = { at: this.#clock.wall(), source: true, held: held.size, full: false }
-    if (this.#holding?.key !== key) this.#withdraw()
+    const key = this.#holding?.key ?? offerKey(bytesToId(series).slice(0, 32), this.group)
+    // A file can change in ways that a manifest does not show. Its pieces are read from the new snapshot then.
+    this.#snapshot = snapshot
+    if (version.id === this.#value?.id) return
+    const now = { at: clock.wall(), source: true, held: version.pieces, full: false }
     const holding: Holding = {
       key,
       manifest,
-      held,
-      read,
+      held: PieceSet.full(version.pieces),
+      read: (piece) => this.#read(piece),
       release: (content) => this.#disk.release(content),
-      value: { id, name, from: from.slice(0, TITLE_LENGTH_MAX), ...size, ...now },
+      value: { ...version, name, from: from.slice(0, TITLE_LENGTH_MAX), ...now },
     }
     this.#hub.add(holding)
     this.#holding = holding
-    this.#offered = state.fingerprint
-    this.#leftOut = state.leftOut
+    this.#warned.clear()
     this.#outdo()
-    return true
+    if (former !== undefined) this.#warnOfOmissions(former)
+    this.#warnOfLacks()
+  }
+
+  async #read(piece: number): Promise<Uint8Array | undefined> {
+    const content = await this.#snapshot
+      ?.read(piece)
+      .catch((error) => void this.#warn(error, `reading ${this.#name}`))
+    if (content === undefined) this.#versions.handleStale()
+    return content
   }
 
   /** Makes this version the latest. After a restart, the clock of a machine may be behind. */
@@ -233,46 +234,20 @@ export class Share {
     this.#hub.add(this.#holding)
   }
 
-  #withdraw(): void {
-    if (this.#holding !== undefined) this.#hub.remove(this.#holding)
+  #warnOfOmissions(former: Snapshot): void {
+    const known = new Set(former.leftOut.map(({ name }) => name))
+    const added = this.omissions.filter(({ name }) => !known.has(name))
+    if (added.length > 0) this.#warn(`left out ${listOf(added)}`)
   }
 
-  #lookLater(ms: number): void {
-    this.#isAwake = true
-    this.#cancelLook = this.#clock.schedule(ms, () => void this.#look())
-  }
-
-  /** Offers the files again if they have changed and then rested. */
-  async #look(): Promise<void> {
-    const begunAt = this.#clock.now()
-    let fingerprint = ''
-    let lookedAt: number | undefined
-    try {
-      const state = await this.#sources.look()
-      lookedAt = this.#clock.now()
-      fingerprint = state.fingerprint
-      if (this.#hasRested(fingerprint, begunAt)) await this.#offer(state)
-    } catch (error) {
-      // Programs remove a file for a moment when they save it. The former version stays on offer.
-      if (this.#hasRested(fingerprint, begunAt)) {
-        // One warning is enough.
-        this.#offered = fingerprint
-        this.#warn(error)
-      }
+  #warnOfLacks(): void {
+    const lacking = this.holders.filter(({ lacks }) => lacks.length > 0)
+    const warned = this.#warned
+    this.#warned = new Set(lacking.map(({ peer }) => peer.uuid))
+    for (const { peer, lacks } of lacking) {
+      if (warned.has(peer.uuid)) continue
+      this.#warn(`${peer.name} lacks ${listOf(lacks)}: update Lyre there`)
     }
-    this.#isAwake = false
-    const ms = Math.max(LOOK_MS, ((lookedAt ?? this.#clock.now()) - begunAt) / LOOK_SHARE)
-    if (!this.#isClosed && this.#hub.lyre.peers().length > 0) this.#lookLater(ms)
-  }
-
-  /** Whether files that are not offered are as they were at an earlier look. An empty fingerprint: they could not be read. */
-  #hasRested(fingerprint: string, now: number): boolean {
-    if (fingerprint !== this.#seen) {
-      this.#seen = fingerprint
-      this.#seenAt = now
-      return false
-    }
-    return fingerprint !== this.#offered && now - this.#seenAt >= CHANGE_MS
   }
 
   #warn(error: unknown, topic?: string): void {

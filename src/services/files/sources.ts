@@ -1,21 +1,33 @@
-// Reads the files and folders that the user shares.
+// Reads the files that the user shares, and describes them in a manifest.
 
-import { concatenate, isEqual } from '../../../protocol/base/bytes.ts'
-import { conflictIn, isFileName } from '../../../protocol/files/file-names.ts'
+import { concatenate, cut, isEqual } from '../../../protocol/base/bytes.ts'
+import { foldersOf, sortOutPlain } from '../../../protocol/files/file-names.ts'
 import {
+  type Attributes,
+  bytesToId,
   encodeManifest,
   FILES_MAX,
-  isShortName,
+  type LeftOutEntry,
   MANIFEST_BYTES_MAX,
+  type Manifest,
+  NAME_BYTES_MAX,
+  type OfferValue,
   PIECE_BYTES,
+  plainManifestIn,
+  sizeOf,
 } from '../../../protocol/files/files.ts'
-import { PieceSet } from '../../../protocol/files/piece-set.ts'
+import { leavingLinks } from '../../../protocol/files/links.ts'
 import { PieceTable } from '../../../protocol/files/piece-table.ts'
+import { codeOf, forEachAtOnce, isMissing } from '../../base/files.ts'
 import { UsageError } from '../../errors.ts'
+import { type Listing, leaveOut, reasonOf, type SourceEntry } from './source-tree.ts'
 import type { FileStore } from './store.ts'
+import { listOf } from './title.ts'
 
-/** How many names an error lists. */
-const NAMES_MAX = 5
+/** The reason for a file that has no version to offer. */
+export const RESTLESS = 'it changes all the time'
+/** These errors can end while the file stays as it is. */
+const PASSING: readonly unknown[] = ['EBUSY', 'EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN', 'ETIMEDOUT']
 
 /** How much of the files has been read. */
 export interface ReadProgress {
@@ -23,170 +35,188 @@ export interface ReadProgress {
   readonly total: number
 }
 
-interface SourceFile {
-  readonly name: string
-  readonly path: string
-  readonly bytes: number
-  readonly version: string
+/** How to read files. */
+export interface ReadOptions {
+  readonly signal?: AbortSignal | undefined
+  readonly onProgress?: ((progress: ReadProgress) => void) | undefined
 }
 
-/** What is in the folders. */
-interface Found {
-  readonly files: SourceFile[]
-  readonly forbidden: string[]
-  readonly leftOut: string[]
-}
-
-/** The files at one moment. */
-export interface SourceState {
-  readonly files: readonly SourceFile[]
-  readonly bytes: number
-  /** Names of links, devices and so on. */
-  readonly leftOut: readonly string[]
-  /** Differs after each change. */
-  readonly fingerprint: string
+/** What reading has found out about the files of a listing. */
+export interface Reading {
+  /** Files that could not be read are left out. */
+  readonly entries: readonly SourceEntry[]
+  /** The files that changed meanwhile. */
+  readonly changed: readonly SourceEntry[]
+  /** Whether another attempt may read more, also if nothing changes. */
+  readonly isProvisional: boolean
 }
 
 /** What can be offered. */
 export interface Snapshot {
   readonly manifest: Uint8Array
-  readonly held: PieceSet
+  readonly version: Pick<OfferValue, 'id' | 'files' | 'bytes' | 'pieces' | 'plain'>
+  readonly leftOut: readonly LeftOutEntry[]
+  /** What does not reach earlier versions of Lyre. */
+  readonly lacks: readonly LeftOutEntry[]
   /** Reads a piece. @returns undefined if the file has changed. @throws if the disk fails. */
   read(piece: number): Promise<Uint8Array | undefined>
 }
 
-/** Files and folders by the paths that the user gave. */
+/** The content of shared files. */
 export class Sources {
-  readonly #disk: FileStore
-  readonly #paths: readonly string[]
-  /** The hashes of files that have not changed since the last read, by path and version. */
+  readonly #store: FileStore
+  /** The hashes of the files of the last reading, by keyOf(). */
   #hashes = new Map<string, Uint8Array>()
 
-  constructor(disk: FileStore, paths: readonly string[]) {
-    this.#disk = disk
-    this.#paths = paths
+  constructor(store: FileStore) {
+    this.#store = store
   }
 
-  /** Finds all files. @throws UsageError if there are none, or a name is not allowed. */
-  async look(signal?: AbortSignal | undefined): Promise<SourceState> {
-    const files: SourceFile[] = []
-    const found: Found = { files, forbidden: [], leftOut: [] }
-    const seen = new Set<string>()
-    for (const typed of this.#paths) {
-      // The user may name a link. Links in folders could lead to files that the user does not know of.
-      const path = await this.#resolve(typed)
-      const name = this.#disk.nameOf(typed)
-      if (!seen.has(`${name}\0${path}`)) await this.#add(found, { name, path }, signal)
-      seen.add(`${name}\0${path}`)
-    }
-    const { forbidden, leftOut } = found
-    if (forbidden.length > 0) {
-      const more = forbidden.length > NAMES_MAX ? ` and ${forbidden.length - NAMES_MAX} more` : ''
-      const names = forbidden.slice(0, NAMES_MAX).map((name) => JSON.stringify(name))
-      throw new UsageError(
-        `some systems do not allow these names: ${names.join(', ')}${more}. Rename them`,
-      )
-    }
-    if (files.length === 0) throw new UsageError('there are no files to share')
-    files.sort((one, other) => (one.name < other.name ? -1 : 1))
-    const conflict = conflictIn(files.map(({ name }) => name))
-    if (conflict !== undefined) {
-      throw new UsageError(
-        `${conflict} and another of these files would need the same place on some systems: rename one`,
-      )
-    }
-    const states = files.map(({ name, path, version }) => `${name}\0${path}\0${version}`)
-    const fingerprint = this.#disk.hash(new TextEncoder().encode(states.join('\0'))).join()
-    return { files, bytes: files.reduce((sum, { bytes }) => sum + bytes, 0), leftOut, fingerprint }
-  }
-
-  /** Reads all files that have changed. @returns undefined if one changes meanwhile. */
-  async read(
-    { files, bytes: total }: SourceState,
-    {
-      signal,
-      onProgress,
-    }: {
-      readonly signal?: AbortSignal | undefined
-      readonly onProgress?: ((progress: ReadProgress) => void) | undefined
-    },
-  ): Promise<Snapshot | undefined> {
-    let bytes = 0
-    const report = (read: number) => {
+  /** Reads the files that have changed since the last call. @throws the signal's reason. */
+  async read(listing: Listing, { signal, onProgress }: ReadOptions = {}): Promise<Reading> {
+    const files = [...listing.values()].filter(({ kind }) => kind === 'file')
+    const progress = { bytes: 0, total: sizeOf(files).bytes }
+    const report = (bytes: number) => {
       signal?.throwIfAborted()
-      bytes += read
-      onProgress?.({ bytes, total })
+      progress.bytes += bytes
+      onProgress?.({ ...progress })
     }
     report(0)
-    const known = new Map<string, Uint8Array>()
-    const hashes: Uint8Array[] = []
-    for (const file of files) {
-      const key = `${file.version} ${file.path}`
-      const hash = known.get(key) ?? this.#hashes.get(key) ?? (await this.#hash(file, report))
-      if (hash === undefined) return undefined
-      known.set(key, hash)
-      hashes.push(hash)
+    const hashes = new Map<string, Uint8Array>()
+    const unread = files.filter((file) => {
+      const known = file.bytes === 0 ? new Uint8Array() : this.#hashes.get(keyOf(file))
+      if (known !== undefined) hashes.set(keyOf(file), known)
+      return known === undefined
+    })
+    const entries = new Map(listing)
+    const changed: SourceEntry[] = []
+    let isProvisional = false
+    const read = async (file: SourceEntry) => {
+      const result = await this.#hash(file, report)
+      if (result instanceof Uint8Array) return void hashes.set(keyOf(file), result)
+      const hasChanged = result === undefined || isMissing(result.error)
+      if (hasChanged) changed.push(file)
+      isProvisional ||= PASSING.includes(codeOf(result?.error))
+      entries.set(file.name, leaveOut(file, hasChanged ? RESTLESS : reasonOf(result.error)))
     }
-    this.#hashes = known
-    const manifest = { files, hashes: concatenate(hashes) }
-    const encoded = encodeManifest(manifest)
-    if (encoded.length > MANIFEST_BYTES_MAX) {
+    await forEachAtOnce(
+      unread.filter(({ bytes }) => bytes <= PIECE_BYTES),
+      read,
+    )
+    // A hard disk is slow if it reads several large files at once.
+    for (const file of unread) if (file.bytes > PIECE_BYTES) await read(file)
+    this.#hashes = hashes
+    return { entries: [...entries.values()], changed, isProvisional }
+  }
+
+  /** Describes the last reading. @throws UsageError if there is nothing to offer, or too much. */
+  describe({ entries }: Reading): Snapshot {
+    const sorted = [...entries].sort((one, other) => (one.name < other.name ? -1 : 1))
+    const all = (kind: SourceEntry['kind']) => sorted.filter((entry) => entry.kind === kind)
+    const { plain, others } = sortOutPlain(all('file'))
+    const files = [...plain, ...others]
+    const folders = all('folder').map((one) => ({ name: one.name, ...this.#attributesOf(one) }))
+    const links = all('link').map(({ name, target = '', modifiedAt }) => {
+      return { name, target, modifiedAt }
+    })
+    const leaving = leavingLinks({ folders, links })
+    const unsafe = new Set(leaving.map(({ name }) => name))
+    const unread = all('other').map(({ name, reason = '' }) => {
+      return { name: cut(name, NAME_BYTES_MAX), reason }
+    })
+    const hashes = concatenate(files.map((file) => this.#hashes.get(keyOf(file)) as Uint8Array))
+    const manifest: Manifest = {
+      files: files.map((one) => ({ name: one.name, bytes: one.bytes, ...this.#attributesOf(one) })),
+      hashes,
+      folders,
+      links: links.filter(({ name }) => !unsafe.has(name)),
+      leftOut: [...unread, ...leaving],
+    }
+    checkContent(manifest)
+    const encoded = encodeManifest(manifest, plain.length)
+    if (encoded.length > MANIFEST_BYTES_MAX || manifest.leftOut.length > FILES_MAX) {
       throw new UsageError('these files are too many or too large: share them in several offers')
     }
-    const pieces = new PieceTable(manifest)
-    const read = async (piece: number) => {
-      const { file, offset, bytes } = pieces.placeOf(piece)
-      const { path, version } = files[file] as SourceFile
-      const content = await this.#disk.read(path, offset, bytes)
-      if (isEqual(this.#disk.hash(content), pieces.hashOf(piece))) return content
-      if ((await this.#disk.look(path))?.version !== version) return undefined
-      throw new Error(`${path} is damaged on the disk: replace it with a good copy`)
+    const idOf = (bytes: Uint8Array) => bytesToId(this.#store.hash(bytes))
+    const plainVersion = { id: idOf(plainManifestIn(encoded)), ...sizeOf(plain) }
+    return {
+      manifest: encoded,
+      version: { id: idOf(encoded), ...sizeOf(files), plain: plainVersion },
+      leftOut: manifest.leftOut,
+      lacks: lacksOf(manifest, plain.length),
+      read: readerOf(this.#store, files, hashes),
     }
-    return { manifest: encoded, held: PieceSet.full(pieces.count), read }
   }
 
-  /** @returns the hashes of all pieces, or undefined if the file has changed. */
+  /** Windows has no permissions of this kind, and makes some up. */
+  #attributesOf({ mode, modifiedAt }: SourceEntry): Attributes {
+    return this.#store.disk.path.sep === '/' ? { mode, modifiedAt } : { modifiedAt }
+  }
+
+  /** @returns the hashes of all pieces, the error of the disk, or undefined if the file has changed. */
   async #hash(
-    { path, bytes, version }: SourceFile,
+    { path, bytes, version }: SourceEntry,
     report: (read: number) => void,
-  ): Promise<Uint8Array | undefined> {
+  ): Promise<Uint8Array | { readonly error: unknown } | undefined> {
+    const store = this.#store
+    const failed = (error: unknown) => ({ error })
     const hashes: Uint8Array[] = []
     for (let offset = 0; offset < bytes; offset += PIECE_BYTES) {
-      const content = await this.#disk.read(path, offset, Math.min(PIECE_BYTES, bytes - offset))
-      hashes.push(this.#disk.hash(content))
-      this.#disk.release(content)
+      const size = Math.min(PIECE_BYTES, bytes - offset)
+      const content = await store.read(path, offset, size).catch(failed)
+      if ('error' in content) return content
+      hashes.push(store.hash(content))
+      store.release(content)
       report(content.length)
     }
-    const after = await this.#disk.look(path)
-    return after?.version === version ? concatenate(hashes) : undefined
+    const isSame = (after?: { readonly version: string }) => after?.version === version
+    return store
+      .look(path)
+      .then((after) => (isSame(after) ? concatenate(hashes) : undefined), failed)
   }
+}
 
-  async #resolve(path: string): Promise<string> {
-    try {
-      return await this.#disk.resolve(path)
-    } catch (error) {
-      throw new UsageError(`cannot share ${path}: ${(error as Error).message}`)
-    }
-  }
+function keyOf({ version, path }: SourceEntry): string {
+  return `${version} ${path}`
+}
 
-  async #add(
-    found: Found,
-    { name, path }: { readonly name: string; readonly path: string },
-    signal: AbortSignal | undefined,
-  ): Promise<void> {
-    signal?.throwIfAborted()
-    const entry = await this.#disk.look(path)
-    if (entry?.kind === 'folder') {
-      for (const inner of await this.#disk.list(path)) {
-        const place = { name: `${name}/${inner}`, path: this.#disk.join(path, inner) }
-        await this.#add(found, place, signal)
-      }
-    } else if (entry?.kind === 'file') {
-      if (found.files.length === FILES_MAX) {
-        throw new UsageError(`an offer has at most ${FILES_MAX} files`)
-      }
-      if (!isFileName(name) || !isShortName(name)) found.forbidden.push(name)
-      found.files.push({ name, path, bytes: entry.bytes, version: entry.version })
-    } else if (entry !== undefined) found.leftOut.push(name)
+function readerOf(
+  store: FileStore,
+  files: readonly SourceEntry[],
+  hashes: Uint8Array,
+): Snapshot['read'] {
+  const pieces = new PieceTable({ files, hashes })
+  return async (piece) => {
+    const { file, offset, bytes } = pieces.placeOf(piece)
+    const { path, version } = files[file] as SourceEntry
+    const content = await store.read(path, offset, bytes).catch((error: unknown) => {
+      if (!isMissing(error)) throw error
+    })
+    if (content && isEqual(store.hash(content), pieces.hashOf(piece))) return content
+    if ((await store.look(path))?.version !== version) return undefined
+    throw new Error(`${path} is damaged on the disk: replace it with a good copy`)
   }
+}
+
+/** A shared folder is empty while a program fills it again, or if its disk is not mounted. Receivers would delete everything. */
+function checkContent({ files, folders, links, leftOut }: Manifest): void {
+  if (files.length + links.length > 0) return
+  if (leftOut.length > 0) throw new UsageError(`there are no files to share: ${listOf(leftOut)}`)
+  if (folders.some(({ name }) => name.includes('/'))) return
+  throw new UsageError('there are no files to share')
+}
+
+function lacksOf({ files, folders, links }: Manifest, plainCount: number): LeftOutEntry[] {
+  const plain = files.slice(0, plainCount)
+  const filled = new Set(foldersOf(plain.map(({ name }) => name)))
+  const lacking = (reason: string, entries: readonly { readonly name: string }[]) =>
+    entries.map(({ name }) => ({ name, reason }))
+  const empty = folders.filter(({ name }) => !filled.has(name))
+  const programs = plain.filter(({ mode = 0 }) => (mode & 0o100) !== 0)
+  return [
+    ...lacking('a name that some systems forbid', files.slice(plainCount)),
+    ...lacking('a link', links),
+    ...lacking('an empty folder', empty),
+    ...lacking('the permission to run it', programs),
+  ]
 }

@@ -1,6 +1,7 @@
 // Fetches a manifest or the pieces of an offer: connects the machine that decides to the channel, the clock and the disk.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
 import { type FilesMessage, MANIFEST_PIECE, type OfferId } from '../../../protocol/files/files.ts'
 import { PieceFetcher } from '../../../protocol/files/piece-fetcher.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
@@ -40,6 +41,7 @@ export class Transfer {
   #resolve = () => {}
   #reject: (reason: unknown) => void = () => {}
   #cancelTimer = () => {}
+  #timerAt = NEVER
   #isOver = false
   /** Pieces that the disk does not have yet. */
   readonly #writes = new Set<Promise<void>>()
@@ -121,10 +123,13 @@ export class Transfer {
         this.#peers.send(next.uuid, { type: next.type, id, piece })
       }
     }
-    this.#cancelTimer()
+    // Each message postpones the timeout, and a timer that is early does no harm.
     const at = this.#fetcher.pollTimeout()
-    if (at === Number.POSITIVE_INFINITY) return
+    if (at >= this.#timerAt || this.#isOver) return
+    this.#cancelTimer()
+    this.#timerAt = at
     this.#cancelTimer = this.#lyre.clock.schedule(Math.max(0, at - this.#now), () => {
+      this.#timerAt = NEVER
       this.#fetcher.handleTimeout(this.#now)
       this.#drain()
     })

@@ -7,6 +7,7 @@ import {
   MANIFEST_PIECE,
   type OfferId,
   PART_BYTES,
+  plainManifestIn,
 } from '../../../protocol/files/files.ts'
 import { Pace } from '../../../protocol/files/pace.ts'
 import type { Lyre } from '../../node/lyre.ts'
@@ -16,8 +17,8 @@ import type { Holding } from './holding.ts'
 /** A peer that fetches four offers at once has this many requests open. */
 const REQUESTS_MAX = 256
 
-/** So many pieces are read from the disk while others are sent. */
-const AHEAD_MAX = 4
+/** So many pieces are read from the disk while others are sent. Peers request only 2 MiB at once, so most of them are small. */
+const AHEAD_MAX = 16
 
 interface Request {
   readonly id: OfferId
@@ -118,7 +119,9 @@ export class Uploads {
 
   async #read(uuid: Uuid, { id, piece }: Request): Promise<Uint8Array | undefined> {
     const holding = this.#find(uuid, id)
-    if (piece === MANIFEST_PIECE) return holding?.manifest
+    if (holding !== undefined && piece === MANIFEST_PIECE) {
+      return id === holding.value.id ? holding.manifest : plainManifestIn(holding.manifest)
+    }
     // If the disk fails, the peer asks somebody else.
     return holding?.held.has(piece) ? holding.read(piece).catch(() => undefined) : undefined
   }
@@ -132,13 +135,13 @@ export class Uploads {
       // Other messages to this peer come first.
       if (this.#lyre.congested({ peer: uuid })) await this.#lyre.drained({ peer: uuid })
       const traffic = this.#trafficWith(uuid)
-      while (isWanted() && !traffic.pace.isOpen) {
+      const part = content.subarray(offset, offset + PART_BYTES)
+      while (isWanted() && !traffic.pace.hasRoomFor(part.length)) {
         await new Promise<void>((resolve) => {
           traffic.wake = resolve
         })
       }
       if (!isWanted()) return
-      const part = content.subarray(offset, offset + PART_BYTES)
       traffic.pace.handleSent(part.length, this.#lyre.clock.now())
       const size = content.length
       const isLast = offset + part.length === size && request.piece !== MANIFEST_PIECE

@@ -1,19 +1,18 @@
 /** Manifests, offers and messages about files. */
 
 import t from 'tap'
-import { conflictIn, isFileName } from '../../../protocol/files/file-names.ts'
+import { isFileName, sortOutPlain } from '../../../protocol/files/file-names.ts'
 import {
   bytesToId,
   checkSizes,
   decodeFilesMessage,
   decodeManifest,
   encodeFilesMessage,
-  encodeManifest,
+  encodePlainManifest,
   FILES_MAX,
   type FilesMessage,
   groupOfOffer,
   isNewer,
-  isShortName,
   MANIFEST_BYTES_MAX,
   offerKey,
   PIECE_BYTES,
@@ -37,8 +36,8 @@ const FILES = [
   { name: 'ä', bytes: 2 * PIECE_BYTES + 3 },
 ]
 
-t.test('a manifest is encoded as its grammar says', async (t) => {
-  t.same(encodeManifest({ files: FILES, hashes: HASHES }), MANIFEST)
+t.test('a plain manifest is encoded as its grammar says', async (t) => {
+  t.same(encodePlainManifest({ files: FILES, hashes: HASHES }), MANIFEST)
   const others = { folders: [{ name: 'a' }], links: [], leftOut: [], isPlain: true }
   t.same(decodeManifest(MANIFEST), { files: FILES, hashes: HASHES, ...others })
 })
@@ -49,15 +48,15 @@ t.test('a manifest that does not match the grammar is refused (files.md 2.2)', a
     t.throws(() => decodeManifest(MANIFEST.subarray(0, length)), refused, `${length} bytes`)
   }
   t.throws(() => decodeManifest(Uint8Array.of(...MANIFEST, 0)), refused)
-  t.throws(() => decodeManifest(Uint8Array.of(2, 0, 0, 0, 0)), refused)
+  t.throws(() => decodeManifest(Uint8Array.of(3, 0, 0, 0, 0)), refused)
   t.throws(() => decodeManifest(new Uint8Array(MANIFEST_BYTES_MAX + 1)), refused)
   const many = Array.from({ length: FILES_MAX + 1 }, (_, index) => ({ name: `${index}`, bytes: 0 }))
   const hashes = new Uint8Array()
-  t.throws(() => decodeManifest(encodeManifest({ files: many, hashes })), refused)
+  t.throws(() => decodeManifest(encodePlainManifest({ files: many, hashes })), refused)
 })
 
 t.test(
-  'names that leave the folder or that Windows forbids are refused (files.md 2.3)',
+  'a plain manifest has no names that leave the folder or that Windows forbids (files.md 2.3)',
   async (t) => {
     const wrong = [
       '',
@@ -96,16 +95,17 @@ t.test(
     ]) {
       t.ok(isFileName(name), name)
     }
-    const manifest = encodeManifest({
+    const manifest = encodePlainManifest({
       files: [{ name: '../a', bytes: 0 }],
       hashes: new Uint8Array(),
     })
     t.throws(() => decodeManifest(manifest), { rule: 'files.md 2.3' })
-    t.same([isShortName('a'.repeat(1_024)), isShortName('a'.repeat(1_025))], [true, false])
+    const long = (bytes: number) => `${'a'.repeat(199)}/`.repeat(5).padEnd(bytes, 'a')
+    t.same([isFileName(long(1_024)), isFileName(long(1_025))], [true, false])
   },
 )
 
-t.test('two files never need the same place (files.md 2.4)', async (t) => {
+t.test('two files of a plain manifest never need the same place (files.md 2.4)', async (t) => {
   for (const names of [
     ['a', 'a'],
     ['a', 'A'],
@@ -113,12 +113,14 @@ t.test('two files never need the same place (files.md 2.4)', async (t) => {
     ['a', 'a/b'],
     ['a', 'A/b/c'],
   ]) {
-    t.ok(conflictIn(names), names.join())
     const files = names.map((name) => ({ name, bytes: 0 }))
-    const manifest = encodeManifest({ files, hashes: new Uint8Array() })
+    t.same(sortOutPlain(files).others, files.slice(1), names.join())
+    t.same(sortOutPlain([...files].reverse()).others, files.slice(0, 1))
+    const manifest = encodePlainManifest({ files, hashes: new Uint8Array() })
     t.throws(() => decodeManifest(manifest), { rule: 'files.md 2.4' })
   }
-  t.notOk(conflictIn(['a/b', 'a/c', 'b', 'b.partial', 'c.part', 'd.part/e', 'a/c.d/e']))
+  const apart = ['a/b', 'a/c', 'b', 'b.partial', 'c.part', 'd.part/e', 'a/c.d/e']
+  t.same(sortOutPlain(apart.map((name) => ({ name }))).others, [])
 })
 
 t.test('each piece has its place in a file', async (t) => {

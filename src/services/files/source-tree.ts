@@ -1,0 +1,163 @@
+// Finds the entries of the files and folders that the user shares.
+
+import ignore, { type Ignore } from 'ignore'
+import { fits, isSafeName, parentOf } from '../../../protocol/files/file-names.ts'
+import { FILES_MAX, NAME_BYTES_MAX } from '../../../protocol/files/files.ts'
+import { codeOf, forEachAtOnce, isMissing } from '../../base/files.ts'
+import { UsageError } from '../../errors.ts'
+import type { FileStore, StoreEntry } from './store.ts'
+
+/** The disk gives each byte that is not UTF-8 as half of a pair. */
+const NOT_UTF8 = /\p{Surrogate}/u
+
+/** An entry, with its name in the offer. */
+export interface Place {
+  readonly name: string
+  readonly path: string
+}
+
+/** A file, folder or link, or an entry that cannot be offered. */
+export interface SourceEntry
+  extends Place,
+    Pick<StoreEntry, 'kind' | 'bytes' | 'mode' | 'modifiedAt' | 'version'> {
+  /** Of a link. */
+  readonly target?: string
+  /** Why it is left out. Its kind is `other` then. */
+  readonly reason?: string
+}
+
+/** All entries at one moment, by name. */
+export type Listing = ReadonlyMap<string, SourceEntry>
+
+/** What a look reports on its way. */
+export interface LookHooks {
+  readonly signal?: AbortSignal | undefined
+  /** Called before a folder is listed. */
+  onFolder(folder: SourceEntry): void
+  /** Called before a path of the user is looked at, and for the path without its links. */
+  onTop(place: Place): Promise<void>
+  onExcluded(name: string): void
+}
+
+/** An entry as one that is left out. */
+export function leaveOut({ name, path }: Place, reason: string, version = ''): SourceEntry {
+  return { name, path, kind: 'other', bytes: 0, mode: 0, modifiedAt: 0, version, reason }
+}
+
+/** An error of the disk as a reason. Peers get it, so it has no path. */
+export function reasonOf(error: unknown): string {
+  const code = codeOf(error)
+  if (code === 'EACCES' || code === 'EPERM') return 'the publisher may not read it'
+  return typeof code === 'string' ? `it cannot be read (${code})` : 'it cannot be read'
+}
+
+/** Files and folders by the paths that the user gave. */
+export class SourceTree {
+  readonly #store: FileStore
+  readonly #paths: readonly string[]
+  readonly #patterns: readonly string[]
+  #rules: Ignore | undefined
+
+  /** @throws UsageError if `exclude` is no list of texts. */
+  constructor(store: FileStore, paths: readonly string[], exclude: readonly string[] = []) {
+    if (!Array.isArray(exclude) || exclude.some((pattern) => typeof pattern !== 'string')) {
+      throw new UsageError("exclude is a list of patterns, such as ['*.log', '.git/']")
+    }
+    this.#store = store
+    this.#paths = [...paths]
+    this.#patterns = exclude.flatMap((lines: string) => lines.split(/\r?\n/))
+  }
+
+  /** Finds all entries. @throws UsageError if a path is missing, or two have the same name; the signal's reason. */
+  async look(hooks: LookHooks): Promise<Listing> {
+    // The library remembers each name that it has tested.
+    const hasRules = this.#patterns.length > 0
+    this.#rules = hasRules ? ignore({ ignoreCase: false }).add(this.#patterns) : undefined
+    const listing = new Map<string, SourceEntry>()
+    const counts = { file: 0, folder: 0, link: 0, other: 0 }
+    for (let places = await this.#tops(hooks); places.length > 0; ) {
+      const inner: Place[] = []
+      await forEachAtOnce(places, async (place) => {
+        hooks.signal?.throwIfAborted()
+        const entry = await this.#visit(place, inner, hooks)
+        if (entry === undefined) return
+        const other = listing.get(entry.name)
+        if (other !== undefined && (other.kind !== 'folder' || entry.kind !== 'folder')) {
+          throw new UsageError(`${other.path} and ${entry.path} need the same place: rename one`)
+        }
+        if (++counts[entry.kind] > FILES_MAX) {
+          const kind = entry.kind === 'other' ? 'unreadable file' : entry.kind
+          throw new UsageError(`an offer has at most ${FILES_MAX} ${kind}s`)
+        }
+        // Two folders with the same name become one, and each look has to choose the same.
+        if (other === undefined || entry.path < other.path) listing.set(entry.name, entry)
+      })
+      places = inner
+    }
+    return listing
+  }
+
+  /** Patterns begin at each shared folder, like a .gitignore in it. They also choose among several paths, as in `share *`. */
+  isExcluded(name: string, isFolder: boolean): boolean {
+    if (this.#rules === undefined) return false
+    if (parentOf(name) === '' && this.#paths.length === 1) return false
+    return this.#rules.ignores(name.slice(name.indexOf('/') + 1) + (isFolder ? '/' : ''))
+  }
+
+  async #tops({ onTop }: LookHooks): Promise<Place[]> {
+    const tops = new Map<string, Place>()
+    for (const typed of this.#paths) {
+      const name = this.#store.nameOf(typed)
+      if (!isSafeName(name)) throw new UsageError(`${typed} has no name: share the folders in it`)
+      await onTop({ name, path: typed })
+      // The user may name a link, and means its target.
+      const path = await this.#store.resolve(typed).catch((error: Error) => {
+        throw new UsageError(`cannot share ${typed}: ${error.message}`)
+      })
+      if (path !== typed) await onTop({ name, path })
+      tops.set(`${name}\0${path}`, { name, path })
+    }
+    return [...tops.values()]
+  }
+
+  /** Adds the places in a folder to `inner`. @returns undefined if the entry is gone or excluded. */
+  async #visit(place: Place, inner: Place[], hooks: LookHooks): Promise<SourceEntry | undefined> {
+    const { name, path } = place
+    const store = this.#store
+    let found: StoreEntry | undefined
+    try {
+      found = await store.look(path)
+      if (found === undefined) return undefined
+      const { kind, bytes, mode, modifiedAt, version } = found
+      if (this.isExcluded(name, kind === 'folder')) return void hooks.onExcluded(name)
+      const entry = { name, path, kind, bytes, mode, modifiedAt, version }
+      const reason = kind === 'other' ? 'it is a device, socket or pipe' : flawOf(name, 'name')
+      if (reason !== undefined) return leaveOut(place, reason, version)
+      if (kind === 'link') return await this.#readLink(entry)
+      if (kind === 'file') return entry
+      hooks.onFolder(entry)
+      for (const one of await store.list(path)) {
+        inner.push({ name: `${name}/${one}`, path: store.join(path, one) })
+      }
+      return entry
+    } catch (error) {
+      if (isMissing(error) || this.isExcluded(name, false)) return undefined
+      return leaveOut(place, reasonOf(error), found?.version)
+    }
+  }
+
+  async #readLink(entry: SourceEntry): Promise<SourceEntry> {
+    const { disk } = this.#store
+    const target = await disk.readlink(entry.path)
+    const reason = flawOf(target, 'target')
+    if (reason !== undefined) return leaveOut(entry, reason, entry.version)
+    // With this, a target such as C:\data is absolute on every system.
+    const root = disk.path.isAbsolute(target) && !target.startsWith('/') ? '/' : ''
+    return { ...entry, target: root + target.replaceAll(disk.path.sep, '/') }
+  }
+}
+
+function flawOf(text: string, what: 'name' | 'target'): string | undefined {
+  if (NOT_UTF8.test(text)) return `its ${what} is not UTF-8`
+  return fits(text, NAME_BYTES_MAX) ? undefined : `its ${what} is too long`
+}

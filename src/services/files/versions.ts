@@ -1,0 +1,252 @@
+// Makes a version of shared files, and another one whenever they have changed and rested.
+// Spec: files.md.
+
+import { Changes } from '../../../protocol/files/changes.ts'
+import { forEachAtOnce } from '../../base/files.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import { SourceEvents } from './source-events.ts'
+import { type Listing, leaveOut, type SourceEntry, type SourceTree } from './source-tree.ts'
+import { RESTLESS, type ReadOptions, type Snapshot, Sources } from './sources.ts'
+import type { FileStore } from './store.ts'
+import { titleOf } from './title.ts'
+
+/** How long reports of the system are collected. */
+const STEP_MS = 250
+/** How often files are read for the first version if one changes meanwhile, and how long to wait in between. */
+const ATTEMPTS_MAX = 3
+const ATTEMPT_MS = 1_000
+/** How often to look at all entries without a report, at most. Systems miss changes, as on network drives. */
+const LOOK_MS = 2_000
+/** Such looks take at most this part of the time, and the second one if a folder cannot be watched. */
+const LOOK_SHARE = 0.002
+const UNWATCHED_SHARE = 0.05
+/** The same for looks at new folders, while a program creates many. */
+const SOON_SHARE = 0.5
+/** The version of an entry that does not exist. */
+const GONE = 'gone'
+
+/** Who gets the later versions. */
+export interface VersionHandlers {
+  onVersion(snapshot: Snapshot): void
+  /** The former version stays on offer. */
+  onProblem(error: unknown): void
+}
+
+/** The versions of one share. */
+export class Versions {
+  readonly #store: FileStore
+  readonly #lyre: Lyre
+  readonly #clock: Lyre['clock']
+  readonly #tree: SourceTree
+  readonly #sources: Sources
+  readonly #events: SourceEvents
+  readonly #handlers: VersionHandlers
+  readonly #changes = new Changes()
+  /** The result of the last look. */
+  #seen: Listing = new Map()
+  /** What the last version was made from. Undefined: it has to be made again. */
+  #offered: Listing | undefined
+  /** When to look next if there is a reason. */
+  #soonAt = 0
+  /** When to look without a reason. */
+  #lookAt = 0
+  #timer: { readonly at: number; readonly cancel: () => void } | undefined
+  /** Aborted while nothing is watched. */
+  #running = new AbortController()
+  #isBusy = false
+  #isTouched = false
+  #hasWarnedOfWatching = false
+
+  constructor(store: FileStore, lyre: Lyre, tree: SourceTree, handlers: VersionHandlers) {
+    this.#store = store
+    this.#lyre = lyre
+    this.#clock = lyre.clock
+    this.#tree = tree
+    this.#handlers = handlers
+    this.#sources = new Sources(store)
+    this.#events = new SourceEvents(store, tree, () => {
+      this.#isTouched = true
+      this.#plan()
+    })
+    this.#running.abort()
+  }
+
+  /** Reads all files for the first time. @throws UsageError if there is nothing to offer; the signal's reason. */
+  async first(options: ReadOptions): Promise<Snapshot & { readonly title: string }> {
+    for (let attempt = 1; ; attempt++) {
+      this.#seen = await this.#look(options.signal)
+      const reading = await this.#sources.read(this.#seen, options)
+      if (reading.changed.length > 0 && attempt < ATTEMPTS_MAX) {
+        await new Promise<void>((resolve) => void this.#clock.schedule(ATTEMPT_MS, resolve))
+        continue
+      }
+      for (const { name } of reading.changed) this.#changes.handleRestless(name, this.#clock.now())
+      this.#offered = reading.isProvisional ? undefined : this.#rested()
+      const entries = [...this.#seen.values()]
+      const files = entries.filter(({ kind }) => kind === 'file')
+      const title = titleOf((files.length > 0 ? files : entries).map(({ name }) => name))
+      return { ...this.#sources.describe(reading), title }
+    }
+  }
+
+  /** Makes later versions while the node is started. */
+  start(): void {
+    if (this.#running.signal.aborted) this.#running = new AbortController()
+    this.#plan()
+  }
+
+  /** Ends all timers and watching, until start(). */
+  stop(): void {
+    this.#running.abort()
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.#events.close()
+    this.#lookAt = 0
+  }
+
+  /** A file is not what was offered. The system may not have reported that. */
+  handleStale(): void {
+    this.#lookSoon()
+    this.#plan()
+  }
+
+  #lookSoon(): void {
+    this.#lookAt = Math.min(this.#lookAt, this.#soonAt)
+  }
+
+  #plan(): void {
+    if (this.#isBusy || this.#running.signal.aborted || this.#lyre.endpoint === undefined) return
+    const now = this.#clock.now()
+    const isIdle = this.#changes.isEmpty && !this.#isTouched
+    const at = Math.max(isIdle ? this.#lookAt : 0, now + STEP_MS)
+    if (this.#timer !== undefined && this.#timer.at <= at) return
+    this.#timer?.cancel()
+    this.#timer = { at, cancel: this.#clock.schedule(at - now, () => void this.#step()) }
+  }
+
+  async #step(): Promise<void> {
+    const { signal } = this.#running
+    this.#timer = undefined
+    this.#isBusy = true
+    try {
+      await this.#checkReports()
+      const now = this.#clock.now()
+      if (signal.aborted) return
+      if (now >= this.#lookAt || this.#changes.isDue(now)) await this.#renew(signal)
+    } catch (error) {
+      if (signal.aborted) return
+      this.#changes.handleOffered()
+      this.#handlers.onProblem(error)
+    } finally {
+      this.#isBusy = false
+      this.#plan()
+    }
+  }
+
+  /** Systems also report entries that have not changed, for example when they are read. */
+  async #checkReports(): Promise<void> {
+    this.#isTouched = false
+    await forEachAtOnce(this.#events.take(), async ({ name, path }) => {
+      const entry = await this.#store.look(path).catch(() => undefined)
+      const seen = this.#seen.get(name)
+      const version = entry?.version ?? GONE
+      const isFolder = entry?.kind === 'folder'
+      if (version === (this.#changes.versionOf(name) ?? seen?.version ?? GONE)) return
+      // The entries of a new folder begin their rest when a look finds them.
+      if (isFolder && seen === undefined && !this.#tree.isExcluded(name, true)) this.#lookSoon()
+      this.#changes.handleChange(name, version, this.#clock.now())
+    })
+  }
+
+  /** Looks at all entries, and makes a version if they have changed and rested. */
+  async #renew(signal: AbortSignal): Promise<void> {
+    const begunAt = this.#clock.now()
+    let failure: unknown
+    // Programs remove a file for a moment when they save it, so this is a change like any other.
+    const listing = await this.#look(signal).catch((error: unknown): Listing => {
+      signal.throwIfAborted()
+      failure = error
+      return new Map()
+    })
+    for (const name of differences(this.#seen, listing)) {
+      this.#changes.handleChange(name, listing.get(name)?.version ?? GONE, begunAt)
+    }
+    this.#seen = listing
+    this.#warnOfWatching()
+    if (!this.#changes.handleLook(begunAt)) return
+    const rested = this.#rested()
+    if (this.#isOffered(rested)) return this.#changes.handleOffered()
+    if (failure !== undefined) {
+      this.#offered = rested
+      throw failure
+    }
+    const reading = await this.#sources.read(rested, { signal })
+    const now = this.#clock.now()
+    if (reading.changed.length > 0 && !this.#changes.isOverdue(now)) {
+      for (const { name } of reading.changed) this.#changes.handleChange(name, '', now)
+      return
+    }
+    for (const { name } of reading.changed) this.#changes.handleRestless(name, now)
+    this.#offered = reading.isProvisional ? undefined : this.#rested()
+    this.#changes.handleOffered()
+    this.#handlers.onVersion(this.#sources.describe(reading))
+  }
+
+  async #look(signal: AbortSignal | undefined): Promise<Listing> {
+    const begunAt = this.#clock.now()
+    try {
+      return await this.#events.during((hooks) => this.#tree.look({ ...hooks, signal }))
+    } finally {
+      const share = this.#events.failure === undefined ? LOOK_SHARE : UNWATCHED_SHARE
+      const now = this.#clock.now()
+      this.#soonAt = now + (now - begunAt) / SOON_SHARE
+      this.#lookAt = now + Math.max(LOOK_MS, (now - begunAt) / share)
+    }
+  }
+
+  /** The last look, without the files and links that change all the time. */
+  #rested(): Listing {
+    const { restless } = this.#changes
+    if (restless.size === 0) return this.#seen
+    const rested = new Map(this.#seen)
+    for (const name of restless) {
+      const entry = rested.get(name)
+      if (entry !== undefined && entry.kind !== 'folder')
+        rested.set(name, leaveOut(entry, RESTLESS))
+    }
+    return rested
+  }
+
+  /** Entries that are not offered change the date of their folder, too. That alone is no new version. */
+  #isOffered(listing: Listing): boolean {
+    const offered = this.#offered
+    if (offered === undefined || differences(offered, listing).length > 0) return false
+    if (!this.#changes.isEmpty) return true
+    return [...listing.values()].every(
+      ({ name, modifiedAt }) =>
+        offered.get(name)?.modifiedAt === modifiedAt || this.#events.isNoisy(name),
+    )
+  }
+
+  #warnOfWatching(): void {
+    const { failure } = this.#events
+    if (failure === undefined || this.#hasWarnedOfWatching) return
+    this.#hasWarnedOfWatching = true
+    const remedy = 'on Linux, raise fs.inotify.max_user_watches, or exclude folders'
+    this.#handlers.onProblem(`changes are noticed late (${failure.message}): ${remedy}`)
+  }
+}
+
+/** The names of the entries that differ in more than the date of a folder. */
+function differences(former: Listing, later: Listing): string[] {
+  const names: string[] = []
+  for (const name of former.keys()) if (!later.has(name)) names.push(name)
+  for (const [name, entry] of later) if (!isSame(entry, former.get(name))) names.push(name)
+  return names
+}
+
+function isSame(one: SourceEntry, other: SourceEntry | undefined): boolean {
+  if (one.kind !== other?.kind || one.path !== other.path || one.mode !== other.mode) return false
+  if (one.kind === 'other') return one.reason === other.reason
+  return one.kind === 'folder' || one.version === other.version
+}

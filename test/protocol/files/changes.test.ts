@@ -1,0 +1,40 @@
+/** When changed files are offered. */
+
+import t from 'tap'
+import { Changes } from '../../../protocol/files/changes.ts'
+
+t.test('a version waits until all entries have rested (files.md 6.2)', async (t) => {
+  const changes = new Changes()
+  t.notOk(changes.isDue(0))
+  changes.handleChange('a', '1', 0)
+  changes.handleChange('b', '1', 1_000)
+  changes.handleChange('b', '1', 2_000)
+  t.same([changes.isDue(2_999), changes.handleLook(2_999)], [false, false])
+  t.same([changes.versionOf('a'), changes.versionOf('b')], [undefined, '1'])
+  t.same([changes.isDue(3_000), changes.handleLook(3_000), changes.isEmpty], [true, true, true])
+  changes.handleOffered()
+  t.notOk(changes.isDue(100_000))
+})
+
+t.test('an entry without a rest holds up nothing until it rests (files.md 6.3)', async (t) => {
+  const changes = new Changes()
+  for (let now = 0; now <= 8_000; now += 1_000) {
+    t.notOk(changes.isDue(now))
+    changes.handleChange('log', `${now}`, now)
+  }
+  t.ok(changes.isDue(8_000) && changes.handleLook(8_000))
+  t.same([...changes.restless], ['log'])
+  changes.handleOffered()
+  changes.handleChange('log', 'more', 9_000)
+  changes.handleRestless('other', 9_000)
+  t.same([changes.isDue(10_999), changes.isDue(11_000)], [false, true])
+  t.ok(changes.handleLook(11_000) && changes.isEmpty)
+})
+
+t.test('ever new entries hold up a version for a minute (files.md 6.3)', async (t) => {
+  const changes = new Changes()
+  for (let now = 0; now < 60_000; now += 1_000) changes.handleChange(`${now}`, '1', now)
+  t.same([changes.isDue(59_999), changes.isDue(60_000)], [false, true])
+  t.ok(changes.handleLook(60_000))
+  t.same([...changes.restless], ['59000'])
+})
