@@ -28,9 +28,10 @@ import type { Channel } from '../../parts/channels/channel.ts'
 import type { Destination } from './destination.ts'
 import { OfferEndedError } from './errors.ts'
 import type { Holding } from './holding.ts'
-import { FileWarnings } from './problems.ts'
+import { FileMetrics } from './metrics.ts'
 import { Transfer, type TransferOptions, type TransferPeers } from './transfer.ts'
 import { Uploads } from './uploads.ts'
+import { FileWarnings } from './warnings.ts'
 
 /** How often a node says at most how many pieces it has. */
 const SAY_MS = 1_000
@@ -63,6 +64,7 @@ export class FilesHub {
   readonly lyre: Lyre
   readonly warnings: FileWarnings
   readonly #channel: Channel
+  readonly #metrics: FileMetrics
   readonly #uploads: Uploads
   readonly #holdings = new Map<string, Holding>()
   readonly #holders = new Map<string, Map<Uuid, HolderRecord>>()
@@ -85,7 +87,10 @@ export class FilesHub {
     this.warnings = new FileWarnings(lyre)
     this.#channel = lyre.channel(FILES_CHANNEL)
     this.#check()
-    this.#uploads = new Uploads(lyre, this.#channel, (uuid, id) => this.#find(uuid, id))
+    this.#metrics = new FileMetrics(lyre, () => this.#holdings.values())
+    this.#uploads = new Uploads(lyre, this.#channel, this.#metrics, (uuid, id) =>
+      this.#find(uuid, id),
+    )
     this.#channel.on('enter', ({ peer }) => this.#tellTransfers(peer.uuid))
     this.#channel.on('exit', ({ peer }) => {
       this.#uploads.handleExit(peer.uuid)
@@ -244,6 +249,7 @@ export class FilesHub {
     const peers: TransferPeers = {
       send: (uuid, message) => this.#send(uuid, { ...message, id: this.#idAt(transfer, uuid) }),
       blame: (uuid) => {
+        this.#metrics.damagedCount++
         peers.send(uuid, { type: 'problem', id: version.id, problem: 'damaged' })
         const piece = `a piece of ${version.name} from ${this.#nameOf(uuid)}`
         this.warnings.warn(`${piece} arrived damaged, and is requested again`)
@@ -334,14 +340,17 @@ export class FilesHub {
     else if (message.type === 'cancel') this.#uploads.handleCancel(uuid, message)
     else if (message.type === 'taken') this.#uploads.handleTaken(uuid)
     else if (message.type === 'problem') {
-      const name = this.#find(uuid, id)?.value.name
-      if (name !== undefined) this.warnings.handleProblem(this.#nameOf(uuid), name, message.problem)
+      const holding = this.#find(uuid, id)
+      if (holding !== undefined) this.warnings.handleProblem(uuid, holding, message.problem)
     } else if (message.type === 'ask') {
       const bits = this.#find(uuid, id)?.held.bits
       // It changes while more pieces arrive, and the message may have to wait.
       if (bits !== undefined) this.#send(uuid, { type: 'pieces', id, bits: bits.slice() })
     } else {
-      if (message.type === 'part') this.#send(uuid, { type: 'taken', id, piece: message.piece })
+      if (message.type === 'part') {
+        this.#metrics.bytes.in += message.content.length
+        this.#send(uuid, { type: 'taken', id, piece: message.piece })
+      }
       for (const transfer of this.#transfers.keys()) {
         if (this.#idAt(transfer, uuid) === id) transfer.handleMessage(uuid, message)
       }

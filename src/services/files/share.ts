@@ -1,20 +1,20 @@
 // Files that the user offers to a group. When they change, the new version is offered.
 
 import {
-  bytesToId,
   isNewer,
   type LeftOutEntry,
   type OfferId,
   type OfferValue,
-  offerKey,
   TITLE_LENGTH_MAX,
 } from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
+import { type FleetMember, FleetView } from './fleet-view.ts'
 import type { Holding } from './holding.ts'
 import { type FilesHub, filesOf } from './hub.ts'
+import { OwnSeries } from './series.ts'
 import { SourceTree } from './source-tree.ts'
 import type { ReadProgress, Snapshot } from './sources.ts'
 import type { FileStore } from './store.ts'
@@ -51,6 +51,8 @@ export class Share {
   readonly group: string
   readonly #disk: FileStore
   readonly #hub: FilesHub
+  readonly #fleet: FleetView
+  readonly #series: OwnSeries
   readonly #versions: Versions
   readonly #options: PublishOptions
   #name = ''
@@ -77,6 +79,16 @@ export class Share {
     this.#disk = disk
     this.#hub = filesOf(lyre)
     this.group = group
+    this.#fleet = new FleetView(this.#hub, () => {
+      const [holding, { id, name, holders }] = [this.#holding, this]
+      return holding && id !== undefined
+        ? { key: holding.key, id, name, group, holders }
+        : undefined
+    })
+    this.#series = new OwnSeries(this.#hub, disk.hash, {
+      holding: () => this.#holding,
+      replace: (holding) => this.#replace(holding),
+    })
     const tree = new SourceTree(disk, paths, options.exclude)
     this.#versions = new Versions(disk, lyre, tree, {
       onVersion: (snapshot) => this.#offer(snapshot),
@@ -125,6 +137,11 @@ export class Share {
     })
   }
 
+  /** Each machine that has fetched a version or has begun to, also if it has left: which version it has, and why it failed. */
+  get fleet(): FleetMember[] {
+    return this.#fleet.list()
+  }
+
   /** A peer of the same name that has offered other files under the same name since. Members only see those. */
   get rival(): Peer | undefined {
     const newer = this.#newer
@@ -138,6 +155,8 @@ export class Share {
     this.#isClosed = true
     this.#endWatching()
     this.#versions.stop()
+    this.#fleet.close()
+    this.#series.close()
     if (this.#holding !== undefined) this.#hub.remove(this.#holding)
   }
 
@@ -145,15 +164,18 @@ export class Share {
   async open(): Promise<void> {
     const { lyre } = this.#hub
     this.#hub.join(this.group)
+    this.#fleet.open()
     try {
       const snapshot = await this.#versions.first(this.#options)
       this.#name = this.#options.name ?? snapshot.title
+      await this.#series.load(this.#name)
       this.#offer(snapshot)
     } catch (error) {
-      this.#versions.stop()
+      this.close()
       throw error
     }
     if (this.#isClosed) return
+    this.#series.open()
     // Without timers, a program can end when its node has stopped.
     const start = () => this.#versions.start()
     const stop = () => this.#versions.stop()
@@ -195,27 +217,31 @@ export class Share {
     const { manifest, version } = snapshot
     const former = this.#snapshot
     const name = this.#name
-    const { name: from, stableId, clock } = this.#hub.lyre
-    const series = this.#disk.hash(new TextEncoder().encode(`${stableId ?? from}\0${name}`))
-    const key = this.#holding?.key ?? offerKey(bytesToId(series).slice(0, 32), this.group)
+    const { name: from, clock } = this.#hub.lyre
     // A file can change in ways that a manifest does not show. Its pieces are read from the new snapshot then.
     this.#snapshot = snapshot
     if (version.id === this.#value?.id) return
     const now = { at: clock.wall(), source: true, held: version.pieces, full: false }
     const holding: Holding = {
-      key,
+      key: this.#series.key(this.group, version.id),
       manifest,
       held: PieceSet.full(version.pieces),
       read: (piece) => this.#read(piece),
       release: (content) => this.#disk.release(content),
       value: { ...version, name, from: from.slice(0, TITLE_LENGTH_MAX), ...now },
     }
-    this.#hub.add(holding)
-    this.#holding = holding
+    this.#replace(holding)
     this.#warned.clear()
     this.#outdo()
     if (former !== undefined) this.#warnOfOmissions(former)
     this.#warnOfLacks()
+  }
+
+  #replace(holding: Holding): void {
+    const former = this.#holding
+    if (former !== undefined && former.key !== holding.key) this.#hub.remove(former)
+    this.#hub.add(holding)
+    this.#holding = holding
   }
 
   async #read(piece: number): Promise<Uint8Array | undefined> {

@@ -13,6 +13,7 @@ import { Pace } from '../../../protocol/files/pace.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import type { Channel } from '../../parts/channels/channel.ts'
 import type { Holding } from './holding.ts'
+import type { FileMetrics } from './metrics.ts'
 
 /** A peer that fetches four offers at once has this many requests open. */
 const REQUESTS_MAX = 256
@@ -43,6 +44,7 @@ interface Traffic {
 export class Uploads {
   readonly #lyre: Lyre
   readonly #channel: Channel
+  readonly #metrics: FileMetrics
   readonly #find: (uuid: Uuid, id: OfferId) => Holding | undefined
   readonly #traffic = new Map<Uuid, Traffic>()
   readonly #requests = new Map<Uuid, Map<string, OpenRequest>>()
@@ -51,10 +53,12 @@ export class Uploads {
   constructor(
     lyre: Lyre,
     channel: Channel,
+    metrics: FileMetrics,
     find: (uuid: Uuid, id: OfferId) => Holding | undefined,
   ) {
     this.#lyre = lyre
     this.#channel = channel
+    this.#metrics = metrics
     this.#find = find
   }
 
@@ -143,6 +147,7 @@ export class Uploads {
       }
       if (!isWanted()) return
       traffic.pace.handleSent(part.length, this.#lyre.clock.now())
+      this.#metrics.bytes.out += part.length
       const size = content.length
       const isLast = offset + part.length === size && request.piece !== MANIFEST_PIECE
       traffic.untaken.push(() => isLast && this.#find(uuid, request.id)?.release(content))
