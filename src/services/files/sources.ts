@@ -28,6 +28,20 @@ import { listOf } from './title.ts'
 export const RESTLESS = 'it changes all the time'
 /** These errors can end while the file stays as it is. */
 const PASSING: readonly unknown[] = ['EBUSY', 'EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN', 'ETIMEDOUT']
+/**
+ * Opening a small file takes longer than sending it, and each receiver would cause that again. So an offer with many files keeps the
+ * small ones in memory.
+ */
+const KEPT = { filesMin: 256, fileBytesMax: 16_384, bytesMax: 33_554_432 }
+const EMPTY: Read = { hashes: new Uint8Array(), content: undefined }
+
+/** A file that was read. */
+interface Read {
+  /** Of all its pieces. */
+  readonly hashes: Uint8Array
+  /** Set if it is kept in memory. */
+  readonly content: Uint8Array | undefined
+}
 
 /** How much of the files has been read. */
 export interface ReadProgress {
@@ -65,8 +79,8 @@ export interface Snapshot {
 /** The content of shared files. */
 export class Sources {
   readonly #store: FileStore
-  /** The hashes of the files of the last reading, by keyOf(). */
-  #hashes = new Map<string, Uint8Array>()
+  /** The files of the last reading, by keyOf(). */
+  #reads = new Map<string, Read>()
 
   constructor(store: FileStore) {
     this.#store = store
@@ -82,18 +96,22 @@ export class Sources {
       onProgress?.({ ...progress })
     }
     report(0)
-    const hashes = new Map<string, Uint8Array>()
+    const reads = new Map<string, Read>()
+    let freeBytes = files.length < KEPT.filesMin ? 0 : KEPT.bytesMax
     const unread = files.filter((file) => {
-      const known = file.bytes === 0 ? new Uint8Array() : this.#hashes.get(keyOf(file))
-      if (known !== undefined) hashes.set(keyOf(file), known)
+      const known = file.bytes === 0 ? EMPTY : this.#reads.get(keyOf(file))
+      if (known !== undefined) reads.set(keyOf(file), known)
+      freeBytes -= known?.content?.length ?? 0
       return known === undefined
     })
     const entries = new Map(listing)
     const changed: SourceEntry[] = []
     let isProvisional = false
     const read = async (file: SourceEntry) => {
-      const result = await this.#hash(file, report)
-      if (result instanceof Uint8Array) return void hashes.set(keyOf(file), result)
+      const isKept = file.bytes <= Math.min(KEPT.fileBytesMax, freeBytes)
+      if (isKept) freeBytes -= file.bytes
+      const result = await this.#readFile(file, isKept, report)
+      if (result !== undefined && 'hashes' in result) return void reads.set(keyOf(file), result)
       const hasChanged = result === undefined || isMissing(result.error)
       if (hasChanged) changed.push(file)
       isProvisional ||= PASSING.includes(codeOf(result?.error))
@@ -105,7 +123,7 @@ export class Sources {
     )
     // A hard disk is slow if it reads several large files at once.
     for (const file of unread) if (file.bytes > PIECE_BYTES) await read(file)
-    this.#hashes = hashes
+    this.#reads = reads
     return { entries: [...entries.values()], changed, isProvisional }
   }
 
@@ -124,7 +142,8 @@ export class Sources {
     const unread = all('other').map(({ name, reason = '' }) => {
       return { name: cut(name, NAME_BYTES_MAX), reason }
     })
-    const hashes = concatenate(files.map((file) => this.#hashes.get(keyOf(file)) as Uint8Array))
+    const reads = files.map((file) => this.#reads.get(keyOf(file)) as Read)
+    const hashes = concatenate(reads.map((one) => one.hashes))
     const manifest: Manifest = {
       files: files.map((one) => ({ name: one.name, bytes: one.bytes, ...this.#attributesOf(one) })),
       hashes,
@@ -144,7 +163,7 @@ export class Sources {
       version: { id: idOf(encoded), ...sizeOf(files), plain: plainVersion },
       leftOut: manifest.leftOut,
       lacks: lacksOf(manifest, plain.length),
-      read: readerOf(this.#store, files, hashes),
+      read: readerOf(this.#store, files, hashes, reads),
     }
   }
 
@@ -153,26 +172,28 @@ export class Sources {
     return this.#store.disk.path.sep === '/' ? { mode, modifiedAt } : { modifiedAt }
   }
 
-  /** @returns the hashes of all pieces, the error of the disk, or undefined if the file has changed. */
-  async #hash(
+  /** @returns the error of the disk if there is one, or undefined if the file has changed. */
+  async #readFile(
     { path, bytes, version }: SourceEntry,
+    isKept: boolean,
     report: (read: number) => void,
-  ): Promise<Uint8Array | { readonly error: unknown } | undefined> {
+  ): Promise<Read | { readonly error: unknown } | undefined> {
     const store = this.#store
     const failed = (error: unknown) => ({ error })
     const hashes: Uint8Array[] = []
+    let kept: Uint8Array | undefined
     for (let offset = 0; offset < bytes; offset += PIECE_BYTES) {
       const size = Math.min(PIECE_BYTES, bytes - offset)
       const content = await store.read(path, offset, size).catch(failed)
       if ('error' in content) return content
       hashes.push(store.hash(content))
-      store.release(content)
+      if (isKept) kept = content
+      else store.release(content)
       report(content.length)
     }
-    const isSame = (after?: { readonly version: string }) => after?.version === version
-    return store
-      .look(path)
-      .then((after) => (isSame(after) ? concatenate(hashes) : undefined), failed)
+    const after = await store.look(path).catch(failed)
+    if (after !== undefined && 'error' in after) return after
+    return after?.version === version ? { hashes: concatenate(hashes), content: kept } : undefined
   }
 }
 
@@ -184,10 +205,14 @@ function readerOf(
   store: FileStore,
   files: readonly SourceEntry[],
   hashes: Uint8Array,
+  reads: readonly Read[],
 ): Snapshot['read'] {
   const pieces = new PieceTable({ files, hashes })
   return async (piece) => {
     const { file, offset, bytes } = pieces.placeOf(piece)
+    const kept = reads[file]?.content
+    // The caller releases what it gets.
+    if (kept !== undefined) return kept.slice()
     const { path, version } = files[file] as SourceEntry
     const content = await store.read(path, offset, bytes).catch((error: unknown) => {
       if (!isMissing(error)) throw error
