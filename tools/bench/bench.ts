@@ -24,8 +24,8 @@ const BENCHMARKS = new Map<string, Benchmark>(
     compare: { about: 'Lyre beside other libraries; the default', takes: OPTIONS },
     calls: { about: 'calls of services beside bare whispers' },
     files: {
-      about: 'files in network namespaces; needs Linux, nc and 10 GiB',
-      takes: '[speed] [whispers] [swarm]',
+      about: 'speed, whispers, swarm, small, change; needs Linux, nc, rsync and 10 GiB',
+      takes: '[CASE...]',
       command: [join(ROOT, 'test/network/run'), process.execPath],
     },
     web: { about: 'the frames of the page with 200 nodes', takes: '[PATH OF CHROMIUM]' },

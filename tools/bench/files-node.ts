@@ -1,21 +1,25 @@
-/** One node of `npm run bench -- files`: `files-node.js share|fetch PATH`. It reports to its parent. */
+/** One node of `npm run bench -- files`: `files-node.js share|fetch|look PATH`. It reports to its parent. */
 
 import { createLyre } from 'lyre'
 import { offers, publish } from 'lyre/files'
 
-/** What a node says when it is ready, after each piece, when it has everything, and when it is asked. */
+/** What a node says when it is ready, after each MiB, when it has everything, when it sees a version, and when it is asked. */
 export interface FilesReport {
-  readonly event: 'ready' | 'checked' | 'piece' | 'done' | 'asked'
+  readonly event: 'ready' | 'checked' | 'piece' | 'done' | 'asked' | 'changed'
   /** How much of the file it has. */
   readonly heldBytes: number
   /** The most memory that it has needed beyond that of the idle node. */
   readonly memoryBytes: number
   /** How long the fetch took. */
   readonly ms: number
+  /** The processor time that it has used so far. */
+  readonly cpuMs: number
   /** The times from a whisper to its answer, before and during the fetch. */
   readonly idleTripsMs: readonly number[]
   readonly busyTripsMs: readonly number[]
 }
+
+const REPORT_BYTES = 1_048_576
 
 const [role, path = '', whispers] = process.argv.slice(2)
 const lyre = createLyre({ name: role, interface: 'eth0' })
@@ -28,7 +32,9 @@ let begunAt = 0
 function report(event: FilesReport['event']): void {
   const memoryBytes = process.resourceUsage().maxRSS * 1_024 - idleBytes
   const ms = performance.now() - begunAt
-  process.send?.({ event, heldBytes, memoryBytes, ms, ...(event === 'done' && trips) })
+  const { user, system } = process.cpuUsage()
+  const cpuMs = (user + system) / 1_000
+  process.send?.({ event, heldBytes, memoryBytes, ms, cpuMs, ...(event === 'done' && trips) })
 }
 
 async function whisper(times: number[], isOver: () => boolean): Promise<void> {
@@ -47,6 +53,8 @@ if (role === 'share') {
   lyre.on('whisper', ({ peer, content }) => lyre.whisper(peer, content))
   await publish(lyre, 'BENCH', [path])
   report('ready')
+} else if (role === 'look') {
+  offers(lyre, 'BENCH', () => report('changed'))
 } else {
   if (whispers) await whisper(trips.idleTripsMs, () => trips.idleTripsMs.length === 20)
   offers(lyre, 'BENCH', async (offer) => {
@@ -57,6 +65,8 @@ if (role === 'share') {
       to: path,
       onProgress({ bytes, isChecking }) {
         if (isChecking) return
+        // A report for each small file would slow the fetch down.
+        if (isChecked && bytes - heldBytes < REPORT_BYTES && bytes < offer.bytes) return
         heldBytes = bytes
         report(isChecked ? 'piece' : 'checked')
         isChecked = true

@@ -1,25 +1,28 @@
 /**
- * Measures files between machines in network namespaces: `npm run bench -- files [speed] [whispers] [swarm]`. It needs 10 GiB in the
- * temporary folder. Prints medians of the rounds.
+ * Measures files between machines in network namespaces: `npm run bench -- files [speed] [whispers] [swarm] [small] [change]`.
+ * `swarm` needs 10 GiB in the temporary folder. Prints medians of three rounds, or of LYRE_ROUNDS.
  */
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
-import { randomInt } from 'node:crypto'
+import { randomBytes, randomInt } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { FilesReport } from './files-node.ts'
 import { programPath } from './paths.ts'
 
 const MIB = 2 ** 20
 const GIB = 2 ** 30
-const ROUNDS = 3
 const RECEIVERS = 8
-const MEASURES = { speed, whispers, swarm }
+const SMALL_FILES = 10_000
+const WATCHED_FILES = 20_000
+const WATCH_MS = 30_000
+const MEASURES = { speed, whispers, swarm, small, change }
 const NODE = programPath('files-node')
 
-const { LYRE_NETWORK_IS_PRIVATE } = process.env
+const { LYRE_NETWORK_IS_PRIVATE, LYRE_ROUNDS = '3' } = process.env
 if (LYRE_NETWORK_IS_PRIVATE !== 'yes') throw new Error('run this by npm run bench -- files')
 const chosen = process.argv.slice(2)
 const unknown = chosen.find((name) => !Object.hasOwn(MEASURES, name))
@@ -37,6 +40,21 @@ const limit = (rate: string) => shell(`${on(0)} tc qdisc replace dev eth0 root $
 
 function quantile(values: readonly number[], part = 0.5): number {
   return values.toSorted((one, other) => one - other)[Math.floor(values.length * part)] as number
+}
+
+/** Creates a file of random bytes, unless it exists. */
+function createFile(name: string, bytes: number): void {
+  shell(`[ -e ${name} ] || { head -c ${bytes} /dev/urandom >${name}; sync ${name}; }`)
+}
+
+/** Creates a folder like node_modules, unless it exists: files of up to 8 KiB, 20 in each folder. */
+function createTree(name: string, count: number): void {
+  if (mkdirSync(join(folder, name), { recursive: true }) === undefined) return
+  for (let file = 0; file < count; file++) {
+    const parent = join(folder, name, `${Math.floor(file / 400)}`, `${Math.floor(file / 20)}`)
+    mkdirSync(parent, { recursive: true })
+    writeFileSync(join(parent, `${file}.js`), randomBytes(1 + ((file * 4_099) % 8_192)))
+  }
 }
 
 /** What a machine has sent, with the headers of TCP. */
@@ -70,12 +88,13 @@ async function oneToOne(file: string, ...args: string[]): Promise<[FilesReport, 
   const receiver = start(1, 'fetch', 'to', ...args)
   const [got, sent] = [await until(receiver, 'done'), await until(publisher, 'asked')]
   await Promise.all([publisher, receiver].map(kill))
-  shell(`cmp ${file} to/${file}; rm -r to`)
+  shell(`diff -rq ${file} to/${file}; rm -r to`)
   return [got, sent]
 }
 
 /** Both write the file to the disk, and wait for it. */
 async function speed(): Promise<Record<string, number>> {
+  createFile('large', GIB)
   limit('tbf rate 1gbit burst 128k latency 10ms')
   const listener = spawn('sh', ['-c', `${on(1)} nc -dnvl 9000 >copy; sync copy`], { cwd: folder })
   await once(listener.stderr, 'data')
@@ -96,6 +115,7 @@ async function speed(): Promise<Record<string, number>> {
 
 /** On a slow link, the delay of a whisper shows how many parts were in front of it. */
 async function whispers(): Promise<Record<string, number>> {
+  createFile('small', 32 * MIB)
   limit('tbf rate 20mbit burst 4k latency 2s')
   const [{ idleTripsMs, busyTripsMs, ms }] = await oneToOne('small', 'whispers')
   // A packet of 1,514 bytes has 1,448 of content.
@@ -110,6 +130,7 @@ async function whispers(): Promise<Record<string, number>> {
 
 /** Each receiver is killed once at a random moment, and so is the publisher. */
 async function swarm(): Promise<Record<string, number>> {
+  createFile('large', GIB)
   limit('pfifo')
   const machines = Array.from({ length: RECEIVERS + 1 }, (_, machine) => machine)
   const before = machines.map(sentBy)
@@ -139,7 +160,53 @@ async function swarm(): Promise<Record<string, number>> {
   }
 }
 
-shell(`head -c ${GIB} /dev/urandom >large; head -c ${32 * MIB} large >small; sync large`)
+/** Both servers are running, and nothing else waits for the disk. Lyre's time begins when the receiver sees the offer. */
+async function small(): Promise<Record<string, number>> {
+  createTree('tree', SMALL_FILES)
+  limit('tbf rate 1gbit burst 128k latency 10ms')
+  const settings = `use chroot = no\nuid = 0\ngid = 0\nreverse lookup = no\nlog file = /dev/null`
+  writeFileSync(join(folder, 'rsyncd.conf'), `${settings}\n[all]\npath = ${folder}\n`)
+  const command = `exec ${on(0)} rsync --daemon --no-detach --config=rsyncd.conf`
+  const daemon = spawn('sh', ['-c', command], { cwd: folder, stdio: 'ignore' })
+  shell(`timeout 10 sh -c 'until ${on(1)} nc -z 10.9.0.1 873; do sleep 0.1; done'; sync`)
+  const begunAt = performance.now()
+  shell(`${on(1)} rsync -a rsync://10.9.0.1/all/tree copy/; sync`)
+  const ms = performance.now() - begunAt
+  await kill(daemon)
+  const [got] = await oneToOne('tree')
+  shell('rm -r copy')
+  return {
+    'rsync -a and sync, s': ms / 1e3,
+    'Lyre, s': got.ms / 1e3,
+    'Lyre, of the time of rsync': got.ms / ms,
+    'more memory at the receiver, MB': got.memoryBytes / 1e6,
+  }
+}
+
+/** A publisher with one peer watches files that rest, and then one of them changes. */
+async function change(): Promise<Record<string, number>> {
+  createTree('watched', WATCHED_FILES)
+  limit('pfifo')
+  const publisher = start(0, 'share', 'watched')
+  await until(publisher, 'ready')
+  const peer = start(1, 'look')
+  await until(peer, 'changed')
+  // The garbage of the first reading is collected meanwhile.
+  await sleep(WATCH_MS / 2)
+  const before = await until(publisher, 'asked')
+  await sleep(WATCH_MS)
+  const after = await until(publisher, 'asked')
+  const changedAt = performance.now()
+  writeFileSync(join(folder, 'watched/0/0/0.js'), randomBytes(100))
+  await until(peer, 'changed')
+  const ms = performance.now() - changedAt
+  await Promise.all([publisher, peer].map(kill))
+  return {
+    'until a peer sees the new version, s': ms / 1e3,
+    'watching, % of a core': (100 * (after.cpuMs - before.cpuMs)) / (after.ms - before.ms),
+  }
+}
+
 shell('ip link add name switch up type bridge forward_delay 0')
 for (let machine = 0; machine <= RECEIVERS; machine++) {
   shell(`ip netns add m${machine}
@@ -150,7 +217,7 @@ for (let machine = 0; machine <= RECEIVERS; machine++) {
 for (const [name, measure] of Object.entries(MEASURES)) {
   if (chosen.length > 0 && !chosen.includes(name)) continue
   const rounds: Record<string, number>[] = []
-  for (let round = 0; round < ROUNDS; round++) rounds.push(await measure())
+  for (let round = 0; round < Number(LYRE_ROUNDS); round++) rounds.push(await measure())
   for (const figure of Object.keys(rounds[0]!)) {
     const values = rounds.map((round) => round[figure]!)
     const all = values.map((value) => value.toPrecision(4)).join(', ')
