@@ -11,6 +11,7 @@ import type { Disk, Storage } from '../host.ts'
 import { systemClock } from './clock.ts'
 import { decodePath, encodePath } from './file-names.ts'
 import { describeProcess, isRunning } from './processes.ts'
+import { syncVolumes } from './volumes.ts'
 
 type Name = keyof FileCalls
 type NodeFunction = (...args: unknown[]) => unknown
@@ -26,6 +27,7 @@ const NAMING: readonly Name[] = ['readdir', 'readlink', 'realpath']
 export const systemFiles: FileSystem = {
   call: (name, ...args) => decode(functionOf(name, 'Sync')(...encode(name, args))) as never,
   request: (name, ...args) => request(name, encode(name, args)) as never,
+  syncVolumes,
   watch(folder, callback) {
     const options = { persistent: false, encoding: 'buffer' } as const
     const watcher = fs.watch(encodePath(folder), options, (_, name) => {

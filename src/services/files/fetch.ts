@@ -1,11 +1,13 @@
 // A fetch into a folder. It is also a holding from its beginning, so that others get the pieces that are here.
 
-import type { OfferId, OfferValue } from '../../../protocol/files/files.ts'
+import { isNewer, type OfferId, type OfferValue } from '../../../protocol/files/files.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
-import type { Destination } from './destination.ts'
+import { Destination, type DestinationOptions } from './destination.ts'
+import { OfferEndedError } from './errors.ts'
 import type { Holding } from './holding.ts'
 import type { FilesHub } from './hub.ts'
 import type { FileStore } from './store.ts'
+import { isFull } from './target/failures.ts'
 
 /** How long to wait before a full disk is tried again. */
 const FULL_MS = 5_000
@@ -27,10 +29,9 @@ export interface FetchProgress {
 /** What to fetch, and where to write it. */
 export interface FetchSubject {
   readonly key: string
-  readonly version: Pick<OfferValue, 'id' | 'at' | 'name' | 'from' | 'files' | 'bytes'>
+  readonly version: Pick<OfferValue, 'id' | 'at' | 'name' | 'from' | 'files' | 'bytes' | 'plain'>
   readonly manifest: Uint8Array
-  /** It has been checked. */
-  readonly destination: Destination
+  readonly where: Omit<DestinationOptions, 'insist'>
 }
 
 /** One fetch of an offer. */
@@ -38,28 +39,26 @@ export class Fetch implements Holding {
   readonly key: string
   readonly manifest: Uint8Array
   readonly held: PieceSet
+  /** Check it before run(). */
+  readonly destination: Destination
   readonly #disk: FileStore
   readonly #hub: FilesHub
   readonly #version: FetchSubject['version']
-  readonly #destination: Destination
   #heldBytes = 0
   /** The writes that wait for room on the disk. Each function lets one try again. */
   readonly #stuck = new Set<() => void>()
   #isOver = false
+  #isOnDisk = false
   #report = () => {}
 
-  constructor(
-    disk: FileStore,
-    hub: FilesHub,
-    { key, version, manifest, destination }: FetchSubject,
-  ) {
+  constructor(disk: FileStore, hub: FilesHub, { key, version, manifest, where }: FetchSubject) {
     this.#disk = disk
     this.#hub = hub
     this.#version = version
-    this.#destination = destination
+    this.destination = new Destination(disk, { ...where, insist: (act) => this.#insist(act) })
     this.key = key
     this.manifest = manifest
-    this.held = destination.held
+    this.held = this.destination.held
   }
 
   get id(): OfferId {
@@ -67,14 +66,16 @@ export class Fetch implements Holding {
   }
 
   get value(): OfferValue {
-    const { size: held, total: pieces } = this.held
+    const { size, total: pieces } = this.held
+    // Publishers may leave when a node has all pieces.
+    const held = this.#isOnDisk ? size : Math.min(size, Math.max(0, pieces - 1))
     return { ...this.#version, source: false, pieces, held, full: this.#stuck.size > 0 }
   }
 
   async read(piece: number): Promise<Uint8Array | undefined> {
-    const content = await this.#destination.read(piece)
+    const content = await this.destination.read(piece)
     // The user has changed or removed a file.
-    if (content === undefined && this.held.isComplete) this.#hub.remove(this)
+    if (content === undefined && this.#isOnDisk) this.#hub.remove(this)
     return content
   }
 
@@ -86,7 +87,7 @@ export class Fetch implements Holding {
     signal: AbortSignal,
     onProgress: ((progress: FetchProgress) => void) | undefined,
   ): Promise<void> {
-    const { pieces } = this.#destination
+    const { pieces } = this.destination
     this.#report = () => {
       this.#hub.update(this)
       onProgress?.({
@@ -99,45 +100,58 @@ export class Fetch implements Holding {
     }
     const cancel = () => this.#giveUp()
     signal.addEventListener('abort', cancel)
-    this.#hub.add(this)
+    const unwatch = this.#hub.watch((key) => key === this.key && this.#ending() && cancel())
     try {
-      await this.#insist(() => this.#destination.begin())
+      this.#hub.add(this)
+      const needless = await this.destination.begin()
       for (let piece = 0; piece < pieces.count; piece++) {
         if (this.held.has(piece)) this.#heldBytes += pieces.bytesOf(piece)
       }
       this.#report()
       const write = async (piece: number, bytes: Uint8Array) => {
-        await this.#insist(() => this.#destination.write(piece, bytes))
+        await this.destination.write(piece, bytes)
         this.#heldBytes += bytes.length
         this.#report()
       }
-      const what = { id: this.id, isManifest: false, pieces, held: this.held }
+      const what = { id: this.id, isManifest: false, pieces, held: needless }
       const version = { version: this.value, signal }
       await this.#hub.fetch(this.key, version, { ...what, hash: this.#disk.hash, write, cancel })
-      await this.#destination.end()
+      await this.destination.end()
+      this.#isOnDisk = true
       // The program may stop its node now, and the publisher wants to know.
       this.#hub.say(this)
       this.#hub.trim()
     } catch (error) {
       this.#hub.remove(this)
-      throw error
+      // A wait for the disk that is given up ends with the error of the disk.
+      if (!isFull(error)) throw error
+      throw signal.aborted ? signal.reason : (this.#ending() ?? error)
     } finally {
       signal.removeEventListener('abort', cancel)
+      unwatch()
+      this.#giveUp()
+      await this.destination.close()
     }
   }
 
   /** Repeats an act until the disk has room for it. */
-  async #insist(act: () => Promise<void>): Promise<void> {
+  async #insist(act: () => Promise<unknown>): Promise<void> {
     for (;;) {
       try {
         await act()
         return
       } catch (error) {
-        const { code } = error as { readonly code?: string }
-        if ((code !== 'ENOSPC' && code !== 'EDQUOT') || this.#isOver) throw error
+        if (!isFull(error) || this.#isOver) throw error
         await this.#pause()
       }
     }
+  }
+
+  /** A transfer notices a newer version itself, but a full disk can also hold up the steps around it. */
+  #ending(): OfferEndedError | undefined {
+    const newest = this.#hub.newest(this.key)
+    if (newest === undefined || newest.id === this.id || !isNewer(newest, this.value)) return
+    return new OfferEndedError(`there is a newer version of ${newest.name}`)
   }
 
   #pause(): Promise<void> {

@@ -5,6 +5,7 @@ import {
   decodeManifest,
   groupOfOffer,
   idToBytes,
+  type LeftOutEntry,
   type Manifest,
   type OfferId,
   type OfferValue,
@@ -16,7 +17,6 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { onAbort } from '../../base/signals.ts'
 import { checkSignal } from '../../base/waiters.ts'
 import { TimeoutError } from '../../errors.ts'
-import { Destination } from './destination.ts'
 import { IncompleteFetchError, OfferEndedError, TooLargeError } from './errors.ts'
 import { Fetch, type FetchProgress } from './fetch.ts'
 import { fleetOf } from './fleet.ts'
@@ -117,6 +117,11 @@ export class Offer {
     )
   }
 
+  /** What the publisher could not offer, and why. It is empty until list() or fetch() has got the list of files. */
+  get leftOut(): readonly LeftOutEntry[] {
+    return this.#manifest?.decoded.leftOut ?? []
+  }
+
   /** The names and sizes of all files. @throws as fetch() does. */
   async list({
     signal,
@@ -128,11 +133,11 @@ export class Offer {
 
   /**
    * Fetches all files, from all peers that have them. Then this node serves them to others, until it stops or has fetched 64 later offers.
-   * @throws UsageError if a file is in the way, the folder is forbidden, or the offer is too large or unsafe; OfferEndedError if there is a newer version; the signal's
+   * @throws IncompleteFetchError if entries are in the way or cannot be written; UsageError if the folder is forbidden, or the offer is too large or unsafe; OfferEndedError if there is a newer version; the signal's
    * reason; TimeoutError if the node stops.
    */
   async fetch(options: FetchOptions): Promise<FetchedFile[]> {
-    const fetched = await this.#fetchInTurn(options)
+    const fetched = await this.#fetchInTurn(options, options.to)
     fleetOf(this.#hub.lyre).say(this.#key, { state: 'done', id: this.id })
     return fetched
   }
@@ -141,10 +146,15 @@ export class Offer {
     return (await this.#untilAborted(signal, (ending) => this.#load(ending))).decoded
   }
 
-  async #fetchInTurn(options: VersionOptions): Promise<FetchedFile[]> {
+  /** @param home the folder by which the fleet knows this node. */
+  async #fetchInTurn(options: VersionOptions, home?: string): Promise<FetchedFile[]> {
     return await this.#untilAborted(options.signal, async (signal) => {
       try {
-        return await this.#hub.inTurn(this.#key, () => this.#fetch({ ...options, signal }))
+        return await this.#hub.inTurn(this.#key, () => {
+          const to = home && this.#disk.disk.path.resolve(home)
+          fleetOf(this.#hub.lyre).say(this.#key, { state: 'fetching', id: this.id, to })
+          return this.#fetch({ ...options, signal })
+        })
       } catch (error) {
         if (signal.aborted || error instanceof OfferEndedError) throw error
         const explained = explain(error, { name: this.name, to: options.to })
@@ -162,9 +172,8 @@ export class Offer {
     if (this.#fetched !== undefined) this.#hub.remove(this.#fetched)
   }
 
-  async #fetch(options: FetchOptions & { readonly signal: AbortSignal }): Promise<FetchedFile[]> {
+  async #fetch(options: VersionOptions & { readonly signal: AbortSignal }): Promise<FetchedFile[]> {
     const { to: folder, signal, onProgress, overwrite = false, bytesMax = BYTES_MAX } = options
-    fleetOf(this.#hub.lyre).say(this.#key, { state: 'fetching', id: this.id })
     const total = this.bytes
     if (total > bytesMax) {
       throw new TooLargeError(
@@ -173,25 +182,35 @@ export class Offer {
     }
     const { encoded, decoded } = await this.#load(signal)
     const holders = this.peers.length
-    const destination = new Destination(this.#disk, {
+    const where = {
       folder,
+      like: options.like,
       series: seriesOf(this.#key),
-      id: this.id,
+      // It numbers the pieces alike, and earlier versions of Lyre know only that id.
+      id: this.#version.plain?.id ?? this.id,
       manifest: decoded,
       overwrite,
-      former: this.#hub.formerDestination(this.#key),
+      delete: options.delete === true,
       signal,
-      onCheck: (bytes) =>
-        onProgress?.({ bytes, total, holders, isDiskFull: false, isChecking: true }),
-    })
+      onCheck: (bytes: number) =>
+        onProgress?.({
+          bytes: Math.min(bytes, total),
+          total,
+          holders,
+          isDiskFull: false,
+          isChecking: true,
+        }),
+    }
+    const { id, name, from, files, at, plain } = this.#version
+    const version = { id, name, from, files, at, bytes: total, ...(plain && { plain }) }
+    const what = { key: this.#key, version, manifest: encoded, where }
+    const fetch = new Fetch(this.#disk, this.#hub, what)
+    const { destination } = fetch
     const release = this.#hub.claim(destination, this.#key)
     try {
       await destination.check()
-      const { id, name, from, files, at } = this.#version
-      const version = { id, name, from, files, at, bytes: total }
-      const what = { key: this.#key, version, manifest: encoded, destination }
-      this.#fetched = new Fetch(this.#disk, this.#hub, what)
-      await this.#fetched.run(signal, onProgress)
+      this.#fetched = fetch
+      await fetch.run(signal, onProgress)
     } finally {
       release()
     }

@@ -1,6 +1,6 @@
 // Pieces of files on a disk. Each call opens and closes its file, because an offer can have more files than a process may open.
 
-import { closeAfter, isMissing } from '../../base/files.ts'
+import { closeAfter, forEachAtOnce, isMissing } from '../../base/files.ts'
 import type { Disk, DiskFlags, DiskStats } from '../../host.ts'
 
 /** The files of users, which can be large. Errors have the `code` of the system, for example `ENOSPC`. */
@@ -23,17 +23,12 @@ export interface FileStore {
   read(path: string, offset: number, bytes: number): Promise<Uint8Array>
   /** Takes back a result of read() that is not needed any more. Its bytes change from now on. */
   release(content: Uint8Array): void
-  /** Writes into a file. The file and its folders are created if needed. With `flush`, it also syncs. */
-  write(
-    path: string,
-    offset: number,
-    content: Uint8Array,
-    options?: { readonly flush: boolean },
-  ): Promise<void>
+  /** Writes into a file. The file and its folders are created if needed. Only its owner can read a new file. */
+  write(path: string, offset: number, content: Uint8Array): Promise<void>
   /** Writes into a file that has to exist. */
   change(path: string, offset: number, content: Uint8Array): Promise<void>
-  /** Resolves when the content of a file would survive a power failure. */
-  sync(path: string): Promise<void>
+  /** Syncs files and folders, which may be gone. @throws if one of them may not survive a power failure. */
+  syncAll(paths: readonly string[]): Promise<void>
   /** Resolves when the names in a folder would survive a power failure. The folder may be gone. */
   syncFolder(path: string): Promise<void>
   /** Replaces what is at `to`. */
@@ -63,16 +58,13 @@ const spare: WeakRef<ArrayBufferLike>[] = []
 /** The files of users on a disk. */
 export function createStore(disk: Disk, hash: FileStore['hash']): FileStore {
   const { join, basename, dirname, resolve } = disk.path
-  const writeTo = (
-    path: string,
-    flags: DiskFlags,
-    offset: number,
-    content: Uint8Array,
-    flush = false,
-  ) =>
-    closeAfter(disk.open(path, flags, { followLink: false }), async (file) => {
+  const writeTo = (path: string, flags: DiskFlags, offset: number, content: Uint8Array) =>
+    closeAfter(disk.open(path, flags, { mode: 0o600, followLink: false }), async (file) => {
       await file.write(content, 0, content.length, offset)
-      if (flush) await file.datasync()
+    })
+  const sync = (path: string) =>
+    disk.sync(path).catch((error) => {
+      if (!isMissing(error)) throw error
     })
   return {
     disk,
@@ -107,21 +99,25 @@ export function createStore(disk: Disk, hash: FileStore['hash']): FileStore {
     release({ buffer }) {
       if (buffer.byteLength === SPARE_BYTES) spare.push(new WeakRef(buffer))
     },
-    async write(path, offset, content, options) {
+    async write(path, offset, content) {
       try {
-        await writeTo(path, 'c', offset, content, options?.flush)
+        await writeTo(path, 'c', offset, content)
       } catch (error) {
         if (!isMissing(error)) throw error
         await disk.mkdir(dirname(path), { recursive: true })
-        await writeTo(path, 'c', offset, content, options?.flush)
+        await writeTo(path, 'c', offset, content)
       }
     },
     change: (path, offset, content) => writeTo(path, 'r+', offset, content),
-    sync: (path) => closeAfter(disk.open(path, 'r+'), (file) => file.datasync()),
-    syncFolder: (path) =>
-      disk.sync(path).catch((error) => {
+    async syncAll(paths) {
+      try {
+        if (disk.syncAll !== undefined) return await disk.syncAll(paths)
+      } catch (error) {
         if (!isMissing(error)) throw error
-      }),
+      }
+      await forEachAtOnce(paths, sync)
+    },
+    syncFolder: sync,
     rename: (from, to) => disk.rename(from, to),
     remove: (path) => disk.rm(path, { force: true }),
   }

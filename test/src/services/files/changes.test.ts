@@ -7,8 +7,8 @@ import type { FetchProgress } from '../../../../src/services/files/fetch.ts'
 import type { Offer } from '../../../../src/services/files/offer.ts'
 import { Share } from '../../../../src/services/files/share.ts'
 import { watchOffers } from '../../../../src/services/files/watch.ts'
-import { MemoryDisk } from '../../../support/disk.ts'
 import { startNodes } from '../../../support/simulation.ts'
+import { MemoryDisk } from './memory-disk.ts'
 
 const MIB = 1_048_576
 
@@ -103,7 +103,7 @@ t.test('the fetch of a former version ends, and its pieces are used', async (t) 
   await ended
   await simulation.runUntil(fetched)
   t.ok(isSame(mine, theirs, 'a') && isSame(mine, theirs, 'b'))
-  t.same([...mine.files.keys()].sort(), ['/in/a', '/in/b'])
+  t.same(mine.paths, ['/in/a', '/in/b'])
 })
 
 t.test('the latest version counts, also if the clock of its publisher is behind', async (t) => {
@@ -156,11 +156,11 @@ t.test('a file that appears during the fetch is not replaced, unless it is the s
   mine.isFull = false
   await mine.write('/in/a', 0, new Uint8Array(4 * MIB))
   await mine.write('/in/b', 0, Uint8Array.of(1))
-  const refused = t.rejects(fetched, /b is in the way/)
+  const refused = t.rejects(fetched, /b \(something else is in the way/)
   await simulation.run(10_000)
   await refused
   t.same(mine.files.get('/in/b')?.content, Uint8Array.of(1))
-  t.match([...mine.files.keys()].sort(), [/pieces$/, '/in/a', '/in/b', /part$/])
+  t.match(mine.paths, [/pieces$/, '/in/a', '/in/b', /part$/])
 })
 
 t.test('a version replaces the files of an earlier one if the one between failed', async (t) => {
@@ -236,6 +236,7 @@ t.test('a node fetches more offers than it can have live values', async (t) => {
     await simulation.runUntil((seen[index] as Offer).fetch({ to: '/in' }))
     share.close()
   }
-  t.equal(bob.ownValues().length, 64)
-  t.match(bob.ownValues().at(-1), { value: { name: '259' } })
+  const offered = bob.ownValues().filter(({ key }) => key.startsWith('lyre/files/'))
+  t.equal(offered.length, 64)
+  t.match(offered.at(-1), { value: { name: '259' } })
 })

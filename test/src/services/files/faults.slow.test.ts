@@ -50,7 +50,8 @@ class Run {
     await simulation.run(CALM_MS)
     for (const [index, lyre] of this.#nodes.entries()) {
       const disk = simulation.disk(lyre)
-      if (disk.paths().length !== 3) this.faults.push(`node ${index} has ${disk.paths()}`)
+      const paths = disk.paths().filter((path) => !path.endsWith('.files'))
+      if (paths.length !== 3) this.faults.push(`node ${index} has ${disk.paths()}`)
       for (const [path, content] of Object.entries(this.#files)) {
         const found = disk.readFile(path)
         if (found === undefined || Buffer.compare(found, content) !== 0) {

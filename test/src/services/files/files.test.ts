@@ -25,6 +25,13 @@ function nextOffer(lyre: Lyre, group: string): Promise<Offer> {
   })
 }
 
+/** The names in a folder, except the record. */
+function namesIn(folder: string): string[] {
+  return readdirSync(folder)
+    .filter((name) => !name.endsWith('.files'))
+    .sort()
+}
+
 /** Bytes that differ from piece to piece. */
 function bytes(count: number, seed = 1): Buffer {
   const content = Buffer.alloc(count)
@@ -50,7 +57,7 @@ t.test('a group gets files and folders as they are', async (t) => {
   t.match(fetched.at(-1), { path: join(to, 'photos/ä.txt'), bytes: 3 })
   t.same(readFileSync(join(to, 'large.bin')), large)
   t.equal(readFileSync(join(to, 'photos/in/b'), 'utf8'), 'two')
-  t.same(readdirSync(to).sort(), ['large.bin', 'photos'])
+  t.same(namesIn(to), ['large.bin', 'photos'])
   t.same(readdirSync(join(to, 'photos')).sort(), ['empty', 'in', 'ä.txt'])
   t.equal(steps.at(-1), 5_000_009)
   t.match(share.holders, [{ peer: { name: 'bob' } }])
@@ -80,7 +87,7 @@ t.test('nothing is written if a file is in the way or the offer is too large', a
   const [{ lyre: ada }, { lyre: bob }] = await createNodes(t, ['ada', 'bob'])
   await publish(ada, 'G', [join(folder, 'photos'), join(folder, 'same')])
   const offer = await nextOffer(bob, 'G')
-  t.same(await offer.list(), [
+  t.has(await offer.list(), [
     { name: 'photos/a', bytes: 5 },
     { name: 'photos/b', bytes: 3 },
     { name: 'same', bytes: 4 },
@@ -92,7 +99,7 @@ t.test('nothing is written if a file is in the way or the offer is too large', a
   )
   await t.test('a link does not count as a folder', NEEDS_LINKS, async (t) => {
     symlinkSync(join(folder, 'outside'), join(folder, 'outside', 'photos'))
-    await t.rejects(offer.fetch({ to: join(folder, 'outside') }), /photos is no folder/)
+    await t.rejects(offer.fetch({ to: join(folder, 'outside') }), /these names: photos\./)
   })
   t.same(readdirSync(folder).sort(), ['outside', 'photos', 'same', 'to'])
   t.same(readdirSync(join(folder, 'to/photos')), ['a'])
@@ -119,5 +126,5 @@ t.test('a fetch goes on where it was aborted', async (t) => {
   })
   t.ok((steps[0] ?? 0) >= 10 * MIB, `begins with ${steps[0]} bytes`)
   t.same(readFileSync(join(to, 'a')), content)
-  t.same(readdirSync(to), ['a'])
+  t.same(namesIn(to), ['a'])
 })

@@ -7,9 +7,9 @@ import { filesOf } from '../../../../src/services/files/hub.ts'
 import type { Offer } from '../../../../src/services/files/offer.ts'
 import { Share } from '../../../../src/services/files/share.ts'
 import { watchOffers } from '../../../../src/services/files/watch.ts'
-import { MemoryDisk } from '../../../support/disk.ts'
 import { failure } from '../../../support/files.ts'
 import { startNodes } from '../../../support/simulation.ts'
+import { MemoryDisk } from './memory-disk.ts'
 
 const MIB = 1_048_576
 
@@ -22,7 +22,7 @@ async function start(
   const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
   const [ada, bob] = nodes as [Lyre, Lyre]
   const theirs = new MemoryDisk(files)
-  theirs.resolve = async (path) => links[path] ?? path
+  for (const [path, target] of Object.entries(links)) theirs.calls.symlink(target, path)
   const paths = [...Object.keys(files), ...Object.keys(links)]
   const share = new Share(theirs, ada, { group: 'G', paths })
   await simulation.runUntil(share.open())
@@ -39,7 +39,7 @@ t.test('a file and a link to it both arrive', async (t) => {
   const content = Uint8Array.of(1)
   const { simulation, mine, offer } = await start(t, { '/a': content }, { '/b': '/a' })
   await simulation.runUntil(offer.fetch({ to: '/in' }))
-  t.same([...mine.files.keys()].sort(), ['/in/a', '/in/b'])
+  t.same(mine.paths, ['/in/a', '/in/b'])
 })
 
 t.test('a fetch that lost its draft fails instead of leaving holes', async (t) => {
@@ -49,7 +49,7 @@ t.test('a fetch that lost its draft fails instead of leaving holes', async (t) =
       to: '/in',
       onProgress: ({ bytes }) => {
         if (bytes !== 5 * MIB) return
-        for (const path of mine.files.keys()) if (path.endsWith('.part')) mine.files.delete(path)
+        for (const path of mine.files.keys()) if (path.endsWith('.part')) mine.calls.unlink(path)
       },
     }),
     /part was removed during the fetch/,
@@ -63,7 +63,7 @@ t.test('files can be listed while they are fetched', async (t) => {
   const { simulation, offer } = await start(t, { '/a': new Uint8Array(3 * MIB) })
   const both = Promise.all([offer.list(), offer.fetch({ to: '/in' }), offer.list()])
   const [listed] = await simulation.runUntil(both, { timeoutMs: 5_000 })
-  t.same(listed, [{ name: 'a', bytes: 3 * MIB }])
+  t.has(listed, [{ name: 'a', bytes: 3 * MIB }])
 })
 
 t.test('a fetch or list with a signal leaves nothing in the signals', async (t) => {
@@ -125,7 +125,7 @@ t.test('both sides learn why a fetch failed, the publisher once', async (t) => {
   await fail({ to: '/in', bytesMax: 1 }, /the limit is 1/)
   await mine.write('/in/a', 0, Uint8Array.of(3))
   await fail({ to: '/in' }, /other files/)
-  mine.write = () => Promise.reject(failure('EACCES'))
+  mine.calls.mkdir('/root', 0o555)
   await fail({ to: '/root' }, /may not write into .root: change its permissions/)
   await simulation.run(1_000)
   t.match(warnings, [/^bob has not got a: it is larger/, /in the way/, /may not write/])
@@ -147,8 +147,8 @@ t.test('both sides learn of a piece that arrived damaged, and it is sent again',
 })
 
 t.test('a publisher learns that its disk has damaged a file', async (t) => {
-  const content = Uint8Array.of(1)
-  const { simulation, ada, offer } = await start(t, { '/a': content })
+  const { simulation, ada, theirs, offer } = await start(t, { '/a': Uint8Array.of(1) })
+  const { content } = theirs.files.get('/a')
   const warnings = warningsOf(ada)
   content.fill(9)
   const fetched = offer.fetch({ to: '/in' })

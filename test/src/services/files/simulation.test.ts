@@ -34,7 +34,7 @@ async function send(seed) {
 t.test('a folder arrives after a power cut, and the same seed repeats the run', async (t) => {
   const first = await send(1)
   t.has(first, { isWhole: true, small: 'text' })
-  t.same(first.paths, ['/in/app/large', '/in/app/lib/small'])
+  t.same(first.paths.slice(1), ['/in/app/large', '/in/app/lib/small'])
   t.same(await send(1), first)
 })
 
@@ -51,7 +51,10 @@ t.test('small files survive a power cut right after their fetch', async (t) => {
     simulation.crash(bob)
     const disk = simulation.disk(bob)
     t.same(
-      disk.paths().map((path) => disk.readFile(path, 'utf8')),
+      disk
+        .paths()
+        .slice(1)
+        .map((path) => disk.readFile(path, 'utf8')),
       paths,
     )
   }
@@ -72,7 +75,7 @@ t.test('a fetch that commit 08de43b began goes on', async (t) => {
   const progress = []
   await simulation.runUntil(offer.fetch({ to: '/in', onProgress: (one) => progress.push(one) }))
   t.has(progress[0], { bytes: 2 ** 20, isChecking: true })
-  t.same(disk.paths(), ['/in/large'])
+  t.same(disk.paths(), ['/in/.lyre-91507aac.files', '/in/large'])
   t.ok(large.equals(disk.readFile('/in/large')))
 })
 

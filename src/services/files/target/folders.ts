@@ -1,0 +1,125 @@
+// The folders of one fetch. Their owner may write into them while it runs, and they get their modes and dates at its end.
+
+import { UsageError } from '../../../errors.ts'
+import { IN_THE_WAY } from './failures.ts'
+import type { EntryState } from './record.ts'
+import { type Site, userModeOf } from './site.ts'
+
+const OWNER = 0o700
+const LISTABLE = 0o500
+
+interface Folder {
+  readonly name: string
+  /** Undefined if only earlier versions have it. */
+  readonly wanted: EntryState | undefined
+  /** What it has at the end. Undefined: it stays as it is. */
+  readonly mode: number | undefined
+}
+
+/** The folders of this version and of earlier ones. */
+export class Folders {
+  readonly #site: Site
+  /** Each after its parent. */
+  #folders: Folder[] = []
+  /** Those that open() has reached, the last one first. */
+  #opened: Folder[] = []
+
+  constructor(site: Site) {
+    this.#site = site
+  }
+
+  /** Chooses the modes, and adds those to the record that the folders have meanwhile. Call it before the record has the version. */
+  async plan(offered: readonly EntryState[]): Promise<void> {
+    const { survey } = this.#site
+    const { record } = survey
+    const wanted = new Map(offered.map((state) => [state.name, state]))
+    const former = record.names().filter((name) => record.statesOf(name, 'folder').length > 0)
+    const temporary: EntryState[] = []
+    this.#folders = []
+    for (const name of [...new Set([...wanted.keys(), ...former])].sort()) {
+      const state = { name, kind: 'folder', isTemporary: true } as const
+      const entry = await survey.look(name).catch(() => undefined)
+      const userMode = await userModeOf(this.#site, state, entry)
+      const offeredMode = wanted.get(name)?.mode ?? record.modeOf(name, 'folder')
+      // A folder of the user that was there before us keeps its protection.
+      const isForeign =
+        entry?.kind === 'folder' &&
+        entry.mode === userMode &&
+        userMode !== offeredMode &&
+        !record.hasModeOf(name, 'folder')
+      const mode = isForeign ? undefined : (userMode ?? offeredMode)
+      this.#folders.push({ name, wanted: wanted.get(name), mode })
+      if (mode === undefined) continue
+      if (entry?.kind !== 'folder') temporary.push({ ...state, mode: OWNER })
+      if ((mode & OWNER) === OWNER) continue
+      temporary.push({ ...state, mode: mode | OWNER, ...(userMode !== undefined && { userMode }) })
+    }
+    for (const state of temporary) record.expect(state)
+  }
+
+  /** Makes the folders, and lets their owner write into them. */
+  async open(signal: AbortSignal): Promise<void> {
+    const opened: Folder[] = []
+    try {
+      for (const folder of this.#folders) {
+        signal.throwIfAborted()
+        opened.push(folder)
+        await this.#attempt(folder, () => this.#open(folder))
+      }
+    } finally {
+      this.#opened = opened.reverse()
+    }
+  }
+
+  /** Gives the folders their dates and modes. @param sync gets their paths, while their owner can still open them. */
+  async close(sync?: (paths: string[]) => Promise<void>): Promise<void> {
+    const { survey, attributes } = this.#site
+    const paths: string[] = []
+    const unlistable: Folder[] = []
+    for (const folder of this.#opened) {
+      const { name, wanted, mode } = folder
+      await this.#attempt(folder, async () => {
+        const entry = await survey.look(name)
+        if (entry?.kind !== 'folder') return
+        const isListable = mode === undefined || (mode & LISTABLE) === LISTABLE
+        const wish = { mode: isListable ? mode : undefined, modifiedAt: wanted?.modifiedAt }
+        await attributes.set(survey.pathOf(name), attributes.lacking(entry, wish))
+        paths.push(survey.pathOf(name))
+        if (!isListable) unlistable.push(folder)
+      })
+    }
+    await sync?.(paths)
+    for (const folder of unlistable) {
+      const { name, mode } = folder
+      await this.#attempt(folder, () => attributes.set(survey.pathOf(name), { mode }))
+    }
+    this.#opened = []
+  }
+
+  /** A folder that is not on offer is no reason to fail. */
+  #attempt({ name, wanted }: Folder, act: () => Promise<void>): Promise<void> {
+    if (wanted !== undefined) return this.#site.failures.attempt(name, act)
+    return act().catch(() => undefined)
+  }
+
+  async #open({ name, wanted, mode }: Folder): Promise<void> {
+    const { store, survey, attributes } = this.#site
+    const path = survey.pathOf(name)
+    const entry = await survey.look(name)
+    if (entry?.kind !== 'folder') {
+      if (wanted === undefined) return
+      if (entry !== undefined) {
+        if (!(await survey.isOurs(name))) throw new UsageError(IN_THE_WAY)
+        await store.remove(path)
+      }
+      await store.disk.mkdir(path, mode === undefined ? 0o777 : OWNER).catch(async (error) => {
+        // Another offer may have the same folder.
+        if ((await survey.look(name))?.kind !== 'folder') throw error
+      })
+    }
+    survey.handleChange(name, true)
+    if (mode !== undefined && entry?.mode !== (mode | OWNER)) {
+      await attributes.set(path, { mode: mode | OWNER })
+    }
+  }
+}

@@ -1,0 +1,75 @@
+// The file that says which pieces are in the drafts of a version: its id, and then the number of each piece. It only saves reading,
+// because each piece is checked when a fetch goes on.
+
+import { isEqual } from '../../../../protocol/base/bytes.ts'
+import { idToBytes, type OfferId } from '../../../../protocol/files/files.ts'
+import type { FileStore } from '../store.ts'
+
+const NUMBER_BYTES = 4
+const ID_BYTES = 32
+
+/** The list of one version. */
+export class PieceListFile {
+  readonly #store: FileStore
+  readonly #path: string
+  readonly #id: Uint8Array
+  #bytes = 0
+  /** Pieces that are not in the file yet, and the write that adds them. */
+  #unlisted: number[] = []
+  #listing: Promise<void> | undefined
+
+  constructor(store: FileStore, path: string, id: OfferId) {
+    this.#store = store
+    this.#path = path
+    this.#id = idToBytes(id)
+  }
+
+  /** @returns undefined if there is no list of this version. */
+  async read(): Promise<ReadonlySet<number> | undefined> {
+    const entry = await this.#store.look(this.#path)
+    if (entry?.kind !== 'file') return undefined
+    // A crash can cut the last number.
+    const bytes = entry.bytes - (entry.bytes % NUMBER_BYTES)
+    const list = await this.#store.read(this.#path, 0, bytes)
+    if (!isEqual(list.subarray(0, ID_BYTES), this.#id)) return undefined
+    this.#bytes = bytes
+    const view = new DataView(list.buffer, list.byteOffset, list.length)
+    const numbers = new Set<number>()
+    for (let at = ID_BYTES; at < list.length; at += NUMBER_BYTES) numbers.add(view.getUint32(at))
+    return numbers
+  }
+
+  /** Replaces the list of another version by one with these pieces. */
+  async begin(pieces: readonly number[]): Promise<void> {
+    if (this.#bytes > 0) return
+    await this.remove()
+    await this.add(pieces)
+  }
+
+  /** Pieces that come during a write are written together. */
+  add(pieces: readonly number[]): Promise<void> {
+    this.#unlisted = this.#unlisted.concat(pieces)
+    this.#listing ??= this.#write().finally(() => {
+      this.#listing = undefined
+    })
+    return this.#listing
+  }
+
+  remove(): Promise<void> {
+    return this.#store.remove(this.#path)
+  }
+
+  async #write(): Promise<void> {
+    while (this.#unlisted.length > 0) {
+      const numbers = this.#unlisted
+      this.#unlisted = []
+      const headBytes = this.#bytes === 0 ? ID_BYTES : 0
+      const bytes = new Uint8Array(headBytes + NUMBER_BYTES * numbers.length)
+      if (headBytes > 0) bytes.set(this.#id)
+      const view = new DataView(bytes.buffer, headBytes)
+      for (const [index, piece] of numbers.entries()) view.setUint32(index * NUMBER_BYTES, piece)
+      await this.#store.write(this.#path, this.#bytes, bytes)
+      this.#bytes += bytes.length
+    }
+  }
+}

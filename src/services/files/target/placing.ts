@@ -1,0 +1,165 @@
+// Gives files and links their names. A file gets its name only when content, mode and date are on the disk. Files that become
+// complete during a sync share the next one.
+
+import { closeAfter, codeOf, forEachAtOnce } from '../../../base/files.ts'
+import { UsageError } from '../../../errors.ts'
+import type { StoreEntry } from '../store.ts'
+import type { Wish } from './attributes.ts'
+import type { Drafts } from './drafts.ts'
+import { IN_THE_WAY } from './failures.ts'
+import type { EntryState } from './record.ts'
+import { type Site, userModeOf } from './site.ts'
+import type { Finding } from './survey.ts'
+
+const READABLE = 0o400
+/** How disks without links refuse one, and Windows a user who lacks the right. */
+const NO_LINKS: readonly unknown[] = ['EPERM', 'ENOSYS', 'ENOTSUP']
+
+/** A file of the version. */
+export interface WantedFile {
+  /** Its index in the manifest. */
+  readonly index: number
+  readonly wanted: EntryState
+  /** What had its name when the fetch began. */
+  readonly found: Finding
+}
+
+/** The last step of each file and link. */
+export class Placing {
+  /** The paths of files that have their names without a sync by this fetch. */
+  readonly unsynced: string[] = []
+  readonly #site: Site
+  readonly #drafts: Drafts
+  #waiting: WantedFile[] = []
+  #work: Promise<void> = Promise.resolve()
+
+  constructor(site: Site, drafts: Drafts) {
+    this.#site = site
+    this.#drafts = drafts
+  }
+
+  /**
+   * Keeps a file that has the right content, and corrects its attributes.
+   * @returns false if that would also change it under its other names.
+   */
+  async keep({ wanted }: WantedFile, entry: StoreEntry, isSettled: boolean): Promise<boolean> {
+    const { survey, attributes } = this.#site
+    const wish = await this.#wishFor(wanted, entry)
+    const lacking = attributes.lacking(entry, wish)
+    if (lacking !== undefined && entry.isLinked) return false
+    await attributes.set(survey.pathOf(wanted.name), lacking)
+    if (lacking !== undefined || !isSettled) this.#syncLater(wanted.name, wish.mode ?? entry.mode)
+    return true
+  }
+
+  /** Gives the same file of the earlier version a second name. @returns false if its attributes differ, or the disk cannot. */
+  async share({ wanted }: WantedFile, entry: StoreEntry, from: string): Promise<boolean> {
+    const { store, survey, attributes } = this.#site
+    if (attributes.lacking(entry, await this.#wishFor(wanted, undefined))) return false
+    try {
+      await store.disk.link(from, survey.pathOf(wanted.name))
+    } catch {
+      return false
+    }
+    this.#syncLater(wanted.name, entry.mode)
+    return true
+  }
+
+  /** Prepares a complete draft. It gets its name in the background. */
+  async add(file: WantedFile): Promise<void> {
+    const { store, attributes } = this.#site
+    const { wanted, found } = file
+    const draft = this.#drafts.pathOf(wanted.name)
+    if (wanted.bytes === 0) await store.write(draft, 0, new Uint8Array())
+    const wish = await this.#wishFor(wanted, found.entry)
+    const mode = wish.mode ?? (await attributes.newModeOf('file'))
+    if (mode & READABLE) await attributes.set(draft, { ...wish, mode })
+    else {
+      // No later sync could open it.
+      await closeAfter(store.disk.open(draft, 'r+'), async (opened) => {
+        await attributes.set(draft, { ...wish, mode })
+        await opened.sync()
+      })
+      return this.#name(file)
+    }
+    if (this.#waiting.push(file) > 1) return
+    this.#work = this.#work.then(() => this.#nameWaiting())
+    // The error comes out of settled().
+    this.#work.catch(() => undefined)
+  }
+
+  /** Resolves when all files that were added have their names, or have failed. */
+  settled(): Promise<void> {
+    return this.#work
+  }
+
+  /** Makes a link. It replaces what has its name in one step. */
+  async link(wanted: EntryState): Promise<void> {
+    const { store, survey, attributes, overwrite } = this.#site
+    const { name, content = '', modifiedAt } = wanted
+    const found = await survey.judge(wanted, { overwrite })
+    if (found.verdict === 'same') {
+      if (found.entry.modifiedAt === modifiedAt) return
+      return attributes.dateLink(survey.pathOf(name), modifiedAt)
+    }
+    if (found.verdict === 'blocked') throw new UsageError(IN_THE_WAY)
+    const draft = this.#drafts.pathOf(name)
+    await store.remove(draft)
+    await store.disk.symlink(content, draft).catch((error: unknown) => {
+      if (!NO_LINKS.includes(codeOf(error))) throw error
+      throw new UsageError(`this disk has no links, or this user may make none: ${codeOf(error)}`)
+    })
+    await attributes.dateLink(draft, modifiedAt)
+    await this.#replace(name, found)
+  }
+
+  async #wishFor(wanted: EntryState, entry: StoreEntry | undefined): Promise<Wish> {
+    const mode = (await userModeOf(this.#site, wanted, entry)) ?? wanted.mode
+    return { mode, modifiedAt: wanted.modifiedAt }
+  }
+
+  #syncLater(name: string, mode: number): void {
+    if (mode & READABLE) this.unsynced.push(this.#site.survey.pathOf(name))
+  }
+
+  async #nameWaiting(): Promise<void> {
+    const { store, failures } = this.#site
+    const files = this.#waiting
+    this.#waiting = []
+    const drafts = files.map(({ wanted }) => this.#drafts.pathOf(wanted.name))
+    try {
+      await store.syncAll(drafts)
+    } catch (error) {
+      // A second sync would report no error, although the content may be lost.
+      for (const { wanted } of files) failures.add(wanted.name, error)
+      return forEachAtOnce(drafts, (draft) => store.remove(draft).catch(() => undefined))
+    }
+    await forEachAtOnce(files, (file) => failures.attempt(file.wanted.name, () => this.#name(file)))
+  }
+
+  /** The user, or another program that fetches the same, may have taken the name since the fetch began. */
+  async #name({ index, wanted, found }: WantedFile): Promise<void> {
+    const { store, survey, attributes, overwrite } = this.#site
+    const draft = this.#drafts.pathOf(wanted.name)
+    const now = await survey.judge(wanted, { overwrite })
+    if (now.verdict === 'blocked') throw new UsageError(IN_THE_WAY)
+    if (now.verdict === 'same' && (await store.look(draft)) === undefined) {
+      return this.#drafts.handlePlaced(index)
+    }
+    if (now.entry !== undefined && now.entry.mode !== found.entry?.mode) {
+      await attributes.set(draft, { mode: await userModeOf(this.#site, wanted, now.entry) })
+    }
+    await this.#replace(wanted.name, now)
+    this.#drafts.handlePlaced(index)
+  }
+
+  async #replace(name: string, { entry }: Finding): Promise<void> {
+    const { store, survey } = this.#site
+    const path = survey.pathOf(name)
+    if (entry?.kind === 'folder') {
+      await store.disk.rm(path, { recursive: true })
+      survey.handleChange(name, false)
+    }
+    await store.rename(this.#drafts.pathOf(name), path)
+  }
+}

@@ -1,0 +1,153 @@
+// What fetches of one offer have written into a folder. It is saved before the entries are, so that a crash never makes one of them
+// look like the user's. An entry therefore has several states until a fetch has seen it on the disk.
+// The file is JSON lines: `{"version":1}`, and then one line for each state.
+
+import { isEqual } from '../../../../protocol/base/bytes.ts'
+import { type Attributes, bytesToId, type SeriesId } from '../../../../protocol/files/files.ts'
+import { isMissing } from '../../../base/files.ts'
+import { UsageError } from '../../../errors.ts'
+import type { FileStore } from '../store.ts'
+
+const VERSION = 1
+const HASH_BYTES = 32
+
+/** What we have made of an entry, or are about to. Its attributes are the publisher's. Without a mode, it has that of new entries. */
+export interface EntryState extends Attributes {
+  readonly name: string
+  readonly kind: 'file' | 'folder' | 'link'
+  /** See contentOf(). For a link it is the target. */
+  readonly content?: string
+  readonly bytes?: number
+  /** Set for the mode that a folder has while a fetch writes into it. */
+  readonly isTemporary?: true
+  /** The mode of the user that a temporary one stands for. */
+  readonly userMode?: number
+}
+
+/** The part of a series that is in the names of our files. */
+export function markOf(series: SeriesId): string {
+  return series.slice(0, 8)
+}
+
+/** The name of the record in its folder. */
+export function recordName(series: SeriesId): string {
+  return `.lyre-${markOf(series)}.files`
+}
+
+/** Identifies the content of a file: the hash of its only piece, or else the hash of the hashes of all pieces. */
+export function contentOf(store: FileStore, hashes: Uint8Array): string {
+  return bytesToId(hashes.length === HASH_BYTES ? hashes : store.hash(hashes))
+}
+
+/** The record of one offer in one folder. */
+export class WriteRecord {
+  readonly #store: FileStore
+  readonly #folder: string
+  readonly #path: string
+  readonly #states = new Map<string, EntryState[]>()
+  /** The hash of the file on the disk. */
+  #saved: Uint8Array = new Uint8Array()
+
+  constructor(store: FileStore, folder: string, series: SeriesId) {
+    this.#store = store
+    this.#folder = folder
+    this.#path = store.join(folder, recordName(series))
+  }
+
+  /** Damaged lines are skipped, which makes their entries the user's. @throws UsageError if a later Lyre has written the file. */
+  async load(): Promise<void> {
+    if ((await this.#store.look(this.#path))?.kind !== 'file') return
+    const text = await this.#store.disk.readFile(this.#path, 'utf8')
+    const [head, ...states] = text.split('\n').map(parse)
+    if (Number(head?.version) > VERSION) {
+      throw new UsageError(`a later version of Lyre has written ${this.#path}: update Lyre`)
+    }
+    for (const state of states) if (isState(state)) this.expect(state)
+  }
+
+  names(): string[] {
+    return [...this.#states.keys()]
+  }
+
+  statesOf(name: string, kind: string): EntryState[] {
+    return this.#states.get(name)?.filter((state) => state.kind === kind) ?? []
+  }
+
+  /** The last mode that the publisher gave an entry. */
+  modeOf(name: string, kind: string): number | undefined {
+    const states = this.statesOf(name, kind).reverse()
+    return states.find(({ mode, isTemporary }) => mode !== undefined && !isTemporary)?.mode
+  }
+
+  /** Whether the entry has had a mode from us, as opposed to one that it had before or got as a new entry. */
+  hasModeOf(name: string, kind: string): boolean {
+    const states = this.statesOf(name, kind)
+    return states.length > 0 && states.every(({ mode }) => mode !== undefined)
+  }
+
+  /** Whether a fetch has seen this state on the disk, and no other one was begun since. */
+  isSettled(state: EntryState): boolean {
+    const [first, second] = this.#states.get(state.name) ?? []
+    return first !== undefined && second === undefined && isSame(first, state)
+  }
+
+  /** Adds a state that an entry may get. */
+  expect(state: EntryState): void {
+    const others = this.#states.get(state.name)?.filter((other) => !isSame(other, state)) ?? []
+    this.#states.set(state.name, [...others, state])
+  }
+
+  /** An entry has this state, also after a power cut. */
+  settle(state: EntryState): void {
+    this.#states.set(state.name, [state])
+  }
+
+  /** An entry is gone, also after a power cut. */
+  forget(name: string): void {
+    this.#states.delete(name)
+  }
+
+  /** Replaces the file if the record has changed, and resolves when that is on the disk. */
+  async save(): Promise<void> {
+    const store = this.#store
+    const lines = [{ version: VERSION }, ...[...this.#states.values()].flat()]
+    const bytes = new TextEncoder().encode(
+      `${lines.map((one) => JSON.stringify(one)).join('\n')}\n`,
+    )
+    const hash = store.hash(bytes)
+    if (isEqual(hash, this.#saved)) return
+    const draft = `${this.#path}.new`
+    await store.disk.mkdir(this.#folder, { recursive: true })
+    try {
+      // It has the names and hashes of private files.
+      await store.disk.writeFile(draft, bytes, { mode: 0o600, followLink: false, flush: true })
+      await store.rename(draft, this.#path)
+    } catch (error) {
+      await store.remove(draft).catch(() => undefined)
+      // Another program that fetches the same offer may have renamed the draft.
+      if (!isMissing(error)) throw error
+    }
+    await store.syncFolder(this.#folder)
+    this.#saved = hash
+  }
+}
+
+function parse(line: string): { readonly version?: unknown } | undefined {
+  try {
+    return Object(JSON.parse(line))
+  } catch {
+    return undefined
+  }
+}
+
+function isState(value: unknown): value is EntryState {
+  const { name, kind, mode = 0, userMode = 0 } = Object(value)
+  if (typeof name !== 'string' || /(^|\/)\.{0,2}(\/|$)|\0/.test(name)) return false
+  const isMode = (one: number) => one === (one & 0o777)
+  return ['file', 'folder', 'link'].includes(kind) && isMode(mode) && isMode(userMode)
+}
+
+function isSame(one: EntryState, other: EntryState): boolean {
+  const fields = ['kind', 'content', 'mode', 'modifiedAt', 'isTemporary', 'userMode'] as const
+  return fields.every((field) => one[field] === other[field])
+}

@@ -1,0 +1,30 @@
+// What all parts of one fetch work with.
+
+import type { FileStore, StoreEntry } from '../store.ts'
+import type { AttributeWriter } from './attributes.ts'
+import type { Failures } from './failures.ts'
+import type { EntryState } from './record.ts'
+import type { Survey } from './survey.ts'
+
+/** The folder of a fetch. */
+export interface Site {
+  readonly store: FileStore
+  readonly survey: Survey
+  /** The folder of an earlier version, from which content and the modes of the user come. */
+  readonly like: Survey | undefined
+  readonly attributes: AttributeWriter
+  readonly failures: Failures
+  readonly overwrite: boolean
+}
+
+/** The mode that the user has chosen for an entry, here or in the earlier version. @param entry what has its name here. */
+export async function userModeOf(
+  { survey, like, attributes }: Site,
+  { name, kind }: Pick<EntryState, 'name' | 'kind'>,
+  entry: StoreEntry | undefined,
+): Promise<number | undefined> {
+  const here = entry?.kind === kind ? await survey.userModeOf(name, entry, attributes) : undefined
+  if (here !== undefined || like === undefined) return here
+  const earlier = await like.look(name).catch(() => undefined)
+  return earlier?.kind === kind ? like.userModeOf(name, earlier, attributes) : undefined
+}

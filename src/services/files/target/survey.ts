@@ -1,0 +1,180 @@
+// What is in a folder, and whose it is: ours by the record, or the user's. A survey changes nothing, and never looks through a link.
+
+import { parentOf } from '../../../../protocol/files/file-names.ts'
+import { PIECE_BYTES, piecesOf, type SeriesId } from '../../../../protocol/files/files.ts'
+import { codeOf } from '../../../base/files.ts'
+import type { FileStore, StoreEntry } from '../store.ts'
+import type { AttributeWriter } from './attributes.ts'
+import { isDraftName } from './names.ts'
+import { contentOf, type EntryState, WriteRecord } from './record.ts'
+
+const HASH_BYTES = 32
+
+/** What has the name of an offered entry. `same`: it has the content. `replaceable`: nothing is lost if it goes. */
+export type Finding =
+  | { readonly verdict: 'free'; readonly entry?: undefined }
+  | { readonly verdict: 'same' | 'replaceable' | 'blocked'; readonly entry: StoreEntry }
+
+/** How to judge an entry. */
+export interface JudgeOptions {
+  /** Whether a file may be replaced, and a link by a link, although they are the user's. */
+  readonly overwrite?: boolean
+  /** Called with the size of each piece that was read. It may throw to end the reading. */
+  readonly onRead?: (bytes: number) => void
+}
+
+/** One folder, as the fetches of one offer see it. Names are relative to it. */
+export class Survey {
+  readonly record: WriteRecord
+  readonly #store: FileStore
+  readonly #folder: string
+  readonly #series: SeriesId
+  /** Whether a name is a folder, and so are all above it. */
+  readonly #folders = new Map<string, Promise<boolean>>()
+  /** The content of large files, which are judged again before they are replaced. */
+  readonly #contents = new Map<string, { readonly version: string; readonly content: string }>()
+
+  /** The folder and its record need not exist. */
+  static async of(store: FileStore, folder: string, series: SeriesId): Promise<Survey> {
+    const survey = new Survey(store, folder, series)
+    await survey.record.load()
+    return survey
+  }
+
+  /** Load the record before any other call. */
+  constructor(store: FileStore, folder: string, series: SeriesId) {
+    this.record = new WriteRecord(store, folder, series)
+    this.#store = store
+    this.#folder = folder
+    this.#series = series
+  }
+
+  pathOf(name: string): string {
+    return this.#store.join(this.#folder, name)
+  }
+
+  /** @returns undefined if nothing is there, or if the name leads through a link. */
+  async look(name: string): Promise<StoreEntry | undefined> {
+    return (await this.isFolder(parentOf(name))) ? this.#store.look(this.pathOf(name)) : undefined
+  }
+
+  /** Whether a name is a folder that no link leads to. The answer is kept until handleChange(). */
+  isFolder(name: string): Promise<boolean> {
+    const known = name === '' ? Promise.resolve(true) : this.#folders.get(name)
+    if (known !== undefined) return known
+    const answer = this.look(name).then((entry) => entry?.kind === 'folder')
+    this.#folders.set(name, answer)
+    answer.catch(() => this.#folders.delete(name))
+    return answer
+  }
+
+  /** A folder was made or removed. */
+  handleChange(name: string, isFolder: boolean): void {
+    if (isFolder) this.#folders.set(name, Promise.resolve(true))
+    else this.#folders.clear()
+  }
+
+  /** Whether we made this folder, or wrote this file or link and it has that content still. */
+  async isOurs(name: string): Promise<boolean> {
+    const entry = await this.look(name)
+    if (entry === undefined) return false
+    const states = this.record.statesOf(name, entry.kind)
+    return (await this.#match(name, entry, states, {})) !== undefined
+  }
+
+  /** Compares an offered entry with what has its name. */
+  async judge(wanted: EntryState, options: JudgeOptions): Promise<Finding> {
+    const { name, kind } = wanted
+    const entry = await this.look(name)
+    if (entry === undefined) return { verdict: 'free' }
+    const isSameKind = entry.kind === kind
+    const mayOverwrite = entry.kind === 'file' ? kind !== 'folder' : isSameKind
+    const isCheap = mayOverwrite && (options.overwrite === true || entry.bytes === 0)
+    const ours = isCheap ? [] : this.record.statesOf(name, entry.kind)
+    const match = await this.#match(name, entry, isSameKind ? [wanted, ...ours] : ours, options)
+    if (match === wanted) return { verdict: 'same', entry }
+    const isOurs = match !== undefined && (entry.kind !== 'folder' || (await this.#ownsAll(name)))
+    return { verdict: isCheap || isOurs ? 'replaceable' : 'blocked', entry }
+  }
+
+  /** The mode that the user has given a file or folder. An entry that we do not know is compared with new ones. */
+  async userModeOf(
+    name: string,
+    { kind, mode }: StoreEntry,
+    attributes: AttributeWriter,
+  ): Promise<number | undefined> {
+    if (!attributes.hasModes) return undefined
+    const ours = this.record.statesOf(name, kind).filter((state) => state.mode === mode)
+    if (ours.length > 0) return ours.find(({ userMode }) => userMode !== undefined)?.userMode
+    if (this.record.hasModeOf(name, kind)) return mode
+    const isUsual = mode === (kind === 'folder' ? 0o755 : 0o644)
+    return isUsual || mode === (await attributes.newModeOf(kind)) ? undefined : mode
+  }
+
+  /** Whether all that is in a folder is ours. */
+  async #ownsAll(folder: string): Promise<boolean> {
+    for (const inner of await this.#store.list(this.pathOf(folder))) {
+      if (isDraftName(inner, this.#series)) continue
+      const name = `${folder}/${inner}`
+      if (!(await this.isOurs(name))) return false
+      if ((await this.isFolder(name)) && !(await this.#ownsAll(name))) return false
+    }
+    return true
+  }
+
+  /** The first of some states whose content an entry of their kind has. */
+  async #match(
+    name: string,
+    entry: StoreEntry,
+    states: readonly EntryState[],
+    { onRead }: JudgeOptions,
+  ): Promise<EntryState | undefined> {
+    if (entry.kind === 'folder' || states.length === 0) return states[0]
+    if (entry.kind === 'link') {
+      const target = await this.#store.disk.readlink(this.pathOf(name))
+      const portable = target.replaceAll(this.#store.disk.path.sep, '/')
+      return states.find(({ content }) => content === portable)
+    }
+    const fitting = states.filter(({ bytes }) => bytes === entry.bytes)
+    if (fitting.length === 0) return undefined
+    try {
+      const found = await this.#contentOf(name, entry, onRead)
+      return fitting.find(({ content }) => content === found)
+    } catch (error) {
+      if (codeOf(error) !== 'EACCES') throw error
+      // Its mode forbids reading, so size and date have to do. Versions with the same date cannot be told apart.
+      const written = this.record
+        .statesOf(name, 'file')
+        .filter(({ bytes }) => bytes === entry.bytes)
+      const dated = written.filter(({ modifiedAt }) => modifiedAt === entry.modifiedAt)
+      const [first] = dated
+      if (first === undefined || dated.some(({ content }) => content !== first.content))
+        return first
+      return fitting.find(({ content }) => content === first.content)
+    }
+  }
+
+  async #contentOf(
+    name: string,
+    { bytes, version }: StoreEntry,
+    onRead: JudgeOptions['onRead'],
+  ): Promise<string> {
+    const known = this.#contents.get(name)
+    if (known?.version === version) return known.content
+    const store = this.#store
+    const hashes = new Uint8Array(HASH_BYTES * piecesOf(bytes))
+    for (let offset = 0; offset < bytes; offset += PIECE_BYTES) {
+      const piece = await store.read(
+        this.pathOf(name),
+        offset,
+        Math.min(PIECE_BYTES, bytes - offset),
+      )
+      hashes.set(store.hash(piece), (HASH_BYTES * offset) / PIECE_BYTES)
+      store.release(piece)
+      onRead?.(piece.length)
+    }
+    const content = contentOf(store, hashes)
+    if (bytes > PIECE_BYTES) this.#contents.set(name, { version, content })
+    return content
+  }
+}
