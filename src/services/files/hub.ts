@@ -6,7 +6,6 @@ import { WireError } from '../../../protocol/base/errors.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import {
   decodeFilesMessage,
-  encodeFilesMessage,
   FILES_CHANNEL,
   type FilesMessage,
   type FilesProblem,
@@ -21,6 +20,8 @@ import {
   readOffer,
   writeOffer,
 } from '../../../protocol/files/files.ts'
+import { decodeBundle } from '../../../protocol/files/bundles.ts'
+import { Outbox } from './outbox.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { TimeoutError, UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
@@ -64,6 +65,7 @@ export class FilesHub {
   readonly lyre: Lyre
   readonly warnings: FileWarnings
   readonly #channel: Channel
+  readonly #outbox: Outbox
   readonly #metrics: FileMetrics
   readonly #uploads: Uploads
   readonly #holdings = new Map<string, Holding>()
@@ -86,9 +88,10 @@ export class FilesHub {
     this.lyre = lyre
     this.warnings = new FileWarnings(lyre)
     this.#channel = lyre.channel(FILES_CHANNEL)
+    this.#outbox = new Outbox(lyre.clock, this.#channel)
     this.#check()
     this.#metrics = new FileMetrics(lyre, () => this.#holdings.values())
-    this.#uploads = new Uploads(lyre, this.#channel, this.#metrics, (uuid, id) =>
+    this.#uploads = new Uploads(lyre, this.#outbox, this.#metrics, (uuid, id) =>
       this.#find(uuid, id),
     )
     this.#channel.on('enter', ({ peer }) => this.#tellTransfers(peer.uuid))
@@ -247,7 +250,13 @@ export class FilesHub {
   ): Promise<void> {
     signal.throwIfAborted()
     const peers: TransferPeers = {
-      send: (uuid, message) => this.#send(uuid, { ...message, id: this.#idAt(transfer, uuid) }),
+      send: (uuid, message) => {
+        const id = this.#idAt(transfer, uuid)
+        if (id !== message.id) this.#outbox.send(uuid, { ...message, id })
+        else if (message.type === 'request' && version.plain !== undefined) {
+          this.#outbox.bundle(uuid, { type: 'request', id, piece: message.piece })
+        } else this.#outbox.send(uuid, message)
+      },
       blame: (uuid) => {
         this.#metrics.damagedCount++
         peers.send(uuid, { type: 'problem', id: version.id, problem: 'damaged' })
@@ -273,7 +282,7 @@ export class FilesHub {
   /** Tells the publisher of a version why this node has not got it. */
   report(key: string, id: OfferId, problem: FilesProblem): void {
     for (const { peer, value } of this.holders(key, id)) {
-      if (value.source) this.#send(peer.uuid, { type: 'problem', id, problem })
+      if (value.source) this.#outbox.send(peer.uuid, { type: 'problem', id, problem })
     }
   }
 
@@ -328,13 +337,19 @@ export class FilesHub {
   }
 
   #read(uuid: Uuid, content: readonly Uint8Array[]): void {
-    let message: FilesMessage
+    let bundled: readonly FilesMessage[] | undefined
+    let messages: readonly FilesMessage[]
     try {
-      message = decodeFilesMessage(content)
+      bundled = decodeBundle(content)
+      messages = bundled ?? [decodeFilesMessage(content)]
     } catch (error) {
       if (error instanceof WireError) return
       throw error
     }
+    for (const message of messages) this.#handleMessage(uuid, message, bundled !== undefined)
+  }
+
+  #handleMessage(uuid: Uuid, message: FilesMessage, isBundled: boolean): void {
     const { id } = message
     if (message.type === 'request') this.#uploads.handleRequest(uuid, message)
     else if (message.type === 'cancel') this.#uploads.handleCancel(uuid, message)
@@ -345,11 +360,13 @@ export class FilesHub {
     } else if (message.type === 'ask') {
       const bits = this.#find(uuid, id)?.held.bits
       // It changes while more pieces arrive, and the message may have to wait.
-      if (bits !== undefined) this.#send(uuid, { type: 'pieces', id, bits: bits.slice() })
+      if (bits !== undefined) this.#outbox.send(uuid, { type: 'pieces', id, bits: bits.slice() })
     } else {
       if (message.type === 'part') {
         this.#metrics.bytes.in += message.content.length
-        this.#send(uuid, { type: 'taken', id, piece: message.piece })
+        const taken = { type: 'taken', id, piece: message.piece } as const
+if (isBundled) this.#outbox.bundle(uuid, taken)
+else this.#outbox.send(uuid, taken)
       }
       for (const transfer of this.#transfers.keys()) {
         if (this.#idAt(transfer, uuid) === id) transfer.handleMessage(uuid, message)
@@ -368,16 +385,12 @@ export class FilesHub {
     return undefined
   }
 
-  #send(uuid: Uuid, message: FilesMessage): void {
-    this.#channel.send(uuid, encodeFilesMessage(message))
-  }
-
   /** Sends the largest message to nobody, which checks the limits of the node. */
   #check(): void {
     const content = new Uint8Array(PART_BYTES)
     const place = { id: '0'.repeat(64), piece: 0, offset: 0, size: 0 }
     try {
-      this.#send(this.lyre.uuid, { type: 'part', ...place, content })
+      this.#outbox.send(this.lyre.uuid, { type: 'part', ...place, content })
     } catch {
       const needed = PART_BYTES + 1_024
       throw new UsageError(`files need limits.messageBytesMax of at least ${needed} bytes`)

@@ -2,16 +2,15 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import {
-  encodeFilesMessage,
-  type FilesMessage,
   MANIFEST_PIECE,
   type OfferId,
   PART_BYTES,
   plainManifestIn,
 } from '../../../protocol/files/files.ts'
+import { BUNDLED_BYTES_MAX } from '../../../protocol/files/bundles.ts'
 import { Pace } from '../../../protocol/files/pace.ts'
 import type { Lyre } from '../../node/lyre.ts'
-import type { Channel } from '../../parts/channels/channel.ts'
+import type { Outbox } from './outbox.ts'
 import type { Holding } from './holding.ts'
 import type { FileMetrics } from './metrics.ts'
 
@@ -43,7 +42,7 @@ interface Traffic {
 /** What one node sends of its files. */
 export class Uploads {
   readonly #lyre: Lyre
-  readonly #channel: Channel
+  readonly #outbox: Outbox
   readonly #metrics: FileMetrics
   readonly #find: (uuid: Uuid, id: OfferId) => Holding | undefined
   readonly #traffic = new Map<Uuid, Traffic>()
@@ -52,12 +51,12 @@ export class Uploads {
   /** @param find returns the files with this id, if the peer may have them. */
   constructor(
     lyre: Lyre,
-    channel: Channel,
+    outbox: Outbox,
     metrics: FileMetrics,
     find: (uuid: Uuid, id: OfferId) => Holding | undefined,
   ) {
     this.#lyre = lyre
-    this.#channel = channel
+    this.#outbox = outbox
     this.#metrics = metrics
     this.#find = find
   }
@@ -132,9 +131,12 @@ export class Uploads {
 
   async #send(
     uuid: Uuid,
-    { content, ...request }: Request & { readonly content: Uint8Array },
+    { id, piece, content }: Request & { readonly content: Uint8Array },
     isWanted: () => boolean,
   ): Promise<void> {
+    const size = content.length
+    const value = this.#find(uuid, id)?.value
+    const isBundled = size <= BUNDLED_BYTES_MAX && value?.id === id && value.plain !== undefined
     for (let offset = 0; offset < content.length; offset += PART_BYTES) {
       // Other messages to this peer come first.
       if (this.#lyre.congested({ peer: uuid })) await this.#lyre.drained({ peer: uuid })
@@ -148,10 +150,11 @@ export class Uploads {
       if (!isWanted()) return
       traffic.pace.handleSent(part.length, this.#lyre.clock.now())
       this.#metrics.bytes.out += part.length
-      const size = content.length
-      const isLast = offset + part.length === size && request.piece !== MANIFEST_PIECE
-      traffic.untaken.push(() => isLast && this.#find(uuid, request.id)?.release(content))
-      this.#say(uuid, { type: 'part', ...request, offset, size, content: part })
+      const isLast = offset + part.length === size && piece !== MANIFEST_PIECE
+      traffic.untaken.push(() => isLast && this.#find(uuid, id)?.release(content))
+      const message = { type: 'part', id, piece, offset, size, content: part } as const
+      if (isBundled) this.#outbox.bundle(uuid, message)
+      else this.#outbox.send(uuid, message)
     }
   }
 
@@ -165,11 +168,7 @@ export class Uploads {
   }
 
   #refuse(uuid: Uuid, { id, piece }: Request): void {
-    this.#say(uuid, { type: 'refusal', id, piece })
-  }
-
-  #say(uuid: Uuid, message: FilesMessage): void {
-    this.#channel.send(uuid, encodeFilesMessage(message))
+    this.#outbox.send(uuid, { type: 'refusal', id, piece })
   }
 }
 
