@@ -3,7 +3,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
-import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { decodeBundle } from '../../../protocol/files/bundles.ts'
 import {
   decodeFilesMessage,
   FILES_CHANNEL,
@@ -20,16 +20,14 @@ import {
   readOffer,
   writeOffer,
 } from '../../../protocol/files/files.ts'
-import { decodeBundle } from '../../../protocol/files/bundles.ts'
-import { Outbox } from './outbox.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { TimeoutError, UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import type { Channel } from '../../parts/channels/channel.ts'
-import type { Destination } from './destination.ts'
 import { OfferEndedError } from './errors.ts'
 import type { Holding } from './holding.ts'
 import { FileMetrics } from './metrics.ts'
+import { Outbox } from './outbox.ts'
 import { Transfer, type TransferOptions, type TransferPeers } from './transfer.ts'
 import { Uploads } from './uploads.ts'
 import { FileWarnings } from './warnings.ts'
@@ -38,8 +36,6 @@ import { FileWarnings } from './warnings.ts'
 const SAY_MS = 1_000
 /** How many fetched offers a node serves. Each takes one of its live values. */
 const FETCHED_MAX = 64
-/** Of so many offers a node remembers the files that a new version may replace. */
-const DESTINATIONS_MAX = 1_024
 /** The key of a live value has at most 255 bytes, and the series is in it. */
 const GROUP_BYTES_MAX = 255 - offerKey('0'.repeat(32), '').length
 
@@ -75,8 +71,6 @@ export class FilesHub {
   readonly #watchers = new Set<(key: string) => void>()
   /** The last fetch of each key. */
   readonly #fetches = new Map<string, Promise<unknown>>()
-  /** Where the last fetch of each key has written. */
-  readonly #destinations = new RecentMap<string, Destination>(DESTINATIONS_MAX)
   /** Paths that are being written, and the keys of their offers. */
   readonly #claimed = new Map<string, string>()
   /** Holdings that have changed a moment ago. */
@@ -222,8 +216,7 @@ export class FilesHub {
    * Reserves paths, because two offers must not write the same file.
    * @returns a function that releases them. @throws UsageError if one is taken.
    */
-  claim(destination: Destination, key: string): () => void {
-    const { paths } = destination
+  claim({ paths }: { readonly paths: readonly string[] }, key: string): () => void {
     const taken = paths.find((path) => this.#claimed.has(path))
     if (taken !== undefined) {
       throw new UsageError(
@@ -233,13 +226,7 @@ export class FilesHub {
     for (const path of paths) this.#claimed.set(path, key)
     return () => {
       for (const path of paths) this.#claimed.delete(path)
-      this.#destinations.set(key, destination)
     }
-  }
-
-  /** Where the last fetch of a key has written. */
-  formerDestination(key: string): Destination | undefined {
-    return this.#destinations.get(key)
   }
 
   /** Fetches pieces. @throws the signal's reason; OfferEndedError. */
@@ -365,8 +352,8 @@ export class FilesHub {
       if (message.type === 'part') {
         this.#metrics.bytes.in += message.content.length
         const taken = { type: 'taken', id, piece: message.piece } as const
-if (isBundled) this.#outbox.bundle(uuid, taken)
-else this.#outbox.send(uuid, taken)
+        if (isBundled) this.#outbox.bundle(uuid, taken)
+        else this.#outbox.send(uuid, taken)
       }
       for (const transfer of this.#transfers.keys()) {
         if (this.#idAt(transfer, uuid) === id) transfer.handleMessage(uuid, message)
