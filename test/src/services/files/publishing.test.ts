@@ -53,7 +53,7 @@ async function start(t, files) {
     await simulation.runUntil(() => seen.length > taken, { timeoutMs })
     return run(internalsOf(seen[taken++]).manifest(undefined))
   }
-  return { simulation, ada, disk, calls, seen, warnings, run, share, next }
+  return { simulation, ada, bob, disk, calls, seen, warnings, run, share, next }
 }
 
 /** So many files that a look without a report is rare. */
@@ -257,4 +257,20 @@ t.test('a stopped node watches nothing, and finds the changes when it runs again
   await run(disk.writeFile('/app/a', 'new'))
   await run(ada.start())
   t.equal((await next(5_000)).files[0].bytes, 3)
+})
+
+t.test('many small files take few messages, and the publisher opens none again', async (t) => {
+  const { simulation, ada, bob, disk, seen, run, share, next } = await start(t, MANY)
+  await share()
+  await next()
+  disk.open = () => Promise.reject(failure('EIO'))
+  let messages = 0
+  ada.channel('lyre/files').on('message', () => messages++)
+  bob.channel('lyre/files').on('message', () => messages++)
+  await run(seen[0].fetch({ to: '/in' }))
+  t.same(
+    MANY.map((path) => simulation.disk(bob).readFile(`/in${path}`, 'utf8')),
+    MANY,
+  )
+  t.ok(messages > 0 && messages < MANY.length / 2, `${messages} messages`)
 })
