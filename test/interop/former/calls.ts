@@ -1,14 +1,18 @@
 /** Calls and live values between this version and the first one that has them, in one process on loopback. */
 
-import { createRequire } from 'node:module'
 import t from 'tap'
-import { createLyre, type Lyre } from '../../src/index.ts'
-import { callContext, defineService, serve, servers, use } from '../../src/services/calls/index.ts'
-import { eventually } from '../support/heard.ts'
-import { freePort } from '../support/nodes.ts'
-import { buildRelease } from './release.ts'
+import { createLyre, type Lyre } from '../../../src/index.ts'
+import {
+  callContext,
+  defineService,
+  serve,
+  servers,
+  use,
+} from '../../../src/services/calls/index.ts'
+import { eventually } from '../../support/heard.ts'
+import { freePort } from '../../support/nodes.ts'
+import { load } from './load.ts'
 
-const load = createRequire(`${buildRelease(t, '08de43b')}/`)
 const former = { ...load('./dist/src/index.js'), ...load('./dist/src/services/index.js') }
 
 interface Box {
