@@ -19,7 +19,7 @@ import { serveMetrics } from './exporter.ts'
 import { type NodeSettings, nodeOptions } from './flags.ts'
 import type { Network, Surroundings } from './surroundings.ts'
 import { asVisitor } from './visitors.ts'
-import { hintsOf } from './words.ts'
+import { hintsOf, warningLines } from './words.ts'
 
 /** The tools of a running verb. */
 export interface VisitHooks {
@@ -57,6 +57,7 @@ export interface Visit extends VisitHooks {
 /** Warnings about the node itself. Every verb writes them to standard error. */
 export const OWN_WARNINGS: readonly string[] = [
   'state-unwritten',
+  'state-copied',
   'no-interface',
   'scan-refused',
   'stop-hook-failed',
@@ -152,7 +153,11 @@ export async function perform(
 
 /** Call it before the node starts, because most of these warnings come then. */
 export function showOwnWarnings(lyre: Lyre, { warn }: VisitHooks): void {
-  lyre.on('warning', ({ code, text }) => OWN_WARNINGS.includes(code) && warn(text))
+  lyre.on('warning', (warning) => {
+    // Only this text has names from peers, and needs its remedy.
+    if (warning.code === 'state-copied') warn(warningLines(warning).join('\n'))
+    else if (OWN_WARNINGS.includes(warning.code)) warn(warning.text)
+  })
 }
 
 /** Breaks those lines of a text at words that are too long for the terminal. */

@@ -16,7 +16,7 @@ export interface WarningEvent {
    * `state-unwritten`: the folder of the option `state` cannot be written. `stop-hook-failed`: a hook of beforeStop() threw or ran
    * out of time. `document-refused`: a message of a peer about a shared document exceeds a limit. `handler-failed`: a handler of a
    * service has thrown; it is emitted at most once a minute for each method. `scan-refused`: the node is on a subnet that is too
-   * large for the option `scan`.
+   * large for the option `scan`. `state-copied`: a peer runs with a copy of the state folder; it is emitted once after each start.
    */
   readonly code:
     | 'nobody-heard'
@@ -29,6 +29,7 @@ export interface WarningEvent {
     | 'document-refused'
     | 'handler-failed'
     | 'scan-refused'
+    | 'state-copied'
   /** The problem in a sentence. */
   readonly text: string
   /** Possible causes, the likeliest first. Empty if the node sees none. */

@@ -34,6 +34,7 @@ export type FindingCode =
   | 'hub-connected'
   | 'seed-unreachable'
   | 'state-unwritten'
+  | 'state-copied'
   | 'mdns-closed'
   | 'mdns-own-missing'
   | 'mdns-other-network'

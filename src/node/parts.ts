@@ -8,6 +8,7 @@ import type { Diagnostics } from '../observation/diagnostics.ts'
 import { Meter } from '../observation/metrics.ts'
 import { WireReporter } from '../observation/wire.ts'
 import { Observer, type ObserverHandlers } from '../parts/log/observer.ts'
+import { CloneWarning } from './clone-warning.ts'
 import type { NodeContext } from './context.ts'
 import { Discoveries, type DiscoveriesHandlers } from './discoveries.ts'
 import { LonelyWarning } from './lonely-warning.ts'
@@ -54,6 +55,7 @@ export class NodeParts {
       trace && new Traces(guarded(host, trace)),
       new LonelyWarning(node, handlers),
       outsiders,
+      identity && new CloneWarning(identity, handlers),
       // Starts after discovery, because its record `start` says that others can find the node.
       this.log,
     ]

@@ -5,6 +5,7 @@ import type { Finding, Severity } from '../base/finding.ts'
 import type { GossipDiagnostics } from '../discovery/gossip.ts'
 import type { MdnsDiagnostics } from '../discovery/mdns.ts'
 import { ofBeacons, ofNoBeacons } from './findings/beacons.ts'
+import { ofClones } from './findings/clones.ts'
 import { withCodes } from './findings/codes.ts'
 import type { Evidence, SeedEvidence } from './findings/evidence.ts'
 import { ofInterfaces } from './findings/interfaces.ts'
@@ -29,6 +30,7 @@ export function findingsOf(given: Evidence): Finding[] {
   const found = [
     ...ofInterfaces(evidence),
     ...ofPeers(evidence),
+    ...ofClones(evidence),
     ...ofScan(evidence),
     ...(evidence.beacon === null ? ofNoBeacons(evidence) : ofBeacons(evidence, evidence.beacon)),
     ...ofRefusedKeys(evidence),

@@ -26,6 +26,7 @@ import { clean, styled } from '../../terminal/controls.ts'
 import { fill } from '../../terminal/table.ts'
 import { colourDepth } from '../../terminal/terminal.ts'
 import { type Diagnosis, type Examined, examine, type StartFailure } from './examination.ts'
+import { withIdentity } from './identity.ts'
 import { gatherFacts, hasInterface, holderOf, type Machine, systemMachine } from './machine.ts'
 
 /** The flags of `lyre doctor`. */
@@ -74,7 +75,7 @@ export function doctor(
   machine: Machine = systemMachine,
 ): Promise<number> {
   // Another node may be using the state folder, which also counts starts.
-  const { state: _, remember: __, ...settings } = given
+  const { state, remember: _, ...settings } = given
   const { port: beaconPort = BEACON_PORT, mailboxPort: mailboxPorts, wait = WAIT_MS } = settings
   return visit({ ...settings, options: IMPATIENT }, surroundings, async (visit) => {
     const { lyre, failures } = await open(visit, settings, machine)
@@ -85,7 +86,7 @@ export function doctor(
       const ports = { beaconPort, mailboxPorts }
       const sealing = settings.key && sealingCall(settings.key, surroundings)
       const examined: Examined = {
-        node,
+        node: node && withIdentity(node, state, machine),
         failures,
         sealing,
         facts: await facts,

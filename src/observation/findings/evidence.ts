@@ -22,6 +22,8 @@ export interface Evidence {
   readonly seeds?: readonly SeedEvidence[]
   readonly identity?: {
     readonly folder: string
+    /** The stable id. */
+    readonly id?: string
     readonly problems: readonly string[]
   } | null
 }

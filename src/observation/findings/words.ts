@@ -1,6 +1,6 @@
 // Helpers for the texts of findings.
 
-import type { PeerDiagnostics } from '../../../protocol/peers/peer-record.ts'
+import type { Peer, PeerDiagnostics } from '../../../protocol/peers/peer-record.ts'
 import type { Finding, FindingCode } from '../../base/finding.ts'
 
 /** How many of a list are named. */
@@ -28,7 +28,7 @@ export function nameOf({
 }
 
 /** A peer by its name, or the beginning of its uuid, and its endpoint. */
-export function peerName({ name, uuid, endpoint }: PeerDiagnostics): string {
+export function peerName({ name, uuid, endpoint }: Peer): string {
   return `${name || uuid.slice(0, 6)} at ${endpoint}`
 }
 

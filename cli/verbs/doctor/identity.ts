@@ -1,0 +1,26 @@
+// Reads the identity in the folder of --state, so that `lyre doctor` can name that folder if it is a copy.
+
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import type { Evidence } from '../../../src/index.ts'
+import type { Machine } from './machine.ts'
+
+/** The evidence with the identity of the folder, unless the only peer with that identity is the node of this machine. */
+export function withIdentity(
+  node: Evidence,
+  folder: string | undefined,
+  machine: Machine,
+): Evidence {
+  if (folder === undefined) return node
+  const path = join(folder.replace(/^~(?=$|[/\\])/, homedir()), 'lyre-identity.json')
+  const [, id] = /"id":\s*"([0-9a-f]{32})"/.exec(machine.read(path) ?? '') ?? []
+  if (id === undefined) return node
+  const addresses = node.interface?.chosen.map(({ address }) => address.split('%')[0]) ?? []
+  const owner = node.peers.find(({ headers, endpoint }) => {
+    const host = endpoint.replace(/^tcp:\/\/\[?|(%.*?)?\]?:\d+$/g, '')
+    return headers['X-LYRE-ID'] === id && addresses.includes(host)
+  })
+  const sharers = node.peers.filter(({ headers }) => headers['X-LYRE-ID'] === id)
+  if (sharers.every((peer) => peer === owner)) return node
+  return { ...node, identity: { folder, id, problems: [] } }
+}
