@@ -18,7 +18,7 @@ interface Change {
   isRestless: boolean
 }
 
-/** The entries of shared folders that have not rested since their last change (files.md 6.2 and 6.3). */
+/** The entries of shared folders that have not rested since their last change (files.md 6.1 and 6.2). */
 export class Changes {
   readonly #changes = new Map<string, Change>()
   /** Since when a change waits to be offered. */

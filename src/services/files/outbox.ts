@@ -24,7 +24,7 @@ export class Outbox {
     this.#channel.send(uuid, encodeFilesMessage(message))
   }
 
-  /** Sends soon, with the messages that follow. The peer has to know bundles (files.md 3.2). */
+  /** Sends soon, with the messages that follow. The peer has to know bundles. */
   bundle(uuid: Uuid, message: BundledMessage): void {
     if (this.#bundles.get(uuid)?.add(message)) return
     this.#flush(uuid)

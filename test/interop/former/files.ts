@@ -97,7 +97,7 @@ t.test('a current holder serves both versions after the publisher has left', asy
   t.equal(readlinkSync(join(folder, 'new/app/link')), 'run')
 })
 
-t.test('a former holder serves the pieces of a whole version (files.md 2.10)', async (t) => {
+t.test('a former holder serves the pieces of a whole version', async (t) => {
   const folder = t.testdir({ app: { large: Buffer.alloc(2 * MIB, 'abc'), empty: {} } })
   const start = await network(t)
   const [ada, old] = [await start(current, 'ada'), await start(former, 'old')]

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { Changes } from '../../../protocol/files/changes.ts'
 
-t.test('a version waits until all entries have rested (files.md 6.2)', async (t) => {
+t.test('a version waits until all entries have rested (files.md 6.1)', async (t) => {
   const changes = new Changes()
   t.notOk(changes.isDue(0))
   changes.handleChange('a', '1', 0)
@@ -16,7 +16,7 @@ t.test('a version waits until all entries have rested (files.md 6.2)', async (t)
   t.notOk(changes.isDue(100_000))
 })
 
-t.test('an entry without a rest holds up nothing until it rests (files.md 6.3)', async (t) => {
+t.test('an entry without a rest holds up nothing until it rests (files.md 6.2)', async (t) => {
   const changes = new Changes()
   for (let now = 0; now <= 8_000; now += 1_000) {
     t.notOk(changes.isDue(now))
@@ -31,7 +31,7 @@ t.test('an entry without a rest holds up nothing until it rests (files.md 6.3)',
   t.ok(changes.handleLook(11_000) && changes.isEmpty)
 })
 
-t.test('ever new entries hold up a version for a minute (files.md 6.3)', async (t) => {
+t.test('ever new entries hold up a version for a minute (files.md 6.2)', async (t) => {
   const changes = new Changes()
   for (let now = 0; now < 60_000; now += 1_000) changes.handleChange(`${now}`, '1', now)
   t.same([changes.isDue(59_999), changes.isDue(60_000)], [false, true])

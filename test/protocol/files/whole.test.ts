@@ -146,3 +146,17 @@ t.test('a plain version never replaces its whole (files.md 2.9)', async (t) => {
   t.equal(newestOf([]), undefined)
   t.ok(isNewer(offer, { ...other, at: 5 }), 'the outer id decides (files.md 2.6)')
 })
+
+t.test('a manifest with any wrong byte is read or refused, and nothing else', async (t) => {
+  const errors = new Set()
+  for (const at of WHOLE.keys()) {
+    for (const byte of [0, 0x2e, 0x2f, 0xff]) {
+      try {
+        leavingLinks(decodeManifest(WHOLE.with(at, byte)))
+      } catch (error) {
+        errors.add(error.name)
+      }
+    }
+  }
+  t.same([...errors], ['WireError'])
+})

@@ -73,7 +73,7 @@ t.test('a manifest has modes, dates, empty folders, links and odd names', async 
   t.has(manifest.links, [{ name: 'app/empty/link', target: '../run' }])
 })
 
-t.test('both sides learn what cannot be offered, and why (files.md 6.1)', async (t) => {
+t.test('both sides learn what cannot be offered, and why', async (t) => {
   const files = ['/app/a', '/app/secret', '/app/lost/b', '/app/Geb\udcfchr']
   const { disk, run, share, next } = await start(t, files)
   for (const path of ['/app/secret', '/app/lost']) await run(disk.chmod(path, 0))
@@ -173,7 +173,7 @@ t.test('the former version stays on offer while the folder is gone or empty', as
   t.same(namesOf((await next()).files), ['app/b'])
 })
 
-t.test('a copy in progress is not offered (files.md 6.2)', async (t) => {
+t.test('a copy in progress is not offered (files.md 6.1)', async (t) => {
   const { simulation, disk, run, share, next } = await start(t, MANY)
   await share()
   await next()
