@@ -1,5 +1,6 @@
 // `lyre fetch`: gets the files that peers offer to a group.
 
+import { InvalidArgumentError } from 'commander'
 import { UsageError } from '../../../src/index.ts'
 import { type Offer, offers } from '../../../src/services/files/index.ts'
 import {
@@ -18,6 +19,7 @@ import { counted } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { sizeOf } from '../../terminal/progress.ts'
 import { parseSize } from '../log/settings.ts'
+import { Atomic } from './atomic.ts'
 import { Fetches, type FetchSettings } from './fetches.ts'
 
 const WAIT_MS = 10_000
@@ -38,6 +40,14 @@ export function declare(verb: Verb): void {
     .option('--from <name>', 'only what this person or machine offers', parseText)
     .option('--watch', 'also get what is offered later, and serve it, until Ctrl-C')
     .option('--overwrite', 'replace files that have other content')
+    .option('--delete', 'remove the files of earlier versions that the new one lacks')
+    .option('--atomic', 'all or nothing: show a version only when it is complete')
+    .option(
+      '--then <command>',
+      'all or nothing, and go back if this command fails; needs a sealed network',
+      parseCommand,
+    )
+    .option('--trial <duration>', 'how long that command may take (default 60s)', parseTrial)
     .option('--max <size>', 'refuse larger offers (default 16G)', parseSize)
     .option('--wait <duration>', 'how long to look for offers (default 10s)', parsePatience)
   withNetwork(withJson(withName(verb, NAME))).addHelpText(
@@ -46,12 +56,28 @@ export function declare(verb: Verb): void {
 If it is interrupted, the same command goes on where it stopped. It ends when it
 has everything.
 
+The command of --then runs in a shell, with the variables LYRE_UPDATE_NAME,
+LYRE_UPDATE_FROM, LYRE_UPDATE_ID, LYRE_UPDATE_FOLDER, LYRE_UPDATE_ATTEMPT, and
+LYRE_UPDATE_STEP: trial, or return after a version has failed.
+
 Examples:
   lyre fetch --group UPDATES --list
   lyre fetch --group UPDATES --to inbox
-  lyre fetch photos --group UPDATES --to inbox --watch`,
+  lyre fetch photos --group UPDATES --to inbox --watch
+  lyre fetch app --group UPDATES --to /opt/shop --watch --then ./restart.sh`,
   )
   verb.performs(fetch)
+}
+
+function parseCommand(text: string): string {
+  if (text.trim() !== '') return text
+  throw new InvalidArgumentError('It has to be a command.')
+}
+
+function parseTrial(text: string): number {
+  const ms = parsePatience(text)
+  if (ms > 0) return ms
+  throw new InvalidArgumentError('It has to be at least 1ms.')
 }
 
 function fetch(
@@ -62,42 +88,60 @@ function fetch(
   const { group: [group] = [], to, list, name = defaultName() } = settings
   if (group === undefined) throw new UsageError('name the group that has the files: --group GROUP')
   if (to === undefined && !list) throw new UsageError('name the folder for the files: --to FOLDER')
+  if (settings.trial !== undefined && settings.then === undefined) {
+    throw new UsageError('--trial is the time limit of a command: add --then COMMAND')
+  }
+  const isAtomic = !list && (settings.atomic || settings.then !== undefined)
+  const accept = (offer: Pick<Offer, 'name' | 'from'>) =>
+    (names.length === 0 || names.includes(offer.name)) &&
+    (settings.from === undefined || settings.from === offer.from)
   return visit({ ...settings, name, options: { want: [] } }, surroundings, async (visit) => {
     const { lyre, network, signal, say, complain, pause } = visit
     lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(clean(text), []))
     const found: Offer[] = []
     const fetches = new Fetches(visit, settings, to ?? '')
+    const { variables } = surroundings
+    const atomic = isAtomic
+      ? new Atomic(visit, fetches, { settings, group, accept, variables })
+      : undefined
+    const work = atomic ?? fetches
     offers(lyre, group, (offer) => {
-      if (names.length > 0 && !names.includes(offer.name)) return
-      if (settings.from !== undefined && settings.from !== offer.from) return
+      if (!accept(offer)) return
       // Each offer would keep its manifest in memory for as long as the command watches.
       if (!settings.watch) found.push(offer)
-      if (list !== true) fetches.add(offer)
-      else if (settings.watch) show(visit, offer)
+      if (list !== true && atomic === undefined) fetches.add(offer)
+      else if (list && settings.watch) show(visit, offer)
     })
-    await lyre.start({ signal })
-    if (settings.watch) {
-      say(`waiting for files for ${clean(group)}. Ctrl-C ends this`)
-      await new Promise((resolve) => signal.addEventListener('abort', resolve))
-      await fetches.done()
-      return 0
+    try {
+      await lyre.start({ signal })
+      if (settings.watch) {
+        say(`waiting for files for ${clean(group)}. Ctrl-C ends this`)
+        await new Promise((resolve) => signal.addEventListener('abort', resolve))
+        await work.done()
+        return 0
+      }
+      const lateAt = network.now + (settings.wait ?? WAIT_MS)
+      while (found.length === 0 && network.now < lateAt) await pause(POLL_MS)
+      // A trial that was interrupted is repeated also if no peer is there.
+      if (found.length === 0) await work.done()
+      signal.throwIfAborted()
+      if (found.length === 0) {
+        const called = names.length === 0 ? '' : ` called ${clean(names.join(' or '))}`
+        const by = settings.from === undefined ? '' : ` by ${clean(settings.from)} (--from)`
+        const why = `nothing${called} is offered to ${clean(group)}${by}: start lyre share there`
+        complain(`${why}, or wait longer with --wait while it reads large files`)
+        return 1
+      }
+      const quietAt = network.now + QUIET_MS
+      await work.done()
+      await pause(Math.max(0, quietAt - network.now))
+      if (list) for (const offer of found) show(visit, offer)
+      const isComplete = await work.done()
+      signal.throwIfAborted()
+      return isComplete ? 0 : 1
+    } finally {
+      await atomic?.close()
     }
-    const lateAt = network.now + (settings.wait ?? WAIT_MS)
-    while (found.length === 0 && network.now < lateAt) await pause(POLL_MS)
-    if (found.length === 0) {
-      const called = names.length === 0 ? '' : ` called ${clean(names.join(' or '))}`
-      const by = settings.from === undefined ? '' : ` by ${clean(settings.from)} (--from)`
-      const why = `nothing${called} is offered to ${clean(group)}${by}: start lyre share there`
-      complain(`${why}, or wait longer with --wait while it reads large files`)
-      return 1
-    }
-    const quietAt = network.now + QUIET_MS
-    await fetches.done()
-    await pause(Math.max(0, quietAt - network.now))
-    if (list) for (const offer of found) show(visit, offer)
-    const isComplete = await fetches.done()
-    signal.throwIfAborted()
-    return isComplete ? 0 : 1
   })
 }
 

@@ -2,6 +2,7 @@
 
 import {
   type FetchProgress,
+  IncompleteFetchError,
   type Offer,
   OfferEndedError,
 } from '../../../src/services/files/index.ts'
@@ -21,6 +22,13 @@ export interface FetchSettings extends NodeSettings {
   /** Go on until a signal arrives. */
   readonly watch?: true
   readonly overwrite?: true
+  readonly delete?: true
+  /** All or nothing. */
+  readonly atomic?: true
+  /** The command that tries a version. */
+  readonly then?: string
+  /** How long it may take, in milliseconds. */
+  readonly trial?: number
   /** How long to look for offers: milliseconds, by default 10,000. */
   readonly wait?: number
   /** The most bytes that an offer may take. */
@@ -33,6 +41,8 @@ const TICK_MS = 1_000
 const WAITING_MS = 10_000
 /** So many fetches wait for a holder to return. Peers can invent offers without end. */
 const ORPHANS_MAX = 64
+/** So many entries are named for a person. Lines of JSON have all. */
+const ENTRIES_MAX = 100
 
 interface RunningFetch {
   readonly offer: Offer
@@ -51,7 +61,7 @@ export class Fetches {
   readonly #settings: FetchSettings
   readonly #to: string
   readonly #progress: Progress
-  readonly #running = new Set<RunningFetch>()
+  readonly #running = new Map<Offer, RunningFetch>()
   readonly #pending = new Set<Promise<void>>()
   #hasFailed = false
   #cancelTick = () => {}
@@ -64,12 +74,12 @@ export class Fetches {
     this.#progress = new Progress(visit.network)
     // AbortSignal.any() would leave something in the signal for each fetch.
     visit.signal.addEventListener('abort', () => {
-      for (const { giveUp } of this.#running) giveUp.abort(visit.signal.reason)
+      for (const { giveUp } of this.#running.values()) giveUp.abort(visit.signal.reason)
     })
   }
 
   add(offer: Offer): void {
-    const orphans = [...this.#running].filter((running) => running.offer.peers.length === 0)
+    const orphans = [...this.#running.values()].filter(({ offer }) => offer.peers.length === 0)
     for (const { name, giveUp } of orphans.slice(0, -ORPHANS_MAX)) {
       giveUp.abort(new Error(`no peer has ${name} any more`))
     }
@@ -86,68 +96,92 @@ export class Fetches {
     return !this.#hasFailed
   }
 
-  async #fetch(offer: Offer): Promise<boolean> {
-    const { say, tell, complain, signal, network } = this.#visit
-    const { overwrite, max } = this.#settings
-    const { id, name, bytes } = offer
-    const state = { holders: 0, isDiskFull: false, isChecking: true }
-    const progress = { bytes: 0, total: bytes, ...state }
+  /** Shows a fetch from now on. @returns the signal that ends it. */
+  begin(offer: Offer): AbortSignal {
+    const { signal, network } = this.#visit
+    const { name, bytes: total } = offer
+    const progress = { bytes: 0, total, holders: 0, isDiskFull: false, isChecking: true }
     const giveUp = new AbortController()
-    const running: RunningFetch = {
-      offer,
-      giveUp,
-      name,
-      progress,
-      movedAt: network.now,
-      said: undefined,
-    }
-    this.#running.add(running)
+    const movedAt = network.now
+    if (this.#running.size === 0) this.#tick()
+    this.#running.set(offer, { offer, giveUp, name, progress, movedAt, said: undefined })
     if (signal.aborted) giveUp.abort(signal.reason)
-    if (this.#running.size === 1) this.#tick()
+    return giveUp.signal
+  }
+
+  advance(offer: Offer, next: FetchProgress): void {
+    const running = this.#running.get(offer)
+    if (running === undefined) return
+    if (next.bytes !== running.progress.bytes) running.movedAt = this.#visit.network.now
+    const isNews = next.isDiskFull !== running.progress.isDiskFull
+    running.progress = next
+    if (isNews) this.#explain(running)
+    this.#draw()
+  }
+
+  /** Stops showing a fetch, and names what its publisher has left out. */
+  end(offer: Offer): void {
+    const { say, tell, warn, signal } = this.#visit
+    const running = this.#running.get(offer)
+    if (running === undefined) return
+    this.#running.delete(offer)
+    if (this.#running.size === 0) this.#cancelTick()
+    this.#progress.clear()
+    const { id, name, leftOut: entries } = offer
+    const { bytes, total } = running.progress
+    if (signal.aborted && bytes > 0) {
+      const percent = Math.floor((100 * bytes) / Math.max(1, total))
+      say(`${percent} % of ${clean(name)} is here: the same command goes on from there`)
+    }
+    if (entries.length === 0) return
+    for (const line of linesOf(entries)) warn(`${clean(offer.from)} has left out ${line}`)
+    tell({ event: 'left-out', time: Date.now(), id, name, entries })
+  }
+
+  showSuccess({ id, name, files, bytes }: Offer): void {
+    const { say, tell } = this.#visit
+    const what = files === 1 ? '' : `, ${counted(files, 'file')}`
+    say(`${clean(name)}${what}, ${sizeOf(bytes)}, is in ${this.#to}`)
+    tell({ event: 'fetched', time: Date.now(), id, name, files, bytes })
+  }
+
+  showFailure({ id, name }: Pick<Offer, 'id' | 'name'>, error: unknown): void {
+    const { tell, complain } = this.#visit
+    const entries = error instanceof IncompleteFetchError ? error.entries : []
+    if (entries.length > 0) tell({ event: 'unwritten', time: Date.now(), id, name, entries })
+    complain(clean(error instanceof Error ? error.message : String(error)), linesOf(entries))
+  }
+
+  async #fetch(offer: Offer): Promise<boolean> {
+    const { say, signal } = this.#visit
+    const { overwrite, max } = this.#settings
     try {
-      const fetched = await offer.fetch({
-        to: this.#to,
-        signal: giveUp.signal,
-        overwrite,
-        bytesMax: max,
-        onProgress: (next) => {
-          if (next.bytes !== running.progress.bytes) running.movedAt = network.now
-          const isNews = next.isDiskFull !== running.progress.isDiskFull
-          running.progress = next
-          if (isNews) this.#explain(running)
-          this.#draw()
-        },
-      })
-      this.#progress.clear()
-      const total = fetched.reduce((sum, file) => sum + file.bytes, 0)
-      const what = fetched.length === 1 ? '' : `, ${counted(fetched.length, 'file')}`
-      say(`${clean(name)}${what}, ${sizeOf(total)}, is in ${this.#to}`)
-      tell({ event: 'fetched', time: Date.now(), id, name, files: fetched.length, bytes: total })
+      await offer
+        .fetch({
+          to: this.#to,
+          signal: this.begin(offer),
+          overwrite,
+          delete: this.#settings.delete,
+          bytesMax: max,
+          onProgress: (next) => this.advance(offer, next),
+        })
+        .finally(() => this.end(offer))
+      this.showSuccess(offer)
       return true
     } catch (error) {
-      this.#progress.clear()
       if (error instanceof OfferEndedError) {
-        say(`${clean(name)} has changed: fetching the new version`)
+        say(`${clean(offer.name)} has changed: fetching the new version`)
         return true
       }
-      const { bytes: here, total } = running.progress
-      const percent = Math.floor((100 * here) / Math.max(1, total))
-      if (!signal.aborted)
-        complain(clean(error instanceof Error ? error.message : String(error)), [])
-      else if (here > 0) {
-        say(`${percent} % of ${clean(name)} is here: the same command goes on from there`)
-      }
+      if (!signal.aborted) this.showFailure(offer, error)
       return false
-    } finally {
-      this.#running.delete(running)
-      if (this.#running.size === 0) this.#cancelTick()
     }
   }
 
   #tick(): void {
     const { network, tell } = this.#visit
     this.#cancelTick = network.schedule(TICK_MS, () => {
-      for (const running of this.#running) this.#explain(running)
+      for (const running of this.#running.values()) this.#explain(running)
       this.#draw()
       tell({ event: 'progress', time: Date.now(), ...this.#sum() })
       this.#tick()
@@ -173,7 +207,7 @@ export class Fetches {
 
   #sum() {
     let [bytes, total, holders, isChecking] = [0, 0, 0, false]
-    for (const { progress } of this.#running) {
+    for (const { progress } of this.#running.values()) {
       bytes += progress.bytes
       total += progress.total
       holders = Math.max(holders, progress.holders)
@@ -190,4 +224,10 @@ export class Fetches {
     const fact = isChecking ? 'looking at what is here' : `from ${counted(holders, 'peer')}`
     this.#progress.draw({ bytes, total }, [fact])
   }
+}
+
+function linesOf(entries: readonly { readonly name: string; readonly reason: string }[]): string[] {
+  const lines = entries.slice(0, ENTRIES_MAX).map(({ name, reason }) => clean(`${name}: ${reason}`))
+  const more = entries.length - lines.length
+  return more === 0 ? lines : [...lines, `${more} more, which --json names`]
 }

@@ -8,19 +8,25 @@ import { systemHost } from '../../system/index.ts'
 import type { Offer } from './offer.ts'
 import { type PublishOptions, Share } from './share.ts'
 import { createStore, type FileStore } from './store.ts'
+import type { UpdateOptions } from './updates/options.ts'
+import { Updates } from './updates/updates.ts'
 import { watchOffers } from './watch.ts'
 
-export type { FileEntry } from '../../../protocol/files/files.ts'
-export { OfferEndedError } from './errors.ts'
+export type { Attributes, FileEntry, LeftOutEntry } from '../../../protocol/files/files.ts'
+export type { FailedEntry, FleetState } from '../../../protocol/files/fleet.ts'
+export { IncompleteFetchError, OfferEndedError } from './errors.ts'
 export type { FetchProgress } from './fetch.ts'
+export type { FleetFailure, FleetMember } from './fleet-view.ts'
 export type { FetchedFile, FetchOptions, Offer } from './offer.ts'
 export type { Holder, PublishOptions, Share } from './share.ts'
 export type { ReadProgress } from './sources.ts'
+export type { Trial, Update, UpdateOptions } from './updates/options.ts'
+export type { Updates } from './updates/updates.ts'
 
 /**
  * Offers files and folders to a group, also to peers that join it later. This node joins the group.
  * @returns after all files were read once.
- * @throws UsageError if a name is not allowed on all systems; the signal's reason.
+ * @throws UsageError if a path is missing, or nothing can be offered; the signal's reason.
  */
 export async function publish(
   lyre: Lyre,
@@ -44,6 +50,17 @@ export function offers(
   handler: (offer: Offer) => unknown,
 ): { close(): void } {
   return watchOffers(storeOf(lyre), lyre, group, handler)
+}
+
+/**
+ * Keeps a folder at the latest version of the offers in a group, all or nothing: a version becomes visible at once and only when it is
+ * complete, and the previous one is kept. This node joins the group. A trial that a crash has interrupted is repeated at once.
+ * @throws UsageError if an option is wrong, or if there is a `trial` and the network is not sealed.
+ */
+export function updates(lyre: Lyre, group: string, options: UpdateOptions): Updates {
+  const store = storeOf(lyre)
+  const host = store.disk === systemHost.disk ? systemHost : origins.get(lyre)?.host
+  return new Updates({ store, storage: host?.storage }, lyre, group, options)
 }
 
 /** A node on a host without a disk, and a wrapper of a node that passes none on, use the disk of this machine. */

@@ -1,0 +1,85 @@
+// `lyre fetch --atomic` and `--then`: updates that are all or nothing, and what a person sees of them.
+
+import {
+  type Offer,
+  type Update,
+  type UpdateOptions,
+  type Updates,
+  updates,
+} from '../../../src/services/files/index.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import type { Visit } from '../../shared/visit.ts'
+import { clean } from '../../terminal/controls.ts'
+import type { Fetches, FetchSettings } from './fetches.ts'
+import { runTrial } from './trial.ts'
+
+interface AtomicOptions extends Pick<Surroundings, 'variables'>, Pick<UpdateOptions, 'accept'> {
+  readonly settings: FetchSettings
+  readonly group: string
+}
+
+/** The updates of one command. */
+export class Atomic {
+  readonly #visit: Visit
+  readonly #fetches: Fetches
+  readonly #updates: Updates
+  readonly #fetching = new Set<Offer>()
+  /** The offers whose last version has failed. */
+  readonly #failed = new Set<string>()
+
+  /** @throws UsageError if there is a command, and the network is not sealed. */
+  constructor(visit: Visit, fetches: Fetches, options: AtomicOptions) {
+    const { settings, group, accept, variables } = options
+    const { to = '', overwrite, max, then: command } = settings
+    this.#visit = visit
+    this.#fetches = fetches
+    this.#updates = updates(visit.lyre, group, {
+      ...{ to, accept, overwrite, bytesMax: max, trialMs: settings.trial },
+      trial: command === undefined ? undefined : (trial) => runTrial(command, trial, variables),
+      onUpdate: (update) => this.#show(update),
+      onProgress: (progress, offer) => fetches.advance(offer, progress),
+    })
+    visit.signal.addEventListener('abort', () => void this.#updates.close())
+  }
+
+  /** @returns whether the last version of each offer has succeeded. */
+  async done(): Promise<boolean> {
+    await this.#updates.settled()
+    return this.#failed.size === 0
+  }
+
+  async close(): Promise<void> {
+    await this.#updates.close()
+    for (const offer of this.#fetching) this.#fetches.end(offer)
+  }
+
+  #show({ state, id, name, from, has, offer, error }: Update): void {
+    const { say, tell } = this.#visit
+    const fetches = this.#fetches
+    if (offer !== undefined && state === 'fetching') {
+      this.#fetching.add(offer)
+      fetches.begin(offer)
+    } else if (offer !== undefined && state !== 'full') {
+      this.#fetching.delete(offer)
+      fetches.end(offer)
+    }
+    const facts = { state, id, name, from, has: has ?? null, reason: error?.message ?? null }
+    tell({ event: 'update', time: Date.now(), ...facts })
+    const title = clean(name)
+    const key = JSON.stringify([name, from])
+    if (state === 'full') say('the disk is full: make room, and it goes on')
+    else if (state === 'trying') say(`${title} is on trial`)
+    else if (state === 'returning') say(`${title} has failed its trial: going back`)
+    else if (state === 'outdated') {
+      if (error === undefined) say(`a peer offers an earlier version of ${title}: keeping this one`)
+      else say(`${title} has changed: fetching the new version`)
+    } else if (state === 'failed') {
+      this.#failed.add(key)
+      fetches.showFailure({ id, name }, error)
+    } else if (state === 'done') {
+      this.#failed.delete(key)
+      if (offer === undefined) say(`${title} has passed its trial`)
+      else fetches.showSuccess(offer)
+    }
+  }
+}

@@ -1,0 +1,57 @@
+// Runs the command of `lyre fetch --then`.
+
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Trial } from '../../../src/services/files/index.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+
+/** A shell ends with this plus the number of the signal that ended its program. */
+const SIGNALLED = 128
+/** A shutdown sends its signal to the command and to this process within this time. */
+const SHUTDOWN_MS = 1_000
+const STDERR = 2
+
+/**
+ * Names come from peers, so they are passed only in variables. The command writes to standard error, which keeps lines of JSON
+ * clean. It gets no pipe, so daemons that it starts hold nothing up, and outlive this process.
+ * @throws Error if it fails.
+ */
+export async function runTrial(
+  command: string,
+  { id = '', name, from, folder, isReturn, attempt, signal }: Trial,
+  variables: Surroundings['variables'],
+): Promise<void> {
+  const env = {
+    ...variables,
+    LYRE_UPDATE_ID: id,
+    LYRE_UPDATE_NAME: name.replaceAll('\0', ''),
+    LYRE_UPDATE_FROM: from.replaceAll('\0', ''),
+    LYRE_UPDATE_FOLDER: folder,
+    LYRE_UPDATE_STEP: isReturn ? 'return' : 'trial',
+    LYRE_UPDATE_ATTEMPT: String(attempt),
+  }
+  const detached = process.platform !== 'win32'
+  const child = spawn(command, { shell: true, env, detached, stdio: ['ignore', STDERR, STDERR] })
+  const end = () => endGroup(child)
+  signal.addEventListener('abort', end)
+  try {
+    const [code, cause] = (await once(child, 'exit')) as [number | null, string | null]
+    if (code === 0) return
+    // A trial that a shutdown interrupts has not failed.
+    if (code === null || code > SIGNALLED) await sleep(SHUTDOWN_MS, undefined, { signal })
+    throw new Error(`the command of --then ended with ${code ?? cause}`)
+  } finally {
+    signal.removeEventListener('abort', end)
+  }
+}
+
+/** Ends the command and its children at once, so that they do not run beside the next command. */
+function endGroup(child: ChildProcess): void {
+  try {
+    if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL')
+  } catch {
+    // Windows has no groups of processes, and the group may be gone.
+    child.kill('SIGKILL')
+  }
+}

@@ -1,0 +1,57 @@
+// What a program passes to updates(), and what it learns.
+
+import type { OfferId } from '../../../../protocol/files/files.ts'
+import type { FetchProgress } from '../fetch.ts'
+import type { FetchOptions, Offer } from '../offer.ts'
+
+/** Where to keep the versions, and how to try them. */
+export interface UpdateOptions extends Pick<FetchOptions, 'to' | 'overwrite' | 'bytesMax'> {
+  /** Chooses offers by their name and publisher. Default: all. */
+  readonly accept?: ((offer: Pick<Offer, 'name' | 'from'>) => boolean) | undefined
+  /**
+   * Starts and checks the version that has become visible. If it throws, rejects or returns false, the previous version returns, and
+   * it is called for that. It needs a sealed network.
+   */
+  readonly trial?: ((trial: Trial) => unknown) | undefined
+  /** After this time a trial has failed. Default: 60,000. */
+  readonly trialMs?: number | undefined
+  /** Called at each step. Without it, a failure is the `warning` `offer-failed`. */
+  readonly onUpdate?: ((update: Update) => void) | undefined
+  readonly onProgress?: ((progress: FetchProgress, offer: Offer) => void) | undefined
+}
+
+/** A version that has become visible. */
+export interface Trial {
+  /** Undefined for files that were in the folder before the first update. */
+  readonly id: OfferId | undefined
+  /** The name of the offer. The text comes from a peer. */
+  readonly name: string
+  /** The name of its publisher. */
+  readonly from: string
+  /** The absolute path of `to`. */
+  readonly folder: string
+  /** Whether this is the previous version, which has returned after a failure. */
+  readonly isReturn: boolean
+  /** Counts from 1, and grows when a crash or a restart has interrupted the trial. */
+  readonly attempt: number
+  /** Aborted when the time is over, or the updates end. */
+  readonly signal: AbortSignal
+}
+
+/** A step of an update. */
+export interface Update {
+  /**
+   * `full`: it waits for room on the disk. `returning`: the trial has failed, and the previous version returns. `outdated`: there is a
+   * newer version, here or on offer. The last step is `done`, `failed` or `outdated`.
+   */
+  readonly state: 'fetching' | 'full' | 'trying' | 'returning' | 'done' | 'failed' | 'outdated'
+  readonly id: OfferId
+  readonly name: string
+  readonly from: string
+  /** The last version that has passed on this machine. */
+  readonly has: OfferId | undefined
+  /** Undefined for a trial that is repeated after a restart. */
+  readonly offer: Offer | undefined
+  /** The reason of `returning` and `failed`. */
+  readonly error: Error | undefined
+}

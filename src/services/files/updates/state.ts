@@ -1,0 +1,135 @@
+// What a machine remembers about the versions of one offer, how that changes, and its stored form. Each step of an update is
+// stored before it is taken, so that it can be repeated after a crash.
+
+import { groupOfOffer } from '../../../../protocol/files/files.ts'
+import { UsageError } from '../../../errors.ts'
+
+const FORMAT_VERSION = 1
+const FAILED_MAX = 64
+const ID = /^(?:[\da-f]{16,64}|found)$/
+
+/** A version of an offer. */
+export interface Version {
+  /** That of the offer, or `found`. */
+  readonly id: string
+  /** The id under which earlier versions of Lyre pass on the plain files of this version. */
+  readonly plainId?: string | undefined
+  /** When it was published. */
+  readonly at: number
+}
+
+/** Stands for the files that were in the folder before the first update. */
+export const FOUND: Version = { id: 'found', at: 0 }
+
+/** A switch of versions that is not over. */
+export interface Pending {
+  /** `trial`: the version is visible. `return`: it has failed, and the current one is visible again. */
+  readonly kind: 'trial' | 'return'
+  readonly version: Version
+  /** How often the trial has begun. */
+  readonly attempts: number
+  /** What the publisher could not offer. This machine keeps its copies. */
+  readonly leftOut: readonly string[]
+}
+
+/** The versions of one offer in one folder. */
+export interface UpdateState {
+  /** The key, the name and the publisher of the offer. */
+  readonly key: string
+  readonly name: string
+  readonly from: string
+  /** The last version that has passed. */
+  readonly current?: Version | undefined
+  readonly previous?: Version | undefined
+  readonly pending?: Pending | undefined
+  /** The oldest first. */
+  readonly failed: readonly (Version & { readonly reason: string })[]
+}
+
+/** The version that users of the folder see. */
+export function visibleIn({ pending, current }: UpdateState): Version | undefined {
+  return pending?.kind === 'trial' ? pending.version : current
+}
+
+/** The version that was visible before the pending switch. */
+export function leftIn({ pending, current }: UpdateState): Version | undefined {
+  return pending?.kind === 'trial' ? current : pending?.version
+}
+
+/** Why a version has failed, if it has. */
+export function failureOf({ failed }: UpdateState, id: string): string | undefined {
+  return failed.find((version) => version.id === id || version.plainId === id)?.reason
+}
+
+/** The state after the pending trial has ended. @param failure undefined if it has succeeded. */
+export function afterTrial(state: UpdateState, failure: string | undefined): UpdateState {
+  const { current, previous, pending, failed } = state
+  if (pending === undefined) return state
+  const { version } = pending
+  if (pending.kind === 'return') {
+    const add = (one: UpdateState['failed'][number]) =>
+      failure === undefined || one.id !== version.id
+        ? one
+        : { ...one, reason: `${one.reason}; then the previous version failed, too: ${failure}` }
+    return { ...state, pending: undefined, failed: failed.map(add) }
+  }
+  if (failure === undefined) {
+    return { ...state, current: version, previous: current, pending: undefined }
+  }
+  return {
+    ...state,
+    previous: previous?.id === version.id ? undefined : previous,
+    pending: { kind: 'return', version, attempts: 0, leftOut: [] },
+    failed: [...failed, { ...version, reason: failure }].slice(-FAILED_MAX),
+  }
+}
+
+/** The text of the file. */
+export function encodeState(state: UpdateState): string {
+  return `${JSON.stringify({ version: FORMAT_VERSION, ...state }, undefined, 2)}\n`
+}
+
+/**
+ * Reads the text of the file.
+ * @returns undefined if it is damaged. @throws UsageError if a later version of Lyre wrote it.
+ */
+export function decodeState(text: string, path: string): UpdateState | undefined {
+  let stored: UpdateState & { readonly version?: unknown }
+  try {
+    stored = { ...JSON.parse(text) }
+  } catch {
+    return undefined
+  }
+  const { version, key, name, from, current, previous, pending, failed } = stored
+  if (typeof version === 'number' && version > FORMAT_VERSION) {
+    throw new UsageError(`a later version of Lyre has written ${path}: update Lyre`)
+  }
+  const isRight =
+    version === FORMAT_VERSION &&
+    [key, name, from].every(isText) &&
+    groupOfOffer(key) !== undefined &&
+    [current, previous].every((one) => one === undefined || isVersion(one)) &&
+    (pending === undefined || isPending(pending)) &&
+    Array.isArray(failed) &&
+    failed.every((one) => isVersion(one) && isText(one.reason))
+  return isRight ? { key, name, from, current, previous, pending, failed } : undefined
+}
+
+function isPending(pending: Pending | null): boolean {
+  if (pending?.kind !== 'trial' && pending?.kind !== 'return') return false
+  const { version, attempts, leftOut } = pending
+  return (
+    isVersion(version) &&
+    Number.isInteger(attempts) &&
+    Array.isArray(leftOut) &&
+    leftOut.every(isText)
+  )
+}
+
+function isVersion(version: Version | null): boolean {
+  return typeof version?.at === 'number' && isText(version.id) && ID.test(version.id)
+}
+
+function isText(value: unknown): boolean {
+  return typeof value === 'string'
+}

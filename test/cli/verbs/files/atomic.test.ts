@@ -1,0 +1,89 @@
+/** `lyre fetch` with `--delete`, `--atomic` and `--then`. */
+
+import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import { callCommand, lyre, network } from '../../../support/command.ts'
+import { NEEDS_SIGNALS } from '../../../support/platform.ts'
+
+/** An offer with a name that a shell would run. */
+const NAME = '$(touch hacked); app'
+
+/** `fetch` offers the folder `app` as it is now, and fetches it into `to`. */
+async function setUp(t) {
+  const folder = t.testdir({ app: { main: 'one', old: 'x' } })
+  const at = (name: string) => join(folder, name)
+  await lyre(['secure', '--key', at('key')])
+  const node = ['--group', 'G', '--key', at('key'), ...(await network())]
+  const variables = { PATH: process.env.PATH ?? '', LOG: at('log') }
+  async function fetch(...flags: string[]) {
+    const share = callCommand(t, ['share', at('app'), '--as', NAME, '--json', ...node])
+    await share.next('"share"')
+    const args = ['fetch', '--to', at('to'), '--wait', '1h', ...flags, ...node]
+    const ended = await lyre(args, { variables })
+    share.process.kill('SIGINT')
+    await share.exited
+    return ended
+  }
+  return { at, fetch, read: (name: string) => readFileSync(at(name), 'utf8') }
+}
+
+t.test('--then tries each version, and goes back if it fails', NEEDS_SIGNALS, async (t) => {
+  const { at, fetch, read } = await setUp(t)
+  const main = '"$LYRE_UPDATE_FOLDER/app/main"'
+  const command = `echo "$LYRE_UPDATE_STEP $(cat ${main}) $LYRE_UPDATE_NAME" >> "$LOG"; grep -q one ${main}`
+  t.match(await fetch('--then', command), { code: 0, text: /is on trial\n.*2 files.* is in / })
+  writeFileSync(at('app/main'), 'broken')
+  const { code, lines, errors } = await fetch('--then', command, '--json')
+  const steps = lines.map((line) => JSON.parse(line)).filter(({ event }) => event === 'update')
+  t.same(
+    steps.map(({ state }) => state),
+    ['fetching', 'trying', 'returning', 'failed'],
+  )
+  t.match({ code, errors }, { code: 1, errors: /has failed: the command of --then ended with 1/ })
+  t.equal(read('log'), `trial one ${NAME}\ntrial broken ${NAME}\nreturn one ${NAME}\n`)
+  t.equal(read('to/app/main'), 'one')
+})
+
+t.test('--trial ends a command that hangs', NEEDS_SIGNALS, async (t) => {
+  const { at, fetch } = await setUp(t)
+  const ended = await fetch('--then', 'sleep 1000', '--trial', '50ms')
+  t.match(ended, { code: 1, errors: /its trial took longer than 0.05 s/ })
+  t.notOk(existsSync(at('to/app')))
+})
+
+t.test(
+  '--delete removes earlier files, and missing entries are named',
+  NEEDS_SIGNALS,
+  async (t) => {
+    const { at, fetch } = await setUp(t)
+    await fetch()
+    rmSync(at('app/old'))
+    symlinkSync('/etc', at('app/outside'))
+    writeFileSync(at('app/new'), 'new')
+    writeFileSync(at('to/app/new'), 'mine')
+    const { code, lines } = await fetch('--delete', '--json')
+    const named = lines.map((line) => JSON.parse(line)).filter(({ entries }) => entries)
+    t.equal(code, 1)
+    t.match(named, [
+      { event: 'left-out', entries: [{ name: 'app/outside' }] },
+      { event: 'unwritten', entries: [{ name: 'app/new' }] },
+    ])
+    rmSync(at('to/app/new'))
+    t.match(await fetch('--delete'), { code: 0, errors: /has left out app\/outside: / })
+    t.same(readdirSync(at('to/app')), ['main', 'new'])
+  },
+)
+
+t.test('a command needs a sealed network, also if a variable names it', async (t) => {
+  const folder = t.testdir()
+  const fetch = ['fetch', '--group', 'G', '--to', join(folder, 'to'), ...(await network())]
+  const refused = { code: 2, errors: /--then\) needs a sealed network/ }
+  t.match(await lyre([...fetch, '--then', 'true']), refused)
+  t.match(await lyre(fetch, { variables: { LYRE_FETCH_THEN: 'true' } }), refused)
+  await lyre(['secure', '--key', join(folder, 'key')])
+  const variables = { LYRE_KEY_FILE: join(folder, 'key'), LYRE_OPEN: '1' }
+  t.match(await lyre([...fetch, '--then', 'true'], { variables }), refused)
+  t.match(await lyre([...fetch, '--trial', '1s']), { code: 2, errors: /add --then/ })
+  t.match(await lyre([...fetch, '--then', ' ']), { code: 2, errors: /has to be a command/ })
+})

@@ -1,0 +1,69 @@
+/** Updates that are all or nothing, under power cuts and full disks. */
+
+import t from 'tap'
+import { planScenario, runScenario } from '../../../../sim/scenarios/run.ts'
+import { scenario } from '../../../../sim/scenarios/scenario.ts'
+import updates from '../../../fixtures/scenarios/updates.ts'
+import { createFleet } from '../../../support/updates.ts'
+
+async function firstFailure(played, seeds) {
+  for (let seed = 1; seed <= seeds; seed++) {
+    const { failure } = await runScenario(played, planScenario(played, { seed }))
+    if (failure !== undefined) return { seed, ...failure }
+  }
+  return undefined
+}
+
+t.test('a machine always has one whole version', async (t) => {
+  t.equal(await firstFailure(updates, 12), undefined)
+})
+
+t.test('the scenario fails if folders are not synced', async (t) => {
+  const unsynced = scenario((tools) => {
+    const program = (name, main, options) => {
+      const careless = (context) => {
+        Object.assign(context.disk, { sync: async () => {} })
+        return main(context)
+      }
+      return tools.program(name, careless, options)
+    }
+    updates.define({ ...tools, program })
+  }, updates.options)
+  t.match(await firstFailure(unsynced, 100), { check: /one whole version/ })
+})
+
+const CHANGES = ['rename', 'symlink', 'unlink', 'rmdir', 'fsync']
+
+for (const [text, last] of [
+  ['two', 'two'],
+  ['broken', 'one'],
+]) {
+  t.test(`the power may fail after each step of the switch to "${text}"`, async (t) => {
+    const filesOf = (main) => ({ 'app/main': main, 'app/lib/code': main, [main]: main })
+    const wrong = []
+    let steps = 0
+    for (let isCut = true; isCut; steps++) {
+      const fleet = await createFleet({ seed: steps + 1 })
+      const { simulation } = fleet
+      const look = () => String(['app/main', 'app/lib/code', 'one', text].map(fleet.read))
+      const whole = { one: 'one,one,one,', [text]: `${text},${text},,${text}` }
+      await fleet.start()
+      await fleet.update(filesOf('one'))
+      fleet.disk.writeFile('/opt/app/data/db', 'data')
+      await fleet.offer(filesOf(text))
+      await fleet.next('fetching')
+      let count = 0
+      simulation.observe({ disk: ({ call }) => CHANGES.includes(call) && count++ })
+      const isOver = () => ['done', 'failed'].includes(fleet.steps.at(-1).state)
+      await simulation.runUntil(() => count > steps || isOver())
+      isCut = !isOver()
+      await fleet.restart()
+      if (!Object.values(whole).includes(look())) wrong.push(`${look()} after step ${steps}`)
+      await fleet.next('done', 'failed')
+      const end = `${look()} ${fleet.read('app/data/db')}`
+      if (end !== `${whole[last]} data`) wrong.push(`${end} at the end, after step ${steps}`)
+    }
+    t.same(wrong, [])
+    t.ok(steps > 20, `${steps} steps`)
+  })
+}
