@@ -82,6 +82,7 @@ export class Conversation {
     this.#files = new ChatFiles(lyre, {
       notice: (line) => this.notice(line),
       say: (group, line) => this.#shout(line, group),
+      isIgnored: (peer) => this.#presence.isIgnored(peer),
     })
     if (options.transcript !== undefined) this.#openTranscript(options.transcript)
   }
@@ -98,7 +99,10 @@ export class Conversation {
     this.#files.enter(lyre)
     // Not in handleEvent(), which misses events if the reader is slow.
     lyre.on('exit', ({ peer, lost }) => this.deliveries.settle(peer.uuid, lost))
-    for (const group of lyre.ownGroups()) this.#rooms.add(group)
+    for (const group of lyre.ownGroups()) {
+      this.#rooms.add(group)
+      this.#files.join(group)
+    }
     const { uuid, name, endpoint, headers } = lyre
     if (this.#options.json) {
       this.#write({ event: 'start', time: Date.now(), uuid, name, endpoint, headers })
@@ -332,6 +336,7 @@ export class Conversation {
       this.#go(group)
       return
     }
+    this.#files.join(group)
     this.#rooms.add(group)
     this.#rooms.enter(group)
     this.#prompt()

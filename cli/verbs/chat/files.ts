@@ -2,23 +2,22 @@
 
 import { homedir } from 'node:os'
 import { resolve } from 'node:path'
-import type { Lyre } from '../../../src/index.ts'
+import { type Lyre, type Peer, UsageError } from '../../../src/index.ts'
 import {
   type FetchProgress,
   type Offer,
-  offers,
   publish,
   type Share,
 } from '../../../src/services/files/index.ts'
+import { Recent } from '../../shared/recent.ts'
 import { expandWildcards } from '../../shared/wildcards.ts'
 import { clean } from '../../terminal/controls.ts'
 import { sizeOf } from '../../terminal/progress.ts'
+import { describeOmissions } from '../files/words.ts'
+import { OFFERS_MAX, offerLine, RoomOffers } from './room-offers.ts'
 
-/** Offers arrive within this time after the first /get. */
-const LOOK_MS = 1_500
 /** How often a person learns how far a long transfer is. */
 const SAY_MS = 10_000
-const OFFERS_MAX = 256
 
 interface SentFiles {
   readonly group: string
@@ -37,6 +36,8 @@ export interface ChatFilesOptions {
   notice(line: string): void
   /** Says a line in a room. */
   say(group: string, line: string): void
+  /** Whether the person wants to see nothing of a peer. */
+  isIgnored?(peer: Peer): boolean
 }
 
 /** The files of one chat. */
@@ -45,7 +46,9 @@ export class ChatFiles {
   #sent: SentFiles[] = []
   #lyre: Lyre
   /** The rooms in which this node looks for offers, and what it has found there. */
-  #rooms = new Map<string, Set<Offer>>()
+  #rooms = new Map<string, RoomOffers>()
+  /** The offers that the person has heard of, also under a former name. */
+  readonly #announced = new Recent<string, true>(OFFERS_MAX)
   /** What the person was asked, and has not answered. */
   #question: Question | undefined
   /** The places of saved offers. A later version replaces the files there. */
@@ -62,14 +65,26 @@ export class ChatFiles {
     if (lyre === this.#lyre) return
     this.#lyre = lyre
     this.#showWarnings()
+    for (const room of this.#rooms.values()) room.close()
     this.#rooms = new Map()
     this.#saved.clear()
     this.#question = undefined
     for (const sent of this.#sent) this.#run(this.#publish(sent))
   }
 
+  /** The person is in a room, and learns which files are on offer there. */
+  join(group: string): void {
+    try {
+      this.#roomOf(group)
+    } catch (error) {
+      // A room with a very long name has no files, and /get says so.
+      if (!(error instanceof UsageError)) throw error
+    }
+  }
+
   /** The person leaves a room. */
   leave(group: string): void {
+    this.#rooms.get(group)?.close()
     this.#rooms.delete(group)
     for (const sent of this.#sent) if (sent.group === group) sent.share?.close()
     this.#sent = this.#sent.filter((sent) => sent.group !== group)
@@ -87,7 +102,7 @@ export class ChatFiles {
       const share = await this.#publish(sent)
       this.#sent.push(sent)
       const name = clean(path.split(/[/\\]/).findLast((part) => part !== '') ?? path)
-      this.#options.say(group, `/me offers ${name}, ${sizeOf(share.bytes)}; /get saves it`)
+      this.#options.say(group, `/me ${offerLine(name, share.bytes)}`)
     }
     this.#run(say())
   }
@@ -124,14 +139,13 @@ export class ChatFiles {
     const share = await publish(lyre, sent.group, expandWildcards(sent.path))
     sent.share = share
     const { notice } = this.#options
-    if (share.leftOut.length > 0)
-      notice(`left out, because only files are sent: ${clean(share.leftOut.join(', '), 200)}`)
+    for (const line of describeOmissions(share.omissions)) notice(line)
     let said: string[] = []
     const look = (): void => {
       if (share.id === undefined) lyre.off('value', look)
-      const lines = share.holders.flatMap(({ peer, progress, isDiskFull }) => {
+      const lines = share.fleet.flatMap(({ peer, state, isDiskFull }) => {
         if (isDiskFull) return `the disk of ${peer.name} is full: ${share.name} waits`
-        return progress === 1 ? `${peer.name} has ${share.name}` : []
+        return state === 'done' ? `${peer.name} has ${share.name}` : []
       })
       for (const line of lines) if (!said.includes(line)) notice(clean(line))
       said = lines
@@ -163,21 +177,17 @@ export class ChatFiles {
 
   /** The offers in a room that can still be fetched. */
   async #look(group: string): Promise<Offer[]> {
-    let found = this.#rooms.get(group)
-    if (found === undefined) {
-      found = new Set<Offer>()
-      this.#rooms.set(group, found)
-      const room = found
-      offers(this.#lyre, group, (offer) => {
-        for (const old of room) {
-          const isReplaced = old.from === offer.from && old.name === offer.name
-          if (isReplaced || room.size >= OFFERS_MAX) room.delete(old)
-        }
-        room.add(offer)
-      })
-      await new Promise<void>((done) => void this.#lyre.clock.schedule(LOOK_MS, done))
-    }
-    return [...found].filter(({ peers }) => peers.length > 0)
+    const room = this.#roomOf(group)
+    await room.ready
+    return room.list()
+  }
+
+  #roomOf(group: string): RoomOffers {
+    const room =
+      this.#rooms.get(group) ??
+      new RoomOffers(this.#lyre, group, { ...this.#options, announced: this.#announced })
+    this.#rooms.set(group, room)
+    return room
   }
 
   async #save(offer: Offer, folder: string): Promise<void> {

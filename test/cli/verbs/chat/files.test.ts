@@ -4,9 +4,13 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { ChatFiles } from '../../../../cli/verbs/chat/files.ts'
+import { Simulation } from '../../../../sim/index.ts'
 import type { Lyre } from '../../../../src/index.ts'
 import { Heard } from '../../../support/heard.ts'
 import { createNodes } from '../../../support/nodes.ts'
+import { IS_WINDOWS } from '../../../support/platform.ts'
+
+const NEEDS_SLASHES = { skip: IS_WINDOWS && 'a simulated disk has the paths of Linux' }
 
 /** The files of a person in a chat, and the lines that the person sees and says. */
 function open(lyre: Lyre) {
@@ -41,6 +45,33 @@ t.test('a file that one person sends is saved after a question', async (t) => {
   bob.files.get('CHAT', to)
   await bob.shows('nobody offers new files in CHAT')
 })
+
+t.test(
+  'a latecomer learns which files are on offer, and others hear it once',
+  NEEDS_SLASHES,
+  async (t) => {
+    const simulation = new Simulation({ seed: 1 })
+    const enter = async (name: string) => {
+      const lyre = simulation.createLyre({ name })
+      const lines: string[] = []
+      const files = new ChatFiles(lyre, {
+        notice: (line) => lines.push(line),
+        say: (group, line) => lyre.shout(group, line),
+      })
+      await lyre.start()
+      files.join('CHAT')
+      await simulation.run(2_000)
+      return { lyre, files, lines }
+    }
+    const [ada, bob] = [await enter('ada'), await enter('bob')]
+    simulation.disk(ada.lyre).writeFile('/menu', 'soup')
+    ada.files.send('CHAT', '/menu')
+    await simulation.run(5_000)
+    const eva = await enter('eva')
+    await simulation.run(5_000)
+    t.same([bob.lines, eva.lines], [[], ['ada offers menu, 4 bytes, in CHAT; /get saves it']])
+  },
+)
 
 t.test('files stay on offer when a person changes their name', async (t) => {
   const folder = t.testdir({ a: 'x' })

@@ -1,0 +1,113 @@
+// The files that others offer in one room of a chat. A person who has missed the line of /send learns of them here.
+
+import type { Lyre, Peer } from '../../../src/index.ts'
+import { type Offer, offers } from '../../../src/services/files/index.ts'
+import { Recent } from '../../shared/recent.ts'
+import { clean } from '../../terminal/controls.ts'
+import { sizeOf } from '../../terminal/progress.ts'
+
+/** How many offers of a room are kept. */
+export const OFFERS_MAX = 256
+/** The offers of a room arrive within this time, and so does the line of /send after its offer. */
+const LOOK_MS = 1_500
+const LINES_MAX = 10
+const SAID_OFFER = /^\/me offers .*; \/get saves it$/s
+
+/** What the offers of a room need of the chat. */
+export interface RoomOffersOptions {
+  notice(line: string): void
+  isIgnored?(peer: Peer): boolean
+  /** Has the group and the id of each offer that the person has heard of. */
+  readonly announced: Recent<string, true>
+}
+
+/** How an offer is announced, after the name of its sender. */
+export function offerLine(name: string, bytes: number, where = ''): string {
+  return `offers ${name}, ${sizeOf(bytes)}${where}; /get saves it`
+}
+
+/** The offers in one room. */
+export class RoomOffers {
+  /** Resolves when the offers that were there before have had time to arrive. */
+  readonly ready: Promise<void>
+  readonly #lyre: Lyre
+  readonly #group: string
+  readonly #options: RoomOffersOptions
+  readonly #offers = new Set<Offer>()
+  /** Offers that may have to be announced, and when each has arrived. */
+  readonly #fresh = new Map<Offer, number>()
+  /** When each sender last announced an offer itself, by name. */
+  readonly #saidAt = new Recent<string, number>(OFFERS_MAX)
+  readonly #end: () => void
+  #cancelAnnouncing: (() => void) | undefined
+
+  /** @throws UsageError if the room cannot have files. */
+  constructor(lyre: Lyre, group: string, options: RoomOffersOptions) {
+    this.#lyre = lyre
+    this.#group = group
+    this.#options = options
+    const watching = offers(lyre, group, (offer) => this.#add(offer))
+    const hear = (shout: { peer: Peer; group: string; content: readonly Uint8Array[] }) => {
+      if (shout.group !== group || !SAID_OFFER.test(new TextDecoder().decode(shout.content[0])))
+        return
+      this.#saidAt.set(shout.peer.name, lyre.clock.now())
+    }
+    const close = () => this.close()
+    let cancelLook = () => {}
+    this.ready = new Promise((resolve) => {
+      cancelLook = lyre.clock.schedule(LOOK_MS, resolve)
+    })
+    lyre.on('shout', hear).on('stop', close)
+    this.#end = () => {
+      watching.close()
+      cancelLook()
+      lyre.off('shout', hear).off('stop', close)
+    }
+  }
+
+  /** The offers that can still be fetched. */
+  list(): Offer[] {
+    return [...this.#offers].filter(({ peers }) => peers.length > 0)
+  }
+
+  /** Forgets an offer, because it was saved or replaced. */
+  delete(offer: Offer): void {
+    this.#offers.delete(offer)
+    this.#fresh.delete(offer)
+  }
+
+  close(): void {
+    this.#end()
+    this.#cancelAnnouncing?.()
+  }
+
+  #add(offer: Offer): void {
+    for (const old of this.#offers) {
+      const isReplaced = old.from === offer.from && old.name === offer.name
+      if (isReplaced || this.#offers.size >= OFFERS_MAX) this.delete(old)
+    }
+    this.#offers.add(offer)
+    this.#fresh.set(offer, this.#lyre.clock.now())
+    this.#cancelAnnouncing ??= this.#lyre.clock.schedule(LOOK_MS, () => this.#announce())
+  }
+
+  #announce(): void {
+    this.#cancelAnnouncing = undefined
+    const { notice, isIgnored, announced } = this.#options
+    const news: Offer[] = []
+    for (const [offer, at] of this.#fresh) {
+      const key = `${this.#group} ${offer.id}`
+      const wasSaid = (this.#saidAt.get(offer.from) ?? Number.NEGATIVE_INFINITY) >= at - LOOK_MS
+      const isShown = offer.peers.some((peer) => isIgnored?.(peer) !== true)
+      if (isShown && !wasSaid && announced.get(key) === undefined) news.push(offer)
+      announced.set(key, true)
+    }
+    this.#fresh.clear()
+    const where = `, in ${clean(this.#group)}`
+    for (const { from, name, bytes } of news.slice(0, LINES_MAX)) {
+      notice(`${clean(from)} ${offerLine(clean(name), bytes, where)}`)
+    }
+    if (news.length > LINES_MAX)
+      notice(`${news.length - LINES_MAX} more offers${where}; /get lists all`)
+  }
+}
