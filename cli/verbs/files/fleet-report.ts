@@ -1,0 +1,143 @@
+// What `lyre share` says about its versions and about the machines that fetch them.
+
+import type { JsonLine } from '../../../src/pipe/json.ts'
+import type { FleetFailure, FleetMember, Share } from '../../../src/services/files/index.ts'
+import type { Visit } from '../../shared/visit.ts'
+import { counted } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
+import { Progress, sizeOf } from '../../terminal/progress.ts'
+import { tableOf } from '../../terminal/table.ts'
+import { describeOmissions } from './words.ts'
+
+/** So many digits of its id name a version for people. */
+const VERSION_LENGTH = 8
+
+/** Says each change once. */
+export class FleetReport {
+  readonly #visit: Visit
+  readonly #share: Share
+  readonly #progress: Progress
+  /** What was said last about each member, by uuid. */
+  #said = new Map<string, { readonly member: string; readonly holder: string | undefined }>()
+  #id: string | undefined
+  #rival: string | undefined
+
+  constructor(visit: Visit, share: Share) {
+    this.#visit = visit
+    this.#share = share
+    this.#progress = new Progress(visit.network)
+  }
+
+  /** Says what has changed. */
+  look(fleet: readonly FleetMember[]): void {
+    this.#checkVersion()
+    this.#said = new Map(fleet.map((member) => [member.peer.uuid, this.#report(member)]))
+    const active = fleet.filter(
+      ({ isHere, state }) => isHere && state !== 'behind' && state !== 'failed',
+    )
+    const busy = active.filter(({ progress }) => progress < 1)
+    if (busy.length === 0) {
+      this.#progress.clear()
+      this.#progress.restart()
+      return
+    }
+    const { bytes } = this.#share
+    const sent = active.reduce((sum, { progress }) => sum + progress * bytes, 0)
+    const names = busy.map(({ peer }) => clean(peer.name)).join(', ')
+    this.#progress.draw({ bytes: sent, total: active.length * bytes }, [`to ${names}`])
+  }
+
+  /** Says where each machine stands, unless all are done. */
+  end(
+    fleet: readonly FleetMember[],
+    { missing, ok }: { missing: readonly string[]; ok: boolean },
+  ): void {
+    const { say, tell } = this.#visit
+    this.#progress.clear()
+    const { id } = this.#share
+    tell({ event: 'fleet', time: Date.now(), id, ok, members: fleet.map(jsonOf), missing })
+    if (missing.length === 0 && fleet.every(({ state }) => state === 'done')) return
+    const rows = fleet.map((member) => {
+      const { peer, version } = member
+      return [clean(peer.name), shortOf(version), stateOf(member)]
+    })
+    const unheard = missing.map((name) => [clean(name), shortOf(undefined), 'missing'])
+    say(tableOf(['MACHINE', 'VERSION', 'STATE'], [...rows, ...unheard]))
+  }
+
+  #checkVersion(): void {
+    const { id, group, files, bytes, rival, name, omissions } = this.#share
+    const { lyre, say, tell, complain } = this.#visit
+    if (id !== this.#id) {
+      this.#progress.clear()
+      const size = `${counted(files, 'file')}, ${sizeOf(bytes)}`
+      if (this.#id === undefined) {
+        // A warning names what later versions leave out.
+        for (const line of describeOmissions(omissions)) say(line)
+        say(`${size}, for ${clean(group)}. Ctrl-C ends this`)
+        say(`this is version ${shortOf(id)}`)
+      } else say(`the files have changed: ${size}, as version ${shortOf(id)}`)
+      tell({ event: 'share', time: Date.now(), id, group, files, bytes, leftOut: omissions })
+      this.#id = id
+      this.#said.clear()
+    }
+    // A clone takes another series in a moment.
+    const isClone = lyre.stableId !== undefined && rival?.headers['X-LYRE-ID'] === lyre.stableId
+    if (rival !== undefined && rival.uuid !== this.#rival && !isClone) {
+      const who = clean(rival.name)
+      complain(
+        `another node called ${who} offers other files as ${clean(name)}: use --as or --name`,
+      )
+    }
+    this.#rival = rival?.uuid
+  }
+
+  #report(member: FleetMember) {
+    const { peer, state, version, progress, isDiskFull, failure } = member
+    const { say, tell } = this.#visit
+    const said = this.#said.get(peer.uuid)
+    const stage = isDiskFull ? 'full' : state === 'done' ? 'done' : 'busy'
+    const now = {
+      member: JSON.stringify([state, version, isDiskFull, failure]),
+      holder: state === 'behind' || state === 'failed' ? undefined : stage,
+    }
+    if (said?.member === now.member) return now
+    this.#progress.clear()
+    const time = Date.now()
+    if (now.holder !== undefined && now.holder !== said?.holder) {
+      tell({ event: 'holder', time, name: peer.name, uuid: peer.uuid, progress, isDiskFull })
+    }
+    tell({ event: 'member', time, id: this.#id, ...jsonOf(member) })
+    const name = clean(peer.name)
+    if (failure !== undefined) {
+      const kept = version === undefined ? '' : `, and has version ${shortOf(version)}`
+      say([`${name} failed${kept}: ${clean(failure.reason)}`, ...entriesOf(failure)].join('\n  '))
+    } else if (isDiskFull) say(`the disk of ${name} is full: make room there, and it goes on`)
+    else if (state === 'trying') say(`${name} is trying the new version`)
+    else if (state === 'done') say(`${name} has everything`)
+    return now
+  }
+}
+
+function jsonOf({ peer, failure, version, ...rest }: FleetMember): JsonLine {
+  const { name, uuid, endpoint } = peer
+  return { name, uuid, endpoint, ...rest, version: version ?? null, failure: failure ?? null }
+}
+
+function shortOf(id: string | undefined): string {
+  return id?.slice(0, VERSION_LENGTH) ?? '-'
+}
+
+function stateOf({ state, progress, isHere, isDiskFull }: FleetMember): string {
+  const text = state === 'fetching' ? `has only ${Math.floor(100 * progress)} %` : state
+  return `${text}${isDiskFull ? ', its disk is full' : ''}${isHere ? '' : ', has left'}`
+}
+
+/** The entries that the reason does not name already. */
+function entriesOf({ reason: told, entries, more }: FleetFailure): string[] {
+  const unnamed = entries.filter(
+    ({ name, reason }) => !told.includes(name) || !told.includes(reason),
+  )
+  const lines = unnamed.map(({ name, reason }) => `${clean(name)}: ${clean(reason)}`)
+  return more > 0 ? [...lines, `and ${more} more`] : lines
+}

@@ -1,0 +1,63 @@
+// Decides when `lyre share` ends, and with which code.
+
+import type { FleetMember } from '../../../src/services/files/index.ts'
+
+/** The flags that say when to end. */
+export interface Goal {
+  /** How many machines have to be done. */
+  readonly count?: number | undefined
+  /** The names of machines that have to be done. */
+  readonly expect?: readonly string[] | undefined
+  /** The time limit in milliseconds. */
+  readonly wait?: number | undefined
+}
+
+/** How far the fleet is from the goal. */
+export interface Standing {
+  /** Whether all machines that the goal asks for are done. */
+  readonly isReached: boolean
+  /** Whether the goal is out of reach, and no machine is still at work. */
+  readonly isLost: boolean
+  /** Whether the command ends with 0 if it ends now. */
+  readonly isSuccess: boolean
+  /** Expected names of which nothing was heard. */
+  readonly missing: readonly string[]
+}
+
+/** Compares the fleet with the goal. */
+export function standingOf(fleet: readonly FleetMember[], goal: Goal): Standing {
+  const { count = 0, expect = [], wait } = goal
+  // Without a limit, a script waits for a machine that fetches again after its user has made room.
+  const isPatient = wait === undefined && expect.length === 0
+  const isDone = ({ state }: FleetMember) => state === 'done'
+  const isOver = (member: FleetMember) =>
+    isDone(member) || (member.failure !== undefined && (member.failure.isFinal || !isPatient))
+  const hasNumber = count > 0 || expect.length > 0
+  const named = expect.map((name) => membersCalled(name, fleet))
+  const isMet = (test: (member: FleetMember) => boolean) =>
+    hasNumber &&
+    fleet.filter(test).length >= count &&
+    named.every((members) => members.length > 0 && members.every(test))
+  const isBusy = fleet.some(
+    ({ state, isHere }) => isHere && (state === 'fetching' || state === 'trying'),
+  )
+  const isReached = isMet(isDone)
+  const isWell = isPatient
+    ? fleet.every(({ state }) => state !== 'failed')
+    : !hasNumber && fleet.length > 0 && fleet.every(isDone)
+  return {
+    isReached,
+    isSuccess: isReached || isWell,
+    isLost: !isReached && isMet(isOver) && !isBusy,
+    missing: expect.filter((_, index) => named[index]?.length === 0),
+  }
+}
+
+/** Clones have one name, and all have to be done. An earlier Lyre that restarts leaves a member behind, which does not count. */
+function membersCalled(name: string, fleet: readonly FleetMember[]): FleetMember[] {
+  const all = fleet.filter(({ peer }) => peer.name === name)
+  const current = all.filter(
+    ({ isHere, state }) => isHere || state === 'done' || state === 'failed',
+  )
+  return current.length > 0 ? current : all
+}

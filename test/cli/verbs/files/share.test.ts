@@ -1,0 +1,74 @@
+/** When `lyre share` ends, and what it says about the fleet. */
+
+import { join } from 'node:path'
+import t from 'tap'
+import { standingOf } from '../../../../cli/verbs/files/goal.ts'
+import { callCommand, lyre, network } from '../../../support/command.ts'
+
+/** `a:done b:failed`. `rejected` has failed its trial, and `left` has exited while it was fetching. */
+function fleetOf(text) {
+  return text.split(' ').map((word) => {
+    const [name, told] = word.split(':')
+    const state = { rejected: 'failed', left: 'fetching' }[told] ?? told
+    const failure = state === 'failed' ? { isFinal: told === 'rejected' } : undefined
+    return { peer: { name }, state, failure, isHere: told !== 'left' }
+  })
+}
+
+t.test('the flags decide when the command ends, and with which code', async (t) => {
+  const expect = ['a', 'b']
+  const cases = [
+    [{}, 'a:done b:fetching', 'waits', 0],
+    [{}, 'a:done b:failed', 'waits', 1],
+    [{ count: 1 }, 'a:done b:failed', 'ends', 0],
+    [{ count: 2 }, 'a:done b:trying', 'waits', 0],
+    [{ count: 2 }, 'a:done b:failed', 'waits', 1],
+    [{ count: 2 }, 'a:done b:rejected', 'ends', 1],
+    [{ count: 2 }, 'a:done b:rejected c:trying', 'waits', 1],
+    [{ count: 2, wait: 1 }, 'a:done b:failed', 'ends', 1],
+    [{ count: 2, wait: 1 }, 'a:done', 'waits', 1],
+    [{ wait: 1 }, 'a:done', 'waits', 0],
+    [{ wait: 1 }, 'a:done b:behind', 'waits', 1],
+    [{ expect }, 'a:done b:done c:failed', 'ends', 0],
+    [{ expect }, 'a:done c:done', 'waits', 1],
+    [{ expect }, 'a:done b:left', 'waits', 1],
+    [{ expect }, 'a:done b:left b:done', 'ends', 0],
+    [{ expect }, 'a:done b:done b:failed', 'ends', 1],
+  ]
+  for (const [goal, fleet, ...wanted] of cases) {
+    const { isReached, isLost, isSuccess } = standingOf(fleetOf(fleet), goal)
+    const found = [isReached || isLost ? 'ends' : 'waits', isSuccess ? 0 : 1]
+    t.same(found, wanted, `${JSON.stringify(goal)} ${fleet}`)
+  }
+})
+
+t.test('--expect names the machine that failed and its file, also as JSON', async (t) => {
+  const files = { app: { main: 'new', 'a.log': '' }, ada: {}, bob: { app: { main: 'mine' } } }
+  const folder = t.testdir(files)
+  const node = ['--group', 'G', ...(await network())]
+  const flags = ['--exclude', '*.log', '--expect', 'ada,bob', '--json']
+  const share = callCommand(t, ['share', join(folder, 'app'), ...flags, ...node])
+  const { id, files: count } = JSON.parse(await share.next('"share"'))
+  t.equal(count, 1)
+  for (const name of ['ada', 'bob']) {
+    callCommand(t, ['fetch', '--to', join(folder, name), '--name', name, '--watch', ...node])
+  }
+  t.match(JSON.parse(await share.next('"fleet"')), {
+    ok: false,
+    members: [
+      { name: 'ada', state: 'done', version: id },
+      { name: 'bob', state: 'failed', version: null, failure: { reason: 'main' } },
+    ],
+  })
+  t.equal(await share.exited, 1)
+  t.match(share.errors, 'lyre: 1 machine done; failed: bob')
+})
+
+t.test('--wait ends the wait for a machine that is missing', async (t) => {
+  const flags = ['--group', 'G', '--expect', 'ada', '--wait', '1ms', ...(await network())]
+  t.match(await lyre(['share', t.testdir({ a: 'x' }), ...flags]), {
+    code: 1,
+    text: /\nada +- +missing/,
+    errors: 'the time is up (--wait): 0 machines done; missing: ada',
+  })
+})
