@@ -93,7 +93,7 @@ export class FleetReport {
   }
 
   #report(member: FleetMember) {
-    const { peer, state, version, progress, isDiskFull, failure } = member
+    const { peer, state, version, progress, isDiskFull, lacks, failure } = member
     const { say, tell } = this.#visit
     const said = this.#said.get(peer.uuid)
     const stage = isDiskFull ? 'full' : state === 'done' ? 'done' : 'busy'
@@ -114,7 +114,9 @@ export class FleetReport {
       say([`${name} failed${kept}: ${clean(failure.reason)}`, ...entriesOf(failure)].join('\n  '))
     } else if (isDiskFull) say(`the disk of ${name} is full: make room there, and it goes on`)
     else if (state === 'trying') say(`${name} is trying the new version`)
-    else if (state === 'done') say(`${name} has everything`)
+    else if (state === 'done') {
+      say(`${name} has ${lacks.length === 0 ? 'everything' : 'all that its earlier Lyre can get'}`)
+    }
     return now
   }
 }

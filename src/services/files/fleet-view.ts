@@ -4,7 +4,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { parseEndpoint } from '../../../protocol/base/endpoints.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
-import { type OfferId, readOffer } from '../../../protocol/files/files.ts'
+import { type LeftOutEntry, type OfferId, readOffer } from '../../../protocol/files/files.ts'
 import {
   type FailedEntry,
   FLEET_WISH,
@@ -35,6 +35,8 @@ export interface FleetMember {
   readonly progress: number
   /** Whether its disk is full. It goes on when there is room. */
   readonly isDiskFull: boolean
+  /** What it cannot get of the latest version, because it runs an earlier Lyre. */
+  readonly lacks: readonly LeftOutEntry[]
   /** Why it failed. The text comes from the peer. */
   readonly failure: FleetFailure | undefined
 }
@@ -61,7 +63,7 @@ export interface Published {
   readonly holders: readonly ({ readonly peer: Peer } & Transferred)[]
 }
 
-type Transferred = Pick<FleetMember, 'progress' | 'isDiskFull'>
+type Transferred = Pick<FleetMember, 'progress' | 'isDiskFull' | 'lacks'>
 
 interface MemberRecord {
   readonly peer: Peer
@@ -72,7 +74,7 @@ interface MemberRecord {
   transferred: Transferred
 }
 
-const NOTHING: Transferred = { progress: 0, isDiskFull: false }
+const NOTHING: Transferred = { progress: 0, isDiskFull: false, lacks: [] }
 
 /** The fleet of one offer. */
 export class FleetView {
@@ -121,7 +123,9 @@ export class FleetView {
         isHere: this.#hub.lyre.peer(peer.uuid) !== undefined,
         state,
         version: status.has,
-        ...(isWhole ? { ...NOTHING, progress: 1 } : state === 'behind' ? NOTHING : transferred),
+        ...(state === 'behind' ? NOTHING : transferred),
+        ...(isWhole && { progress: 1 }),
+        ...(state !== 'fetching' && { isDiskFull: false }),
         failure: state === 'failed' ? { reason, entries, more, isFinal } : undefined,
       }
     })
@@ -179,10 +183,11 @@ export class FleetView {
     const offer = readOffer(value)
     if (offer === undefined || offer.source) return
     const holder = holders.find((one) => one.peer.uuid === peer.uuid)
-    const { progress, isDiskFull } = holder ?? NOTHING
+    const { progress, isDiskFull, lacks } = holder ?? NOTHING
+    const transferred = { progress, isDiskFull, lacks }
     const former = this.#records.get(peer.uuid)
     if (former?.isOwnStatus) {
-      if (holder !== undefined) former.transferred = { progress, isDiskFull }
+      if (holder !== undefined) former.transferred = transferred
       return
     }
     const id = holder === undefined ? offer.id : latest
@@ -190,7 +195,6 @@ export class FleetView {
       offer.held === offer.pieces
         ? { state: 'done', id, has: id }
         : { state: 'fetching', id, has: former?.status.has }
-    const transferred = { progress, isDiskFull }
     this.#records.set(peer.uuid, { peer, status, isOwnStatus: false, transferred })
   }
 
