@@ -147,7 +147,12 @@ export class Conversation {
 
   // Events.
 
-  handleEvent(event: ChatEvent): void {
+  handleEvent(given: ChatEvent): void {
+    // The node also counts its messages about files, which the person has not written.
+    const event =
+      given.type === 'exit'
+        ? { ...given, lost: Math.min(given.lost, this.deliveries.lostAt(given.peer.uuid)) }
+        : given
     // Files are offered as live values, which are not for people.
     if (event.type === 'value') return
     const now = Date.now()

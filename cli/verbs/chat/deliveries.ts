@@ -2,6 +2,10 @@
 // the last ones. Of all messages with the same recipients, only the last one has to be remembered.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
+import { Recent } from '../../shared/recent.ts'
+
+/** So many peers can exit before the chat shows it. */
+const SETTLED_MAX = 1_024
 
 /** What became of the messages of a chat. */
 export interface Outcome {
@@ -18,6 +22,7 @@ export class Deliveries {
   readonly #counts = new Map<string, number>()
   /** For each set of recipients, the number of the last message at each one that can still read it. */
   readonly #open = new Map<string, Map<string, number>>()
+  readonly #lostCounts = new Recent<string, number>(SETTLED_MAX)
   #sent = 0
   #unheard = 0
   #lost = 0
@@ -35,10 +40,18 @@ export class Deliveries {
     this.#open.set([...numbers.keys()].join(), numbers)
   }
 
-  /** A peer reads no more. @param unread how many of its messages it may not have read. */
-  settle(uuid: string, unread: number): void {
-    const read = (this.#counts.get(uuid) ?? 0) - unread
+  /** How many messages of the chat a settled peer may not have read. */
+  lostAt(uuid: string): number {
+    return this.#lostCounts.get(uuid) ?? 0
+  }
+
+  /** A peer reads no more. @param unconfirmed how many messages of the node it may not have read, also those about files. */
+  settle(uuid: string, unconfirmed: number): void {
+    const count = this.#counts.get(uuid) ?? 0
+    const unread = Math.min(unconfirmed, count)
+    const read = count - unread
     if (!this.#counts.delete(uuid)) return
+    this.#lostCounts.set(uuid, unread)
     this.#lost += unread
     for (const [key, numbers] of this.#open) {
       const number = numbers.get(uuid)

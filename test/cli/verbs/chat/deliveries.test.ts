@@ -22,3 +22,10 @@ t.test('each message needs a reader', async (t) => {
   t.notOk(isDelivered(['ab', 'a'], { a: 1, b: 0 }))
   t.notOk(isDelivered(['', 'a'], { a: 0 }))
 })
+
+t.test('messages of the node about files do not count as lost lines', async (t) => {
+  const deliveries = new Deliveries()
+  deliveries.add([{ uuid: 'a' }])
+  for (const uuid of 'ab') deliveries.settle(uuid, 3)
+  t.same([deliveries.lostAt('a'), deliveries.lostAt('b'), deliveries.outcome.lost], [1, 0, 1])
+})
