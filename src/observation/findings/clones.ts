@@ -9,7 +9,7 @@ import { listOf, peerName } from './words.ts'
 export function ofClones({ peers, identity }: Evidence): Finding[] {
   const namesById = new Map<string, string[]>()
   for (const peer of peers) {
-    const id = peer.headers[ID_HEADER]
+    const id = peer.headers?.[ID_HEADER]
     // The node before a restart has the same id, but no connection.
     if (id === undefined || peer.state !== 'entered' || peer.link !== 'up') continue
     const names = namesById.get(id) ?? []

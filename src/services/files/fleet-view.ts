@@ -206,7 +206,7 @@ export class FleetView {
     this.#records.set(uuid, { peer, status, isOwnStatus: false, transferred: NOTHING })
   }
 
-  /** A machine that restarts has another uuid, and must not count twice (fleet.md 3.3). */
+  /** A machine that restarts has another uuid, and must not count twice. */
   #forgetFormerNodes(peer: Peer, { place }: FleetStatus): void {
     if (place === undefined) return
     for (const [uuid, former] of this.#records) {
@@ -224,7 +224,7 @@ export class FleetView {
   }
 }
 
-/** A machine that has returned to the latest version after a later one failed is done (fleet.md 3.2). */
+/** A machine that has returned to the latest version after a later one failed is done. */
 function stateOf(status: FleetStatus, latest: OfferId | undefined): FleetMember['state'] {
   if (status.id === latest) return status.state
   return status.state === 'failed' && status.has === latest ? 'done' : 'behind'

@@ -46,7 +46,7 @@ export class OwnStatuses {
 
   /**
    * Says a status, also to publishers that start later. It never throws, and shortens long texts and lists.
-   * Say `fetching` before the first piece is offered: a node with all pieces and no status counts as done (fleet.md 3.1).
+   * Say `fetching` before the first piece is offered: a node with all pieces and no status counts as done.
    * @param key of the offer.
    * @param given without `has`, the node has `id` if it is done, and else what it had. `to` also stays. Undefined takes the status back.
    */

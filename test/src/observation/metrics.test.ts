@@ -12,6 +12,7 @@ import {
   type Metrics,
 } from '../../../src/observation/metrics.ts'
 import { defineService, serve, use } from '../../../src/services/calls/index.ts'
+import { offers, publish } from '../../../src/services/files/index.ts'
 import { World } from '../../support/world.ts'
 
 /** The value of the only sample with these labels. */
@@ -95,6 +96,11 @@ t.test('each sample has the labels of its metric, and no duplicate', async (t) =
   ada.set('door', 'open')
   serve(bob, defineService('lamp'), { on() {} })
   use(ada, defineService('lamp')).on()
+  for (const lyre of [ada, bob]) {
+    simulation.disk(lyre).writeFile(`/${lyre.name}`, 'text')
+    offers(lyre, 'FILES', (offer) => offer.fetch({ to: '/in' }))
+    await simulation.runUntil(publish(lyre, 'FILES', [`/${lyre.name}`]))
+  }
   await simulation.run(60_000)
   for (const [name, metric] of Object.entries(ada.metrics())) {
     const told = metric.samples.map(({ labels }) => labels)

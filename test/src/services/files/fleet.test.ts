@@ -43,7 +43,7 @@ function keysOf(lyre) {
   return lyre.ownValues().map(({ key }) => key)
 }
 
-t.test('a machine that has left is remembered with its version (fleet.md 3.4)', async (t) => {
+t.test('a machine that has left is remembered with its version', async (t) => {
   const { simulation, ada, bob, shared, reach } = await createPair()
   const { id } = shared
   await fetch(simulation, bob)
@@ -69,23 +69,20 @@ t.test('a publisher that starts later learns who failed, and at which file', asy
   t.match(later.fleet, [{ state: 'failed', failure: { reason: 'main.js', isFinal: false } }])
 })
 
-t.test(
-  'a machine on trial is not done, although it has all pieces (fleet.md 3.1, 3.2)',
-  async (t) => {
-    const { simulation, bob, shared, key, reach } = await createPair()
-    const { id } = shared
-    await fetch(simulation, bob)
-    fleetOf(bob).say(key, { state: 'trying', id, has: OTHER })
-    await reach('trying')
-    fleetOf(bob).say(key, { state: 'failed', id, reason: 'exit code 3', isFinal: true })
-    await reach('failed')
-    t.has(shared.fleet, [{ version: OTHER, failure: { reason: 'exit code 3', isFinal: true } }])
-    fleetOf(bob).say(key, { state: 'failed', id: OTHER, has: id })
-    await reach('done')
-  },
-)
+t.test('a machine on trial is not done, although it has all pieces', async (t) => {
+  const { simulation, bob, shared, key, reach } = await createPair()
+  const { id } = shared
+  await fetch(simulation, bob)
+  fleetOf(bob).say(key, { state: 'trying', id, has: OTHER })
+  await reach('trying')
+  fleetOf(bob).say(key, { state: 'failed', id, reason: 'exit code 3', isFinal: true })
+  await reach('failed')
+  t.has(shared.fleet, [{ version: OTHER, failure: { reason: 'exit code 3', isFinal: true } }])
+  fleetOf(bob).say(key, { state: 'failed', id: OTHER, has: id })
+  await reach('done')
+})
 
-t.test('a peer without a status is judged by its pieces (fleet.md 3.1)', async (t) => {
+t.test('a peer without a status is judged by its pieces', async (t) => {
   const { simulation, ada, bob, key, reach, shared } = await createPair()
   const { whole: _, ...plain } = ada.ownValues()[0].value
   bob.join('G')
@@ -97,7 +94,7 @@ t.test('a peer without a status is judged by its pieces (fleet.md 3.1)', async (
   await simulation.stop()
 })
 
-t.test('a machine that restarts counts once (fleet.md 3.3)', async (t) => {
+t.test('a machine that restarts counts once', async (t) => {
   const { simulation, bob, shared, reach } = await createPair()
   await fetch(simulation, bob)
   await reach('done')
@@ -160,7 +157,7 @@ t.test('clones warn of their state folder, and their peers find them', async (t)
   t.match(copiesAt(south), [{ seen: 'state folder /state' }])
 })
 
-t.test('the later clone moves to another series, for good (fleet.md 4.1, 4.3)', async (t) => {
+t.test('the later clone moves to another series, for good', async (t) => {
   const { simulation, north, south, laptop } = await createClones()
   const first = await share(simulation, north, 'north')
   const usual = keysOf(north)
@@ -181,7 +178,7 @@ t.test('the later clone moves to another series, for good (fleet.md 4.1, 4.3)', 
   t.same(keysOf(again), moved)
 })
 
-t.test('a publisher gives way to a clone that does not move (fleet.md 4.2)', async (t) => {
+t.test('a publisher gives way to a clone that does not move', async (t) => {
   const { simulation, north, south } = await createClones()
   await share(simulation, north)
   const [{ key, value }] = north.ownValues()
