@@ -5,7 +5,7 @@ import { codeOf, isMissing } from '../../base/files.ts'
 import type { LookHooks, Place, SourceTree } from './source-tree.ts'
 import type { FileStore } from './store.ts'
 
-/** Above this, the entries are not worth a call each: a look finds them. */
+/** Above this, the entries are not worth a call each: a look finds them. Systems also drop reports in a flood. */
 const TOUCHED_MAX = 1_024
 
 /** Watches the folders that the last look has passed. */
@@ -20,6 +20,8 @@ export class SourceEvents {
   #touched = new Map<string, Place>()
   #noisy = new Set<string>()
   #failure: Error | undefined
+  /** Since the last look began. */
+  #reportCount = 0
 
   /** @param onTouch called for each report. */
   constructor(store: FileStore, tree: SourceTree, onTouch: () => void) {
@@ -31,6 +33,11 @@ export class SourceEvents {
   /** Why a folder of the last look is not watched. */
   get failure(): Error | undefined {
     return this.#failure
+  }
+
+  /** Whether each change since the last look should have been reported. */
+  get isComplete(): boolean {
+    return this.#failure === undefined && this.#reportCount < TOUCHED_MAX
   }
 
   /** Whether excluded entries change the date of a folder. */
@@ -54,6 +61,7 @@ export class SourceEvents {
     const parents = new Set<string>()
     this.#watchers = watchers
     this.#failure = undefined
+    this.#reportCount = 0
     this.#tops.clear()
     const watch = (key: string, path: string, callback: (inner: string | undefined) => void) => {
       const end = former.get(key) ?? this.#watch(path, callback)
@@ -103,6 +111,7 @@ export class SourceEvents {
   }
 
   #handleReport(folder: Place, inner: string | undefined): void {
+    this.#reportCount += inner ? 1 : TOUCHED_MAX
     if (inner) {
       const name = `${folder.name}/${inner}`
       if (this.#touched.has(name)) return

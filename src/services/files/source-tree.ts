@@ -20,6 +20,8 @@ export interface Place {
 export interface SourceEntry
   extends Place,
     Pick<StoreEntry, 'kind' | 'bytes' | 'mode' | 'modifiedAt' | 'version'> {
+  /** Whether a file has other names, too. */
+  readonly isLinked?: boolean
   /** Of a link. */
   readonly target?: string
   /** Why it is left out. Its kind is `other` then. */
@@ -32,6 +34,8 @@ export type Listing = ReadonlyMap<string, SourceEntry>
 /** What a look reports on its way. */
 export interface LookHooks {
   readonly signal?: AbortSignal | undefined
+  /** The entry of an earlier look, if it is certain that it has not changed. */
+  readonly known?: ((name: string, folder: SourceEntry) => SourceEntry | undefined) | undefined
   /** Called before a folder is listed. */
   onFolder(folder: SourceEntry): void
   /** Called before a path of the user is looked at, and for the path without its links. */
@@ -75,11 +79,12 @@ export class SourceTree {
     this.#rules = hasRules ? ignore({ ignoreCase: false }).add(this.#patterns) : undefined
     const listing = new Map<string, SourceEntry>()
     const counts = { file: 0, folder: 0, link: 0, other: 0 }
-    for (let places = await this.#tops(hooks); places.length > 0; ) {
-      const inner: Place[] = []
+    let places: (Place | SourceEntry)[] = await this.#tops(hooks)
+    while (places.length > 0) {
+      const inner: typeof places = []
       await forEachAtOnce(places, async (place) => {
         hooks.signal?.throwIfAborted()
-        const entry = await this.#visit(place, inner, hooks)
+        const entry = 'kind' in place ? place : await this.#visit(place, inner, hooks)
         if (entry === undefined) return
         const other = listing.get(entry.name)
         if (other !== undefined && (other.kind !== 'folder' || entry.kind !== 'folder')) {
@@ -128,16 +133,17 @@ export class SourceTree {
     try {
       found = await store.look(path)
       if (found === undefined) return undefined
-      const { kind, bytes, mode, modifiedAt, version } = found
+      const { kind, bytes, mode, modifiedAt, version, isLinked } = found
       if (this.isExcluded(name, kind === 'folder')) return void hooks.onExcluded(name)
-      const entry = { name, path, kind, bytes, mode, modifiedAt, version }
+      const entry = { name, path, kind, bytes, mode, modifiedAt, version, isLinked }
       const reason = kind === 'other' ? 'it is a device, socket or pipe' : flawOf(name, 'name')
       if (reason !== undefined) return leaveOut(place, reason, version)
       if (kind === 'link') return await this.#readLink(entry)
       if (kind === 'file') return entry
       hooks.onFolder(entry)
       for (const one of await store.list(path)) {
-        inner.push({ name: `${name}/${one}`, path: store.join(path, one) })
+        const inside = `${name}/${one}`
+        inner.push(hooks.known?.(inside, entry) ?? { name: inside, path: store.join(path, one) })
       }
       return entry
     } catch (error) {

@@ -55,6 +55,8 @@ export class Versions {
   #running = new AbortController()
   #isBusy = false
   #isTouched = false
+  /** Whether the last look found a file changed for which there was no report. */
+  #isSurprised = false
   #hasWarnedOfWatching = false
 
   constructor(store: FileStore, lyre: Lyre, tree: SourceTree, handlers: VersionHandlers) {
@@ -163,13 +165,17 @@ export class Versions {
     const begunAt = this.#clock.now()
     let failure: unknown
     // Programs remove a file for a moment when they save it, so this is a change like any other.
-    const listing = await this.#look(signal).catch((error: unknown): Listing => {
+    const isQuick = begunAt < this.#lookAt && this.#events.isComplete && !this.#isSurprised
+    const listing = await this.#look(signal, isQuick).catch((error: unknown): Listing => {
       signal.throwIfAborted()
       failure = error
       return new Map()
     })
+    this.#isSurprised = false
     for (const name of differences(this.#seen, listing)) {
-      this.#changes.handleChange(name, listing.get(name)?.version ?? GONE, begunAt)
+      const version = listing.get(name)?.version ?? GONE
+      this.#isSurprised ||= this.#seen.has(name) && version !== this.#changes.versionOf(name)
+      this.#changes.handleChange(name, version, begunAt)
     }
     this.#seen = listing
     this.#warnOfWatching()
@@ -192,16 +198,27 @@ export class Versions {
     this.#handlers.onVersion(this.#sources.describe(reading))
   }
 
-  async #look(signal: AbortSignal | undefined): Promise<Listing> {
+  /** @param isQuick whether files without a report are taken as they were. */
+  async #look(signal: AbortSignal | undefined, isQuick = false): Promise<Listing> {
+    const known = isQuick ? this.#known.bind(this) : undefined
     const begunAt = this.#clock.now()
     try {
-      return await this.#events.during((hooks) => this.#tree.look({ ...hooks, signal }))
+      return await this.#events.during((hooks) => this.#tree.look({ ...hooks, signal, known }))
     } finally {
       const share = this.#events.failure === undefined ? LOOK_SHARE : UNWATCHED_SHARE
       const now = this.#clock.now()
       this.#soonAt = now + (now - begunAt) / SOON_SHARE
-      this.#lookAt = now + Math.max(LOOK_MS, (now - begunAt) / share)
+      const lookAt = now + Math.max(LOOK_MS, (now - begunAt) / share)
+      this.#lookAt = isQuick && this.#events.isComplete ? this.#lookAt : lookAt
     }
+  }
+
+  /** A folder that was replaced has no reports, and neither has a file that is written under another of its names. */
+  #known(name: string, folder: SourceEntry): SourceEntry | undefined {
+    const [entry, former] = [this.#seen.get(name), this.#seen.get(folder.name)]
+    if (former?.version !== folder.version || former.path !== folder.path) return undefined
+    const isKnown = entry?.kind === 'file' && !entry.isLinked
+    return isKnown && this.#changes.versionOf(name) === undefined ? entry : undefined
   }
 
   /** The last look, without the files and links that change all the time. */

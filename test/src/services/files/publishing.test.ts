@@ -131,10 +131,11 @@ t.test('each kind of change is on offer after its rest, without looks in between
   const shared = await share()
   await next()
   calls.looks = 0
-  await simulation.run(4_000)
+  await simulation.run(2_100)
   t.equal(calls.looks, 0)
   await run(disk.chmod('/app/a', 0o700))
   t.equal((await next()).files[0].mode, 0o700)
+  t.ok(calls.looks < MANY.length, 'files without a report are not looked at')
   await run(disk.utimes('/app/lib', 1, 1))
   t.equal((await next()).folders[1].modifiedAt, 1_000)
   await run(disk.mkdir('/app/new/in', { recursive: true }))
@@ -146,6 +147,19 @@ t.test('each kind of change is on offer after its rest, without looks in between
   t.equal((await next()).folders.length, 2)
   shared.close()
   t.equal(calls.watchers, 0)
+})
+
+t.test('files that change without a report of their own are in the next version', async (t) => {
+  const { disk, run, share, next } = await start(t, ['/app/a', '/app/in/b', '/new/b', ...MANY])
+  await run(disk.link('/app/a', '/app/lib/twin'))
+  await share()
+  await next()
+  const sizeOf = ({ files }, name) => files.find((file) => file.name === name).bytes
+  await run(disk.writeFile('/app/a', 'x'))
+  t.equal(sizeOf(await next(6_000), 'app/lib/twin'), 1)
+  await run(disk.rename('/app/in', '/old'))
+  await run(disk.rename('/new', '/app/in'))
+  t.equal(sizeOf(await next(6_000), 'app/in/b'), '/new/b'.length)
 })
 
 t.test('a shared link that is switched to another folder is followed', async (t) => {
