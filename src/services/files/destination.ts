@@ -13,7 +13,7 @@ import { Drafts } from './target/drafts.ts'
 import { concernsEntry, Failures, type Insist, inTheWay } from './target/failures.ts'
 import { Folders } from './target/folders.ts'
 import { misfitOf, twinsAmong } from './target/names.ts'
-import { Placing, type WantedFile } from './target/placing.ts'
+import { Placing, type Schedule, type WantedFile } from './target/placing.ts'
 import { contentOf, type EntryState } from './target/record.ts'
 import { removeFormer } from './target/removal.ts'
 import type { Site } from './target/site.ts'
@@ -36,6 +36,7 @@ export interface DestinationOptions {
   readonly delete: boolean
   readonly signal: AbortSignal
   readonly insist: Insist
+  readonly schedule: Schedule
   /** Called with the bytes that are there already, after each piece that was read. */
   readonly onCheck: (bytes: number) => void
 }
@@ -74,7 +75,7 @@ export class Destination {
     }
     this.#drafts = new Drafts(store, survey, { ...options, offered: this.#offered })
     this.#folders = new Folders(this.#site)
-    this.#placing = new Placing(this.#site, this.#drafts)
+    this.#placing = new Placing(this.#site, this.#drafts, options.schedule)
     this.held = this.#drafts.held
     this.pieces = this.#drafts.pieces
   }
@@ -187,6 +188,7 @@ export class Destination {
     this.#wanted = []
     this.#here.clear()
     this.#earlier.clear()
+    for (const survey of [this.#site.survey, this.#site.like]) survey?.record.clear()
   }
 
   /** Reads a piece. @returns undefined if it is not there any more. */
@@ -204,10 +206,10 @@ export class Destination {
       return mode === state.mode || mode === undefined ? state : { ...state, mode }
     }
     return [
-      ...files.map((file, index) => {
+      ...files.map(({ name, bytes, mode, modifiedAt }, index) => {
         const [first, end] = this.pieces.rangeOf(index)
         const content = contentOf(store, hashes.subarray(HASH_BYTES * first, HASH_BYTES * end))
-        return withMode({ ...file, kind: 'file', content })
+        return withMode({ name, kind: 'file', content, bytes, mode, modifiedAt })
       }),
       ...folders.map((folder) => withMode({ ...folder, kind: 'folder' })),
       ...links.map(

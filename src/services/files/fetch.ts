@@ -31,7 +31,7 @@ export interface FetchSubject {
   readonly key: string
   readonly version: Pick<OfferValue, 'id' | 'at' | 'name' | 'from' | 'files' | 'bytes' | 'plain'>
   readonly manifest: Uint8Array
-  readonly where: Omit<DestinationOptions, 'insist'>
+  readonly where: Omit<DestinationOptions, 'insist' | 'schedule'>
 }
 
 /** One fetch of an offer. */
@@ -55,7 +55,11 @@ export class Fetch implements Holding {
     this.#disk = disk
     this.#hub = hub
     this.#version = version
-    this.destination = new Destination(disk, { ...where, insist: (act) => this.#insist(act) })
+    this.destination = new Destination(disk, {
+      ...where,
+      insist: (act) => this.#insist(act),
+      schedule: (ms, callback) => hub.lyre.clock.schedule(ms, callback),
+    })
     this.key = key
     this.manifest = manifest
     this.held = this.destination.held

@@ -1,5 +1,6 @@
 // The folders of one fetch. Their owner may write into them while it runs, and they get their modes and dates at its end.
 
+import { forEachAtOnce } from '../../../base/files.ts'
 import { UsageError } from '../../../errors.ts'
 import { IN_THE_WAY } from './failures.ts'
 import type { EntryState } from './record.ts'
@@ -19,9 +20,8 @@ interface Folder {
 /** The folders of this version and of earlier ones. */
 export class Folders {
   readonly #site: Site
-  /** Each after its parent. */
   #folders: Folder[] = []
-  /** Those that open() has reached, the last one first. */
+  /** Those that open() has reached. */
   #opened: Folder[] = []
 
   constructor(site: Site) {
@@ -36,7 +36,7 @@ export class Folders {
     const former = record.names().filter((name) => record.statesOf(name, 'folder').length > 0)
     const temporary: EntryState[] = []
     this.#folders = []
-    for (const name of [...new Set([...wanted.keys(), ...former])].sort()) {
+    for (const name of new Set([...wanted.keys(), ...former])) {
       const state = { name, kind: 'folder', isTemporary: true } as const
       const entry = await survey.look(name).catch(() => undefined)
       const userMode = await userModeOf(this.#site, state, entry)
@@ -59,15 +59,17 @@ export class Folders {
 
   /** Makes the folders, and lets their owner write into them. */
   async open(signal: AbortSignal): Promise<void> {
-    const opened: Folder[] = []
-    try {
-      for (const folder of this.#folders) {
+    const levels: Folder[][] = []
+    for (const folder of this.#folders) {
+      const depth = folder.name.split('/').length
+      if (levels[depth]?.push(folder) === undefined) levels[depth] = [folder]
+    }
+    for (const level of Object.values(levels)) {
+      await forEachAtOnce(level, async (folder) => {
         signal.throwIfAborted()
-        opened.push(folder)
+        this.#opened.push(folder)
         await this.#attempt(folder, () => this.#open(folder))
-      }
-    } finally {
-      this.#opened = opened.reverse()
+      })
     }
   }
 
@@ -76,7 +78,7 @@ export class Folders {
     const { survey, attributes } = this.#site
     const paths: string[] = []
     const unlistable: Folder[] = []
-    for (const folder of this.#opened) {
+    await forEachAtOnce(this.#opened, async (folder) => {
       const { name, wanted, mode } = folder
       await this.#attempt(folder, async () => {
         const entry = await survey.look(name)
@@ -87,9 +89,10 @@ export class Folders {
         paths.push(survey.pathOf(name))
         if (!isListable) unlistable.push(folder)
       })
-    }
+    })
     await sync?.(paths)
-    for (const folder of unlistable) {
+    // A folder comes after those inside it.
+    for (const folder of unlistable.sort((one, other) => other.name.length - one.name.length)) {
       const { name, mode } = folder
       await this.#attempt(folder, () => attributes.set(survey.pathOf(name), { mode }))
     }

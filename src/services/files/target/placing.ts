@@ -1,19 +1,28 @@
 // Gives files and links their names. A file gets its name only when content, mode and date are on the disk. Files that become
-// complete during a sync share the next one.
+// complete during a sync, or soon after it, share the next one.
 
+import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { closeAfter, codeOf, forEachAtOnce } from '../../../base/files.ts'
 import { UsageError } from '../../../errors.ts'
 import type { StoreEntry } from '../store.ts'
 import type { Wish } from './attributes.ts'
 import type { Drafts } from './drafts.ts'
 import { IN_THE_WAY } from './failures.ts'
+import { foldedName } from './names.ts'
 import type { EntryState } from './record.ts'
 import { type Site, userModeOf } from './site.ts'
 import type { Finding } from './survey.ts'
 
+/** A sync holds up other writes, and takes little longer for many files than for one. */
+const REST_MS = 1_000
+/** From so many files on, the list of their folder is faster than a look at each name. */
+const LISTED_MIN = 4
 const READABLE = 0o400
 /** How disks without links refuse one, and Windows a user who lacks the right. */
 const NO_LINKS: readonly unknown[] = ['EPERM', 'ENOSYS', 'ENOTSUP']
+
+/** Calls back later. @returns a function that cancels this. */
+export type Schedule = (ms: number, callback: () => void) => () => void
 
 /** A file of the version. */
 export interface WantedFile {
@@ -32,8 +41,13 @@ export class Placing {
   readonly #drafts: Drafts
   #waiting: WantedFile[] = []
   #work: Promise<void> = Promise.resolve()
+  readonly #schedule: Schedule
+  /** Ends the rest after a sync. */
+  #wake = () => {}
+  #isEnding = false
 
-  constructor(site: Site, drafts: Drafts) {
+  constructor(site: Site, drafts: Drafts, schedule: Schedule) {
+    this.#schedule = schedule
     this.#site = site
     this.#drafts = drafts
   }
@@ -83,13 +97,15 @@ export class Placing {
       return this.#name(file)
     }
     if (this.#waiting.push(file) > 1) return
-    this.#work = this.#work.then(() => this.#nameWaiting())
+    this.#work = this.#work.then(() => this.#nameWaiting()).then(() => this.#rest())
     // The error comes out of settled().
     this.#work.catch(() => undefined)
   }
 
   /** Resolves when all files that were added have their names, or have failed. */
   settled(): Promise<void> {
+    this.#isEnding = true
+    this.#wake()
     return this.#work
   }
 
@@ -122,6 +138,16 @@ export class Placing {
     if (mode & READABLE) this.unsynced.push(this.#site.survey.pathOf(name))
   }
 
+  async #rest(): Promise<void> {
+    if (this.#isEnding) return
+    let cancel = () => {}
+    await new Promise<void>((resolve) => {
+      this.#wake = resolve
+      cancel = this.#schedule(REST_MS, resolve)
+    })
+    cancel()
+  }
+
   async #nameWaiting(): Promise<void> {
     const { store, failures } = this.#site
     const files = this.#waiting
@@ -134,14 +160,37 @@ export class Placing {
       for (const { wanted } of files) failures.add(wanted.name, error)
       return forEachAtOnce(drafts, (draft) => store.remove(draft).catch(() => undefined))
     }
-    await forEachAtOnce(files, (file) => failures.attempt(file.wanted.name, () => this.#name(file)))
+    const folders = new Map<string, WantedFile[]>()
+    for (const file of files) {
+      const folder = parentOf(file.wanted.name)
+      if (folders.get(folder)?.push(file) === undefined) folders.set(folder, [file])
+    }
+    await forEachAtOnce(folders, ([folder, inside]) => this.#nameIn(folder, inside))
+  }
+
+  async #nameIn(folder: string, files: readonly WantedFile[]): Promise<void> {
+    const { store, survey, failures } = this.#site
+    const listing = files.length < LISTED_MIN ? undefined : store.list(survey.pathOf(folder))
+    const names = await listing?.catch(() => undefined)
+    const taken = names && new Set(names.map(foldedName))
+    await forEachAtOnce(files, (file) => {
+      const { name } = file.wanted
+      const own = foldedName(name.slice(name.lastIndexOf('/') + 1))
+      let isFree = file.found.verdict === 'free' && taken?.has(own) === false
+      return failures.attempt(name, () => {
+        const named = this.#name(file, isFree)
+        // After a wait for the disk, the list is too old.
+        isFree = false
+        return named
+      })
+    })
   }
 
   /** The user, or another program that fetches the same, may have taken the name since the fetch began. */
-  async #name({ index, wanted, found }: WantedFile): Promise<void> {
+  async #name({ index, wanted, found }: WantedFile, isFree = false): Promise<void> {
     const { store, survey, attributes, overwrite } = this.#site
     const draft = this.#drafts.pathOf(wanted.name)
-    const now = await survey.judge(wanted, { overwrite })
+    const now = isFree ? found : await survey.judge(wanted, { overwrite })
     if (now.verdict === 'blocked') throw new UsageError(IN_THE_WAY)
     if (now.verdict === 'same' && (await store.look(draft)) === undefined) {
       return this.#drafts.handlePlaced(index)

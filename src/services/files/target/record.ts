@@ -2,22 +2,24 @@
 // look like the user's. An entry therefore has several states until a fetch has seen it on the disk.
 // The file is JSON lines: `{"version":1}`, and then one line for each state.
 
-import { isEqual } from '../../../../protocol/base/bytes.ts'
-import { type Attributes, bytesToId, type SeriesId } from '../../../../protocol/files/files.ts'
-import { isMissing } from '../../../base/files.ts'
+import { bytesToId, type SeriesId } from '../../../../protocol/files/files.ts'
+import { closeAfter, isMissing } from '../../../base/files.ts'
 import { UsageError } from '../../../errors.ts'
 import type { FileStore } from '../store.ts'
 
 const VERSION = 1
 const HASH_BYTES = 32
+const TEXT_LENGTH = 32_768
 
 /** What we have made of an entry, or are about to. Its attributes are the publisher's. Without a mode, it has that of new entries. */
-export interface EntryState extends Attributes {
+export interface EntryState {
   readonly name: string
   readonly kind: 'file' | 'folder' | 'link'
   /** See contentOf(). For a link it is the target. */
   readonly content?: string
   readonly bytes?: number
+  readonly mode?: number | undefined
+  readonly modifiedAt?: number | undefined
   /** Set for the mode that a folder has while a fetch writes into it. */
   readonly isTemporary?: true
   /** The mode of the user that a temporary one stands for. */
@@ -45,8 +47,8 @@ export class WriteRecord {
   readonly #folder: string
   readonly #path: string
   readonly #states = new Map<string, EntryState[]>()
-  /** The hash of the file on the disk. */
-  #saved: Uint8Array = new Uint8Array()
+  /** Whether it may differ from what is safely on the disk. A crash may have come before the sync of a file that was loaded. */
+  #isChanged = true
 
   constructor(store: FileStore, folder: string, series: SeriesId) {
     this.#store = store
@@ -63,6 +65,11 @@ export class WriteRecord {
       throw new UsageError(`a later version of Lyre has written ${this.#path}: update Lyre`)
     }
     for (const state of states) if (isState(state)) this.expect(state)
+  }
+
+  /** Frees the memory. Load it again before any other call. */
+  clear(): void {
+    this.#states.clear()
   }
 
   names(): string[] {
@@ -94,33 +101,38 @@ export class WriteRecord {
   /** Adds a state that an entry may get. */
   expect(state: EntryState): void {
     const others = this.#states.get(state.name)?.filter((other) => !isSame(other, state)) ?? []
-    this.#states.set(state.name, [...others, state])
+    this.#states.set(state.name, others.concat(state))
+    this.#isChanged = true
   }
 
   /** An entry has this state, also after a power cut. */
   settle(state: EntryState): void {
+    if (this.isSettled(state)) return
     this.#states.set(state.name, [state])
+    this.#isChanged = true
   }
 
   /** An entry is gone, also after a power cut. */
   forget(name: string): void {
     this.#states.delete(name)
+    this.#isChanged = true
   }
 
   /** Replaces the file if the record has changed, and resolves when that is on the disk. */
   async save(): Promise<void> {
     const store = this.#store
-    const lines = [{ version: VERSION }, ...[...this.#states.values()].flat()]
-    const bytes = new TextEncoder().encode(
-      `${lines.map((one) => JSON.stringify(one)).join('\n')}\n`,
-    )
-    const hash = store.hash(bytes)
-    if (isEqual(hash, this.#saved)) return
+    if (!this.#isChanged) return
     const draft = `${this.#path}.new`
     await store.disk.mkdir(this.#folder, { recursive: true })
     try {
       // It has the names and hashes of private files.
-      await store.disk.writeFile(draft, bytes, { mode: 0o600, followLink: false, flush: true })
+      await closeAfter(
+        store.disk.open(draft, 'w', { mode: 0o600, followLink: false }),
+        async (file) => {
+          for (const text of this.#texts()) await file.write(text)
+          await file.sync()
+        },
+      )
       await store.rename(draft, this.#path)
     } catch (error) {
       await store.remove(draft).catch(() => undefined)
@@ -128,7 +140,19 @@ export class WriteRecord {
       if (!isMissing(error)) throw error
     }
     await store.syncFolder(this.#folder)
-    this.#saved = hash
+    this.#isChanged = false
+  }
+
+  /** The file in parts, because all of it would take much memory. */
+  *#texts(): Iterable<string> {
+    let text = `${JSON.stringify({ version: VERSION })}\n`
+    for (const states of this.#states.values()) {
+      for (const state of states) text += `${JSON.stringify(state)}\n`
+      if (text.length < TEXT_LENGTH) continue
+      yield text
+      text = ''
+    }
+    yield text
   }
 }
 

@@ -10,6 +10,8 @@ import { IncompleteFetchError } from '../../../../src/services/files/errors.ts'
 import { failure } from '../../../support/files.ts'
 import { MemoryDisk } from './memory-disk.ts'
 
+/** `LYRE_RUNS` tries a power cut at each call. */
+const CUT_STEP = process.env.LYRE_RUNS ? 1 : 7
 const DATE = 1_600_000_000_123
 
 /** A tree has a line for each name: `644 TEXT` is a file, `755` a folder, and `-> TARGET` a link. Folders of 755 go without saying. */
@@ -40,6 +42,7 @@ async function fetch(disk, tree, { manifest: more = {}, ...options } = {}) {
   const destination = new Destination(disk, {
     ...{ folder: '/in', series: 'a'.repeat(32), id: '1'.repeat(64), manifest },
     ...{ signal: new AbortController().signal, insist: (act) => act(), onCheck: () => {} },
+    schedule: () => () => {},
     ...options,
   })
   try {
@@ -94,6 +97,7 @@ const ONE = {
   'app/fixed/old': '444 one',
   'app/bin': '-> run',
   'app/was-file': '644 one',
+  'app/was-folder/a': '644 one',
   'app/was-folder/in/a': '644 one',
   'app/was-link': '-> fixed',
   'app/gone/a': '644 one',
@@ -136,10 +140,10 @@ t.test('files and folders that not even their owner can read are updated', async
   }
 })
 
-t.test('after a power cut at any call, no file is torn and no entry looks foreign', async (t) => {
+t.test('after a power cut, no file is torn and no entry looks foreign', async (t) => {
   const three = { ...ONE, 'app/key': '640 three', 'app/fixed/a': '400 three' }
   const lines = new Set([ONE, TWO].flatMap(Object.values).map((line) => line.split(' ')[1]))
-  for (let [cutAt, isCut] = [1, true]; isCut; cutAt++) {
+  for (let [cutAt, isCut] = [1, true]; isCut; cutAt += CUT_STEP) {
     const disk = new MemoryDisk({}, cutAt)
     await fetch(disk, ONE)
     let count = 0
@@ -264,6 +268,15 @@ t.test('entries that cannot be written are named, the rest arrives, and none goe
     })
   }
   expectTree(t, disk, { ...fine, 'app/old': '644 one', 'app/own': '555' })
+})
+
+t.test('a file that the user adds during the fetch stays, also among many', async (t) => {
+  const disk = new MemoryDisk()
+  const tree = Object.fromEntries([...'abcdefghijkl'].map((name) => [name, '644 one']))
+  disk.onCall = (name, path) =>
+    name === 'chmod' && /l.a+.part/.test(path) && disk.put('/in/l', 'own')
+  t.same(await failuresOf(fetch(disk, tree)), { l: 'something else is in the way' })
+  t.has(treeIn(disk), { ...tree, l: '644 own' })
 })
 
 t.test('a file whose sync fails does not get its name', async (t) => {
