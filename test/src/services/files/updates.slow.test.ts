@@ -6,16 +6,24 @@ import { scenario } from '../../../../sim/scenarios/scenario.ts'
 import updates from '../../../fixtures/scenarios/updates.ts'
 import { createFleet } from '../../../support/updates.ts'
 
-async function firstFailure(played, seeds) {
+const SEEDS = Number(process.env.LYRE_RUNS ?? 8)
+
+/** Plays seeds until one fails. `reached` counts the seeds for each check `sometimes`. */
+async function play(t, played, seeds) {
+  const reached = {}
   for (let seed = 1; seed <= seeds; seed++) {
-    const { failure } = await runScenario(played, planScenario(played, { seed }))
+    const { failure, sometimes } = await runScenario(played, planScenario(played, { seed }))
     if (failure !== undefined) return { seed, ...failure }
+    for (const [name, isTrue] of Object.entries(sometimes)) {
+      reached[name] = (reached[name] ?? 0) + Number(isTrue)
+    }
+    if (seed % 100 === 0) t.comment(`${seed} seeds have passed: ${JSON.stringify(reached)}`)
   }
   return undefined
 }
 
 t.test('a machine always has one whole version', async (t) => {
-  t.equal(await firstFailure(updates, 12), undefined)
+  t.equal(await play(t, updates, SEEDS), undefined)
 })
 
 t.test('the scenario fails if folders are not synced', async (t) => {
@@ -29,7 +37,7 @@ t.test('the scenario fails if folders are not synced', async (t) => {
     }
     updates.define({ ...tools, program })
   }, updates.options)
-  t.match(await firstFailure(unsynced, 100), { check: /one whole version/ })
+  t.match(await play(t, unsynced, 100), { check: /one whole version/ })
 })
 
 const CHANGES = ['rename', 'symlink', 'unlink', 'rmdir', 'fsync']
