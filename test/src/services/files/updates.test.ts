@@ -149,6 +149,23 @@ t.test('files of the application follow the visible version, also back', async (
   t.same(await fleet.list('/opt/app/logs'), ['today'])
 })
 
+t.test('folders that may not be written take local files, and go with their version', async (t) => {
+  const fleet = await createFleet()
+  const { simulation, ada, bob } = fleet
+  await fleet.start()
+  for (const text of ['one', 'two', 'three']) {
+    simulation.disk(ada).writeFile(`/${text}/app/main`, text)
+    await simulation.runUntil(ada.disk.chmod(`/${text}/app`, 0o555))
+    t.has(await fleet.update(`/${text}`), { state: 'done' })
+    if (text === 'one') fleet.disk.writeFile('/opt/app/.env', 'mine')
+  }
+  const { mode } = await simulation.runUntil(bob.disk.stat('/opt/app'))
+  t.same(
+    [fleet.read('app/.env'), mode & 0o777, (await fleet.versions()).length],
+    ['mine', 0o555, 2],
+  )
+})
+
 t.test('a file that the publisher has left out stays', async (t) => {
   const fleet = await withFirst({}, { 'app/secret': 's' })
   await fleet.simulation.runUntil(fleet.ada.disk.mkdir('/2/app', { recursive: true }))
