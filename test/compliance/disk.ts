@@ -263,6 +263,13 @@ function attributes(test, { disk }) {
     t.match(await disk.stat(at('a')), { size: 7, nlink: 2 })
   })
 
+  test('few and many paths are synced in one call', async (t, at) => {
+    await disk.writeFile(at('a'), '')
+    for (const count of [1, 100])
+      await t.resolves(disk.syncAll([at(), ...Array(count).fill(at('a'))]))
+    t.equal(await codeOf(disk.syncAll([at('none')])), 'ENOENT')
+  })
+
   test('the date of a file can be set', async (t, at) => {
     await disk.writeFile(at('a'), '')
     t.ok((await disk.stat(at('a'))).mtimeMs > 1_700_000_000_000)

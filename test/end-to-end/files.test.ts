@@ -32,5 +32,5 @@ t.test('a fetch goes on after either side was killed', async (t) => {
   start()
   t.equal(await resumed.exited, 0)
   t.equal((await stat(join(folder, 'to/large'))).size, BYTES)
-  t.same(await readdir(join(folder, 'to')), ['large'])
+  t.match((await readdir(join(folder, 'to'))).join(), /^\.lyre-\w{8}\.files,large$/)
 })
