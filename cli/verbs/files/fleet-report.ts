@@ -7,6 +7,7 @@ import { counted } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { Progress, sizeOf } from '../../terminal/progress.ts'
 import { tableOf } from '../../terminal/table.ts'
+import type { Standing } from './goal.ts'
 import { describeOmissions } from './words.ts'
 
 /** So many digits of its id name a version for people. */
@@ -48,21 +49,21 @@ export class FleetReport {
   }
 
   /** Says where each machine stands, unless all are done. */
-  end(
-    fleet: readonly FleetMember[],
-    { missing, ok }: { missing: readonly string[]; ok: boolean },
-  ): void {
-    const { say, tell } = this.#visit
+  end(fleet: readonly FleetMember[], missing: readonly string[]): void {
     this.#progress.clear()
-    const { id } = this.#share
-    tell({ event: 'fleet', time: Date.now(), id, ok, members: fleet.map(jsonOf), missing })
     if (missing.length === 0 && fleet.every(({ state }) => state === 'done')) return
     const rows = fleet.map((member) => {
       const { peer, version } = member
       return [clean(peer.name), shortOf(version), stateOf(member)]
     })
     const unheard = missing.map((name) => [clean(name), shortOf(undefined), 'missing'])
-    say(tableOf(['MACHINE', 'VERSION', 'STATE'], [...rows, ...unheard]))
+    this.#visit.say(tableOf(['MACHINE', 'VERSION', 'STATE'], [...rows, ...unheard]))
+  }
+
+  /** Writes the last line for a program. */
+  tellResult(fleet: readonly FleetMember[], { isSuccess: ok, missing }: Standing): void {
+    const [{ id }, members] = [this.#share, fleet.map(jsonOf)]
+    this.#visit.tell({ event: 'fleet', time: Date.now(), id, ok, members, missing })
   }
 
   #checkVersion(): void {

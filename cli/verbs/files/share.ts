@@ -93,12 +93,15 @@ function share(
     const report = new FleetReport(visit, share)
     const isLate = await follow(visit, { share, report, goal })
     const { fleet } = share
-    const { isSuccess: ok, missing } = standingOf(fleet, goal)
-    report.end(fleet, { missing, ok })
-    if (ok) return 0
-    const why = shortfallOf(fleet, { missing, count })
-    complain(isLate ? `the time is up (--wait): ${why}` : why, fleet.length > 0 ? [] : undefined)
-    return 1
+    const standing = standingOf(fleet, goal)
+    const { isSuccess, missing } = standing
+    report.end(fleet, missing)
+    if (!isSuccess) {
+      const why = shortfallOf(fleet, { missing, count })
+      complain(isLate ? `the time is up (--wait): ${why}` : why, fleet.length > 0 ? [] : undefined)
+    }
+    report.tellResult(fleet, standing)
+    return isSuccess ? 0 : 1
   })
 }
 
