@@ -7,6 +7,15 @@ export const REST_MS = 2_000
 const RESTLESS_MS = 8_000
 /** A version is offered after this time, also if other entries change all the time. */
 const WAIT_MS_MAX = 60_000
+/** A file that grows so fast is taken for a copy in progress. A log would have 1.4 GB after a day. */
+const COPY_BYTES_PER_MS = 16
+/** A recording looks like a copy that never ends. */
+const COPY_MS_MAX = 1_800_000
+
+/** The reason for leaving out a file that has no version to offer, such as a log. */
+export const RESTLESS = 'it changes all the time'
+/** The reason for leaving out a file that a later version will have (files.md 6.3). */
+export const UNFINISHED = 'it is still being written'
 
 interface Change {
   /** What the disk said about the entry. */
@@ -16,6 +25,8 @@ interface Change {
   /** When it last changed. */
   at: number
   isRestless: boolean
+  /** Its smallest size since just before the change, and its last one. */
+  size?: { readonly bytesMin: number; readonly bytes: number }
 }
 
 /** The entries of shared folders that have not rested since their last change (files.md 6.1 and 6.2). */
@@ -23,16 +34,11 @@ export class Changes {
   readonly #changes = new Map<string, Change>()
   /** Since when a change waits to be offered. */
   #waitingSince: number | undefined
+  /** Since when each version has lacked unfinished entries. */
+  #copyingSince: number | undefined
 
   get isEmpty(): boolean {
     return this.#changes.size === 0
-  }
-
-  /** The entries that change all the time. */
-  get restless(): Set<string> {
-    const names = new Set<string>()
-    for (const [name, { isRestless }] of this.#changes) if (isRestless) names.add(name)
-    return names
   }
 
   /** What the disk said about an entry at its last change, unless it has rested since. */
@@ -51,9 +57,28 @@ export class Changes {
     if (now - change.since >= RESTLESS_MS) change.isRestless = true
   }
 
+  /** The sizes around the last change of an entry. One that does not exist has 0 bytes. */
+  handleSizes(name: string, formerBytes: number, bytes: number): void {
+    const change = this.#changes.get(name)
+    if (change === undefined) return
+    change.size = { bytesMin: Math.min(change.size?.bytesMin ?? formerBytes, bytes), bytes }
+  }
+
   /** An entry has changed during each attempt to read it. */
   handleRestless(name: string, now: number): void {
-    this.#changes.set(name, { version: '', since: now, at: now, isRestless: true })
+    const known = this.#changes.get(name)
+    this.#changes.set(name, { since: now, ...known, version: '', at: now, isRestless: true })
+  }
+
+  /** Why each restless entry is left out of a version that is made now. */
+  judgeRestless(now: number): Map<string, string> {
+    const restless = [...this.#changes].filter(([, { isRestless }]) => isRestless)
+    const isCopying = restless.some(([, change]) => isCopy(change, now))
+    this.#copyingSince = isCopying ? (this.#copyingSince ?? now) : undefined
+    const mayWait = now - (this.#copyingSince ?? now) < COPY_MS_MAX
+    return new Map(
+      restless.map(([name, one]) => [name, mayWait && isCopy(one, now) ? UNFINISHED : RESTLESS]),
+    )
   }
 
   /** Whether a look at all entries could lead to a new version. */
@@ -90,4 +115,11 @@ export class Changes {
   handleOffered(): void {
     this.#waitingSince = undefined
   }
+}
+
+/** Whether an entry has just appeared, or grows fast. */
+function isCopy({ since, size }: Change, now: number): boolean {
+  if (size === undefined) return false
+  if (size.bytesMin === 0 && now - since < RESTLESS_MS) return true
+  return size.bytes - size.bytesMin > COPY_BYTES_PER_MS * (now - since)
 }

@@ -1,6 +1,7 @@
 // Reads the files that the user shares, and describes them in a manifest.
 
 import { concatenate, cut, isEqual } from '../../../protocol/base/bytes.ts'
+import { RESTLESS } from '../../../protocol/files/changes.ts'
 import { foldersOf, sortOutPlain } from '../../../protocol/files/file-names.ts'
 import {
   type Attributes,
@@ -24,8 +25,6 @@ import { type Listing, leaveOut, reasonOf, type SourceEntry } from './source-tre
 import type { FileStore } from './store.ts'
 import { listOf } from './title.ts'
 
-/** The reason for a file that has no version to offer. */
-export const RESTLESS = 'it changes all the time'
 /** These errors can end while the file stays as it is. */
 const PASSING: readonly unknown[] = ['EBUSY', 'EMFILE', 'ENFILE', 'ENOMEM', 'EAGAIN', 'ETIMEDOUT']
 /**

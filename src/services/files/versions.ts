@@ -6,7 +6,7 @@ import { forEachAtOnce } from '../../base/files.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import { SourceEvents } from './source-events.ts'
 import { type Listing, leaveOut, type SourceEntry, type SourceTree } from './source-tree.ts'
-import { RESTLESS, type ReadOptions, type Snapshot, Sources } from './sources.ts'
+import { type Reading, type ReadOptions, type Snapshot, Sources } from './sources.ts'
 import type { FileStore } from './store.ts'
 import { titleOf } from './title.ts'
 
@@ -78,16 +78,19 @@ export class Versions {
     for (let attempt = 1; ; attempt++) {
       this.#seen = await this.#look(options.signal)
       const reading = await this.#sources.read(this.#seen, options)
+      for (const { name, bytes } of reading.changed) {
+        this.#changes.handleChange(name, '', this.#clock.now())
+        this.#changes.handleSizes(name, bytes, bytes)
+      }
       if (reading.changed.length > 0 && attempt < ATTEMPTS_MAX) {
         await new Promise<void>((resolve) => void this.#clock.schedule(ATTEMPT_MS, resolve))
         continue
       }
-      for (const { name } of reading.changed) this.#changes.handleRestless(name, this.#clock.now())
-      this.#offered = reading.isProvisional ? undefined : this.#rested()
+      const snapshot = this.#conclude(reading)
       const entries = [...this.#seen.values()]
       const files = entries.filter(({ kind }) => kind === 'file')
       const title = titleOf((files.length > 0 ? files : entries).map(({ name }) => name))
-      return { ...this.#sources.describe(reading), title }
+      return { ...snapshot, title }
     }
   }
 
@@ -157,6 +160,7 @@ export class Versions {
       // The entries of a new folder begin their rest when a look finds them.
       if (isFolder && seen === undefined && !this.#tree.isExcluded(name, true)) this.#lookSoon()
       this.#changes.handleChange(name, version, this.#clock.now())
+      this.#changes.handleSizes(name, seen?.bytes ?? 0, entry?.bytes ?? 0)
     })
   }
 
@@ -176,6 +180,8 @@ export class Versions {
       const version = listing.get(name)?.version ?? GONE
       this.#isSurprised ||= this.#seen.has(name) && version !== this.#changes.versionOf(name)
       this.#changes.handleChange(name, version, begunAt)
+      const [former, later] = [this.#seen.get(name), listing.get(name)]
+      this.#changes.handleSizes(name, former?.bytes ?? 0, later?.bytes ?? 0)
     }
     this.#seen = listing
     this.#warnOfWatching()
@@ -192,10 +198,20 @@ export class Versions {
       for (const { name } of reading.changed) this.#changes.handleChange(name, '', now)
       return
     }
-    for (const { name } of reading.changed) this.#changes.handleRestless(name, now)
-    this.#offered = reading.isProvisional ? undefined : this.#rested()
     this.#changes.handleOffered()
-    this.#handlers.onVersion(this.#sources.describe(reading))
+    this.#handlers.onVersion(this.#conclude(reading))
+  }
+
+  /** Makes the version of a reading, without the files that have changed during it. */
+  #conclude(reading: Reading): Snapshot {
+    const changed = new Set(reading.changed.map(({ name }) => name))
+    for (const name of changed) this.#changes.handleRestless(name, this.#clock.now())
+    const rested = this.#rested()
+    this.#offered = reading.isProvisional ? undefined : rested
+    const entries = reading.entries.map((entry) =>
+      changed.has(entry.name) ? (rested.get(entry.name) ?? entry) : entry,
+    )
+    return this.#sources.describe({ ...reading, entries })
   }
 
   /** @param isQuick whether files without a report are taken as they were. */
@@ -223,13 +239,12 @@ export class Versions {
 
   /** The last look, without the files and links that change all the time. */
   #rested(): Listing {
-    const { restless } = this.#changes
+    const restless = this.#changes.judgeRestless(this.#clock.now())
     if (restless.size === 0) return this.#seen
     const rested = new Map(this.#seen)
-    for (const name of restless) {
+    for (const [name, reason] of restless) {
       const entry = rested.get(name)
-      if (entry !== undefined && entry.kind !== 'folder')
-        rested.set(name, leaveOut(entry, RESTLESS))
+      if (entry !== undefined && entry.kind !== 'folder') rested.set(name, leaveOut(entry, reason))
     }
     return rested
   }

@@ -1,7 +1,7 @@
 /** When changed files are offered. */
 
 import t from 'tap'
-import { Changes } from '../../../protocol/files/changes.ts'
+import { Changes, RESTLESS, UNFINISHED } from '../../../protocol/files/changes.ts'
 
 t.test('a version waits until all entries have rested (files.md 6.1)', async (t) => {
   const changes = new Changes()
@@ -23,7 +23,7 @@ t.test('an entry without a rest holds up nothing until it rests (files.md 6.2)',
     changes.handleChange('log', `${now}`, now)
   }
   t.ok(changes.isDue(8_000) && changes.handleLook(8_000))
-  t.same([...changes.restless], ['log'])
+  t.same([...changes.judgeRestless(8_000)], [['log', RESTLESS]])
   changes.handleOffered()
   changes.handleChange('log', 'more', 9_000)
   changes.handleRestless('other', 9_000)
@@ -36,5 +36,22 @@ t.test('ever new entries hold up a version for a minute (files.md 6.2)', async (
   for (let now = 0; now < 60_000; now += 1_000) changes.handleChange(`${now}`, '1', now)
   t.same([changes.isDue(59_999), changes.isDue(60_000)], [false, true])
   t.ok(changes.handleLook(60_000))
-  t.same([...changes.restless], ['59000'])
+  t.same([...changes.judgeRestless(60_000).keys()], ['59000'])
 })
+
+t.test(
+  'a file that is new or grows fast is unfinished, but not for ever (files.md 6.3)',
+  async (t) => {
+    const changes = new Changes()
+    const sizes = { log: [9e9, 9e9 + 500], copy: [0, 9e9], over: [9e9, 5, 8e9], new: [0, 1] }
+    for (const [name, [former, ...later]] of Object.entries(sizes)) {
+      changes.handleSizes(name, 0, 0)
+      changes.handleRestless(name, 0)
+      for (const bytes of later) changes.handleSizes(name, former, bytes)
+    }
+    const reasonsAt = (now) => [...changes.judgeRestless(now).values()]
+    t.same(reasonsAt(1_000), [RESTLESS, UNFINISHED, UNFINISHED, UNFINISHED])
+    t.same(reasonsAt(1_800_999), [RESTLESS, UNFINISHED, UNFINISHED, RESTLESS])
+    t.same(reasonsAt(1_801_000), [RESTLESS, RESTLESS, RESTLESS, RESTLESS])
+  },
+)
