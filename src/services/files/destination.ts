@@ -12,7 +12,7 @@ import { AttributeWriter } from './target/attributes.ts'
 import { Drafts } from './target/drafts.ts'
 import { concernsEntry, Failures, type Insist, inTheWay } from './target/failures.ts'
 import { Folders } from './target/folders.ts'
-import { misfitOf, twinsAmong } from './target/names.ts'
+import { isWithin, misfitOf, twinsAmong } from './target/names.ts'
 import { Placing, type Schedule, type WantedFile } from './target/placing.ts'
 import { contentOf, type EntryState } from './target/record.ts'
 import { removeFormer } from './target/removal.ts'
@@ -29,6 +29,10 @@ export interface DestinationOptions {
   readonly like: string | undefined
   readonly series: SeriesId
   readonly id: OfferId
+  /** When the version was published. */
+  readonly at: number
+  /** Whether it may replace a later version. Ask as late as possible, because peers appear one by one. */
+  readonly mayGoBack: () => boolean
   readonly manifest: Manifest
   /** Whether files of the user may be replaced. */
   readonly overwrite: boolean
@@ -88,16 +92,22 @@ export class Destination {
 
   /**
    * Finds out what is there already, and writes nothing.
-   * @throws UsageError if something is in the way.
+   * @throws UsageError if something is in the way, or the folder has a later version.
    */
   async check(): Promise<void> {
-    const { folder } = this.#options
+    const { folder, id, at, mayGoBack } = this.#options
     const { store, survey, like, failures } = this.#site
     // The user may name a link to a folder.
     if ((await store.look(folder))?.kind === 'file') {
       throw new UsageError(`${folder} is a file: name a folder`)
     }
     await survey.record.load()
+    const { latest } = survey.record
+    if (latest !== undefined && latest.id !== id && at < latest.at && !mayGoBack()) {
+      throw new UsageError(
+        `${folder} has a later version than the peers: start the publisher, or set overwrite (--overwrite) to go back`,
+      )
+    }
     await like?.record.load()
     this.#wanted = this.#describe()
     for (const wanted of this.#wanted) {
@@ -115,7 +125,7 @@ export class Destination {
   /** Records the version, makes its folders, and uses what is here. @returns the pieces that need not be fetched. */
   async begin(): Promise<PieceSet> {
     const { insist, signal, manifest } = this.#options
-    const { survey, attributes, failures } = this.#site
+    const { survey, like, attributes, failures } = this.#site
     const settled = new Set(this.#wanted.filter((wanted) => survey.record.isSettled(wanted)))
     await insist(() => this.#refuseTwins())
     await insist(() => this.#folders.plan(this.#writable('folder')))
@@ -128,6 +138,12 @@ export class Destination {
       }
       survey.record.expect(wanted)
     }
+    // Our copies of what is left out move here with the switch, and a later version has to be able to replace them.
+    const leftOut = new Set(manifest.leftOut.map(({ name }) => name))
+    for (const name of like?.record.names() ?? []) {
+      if (like !== undefined && isWithin(name, leftOut)) survey.record.adopt(like.record, name)
+    }
+    survey.record.begin(this.#options)
     await insist(() => survey.record.save())
     await this.#folders.open(signal)
     await insist(() => this.#drafts.begin(attributes))
@@ -169,7 +185,7 @@ export class Destination {
     )
     signal.throwIfAborted()
     const deletes = this.#options.delete && failures.isEmpty
-    const gone = deletes ? await removeFormer(this.#site, manifest, this.#offered) : []
+    const gone = await removeFormer(this.#site, manifest, this.#offered, deletes)
     if (failures.isEmpty) await this.#drafts.end()
     await this.#folders.close((paths) => this.#sync(paths))
     for (const wanted of this.#writable()) {

@@ -186,6 +186,11 @@ export class FilesHub {
     return all.filter(({ value }) => value.id === id || value.id === version?.plain?.id)
   }
 
+  /** Whether the publisher of a version is here, and offers it still. */
+  hasPublisher(key: string, id: OfferId): boolean {
+    return this.holders(key, id).some(({ value }) => value.source)
+  }
+
   /** The keys of all offers of peers. */
   keys(): string[] {
     return [...this.#holders.keys()]

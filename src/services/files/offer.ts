@@ -188,6 +188,9 @@ export class Offer {
       series: seriesOf(this.#key),
       // It numbers the pieces alike, and earlier versions of Lyre know only that id.
       id: this.#version.plain?.id ?? this.id,
+      at: this.#version.at,
+      // A peer that was switched off may come back with an old version.
+      mayGoBack: () => overwrite || this.#hub.hasPublisher(this.#key, this.id),
       manifest: decoded,
       overwrite,
       delete: options.delete === true,

@@ -1,6 +1,6 @@
 // What fetches of one offer have written into a folder. It is saved before the entries are, so that a crash never makes one of them
 // look like the user's. An entry therefore has several states until a fetch has seen it on the disk.
-// The file is JSON lines: `{"version":1}`, and then one line for each state.
+// The file is JSON lines: `{"version":1}` with the `latest` version of the offer, and then one line for each state.
 
 import { bytesToId, type SeriesId } from '../../../../protocol/files/files.ts'
 import { closeAfter, isMissing } from '../../../base/files.ts'
@@ -26,6 +26,12 @@ export interface EntryState {
   readonly userMode?: number
 }
 
+/** A version of the offer, and when it was published. */
+export interface Edition {
+  readonly id: string
+  readonly at: number
+}
+
 /** The part of a series that is in the names of our files. */
 export function markOf(series: SeriesId): string {
   return series.slice(0, 8)
@@ -49,6 +55,7 @@ export class WriteRecord {
   readonly #states = new Map<string, EntryState[]>()
   /** Whether it may differ from what is safely on the disk. A crash may have come before the sync of a file that was loaded. */
   #isChanged = true
+  #latest: Edition | undefined
 
   constructor(store: FileStore, folder: string, series: SeriesId) {
     this.#store = store
@@ -64,7 +71,32 @@ export class WriteRecord {
     if (Number(head?.version) > VERSION) {
       throw new UsageError(`a later version of Lyre has written ${this.#path}: update Lyre`)
     }
+    const { id, at } = Object(head?.latest)
+    if (typeof id === 'string' && typeof at === 'number') this.#latest = { id, at }
     for (const state of states) if (isState(state)) this.expect(state)
+  }
+
+  /** The version that the last fetch has begun to write. */
+  get latest(): Edition | undefined {
+    return this.#latest
+  }
+
+  /** Whether a publisher has given modes or dates, which a plain manifest lacks. */
+  get hasAttributes(): boolean {
+    return [...this.#states.values()].some((states) =>
+      states.some(({ mode, modifiedAt }) => (mode ?? modifiedAt) !== undefined),
+    )
+  }
+
+  /** A fetch begins to write a version. */
+  begin({ id, at }: Edition): void {
+    if (id !== this.#latest?.id || at > this.#latest.at) this.#latest = { id, at }
+    this.#isChanged = true
+  }
+
+  /** Takes over what another record knows about an entry that may move here. */
+  adopt(other: WriteRecord, name: string): void {
+    for (const state of other.#states.get(name) ?? []) this.expect(state)
   }
 
   /** Frees the memory. Load it again before any other call. */
@@ -145,7 +177,7 @@ export class WriteRecord {
 
   /** The file in parts, because all of it would take much memory. */
   *#texts(): Iterable<string> {
-    let text = `${JSON.stringify({ version: VERSION })}\n`
+    let text = `${JSON.stringify({ version: VERSION, latest: this.#latest })}\n`
     for (const states of this.#states.values()) {
       for (const state of states) text += `${JSON.stringify(state)}\n`
       if (text.length < TEXT_LENGTH) continue
@@ -156,7 +188,9 @@ export class WriteRecord {
   }
 }
 
-function parse(line: string): { readonly version?: unknown } | undefined {
+function parse(
+  line: string,
+): { readonly version?: unknown; readonly latest?: unknown } | undefined {
   try {
     return Object(JSON.parse(line))
   } catch {

@@ -1,30 +1,40 @@
 // Removes what earlier versions had and this one lacks.
 
-import { isFileName } from '../../../../protocol/files/file-names.ts'
 import type { Manifest } from '../../../../protocol/files/files.ts'
 import { codeOf, forEachAtOnce } from '../../../base/files.ts'
 import { foldedName, isWithin } from './names.ts'
 import type { Site } from './site.ts'
 
-/** Entries that the user has changed stay, and so do the folders around them. @returns the names that are gone. */
+/**
+ * Entries that the user has changed stay, and so do the folders around them.
+ * @param deletes if false, it only finds those that somebody else has removed, so that the record does not grow for ever.
+ * @returns the names that are gone.
+ */
 export async function removeFormer(
   { store, survey, attributes, failures }: Site,
   { leftOut, isPlain }: Manifest,
   offered: ReadonlySet<string>,
+  deletes: boolean,
 ): Promise<string[]> {
   const { record } = survey
+  // An earlier Lyre passes on only a part of a whole version, and does not say what it lacks.
+  const mayRemove = deletes && !(isPlain && record.hasAttributes)
   const spared = new Set(leftOut.map(({ name }) => name))
   const former = record.names().filter((name) => !offered.has(name) && !isWithin(name, spared))
   const folded = new Set(former.length > 0 ? [...offered].map(foldedName) : [])
   const folders: string[] = []
   const gone: string[] = []
+  if (!mayRemove) {
+    await forEachAtOnce(former, async (name) => {
+      if ((await survey.look(name).catch(() => true)) === undefined) gone.push(name)
+    })
+    return gone
+  }
   await forEachAtOnce(former, (name) =>
     failures.attempt(name, async () => {
       const entry = await survey.look(name)
       const isRenamed = folded.has(foldedName(name)) && (await attributes.traits()).ignoresCase
       if (entry === undefined || isRenamed) return void gone.push(name)
-      // A plain manifest may be a part of the version.
-      if (isPlain && (entry.kind !== 'file' || !isFileName(name))) return
       if (!(await survey.isOurs(name))) return
       if (entry.kind === 'folder') return void folders.push(name)
       await store.remove(survey.pathOf(name))

@@ -213,17 +213,26 @@ t.test('delete spares what the user added or changed, and what was left out', as
   expectTree(t, disk, { ...spared, 'app/c': '644 own', 'app/d/own': '644 own' })
 })
 
-t.test(
-  'a plain manifest changes no mode, and deletes only what it could have listed',
-  async (t) => {
-    const disk = new MemoryDisk()
-    const spared = { 'app/a:b': '644 one', 'app/link': '-> run', 'app/empty': '700' }
-    await fetch(disk, { ...spared, 'app/run': '755 one', 'app/old': '644 one' })
-    const options = { delete: true, manifest: { isPlain: true } }
-    await fetch(disk, { 'app/run': '000 two', 'app/new': '000 two' }, options)
-    expectTree(t, disk, { ...spared, 'app/run': '755 two', 'app/new': '644 two' })
-  },
-)
+t.test('a plain manifest changes no mode, and deletes nothing of a whole version', async (t) => {
+  const disk = new MemoryDisk()
+  const spared = { 'app/a:b': '644 one', 'app/link': '-> run', 'app/log': '644 one' }
+  await fetch(disk, { ...spared, 'app/run': '755 one' })
+  const options = { delete: true, manifest: { isPlain: true } }
+  await fetch(disk, { 'app/run': '000 two', 'app/new': '000 two' }, options)
+  expectTree(t, disk, { ...spared, 'app/run': '755 two', 'app/new': '644 two' })
+  await fetch(disk, { 'app/old/a': '000 one' }, { ...options, folder: '/plain' })
+  await fetch(disk, { 'app/new': '000 two' }, { ...options, folder: '/plain' })
+  expectTree(t, disk, { 'app/new': '644 two' }, '/plain')
+})
+
+t.test('the record forgets former entries that the user has taken away', async (t) => {
+  const disk = new MemoryDisk()
+  await fetch(disk, { kept: '644 one', taken: '644 one' })
+  disk.calls.rename('/in/taken', '/taken')
+  await fetch(disk, { new: '644 two' })
+  const text = await disk.disk.readFile('/in/.lyre-aaaaaaaa.files', 'utf8')
+  t.same(text.match(/kept|taken|new/g), ['kept', 'new'])
+})
 
 t.test('nothing is written or deleted through a link of the user', async (t) => {
   const disk = new MemoryDisk()
