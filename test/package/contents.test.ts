@@ -67,7 +67,8 @@ t.test('each source of a map is in the package or in the map', async (t) => {
 })
 
 t.test('inlined packages have their licences', async (t) => {
-  for (const name of ['uuid', 'tweetnacl', 'uqr', 'ignore']) t.match(read('dist/licences.txt'), `${name}\n`)
+  for (const name of ['uuid', 'tweetnacl', 'uqr', 'ignore'])
+    t.match(read('dist/licences.txt'), `${name}\n`)
 })
 
 t.test(
