@@ -68,6 +68,7 @@ export class Atomic {
     const title = clean(name)
     const key = JSON.stringify([name, from])
     if (state === 'full') say('the disk is full: make room, and it goes on')
+    else if (state === 'waiting') say(clean(`${error?.message}`))
     else if (state === 'trying') say(`${title} is on trial`)
     else if (state === 'returning') say(`${title} has failed its trial: going back`)
     else if (state === 'outdated') {

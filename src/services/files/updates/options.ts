@@ -41,10 +41,19 @@ export interface Trial {
 /** A step of an update. */
 export interface Update {
   /**
-   * `full`: it waits for room on the disk. `returning`: the trial has failed, and the previous version returns. `outdated`: there is a
+   * `waiting`: the offer may be only a part of a version. `full`: it waits for room on the disk.
+   * `returning`: the trial has failed, and the previous version returns. `outdated`: there is a
    * newer version, here or on offer. The last step is `done`, `failed` or `outdated`.
    */
-  readonly state: 'fetching' | 'full' | 'trying' | 'returning' | 'done' | 'failed' | 'outdated'
+  readonly state:
+    | 'fetching'
+    | 'waiting'
+    | 'full'
+    | 'trying'
+    | 'returning'
+    | 'done'
+    | 'failed'
+    | 'outdated'
   readonly id: OfferId
   readonly name: string
   readonly from: string
@@ -52,6 +61,6 @@ export interface Update {
   readonly has: OfferId | undefined
   /** Undefined for a trial that is repeated after a restart. */
   readonly offer: Offer | undefined
-  /** The reason of `returning` and `failed`. */
+  /** The reason of `waiting`, `returning` and `failed`. */
   readonly error: Error | undefined
 }

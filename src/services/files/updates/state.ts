@@ -79,7 +79,7 @@ export function afterTrial(state: UpdateState, failure: string | undefined): Upd
   return {
     ...state,
     previous: previous?.id === version.id ? undefined : previous,
-    pending: { kind: 'return', version, attempts: 0, leftOut: [] },
+    pending: { kind: 'return', version, attempts: 0, leftOut: pending.leftOut },
     failed: [...failed, { ...version, reason: failure }].slice(-FAILED_MAX),
   }
 }

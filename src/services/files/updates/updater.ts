@@ -1,5 +1,6 @@
 // Takes the versions of one offer through fetch, switch and trial, one after the other.
 
+import { UNFINISHED } from '../../../../protocol/files/changes.ts'
 import type { OfferId } from '../../../../protocol/files/files.ts'
 import { codeOf } from '../../../base/files.ts'
 import { onAbort } from '../../../base/signals.ts'
@@ -9,6 +10,7 @@ import { fleetOf } from '../fleet.ts'
 import type { FilesHub } from '../hub.ts'
 import { internalsOf, type Offer } from '../offer.ts'
 import { explain } from '../problems.ts'
+import { listOf } from '../title.ts'
 import type { Update, UpdateOptions } from './options.ts'
 import {
   afterTrial,
@@ -25,6 +27,7 @@ const TRIAL_MS = 60_000
 /** A version that takes the machine down each time has to fail, too. */
 const ATTEMPTS_MAX = 10
 const FULL_MS = 5_000
+const WAIT_MS = 500
 /** The pause after an error doubles each time. */
 const RETRY_MS = [30_000, 3_600_000] as const
 const REASON_LENGTH_MAX = 300
@@ -175,6 +178,9 @@ export class Updater {
     const { to, overwrite } = this.#context.options
     const { current, previous } = this.#state
     const { names, leftOut } = await this.#begin(offer)
+    await this.#waitUntilWhole(offer)
+    // A file that cannot move stays where it is.
+    await versions.collectPrevious(this.#state).catch(() => undefined)
     await versions.keepOnly([current, previous, version])
     await this.#insist(() => versions.checkLinks())
     const found = await versions.inTheWay(names)
@@ -207,6 +213,35 @@ export class Updater {
       names: new Set(entries.map(({ name }) => name.split('/', 1)[0] ?? name)),
       leftOut: leftOut.map(({ name }) => name),
     }
+  }
+
+  /** @throws OfferEndedError if another version comes meanwhile; the reason of the signal. */
+  async #waitUntilWhole(offer: Offer): Promise<void> {
+    const lack = this.#lackOf(offer)
+    if (lack === undefined) return
+    this.#report('waiting', new Error(lack))
+    do {
+      await this.#pause(WAIT_MS)
+      this.#context.signal.throwIfAborted()
+      if (offer !== this.#wanted) {
+        throw new OfferEndedError(`there is a newer version of ${offer.name}`)
+      }
+    } while (this.#lackOf(offer) !== undefined)
+    this.#report('fetching')
+  }
+
+  /** Why an offer may be only a part of a version, if it may. */
+  #lackOf(offer: Offer): string | undefined {
+    const unfinished = offer.leftOut.filter(({ reason }) => reason === UNFINISHED)
+    if (unfinished.length > 0) {
+      return `${offer.name} waits for ${listOf(unfinished)}: if that is no part of it, exclude it at the publisher (--exclude)`
+    }
+    const { current } = this.#state
+    // Peers cannot pass on less than a publisher with an earlier Lyre offers.
+    const hasPlain = current !== undefined && idOf(current) !== undefined && !current.plainId
+    const isWhole = hasPlain || internalsOf(offer).version.plain !== undefined
+    if (isWhole || this.#hasPublisher(offer)) return undefined
+    return `${offer.name} waits for its publisher, because the peers have it without links and permissions: start it, or update Lyre on them`
   }
 
   async #fetch(offer: Offer, version: Version, like: string | undefined): Promise<void> {
@@ -304,7 +339,6 @@ export class Updater {
 
   /** Repeats an act until the disk has room for it. */
   async #insist(act: () => Promise<void>): Promise<void> {
-    const { hub, signal } = this.#context
     for (let isFirst = true; ; isFirst = false) {
       try {
         return await act()
@@ -312,22 +346,27 @@ export class Updater {
         if (!isDiskFull(error)) throw error
       }
       if (isFirst) this.#report('full')
-      signal.throwIfAborted()
-      await new Promise<void>((resolve) => {
-        const wake = () => {
-          cancel()
-          forget()
-          resolve()
-        }
-        const cancel = hub.lyre.clock.schedule(FULL_MS, wake)
-        const forget = onAbort(signal, wake)
-      })
+      await this.#pause(FULL_MS)
     }
   }
 
+  /** Ends early if the signal is aborted meanwhile. */
+  #pause(ms: number): Promise<void> {
+    const { hub, signal } = this.#context
+    signal.throwIfAborted()
+    return new Promise((resolve) => {
+      const wake = () => {
+        cancel()
+        forget()
+        resolve()
+      }
+      const cancel = hub.lyre.clock.schedule(ms, wake)
+      const forget = onAbort(signal, wake)
+    })
+  }
+
   #hasPublisher(offer: Offer): boolean {
-    const holders = this.#context.hub.holders(internalsOf(offer).key, offer.id)
-    return holders.some(({ value }) => value.source)
+    return this.#context.hub.hasPublisher(internalsOf(offer).key, offer.id)
   }
 
   /** Tells the program and the publisher. */

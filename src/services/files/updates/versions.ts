@@ -13,7 +13,8 @@ import { closeAfter, codeOf, isMissing } from '../../../base/files.ts'
 import { UsageError } from '../../../errors.ts'
 import type { Disk, Storage } from '../../../host.ts'
 import type { FileStore } from '../store.ts'
-import { recordName } from '../target/record.ts'
+import { isFull } from '../target/failures.ts'
+import { markOf, recordName } from '../target/record.ts'
 import { Survey } from '../target/survey.ts'
 import { CURRENT, LocalFiles, orAbsent } from './local-files.ts'
 import {
@@ -41,7 +42,7 @@ export interface VersionsDisk {
 
 /** The name of the folder with the versions of a series. */
 export function homeOf(series: string): string {
-  return `.lyre-${series.slice(0, 8)}`
+  return `.lyre-${markOf(series)}`
 }
 
 /** The names of all such folders in a folder. */
@@ -51,8 +52,7 @@ export async function homesIn(disk: Disk, to: string): Promise<string[]> {
 
 /** Whether an error, or its cause, says that the disk has no room. */
 export function isDiskFull(error: unknown): boolean {
-  const code = codeOf((error as Error | undefined)?.cause ?? error)
-  return code === 'ENOSPC' || code === 'EDQUOT'
+  return isFull((error as Error | undefined)?.cause ?? error)
 }
 
 /** The folder `TO/.lyre-SERIES`, and the links that lead into it. */
@@ -172,7 +172,7 @@ export class Versions {
       await unlessFull(this.#prepare(left))
     }
     if (state.pending?.kind === 'return' && visible !== undefined) await this.revive(visible)
-    const local = await this.#localFiles(state)
+    const local = await this.#localFiles(state, visible, left)
     // New names lead nowhere until the switch, so they appear together.
     await this.#addLinks(visible)
     if (visible === undefined) await disk.rm(this.#at(CURRENT), { force: true })
@@ -190,7 +190,12 @@ export class Versions {
 
   /** Moves what the former version has written until the trial stopped it. */
   async collect(state: UpdateState): Promise<void> {
-    await (await this.#localFiles(state))?.move()
+    await (await this.#localFiles(state, visibleIn(state), leftIn(state)))?.move()
+  }
+
+  /** Moves what a program has written that ran on in the previous version, before that is removed. */
+  async collectPrevious(state: UpdateState): Promise<void> {
+    await (await this.#localFiles(state, state.current, state.previous))?.move()
   }
 
   /** Prepares a version that was visible before to become visible again. */
@@ -207,8 +212,11 @@ export class Versions {
     }
   }
 
-  async #localFiles(state: UpdateState): Promise<LocalFiles | undefined> {
-    const [visible, left] = [visibleIn(state), leftIn(state)]
+  async #localFiles(
+    state: UpdateState,
+    visible: Version | undefined,
+    left: Version | undefined,
+  ): Promise<LocalFiles | undefined> {
     if (visible === undefined || left === undefined) return undefined
     const sideOf = async (version: Version) => {
       const folder = this.folderOf(version)
