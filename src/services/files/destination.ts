@@ -31,8 +31,8 @@ export interface DestinationOptions {
   readonly id: OfferId
   /** When the version was published. */
   readonly at: number
-  /** Whether it may replace a later version. Ask as late as possible, because peers appear one by one. */
-  readonly mayGoBack: () => boolean
+  /** Called if the folder has a later version. It throws unless this one may replace that. */
+  readonly checkGoingBack: () => void
   readonly manifest: Manifest
   /** Whether files of the user may be replaced. */
   readonly overwrite: boolean
@@ -95,7 +95,7 @@ export class Destination {
    * @throws UsageError if something is in the way, or the folder has a later version.
    */
   async check(): Promise<void> {
-    const { folder, id, at, mayGoBack } = this.#options
+    const { folder, id, at, checkGoingBack } = this.#options
     const { store, survey, like, failures } = this.#site
     // The user may name a link to a folder.
     if ((await store.look(folder))?.kind === 'file') {
@@ -103,11 +103,7 @@ export class Destination {
     }
     await survey.record.load()
     const { latest } = survey.record
-    if (latest !== undefined && latest.id !== id && at < latest.at && !mayGoBack()) {
-      throw new UsageError(
-        `${folder} has a later version than the peers: start the publisher, or set overwrite (--overwrite) to go back`,
-      )
-    }
+    if (latest !== undefined && latest.id !== id && at < latest.at) checkGoingBack()
     await like?.record.load()
     this.#wanted = this.#describe()
     for (const wanted of this.#wanted) {

@@ -5,6 +5,7 @@ import {
   decodeManifest,
   groupOfOffer,
   idToBytes,
+  isNewer,
   type LeftOutEntry,
   type Manifest,
   type OfferId,
@@ -16,7 +17,7 @@ import { manifestPiece } from '../../../protocol/files/piece-table.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { onAbort } from '../../base/signals.ts'
 import { checkSignal } from '../../base/waiters.ts'
-import { TimeoutError } from '../../errors.ts'
+import { TimeoutError, UsageError } from '../../errors.ts'
 import { IncompleteFetchError, OfferEndedError, TooLargeError } from './errors.ts'
 import { Fetch, type FetchProgress } from './fetch.ts'
 import { fleetOf } from './fleet.ts'
@@ -189,8 +190,7 @@ export class Offer {
       // It numbers the pieces alike, and earlier versions of Lyre know only that id.
       id: this.#version.plain?.id ?? this.id,
       at: this.#version.at,
-      // A peer that was switched off may come back with an old version.
-      mayGoBack: () => overwrite || this.#hub.hasPublisher(this.#key, this.id),
+      checkGoingBack: () => this.#checkGoingBack(options),
       manifest: decoded,
       overwrite,
       delete: options.delete === true,
@@ -219,6 +219,17 @@ export class Offer {
     }
     const { paths } = destination
     return decoded.files.map(({ bytes }, index) => ({ path: paths[index] ?? '', bytes }))
+  }
+
+  /** A peer that was switched off may come back with an old version. */
+  #checkGoingBack({ to, overwrite }: FetchOptions): void {
+    if (overwrite || this.#hub.hasPublisher(this.#key, this.id)) return
+    if (isNewer(this.#hub.newest(this.#key) ?? this.#version, this.#version)) {
+      throw new OfferEndedError(`there is a newer version of ${this.name}`)
+    }
+    throw new UsageError(
+      `${to} has a later version than the peers: start the publisher, or set overwrite (--overwrite) to go back`,
+    )
   }
 
   async #load(signal: AbortSignal) {

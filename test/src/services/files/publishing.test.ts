@@ -244,6 +244,15 @@ t.test('a file that changes whenever it is read is left out of the first version
   t.same((await share()).omissions, [{ name: 'app/log', reason: 'it changes all the time' }])
 })
 
+t.test('the first version tells that a file is still being copied (files.md 6.3)', async (t) => {
+  const { ada, disk, share } = await start(t, ['/app/a', '/app/copy'])
+  disk.open = async (path) => {
+    if (path === '/app/copy') await disk.appendFile(path, new Uint8Array(100_000))
+    return ada.disk.open(path)
+  }
+  t.same((await share()).omissions, [{ name: 'app/copy', reason: 'it is still being written' }])
+})
+
 t.test('changes are found without reports, and the user learns if watching fails', async (t) => {
   const refuse = () => {
     throw failure('ENOSPC')

@@ -106,3 +106,19 @@ t.test('only its publisher brings an earlier version back into a plain folder', 
   await fetch()
   t.same(['app/main', 'app/new'].map(fleet.read), ['one', undefined])
 })
+
+t.test('an offer that is fetched after its successor has ended', async (t) => {
+  const fleet = await createFleet()
+  const { simulation, bob } = fleet
+  const seen = []
+  offers(bob, 'G', (offer) => seen.push(offer))
+  await bob.start()
+  for (const [index, text] of ['one', 'two'].entries()) {
+    await fleet.offer({ 'app/main': text })
+    await simulation.runUntil(() => seen.length > index)
+    await simulation.runUntil(seen[index].list())
+  }
+  await simulation.runUntil(seen[1].fetch({ to: '/opt' }))
+  await t.rejects(simulation.runUntil(seen[0].fetch({ to: '/opt' })), { name: 'OfferEndedError' })
+  t.equal(fleet.read('app/main'), 'two')
+})
