@@ -48,10 +48,10 @@ export class FleetReport {
     this.#progress.draw({ bytes: sent, total: active.length * bytes }, [`to ${names}`])
   }
 
-  /** Says where each machine stands, unless all are done. */
+  /** Says where each machine stands. */
   end(fleet: readonly FleetMember[], missing: readonly string[]): void {
     this.#progress.clear()
-    if (missing.length === 0 && fleet.every(({ state }) => state === 'done')) return
+    if (fleet.length === 0 && missing.length === 0) return
     const rows = fleet.map((member) => {
       const { peer, version } = member
       return [clean(peer.name), shortOf(version), stateOf(member)]

@@ -64,6 +64,16 @@ t.test('--expect names the machine that failed and its file, also as JSON', asyn
   t.match(share.errors, 'lyre: 1 machine done; failed: bob')
 })
 
+t.test('the table also lists a fleet that is done', async (t) => {
+  const folder = t.testdir({ a: 'x' })
+  const node = ['--group', 'G', ...(await network())]
+  callCommand(t, ['fetch', '--to', join(folder, 'to'), '--name', 'ada', '--watch', ...node])
+  t.match(await lyre(['share', join(folder, 'a'), '--expect', 'ada', ...node]), {
+    code: 0,
+    text: /\nada +[\da-f]{8} +done/,
+  })
+})
+
 t.test('--wait ends the wait for a machine that is missing', async (t) => {
   const flags = ['--group', 'G', '--expect', 'ada', '--wait', '1ms', ...(await network())]
   t.match(await lyre(['share', t.testdir({ a: 'x' }), ...flags]), {
