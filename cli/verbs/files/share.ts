@@ -91,8 +91,7 @@ function share(
     const share = await read(visit, { group, as, paths, exclude })
     await lyre.start({ signal })
     const report = new FleetReport(visit, share)
-    const isLate = await follow(visit, { share, report, goal })
-    const { fleet } = share
+    const { fleet, isLate } = await follow(visit, { share, report, goal })
     const standing = standingOf(fleet, goal)
     const { isSuccess, missing } = standing
     report.end(fleet, missing)
@@ -105,18 +104,21 @@ function share(
   })
 }
 
-/** Reports changes until the goal is reached or lost, or a signal arrives. @returns whether the time limit has ended it. */
+/**
+ * Reports changes until the goal is reached or lost, or a signal arrives.
+ * @returns the fleet of that moment, which the next event may change, and whether the time limit has ended it.
+ */
 function follow(
   { lyre, network, signal }: Visit,
   { share, report, goal }: { share: Share; report: FleetReport; goal: Goal },
-): Promise<boolean> {
+): Promise<{ fleet: readonly FleetMember[]; isLate: boolean }> {
   return new Promise((resolve) => {
     let cancelTick = () => {}
     const end = (isLate: boolean) => {
       cancelTick()
       cancelLate?.()
       lyre.off('value', look).off('warning', look)
-      resolve(isLate)
+      resolve({ fleet: share.fleet, isLate })
     }
     const look = () => {
       cancelTick()

@@ -74,6 +74,17 @@ t.test('the table also lists a fleet that is done', async (t) => {
   })
 })
 
+t.test('the way back to the version that a machine has kept ends with 0', async (t) => {
+  const files = { one: { app: { a: '1' } }, two: { app: { b: '2' } }, to: { app: { b: 'mine' } } }
+  const folder = t.testdir(files)
+  const node = ['--group', 'G', ...(await network())]
+  const flags = ['--to', join(folder, 'to'), '--name', 'ada', '--watch', '--atomic']
+  callCommand(t, ['fetch', ...flags, ...node])
+  const deploy = async (version: string) =>
+    (await lyre(['share', join(folder, version, 'app'), '--expect', 'ada', ...node])).code
+  t.same([await deploy('one'), await deploy('two'), await deploy('one')], [0, 1, 0])
+})
+
 t.test('--wait ends the wait for a machine that is missing', async (t) => {
   const flags = ['--group', 'G', '--expect', 'ada', '--wait', '1ms', ...(await network())]
   t.match(await lyre(['share', t.testdir({ a: 'x' }), ...flags]), {
