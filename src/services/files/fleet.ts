@@ -72,6 +72,15 @@ export class OwnStatuses {
     }
   }
 
+  /** A fetch begins to write over the version that the node has. Unless it is the same one, the folder then has a mixture. */
+  handleWriting(key: string): void {
+    const said = this.#said.get(key)
+    if (said?.status.has === undefined || said.status.has === said.status.id) return
+    const status = { ...said.status, has: undefined }
+    this.#said.set(key, { ...said, status })
+    this.say(key, status)
+  }
+
   #count(state: FleetStatus['state']): number {
     return [...this.#said.values()].filter(({ status }) => status.state === state).length
   }
