@@ -2,10 +2,10 @@
 
 import { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/files.ts'
 import { UsageError } from '../errors.ts'
-import type { Disk, DiskEncoding, DiskFlags } from '../host.ts'
+import type { Disk, DiskEncoding, DiskFlags, DiskOpenOptions } from '../host.ts'
 import { bytesOf, checkFlags, checkMode, checkPath, isText, secondsOf } from './arguments.ts'
 import { type FileSystem, UNSYNCABLE } from './file-system.ts'
-import { OpenFile } from './open-file.ts'
+import { OpenFile, writeWhole } from './open-file.ts'
 
 /** From so many paths on, one sync of their file system takes less time than a sync of each. */
 const MANY = 64
@@ -13,20 +13,26 @@ const MANY = 64
 /** Its functions do not need `this`, so programs can import them by name as from node:fs/promises. */
 export function createDisk(fs: FileSystem): Disk {
   const { request } = fs
-  const open: Disk['open'] = async (path, flags = 'r', options = {}) => {
+  const descriptorOf = (path: string, flags: DiskFlags, options: number | DiskOpenOptions) => {
     const { mode = 0o666, followLink } = typeof options === 'object' ? options : { mode: options }
     const opening = { flags: checkFlags(flags), mode: checkMode(mode), followLink }
-    return new OpenFile(fs, path, await request('open', checkPath(path), opening))
+    return request('open', checkPath(path), opening)
   }
+  const open: Disk['open'] = async (path, flags = 'r', options = {}) =>
+    new OpenFile(fs, path, await descriptorOf(path, flags, options))
   const writer =
     (flags: DiskFlags): Disk['writeFile'] =>
     async (path, data, given) => {
       const bytes = bytesOf(data)
       isText(given)
       const options = typeof given === 'string' ? {} : (given ?? {})
-      await closeAfter(open(path, options.flag ?? flags, options), (file) =>
-        file.writeFile(bytes, options),
-      )
+      const file = await descriptorOf(path, options.flag ?? flags, options)
+      try {
+        await writeWhole(fs, file, bytes, null)
+        if (options.flush) await new OpenFile(fs, path, file).sync()
+      } finally {
+        await request('close', file)
+      }
     }
   const readFile = (path: string, encoding: DiskEncoding) =>
     closeAfter(open(path), (file) => file.readFile(encoding))

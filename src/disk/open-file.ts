@@ -46,13 +46,7 @@ export class OpenFile implements DiskFile {
     if (isString) isText(length as DiskEncoding | undefined)
     const bytes = isString ? bytesOf(data) : partOf(bytesOf(data), offset ?? 0, length)
     const at = checkPosition((isString ? offset : position) ?? null)
-    await this.#inTurn(async (file) => {
-      for (let done = 0; done < bytes.length; ) {
-        const left = Math.min(bytes.length - done, CALL_BYTES_MAX)
-        const from = at === null ? null : at + done
-        done += checkWritten(await this.#fs.request('write', file, bytes, done, left, from))
-      }
-    })
+    await this.#inTurn((file) => writeWhole(this.#fs, file, bytes, at))
     return { bytesWritten: bytes.length }
   }
 
@@ -177,6 +171,20 @@ export class OpenFile implements DiskFile {
     } finally {
       end()
     }
+  }
+}
+
+/** Writes all bytes into a descriptor, or rejects. */
+export async function writeWhole(
+  fs: FileSystem,
+  file: number,
+  bytes: Uint8Array,
+  at: number | null,
+): Promise<void> {
+  for (let done = 0; done < bytes.length; ) {
+    const left = Math.min(bytes.length - done, CALL_BYTES_MAX)
+    const from = at === null ? null : at + done
+    done += checkWritten(await fs.request('write', file, bytes, done, left, from))
   }
 }
 

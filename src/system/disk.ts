@@ -50,30 +50,26 @@ export const systemDisk: Disk = createDisk(systemFiles)
 /** The same files for the state and the keys of nodes. */
 export const systemStorage: Storage = createStorage(systemFiles)
 
-async function request(name: Name, args: readonly unknown[]): Promise<unknown> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await new Promise((done, failed) => {
-        functionOf(name, '')(...args, (error: unknown, result: unknown) => {
-          if (error) failed(error)
-          else done(decode(result))
-        })
-      })
-    } catch (error) {
-      const isScanned =
-        name === 'rename' &&
-        process.platform === 'win32' &&
-        SCANNED.includes((error as NodeJS.ErrnoException).code)
-      if (!isScanned || attempt === RENAMES_MAX) {
-        // The error of a callback has no stack. Here it gets the lines of the functions that await it.
-        Error.captureStackTrace(error as Error)
-        throw error
-      }
+/** It is no async function, because a fetch makes several calls for each file. */
+function request(name: Name, args: readonly unknown[], attempt = 1): Promise<unknown> {
+  return new Promise((done, failed) => {
+    functionOf(name, '')(...args, (error: unknown, result: unknown) => {
+      if (error) failed(error)
+      else done(decode(result))
+    })
+  }).catch(async (error: NodeJS.ErrnoException) => {
+    const isScanned =
+      name === 'rename' && process.platform === 'win32' && SCANNED.includes(error.code)
+    if (!isScanned || attempt === RENAMES_MAX) {
+      // The error of a callback has no stack. Here it gets the lines of the functions that await it.
+      Error.captureStackTrace(error)
+      throw error
     }
     await new Promise<void>((done) => {
       systemClock.timer(done).set(systemClock.now() + attempt * RENAME_MS)
     })
-  }
+    return request(name, args, attempt + 1)
+  })
 }
 
 function functionOf(name: Name, suffix: 'Sync' | ''): NodeFunction {
