@@ -92,21 +92,31 @@ export class Fetch implements Holding {
     onProgress: ((progress: FetchProgress) => void) | undefined,
   ): Promise<void> {
     const { pieces } = this.destination
+    // Each piece is reported, so they are counted only when they change.
+    let holders = 0
+    const countHolders = () => {
+      holders = this.#hub.holders(this.key, this.id).length
+    }
     this.#report = () => {
       this.#hub.update(this)
       onProgress?.({
         bytes: this.#heldBytes,
         total: this.#version.bytes,
-        holders: this.#hub.holders(this.key, this.id).length,
+        holders,
         isDiskFull: this.#stuck.size > 0,
         isChecking: false,
       })
     }
     const cancel = () => this.#giveUp()
     signal.addEventListener('abort', cancel)
-    const unwatch = this.#hub.watch((key) => key === this.key && this.#ending() && cancel())
+    const unwatch = this.#hub.watch((key) => {
+      if (key !== this.key) return
+      countHolders()
+      if (this.#ending()) cancel()
+    })
     try {
       this.#hub.add(this)
+      countHolders()
       const needless = await this.destination.begin()
       for (let piece = 0; piece < pieces.count; piece++) {
         if (this.held.has(piece)) this.#heldBytes += pieces.bytesOf(piece)

@@ -58,10 +58,14 @@ const spare: WeakRef<ArrayBufferLike>[] = []
 /** The files of users on a disk. */
 export function createStore(disk: Disk, hash: FileStore['hash']): FileStore {
   const { join, basename, dirname, resolve } = disk.path
-  const writeTo = (path: string, flags: DiskFlags, offset: number, content: Uint8Array) =>
-    closeAfter(disk.open(path, flags, { mode: 0o600, followLink: false }), async (file) => {
+  const writeTo = (path: string, flag: DiskFlags, offset: number, content: Uint8Array) => {
+    const options = { flag, mode: 0o600, followLink: false }
+    // Most files have one piece, and this costs less than an open file.
+    if (offset === 0) return disk.writeFile(path, content, options)
+    return closeAfter(disk.open(path, flag, options), async (file) => {
       await file.write(content, 0, content.length, offset)
     })
+  }
   const sync = (path: string) =>
     disk.sync(path).catch((error) => {
       if (!isMissing(error)) throw error

@@ -76,7 +76,8 @@ export class Transfer {
       const piece = this.isManifest ? 0 : message.piece
       if (message.type === 'refusal') this.#fetcher.handleRefusal(uuid, piece, this.#now)
       else if (message.type === 'part') {
-        this.#fetcher.handlePart(uuid, { ...message, piece }, this.#now)
+        const { offset, size, content } = message
+        this.#fetcher.handlePart(uuid, { piece, offset, size, content }, this.#now)
       }
     }
     this.#drain()

@@ -9,6 +9,8 @@ import { isDraftName } from './names.ts'
 import { contentOf, type EntryState, WriteRecord } from './record.ts'
 
 const HASH_BYTES = 32
+/** The folder itself and its parent. No other name has such a part. */
+const OWN_FOLDERS = ['', '.', '..']
 
 /** What has the name of an offered entry. `same`: it has the content. `replaceable`: nothing is lost if it goes. */
 export type Finding =
@@ -28,6 +30,8 @@ export class Survey {
   readonly record: WriteRecord
   readonly #store: FileStore
   readonly #folder: string
+  /** What the paths of all entries begin with. */
+  readonly #start: string
   readonly #series: SeriesId
   /** Whether a name is a folder, and so are all above it. */
   readonly #folders = new Map<string, Promise<boolean>>()
@@ -46,11 +50,14 @@ export class Survey {
     this.record = new WriteRecord(store, folder, series)
     this.#store = store
     this.#folder = folder
+    this.#start = store.join(folder, 'x').slice(0, -1)
     this.#series = series
   }
 
   pathOf(name: string): string {
-    return this.#store.join(this.#folder, name)
+    // join() is slow, because it examines each character.
+    const isPlain = this.#store.disk.path.sep === '/' && !OWN_FOLDERS.includes(name)
+    return isPlain ? this.#start + name : this.#store.join(this.#folder, name)
   }
 
   /** @returns undefined if nothing is there, or if the name leads through a link. */
