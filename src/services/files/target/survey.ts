@@ -5,7 +5,7 @@ import { PIECE_BYTES, piecesOf, type SeriesId } from '../../../../protocol/files
 import { codeOf } from '../../../base/files.ts'
 import type { FileStore, StoreEntry } from '../store.ts'
 import type { AttributeWriter } from './attributes.ts'
-import { isDraftName } from './names.ts'
+import { foldedName, isDraftName } from './names.ts'
 import { contentOf, type EntryState, WriteRecord } from './record.ts'
 
 const HASH_BYTES = 32
@@ -37,6 +37,8 @@ export class Survey {
   readonly #folders = new Map<string, Promise<boolean>>()
   /** The content of large files, which are judged again before they are replaced. */
   readonly #contents = new Map<string, { readonly version: string; readonly content: string }>()
+  /** The names of the record by their folded form. It is made when an entry seems to be in the way. */
+  #spellings: Map<string, string[]> | undefined
 
   /** The folder and its record need not exist. */
   static async of(store: FileStore, folder: string, series: SeriesId): Promise<Survey> {
@@ -101,7 +103,8 @@ export class Survey {
     const match = await this.#match(name, entry, isSameKind ? [wanted, ...ours] : ours, options)
     if (match === wanted) return { verdict: 'same', entry }
     const isOurs = match !== undefined && (entry.kind !== 'folder' || (await this.#ownsAll(name)))
-    return { verdict: isCheap || isOurs ? 'replaceable' : 'blocked', entry }
+    const isReplaceable = isCheap || isOurs || (await this.#isRespelled(name, entry))
+    return { verdict: isReplaceable ? 'replaceable' : 'blocked', entry }
   }
 
   /** The mode that the user has given a file or folder. An entry that we do not know is compared with new ones. */
@@ -116,6 +119,21 @@ export class Survey {
     if (this.record.hasModeOf(name, kind)) return mode
     const isUsual = mode === (kind === 'folder' ? 0o755 : 0o644)
     return isUsual || mode === (await attributes.newModeOf(kind)) ? undefined : mode
+  }
+
+  /** Whether we wrote this file under a name of another case, which many disks take for the same name. */
+  async #isRespelled(name: string, entry: StoreEntry): Promise<boolean> {
+    if (entry.kind === 'folder') return false
+    if (this.#spellings === undefined) {
+      this.#spellings = new Map()
+      for (const known of this.record.names()) {
+        const folded = foldedName(known)
+        this.#spellings.set(folded, [...(this.#spellings.get(folded) ?? []), known])
+      }
+    }
+    const others = this.#spellings.get(foldedName(name))?.filter((other) => other !== name) ?? []
+    const states = others.flatMap((other) => this.record.statesOf(other, entry.kind))
+    return (await this.#match(name, entry, states, {})) !== undefined
   }
 
   /** Whether all that is in a folder is ours. */
