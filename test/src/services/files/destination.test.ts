@@ -320,6 +320,24 @@ t.test('a disk like FAT gets the content, and names links and names of another c
   t.match(treeIn(disk)['app/a'], / two$/)
 })
 
+t.test('a disk that ignores case knows our files under each spelling', async (t) => {
+  const disk = new MemoryDisk()
+  for (const name of ['open', 'lstat', 'mkdir', 'unlink', 'chmod', 'utimes', 'rename']) {
+    const call = disk.calls[name].bind(disk.calls)
+    const lower = (one) => (`${one}`.startsWith('/') ? one.toLowerCase() : one)
+    disk.calls[name] = (...args) => call(...args.map(lower))
+  }
+  await fetch(disk, { 'app/Lib/a': '644 one' })
+  await fetch(disk, { 'app/lib/a': '644 two' }, { delete: true })
+  t.equal(treeIn(disk)['app/lib/a'], '644 two')
+  const twins = { 'app/lib/A': '644 three', 'app/lib/a': '644 four' }
+  for (const _ of [1, 2]) {
+    t.same(await failuresOf(fetch(disk, twins)), {
+      'app/lib/a': 'this disk cannot tell it from app/lib/A',
+    })
+  }
+})
+
 t.test('Windows refuses names that it would take for something else', async (t) => {
   const disk = new MemoryDisk()
   disk.disk.path = { ...disk.disk.path, sep: '\\' }
