@@ -154,7 +154,7 @@ export class Offer {
         return await this.#hub.inTurn(this.#key, () => {
           const to = home && this.#disk.disk.path.resolve(home)
           fleetOf(this.#hub.lyre).say(this.#key, { state: 'fetching', id: this.id, to })
-          return this.#fetch({ ...options, signal })
+          return this.#fetch({ ...options, signal }, home !== undefined)
         })
       } catch (error) {
         if (signal.aborted || error instanceof OfferEndedError) throw error
@@ -173,7 +173,11 @@ export class Offer {
     if (this.#fetched !== undefined) this.#hub.remove(this.#fetched)
   }
 
-  async #fetch(options: VersionOptions & { readonly signal: AbortSignal }): Promise<FetchedFile[]> {
+  /** @param isInPlace whether it writes over the version that the node has. */
+  async #fetch(
+    options: VersionOptions & { readonly signal: AbortSignal },
+    isInPlace: boolean,
+  ): Promise<FetchedFile[]> {
     const { to: folder, signal, onProgress, overwrite = false, bytesMax = BYTES_MAX } = options
     const total = this.bytes
     if (total > bytesMax) {
@@ -212,6 +216,7 @@ export class Offer {
     const release = this.#hub.claim(destination, this.#key)
     try {
       await destination.check()
+      if (isInPlace) fleetOf(this.#hub.lyre).handleWriting(this.#key)
       this.#fetched = fetch
       await fetch.run(signal, onProgress)
     } finally {
