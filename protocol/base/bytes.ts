@@ -17,6 +17,8 @@ const UUID_TEXT = /^[0-9a-f]{32}$/
 const START_BYTES = 64
 /** Texts up to this length are converted character by character, which is faster than TextEncoder and TextDecoder. */
 const SHORT_TEXT = 32
+/** V8 keeps a longer text that grows by characters as a chain of its parts, which takes 32 bytes for each. */
+const FLAT_TEXT = 12
 
 /** Whether `text` is a uuid in the form that Lyre uses. */
 export function isUuid(text: unknown): text is Uuid {
@@ -77,7 +79,7 @@ export function utf8(text: string): Uint8Array {
 /** Decodes UTF-8. Invalid bytes become U+FFFD, because some peers cut a character in two. */
 export function fromUtf8(bytes: Uint8Array): string {
   // Most names are short ASCII. For them, a TextDecoder would cost more than the rest of the message.
-  if (bytes.length > SHORT_TEXT) return decoder.decode(bytes)
+  if (bytes.length > FLAT_TEXT) return decoder.decode(bytes)
   let text = ''
   for (const octet of bytes) {
     if (octet > 0x7f) return decoder.decode(bytes)
