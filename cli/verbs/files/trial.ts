@@ -2,6 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import type { Writable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Trial } from '../../../src/services/files/index.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
@@ -11,6 +12,12 @@ const SIGNALLED = 128
 /** A shutdown sends its signal to the command and to this process within this time. */
 const SHUTDOWN_MS = 1_000
 const STDERR = 2
+/**
+ * Runs the command in `$0`, beside a guard that waits for a line on descriptor 3. If this process is killed, no line comes, and the
+ * guard ends the command, which would otherwise run without a time limit, and beside the repeated trial.
+ */
+const GUARDED =
+  '( (read -r line <&3 || kill -KILL 0) >/dev/null 2>&1 & ); exec /bin/sh -c "$0" 3<&-'
 
 /**
  * Names come from peers, so they are passed only in variables. The command writes to standard error, which keeps lines of JSON
@@ -31,8 +38,17 @@ export async function runTrial(
     LYRE_UPDATE_STEP: isReturn ? 'return' : 'trial',
     LYRE_UPDATE_ATTEMPT: String(attempt),
   }
-  const detached = process.platform !== 'win32'
-  const child = spawn(command, { shell: true, env, detached, stdio: ['ignore', STDERR, STDERR] })
+  const stdio = ['ignore', STDERR, STDERR] as const
+  const child =
+    process.platform === 'win32'
+      ? spawn(command, { shell: true, env, stdio: [...stdio] })
+      : spawn('/bin/sh', ['-c', GUARDED, command], {
+          env,
+          detached: true,
+          stdio: [...stdio, 'pipe'],
+        })
+  // The guard is gone if its group was killed.
+  const guard = (child.stdio[3] as Writable | undefined)?.on('error', () => {})
   const end = () => endGroup(child)
   signal.addEventListener('abort', end)
   try {
@@ -43,6 +59,7 @@ export async function runTrial(
     throw new Error(`the command of --then ended with ${code ?? cause}`)
   } finally {
     signal.removeEventListener('abort', end)
+    guard?.end('\n')
   }
 }
 

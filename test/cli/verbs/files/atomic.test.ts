@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { callCommand, lyre, network } from '../../../support/command.ts'
+import { callCommand, lyre, network, startCommand } from '../../../support/command.ts'
 import { NEEDS_SIGNALS } from '../../../support/platform.ts'
 
 /** An offer with a name that a shell would run. */
@@ -25,7 +25,7 @@ async function setUp(t) {
     await share.exited
     return ended
   }
-  return { at, fetch, read: (name: string) => readFileSync(at(name), 'utf8') }
+  return { at, node, fetch, read: (name: string) => readFileSync(at(name), 'utf8') }
 }
 
 t.test('--then tries each version, and goes back if it fails', NEEDS_SIGNALS, async (t) => {
@@ -50,6 +50,16 @@ t.test('--trial ends a command that hangs', NEEDS_SIGNALS, async (t) => {
   const ended = await fetch('--then', 'sleep 1000', '--trial', '50ms')
   t.match(ended, { code: 1, errors: /its trial took longer than 0.05 s/ })
   t.notOk(existsSync(at('to/app')))
+})
+
+t.test('the command ends when the fetcher is killed', NEEDS_SIGNALS, async (t) => {
+  const { at, node } = await setUp(t)
+  callCommand(t, ['share', at('app'), ...node])
+  const flags = ['--to', at('to'), '--watch', '--then', 'kill -KILL $PPID; sleep 60; echo alive']
+  const fetch = startCommand(t, ['fetch', ...flags, ...node])
+  // This waits for all processes that have its standard error.
+  t.equal(await fetch.exited, 'SIGKILL')
+  t.notMatch(fetch.errors, 'alive')
 })
 
 t.test(
