@@ -69,6 +69,26 @@ t.test('a publisher that starts later learns who failed, and at which file', asy
   t.match(later.fleet, [{ state: 'failed', failure: { reason: 'main.js', isFinal: false } }])
 })
 
+t.test('a machine loses its version when it writes a part of the next one', async (t) => {
+  const { simulation, ada, bob, shared, reach } = await createPair()
+  const { id } = shared
+  await fetch(simulation, bob)
+  simulation.disk(ada).writeFile('/app/main.js', 'second')
+  await reach('behind')
+  const offer = await find(simulation, bob)
+  await t.rejects(simulation.runUntil(offer.fetch({ to: '/in', bytesMax: 1 })))
+  await reach('failed')
+  t.equal(shared.fleet[0].version, id, 'a fetch that was refused has written nothing')
+  const ending = new AbortController()
+  const onProgress = ({ isChecking }) => isChecking || ending.abort()
+  await t.rejects(
+    simulation.runUntil(offer.fetch({ to: '/in', signal: ending.signal, onProgress })),
+  )
+  await simulation.runUntil(bob.stop())
+  await simulation.runUntil(() => ada.peers().length === 0)
+  t.equal(shared.fleet[0].version, undefined)
+})
+
 t.test('a machine on trial is not done, although it has all pieces', async (t) => {
   const { simulation, bob, shared, key, reach } = await createPair()
   const { id } = shared
