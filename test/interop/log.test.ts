@@ -161,7 +161,6 @@ function lineOf(octets: Uint8Array): string {
 /** All lines up to the first one with that text. */
 async function linesTo(heard: Heard<Uint8Array>, last: string): Promise<string[]> {
   const from = heard.items.length
-  await heard.until(last, () => heard.items.some((octets) => lineOf(octets).endsWith(last)))
   await heard.next(last, (octets) => lineOf(octets).endsWith(last))
   t.ok(from <= heard.items.length)
   return heard.items.map(lineOf)
