@@ -7,7 +7,7 @@ import { groupOfOffer, type OfferId, seriesOf } from './files.ts'
 const KEY_START = 'lyre/fleet/'
 /** The wish for the statuses of all offers. */
 export const FLEET_WISH = `${KEY_START}*`
-const STATES = ['fetching', 'trying', 'done', 'failed'] as const
+const STATES: readonly FleetState[] = ['fetching', 'trying', 'done', 'failed']
 const ID = /^[0-9a-f]{64}$/
 /** All live values of a node share one limit. */
 const ENTRIES_MAX = 5
@@ -15,7 +15,7 @@ const REASON_LENGTH_MAX = 300
 const ENTRY_LENGTH_MAX = 150
 
 /** What a node does with a version. `trying`: the version is on trial. */
-export type FleetState = (typeof STATES)[number]
+export type FleetState = 'fetching' | 'trying' | 'done' | 'failed'
 
 /** A file, folder or link that a node could not write. */
 export interface FailedEntry {
