@@ -56,7 +56,9 @@ const OUTPUT = {
 
 /** A chunk is named after its last module, which imports the others: `src/node/lyre.ts` gives `src-node-lyre`. */
 function chunkName({ moduleIds }) {
-  const path = moduleIds.at(-1).slice(resolve('.').length + 1)
+  // The helpers of plugins have no file, and their ids begin with a zero byte.
+  const id = moduleIds.at(-1)
+  const path = id.startsWith('\0') ? id.slice(1).toLowerCase() : id.slice(resolve('.').length + 1)
   return `chunks/${path.replace(/\.\w+$/, '').replaceAll(/[^a-z\d]+/g, '-')}`
 }
 

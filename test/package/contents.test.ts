@@ -16,7 +16,7 @@ const ALLOWED = [
   /^docs\/monitoring\/[a-z]+\.(json|yml)$/,
   /^examples\/[a-z-]+\.(ts|scenario\.ts|service|html)$/,
   /^(cli|protocol|sim|src|web\/(client|server|shared))\/([a-z]+\/){0,3}[a-z-]+(\.d)?\.ts$/,
-  /^dist\/(chunks|src|protocol|sim|web)\/([a-z]+\/){0,2}[a-z\d-]+\.(m?js|d\.m?ts)(\.map)?$/,
+  /^dist\/(chunks|src|protocol|sim|web)\/([a-z]+\/){0,3}[a-z\d-]+\.(m?js|d\.m?ts)(\.map)?$/,
   /^dist\/(package\.json|licences\.txt)$/,
 ]
 
