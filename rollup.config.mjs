@@ -21,6 +21,8 @@ const LIBRARIES = {
   'src/index': 'src/index.ts',
   'src/services/index': 'src/services/calls/index.ts',
   'src/services/files/index': 'src/services/files/index.ts',
+  'src/services/feeds/index': 'src/services/feeds/index.ts',
+  'src/services/leaders/index': 'src/services/leaders/index.ts',
   'src/web/index': 'web/server/index.ts',
   'protocol/index': 'protocol/index.ts',
   'sim/index': 'sim/index.ts',

@@ -225,6 +225,8 @@ t.test('each value that require() returns has a type', async (t) => {
     'lyre/protocol',
     'lyre/services',
     'lyre/files',
+    'lyre/feeds',
+    'lyre/leaders',
     'lyre/web',
     'lyre/sim',
   ]) {

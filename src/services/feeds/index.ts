@@ -1,0 +1,3 @@
+// The entry `lyre/feeds`: messages that survive restarts and absent readers.
+
+export {}

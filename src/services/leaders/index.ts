@@ -1,0 +1,3 @@
+// The entry `lyre/leaders`: one node at a time holds a role.
+
+export {}
