@@ -1,0 +1,64 @@
+// What programs pass to `lyre/leaders`, and what they get from it.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+
+/** The options of vote(). All nodes of a role need the same `voters` and `leaseMs`. */
+export interface VoteOptions {
+  /** The names of one to seven nodes. A leader needs more than half of them. */
+  readonly voters: readonly string[]
+  /** How long a voter backs a leader that it no longer hears, from 1,000 to 3,600,000. Default: 5,000. */
+  readonly leaseMs?: number | undefined
+  /** Ends the call. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The options of whileLeader(). */
+export interface LeaderOptions extends Omit<VoteOptions, 'voters'> {
+  /** The names of one to seven nodes; or `'none'`, which gives each side of a partition a leader. */
+  readonly voters: readonly string[] | 'none'
+}
+
+/** Two instants on `lyre.clock.uptime()`, on which all processes of a machine agree. Without voters, both are Infinity. */
+export interface Lease {
+  /** From then on, isLeader() is false. */
+  readonly endsAt: number
+  /** From then on, another node may lead. It is a fifth of `leaseMs` after `endsAt`. */
+  readonly promisesEndAt: number
+}
+
+/** One term of this node as the leader. */
+export interface Leadership {
+  /** Higher than the term of each earlier leader. Undefined without voters. */
+  readonly term: number | undefined
+  /** Aborted when the work has to end: the lease ran out, the caller's signal was aborted, or the node stops. */
+  readonly signal: AbortSignal
+  /** Whether this node still holds the role. It reads the clock, so call it just before each action. Once false, it stays false. */
+  readonly isLeader: () => boolean
+  /** The current lease, for work outside this process. */
+  readonly lease: () => Lease
+  /** Calls back each time the lease is extended, until the term ends. @returns a function that ends this. */
+  readonly onRenew: (listener: (lease: Lease) => void) => () => void
+}
+
+/** The node that holds a role. */
+export interface Leader {
+  readonly name: string
+  readonly uuid: Uuid
+  /** Undefined without voters. */
+  readonly term: number | undefined
+}
+
+/** A role as this node sees it. */
+export interface RoleStatus {
+  readonly role: string
+  readonly leader: Leader | undefined
+  /** The list that most of its nodes have, sorted. */
+  readonly voters: readonly string[] | 'none'
+  readonly leaseMs: number
+  /** The voters that are not here, or cannot vote. */
+  readonly missing: readonly string[]
+  /** The names of the nodes that lead or want to. */
+  readonly contenders: readonly string[]
+  /** The names of the nodes that have other `voters` or another `leaseMs`. */
+  readonly disagreeing: readonly string[]
+}
