@@ -1,3 +1,14 @@
 // The entry `lyre/feeds`: messages that survive restarts and absent readers.
 
-export {}
+export { DeliveryError } from './errors.ts'
+export type {
+  AppendOptions,
+  Feed,
+  FeedEntry,
+  FeedEvents,
+  FeedGap,
+  FeedOptions,
+  FeedStatus,
+  FeedWaitOptions,
+  PeerFeedStatus,
+} from './types.ts'

@@ -1,0 +1,7 @@
+// The error of `lyre/feeds`.
+
+/** The handler of a reader has not got an entry, or that can no longer be confirmed. */
+export class DeliveryError extends Error {
+  override readonly name = 'DeliveryError'
+  readonly code = 'ERR_LYRE_DELIVERY'
+}

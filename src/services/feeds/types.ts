@@ -1,0 +1,126 @@
+// The public types of `lyre/feeds`.
+
+import type { EventEmitter } from 'eventemitter3'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+
+/** How a node takes part in a feed. */
+export interface FeedOptions {
+  /** How many bytes this node keeps of the feed. Beyond that, it deletes the oldest entries. Default: 64 MiB. */
+  readonly bytesMax?: number | undefined
+  /** How long this node keeps entries, in milliseconds. Default: until `bytesMax` is reached. */
+  readonly keepMs?: number | undefined
+  /**
+   * Spares an SD card: append() resolves before the entry is synced, and a power cut can lose the entries of this many
+   * milliseconds. Default: 0, which syncs first.
+   */
+  readonly syncMs?: number | undefined
+  /** Stores copies of the entries of all writers, for readers that are absent. Default: false. */
+  readonly keeper?: boolean | undefined
+  /** Keeps entries and positions in memory, so that they end with the feed. The node then needs no `state`. Default: false. */
+  readonly memory?: boolean | undefined
+}
+
+/** For whom an entry is, and for how long. */
+export interface AppendOptions {
+  /** The name of the node that reads the entry. Other readers skip it, but it is not hidden from them. Default: all readers. */
+  readonly to?: string | undefined
+  /** Readers skip the entry if it is older than this many milliseconds, or if its age is unknown. Default: never. */
+  readonly expiresMs?: number | undefined
+}
+
+/** When to stop waiting. */
+export interface FeedWaitOptions {
+  readonly signal?: AbortSignal | undefined
+  /** In milliseconds. Default: forever. */
+  readonly timeoutMs?: number | undefined
+}
+
+/** An entry, as a reader gets it. */
+export interface FeedEntry<Value = unknown> {
+  /** What append() returned. An entry that is delivered again has the same id. */
+  readonly id: string
+  /** The name of the node that appended it. */
+  readonly writer: string
+  readonly value: Value
+  /** The name of this node if the entry is for it alone. */
+  readonly to: string | undefined
+  /** The writer's time of day, in milliseconds since 1970. Its clock may have been wrong. */
+  readonly writtenAt: number
+  /** How long ago it was appended. Undefined if a machine that held it has rebooted since. */
+  readonly ageMs: number | undefined
+}
+
+/** Entries that this reader will never get. */
+export interface FeedGap {
+  readonly writer: string
+  readonly count: number
+  /** `retention`: the writer deleted them, because of `bytesMax` or `keepMs`. `damage`: its disk lost them. */
+  readonly cause: 'retention' | 'damage'
+}
+
+/** The handler of each event, for `feed.on(type, handler)`. */
+export interface FeedEvents {
+  gap: (gap: FeedGap) => void
+}
+
+/** What one node does with a feed. */
+export interface FeedStatus {
+  readonly name: string
+  /** `writer`: it has appended entries. `reader`: read() is running. */
+  readonly roles: readonly ('writer' | 'reader' | 'keeper')[]
+  /** How many entries it holds, its own and copies. */
+  readonly entries: number
+  readonly bytes: number
+  readonly bytesMax: number
+  /** The readers that it knows, also absent ones. `backlog` counts its entries that the reader has not finished. */
+  readonly readers: readonly {
+    readonly name: string
+    readonly backlog: number
+    readonly isPresent: boolean
+  }[]
+}
+
+/** What a peer does with a feed. */
+export interface PeerFeedStatus extends FeedStatus {
+  readonly peer: Peer
+}
+
+/** A feed that a node has opened with openFeed(). */
+export interface Feed<Value = unknown> extends EventEmitter<FeedEvents> {
+  readonly name: string
+  /**
+   * Adds an entry. It resolves when the entry is on the disk, whether or not a reader is here.
+   * @param value a Uint8Array, or data that JSON can hold, of at most 256 KiB.
+   * @returns the id of the entry.
+   * @throws UsageError if an argument is wrong or the feed is closed; the error of the disk.
+   */
+  append(value: Value, options?: AppendOptions): Promise<string>
+  /**
+   * Calls the handler for each entry that this node has not finished, one at a time, and waits for more. An entry is finished
+   * when the handler has returned and its promise has resolved. Resolves when the signal is aborted, the feed is closed or the
+   * node stops.
+   * @throws what the handler throws: the next read() begins with that entry. UsageError if another read() is running.
+   */
+  read(
+    handler: (entry: FeedEntry<Value>) => unknown,
+    options?: { readonly signal?: AbortSignal | undefined },
+  ): Promise<void>
+  /**
+   * Waits until the handler of the node `to` has finished an entry of this node. Without `to`, any reader counts.
+   * @param id what append() returned, also before a restart.
+   * @throws DeliveryError if the reader has passed the entry without its handler; TimeoutError after `timeoutMs`, or if the feed
+   * closes or the node stops; the signal's reason.
+   */
+  delivered(id: string, options?: FeedWaitOptions): Promise<void>
+  /**
+   * Waits until another node has stored or read the entries that this node has appended so far. Call it before a short program ends.
+   * @throws TimeoutError after `timeoutMs`, or if the feed closes or the node stops; the signal's reason.
+   */
+  fetched(options?: FeedWaitOptions): Promise<void>
+  /** The sizes of the feed on this node, and the backlog of each reader. */
+  status(): FeedStatus
+  /** Ends read(), saves the position, syncs, and lets the peers that are fetching finish. It is idempotent. */
+  close(): Promise<void>
+  /** Calls close() at the end of the block: `await using feed = await openFeed(lyre, 'farm')`. */
+  [Symbol.asyncDispose](): Promise<void>
+}
