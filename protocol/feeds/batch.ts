@@ -1,0 +1,57 @@
+// Entries and batches, as both the disk and the wire have them.
+
+import type { Mark } from './marks.ts'
+
+/** The most bytes in the value of an entry. */
+export const ENTRY_BYTES_MAX = 256 * 1_024
+
+/** One message of a feed. */
+export interface Entry {
+  readonly value: Uint8Array
+  /** Whether the value is the UTF-8 of a JSON text. */
+  readonly isJson: boolean
+  /** The name of the only node that reads it: at most 255 bytes. */
+  readonly to?: string | undefined
+  /** The age at which it expires: a whole number from 0 to 2^53 - 1. */
+  readonly expiresMs?: number | undefined
+}
+
+/** How long ago a batch was written. */
+export interface Age {
+  /** Whole milliseconds. */
+  readonly ms: number
+  /** If false, a holder has booted meanwhile, and `ms` is only a minimum. */
+  readonly isExact: boolean
+}
+
+/** Entries with consecutive numbers that a writer appended at one moment. */
+export interface Batch {
+  readonly epoch: string
+  /** The first number of the epoch. */
+  readonly epochFirst: number
+  /** The epoch of the number before `epochFirst`. Undefined for the first epoch of an origin. */
+  readonly parent: string | undefined
+  /** The number of the first entry. */
+  readonly first: number
+  /** At least one. */
+  readonly entries: readonly Entry[]
+  /** The writer's time of day, in whole milliseconds since 1970. It decides nothing. */
+  readonly writtenAt: number
+  readonly age: Age
+}
+
+/** The mark of a log that ends with this batch. */
+export function markOf({ epoch, epochFirst, first, entries }: Batch): Mark {
+  return { epoch, first: epochFirst, last: first + entries.length - 1 }
+}
+
+/** The epoch of the entry before a batch. Undefined if there is none. */
+export function predecessorOf({ epoch, epochFirst, parent, first }: Batch): string | undefined {
+  return first === epochFirst ? parent : epoch
+}
+
+/** The part of a batch from the number `from` on, which must not lie beyond its last entry. */
+export function batchFrom(batch: Batch, from: number): Batch {
+  if (from <= batch.first) return batch
+  return { ...batch, first: from, entries: batch.entries.slice(from - batch.first) }
+}

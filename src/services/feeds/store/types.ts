@@ -1,0 +1,89 @@
+// What the rest of a feed sees of its store.
+
+import type { Batch, Entry } from '../../../../protocol/feeds/batch.ts'
+import type { Mark } from '../../../../protocol/feeds/marks.ts'
+import type { Range } from '../../../../protocol/feeds/ranges.ts'
+
+/** Something that the store got over, and that the user should hear of. */
+export interface StoreProblem {
+  /** `damage`: bytes of a file are wrong. `disk`: a call failed for which no caller waits, such as a later sync. */
+  readonly kind: 'damage' | 'disk'
+  readonly text: string
+}
+
+/** The options of a store. The caller has checked them. */
+export interface StoreOptions {
+  /** Whether the files are in memory, and end with the store. */
+  readonly memory: boolean
+  /** The most bytes in the segments of all logs. */
+  readonly bytesMax: number
+  /** The age beyond which entries are deleted. Default: none. */
+  readonly keepMs?: number | undefined
+  /** How long entries may wait for their sync. */
+  readonly syncMs: number
+  /** Called after logs() has changed: new entries are visible, or retention or damage took some. */
+  readonly onChange: () => void
+  readonly onProblem: (problem: StoreProblem) => void
+}
+
+/** One history of one origin, as this node holds it. */
+export interface LogSummary {
+  /** 16 hexadecimal digits that stay the same after a restart. */
+  readonly id: string
+  readonly origin: string
+  /** The name of the node that wrote the latest entries. */
+  readonly writer: string
+  /** Whether this folder wrote the entries. Damage can leave more than one own log. */
+  readonly isOwn: boolean
+  /** Thinned, ascending, and never empty. The last one ends at the tip. */
+  readonly marks: readonly Mark[]
+  /** The numbers that can be read, as far as is known. At most 33 ranges. */
+  readonly ranges: readonly Range[]
+  /** The numbers that were found damaged. At most 32 ranges. */
+  readonly damaged: readonly Range[]
+  /** The first number that the log ever had. Retention deleted the numbers up to the tip that are neither in `ranges` nor `damaged`. */
+  readonly since: number
+  readonly bytes: number
+}
+
+/** What a log has from one number on. */
+export interface Excerpt {
+  /** The mark at that number, if it is known. It may end before its epoch does. */
+  readonly mark: Mark | undefined
+  /** Without holes, and the first begins at that number. Empty if the log does not have the number, or no longer. */
+  readonly batches: readonly Batch[]
+}
+
+/** A small state that survives power cuts and damage. */
+export interface Journal {
+  /** The latest state that is whole. Undefined if there is none. */
+  load(): Promise<Uint8Array | undefined>
+  /** Resolves when this state, or a later one, is synced. Each call writes to the card. Rejects with the error of the disk. */
+  save(state: Uint8Array): Promise<void>
+}
+
+/** The logs of one feed on one node. */
+export interface Store {
+  /** The same objects as long as their logs do not change. */
+  logs(): readonly LogSummary[]
+  /**
+   * Appends an own entry, whose bytes must not change until the promise settles. Concurrent calls share one write and one sync.
+   * Rejects with the error of the disk, or with a UsageError if the entry does not fit into `bytesMax`.
+   */
+  append(entry: Entry): Promise<{ readonly epoch: string; readonly number: number }>
+  /**
+   * Stores a copy. Call it for all batches at hand before you wait, so that they share one sync. A batch that is too large for
+   * `bytesMax` counts as deleted by retention. Rejects with the error of the disk.
+   */
+  keep(origin: string, writer: string, batch: Batch): Promise<void>
+  /** Reads at least one entry, and more while they fit into `bytesMax` as they lie on the disk. Rejects with the error of the disk. */
+  read(logId: string, from: number, bytesMax: number): Promise<Excerpt>
+  /** The mark at a number, also if it was thinned. It ends where the epoch ends in this log. Undefined if it is no longer known. */
+  markAt(logId: string, number: number): Promise<Mark | undefined>
+  /** @param name lower-case letters. The same name gives the same object. */
+  journal(name: string): Journal
+  /** Resolves when all earlier entries are synced. */
+  sync(): Promise<void>
+  /** Finishes what was begun, syncs, and closes all files. Later calls of the store reject. */
+  close(): Promise<void>
+}
