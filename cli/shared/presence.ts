@@ -143,7 +143,7 @@ export class Presence {
     return true
   }
 
-  isIgnored({ uuid }: Peer): boolean {
+  isIgnored({ uuid }: Pick<Peer, 'uuid'>): boolean {
     return this.#ignored.has(uuid)
   }
 }

@@ -116,6 +116,16 @@ export class Words {
     return messageLines(said, { where, name, show: clean })
   }
 
+  /** A message that was said in a group `ageMs` ago, before we heard it. */
+  earlier(
+    said: Pick<Peer, 'uuid' | 'name'> & { readonly text: string; readonly ageMs: number },
+    group: string,
+  ): string {
+    const where = `${this.#dim(`(earlier, ${formatAge(said.ageMs)} ago)`)} [${clean(group)}]`
+    const show = (line: string) => this.#named(clean(line))
+    return messageLines(said.text, { where, name: this.nameOf(said), show })
+  }
+
   /** Whether a message contains our name as a word. */
   isNamed(content: readonly Uint8Array[]): boolean {
     return beginningOf(content).search(this.#ownName) >= 0
@@ -196,7 +206,7 @@ export class Words {
 }
 
 /** The part of a message that is shown. The rest is not decoded, because it can be larger than the heap allows. */
-function beginningOf(content: readonly Uint8Array[]): string {
+export function beginningOf(content: readonly Uint8Array[]): string {
   // A character takes at most three bytes, and one more may be cut.
   let left = 3 * (MESSAGE_LENGTH_MAX + 2)
   const frames = content.map((frame) => {
@@ -234,6 +244,14 @@ export function formatTime({ at, now }: { readonly at: number; readonly now: num
   const time = `${two(date.getHours())}:${two(date.getMinutes())}`
   if (date.toDateString() === new Date(now).toDateString()) return time
   return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${time}`
+}
+
+/** A duration in its largest unit, rounded down. */
+function formatAge(ms: number): string {
+  const minutes = Math.floor(ms / 60_000)
+  if (minutes < 1) return `${Math.floor(ms / 1_000)} s`
+  if (minutes < 120) return `${minutes} min`
+  return minutes < 48 * 60 ? `${Math.floor(minutes / 60)} h` : `${Math.floor(minutes / 1_440)} days`
 }
 
 /** Possible reasons why a node has no peers, each with its remedy. The likeliest comes first. */

@@ -13,6 +13,7 @@ const ALLOWED = [
   /^(package\.json|README\.md|CHANGELOG\.md|SECURITY\.md|LICENSE)$/,
   /^docs\/recording\.svg$/,
   /^(docs\/guide|protocol\/[a-z]+)\/[a-z0-9-]+\.md$/,
+  /^cli\/verbs\/chat\/earlier\.md$/,
   /^docs\/monitoring\/[a-z]+\.(json|yml)$/,
   /^examples\/[a-z-]+\.(ts|scenario\.ts|service|html)$/,
   /^(cli|protocol|sim|src|web\/(client|server|shared))\/([a-z]+\/){0,3}[a-z-]+(\.d)?\.ts$/,

@@ -27,6 +27,8 @@ export interface ChatSettings extends NodeSettings {
   readonly transcript?: string
   /** Ring for whispers and when somebody writes our name. */
   readonly bell?: boolean
+  /** Neither show earlier lines, nor keep any for others. */
+  readonly liveOnly?: boolean
 }
 
 /** Runs a chat with its own node. */
@@ -51,6 +53,7 @@ export interface ChatOptions {
   readonly history?: string
   readonly transcript?: string
   readonly bell?: boolean
+  readonly liveOnly?: boolean
   readonly intro?: string
   readonly leave?: () => Promise<void>
   /** Whether a person sits at the terminal; by default, whether standard input and output are one. */
@@ -91,13 +94,14 @@ class Chat {
 
   constructor(create: (name?: string) => Lyre, options: ChatOptions) {
     this.#options = options
-    const { json = false, bell = false, history, transcript } = options
+    const { json = false, bell = false, liveOnly = false, history, transcript } = options
     this.#interactive = !json && (options.interactive ?? isInteractive())
     this.#lyre = create()
     this.#conversation = new Conversation(this.#lyre, {
       interactive: this.#interactive,
       json,
       bell,
+      liveOnly,
       transcript,
       nick: (name) => this.#pause(this.#rename(create(name))),
       quit: () => this.#left.abort(),

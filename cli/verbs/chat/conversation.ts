@@ -12,7 +12,7 @@ import { encodeLine, eventToJson, type JsonLine } from '../../../src/pipe/json.t
 import { Presence } from '../../shared/presence.ts'
 import { ROOM_LINES_MAX, Rooms } from '../../shared/rooms.ts'
 import { isVisitor } from '../../shared/visitors.ts'
-import { formatTime, Words } from '../../shared/words.ts'
+import { counted, formatTime, Words } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import type { Completion } from '../../terminal/editor.ts'
 import { colourDepth, type Terminal } from '../../terminal/terminal.ts'
@@ -34,6 +34,8 @@ import {
   parseCommand,
 } from './commands.ts'
 import { Deliveries } from './deliveries.ts'
+import { EarlierLines } from './earlier.ts'
+import type { AgedLine } from './earlier-messages.ts'
 import { ChatFiles } from './files.ts'
 import { Transcript } from './transcript.ts'
 
@@ -50,6 +52,8 @@ export interface ConversationOptions {
   readonly interactive: boolean
   readonly json: boolean
   readonly bell: boolean
+  /** Neither show earlier lines, nor keep any for others. */
+  readonly liveOnly: boolean
   /** A file to write everything to. */
   readonly transcript?: string | undefined
   /** Starts a node with another name. @throws UsageError if nobody can have that name. */
@@ -64,6 +68,7 @@ export class Conversation {
   readonly #presence = new Presence()
   #display: Display | undefined
   readonly #files: ChatFiles
+  #earlier: EarlierLines | undefined
   #transcript: Transcript | undefined
   #lyre: Lyre
   #words: Words
@@ -102,6 +107,11 @@ export class Conversation {
     for (const group of lyre.ownGroups()) {
       this.#rooms.add(group)
       this.#files.join(group)
+    }
+    if (!this.#options.liveOnly) {
+      // A program could take an old line for an order.
+      const show = this.#options.interactive ? this.#showEarlier.bind(this) : undefined
+      this.#earlier = new EarlierLines(lyre, { show, former: this.#earlier })
     }
     const { uuid, name, endpoint, headers } = lyre
     if (this.#options.json) {
@@ -230,6 +240,14 @@ export class Conversation {
     return isReturning
   }
 
+  #showEarlier(group: string, witness: Peer, given: readonly AgedLine[]): void {
+    const lines = given.filter((line) => !this.#presence.isIgnored(line))
+    if (lines.length === 0 || this.#presence.isIgnored(witness)) return
+    const what = `${counted(lines.length, 'earlier line')} of ${clean(group)}`
+    this.#post(this.#words.notice(`${this.#words.nameOf(witness)} remembers ${what}`), { group })
+    for (const line of lines) this.#post(this.#words.earlier(line, group), { group, message: true })
+  }
+
   /** Two terminals of one user have the same name by default. */
   #reportNamesake({ name }: Peer): void {
     if (this.#namesakeReported || this.#options.json || name !== this.#lyre.name) return
@@ -325,6 +343,7 @@ export class Conversation {
     // Visitors are not announced, but they read messages as all members do.
     const members = this.#lyre.peersInGroup(group)
     this.#lyre.shout(group, said)
+    this.#earlier?.said(group, said)
     this.deliveries.add(members)
     this.#echo(this.#words.own(said, { group }), group)
     if (members.length > 0) return
@@ -342,6 +361,7 @@ export class Conversation {
       return
     }
     this.#files.join(group)
+    this.#earlier?.join(group)
     this.#rooms.add(group)
     this.#rooms.enter(group)
     this.#prompt()
@@ -373,6 +393,7 @@ export class Conversation {
     }
     this.#rooms.remove(group)
     this.#files.leave(group)
+    this.#earlier?.leave(group)
     const { current } = this.#rooms
     if (current !== undefined && current !== before && this.#options.interactive) {
       this.notice(`you leave ${clean(group)}`)

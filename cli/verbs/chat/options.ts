@@ -17,6 +17,7 @@ export function declare(verb: Verb): void {
     .option('--history <file>', 'keep what you type in a file, for the next session')
     .option('--transcript <file>', 'add everything that is said to a text file')
     .option('--bell', 'ring for whispers, and when somebody writes your name')
+    .option('--live-only', 'show no earlier lines, and keep none for latecomers')
   withJson(withMetrics(withHeaders(verb)), 'write lines of JSON, as lyre pipe does')
   withNetwork(verb).addHelpText(
     'after',
@@ -24,6 +25,9 @@ export function declare(verb: Verb): void {
 You write to the first --group, which is CHAT by default. Type /help for all
 commands. Without a terminal, a message waits up to 5 seconds for somebody to
 read it. The exit code is 1 if a message reached nobody.
+
+On a terminal, you also see the recent lines that other chats in a room
+remember, marked as earlier. Whispers are never passed on.
 
 Examples:
   lyre chat

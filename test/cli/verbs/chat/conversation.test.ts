@@ -284,3 +284,40 @@ t.test('an unusable file ends the chat before it joins', async (t) => {
   await t.rejects(begin({ transcript: `${folder}/none/there` }), /cannot be written/)
   t.equal(readFileSync(`${folder}/other`, 'utf8'), 'something else\n', 'it is as it was')
 })
+
+t.test('only a person sees earlier lines, marked, and without their effects', async (t) => {
+  const chat = await startPair(t, { interactive: false })
+  const { beaconPort, bob } = chat
+  bob.lyre.shout('CHAT', '/quit\ncarol\x1b[2J\x07')
+  bob.lyre.whisper(bob.lyre.peers()[0]?.uuid ?? '', 'secret')
+  await chat.shows('secret')
+  chat.type('/whisper bob secret')
+  chat.type('/me waves')
+  await bob.next('shout')
+  const others = [
+    await startChat(t, { beaconPort, name: 'piped', interactive: false }),
+    await startChat(t, { beaconPort, name: 'json', json: true }),
+    await startChat(t, { beaconPort, name: 'live', liveOnly: true }),
+  ]
+  const carol = await startChat(t, { beaconPort, name: 'carol', bell: true })
+  await carol.shows('* ada remembers 2 earlier lines of CHAT')
+  t.match(
+    await carol.shows('/quit'),
+    /^\d\d:\d\d \(earlier, \d+ (s|min) ago\) \[CHAT\] bob: \/quit$/,
+  )
+  t.match(await carol.shows('bob: carol'), / ago\) \[CHAT\] bob: carol\[2J$/)
+  await carol.shows(' ago) [CHAT] * ada waves')
+  t.notMatch(carol.lines.items.join(), /secret/)
+  t.notOk(carol.lines.items.includes('\x07'))
+  for (const { lines } of others) t.notMatch(lines.items.join(), /waves/)
+})
+
+t.test('a chat keeps its lines under a new name, and in rooms that it joins', async (t) => {
+  const ada = await startChat(t)
+  for (const line of ['/join OPS', 'hello', '/nick eva']) ada.type(line)
+  await ada.shows('you are now eva')
+  const bob = await startChat(t, { beaconPort: ada.beaconPort, name: 'bob' })
+  bob.type('/join OPS')
+  await bob.shows('eva remembers 1 earlier line of OPS')
+  t.match(await bob.shows('hello'), ' ago) [OPS] ada: hello')
+})

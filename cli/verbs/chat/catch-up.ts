@@ -1,0 +1,117 @@
+// Gets the lines that a chat has missed in one room from the other members. Spec: earlier.md.
+
+import type { Lyre, Peer } from '../../../src/index.ts'
+import type { AgedLine } from './earlier-messages.ts'
+import type { RoomMemory, SaidLine } from './room-memory.ts'
+
+/** Members answer within this time, and a line that one of them has heard also reaches this chat. */
+const SETTLE_MS = 300
+/** After this time, the next member is asked. */
+const ANSWER_TIMEOUT_MS = 3_000
+/** A member knows after this time that this chat is in the room. */
+const MEETING_MS = 1_000
+/** How many members are asked for their lines. */
+const GETS_MAX = 3
+
+/** What catching up needs of the chat. */
+export interface CatchUpOptions {
+  readonly clock: Lyre['clock']
+  readonly memory: RoomMemory
+  /** @returns whether the member is in the channel. */
+  send(uuid: string, type: 'ask' | 'get'): boolean
+  /** Shows lines that a member remembers. */
+  show(witness: Peer, lines: readonly SaidLine[]): void
+}
+
+interface Member {
+  readonly metAt: number
+  state: 'met' | 'asked' | 'counted' | 'awaited' | 'done'
+  /** How many lines it has. */
+  count: number
+}
+
+/** The search of one node for earlier lines of one room. Call close() at the end. */
+export class CatchUp {
+  readonly #options: CatchUpOptions
+  readonly #members = new Map<string, Member>()
+  #getsLeft = GETS_MAX
+  /** Whether a member has sent its lines since this chat was last alone. */
+  #hasLines = false
+  #cancelNext: (() => void) | undefined
+  readonly #cancelMerges = new Set<() => void>()
+
+  constructor(options: CatchUpOptions) {
+    this.#options = options
+  }
+
+  /** A peer is in the room. Call it again when that peer enters the channel. */
+  meet(uuid: string): void {
+    const { clock, send } = this.#options
+    const member = this.#members.get(uuid) ?? { metAt: clock.uptime(), state: 'met', count: 0 }
+    this.#members.set(uuid, member)
+    if (member.state === 'met' && this.#getsLeft > 0 && send(uuid, 'ask')) member.state = 'asked'
+  }
+
+  /** A peer has left the room. A chat that has lost all others may miss lines, and is a latecomer again. */
+  part(uuid: string): void {
+    if (!this.#members.delete(uuid) || this.#members.size > 0) return
+    this.#getsLeft = GETS_MAX
+    this.#hasLines = false
+  }
+
+  handleHas(uuid: string, count: number): void {
+    const member = this.#members.get(uuid)
+    if (member?.state !== 'asked') return
+    member.state = 'counted'
+    member.count = count
+    if (this.#cancelNext === undefined) this.#continueIn(SETTLE_MS)
+  }
+
+  handleLines(witness: Peer, aged: readonly AgedLine[]): void {
+    const { clock, memory, show } = this.#options
+    const member = this.#members.get(witness.uuid)
+    if (member?.state !== 'awaited') return
+    member.state = 'done'
+    this.#hasLines = true
+    const now = clock.uptime()
+    const lines = aged.map(({ uuid, name, text, ageMs }) => ({ uuid, name, text, at: now - ageMs }))
+    const cancel = clock.schedule(SETTLE_MS, () => {
+      this.#cancelMerges.delete(cancel)
+      const news = memory.merge(lines, (line) => !this.#comesLive(line))
+      if (news.length > 0) show(witness, news)
+      this.#continueIn(0)
+    })
+    this.#cancelMerges.add(cancel)
+  }
+
+  close(): void {
+    this.#cancelNext?.()
+    for (const cancel of this.#cancelMerges) cancel()
+  }
+
+  #comesLive({ uuid, at }: SaidLine): boolean {
+    return at > (this.#members.get(uuid)?.metAt ?? Number.POSITIVE_INFINITY) + MEETING_MS
+  }
+
+  #continueIn(ms: number): void {
+    this.#cancelNext?.()
+    this.#cancelNext = this.#options.clock.schedule(ms, () => {
+      this.#cancelNext = undefined
+      this.#getNext()
+    })
+  }
+
+  #getNext(): void {
+    const { memory, send } = this.#options
+    const known = this.#hasLines ? memory.lines.length : 0
+    const [best] = [...this.#members]
+      .filter(([, { state, count }]) => state === 'counted' && count > known)
+      .sort(([, one], [, other]) => other.count - one.count)
+    if (best === undefined || this.#getsLeft === 0) return
+    const [uuid, member] = best
+    member.state = 'awaited'
+    this.#getsLeft--
+    send(uuid, 'get')
+    this.#continueIn(ANSWER_TIMEOUT_MS)
+  }
+}

@@ -1,0 +1,77 @@
+// The recent lines of one room, which a chat keeps for latecomers. Spec: earlier.md.
+
+/** How much a room keeps, as JSON. */
+export const MEMORY_BYTES_MAX = 65_536
+/** Two chats hear a line at about the same time. */
+const SKEW_MS = 2_000
+
+/** A line that somebody said in a room. */
+export interface SaidLine {
+  /** The uuid of its author. */
+  readonly uuid: string
+  readonly name: string
+  readonly text: string
+  /** When it was said, as `clock.uptime()` of this machine. */
+  readonly at: number
+}
+
+/** The newest lines of a room, oldest first. */
+export class RoomMemory {
+  #lines: SaidLine[] = []
+  #bytes = 0
+  /** Older lines may have been here before. */
+  #forgottenAt = Number.NEGATIVE_INFINITY
+
+  get lines(): readonly SaidLine[] {
+    return this.#lines
+  }
+
+  /** Keeps a line that was said just now. */
+  add(line: SaidLine): void {
+    this.#lines.push(line)
+    this.#bytes += bytesOf(line)
+    this.#trim()
+  }
+
+  /**
+   * Keeps the lines of another chat that this one does not know. Shouts have no ids, so each known line stands for the nearest one
+   * with the same author and text.
+   * @param isWanted says whether to keep a line that is new.
+   * @returns the new lines, in the given order.
+   */
+  merge(offered: readonly SaidLine[], isWanted: (line: SaidLine) => boolean): SaidLine[] {
+    const alike = new Map<string, SaidLine[]>()
+    for (const line of offered) alike.set(keyOf(line), [...(alike.get(keyOf(line)) ?? []), line])
+    const known = new Set<SaidLine>()
+    for (const own of this.#lines) {
+      const distance = ({ at }: SaidLine) => Math.abs(at - own.at)
+      const candidates = alike.get(keyOf(own)) ?? []
+      const nearest = candidates.sort((one, other) => distance(other) - distance(one)).pop()
+      if (nearest !== undefined) known.add(nearest)
+    }
+    const news = offered.filter(
+      (line) => !known.has(line) && line.at > this.#forgottenAt + SKEW_MS && isWanted(line),
+    )
+    this.#lines = [...news, ...this.#lines].sort((one, other) => one.at - other.at)
+    for (const line of news) this.#bytes += bytesOf(line)
+    this.#trim()
+    return news
+  }
+
+  #trim(): void {
+    while (this.#bytes > MEMORY_BYTES_MAX) {
+      const oldest = this.#lines.shift() as SaidLine
+      this.#bytes -= bytesOf(oldest)
+      this.#forgottenAt = Math.max(this.#forgottenAt, oldest.at)
+    }
+  }
+}
+
+function keyOf({ uuid, text }: SaidLine): string {
+  return `${uuid}${text}`
+}
+
+/** The size of a line in a message, with the longest age. */
+function bytesOf({ uuid, name, text }: SaidLine): number {
+  return Buffer.byteLength(JSON.stringify({ uuid, name, text, ageMs: Number.MAX_SAFE_INTEGER })) + 1
+}
