@@ -17,6 +17,14 @@ export interface WarningEvent {
    * out of time. `document-refused`: a message of a peer about a shared document exceeds a limit. `handler-failed`: a handler of a
    * service has thrown; it is emitted at most once a minute for each method. `scan-refused`: the node is on a subnet that is too
    * large for the option `scan`. `state-copied`: a peer runs with a copy of the state folder; it is emitted once after each start.
+   *
+   * Of `lyre/feeds`: `feed-waiting`: a reader waits for entries that no present node has. `feed-damaged`: entries or a position on
+   * this node's disk are damaged. `feed-unwritten`: the disk refuses a copy, a position or a sync. `feed-refused`: a peer sent
+   * something unreadable or too large for a limit.
+   *
+   * Of `lyre/leaders`: `no-majority`: too many voters of a role are missing. `no-failover`: a role has two voters, and needs both.
+   * `voters-differ`: nodes have different voters or leases for a role, or two voters have one name. `vote-unsaved`: the disk of a
+   * voter fails. `work-failed`: the work of a leader threw after its signal was aborted.
    */
   readonly code:
     | 'nobody-heard'
@@ -30,6 +38,15 @@ export interface WarningEvent {
     | 'handler-failed'
     | 'scan-refused'
     | 'state-copied'
+    | 'feed-waiting'
+    | 'feed-damaged'
+    | 'feed-unwritten'
+    | 'feed-refused'
+    | 'no-majority'
+    | 'no-failover'
+    | 'voters-differ'
+    | 'vote-unsaved'
+    | 'work-failed'
   /** The problem in a sentence. */
   readonly text: string
   /** Possible causes, the likeliest first. Empty if the node sees none. */

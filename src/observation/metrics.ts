@@ -110,6 +110,22 @@ const LIBRARY_METRICS = {
     'group',
     'state',
   ]),
+  lyre_feed_entries_total: counter(
+    'Entries of feeds by outcome: `appended`, `read`, `kept` as a copy, skipped as `expired`, or `missed` in a gap.',
+    ['feed', 'outcome'],
+  ),
+  lyre_feed_bytes: { ...gauge('Bytes that the node stores of a feed.', ['feed']), ...bytes },
+  lyre_feed_backlog_entries: gauge('Entries on the node that a reader has not finished.', [
+    'feed',
+    'reader',
+  ]),
+  lyre_feed_refused_total: counter(
+    'Messages of peers about a feed that were unreadable or exceeded a limit.',
+    ['feed'],
+  ),
+  lyre_leading: gauge('1 while the node holds a role, else 0.', ['role']),
+  lyre_leader_terms_total: counter('Terms that the node has won.', ['role']),
+  lyre_leader_voters: gauge('Voters of a role by state: `here` or `missing`.', ['role', 'state']),
 } as const
 
 /** The descriptions of all metrics by name. The label `peer` is a uuid. */

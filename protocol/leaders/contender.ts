@@ -1,0 +1,99 @@
+// A node that wants a role: the part that is the same with voters and without.
+// Spec: leaders.md.
+
+import type { Uuid } from '../base/bytes.ts'
+import { NEVER } from '../base/time.ts'
+import { type Charter, type Claim, type LeaderMessage, PAUSE_MAX_MS, RENEWALS } from './leaders.ts'
+
+/** A message for the voters, or for all nodes in the channel. Both include this node. */
+export interface ContenderEffect {
+  readonly to: 'voters' | 'all'
+  readonly message: LeaderMessage
+}
+
+/** Who has sent a message. */
+export interface Sender {
+  readonly uuid: Uuid
+  readonly name: string
+}
+
+/** The machine of a contender. All instants are on a clock that counts sleep. */
+export abstract class Contender {
+  /** While this is set, it begins no term (leaders.md 6.3). */
+  isBarred = false
+  protected readonly charter: Charter
+  protected readonly random: () => number
+  protected readonly renewalMs: number
+  /** The claim that has won. It stays after its lease has ended, until resign(). */
+  protected won: Claim | undefined
+  /** Undefined unless it leads. */
+  protected leaseEndsAt: number | undefined
+  /** When act() is due. */
+  protected actAt = NEVER
+  readonly #effects: ContenderEffect[] = []
+
+  /** @param random returns a number from 0 to below 1. */
+  constructor(charter: Charter, random: () => number) {
+    this.charter = charter
+    this.random = random
+    this.renewalMs = charter.leaseMs / RENEWALS
+  }
+
+  /** The term that it holds as of the last input. */
+  get lease(): { readonly term: number; readonly endsAt: number } | undefined {
+    const { won, leaseEndsAt: endsAt } = this
+    return won === undefined || endsAt === undefined ? undefined : { term: won.term, endsAt }
+  }
+
+  /** A node with the same charter has sent a message. */
+  handleMessage(from: Sender, message: LeaderMessage, now: number): void {
+    this.#expire(now)
+    this.hear(from, message, now)
+  }
+
+  /** Does what is due. */
+  handleTimeout(now: number): void {
+    this.#expire(now)
+    if (now >= this.actAt) this.act(now)
+  }
+
+  /** The work has ended: gives up its claim, and contends again. */
+  resign(now: number): void {
+    this.begin(now)
+    this.won = undefined
+    this.leaseEndsAt = undefined
+  }
+
+  /** The next message to send, if any. */
+  pollEffect(): ContenderEffect | undefined {
+    return this.#effects.shift()
+  }
+
+  /** When to call handleTimeout(). */
+  pollTimeout(): number {
+    return Math.min(this.actAt, this.leaseEndsAt ?? NEVER)
+  }
+
+  /** Releases its claim, if it has one, and waits for its turn. */
+  protected abstract begin(now: number): void
+  protected abstract hear(from: Sender, message: LeaderMessage, now: number): void
+  protected abstract act(now: number): void
+
+  protected send(to: ContenderEffect['to'], message: LeaderMessage): void {
+    this.#effects.push({ to, message })
+  }
+
+  protected pauseMs(): number {
+    return this.random() * PAUSE_MAX_MS
+  }
+
+  /** It then does nothing until resign(), because its work may still run. */
+  protected endLease(): void {
+    this.leaseEndsAt = undefined
+    this.actAt = NEVER
+  }
+
+  #expire(now: number): void {
+    if (now >= (this.leaseEndsAt ?? NEVER)) this.endLease()
+  }
+}

@@ -1,0 +1,99 @@
+// The messages with which nodes elect the leader of a role, and the times that all of them keep.
+// Spec: leaders.md.
+
+import { Reader, Writer } from '../base/bytes.ts'
+import { WireError } from '../base/errors.ts'
+
+/** The channel of a role, and the key of its live value, is this followed by its name. */
+export const ROLE_PREFIX = 'lyre/leaders/'
+/** With this length, the name of a file of votes fits into 255 bytes. */
+export const ROLE_BYTES_MAX = 64
+/** How many voters a role can have. */
+export const VOTERS_MAX = 7
+/** The range of `leaseMs`. */
+export const LEASE_MS = { min: 1_000, max: 3_600_000 } as const
+/** The leader uses this share of a promise. The rest covers clocks that drift, and work that takes a moment to end. */
+export const LEASE_SHARE = 0.8
+/** How often a leader renews within `leaseMs`. */
+export const RENEWALS = 5
+/** The longest random pause, which keeps contenders from asking at the same time. */
+export const PAUSE_MAX_MS = 300
+
+/** What all nodes of a role have to agree on. */
+export interface Charter {
+  /** Sorted names. Empty for a role without voters. */
+  readonly voters: readonly string[]
+  readonly leaseMs: number
+}
+
+/** One attempt to lead, and the term that may follow from it. */
+export interface Claim {
+  /** Random, so that a node that restarts with its uuid, or a copy of it, inherits no promise. */
+  readonly id: number
+  readonly term: number
+}
+
+/** A message in the channel of a role. */
+export type LeaderMessage =
+  | { readonly type: 'probe' }
+  | { readonly type: 'state'; readonly term: number; readonly waitMs: number }
+  | { readonly type: 'ask' | 'release' | 'refuse' | 'lead'; readonly claim: Claim }
+  /** Round 0 is the ASK. */
+  | { readonly type: 'renew' | 'grant'; readonly claim: Claim; readonly round: number }
+
+/** The id of a message is its place here, from 1. */
+const TYPES = ['probe', 'state', 'ask', 'renew', 'grant', 'refuse', 'release', 'lead'] as const
+
+/** Whether two nodes may take part in one election. */
+export function isSameCharter(one: Charter, other: Charter): boolean {
+  return (
+    one.leaseMs === other.leaseMs &&
+    one.voters.length === other.voters.length &&
+    one.voters.every((name, index) => name === other.voters[index])
+  )
+}
+
+/** How many voters a leader needs. */
+export function majorityOf({ voters }: Charter): number {
+  return Math.floor(voters.length / 2) + 1
+}
+
+/** A new claim. @param random returns a number from 0 to below 1. */
+export function drawClaim(term: number, random: () => number): Claim {
+  return { id: Math.floor(random() * 2 ** 48), term }
+}
+
+/** Whether both are the same attempt. */
+export function isSameClaim(one: Claim | undefined, other: Claim): boolean {
+  return one?.id === other.id && one.term === other.term
+}
+
+/** The frame of a message. */
+export function encodeLeaderMessage(charter: Charter, message: LeaderMessage): Uint8Array {
+  const writer = new Writer().u8(TYPES.indexOf(message.type) + 1)
+  writer.u32(charter.leaseMs).u8(charter.voters.length)
+  for (const name of charter.voters) writer.text1(name)
+  if (message.type === 'state') writer.u64(message.term).u32(message.waitMs)
+  if ('claim' in message) writer.u64(message.claim.id).u64(message.claim.term)
+  if ('round' in message) writer.u64(message.round)
+  return writer.finish()
+}
+
+/** Reads a frame. Later versions may add bytes at its end. @throws WireError if it is no message. */
+export function decodeLeaderMessage(frame: Uint8Array): {
+  readonly charter: Charter
+  readonly message: LeaderMessage
+} {
+  const reader = new Reader(frame, 'leaders.md 2.1')
+  const type = TYPES[reader.u8() - 1]
+  if (type === undefined) throw new WireError('leaders.md 2.1', 'an unknown message')
+  const leaseMs = reader.u32()
+  const charter = { leaseMs, voters: Array.from({ length: reader.u8() }, () => reader.text1()) }
+  if (type === 'probe') return { charter, message: { type } }
+  if (type === 'state') {
+    return { charter, message: { type, term: reader.u64(), waitMs: reader.u32() } }
+  }
+  const claim = { id: reader.u64(), term: reader.u64() }
+  if (type !== 'renew' && type !== 'grant') return { charter, message: { type, claim } }
+  return { charter, message: { type, claim, round: reader.u64() } }
+}

@@ -1,0 +1,127 @@
+// A contender for a role with voters: it probes, asks a majority for a term, and renews its lease.
+// Spec: leaders.md.
+
+import { NEVER } from '../base/time.ts'
+import { Contender, type Sender } from './contender.ts'
+import {
+  type Charter,
+  type Claim,
+  drawClaim,
+  isSameClaim,
+  LEASE_SHARE,
+  type LeaderMessage,
+  majorityOf,
+} from './leaders.ts'
+
+/** A claim, from its ASK until its RELEASE. */
+interface Attempt {
+  readonly claim: Claim
+  /** By round: when the lease ends if a majority grants it. Past instants are removed. */
+  readonly requests: Map<number, number>
+  /** By voter: that instant for the last round that it has granted. */
+  readonly grants: Map<string, number>
+  readonly refusers: Set<string>
+  round: number
+}
+
+/** Leads while a majority of the voters backs it. */
+export class MajorityContender extends Contender {
+  /** By voter: when it is free, as it has answered since the last PROBE. */
+  readonly #freeAt = new Map<string, number>()
+  /** The highest term in these answers. */
+  #term = 0
+  /** Whether the answers are recent enough for an ASK. */
+  #isProbing = false
+  #attempt: Attempt | undefined
+
+  constructor(charter: Charter, random: () => number, now: number) {
+    super(charter, random)
+    this.begin(now)
+  }
+
+  protected begin(now: number): void {
+    const claim = this.#attempt?.claim
+    if (claim !== undefined) this.send('all', { type: 'release', claim })
+    this.#attempt = undefined
+    this.#isProbing = false
+    this.actAt = now + this.pauseMs()
+  }
+
+  protected act(now: number): void {
+    if (this.#attempt === undefined) this.#probe(now)
+    else if (this.won === undefined) this.begin(now)
+    else this.#renew(this.#attempt, now)
+  }
+
+  protected hear({ name }: Sender, message: LeaderMessage, now: number): void {
+    const attempt = this.#attempt
+    if (message.type === 'release' && attempt === undefined) {
+      this.actAt = Math.min(this.actAt, now + this.pauseMs())
+    }
+    if (!this.charter.voters.includes(name)) return
+    if (message.type === 'state') this.#handleState(name, message, now)
+    else if ('claim' in message && attempt && isSameClaim(attempt.claim, message.claim)) {
+      if (message.type === 'grant') this.#handleGrant(attempt, name, message.round, now)
+      else if (message.type === 'refuse') this.#handleRefusal(attempt, name, now)
+    }
+  }
+
+  #probe(now: number): void {
+    this.#freeAt.clear()
+    this.#term = 0
+    this.#isProbing = !this.isBarred
+    this.actAt = now + this.renewalMs + this.pauseMs()
+    if (this.#isProbing) this.send('voters', { type: 'probe' })
+  }
+
+  #handleState(name: string, state: { term: number; waitMs: number }, now: number): void {
+    this.#freeAt.set(name, now + Math.min(state.waitMs, this.charter.leaseMs))
+    this.#term = Math.max(this.#term, state.term)
+    if (!this.#isProbing) return
+    const freeAt = [...this.#freeAt.values()].sort((a, b) => a - b)[majorityOf(this.charter) - 1]
+    if (freeAt === undefined) return
+    if (freeAt <= now) this.#ask(now)
+    else this.actAt = freeAt + this.pauseMs()
+  }
+
+  #ask(now: number): void {
+    const claim = drawClaim(this.#term + 1, this.random)
+    const endsAt = now + LEASE_SHARE * this.charter.leaseMs
+    const requests = new Map([[0, endsAt]])
+    this.#attempt = { claim, requests, grants: new Map(), refusers: new Set(), round: 0 }
+    this.#isProbing = false
+    this.actAt = endsAt
+    this.send('voters', { type: 'ask', claim })
+  }
+
+  #renew(attempt: Attempt, now: number): void {
+    const { claim, requests } = attempt
+    for (const [round, endsAt] of requests) if (endsAt <= now) requests.delete(round)
+    const round = ++attempt.round
+    requests.set(round, now + LEASE_SHARE * this.charter.leaseMs)
+    this.actAt = now + this.renewalMs
+    this.send('voters', { type: 'renew', claim, round })
+  }
+
+  #handleGrant(attempt: Attempt, name: string, round: number, now: number): void {
+    const { claim, requests, grants } = attempt
+    const grantEndsAt = requests.get(round)
+    const hasLapsed = this.won !== undefined && this.leaseEndsAt === undefined
+    if (grantEndsAt === undefined || hasLapsed) return
+    grants.set(name, Math.max(grantEndsAt, grants.get(name) ?? -NEVER))
+    const endsAt = [...grants.values()].sort((a, b) => b - a)[majorityOf(this.charter) - 1]
+    if (endsAt === undefined || endsAt <= now) return
+    this.leaseEndsAt = endsAt
+    if (this.won !== undefined) return
+    this.won = claim
+    // The disks of the voters may have used up much of the first lease.
+    this.#renew(attempt, now)
+  }
+
+  /** It does not wait for voters that have not answered the PROBE, because they may be without power. */
+  #handleRefusal({ refusers }: Attempt, name: string, now: number): void {
+    refusers.add(name)
+    const hopes = [...this.#freeAt.keys()].filter((voter) => !refusers.has(voter))
+    if (this.won === undefined && hopes.length < majorityOf(this.charter)) this.begin(now)
+  }
+}

@@ -1,0 +1,63 @@
+// What the nodes of a role say about themselves in live values, and what follows from all of it.
+// Spec: leaders.md.
+
+import type { Sender } from './contender.ts'
+import { type Charter, isSameCharter, VOTERS_MAX } from './leaders.ts'
+
+/** The live value of a node that votes or contends. */
+export interface Standing extends Charter {
+  /** Whether it is a voter whose disk works. */
+  readonly votes: boolean
+  readonly contends: boolean
+  /** The term that it holds, or 0. */
+  readonly leads: number
+}
+
+/** A node of a role. */
+export interface Member extends Sender, Standing {}
+
+/** What the members of a role mean for the nodes with one charter. */
+export interface Census {
+  /** Voters for which no node votes. */
+  readonly missing: readonly string[]
+  /** Voters for which several nodes vote. */
+  readonly doubled: readonly string[]
+  /** Members with another charter. */
+  readonly strangers: readonly Member[]
+}
+
+/** @returns undefined if the value is no standing. */
+export function readStanding(value: unknown): Standing | undefined {
+  const { voters, leaseMs, votes, contends, leads } = Object(value)
+  const isList =
+    Array.isArray(voters) &&
+    voters.length <= VOTERS_MAX &&
+    voters.every((name) => typeof name === 'string')
+  if (!isList || !Number.isSafeInteger(leaseMs) || !Number.isSafeInteger(leads)) return undefined
+  return { voters, leaseMs, votes: votes === true, contends: contends === true, leads }
+}
+
+/** The member that leads with the highest term, and then with the lowest uuid. */
+export function leaderAmong(members: readonly Member[]): Member | undefined {
+  return members
+    .filter(({ leads }) => leads > 0)
+    .sort((one, other) => other.leads - one.leads || (one.uuid < other.uuid ? -1 : 1))[0]
+}
+
+/** The charter that most members have. @param members at least one. */
+export function commonCharter(members: readonly Member[]): Charter {
+  const countOf = (one: Member) => members.filter((other) => isSameCharter(one, other)).length
+  const counts = members.map(countOf)
+  return members[counts.indexOf(Math.max(...counts))] as Member
+}
+
+/** Compares the members with a charter. */
+export function takeCensus(charter: Charter, members: readonly Member[]): Census {
+  const voting = members.filter((member) => member.votes && isSameCharter(charter, member))
+  const countOf = (voter: string) => voting.filter(({ name }) => name === voter).length
+  return {
+    missing: charter.voters.filter((voter) => countOf(voter) === 0),
+    doubled: charter.voters.filter((voter) => countOf(voter) > 1),
+    strangers: members.filter((member) => !isSameCharter(charter, member)),
+  }
+}

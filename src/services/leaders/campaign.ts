@@ -1,0 +1,207 @@
+// Runs the contender of a role, and the work of the program in each term that it wins.
+// Spec: leaders.md.
+
+import { NEVER } from '../../../protocol/base/time.ts'
+import type { Contender, Sender } from '../../../protocol/leaders/contender.ts'
+import { LEASE_SHARE, type LeaderMessage } from '../../../protocol/leaders/leaders.ts'
+import { MajorityContender } from '../../../protocol/leaders/majority-contender.ts'
+import { VoterlessContender } from '../../../protocol/leaders/voterless-contender.ts'
+import { onAbort } from '../../base/signals.ts'
+import type { NodeClock } from '../../base/node-clock.ts'
+import type { Role, RoleContender } from './role.ts'
+import type { Leadership, Lease } from './types.ts'
+import { warn } from './warnings.ts'
+
+/** The work of a leader. */
+export type Work<Result> = (leadership: Leadership) => Result | PromiseLike<Result>
+
+/** A term, from its beginning until its work has ended. */
+interface Reign {
+  readonly term: number
+  readonly ending: AbortController
+  readonly listeners: Set<(lease: Lease) => void>
+  endsAt: number
+}
+
+/** One call of whileLeader(). */
+export class Campaign implements RoleContender {
+  termCount = 0
+  readonly #role: Role
+  readonly #clock: NodeClock
+  readonly #machine: Contender
+  #reign: Reign | undefined
+  /** Ends the wait for a term. */
+  #wake: (() => void) | undefined
+  #timer: { readonly at: number; readonly cancel: () => void } | undefined
+  #isDraining = false
+  #isOver = false
+
+  constructor(role: Role) {
+    const { lyre, charter } = role
+    const [random, now] = [() => lyre.random(), lyre.clock.uptime()]
+    this.#role = role
+    this.#clock = lyre.clock
+    this.#machine =
+      charter.voters.length === 0
+        ? new VoterlessContender(charter, random, now, lyre.uuid)
+        : new MajorityContender(charter, random, now)
+  }
+
+  /** The term that it holds, or 0. */
+  get leads(): number {
+    return this.#machine.lease?.term ?? 0
+  }
+
+  /** A node with the same charter has sent a message. */
+  handleMessage(from: Sender, message: LeaderMessage): void {
+    if (this.#isOver) return
+    this.#machine.handleMessage(from, message, this.#clock.uptime())
+    this.#drain()
+  }
+
+  /** Runs the work in each term, until it ends by itself or `signal` is aborted. */
+  async run<Result>(work: Work<Result>, signal: AbortSignal): Promise<Result | undefined> {
+    const { lyre } = this.#role
+    const detach = this.#role.attach(this)
+    const unlisten = onAbort(signal, () => {
+      this.#wake?.()
+      this.#reign?.ending.abort(signal.reason)
+    })
+    // Work that outlasts the node must not keep its timers running.
+    const end = () => this.#end()
+    lyre.on('stop', end)
+    try {
+      while (!signal.aborted) {
+        await this.#nextTerm()
+        const { lease } = this.#machine
+        const outcome = signal.aborted ? undefined : lease && (await this.#lead(lease, work))
+        if (outcome !== undefined) return outcome.result
+        this.#resign()
+      }
+      return undefined
+    } finally {
+      this.#resign()
+      this.#end()
+      lyre.off('stop', end)
+      unlisten()
+      detach()
+    }
+  }
+
+  #nextTerm(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve
+      this.#drain()
+    })
+  }
+
+  /** @returns undefined if the work has ended because the term did. */
+  async #lead<Result>(
+    { term, endsAt }: { readonly term: number; readonly endsAt: number },
+    work: Work<Result>,
+  ): Promise<{ readonly result: Result } | undefined> {
+    const reign: Reign = { term, endsAt, ending: new AbortController(), listeners: new Set() }
+    const leadership = this.#leadershipOf(reign)
+    const { signal, isLeader } = leadership
+    // Work may see that the lease has run out before the timer does.
+    const isCutShort = () => signal.aborted || !isLeader()
+    this.#reign = reign
+    this.termCount++
+    try {
+      const result = await work(leadership)
+      return isCutShort() ? undefined : { result }
+    } catch (error) {
+      if (!isCutShort()) throw error
+      const { name, message = String(error) } = Object(error)
+      if (error !== signal.reason && name !== 'AbortError') {
+        const text = `the work of ${this.#role.name} failed at the end of its term: ${message}`
+        warn(this.#role.lyre, 'handler-failed', text)
+      }
+      return undefined
+    } finally {
+      this.#reign = undefined
+      reign.ending.abort(this.#reason('has ended'))
+    }
+  }
+
+  #leadershipOf(reign: Reign): Leadership {
+    const isLeader = () =>
+      this.#reign === reign &&
+      !this.#isOver &&
+      this.#clock.uptime() < (this.#machine.lease?.endsAt ?? -NEVER)
+    return {
+      term: this.#role.charter.voters.length === 0 ? undefined : reign.term,
+      signal: reign.ending.signal,
+      isLeader,
+      lease: () => this.#leaseOf(reign),
+      onRenew: (listener) => {
+        reign.listeners.add(listener)
+        return () => void reign.listeners.delete(listener)
+      },
+    }
+  }
+
+  #leaseOf({ endsAt }: Reign): Lease {
+    const { leaseMs } = this.#role.charter
+    return { endsAt, promisesEndAt: endsAt + leaseMs - LEASE_SHARE * leaseMs }
+  }
+
+  #resign(): void {
+    this.#machine.resign(this.#clock.uptime())
+    this.#drain()
+  }
+
+  #end(): void {
+    this.#isOver = true
+    this.#timer?.cancel()
+  }
+
+  /** The own voter answers at once, so this can be called from within itself. */
+  #drain(): void {
+    if (this.#isDraining || this.#isOver) return
+    const machine = this.#machine
+    this.#isDraining = true
+    try {
+      for (let effect = machine.pollEffect(); effect; effect = machine.pollEffect()) {
+        this.#role.post(effect)
+      }
+    } finally {
+      this.#isDraining = false
+    }
+    this.#arm(machine.pollTimeout())
+    this.#role.publish()
+    this.#tellWork()
+  }
+
+  #arm(at: number): void {
+    if (at === this.#timer?.at) return
+    this.#timer?.cancel()
+    this.#timer = undefined
+    if (at === NEVER) return
+    // At least a millisecond, so that time advances however the two clocks round.
+    const cancel = this.#clock.schedule(Math.max(1, at - this.#clock.uptime()), () => {
+      this.#timer = undefined
+      this.#machine.isBarred = this.#role.hasForeignLeader
+      this.#machine.handleTimeout(this.#clock.uptime())
+      this.#drain()
+    })
+    this.#timer = { at, cancel }
+  }
+
+  #tellWork(): void {
+    const [reign, { lease }] = [this.#reign, this.#machine]
+    if (reign === undefined) {
+      if (lease !== undefined) this.#wake?.()
+    } else if (lease === undefined) reign.ending.abort(this.#reason('is lost'))
+    else if (lease.endsAt > reign.endsAt) {
+      reign.endsAt = lease.endsAt
+      const renewed = this.#leaseOf(reign)
+      for (const listener of reign.listeners) listener(renewed)
+    }
+  }
+
+  #reason(what: string): Error {
+    const error = new Error(`the term as the leader of ${this.#role.name} ${what}`)
+    return Object.assign(error, { name: 'AbortError' })
+  }
+}

@@ -1,0 +1,69 @@
+// Checks the arguments of `lyre/leaders`.
+
+import {
+  type Charter,
+  LEASE_MS,
+  ROLE_BYTES_MAX,
+  VOTERS_MAX,
+} from '../../../protocol/leaders/leaders.ts'
+import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
+import { UsageError } from '../../errors.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import type { LeaderOptions } from './types.ts'
+
+const DEFAULT_LEASE_MS = 5_000
+
+/** @throws UsageError if it is not the name of a role. */
+export function checkRole(role: string): void {
+  if (typeof role === 'string' && /^[^\p{Cc}\p{Cs}]+$/u.test(role) && fits(role, ROLE_BYTES_MAX)) {
+    return
+  }
+  throw new UsageError(
+    `a role is a text of 1 to ${ROLE_BYTES_MAX} bytes without control characters`,
+  )
+}
+
+/** @throws UsageError if an option is wrong, or if the node is a voter without a state folder. */
+export function charterOf(lyre: Lyre, options: LeaderOptions | undefined): Charter {
+  const { voters, leaseMs = DEFAULT_LEASE_MS, signal } = options ?? {}
+  if (!Number.isInteger(leaseMs) || leaseMs < LEASE_MS.min || leaseMs > LEASE_MS.max) {
+    throw new UsageError(
+      `leaseMs has to be an integer from ${LEASE_MS.min} to ${LEASE_MS.max}, not ${String(leaseMs)}`,
+    )
+  }
+  if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
+    throw new UsageError('signal has to be an AbortSignal')
+  }
+  if (voters === 'none') return { voters: [], leaseMs }
+  checkVoters(voters)
+  if (voters.includes(lyre.name) && lyre.stableId === undefined) {
+    throw new UsageError(
+      `${lyre.name} is a voter and has to remember its votes: set the option state (--state)`,
+    )
+  }
+  return { voters: [...voters].sort(), leaseMs }
+}
+
+function checkVoters(voters: unknown): asserts voters is readonly string[] {
+  if (!Array.isArray(voters)) {
+    const hint = typeof voters === 'string' ? `, not the text "${voters}": split it first` : ''
+    throw new UsageError(
+      `voters has to be a list of node names, such as ['pi-1', 'pi-2', 'nas'], or 'none'${hint}`,
+    )
+  }
+  if (voters.length === 0 || voters.length > VOTERS_MAX) {
+    throw new UsageError(`voters has to name 1 to ${VOTERS_MAX} nodes, not ${voters.length}`)
+  }
+  for (const [index, name] of voters.entries()) {
+    if (typeof name !== 'string' || name === '' || !fits(name, TEXT_BYTES_MAX)) {
+      throw new UsageError(
+        `voter ${index + 1} has to be the name of a node: a text of 1 to ${TEXT_BYTES_MAX} bytes`,
+      )
+    }
+    if (name !== name.trim()) throw new UsageError(`remove the spaces around the voter "${name}"`)
+    if (voters.indexOf(name) < index) throw new UsageError(`voters names ${name} twice`)
+  }
+  if (voters.length === 1 && voters[0] === 'none') {
+    throw new UsageError(`for a role without voters, write voters: 'none', not ['none']`)
+  }
+}

@@ -1,0 +1,99 @@
+// The members of roles, as live values show them.
+// Spec: leaders.md.
+
+import { ROLE_PREFIX } from '../../../protocol/leaders/leaders.ts'
+import { type Member, readStanding, type Standing } from '../../../protocol/leaders/members.ts'
+import type { ValueEvent } from '../../base/events.ts'
+import type { Lyre } from '../../node/lyre.ts'
+
+/** No event says that a silent peer answers again, so watchers look this often. */
+const SILENT_CHECK_MS = 1_000
+
+const rosters = new WeakMap<Lyre, Roster>()
+
+/** The roster of a node. From the first call on, the node wants the values of all roles. */
+export function rosterOf(lyre: Lyre): Roster {
+  const roster = rosters.get(lyre) ?? new Roster(lyre)
+  rosters.set(lyre, roster)
+  return roster
+}
+
+/** The members of all roles that one node sees. */
+export class Roster {
+  readonly #lyre: Lyre
+  readonly #own = new Map<string, Standing>()
+  readonly #watchers = new Set<{ readonly role: string; readonly changed: () => void }>()
+  #cancelCheck: (() => void) | undefined
+
+  constructor(lyre: Lyre) {
+    this.#lyre = lyre
+    lyre.want(`${ROLE_PREFIX}*`)
+    lyre.on('value', ({ key }: ValueEvent) => {
+      if (key.startsWith(ROLE_PREFIX)) this.#tell(key.slice(ROLE_PREFIX.length))
+    })
+    lyre.on('silent', () => this.#checkSilent())
+    lyre.on('stop', () => this.#checkSilent())
+  }
+
+  /** Sets the standing of this node, or takes it back. @throws UsageError if the node has too many values. */
+  publish(role: string, standing: Standing | undefined): void {
+    if (JSON.stringify(standing) === JSON.stringify(this.#own.get(role))) return
+    this.#lyre.set(ROLE_PREFIX + role, standing)
+    if (standing === undefined) this.#own.delete(role)
+    else this.#own.set(role, standing)
+    this.#tell(role)
+  }
+
+  /** The names of all roles that have a value, sorted. */
+  roles(): string[] {
+    const keys = this.#lyre.values().map(({ key }) => key)
+    const theirs = keys.filter((key) => key.startsWith(ROLE_PREFIX))
+    const roles = theirs.map((key) => key.slice(ROLE_PREFIX.length))
+    return [...new Set([...roles, ...this.#own.keys()])].sort()
+  }
+
+  /** The members of a role with this node, sorted by name. Silent peers are left out, because they may be without power. */
+  members(role: string): Member[] {
+    const lyre = this.#lyre
+    const silent = this.#silentPeers()
+    const said = lyre.values(ROLE_PREFIX + role).filter(({ peer }) => !silent.has(peer.uuid))
+    return [...said, { peer: lyre, value: this.#own.get(role) }]
+      .flatMap(({ peer: { uuid, name }, value }) => {
+        const standing = readStanding(value)
+        return standing === undefined ? [] : [{ uuid, name, ...standing }]
+      })
+      .sort((one, other) => (one.name + one.uuid < other.name + other.uuid ? -1 : 1))
+  }
+
+  /** Calls back when the members of a role may have changed. @returns a function that ends this. */
+  watch(role: string, changed: () => void): () => void {
+    const watcher = { role, changed }
+    this.#watchers.add(watcher)
+    if (this.#cancelCheck === undefined) this.#planCheck()
+    return () => void this.#watchers.delete(watcher)
+  }
+
+  #tell(role?: string): void {
+    for (const watcher of this.#watchers) {
+      if (role === undefined || role === watcher.role) watcher.changed()
+    }
+  }
+
+  #checkSilent(): void {
+    this.#cancelCheck?.()
+    this.#planCheck()
+    this.#tell()
+  }
+
+  #planCheck(): void {
+    const isNeeded = this.#watchers.size > 0 && this.#silentPeers().size > 0
+    this.#cancelCheck = isNeeded
+      ? this.#lyre.clock.schedule(SILENT_CHECK_MS, () => this.#checkSilent())
+      : undefined
+  }
+
+  #silentPeers(): Set<string> {
+    const { peers } = this.#lyre.diagnostics()
+    return new Set(peers.filter(({ state }) => state === 'silent').map(({ uuid }) => uuid))
+  }
+}

@@ -1,0 +1,65 @@
+// The two files in which a voter keeps its last vote. They are overwritten one after the other, so one of them is always whole.
+// Spec: leaders.md.
+
+import { decodeVote, encodeVote, type Vote, voteFilesOf } from '../../../protocol/leaders/votes.ts'
+import { closeAfter, isMissing } from '../../base/files.ts'
+import type { Disk } from '../../host.ts'
+import type { Lyre } from '../../node/lyre.ts'
+
+/** The files of one role. */
+export class VoteFiles {
+  readonly #disk: Disk
+  /** In the order of writing. */
+  readonly #paths: readonly string[]
+
+  private constructor(disk: Disk, paths: readonly string[]) {
+    this.#disk = disk
+    this.#paths = paths
+  }
+
+  /**
+   * Reads the last vote, and writes it again, which repairs a damaged copy and shows whether the disk works.
+   * @returns `isLost`: both copies were damaged.
+   * @throws the errors of the disk.
+   */
+  static async open(
+    lyre: Lyre,
+    role: string,
+    leaseMs: number,
+  ): Promise<{ readonly files: VoteFiles; readonly vote: Vote; readonly isLost: boolean }> {
+    const { disk } = lyre
+    const folder = await lyre.stateFolder('leaders')
+    const paths = voteFilesOf(role).map((name) => disk.path.join(folder, name))
+    const copies = await Promise.all(paths.map((path) => readCopy(disk, path)))
+    const [first, second] = copies.map((copy) => (typeof copy === 'object' ? copy : undefined))
+    const isFirstBest = (first?.claim.term ?? -1) > (second?.claim.term ?? -1)
+    const best = isFirstBest ? first : second
+    const files = new VoteFiles(disk, isFirstBest ? paths.reverse() : paths)
+    const vote = {
+      claim: best?.claim ?? { id: 0, term: 0 },
+      leaseMs: Math.max(leaseMs, first?.leaseMs ?? 0, second?.leaseMs ?? 0),
+    }
+    await files.save(vote)
+    await disk.sync(folder)
+    return { files, vote, isLost: copies.every((copy) => copy === 'damaged') }
+  }
+
+  /** Resolves when both copies are on the disk. @throws the errors of the disk; open the files again then. */
+  async save(vote: Vote): Promise<void> {
+    const bytes = encodeVote(vote)
+    for (const path of this.#paths) {
+      await closeAfter(this.#disk.open(path, 'c'), (file) => file.writeFile(bytes, { flush: true }))
+    }
+  }
+}
+
+async function readCopy(disk: Disk, path: string): Promise<Vote | 'damaged' | 'missing'> {
+  try {
+    const copy = decodeVote(await disk.readFile(path))
+    if (copy === 'later') throw new Error(`a later version of Lyre has written ${path}`)
+    return copy
+  } catch (error) {
+    if (isMissing(error)) return 'missing'
+    throw error
+  }
+}

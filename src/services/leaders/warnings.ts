@@ -1,0 +1,63 @@
+// The warnings of a node about its roles.
+
+import { type Charter, majorityOf } from '../../../protocol/leaders/leaders.ts'
+import type { Census } from '../../../protocol/leaders/members.ts'
+import type { WarningEvent } from '../../base/events.ts'
+import type { Lyre } from '../../node/lyre.ts'
+
+type Code = WarningEvent['code']
+
+/** Emits a warning in a turn of its own, so that a handler that throws cannot disturb an election. */
+export function warn(lyre: Lyre, code: Code, text: string): void {
+  lyre.clock.defer(() => lyre.emit('warning', { type: 'warning', code, text, causes: [] }))
+}
+
+/** Warns once of each problem that two checks in a row find, because nodes never start at the same moment. */
+export class RoleWarnings {
+  readonly #lyre: Lyre
+  readonly #role: string
+  readonly #charter: Charter
+  /** By text: whether it has been reported. */
+  #found = new Map<string, boolean>()
+
+  constructor(lyre: Lyre, role: string, charter: Charter) {
+    this.#lyre = lyre
+    this.#role = role
+    this.#charter = charter
+    if (charter.voters.length !== 2) return
+    const text = `${role} has two voters and needs both, so it has no leader when one fails: add a third voter`
+    warn(lyre, 'no-failover', text)
+  }
+
+  /** Call it at a steady pace. */
+  check(census: Census): void {
+    const before = this.#found
+    this.#found = new Map()
+    for (const [code, text] of this.#problems(census)) {
+      if (before.get(text) === false) warn(this.#lyre, code, text)
+      this.#found.set(text, before.has(text))
+    }
+  }
+
+  *#problems({ missing, doubled, strangers }: Census): Iterable<[Code, string]> {
+    const [role, charter] = [this.#role, this.#charter]
+    const [stranger] = strangers
+    if (stranger !== undefined) {
+      const text = `${stranger.name} has ${describe(stranger)} for ${role}, but this node has ${describe(charter)}`
+      yield ['voters-differ', `${text}; they do not vote for each other: give all nodes the same`]
+    }
+    for (const name of doubled) {
+      const text = `several voters of ${role} have the name ${name}, so their votes do not count`
+      yield ['voters-differ', `${text}: give each node its own name`]
+    }
+    const absent = [...missing, ...doubled].sort()
+    if (absent.length > 0 && charter.voters.length - absent.length < majorityOf(charter)) {
+      const text = `${role} can have no leader, because it needs ${majorityOf(charter)} of ${charter.voters.length} voters`
+      yield ['no-majority', `${text}. Missing: ${absent.join(', ')}`]
+    }
+  }
+}
+
+function describe({ voters, leaseMs }: Charter): string {
+  return `${voters.length === 0 ? 'no voters' : `the voters ${voters.join(', ')}`} and a lease of ${leaseMs} ms`
+}

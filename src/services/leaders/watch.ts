@@ -1,0 +1,81 @@
+// Who leads, for nodes that only look.
+// Spec: leaders.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import {
+  commonCharter,
+  leaderAmong,
+  type Member,
+  takeCensus,
+} from '../../../protocol/leaders/members.ts'
+import { UsageError } from '../../errors.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import { checkRole } from './options.ts'
+import { rosterOf } from './roster.ts'
+import type { Leader, RoleStatus } from './types.ts'
+
+/**
+ * Calls back with the leader of a role, if it has one, and then with each change. The news may be some seconds old: only the
+ * leader's own isLeader() is exact. This also works before start().
+ * @returns a function that ends this.
+ * @throws UsageError if an argument is wrong.
+ */
+export function watchLeader(
+  lyre: Lyre,
+  role: string,
+  listener: (leader: Leader | undefined) => void,
+): () => void {
+  checkRole(role)
+  if (typeof listener !== 'function') throw new UsageError('watchLeader() takes a function')
+  const roster = rosterOf(lyre)
+  /** Terms that a later one has followed. Their leaders still claim them if they have lost power. */
+  let ended = new Map<Uuid, number>()
+  let told: Member | undefined
+  let isWatching = true
+  const look = () => {
+    if (!isWatching) return
+    const claimants = roster.members(role).filter(({ leads }) => leads > 0)
+    const leader = leaderAmong(claimants.filter(({ uuid, leads }) => ended.get(uuid) !== leads))
+    const former = claimants.filter((member) => member !== leader && member.voters.length > 0)
+    ended = new Map(former.map(({ uuid, leads }) => [uuid, leads]))
+    if (leader?.uuid === told?.uuid && leader?.leads === told?.leads) return
+    told = leader
+    listener(leader && leaderOf(leader))
+  }
+  // In a turn of its own, so that a listener that throws cannot disturb an election.
+  const lookSoon = () => lyre.clock.defer(look)
+  const unwatch = roster.watch(role, lookSoon)
+  lookSoon()
+  return () => {
+    isWatching = false
+    unwatch()
+  }
+}
+
+/**
+ * All roles that this node or a peer votes or contends for, sorted by name. As with `lyre.values()`, the roles of peers arrive a
+ * moment after the first call: make it before start().
+ */
+export function listRoles(lyre: Lyre): RoleStatus[] {
+  const roster = rosterOf(lyre)
+  return roster.roles().flatMap((role) => {
+    const members = roster.members(role)
+    if (members.length === 0) return []
+    const charter = commonCharter(members)
+    const { missing, doubled, strangers } = takeCensus(charter, members)
+    const leader = leaderAmong(members)
+    return {
+      role,
+      leader: leader && leaderOf(leader),
+      voters: charter.voters.length === 0 ? ('none' as const) : [...charter.voters],
+      leaseMs: charter.leaseMs,
+      missing: [...missing, ...doubled].sort(),
+      contenders: members.filter(({ contends }) => contends).map(({ name }) => name),
+      disagreeing: strangers.map(({ name }) => name),
+    }
+  })
+}
+
+function leaderOf({ name, uuid, voters, leads }: Member): Leader {
+  return { name, uuid, term: voters.length === 0 ? undefined : leads }
+}
