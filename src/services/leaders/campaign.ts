@@ -6,8 +6,8 @@ import type { Contender, Sender } from '../../../protocol/leaders/contender.ts'
 import { LEASE_SHARE, type LeaderMessage } from '../../../protocol/leaders/leaders.ts'
 import { MajorityContender } from '../../../protocol/leaders/majority-contender.ts'
 import { VoterlessContender } from '../../../protocol/leaders/voterless-contender.ts'
-import { onAbort } from '../../base/signals.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
+import { onAbort } from '../../base/signals.ts'
 import type { Role, RoleContender } from './role.ts'
 import type { Leadership, Lease } from './types.ts'
 import { warn } from './warnings.ts'
@@ -115,7 +115,7 @@ export class Campaign implements RoleContender {
       const { name, message = String(error) } = Object(error)
       if (error !== signal.reason && name !== 'AbortError') {
         const text = `the work of ${this.#role.name} failed at the end of its term: ${message}`
-        warn(this.#role.lyre, 'handler-failed', text)
+        warn(this.#role.lyre, 'work-failed', text)
       }
       return undefined
     } finally {

@@ -1,5 +1,6 @@
 // The entry `lyre/leaders`: one node at a time holds a role.
 
+export { vote, whileLeader } from './take-part.ts'
 export type {
   Leader,
   LeaderOptions,
@@ -8,3 +9,4 @@ export type {
   RoleStatus,
   VoteOptions,
 } from './types.ts'
+export { listRoles, watchLeader } from './watch.ts'

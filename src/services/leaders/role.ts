@@ -60,8 +60,9 @@ export class Role {
     const roles = rolesOf.get(lyre) ?? new Map<string, Role>()
     rolesOf.set(lyre, roles)
     let role = roles.get(name)
-    if (role === undefined || role.#closed !== undefined) {
-      role = new Role(lyre, name, charter, role && role.#closed)
+    const closed = role === undefined ? undefined : role.#closed
+    if (role === undefined || closed !== undefined) {
+      role = new Role(lyre, name, charter, closed)
       roles.set(name, role)
     } else if (!isSameCharter(role.charter, charter)) {
       throw new UsageError(`this node already has other voters or another leaseMs for ${name}`)

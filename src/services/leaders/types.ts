@@ -18,7 +18,7 @@ export interface LeaderOptions extends Omit<VoteOptions, 'voters'> {
   readonly voters: readonly string[] | 'none'
 }
 
-/** Two instants on `lyre.clock.uptime()`, on which all processes of a machine agree. Without voters, both are Infinity. */
+/** Two instants on `lyre.clock.uptime()`, on which all processes of a machine agree. */
 export interface Lease {
   /** From then on, isLeader() is false. */
   readonly endsAt: number
@@ -55,7 +55,7 @@ export interface RoleStatus {
   /** The list that most of its nodes have, sorted. */
   readonly voters: readonly string[] | 'none'
   readonly leaseMs: number
-  /** The voters that are not here, or cannot vote. */
+  /** The voters that are not here, cannot save their votes, or share their name. */
   readonly missing: readonly string[]
   /** The names of the nodes that lead or want to. */
   readonly contenders: readonly string[]
