@@ -19,7 +19,7 @@ export interface StoreOptions {
   readonly bytesMax: number
   /** The age beyond which entries are deleted. Default: none. */
   readonly keepMs?: number | undefined
-  /** How long entries may wait for their sync. */
+  /** How long entries may wait in memory. They are visible meanwhile. */
   readonly syncMs: number
   /** Called after logs() has changed: new entries are visible, or retention or damage took some. */
   readonly onChange: () => void
@@ -60,6 +60,8 @@ export interface Journal {
   load(): Promise<Uint8Array | undefined>
   /** Resolves when this state, or a later one, is synced. Each call writes to the card. Rejects with the error of the disk. */
   save(state: Uint8Array): Promise<void>
+  /** Saves the state within `syncMs`, together with the entries, which spares the card. A failure goes to `onProblem`. */
+  saveLater(state: Uint8Array): void
 }
 
 /** The logs of one feed on one node. */
@@ -80,9 +82,9 @@ export interface Store {
   read(logId: string, from: number, bytesMax: number): Promise<Excerpt>
   /** The mark at a number, also if it was thinned. It ends where the epoch ends in this log. Undefined if it is no longer known. */
   markAt(logId: string, number: number): Promise<Mark | undefined>
-  /** @param name lower-case letters. The same name gives the same object. */
+  /** @param name lower-case letters, and not `clock`. The same name gives the same object. */
   journal(name: string): Journal
-  /** Resolves when all earlier entries are synced. */
+  /** Resolves when all earlier entries and states are synced. */
   sync(): Promise<void>
   /** Finishes what was begun, syncs, and closes all files. Later calls of the store reject. */
   close(): Promise<void>

@@ -1,0 +1,155 @@
+// The files of a feed in the state folder. Its folder is created with its first file.
+
+import { NO_BYTES } from '../../../../protocol/base/bytes.ts'
+import { BLOCK_BYTES } from '../../../../protocol/feeds/retention.ts'
+import { folderNameOf } from '../../../../protocol/feeds/store-names.ts'
+import { closeAfter, codeOf, isMissing } from '../../../base/files.ts'
+import type { DiskFile } from '../../../host.ts'
+import type { Lyre } from '../../../node/lyre.ts'
+import type { Files } from './files.ts'
+
+/** So many segments stay open for writing. */
+const OPEN_MAX = 4
+/** The errors of a disk that has no folder for feeds, and cannot create one now. */
+const UNWRITABLE: readonly unknown[] = ['EROFS', 'ENOSPC', 'EDQUOT']
+
+const ignore = () => {}
+
+/** The files of a feed on the disk of a node. */
+export class DiskFiles implements Files {
+  readonly #lyre: Lyre
+  readonly #folderName: string
+  /** Undefined until the state folder has a folder for feeds. */
+  #folder: string | undefined
+  #isFolderSynced = false
+  /** The least recently written file comes first. */
+  readonly #open = new Map<string, DiskFile>()
+  /** Files that may have the rest of a failed write at their end. */
+  readonly #spoiled = new Set<string>()
+  /** Files of journals whose names are synced. */
+  readonly #named = new Set<string>()
+  /** Pullers at the tip ask for these bytes next. */
+  #latest: { name: string; offset: number; bytes: Uint8Array } | undefined
+
+  constructor(lyre: Lyre, feed: string) {
+    this.#lyre = lyre
+    this.#folderName = folderNameOf(feed)
+  }
+
+  pathOf(name: string): string {
+    return this.#lyre.disk.path.join(this.#folder ?? this.#folderName, name)
+  }
+
+  async list(): Promise<string[]> {
+    try {
+      return await this.#lyre.disk.readdir(await this.#findFolder())
+    } catch (error) {
+      if (codeOf(error) === 'ENOENT') return []
+      if (this.#folder === undefined && UNWRITABLE.includes(codeOf(error))) return []
+      throw error
+    }
+  }
+
+  async sizeOf(name: string): Promise<number> {
+    return (await this.#lyre.disk.stat(this.pathOf(name))).size
+  }
+
+  async read(name: string, start = 0, end?: number): Promise<Uint8Array> {
+    if (this.#folder === undefined) return NO_BYTES
+    const latest = this.#latest
+    if (latest?.name === name && start >= latest.offset && end !== undefined) {
+      return latest.bytes.subarray(start - latest.offset, end - latest.offset)
+    }
+    try {
+      return await closeAfter(this.#lyre.disk.open(this.pathOf(name)), async (file) => {
+        const bytes = new Uint8Array((end ?? (await file.stat()).size) - start)
+        return bytes.subarray(0, (await file.read(bytes, 0, bytes.length, start)).bytesRead)
+      })
+    } catch (error) {
+      if (isMissing(error)) return NO_BYTES
+      throw error
+    }
+  }
+
+  async append(name: string, offset: number, bytes: Uint8Array): Promise<void> {
+    const file = this.#open.get(name) ?? (await this.#openSegment(name))
+    this.#open.delete(name)
+    this.#open.set(name, file)
+    try {
+      if (this.#spoiled.has(name)) await file.truncate(offset)
+      await file.write(bytes, 0, bytes.length, offset)
+      await file.datasync()
+      if (offset === 0) await this.#lyre.disk.sync(this.#folder as string)
+    } catch (error) {
+      // A failed sync marks pages as clean that are not on the disk, so the next attempt has to write them again.
+      this.#spoiled.add(name)
+      await (offset === 0 ? this.remove(name) : file.truncate(offset)).catch(ignore)
+      await this.#closeFile(name)
+      throw error
+    }
+    this.#spoiled.delete(name)
+    this.#latest = { name, offset, bytes }
+  }
+
+  async overwrite(name: string, bytes: Uint8Array): Promise<void> {
+    // Whole blocks keep the size of the file as it is. Then a sync writes no metadata, and a full disk still takes the bytes.
+    const blocks = new Uint8Array(Math.ceil(bytes.length / BLOCK_BYTES) * BLOCK_BYTES)
+    blocks.set(bytes)
+    await closeAfter(this.#openToWrite(name), async (file) => {
+      await file.write(blocks, 0, blocks.length, 0)
+      await file.datasync()
+    })
+    if (!this.#named.has(name)) await this.#lyre.disk.sync(this.#folder as string)
+    this.#named.add(name)
+  }
+
+  async settle(name: string): Promise<void> {
+    await this.#lyre.disk.sync(this.pathOf(name)).catch(ignore)
+  }
+
+  async remove(name: string): Promise<void> {
+    await this.#closeFile(name)
+    await this.#lyre.disk.rm(this.pathOf(name), { force: true })
+    this.#spoiled.delete(name)
+    if (this.#latest?.name === name) this.#latest = undefined
+  }
+
+  async close(): Promise<void> {
+    this.#latest = undefined
+    for (const name of [...this.#open.keys()]) await this.#closeFile(name)
+  }
+
+  async #findFolder(): Promise<string> {
+    const lyre = this.#lyre
+    this.#folder ??= lyre.disk.path.join(await lyre.stateFolder('feeds'), this.#folderName)
+    return this.#folder
+  }
+
+  async #openSegment(name: string): Promise<DiskFile> {
+    const [oldest] = this.#open.keys()
+    if (this.#open.size >= OPEN_MAX) await this.#closeFile(oldest as string)
+    return await this.#openToWrite(name)
+  }
+
+  async #openToWrite(name: string): Promise<DiskFile> {
+    const { disk } = this.#lyre
+    if (!this.#isFolderSynced) {
+      // A killed process may have left the folder, or a name in it, unsynced.
+      const folder = await this.#findFolder()
+      await disk.mkdir(folder, { recursive: true })
+      for (const path of [disk.path.dirname(folder), folder]) await disk.sync(path)
+      this.#isFolderSynced = true
+    }
+    return await disk.open(this.pathOf(name), 'r+').catch((error: unknown) => {
+      if (!isMissing(error)) throw error
+      return disk.open(this.pathOf(name), 'wx')
+    })
+  }
+
+  /** All bytes that count are synced, so a failure to close loses nothing. */
+  async #closeFile(name: string): Promise<void> {
+    const file = this.#open.get(name)
+    this.#open.delete(name)
+    await file?.close().catch(ignore)
+  }
+}

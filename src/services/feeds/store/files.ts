@@ -1,0 +1,42 @@
+// The files of one feed, and their stand-in for a feed in memory.
+
+import { NO_BYTES, Writer } from '../../../../protocol/base/bytes.ts'
+
+/** The files of one feed. Changes must not overlap in time, except those of different journals. Reads may overlap with everything. */
+export interface Files {
+  /** How messages name a file. */
+  pathOf(name: string): string
+  /** The names of all files, sorted. */
+  list(): Promise<string[]>
+  sizeOf(name: string): Promise<number>
+  /** The bytes from `start` to before `end`, which the caller must not change. There are fewer if the file is shorter or absent. */
+  read(name: string, start?: number, end?: number): Promise<Uint8Array>
+  /** Writes and syncs bytes at the end of a file, which is at `offset`. After a failure, that is still its end. */
+  append(name: string, offset: number, bytes: Uint8Array): Promise<void>
+  /** Writes and syncs bytes at the beginning of a file, which may be new. */
+  overwrite(name: string, bytes: Uint8Array): Promise<void>
+  /** Syncs, if possible, what a killed process may have left unsynced. */
+  settle(name: string): Promise<void>
+  remove(name: string): Promise<void>
+  close(): Promise<void>
+}
+
+/** Creates files that end with their object. */
+export function createMemoryFiles(): Files {
+  const files = new Map<string, Writer>()
+  return {
+    pathOf: (name) => name,
+    list: async () => [...files.keys()].sort(),
+    sizeOf: async (name) => files.get(name)?.size ?? 0,
+    async read(name, start, end) {
+      const file = files.get(name)
+      return file?.octets.subarray(0, file.size).subarray(start, end) ?? NO_BYTES
+    },
+    append: async (name, _, bytes) =>
+      void files.set(name, (files.get(name) ?? new Writer()).bytes(bytes)),
+    overwrite: async (name, bytes) => void files.set(name, new Writer().bytes(bytes)),
+    settle: async () => {},
+    remove: async (name) => void files.delete(name),
+    close: async () => files.clear(),
+  }
+}

@@ -1,0 +1,123 @@
+// Gathers the appends and copies that wait, so that they share writes and syncs, and numbers own entries.
+
+import { type Batch, type Entry, markOf } from '../../../../protocol/feeds/batch.ts'
+import {
+  bytesOfBatch,
+  countFitting,
+  isNext,
+  splitBatch,
+} from '../../../../protocol/feeds/segment.ts'
+import type { Shelf, ShelfContext } from './shelf.ts'
+import type { Store } from './types.ts'
+
+/** Damage to one byte loses one record, so records are small. */
+const RECORD_BYTES_MAX = 32 * 1_024
+
+type Id = Awaited<ReturnType<Store['append']>>
+
+interface Waiter<Result> {
+  readonly resolve: (result: Result) => void
+  readonly reject: (error: unknown) => void
+}
+
+interface Copy extends Waiter<void> {
+  readonly writer: string
+  readonly batch: Batch
+}
+
+/** What an intake needs from its store. */
+export interface IntakeContext extends Pick<ShelfContext, 'segmentBytes' | 'drawName'> {
+  /** The name of this node. */
+  readonly writer: string
+  readonly wall: () => number
+}
+
+/** The entries and copies that a store has not written yet. */
+export class Intake {
+  readonly #shelf: Shelf
+  readonly #context: IntakeContext
+  /** The most bytes in one write, unless one entry has more. */
+  readonly #stepBytes: number
+  readonly #recordBytes: number
+  readonly #entries: Entry[] = []
+  /** One for each entry. */
+  readonly #appenders: Waiter<Id>[] = []
+  /** By origin, in the order of their turns. */
+  readonly #copies = new Map<string, Copy[]>()
+  /** Undefined before the first append, and after a failed one. */
+  #epoch: Pick<Batch, 'epoch' | 'epochFirst' | 'parent'> | undefined
+
+  constructor(shelf: Shelf, context: IntakeContext) {
+    this.#shelf = shelf
+    this.#context = context
+    this.#stepBytes = context.segmentBytes / 2
+    this.#recordBytes = Math.min(RECORD_BYTES_MAX, this.#stepBytes)
+  }
+
+  get isEmpty(): boolean {
+    return this.#entries.length === 0 && this.#copies.size === 0
+  }
+
+  append(entry: Entry): Promise<Id> {
+    this.#entries.push(entry)
+    return new Promise((resolve, reject) => this.#appenders.push({ resolve, reject }))
+  }
+
+  async keep(origin: string, writer: string, whole: Batch): Promise<void> {
+    const copies = this.#copies.get(origin) ?? []
+    const store = (batch: Batch) =>
+      new Promise<void>((resolve, reject) => copies.push({ writer, batch, resolve, reject }))
+    const stored = splitBatch(whole, this.#recordBytes).map(store)
+    if (copies.length > 0) this.#copies.set(origin, copies)
+    await Promise.all(stored)
+  }
+
+  /** Writes some own entries, and some copies of the origin whose turn it is. It never rejects. */
+  async step(): Promise<void> {
+    if (this.#entries.length > 0) await this.#writeOwn()
+    const [next] = this.#copies
+    if (next !== undefined) await this.#writeCopies(...next)
+  }
+
+  async #writeOwn(): Promise<void> {
+    const { writer, drawName, wall } = this.#context
+    const entries = this.#entries.splice(0, countFitting(this.#entries, 0, this.#stepBytes))
+    const appenders = this.#appenders.splice(0, entries.length)
+    const { origin = drawName(), tip } = this.#shelf.own ?? {}
+    const first = (tip?.last ?? 0) + 1
+    this.#epoch ??= { epoch: drawName(), epochFirst: first, parent: tip?.epoch }
+    const { epoch } = this.#epoch
+    const writtenAt = Math.max(0, Math.floor(wall()))
+    const batch = { ...this.#epoch, first, entries, writtenAt, age: { ms: 0, isExact: true } }
+    try {
+      await this.#shelf.add({ origin, writer, isOwn: true }, splitBatch(batch, this.#recordBytes))
+      for (const [index, { resolve }] of appenders.entries())
+        resolve({ epoch, number: first + index })
+    } catch (error) {
+      // The entries may have reached the disk, and a copy of it. So their ids are never given again.
+      this.#epoch = undefined
+      for (const { reject } of appenders) reject(error)
+    }
+  }
+
+  async #writeCopies(origin: string, copies: Copy[]): Promise<void> {
+    const [{ writer, batch }] = copies as [Copy]
+    let [count, bytes, tip] = [1, bytesOfBatch(batch), markOf(batch)]
+    for (let next = copies[count]; next !== undefined; next = copies[++count]) {
+      bytes += bytesOfBatch(next.batch)
+      if (bytes > this.#stepBytes || next.writer !== writer || !isNext(next.batch, tip)) break
+      tip = markOf(next.batch)
+    }
+    const taken = copies.splice(0, count)
+    const batches = taken.map((copy) => copy.batch)
+    try {
+      await this.#shelf.add({ origin, writer, isOwn: false }, batches)
+      for (const { resolve } of taken) resolve()
+    } catch (error) {
+      // Later batches would begin a needless log behind the hole.
+      for (const { reject } of [...taken, ...copies.splice(0)]) reject(error)
+    }
+    this.#copies.delete(origin)
+    if (copies.length > 0) this.#copies.set(origin, copies)
+  }
+}

@@ -1,0 +1,285 @@
+// One log: its segments and marks, and the changes of its files. Callers let one change end before they begin the next.
+
+import { concatenate, Writer } from '../../../../protocol/base/bytes.ts'
+import { ageAt, type Stamp, type StampedAge } from '../../../../protocol/feeds/ages.ts'
+import { type Batch, markOf } from '../../../../protocol/feeds/batch.ts'
+import { extendMarks, type Mark } from '../../../../protocol/feeds/marks.ts'
+import { intersect, type Range, subtract, unite } from '../../../../protocol/feeds/ranges.ts'
+import { FRAME_BYTES, writeRecord } from '../../../../protocol/feeds/records.ts'
+import {
+  BLOCK_BYTES,
+  SEGMENTS_PER_LIMIT,
+  type Usage,
+} from '../../../../protocol/feeds/retention.ts'
+import { encodeBody } from '../../../../protocol/feeds/segment.ts'
+import { segmentFileOf } from '../../../../protocol/feeds/store-names.ts'
+import type { Files } from './files.ts'
+import type { LogSummary, StoreOptions } from './types.ts'
+
+/** The most holes that a log remembers. A read finds the others again. */
+const HOLES_MAX = 32
+/** Each puller goes on where its last read ended, and one at the tip goes on with a recent batch. */
+const PLACES_MAX = 32
+
+/** What the logs of a store share. */
+export interface LogContext extends Pick<StoreOptions, 'keepMs' | 'onChange' | 'onProblem'> {
+  readonly files: Files
+  readonly segmentBytes: number
+  readonly now: () => Stamp
+}
+
+/** A file with the numbers from `first` up to those of the next segment. */
+export interface Segment {
+  readonly first: number
+  /** With the bytes that wait for their sync. */
+  size: number
+  /** The age of its first batch. Only the last segment needs it. */
+  oldest?: StampedAge | undefined
+  /** The age of its last batch. Undefined until the file is read. */
+  newest?: StampedAge | undefined
+}
+
+/** All that a log begins with. */
+export interface LogState extends Omit<LogSummary, 'ranges' | 'bytes'> {
+  readonly segments: Segment[]
+  /** When its latest record was made. */
+  readonly stamp: Stamp
+}
+
+/** In this segment, the records before `offset` have only numbers below `first`. */
+export interface Place {
+  readonly segment: Segment
+  readonly first: number
+  readonly offset: number
+}
+
+/** One history of one origin. A new one has neither marks nor segments until add() succeeds. */
+export class Log implements Usage {
+  readonly id: string
+  readonly origin: string
+  readonly isOwn: boolean
+  /** The oldest comes first. */
+  readonly segments: Segment[]
+  readonly #context: LogContext
+  readonly #since: number
+  #writer: string
+  #marks: readonly Mark[]
+  #stamp: Stamp
+  /** In the order of their discovery. */
+  #holes: readonly Range[]
+  #places: Place[] = []
+  /** The end of the last segment, as far as it is not in the file. */
+  #unsynced = new Writer()
+  /** Bytes may wait only after a write has succeeded, so that append() rejects on a disk that is full or read-only. */
+  #isWritable = false
+  /** A failed attempt may have left the file of the next segment, which would hide later numbers in the present one. */
+  #isRolling = false
+  #bytes = 0
+  #charge = 0
+  #summary: LogSummary | undefined
+
+  constructor(context: LogContext, state: LogState) {
+    this.#context = context
+    this.id = state.id
+    this.origin = state.origin
+    this.isOwn = state.isOwn
+    this.segments = state.segments
+    this.#since = state.since
+    this.#writer = state.writer
+    this.#marks = state.marks
+    this.#stamp = state.stamp
+    this.#holes = state.damaged.slice(-HOLES_MAX)
+    for (const { size } of state.segments) this.#count(0, size)
+  }
+
+  get marks(): readonly Mark[] {
+    return this.#marks
+  }
+
+  /** The mark that the next batch has to continue. Undefined if damage has taken it. */
+  get tip(): Mark | undefined {
+    const mark = this.#marks.at(-1)
+    return mark?.last === this.#next - 1 ? mark : undefined
+  }
+
+  get charge(): number {
+    return this.#charge
+  }
+
+  get isEmpty(): boolean {
+    return this.span.first === this.#next
+  }
+
+  get changedAt(): number {
+    return this.#stamp.time
+  }
+
+  get unsyncedBytes(): number {
+    return this.#unsynced.size
+  }
+
+  /** The numbers for which it has segments, whether damaged or not. */
+  get span(): Range {
+    return { first: this.segments[0]?.first ?? this.#next, last: this.#next - 1 }
+  }
+
+  get summary(): LogSummary {
+    if (this.#summary !== undefined) return this.#summary
+    const { id, origin, isOwn, marks, span } = this
+    const damaged = intersect(unite(this.#holes), [span])
+    const ranges = subtract([span], damaged)
+    const [writer, since, bytes] = [this.#writer, this.#since, this.#bytes]
+    this.#summary = { id, origin, writer, isOwn, marks, ranges, damaged, since, bytes }
+    return this.#summary
+  }
+
+  get #next(): number {
+    return Math.max((this.#marks.at(-1)?.last ?? 0) + 1, this.segments.at(-1)?.first ?? this.#since)
+  }
+
+  fileOf(first: number): string {
+    return segmentFileOf({ isOwn: this.isOwn, id: this.id, first })
+  }
+
+  /**
+   * Appends batches that continue the tip, with at most one write and one sync unless a segment is full. A failure changes nothing.
+   * @param mayWait whether the bytes may stay in memory until flush().
+   */
+  async add(writer: string, batches: readonly Batch[], mayWait: boolean): Promise<void> {
+    const stamp = this.#context.now()
+    const bodies = batches.map((batch) => encodeBody({ origin: this.origin, writer, stamp, batch }))
+    const oldest = { age: (batches[0] as Batch).age, stamp }
+    const size = bodies.reduce((sum, { length }) => sum + FRAME_BYTES + length, 0)
+    const first = this.#next
+    const segment = await this.#write(bodies, this.#isFullFor(size, oldest), mayWait)
+    segment.oldest ??= oldest
+    segment.newest = { age: (batches.at(-1) as Batch).age, stamp }
+    this.remember({ segment, first, offset: segment.size - size })
+    for (const batch of batches) this.#marks = extendMarks(this.#marks, markOf(batch))
+    this.#writer = writer
+    this.#stamp = stamp
+    this.#summary = undefined
+  }
+
+  /** Writes and syncs the bytes that wait. After a failure they go on waiting. */
+  async flush(): Promise<void> {
+    if (this.#unsynced.size > 0) await this.#write([], false, false)
+  }
+
+  /** Deletes the oldest segment of a log that is not empty. The last one is replaced by a header, so that the marks and numbers stay. */
+  async dropOldest(): Promise<void> {
+    if (this.segments.length === 1) await this.#write([], true, false)
+    await this.#removeOldest()
+  }
+
+  /** Deletes all files. */
+  async end(): Promise<void> {
+    while (this.segments.length > 0) await this.#removeOldest()
+  }
+
+  /** The bytes of a segment, with those that wait. There are fewer if the file was cut. */
+  async bytesOf(segment: Segment, start: number, end: number): Promise<Uint8Array> {
+    const { files } = this.#context
+    const file = this.fileOf(segment.first)
+    const written = segment.size - (segment === this.segments.at(-1) ? this.#unsynced.size : 0)
+    if (end <= written) return await files.read(file, start, end)
+    const waiting = this.#unsynced.octets.subarray(Math.max(0, start - written), end - written)
+    if (start >= written) return waiting
+    const bytes = new Uint8Array(end - start)
+    bytes.set(waiting, written - start)
+    bytes.set(await files.read(file, start, written))
+    return bytes
+  }
+
+  /** Notes a place from which a read can begin. */
+  remember(place: Place): void {
+    if (this.#places.push(place) > PLACES_MAX) this.#places.shift()
+  }
+
+  /** The last known place in a segment that is not beyond this number. */
+  placeBefore(segment: Segment, number: number): Place {
+    let best: Place = { segment, first: segment.first, offset: 0 }
+    for (const place of this.#places) {
+      if (place.segment === segment && place.first <= number && place.first > best.first)
+        best = place
+    }
+    return best
+  }
+
+  /** Notes and reports numbers that a segment should have, but has not. */
+  lose(segment: Segment, hole: Range): void {
+    this.#holes = [...this.#holes, hole].slice(-HOLES_MAX)
+    this.#summary = undefined
+    reportHole(this.#context, this.fileOf(segment.first), this.#writer, hole)
+    this.#context.onChange()
+  }
+
+  #isFullFor(size: number, incoming: StampedAge): boolean {
+    const { segmentBytes, keepMs = Number.POSITIVE_INFINITY } = this.#context
+    const last = this.segments.at(-1)
+    if (last === undefined || this.#isRolling) return true
+    if (last.first === this.#next) return false
+    const spanMs = ageAt(last.oldest ?? incoming, incoming.stamp).ms - incoming.age.ms
+    return last.size + size > segmentBytes || spanMs > keepMs / SEGMENTS_PER_LIMIT
+  }
+
+  /** @returns the segment that has the records. */
+  async #write(bodies: readonly Uint8Array[], isNew: boolean, mayWait: boolean): Promise<Segment> {
+    if (isNew) {
+      await this.flush()
+      this.#isRolling = true
+    }
+    const segment = isNew ? { first: this.#next, size: 0 } : (this.segments.at(-1) as Segment)
+    const file = this.fileOf(segment.first)
+    const records = new Writer()
+    for (const body of segment.size === 0 ? [this.#header(), ...bodies] : bodies) {
+      writeRecord(records, file, segment.size + records.size, body)
+    }
+    const bytes = records.finish()
+    if (mayWait && this.#isWritable && !isNew) this.#unsynced.bytes(bytes)
+    else {
+      const { octets, size } = this.#unsynced
+      this.#isWritable = false
+      const all = size === 0 ? bytes : concatenate([octets.subarray(0, size), bytes])
+      await this.#context.files.append(file, segment.size - size, all)
+      this.#isWritable = true
+      this.#isRolling = false
+      // Reads may still have views of the former one.
+      if (size > 0) this.#unsynced = new Writer()
+    }
+    if (isNew) this.segments.push(segment)
+    this.#count(segment.size, segment.size + bytes.length)
+    segment.size += bytes.length
+    return segment
+  }
+
+  #header(): Uint8Array {
+    const { origin, marks } = this
+    const [writer, since, stamp] = [this.#writer, this.#since, this.#context.now()]
+    return encodeBody({ origin, writer, stamp, since, marks })
+  }
+
+  async #removeOldest(): Promise<void> {
+    const [oldest] = this.segments as [Segment]
+    await this.#context.files.remove(this.fileOf(oldest.first))
+    this.segments.shift()
+    this.#count(oldest.size, 0)
+    this.#context.onChange()
+  }
+
+  /** Notes that a segment has changed its size. */
+  #count(before: number, after: number): void {
+    const chargeOf = (size: number) => (size === 0 ? 0 : Math.max(size, BLOCK_BYTES))
+    this.#bytes += after - before
+    this.#charge += chargeOf(after) - chargeOf(before)
+    this.#summary = undefined
+  }
+}
+
+/** Tells the user of numbers that damage has taken from a file. */
+export function reportHole(context: LogContext, file: string, writer: string, hole: Range): void {
+  const { first, last } = hole
+  const what = first === last ? `entry ${first}` : `entries ${first} to ${last}`
+  const text = `${context.files.pathOf(file)} is damaged and lacks ${what} of ${writer}; only other nodes can still have a copy`
+  context.onProblem({ kind: 'damage', text })
+}

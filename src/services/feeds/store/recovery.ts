@@ -1,0 +1,114 @@
+// Finds the logs in the files of a feed. It changes no file that has a whole record. storage.md, section 4.
+
+import { extendMarks } from '../../../../protocol/feeds/marks.ts'
+import type { Range } from '../../../../protocol/feeds/ranges.ts'
+import { recordsIn } from '../../../../protocol/feeds/records.ts'
+import { decodeBody, isAfter, marksAfter } from '../../../../protocol/feeds/segment.ts'
+import {
+  parseSegmentFile,
+  type SegmentName,
+  STORE_VERSION,
+  segmentFileOf,
+  versionOf,
+} from '../../../../protocol/feeds/store-names.ts'
+import { forEachAtOnce } from '../../../base/files.ts'
+import { UsageError } from '../../../errors.ts'
+import { type LogContext, type LogState, reportHole, type Segment } from './log.ts'
+
+type Identity = Pick<SegmentName, 'isOwn' | 'id'>
+type Knowledge = Pick<LogState, 'origin' | 'writer' | 'stamp' | 'since' | 'marks'>
+
+/** Reads the listing and the last segment of each log. @throws UsageError if a file has a later format. */
+export async function recoverLogs(context: LogContext): Promise<LogState[]> {
+  const { files } = context
+  const names = await files.list()
+  const later = names.find((name) => versionOf(name) > STORE_VERSION)
+  if (later !== undefined) {
+    throw new UsageError(
+      `a later version of Lyre wrote ${files.pathOf(later)}: update Lyre, or use another state folder`,
+    )
+  }
+  const found = new Map<string, Identity & { readonly segments: Segment[] }>()
+  await forEachAtOnce(names, async (file) => {
+    const name = parseSegmentFile(file)
+    if (name === undefined) return
+    const { id, isOwn, first } = name
+    const log = found.get(id) ?? { id, isOwn, segments: [] }
+    const segment = { first, size: 0 }
+    found.set(id, log)
+    log.segments.push(segment)
+    segment.size = await files.sizeOf(file)
+  })
+  const logs: LogState[] = []
+  for (const { segments, ...identity } of found.values()) {
+    const log = await recoverLog(context, identity, segments)
+    if (log !== undefined) logs.push(log)
+  }
+  return logs
+}
+
+async function recoverLog(
+  context: LogContext,
+  identity: Identity,
+  segments: Segment[],
+): Promise<LogState | undefined> {
+  const { files, onProblem } = context
+  const fileOf = ({ first }: Segment) => segmentFileOf({ ...identity, first })
+  const last = segments.at(-1) as Segment
+  await files.settle(fileOf(last))
+  const { known, damaged, end } = await replay(context, identity, segments)
+  if (end < last.size) {
+    const text = `the last ${last.size - end} bytes of ${files.pathOf(fileOf(last))} are torn by a power cut or damaged; only other nodes can still have the entries in them`
+    onProblem({ kind: 'damage', text })
+  }
+  if (known !== undefined && known.marks.length > 0) {
+    for (const hole of damaged) reportHole(context, fileOf(last), known.writer, hole)
+    return { ...identity, ...known, damaged, segments }
+  }
+  // A disk that refuses this is asked again at the next opening.
+  for (const segment of segments) await files.remove(fileOf(segment)).catch(() => {})
+  return undefined
+}
+
+/** What a log knows after the last of these segments, the holes in that one, and where its last record ends. */
+async function replay(
+  context: LogContext,
+  identity: Identity,
+  segments: readonly Segment[],
+): Promise<{ known: Knowledge | undefined; damaged: Range[]; end: number }> {
+  const segment = segments.at(-1) as Segment
+  const file = segmentFileOf({ ...identity, first: segment.first })
+  const recall = async () =>
+    segments.length > 1 ? (await replay(context, identity, segments.slice(0, -1))).known : undefined
+  const damaged: Range[] = []
+  let known: Knowledge | undefined
+  let [next, end] = [segment.first, 0]
+  for (const record of recordsIn(file, 0, await context.files.read(file))) {
+    const content = decodeBody(record.body)
+    end = record.end
+    if (content === undefined) continue
+    if (!('batch' in content)) {
+      known ??= content
+      continue
+    }
+    // Without the header, the segments before have the marks.
+    known ??= await recall()
+    const { origin, writer, stamp, batch } = content
+    const marks = known?.marks ?? []
+    const tip = marks.at(-1)
+    if (batch.first < next || (tip !== undefined && !isAfter(batch, tip))) continue
+    if (batch.first > next) damaged.push({ first: next, last: batch.first - 1 })
+    next = batch.first + batch.entries.length
+    segment.newest = { age: batch.age, stamp }
+    segment.oldest ??= segment.newest
+    const since = known?.since ?? segment.first
+    known = {
+      origin,
+      writer,
+      stamp,
+      since,
+      marks: marksAfter(batch, tip).reduce(extendMarks, marks),
+    }
+  }
+  return { known: known ?? (await recall()), damaged, end }
+}

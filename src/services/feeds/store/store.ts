@@ -1,0 +1,258 @@
+// The store of a feed: it opens the files, and decides when they are written, synced and deleted.
+
+import { Reader, Writer } from '../../../../protocol/base/bytes.ts'
+import { type Stamp, timeOffsetOf } from '../../../../protocol/feeds/ages.ts'
+import { type Batch, type Entry, markOf } from '../../../../protocol/feeds/batch.ts'
+import { bytesToName, type Mark, NAME_BYTES } from '../../../../protocol/feeds/marks.ts'
+import { rangeAt } from '../../../../protocol/feeds/ranges.ts'
+import { SEGMENTS_PER_LIMIT, segmentBytesOf } from '../../../../protocol/feeds/retention.ts'
+import { readStamp, writeStamp } from '../../../../protocol/feeds/segment.ts'
+import type { NodeClock } from '../../../base/node-clock.ts'
+import { UsageError } from '../../../errors.ts'
+import type { Lyre } from '../../../node/lyre.ts'
+import { DiskFiles } from './disk-files.ts'
+import { createMemoryFiles } from './files.ts'
+import { Intake } from './intake.ts'
+import { FileJournal } from './journal.ts'
+import type { Log } from './log.ts'
+import { findMark, readBatches } from './reading.ts'
+import { recoverLogs } from './recovery.ts'
+import { Shelf, type ShelfContext } from './shelf.ts'
+import { Turns } from './turns.ts'
+import type { Excerpt, LogSummary, Store, StoreOptions } from './types.ts'
+
+/** A sync that failed is tried again after this time, or after `syncMs` if that is longer. */
+const RETRY_MS = 5_000
+/** The bounds of the time between two looks at the ages of segments. */
+const [EXPIRY_MS_MIN, EXPIRY_MS_MAX] = [100, 300_000]
+
+/**
+ * Opens the store of a feed. Only one store at a time may use a folder, so the node has to hold its state folder.
+ * @throws UsageError if the node has no state folder or a file has a later format; the errors of the disk.
+ */
+export async function openStore(lyre: Lyre, name: string, options: StoreOptions): Promise<Store> {
+  const store = new FileStore(lyre, name, options)
+  await store.open()
+  return store
+}
+
+class FileStore implements Store {
+  readonly #name: string
+  readonly #writer: string
+  readonly #clock: NodeClock
+  readonly #context: ShelfContext
+  readonly #changes = new Turns()
+  /** One read at a time bounds the memory and the open files. */
+  readonly #reads = new Turns()
+  readonly #journals = new Map<string, FileJournal>()
+  #shelf!: Shelf
+  #intake!: Intake
+  #timeOffset = 0
+  #clockSavedAt = 0
+  #isStepDue = false
+  #cancelSync: (() => void) | undefined
+  #cancelExpiry: (() => void) | undefined
+  /** The latest failure that was reported, so that a full disk is not reported at each attempt. */
+  readonly #failures = new Map<string, unknown>()
+  #closed: Promise<void> | undefined
+
+  constructor(lyre: Lyre, name: string, options: StoreOptions) {
+    this.#name = name
+    this.#writer = lyre.name
+    this.#clock = lyre.clock
+    this.#context = {
+      ...options,
+      files: options.memory ? createMemoryFiles() : new DiskFiles(lyre, name),
+      syncMs: options.memory ? 0 : options.syncMs,
+      segmentBytes: segmentBytesOf(options.bytesMax),
+      now: () => this.#now(),
+      drawName: () => bytesToName(lyre.randomBytes(NAME_BYTES)),
+      // The owner does not have the store yet while it opens.
+      onChange: () => this.#intake !== undefined && options.onChange(),
+    }
+  }
+
+  async open(): Promise<void> {
+    const context = this.#context
+    const states = await recoverLogs(context)
+    const stamps = states.map(({ stamp }) => stamp)
+    const saved = await this.journal('clock').load()
+    if (saved !== undefined) stamps.push(readStamp(new Reader(saved, 'storage.md 5.3')))
+    this.#timeOffset = timeOffsetOf(stamps, this.#now())
+    this.#clockSavedAt = this.#now().time
+    this.#shelf = new Shelf(context, states)
+    await this.#attempt('delete old entries', () => this.#shelf.trim(context.bytesMax))
+    await this.#expire()
+    const [writer, wall] = [this.#writer, () => this.#clock.wall()]
+    this.#intake = new Intake(this.#shelf, { ...context, writer, wall })
+  }
+
+  logs(): readonly LogSummary[] {
+    return this.#shelf.logs.map(({ summary }) => summary)
+  }
+
+  async append(entry: Entry): ReturnType<Store['append']> {
+    this.#checkOpen()
+    const [{ length }, { bytesMax }] = [entry.value, this.#context]
+    if (length > bytesMax / 4) {
+      throw new UsageError(
+        `an entry of ${length} bytes needs a bytesMax of at least ${4 * length}, but the feed ${this.#name} has ${bytesMax}`,
+      )
+    }
+    this.#stepSoon()
+    return await this.#intake.append(entry)
+  }
+
+  async keep(origin: string, writer: string, batch: Batch): Promise<void> {
+    this.#checkOpen()
+    this.#stepSoon()
+    await this.#intake.keep(origin, writer, batch)
+  }
+
+  async read(logId: string, from: number, bytesMax: number): Promise<Excerpt> {
+    const excerpt = await this.#look(logId, async (log) => {
+      const batches = await readBatches(log, from, bytesMax, this.#context.now)
+      const [batch] = batches
+      const mark = batch ? (rangeAt(log.marks, from) ?? markOf(batch)) : await findMark(log, from)
+      return { mark, batches }
+    })
+    return excerpt ?? { mark: undefined, batches: [] }
+  }
+
+  markAt(logId: string, number: number): Promise<Mark | undefined> {
+    return this.#look(logId, (log) => findMark(log, number))
+  }
+
+  journal(name: string): FileJournal {
+    const [checkOpen, syncLater] = [() => this.#checkOpen(), () => this.#syncLater()]
+    const journal =
+      this.#journals.get(name) ?? new FileJournal(name, { ...this.#context, checkOpen, syncLater })
+    this.#journals.set(name, journal)
+    return journal
+  }
+
+  async sync(): Promise<void> {
+    this.#checkOpen()
+    await this.#sync()
+  }
+
+  close(): Promise<void> {
+    this.#closed ??= this.#close()
+    return this.#closed
+  }
+
+  async #close(): Promise<void> {
+    this.#cancelExpiry?.()
+    try {
+      // This comes first, while the journal still takes a state.
+      await this.#saveClock(EXPIRY_MS_MIN)
+      await this.#sync()
+    } finally {
+      await this.#reads.idle()
+      await this.#context.files.close()
+    }
+  }
+
+  #checkOpen(): void {
+    if (this.#closed !== undefined) throw new UsageError(`the feed ${this.#name} is closed`)
+  }
+
+  #now(): Stamp {
+    const uptime = Math.floor(this.#clock.uptime())
+    const boot = this.#clock.bootId().slice(0, 2 * NAME_BYTES)
+    return { boot, uptime, time: Math.max(0, uptime + this.#timeOffset) }
+  }
+
+  async #look<Result>(id: string, act: (log: Log) => Promise<Result>): Promise<Result | undefined> {
+    this.#checkOpen()
+    return await this.#reads.take(async () => {
+      const log = this.#shelf.logs.find((each) => each.id === id)
+      return log && (await act(log))
+    })
+  }
+
+  /** Callers whose appends have just resolved get the time to append again, so that they share the next sync. */
+  #stepSoon(): void {
+    if (this.#isStepDue) return
+    this.#isStepDue = true
+    this.#clock.defer(() => void this.#changes.take(() => this.#step()))
+  }
+
+  async #step(): Promise<void> {
+    await this.#intake.step()
+    this.#isStepDue = false
+    if (!this.#intake.isEmpty) this.#stepSoon()
+    if (this.#shelf.logs.some(({ unsyncedBytes }) => unsyncedBytes > 0)) this.#syncLater()
+  }
+
+  #syncLater(ms = this.#context.syncMs): void {
+    if (this.#closed !== undefined) return
+    const sync = () => void this.#attempt('save', () => this.#sync())
+    this.#cancelSync ??= this.#clock.schedule(ms, sync)
+  }
+
+  /** Tries all files, and then rejects with the first error. */
+  #sync(): Promise<void> {
+    return this.#changes.take(async () => {
+      while (!this.#intake.isEmpty) await this.#intake.step()
+      this.#cancelSync?.()
+      this.#cancelSync = undefined
+      const errors: unknown[] = []
+      // Journals come first, so that their dates reach the disk with the sizes of the segments.
+      for (const each of [...this.#journals.values(), ...this.#shelf.logs]) {
+        await each.flush().catch((error: unknown) => errors.push(error))
+      }
+      if (errors.length === 0) return
+      this.#syncLater(Math.max(RETRY_MS, this.#context.syncMs))
+      throw errors[0]
+    })
+  }
+
+  /** Deletes what is older than `keepMs`, now and from time to time. */
+  async #expire(): Promise<void> {
+    const { keepMs = Number.POSITIVE_INFINITY } = this.#context
+    if (keepMs === Number.POSITIVE_INFINITY) return
+    await this.#changes.take(() =>
+      this.#attempt('delete old entries', async () => {
+        const errors: unknown[] = []
+        // On a full disk, one log can make the room that another needs for its header.
+        for (const log of this.#shelf.logs) {
+          await this.#shelf.expire(log, keepMs).catch((error: unknown) => errors.push(error))
+        }
+        if (errors.length > 0) throw errors[0]
+      }),
+    )
+    if (this.#closed !== undefined) return
+    const ms = Math.min(EXPIRY_MS_MAX, Math.max(EXPIRY_MS_MIN, keepMs / SEGMENTS_PER_LIMIT))
+    this.#cancelExpiry = this.#clock.schedule(ms, () => {
+      void this.#saveClock(EXPIRY_MS_MAX)
+      void this.#expire()
+    })
+  }
+
+  /** Without new records, the time that passes would be forgotten at each boot, and `keepMs` would never be reached. */
+  async #saveClock(afterMs: number): Promise<void> {
+    const { logs } = this.#shelf
+    if (this.#context.keepMs === undefined || logs.every(({ isEmpty }) => isEmpty)) return
+    const now = this.#now()
+    const savedAt = Math.max(this.#clockSavedAt, ...logs.map(({ changedAt }) => changedAt))
+    if (now.time - savedAt < afterMs) return
+    this.#clockSavedAt = now.time
+    const stamp = writeStamp(new Writer(), now).finish()
+    await this.#attempt('save its clock', () => this.journal('clock').save(stamp))
+  }
+
+  /** Runs a job for which no caller waits, and reports a new kind of failure. */
+  async #attempt(what: string, job: () => Promise<void>): Promise<void> {
+    try {
+      await job()
+      this.#failures.delete(what)
+    } catch (error) {
+      const { code, message } = error as Error & { readonly code?: unknown }
+      const isKnown = this.#failures.has(what) && this.#failures.get(what) === code
+      this.#failures.set(what, code)
+      const text = `the feed ${this.#name} cannot ${what}, and will try again: ${message}`
+      if (!isKnown) this.#context.onProblem({ kind: 'disk', text })
+    }
+  }
+}
