@@ -33,6 +33,8 @@ export class Campaign implements RoleContender {
   /** Ends the wait for a term. */
   #wake: (() => void) | undefined
   #timer: { readonly at: number; readonly cancel: () => void } | undefined
+  /** The term that peers know of. */
+  #published = 0
   #isDraining = false
   #isOver = false
 
@@ -169,7 +171,10 @@ export class Campaign implements RoleContender {
       this.#isDraining = false
     }
     this.#arm(machine.pollTimeout())
-    this.#role.publish()
+    if (this.leads !== this.#published) {
+      this.#published = this.leads
+      this.#role.publish()
+    }
     this.#tellWork()
   }
 

@@ -14,6 +14,7 @@ import {
   ROLE_PREFIX,
 } from '../../../protocol/leaders/leaders.ts'
 import { type Census, takeCensus } from '../../../protocol/leaders/members.ts'
+import { onAbort } from '../../base/signals.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import type { MetricSource } from '../../observation/library-metrics.ts'
@@ -48,6 +49,8 @@ export class Role {
   #census: Census
   #contender: RoleContender | undefined
   #userCount = 0
+  /** Ends the use that linger() has added. */
+  #stopLingering: (() => Promise<void>) | undefined
   #cancelCheck: () => void
   /** Set by the closing. Resolves when the voter no longer writes. */
   #closed: Promise<void> | undefined
@@ -60,6 +63,7 @@ export class Role {
     const roles = rolesOf.get(lyre) ?? new Map<string, Role>()
     rolesOf.set(lyre, roles)
     let role = roles.get(name)
+    if (role !== undefined && !isSameCharter(role.charter, charter)) void role.#stopLingering?.()
     const closed = role === undefined ? undefined : role.#closed
     if (role === undefined || closed !== undefined) {
       role = new Role(lyre, name, charter, closed)
@@ -143,6 +147,20 @@ export class Role {
     this.#roster.publish(this.name, { ...this.charter, votes, contends, leads })
   }
 
+  /** A voter goes on voting after its own work, because the others may need it: until `signal` is aborted or the node stops. */
+  linger(signal: AbortSignal | undefined): void {
+    if (this.#voting === undefined || this.#closed !== undefined || signal?.aborted) return
+    void this.#stopLingering?.()
+    const stop = () => {
+      this.#stopLingering = undefined
+      for (const end of ends) end()
+      return this.leave()
+    }
+    const ends = [onAbort(signal, () => void stop()), this.lyre.beforeStop(stop)]
+    this.#stopLingering = stop
+    this.#userCount++
+  }
+
   /** Ends one use. After the last one, it resolves when the voter no longer writes. */
   async leave(): Promise<void> {
     if (--this.#userCount === 0) await this.#close()
@@ -154,6 +172,7 @@ export class Role {
     this.#closed = Promise.resolve(this.#voting?.close()).then(() => {
       if (roles?.get(this.name) === this) roles.delete(this.name)
     })
+    void this.#stopLingering?.()
     this.#cancelCheck()
     for (const end of this.#ends) end()
     this.#channel.close()

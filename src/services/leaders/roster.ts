@@ -37,7 +37,6 @@ export class Roster {
 
   /** Sets the standing of this node, or takes it back. @throws UsageError if the node has too many values. */
   publish(role: string, standing: Standing | undefined): void {
-    if (JSON.stringify(standing) === JSON.stringify(this.#own.get(role))) return
     this.#lyre.set(ROLE_PREFIX + role, standing)
     if (standing === undefined) this.#own.delete(role)
     else this.#own.set(role, standing)

@@ -17,7 +17,7 @@ const START_WAIT_MS = 10_000
 
 /**
  * Contends for a role, and runs `work` in each term that this node wins, never twice at a time. A node that `voters` names also
- * votes, and needs the option `state`. You can call this before start().
+ * votes, until `options.signal` is aborted or it stops, and needs the option `state`. You can call this before start().
  *
  * If `work` ends while it leads and its signal is not aborted, the node resigns, and the promise settles as `work` did. If
  * `options.signal` is aborted or the node stops, the node keeps the role until `work` has ended, and the promise resolves to undefined.
@@ -34,7 +34,13 @@ export async function whileLeader<Result>(
     throw new UsageError('whileLeader() takes the node, the role, a function and the options')
   }
   const part = { lyre, name: role, charter: charterOf(lyre, options), signal: options.signal }
-  return await takePart(part, (entered, signal) => new Campaign(entered).run(work, signal))
+  return await takePart(part, async (entered, signal) => {
+    try {
+      return await new Campaign(entered).run(work, signal)
+    } finally {
+      if (!signal.aborted) entered.linger(options.signal)
+    }
+  })
 }
 
 /**

@@ -1,0 +1,109 @@
+/** The messages, the files of votes and the live values of roles. */
+
+import { readFileSync } from 'node:fs'
+import t from 'tap'
+import {
+  decodeLeaderMessage,
+  encodeLeaderMessage,
+  isSameCharter,
+} from '../../../protocol/leaders/leaders.ts'
+import {
+  commonCharter,
+  leaderAmong,
+  readStanding,
+  takeCensus,
+} from '../../../protocol/leaders/members.ts'
+import { decodeVote, encodeVote, voteFilesOf } from '../../../protocol/leaders/votes.ts'
+
+const charter = { voters: ['a', 'bc'], leaseMs: 5_000 }
+const claim = { id: 0xabcd, term: 7 }
+const CHARTER = '00001388 02 0161 026263'
+const CLAIM = '000000000000abcd 0000000000000007'
+const bytesOf = (hex) => Uint8Array.from(Buffer.from(hex.replaceAll(' ', ''), 'hex'))
+const VECTORS = [
+  [{ type: 'probe' }, `01 ${CHARTER}`],
+  [{ type: 'state', term: 7, waitMs: 256 }, `02 ${CHARTER} 0000000000000007 00000100`],
+  [{ type: 'ask', claim }, `03 ${CHARTER} ${CLAIM}`],
+  [{ type: 'renew', claim, round: 2 }, `04 ${CHARTER} ${CLAIM} 0000000000000002`],
+  [{ type: 'grant', claim, round: 0 }, `05 ${CHARTER} ${CLAIM} 0000000000000000`],
+  [{ type: 'refuse', claim }, `06 ${CHARTER} ${CLAIM}`],
+  [{ type: 'release', claim }, `07 ${CHARTER} ${CLAIM}`],
+  [{ type: 'lead', claim }, `08 ${CHARTER} ${CLAIM}`],
+]
+
+t.test('messages have the bytes of the grammar, and may grow (leaders.md 2.1)', async (t) => {
+  for (const [message, hex] of VECTORS) {
+    t.same(encodeLeaderMessage(charter, message), bytesOf(hex))
+    t.same(decodeLeaderMessage(bytesOf(`${hex} ff`)), { charter, message })
+    t.throws(() => decodeLeaderMessage(bytesOf(hex).slice(0, -1)), { name: 'WireError' })
+  }
+  t.throws(() => decodeLeaderMessage(bytesOf(`09 ${CHARTER}`)), { name: 'WireError' })
+})
+
+t.test('charters differ in their lease or in any voter (leaders.md 2.2)', async (t) => {
+  t.ok(isSameCharter(charter, structuredClone(charter)))
+  for (const change of [{ leaseMs: 5_001 }, { voters: ['a', 'bc', 'd'] }, { voters: ['a', 'b'] }]) {
+    t.notOk(isSameCharter(charter, { ...charter, ...change }))
+  }
+})
+
+const SAMPLE = Uint8Array.from(
+  readFileSync(new URL('../../fixtures/samples/leaders/role-pump.1.vote', import.meta.url)),
+)
+const VOTE = { claim: { id: 123_456_789_012, term: 41 }, leaseMs: 5_000 }
+
+t.test('the sample of a vote is read and written (leaders.md 7.1)', async (t) => {
+  t.same(decodeVote(SAMPLE), VOTE)
+  t.same(encodeVote(VOTE), SAMPLE)
+  const most = Number.MAX_SAFE_INTEGER
+  t.equal(encodeVote({ claim: { id: most, term: most }, leaseMs: 3_600_000 }).length, SAMPLE.length)
+})
+
+t.test('a torn or damaged file is never another vote (leaders.md 7.2)', async (t) => {
+  const next = { claim: { id: 9, term: 100 }, leaseMs: 5_000 }
+  const seen = new Set()
+  for (let at = 0; at <= SAMPLE.length; at++) {
+    const torn = Uint8Array.from([...encodeVote(next).subarray(0, at), ...SAMPLE.subarray(at)])
+    const damaged = SAMPLE.map((byte, index) => (index === at ? byte ^ 1 : byte))
+    for (const bytes of [torn, damaged, SAMPLE.subarray(0, at)]) {
+      seen.add(JSON.stringify(decodeVote(bytes)))
+    }
+  }
+  t.same([...seen].sort(), ['damaged', VOTE, next].map((read) => JSON.stringify(read)).sort())
+})
+
+t.test('a later version is told from other content (leaders.md 7.3)', async (t) => {
+  const changed = (from, to) => Buffer.from(Buffer.from(SAMPLE).toString().replaceAll(from, to))
+  t.equal(decodeVote(changed('"version":1', '"version":2')), 'later')
+  t.equal(decodeVote(changed('"term":41', '"term":-1')), 'damaged')
+  t.equal(decodeVote(changed('"vote"', '"note"')), 'damaged')
+})
+
+t.test('each role has its own files on each system (leaders.md 7.1)', async (t) => {
+  t.same(voteFilesOf('a/B_ä'), ['role-a_2f_42_5f_c3_a4.1.vote', 'role-a_2f_42_5f_c3_a4.2.vote'])
+})
+
+const standing = { ...charter, votes: true, contends: false, leads: 0 }
+const member = (name, more = {}) => ({ name, uuid: name, ...standing, ...more })
+
+t.test('only a whole standing is read (leaders.md 6.1)', async (t) => {
+  t.same(readStanding({ ...standing, later: 1 }), standing)
+  for (const change of [{ voters: 'a' }, { voters: [1] }, { leaseMs: '1' }, { leads: 0.5 }]) {
+    t.equal(readStanding({ ...standing, ...change }), undefined)
+  }
+  t.equal(readStanding(null), undefined)
+})
+
+t.test('the leader has the highest term, then the lowest uuid (leaders.md 6.4)', async (t) => {
+  const members = [member('a', { leads: 1 }), member('c', { leads: 2 }), member('b', { leads: 2 })]
+  t.equal(leaderAmong(members).name, 'b')
+  t.equal(leaderAmong(members.reverse()).name, 'b')
+  t.equal(leaderAmong([member('a')]), undefined)
+})
+
+t.test('a census finds missing and doubled voters, and strangers (leaders.md 6.2)', async (t) => {
+  const stranger = member('bc', { leaseMs: 9_000 })
+  const members = [stranger, member('a'), member('a'), member('bc', { votes: false })]
+  t.same(takeCensus(charter, members), { missing: ['bc'], doubled: ['a'], strangers: [stranger] })
+  t.match(commonCharter(members), charter)
+})
