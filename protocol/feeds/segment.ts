@@ -15,7 +15,7 @@ const IS_JSON = 1
 const HAS_TO = 2
 const EXPIRES = 4
 /** The most bytes of the record of a batch besides its entries. */
-export const BATCH_OVERHEAD_BYTES = 354
+export const BATCH_OVERHEAD_BYTES = 350
 
 /** Each record says whose log it is in, so that a damaged header loses no batch. */
 export interface Provenance {

@@ -24,8 +24,8 @@ export class DiskFiles implements Files {
   #isFolderSynced = false
   /** The least recently written file comes first. */
   readonly #open = new Map<string, DiskFile>()
-  /** Files that may have the rest of a failed write at their end. */
-  readonly #spoiled = new Set<string>()
+  /** Files that may have the rest of a failed write, and the offset at which it begins. */
+  readonly #spoiled = new Map<string, number>()
   /** Files of journals whose names are synced. */
   readonly #named = new Set<string>()
   /** Pullers at the tip ask for these bytes next. */
@@ -72,6 +72,8 @@ export class DiskFiles implements Files {
   }
 
   async append(name: string, offset: number, bytes: Uint8Array): Promise<void> {
+    // The file of a log that could not begin would be a needless log at the next opening.
+    for (const [other, at] of this.#spoiled) if (at === 0 && offset === 0) await this.remove(other)
     const file = this.#open.get(name) ?? (await this.#openSegment(name))
     this.#open.delete(name)
     this.#open.set(name, file)
@@ -82,7 +84,7 @@ export class DiskFiles implements Files {
       if (offset === 0) await this.#lyre.disk.sync(this.#folder as string)
     } catch (error) {
       // A failed sync marks pages as clean that are not on the disk, so the next attempt has to write them again.
-      this.#spoiled.add(name)
+      this.#spoiled.set(name, offset)
       await (offset === 0 ? this.remove(name) : file.truncate(offset)).catch(ignore)
       await this.#closeFile(name)
       throw error
