@@ -36,7 +36,7 @@ import {
   parseSegmentFile,
   segmentFileOf,
   versionOf,
-} from '../../../protocol/feeds/store-names.ts'
+} from '../../../protocol/feeds/storage.ts'
 
 const [A, B, C] = ['a', 'b', 'c'].map((digit) => digit.repeat(16))
 const ranges = (...pairs) => pairs.map(([first, last]) => ({ first, last }))
@@ -63,7 +63,7 @@ t.test('ranges behave as sets of numbers', async (t) => {
   t.same([coarsen(set, 3), coarsen(set, 2)], [set, ranges([1, 9], [12, 12])])
 })
 
-t.test('marks get sparser with their distance from the tip (storage.md 3.3)', async (t) => {
+t.test('marks get sparser with their distance from the tip (storage.md 3.2)', async (t) => {
   let marks = []
   for (let first = 1; first < 10_000; first += 2) {
     for (const last of [first, first + 1])
@@ -75,7 +75,7 @@ t.test('marks get sparser with their distance from the tip (storage.md 3.3)', as
   t.ok(marks.slice(1).every(isClose))
 })
 
-t.test('names say what a file is (storage.md 1.1)', async (t) => {
+t.test('names say what a file is (storage.md 1.1 and 1.2)', async (t) => {
   t.equal(folderNameOf('a'), 'a-af63dc4c8601ec8c')
   t.match(folderNameOf('Barn/é:1'), /^barn_1-/)
   for (const [isOwn, kind] of [
@@ -138,7 +138,7 @@ t.test('a batch is divided between its entries', async (t) => {
   t.equal(batchFrom(BATCH, 5), BATCH)
 })
 
-t.test('a batch follows only a tip of its own history (storage.md 4.3)', async (t) => {
+t.test('a batch follows only a tip of its own history (storage.md 4.1)', async (t) => {
   const opening = { ...BATCH, first: 4 }
   const judge = (batch, epoch, first, last) =>
     [isNext, isAfter].map((is) => is(batch, { epoch, first, last })).join()

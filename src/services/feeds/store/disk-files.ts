@@ -2,7 +2,7 @@
 
 import { NO_BYTES } from '../../../../protocol/base/bytes.ts'
 import { BLOCK_BYTES } from '../../../../protocol/feeds/retention.ts'
-import { folderNameOf } from '../../../../protocol/feeds/store-names.ts'
+import { folderNameOf } from '../../../../protocol/feeds/storage.ts'
 import { closeAfter, codeOf, isMissing } from '../../../base/files.ts'
 import type { DiskFile } from '../../../host.ts'
 import type { Lyre } from '../../../node/lyre.ts'

@@ -1,7 +1,7 @@
 // A small state in two files that are overwritten in turns, so that one of them is always whole. storage.md, section 6.
 
 import { decodeState, encodeState } from '../../../../protocol/feeds/records.ts'
-import { journalFileOf } from '../../../../protocol/feeds/store-names.ts'
+import { journalFileOf } from '../../../../protocol/feeds/storage.ts'
 import type { Files } from './files.ts'
 import { Turns } from './turns.ts'
 import type { Journal, StoreProblem } from './types.ts'

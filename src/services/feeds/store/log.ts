@@ -12,7 +12,7 @@ import {
   type Usage,
 } from '../../../../protocol/feeds/retention.ts'
 import { encodeBody } from '../../../../protocol/feeds/segment.ts'
-import { segmentFileOf } from '../../../../protocol/feeds/store-names.ts'
+import { segmentFileOf } from '../../../../protocol/feeds/storage.ts'
 import type { Files } from './files.ts'
 import type { LogSummary, StoreOptions } from './types.ts'
 

@@ -10,7 +10,7 @@ import {
   STORE_VERSION,
   segmentFileOf,
   versionOf,
-} from '../../../../protocol/feeds/store-names.ts'
+} from '../../../../protocol/feeds/storage.ts'
 import { forEachAtOnce } from '../../../base/files.ts'
 import { UsageError } from '../../../errors.ts'
 import { type LogContext, type LogState, reportHole, type Segment } from './log.ts'

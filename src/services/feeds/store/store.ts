@@ -77,7 +77,7 @@ class FileStore implements Store {
     const states = await recoverLogs(context)
     const stamps = states.map(({ stamp }) => stamp)
     const saved = await this.journal('clock').load()
-    if (saved !== undefined) stamps.push(readStamp(new Reader(saved, 'storage.md 5.3')))
+    if (saved !== undefined) stamps.push(readStamp(new Reader(saved, 'storage.md 6.1')))
     this.#timeOffset = timeOffsetOf(stamps, this.#now())
     this.#clockSavedAt = this.#now().time
     this.#shelf = new Shelf(context, states)

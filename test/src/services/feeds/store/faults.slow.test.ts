@@ -76,7 +76,7 @@ async function play(seed) {
   return { faults: faults.map((fault) => `seed ${seed}: ${fault}`), count: confirmed.own.size }
 }
 
-t.test('what was confirmed survives a power cut at any moment (storage.md 4.4)', async (t) => {
+t.test('what was confirmed survives a power cut at any moment', async (t) => {
   const runs = []
   for (let seed = 1; seed <= SEEDS; seed++) runs.push(await play(seed))
   t.same(
@@ -86,7 +86,7 @@ t.test('what was confirmed survives a power cut at any moment (storage.md 4.4)',
   t.ok(runs.reduce((sum, { count }) => sum + count, 0) > 20 * SEEDS, 'entries were confirmed')
 })
 
-t.test('damage to any byte loses at most one entry, and says so (storage.md 3.2)', async (t) => {
+t.test('damage to any byte loses at most one entry, and says so', async (t) => {
   const pi = new Machine()
   await pi.open()
   await pi.append('a')

@@ -25,7 +25,7 @@ async function threeSegments() {
   return { pi, initials }
 }
 
-t.test('a torn end is reported, and new entries go behind it (storage.md 4.2)', async (t) => {
+t.test('a torn end is reported, and new entries go behind it', async (t) => {
   const pi = new Machine()
   await pi.open()
   const [, lost] = await pi.append('a', 'torn')
@@ -61,7 +61,7 @@ t.test('a missing segment counts as damage', async (t) => {
   t.same(pi.store.logs()[0].damaged, [{ first: 3, last: 4 }])
 })
 
-t.test('damaged headers lose neither entries nor marks (storage.md 3.2)', async (t) => {
+t.test('damaged headers lose neither entries nor marks', async (t) => {
   const { pi, initials } = await threeSegments()
   const logs = pi.store.logs()
   for (const path of pi.files()) pi.flip(path, 20)
@@ -69,7 +69,7 @@ t.test('damaged headers lose neither entries nor marks (storage.md 3.2)', async 
   t.equal(await initials(), 'abcdef')
 })
 
-t.test('opening reads only the last segment (storage.md 3.3)', async (t) => {
+t.test('opening reads only the last segment (storage.md 3.2)', async (t) => {
   const { pi } = await threeSegments()
   const logs = pi.store.logs()
   for (const path of pi.files().slice(0, -1))
@@ -118,46 +118,40 @@ for (const [fault, code] of [
   }
 }
 
-t.test(
-  'after a failed sync, a new epoch replaces the rejected entry (storage.md 4.5)',
-  async (t) => {
-    const pi = new Machine()
-    await pi.open()
-    const [first] = await pi.append('a')
-    pi.intercept = (call) => {
-      if (call !== 'write') throw failure()
-    }
-    await t.rejects(pi.append('rejected'.repeat(100)), { code: 'EIO' })
-    t.same(await pi.texts(), ['a'])
-    pi.intercept = () => {}
-    const [second] = await pi.append('b')
-    t.same([second.number, second.epoch === first.epoch], [2, false])
-    pi.crash()
-    await pi.open()
-    t.same([await pi.texts(), pi.problems], [['a', 'b'], []])
-  },
-)
+t.test('after a failed sync, a new epoch replaces the rejected entry', async (t) => {
+  const pi = new Machine()
+  await pi.open()
+  const [first] = await pi.append('a')
+  pi.intercept = (call) => {
+    if (call !== 'write') throw failure()
+  }
+  await t.rejects(pi.append('rejected'.repeat(100)), { code: 'EIO' })
+  t.same(await pi.texts(), ['a'])
+  pi.intercept = () => {}
+  const [second] = await pi.append('b')
+  t.same([second.number, second.epoch === first.epoch], [2, false])
+  pi.crash()
+  await pi.open()
+  t.same([await pi.texts(), pi.problems], [['a', 'b'], []])
+})
 
-t.test(
-  'entries whose later sync fails stay readable, and are written again (storage.md 4.5)',
-  async (t) => {
-    const pi = new Machine()
-    await pi.open({ syncMs: 1_000 })
-    await pi.append('a', 'b')
-    pi.intercept = (call) => {
-      if (call === 'datasync') throw failure()
-    }
-    await pi.simulation.run(20_000)
-    t.match(pi.problems, { length: 1, 0: { kind: 'disk', text: /farm cannot save.*EIO/ } })
-    await t.rejects(pi.append('rejected'), { code: 'EIO' })
-    t.same(await pi.texts(), ['a', 'b'])
-    pi.intercept = () => {}
-    await pi.simulation.run(6_000)
-    pi.crash()
-    await pi.open()
-    t.same(await pi.texts(), ['a', 'b'])
-  },
-)
+t.test('entries whose later sync fails stay readable, and are written again', async (t) => {
+  const pi = new Machine()
+  await pi.open({ syncMs: 1_000 })
+  await pi.append('a', 'b')
+  pi.intercept = (call) => {
+    if (call === 'datasync') throw failure()
+  }
+  await pi.simulation.run(20_000)
+  t.match(pi.problems, { length: 1, 0: { kind: 'disk', text: /farm cannot save.*EIO/ } })
+  await t.rejects(pi.append('rejected'), { code: 'EIO' })
+  t.same(await pi.texts(), ['a', 'b'])
+  pi.intercept = () => {}
+  await pi.simulation.run(6_000)
+  pi.crash()
+  await pi.open()
+  t.same(await pi.texts(), ['a', 'b'])
+})
 
 t.test(
   'a journal works on a full disk, and damage leaves the state before (storage.md 6.1)',

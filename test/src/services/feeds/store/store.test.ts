@@ -35,7 +35,7 @@ for (const options of [{}, { syncMs: 30_000 }, { memory: true }]) {
   })
 }
 
-t.test('concurrent appends share one write and one sync (storage.md 4.1)', async (t) => {
+t.test('concurrent appends share one write and one sync', async (t) => {
   const pi = new Machine()
   const store = await pi.open()
   await pi.append('first')
@@ -79,7 +79,7 @@ t.test('close() saves what has been handed in, and later calls are refused', asy
 })
 
 t.test(
-  'each opening begins an epoch in the same file, and thinned marks are found again (storage.md 4.2)',
+  'each opening begins an epoch in the same file, and thinned marks are found again',
   async (t) => {
     const pi = new Machine()
     await pi.open()
@@ -118,7 +118,7 @@ t.test('a read begins and ends within a batch, and stays within its bytes', asyn
 })
 
 t.test(
-  'a copy continues the log whose tip precedes it, or begins one (storage.md 4.3)',
+  'a copy continues the log whose tip precedes it, or begins one (storage.md 4.1)',
   async (t) => {
     const pi = new Machine()
     const store = await pi.open()
@@ -219,7 +219,7 @@ t.test('floods take neither own entries nor more than the limit (storage.md 7.2)
   t.same(await pi.texts(store.logs().find(({ isOwn }) => isOwn).id), numbered(20, 1_000))
 })
 
-t.test('keepMs deletes old entries, and the chain outlives them (storage.md 7.3)', async (t) => {
+t.test('keepMs deletes old entries, and the chain outlives them', async (t) => {
   const pi = new Machine()
   await pi.open({ keepMs: 8_000 })
   const [{ epoch }] = await pi.append('old')
@@ -236,7 +236,7 @@ t.test('keepMs deletes old entries, and the chain outlives them (storage.md 7.3)
   t.match(batches, [{ first: 3, epochFirst: 3, parent: epoch }])
 })
 
-t.test('keepMs is reached on a machine that never runs that long (storage.md 5.3)', async (t) => {
+t.test('keepMs is reached on a machine that never runs that long', async (t) => {
   const pi = new Machine()
   const options = { keepMs: 3_000_000 }
   await pi.open(options)
