@@ -1,0 +1,45 @@
+// `lyre leader list`: lists the roles in the network, and leaves.
+
+import { listRoles, type RoleStatus } from '../../../src/services/leaders/index.ts'
+import type { NodeSettings } from '../../shared/flags.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { visit } from '../../shared/visit.ts'
+import { clean } from '../../terminal/controls.ts'
+import { tableOf } from '../../terminal/table.ts'
+
+/** The flags of `lyre leader list`. */
+interface ListSettings extends NodeSettings {
+  /** Milliseconds. */
+  readonly wait?: number
+}
+
+const WAIT_MS = 2_000
+/** Longer texts are cut. */
+const CELL_LENGTH_MAX = 60
+const HEADS = ['ROLE', 'LEADER', 'TERM', 'CONTENDERS', 'VOTERS', 'MISSING']
+
+/** Looks for roles, and prints them. */
+export function listLeaders(settings: ListSettings, surroundings: Surroundings): Promise<number> {
+  return visit({ ...settings, options: { want: [] } }, surroundings, async (visit) => {
+    const { lyre, signal, say, tell, warn, complain } = visit
+    // From this call on, the node takes part.
+    listRoles(lyre)
+    await lyre.start({ signal })
+    await visit.pause(settings.wait ?? WAIT_MS)
+    const roles = listRoles(lyre)
+    tell({ reply: 'roles', roles: roles.map((role) => ({ ...role, leader: role.leader ?? null })) })
+    if (roles.length === 0) complain(`none of ${lyre.peers().length} peers takes part in a role`)
+    else say(tableOf(HEADS, roles.map(rowOf)))
+    for (const { role, disagreeing } of roles.filter((role) => role.disagreeing.length > 0)) {
+      const names = clean(disagreeing.join(', '))
+      warn(`${clean(role)}: other --voters or another --lease on ${names}; use the same everywhere`)
+    }
+    return 0
+  })
+}
+
+function rowOf({ role, leader, contenders, voters, missing }: RoleStatus): string[] {
+  const lists = [contenders, voters === 'none' ? [voters] : voters, missing]
+  const cells = [role, leader?.name, leader?.term?.toString(), ...lists.map((list) => list.join())]
+  return cells.map((cell) => clean(cell || '-', CELL_LENGTH_MAX))
+}

@@ -1,0 +1,112 @@
+// The flags of `lyre leader` and its verbs.
+
+import { type Command, InvalidArgumentError } from 'commander'
+import {
+  parseDuration,
+  parsePatience,
+  parseText,
+  withJson,
+  withMetrics,
+  withName,
+  withNetwork,
+} from '../../shared/flags.ts'
+import { SharedFlag, type Verb } from '../../shared/verb.ts'
+import { listLeaders } from './list.ts'
+import { castVotes } from './role.ts'
+import { runWhileLeader } from './run.ts'
+import { watch } from './watchdog.ts'
+
+const LEASE_MIN_MS = 1_000
+const LEASE_MAX_MS = 3_600_000
+const RUN = 'lyre leader run pump --voters a,b,c --name a --state lyre -- ./pump.sh'
+const VOTE = 'lyre leader vote pump --voters a,b,c --name c --state lyre'
+
+/** Adds the verbs of `lyre leader`. */
+export function declare(verb: Verb): void {
+  verb.helpCommand(false).addHelpText(
+    'after',
+    `
+A leader needs more than half of the voters. So with two machines, a third one
+has to vote, or else nobody takes over.
+
+Examples:
+  ${RUN}
+  ${VOTE}
+  lyre leader list`,
+  )
+
+  const run = verb.command('run').description('run a command while this node holds a role') as Verb
+  withRole(run, 'the names of the voters: a,b,c; or none')
+    .argument('<command...>', 'the program and its arguments, after --')
+    .addHelpText(
+      'after',
+      `
+The command starts each time this node is elected, with the number of the term
+in LYRE_TERM. When the node loses the role, the command and its children get
+SIGTERM, and SIGKILL before another node can lead. If the command ends by
+itself, the node resigns, and exits with the same code.
+
+A node whose --name is one of the voters also votes, and needs --state. With
+--voters none, each side of a broken network has a leader.
+
+Examples:
+  ${RUN}
+  lyre leader run clock --voters none -- node clock.js`,
+    )
+  run.performs(runWhileLeader)
+
+  const vote = verb.command('vote').description('vote on a role, and never hold it') as Verb
+  withRole(vote, 'the names of the voters: a,b,c').addHelpText(
+    'after',
+    `
+It needs --state, and a --name that is one of the voters. It runs until Ctrl-C.
+
+Examples:
+  ${VOTE}`,
+  )
+  vote.performs(castVotes)
+
+  const list = verb.command('list').description('list roles, leaders and missing voters') as Verb
+  list.addOption(flag('--wait <duration>', 'how long to look (default 2s)', parsePatience))
+  withNetwork(withJson(withName(list))).addHelpText(
+    'after',
+    `
+Examples:
+  lyre leader list
+  lyre leader list --json | jq -r ".roles[].leader.name"`,
+  )
+  list.performs(listLeaders)
+
+  const watchdog = verb.command('watchdog', { hidden: true }) as Verb
+  watchdog.performs(watch)
+}
+
+function withRole(verb: Verb, voters: string): Command {
+  verb
+    .argument('<role>', 'what the leader does, such as pump', parseText)
+    .addOption(flag('--voters <names>', voters, parseVoters))
+    .addOption(
+      flag('--lease <duration>', 'how long voters back a silent leader (default 5s)', parseLease),
+    )
+  return withNetwork(withJson(withMetrics(withName(verb))))
+}
+
+/** A flag with one variable for all verbs of `lyre leader`, such as LYRE_LEADER_VOTERS. */
+function flag<Value>(
+  flags: string,
+  what: string,
+  parse: (text: string, previous: Value | undefined) => Value,
+): SharedFlag {
+  return new SharedFlag(flags, what, ['leader']).argParser(parse)
+}
+
+/** Collects names with commas between them. The library checks the list. */
+function parseVoters(text: string, others: readonly string[] = []): readonly string[] {
+  return [...others, ...text.split(',').map((name) => name.trim())]
+}
+
+function parseLease(text: string): number {
+  const ms = parseDuration(text)
+  if (ms >= LEASE_MIN_MS && ms <= LEASE_MAX_MS) return ms
+  throw new InvalidArgumentError('It has to be a duration from 1s to 1h.')
+}

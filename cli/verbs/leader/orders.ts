@@ -1,0 +1,62 @@
+// What `lyre leader run` and its watchdog tell each other, and the time on which they agree.
+
+import { uptime } from 'node:os'
+
+/** How often both look at the clock, because timers do not count sleep. */
+export const LOOK_MS = 50
+/** The uptime of Linux and Windows advances in steps of 10 to 16 ms, and that of other systems in seconds. */
+const STEP_MS = ['linux', 'android', 'win32'].includes(process.platform) ? 20 : 1_000
+
+/** A moment in milliseconds on two clocks that all processes share. One is fine, and the other counts sleep. */
+export interface Instant {
+  readonly monotonic: number
+  readonly uptime: number
+}
+
+/** How long the command may run, counted from `from`. So an order that arrives late extends nothing. */
+export interface Allowance {
+  readonly from: Instant
+  /** Until SIGTERM. */
+  readonly termMs: number
+  /** Until SIGKILL. */
+  readonly killMs: number
+}
+
+/** The command, and how to run it. */
+export interface Job {
+  readonly command: readonly string[]
+  readonly variables: Readonly<Record<string, string | undefined>>
+  /** The file descriptor for its standard output. */
+  readonly output: 1 | 2
+}
+
+/** A message to the watchdog. */
+export type Order =
+  | { readonly type: 'run'; readonly job: Job; readonly allowance: Allowance }
+  | { readonly type: 'renew'; readonly allowance: Allowance }
+  | { readonly type: 'end' }
+
+/** How a command has ended. By then, its whole group of processes has ended. */
+export type Ending =
+  /** It ended by itself, with this exit code. */
+  | { readonly cause: 'exit'; readonly code: number }
+  /** The watchdog ended it, because of an order or because its allowance ran out. */
+  | { readonly cause: 'ended' }
+  | { readonly cause: 'unstarted'; readonly message: string }
+
+/** A message from the watchdog. */
+export type Report =
+  | { readonly type: 'ready' }
+  | { readonly type: 'started'; readonly pid: number }
+  | { readonly type: 'ended'; readonly ending: Ending }
+
+/** The present moment. */
+export function instant(): Instant {
+  return { monotonic: Number(process.hrtime.bigint() / 1_000n) / 1_000, uptime: uptime() * 1_000 }
+}
+
+/** Milliseconds since a moment, including sleep. */
+export function elapsedMs(since: Instant): number {
+  const now = instant()
+  return Math.max(now.monotonic - since.monotonic, now.uptime - since.uptime - STEP_MS)
+}

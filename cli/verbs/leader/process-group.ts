@@ -1,0 +1,23 @@
+// Signals for a command and all processes that it has started.
+
+import { spawnSync } from 'node:child_process'
+
+/** Windows has neither signals nor groups of processes. */
+export const HAS_GROUPS = process.platform !== 'win32'
+
+/**
+ * Sends a signal to the group that `pid` leads; 0 sends none. On Windows, each signal ends the process and its descendants at once.
+ * @returns whether the group had a process.
+ */
+export function signalGroup(pid: number, signal: 'SIGTERM' | 'SIGKILL' | 0): boolean {
+  try {
+    if (HAS_GROUPS) return process.kill(-pid, signal)
+    process.kill(pid, 0)
+    if (signal === 0) return true
+    const { status } = spawnSync('taskkill', ['/T', '/F', '/PID', `${pid}`], { windowsHide: true })
+    return status === 0 || process.kill(pid)
+  } catch (error) {
+    // The processes belong to another user, as those of sudo do.
+    return (error as NodeJS.ErrnoException).code === 'EPERM'
+  }
+}

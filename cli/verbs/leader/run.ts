@@ -1,0 +1,93 @@
+// `lyre leader run`: contends for a role, and lets the watchdog run a command during each term.
+
+import { accessSync, constants, statSync } from 'node:fs'
+import { delimiter, resolve } from 'node:path'
+import { UsageError } from '../../../src/index.ts'
+import { type Leadership, whileLeader } from '../../../src/services/leaders/index.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { visit } from '../../shared/visit.ts'
+import { clean } from '../../terminal/controls.ts'
+import type { Ending } from './orders.ts'
+import { type RoleSettings, takePart, votersOf } from './role.ts'
+import { WatchdogProcess } from './watchdog-process.ts'
+
+/** @returns the exit code of the command, if it ends by itself. */
+export function runWhileLeader(
+  settings: RoleSettings,
+  surroundings: Surroundings,
+  role: string,
+  command: readonly string[],
+): Promise<number> {
+  const { lease: leaseMs, json } = settings
+  const [program = ''] = command
+  const voters = votersOf(settings)
+  checkProgram(program, surroundings.variables)
+  return visit({ ...settings, options: { want: [] } }, surroundings, async (visit) => {
+    const { lyre, tell, warn } = visit
+    // Standard output belongs to the command, or to the lines of JSON.
+    const say = (line: string) => json || warn(line)
+    const done = new AbortController()
+    const signal = AbortSignal.any([visit.signal, done.signal])
+    const watchdog = new WatchdogProcess(surroundings.file)
+    let result: number | Error | undefined
+    const finish = (given: number | Error) => {
+      result ??= given
+      done.abort()
+    }
+    void watchdog.ended.then((why) => finish(new Error(`the watchdog is gone: ${why}`)))
+
+    const lead = async (leadership: Leadership) => {
+      const { term } = leadership
+      const variables = { ...surroundings.variables, LYRE_TERM: term?.toString() }
+      tell({ event: 'run', time: Date.now(), role, term })
+      const job = { command, variables, output: json ? 2 : 1 } as const
+      const ending = await watchdog.run(job, leadership, lyre.clock)
+      const code = ending.cause === 'exit' ? ending.code : undefined
+      say(describeEnding(clean(program), ending))
+      tell({ event: 'end', time: Date.now(), role, term, code })
+      if (code !== undefined) finish(code)
+      if (ending.cause === 'unstarted') finish(new Error(ending.message))
+    }
+    const work = async () => {
+      // If a renewal reaches the watchdog too late, the command ends before the term does. Then the node contends again.
+      while (!signal.aborted) await whileLeader(lyre, role, lead, { voters, leaseMs, signal })
+    }
+    try {
+      await Promise.race([watchdog.ready, watchdog.ended])
+      await takePart(visit, role, { say, work })
+      if (result instanceof Error) throw result
+      return result ?? 0
+    } finally {
+      done.abort()
+      await watchdog.close()
+    }
+  })
+}
+
+function describeEnding(program: string, ending: Ending): string {
+  if (ending.cause === 'exit') return `${program} ended with ${ending.code}; this node resigns`
+  return ending.cause === 'ended' ? `${program} was ended` : `${program} could not be started`
+}
+
+/**
+ * A standby would otherwise notice a mistyped command only when it has to take over. Windows has its own rules for finding one.
+ * @throws UsageError
+ */
+function checkProgram(program: string, { PATH }: Surroundings['variables']): void {
+  if (process.platform === 'win32') return
+  const folders = program.includes('/') ? ['.'] : (PATH ?? '/usr/bin:/bin').split(delimiter)
+  if (folders.some((folder) => isProgram(resolve(folder, program)))) return
+  const advice = /\s/.test(program)
+    ? 'write its arguments without quotes, or use sh -c'
+    : 'check its path, and that it may be executed'
+  throw new UsageError(`the command "${program}" cannot be run: ${advice}`)
+}
+
+function isProgram(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK)
+    return statSync(path).isFile()
+  } catch {
+    return false
+  }
+}

@@ -1,0 +1,103 @@
+// Starts the watchdog, and tells it how long the command may run. If the watchdog is killed or stopped, this process ends the command.
+
+import { type ChildProcess, spawn } from 'node:child_process'
+import { isatty } from 'node:tty'
+import type { Lyre } from '../../../src/index.ts'
+import type { Leadership } from '../../../src/services/leaders/index.ts'
+import {
+  type Allowance,
+  type Ending,
+  instant,
+  type Job,
+  LOOK_MS,
+  type Order,
+  type Report,
+} from './orders.ts'
+import { HAS_GROUPS, signalGroup } from './process-group.ts'
+
+/** The watchdog of one `lyre leader run`. Call close() at the end. */
+export class WatchdogProcess {
+  /** Resolves when it takes orders. That takes seconds on a small machine, so a node waits for it before it contends. */
+  readonly ready: Promise<void>
+  /** Resolves when it has ended, with the reason. The command has been killed by then. */
+  readonly ended: Promise<string>
+  readonly #process: ChildProcess
+  /** The group of the running command. */
+  #pid: number | undefined
+  #finish: ((ending: Ending) => void) | undefined
+
+  /** @param file the file of this command, which may be a bundle. */
+  constructor(file: string) {
+    const child = spawn(process.execPath, [...process.execArgv, file, 'leader', 'watchdog'], {
+      // On Windows, a detached process would lose the console.
+      detached: HAS_GROUPS || !isatty(2),
+      stdio: [0, 1, 2, 'ipc'],
+    })
+    this.#process = child
+    this.ready = new Promise((resolve) => {
+      child.on('message', (report: Report) => {
+        if (report.type === 'ready') resolve()
+        else if (report.type === 'started') this.#pid = report.pid
+        else this.#end(report.ending)
+      })
+    })
+    this.ended = new Promise<string>((resolve) => {
+      child.on('error', ({ message }) => resolve(message))
+      child.on('exit', (code, signal) => resolve(`it ended with ${signal ?? code}`))
+    }).finally(() => {
+      this.#kill()
+      this.#end({ cause: 'ended' })
+    })
+  }
+
+  /** Runs the command for one term. @param clock that of the node. */
+  async run(job: Job, leadership: Leadership, clock: Lyre['clock']): Promise<Ending> {
+    const { signal, lease, onRenew } = leadership
+    const allow = (): Allowance => {
+      // In this order, a pause between the two clocks shortens the allowance.
+      const from = instant()
+      const now = clock.uptime()
+      const { endsAt, promisesEndAt } = lease()
+      return { from, termMs: endsAt - now, killMs: (endsAt + promisesEndAt) / 2 - now }
+    }
+    if (signal.aborted || !this.#process.connected) return { cause: 'ended' }
+    const ending = new Promise<Ending>((resolve) => {
+      this.#finish = resolve
+    })
+    this.#send({ type: 'run', job, allowance: allow() })
+    const unlisten = onRenew(() => this.#send({ type: 'renew', allowance: allow() }))
+    const end = () => this.#send({ type: 'end' })
+    signal.addEventListener('abort', end)
+    // The watchdog may be stopped.
+    const looking = setInterval(() => allow().killMs <= 0 && this.#kill(), LOOK_MS)
+    try {
+      return await ending
+    } finally {
+      clearInterval(looking)
+      signal.removeEventListener('abort', end)
+      unlisten()
+    }
+  }
+
+  /** Ends the watchdog. */
+  async close(): Promise<void> {
+    this.#process.kill('SIGKILL')
+    await this.ended
+  }
+
+  #send(order: Order): void {
+    // `ended` reports a watchdog that is gone.
+    this.#process.send(order, () => {})
+  }
+
+  #kill(): void {
+    if (this.#pid !== undefined) signalGroup(this.#pid, 'SIGKILL')
+    this.#pid = undefined
+  }
+
+  #end(ending: Ending): void {
+    this.#pid = undefined
+    this.#finish?.(ending)
+    this.#finish = undefined
+  }
+}
