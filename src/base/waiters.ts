@@ -32,12 +32,12 @@ export interface WaitLimits {
 
 /** The pending promises of one node. */
 export class Waiters {
-  readonly #clock: Clock
+  readonly #clock: Pick<Clock, 'now' | 'timer'>
   readonly #woke: () => void
   readonly #waiters = new Set<Waiter>()
 
   /** @param woke called when a promise is resolved or rejected. */
-  constructor(clock: Clock, woke: () => void) {
+  constructor(clock: Pick<Clock, 'now' | 'timer'>, woke: () => void) {
     this.#clock = clock
     this.#woke = woke
   }

@@ -1,6 +1,8 @@
 // The entry `lyre/feeds`: messages that survive restarts and absent readers.
 
 export { DeliveryError } from './errors.ts'
+export { openFeed } from './open.ts'
+export { listFeeds } from './status.ts'
 export type {
   AppendOptions,
   Feed,

@@ -5,13 +5,13 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 
 /** How a node takes part in a feed. */
 export interface FeedOptions {
-  /** How many bytes this node keeps of the feed. Beyond that, it deletes the oldest entries. Default: 64 MiB. */
+  /** How many bytes this node keeps of the feed. Beyond that, it deletes the oldest entries. At least 64 KiB. Default: 64 MiB. */
   readonly bytesMax?: number | undefined
   /** How long this node keeps entries, in milliseconds. Default: until `bytesMax` is reached. */
   readonly keepMs?: number | undefined
   /**
-   * Spares an SD card: append() resolves before the entry is synced, and a power cut can lose the entries of this many
-   * milliseconds. Default: 0, which syncs first.
+   * Spares an SD card: append() resolves before the entry is synced, and a power cut or a crash can lose the entries of this
+   * many milliseconds. Default: 0, which syncs first.
    */
   readonly syncMs?: number | undefined
   /** Stores copies of the entries of all writers, for readers that are absent. Default: false. */
@@ -85,7 +85,7 @@ export interface PeerFeedStatus extends FeedStatus {
   readonly peer: Peer
 }
 
-/** A feed that a node has opened with openFeed(). */
+/** A feed that a node has opened with openFeed(). It closes when the node stops. */
 export interface Feed<Value = unknown> extends EventEmitter<FeedEvents> {
   readonly name: string
   /**
@@ -108,7 +108,7 @@ export interface Feed<Value = unknown> extends EventEmitter<FeedEvents> {
   /**
    * Waits until the handler of the node `to` has finished an entry of this node. Without `to`, any reader counts.
    * @param id what append() returned, also before a restart.
-   * @throws DeliveryError if the reader has passed the entry without its handler; TimeoutError after `timeoutMs`, or if the feed
+   * @throws DeliveryError if the entry has expired, was missed, or is unknown here; TimeoutError after `timeoutMs`, or if the feed
    * closes or the node stops; the signal's reason.
    */
   delivered(id: string, options?: FeedWaitOptions): Promise<void>

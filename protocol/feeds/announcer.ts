@@ -1,0 +1,174 @@
+// Decides when a peer hears of logs and receipts. News between writers and readers goes at once. The rest shares one rate, so that
+// traffic does not grow with the square of the keepers.
+// Spec: feeds.md.
+
+import type { Uuid } from '../base/bytes.ts'
+import { NEVER } from '../base/time.ts'
+import { type Done, HAVE_LOGS_MAX, type Have, type HeldLog, type Receipt } from './feeds.ts'
+import { tipOf, weightOf } from './history.ts'
+
+/** The time between two turns, and more for each item that a turn has sent. */
+export const TURN_MS = 100
+const ITEM_MS = 0.25
+/** The items of receipts in one turn, so that logs do not wait for long. */
+const TURN_WEIGHT = 512
+
+/** What an announcer needs of its node. */
+export interface AnnouncerOptions {
+  readonly logs: () => readonly HeldLog[]
+  /** The receipts of this node's reader. */
+  readonly own: () => Iterable<Receipt>
+  /** The receipts of other readers that this node carries. */
+  readonly carried: () => Iterable<Receipt>
+  /** See `Puller.roleOf()`. */
+  readonly roleOf: (peer: Uuid, origin: string) => 'writer' | 'holder' | undefined
+  /** Whether a message for the peer would leave soon. */
+  readonly isFree: (peer: Uuid) => boolean
+  readonly send: (peer: Uuid, message: Have | Done) => void
+}
+
+interface Listener {
+  /** The logs as the peer knows them. Undefined unless it pulls. */
+  told: Map<string, HeldLog> | undefined
+  /** Whether it waits for its first HAVE. */
+  isNew: boolean
+  readonly sent: WeakSet<Receipt>
+}
+
+/** What one node has told its peers. */
+export class Announcer {
+  readonly #options: AnnouncerOptions
+  readonly #listeners = new Map<Uuid, Listener>()
+  /** The peers that may have news, in the order of their turns. */
+  readonly #line = new Set<Uuid>()
+  #turnAt = 0
+
+  constructor(options: AnnouncerOptions) {
+    this.#options = options
+  }
+
+  /** Each HELLO of a puller gets all logs (feeds.md 3.1). */
+  handleHello(peer: Uuid, isPuller: boolean): void {
+    const known = this.#listeners.get(peer)
+    const told = isPuller ? (known?.told ?? new Map<string, HeldLog>()) : undefined
+    this.#listeners.set(peer, { told, isNew: isPuller, sent: known?.sent ?? new WeakSet() })
+  }
+
+  handleExit(peer: Uuid): void {
+    this.#listeners.delete(peer)
+    this.#line.delete(peer)
+  }
+
+  /** Sends the news of own logs. @param peers those whose news may have changed. */
+  tellLogs(peers: Iterable<Uuid> = this.#listeners.keys()): void {
+    let logs: readonly HeldLog[] | undefined
+    for (const peer of peers) {
+      const listener = this.#listeners.get(peer)
+      if (listener?.told === undefined || !this.#options.isFree(peer)) continue
+      logs ??= this.#options.logs()
+      this.#have(peer, listener, logs, (log, known) => log.isOwn && !isAlike(log, known))
+      if (logs.some(({ isOwn }) => !isOwn)) this.#line.add(peer)
+    }
+  }
+
+  /** Sends a peer all that has changed in one log, before an answer that ends below its tip. */
+  tellLog(peer: Uuid, id: string): void {
+    const listener = this.#listeners.get(peer)
+    if (listener?.told === undefined) return
+    const isNews = (log: HeldLog, known: HeldLog | undefined) =>
+      log.id === id && !isSame(log, known)
+    this.#have(peer, listener, this.#options.logs(), isNews)
+  }
+
+  /** Sends own receipts to their writers. @param isLast whether the other holders cannot wait for their turn either. */
+  tellReceipts(peers: Iterable<Uuid> = this.#listeners.keys(), isLast = false): void {
+    for (const peer of peers) {
+      const listener = this.#listeners.get(peer)
+      if (listener === undefined || !(isLast || this.#options.isFree(peer))) continue
+      for (const receipt of this.#options.own()) {
+        const role = listener.sent.has(receipt) ? undefined : this.#role(peer, receipt)
+        if (role === 'writer' || (role && isLast)) this.#done(peer, listener, receipt, false)
+      }
+      this.#line.add(peer)
+    }
+  }
+
+  /** Gives the next peer with news its turn (feeds.md 6.2). A peer that is not free gets in line again by a later call. */
+  handleTimeout(now: number): void {
+    for (const peer of this.#line) {
+      if (now < this.#turnAt) return
+      this.#line.delete(peer)
+      if (!this.#options.isFree(peer)) continue
+      const weight = this.#turn(peer, this.#listeners.get(peer) as Listener)
+      if (weight > 0) this.#turnAt = now + TURN_MS + weight * ITEM_MS
+    }
+  }
+
+  pollTimeout(): number {
+    return this.#line.size > 0 ? this.#turnAt : NEVER
+  }
+
+  /** @returns how many items were sent. */
+  #turn(peer: Uuid, listener: Listener): number {
+    const isNews = (log: HeldLog, known: HeldLog | undefined) => !log.isOwn && !isSame(log, known)
+    const logs = this.#have(peer, listener, this.#options.logs(), isNews)
+    let weight = 0
+    for (const isCarried of [false, true]) {
+      for (const receipt of isCarried ? this.#options.carried() : this.#options.own()) {
+        if (listener.sent.has(receipt) || this.#role(peer, receipt) === undefined) continue
+        if (weight >= TURN_WEIGHT) {
+          this.#line.add(peer)
+          return logs + weight
+        }
+        this.#done(peer, listener, receipt, isCarried)
+        weight += 4 + weightOf(receipt.trails)
+      }
+    }
+    return logs + weight
+  }
+
+  #role(peer: Uuid, { origin }: Receipt): 'writer' | 'holder' | undefined {
+    return this.#options.roleOf(peer, origin)
+  }
+
+  #done(peer: Uuid, listener: Listener, receipt: Receipt, isCarried: boolean): void {
+    listener.sent.add(receipt)
+    this.#options.send(peer, { type: 'done', isCarried, receipt })
+  }
+
+  /** @returns how many items were sent. */
+  #have(
+    peer: Uuid,
+    listener: Listener,
+    all: readonly HeldLog[],
+    isNews: (log: HeldLog, known: HeldLog | undefined) => boolean,
+  ): number {
+    const { told, isNew } = listener
+    if (told === undefined) return 0
+    listener.isNew = false
+    const logs = all.filter((log) => isNew || isNews(log, told.get(log.id)))
+    const ids = new Set(all.map(({ id }) => id))
+    const removed = [...told.keys()].filter((id) => !ids.has(id))
+    for (const id of removed) told.delete(id)
+    for (const log of logs) told.set(log.id, log)
+    for (let start = 0; start < Math.max(logs.length, removed.length); start += HAVE_LOGS_MAX) {
+      const end = start + HAVE_LOGS_MAX
+      const have = { logs: logs.slice(start, end), removed: removed.slice(start, end) }
+      this.#options.send(peer, { type: 'have', ...have })
+    }
+    return logs.reduce((sum, { marks }) => sum + 4 + marks.length, removed.length)
+  }
+}
+
+/** Whether a log differs at most in its tip. Pullers learn that of a writer from its batches. */
+function isAlike(log: HeldLog, known: HeldLog | undefined): boolean {
+  const shapeOf = ({ marks, ranges, deleted, lost }: HeldLog) =>
+    JSON.stringify([marks.at(-1)?.epoch, ranges.map(({ first }) => first), deleted, lost])
+  return known !== undefined && shapeOf(log) === shapeOf(known)
+}
+
+function isSame(log: HeldLog, known: HeldLog | undefined): boolean {
+  if (log === known) return true
+  const endOf = ({ marks, ranges }: HeldLog) => `${tipOf(marks)} ${ranges.at(-1)?.last}`
+  return isAlike(log, known) && endOf(log) === endOf(known as HeldLog)
+}

@@ -1,0 +1,78 @@
+// What a puller has fetched, until its reader or keeper has finished it.
+// Spec: feeds.md.
+
+import { type Batch, markOf } from './batch.ts'
+import type { Gap } from './gaps.ts'
+import { withMarks } from './history.ts'
+import type { Mark } from './marks.ts'
+import type { RemoteLog } from './remote-log.ts'
+
+/** The most memory of all that waits. */
+export const WAITING_BYTES_MAX = 4 * 1_024 * 1_024
+/** The memory of an entry beside its value, and that of a delivery, about. */
+const ENTRY_BYTES = 256
+const DELIVERY_BYTES = 4_096
+
+/** Entries of one log without holes, or a gap in it. */
+export interface Delivery {
+  readonly remote: RemoteLog
+  readonly batches: readonly Batch[]
+  readonly gap?: Gap
+  /** The instant for which the ages of the batches hold. */
+  readonly measuredAt: number
+}
+
+/** Batches of one epoch that follow each other. */
+export interface Run {
+  readonly mark: Mark
+  readonly batches: readonly Batch[]
+  /** What is known of the history, with this epoch and its parent. */
+  readonly marks: readonly Mark[]
+}
+
+/** The batches of a delivery, by epoch. */
+export function* runsOf({ remote, batches }: Delivery): Generator<Run> {
+  let start = 0
+  for (const [index, batch] of batches.entries()) {
+    if (batches[index + 1]?.epoch === batch.epoch) continue
+    const { parent, epochFirst } = batch
+    const mark = markOf(batch)
+    const last = epochFirst - 1
+    const before = parent === undefined || last === 0 ? [] : [{ epoch: parent, first: last, last }]
+    const marks = withMarks(remote.marks, [...before, mark])
+    yield { mark, batches: batches.slice(start, index + 1), marks }
+    start = index + 1
+  }
+}
+
+/** The deliveries of a puller in the order of their arrival. The first stays until it is finished. */
+export class Deliveries {
+  readonly #bytesOf = new Map<Delivery, number>()
+  #bytes = 0
+
+  get first(): Delivery | undefined {
+    return this.#bytesOf.keys().next().value
+  }
+
+  get isFull(): boolean {
+    return this.#bytes >= WAITING_BYTES_MAX
+  }
+
+  of(origin: string): Delivery[] {
+    return [...this.#bytesOf.keys()].filter(({ remote }) => remote.log.origin === origin)
+  }
+
+  add(delivery: Delivery): void {
+    let bytes = DELIVERY_BYTES
+    for (const { entries } of delivery.batches) {
+      for (const { value } of entries) bytes += ENTRY_BYTES + value.length
+    }
+    this.#bytesOf.set(delivery, bytes)
+    this.#bytes += bytes
+  }
+
+  remove(delivery: Delivery): void {
+    this.#bytes -= this.#bytesOf.get(delivery) ?? 0
+    this.#bytesOf.delete(delivery)
+  }
+}

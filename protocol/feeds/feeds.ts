@@ -1,0 +1,288 @@
+// The messages in the channel of a feed.
+// Spec: feeds.md.
+
+import { Reader, Writer } from '../base/bytes.ts'
+import { WireError } from '../base/errors.ts'
+import { type Batch, ENTRY_BYTES_MAX, type Entry, markOf } from './batch.ts'
+import {
+  GRAMMAR,
+  readList,
+  readMarks,
+  readName,
+  readNumber,
+  readRanges,
+  readText,
+  readTrails,
+  writeList,
+  writeMarks,
+  writeName,
+  writeNumber,
+  writeRanges,
+  writeTrails,
+} from './fields.ts'
+import type { Trail } from './history.ts'
+import type { Mark } from './marks.ts'
+import type { Range } from './ranges.ts'
+
+/** The channel of a feed is this, and its name. So is the key of its live value. */
+export const FEED_PREFIX = 'lyre/feeds/'
+/** How many bytes of entries a WANT asks for. */
+export const CREDIT_BYTES = 256 * 1_024
+/** The most entries in a BATCH, because each takes memory however small it is. */
+export const BATCH_ENTRIES_MAX = 2_048
+/** The most logs in one HAVE. */
+export const HAVE_LOGS_MAX = 64
+
+/** A log, as its holder describes it to peers. */
+export interface HeldLog {
+  readonly id: string
+  readonly origin: string
+  readonly writer: string
+  /** Whether the holder is its writer. */
+  readonly isOwn: boolean
+  readonly marks: readonly Mark[]
+  /** The numbers that the holder can send. */
+  readonly ranges: readonly Range[]
+  /** The numbers that the writer has deleted. */
+  readonly deleted: readonly Range[]
+  /** The numbers that the writer has lost by damage. */
+  readonly lost: readonly Range[]
+}
+
+/** How far one reader is with one origin. */
+export interface Receipt {
+  /** Stays the same when the reader restarts: its name, or its stable id if it has no name of its own. */
+  readonly reader: string
+  readonly name: string
+  readonly origin: string
+  readonly trails: readonly Trail[]
+}
+
+/** What a node does with the feed. It is the first message, and comes again with each change. */
+export interface Hello {
+  readonly type: 'hello'
+  /** The longest part that the node takes. */
+  readonly partBytesMax: number
+  readonly isReader: boolean
+  readonly isKeeper: boolean
+}
+
+/** Logs that are new or have changed, and the ids of those that are gone. */
+export interface Have {
+  readonly type: 'have'
+  readonly logs: readonly HeldLog[]
+  readonly removed: readonly string[]
+}
+
+/** Asks for entries from a number on. Without credit, it asks only for the mark at that number. */
+export interface Want {
+  readonly type: 'want'
+  readonly id: number
+  readonly isKeeper: boolean
+  readonly log: string
+  readonly from: number
+  readonly credit: number
+}
+
+/** The answer to a WANT. */
+export interface Answer {
+  readonly type: 'batch'
+  readonly id: number
+  /** How long the holder had the WANT before it measured the ages. */
+  readonly heldMs: number
+  readonly mark: Mark | undefined
+  /** Without holes. */
+  readonly batches: readonly Batch[]
+}
+
+/** A receipt, from its reader or from a keeper. */
+export interface Done {
+  readonly type: 'done'
+  readonly isCarried: boolean
+  readonly receipt: Receipt
+}
+
+/** Any message of a feed. */
+export type FeedMessage = Hello | Have | Want | Answer | Done
+
+const TYPES = ['hello', 'have', 'want', 'batch', 'done'] as const
+const [IS_JSON, HAS_TO, EXPIRES] = [1, 2, 4]
+const [IS_EXACT, BEGINS, HAS_PARENT] = [1, 2, 4]
+
+/** Encodes a message. */
+export function encodeFeedMessage(message: FeedMessage): Uint8Array {
+  const writer = new Writer().u8(TYPES.indexOf(message.type) + 1)
+  switch (message.type) {
+    case 'hello':
+      writer.u8(Number(message.isReader) | (Number(message.isKeeper) << 1))
+      writeNumber(writer, message.partBytesMax)
+      break
+    case 'have':
+      writeList(writer, message.logs, writeLog)
+      writeList(writer, message.removed, writeName)
+      break
+    case 'want':
+      writeName(writer.u8(Number(message.isKeeper)), message.log)
+      for (const number of [message.id, message.from, message.credit]) writeNumber(writer, number)
+      break
+    case 'batch':
+      writeNumber(writer, message.id)
+      writeNumber(writer, message.heldMs)
+      writeMarks(writer, message.mark ? [message.mark] : [])
+      writeBatches(writer, message.batches)
+      break
+    case 'done':
+      writeReceipt(writer.u8(Number(message.isCarried)), message.receipt)
+  }
+  return writer.finish()
+}
+
+/**
+ * Decodes a message. The values of entries are views of it.
+ * @returns undefined for a type of a later version (feeds.md 2.2).
+ * @throws WireError unless it matches the grammar.
+ */
+export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
+  const reader = new Reader(bytes, GRAMMAR)
+  const type = TYPES[reader.u8() - 1]
+  switch (type) {
+    case 'hello': {
+      const roles = reader.u8()
+      const [isReader, isKeeper] = [(roles & 1) > 0, (roles & 2) > 0]
+      return { type, isReader, isKeeper, partBytesMax: readNumber(reader) }
+    }
+    case 'have': {
+      const logs = readList(reader, HAVE_LOGS_MAX, readLog)
+      return { type, logs, removed: readList(reader, HAVE_LOGS_MAX, readName) }
+    }
+    case 'want': {
+      const [isKeeper, log] = [reader.u8() > 0, readName(reader)]
+      const [id, from, credit] = [readNumber(reader), readNumber(reader), readNumber(reader)]
+      return { type, isKeeper, log, id, from, credit }
+    }
+    case 'batch': {
+      const [id, heldMs] = [readNumber(reader), readNumber(reader)]
+      return { type, id, heldMs, mark: readMarks(reader, 0)[0], batches: readBatches(reader) }
+    }
+    case 'done':
+      return { type, isCarried: reader.u8() > 0, receipt: readReceipt(reader) }
+    default:
+      return undefined
+  }
+}
+
+/** The first entries of these batches that a WANT has room for, at least one (feeds.md 3.3). */
+export function withinCredit(batches: readonly Batch[], credit: number): Batch[] {
+  const taken: Batch[] = []
+  let [bytes, count] = [0, 0]
+  for (const batch of batches) {
+    bytes += 64
+    const end = batch.entries.findIndex(({ value, to = '' }) => {
+      bytes += 16 + value.length + 3 * to.length
+      count++
+      return count > 1 && (bytes > Math.min(credit, CREDIT_BYTES) || count > BATCH_ENTRIES_MAX)
+    })
+    if (end < 0) taken.push(batch)
+    else return end === 0 ? taken : [...taken, { ...batch, entries: batch.entries.slice(0, end) }]
+  }
+  return taken
+}
+
+/** Writes a log as HAVE has it. */
+export function writeLog(writer: Writer, log: HeldLog): void {
+  writeName(writer, log.id)
+  writeName(writer, log.origin)
+  writeMarks(writer.text1(log.writer).u8(Number(log.isOwn)), log.marks)
+  for (const ranges of [log.ranges, log.deleted, log.lost]) writeRanges(writer, ranges)
+}
+
+/** Reads a log as HAVE has it. */
+export function readLog(reader: Reader): HeldLog {
+  const [id, origin, writer] = [readName(reader), readName(reader), readText(reader)]
+  const [isOwn, marks] = [reader.u8() > 0, readMarks(reader)]
+  const [ranges, deleted, lost] = [readRanges(reader), readRanges(reader), readRanges(reader)]
+  return { id, origin, writer, isOwn, marks, ranges, deleted, lost }
+}
+
+/** Writes a receipt as DONE has it. */
+export function writeReceipt(writer: Writer, { reader, name, origin, trails }: Receipt): void {
+  writeName(writer.text1(reader).text1(name), origin)
+  writeTrails(writer, trails)
+}
+
+/** Reads a receipt as DONE has it. */
+export function readReceipt(source: Reader): Receipt {
+  const [reader, name] = [readText(source), readText(source)]
+  return { reader, name, origin: readName(source), trails: readTrails(source) }
+}
+
+function writeBatches(writer: Writer, batches: readonly Batch[]): void {
+  let epoch: string | undefined
+  writeNumber(writer, batches[0]?.first ?? 0)
+  writeList(writer, batches, (_, batch) => {
+    const { parent, age } = batch
+    const begins = batch.epoch !== epoch
+    epoch = batch.epoch
+    writer.u8((age.isExact ? IS_EXACT : 0) | (begins ? BEGINS : 0) | (parent ? HAS_PARENT : 0))
+    if (begins) {
+      writeName(writer, epoch)
+      writeNumber(writer, batch.first - batch.epochFirst)
+      if (parent !== undefined) writeName(writer, parent)
+    }
+    writeNumber(writer, batch.writtenAt)
+    writeNumber(writer, age.ms)
+    writeList(writer, batch.entries, writeEntry)
+  })
+}
+
+function readBatches(reader: Reader): Batch[] {
+  const start = readNumber(reader)
+  let first = start
+  let before: Batch | undefined
+  return readList(reader, BATCH_ENTRIES_MAX, () => {
+    const flags = reader.u8()
+    const { epoch, epochFirst, parent } =
+      before !== undefined && (flags & BEGINS) === 0 ? before : readEpoch(reader, flags, first)
+    const writtenAt = readNumber(reader)
+    const age = { ms: readNumber(reader), isExact: (flags & IS_EXACT) > 0 }
+    const entries = readList(reader, BATCH_ENTRIES_MAX - (first - start), readEntry)
+    const follows =
+      before === undefined ||
+      (epoch === before.epoch
+        ? epochFirst === before.epochFirst
+        : epochFirst === first && parent === before.epoch)
+    if (entries.length === 0 || !follows || parent === epoch) {
+      throw new WireError(GRAMMAR, 'a batch that is empty, or does not follow the one before')
+    }
+    before = { epoch, epochFirst, parent, first, entries, writtenAt, age }
+    first = markOf(before).last + 1
+    return before
+  })
+}
+
+function readEpoch(
+  reader: Reader,
+  flags: number,
+  first: number,
+): Pick<Batch, 'epoch' | 'epochFirst' | 'parent'> {
+  const epoch = readName(reader)
+  const epochFirst = first - readNumber(reader, first - 1)
+  return { epoch, epochFirst, parent: flags & HAS_PARENT ? readName(reader) : undefined }
+}
+
+function writeEntry(writer: Writer, { value, isJson, to, expiresMs }: Entry): void {
+  const kind = isJson ? IS_JSON : 0
+  writer.u8(kind | (to === undefined ? 0 : HAS_TO) | (expiresMs === undefined ? 0 : EXPIRES))
+  if (to !== undefined) writer.text1(to)
+  if (expiresMs !== undefined) writeNumber(writer, expiresMs)
+  writeNumber(writer, value.length)
+  writer.bytes(value)
+}
+
+function readEntry(reader: Reader): Entry {
+  const flags = reader.u8()
+  const to = flags & HAS_TO ? readText(reader) : undefined
+  const expiresMs = flags & EXPIRES ? readNumber(reader) : undefined
+  const value = reader.bytes(readNumber(reader, ENTRY_BYTES_MAX))
+  return { value, isJson: (flags & IS_JSON) > 0, to, expiresMs }
+}

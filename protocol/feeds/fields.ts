@@ -1,0 +1,144 @@
+// The fields that messages and saved state share: numbers, names, ranges, marks and trails.
+// Spec: feeds.md.
+
+import type { Reader, Writer } from '../base/bytes.ts'
+import { WireError } from '../base/errors.ts'
+import type { Trail } from './history.ts'
+import { bytesToName, MARKS_MAX, type Mark, NAME_BYTES, nameToBytes } from './marks.ts'
+import { type Range, unite } from './ranges.ts'
+
+/** The rule that unreadable bytes break. */
+export const GRAMMAR = 'feeds.md 2.1'
+/** The most ranges in a set. */
+export const RANGES_MAX = 256
+/** The most trails of one origin. */
+export const TRAILS_MAX = 256
+/** Sums of a few numbers stay exact. */
+const NUMBER_MAX = 2 ** 50
+
+/** Writes a number in groups of seven bits, the lowest first. */
+export function writeNumber(writer: Writer, value: number): void {
+  let rest = Math.max(0, Math.min(NUMBER_MAX, Math.round(value)))
+  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) writer.u8(0x80 | (rest % 0x80))
+  writer.u8(rest)
+}
+
+/** @throws WireError if the number exceeds `max`. So do all functions that read. */
+export function readNumber(reader: Reader, max = NUMBER_MAX): number {
+  let value = 0
+  for (let unit = 1; unit <= NUMBER_MAX; unit *= 0x80) {
+    const octet = reader.u8()
+    value += (octet & 0x7f) * unit
+    if (value > max) break
+    if (octet < 0x80) return value
+  }
+  throw new WireError(GRAMMAR, `a number above ${max}`)
+}
+
+/** Writes the name of an epoch, an origin or a log. */
+export function writeName(writer: Writer, name: string): void {
+  writer.bytes(nameToBytes(name))
+}
+
+/** Reads the name of an epoch, an origin or a log. */
+export function readName(reader: Reader): string {
+  return bytesToName(reader.bytes(NAME_BYTES))
+}
+
+/** Reads the name of a node. Invalid UTF-8 is refused, because its text could be too long to be written again. */
+export function readText(reader: Reader): string {
+  const text = reader.text1()
+  if (text.length > 85 && text.includes('\ufffd')) throw new WireError(GRAMMAR, 'invalid UTF-8')
+  return text
+}
+
+/** Writes a count, and then each item. */
+export function writeList<Item>(
+  writer: Writer,
+  items: readonly Item[],
+  write: (writer: Writer, item: Item) => void,
+): void {
+  writeNumber(writer, items.length)
+  for (const item of items) write(writer, item)
+}
+
+/** Reads a count, and then each item. */
+export function readList<Item>(
+  reader: Reader,
+  countMax: number,
+  read: (reader: Reader) => Item,
+): Item[] {
+  const items: Item[] = []
+  for (let count = readNumber(reader, countMax); count > 0; count--) items.push(read(reader))
+  return items
+}
+
+/** Ascending ranges are written as distances, so that no bytes can spell a wrong order. */
+function rangeWriter(): (writer: Writer, range: Range) => void {
+  let next = 1
+  return (writer, { first, last }) => {
+    writeNumber(writer, first - next)
+    writeNumber(writer, last - first)
+    next = last + 1
+  }
+}
+
+function rangeReader(): (reader: Reader) => Range {
+  let next = 1
+  return (reader) => {
+    const first = next + readNumber(reader, NUMBER_MAX - next)
+    const last = first + readNumber(reader, NUMBER_MAX - first)
+    next = last + 1
+    return { first, last }
+  }
+}
+
+/** Writes a set of numbers. */
+export function writeRanges(writer: Writer, ranges: readonly Range[]): void {
+  writeList(writer, ranges.slice(-RANGES_MAX), rangeWriter())
+}
+
+/** Reads a set of numbers. */
+export function readRanges(reader: Reader): Range[] {
+  return unite(readList(reader, RANGES_MAX, rangeReader()))
+}
+
+/** Writes ascending marks. */
+export function writeMarks(writer: Writer, marks: readonly Mark[]): void {
+  const writeRange = rangeWriter()
+  writeList(writer, marks, (_, mark) => {
+    writeName(writer, mark.epoch)
+    writeRange(writer, mark)
+  })
+}
+
+/** Reads ascending marks of different epochs, at least `countMin`. */
+export function readMarks(reader: Reader, countMin = 1): Mark[] {
+  const readRange = rangeReader()
+  const marks = readList(reader, MARKS_MAX, () => ({
+    epoch: readName(reader),
+    ...readRange(reader),
+  }))
+  if (marks.length < countMin || new Set(marks.map(({ epoch }) => epoch)).size < marks.length) {
+    throw new WireError(GRAMMAR, 'a history without an epoch, or with one twice')
+  }
+  return marks
+}
+
+/** Writes the trails of one origin. */
+export function writeTrails(writer: Writer, trails: readonly Trail[]): void {
+  writeList(writer, trails, (_, { marks, ranges, passed }) => {
+    writeMarks(writer, marks)
+    writeRanges(writer, ranges)
+    writeRanges(writer, passed)
+  })
+}
+
+/** Reads the trails of one origin. */
+export function readTrails(reader: Reader): Trail[] {
+  return readList(reader, TRAILS_MAX, () => ({
+    marks: readMarks(reader),
+    ranges: readRanges(reader),
+    passed: readRanges(reader),
+  }))
+}

@@ -1,0 +1,39 @@
+// Finds the numbers of an origin that a reader cannot get: for good, or for now.
+// Spec: feeds.md.
+
+import { undisputedUpTo, upTo } from './history.ts'
+import { countOf, intersect, type Range, rangeAt, subtract, unite } from './ranges.ts'
+import type { RemoteLog } from './remote-log.ts'
+
+/** Numbers that the writer no longer has, and no present holder either. */
+export interface Gap extends Range {
+  /** How many of them the reader has not got before. It can be 0. */
+  readonly count: number
+  readonly cause: 'retention' | 'damage'
+}
+
+/** The lowest gap of a log (feeds.md 5.2). @param all the logs of its origin whose holders answer. */
+export function gapOf(remote: RemoteLog, all: readonly RemoteLog[]): Gap | undefined {
+  const [lowest] = unavailable(remote, remote.gone, all)
+  if (lowest === undefined) return undefined
+  const { deleted, lost } = remote.log
+  const damage = rangeAt(lost, lowest.first)
+  const { last } = damage ?? (rangeAt(subtract(deleted, lost), lowest.first) as Range)
+  const range = { first: lowest.first, last: Math.min(lowest.last, last) }
+  const count = countOf(intersect([range], remote.unread))
+  return { ...range, count, cause: damage ? 'damage' : 'retention' }
+}
+
+/** How many entries of a log the reader waits for, because only an absent node can have them. */
+export function missingOf(remote: RemoteLog, all: readonly RemoteLog[]): number {
+  return countOf(unavailable(remote, subtract(remote.unread, remote.gone), all))
+}
+
+function unavailable(remote: RemoteLog, wanted: Range[], all: readonly RemoteLog[]): Range[] {
+  const rest = all.includes(remote) ? subtract(wanted, remote.open) : wanted
+  if (rest.length === 0) return rest
+  const held = all.flatMap((other) =>
+    intersect(other.open, upTo(undisputedUpTo(other.marks, remote.marks))),
+  )
+  return subtract(rest, unite(held))
+}

@@ -1,0 +1,93 @@
+// Compares the histories of one origin. Two that have the same epoch at a number agree in everything before it.
+// Spec: feeds.md.
+
+import type { Mark } from './marks.ts'
+import { intersect, type Range, subtract, unite } from './ranges.ts'
+
+/** The numbers that a node has finished in one history. */
+export interface Trail {
+  /** Ascending, and never empty. */
+  readonly marks: readonly Mark[]
+  readonly ranges: readonly Range[]
+  /** Those of `ranges` that a reader may have passed without its handler. */
+  readonly passed: readonly Range[]
+}
+
+/** The set of the numbers from 1 to `last`. */
+export function upTo(last: number): Range[] {
+  return last < 1 ? [] : [{ first: 1, last }]
+}
+
+/** The highest number of a history. */
+export function tipOf(marks: readonly Mark[]): number {
+  return (marks.at(-1) as Mark).last
+}
+
+/** The highest number up to which two histories are known to agree, or 0. */
+export function sharedUpTo(one: readonly Mark[], other: readonly Mark[]): number {
+  for (let [i, j] = [one.length - 1, other.length - 1]; i >= 0 && j >= 0; ) {
+    const [mine, theirs] = [one[i] as Mark, other[j] as Mark]
+    if (mine.epoch === theirs.epoch) return Math.min(mine.last, theirs.last)
+    if (mine.first > theirs.first) i--
+    else j--
+  }
+  return 0
+}
+
+/** The highest number up to which two histories are not known to differ. It can be Infinity. */
+export function undisputedUpTo(one: readonly Mark[], other: readonly Mark[]): number {
+  for (let [i, j] = [0, 0]; i < one.length && j < other.length; ) {
+    const [mine, theirs] = [one[i] as Mark, other[j] as Mark]
+    const first = Math.max(mine.first, theirs.first)
+    if (mine.epoch !== theirs.epoch && first <= Math.min(mine.last, theirs.last)) return first - 1
+    if (mine.last < theirs.last) i++
+    else j++
+  }
+  return Number.POSITIVE_INFINITY
+}
+
+/** The numbers of a history that the trails have finished for certain (feeds.md 4.1). */
+export function finishedIn(trails: readonly Trail[], marks: readonly Mark[]): Range[] {
+  return unite(
+    trails.flatMap((trail) => intersect(trail.ranges, upTo(sharedUpTo(trail.marks, marks)))),
+  )
+}
+
+/** Those of finishedIn() that a handler has got for certain. */
+export function handledIn(trails: readonly Trail[], marks: readonly Mark[]): Range[] {
+  const handled = trails.map((trail) => ({
+    ...trail,
+    ranges: subtract(trail.ranges, trail.passed),
+  }))
+  return finishedIn(handled, marks)
+}
+
+/** The numbers of a history that the trails have finished, unless it has branched where marks are forgotten. */
+export function presumedIn(trails: readonly Trail[], marks: readonly Mark[]): Range[] {
+  return unite(
+    trails.flatMap((trail) => intersect(trail.ranges, upTo(undisputedUpTo(trail.marks, marks)))),
+  )
+}
+
+/** The marks of a history with more of them. Marks of other epochs give way where they overlap. */
+export function withMarks(marks: readonly Mark[], more: Iterable<Mark>): readonly Mark[] {
+  let all = marks
+  for (const mark of more) {
+    const same = all.find(({ epoch }) => epoch === mark.epoch) ?? mark
+    const [first, last] = [Math.min(same.first, mark.first), Math.max(same.last, mark.last)]
+    all = [
+      ...all.filter((other) => other.last < first),
+      { epoch: mark.epoch, first, last },
+      ...all.filter((other) => other.first > last),
+    ]
+  }
+  return all
+}
+
+/** How many items trails have. Limits of memory count them. */
+export function weightOf(trails: readonly Trail[]): number {
+  return trails.reduce(
+    (sum, { marks, ranges, passed }) => sum + 4 + marks.length + ranges.length + passed.length,
+    0,
+  )
+}

@@ -1,0 +1,139 @@
+// What a reader has finished. It has a trail for each history, so it grows with accidents and not with epochs.
+// Spec: feeds.md.
+
+import { RANGES_MAX, TRAILS_MAX } from './fields.ts'
+import {
+  finishedIn,
+  handledIn,
+  sharedUpTo,
+  type Trail,
+  tipOf,
+  upTo,
+  weightOf,
+  withMarks,
+} from './history.ts'
+import { type Mark, thin } from './marks.ts'
+import { coarsen, intersect, type Range, subtract, unite } from './ranges.ts'
+
+/** The most items of all trails together. */
+export const POSITION_WEIGHT_MAX = 32_768
+/** So many trails of an origin keep all their marks. The others are mostly dead branches, and keep their newest few. */
+const WHOLE_TRAILS = 4
+const SHORT_MARKS = 8
+/** A mark that is no longer among so many newest ones may soon be thinned away. */
+const SAFE_MARKS = 16
+const PASSED_MAX = 64
+
+type OpenTrail = { -readonly [Field in keyof Trail]: Trail[Field] }
+
+/** Notes that numbers are finished. @param isPassed whether the handler has not got them. */
+export type Finish = (range: Range, isPassed: boolean) => void
+
+/** The trails of a reader. Forgetting one can repeat entries, and never loses one. */
+export class Position {
+  /** Origins and their trails are in the order of their last use. */
+  readonly #trails = new Map<string, OpenTrail[]>()
+  readonly #weights = new Map<string, number>()
+  readonly #changed = new Set<string>()
+  #weight = 0
+
+  constructor(saved: Iterable<readonly [string, readonly Trail[]]> = []) {
+    for (const [origin, trails] of saved) this.#put(origin, [...trails])
+  }
+
+  /** The trails of an origin as they are now. */
+  trailsOf(origin: string): Trail[] {
+    return this.#trails.get(origin)?.map((trail) => ({ ...trail })) ?? []
+  }
+
+  /** All origins with their trails. */
+  all(): [string, Trail[]][] {
+    return [...this.#trails.keys()].map((origin) => [origin, this.trailsOf(origin)])
+  }
+
+  /** Whether takeChanged() would return something. */
+  get isChanged(): boolean {
+    return this.#changed.size > 0
+  }
+
+  /** The origins that have changed since the last call. */
+  takeChanged(): string[] {
+    const changed = [...this.#changed]
+    this.#changed.clear()
+    return changed
+  }
+
+  /**
+   * Prepares to finish numbers up to `mark.last` of a history.
+   * @param marks what is known of the history, also beyond `mark`.
+   */
+  open(origin: string, marks: readonly Mark[], mark: Mark): Finish {
+    const trails = this.#trails.get(origin) ?? []
+    const fitting = trails.filter((trail) => {
+      return sharedUpTo(trail.marks, marks) >= Math.min(mark.last, tipOf(trail.marks))
+    })
+    const trail = fitting.sort((one, other) => tipOf(other.marks) - tipOf(one.marks))[0] ?? {
+      marks: thin([...marks.filter(({ last }) => last < mark.first), mark]),
+      ranges: [],
+      passed: [],
+    }
+    if (tipOf(trail.marks) < mark.last) trail.marks = thin(withMarks(trail.marks, [mark]))
+    const others = trails.filter((other) => other !== trail)
+    if (others.length > 0) inherit(trail, others, marks, mark.last)
+    this.#put(origin, [...others, trail])
+    return (range, isPassed) => {
+      trail.ranges = unite([...trail.ranges, range]).slice(-RANGES_MAX)
+      if (isPassed) trail.passed = coarsen(unite([...trail.passed, range]), PASSED_MAX)
+      this.#changed.add(origin)
+    }
+  }
+
+  /**
+   * Remembers the tip of a finished copy that has fallen behind. Otherwise its mark is thinned away, and the copy looks like a
+   * branch (feeds.md 4.4).
+   * @returns whether the position knows the tip for good.
+   */
+  anchor(origin: string, tip: Mark, finished: readonly Range[]): boolean {
+    const trails = this.#trails.get(origin) ?? []
+    const knows = ({ marks }: Trail) => sharedUpTo(marks.slice(-SAFE_MARKS), [tip]) === tip.last
+    if (trails.some(knows)) return false
+    const ranges = intersect(finished, upTo(tip.last))
+    this.#put(origin, [{ marks: [tip], ranges, passed: upTo(tip.last) }, ...trails])
+    return true
+  }
+
+  #put(origin: string, all: OpenTrail[]): void {
+    const trails = all.slice(-TRAILS_MAX)
+    for (const old of trails.slice(0, -WHOLE_TRAILS)) old.marks = old.marks.slice(-SHORT_MARKS)
+    while (weightOf(trails) > POSITION_WEIGHT_MAX / 4) trails.shift()
+    this.#forget(origin)
+    this.#trails.set(origin, trails)
+    this.#weights.set(origin, weightOf(trails))
+    this.#weight += weightOf(trails)
+    for (const oldest of this.#trails.keys()) {
+      if (this.#weight <= POSITION_WEIGHT_MAX) break
+      this.#forget(oldest)
+    }
+  }
+
+  #forget(origin: string): void {
+    this.#weight -= this.#weights.get(origin) ?? 0
+    this.#weights.delete(origin)
+    this.#trails.delete(origin)
+    this.#changed.add(origin)
+  }
+}
+
+/** Gives a trail what others have finished of its history up to a number, so that it does not depend on them. */
+function inherit(
+  trail: OpenTrail,
+  others: readonly Trail[],
+  marks: readonly Mark[],
+  last: number,
+): void {
+  const inherited = intersect(finishedIn(others, marks), upTo(last))
+  const handled = unite([...handledIn(others, marks), ...subtract(trail.ranges, trail.passed)])
+  trail.ranges = unite([...trail.ranges, ...inherited]).slice(-RANGES_MAX)
+  const passed = unite([...subtract(trail.passed, inherited), ...subtract(inherited, handled)])
+  trail.passed = coarsen(passed, PASSED_MAX)
+}

@@ -1,0 +1,285 @@
+// Decides what a reader or a keeper asks of which holder.
+// Spec: feeds.md.
+
+import type { Uuid } from '../base/bytes.ts'
+import { NEVER } from '../base/time.ts'
+import { type Batch, markOf } from './batch.ts'
+import { Deliveries, type Delivery } from './deliveries.ts'
+import { type Answer, CREDIT_BYTES, type Have, type Want } from './feeds.ts'
+import { gapOf, missingOf } from './gaps.ts'
+import { type Trail, tipOf } from './history.ts'
+import type { Mark } from './marks.ts'
+import { type Range, rangeAt } from './ranges.ts'
+import type { Step } from './remote-log.ts'
+import { type Question, type Source, Sources } from './sources.ts'
+
+/** After this time without an answer, the puller also asks another holder. */
+export const STALL_MS = 3_000
+/** How long entries are missing before the reader warns. */
+export const MISSING_MS = 10_000
+/** An answer that was on its way for longer has unreliable ages. */
+const LATE_MS = 1_000
+const RETRY_MS = 1_000
+/** After so many useless answers, a holder no longer holds back a gap. */
+const FAILURES_MAX = 3
+const FETCHES_MAX = 8
+
+/** What a puller needs of its reader or keeper. */
+export interface PullerOptions {
+  /** This node. Its own logs are the cheapest to read. */
+  readonly uuid: Uuid
+  /** A keeper takes entries in any order, and has no gaps. */
+  readonly isKeeper: boolean
+  readonly trailsOf: (origin: string) => readonly Trail[]
+  /** See `Position.anchor()`. */
+  readonly anchor?: (origin: string, tip: Mark, finished: readonly Range[]) => boolean
+}
+
+/** What the caller has to do. */
+export type PullerEffect =
+  | { readonly type: 'send'; readonly peer: Uuid; readonly want: Want }
+  | { readonly type: 'missing'; readonly writer: string; readonly count: number }
+
+/** One reader or keeper in one feed. */
+export class Puller {
+  readonly #options: PullerOptions
+  readonly #sources = new Sources()
+  readonly #deliveries = new Deliveries()
+  readonly #asked = new Map<number, Source>()
+  /** Origins that need a new plan: now, when there is room, or at an instant. */
+  readonly #due = new Set<string>()
+  readonly #starved = new Set<string>()
+  readonly #wakeAt = new Map<string, number>()
+  /** When to warn of the missing entries of an origin. NEVER after the warning. */
+  readonly #warnAt = new Map<string, number>()
+  readonly #effects: PullerEffect[] = []
+  #nextId: number
+
+  /** @param firstId differs from the ids of earlier pullers, whose answers may still arrive. */
+  constructor(options: PullerOptions, firstId: number) {
+    this.#options = options
+    this.#nextId = firstId
+  }
+
+  /** Whether a peer has a log of the origin, and whether it wrote one. */
+  roleOf(peer: Uuid, origin: string): 'writer' | 'holder' | undefined {
+    const held = this.#sources.of(origin).filter((source) => source.peer === peer)
+    if (held.length === 0) return undefined
+    return held.some(({ remote }) => remote.log.isOwn) ? 'writer' : 'holder'
+  }
+
+  /** @returns false if logs were refused. */
+  handleHave(peer: Uuid, { logs, removed }: Have, now: number): boolean {
+    for (const id of removed) this.#remove(this.#sources.find(peer, id))
+    const taken = logs.filter((log) => this.#sources.put(peer, log, now))
+    for (const { origin } of taken) this.#due.add(origin)
+    return taken.length === logs.length
+  }
+
+  handleExit(peer: Uuid): void {
+    for (const source of this.#sources.at(peer)) this.#remove(source)
+  }
+
+  /** Answers that were not asked for are ignored. */
+  handleAnswer(peer: Uuid, answer: Answer, now: number): void {
+    const source = this.#asked.get(answer.id)
+    if (source?.peer !== peer) return
+    const question = source.question as Question
+    const { remote } = source
+    const { batches } = answer
+    this.#withdraw(source)
+    this.#makeRoom(remote.log.origin)
+    if (question.kind === 'probe') {
+      remote.handleMark(question.from, answer.mark)
+    } else if (batches[0]?.first === question.from) {
+      source.failures = 0
+      remote.handleEntries(question.from, markOf(batches.at(-1) as Batch))
+      this.#accept(source, question, answer, now)
+    } else if (question.kind === 'follow' || rangeAt(remote.log.ranges, question.from)) {
+      source.retryAt = now + RETRY_MS * 2 ** Math.min(5, source.failures++)
+    }
+  }
+
+  /** The keeper has lost entries of an origin, and wants them again. */
+  handleLoss(origin: string): void {
+    for (const { remote } of this.#sources.of(origin)) remote.reset()
+    this.#due.add(origin)
+  }
+
+  /** What to work on next. Skip its numbers in `remote.finished`, and then call finish(). */
+  take(): Delivery | undefined {
+    const delivery = this.#deliveries.first
+    delivery?.remote.compare(this.#options.trailsOf(delivery.remote.log.origin))
+    return delivery
+  }
+
+  /** @param isDone false if the entries have to be fetched again. */
+  finish(delivery: Delivery, isDone = true): void {
+    const { remote, batches, gap } = delivery
+    if (isDone) {
+      const range = gap ?? {
+        first: (batches[0] as Batch).first,
+        last: markOf(batches.at(-1) as Batch).last,
+      }
+      remote.finish([range])
+    }
+    this.#deliveries.remove(delivery)
+    this.#makeRoom(remote.log.origin)
+  }
+
+  /** Does what is due after inputs or at pollTimeout(). */
+  pollEffects(now: number): PullerEffect[] {
+    for (const [origin, at] of this.#wakeAt) if (at <= now) this.#makeRoom(origin)
+    for (const origin of this.#due) this.#plan(origin, now)
+    this.#due.clear()
+    return this.#effects.splice(0)
+  }
+
+  pollTimeout(): number {
+    let soonest = NEVER
+    for (const at of this.#wakeAt.values()) soonest = Math.min(soonest, at)
+    return soonest
+  }
+
+  /** The time on the way counts as age. If it was long, as for a process that was paused, asking again is exact (feeds.md 5.4). */
+  #accept(source: Source, question: Question, { batches, heldMs }: Answer, now: number): void {
+    const measuredAt = Math.min(now, question.askedAt + heldMs)
+    const isUrgent = ({ entries }: Batch) => entries.some((entry) => entry.expiresMs !== undefined)
+    source.wasLate =
+      !source.wasLate &&
+      now - measuredAt > LATE_MS &&
+      (question.kind === 'follow' || batches.some(isUrgent))
+    if (source.wasLate || this.#deliveries.isFull) return
+    this.#deliveries.add({ remote: source.remote, batches, measuredAt })
+  }
+
+  #plan(origin: string, now: number): void {
+    const sources = this.#sources.of(origin)
+    const trails = this.#options.trailsOf(origin)
+    const waiting = this.#deliveries.of(origin)
+    let best: { source: Source; step: Step } | undefined
+    for (const source of sources) {
+      const { remote, question } = source
+      remote.compare(trails)
+      this.#anchor(source)
+      if (question !== undefined && question.kind !== 'follow') continue
+      if (now < source.retryAt || waiting.some((delivery) => delivery.remote === remote)) continue
+      const step = remote.next(trails, !this.#options.isKeeper, now)
+      if (step?.kind === 'fetch') {
+        const lead = best ? best.step.from - step.from : 1
+        if ((lead || this.#rank(source) - this.#rank(best?.source as Source)) > 0) {
+          best = { source, step }
+        }
+      } else if (step !== undefined && step.from !== question?.from) this.#ask(source, step, now)
+    }
+    const isBusy = waiting.length > 0 || sources.some((source) => isAwaited(source, now))
+    if (!isBusy) this.#proceed(origin, sources, best, now)
+    if (!this.#options.isKeeper) this.#watchMissing(origin, sources, now)
+    const deadlines = sources.flatMap(({ remote, question, retryAt }) => [
+      ...remote.deadlines,
+      retryAt,
+      question && question.kind !== 'follow' ? question.askedAt + STALL_MS : NEVER,
+    ])
+    const at = deadlines
+      .concat(this.#warnAt.get(origin) ?? NEVER)
+      .reduce((soonest, at) => (at > now ? Math.min(soonest, at) : soonest), NEVER)
+    if (at === NEVER) this.#wakeAt.delete(origin)
+    else this.#wakeAt.set(origin, at)
+  }
+
+  /** Reports the gap or fetches the entries, whichever has the lowest number. */
+  #proceed(
+    origin: string,
+    sources: readonly Source[],
+    best: { source: Source; step: Step } | undefined,
+    now: number,
+  ): void {
+    const answering = answeringOf(sources)
+    for (const { remote } of this.#options.isKeeper ? [] : sources) {
+      const gap = remote.isInGrace(now) ? undefined : gapOf(remote, answering)
+      if (gap === undefined || gap.first > (best?.step.from ?? NEVER)) continue
+      if (this.#deliveries.isFull) this.#starved.add(origin)
+      else this.#deliveries.add({ remote, batches: [], gap, measuredAt: now })
+      return
+    }
+    if (best === undefined) return
+    if (this.#hasRoom(best.source.peer, now)) this.#ask(best.source, best.step, now)
+    else this.#starved.add(origin)
+  }
+
+  /** A holder gets two fetches at a time, so that one that never answers leaves room for the others. */
+  #hasRoom(peer: Uuid, now: number): boolean {
+    if (this.#deliveries.isFull) return false
+    let [all, there] = [0, 0]
+    for (const source of this.#asked.values()) {
+      if (source.question?.kind !== 'fetch' || !isAwaited(source, now)) continue
+      all++
+      if (source.peer === peer) there++
+    }
+    return all < FETCHES_MAX && there < 2
+  }
+
+  #watchMissing(origin: string, sources: readonly Source[], now: number): void {
+    const answering = answeringOf(sources)
+    for (const { remote } of sources) {
+      const count = missingOf(remote, answering)
+      if (count === 0) continue
+      const warnAt = this.#warnAt.get(origin) ?? now + MISSING_MS
+      if (warnAt <= now) this.#effects.push({ type: 'missing', writer: remote.log.writer, count })
+      this.#warnAt.set(origin, warnAt <= now ? NEVER : warnAt)
+      return
+    }
+    this.#warnAt.delete(origin)
+  }
+
+  #anchor(source: Source): void {
+    const { log, marks, finished } = source.remote
+    const tip = tipOf(marks)
+    if (log.isOwn || source.anchoredTip === tip || !rangeAt(finished, tip)) return
+    if (this.#options.anchor?.(log.origin, marks.at(-1) as Mark, finished)) source.anchoredTip = tip
+  }
+
+  #rank({ peer, remote, failures }: Source): number {
+    return (peer === this.#options.uuid ? 2 : Number(remote.log.isOwn)) - 3 * failures
+  }
+
+  #ask(source: Source, step: Step, now: number): void {
+    this.#withdraw(source)
+    const id = this.#nextId++
+    source.question = { ...step, id, askedAt: now }
+    this.#asked.set(id, source)
+    const { isKeeper } = this.#options
+    const credit = step.kind === 'probe' ? 0 : CREDIT_BYTES
+    const log = source.remote.log.id
+    const want = { type: 'want', id, isKeeper, log, from: step.from, credit } as const
+    this.#effects.push({ type: 'send', peer: source.peer, want })
+  }
+
+  #withdraw(source: Source): void {
+    if (source.question !== undefined) this.#asked.delete(source.question.id)
+    source.question = undefined
+  }
+
+  #remove(source: Source | undefined): void {
+    if (source === undefined) return
+    this.#withdraw(source)
+    this.#sources.remove(source)
+    this.#makeRoom(source.remote.log.origin)
+  }
+
+  /** Something of an origin has ended. Origins that waited for room come first. */
+  #makeRoom(origin: string): void {
+    for (const starved of this.#starved) this.#due.add(starved)
+    this.#starved.clear()
+    this.#due.add(origin)
+  }
+}
+
+/** Whether the holder owes an answer, and may still give it soon. */
+function isAwaited({ question }: Source, now: number): boolean {
+  return question !== undefined && question.kind !== 'follow' && now < question.askedAt + STALL_MS
+}
+
+function answeringOf(sources: readonly Source[]): Source['remote'][] {
+  return sources.filter(({ failures }) => failures < FAILURES_MAX).map(({ remote }) => remote)
+}

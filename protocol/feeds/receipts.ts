@@ -1,0 +1,85 @@
+// How far each reader is, also one that is absent.
+// Spec: feeds.md.
+
+import type { Receipt } from './feeds.ts'
+import { finishedIn, handledIn, presumedIn, weightOf } from './history.ts'
+import type { Mark } from './marks.ts'
+import { countOf, type Range, rangeAt, subtract } from './ranges.ts'
+
+/** The most items in the receipts of other readers. */
+export const RECEIPTS_WEIGHT_MAX = 65_536
+/** What a receipt weighs without its trails. */
+const RECEIPT_WEIGHT = 8
+
+/** The entries of a log, for backlogs. */
+interface Holding {
+  readonly origin: string
+  readonly marks: readonly Mark[]
+  readonly ranges: readonly Range[]
+}
+
+/** The latest receipt of each reader for each origin. The oldest give way. */
+export class Receipts {
+  readonly #receipts = new Map<string, Receipt>()
+  #weight = 0
+
+  /** The oldest first. A receipt is the same object until it is replaced. */
+  get all(): Iterable<Receipt> {
+    return this.#receipts.values()
+  }
+
+  /** A receipt that a keeper has carried may be old, so it counts only if it has more (feeds.md 7.2). @returns whether it counts. */
+  put(receipt: Receipt, isCarried: boolean): boolean {
+    const key = `${receipt.origin} ${receipt.reader}`
+    const known = this.#receipts.get(key)
+    if (known !== undefined && isCarried && progressOf(receipt) <= progressOf(known)) return false
+    this.#remove(key)
+    this.#receipts.set(key, receipt)
+    this.#weight += RECEIPT_WEIGHT + weightOf(receipt.trails)
+    for (const oldest of this.#receipts.keys()) {
+      if (this.#weight <= RECEIPTS_WEIGHT_MAX) break
+      this.#remove(oldest)
+    }
+    return true
+  }
+
+  /** The receipts for an origin: of the reader `to`, or of all. */
+  of(origin: string, to?: string): Receipt[] {
+    return [...this.all].filter((it) => it.origin === origin && (to ?? it.name) === it.name)
+  }
+
+  /** For each reader, its name and how many entries of these logs it has not finished. */
+  backlogs(logs: readonly Holding[]): Map<string, { name: string; backlog: number }> {
+    const backlogs = new Map<string, { name: string; backlog: number }>()
+    for (const { reader, name } of this.all) backlogs.set(reader, { name, backlog: 0 })
+    for (const [reader, counted] of backlogs) {
+      for (const { origin, marks, ranges } of logs) {
+        const trails = this.#receipts.get(`${origin} ${reader}`)?.trails ?? []
+        counted.backlog += countOf(subtract(ranges, presumedIn(trails, marks)))
+      }
+    }
+    return backlogs
+  }
+
+  #remove(key: string): void {
+    const known = this.#receipts.get(key)
+    if (known === undefined) return
+    this.#receipts.delete(key)
+    this.#weight -= RECEIPT_WEIGHT + weightOf(known.trails)
+  }
+}
+
+/** `handled` if a handler has got an entry, `passed` if all these readers have finished it without (feeds.md 7.3). */
+export function outcomeOf(
+  receipts: readonly Receipt[],
+  marks: readonly Mark[],
+  number: number,
+): 'handled' | 'passed' | undefined {
+  if (receipts.some(({ trails }) => rangeAt(handledIn(trails, marks), number))) return 'handled'
+  const isFinished = ({ trails }: Receipt) => rangeAt(finishedIn(trails, marks), number)
+  return receipts.length > 0 && receipts.every(isFinished) ? 'passed' : undefined
+}
+
+function progressOf({ trails }: Receipt): number {
+  return trails.reduce((sum, { ranges }) => sum + countOf(ranges), 0)
+}

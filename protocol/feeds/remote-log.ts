@@ -1,0 +1,188 @@
+// What a puller knows about one log of one holder, and which of its numbers come next.
+// Spec: feeds.md.
+
+import { RecentMap } from '../base/recent-map.ts'
+import type { HeldLog } from './feeds.ts'
+import { RANGES_MAX } from './fields.ts'
+import { finishedIn, presumedIn, type Trail, tipOf, upTo, withMarks } from './history.ts'
+import type { Mark } from './marks.ts'
+import { intersect, type Range, rangeAt, subtract, unite } from './ranges.ts'
+
+/** How long a reader lets keepers enter before it reports a gap, or goes on beyond a hole. */
+export const GRACE_MS = 3_000
+/** How long a puller lets a copy catch up that may be only behind, and may be a branch. */
+export const DOUBT_MS = 90_000
+
+const LEARNT_MARKS_MAX = 32
+const PROBED_MAX = 256
+
+/** What to ask the holder for: the mark at a number, entries from a number on, or the entries that the writer appends next. */
+export interface Step {
+  readonly kind: 'probe' | 'fetch' | 'follow'
+  readonly from: number
+}
+
+/** One log of a holder, compared with the trails of a puller. */
+export class RemoteLog {
+  #log: HeldLog
+  #marks: readonly Mark[]
+  readonly #learnt = new RecentMap<string, Mark>(LEARNT_MARKS_MAX)
+  readonly #probed = new RecentMap<number, true>(PROBED_MAX)
+  /** It only grows, so that a present log is read once even if the position forgets it. */
+  #finished: readonly Range[] = []
+  #presumed: readonly Range[] = []
+  #graceEndsAt: number
+  readonly #doubtEndsAt: number
+
+  constructor(log: HeldLog, now: number) {
+    this.#log = log
+    this.#marks = log.marks
+    this.#graceEndsAt = now + GRACE_MS
+    this.#doubtEndsAt = log.isOwn ? now : now + DOUBT_MS
+  }
+
+  /** The log as the holder described it, with the entries that it has sent since. */
+  get log(): HeldLog {
+    return this.#log
+  }
+
+  /** Those of the holder's description, and those that probes found. */
+  get marks(): readonly Mark[] {
+    return this.#marks
+  }
+
+  get finished(): readonly Range[] {
+    return this.#finished
+  }
+
+  /** The numbers that the holder has and the puller has not finished. */
+  get open(): Range[] {
+    return subtract(this.#held(), this.#finished)
+  }
+
+  /** The unfinished numbers that the writer no longer has. */
+  get gone(): Range[] {
+    const gone = unite([...this.#log.deleted, ...this.#log.lost])
+    return subtract(intersect(gone, upTo(tipOf(this.#marks))), this.#finished)
+  }
+
+  /** The numbers that are probably not finished. */
+  get unread(): Range[] {
+    return subtract(upTo(tipOf(this.#marks)), this.#presumed)
+  }
+
+  /** Whether keepers may still enter that have what this log lacks. */
+  isInGrace(now: number): boolean {
+    return now < this.#graceEndsAt
+  }
+
+  /** The instants at which next() can change by itself. */
+  get deadlines(): number[] {
+    const isDoubted = intersect(this.open, this.#presumed).length > 0
+    const hasHoles = subtract(upTo(tipOf(this.#marks)), this.#finished).length > 0
+    return [...(hasHoles ? [this.#graceEndsAt] : []), ...(isDoubted ? [this.#doubtEndsAt] : [])]
+  }
+
+  handleHave(log: HeldLog, now: number): void {
+    if (subtract(log.lost, this.#log.lost).length > 0) this.#graceEndsAt = now + GRACE_MS
+    this.#describe(log)
+  }
+
+  /** The holder has answered a probe. */
+  handleMark(number: number, mark: Mark | undefined): void {
+    this.#probed.set(number, true)
+    if (mark === undefined || rangeAt([mark], number) === undefined) return
+    this.#learnt.set(mark.epoch, mark)
+    this.#describe(this.#log)
+  }
+
+  /** The holder has sent the entries from `first` to the end of `mark`. */
+  handleEntries(first: number, mark: Mark): void {
+    if (mark.last <= tipOf(this.#marks)) return
+    const marks = withMarks(this.#log.marks, [mark]).slice(-RANGES_MAX)
+    const ranges = unite([...this.#log.ranges, { first, last: mark.last }])
+    this.#describe({ ...this.#log, marks, ranges })
+  }
+
+  /** Adds what the trails have finished. */
+  compare(trails: readonly Trail[]): void {
+    this.finish(finishedIn(trails, this.#marks))
+    this.#presumed = unite([...this.#finished, ...presumedIn(trails, this.#marks)])
+  }
+
+  finish(ranges: readonly Range[]): void {
+    this.#finished = unite([...this.#finished, ...ranges]).slice(-RANGES_MAX)
+  }
+
+  /** Forgets that numbers are finished, because the puller has lost them. */
+  reset(): void {
+    this.#finished = []
+  }
+
+  /** What to ask for next. Call compare() first. @param isOrdered whether the puller is a reader. */
+  next(trails: readonly Trail[], isOrdered: boolean, now: number): Step | undefined {
+    const { open } = this
+    const probe = this.#probeFor(trails, unite([...open, ...this.gone]))
+    if (probe !== undefined) return { kind: 'probe', from: probe }
+    const due = now < this.#doubtEndsAt ? subtract(open, this.#presumed) : open
+    const step = isOrdered
+      ? this.#inOrder(due, now)
+      : due[0] && ({ kind: 'fetch', from: due[0].first } as const)
+    if (step !== undefined || !this.#log.isOwn) return step
+    const tip = tipOf(this.#marks)
+    const mayFollow = !isOrdered || rangeAt(this.#presumed, tip) !== undefined
+    return mayFollow ? { kind: 'follow', from: tip + 1 } : undefined
+  }
+
+  #held(): Range[] {
+    return intersect(this.#log.ranges, upTo(tipOf(this.#marks)))
+  }
+
+  #describe(log: HeldLog): void {
+    const tip = tipOf(log.marks)
+    const learnt = [...this.#learnt.values()].filter(({ last }) => last < tip)
+    this.#log = log
+    this.#marks = withMarks(log.marks, learnt)
+  }
+
+  /** The highest number whose mark could show that a trail has finished some of `wanted` (feeds.md 4.2). */
+  #probeFor(trails: readonly Trail[], wanted: readonly Range[]): number | undefined {
+    let highest: number | undefined
+    for (const trail of trails) {
+      const lowest = intersect(wanted, trail.ranges)[0]?.first
+      if (lowest === undefined) continue
+      const held = this.#held()
+      for (const mark of trail.marks) {
+        if (mark.last < lowest) continue
+        for (const end of [mark.first, mark.last]) {
+          const range = held.find(({ last }) => last >= end)
+          const number = range && Math.max(range.first, end)
+          if (number !== undefined && number > (highest ?? 0) && this.#isUnknown(number)) {
+            highest = number
+          }
+        }
+      }
+    }
+    return highest
+  }
+
+  #isUnknown(number: number): boolean {
+    return !this.#probed.has(number) && rangeAt(this.#marks, number) === undefined
+  }
+
+  /** The lowest number that follows a finished one, or begins an epoch (feeds.md 5.1). */
+  #inOrder(due: readonly Range[], now: number): Step | undefined {
+    for (const { first, last } of due) {
+      if (first === 1 || rangeAt(this.#presumed, first - 1)) return { kind: 'fetch', from: first }
+      if (this.isInGrace(now)) return undefined
+      for (let from = first; from <= last; ) {
+        if (this.#isUnknown(from)) return { kind: 'probe', from }
+        const mark = rangeAt(this.#marks, from)
+        if (mark === undefined) break
+        if (mark.first === from) return { kind: 'fetch', from }
+        from = mark.last + 1
+      }
+    }
+    return undefined
+  }
+}

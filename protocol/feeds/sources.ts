@@ -1,0 +1,100 @@
+// The logs that the holders have announced to one puller, within limits.
+// Spec: feeds.md.
+
+import type { Uuid } from '../base/bytes.ts'
+import type { HeldLog } from './feeds.ts'
+import { RemoteLog, type Step } from './remote-log.ts'
+
+/** The most items in the logs of one holder, and of all. */
+export const HOLDER_WEIGHT_MAX = 65_536
+const WEIGHT_MAX = 4 * HOLDER_WEIGHT_MAX
+/** What a log weighs without its marks and ranges. */
+const LOG_WEIGHT = 32
+
+/** A WANT that has no answer yet. */
+export interface Question extends Step {
+  readonly id: number
+  readonly askedAt: number
+}
+
+/** A log of a holder, and the dialogue about it. */
+export interface Source {
+  readonly peer: Uuid
+  readonly remote: RemoteLog
+  weight: number
+  question: Question | undefined
+  /** How many answers in a row were useless. */
+  failures: number
+  retryAt: number
+  /** Whether the last answer was dropped because it took too long. */
+  wasLate: boolean
+  /** The tip that the position has an anchor for. */
+  anchoredTip: number
+}
+
+interface Holder {
+  readonly sources: Map<string, Source>
+  weight: number
+}
+
+/** All sources of one puller. */
+export class Sources {
+  readonly #holders = new Map<Uuid, Holder>()
+  readonly #origins = new Map<string, Set<Source>>()
+  #weight = 0
+
+  of(origin: string): Source[] {
+    return [...(this.#origins.get(origin) ?? [])]
+  }
+
+  at(peer: Uuid): Source[] {
+    return [...(this.#holders.get(peer)?.sources.values() ?? [])]
+  }
+
+  find(peer: Uuid, id: string): Source | undefined {
+    return this.#holders.get(peer)?.sources.get(id)
+  }
+
+  /** Adds a log, or updates it. @returns false if that exceeds a limit, or if the log has changed its origin (feeds.md 6.1). */
+  put(peer: Uuid, log: HeldLog, now: number): boolean {
+    const holder = this.#holders.get(peer) ?? { sources: new Map<string, Source>(), weight: 0 }
+    const known = holder.sources.get(log.id)
+    const { marks, ranges, deleted, lost } = log
+    const weight = LOG_WEIGHT + marks.length + ranges.length + deleted.length + lost.length
+    const more = weight - (known?.weight ?? 0)
+    // Each holder has room for one log, so that others cannot crowd out a writer.
+    const isOnly = holder.weight === (known?.weight ?? 0)
+    const fits = holder.weight + more <= HOLDER_WEIGHT_MAX && this.#weight + more <= WEIGHT_MAX
+    if (!(fits || isOnly) || (known && known.remote.log.origin !== log.origin)) return false
+    known?.remote.handleHave(log, now)
+    const source = known ?? {
+      peer,
+      remote: new RemoteLog(log, now),
+      weight,
+      question: undefined,
+      failures: 0,
+      retryAt: 0,
+      wasLate: false,
+      anchoredTip: 0,
+    }
+    source.weight = weight
+    holder.weight += more
+    this.#weight += more
+    holder.sources.set(log.id, source)
+    this.#holders.set(peer, holder)
+    this.#origins.set(log.origin, (this.#origins.get(log.origin) ?? new Set<Source>()).add(source))
+    return true
+  }
+
+  remove(source: Source): void {
+    const { id, origin } = source.remote.log
+    const holder = this.#holders.get(source.peer) as Holder
+    const siblings = this.#origins.get(origin) as Set<Source>
+    holder.sources.delete(id)
+    siblings.delete(source)
+    holder.weight -= source.weight
+    this.#weight -= source.weight
+    if (holder.sources.size === 0) this.#holders.delete(source.peer)
+    if (siblings.size === 0) this.#origins.delete(origin)
+  }
+}

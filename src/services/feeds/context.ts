@@ -1,0 +1,19 @@
+// What the parts of an open feed share.
+
+import type { NodeClock } from '../../base/node-clock.ts'
+import type { Ledger } from './ledger.ts'
+import type { Links } from './links.ts'
+import type { FeedSettings } from './options.ts'
+import type { Reports } from './reports.ts'
+import type { Store } from './store/types.ts'
+
+/** The parts of a feed on which its reader, its keeper and its holder stand. */
+export interface FeedContext {
+  readonly clock: NodeClock
+  readonly random: () => number
+  readonly settings: FeedSettings
+  readonly reports: Reports
+  readonly store: Store
+  readonly ledger: Ledger
+  readonly links: Links
+}

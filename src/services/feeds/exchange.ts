@@ -1,0 +1,124 @@
+// Passes the messages of peers, and the changes of the store, to the parts of a feed.
+// Spec: feeds.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { FeedMessage } from '../../../protocol/feeds/feeds.ts'
+import type { SavedPeers } from '../../../protocol/feeds/saved.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import type { FeedContext } from './context.ts'
+import { Holder } from './holder.ts'
+import { Keeper } from './keeper.ts'
+import { Ledger } from './ledger.ts'
+import { Links, type Member } from './links.ts'
+import type { Pulling } from './pulling.ts'
+import { StatusValue } from './status.ts'
+
+/** All that a feed does with its peers. */
+export class Exchange {
+  readonly context: FeedContext
+  readonly holder: Holder
+  readonly #keeper: Keeper | undefined
+  readonly #status: StatusValue
+  readonly #changed: () => void
+  #reader: Pulling | undefined
+  #isClosed = false
+
+  /** @param changed called when something has happened for which a promise may wait. */
+  constructor(
+    lyre: Lyre,
+    base: Pick<FeedContext, 'settings' | 'reports' | 'store'>,
+    saved: SavedPeers | undefined,
+    changed: () => void,
+  ) {
+    const { clock } = lyre
+    const ledger = new Ledger({ ...base, clock }, saved)
+    const links = new Links(lyre, base.reports, {
+      message: (member, message) => this.#handleMessage(member, message),
+      exit: (uuid) => this.#handleExit(uuid),
+      free: (uuid) => this.holder.tell([uuid]),
+    })
+    this.context = { ...base, clock, random: () => lyre.random(), ledger, links }
+    this.#changed = changed
+    this.holder = new Holder(this.context, (peer, origin) => {
+      return peer === lyre.uuid ? undefined : this.#pullings[0]?.puller.roleOf(peer, origin)
+    })
+    this.#keeper = base.settings.keeper ? new Keeper(this.context) : undefined
+    this.#status = new StatusValue(lyre, this.context)
+    this.#status.publish()
+  }
+
+  /** A reader begins, or ends. */
+  setReader(reader: Pulling | undefined): void {
+    if (this.#isClosed) return
+    if (reader === undefined) this.holder.tell(undefined, true)
+    this.#reader = reader
+    this.context.links.setRoles({ isReader: reader !== undefined })
+    this.#status.publish()
+    this.#changed()
+  }
+
+  /** The logs have changed. */
+  handleChange(): void {
+    if (this.#isClosed) return
+    this.#keeper?.handleChange()
+    this.holder.handleChange()
+    this.#status.publishSoon()
+  }
+
+  /** The ledger has new receipts. */
+  handleReceipts(): void {
+    if (this.#isClosed) return
+    this.holder.tell()
+    this.#status.publishSoon()
+    this.#changed()
+  }
+
+  close(): void {
+    this.holder.tell(undefined, true)
+    this.#isClosed = true
+    for (const pulling of this.#pullings) pulling.end()
+    this.holder.close()
+    this.#status.close()
+    this.context.links.close()
+  }
+
+  get #pullings(): Pulling[] {
+    return [this.#keeper?.pulling, this.#reader].filter((pulling) => pulling !== undefined)
+  }
+
+  #handleMessage(member: Member, message: FeedMessage): void {
+    const { ledger, links } = this.context
+    const isSelf = member.uuid === links.self.uuid
+    switch (message.type) {
+      case 'hello':
+        if (!isSelf) ledger.handleHello(member)
+        this.holder.handleHello(member)
+        this.#status.publishSoon()
+        this.#changed()
+        break
+      case 'want':
+        this.holder.handleWant(member, message)
+        this.#changed()
+        break
+      case 'done':
+        if (ledger.handleDone(message)) this.handleReceipts()
+        break
+      default:
+        this.#reader?.handleMessage(member, message)
+        if (!isSelf) this.#keeper?.pulling.handleMessage(member, message)
+        if (message.type === 'batch' || isSelf) break
+        this.holder.tell(this.#keeper && ledger.handleHave(message) ? undefined : [member.uuid])
+    }
+  }
+
+  #handleExit(uuid: Uuid): void {
+    this.context.ledger.losses.handleExit(uuid)
+    this.holder.handleExit(uuid)
+    for (const pulling of this.#pullings) {
+      pulling.puller.handleExit(uuid)
+      pulling.proceed()
+    }
+    this.#status.publishSoon()
+    this.#changed()
+  }
+}

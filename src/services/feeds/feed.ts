@@ -1,0 +1,192 @@
+// An open feed: its methods, and how it closes.
+
+import { EventEmitter } from 'eventemitter3'
+import type { SavedPeers, SavedPosition } from '../../../protocol/feeds/saved.ts'
+import { onAbort } from '../../base/signals.ts'
+import { checkSignal, Waiters } from '../../base/waiters.ts'
+import { UsageError } from '../../errors.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import { Alarm } from './alarm.ts'
+import { Confirmations } from './confirmations.ts'
+import type { FeedContext } from './context.ts'
+import { Exchange } from './exchange.ts'
+import { entryOf, formatId } from './options.ts'
+import { PositionFile } from './position-file.ts'
+import { Reading } from './reading.ts'
+import { statusOf } from './status.ts'
+import type {
+  AppendOptions,
+  Feed,
+  FeedEntry,
+  FeedEvents,
+  FeedStatus,
+  FeedWaitOptions,
+} from './types.ts'
+
+/** How long a feed that closes waits for its handler and its pullers. The rest of the default `lingerMs` is for the disk. */
+const LINGER_MS = 500
+
+/** What openFeed() has read from the disk. */
+export interface Opening extends Pick<FeedContext, 'settings' | 'reports' | 'store'> {
+  readonly peers: SavedPeers | undefined
+  readonly position: SavedPosition | undefined
+  /** Called when the store is closed. */
+  readonly release: () => void
+}
+
+/** See {@link Feed}. */
+export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
+  readonly name: string
+  readonly #exchange: Exchange
+  readonly #context: FeedContext
+  readonly #waiters: Waiters
+  readonly #confirmations: Confirmations
+  readonly #file: PositionFile
+  readonly #releases: (() => void)[]
+  #reading: Reading | undefined
+  /** Appends settle in their order. */
+  #lastAppend: Promise<unknown> = Promise.resolve()
+  #closing: Promise<void> | undefined
+  #ending: Promise<void> | undefined
+
+  constructor(lyre: Lyre, { peers, position, release, ...base }: Opening) {
+    super()
+    const { clock } = lyre
+    this.name = base.reports.feed
+    const timer = (callback: () => void) => new Alarm(clock, callback)
+    this.#waiters = new Waiters({ now: clock.now, timer }, () => clock.defer(() => {}))
+    const exchange = new Exchange(lyre, base, peers, () => this.#waiters.settle())
+    this.#exchange = exchange
+    this.#context = exchange.context
+    this.#file = new PositionFile(this.#context, position, () => exchange.handleReceipts())
+    this.#confirmations = new Confirmations(this.#context, exchange.holder.progress, this.#waiters)
+    this.#releases = [
+      release,
+      lyre.addMetrics(() => base.reports.samples(this.status())),
+      // The node holds its state folder only until it stops.
+      lyre.beforeStop(({ signal }) => this.#close(signal).finally(() => this.#end())),
+    ]
+  }
+
+  /** The logs have changed. */
+  handleChange(): void {
+    this.#exchange.handleChange()
+  }
+
+  async append(value: unknown, options: AppendOptions = {}): Promise<string> {
+    this.#checkOpen()
+    const entry = entryOf(value, options)
+    const appending = this.#context.store.append(entry)
+    this.#lastAppend = appending
+    const { epoch, number } = await appending
+    const id = { epoch, number, to: entry.to }
+    this.#context.reports.entries.appended++
+    this.#confirmations.handleAppend(id)
+    return formatId(id)
+  }
+
+  async read(
+    handler: (entry: FeedEntry) => unknown,
+    { signal }: { readonly signal?: AbortSignal | undefined } = {},
+  ): Promise<void> {
+    if (typeof handler !== 'function') throw new UsageError('read() takes a function')
+    if (signal?.aborted) return
+    checkSignal(signal)
+    this.#checkOpen()
+    if (this.#reading !== undefined) {
+      throw new UsageError(`the feed ${this.name} has one position: await the read() before first`)
+    }
+    const reading = new Reading(this.#context, this.#file, {
+      entry: handler,
+      gap: (gap) => void this.emit('gap', gap),
+    })
+    this.#reading = reading
+    this.#exchange.setReader(reading.pulling)
+    const stopListening = onAbort(signal, () => reading.pulling.end())
+    try {
+      await reading.run()
+    } finally {
+      stopListening()
+      reading.pulling.end()
+      await this.#file.save()
+      this.#reading = undefined
+      this.#exchange.setReader(undefined)
+    }
+  }
+
+  async delivered(id: string, options: FeedWaitOptions = {}): Promise<void> {
+    this.#checkOpen()
+    await this.#confirmations.delivered(id, options)
+  }
+
+  async fetched(options: FeedWaitOptions = {}): Promise<void> {
+    this.#checkOpen()
+    await this.#confirmations.fetched(
+      options,
+      this.#lastAppend.catch(() => {}),
+    )
+  }
+
+  status(): FeedStatus {
+    return statusOf(this.#context)
+  }
+
+  close(): Promise<void> {
+    return this.#close(undefined)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  #checkOpen(): void {
+    if (this.#closing === undefined) return
+    throw new UsageError(`the feed ${this.name} is closed, or its node has stopped: open it again`)
+  }
+
+  #close(signal: AbortSignal | undefined): Promise<void> {
+    this.#closing ??= this.#linger(signal)
+    return this.#closing
+  }
+
+  async #linger(signal: AbortSignal | undefined): Promise<void> {
+    const { holder } = this.#exchange
+    const until = (timeoutMs: number, isMet: () => boolean) =>
+      this.#waiters.wait(
+        { signal, timeoutMs },
+        { poll: () => isMet() || undefined, late: () => '' },
+      )
+    const isRead = () => this.#reading === undefined
+    this.#reading?.pulling.end()
+    // If this fails, so does the sync at the end, and that is reported.
+    await this.#context.store.sync().catch(() => {})
+    try {
+      await until(LINGER_MS, () => isRead() && holder.isServed)
+    } catch {
+      // Pullers get the rest when they meet this node again.
+    }
+    if (isRead() || signal?.aborted) return await this.#end()
+    // The handler may be waiting for close() itself. Its entry is finished only if the store stays open for it.
+    until(Number.POSITIVE_INFINITY, isRead)
+      .then(() => this.#end())
+      .catch(() => {})
+  }
+
+  #end(): Promise<void> {
+    this.#ending ??= this.#shutDown()
+    return this.#ending
+  }
+
+  async #shutDown(): Promise<void> {
+    const { store, ledger } = this.#context
+    try {
+      await this.#file.close()
+      this.#exchange.close()
+      await ledger.save()
+      await store.close()
+    } finally {
+      for (const release of this.#releases) release()
+      this.#waiters.reject(`the feed ${this.name} was closed, or its node has stopped`)
+    }
+  }
+}

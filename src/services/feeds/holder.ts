@@ -1,0 +1,148 @@
+// Serves the logs of a store to pullers: it announces them, and answers each WANT.
+// Spec: feeds.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
+import { Announcer, type AnnouncerOptions } from '../../../protocol/feeds/announcer.ts'
+import { markOf } from '../../../protocol/feeds/batch.ts'
+import { CREDIT_BYTES, type Want, withinCredit } from '../../../protocol/feeds/feeds.ts'
+import { tipOf } from '../../../protocol/feeds/history.ts'
+import { type PendingWant, Progress, Wants } from '../../../protocol/feeds/wants.ts'
+import { Alarm } from './alarm.ts'
+import type { FeedContext } from './context.ts'
+import type { Member } from './links.ts'
+import type { Excerpt } from './store/types.ts'
+
+/** The side of a feed that gives. */
+export class Holder {
+  readonly progress = new Progress()
+  readonly #context: FeedContext
+  readonly #wants: Wants
+  readonly #announcer: Announcer
+  readonly #alarm: Alarm
+  /** Peers for which the store is being read. One answer at a time bounds the memory. */
+  readonly #serving = new Set<Uuid>()
+  #isClosed = false
+
+  constructor(context: FeedContext, roleOf: AnnouncerOptions['roleOf']) {
+    const { clock, store, links, ledger, settings } = context
+    this.#context = context
+    this.#wants = new Wants((id) => this.#tipOf(id))
+    this.#announcer = new Announcer({
+      logs: () => ledger.losses.describe(store.logs(), clock.now()),
+      own: () => ledger.own,
+      carried: () => (settings.keeper ? ledger.others : []),
+      roleOf,
+      isFree: (peer) => links.isFree(peer),
+      send: (peer, message) => links.send(peer, message),
+    })
+    this.#alarm = new Alarm(clock, () => {
+      const { losses } = ledger
+      if (clock.now() >= losses.pollTimeout()) {
+        losses.describe(store.logs(), clock.now())
+        this.#announcer.tellLogs()
+      }
+      this.#pace()
+    })
+  }
+
+  /** Whether each present puller has all own entries. */
+  get isServed(): boolean {
+    const { store, links } = this.#context
+    const own = store.logs().filter(({ isOwn, ranges }) => isOwn && ranges.length > 0)
+    const has = (uuid: Uuid, isKeeper: boolean) =>
+      own.every(({ id, marks }) => this.progress.hasPeerReached(uuid, isKeeper, id, tipOf(marks)))
+    return links.members.every(
+      ({ uuid, isReader, isKeeper }) =>
+        (!isReader || has(uuid, false)) && (!isKeeper || has(uuid, true)),
+    )
+  }
+
+  handleHello({ uuid, isReader, isKeeper }: Member): void {
+    const isSelf = uuid === this.#context.links.self.uuid
+    this.#announcer.handleHello(uuid, isReader || (isKeeper && !isSelf))
+    if (!isReader && !isKeeper) this.#wants.handleExit(uuid)
+    this.tell([uuid])
+    // A keeper that has entered may end the wait for damaged entries.
+    if (isKeeper && this.#context.ledger.losses.pollTimeout() !== NEVER) this.tell()
+  }
+
+  handleWant({ uuid, name }: Member, want: Want): void {
+    const { store, links, clock } = this.#context
+    const log = store.logs().find(({ id }) => id === want.log)
+    if (log?.isOwn && uuid !== links.self.uuid && want.from <= tipOf(log.marks) + 1) {
+      this.progress.handleWant(uuid, name, want)
+    }
+    this.#wants.handleWant(uuid, want, clock.uptime())
+    void this.#serve(uuid)
+  }
+
+  handleExit(peer: Uuid): void {
+    this.#wants.handleExit(peer)
+    this.#announcer.handleExit(peer)
+  }
+
+  /** The logs have changed. */
+  handleChange(): void {
+    this.#announcer.tellLogs()
+    this.#pace()
+    for (const peer of this.#wants.peers) void this.#serve(peer)
+  }
+
+  /** Sends what these peers, or all, have not heard yet. @param isLast whether the feed is about to close. */
+  tell(peers?: readonly Uuid[], isLast = false): void {
+    this.#announcer.tellLogs(peers)
+    this.#announcer.tellReceipts(peers, isLast)
+    this.#pace()
+    for (const peer of peers ?? []) void this.#serve(peer)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#alarm.clear()
+  }
+
+  #pace(): void {
+    if (this.#isClosed) return
+    const { clock, ledger } = this.#context
+    this.#announcer.handleTimeout(clock.now())
+    this.#alarm.set(Math.min(this.#announcer.pollTimeout(), ledger.losses.pollTimeout()))
+  }
+
+  async #serve(peer: Uuid): Promise<void> {
+    if (this.#serving.has(peer)) return
+    const { links, clock } = this.#context
+    this.#serving.add(peer)
+    while (!this.#isClosed && links.isFree(peer)) {
+      const want = this.#wants.take(peer)
+      if (want === undefined) break
+      const { mark, batches } = await this.#read(want)
+      if (this.#isClosed) break
+      const last = batches.at(-1)
+      const isAtTip = last !== undefined && markOf(last).last === this.#tipOf(want.log)
+      if (!isAtTip) this.#announcer.tellLog(peer, want.log)
+      const heldMs = Math.floor(clock.uptime() - want.arrivedAt)
+      links.send(peer, { type: 'batch', id: want.id, heldMs, mark, batches })
+    }
+    this.#serving.delete(peer)
+  }
+
+  /** If the disk fails, the answer is empty, and the puller asks another holder. */
+  async #read({ log, from, credit }: PendingWant): Promise<Excerpt> {
+    const { store, reports } = this.#context
+    try {
+      if (credit === 0) return { mark: await store.markAt(log, from), batches: [] }
+      const { batches } = await store.read(log, from, Math.min(credit, CREDIT_BYTES))
+      return { mark: undefined, batches: withinCredit(batches, credit) }
+    } catch (error) {
+      const text = `the feed ${reports.feed} cannot read its entries: ${(error as Error).message}`
+      if (!this.#isClosed) reports.warn('feed-damaged', text, 'read')
+      return { mark: undefined, batches: [] }
+    }
+  }
+
+  #tipOf(id: string): number | undefined {
+    const log = this.#context.store.logs().find((each) => each.id === id)
+    return log && tipOf(log.marks)
+  }
+}

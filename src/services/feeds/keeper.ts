@@ -1,0 +1,59 @@
+// Stores copies of the entries of all writers.
+// Spec: feeds.md.
+
+import { type Batch, batchFrom, markOf } from '../../../protocol/feeds/batch.ts'
+import { Copies } from '../../../protocol/feeds/copies.ts'
+import type { Delivery } from '../../../protocol/feeds/deliveries.ts'
+import { subtract } from '../../../protocol/feeds/ranges.ts'
+import type { FeedContext } from './context.ts'
+import { Pulling } from './pulling.ts'
+
+/** How long a keeper waits after its disk has refused a copy. */
+const RETRY_MS = 5_000
+
+/** The keeper of a feed. */
+export class Keeper {
+  readonly pulling: Pulling
+  readonly #context: FeedContext
+  readonly #copies: Copies
+
+  constructor(context: FeedContext) {
+    const copies = new Copies(context.store.logs())
+    this.#context = context
+    this.#copies = copies
+    const trailsOf = (origin: string) => copies.trailsOf(origin)
+    this.pulling = new Pulling(context, { isKeeper: true, trailsOf })
+    void this.pulling.run((delivery) => this.#keep(delivery))
+    context.links.setRoles({ isKeeper: true })
+  }
+
+  /** The logs have changed. */
+  handleChange(): void {
+    const damaged = this.#copies.handleLogs(this.#context.store.logs())
+    for (const origin of damaged) this.pulling.puller.handleLoss(origin)
+    if (damaged.length > 0) this.pulling.proceed()
+  }
+
+  async #keep({ remote, batches, measuredAt }: Delivery): Promise<boolean> {
+    const { store, clock, reports } = this.#context
+    const { origin, writer } = remote.log
+    const agedMs = Math.max(0, Math.round(clock.uptime() - measuredAt))
+    const fresh = batches.flatMap((batch) =>
+      subtract([{ first: batch.first, last: markOf(batch).last }], remote.finished).map(
+        ({ first, last }): Batch => {
+          const entries = batchFrom(batch, first).entries.slice(0, last - first + 1)
+          return { ...batch, first, entries, age: { ...batch.age, ms: batch.age.ms + agedMs } }
+        },
+      ),
+    )
+    try {
+      await Promise.all(fresh.map((batch) => store.keep(origin, writer, batch)))
+      for (const { entries } of fresh) reports.entries.kept += entries.length
+      return true
+    } catch (error) {
+      if (!this.pulling.hasEnded) reports.handleFailure('store a copy', error)
+      await this.pulling.pause(RETRY_MS)
+      return false
+    }
+  }
+}

@@ -1,0 +1,69 @@
+// Opens a feed: starts the node, and reads the store.
+
+import { UsageError } from '../../errors.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import { OpenFeed } from './feed.ts'
+import { Ledger } from './ledger.ts'
+import { type FeedSettings, settingsOf } from './options.ts'
+import { PositionFile } from './position-file.ts'
+import { Reports } from './reports.ts'
+import { openStore } from './store/store.ts'
+import type { Feed, FeedOptions } from './types.ts'
+
+const openNames = new WeakMap<Lyre, Set<string>>()
+
+/**
+ * Opens a feed: a log on the disk of each writer, which readers fetch whenever they meet the writer or a keeper. It starts the node,
+ * because only a started node has its state folder for itself. The feed closes when the node stops.
+ * @param name 1 to 128 bytes of UTF-8 without control characters. Nodes with the same name share the feed.
+ * @typeParam Value what the entries are. It is not checked.
+ * @throws UsageError if an argument is wrong, the node has no `state`, or the feed is open; the errors of start() and of the disk.
+ */
+export async function openFeed<Value = unknown>(
+  lyre: Lyre,
+  name: string,
+  options: FeedOptions = {},
+): Promise<Feed<Value>> {
+  const settings = settingsOf(lyre, name, options)
+  const names = openNames.get(lyre) ?? new Set<string>()
+  if (names.has(name)) {
+    throw new UsageError(`the feed ${name} is open on this node: share it, or close() it first`)
+  }
+  openNames.set(lyre, names.add(name))
+  const release = () => void names.delete(name)
+  try {
+    await lyre.start()
+    const opening = open(lyre, name, settings, release)
+    // A node that stops meanwhile has to wait, or the store would outlive the lock of its folder.
+    const removeHook = lyre.beforeStop(() => opening.then((feed) => feed.close(), release))
+    return (await opening.finally(removeHook)) as Feed as Feed<Value>
+  } catch (error) {
+    release()
+    throw error
+  }
+}
+
+async function open(
+  lyre: Lyre,
+  name: string,
+  settings: FeedSettings,
+  release: () => void,
+): Promise<OpenFeed> {
+  const reports = new Reports(lyre, name)
+  let feed: OpenFeed | undefined
+  const store = await openStore(lyre, name, {
+    ...settings,
+    onChange: () => feed?.handleChange(),
+    onProblem: ({ kind, text }) => {
+      reports.warn(kind === 'damage' ? 'feed-damaged' : 'feed-unwritten', text)
+    },
+  })
+  try {
+    const [peers, position] = [await Ledger.load(store, name), await PositionFile.load(store, name)]
+    feed = new OpenFeed(lyre, { settings, reports, store, peers, position, release })
+    return feed
+  } catch (error) {
+    await store.close().catch(() => {})
+    throw error
+  }
+}

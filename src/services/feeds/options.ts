@@ -1,0 +1,131 @@
+// Checks the arguments of a feed, and turns values into entries and back.
+
+import { fromUtf8 } from '../../../protocol/base/bytes.ts'
+import { parseForeignJson } from '../../../protocol/base/foreign-json.ts'
+import { JSON_BYTES_MAX } from '../../../protocol/base/json-size.ts'
+import { isObject, isPlainBytes } from '../../../protocol/base/plain-data.ts'
+import { isChannelName } from '../../../protocol/channels/channels.ts'
+import { ENTRY_BYTES_MAX, type Entry } from '../../../protocol/feeds/batch.ts'
+import { encodeValueOrThrow } from '../../../protocol/values/values.ts'
+import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
+import { UsageError } from '../../errors.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import type { AppendOptions, FeedOptions } from './types.ts'
+
+const NAME_BYTES_MAX = 128
+const BYTES_MIN = 65_536
+const BYTES_DEFAULT = 64 * 1_024 * 1_024
+/** The least that carries the shortest part, with the headers of a whisper and a channel. */
+const MESSAGE_BYTES_MIN = 1_024
+const MESSAGE_FRAMES_MIN = 3
+const ID = /^([\da-f]{16})-([1-9]\d{0,14})(?:@(.+))?$/s
+
+/** The options of a feed, with their defaults. */
+export interface FeedSettings {
+  readonly bytesMax: number
+  readonly keepMs: number | undefined
+  readonly syncMs: number
+  readonly keeper: boolean
+  readonly memory: boolean
+}
+
+/** What the id of an entry says. */
+export interface EntryId {
+  readonly epoch: string
+  readonly number: number
+  readonly to: string | undefined
+}
+
+/** @throws UsageError if an argument of openFeed() is wrong, or the node cannot have the feed. */
+export function settingsOf(lyre: Lyre, name: string, options: FeedOptions): FeedSettings {
+  if (typeof lyre?.channel !== 'function') {
+    throw new UsageError('the first argument of openFeed() is a node from createLyre()')
+  }
+  if (!isChannelName(name) || !fits(name, NAME_BYTES_MAX)) {
+    throw new UsageError(
+      `the name of a feed is a text of 1 to ${NAME_BYTES_MAX} bytes without control characters`,
+    )
+  }
+  checkKeys('openFeed()', options, ['bytesMax', 'keepMs', 'syncMs', 'keeper', 'memory'])
+  const { bytesMax = BYTES_DEFAULT, keepMs, syncMs = 0, keeper = false, memory = false } = options
+  checkNumber('bytesMax', bytesMax, BYTES_MIN)
+  checkNumber('syncMs', syncMs, 0)
+  if (keepMs !== undefined && keepMs !== Number.POSITIVE_INFINITY) checkNumber('keepMs', keepMs, 1)
+  for (const [key, value] of Object.entries({ keeper, memory })) {
+    if (typeof value !== 'boolean') throw new UsageError(`${key} has to be true or false`)
+  }
+  if (!memory && lyre.stableId === undefined) {
+    throw new UsageError(
+      `the feed ${name} needs a state folder: set the option state (--state), or open it with memory: true`,
+    )
+  }
+  const { messageBytesMax, messageFramesMax } = lyre.limits
+  if (messageBytesMax < MESSAGE_BYTES_MIN || messageFramesMax < MESSAGE_FRAMES_MIN) {
+    throw new UsageError(
+      `a feed needs limits.messageBytesMax of at least ${MESSAGE_BYTES_MIN}, and limits.messageFramesMax of at least ${MESSAGE_FRAMES_MIN}`,
+    )
+  }
+  return { bytesMax, keepMs, syncMs, keeper, memory }
+}
+
+/** @throws UsageError if an argument of append() is wrong. */
+export function entryOf(given: unknown, options: AppendOptions): Entry {
+  checkKeys('append()', options, ['to', 'expiresMs'])
+  const { to, expiresMs } = options
+  if (to !== undefined && (typeof to !== 'string' || to === '' || !fits(to, TEXT_BYTES_MAX))) {
+    throw new UsageError(`to is the name of a node: a text of 1 to ${TEXT_BYTES_MAX} bytes`)
+  }
+  const expires = expiresMs !== undefined && expiresMs !== Number.POSITIVE_INFINITY
+  if (expires) checkNumber('expiresMs', expiresMs, 1)
+  let value: Uint8Array
+  try {
+    // The first byte is the kind of a live value.
+    value = encodeValueOrThrow(given).subarray(1)
+  } catch (cause) {
+    const rule = 'an entry has to be a Uint8Array, or data that JSON can hold'
+    throw new UsageError(`${rule}: ${(cause as Error | undefined)?.message}`, { cause })
+  }
+  if (value.length > ENTRY_BYTES_MAX) {
+    throw new UsageError(
+      `an entry of ${value.length} bytes is too large: the limit is ${ENTRY_BYTES_MAX}. Send larger data with lyre/files`,
+    )
+  }
+  const isJson = !(isObject(given) && isPlainBytes(given))
+  return { value, isJson, to, expiresMs: expires ? Math.round(expiresMs) : undefined }
+}
+
+/** The value for a handler, which may keep and change it. Undefined if it is not the JSON that it claims to be. */
+export function valueOfEntry({ value, isJson }: Entry): unknown {
+  if (!isJson) return new Uint8Array(value)
+  try {
+    return parseForeignJson(fromUtf8(value), JSON_BYTES_MAX)
+  } catch {
+    return undefined
+  }
+}
+
+/** The id names the reader, so that delivered() knows it after the entry is deleted. */
+export function formatId({ epoch, number, to }: EntryId): string {
+  return to === undefined ? `${epoch}-${number}` : `${epoch}-${number}@${to}`
+}
+
+/** @throws UsageError if it is no id. */
+export function parseId(id: string): EntryId {
+  const [, epoch, number, to] = (typeof id === 'string' && ID.exec(id)) || []
+  if (epoch === undefined) {
+    throw new UsageError(`${String(id)} is no id of an entry: pass what await append() returned`)
+  }
+  return { epoch, number: Number(number), to }
+}
+
+function checkKeys(call: string, options: object, keys: readonly string[]): void {
+  if (!isObject(options)) throw new UsageError(`the options of ${call} are an object`)
+  const unknown = Object.keys(options).find((key) => !keys.includes(key))
+  if (unknown === undefined) return
+  throw new UsageError(`${call} has no option ${unknown}; its options are ${keys.join(', ')}`)
+}
+
+function checkNumber(key: string, value: number, min: number): void {
+  if (typeof value === 'number' && value >= min && value <= Number.MAX_SAFE_INTEGER) return
+  throw new UsageError(`${key} has to be a number from ${min}, not ${String(value)}`)
+}

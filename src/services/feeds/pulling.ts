@@ -1,0 +1,90 @@
+// Runs a puller on the links and the clock, and passes what it has fetched to a reader or a keeper.
+// Spec: feeds.md.
+
+import type { Delivery } from '../../../protocol/feeds/deliveries.ts'
+import type { Answer, Have } from '../../../protocol/feeds/feeds.ts'
+import { Puller, type PullerOptions } from '../../../protocol/feeds/puller.ts'
+import { Alarm } from './alarm.ts'
+import type { FeedContext } from './context.ts'
+import type { Member } from './links.ts'
+
+const IDS = 2 ** 40
+
+/** A puller at work. Its instants are those of uptime(), because entries also age while the machine sleeps. */
+export class Pulling {
+  readonly puller: Puller
+  readonly #context: FeedContext
+  readonly #alarm: Alarm
+  #wake: (() => void) | undefined
+  #hasEnded = false
+
+  constructor(context: FeedContext, options: Omit<PullerOptions, 'uuid'>) {
+    const { uuid } = context.links.self
+    this.#context = context
+    this.puller = new Puller({ ...options, uuid }, Math.floor(context.random() * IDS))
+    this.#alarm = new Alarm(context.clock, () => this.proceed())
+  }
+
+  get hasEnded(): boolean {
+    return this.#hasEnded
+  }
+
+  handleMessage({ uuid, name }: Member, message: Have | Answer): void {
+    const now = this.#context.clock.uptime()
+    if (message.type === 'batch') this.puller.handleAnswer(uuid, message, now)
+    else if (!this.puller.handleHave(uuid, message, now)) {
+      this.#context.reports.refuse(name, 'it has more logs than a node remembers')
+    }
+    this.proceed(now)
+  }
+
+  /** Call this after each input of the puller. */
+  proceed(now = this.#context.clock.uptime()): void {
+    if (this.#hasEnded) return
+    const { links, reports } = this.#context
+    for (const effect of this.puller.pollEffects(now)) {
+      if (effect.type === 'send') links.send(effect.peer, effect.want)
+      else {
+        const text = `the feed ${reports.feed} waits for ${effect.count} entries of ${effect.writer} that no present node has: start ${effect.writer} or a keeper`
+        reports.warn('feed-waiting', text, effect.writer)
+      }
+    }
+    this.#alarm.set(this.puller.pollTimeout(), now)
+    this.#wake?.()
+  }
+
+  /** Passes one delivery after the other, until end(). @param consume returns false if it wants the entries again. */
+  async run(consume: (delivery: Delivery) => Promise<boolean>): Promise<void> {
+    while (!this.#hasEnded) {
+      const delivery = this.puller.take()
+      if (delivery === undefined) await this.#woken()
+      else {
+        this.puller.finish(delivery, await consume(delivery))
+        this.proceed()
+      }
+    }
+  }
+
+  /** Waits for this time, or until end(). */
+  async pause(ms: number): Promise<void> {
+    let isOver = false
+    const cancel = this.#context.clock.schedule(ms, () => {
+      isOver = true
+      this.#wake?.()
+    })
+    while (!isOver && !this.#hasEnded) await this.#woken()
+    cancel()
+  }
+
+  end(): void {
+    this.#hasEnded = true
+    this.#alarm.clear()
+    this.#wake?.()
+  }
+
+  #woken(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve
+    })
+  }
+}

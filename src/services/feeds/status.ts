@@ -1,0 +1,128 @@
+// The status of a feed: for the program, and as a live value for the nodes that list feeds.
+// Spec: feeds.md.
+
+import { isObject } from '../../../protocol/base/plain-data.ts'
+import { FEED_PREFIX } from '../../../protocol/feeds/feeds.ts'
+import { countOf } from '../../../protocol/feeds/ranges.ts'
+import { UsageError } from '../../errors.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import { Alarm } from './alarm.ts'
+import type { FeedContext } from './context.ts'
+import type { FeedStatus, PeerFeedStatus } from './types.ts'
+
+/** Only its members get the statuses, so that they cost no traffic while no node looks. */
+const GROUP = 'lyre/feeds'
+const PUBLISH_MS = 1_000
+/** How many readers a status has, and how many of them its live value has. */
+const [READERS_MAX, PUBLISHED_READERS_MAX] = [256, 32]
+const ROLES = ['writer', 'reader', 'keeper'] as const
+
+const watchers = new WeakSet<Lyre>()
+
+/** The readers with the largest backlogs come first. */
+export function statusOf({ store, links, ledger, settings, reports }: FeedContext): FeedStatus {
+  const logs = store.logs()
+  const { self, members } = links
+  const has = {
+    writer: logs.some(({ isOwn }) => isOwn),
+    reader: self.isReader,
+    keeper: self.isKeeper,
+  }
+  const entries = logs.reduce((sum, { ranges }) => sum + countOf(ranges), 0)
+  const present = [self, ...members].filter(({ isReader }) => isReader)
+  const readers = new Map([
+    ...present.map(({ key, name }) => [key, { name, backlog: entries }] as const),
+    ...ledger.receipts.backlogs(logs),
+  ])
+  return {
+    name: reports.feed,
+    roles: ROLES.filter((role) => has[role]),
+    entries,
+    bytes: logs.reduce((sum, { bytes }) => sum + bytes, 0),
+    bytesMax: settings.bytesMax,
+    readers: (logs.length === 0 ? [] : [...readers])
+      .map(([key, reader]) => ({ ...reader, isPresent: present.some((it) => it.key === key) }))
+      .sort((one, other) => other.backlog - one.backlog)
+      .slice(0, READERS_MAX),
+  }
+}
+
+/** Keeps the live value of one feed up to date. */
+export class StatusValue {
+  readonly #lyre: Lyre
+  readonly #context: FeedContext
+  readonly #alarm: Alarm
+  #published = ''
+  #isClosed = false
+
+  constructor(lyre: Lyre, context: FeedContext) {
+    this.#lyre = lyre
+    this.#context = context
+    this.#alarm = new Alarm(lyre.clock, () => this.publish())
+  }
+
+  publishSoon(): void {
+    if (!this.#isClosed) this.#alarm.within(PUBLISH_MS)
+  }
+
+  publish(): void {
+    if (this.#isClosed) return
+    const { name, readers, ...rest } = statusOf(this.#context)
+    const value = { ...rest, readers: readers.slice(0, PUBLISHED_READERS_MAX) }
+    const text = JSON.stringify(value)
+    if (text === this.#published) return
+    this.#published = text
+    this.#set(value)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#alarm.clear()
+    this.#set(undefined)
+  }
+
+  #set(value: unknown): void {
+    try {
+      this.#lyre.set(FEED_PREFIX + this.#context.reports.feed, value, { group: GROUP })
+    } catch (error) {
+      // The program has used up the live values. The feed works without this one.
+      if (!(error instanceof UsageError)) throw error
+    }
+  }
+}
+
+/**
+ * The feeds that peers have open, each with its sizes and the 32 readers with the largest backlogs. The first call joins the group
+ * `lyre/feeds`, and the statuses follow a moment later: call it before start(), and again when you want to look.
+ */
+export function listFeeds(lyre: Lyre): PeerFeedStatus[] {
+  if (!watchers.has(lyre)) {
+    lyre.want(`${FEED_PREFIX}*`)
+    lyre.join(GROUP)
+    watchers.add(lyre)
+  }
+  return lyre.values().flatMap(({ peer, key, value }) => {
+    const status = key.startsWith(FEED_PREFIX) ? readStatus(value) : undefined
+    return status === undefined ? [] : { peer, name: key.slice(FEED_PREFIX.length), ...status }
+  })
+}
+
+function readStatus(value: unknown): Omit<FeedStatus, 'name'> | undefined {
+  if (!isObject(value)) return undefined
+  const { roles, entries, bytes, bytesMax, readers } = value as Record<string, unknown>
+  const isValid = Array.isArray(roles) && Array.isArray(readers)
+  if (!isValid || !isCount(entries) || !isCount(bytes) || !isCount(bytesMax)) return undefined
+  return {
+    roles: ROLES.filter((role) => roles.includes(role)),
+    entries,
+    bytes,
+    bytesMax,
+    readers: readers
+      .filter((reader) => typeof reader?.name === 'string' && isCount(reader.backlog))
+      .map(({ name, backlog, isPresent }) => ({ name, backlog, isPresent: isPresent === true })),
+  }
+}
+
+function isCount(value: unknown): value is number {
+  return typeof value === 'number' && value >= 0
+}
