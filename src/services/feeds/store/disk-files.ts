@@ -63,7 +63,12 @@ export class DiskFiles implements Files {
     try {
       return await closeAfter(this.#lyre.disk.open(this.pathOf(name)), async (file) => {
         const bytes = new Uint8Array((end ?? (await file.stat()).size) - start)
-        return bytes.subarray(0, (await file.read(bytes, 0, bytes.length, start)).bytesRead)
+        try {
+          return bytes.subarray(0, (await file.read(bytes, 0, bytes.length, start)).bytesRead)
+        } catch (error) {
+          if (codeOf(error) === 'EIO' && (await salvage(file, bytes, start))) return bytes
+          throw error
+        }
       })
     } catch (error) {
       if (isMissing(error)) return NO_BYTES
@@ -135,17 +140,22 @@ export class DiskFiles implements Files {
 
   async #openToWrite(name: string): Promise<DiskFile> {
     const { disk } = this.#lyre
-    if (!this.#isFolderSynced) {
-      // A killed process may have left the folder, or a name in it, unsynced.
-      const folder = await this.#findFolder()
-      await disk.mkdir(folder, { recursive: true })
-      for (const path of [disk.path.dirname(folder), folder]) await disk.sync(path)
-      this.#isFolderSynced = true
-    }
-    return await disk.open(this.pathOf(name), 'r+').catch((error: unknown) => {
+    // A killed process may have left the folder, or a name in it, unsynced.
+    if (!this.#isFolderSynced) await this.#createFolder()
+    return await disk.open(this.pathOf(name), 'r+').catch(async (error: unknown) => {
       if (!isMissing(error)) throw error
-      return disk.open(this.pathOf(name), 'wx')
+      // Somebody may have deleted the whole folder.
+      await this.#createFolder()
+      return await disk.open(this.pathOf(name), 'wx')
     })
+  }
+
+  async #createFolder(): Promise<void> {
+    const { disk } = this.#lyre
+    const folder = await this.#findFolder()
+    await disk.mkdir(folder, { recursive: true })
+    for (const path of [disk.path.dirname(folder), folder]) await disk.sync(path)
+    this.#isFolderSynced = true
   }
 
   /** All bytes that count are synced, so a failure to close loses nothing. */
@@ -154,4 +164,25 @@ export class DiskFiles implements Files {
     this.#open.delete(name)
     await file?.close().catch(ignore)
   }
+}
+
+/**
+ * Reads block by block, and leaves out the blocks that a worn card cannot read. The checksums then find them as damage.
+ * @returns false if the disk fails as a whole, which may pass.
+ */
+async function salvage(file: DiskFile, bytes: Uint8Array, start: number): Promise<boolean> {
+  const endOf = (at: number) =>
+    Math.min(bytes.length, at + BLOCK_BYTES - ((start + at) % BLOCK_BYTES))
+  const read = (at: number) =>
+    file.read(bytes, at, endOf(at) - at, start + at).then(Boolean, ignore)
+  const bad: number[] = []
+  let good: number | undefined
+  for (let at = 0; at < bytes.length; at = endOf(at)) {
+    if (await read(at)) good = at
+    else bad.push(at)
+  }
+  if (good === undefined) return false
+  // A block counts as bad if it fails again between two reads that succeed.
+  for (const at of bad) await read(at)
+  return (await read(good)) === true
 }

@@ -44,6 +44,8 @@ export interface LogState extends Omit<LogSummary, 'ranges' | 'bytes'> {
   readonly segments: Segment[]
   /** When its latest record was made. */
   readonly stamp: Stamp
+  /** Whether the last segment ends with bytes that are no record. */
+  readonly isTorn?: boolean
 }
 
 /** In this segment, the records before `offset` have only numbers below `first`. */
@@ -72,8 +74,11 @@ export class Log implements Usage {
   #unsynced = new Writer()
   /** Bytes may wait only after a write has succeeded, so that append() rejects on a disk that is full or read-only. */
   #isWritable = false
-  /** A failed attempt may have left the file of the next segment, which would hide later numbers in the present one. */
-  #isRolling = false
+  /**
+   * Whether the last segment takes no more records. Its torn end may be a bad block, or readable another time. Or a failed attempt
+   * has left the file of the next segment, which would hide later numbers in this one.
+   */
+  #isRolling: boolean
   #bytes = 0
   #charge = 0
   #summary: LogSummary | undefined
@@ -88,6 +93,7 @@ export class Log implements Usage {
     this.#writer = state.writer
     this.#marks = state.marks
     this.#stamp = state.stamp
+    this.#isRolling = state.isTorn === true && !this.isEmpty
     this.#holes = state.damaged.slice(-HOLES_MAX)
     for (const { size } of state.segments) this.#count(0, size)
   }
@@ -135,6 +141,11 @@ export class Log implements Usage {
 
   get #next(): number {
     return Math.max((this.#marks.at(-1)?.last ?? 0) + 1, this.segments.at(-1)?.first ?? this.#since)
+  }
+
+  /** The number after the last one of a segment. */
+  endOf(segment: Segment): number {
+    return this.segments.find(({ first }) => first > segment.first)?.first ?? this.#next
   }
 
   fileOf(first: number): string {

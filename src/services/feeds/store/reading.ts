@@ -28,13 +28,16 @@ interface Found {
 /** The whole records of a segment from an offset on, a piece at a time. */
 async function* piecesOf(log: Log, segment: Segment, start: number): AsyncIterable<Found[]> {
   const { size } = segment
+  // An end that seemed torn can be whole at a later time, but the next segment has its numbers.
+  const limit = log.endOf(segment)
   const file = log.fileOf(segment.first)
   for (let length = PIECE_BYTES; start < size; ) {
     const end = Math.min(size, start + length)
     const piece: Found[] = []
     for (const record of recordsIn(file, start, await log.bytesOf(segment, start, end))) {
       const content = decodeBody(record.body)
-      if (content !== undefined) piece.push({ offset: record.offset, end: record.end, content })
+      if (content === undefined || ('batch' in content && content.batch.first >= limit)) continue
+      piece.push({ offset: record.offset, end: record.end, content })
     }
     yield piece
     if (end === size) return
@@ -51,9 +54,8 @@ export async function readBatches(
   now: () => Stamp,
 ): Promise<Batch[]> {
   if (rangeAt(log.summary.ranges, from) === undefined) return []
-  const index = log.segments.findLastIndex(({ first }) => first <= from)
-  const segment = log.segments[index] as Segment
-  let end = log.segments[index + 1]?.first ?? log.span.last + 1
+  const segment = log.segments.findLast(({ first }) => first <= from) as Segment
+  let end = log.endOf(segment)
   const batches: Batch[] = []
   const place = log.placeBefore(segment, from)
   let [next, holeFirst, left] = [from, place.first, bytesMax]

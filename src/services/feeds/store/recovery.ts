@@ -63,23 +63,26 @@ async function recoverLog(
   }
   if (known !== undefined && known.marks.length > 0) {
     for (const hole of damaged) reportHole(context, fileOf(last), known.writer, hole)
-    return { ...identity, ...known, damaged, segments }
+    return { ...identity, ...known, damaged, segments, isTorn: end < last.size }
   }
   // A disk that refuses this is asked again at the next opening.
   for (const segment of segments) await files.remove(fileOf(segment)).catch(() => {})
   return undefined
 }
 
-/** What a log knows after the last of these segments, the holes in that one, and where its last record ends. */
+/** What a log knows after the last of these segments, the holes in that one, and where its last record ends. @param limit the first number of the next segment. */
 async function replay(
   context: LogContext,
   identity: Identity,
   segments: readonly Segment[],
+  limit = Number.POSITIVE_INFINITY,
 ): Promise<{ known: Knowledge | undefined; damaged: Range[]; end: number }> {
   const segment = segments.at(-1) as Segment
   const file = segmentFileOf({ ...identity, first: segment.first })
   const recall = async () =>
-    segments.length > 1 ? (await replay(context, identity, segments.slice(0, -1))).known : undefined
+    segments.length > 1
+      ? (await replay(context, identity, segments.slice(0, -1), segment.first)).known
+      : undefined
   const damaged: Range[] = []
   let known: Knowledge | undefined
   let [next, end] = [segment.first, 0]
@@ -96,6 +99,7 @@ async function replay(
     const { origin, writer, stamp, batch } = content
     const marks = known?.marks ?? []
     const tip = marks.at(-1)
+    if (batch.first >= limit) break
     if (batch.first < next || (tip !== undefined && !isAfter(batch, tip))) continue
     if (batch.first > next) damaged.push({ first: next, last: batch.first - 1 })
     next = batch.first + batch.entries.length

@@ -95,9 +95,10 @@ t.test('damage to any byte loses at most one entry, and says so', async (t) => {
   await pi.wait(pi.store.close())
   const [path] = pi.files()
   const whole = pi.disk.readFile(path)
+  const snapshot = pi.disk.snapshot()
   const outcomes = new Set()
   for (let offset = 0; offset < whole.length; offset++) {
-    pi.disk.writeFile(path, whole)
+    pi.disk.restore(snapshot)
     pi.flip(path, offset)
     pi.problems.length = 0
     await pi.open()

@@ -25,7 +25,7 @@ async function threeSegments() {
   return { pi, initials }
 }
 
-t.test('a torn end is reported, and new entries go behind it', async (t) => {
+t.test('a torn end is reported, and stays as it is', async (t) => {
   const pi = new Machine()
   await pi.open()
   const [, lost] = await pi.append('a', 'torn')
@@ -36,7 +36,7 @@ t.test('a torn end is reported, and new entries go behind it', async (t) => {
   await pi.open()
   const [next] = await pi.append('b')
   t.same([next.number, next.epoch === lost.epoch], [2, false])
-  t.same(pi.disk.readFile(path).slice(0, torn.length), torn)
+  t.same(pi.disk.readFile(path), torn)
   await pi.reopen()
   t.same(await pi.texts(), ['a', 'b'])
   t.match(pi.problems, { length: 1, 0: { kind: 'damage', text: /torn by a power cut or damaged/ } })
@@ -188,3 +188,50 @@ t.test(
     t.same([offsetsIn(pi, path).length, await pi.texts()], [3, ['a', 'c']])
   },
 )
+
+t.test('a block that cannot be read is damage, and its return hides no later entry', async (t) => {
+  const pi = new Machine()
+  await pi.open()
+  await pi.append('a', 'b'.repeat(5_000))
+  pi.intercept = (call, _, __, length, position) => {
+    if (call === 'read' && position + length > 4_096) throw failure()
+  }
+  await pi.reopen()
+  await pi.append('c')
+  t.match(pi.problems, [{ kind: 'damage' }])
+  pi.intercept = () => {}
+  await pi.reopen()
+  t.same(await pi.texts(), ['a', 'c'])
+})
+
+t.test('a disk that fails as a whole is not taken for damage', async (t) => {
+  const { pi, initials } = await threeSegments()
+  let readsLeft = 0
+  pi.intercept = () => {
+    if (readsLeft-- !== 0) throw failure()
+  }
+  for (readsLeft of [-1, 1]) await t.rejects(initials(), { code: 'EIO' })
+  pi.intercept = () => {}
+  t.same([await initials(), pi.problems], ['abcdef', []])
+})
+
+t.test('keepMs on a read-only disk warns once, and the numbers go on afterwards', async (t) => {
+  const pi = new Machine()
+  await pi.open({ keepMs: 1_000 })
+  await pi.append('a')
+  pi.disk.isReadOnly = true
+  await pi.simulation.run(5_000)
+  t.match(pi.problems, { length: 1, 0: { kind: 'disk', text: /cannot delete old entries.*EROFS/ } })
+  pi.disk.isReadOnly = false
+  t.match(await pi.append('b'), [{ number: 2 }])
+  await pi.simulation.run(500)
+  t.same(await pi.texts(), ['b'])
+})
+
+t.test('a store goes on after its folder was deleted', async (t) => {
+  const { pi, initials } = await threeSegments()
+  await pi.wait(pi.lyre.disk.rm('/state/feeds', { recursive: true }))
+  await pi.append('g'.repeat(3_000))
+  await pi.reopen()
+  t.equal(await initials(), 'g')
+})

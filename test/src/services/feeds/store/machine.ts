@@ -18,8 +18,8 @@ export class Machine {
   problems = []
   /** The calls of the disk that change it, as the names of the methods of files. */
   calls = []
-  /** Is called with each of these names before the call, and may throw. */
-  intercept = () => {}
+  /** Is called with the name and the arguments before each of these calls and each read, and may throw. */
+  intercept = (..._) => {}
 
   constructor(seed = 1) {
     this.simulation = new Simulation({ seed })
@@ -54,11 +54,11 @@ export class Machine {
 
   async #openFile(disk, args) {
     const file = await disk.open(...args)
-    for (const method of ['write', 'datasync', 'sync', 'truncate']) {
+    for (const method of ['read', 'write', 'datasync', 'sync', 'truncate']) {
       const call = file[method].bind(file)
       file[method] = async (...rest) => {
-        this.calls.push(method)
-        this.intercept(method)
+        if (method !== 'read') this.calls.push(method)
+        this.intercept(method, ...rest)
         return await call(...rest)
       }
     }
