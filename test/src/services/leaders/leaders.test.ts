@@ -124,10 +124,9 @@ t.test('without voters each side has a leader, and one stays when they meet', as
 for (const by of ['pause', 'suspend']) {
   t.test(`after a ${by}, isLeader() is false before any timer has run`, async (t) => {
     const { simulation, leader, terms, nextTerm } = await createRunning()
-    const wallMs = leader.clock.wall()
     simulation.pause(leader, by === 'suspend' ? { by } : {})
     await nextTerm()
-    simulation.setWallClock(leader, wallMs)
+    simulation.setWallClock(leader, -60_000)
     t.same([terms[0].isLeader(), terms[0].signal.aborted], [false, false])
     simulation.resume(leader)
     t.notOk(terms[0].isLeader())
@@ -242,7 +241,7 @@ t.test('a voter whose files are both damaged warns, and begins again', async (t)
   simulation.crash(lyre)
   for (const path of FILES) disk.damage(path)
   await restart(lyre)
-  await nextTerm()
+  t.ok((await nextTerm()) >= 5_000, 'it waits for the promises that it has forgotten')
   t.match(textsOf('vote-unsaved'), [/damaged, so a term may repeat/])
 })
 
