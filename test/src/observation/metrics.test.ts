@@ -1,5 +1,6 @@
 /** What a node counts and measures, in simulations with known results. */
 
+import { once } from 'node:events'
 import t, { type Test } from 'tap'
 import { Simulation, type SimulationOptions } from '../../../sim/index.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
@@ -12,7 +13,9 @@ import {
   type Metrics,
 } from '../../../src/observation/metrics.ts'
 import { defineService, serve, use } from '../../../src/services/calls/index.ts'
+import { openFeed } from '../../../src/services/feeds/index.ts'
 import { offers, publish } from '../../../src/services/files/index.ts'
+import { whileLeader } from '../../../src/services/leaders/index.ts'
 import { World } from '../../support/world.ts'
 
 /** The value of the only sample with these labels. */
@@ -101,6 +104,10 @@ t.test('each sample has the labels of its metric, and no duplicate', async (t) =
     offers(lyre, 'FILES', (offer) => offer.fetch({ to: '/in' }))
     await simulation.runUntil(publish(lyre, 'FILES', [`/${lyre.name}`]))
   }
+  const open = (lyre: Lyre) => simulation.runUntil(openFeed(lyre, 'readings', { memory: true }))
+  await simulation.runUntil((await open(ada)).append(21))
+  void (await open(bob)).read(() => undefined)
+  void whileLeader(ada, 'pump', ({ signal }) => once(signal, 'abort'), { voters: 'none' })
   await simulation.run(60_000)
   for (const [name, metric] of Object.entries(ada.metrics())) {
     const told = metric.samples.map(({ labels }) => labels)
