@@ -23,6 +23,7 @@ import { captureSite } from '../base/call-site.ts'
 import { type Content, type ContentLimits, framesOf } from '../base/content.ts'
 import type { LyreEvents } from '../base/events.ts'
 import { EventStream, type LyreEvent, type OverrunEvent } from '../base/events.ts'
+import { codeOf } from '../base/files.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
 import { checkSignal, Waiters, type WaitLimits } from '../base/waiters.ts'
 import { UsageError } from '../errors.ts'
@@ -161,7 +162,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const { disk } = this
     const { diskPath } = this.#identity
     await disk.mkdir(`${diskPath}/${name}`, { recursive: true })
-    await disk.sync(diskPath)
+    await disk.sync(diskPath).catch((error: unknown) => {
+      // An ext4 that has turned read-only after an error refuses each sync, but its files can still be read.
+      if (codeOf(error) !== 'EROFS') throw error
+    })
     return disk.path.join(await disk.realpath(diskPath), name)
   }
 

@@ -78,3 +78,14 @@ t.test('a host with storage, but without a disk and a boot, runs a node', async 
   t.equal(lyre.clock.bootId(), lyre.clock.bootId())
   t.throws(() => lyre.disk, /the host of this node has no disk/)
 })
+
+t.test(
+  'a library gets its folder on a disk that has turned read-only and refuses syncs',
+  async (t) => {
+    const simulation = new Simulation({ seed: 1 })
+    const host = simulation.createHost()
+    const sync = () => Promise.reject(Object.assign(new Error('EROFS'), { code: 'EROFS' }))
+    const lyre = new Lyre({ state: '/s' }, { ...host, disk: { ...host.disk, sync } })
+    t.equal(await simulation.runUntil(lyre.stateFolder('scores')), '/s/scores')
+  },
+)
