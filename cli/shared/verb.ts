@@ -76,7 +76,8 @@ export class Verb extends Command {
     help.formatHelp = (verb, helper) => {
       const variables = this.options.map((option) => this.variableFor(option)).join(', ')
       const text = help.boxWrap(`Each flag has a variable: ${variables}.`, HELP_WIDTH)
-      return `${format(verb, helper).trimEnd()}\n${this.parent === null ? '' : `\n${text}\n`}`
+      const hasNone = this.parent === null || variables === ''
+      return `${format(verb, helper).trimEnd()}\n${hasNone ? '' : `\n${text}\n`}`
     }
     return help
   }
