@@ -1,0 +1,418 @@
+/** The messages of feeds, and the machines of holders and pullers. */
+
+import t from 'tap'
+import { Announcer } from '../../../protocol/feeds/announcer.ts'
+import { Copies } from '../../../protocol/feeds/copies.ts'
+import { runsOf } from '../../../protocol/feeds/deliveries.ts'
+import {
+  decodeFeedMessage,
+  encodeFeedMessage,
+  withinCredit,
+} from '../../../protocol/feeds/feeds.ts'
+import { finishedIn } from '../../../protocol/feeds/history.ts'
+import { Losses } from '../../../protocol/feeds/losses.ts'
+import { Assembler, splitMessage } from '../../../protocol/feeds/parts.ts'
+import { Position } from '../../../protocol/feeds/position.ts'
+import { Puller } from '../../../protocol/feeds/puller.ts'
+import { outcomeOf, Receipts } from '../../../protocol/feeds/receipts.ts'
+import {
+  decodePeers,
+  decodePosition,
+  encodePeers,
+  encodePosition,
+} from '../../../protocol/feeds/saved.ts'
+import { Progress, Wants } from '../../../protocol/feeds/wants.ts'
+
+const name = (id) => `${id}`.padStart(16, '0')
+const hex = (text) => new Uint8Array(Buffer.from(text.replaceAll(' ', ''), 'hex'))
+const range = (first, last) => ({ first, last })
+const mark = (id, first, last) => ({ epoch: name(id), first, last })
+const many = (count, make) => Array.from({ length: count }, (_, index) => make(index + 1))
+const origin = name(9)
+const trail = (marks, ranges, passed = []) => ({ marks, ranges, passed })
+const receipt = (last, reader = 'r', passed = []) => ({
+  reader,
+  name: reader,
+  origin,
+  trails: [trail([mark(1, 1, 9)], [range(1, last)], passed)],
+})
+const log = (more = {}) => ({
+  id: name(7),
+  origin,
+  writer: 'w',
+  isOwn: true,
+  marks: [mark(1, 1, 9)],
+  ranges: [range(1, 9)],
+  deleted: [],
+  lost: [],
+  ...more,
+})
+const stored = (more = {}) => ({ ...log(), damaged: [], since: 1, ...more })
+const entry = (more = {}) => ({
+  value: Uint8Array.of(1),
+  isJson: false,
+  to: undefined,
+  expiresMs: undefined,
+  ...more,
+})
+const batch = (first, count, more = {}) => ({
+  epoch: name(1),
+  epochFirst: 1,
+  parent: undefined,
+  first,
+  entries: many(count, () => entry()),
+  writtenAt: 5,
+  age: { ms: 1, isExact: true },
+  ...more,
+})
+const want = (more = {}) => ({
+  type: 'want',
+  id: 1,
+  isKeeper: false,
+  log: name(7),
+  from: 300,
+  credit: 2,
+  ...more,
+})
+const answer = (batches, more = {}) => ({
+  type: 'batch',
+  id: 1,
+  heldMs: 0,
+  mark: undefined,
+  batches,
+  ...more,
+})
+
+/** A puller, and functions that return what it asks for. */
+function createPuller(trails = [], isKeeper = false) {
+  const position = new Position([[origin, trails]])
+  const [trailsOf, anchor] = [position.trailsOf.bind(position), position.anchor.bind(position)]
+  const puller = new Puller({ uuid: 'self', isKeeper, trailsOf, anchor }, 1)
+  const poll = (now) =>
+    puller
+      .pollEffects(now)
+      .map((it) =>
+        it.want ? `${it.peer} ${it.want.credit ? 'from' : 'mark'} ${it.want.from}` : it,
+      )
+  const have = (peer, logs, removed = []) => puller.handleHave(peer, { logs, removed }, 0)
+  const reply = (peer, id, batches, now = 0, more = {}) => {
+    puller.handleAnswer(peer, answer(batches, { id, ...more }), now)
+    return poll(now)
+  }
+  return { puller, position, poll, have, reply }
+}
+
+t.test('messages are decoded as they were, or refused (feeds.md 2.1, feeds.md 2.2)', async (t) => {
+  t.same(encodeFeedMessage(want()), hex(`03 00 ${name(7)} 01 ac02 02`))
+  const next = { epoch: name(2), epochFirst: 4, parent: name(1), age: { ms: 0, isExact: false } }
+  const entries = [entry({ isJson: true, to: 'v', expiresMs: 9 })]
+  for (const message of [
+    want(),
+    { type: 'hello', isReader: true, isKeeper: false, partBytesMax: 500 },
+    { type: 'have', logs: [log({ lost: [range(2, 3)] })], removed: [name(1)] },
+    answer([batch(1, 2), batch(3, 1), batch(4, 1, { ...next, entries })]),
+    answer([], { mark: mark(1, 1, 2) }),
+    { type: 'done', isCarried: true, receipt: receipt(3) },
+  ])
+    t.strictSame(decodeFeedMessage(Uint8Array.of(...encodeFeedMessage(message), 0)), message)
+  t.equal(decodeFeedMessage(hex('09')), undefined)
+  const wrong = [
+    answer([batch(1, 0)]),
+    answer([batch(1, 2_049)]),
+    answer([batch(1, 1), batch(2, 1, { epoch: name(2) })]),
+    { type: 'have', logs: [log({ marks: [] })], removed: [] },
+  ]
+  for (const bytes of [
+    ...wrong.map(encodeFeedMessage),
+    hex(`0500 60${'ff'.repeat(96)}`),
+    hex(`0100${'80'.repeat(9)}`),
+  ]) {
+    t.throws(() => decodeFeedMessage(bytes), { rule: 'feeds.md 2.1' })
+  }
+})
+
+t.test('parts are joined up to a limit (feeds.md 2.3)', async (t) => {
+  const assembler = new Assembler()
+  const join = (parts) => parts.map((part) => assembler.handlePart(part)).at(-1)
+  t.same(join(splitMessage(hex('010203'), 1)), hex('010203'))
+  t.same(join(splitMessage(hex('01'), 9)), hex('01'))
+  t.equal(join([hex(''), hex('0201')]), undefined)
+  t.throws(() => join(splitMessage(new Uint8Array(600_000), 65_536)), { rule: 'feeds.md 2.3' })
+})
+
+t.test('writers tell at once, and keepers in turns (feeds.md 3.1, feeds.md 6.2)', async (t) => {
+  let [logs, own, carried, isFree] = [[log(), log({ id: name(8), isOwn: false })], [], [], true]
+  const sent = []
+  const announcer = new Announcer({
+    logs: () => logs,
+    own: () => own,
+    carried: () => carried,
+    roleOf: (peer) => ({ a: 'writer', b: 'holder' })[peer],
+    isFree: () => isFree,
+    send: (peer, it) => sent.push(`${peer} ${it.type} ${it.logs?.length ?? it.isCarried}`),
+  })
+  const after = (act) => {
+    act()
+    return sent.splice(0)
+  }
+  for (const peer of ['a', 'b', 'c']) announcer.handleHello(peer, peer !== 'c')
+  t.same(
+    after(() => announcer.tellLogs()),
+    ['a have 2', 'b have 2'],
+  )
+  logs = logs.map((it) => ({ ...it, marks: [mark(1, 1, 10)] }))
+  t.same(
+    after(() => announcer.tellLogs()),
+    [],
+  )
+  t.same(
+    after(() => announcer.handleTimeout(0)),
+    ['a have 1'],
+  )
+  t.same(
+    after(() => announcer.handleTimeout(announcer.pollTimeout())),
+    ['b have 1'],
+  )
+  t.same(
+    after(() => ['a', 'c'].map((peer) => announcer.tellLog(peer, name(7)))),
+    ['a have 1'],
+  )
+  own = [receipt(1)]
+  t.same(
+    after(() => announcer.tellReceipts()),
+    ['a done false'],
+  )
+  t.same(
+    after(() => announcer.tellReceipts(['b', 'x'], true)),
+    ['b done false'],
+  )
+  logs = logs.slice(0, 1)
+  carried = many(99, (index) => receipt(1, `r${index}`))
+  t.has(
+    after(() => announcer.handleTimeout(1_000)),
+    ['a have 0', 'a done true'],
+  )
+  announcer.handleExit('b')
+  isFree = false
+  t.same(
+    after(() => announcer.handleTimeout(9_000)),
+    [],
+  )
+  t.equal(announcer.pollTimeout(), Number.POSITIVE_INFINITY)
+})
+
+t.test('a WANT waits for its entries, and limits them (feeds.md 3.2, feeds.md 3.3)', async (t) => {
+  const tips = { [name(7)]: 9 }
+  const wants = new Wants((id) => tips[id])
+  for (const it of [want({ log: name(1) }), want(), want({ id: 2, from: 10 })])
+    wants.handleWant('a', it, 0)
+  t.equal(wants.take('a'), undefined)
+  tips[name(7)] = 400
+  t.same([[...wants.peers], wants.take('a').id, wants.take('a')], [['a'], 2, undefined])
+  wants.handleExit('a')
+  t.equal(wants.take('a'), undefined)
+  const counts = (credit) =>
+    withinCredit([batch(1, 2), batch(3, 1)], credit).map((it) => it.entries.length)
+  t.same([1, 100, 999].map(counts), [[1], [2], [2, 1]])
+  const progress = new Progress()
+  for (const it of [want(), want({ from: 999, credit: 0 }), want({ from: 5, isKeeper: true })])
+    progress.handleWant('a', 'valve', it)
+  t.same(
+    [undefined, 'valve', 'fan'].map((to) => progress.hasReached(name(7), 299, to)),
+    [true, true, false],
+  )
+  t.same(
+    ['a', 'b'].map((peer) => progress.hasPeerReached(peer, true, name(7), 4)),
+    [true, false],
+  )
+})
+
+t.test('a position grows with branches, not with epochs (feeds.md 4.1)', async (t) => {
+  const position = new Position()
+  for (let at = 1; at <= 3_000; at++) {
+    position.open(
+      origin,
+      [mark(at - 1, at - 1, at - 1), mark(at, at, at)].slice(at > 1 ? 0 : 1),
+      mark(at, at, at),
+    )(range(at, at), at === 5)
+  }
+  t.has(position.all(), [[origin, [{ marks: { length: 96 }, ranges: [range(1, 3_000)] }]]])
+  const branch = (id) => [mark(2_990, 2_990, 2_990), mark(`a${id}`, 2_991, 3_005)]
+  t.same(finishedIn(position.trailsOf(origin), branch(0)), [range(1, 2_990)])
+  for (const id of many(5, String))
+    position.open(origin, branch(id), branch(id)[1])(range(2_991, 2_991), false)
+  t.has(position.trailsOf(origin).at(-1), { ranges: [range(1, 2_991)], passed: [range(5, 5)] })
+  t.same([position.isChanged, position.takeChanged(), position.isChanged], [true, [origin], false])
+  t.ok(new Position(many(9_000, (id) => [name(id), receipt(1).trails])).all().length < 6_000)
+})
+
+t.test('a reader that was away asks for its mark first (feeds.md 4.2)', async (t) => {
+  const { have, poll, reply } = createPuller([trail([mark(2, 3, 4)], [range(1, 4)])])
+  have('w', [log({ marks: [mark(5, 9, 9)] })])
+  t.same(poll(0), ['w mark 4'])
+  t.same(reply('w', 1, [], 0, { mark: mark(2, 3, 5) }), ['w from 5'])
+})
+
+t.test(
+  'a copy that is behind is doubted, then remembered (feeds.md 4.3, feeds.md 4.4)',
+  async (t) => {
+    const { puller, position, have, poll, reply } = createPuller([
+      trail([mark(5, 50, 50)], [range(1, 50)]),
+    ])
+    have('k', [log({ isOwn: false })])
+    t.same(
+      [poll(0), poll(3_000), puller.pollTimeout(), poll(90_000)],
+      [[], [], 90_000, ['k from 1']],
+    )
+    reply('k', 1, [batch(1, 9)], 90_000)
+    puller.finish(puller.take())
+    poll(90_000)
+    t.same(finishedIn(position.trailsOf(origin), log().marks), [range(1, 9)])
+  },
+)
+
+t.test('a keeper fetches damage again, but not what it deleted (feeds.md 4.5)', async (t) => {
+  const copies = new Copies([])
+  t.same(copies.handleLogs([stored({ ranges: [] })]), [])
+  t.same(copies.handleLogs([stored({ damaged: [range(4, 4)] })]), [origin])
+  copies.handleLogs([])
+  const { puller, have, poll } = createPuller(copies.trailsOf(origin), true)
+  have('w', [log()])
+  puller.handleLoss(origin)
+  t.same(poll(0), ['w from 4'])
+})
+
+t.test(
+  'a reader keeps the order, prefers the writer, and turns to others (feeds.md 5.1)',
+  async (t) => {
+    const { puller, have, poll, reply } = createPuller()
+    have('k', [log({ isOwn: false, marks: [mark(1, 1, 5), mark(3, 9, 9)], ranges: [range(3, 9)] })])
+    t.same([poll(0), poll(3_000)], [[], ['k mark 6']])
+    t.same(reply('k', 1, [], 3_000, { mark: mark(2, 6, 8) }), ['k from 6'])
+    t.same(poll(10_000), [{ type: 'missing', writer: 'w', count: 2 }])
+    have('k', [log({ id: name(8), isOwn: false })], [name(7), name(1)])
+    have('w', [log()])
+    t.same(
+      ['w', 'k', 'x'].map((peer) => puller.roleOf(peer, origin)),
+      ['writer', 'holder', undefined],
+    )
+    t.same(
+      [poll(10_000), reply('x', 3, []), reply('w', 3, [], 10_000)],
+      [['w from 1'], [], ['k from 1']],
+    )
+    t.same(poll(13_000), ['w from 1'])
+    reply(
+      'w',
+      5,
+      [batch(1, 8), batch(9, 1), batch(10, 1, { epoch: name(2), epochFirst: 10, parent: name(1) })],
+      13_000,
+    )
+    puller.handleExit('w')
+    t.same(
+      [...runsOf(puller.take())].map((run) => run.mark),
+      [mark(1, 1, 9), mark(2, 10, 10)],
+    )
+  },
+)
+
+t.test('a gap is what the writer and all present holders lack (feeds.md 5.2)', async (t) => {
+  const { puller, have, poll } = createPuller()
+  const gone = { ranges: [range(8, 9)], deleted: [range(1, 3)] }
+  have('w', [log(gone)])
+  have('w', [log({ ...gone, lost: [range(4, 7)] })])
+  have('k', [log({ isOwn: false, ranges: [range(6, 9)] })])
+  t.same([poll(0), puller.take()], [[], undefined])
+  for (const gap of [
+    { count: 3, cause: 'retention' },
+    { count: 2, cause: 'damage' },
+  ]) {
+    poll(3_000)
+    t.has(puller.take().gap, gap)
+    puller.finish(puller.take())
+  }
+})
+
+t.test('damage is declared when the keepers are here, or late (feeds.md 5.3)', async (t) => {
+  const [losses, carrier] = [new Losses(), new Losses()]
+  const logs = [
+    stored({ ranges: [range(5, 9)], damaged: [range(4, 4)] }),
+    stored({ id: name(8), since: 10, marks: [mark(2, 10, 10)], ranges: [range(10, 10)] }),
+  ]
+  losses.handleKeeper('barn', 'k')
+  losses.handleExit('k')
+  t.same(
+    losses.describe(logs, 0).map((it) => [it.deleted, it.lost]),
+    [
+      [[range(1, 3)], []],
+      [[], []],
+    ],
+  )
+  const [word] = losses.describe(logs, losses.pollTimeout())
+  t.same(
+    [log(), word, { ...word, isOwn: false }].map((it) => carrier.handleLog(it)),
+    [false, true, false],
+  )
+  const copies = [stored({ isOwn: false, ranges: [range(5, 9)] })]
+  t.has(carrier.describe(copies, 0), [{ deleted: [range(1, 3)], lost: [range(4, 4)] }])
+  t.equal(carrier.describe(copies, 0)[0], carrier.describe(copies, 1)[0])
+})
+
+t.test('a late answer is asked for once more (feeds.md 5.4)', async (t) => {
+  const { puller, have, poll, reply } = createPuller(receipt(9).trails)
+  have('w', [log()])
+  const batches = [batch(10, 1, { entries: [entry({ expiresMs: 5 })] })]
+  t.same(
+    [poll(0), reply('w', 1, batches, 5_000), reply('w', 2, batches, 9_000)],
+    [['w from 10'], ['w from 10'], []],
+  )
+  t.equal(puller.take().measuredAt, 5_000)
+})
+
+t.test('logs and waiting entries are bounded (feeds.md 6.1)', async (t) => {
+  const { puller, have, poll, reply } = createPuller()
+  const logs = many(2_000, (id) => log({ id: name(id), origin: name(id) }))
+  t.notOk(createPuller().have('w', logs))
+  have('w', logs.slice(0, 12))
+  t.equal(poll(0).length, 2)
+  for (let id = 1; id <= 12; id++) reply('w', id, [batch(1, 2_048)])
+  let count = 0
+  for (; puller.take(); count++) puller.finish(puller.take(), false)
+  t.same([count, poll(0).length], [8, 2])
+})
+
+t.test(
+  'receipts confirm only what a handler got (feeds.md 7.1, feeds.md 7.2, feeds.md 7.3)',
+  async (t) => {
+    const receipts = new Receipts()
+    receipts.put(receipt(2), false)
+    t.same(
+      [receipts.put(receipt(5, 'r', [range(2, 2)]), true), receipts.put(receipt(4), true)],
+      [true, false],
+    )
+    t.same(
+      [1, 2, 6].map((at) => outcomeOf(receipts.of(origin, 'r'), log().marks, at)),
+      ['handled', 'passed', undefined],
+    )
+    t.same(
+      [...receipts.backlogs([log(), log({ origin: name(1) })]).values()],
+      [{ name: 'r', backlog: 13 }],
+    )
+    many(9_000, (id) => receipts.put(receipt(1, `r${id}`), false))
+    t.ok(receipts.of(origin).length < 5_000)
+  },
+)
+
+t.test('saved state has a version and a limit (feeds.md 4.6, feeds.md 8.1)', async (t) => {
+  const trails = `01 01 ${name(1)} 0008 01 0002 00`
+  const position = { name: 'r', hasSkipped: true, origins: [[origin, receipt(3).trails]] }
+  const sample = hex(`01 0172 01 01 ${origin} ${trails}`)
+  t.same([encodePosition(position), decodePosition(sample)], [sample, position])
+  t.same(decodePeers(hex(`01 01 016b 00 01 0172 0172 ${origin} ${trails}`)), {
+    keepers: ['k'],
+    words: [],
+    receipts: [receipt(3)],
+  })
+  const peers = { keepers: ['k'], words: [log()], receipts: many(64, (id) => receipt(id)) }
+  t.same(decodePeers(encodePeers(peers, 400)), { ...peers, receipts: peers.receipts.slice(-8) })
+  t.throws(() => decodePeers(hex('02')), { rule: 'feeds.md 8.1' })
+})
