@@ -55,6 +55,10 @@ const VERBS: Readonly<Record<string, VerbEntry>> = {
     what: 'run a node for another program, with lines of JSON',
     load: () => import('./verbs/pipe.ts'),
   },
+  leader: {
+    what: 'run a command on one machine at a time',
+    load: () => import('./verbs/leader/options.ts'),
+  },
   pair: {
     what: 'let another machine join a sealed network',
     load: () => import('./verbs/pair.ts'),
