@@ -46,6 +46,10 @@ const VERBS: Readonly<Record<string, VerbEntry>> = {
   services: { what: 'list what the peers serve', load: () => import('./verbs/services.ts') },
   call: { what: 'call a method that a peer serves', load: () => import('./verbs/call.ts') },
   set: { what: 'say a live value to all peers', load: () => import('./verbs/set.ts') },
+  feed: {
+    what: 'write and read messages that wait for absent readers',
+    load: () => import('./verbs/feed/feed.ts'),
+  },
   share: { what: 'offer files to a group', load: () => import('./verbs/files/share.ts') },
   fetch: {
     what: 'get the files that are offered to a group',

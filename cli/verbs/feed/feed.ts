@@ -1,0 +1,30 @@
+// `lyre feed`: appends to feeds, reads them, keeps copies, and shows their sizes.
+
+import type { Verb } from '../../shared/verb.ts'
+import { declareAppend } from './append.ts'
+import { declareKeep } from './keep.ts'
+import { declareRead } from './read.ts'
+import { declareStatus } from './status.ts'
+
+/** Adds the verbs of `lyre feed`. */
+export function declare(verb: Verb): void {
+  verb.addHelpText(
+    'after',
+    `
+A feed keeps entries on the disk of their writer. Each reader gets all of them,
+also those from the time when it was off. Give each command its own folder.
+
+Examples:
+  lyre feed append farm 21.5 --state sensor
+  lyre feed read farm --state logger
+  lyre feed keep farm --state copies
+  lyre feed status
+
+Each of these has its own --help: lyre feed read --help.`,
+  )
+  const add = (name: string, what: string) => verb.command(name).description(what) as Verb
+  declareAppend(add('append', 'add entries to a feed'))
+  declareRead(add('read', 'print the entries that this reader has not had yet'))
+  declareKeep(add('keep', 'store copies for readers that are absent'))
+  declareStatus(add('status', 'show sizes, and the backlog of each reader'))
+}

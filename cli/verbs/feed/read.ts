@@ -1,0 +1,108 @@
+// `lyre feed read`: prints entries. An entry is finished only when its line has been written.
+
+import type { Writable } from 'node:stream'
+import { valueToJson } from '../../../src/pipe/data.ts'
+import { formatLine } from '../../../src/pipe/json.ts'
+import { type FeedEntry, type FeedGap, openFeed } from '../../../src/services/feeds/index.ts'
+import { integer, parsePatience } from '../../shared/flags.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import type { Verb } from '../../shared/verb.ts'
+import { clean } from '../../terminal/controls.ts'
+import { type FeedSettings, feedOptions, KEEPER_FLAG, visitFeeds, withStore } from './settings.ts'
+
+/** The flags of `lyre feed read`. */
+interface ReadSettings extends FeedSettings {
+  readonly count?: number
+  /** Milliseconds. */
+  readonly idle?: number
+}
+
+const CAUSES: Readonly<Record<FeedGap['cause'], string>> = {
+  retention: 'its limit of size or age has deleted them',
+  damage: 'its disk has lost them',
+}
+
+/** Adds the flags of `lyre feed read`, and what it does. */
+export function declareRead(verb: Verb): void {
+  verb.argument('<feed>', 'the name of the feed')
+  withStore(verb, [
+    ['--count <n>', 'end after this many entries', integer(1)],
+    ['--idle <duration>', 'end when no entry has come for this time', parsePatience],
+    KEEPER_FLAG,
+  ]).addHelpText(
+    'after',
+    `
+Each line has the writer's time, its name and the value. The next call with the
+same --state goes on behind the last line that was written. After a crash, some
+lines may come again: --json has an id by which you recognise them.
+
+Examples:
+  lyre feed read farm --state logger
+  lyre feed read farm --state logger --idle 5s --json
+  lyre feed read farm --memory`,
+  )
+  verb.performs(read)
+}
+
+function read(settings: ReadSettings, surroundings: Surroundings, name: string): Promise<number> {
+  const { count, idle, json } = settings
+  return visitFeeds(settings, surroundings, async ({ lyre, network, signal, tell, warn }) => {
+    await lyre.start({ signal })
+    const feed = await openFeed(lyre, name, feedOptions(settings))
+    feed.on('gap', ({ writer, count, cause }) => {
+      const entries = count === 1 ? '1 entry' : `${count} entries`
+      warn(`${entries} of ${clean(writer)} will never arrive: ${CAUSES[cause]}`)
+      tell({ event: 'gap', time: Date.now(), feed: name, writer, count, cause })
+    })
+    const ending = new AbortController()
+    const end = () => ending.abort()
+    const awaitEntry = () => (idle === undefined ? undefined : network.schedule(idle, end))
+    let cancelIdle = awaitEntry()
+    let writtenCount = 0
+    const print = async (entry: FeedEntry) => {
+      cancelIdle?.()
+      await write(surroundings.output, json ? jsonOf(name, entry) : lineOf(entry), signal)
+      if (++writtenCount === count) end()
+      cancelIdle = awaitEntry()
+    }
+    signal.addEventListener('abort', end)
+    try {
+      if (!signal.aborted) await feed.read(print, { signal: ending.signal })
+    } catch (error) {
+      if (error !== signal.reason) throw error
+    } finally {
+      cancelIdle?.()
+      await feed.close()
+    }
+    return 0
+  })
+}
+
+/**
+ * Resolves when the system has taken the text.
+ * @param signal is also aborted when the output fails. @throws its reason.
+ */
+function write(output: Writable, text: string, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted()
+    const abort = () => reject(signal.reason)
+    signal.addEventListener('abort', abort)
+    output.write(text, (error) => {
+      if (error) return
+      signal.removeEventListener('abort', abort)
+      resolve()
+    })
+  })
+}
+
+function jsonOf(feed: string, { id, writer, to, writtenAt, ageMs, value }: FeedEntry): string {
+  const entry = { feed, id, writer, to, writtenAt, ageMs, value: valueToJson(value) }
+  return formatLine({ event: 'entry', time: Date.now(), ...entry })
+}
+
+/** An entry is printed only once, so nothing of its value is cut or left out. */
+function lineOf({ writtenAt, writer, value }: FeedEntry): string {
+  const isPlain = typeof value === 'string' && !/[\n\r]/.test(value)
+  const shown = isPlain ? `${value}\n` : `${JSON.stringify(valueToJson(value))}\n`
+  return `${new Date(writtenAt).toJSON()}  ${clean(writer)}  ${shown}`
+}

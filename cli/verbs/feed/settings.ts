@@ -1,0 +1,92 @@
+// The flags that the verbs of `lyre feed` share, and the node and the feed that they describe.
+
+import type { Command } from 'commander'
+import { type LyreOptions, UsageError } from '../../../src/index.ts'
+import type { FeedOptions } from '../../../src/services/feeds/index.ts'
+import {
+  type NodeSettings,
+  parseDuration,
+  parsePatience,
+  withJson,
+  withMetrics,
+  withName,
+  withNetwork,
+} from '../../shared/flags.ts'
+import { defaultName } from '../../shared/person.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { SharedFlag } from '../../shared/verb.ts'
+import { type Visit, visit } from '../../shared/visit.ts'
+import { clean } from '../../terminal/controls.ts'
+import { parseSize } from '../log/settings.ts'
+
+/** The flags of the verbs that open a feed. */
+export interface FeedSettings extends NodeSettings {
+  /** Bytes. */
+  readonly max?: number
+  /** Milliseconds. */
+  readonly keep?: number
+  /** Milliseconds. */
+  readonly sync?: number
+  readonly keeper?: true
+  readonly memory?: true
+  /** More options for the node. */
+  readonly options?: LyreOptions
+}
+
+/** A flag, what it does, and its parser if it takes a value. */
+export type FeedFlag = readonly [flags: string, what: string, parse?: (text: string) => unknown]
+
+/** For the verbs that are not always keepers. */
+export const KEEPER_FLAG: FeedFlag = ['--keeper', 'also store copies for absent readers']
+
+const STORE_FLAGS: readonly FeedFlag[] = [
+  ['--max <size>', 'delete the oldest entries beyond this size (default 64M)', parseSize],
+  ['--keep <duration>', 'delete entries after this time', parseDuration],
+  ['--sync <duration>', 'spare an SD card: a crash may lose so much time', parsePatience],
+  ['--memory', 'keep everything in memory, without --state'],
+]
+
+/** Adds flags whose variables are the same for all verbs of `lyre feed`, such as LYRE_FEED_MAX. */
+function withFeedFlags(command: Command, flags: readonly FeedFlag[]): Command {
+  for (const [flag, what, parse] of flags) {
+    const option = new SharedFlag(flag, what, ['feed'])
+    command.addOption(parse === undefined ? option : option.argParser(parse))
+  }
+  return command
+}
+
+/** Adds the flags of a verb that opens a feed, after its own. */
+export function withStore(command: Command, own: readonly FeedFlag[]): Command {
+  withFeedFlags(command, [...own, ...STORE_FLAGS])
+  return withNetwork(withMetrics(withJson(withName(command, 'public name (default user@host)'))))
+}
+
+/** Converts flags into the options of a feed. */
+export function feedOptions({ max, keep, sync, keeper, memory }: FeedSettings): FeedOptions {
+  return { bytesMax: max, keepMs: keep, syncMs: sync, keeper, memory }
+}
+
+/** Runs a verb with a node that can open feeds, and shows their warnings. */
+export function visitFeeds(
+  settings: FeedSettings,
+  surroundings: Surroundings,
+  act: (visit: Visit) => Promise<number>,
+): Promise<number> {
+  const { name = defaultName(), state, memory } = settings
+  if (state === undefined && !memory) {
+    throw new UsageError('a feed needs a folder: add --state FOLDER, or --memory to keep nothing')
+  }
+  const options = { ...settings.options, want: [] }
+  return visit({ ...settings, name, options }, surroundings, (visit) => {
+    visit.lyre.on(
+      'warning',
+      ({ code, text }) => code.startsWith('feed-') && visit.warn(clean(text)),
+    )
+    return act(visit)
+  })
+}
+
+/** Whether an error says that another process has the state folder. */
+export function isFolderInUse(error: unknown): error is UsageError {
+  return error instanceof UsageError && error.message.includes(' is in use by process ')
+}

@@ -1,0 +1,87 @@
+// `lyre feed status`: lists the feeds that peers have open, with their sizes and the backlog of each reader.
+
+import { listFeeds, type PeerFeedStatus } from '../../../src/services/feeds/index.ts'
+import {
+  type NodeSettings,
+  parsePatience,
+  withJson,
+  withName,
+  withNetwork,
+} from '../../shared/flags.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import type { Verb } from '../../shared/verb.ts'
+import { visit } from '../../shared/visit.ts'
+import { clean } from '../../terminal/controls.ts'
+import { sizeOf } from '../../terminal/progress.ts'
+import { tableOf } from '../../terminal/table.ts'
+
+/** The flags of `lyre feed status`. */
+interface StatusSettings extends NodeSettings {
+  /** Milliseconds, by default 2,000. */
+  readonly wait?: number
+}
+
+const WAIT_MS = 2_000
+/** Longer names are cut. */
+const CELL_LENGTH_MAX = 60
+const HEADS = ['FEED', 'NODE', 'ROLES', 'ENTRIES', 'SIZE', 'READER', 'BACKLOG']
+
+/** Adds the flags of `lyre feed status`, and what it does. */
+export function declareStatus(verb: Verb): void {
+  verb
+    .argument('[feed]', 'show only this feed')
+    .option('--wait <duration>', 'how long to look (default 2s)', parsePatience)
+  withNetwork(withJson(withName(verb))).addHelpText(
+    'after',
+    `
+It shows the nodes that are running. BACKLOG counts the entries of a node that a
+reader has not finished. The command needs no --state, and leaves it alone.
+
+Examples:
+  lyre feed status
+  lyre feed status farm --json`,
+  )
+  verb.performs(showStatus)
+}
+
+function showStatus(
+  { state: _, remember: __, wait = WAIT_MS, ...settings }: StatusSettings,
+  surroundings: Surroundings,
+  name: string | undefined,
+): Promise<number> {
+  return visit({ ...settings, options: { want: [] } }, surroundings, async (visit) => {
+    const { lyre, signal, say, tell, complain } = visit
+    // From this call on, peers send their summaries.
+    listFeeds(lyre)
+    await lyre.start({ signal })
+    await visit.pause(wait)
+    const found = listFeeds(lyre)
+      .filter((feed) => name === undefined || feed.name === name)
+      .sort((a, b) => a.name.localeCompare(b.name) || a.peer.name.localeCompare(b.peer.name))
+    const feeds = found.map(({ peer, name: feed, ...status }) => ({
+      feed,
+      uuid: peer.uuid,
+      name: peer.name,
+      ...status,
+    }))
+    tell({ reply: 'feeds', feeds })
+    if (found.length > 0) say(tableOf(HEADS, found.flatMap(rowsOf), { right: [3, 4, 6] }))
+    else {
+      const what = name === undefined ? 'a feed' : `the feed ${clean(name)}`
+      complain(`none of ${lyre.peers().length} peers has ${what} open`)
+    }
+    return 0
+  })
+}
+
+/** A row for each reader. */
+function rowsOf({ name, peer, roles, entries, bytes, readers }: PeerFeedStatus): string[][] {
+  const names = [name, peer.name].map((cell) => clean(cell, CELL_LENGTH_MAX))
+  const head = [...names, roles.join(', '), String(entries), sizeOf(bytes)]
+  if (readers.length === 0) return [[...head, '', '']]
+  return readers.map((reader, index) => [
+    ...head.map((cell) => (index === 0 ? cell : '')),
+    `${clean(reader.name, CELL_LENGTH_MAX)}${reader.isPresent ? '' : ' (absent)'}`,
+    String(reader.backlog),
+  ])
+}
