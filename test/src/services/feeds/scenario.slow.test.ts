@@ -1,0 +1,37 @@
+/** Feeds under power cuts, partitions, and disks that are full, damaged, restored and cloned. LYRE_RUNS=10000 plays more seeds. */
+
+import t from 'tap'
+import { planScenario, runScenario } from '../../../../sim/scenarios/run.ts'
+import { scenario } from '../../../../sim/scenarios/scenario.ts'
+import feeds from '../../../fixtures/scenarios/feeds.ts'
+
+const SEEDS = Number(process.env.LYRE_RUNS ?? 8)
+
+async function findFailure(played, seeds) {
+  for (let seed = 1; seed <= seeds; seed++) {
+    const { failure } = await runScenario(played, planScenario(played, { seed }))
+    if (failure !== undefined) return { seed, ...failure }
+  }
+  return undefined
+}
+
+t.test('each synced entry arrives in order or is reported, and delivered() is true', async (t) => {
+  t.equal(await findFailure(feeds, SEEDS), undefined)
+})
+
+t.test('the scenario fails if the files of a feed are not synced', async (t) => {
+  const carelessly = (main) => (context) => {
+    const open = context.disk.open.bind(context.disk)
+    const unsynced = { sync: async () => {}, datasync: async () => {} }
+    context.disk.open = async (...args) => Object.assign(await open(...args), unsynced)
+    return main(context)
+  }
+  const careless = scenario(
+    (tools) => {
+      const program = (name, main, options) => tools.program(name, carelessly(main), options)
+      feeds.define({ ...tools, program })
+    },
+    { ...feeds.options, faults: 'blackout=4s', calmMs: 30_000 },
+  )
+  t.match(await findFailure(careless, 50), { text: /lacks entry#/ })
+})
