@@ -5,3 +5,5 @@ debian gcc libzmq3-dev
 plain 400 npm run bench -- --gate
 npm_packages tools/bench/rivals
 plain 200 npm run bench -- --case whisper --size 100 --rounds 1 --rival net,zeromq,libzmq,zyre,mqtt
+debian nats-server mosquitto
+plain 200 npm run bench -- feeds --rounds 1 --ms 50 --waiting 1000
