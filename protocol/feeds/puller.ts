@@ -70,14 +70,14 @@ export class Puller {
 
   /** @returns false if logs were refused. */
   handleHave(peer: Uuid, { logs, removed }: Have, now: number): boolean {
-    for (const id of removed) this.#remove(this.#sources.find(peer, id))
+    for (const id of removed) this.#remove(this.#sources.find(peer, id), now)
     const taken = logs.filter((log) => this.#sources.put(peer, log, now))
     for (const { origin } of taken) this.#due.add(origin)
     return taken.length === logs.length
   }
 
-  handleExit(peer: Uuid): void {
-    for (const source of this.#sources.at(peer)) this.#remove(source)
+  handleExit(peer: Uuid, now: number): void {
+    for (const source of this.#sources.at(peer)) this.#remove(source, now)
   }
 
   /** Answers that were not asked for are ignored. */
@@ -260,10 +260,10 @@ export class Puller {
     source.question = undefined
   }
 
-  #remove(source: Source | undefined): void {
+  #remove(source: Source | undefined, now: number): void {
     if (source === undefined) return
     this.#withdraw(source)
-    this.#sources.remove(source)
+    this.#sources.remove(source, now)
     this.#makeRoom(source.remote.log.origin)
   }
 

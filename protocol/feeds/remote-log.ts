@@ -34,10 +34,10 @@ export class RemoteLog {
   #graceEndsAt: number
   readonly #doubtEndsAt: number
 
-  constructor(log: HeldLog, now: number) {
+  constructor(log: HeldLog, now: number, graceEndsAt = now + GRACE_MS) {
     this.#log = log
     this.#marks = log.marks
-    this.#graceEndsAt = now + GRACE_MS
+    this.#graceEndsAt = graceEndsAt
     this.#doubtEndsAt = log.isOwn ? now : now + DOUBT_MS
   }
 
@@ -69,6 +69,10 @@ export class RemoteLog {
   /** The numbers that are probably not finished. */
   get unread(): Range[] {
     return subtract(upTo(tipOf(this.#marks)), this.#presumed)
+  }
+
+  get graceEndsAt(): number {
+    return this.#graceEndsAt
   }
 
   /** Whether keepers may still enter that have what this log lacks. */

@@ -2,6 +2,7 @@
 // Spec: feeds.md.
 
 import type { Uuid } from '../base/bytes.ts'
+import { RecentMap } from '../base/recent-map.ts'
 import type { HeldLog } from './feeds.ts'
 import { RemoteLog, type Step } from './remote-log.ts'
 
@@ -10,6 +11,7 @@ export const HOLDER_WEIGHT_MAX = 65_536
 const WEIGHT_MAX = 4 * HOLDER_WEIGHT_MAX
 /** What a log weighs without its marks and ranges. */
 const LOG_WEIGHT = 32
+const GRACES_MAX = 1_024
 
 /** A WANT that has no answer yet. */
 export interface Question extends Step {
@@ -41,6 +43,8 @@ interface Holder {
 export class Sources {
   readonly #holders = new Map<Uuid, Holder>()
   readonly #origins = new Map<string, Set<Source>>()
+  /** By origin, the grace that a holder cut short by leaving. It goes on, or a cron job would never stay long enough. */
+  readonly #graces = new RecentMap<string, number>(GRACES_MAX)
   #weight = 0
 
   of(origin: string): Source[] {
@@ -69,7 +73,7 @@ export class Sources {
     known?.remote.handleHave(log, now)
     const source = known ?? {
       peer,
-      remote: new RemoteLog(log, now),
+      remote: new RemoteLog(log, now, this.#graces.get(log.origin)),
       weight,
       question: undefined,
       failures: 0,
@@ -86,8 +90,10 @@ export class Sources {
     return true
   }
 
-  remove(source: Source): void {
+  remove(source: Source, now: number): void {
     const { id, origin } = source.remote.log
+    if (source.remote.isInGrace(now)) this.#graces.set(origin, source.remote.graceEndsAt)
+    else this.#graces.delete(origin)
     const holder = this.#holders.get(source.peer) as Holder
     const siblings = this.#origins.get(origin) as Set<Source>
     holder.sources.delete(id)

@@ -115,7 +115,7 @@ export class Exchange {
     this.context.ledger.losses.handleExit(uuid)
     this.holder.handleExit(uuid)
     for (const pulling of this.#pullings) {
-      pulling.puller.handleExit(uuid)
+      pulling.puller.handleExit(uuid, this.context.clock.uptime())
       pulling.proceed()
     }
     this.#status.publishSoon()

@@ -307,7 +307,7 @@ t.test(
       [batch(1, 8), batch(9, 1), batch(10, 1, { epoch: name(2), epochFirst: 10, parent: name(1) })],
       13_000,
     )
-    puller.handleExit('w')
+    puller.handleExit('w', 13_000)
     t.same(
       [...runsOf(puller.take())].map((run) => run.mark),
       [mark(1, 1, 9), mark(2, 10, 10)],
@@ -415,4 +415,14 @@ t.test('saved state has a version and a limit (feeds.md 4.6, feeds.md 8.1)', asy
   const peers = { keepers: ['k'], words: [log()], receipts: many(64, (id) => receipt(id)) }
   t.same(decodePeers(encodePeers(peers, 400)), { ...peers, receipts: peers.receipts.slice(-8) })
   t.throws(() => decodePeers(hex('02')), { rule: 'feeds.md 8.1' })
+})
+
+t.test('a writer that stays for less than the grace gets its gap reported', async (t) => {
+  const { puller, poll } = createPuller()
+  const have = { logs: [log({ ranges: [range(8, 9)], deleted: [range(1, 7)] })], removed: [] }
+  puller.handleHave('w', have, 0)
+  puller.handleExit('w', 500)
+  puller.handleHave('w2', have, 60_000)
+  poll(60_000)
+  t.equal(puller.take()?.gap.count, 7)
 })
