@@ -61,6 +61,8 @@ export class Reading {
     const { remote, measuredAt } = delivery
     const { clock, links, reports } = this.#context
     const file = this.#file
+    // uptime() asks the system each time, so only entries that can expire get it.
+    const offsetMs = clock.uptime() - clock.now()
     for (const { mark, marks, batches } of runsOf(delivery)) {
       const finish = file.position.open(remote.log.origin, marks, mark)
       for (const batch of batches) {
@@ -69,7 +71,8 @@ export class Reading {
           const number = batch.first + index
           if (rangeAt(remote.finished, number)) continue
           const isOurs = entry.to === undefined || entry.to === links.self.name
-          const agedMs = clock.uptime() - measuredAt
+          const now = entry.expiresMs === undefined ? clock.now() + offsetMs : clock.uptime()
+          const agedMs = now - measuredAt
           const given = isOurs ? this.#entryOf(delivery, batch, entry, number, agedMs) : undefined
           if (given !== undefined) {
             await this.#handlers.entry(given)
