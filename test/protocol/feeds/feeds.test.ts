@@ -426,3 +426,57 @@ t.test('a writer that stays for less than the grace gets its gap reported', asyn
   poll(60_000)
   t.equal(puller.take()?.gap.count, 7)
 })
+
+t.test('a peer that has stopped pulling gets receipts, but no logs', async (t) => {
+  const sent = []
+  const [logs, own] = [[log()], [receipt(1)]]
+  const announcer = new Announcer({
+    logs: () => logs,
+    own: () => own,
+    carried: () => [],
+    roleOf: () => 'holder',
+    isFree: () => true,
+    send: (_, { type }) => sent.push(type),
+  })
+  for (const isPuller of [true, true, false]) {
+    announcer.handleHello('a', isPuller)
+    announcer.tellLogs()
+    announcer.tellLog('a', name(7))
+  }
+  announcer.tellReceipts()
+  announcer.handleTimeout(0)
+  t.same(sent, ['have', 'have', 'done'])
+})
+
+t.test('a known tip needs no anchor, and an origin cannot fill the position', async (t) => {
+  const position = new Position([[origin, receipt(9).trails]])
+  t.same(
+    [origin, name(1)].map((it) => position.anchor(it, mark(1, 1, 9), [range(1, 9)])),
+    [false, true],
+  )
+  const holes = many(200, (at) => range(2 * at, 2 * at))
+  const heavy = new Position([[origin, many(99, (id) => trail([mark(id, 1, 400)], holes))]])
+  t.equal(heavy.trailsOf(origin).length, 39)
+})
+
+t.test('a holder that forgets a mark or sends nothing holds back no gap', async (t) => {
+  const { puller, have, poll, reply } = createPuller()
+  have('k', [log({ isOwn: false, ranges: [range(1, 3)] })])
+  t.notOk(have('k', [log({ origin: name(1) })]), 'a log keeps its origin')
+  have('w', [log({ marks: [mark(2, 9, 9)], ranges: [range(4, 8)], deleted: [range(1, 3)] })])
+  poll(0)
+  reply('k', 1, [], 0)
+  poll(1_000)
+  reply('k', 2, [], 1_000)
+  t.same(poll(3_000), ['w mark 4'])
+  t.same(reply('w', 3, [], 3_000), ['k from 1'])
+  reply('k', 4, [], 3_000)
+  t.has(puller.take().gap, { count: 3 })
+})
+
+t.test('a node reads its own copy first, and a keeper follows a log without entries', async (t) => {
+  const [reader, keeper] = [createPuller(), createPuller([], true)]
+  for (const peer of ['w', 'self']) reader.have(peer, [log({ isOwn: peer === 'w' })])
+  keeper.have('w', [log({ ranges: [], deleted: [range(1, 9)] })])
+  t.same([reader.poll(0), keeper.poll(0)], [['self from 1'], ['w from 10']])
+})
