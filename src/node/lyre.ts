@@ -22,7 +22,12 @@ import {
 import { captureSite } from '../base/call-site.ts'
 import { type Content, type ContentLimits, framesOf } from '../base/content.ts'
 import type { LyreEvents } from '../base/events.ts'
-import { EventStream, type LyreEvent, type OverrunEvent } from '../base/events.ts'
+import {
+  EventStream,
+  type LyreEvent,
+  type OverrunEvent,
+  type WarningEvent,
+} from '../base/events.ts'
 import { codeOf } from '../base/files.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
 import { checkSignal, Waiters, type WaitLimits } from '../base/waiters.ts'
@@ -75,6 +80,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
   #startCount = 0
   /** Bytes of our groups in a HELLO. */
   #groupBytes = 0
+  /** The last warning of the node itself, which events() and the log already have. */
+  #ownWarning: WarningEvent | undefined
 
   /** @throws UsageError if an option is wrong. */
   constructor(options: LyreOptions, host: Host, hooks?: SimulationHooks) {
@@ -402,6 +409,21 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return this.#openValues().own()
   }
 
+  /** Calls the handlers of an event. A `warning` that a library emits also reaches events() and the log. */
+  override emit<Type extends keyof LyreEvents>(
+    type: Type,
+    ...args: EventEmitter.EventArgs<LyreEvents, Type>
+  ): boolean {
+    if (type === 'warning' && args[0] !== this.#ownWarning) {
+      const warning = args[0] as WarningEvent
+      this.#pump.log.handleWarning(warning)
+      for (const stream of this.#streams) stream.push(warning)
+      this.#hooks?.handleWake()
+      this.#hooks?.handleTold(warning)
+    }
+    return super.emit(type, ...args)
+  }
+
   override on<Type extends keyof LyreEvents>(
     type: Type,
     handler: Handler<Type>,
@@ -714,6 +736,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     if (this.#streams.size > 0) for (const stream of this.#streams) stream.push(event)
     // Channels have told their handlers about an exit already.
     let heard = this.#streams.size > 0 || (this.#channels !== undefined && event.type === 'exit')
+    if (event.type === 'warning') this.#ownWarning = event
     try {
       // The types of emit() pair each name with its own event, which a union cannot show.
       if (this.emit(event.type, event as never)) heard = true

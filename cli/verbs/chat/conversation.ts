@@ -169,6 +169,8 @@ export class Conversation {
     const { json, bell } = this.#options
     const message = event.type === 'shout' || event.type === 'whisper'
     if (message && this.#presence.isIgnored(event.peer)) return
+    // ChatFiles shows it.
+    if (event.type === 'warning' && event.code === 'offer-failed') return
     this.#presence.handleEvent(event, now)
     this.look(now)
     if (event.type === 'whisper') this.#whisperer = event.peer.uuid

@@ -127,7 +127,7 @@ export class ChatFiles {
     return true
   }
 
-  /** The chat reads events(), which does not have the warnings about files. */
+  /** They are notices, also in JSON, so the conversation leaves out their events. */
   #showWarnings(): void {
     this.#lyre.on('warning', ({ code, text }) => {
       if (code === 'offer-failed') this.#options.notice(clean(text))

@@ -3,6 +3,9 @@
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
+import { recordsOf } from '../../support/log-records.ts'
+import { PORT, receiverOf } from '../../support/log-world.ts'
+import { World } from '../../support/world.ts'
 
 t.test('a library gets a folder in the state folder, which survives a power cut', async (t) => {
   for (let seed = 1; seed <= 8; seed++) {
@@ -89,3 +92,27 @@ t.test(
     t.equal(await simulation.runUntil(lyre.stateFolder('scores')), '/s/scores')
   },
 )
+
+t.test('the warning of a library reaches handlers, events() and the log, once each', async (t) => {
+  const world = new World()
+  const { events } = await receiverOf(world)
+  const collector = new Lyre({ headers: { 'X-ZRELOG': `tcp://*:${PORT}` } }, world.host())
+  const lyre = new Lyre({ log: { level: 'warning' } }, world.host())
+  await Promise.all([collector.start(), lyre.start()])
+  await world.advance(1_000)
+  const stream = lyre.events()
+  const heard = []
+  const warning = { type: 'warning', code: 'no-majority', text: 'no leader', causes: [] } as const
+  lyre.on('warning', ({ code }) => heard.push(code))
+  lyre.emit('warning', warning)
+  lyre.beforeStop(() => Promise.reject(new Error('broken')))
+  await world.advance(1_000)
+  const stopped = Promise.all([lyre.stop(), world.advance(2_000)])
+  const read = []
+  for await (const event of stream) if (event.type === 'warning') read.push(event.code)
+  await stopped
+  t.same(heard, ['no-majority', 'stop-hook-failed'])
+  t.same(read, heard)
+  t.equal(recordsOf(events).filter(({ text }) => text === warning.text).length, 1)
+  t.equal(lyre.off('warning').emit('warning', warning), false, 'says that no handler has heard it')
+})
