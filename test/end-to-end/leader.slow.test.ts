@@ -117,3 +117,11 @@ t.test('a killed watchdog takes the command and the verb with it', OPTIONS, asyn
   leader.process.kill('SIGCONT')
   t.match(await ended(leader), { code: 1, errors: 'the watchdog is gone: it ended with SIGKILL' })
 })
+
+t.test('a watchdog that was stopped still obeys, so Ctrl-C leaves nothing', OPTIONS, async (t) => {
+  const { lead, allGone } = await createRole(t, '5s')
+  const { leader, watchdogPid } = await lead()
+  process.kill(watchdogPid, 'SIGSTOP')
+  leader.process.kill('SIGINT')
+  await t.resolves(Promise.all([allGone(), leader.exited]))
+})

@@ -1,4 +1,4 @@
-// Starts the watchdog, and tells it how long the command may run. If the watchdog is killed or stopped, this process ends the command.
+// Starts the watchdog, and tells it how long the command may run. If the watchdog is killed or hangs, this process ends the command.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { isatty } from 'node:tty'
@@ -68,7 +68,7 @@ export class WatchdogProcess {
     const unlisten = onRenew(() => this.#send({ type: 'renew', allowance: allow() }))
     const end = () => this.#send({ type: 'end' })
     signal.addEventListener('abort', end)
-    // The watchdog may be stopped.
+    // The watchdog may hang.
     const looking = setInterval(() => allow().killMs <= 0 && this.#kill(), LOOK_MS)
     try {
       return await ending
@@ -88,6 +88,8 @@ export class WatchdogProcess {
   #send(order: Order): void {
     // `ended` reports a watchdog that is gone.
     this.#process.send(order, () => {})
+    // A stopped watchdog would neither start the command nor end it, while this node keeps the role.
+    if (HAS_GROUPS) this.#process.kill('SIGCONT')
   }
 
   #kill(): void {
