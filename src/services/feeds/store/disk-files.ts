@@ -26,7 +26,7 @@ export class DiskFiles implements Files {
   readonly #open = new Map<string, DiskFile>()
   /** Files that may have the rest of a failed write, and the offset at which it begins. */
   readonly #spoiled = new Map<string, number>()
-  /** Files of journals whose names are synced. */
+  /** Files whose names are synced. */
   readonly #named = new Set<string>()
   /** Pullers at the tip ask for these bytes next. */
   #latest: { name: string; offset: number; bytes: Uint8Array } | undefined
@@ -79,14 +79,17 @@ export class DiskFiles implements Files {
   async append(name: string, offset: number, bytes: Uint8Array): Promise<void> {
     // The file of a log that could not begin would be a needless log at the next opening.
     for (const [other, at] of this.#spoiled) if (at === 0 && offset === 0) await this.remove(other)
-    const file = this.#open.get(name) ?? (await this.#openSegment(name))
+    const known = this.#open.get(name)
+    const file = known ?? (await this.#openSegment(name))
     this.#open.delete(name)
     this.#open.set(name, file)
+    // An open file takes bytes also after somebody has deleted it. The look runs beside the sync, so no append waits for it.
+    const isDeleted = known && this.sizeOf(name).then(() => false, isMissing)
     try {
       if (this.#spoiled.has(name)) await file.truncate(offset)
       await file.write(bytes, 0, bytes.length, offset)
       await file.datasync()
-      if (offset === 0) await this.#lyre.disk.sync(this.#folder as string)
+      if (!this.#named.has(name)) await this.#lyre.disk.sync(this.#folder as string)
     } catch (error) {
       // A failed sync marks pages as clean that are not on the disk, so the next attempt has to write them again.
       this.#spoiled.set(name, offset)
@@ -95,7 +98,11 @@ export class DiskFiles implements Files {
       throw error
     }
     this.#spoiled.delete(name)
+    this.#named.add(name)
     this.#latest = { name, offset, bytes }
+    if (!(await isDeleted)) return
+    await this.#closeFile(name)
+    await this.append(name, offset, bytes)
   }
 
   async overwrite(name: string, bytes: Uint8Array): Promise<void> {
@@ -118,6 +125,7 @@ export class DiskFiles implements Files {
     await this.#closeFile(name)
     await this.#lyre.disk.rm(this.pathOf(name), { force: true })
     this.#spoiled.delete(name)
+    this.#named.delete(name)
     if (this.#latest?.name === name) this.#latest = undefined
   }
 
@@ -146,6 +154,7 @@ export class DiskFiles implements Files {
       if (!isMissing(error)) throw error
       // Somebody may have deleted the whole folder.
       await this.#createFolder()
+      this.#named.delete(name)
       return await disk.open(this.pathOf(name), 'wx')
     })
   }
