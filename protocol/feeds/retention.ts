@@ -6,6 +6,8 @@ export const BLOCK_BYTES = 4_096
 export const LOGS_MAX = 1_024
 /** A limit is divided into so many segments, so retention deletes this part of it at a time. */
 export const SEGMENTS_PER_LIMIT = 8
+/** Many logs share a limit, and a log with one segment would lose its newest entries with its oldest. */
+const SEGMENTS_PER_LOG = 4
 const SEGMENT_BYTES_MAX = 1_024 * 1_024
 
 /** What retention knows of a log. */
@@ -20,8 +22,8 @@ export interface Usage {
 }
 
 /** The size beyond which a log begins a new segment. */
-export function segmentBytesOf(bytesMax: number): number {
-  const share = Math.floor(bytesMax / SEGMENTS_PER_LIMIT)
+export function segmentBytesOf(bytesMax: number, logCount: number): number {
+  const share = Math.floor(bytesMax / Math.max(SEGMENTS_PER_LIMIT, SEGMENTS_PER_LOG * logCount))
   return Math.min(SEGMENT_BYTES_MAX, Math.max(BLOCK_BYTES, share))
 }
 

@@ -189,6 +189,7 @@ t.test(
     const many = Array.from({ length: LOGS_MAX }, (_, index) => log(1, LOGS_MAX - index))
     for (const blocks of [10, 10_000])
       t.same(choose(many, blocks), { log: log(1, 1), isWhole: true })
-    t.same([1, 65_536, 2 ** 30].map(segmentBytesOf), [4_096, 8_192, 2 ** 20])
+    const sizes = [1, 65_536, 2 ** 30].map((bytesMax) => segmentBytesOf(bytesMax, 1))
+    t.same([...sizes, segmentBytesOf(2 ** 26, 64)], [4_096, 8_192, 2 ** 20, 2 ** 18])
   },
 )

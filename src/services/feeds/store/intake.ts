@@ -36,9 +36,6 @@ export interface IntakeContext extends Pick<ShelfContext, 'segmentBytes' | 'draw
 export class Intake {
   readonly #shelf: Shelf
   readonly #context: IntakeContext
-  /** The most bytes in one write, unless one entry has more. */
-  readonly #stepBytes: number
-  readonly #recordBytes: number
   readonly #entries: Entry[] = []
   /** One for each entry. */
   readonly #appenders: Waiter<Id>[] = []
@@ -50,8 +47,6 @@ export class Intake {
   constructor(shelf: Shelf, context: IntakeContext) {
     this.#shelf = shelf
     this.#context = context
-    this.#stepBytes = context.segmentBytes / 2
-    this.#recordBytes = Math.min(RECORD_BYTES_MAX, this.#stepBytes)
   }
 
   get isEmpty(): boolean {
@@ -77,6 +72,15 @@ export class Intake {
     if (this.#entries.length > 0) await this.#writeOwn()
     const [next] = this.#copies
     if (next !== undefined) await this.#writeCopies(...next)
+  }
+
+  /** The most bytes in one write, unless one entry has more. */
+  get #stepBytes(): number {
+    return this.#context.segmentBytes() / 2
+  }
+
+  get #recordBytes(): number {
+    return Math.min(RECORD_BYTES_MAX, this.#stepBytes)
   }
 
   async #writeOwn(): Promise<void> {

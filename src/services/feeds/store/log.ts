@@ -24,7 +24,8 @@ const PLACES_MAX = 32
 /** What the logs of a store share. */
 export interface LogContext extends Pick<StoreOptions, 'keepMs' | 'onChange' | 'onProblem'> {
   readonly files: Files
-  readonly segmentBytes: number
+  /** It shrinks as logs are added. */
+  readonly segmentBytes: () => number
   readonly now: () => Stamp
 }
 
@@ -231,7 +232,7 @@ export class Log implements Usage {
     if (last === undefined || this.#isRolling) return true
     if (last.first === this.#next) return false
     const spanMs = ageAt(last.oldest ?? incoming, incoming.stamp).ms - incoming.age.ms
-    return last.size + size > segmentBytes || spanMs > keepMs / SEGMENTS_PER_LIMIT
+    return last.size + size > segmentBytes() || spanMs > keepMs / SEGMENTS_PER_LIMIT
   }
 
   /** @returns the segment that has the records. */

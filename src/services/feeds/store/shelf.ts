@@ -47,7 +47,7 @@ export class Shelf {
       isOwn === source.isOwn && origin === source.origin && tip && isNext(batch, tip)
     const known = this.#logs.find(isContinued)
     const bytes = batches.reduce((sum, each) => sum + bytesOfBatch(each), 0)
-    await this.trim(bytesMax - Math.min(bytes, segmentBytes), known)
+    await this.trim(bytesMax - Math.min(bytes, segmentBytes()), known)
     const empty = { since: batch.first, marks: [], damaged: [], segments: [] }
     const log =
       known ?? new Log(this.#context, { ...source, ...empty, id: drawName(), stamp: now() })

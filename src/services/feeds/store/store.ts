@@ -64,7 +64,7 @@ class FileStore implements Store {
       ...options,
       files: options.memory ? createMemoryFiles() : new DiskFiles(lyre, name),
       syncMs: options.memory ? 0 : options.syncMs,
-      segmentBytes: segmentBytesOf(options.bytesMax),
+      segmentBytes: () => segmentBytesOf(options.bytesMax, this.#shelf.logs.length),
       now: () => this.#now(),
       drawName: () => bytesToName(lyre.randomBytes(NAME_BYTES)),
       // The owner does not have the store yet while it opens.

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { utf8 } from '../../../../../protocol/base/bytes.ts'
 import { MARKS_MAX } from '../../../../../protocol/feeds/marks.ts'
+import { countOf } from '../../../../../protocol/feeds/ranges.ts'
 import { batchOf, entryOf, Machine, nameOf } from './machine.ts'
 
 const ORIGIN = nameOf(0xa)
@@ -217,6 +218,21 @@ t.test('floods take neither own entries nor more than the limit (storage.md 7.2)
   for (let origin = 4; origin < 50; origin++) await keep(origin, batchOf(1, ['new']))
   t.ok(pi.files().length <= SMALL.bytesMax / 4_096)
   t.same(await pi.texts(store.logs().find(({ isOwn }) => isOwn).id), numbered(20, 1_000))
+})
+
+t.test('a keeper of many writers deletes their oldest entries, not all of one', async (t) => {
+  const pi = new Machine()
+  const store = await pi.open({ bytesMax: 2 ** 18 })
+  const origins = Array.from({ length: 12 }, (_, index) => nameOf(index + 1))
+  let fewest = Number.POSITIVE_INFINITY
+  for (let number = 1; number <= 30; number++) {
+    const batch = batchOf(number, ['x'.repeat(1_000)])
+    await pi.wait(Promise.all(origins.map((origin) => store.keep(origin, origin, batch))))
+    if (number < 15) continue
+    for (const { ranges } of store.logs()) fewest = Math.min(fewest, countOf(ranges))
+  }
+  t.ok(fewest >= 10, `each writer has kept at least ${fewest} entries`)
+  t.ok(pi.bytes() <= 2 ** 18)
 })
 
 t.test('keepMs deletes old entries, and the chain outlives them', async (t) => {
