@@ -12,6 +12,9 @@ import type { PositionFile } from './position-file.ts'
 import { Pulling } from './pulling.ts'
 import type { FeedEntry, FeedGap } from './types.ts'
 
+/** A handler that blocks, such as one that syncs a file, would hold up heartbeats, signals and saving for a whole backlog. */
+const TURN_MS = 20
+
 /** What a reading calls. What they throw ends it. */
 export interface ReadingHandlers {
   readonly entry: (entry: FeedEntry) => unknown
@@ -24,6 +27,7 @@ export class Reading {
   readonly #context: FeedContext
   readonly #file: PositionFile
   readonly #handlers: ReadingHandlers
+  #turnEndsAt = 0
 
   constructor(context: FeedContext, file: PositionFile, handlers: ReadingHandlers) {
     const { position } = file
@@ -67,6 +71,7 @@ export class Reading {
       const finish = file.position.open(remote.log.origin, marks, mark)
       for (const batch of batches) {
         for (const [index, entry] of batch.entries.entries()) {
+          if (clock.now() >= this.#turnEndsAt) await this.#giveWay()
           if (this.pulling.hasEnded) return
           const number = batch.first + index
           if (rangeAt(remote.finished, number)) continue
@@ -85,6 +90,12 @@ export class Reading {
         }
       }
     }
+  }
+
+  async #giveWay(): Promise<void> {
+    const { clock } = this.#context
+    await new Promise<void>((resolve) => clock.defer(resolve))
+    this.#turnEndsAt = clock.now() + TURN_MS
   }
 
   /** Undefined if the entry has expired or is unreadable. */
