@@ -23,6 +23,7 @@ const LIBRARIES = {
   'src/services/files/index': 'src/services/files/index.ts',
   'src/services/feeds/index': 'src/services/feeds/index.ts',
   'src/services/leaders/index': 'src/services/leaders/index.ts',
+  'src/services/mqtt/index': 'src/services/mqtt/index.ts',
   'src/web/index': 'web/server/index.ts',
   'protocol/index': 'protocol/index.ts',
   'sim/index': 'sim/index.ts',

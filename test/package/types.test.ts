@@ -227,6 +227,7 @@ t.test('each value that require() returns has a type', async (t) => {
     'lyre/files',
     'lyre/feeds',
     'lyre/leaders',
+    'lyre/mqtt',
     'lyre/web',
     'lyre/sim',
   ]) {
