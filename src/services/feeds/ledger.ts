@@ -102,7 +102,7 @@ export class Ledger {
     return true
   }
 
-  /** Saves what has changed. It never rejects. */
+  /** Saves what has changed, with the next sync if there is `syncMs`. It never rejects. */
   async save(): Promise<void> {
     this.#alarm.clear()
     if (!this.#isChanged) return
@@ -111,7 +111,9 @@ export class Ledger {
     const bytesMax = Math.min(BYTES_MAX, this.#settings.bytesMax / 16)
     const state = encodePeers({ keepers, words, receipts: this.others }, bytesMax)
     try {
-      await this.#store.journal('peers').save(state)
+      const journal = this.#store.journal('peers')
+      if (this.#settings.syncMs === 0) await journal.save(state)
+      else journal.saveLater(state)
     } catch (error) {
       this.#isChanged = true
       this.#reports.handleFailure('save how far its readers are', error)
@@ -121,6 +123,6 @@ export class Ledger {
   #saveLater(isSoon: boolean): void {
     const { syncMs } = this.#settings
     this.#isChanged = true
-    this.#alarm.within(Math.max(syncMs, isSoon ? SOON_MS : syncMs > 0 ? SPARING_MS : SAVE_MS))
+    this.#alarm.within(isSoon ? SOON_MS : syncMs > 0 ? SPARING_MS : SAVE_MS)
   }
 }
