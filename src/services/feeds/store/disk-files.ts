@@ -10,6 +10,8 @@ import type { Files } from './files.ts'
 
 /** So many segments stay open for writing. */
 const OPEN_MAX = 4
+/** In a burst, a look at the file for each append would cost a tenth of the rate. */
+const LOOK_MS = 20
 /** The errors of a disk that has no folder for feeds, and cannot create one now. */
 const UNWRITABLE: readonly unknown[] = ['EROFS', 'ENOSPC', 'EDQUOT']
 
@@ -28,6 +30,7 @@ export class DiskFiles implements Files {
   readonly #spoiled = new Map<string, number>()
   /** Files whose names are synced. */
   readonly #named = new Set<string>()
+  #seen: { name: string; at: number } | undefined
   /** Pullers at the tip ask for these bytes next. */
   #latest: { name: string; offset: number; bytes: Uint8Array } | undefined
 
@@ -83,8 +86,7 @@ export class DiskFiles implements Files {
     const file = known ?? (await this.#openSegment(name))
     this.#open.delete(name)
     this.#open.set(name, file)
-    // An open file takes bytes also after somebody has deleted it. The look runs beside the sync, so no append waits for it.
-    const isDeleted = known && this.sizeOf(name).then(() => false, isMissing)
+    const isDeleted = known && this.#isDeleted(name)
     try {
       if (this.#spoiled.has(name)) await file.truncate(offset)
       await file.write(bytes, 0, bytes.length, offset)
@@ -132,6 +134,14 @@ export class DiskFiles implements Files {
   async close(): Promise<void> {
     this.#latest = undefined
     for (const name of [...this.#open.keys()]) await this.#closeFile(name)
+  }
+
+  /** An open file takes bytes also after somebody has deleted it. */
+  async #isDeleted(name: string): Promise<boolean> {
+    const now = this.#lyre.clock.now()
+    if (name === this.#seen?.name && now < this.#seen.at + LOOK_MS) return false
+    this.#seen = { name, at: now }
+    return await this.sizeOf(name).then(() => false, isMissing)
   }
 
   async #findFolder(): Promise<string> {

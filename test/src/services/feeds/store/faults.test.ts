@@ -239,10 +239,11 @@ t.test('a store goes on after its folder was deleted', async (t) => {
 t.test('entries do not go into a segment that was deleted while it was open', async (t) => {
   const pi = new Machine()
   await pi.open()
-  await pi.append('a')
+  await pi.append('a', 'a')
   await pi.wait(pi.lyre.disk.rm('/state/feeds', { recursive: true }))
+  await pi.simulation.run(100)
   await pi.append('b', 'c')
   await pi.reopen()
   t.same(await pi.texts(), ['b', 'c'])
-  t.match(pi.problems, [{ kind: 'damage', text: /lacks entry 1 of pi/ }])
+  t.match(pi.problems, [{ kind: 'damage', text: /lacks entries 1 to 2 of pi/ }])
 })
