@@ -34,7 +34,7 @@ export function claimFolder(fs: FileSystem, folder: string): () => void {
   while (!lock(fs, path)) {
     const holder = holderOf(fs, path)
     if (holder?.isRunning) {
-      const rest = `give each node its own state folder, or remove ${path} if that process is no node`
+      const rest = `give each node its own state folder, or remove ${path} if the folder is a copy or that process is no node`
       throw new UsageError(`${folder} is in use by process ${holder.pid}: ${rest}`)
     }
     if (holder !== undefined) clear(fs, path)

@@ -131,7 +131,7 @@ t.test('without /proc, a lock from before the last boot does not hold the folder
   const path = t.testdir({})
   const lock = join(path, 'lyre.lock')
   const folder = systemStorage.folder(path)
-  const busy = /in use by process \d+.*remove .*lyre\.lock/
+  const busy = /in use by process \d+.*remove .*lyre\.lock if the folder is a copy/
   folder.claim()
   t.throws(() => folder.claim(), busy)
   const [pid, , boot, program] = read(lock, 'utf8').split(' ')
