@@ -39,6 +39,8 @@ export type FeedFlag = readonly [flags: string, what: string, parse?: (text: str
 /** For the verbs that are not always keepers. */
 export const KEEPER_FLAG: FeedFlag = ['--keeper', 'also store copies for absent readers']
 
+const BYTES_MIN = 65_536
+
 const STORE_FLAGS: readonly FeedFlag[] = [
   ['--max <size>', 'delete the oldest entries beyond this size (default 64M)', parseSize],
   ['--keep <duration>', 'delete entries after this time', parseDuration],
@@ -72,10 +74,11 @@ export function visitFeeds(
   surroundings: Surroundings,
   act: (visit: Visit) => Promise<number>,
 ): Promise<number> {
-  const { name = defaultName(), state, memory } = settings
+  const { name = defaultName(), state, memory, max } = settings
   if (state === undefined && !memory) {
     throw new UsageError('a feed needs a folder: add --state FOLDER, or --memory to keep nothing')
   }
+  if (max !== undefined && max < BYTES_MIN) throw new UsageError('--max has to be at least 64k')
   const options = { ...settings.options, want: [] }
   return visit({ ...settings, name, options }, surroundings, (visit) => {
     visit.lyre.on(

@@ -72,6 +72,11 @@ t.test('append stores its entry without a network, and waits for its folder', as
   t.match(await feed('sensor', ['append', 'farm', '4']), { code: 2, errors: /in use by process/ })
 })
 
+t.test('a size that is too small is refused with its flag', async (t) => {
+  const result = await simulate(t).feed('sensor', ['append', 'farm', '1', '--max', '1k'])
+  t.match(result, { code: 2, errors: /--max has to be at least 64k/ })
+})
+
 t.test('append takes lines of input, and goes on after a bad one', async (t) => {
   const { feed, startReader } = simulate(t)
   const { values } = await startReader('ada')
