@@ -1,3 +1,10 @@
 // The entry `lyre/mqtt`: a bridge between a network and an MQTT broker.
 
-export {}
+export type {
+  MqttBridge,
+  MqttBridgeOptions,
+  MqttBridgeState,
+  MqttBrokerOptions,
+  MqttClient,
+  MqttConnect,
+} from './types.ts'

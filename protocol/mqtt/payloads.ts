@@ -1,0 +1,221 @@
+// The payloads and properties of statuses, values, shouts and calls. Decoders throw a WireError that names the cause.
+// Spec: mqtt.md.
+
+import { concatenate, fromUtf8, isUuid, NO_BYTES, type Uuid, utf8 } from '../base/bytes.ts'
+import { WireError } from '../base/errors.ts'
+import { parseForeignJson } from '../base/foreign-json.ts'
+import { isObject, mapFields, toPlainData } from '../base/plain-data.ts'
+import type { Frames } from '../zre/zre.ts'
+import { decodeLevel, encodeLevel } from './topics.ts'
+
+/** The largest payload that crosses, in either direction. */
+export const PAYLOAD_BYTES_MAX = 262_144
+/** How long the `online` of a site is true unless its bridge repeats it. */
+export const ONLINE_MS = 60_000
+/** How long a call may take if it does not say so, and at most. */
+export const CALL_MS = { usual: 30_000, max: 3_600_000 }
+
+const JSON_TYPE = 'application/json'
+const BYTES_TYPE = 'application/octet-stream'
+/** A property is a text of at most 65,535 bytes. */
+const FRAMES_MAX = 8_192
+
+/** The properties of MQTT 5 that Lyre uses, with the names that mqtt.js gives them. */
+export interface Properties {
+  readonly contentType?: string
+  readonly responseTopic?: string
+  readonly correlationData?: Uint8Array
+  /** In seconds. A broker subtracts the time for which it has kept the message. */
+  readonly messageExpiryInterval?: number
+  readonly userProperties?: Readonly<Record<string, string | readonly string[]>>
+}
+
+/** A message without its topic. */
+export interface Body {
+  readonly payload: Uint8Array
+  readonly properties?: Properties | undefined
+}
+
+/** Retained, it deletes what the broker keeps of a topic. */
+export const EMPTY: Body = { payload: NO_BYTES }
+
+/** Any data as JSON. Bytes become `{"base64":...}`. @throws TypeError if JSON would lose a part of it. */
+export function encodeJson(data: unknown): Body {
+  const plain = toPlainData(data, (bytes) => ({
+    base64: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')),
+  }))
+  return { payload: utf8(JSON.stringify(plain ?? null)), properties: { contentType: JSON_TYPE } }
+}
+
+/** Parses foreign JSON within limits. */
+export function decodeJson({ payload }: Body): unknown {
+  try {
+    return parseForeignJson(fromUtf8(payload), 16 * PAYLOAD_BYTES_MAX)
+  } catch (error) {
+    // The message of a SyntaxError repeats the content.
+    throw new WireError(error instanceof RangeError ? error.message : 'it is no JSON')
+  }
+}
+
+function withBytes(data: unknown): unknown {
+  if (!isObject(data)) return data
+  if (Array.isArray(data)) return data.map(withBytes)
+  const { base64 } = data as { readonly base64?: unknown }
+  if (typeof base64 !== 'string' || Object.keys(data).length > 1) {
+    return mapFields(data, (_, field) => withBytes(field))
+  }
+  try {
+    return Uint8Array.from(atob(base64), (character) => character.charCodeAt(0))
+  } catch {
+    throw new WireError('the value of "base64" is no base64')
+  }
+}
+
+function propertyOf({ properties }: Body, name: string): string | undefined {
+  const value = properties?.userProperties?.[name]
+  return typeof value === 'string' ? value : undefined
+}
+
+function countOf(body: Body, name: string): number | undefined {
+  const text = propertyOf(body, name) ?? ''
+  return /^\d{1,15}$/.test(text) ? Number(text) : undefined
+}
+
+function withProperties(body: Body, userProperties: Record<string, string>): Body {
+  return { payload: body.payload, properties: { ...body.properties, userProperties } }
+}
+
+/** The status of a site or a node. */
+export function encodeStatus(isOnline: boolean): Body {
+  return { payload: utf8(isOnline ? 'online' : 'offline') }
+}
+
+/** Whether a status says `online`. */
+export function isOnline({ payload }: Body): boolean {
+  return payload.length === 6 && fromUtf8(payload) === 'online'
+}
+
+/** What a site tells about a node. */
+export interface NodeInfo {
+  readonly uuid: Uuid
+  /** Its groups that the bridge lists. */
+  readonly groups: readonly string[]
+  /** Its methods that the bridge lists, by service. */
+  readonly methods: Readonly<Record<string, readonly string[]>>
+}
+
+/** Reads the `info` of a node, which encodeJson() writes. Undefined if the node was forgotten. */
+export function decodeInfo(body: Body): NodeInfo | undefined {
+  if (body.payload.length === 0) return undefined
+  const { uuid, groups, methods } = Object(decodeJson(body))
+  const isNames = (names: unknown) =>
+    Array.isArray(names) && names.every((name) => typeof name === 'string' && name !== '')
+  if (
+    isUuid(uuid) &&
+    isNames(groups) &&
+    isObject(methods) &&
+    Object.values(methods).every(isNames)
+  ) {
+    return { uuid, groups, methods: methods as NodeInfo['methods'] }
+  }
+  throw new WireError('it needs the fields uuid, groups and methods')
+}
+
+/** A live value that crosses. */
+export interface BridgedValue {
+  readonly value: unknown
+  readonly group: string | undefined
+  readonly keepMs: number
+  readonly ageMs: number
+}
+
+/** Comes before the empty message that deletes a value, because Home Assistant ignores that one (mqtt.md 3.3). */
+export const VALUE_GONE: Body = withProperties(encodeJson(null), { gone: 'true' })
+
+/** @param wall the time of day. */
+export function encodeValue({ value, group, keepMs, ageMs }: BridgedValue, wall: number): Body {
+  const user: Record<string, string> = { 'age-ms': `${Math.round(ageMs)}`, 'sent-at': `${wall}` }
+  if (group !== undefined) user['group'] = encodeLevel(group)
+  if (keepMs > 0) user['keep-ms'] = `${Math.round(keepMs)}`
+  if (!(value instanceof Uint8Array)) return withProperties(encodeJson(value), user)
+  // An empty payload would delete the value.
+  if (value.length === 0) return withProperties(encodeJson(''), { ...user, empty: 'true' })
+  return { payload: value, properties: { contentType: BYTES_TYPE, userProperties: user } }
+}
+
+/**
+ * Undefined if the value is gone.
+ * @param wall the time of day if the broker had stored the message, which has then aged there.
+ */
+export function decodeValue(body: Body, wall?: number): BridgedValue | undefined {
+  if (body.payload.length === 0 || propertyOf(body, 'gone') === 'true') return undefined
+  const isBytes = body.properties?.contentType === BYTES_TYPE
+  const said = isBytes ? new Uint8Array(body.payload) : decodeJson(body)
+  const storedMs = wall === undefined ? 0 : wall - (countOf(body, 'sent-at') ?? wall)
+  return {
+    value: propertyOf(body, 'empty') === 'true' ? NO_BYTES : said,
+    group: decodeLevel(propertyOf(body, 'group') ?? '') || undefined,
+    keepMs: countOf(body, 'keep-ms') ?? 0,
+    ageMs: (countOf(body, 'age-ms') ?? 0) + Math.max(0, storedMs),
+  }
+}
+
+/** The content of a shout. One frame needs no property. @throws RangeError if it has too many frames. */
+export function encodeShout(content: Frames): Body {
+  if (content.length === 1) return { payload: content[0] as Uint8Array }
+  if (content.length > FRAMES_MAX) throw new RangeError(`it has more than ${FRAMES_MAX} frames`)
+  const frames = JSON.stringify(content.map((frame) => frame.length))
+  return { payload: concatenate(content), properties: { userProperties: { frames } } }
+}
+
+/** The frames are views of the payload. */
+export function decodeShout(body: Body): Frames {
+  const { payload } = body
+  const frames = propertyOf(body, 'frames')
+  if (frames === undefined) return [payload]
+  const isList = /^\[[\d,]*\]$/.test(frames)
+  const lengths = (frames.match(/\d+/g) ?? []).map(Number)
+  if (!isList || lengths.reduce((sum, length) => sum + length, 0) !== payload.length) {
+    throw new WireError('its property frames does not list the lengths of its frames')
+  }
+  let end = 0
+  return lengths.map((length) => {
+    end += length
+    return payload.subarray(end - length, end)
+  })
+}
+
+/** The arguments of a call, and how long its caller waits. */
+export interface BridgedCall {
+  readonly args: readonly unknown[]
+  readonly timeoutMs: number
+}
+
+/** The caller adds `responseTopic` and `correlationData`. @throws TypeError as encodeJson() does. */
+export function encodeCall({ args, timeoutMs }: BridgedCall): Body {
+  const ms = Math.ceil(Math.min(timeoutMs, CALL_MS.max))
+  return withProperties(encodeJson(args), { 'timeout-ms': `${ms}` })
+}
+
+/** An empty payload is no call: it is how clients delete a retained one (mqtt.md 5.2). */
+export function decodeCall(body: Body): BridgedCall {
+  const args = withBytes(decodeJson(body))
+  if (!Array.isArray(args)) throw new WireError('it is no JSON array')
+  return { args, timeoutMs: Math.min(countOf(body, 'timeout-ms') ?? CALL_MS.usual, CALL_MS.max) }
+}
+
+/** The answer to a call, which encodeJson() writes. The code of a timeout is `timeout`. */
+export type Answer =
+  | { readonly result?: unknown }
+  | { readonly error: { readonly code: string; readonly message: string } }
+
+/** Reads the answer to a call. */
+export function decodeAnswer(body: Body): Answer {
+  const answer = decodeJson(body)
+  if (!isObject(answer)) throw new WireError('it is no JSON object')
+  const { result, error } = answer as { readonly result?: unknown; readonly error?: unknown }
+  if (error === undefined) return { result: withBytes(result) }
+  const { code, message } = Object(error)
+  if (typeof code === 'string' && typeof message === 'string') return { error: { code, message } }
+  throw new WireError('its error needs the fields code and message')
+}

@@ -1,0 +1,89 @@
+// What the parts of a bridge get: one connection to the broker, and the nodes that the site exports. Each part is started for
+// each session and ends with its signal, so nothing waits while the bridge is disconnected.
+
+import type { Body, BridgedValue, NodeInfo } from '../../../protocol/mqtt/payloads.ts'
+import type { WarningEvent } from '../../base/events.ts'
+import type { Lyre } from '../../node/lyre.ts'
+
+/** A message from the broker. Its payload is a view of what was read, of at most PAYLOAD_BYTES_MAX. */
+export interface Message extends Body {
+  readonly topic: string
+  /** Whether the broker had stored it before the subscription, so that it may be old. */
+  readonly isStored: boolean
+}
+
+/** The options of a subscription. */
+export interface SubscribeOptions {
+  /** True for state: stored messages come first. False for commands: a message with the retain flag is dropped with a warning. */
+  readonly retained: boolean
+}
+
+/** The codes of the warnings of a bridge. */
+export type MqttWarning = Extract<WarningEvent['code'], `mqtt-${string}`>
+
+/** The checked options that say what crosses. */
+export interface Crossing {
+  readonly site: string
+  readonly values: readonly string[]
+  readonly groups: readonly string[]
+  readonly calls: readonly string[]
+  readonly homeAssistant: boolean
+  readonly devices: readonly string[]
+  readonly deviceTimeoutMs: number
+  readonly sites: readonly string[]
+  readonly proxiesMax: number
+}
+
+/** A node of this site as the broker sees it. */
+export interface ExportedNode extends NodeInfo {
+  readonly name: string
+  readonly isOnline: boolean
+  /** Its listed values by key. */
+  readonly values: ReadonlyMap<string, BridgedValue>
+  /** With the option `homeAssistant`, its values below `homeassistant/`, by the rest of their keys. */
+  readonly hints: ReadonlyMap<string, unknown>
+}
+
+/** The named nodes of this site that are here, or whose values are still kept. */
+export interface ExportedNodes {
+  names(): string[]
+  get(name: string): ExportedNode | undefined
+  /** Calls back with the name of a node that came, changed or went, at most once a turn. @returns a function that ends this. */
+  watch(listener: (name: string) => void): () => void
+}
+
+/** One connection to the broker. After `signal` is aborted, its methods do nothing. */
+export interface Connection {
+  readonly signal: AbortSignal
+  /** Sends a shout, a call or an answer, at most once. @returns false if it was dropped and counted. */
+  publish(topic: string, body: Body): boolean
+  /**
+   * Sends state, which the broker keeps; EMPTY deletes it. Several bodies are sent in their order. While the broker is slow, a later
+   * call for the topic replaces them.
+   */
+  retain(topic: string, ...bodies: readonly Body[]): void
+  /**
+   * Subscribes until the connection ends. The handler never gets what this connection has published. If it throws a WireError or a
+   * UsageError, the message is counted as refused, and a warning names its topic and the cause.
+   * @returns a function that unsubscribes.
+   */
+  subscribe(
+    filter: string,
+    options: SubscribeOptions,
+    handler: (message: Message) => void,
+  ): () => void
+  /** Resolves when the broker has all earlier state and has sent the stored messages of all subscriptions, or at the end. */
+  settled(): Promise<void>
+}
+
+/** One connection while this bridge has the turn. */
+export interface Session extends Connection {
+  readonly lyre: Lyre
+  readonly settings: Crossing
+  readonly nodes: ExportedNodes
+  /** Emits a warning. It is left out if the same `subject` (default: the text) had one in the last ten minutes, or in a flood. */
+  warn(code: MqttWarning, text: string, subject?: string): void
+}
+
+/** Starts a part. The site says `online` when the promises of all parts are resolved. */
+export type Part = (session: Session) => void | Promise<void>
