@@ -50,6 +50,7 @@ export type { Headers, ZreCommand, ZreMessage } from '../protocol/zre/zre.ts'
 export type { Content } from './base/content.ts'
 export {
   type EventOf,
+  type HeardEvent,
   type LyreEvent,
   type LyreEvents,
   type OverrunEvent,
@@ -94,6 +95,7 @@ export type {
   DiskWriteOptions,
 } from './host.ts'
 export type { LogOptions, LyreLimits, LyreOptions } from './node/options.ts'
+export type { SiblingOptions } from './node/siblings.ts'
 export type { StopHook } from './node/stop-hooks.ts'
 export type { Diagnostics, RememberedPeer, StateDiagnostics } from './observation/diagnostics.ts'
 export {

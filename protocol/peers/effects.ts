@@ -86,7 +86,7 @@ export type PeerEvent =
       readonly group: string
       readonly content: Frames
     }
-  /** Nothing has arrived from a peer for `evasiveTimeoutMs`, or for `silentTimeoutMs`. It may come back without another event. */
+  /** Nothing has arrived from a peer for `evasiveTimeoutMs`, or for `silentTimeoutMs`. A node emits `heard` if it comes back. */
   | { readonly type: 'evasive' | 'silent'; readonly peer: Peer }
 
 /** The result of dialling a seed (harmony.md 8). */

@@ -3,6 +3,7 @@
 
 import { type Uuid, utf8 } from '../base/bytes.ts'
 import {
+  encodeScope,
   encodeValues,
   VALUES_BYTES_MAX,
   VALUES_MAX,
@@ -133,8 +134,14 @@ export class OwnValues {
   /**
    * The messages that tell a peer all that it does not know. Send them at once and in this order: what was taken back goes first, so
    * that the peer never holds more than we have.
+   * @param options `withScopes`: whether messages that name the groups of values are among them (values.md 5). PeerValues reads
+   * those, and decodeValues() does not.
    */
-  take(uuid: Uuid, now: number): Uint8Array[] {
+  take(
+    uuid: Uuid,
+    now: number,
+    { withScopes = false }: { readonly withScopes?: boolean } = {},
+  ): Uint8Array[] {
     const reader = this.#readers.get(uuid)
     if (reader === undefined || !this.isPending(uuid)) return []
     const { isNew, held, changed } = reader
@@ -143,18 +150,22 @@ export class OwnValues {
     changed.clear()
     const gone: ValueEntry[] = []
     const present: ValueEntry[] = []
+    const scopes = new Map<string, number[]>()
     for (const key of keys) {
       const value = this.#visible(uuid, key)
       if (value !== undefined) {
         held.add(key)
+        const { group } = value
+        if (withScopes && group !== undefined)
+          scopes.set(group, [...(scopes.get(group) ?? []), present.length])
         const ageMs = Math.min(AGE_MAX_MS, Math.max(0, Math.round(now - value.at)))
         present.push({ key, data: value.data, ageMs, keepMs: value.keepMs })
       } else if (held.delete(key)) gone.push({ key, data: undefined, ageMs: 0, keepMs: 0 })
     }
-    if (isNew) return [encodeValues({ isAll: true, entries: present })]
-    return [gone, present]
-      .filter((entries) => entries.length > 0)
-      .map((entries) => encodeValues({ isAll: false, entries }))
+    const messages = gone.length > 0 ? [encodeValues({ isAll: false, entries: gone })] : []
+    for (const [group, indexes] of scopes) messages.push(encodeScope({ group, indexes }))
+    if (isNew || present.length > 0) messages.push(encodeValues({ isAll: isNew, entries: present }))
+    return messages
   }
 
   #mark(uuid: Uuid, { isNew, held, changed }: Reader, key: string): void {

@@ -5,7 +5,7 @@
 import { type Uuid, utf8 } from '../base/bytes.ts'
 import type { Peer } from '../peers/peer-record.ts'
 import { type Frames, ID_HEADER } from '../zre/zre.ts'
-import { decodeValue, decodeValues, VALUES_BYTES_MAX, VALUES_MAX } from './values.ts'
+import { decodeScope, decodeValue, decodeValues, VALUES_BYTES_MAX, VALUES_MAX } from './values.ts'
 
 /** A value that changed. `value` is undefined if it is gone, `previous` if it is new. */
 export interface ValueChange {
@@ -13,6 +13,11 @@ export interface ValueChange {
   readonly key: string
   readonly value: unknown
   readonly previous: unknown
+  /** 0 if the value is gone. */
+  readonly ageMs: number
+  /** As in PeerValue. Of a value that is gone, it is the last one. */
+  readonly group?: string
+  readonly keepMs: number
 }
 
 /** A value of a peer. */
@@ -25,12 +30,17 @@ export interface PeerValue {
   readonly ageMs: number
   /** Whether the owner is gone, and the value is only there because of its `keepMs`. */
   readonly isOld: boolean
+  /** The group for which the owner set it. Missing if it is for all peers, or if an earlier Lyre has sent it. */
+  readonly group?: string
+  /** How long it stays after the owner is gone. */
+  readonly keepMs: number
 }
 
 interface StoredValue {
   readonly data: Uint8Array
   /** When the owner set it, by our clock. */
   readonly at: number
+  readonly group: string | undefined
   readonly keepMs: number
 }
 
@@ -57,35 +67,47 @@ export class PeerValues {
   readonly #owners = new Map<Uuid, Owner>()
   /** In the order in which they left. */
   readonly #former = new Map<Uuid, FormerOwner>()
+  /** The groups of the entries in the next message of each peer, by their places (values.md 5.2). */
+  readonly #scopes = new Map<Uuid, Map<number, string>>()
   #oldBytes = 0
   /** How many values were ignored because their owner exceeds the limits. */
   refusedCount = 0
 
-  /** A message arrived in the channel. @throws WireError if it is wrong; then nothing has changed (values.md 3.1). */
+  /** A message arrived in the channel. @throws WireError if it is wrong; then no value has changed (values.md 3.1). */
   handleMessage(peer: Peer, content: Frames, now: number): ValueChange[] {
+    const scope = decodeScope(content)
+    const groups = this.#scopes.get(peer.uuid)
+    if (scope !== undefined) {
+      const known = groups ?? new Map<number, string>()
+      for (const index of scope.indexes) known.set(index, scope.group)
+      this.#scopes.set(peer.uuid, known)
+      return []
+    }
+    this.#scopes.delete(peer.uuid)
     const { isAll, entries } = decodeValues(content)
-    const arrived = entries.map(({ key, data: view, ageMs, keepMs }) => {
+    const arrived = entries.map(({ key, data: view, ageMs, keepMs }, index) => {
       // The view would keep the whole receive buffer in memory.
       const data = view && new Uint8Array(view)
-      return { key, data, value: data && decodeValue(data), at: now - ageMs, keepMs }
+      const stored = data && { data, at: now - ageMs, group: groups?.get(index), keepMs }
+      return { key, stored, value: data && decodeValue(data), ageMs }
     })
     const changes = isAll ? this.#replaceFormer(peer) : []
     const owner = this.#ownerOf(peer)
     // Remove all of them before adding any: on the way to a valid state, a single value could exceed the limit.
-    const formerValues = arrived.map(({ key }) => remove(owner, key))
+    const removals = arrived.map(({ key }) => remove(owner, key))
     if (isAll) changes.push(...removeAll(owner))
-    for (const [index, { key, data, value: said, at, keepMs }] of arrived.entries()) {
-      const isAdded = data !== undefined && this.#add(owner, key, { data, at, keepMs })
-      const value = isAdded ? said : undefined
-      const previous = formerValues[index]
-      if (value !== undefined || previous !== undefined)
-        changes.push({ peer, key, value, previous })
+    for (const [index, { key, stored, value, ageMs }] of arrived.entries()) {
+      const removal = removals[index]
+      if (stored !== undefined && this.#add(owner, key, stored)) {
+        changes.push({ peer, key, value, previous: removal?.previous, ageMs, ...termsOf(stored) })
+      } else if (removal !== undefined) changes.push(removal)
     }
     return changes
   }
 
   /** A peer is out of the channel. Its values are gone, except those with `keepMs`. */
   handleExit({ uuid }: Peer, now: number): ValueChange[] {
+    this.#scopes.delete(uuid)
     const owner = this.#owners.get(uuid)
     if (owner === undefined) return []
     this.#owners.delete(uuid)
@@ -117,6 +139,7 @@ export class PeerValues {
   clear(): ValueChange[] {
     const changes = [...this.#owners.values()].flatMap(removeAll)
     this.#owners.clear()
+    this.#scopes.clear()
     return [...changes, ...[...this.#former.values()].flatMap((owner) => this.#forget(owner))]
   }
 
@@ -139,7 +162,8 @@ export class PeerValues {
           const stored = values.get(name)
           if (stored === undefined) continue
           const ageMs = Math.max(0, Math.round(now - stored.at))
-          found.push({ peer, key: name, value: decodeValue(stored.data), ageMs, isOld })
+          const value = decodeValue(stored.data)
+          found.push({ peer, key: name, value, ageMs, isOld, ...termsOf(stored) })
         }
       }
     }
@@ -194,7 +218,7 @@ export class PeerValues {
     for (const [key, { keepMs }] of values) {
       const expiresAt = leftAt + keepMs
       if (expiresAt > now) former.expiresAt = Math.min(former.expiresAt, expiresAt)
-      else changes.push({ peer, key, value: undefined, previous: remove(former, key) })
+      else changes.push(remove(former, key) as ValueChange)
     }
     if (values.size === 0) this.#former.delete(peer.uuid)
     else this.#oldBytes += memoryOf(former)
@@ -209,19 +233,22 @@ export class PeerValues {
 }
 
 function removeAll(owner: Owner): ValueChange[] {
-  const { peer, values } = owner
-  return [...values.keys()].map((key) => {
-    return { peer, key, value: undefined, previous: remove(owner, key) }
-  })
+  return [...owner.values.keys()].map((key) => remove(owner, key) as ValueChange)
 }
 
-/** Removes a value. @returns it, or undefined if there was none. */
-function remove(owner: Owner, key: string): unknown {
+/** Removes a value. @returns undefined if there was none. */
+function remove(owner: Owner, key: string): ValueChange | undefined {
   const stored = owner.values.get(key)
   if (stored === undefined) return undefined
   owner.values.delete(key)
   owner.bytes -= sizeOf(key, stored)
-  return decodeValue(stored.data)
+  const previous = decodeValue(stored.data)
+  return { peer: owner.peer, key, value: undefined, previous, ageMs: 0, ...termsOf(stored) }
+}
+
+/** A value for all peers has no field `group`, because programs tell events apart by `'group' in event`. */
+function termsOf({ group, keepMs }: StoredValue): Pick<PeerValue, 'group' | 'keepMs'> {
+  return group === undefined ? { keepMs } : { group, keepMs }
 }
 
 function memoryOf({ bytes, values }: Owner): number {

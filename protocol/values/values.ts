@@ -20,6 +20,7 @@ const DEPTH_MAX = 128
 
 const ALL = 1
 const CHANGES = 2
+const SCOPE = 3
 const JSON_DATA = 1
 const BYTES_DATA = 2
 
@@ -39,6 +40,13 @@ export interface ValuesMessage {
   /** Whether these are all its values. Else they are those that changed. */
   readonly isAll: boolean
   readonly entries: readonly ValueEntry[]
+}
+
+/** Names the group of some values in the next message (values.md 5). */
+export interface ScopeMessage {
+  readonly group: string
+  /** The places of these entries, from 0. */
+  readonly indexes: readonly number[]
 }
 
 /** Encodes a value: a Uint8Array, or data that JSON can hold. @returns undefined if it is neither. */
@@ -107,6 +115,25 @@ export function decodeValues([frame, ...others]: Frames): ValuesMessage {
     entries.set(key, { key, data, ageMs, keepMs })
   }
   return { isAll: kind === ALL, entries: [...entries.values()] }
+}
+
+/** Encodes a scope as one frame. */
+export function encodeScope({ group, indexes }: ScopeMessage): Uint8Array {
+  return new Writer().u8(SCOPE).text1(group).bytes(Uint8Array.from(indexes)).finish()
+}
+
+/** Decodes a scope. @returns undefined for another kind of message. @throws WireError unless it matches the grammar. */
+export function decodeScope([frame, ...others]: Frames): ScopeMessage | undefined {
+  if (frame?.[0] !== SCOPE) return undefined
+  const reader = new Reader(frame.subarray(1), 'values.md 3.1')
+  const group = reader.text1()
+  if (group === '' || others.length > 0 || reader.left === 0 || reader.left > VALUES_MAX) {
+    throw new WireError(
+      'values.md 3.1',
+      `a scope is one frame with a group and 1 to ${VALUES_MAX} places`,
+    )
+  }
+  return { group, indexes: [...reader.bytes(reader.left)] }
 }
 
 function prefixed(kind: number, content: Uint8Array): Uint8Array {

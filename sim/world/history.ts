@@ -315,7 +315,7 @@ export class HistoryRecorder {
     const { trace } = this
     const uuid = 'peer' in event ? trace.name(event.peer.uuid) : 0
     const more =
-      'group' in event
+      event.type !== 'value' && 'group' in event
         ? event.group
         : 'cause' in event
           ? event.cause

@@ -25,6 +25,10 @@ export interface WarningEvent {
    * Of `lyre/leaders`: `no-majority`: too many voters of a role are missing. `no-failover`: a role has two voters, and needs both.
    * `voters-differ`: nodes have different voters or leases for a role, or two voters have one name. `vote-unsaved`: the disk of a
    * voter fails. `work-failed`: the work of a leader threw after its signal was aborted.
+   *
+   * Of `lyre/mqtt`: `mqtt-disconnected`: the bridge has no connection to its broker. `mqtt-evicted`: another bridge has taken over
+   * the site. `mqtt-refused`: the broker refuses a topic. `mqtt-dropped`: a message is too large, broken or a retained command, or the
+   * broker is too slow. `mqtt-skipped`: a node, a device or a hint cannot cross. `mqtt-limit`: there are too many proxies or values.
    */
   readonly code:
     | 'nobody-heard'
@@ -47,6 +51,12 @@ export interface WarningEvent {
     | 'voters-differ'
     | 'vote-unsaved'
     | 'work-failed'
+    | 'mqtt-disconnected'
+    | 'mqtt-evicted'
+    | 'mqtt-refused'
+    | 'mqtt-dropped'
+    | 'mqtt-skipped'
+    | 'mqtt-limit'
   /** The problem in a sentence. */
   readonly text: string
   /** Possible causes, the likeliest first. Empty if the node sees none. */
@@ -65,12 +75,24 @@ export interface ValueEvent {
   readonly value: unknown
   /** Undefined if the value is new. */
   readonly previous: unknown
+  /** How long ago the owner set the value. 0 if it is gone. */
+  readonly ageMs: number
+  /** The group for which the owner set the value. Missing if it is for all peers, or if an earlier Lyre has sent it. */
+  readonly group?: string
+  /** How long the value stays after its owner is gone. */
+  readonly keepMs: number
 }
 
-/** Any event of a node: about a peer, a live value, a warning, or `stop`, after which the node is stopped. */
+/** An evasive or silent peer has given a sign of life. Only handlers get this event: it is no {@link LyreEvent} of events(). */
+export interface HeardEvent {
+  readonly type: 'heard'
+  readonly peer: Peer
+}
+
+/** Any event in the stream of a node: about a peer, a live value, a warning, or `stop`, after which the node is stopped. */
 export type LyreEvent = PeerEvent | ValueEvent | WarningEvent | { readonly type: 'stop' }
 
-/** The types of all events. */
+/** The types of all events in the stream. */
 export const EVENT_TYPES = [
   'enter',
   'join',
@@ -94,11 +116,13 @@ export interface OverrunEvent {
 
 /** The handler of each event, for `lyre.on(type, handler)`. */
 export type LyreEvents = {
-  [Type in LyreEvent['type']]: (event: EventOf<Type>) => void
+  [Type in (LyreEvent | HeardEvent)['type']]: (event: EventOf<Type>) => void
 }
 
 /** The event of one type: `EventOf<'shout'>`. */
-export type EventOf<Type, Event = LyreEvent> = Event extends { readonly type: infer Types }
+export type EventOf<Type, Event = LyreEvent | HeardEvent> = Event extends {
+  readonly type: infer Types
+}
   ? Type extends Types
     ? Event
     : never
@@ -217,7 +241,7 @@ export class EventStream implements AsyncIterableIterator<LyreEvent | OverrunEve
   #weigh(event: LyreEvent, step: 1 | -1): void {
     let bytes = COSTS.event
     if ('peer' in event) this.#share(event.peer, step)
-    if ('group' in event) bytes += bytesOfText(event.group)
+    if ('group' in event) bytes += bytesOfText(event.group ?? '')
     if ('value' in event) bytes += bytesOfData(event.value) + bytesOfData(event.previous)
     if ('causes' in event) bytes += bytesOfWarning(event)
     if ('content' in event) {

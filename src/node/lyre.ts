@@ -24,6 +24,7 @@ import { type Content, type ContentLimits, framesOf } from '../base/content.ts'
 import type { LyreEvents } from '../base/events.ts'
 import {
   EventStream,
+  type HeardEvent,
   type LyreEvent,
   type OverrunEvent,
   type WarningEvent,
@@ -43,9 +44,16 @@ import type { OwnValue, ValueOptions } from '../parts/values/values.ts'
 import { Values } from '../parts/values/values.ts'
 import { Membership } from '../security/membership.ts'
 import type { LyreLimits, LyreOptions } from './options.ts'
-import { origins } from './origins.ts'
 import { Pump } from './pump.ts'
+import { QuietPeers } from './quiet-peers.ts'
 import { checkLogLevel, resolveOptions, type Settings } from './settings.ts'
+import {
+  hooksOfSibling,
+  optionsOfSibling,
+  type SiblingNode,
+  type SiblingOptions,
+  Siblings,
+} from './siblings.ts'
 import type { SimulationHooks } from './simulation-hooks.ts'
 import { State } from './state.ts'
 import type { StopHook } from './stop-hooks.ts'
@@ -67,6 +75,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
   readonly #name: string
   readonly #harmony: Harmony
   readonly #pump: Pump
+  readonly #membership: Membership
+  readonly #quietPeers: QuietPeers
+  /** Undefined until the first sibling is created. */
+  #siblings: Siblings | undefined
+  /** Set if this node is a sibling: those of its parent, and its own entry among them. */
+  #family: { readonly siblings: Siblings; readonly node: SiblingNode } | undefined
   readonly #streams = new Set<EventStream>()
   readonly #waiters: Waiters
   readonly #metricSources = new Set<MetricSource>()
@@ -93,7 +107,6 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.clock = lendClock(clockOf(host), woke)
     const settings = resolveOptions(options)
     this.#settings = settings
-    origins.set(this, { host, settings })
     const { messageBytesMax, messageFramesMax } = settings.limits
     this.#channelLimits = { messageBytesMax, messageFramesMax: messageFramesMax - 1 }
     const drawUuid = () => bytesToUuid(v4({ random: host.random(16) }, new Uint8Array(16)))
@@ -113,7 +126,17 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const waiters = this.#waiters
     const membership = new Membership(host, settings.networkKey, identity)
     const node = { host, settings, uuid, name, identity, membership, harmony }
-    this.#pump = new Pump(node, { hooks, waiters, emit: (event) => this.#emit(event) })
+    this.#membership = membership
+    this.#quietPeers = new QuietPeers(
+      (uuid) => harmony.peer(uuid),
+      (event) => this.#tellHeard(event),
+    )
+    this.#pump = new Pump(node, {
+      hooks,
+      waiters,
+      emit: (event) => this.#emit(event),
+      checked: () => this.#quietPeers.look(),
+    })
   }
 
   /**
@@ -198,6 +221,19 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return { ...this.#settings.limits }
   }
 
+  /** The options `evasiveTimeoutMs`, `silentTimeoutMs` and `expiredTimeoutMs`, with their defaults. */
+  get timeouts(): Readonly<
+    Record<'evasiveTimeoutMs' | 'silentTimeoutMs' | 'expiredTimeoutMs', number>
+  > {
+    const { evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs } = this.#settings
+    return { evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs }
+  }
+
+  /** The machine as this node sees it: its clock, sockets and storage. In a simulation they are virtual. */
+  get host(): Host {
+    return this.#host
+  }
+
   /** The endpoint that peers connect to, `tcp://HOST:PORT`. Undefined unless started, and `tcp://0.0.0.0:0` until the machine has an interface. */
   get endpoint(): string | undefined {
     return this.#pump.endpoint
@@ -207,14 +243,21 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * Joins the network. Resolves once other nodes can find this one. A started node stays as it is. If the machine has no
    * interface, the node starts with the warning `no-interface`, and joins when one comes up.
    * @param options if `signal` is aborted, the node stops again and start() rejects with the signal's reason.
-   * @throws UsageError if no interface fits the option `interface` or `scan`, NetworkError if a port is in use.
+   * @throws UsageError if no interface fits the option `interface` or `scan`, or if this is a sibling whose parent does not run;
+   * NetworkError if a port is in use.
    */
   async start({ signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     checkSignal(signal)
     if (this.#settings.want?.length) this.#openValues()
-    this.#startCount++
+    const family = this.#family
+    family?.siblings.add(family.node)
+    const startCount = ++this.#startCount
     try {
       await this.#pump.start(signal)
+      family?.siblings.look(family.node)
+    } catch (error) {
+      this.#leaveFamily(startCount)
+      throw error
     } finally {
       this.#waiters.settle()
     }
@@ -225,7 +268,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /**
    * Sends what is queued, says goodbye, leaves the network and emits `stop`. The node no longer keeps the process alive. You
-   * can start it again; it is then in the same groups.
+   * can start it again; it is then in the same groups. Its siblings stop with it.
    * @param options `lingerMs`: how long to wait for peers that read slowly and for the hooks of beforeStop(), in milliseconds.
    * Default: 1,000. An aborted `signal` ends this wait at once.
    */
@@ -238,7 +281,45 @@ export class Lyre extends EventEmitter<LyreEvents> {
   } = {}): Promise<void> {
     if (!(lingerMs >= 0))
       throw new UsageError(`lingerMs has to be a number from 0, not ${lingerMs}`)
-    await this.#pump.stop({ lingerMs, signal })
+    const startCount = this.#startCount
+    const stopped = this.#pump.stop({ lingerMs, signal })
+    await (this.#siblings?.stopWith(stopped, { lingerMs, signal }) ?? stopped)
+    this.#leaveFamily(startCount)
+  }
+
+  /** A sibling no longer follows its parent, unless start() was called again meanwhile. */
+  #leaveFamily(startCount: number): void {
+    if (startCount === this.#startCount) this.#family?.siblings.delete(this.#family.node)
+  }
+
+  /**
+   * Creates another node in this process and this network, to stand for something that cannot run Lyre, such as a browser tab or a
+   * device. Call its start() while this node runs. It then meets this node and all its peers, also later ones, and stops with it.
+   * @throws UsageError if an option is wrong.
+   */
+  createSibling(options: SiblingOptions = {}): Lyre {
+    const sibling = new Lyre(
+      optionsOfSibling(options, this.#settings, this.#membership.key),
+      options.host ?? this.#host,
+      this.#hooks && hooksOfSibling(this.#hooks),
+    )
+    this.#siblings ??= new Siblings({
+      isStarted: () => this.#pump.state === 'started',
+      addresses: () => [this, ...this.peers()],
+    })
+    const node: SiblingNode = {
+      uuid: sibling.uuid,
+      clock: sibling.#host.clock,
+      isLightweight: options.lightweight === true,
+      meet: (uuid, endpoint) => {
+        if (sibling.#pump.state !== 'started' || sibling.peer(uuid) !== undefined) return
+        const canonical = canonicalEndpoint(endpoint)
+        if (canonical !== undefined) sibling.#dial(uuid, canonical)
+      },
+      stop: (linger) => sibling.stop(linger),
+    }
+    sibling.#family = { siblings: this.#siblings, node }
+    return sibling
   }
 
   /**
@@ -487,6 +568,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
       throw new UsageError(`endpoint has to be tcp://HOST:PORT, not ${given}`)
     }
     if (this.#pump.state !== 'started') throw new UsageError('call start() before requirePeer()')
+    this.#dial(uuid, endpoint)
+  }
+
+  #dial(uuid: Uuid, endpoint: string): void {
     this.#harmony.handleDiscovered({ uuid, endpoint, source: 'manual' }, this.#pump.now())
     this.#pump.run()
   }
@@ -719,6 +804,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   #emit(given: LyreEvent): void {
+    this.#quietPeers.handleEvent(given)
+    if (given.type === 'enter') this.#siblings?.handleEnter(given.peer.uuid)
     this.#hooks?.handleEvent(given)
     const event = this.#channels === undefined ? given : this.#channels.take(given)
     this.#values?.handleEvent(given)
@@ -728,6 +815,14 @@ export class Lyre extends EventEmitter<LyreEvents> {
       return
     }
     this.#tell(event)
+  }
+
+  #tellHeard(event: HeardEvent): void {
+    try {
+      if (this.emit('heard', event)) this.#hooks?.handleWake()
+    } catch (error) {
+      this.#host.surface(error)
+    }
   }
 
   #tell(event: LyreEvent): void {

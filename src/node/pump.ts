@@ -31,7 +31,7 @@ interface Session {
 }
 
 /** How long stop() waits for peers that read slowly. */
-interface Linger {
+export interface Linger {
   readonly lingerMs: number
   readonly signal: AbortSignal | undefined
 }
@@ -42,6 +42,8 @@ export interface PumpHandlers {
   readonly waiters: Waiters
   /** Gives an event to the application, which may call the node. */
   readonly emit: (event: LyreEvent) => void
+  /** The node has checked its timeouts. It does so at least once a second while it has peers. */
+  readonly checked: () => void
 }
 
 /** Bytes that may wait in the operating system for one peer: enough to keep a fast network busy. */
@@ -54,6 +56,7 @@ export class Pump {
   readonly #hooks: SimulationHooks | undefined
   readonly #waiters: Waiters
   readonly #emit: (event: LyreEvent) => void
+  readonly #checked: () => void
   readonly #parts: NodeParts
   #session: Session | undefined
   #state: Diagnostics['state'] = 'stopped'
@@ -70,11 +73,12 @@ export class Pump {
   #toldAt = Number.NEGATIVE_INFINITY
   #commandCount = 0
 
-  constructor(node: NodeContext, { hooks, waiters, emit }: PumpHandlers) {
+  constructor(node: NodeContext, { hooks, waiters, emit, checked }: PumpHandlers) {
     this.#node = node
     this.#hooks = hooks
     this.#waiters = waiters
     this.#emit = emit
+    this.#checked = checked
     this.stopHooks = new StopHooks(waiters, (text) =>
       this.#warn({ type: 'warning', code: 'stop-hook-failed', text, causes: [] }),
     )
@@ -452,6 +456,7 @@ export class Pump {
     for (const part of list) part.report?.(now)
     this.#partsAt = this.#parts.pollTimeout()
     this.run()
+    this.#checked()
   }
 
   // Changes of the machine.

@@ -20,7 +20,10 @@ export const NODE_COMMANDS: Readonly<Record<string, Shape>> = {
   leave: { needed: { leave: TEXT } },
   shout: { needed: { shout: TEXT, content: contentFromJson } },
   whisper: { needed: { whisper: TEXT, content: contentFromJson } },
-  set: { needed: { set: TEXT }, optional: { value: ANY, group: TEXT, keepMs: DURATION } },
+  set: {
+    needed: { set: TEXT },
+    optional: { value: ANY, group: TEXT, keepMs: DURATION, ageMs: DURATION },
+  },
   values: { needed: { values: KEY_OR_ALL } },
   waitForPeers: {
     needed: { waitForPeers: PEER_COUNT },

@@ -44,7 +44,7 @@ export function eventToJson(event: LyreEvent | OverrunEvent, time: number): Json
     case 'value': {
       const { peer, key, value, previous } = event
       const values = { value: valueToJson(value), previous: valueToJson(previous) }
-      return { ...head, ...identityOf(peer), key, ...values }
+      return { ...head, ...identityOf(peer), key, ...values, ...termsToJson(event) }
     }
     case 'evasive':
     case 'silent':
@@ -84,8 +84,21 @@ export function valueFromJson(value: unknown): unknown {
 }
 
 /** A live value of a peer as JSON. */
-export function peerValueToJson({ peer, key, value, ageMs, isOld }: PeerValue): JsonLine {
-  return { ...identityOf(peer), key, value: valueToJson(value), ageMs, isOld }
+export function peerValueToJson(known: PeerValue): JsonLine {
+  const { peer, key, value, ageMs, isOld } = known
+  return {
+    ...identityOf(peer),
+    key,
+    value: valueToJson(value),
+    ageMs,
+    isOld,
+    ...termsToJson(known),
+  }
+}
+
+/** The options `group` and `keepMs` of a value, if its owner has set them. */
+function termsToJson({ group, keepMs }: Pick<PeerValue, 'group' | 'keepMs'>): JsonLine {
+  return { ...(group !== undefined && { group }), ...(keepMs > 0 && { keepMs }) }
 }
 
 function identityOf({ uuid, name }: Peer): JsonLine {

@@ -68,6 +68,11 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
     this.#key = typeof networkKey === 'string' ? findKey(host, networkKey) : networkKey
   }
 
+  /** The key as it was when the node was created. Undefined in an open network. */
+  get key(): NetworkKey | undefined {
+    return this.#key
+  }
+
   get isSealed(): boolean {
     return this.#key !== undefined
   }

@@ -7,6 +7,7 @@ import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import type { Content } from '../../src/base/content.ts'
 import {
   EventStream,
+  type HeardEvent,
   type LyreEvent,
   type LyreEvents,
   type OverrunEvent,
@@ -251,9 +252,9 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     if (event !== undefined) this.#tell(event)
   }
 
-  #tell(event: LyreEvent): void {
+  #tell(event: LyreEvent | HeardEvent): void {
     try {
-      for (const stream of this.#streams) stream.push(event)
+      if (event.type !== 'heard') for (const stream of this.#streams) stream.push(event)
       this.emit(event.type, event as never)
     } catch (error) {
       reportError(error)

@@ -2,7 +2,7 @@
 
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
-import type { LyreEvent } from '../../src/base/events.ts'
+import type { HeardEvent, LyreEvent } from '../../src/base/events.ts'
 import { bytesIn } from '../shared/data.ts'
 import type { TabLine } from '../shared/exchange.ts'
 
@@ -15,11 +15,12 @@ interface EventLine extends Omit<Peer, 'groups' | 'state'> {
   readonly key: string
   readonly value: unknown
   readonly ageMs?: number
+  readonly keepMs?: number
 }
 
 export class PeerBook {
   readonly peers = new Map<string, Peer>()
-  readonly #values = new Map<string, { peer: Peer; key: string; value: unknown; at: number }>()
+  readonly #values = new Map<string, Omit<PeerValue, 'ageMs' | 'isOld'> & { at: number }>()
 
   values(): PeerValue[] {
     return Array.from(this.#values.values(), ({ at, ...known }) => {
@@ -27,7 +28,7 @@ export class PeerBook {
     })
   }
 
-  read(line: TabLine): LyreEvent | undefined {
+  read(line: TabLine): LyreEvent | HeardEvent | undefined {
     const {
       event: type,
       time: _,
@@ -50,29 +51,37 @@ export class PeerBook {
     if (type === 'heard') peer = { ...peer, state: 'entered' }
     if (type === 'exit') this.peers.delete(uuid)
     else this.peers.set(uuid, peer)
-    if (type === 'heard') return undefined
     return { type, peer, ...fields, ...(content && { content: content.map(frameOf) }) } as LyreEvent
   }
 
   /** The lines that end all values and peers. */
   farewells(cause: 'link' | 'stop'): TabLine[] {
     return [
-      ...this.values().map(({ peer: { uuid }, key }) => ({ event: 'value', uuid, key })),
+      ...this.values().map(({ peer: { uuid }, key, group, keepMs }) => {
+        return { event: 'value', uuid, key, group, keepMs }
+      }),
       ...Array.from(this.peers.keys(), (uuid) => ({ event: 'exit', uuid, cause, lost: 0 })),
     ]
   }
 
   #readValue(
     uuid: string,
-    { key, value: json, ageMs = 0 }: Pick<EventLine, 'key' | 'value' | 'ageMs'>,
+    {
+      key,
+      value: json,
+      ageMs = 0,
+      group,
+      keepMs = 0,
+    }: Pick<EventLine, 'key' | 'value' | 'ageMs' | 'group' | 'keepMs'>,
   ): LyreEvent | undefined {
     const former = this.#values.get(uuid + key)
     const peer = this.peers.get(uuid) ?? former?.peer
     if (peer === undefined) return undefined
     const value = bytesIn(json, 'base64')
+    const known = { peer, key, value, keepMs, ...(group !== undefined && { group }) }
     if (value === undefined) this.#values.delete(uuid + key)
-    else this.#values.set(uuid + key, { peer, key, value, at: Date.now() - ageMs })
-    return { type: 'value', peer, key, value, previous: former?.value }
+    else this.#values.set(uuid + key, { ...known, at: Date.now() - ageMs })
+    return { type: 'value', ...known, ageMs, previous: former?.value }
   }
 }
 

@@ -3,15 +3,13 @@
 import { setMaxListeners } from 'node:events'
 import { EVENT_TYPES } from '../../src/base/events.ts'
 import {
+  type HeardEvent,
+  type Lyre,
   type LyreEvent,
   type LyreOptions,
   NetworkError,
-  type Peer,
   UsageError,
 } from '../../src/index.ts'
-import { Lyre } from '../../src/node/lyre.ts'
-import { origins } from '../../src/node/origins.ts'
-import type { Settings } from '../../src/node/settings.ts'
 import { type CommandReply, runCommand } from '../../src/pipe/commands.ts'
 import { bytesToJson } from '../../src/pipe/data.ts'
 import { bytesOfContent, eventToJson } from '../../src/pipe/json.ts'
@@ -47,21 +45,19 @@ export class Guest {
   readonly #calls: GuestCalls
   readonly #lines: GuestLines
   readonly #leaving = new AbortController()
-  /** Peers that the tab takes for evasive. No event says when that ends. */
-  readonly #quiet = new Set<string>()
   #waitCount = 0
 
   /** @throws UsageError if the name or a header is wrong. */
   constructor(parent: Lyre, { name, headers }: LyreOptions, lines: GuestLines) {
-    const { host, settings } = origins.get(parent)!
     this.#parent = parent
     this.#lines = lines
     setMaxListeners(WAITS_MAX + 1, this.#leaving.signal)
-    this.#host = new SleepingHost(host)
+    this.#host = new SleepingHost(parent.host)
     const identity = { name, headers: { ...headers, [BROWSER_HEADER]: parent.uuid } }
-    this.#lyre = new Lyre({ ...networkOf(settings), ...identity }, this.#host.host)
+    this.#lyre = parent.createSibling({ ...identity, host: this.#host.host })
     this.#calls = new GuestCalls(this.#lyre, (line) => lines.send(withLongData(line)))
     for (const type of EVENT_TYPES) this.#lyre.on(type, this.#forward, this)
+    this.#lyre.on('heard', this.#forwardHeard, this)
   }
 
   async start(): Promise<TabLine> {
@@ -69,21 +65,8 @@ export class Guest {
       throw new NetworkError('the node that serves this page is not started')
     }
     await this.#lyre.start({ signal: this.#leaving.signal })
-    this.look()
     const { uuid, name, endpoint, headers } = this.#lyre
     return { uuid, name, endpoint, headers }
-  }
-
-  /** Call it regularly while the tab is awake. */
-  look(): void {
-    for (const uuid of this.#quiet) {
-      if ((this.#lyre.peer(uuid)?.state ?? 'entered') !== 'entered') continue
-      this.#quiet.delete(uuid)
-      this.#lines.send({ event: 'heard', uuid })
-    }
-    if (this.#lyre.endpoint === undefined) return
-    // The parent may have found its peers by seeds, gossip or multicast DNS.
-    for (const peer of [this.#parent, ...this.#parent.peers()]) this.#meet(peer)
   }
 
   /** Commands take effect in their order. The reply to a message waits while the queues for it are long. */
@@ -108,6 +91,7 @@ export class Guest {
 
   async stop(): Promise<void> {
     for (const type of EVENT_TYPES) this.#lyre.off(type, this.#forward, this)
+    this.#lyre.off('heard', this.#forwardHeard, this)
     this.#leaving.abort()
     this.#calls.close()
     // It wakes after it began to stop. Otherwise it would greet the peers that have given it up.
@@ -127,18 +111,11 @@ export class Guest {
     }
   }
 
-  #meet({ uuid, endpoint }: Peer | Lyre): void {
-    if (endpoint === undefined || uuid === this.#lyre.uuid || this.#lyre.peer(uuid)) return
-    try {
-      this.#lyre.requirePeer({ uuid, endpoint })
-    } catch (error) {
-      // The node is still starting, or the peer has no usable endpoint.
-      if (!(error instanceof UsageError)) throw error
-    }
+  #forwardHeard({ peer }: HeardEvent): void {
+    this.#lines.send({ event: 'heard', uuid: peer.uuid })
   }
 
   #forward(event: LyreEvent): void {
-    if (event.type === 'evasive' || event.type === 'silent') this.#quiet.add(event.peer.uuid)
     const content = 'content' in event ? event.content : []
     const bytes = bytesOfContent(content)
     if (bytes > MESSAGE_BYTES_MAX || !this.#lines.hasRoomFor(bytes)) {
@@ -149,10 +126,7 @@ export class Guest {
     if (bytes > TEXT_BYTES_MAX) {
       line = { ...line, content: content.map((frame) => bytesToJson(frame, true)) }
     }
-    if (event.type === 'value' && event.previous === undefined) {
-      const known = this.#lyre.values(event.key).find(({ peer }) => peer.uuid === event.peer.uuid)
-      line = { ...line, ageMs: known?.ageMs }
-    }
+    if (event.type === 'value') line = { ...line, ageMs: event.ageMs }
     this.#lines.send(line)
   }
 }
@@ -165,17 +139,4 @@ function withLongData(line: TabLine): TabLine {
     longText(Buffer.from(text)),
   )
   return { call: { ...call, data, frames } }
-}
-
-function networkOf(settings: Settings): LyreOptions {
-  const { interfaces, ipv6, networkKey, beacon, beaconPort, beaconIntervalMs, mailboxPorts } =
-    settings
-  const { evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs, limits } = settings
-  return {
-    ...{ ipv6, networkKey, beacon, beaconPort, beaconIntervalMs },
-    ...{ evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs, limits },
-    interface: interfaces.length > 0 ? interfaces : undefined,
-    // A single port is taken by the parent.
-    mailboxPort: mailboxPorts.from < mailboxPorts.to ? mailboxPorts : undefined,
-  }
 }

@@ -1,8 +1,7 @@
 // Exports of 'lyre/web': a page that shows a network or a simulated run, and browsers as peers.
 
 import { UsageError } from '../../src/errors.ts'
-import type { Lyre } from '../../src/node/lyre.ts'
-import { origins } from '../../src/node/origins.ts'
+import { Lyre } from '../../src/node/lyre.ts'
 import type { Moment } from '../../src/observation/moments.ts'
 import type { RunResult } from '../shared/scene.ts'
 import { LiveView } from './live-view.ts'
@@ -27,7 +26,7 @@ export interface RunServer extends Pick<WebServer, 'url' | 'port' | 'close'> {
  * @throws UsageError if an option is wrong, NetworkError if the address or the port is not available.
  */
 export async function serveWeb(lyre: Lyre, options: WebOptions = {}): Promise<WebServer> {
-  if (!origins.has(lyre)) throw new UsageError('serveWeb() needs a node of createLyre()')
+  if (!(lyre instanceof Lyre)) throw new UsageError('serveWeb() needs a node of createLyre()')
   const view = new LiveView(lyre)
   const close = (): void => {
     view.close()

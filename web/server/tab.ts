@@ -71,7 +71,6 @@ export class Tab {
 
   handleBeat(now: number): void {
     if (now - this.heardAt > AWAKE_MS) this.#guest?.setAwake(false)
-    else this.#guest?.look()
   }
 
   /** A stream has room again. */

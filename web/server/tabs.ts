@@ -3,7 +3,6 @@
 import { randomUUID } from 'node:crypto'
 import type { NodeClock } from '../../src/base/node-clock.ts'
 import { type Lyre, UsageError } from '../../src/index.ts'
-import { origins } from '../../src/node/origins.ts'
 import { BEAT_MS, type TabPost } from '../shared/exchange.ts'
 import { Guest } from './guest.ts'
 import { Refusal } from './refusal.ts'
@@ -34,7 +33,7 @@ export class Tabs {
 
   constructor({ clock, scene, lyre, peersMax }: TabsOptions) {
     this.#clock = clock
-    this.#keepMs = ((lyre && origins.get(lyre)?.settings.expiredTimeoutMs) ?? 0) + GRACE_MS
+    this.#keepMs = (lyre?.timeouts.expiredTimeoutMs ?? 0) + GRACE_MS
     this.#services = {
       scene,
       total: { bytes: 0 },

@@ -26,6 +26,8 @@ export interface ValueOptions {
   readonly group?: string | undefined
   /** How long others keep the value after this node is gone, in milliseconds, up to 7 days. Default: 0. */
   readonly keepMs?: number | undefined
+  /** How old the value is already, in milliseconds, if it was measured earlier or elsewhere. Default: 0. */
+  readonly ageMs?: number | undefined
 }
 
 /** A live value of this node. */
@@ -117,7 +119,7 @@ export class Values {
   }
 
   /** @throws UsageError if an argument is wrong or a limit is exceeded. */
-  set(key: string, value: unknown, { group, keepMs = 0 }: ValueOptions): void {
+  set(key: string, value: unknown, { group, keepMs = 0, ageMs = 0 }: ValueOptions): void {
     if (typeof key !== 'string' || key === '' || !fits(key, VALUE_KEY_BYTES_MAX)) {
       throw new UsageError(
         `the key of a value is a text of 1 to ${VALUE_KEY_BYTES_MAX} bytes of UTF-8`,
@@ -134,8 +136,11 @@ export class Values {
         `keepMs has to be from 0 to ${KEEP_MAX_MS} (7 days), not ${String(keepMs)}`,
       )
     }
+    if (!Number.isFinite(ageMs) || ageMs < 0) {
+      throw new UsageError(`ageMs has to be a number from 0, not ${String(ageMs)}`)
+    }
     const data = value === undefined ? undefined : encode(key, value)
-    const at = this.#node.clock.now()
+    const at = this.#node.clock.now() - ageMs
     const exceeded = this.#own.set(key, data && { data, group, keepMs: Math.round(keepMs), at })
     if (exceeded?.limit === 'count') {
       throw new UsageError(
@@ -196,11 +201,11 @@ export class Values {
     if (before.length === after.length && before.every((wish) => after.includes(wish))) return
     this.#shown = after
     const changes: ValueChange[] = []
-    for (const { peer, key, value } of this.#theirs.list(undefined, this.#node.clock.now())) {
-      const isShown = isWanted(after, key)
-      if (isShown === isWanted(before, key)) continue
-      if (isShown) changes.push({ peer, key, value, previous: undefined })
-      else changes.push({ peer, key, value: undefined, previous: value })
+    for (const { isOld: _, ...known } of this.#theirs.list(undefined, this.#node.clock.now())) {
+      const isShown = isWanted(after, known.key)
+      if (isShown === isWanted(before, known.key)) continue
+      if (isShown) changes.push({ ...known, previous: undefined })
+      else changes.push({ ...known, value: undefined, previous: known.value, ageMs: 0 })
     }
     this.#emit(changes)
   }
@@ -252,7 +257,7 @@ export class Values {
   }
 
   #send(uuid: Uuid): void {
-    for (const message of this.#own.take(uuid, this.#node.clock.now())) {
+    for (const message of this.#own.take(uuid, this.#node.clock.now(), { withScopes: true })) {
       this.#channel.send(uuid, message)
     }
   }

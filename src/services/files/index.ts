@@ -1,8 +1,7 @@
 // Exports of 'lyre/files': files for a group, on the disk of a node.
 
-import type { Disk } from '../../host.ts'
+import type { Disk, Host } from '../../host.ts'
 import type { Lyre } from '../../node/lyre.ts'
-import { origins } from '../../node/origins.ts'
 import { sha256 } from '../../system/hash.ts'
 import { systemHost } from '../../system/index.ts'
 import type { Offer } from './offer.ts'
@@ -59,13 +58,17 @@ export function offers(
  */
 export function updates(lyre: Lyre, group: string, options: UpdateOptions): Updates {
   const store = storeOf(lyre)
-  const host = store.disk === systemHost.disk ? systemHost : origins.get(lyre)?.host
+  const host = store.disk === systemHost.disk ? systemHost : hostOf(lyre)
   return new Updates({ store, storage: host?.storage }, lyre, group, options)
 }
 
 /** A node on a host without a disk, and a wrapper of a node that passes none on, use the disk of this machine. */
 function storeOf(lyre: Lyre): FileStore {
-  const origin = origins.get(lyre)
-  const disk: Disk | undefined = origin === undefined ? lyre.disk : origin.host.disk
+  const disk: Disk | undefined = (hostOf(lyre) ?? lyre).disk
   return createStore(disk ?? systemHost.disk, sha256)
+}
+
+/** Undefined for a wrapper of a node that does not pass it on. */
+function hostOf(lyre: Lyre): Host | undefined {
+  return lyre.host
 }

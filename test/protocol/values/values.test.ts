@@ -386,3 +386,35 @@ t.test('an owner that is told of no wishes sends everything (values.md 4.1)', as
   own.handleEnter(READER)
   t.ok(own.isPending(READER))
 })
+
+t.test('scopes name the groups of values before their message (values.md 5.1)', async (t) => {
+  const pair = new Pair()
+  pair.groups.add('X').add('Y')
+  pair.own.handleEnter(READER)
+  const groups = ['X', undefined, 'Y', 'X']
+  for (const [at, group] of groups.entries()) pair.set(`${at}`, at, group ? { group } : {})
+  const messages = pair.own.take(READER, 0, { withScopes: true })
+  t.same(messages.slice(0, -1), [Uint8Array.of(3, 1, 88, 0, 3), Uint8Array.of(3, 1, 89, 2)])
+  const changes = messages.flatMap((message) => pair.known.handleMessage(pair.peer, [message], 0))
+  t.same(
+    changes.map(({ group }) => group),
+    groups,
+  )
+})
+
+t.test('a scope applies only to the next message of its sender (values.md 5.2)', async (t) => {
+  const known = new PeerValues()
+  const entries = [{ key: 'a', data: encodeValue(1), ageMs: 0, keepMs: 0 }]
+  const groupFrom = (index: number) =>
+    known.handleMessage(peerOf(index), [encodeValues({ isAll: false, entries })], 0)[0]?.group
+  const scope = [Uint8Array.of(3, 1, 88, 0)]
+  known.handleMessage(peerOf(1), scope, 0)
+  t.same([groupFrom(2), groupFrom(1), groupFrom(1)], [undefined, 'X', undefined])
+  known.handleMessage(peerOf(1), scope, 0)
+  known.handleExit(peerOf(1), 0)
+  t.equal(groupFrom(1), undefined)
+  for (const wrong of [[3], [3, 0, 0], [3, 1, 88], [3, 1, 88, ...new Array(257).fill(0)]]) {
+    t.throws(() => known.handleMessage(peerOf(1), [Uint8Array.from(wrong)], 0), WireError)
+  }
+  t.throws(() => known.handleMessage(peerOf(1), [...scope, ...scope], 0), WireError)
+})

@@ -240,3 +240,27 @@ t.test('a value that waits behind a long queue is sent when the node stops', asy
   await simulation.run(1_000)
   t.same(known(bob), [['ada', 'state', 'off', 'old']])
 })
+
+t.test('a value arrives with its group, its keepMs and the age that its owner gave', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob', group: 'X' })
+  const [ada, bob] = nodes as [Lyre, Lyre]
+  const events: unknown[] = []
+  bob.on('value', ({ type: _, peer: __, ...event }) => events.push(event))
+  ada.values()
+  await simulation.run(2_000)
+  ada.set('a', 1, { group: 'X', keepMs: 5, ageMs: 60_000 })
+  await simulation.run(1_000)
+  t.match(bob.values(), [{ key: 'a', group: 'X', keepMs: 5 }])
+  t.equal(Math.round((bob.values()[0]?.ageMs ?? 0) / 1_000), 61)
+  ada.set('a', undefined)
+  ada.set('b', 2)
+  await simulation.run(1_000)
+  t.strictSame(events, [
+    { key: 'a', value: 1, previous: undefined, ageMs: 60_000, group: 'X', keepMs: 5 },
+    { key: 'a', value: undefined, previous: 1, ageMs: 0, group: 'X', keepMs: 5 },
+    { key: 'b', value: 2, previous: undefined, ageMs: 0, keepMs: 0 },
+  ])
+  for (const ageMs of [-1, Number.NaN, Number.POSITIVE_INFINITY, '5' as never]) {
+    t.throws(() => ada.set('a', 1, { ageMs }), /ageMs has to be a number from 0/)
+  }
+})

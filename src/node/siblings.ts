@@ -1,0 +1,148 @@
+// Siblings: nodes that another node creates in its process and its network. They meet the peers of that parent, and stop with it.
+
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import { NEVER } from '../../protocol/base/time.ts'
+import { UsageError } from '../errors.ts'
+import type { Clock, Host, Timer } from '../host.ts'
+import type { NetworkKey } from '../security/network-key.ts'
+import type { LyreOptions } from './options.ts'
+import type { Linger } from './pump.ts'
+import type { Settings } from './settings.ts'
+import type { SimulationHooks } from './simulation-hooks.ts'
+
+/** The options of createSibling(). The sibling has the interfaces, the key, the timeouts and the limits of its parent. */
+export interface SiblingOptions extends Pick<LyreOptions, 'name' | 'headers' | 'want'> {
+  /**
+   * Whether it sends no beacons and does not dial the other siblings, so that many siblings need few sockets. Default: false.
+   */
+  readonly lightweight?: boolean | undefined
+  /** A wrapper of `lyre.host`, for example one that holds back timers and data. Default: the host of the parent. */
+  readonly host?: Host | undefined
+}
+
+/** A node that can be dialled. */
+interface Address {
+  readonly uuid: Uuid
+  readonly endpoint: string | undefined
+}
+
+/** What the siblings need of their parent. */
+export interface ParentNode {
+  isStarted(): boolean
+  /** The parent and its peers. */
+  addresses(): readonly Address[]
+}
+
+/** What a parent needs of a sibling. */
+export interface SiblingNode {
+  readonly uuid: Uuid
+  readonly clock: Clock
+  readonly isLightweight: boolean
+  /** Dials a node, unless it is a peer already. */
+  meet(uuid: Uuid, endpoint: string): void
+  stop(linger: Linger): Promise<void>
+}
+
+/** How often a sibling looks for peers of its parent that it has lost. */
+const LOOK_INTERVAL_MS = 1_000
+
+const KEYS = ['name', 'headers', 'want', 'lightweight', 'host']
+
+/** The running siblings of one node. */
+export class Siblings {
+  readonly #parent: ParentNode
+  /** Each has a timer on its own clock, so that a sibling whose host sleeps dials nobody. */
+  readonly #running = new Map<Uuid, { readonly node: SiblingNode; readonly timer: Timer }>()
+  /** Calls of the parent's stop() that have not ended. */
+  #stopCount = 0
+
+  constructor(parent: ParentNode) {
+    this.#parent = parent
+  }
+
+  /** A sibling begins to start. @throws UsageError unless the parent runs. */
+  add(node: SiblingNode): void {
+    if (this.#stopCount > 0 || !this.#parent.isStarted()) {
+      throw new UsageError('a sibling runs only while its parent does: start the parent first')
+    }
+    if (this.#running.has(node.uuid)) return
+    this.#running.set(node.uuid, { node, timer: node.clock.timer(() => this.look(node)) })
+  }
+
+  /** A sibling has stopped, or its start has failed. */
+  delete({ uuid }: SiblingNode): void {
+    this.#running.get(uuid)?.timer.set(NEVER)
+    this.#running.delete(uuid)
+  }
+
+  /** Lets a sibling dial all nodes that it should know. */
+  look(node: SiblingNode): void {
+    this.#running.get(node.uuid)?.timer.set(node.clock.now() + LOOK_INTERVAL_MS)
+    for (const { uuid, endpoint } of this.#parent.addresses()) {
+      if (endpoint !== undefined && this.#meets(node, uuid)) node.meet(uuid, endpoint)
+    }
+  }
+
+  /** The parent has a new peer. */
+  handleEnter(uuid: Uuid): void {
+    for (const { node, timer } of this.#running.values()) {
+      if (this.#meets(node, uuid)) timer.set(node.clock.now())
+    }
+  }
+
+  /** Stops all siblings while the parent stops. */
+  async stopWith(parentStop: Promise<void>, linger: Linger): Promise<void> {
+    this.#stopCount++
+    try {
+      const stops = Array.from(this.#running.values(), ({ node }) => node.stop(linger))
+      await Promise.all([parentStop, ...stops])
+    } finally {
+      this.#stopCount--
+    }
+  }
+
+  #meets(node: SiblingNode, uuid: Uuid): boolean {
+    return uuid !== node.uuid && !(node.isLightweight && this.#running.has(uuid))
+  }
+}
+
+/**
+ * All options of a sibling.
+ * @param networkKey the key that the parent has read: its file may have changed since.
+ * @throws UsageError if an option is unknown, or `lightweight` is wrong.
+ */
+export function optionsOfSibling(
+  options: SiblingOptions,
+  parent: Settings,
+  networkKey: NetworkKey | undefined,
+): LyreOptions {
+  for (const key of Object.keys(options)) {
+    if (KEYS.includes(key)) continue
+    throw new UsageError(`a sibling has no option ${key}; the options are ${KEYS.join(', ')}`)
+  }
+  const { name, headers, want, lightweight = false } = options
+  if (typeof lightweight !== 'boolean') {
+    throw new UsageError(`lightweight has to be a boolean, not ${String(lightweight)}`)
+  }
+  const { interfaces, ipv6, beaconPort, beaconIntervalMs, mailboxPorts } = parent
+  const { evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs, limits } = parent
+  return {
+    ...{ name, headers, want, networkKey, ipv6, beaconPort, beaconIntervalMs },
+    ...{ evasiveTimeoutMs, silentTimeoutMs, expiredTimeoutMs, limits },
+    beacon: parent.beacon && !lightweight,
+    interface: interfaces,
+    // A single port is taken by the parent.
+    mailboxPort: mailboxPorts.from < mailboxPorts.to ? mailboxPorts : undefined,
+  }
+}
+
+/** In a simulation, a sibling is a part of its parent's program, and has no history of its own. */
+export function hooksOfSibling(parent: SimulationHooks): SimulationHooks {
+  return {
+    createMesh: (options, handlers) => parent.createMesh(options, handlers),
+    handleWake: () => parent.handleWake(),
+    handleAction() {},
+    handleEvent() {},
+    handleTold() {},
+  }
+}
