@@ -1,0 +1,79 @@
+// What a bridge knows of a linked site: its status, and the status and the info of each node, within a limit.
+// Spec: sites.md.
+
+import { type Body, decodeInfo, isOnline, type NodeInfo, ONLINE_MS } from './payloads.ts'
+
+/** The memory for the statuses and infos of one site. It is enough for some thousand nodes. */
+export const ROSTER_BYTES_MAX = 2_097_152
+/** What each node takes beside its name and its info, about. */
+const NODE_BYTES = 512
+
+/** What the `online` of a site tells. */
+export interface SiteStatus {
+  /** How long it stays true. */
+  readonly leftMs: number
+  /** The time of day at its bridge now, if it says so. */
+  readonly wall: number | undefined
+}
+
+/** Reads the status of a site (sites.md 3.2, 3.3). Undefined unless it is online. */
+export function decodeSiteStatus(body: Body): SiteStatus | undefined {
+  if (!isOnline(body)) return undefined
+  const { messageExpiryInterval = ONLINE_MS, userProperties } = body.properties ?? {}
+  const leftMs = Math.min(1_000 * messageExpiryInterval, ONLINE_MS)
+  const sentAt = Number(userProperties?.['sent-at'])
+  return { leftMs, wall: Number.isFinite(sentAt) ? sentAt + ONLINE_MS - leftMs : undefined }
+}
+
+interface Entry {
+  readonly isOnline: boolean
+  readonly info: NodeInfo | undefined
+  readonly infoBytes: number
+}
+
+const UNKNOWN: Entry = { isOnline: false, info: undefined, infoBytes: 0 }
+
+/** The nodes of one site. Their statuses and infos arrive in any order. */
+export class SiteRoster {
+  readonly #entries = new Map<string, Entry>()
+  #bytes = 0
+
+  /** The names of all nodes, also of those that are offline. */
+  names(): string[] {
+    return [...this.#entries.keys()]
+  }
+
+  /** The last info of a node, also if it is offline. */
+  infoOf(node: string): NodeInfo | undefined {
+    return this.#entries.get(node)?.info
+  }
+
+  isOnline(node: string): boolean {
+    return this.#entries.get(node)?.isOnline === true
+  }
+
+  /** @returns false if there is no room for the node (sites.md 3.7). */
+  handleStatus(node: string, body: Body): boolean {
+    return this.#change(node, { isOnline: isOnline(body) })
+  }
+
+  /** @returns false if there is no room for the info. @throws WireError if it is broken; then nothing has changed. */
+  handleInfo(node: string, body: Body): boolean {
+    return this.#change(node, { info: decodeInfo(body), infoBytes: body.payload.length })
+  }
+
+  #change(node: string, change: Partial<Entry>): boolean {
+    const former = this.#entries.get(node) ?? UNKNOWN
+    const entry = { ...former, ...change }
+    const bytes = this.#bytes - bytesOf(node, former) + bytesOf(node, entry)
+    if (bytes > ROSTER_BYTES_MAX) return false
+    this.#bytes = bytes
+    if (bytesOf(node, entry) === 0) this.#entries.delete(node)
+    else this.#entries.set(node, entry)
+    return true
+  }
+}
+
+function bytesOf(node: string, { isOnline, info, infoBytes }: Entry): number {
+  return isOnline || info !== undefined ? NODE_BYTES + 2 * node.length + infoBytes : 0
+}

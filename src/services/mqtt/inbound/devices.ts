@@ -1,0 +1,104 @@
+// Devices on the broker, as peers with values.
+// Spec: sites.md.
+
+import { type DeviceReport, decodeReport, deviceOf } from '../../../../protocol/mqtt/devices.ts'
+import type { Message, Session } from '../session.ts'
+import type { Proxies } from './proxies.ts'
+import type { ProxyNode } from './proxy-node.ts'
+
+/** The name of the proxy for inbound shouts, and the first part of the names of devices. */
+export const BROKER_NAME = 'mqtt'
+/** How many names of absent devices are kept while the stored messages arrive. */
+const ABSENT_MAX = 4_096
+/** After this many refused fields of a message, its further new fields are not tried: each refusal takes time. */
+const REFUSED_MAX = 8
+
+interface Device {
+  readonly proxy: ProxyNode
+  /** The topic that has set each key. */
+  readonly topics: Map<string, string>
+  cancelTimeout: () => void
+}
+
+/** The devices of one session. */
+export class Devices {
+  readonly #session: Session
+  readonly #proxies: Proxies
+  readonly #devices = new Map<string, Device>()
+  /** The devices that are offline, until all stored messages have arrived. Those come in any order (sites.md 4.5). */
+  #absent: Set<string> | undefined = new Set()
+
+  constructor(session: Session, proxies: Proxies) {
+    this.#session = session
+    this.#proxies = proxies
+  }
+
+  start(): void {
+    const session = this.#session
+    for (const filter of session.settings.devices) {
+      session.subscribe(filter, { retained: true }, (message) => this.#read(filter, message))
+    }
+    session.signal.addEventListener('abort', () => {
+      for (const name of this.#devices.keys()) this.#remove(name)
+    })
+    void session.settled().then(() => {
+      this.#absent = undefined
+      for (const { proxy } of this.#devices.values()) proxy.start()
+    })
+  }
+
+  #read(filter: string, { topic, payload, isStored }: Message): void {
+    const name = `${BROKER_NAME}/${deviceOf(filter, topic)}`
+    const report = decodeReport(topic, payload)
+    if (report.type === 'cleared') this.#clear(name, topic)
+    else if (report.type === 'offline') {
+      this.#remove(name)
+      if (this.#absent && this.#absent.size < ABSENT_MAX) this.#absent.add(name.slice(0, 256))
+    } else if (!(isStored && this.#absent?.has(name))) this.#update(name, topic, report)
+  }
+
+  #update(name: string, topic: string, { values }: DeviceReport): void {
+    if (this.#devices.get(name)?.proxy.isLeaving) this.#remove(name)
+    const device = this.#devices.get(name) ?? this.#add(name)
+    if (device === undefined) return
+    const { lyre, settings } = this.#session
+    device.cancelTimeout()
+    device.cancelTimeout = lyre.clock.schedule(settings.deviceTimeoutMs, () => this.#remove(name))
+    let refusedCount = 0
+    for (const [key, value] of values) {
+      if (refusedCount >= REFUSED_MAX && !device.topics.has(key)) continue
+      if (device.proxy.set(key, { value })) device.topics.set(key, topic)
+      else {
+        device.topics.delete(key)
+        refusedCount++
+      }
+    }
+  }
+
+  #add(name: string): Device | undefined {
+    const proxy = this.#proxies.create(name)
+    if (proxy === undefined) return undefined
+    const device = { proxy, topics: new Map(), cancelTimeout() {} }
+    this.#devices.set(name, device)
+    if (this.#absent === undefined) proxy.start()
+    return device
+  }
+
+  #clear(name: string, topic: string): void {
+    const device = this.#devices.get(name)
+    if (device === undefined) return
+    for (const [key, from] of device.topics) {
+      if (from !== topic) continue
+      device.proxy.set(key, { value: undefined })
+      device.topics.delete(key)
+    }
+    if (device.topics.size === 0) this.#remove(name)
+  }
+
+  #remove(name: string): void {
+    const device = this.#devices.get(name)
+    this.#devices.delete(name)
+    device?.cancelTimeout()
+    device?.proxy.leave()
+  }
+}

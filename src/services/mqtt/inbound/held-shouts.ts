@@ -1,0 +1,84 @@
+// Shouts that wait for their proxy to meet its peers.
+// Spec: sites.md.
+
+import type { Frames } from '../../../../protocol/zre/zre.ts'
+import type { Session } from '../session.ts'
+
+/** How long a shout waits at most (sites.md 1.3). */
+export const HOLD_MS = 2_000
+/** The memory for all shouts that wait. */
+const HELD_BYTES_MAX = 8_388_608
+/** What each shout and each frame takes beside its content, about. */
+const OVERHEAD_BYTES = 128
+/** What each name takes beside its characters: its list and its timer. */
+const NAME_BYTES = 1_024
+
+/** A shout from the broker. */
+export interface Shout {
+  readonly group: string
+  readonly content: Frames
+}
+
+interface Line {
+  readonly shouts: Shout[]
+  readonly cancel: () => void
+  bytes: number
+}
+
+/** The waiting shouts of one session, by the name of their proxy. */
+export class HeldShouts {
+  readonly #session: Session
+  readonly #late: (name: string) => void
+  readonly #lines = new Map<string, Line>()
+  #bytes = 0
+
+  /** @param late is called when the first shout of a name has waited for HOLD_MS. It has to call take(). */
+  constructor(session: Session, late: (name: string) => void) {
+    this.#session = session
+    this.#late = late
+  }
+
+  has(name: string): boolean {
+    return this.#lines.has(name)
+  }
+
+  names(): string[] {
+    return [...this.#lines.keys()]
+  }
+
+  add(name: string, { group, content }: Shout): void {
+    if (this.#bytes >= HELD_BYTES_MAX) {
+      const text = `shouts of ${name} were dropped: more than 8 MiB of shouts wait for new proxies to connect`
+      this.#session.warn('mqtt-dropped', text, 'held shouts')
+      return
+    }
+    const line = this.#lines.get(name) ?? this.#open(name)
+    // A view would keep all that was read with it in memory.
+    line.shouts.push({ group, content: content.map((frame) => new Uint8Array(frame)) })
+    const bytes = content.reduce((sum, { length }) => sum + length + OVERHEAD_BYTES, OVERHEAD_BYTES)
+    this.#weigh(line, bytes)
+  }
+
+  /** Removes the shouts of a name. @returns them in their order. */
+  take(name: string): readonly Shout[] {
+    const line = this.#lines.get(name)
+    if (line === undefined) return []
+    this.#lines.delete(name)
+    this.#bytes -= line.bytes
+    line.cancel()
+    return line.shouts
+  }
+
+  #open(name: string): Line {
+    const cancel = this.#session.lyre.clock.schedule(HOLD_MS, () => this.#late(name))
+    const line = { shouts: [], cancel, bytes: 0 }
+    this.#lines.set(name, line)
+    this.#weigh(line, NAME_BYTES + 2 * name.length)
+    return line
+  }
+
+  #weigh(line: Line, bytes: number): void {
+    line.bytes += bytes
+    this.#bytes += bytes
+  }
+}

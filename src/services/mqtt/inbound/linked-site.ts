@@ -1,0 +1,174 @@
+// One linked site: whether it is online, and which of its nodes appear here.
+// Spec: sites.md.
+
+import { decodeShout, type NodeInfo } from '../../../../protocol/mqtt/payloads.ts'
+import { decodeSiteStatus, SiteRoster, type SiteStatus } from '../../../../protocol/mqtt/sites.ts'
+import { ANY, parseTopic, topicOf } from '../../../../protocol/mqtt/topics.ts'
+import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import type { Message, Session } from '../session.ts'
+import type { Neighbours } from './neighbours.ts'
+import type { Proxies } from './proxies.ts'
+import type { RemoteCalls } from './remote-calls.ts'
+import { RemoteNode } from './remote-node.ts'
+
+/** What all linked sites of a session use. */
+export interface SharedBySites {
+  readonly proxies: Proxies
+  readonly calls: RemoteCalls
+  readonly neighbours: Neighbours
+}
+
+/** How much later than another bridge on the same network this one may see a node enter or exit (sites.md 5.2). */
+const DOUBT_MS = 5_000
+
+/** A site that this bridge links, for one session. */
+export class LinkedSite {
+  readonly #session: Session
+  readonly #site: string
+  readonly #shared: SharedBySites
+  readonly #roster = new SiteRoster()
+  readonly #present = new Map<string, RemoteNode>()
+  /** The nodes that are in the local network, or have a proxy of another site there. */
+  readonly #local = new Set<string>()
+  /** The nodes that may be local, each with the function that ends its timer. */
+  readonly #doubtful = new Map<string, () => void>()
+  #isOnline = false
+  /** From our monotonic clock to the time of day at the bridge of the site. */
+  #wallOffsetMs = 0
+  #cancelExpiry = (): void => {}
+
+  constructor(session: Session, site: string, shared: SharedBySites) {
+    this.#session = session
+    this.#site = site
+    this.#shared = shared
+  }
+
+  start(): void {
+    const [session, site] = [this.#session, this.#site]
+    for (const kind of ['info', 'status'] as const) {
+      const filter = topicOf({ kind, site, node: ANY })
+      session.subscribe(filter, { retained: true }, (message) => this.#readNode(message))
+    }
+    session.subscribe(topicOf({ kind: 'site-status', site }), { retained: true }, (message) => {
+      this.#setStatus(decodeSiteStatus(message))
+    })
+    for (const group of session.settings.groups) {
+      const filter = topicOf({ kind: 'shout', site, node: ANY, group })
+      session.subscribe(filter, { retained: false }, (message) => this.#readShout(message))
+    }
+    this.#shared.proxies.onRoom(() => this.#reviewAbsent())
+    this.#shared.neighbours.onChange((peer) => this.#handlePeer(peer))
+    session.signal.addEventListener('abort', () => this.#setStatus(undefined))
+  }
+
+  /** `online` ends by itself, because a broker that has crashed sends no will (sites.md 3.2). */
+  #setStatus(status: SiteStatus | undefined): void {
+    this.#cancelExpiry()
+    const isOnline = status !== undefined
+    if (isOnline) {
+      const { clock } = this.#session.lyre
+      this.#cancelExpiry = clock.schedule(status.leftMs, () => this.#setStatus(undefined))
+      this.#wallOffsetMs = (status.wall ?? clock.wall()) - clock.now()
+    }
+    if (isOnline === this.#isOnline) return
+    this.#isOnline = isOnline
+    for (const node of this.#roster.names()) this.#classify(node)
+    for (const node of this.#roster.names()) this.#review(node)
+  }
+
+  #readNode(message: Message): void {
+    const topic = parseTopic(message.topic)
+    if (topic?.kind !== 'status' && topic?.kind !== 'info') return
+    const { node, kind } = topic
+    const roster = this.#roster
+    if (!(kind === 'info' ? roster.handleInfo(node, message) : roster.handleStatus(node, message))) {
+      const text = `some nodes of the site ${this.#site} do not appear, because the broker keeps too many: remove former ones with --forget`
+      this.#session.warn('mqtt-limit', text)
+    }
+    this.#review(node)
+  }
+
+  #readShout(message: Message): void {
+    const topic = parseTopic(message.topic)
+    if (topic?.kind !== 'shout') return
+    const { node, group } = topic
+    const { proxies, neighbours } = this.#shared
+    if (this.#local.has(node) || this.#doubtful.has(node)) return
+    const name = this.#nameOf(node)
+    const uuid = this.#present.get(node)?.origin.uuid
+    if (uuid !== undefined && !neighbours.speaksFor(name, uuid, group)) return
+    proxies.shout(name, { group, content: decodeShout(message) })
+  }
+
+  #handlePeer({ uuid, name }: Peer): void {
+    for (const node of this.#roster.names()) {
+      if (this.#roster.infoOf(node)?.uuid === uuid || this.#nameOf(node) === name) this.#review(node)
+    }
+  }
+
+  #reviewAbsent(): void {
+    for (const node of this.#roster.names()) {
+      if (this.#roster.isOnline(node) && this.#present.get(node)?.proxy.isLeaving !== false) {
+        this.#review(node)
+      }
+    }
+  }
+
+  /** Notes whether a node is local. */
+  #classify(node: string): void {
+    const { neighbours } = this.#shared
+    const uuid = this.#roster.infoOf(node)?.uuid
+    if (uuid && (neighbours.isLocal(uuid) || neighbours.isProxied(this.#nameOf(node)))) {
+      this.#local.add(node)
+    } else this.#local.delete(node)
+  }
+
+  /** Lets the proxy of a node enter, change or exit (sites.md 3.1). */
+  #review(node: string, { isCertain = false } = {}): void {
+    const hasNeighbours = this.#local.size > 0
+    this.#classify(node)
+    const isLocal = this.#local.has(node)
+    const isWanted = this.#isOnline && this.#roster.isOnline(node) && !isLocal
+    const info = isWanted ? this.#roster.infoOf(node) : undefined
+    if (isLocal) this.#shared.proxies.discard(this.#nameOf(node))
+    const remote = this.#present.get(node)
+    if (remote && (remote.origin.uuid !== info?.uuid || remote.proxy.isLeaving)) this.#remove(remote)
+    if (info === undefined || isCertain) {
+      this.#doubtful.get(node)?.()
+      this.#doubtful.delete(node)
+    }
+    if (info === undefined || this.#doubtful.has(node)) return
+    if (this.#present.has(node)) this.#present.get(node)?.update(info)
+    else if (hasNeighbours && !isCertain) this.#doubt(node)
+    else this.#add(node, info)
+  }
+
+  #doubt(node: string): void {
+    const decide = () => this.#review(node, { isCertain: true })
+    this.#doubtful.set(node, this.#session.lyre.clock.schedule(DOUBT_MS, decide))
+    this.#shared.proxies.discard(this.#nameOf(node))
+  }
+
+  #add(node: string, info: NodeInfo): void {
+    const { proxies, calls } = this.#shared
+    const proxy = proxies.create(this.#nameOf(node))
+    if (proxy === undefined) return
+    const wall = () => this.#session.lyre.clock.now() + this.#wallOffsetMs
+    const origin = { site: this.#site, node, uuid: info.uuid, wall }
+    const remote = new RemoteNode(this.#session, proxy, calls, origin)
+    this.#present.set(node, remote)
+    remote.update(info)
+    proxy.start()
+  }
+
+  #remove(remote: RemoteNode): void {
+    const { node, uuid } = remote.origin
+    this.#present.delete(node)
+    this.#shared.neighbours.handleGone(this.#nameOf(node), uuid)
+    remote.leave()
+  }
+
+  #nameOf(node: string): string {
+    return `${this.#site}/${node}`
+  }
+}

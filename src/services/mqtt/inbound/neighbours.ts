@@ -1,0 +1,58 @@
+// Finds out whether a node of a linked site is here already, because sites share a network.
+// Spec: sites.md.
+
+import type { Uuid } from '../../../../protocol/base/bytes.ts'
+import { BRIDGED_HEADER } from '../../../../protocol/mqtt/topics.ts'
+import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import type { Session } from '../session.ts'
+
+/** The local network, and the other linked sites, as one linked site sees them. */
+export class Neighbours {
+  readonly #session: Session
+  readonly #listeners: ((peer: Peer) => void)[] = []
+  /** For each node that shouts, the proxy that passes on each group. */
+  readonly #speakers = new Map<Uuid, Map<string, string>>()
+
+  constructor(session: Session) {
+    this.#session = session
+    const { lyre, signal } = session
+    const tell = ({ peer }: { readonly peer: Peer }) => {
+      if (peer.headers[BRIDGED_HEADER] === session.settings.site) return
+      for (const listener of this.#listeners) listener(peer)
+    }
+    lyre.on('enter', tell).on('exit', tell)
+    signal.addEventListener('abort', () => lyre.off('enter', tell).off('exit', tell))
+  }
+
+  /** Calls back when a peer enters or exits, except a proxy of this site. */
+  onChange(listener: (peer: Peer) => void): void {
+    this.#listeners.push(listener)
+  }
+
+  /** Whether this node is in the local network (sites.md 5.1). */
+  isLocal(uuid: Uuid): boolean {
+    const { lyre } = this.#session
+    return uuid === lyre.uuid || lyre.peer(uuid) !== undefined
+  }
+
+  /** Whether the bridge of another site has a proxy with this name here, and goes first (sites.md 5.3). */
+  isProxied(name: string): boolean {
+    const { lyre, settings } = this.#session
+    const siteOf = ({ headers }: Peer) => headers[BRIDGED_HEADER] ?? settings.site
+    return lyre.peersByName(name).some((peer) => siteOf(peer) < settings.site)
+  }
+
+  /** Whether the proxy `name` passes on this shout. Two linked sites on one network both export it (sites.md 5.4). */
+  speaksFor(name: string, uuid: Uuid, group: string): boolean {
+    const speakers = this.#speakers.get(uuid) ?? new Map<string, string>()
+    if (!speakers.has(group)) this.#speakers.set(uuid, speakers.set(group, name))
+    return speakers.get(group) === name
+  }
+
+  /** The proxy `name` no longer stands for this node. */
+  handleGone(name: string, uuid: Uuid): void {
+    const speakers = this.#speakers.get(uuid)
+    for (const [group, speaker] of speakers ?? []) if (speaker === name) speakers?.delete(group)
+    if (speakers?.size === 0) this.#speakers.delete(uuid)
+  }
+}

@@ -1,0 +1,94 @@
+// The proxies of one session: their names, their limit, and the way of a shout to its proxy.
+// Spec: sites.md.
+
+import { fits, TEXT_BYTES_MAX } from '../../../../protocol/zre/zre.ts'
+import type { Session } from '../session.ts'
+import { HeldShouts, type Shout } from './held-shouts.ts'
+import { ProxyNode } from './proxy-node.ts'
+
+/** All proxies of a session. They exit when it ends. */
+export class Proxies {
+  readonly #session: Session
+  readonly #held: HeldShouts
+  /** The latest proxy of each name, until it has stopped. */
+  readonly #byName = new Map<string, ProxyNode>()
+  /** The names that count for `proxiesMax`. */
+  readonly #counted = new Set<string>()
+  readonly #listeners: (() => void)[] = []
+
+  constructor(session: Session) {
+    this.#session = session
+    this.#held = new HeldShouts(session, (name) => this.#handleLate(name))
+    const labels = { site: session.settings.site }
+    const removeMetrics = session.lyre.addMetrics(() => ({
+      lyre_mqtt_proxies: [{ labels, value: this.#counted.size }],
+    }))
+    session.signal.addEventListener('abort', () => {
+      removeMetrics()
+      for (const name of this.#held.names()) if (!this.#byName.has(name)) this.#held.take(name)
+      for (const proxy of this.#byName.values()) proxy.leave()
+    })
+  }
+
+  /** Whether a proxy has this name and is not leaving. */
+  has(name: string): boolean {
+    return this.#byName.get(name)?.isLeaving === false
+  }
+
+  /**
+   * Creates a proxy. It enters when you call its start().
+   * @returns undefined, after a warning, if the name is taken or too long, or if there are too many (sites.md 1.5).
+   */
+  create(name: string, { isCounted = true } = {}): ProxyNode | undefined {
+    const session = this.#session
+    const { proxiesMax } = session.settings
+    const former = this.#byName.get(name)
+    if (session.signal.aborted) return undefined
+    if (this.has(name) || !fits(name, TEXT_BYTES_MAX)) {
+      const problem = this.has(name) ? 'is taken' : `has more than ${TEXT_BYTES_MAX} bytes`
+      const text = `${name.slice(0, TEXT_BYTES_MAX)} does not appear, because its name ${problem}: rename it`
+      session.warn('mqtt-skipped', text)
+      return undefined
+    }
+    if (isCounted && former === undefined && this.#counted.size >= proxiesMax) {
+      const text = `${name} does not appear, because ${proxiesMax} devices and nodes of other sites are here already: raise proxiesMax (--proxies-max)`
+      session.warn('mqtt-limit', text, 'proxiesMax')
+      return undefined
+    }
+    const proxy = new ProxyNode(session, name, { held: this.#held, vacated: former?.gone })
+    this.#byName.set(name, proxy)
+    if (isCounted) this.#counted.add(name)
+    void proxy.gone.then(() => {
+      if (this.#byName.get(name) !== proxy) return
+      this.#byName.delete(name)
+      this.#counted.delete(name)
+      if (session.signal.aborted) this.#held.take(name)
+      else for (const listener of this.#listeners) listener()
+    })
+    return proxy
+  }
+
+  /** Calls back after a proxy has stopped, so that another one has room. */
+  onRoom(listener: () => void): void {
+    this.#listeners.push(listener)
+  }
+
+  /** Passes a shout to the proxy with this name. It waits if there is none yet: a shout can overtake the status of its node. */
+  shout(name: string, shout: Shout): void {
+    const proxy = this.#byName.get(name)
+    if (proxy === undefined || proxy.isLeaving) this.#held.add(name, shout)
+    else proxy.shout(shout)
+  }
+
+  /** Drops the shouts that wait for this name, because they have arrived in another way. */
+  discard(name: string): void {
+    this.#held.take(name)
+  }
+
+  #handleLate(name: string): void {
+    if (this.#byName.get(name)?.release()) return
+    const { length } = this.#held.take(name)
+    const text = `shouts of ${name} were dropped (${length}), because it does not appear here`
+    this.#session.warn('mqtt-dropped', text, `shouts of ${name}`)
+  }
+}

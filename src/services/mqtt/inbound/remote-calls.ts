@@ -1,0 +1,78 @@
+// Calls that proxies pass on to the nodes of linked sites, and the answers that come back.
+// Spec: sites.md.
+
+import { bytesToUuid, fromUtf8, NO_BYTES, utf8 } from '../../../../protocol/base/bytes.ts'
+import {
+  type Body,
+  CALL_MS,
+  decodeAnswer,
+  encodeCall,
+  PAYLOAD_BYTES_MAX,
+} from '../../../../protocol/mqtt/payloads.ts'
+import { topicOf } from '../../../../protocol/mqtt/topics.ts'
+import { CallError } from '../../calls/index.ts'
+import type { Session } from '../session.ts'
+
+/** The open calls of one session. */
+export class RemoteCalls {
+  readonly #session: Session
+  readonly #responseTopic: string
+  readonly #open = new Map<string, (answer: Body) => void>()
+  #count = 0
+
+  constructor(session: Session) {
+    this.#session = session
+    const id = bytesToUuid(session.lyre.randomBytes(16))
+    this.#responseTopic = topicOf({ kind: 'reply', site: session.settings.site, id })
+    session.subscribe(this.#responseTopic, { retained: false }, (message) => {
+      this.#open.get(fromUtf8(message.properties?.correlationData ?? NO_BYTES))?.(message)
+    })
+  }
+
+  /**
+   * Calls the method of a topic, and waits for its answer (sites.md 3.5, 3.6).
+   * @param signal cancels the call. It is aborted when the caller gives up, and when the proxy stops.
+   * @throws CallError with the code and the message that the other site answers.
+   */
+  async call(topic: string, args: readonly unknown[], signal: AbortSignal): Promise<unknown> {
+    const session = this.#session
+    const id = `${++this.#count}`
+    const address = { responseTopic: this.#responseTopic, correlationData: utf8(id) }
+    const { payload, properties } = encodeArguments(args)
+    if (!session.publish(topic, { payload, properties: { ...properties, ...address } })) {
+      throw new CallError('busy', 'the broker is not connected or too slow, so the call has not run')
+    }
+    const body = await new Promise<Body | undefined>((resolve) => {
+      this.#open.set(id, resolve)
+      signal.addEventListener('abort', () => resolve(undefined))
+    })
+    this.#open.delete(id)
+    if (body !== undefined) return resultOf(body)
+    session.publish(topic, { payload: NO_BYTES, properties: address })
+    throw signal.reason
+  }
+}
+
+function encodeArguments(args: readonly unknown[]): Body {
+  // JSON would turn an argument that the caller left out into null.
+  const given = args.slice(0, args.findLastIndex((argument) => argument !== undefined) + 1)
+  try {
+    const body = encodeCall({ args: given, timeoutMs: CALL_MS.max })
+    if (body.payload.length <= PAYLOAD_BYTES_MAX) return body
+    throw new RangeError(`they have ${body.payload.length} bytes, of at most ${PAYLOAD_BYTES_MAX}`)
+  } catch (error) {
+    const reason = (error as Error).message
+    throw new CallError('arguments', `the arguments cannot cross the broker: ${reason}`)
+  }
+}
+
+function resultOf(body: Body): unknown {
+  let answer: ReturnType<typeof decodeAnswer>
+  try {
+    answer = decodeAnswer(body)
+  } catch (error) {
+    throw new CallError('result', `the answer from the broker is broken: ${(error as Error).message}`)
+  }
+  if ('error' in answer) throw new CallError(answer.error.code, answer.error.message)
+  return answer.result
+}

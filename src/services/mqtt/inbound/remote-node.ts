@@ -1,0 +1,93 @@
+// The proxy of one node of a linked site: its values, its groups and its services.
+// Spec: sites.md.
+
+import type { Uuid } from '../../../../protocol/base/bytes.ts'
+import { decodeValue, type NodeInfo } from '../../../../protocol/mqtt/payloads.ts'
+import { ANY, parseTopic, topicOf } from '../../../../protocol/mqtt/topics.ts'
+import { UsageError } from '../../../errors.ts'
+import { callContext, defineService, type Serving, serve } from '../../calls/index.ts'
+import type { Session } from '../session.ts'
+import type { ProxyNode } from './proxy-node.ts'
+import type { RemoteCalls } from './remote-calls.ts'
+
+/** Which node a proxy stands for. */
+export interface Origin {
+  readonly site: string
+  readonly node: string
+  readonly uuid: Uuid
+  /** The time of day at its bridge, which may differ from ours by years. */
+  wall(): number
+}
+
+/** A node of a linked site while it appears here. */
+export class RemoteNode {
+  readonly origin: Origin
+  readonly proxy: ProxyNode
+  readonly #session: Session
+  readonly #calls: RemoteCalls
+  readonly #unsubscribe: () => void
+  /** By the name at the other site. `methods` is their list as JSON. */
+  readonly #services = new Map<string, { readonly methods: string; readonly serving: Serving }>()
+
+  /** Subscribes to the values of this node alone, so that absent nodes cost no memory and no traffic (sites.md 3.7). */
+  constructor(session: Session, proxy: ProxyNode, calls: RemoteCalls, origin: Origin) {
+    this.origin = origin
+    this.proxy = proxy
+    this.#session = session
+    this.#calls = calls
+    const filter = topicOf({ kind: 'value', site: origin.site, node: origin.node, key: ANY })
+    this.#unsubscribe = session.subscribe(filter, { retained: true }, (message) => {
+      const topic = parseTopic(message.topic)
+      if (topic?.kind !== 'value') return
+      const wall = message.isStored ? origin.wall() : undefined
+      proxy.set(topic.key, decodeValue(message, wall) ?? { value: undefined })
+    })
+  }
+
+  /** Follows the groups and the methods of the node. */
+  update({ groups, methods }: NodeInfo): void {
+    const { lyre } = this.proxy
+    for (const group of this.#session.settings.groups) {
+      if (groups.includes(group)) lyre.join(group)
+      else lyre.leave(group)
+    }
+    for (const [service, served] of this.#services) {
+      if (Object.hasOwn(methods, service) && JSON.stringify(methods[service]) === served.methods) {
+        continue
+      }
+      served.serving.stop()
+      this.#services.delete(service)
+    }
+    for (const [service, names] of Object.entries(methods)) {
+      if (!this.#services.has(service)) this.#serve(service, names)
+    }
+  }
+
+  leave(): void {
+    this.#unsubscribe()
+    this.proxy.leave()
+  }
+
+  /** The name of the site comes first, so that a call of a local service never goes to another site (sites.md 3.4). */
+  #serve(service: string, names: readonly string[]): void {
+    const { site, node } = this.origin
+    const { lyre } = this.proxy
+    const handlerOf = (method: string) => {
+      return (...args: unknown[]) => {
+        const topic = topicOf({ kind: 'call', site, node, service, method })
+        return this.#calls.call(topic, args, callContext().signal)
+      }
+    }
+    const handlers = Object.fromEntries(names.map((method) => [method, handlerOf(method)]))
+    try {
+      const definition = defineService<typeof handlers>(`${site}/${service}`)
+      // The caller gets each error, and the other site reports those of its handlers.
+      const serving = serve(lyre, definition, handlers, { onError() {} })
+      this.#services.set(service, { methods: JSON.stringify(names), serving })
+    } catch (error) {
+      if (!(error instanceof UsageError)) throw error
+      const text = `${lyre.name} lacks the service ${service.slice(0, 255)}: ${error.message}`
+      this.#session.warn('mqtt-skipped', text, `services of ${lyre.name}`)
+    }
+  }
+}
