@@ -1,0 +1,188 @@
+// Decides which entities Home Assistant gets for the values of a node, and how it reads their states.
+// Spec: home-assistant.md 2.
+
+import { utf8 } from '../base/bytes.ts'
+import { WireError } from '../base/errors.ts'
+import { isObject } from '../base/plain-data.ts'
+import { type Hint, type Platform, readHint } from './home-assistant-hints.ts'
+import type { NodeInfo } from './payloads.ts'
+import { HOME_ASSISTANT, topicOf } from './topics.ts'
+
+/** A node as Home Assistant gets to know it. */
+export interface DescribedNode extends Pick<NodeInfo, 'methods'> {
+  readonly site: string
+  readonly name: string
+  /** Its listed values by key. */
+  readonly values: ReadonlyMap<string, { readonly value: unknown }>
+  /** Its values below `homeassistant/`, by the rest of their keys. */
+  readonly hints: ReadonlyMap<string, unknown>
+}
+
+/** The configuration of an entity, except its `unique_id`. */
+export interface Entity {
+  readonly platform: Platform
+  readonly [option: string]: unknown
+}
+
+/** What a node says about its entities now. Their ids are the results of idOf(). */
+export interface Description {
+  readonly entities: Map<string, Entity>
+  /** The entities that a hint hides. */
+  readonly hidden: Set<string>
+  /** The entities that are still wanted, although the node does not describe them now. */
+  readonly held: Set<string>
+  /** A sentence for each hint that does not work. */
+  readonly problems: string[]
+}
+
+/** A value, or a field of one, that can be the state of an entity. */
+interface Source {
+  readonly key: string
+  readonly field?: string
+  readonly value: unknown
+}
+
+/** Home Assistant refuses longer states. */
+const STATE_LENGTH_MAX = 255
+const SLUG_LENGTH_MAX = 24
+
+/** An id in the characters that Home Assistant allows. Its hash, FNV-1a of 64 bits, tells names apart that look alike in them. */
+export function idOf(...names: readonly string[]): string {
+  const step = (hash: bigint, byte: number) =>
+    BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n)
+  const hash = utf8(JSON.stringify(names)).reduce(step, 0xcbf29ce484222325n)
+  const slugs = names.map((name) => name.replace(/\W+/g, '_').slice(0, SLUG_LENGTH_MAX))
+  return [...slugs, hash.toString(16).padStart(16, '0')].join('_')
+}
+
+/** The entities of a node. */
+export function describe(node: DescribedNode): Description {
+  const found: Description = {
+    entities: new Map(),
+    hidden: new Set(),
+    held: new Set(),
+    problems: [],
+  }
+  for (const source of sourcesOf(node)) {
+    const { key, value } = source
+    const path = pathOf(source)
+    const id = idOf(path)
+    const given = node.hints.get(path)
+    if (given === false || node.hints.get(key) === false) {
+      found.hidden.add(id)
+      continue
+    }
+    const report = (cause: string) =>
+      void found.problems.push(`the hint ${HOME_ASSISTANT}/${path} of ${node.name} ${cause}`)
+    const entity = entityOf(node, source, hintOf(given, value, report), report)
+    if (entity !== undefined) found.entities.set(id, entity)
+    else if (given !== undefined || value === null) found.held.add(id)
+  }
+  return found
+}
+
+function sourcesOf({ values, hints }: DescribedNode): Source[] {
+  const sources = [...values].flatMap(([key, { value }]): Source[] => {
+    if (!isObject(value) || Symbol.iterator in value) return [{ key, value }]
+    return Object.entries(value).map(([field, part]) => ({ key, field, value: part }))
+  })
+  const paths = new Set(sources.map(pathOf))
+  for (const path of hints.keys()) {
+    if (paths.has(path)) continue
+    sources.push({ key: path, value: values.get(path)?.value })
+  }
+  return sources
+}
+
+function pathOf({ key, field }: Source): string {
+  return field === undefined ? key : `${key}/${field}`
+}
+
+/** A wrong hint is ignored as a whole. */
+function hintOf(given: unknown, value: unknown, report: (cause: string) => void): Hint {
+  const usual = PLATFORM_OF_TYPE[typeof value]
+  try {
+    return readHint(given, usual)
+  } catch (error) {
+    if (!(error instanceof WireError)) throw error
+    // Without a value, it is open which fields fit.
+    if (value !== undefined) report(`is ignored: ${error.message}`)
+    return readHint(undefined, usual)
+  }
+}
+
+const PLATFORM_OF_TYPE: Readonly<Record<string, Platform>> = {
+  number: 'sensor',
+  string: 'sensor',
+  boolean: 'binary_sensor',
+}
+
+function entityOf(
+  node: DescribedNode,
+  source: Source,
+  { platform, call, options, isNumeric }: Hint,
+  report: (cause: string) => void,
+): Entity | undefined {
+  const { key, field, value } = source
+  if (isObject(value)) {
+    if (node.hints.has(pathOf(source))) report(`has no effect: ${NO_STATE}`)
+    return undefined
+  }
+  // A switch is of use even without a state.
+  if (platform === undefined || (value === undefined && platform !== 'switch')) return undefined
+  const place = { site: node.site, node: node.name }
+  const isNumber = isNumeric || (typeof value === 'number' && !('device_class' in options))
+  const type = platform !== 'sensor' ? 'boolean' : isNumber ? 'number' : 'string'
+  if (type !== 'string' && value !== null && value !== undefined && typeof value !== type) {
+    report(`needs a ${type} as its value, so the state is unknown`)
+  }
+  const entity = {
+    platform,
+    // Home Assistant refuses a whole message that has a lone surrogate.
+    name: pathOf(source).replace(/[/\p{Cs}]/gu, ' '),
+    // Home Assistant draws a graph only if it knows that the states are numbers.
+    ...(type === 'number' && !('device_class' in options) && { state_class: 'measurement' }),
+    ...options,
+    state_topic: topicOf({ kind: 'value', ...place, key }),
+    value_template: templateOf(type, field),
+  }
+  if (platform === 'sensor') return entity
+  if (platform === 'binary_sensor') return { ...entity, payload_on: 'true', payload_off: 'false' }
+  const method = findMethod(node, call)
+  if (method === undefined) {
+    report(`names ${call}: the node has to serve it, and the bridge to list it in calls (--call)`)
+    return undefined
+  }
+  return {
+    ...entity,
+    command_topic: topicOf({ kind: 'call', ...place, ...method }),
+    ...{ payload_on: '[true]', payload_off: '[false]', state_on: 'true', state_off: 'false' },
+  }
+}
+
+const NO_STATE =
+  'only a number, a text or a boolean is a state. The hint for a field of an object is homeassistant/KEY/FIELD'
+
+/** Names of services and methods may have dots too. */
+function findMethod(
+  { methods }: DescribedNode,
+  call: string | undefined,
+): { readonly service: string; readonly method: string } | undefined {
+  return Object.entries(methods)
+    .flatMap(([service, names]) => names.map((method) => ({ service, method })))
+    .find(({ service, method }) => `${service}.${method}` === call)
+}
+
+/** Any other payload gives `None`, which is the state unknown (home-assistant.md 2.3). */
+function templateOf(type: 'boolean' | 'number' | 'string', field: string | undefined): string {
+  const v = field === undefined ? 'value_json' : 'v'
+  const state = {
+    boolean: `${v} | lower if ${v} is boolean`,
+    number: `${v} if ${v} is number and ${v} is not boolean`,
+    string: `(${v} | string)[:${STATE_LENGTH_MAX}] if ${v} is string or ${v} is number`,
+  }[type]
+  const template = `{{ ${state} else none }}`
+  if (field === undefined) return template
+  // Jinja reads the escapes of a JSON string, so the name of a field cannot become code.
+  return `{% set v = value_json.get(${JSON.stringify(field)}) if value_json is mapping else none %}${template}`
+}
