@@ -110,7 +110,9 @@ export class PeerValues {
     this.#scopes.delete(uuid)
     const owner = this.#owners.get(uuid)
     if (owner === undefined) return []
+    const hasSuccessor = this.#hasSuccessor(owner)
     this.#owners.delete(uuid)
+    if (hasSuccessor) return removeAll(owner)
     const former = { ...owner, leftAt: now, expiresAt: now }
     this.#former.set(uuid, former)
     this.#oldBytes += memoryOf(former)
@@ -196,6 +198,14 @@ export class PeerValues {
         ? this.#forget(former)
         : [],
     )
+  }
+
+  /** A device that restarts quickly is back before its earlier run has exited. */
+  #hasSuccessor(owner: Owner): boolean {
+    const id = owner.peer.headers[ID_HEADER]
+    if (id === undefined) return false
+    const runs = [...this.#owners.values()].filter(({ peer }) => peer.headers[ID_HEADER] === id)
+    return runs.at(-1) !== owner
   }
 
   #add(owner: Owner, key: string, value: StoredValue): boolean {

@@ -418,3 +418,13 @@ t.test('a scope applies only to the next message of its sender (values.md 5.2)',
   }
   t.throws(() => known.handleMessage(peerOf(1), [...scope, ...scope], 0), WireError)
 })
+
+t.test('an owner that exits after its successor came keeps nothing (values.md 3.5)', async (t) => {
+  const known = new PeerValues()
+  const owners = [peerOf(1, 'x'), peerOf(2), peerOf(3, 'x'), peerOf(4)]
+  for (const owner of owners) known.handleMessage(owner, [all({ a: owner.name }, 1_000)], 0)
+  t.same(
+    owners.flatMap((owner) => tell(known.handleExit(owner, 0))),
+    ['a 1 -> undefined'],
+  )
+})
