@@ -53,6 +53,7 @@ import {
   type SiblingNode,
   type SiblingOptions,
   Siblings,
+  stableIdOf,
 } from './siblings.ts'
 import type { SimulationHooks } from './simulation-hooks.ts'
 import { State } from './state.ts'
@@ -98,14 +99,14 @@ export class Lyre extends EventEmitter<LyreEvents> {
   #ownWarning: WarningEvent | undefined
 
   /** @throws UsageError if an option is wrong. */
-  constructor(options: LyreOptions, host: Host, hooks?: SimulationHooks) {
+  constructor(options: LyreOptions, host: Host, hooks?: SimulationHooks, stableId?: string) {
     super()
     this.#host = host
     this.#hooks = hooks
     const woke = () => hooks?.handleWake()
     this.#waiters = new Waiters(host.clock, woke)
     this.clock = lendClock(clockOf(host), woke)
-    const settings = resolveOptions(options)
+    const settings = resolveOptions(options, stableId)
     this.#settings = settings
     const { messageBytesMax, messageFramesMax } = settings.limits
     this.#channelLimits = { messageBytesMax, messageFramesMax: messageFramesMax - 1 }
@@ -159,9 +160,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return this.#pump.headers
   }
 
-  /** An id that stays the same over all starts with the same `state` folder: 32 hexadecimal digits. Undefined without `state`. */
+  /** An id that stays the same over all starts with the same `state` folder: 32 hexadecimal digits. Undefined without `state`, or a sibling's `identity`. */
   get stableId(): string | undefined {
-    return this.#identity?.id
+    return this.#identity?.id ?? this.#settings.headers[ID_HEADER]
   }
 
   /**
@@ -302,6 +303,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       optionsOfSibling(options, this.#settings, this.#membership.key),
       options.host ?? this.#host,
       this.#hooks && hooksOfSibling(this.#hooks),
+      stableIdOf(options),
     )
     this.#siblings ??= new Siblings({
       isStarted: () => this.#pump.state === 'started',

@@ -13,6 +13,8 @@ import {
   HEADER_VALUE_BYTES_MAX,
   HELLO_HEADERS_MAX,
   type Headers,
+  ID_HEADER,
+  INCARNATION_HEADER,
   TEXT_BYTES_MAX,
 } from '../../protocol/zre/zre.ts'
 import { UsageError } from '../errors.ts'
@@ -87,8 +89,8 @@ export interface Settings {
   readonly limits: LyreLimits
 }
 
-/** @throws UsageError if an option is wrong. */
-export function resolveOptions(options: LyreOptions): Settings {
+/** @param stableId of a sibling, which has no state folder. @throws UsageError if an option is wrong. */
+export function resolveOptions(options: LyreOptions, stableId?: string): Settings {
   plain('the options of a node', options)
   for (const key of Object.keys(options)) {
     if (!KEYS.has(key)) {
@@ -108,7 +110,7 @@ export function resolveOptions(options: LyreOptions): Settings {
   const timeouts = resolveTimeouts(options)
   return {
     name: options.name === undefined ? undefined : textOption('name', options.name),
-    headers: resolveHeaders(options),
+    headers: resolveHeaders(options, stableId),
     want: options.want === undefined ? undefined : checkWishes(options.want),
     seeds: resolveSeeds(options.seeds),
     ...resolveState(options),
@@ -211,8 +213,11 @@ function resolveLonely(lonelyAfterMs: number): number {
   return integer('lonelyAfterMs', lonelyAfterMs, { min: 10, max: TIMEOUT_MAX_MS })
 }
 
-function resolveHeaders({ headers: given = {}, state }: LyreOptions): Headers {
-  const headersMax = HELLO_HEADERS_MAX - (state === undefined ? 0 : OWN_HEADERS)
+function resolveHeaders(
+  { headers: given = {}, state }: LyreOptions,
+  stableId: string | undefined,
+): Headers {
+  const headersMax = HELLO_HEADERS_MAX - ((state ?? stableId) === undefined ? 0 : OWN_HEADERS)
   const headers: Record<string, string> = Object.create(null)
   const entries = Object.entries(plain('headers', given))
   if (entries.length > headersMax) {
@@ -232,6 +237,9 @@ function resolveHeaders({ headers: given = {}, state }: LyreOptions): Headers {
     }
     headers[key] = value
   }
+  // With equal numbers of starts, peers ask the earlier node whether it is still there (harmony.md 9.2).
+  if (stableId !== undefined)
+    Object.assign(headers, { [ID_HEADER]: stableId, [INCARNATION_HEADER]: '1' })
   return Object.freeze(headers)
 }
 

@@ -1,6 +1,7 @@
 // Siblings: nodes that another node creates in its process and its network. They meet the peers of that parent, and stop with it.
 
-import type { Uuid } from '../../protocol/base/bytes.ts'
+import { NIL, v5 } from 'uuid'
+import { type Uuid, utf8 } from '../../protocol/base/bytes.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import { UsageError } from '../errors.ts'
 import type { Clock, Host, Timer } from '../host.ts'
@@ -12,6 +13,11 @@ import type { SimulationHooks } from './simulation-hooks.ts'
 
 /** The options of createSibling(). The sibling has the interfaces, the key, the timeouts and the limits of its parent. */
 export interface SiblingOptions extends Pick<LyreOptions, 'name' | 'headers' | 'want'> {
+  /**
+   * Any text that names what the sibling stands for. Siblings with the same text have the same stable id, so peers take the later
+   * one for a restart of the earlier one. Default: no stable id.
+   */
+  readonly identity?: string | undefined
   /**
    * Whether it sends no beacons and does not dial the other siblings, so that many siblings need few sockets. Default: false.
    */
@@ -46,7 +52,7 @@ export interface SiblingNode {
 /** How often a sibling looks for peers of its parent that it has lost. */
 const LOOK_INTERVAL_MS = 1_000
 
-const KEYS = ['name', 'headers', 'want', 'lightweight', 'host']
+const KEYS = ['name', 'headers', 'want', 'identity', 'lightweight', 'host']
 
 /** The running siblings of one node. */
 export class Siblings {
@@ -134,6 +140,13 @@ export function optionsOfSibling(
     // A single port is taken by the parent.
     mailboxPort: mailboxPorts.from < mailboxPorts.to ? mailboxPorts : undefined,
   }
+}
+
+/** The stable id for the option `identity`. @throws UsageError if that is wrong. */
+export function stableIdOf({ identity }: SiblingOptions): string | undefined {
+  if (identity === undefined) return undefined
+  if (typeof identity === 'string') return v5(utf8(identity), NIL).replaceAll('-', '')
+  throw new UsageError(`identity has to be a text, not ${String(identity)}`)
 }
 
 /** In a simulation, a sibling is a part of its parent's program, and has no history of its own. */

@@ -107,3 +107,29 @@ t.test('a sibling runs only while its parent does', async (t) => {
   await simulation.run(40_000)
   t.same(namesAt(bob), [], 'it crashes with the process of its parent')
 })
+
+t.test('a sibling with the identity of a dead one replaces it and its kept values', async (t) => {
+  const { simulation, nodes } = await startNodes(
+    t,
+    { name: 'ada' },
+    { name: 'bob' },
+    { name: 'eve' },
+  )
+  const [ada, bob, eve] = nodes as [Lyre, Lyre, Lyre]
+  eve.values()
+  const options = { identity: 'barn/plug', lightweight: true }
+  const first = await startSibling(ada, 'plug', options)
+  first.set('watts', 1, { keepMs: 60_000 })
+  await simulation.run(2_000)
+  simulation.crash(ada)
+  const second = await startSibling(bob, 'plug', options)
+  second.set('watts', 2, { keepMs: 60_000 })
+  await simulation.run(10_000)
+  t.same(eve.peersByName('plug'), [eve.peerByStableId(second.stableId ?? '')])
+  t.same(
+    eve.values().map(({ value }) => value),
+    [2],
+  )
+  t.not(bob.createSibling({ identity: 'barn/lamp' }).stableId, second.stableId)
+  t.throws(() => bob.createSibling({ identity: 7 } as never), /identity has to be a text/)
+})
