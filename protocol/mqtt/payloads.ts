@@ -17,8 +17,8 @@ export const CALL_MS = { usual: 30_000, max: 3_600_000 }
 
 const JSON_TYPE = 'application/json'
 const BYTES_TYPE = 'application/octet-stream'
-/** A property is a text of at most 65,535 bytes. */
-const FRAMES_MAX = 8_192
+/** The most frames of a shout, because a property is a text of at most 65,535 bytes. */
+export const FRAMES_MAX = 8_192
 
 /** The properties of MQTT 5 that Lyre uses, with the names that mqtt.js gives them. */
 export interface Properties {
@@ -53,7 +53,10 @@ export function decodeJson({ payload }: Body): unknown {
     return parseForeignJson(fromUtf8(payload), 16 * PAYLOAD_BYTES_MAX)
   } catch (error) {
     // The message of a SyntaxError repeats the content.
-    throw new WireError(error instanceof RangeError ? error.message : 'it is no JSON')
+    throw new WireError(
+      'mqtt.md 6.2',
+      error instanceof RangeError ? error.message : 'it is no JSON',
+    )
   }
 }
 
@@ -67,7 +70,7 @@ function withBytes(data: unknown): unknown {
   try {
     return Uint8Array.from(atob(base64), (character) => character.charCodeAt(0))
   } catch {
-    throw new WireError('the value of "base64" is no base64')
+    throw new WireError('mqtt.md 5.3', 'the value of "base64" is no base64')
   }
 }
 
@@ -88,6 +91,12 @@ function withProperties(body: Body, userProperties: Record<string, string>): Bod
 /** The status of a site or a node. */
 export function encodeStatus(isOnline: boolean): Body {
   return { payload: utf8(isOnline ? 'online' : 'offline') }
+}
+
+/** The `online` of a site. It expires unless its bridge repeats it (mqtt.md 2.2). @param now as for encodeValue(). */
+export function encodeSiteOnline(now: number): Body {
+  const properties = { messageExpiryInterval: ONLINE_MS / 1_000 }
+  return withProperties({ ...encodeStatus(true), properties }, { 'sent-at': `${Math.round(now)}` })
 }
 
 /** Whether a status says `online`. */
@@ -118,7 +127,7 @@ export function decodeInfo(body: Body): NodeInfo | undefined {
   ) {
     return { uuid, groups, methods: methods as NodeInfo['methods'] }
   }
-  throw new WireError('it needs the fields uuid, groups and methods')
+  throw new WireError('mqtt.md 2.3', 'it needs the fields uuid, groups and methods')
 }
 
 /** A live value that crosses. */
@@ -132,11 +141,14 @@ export interface BridgedValue {
 /** Comes before the empty message that deletes a value, because Home Assistant ignores that one (mqtt.md 3.3). */
 export const VALUE_GONE: Body = withProperties(encodeJson(null), { gone: 'true' })
 
-/** @param wall the time of day. */
-export function encodeValue({ value, group, keepMs, ageMs }: BridgedValue, wall: number): Body {
-  const user: Record<string, string> = { 'age-ms': `${Math.round(ageMs)}`, 'sent-at': `${wall}` }
-  if (group !== undefined) user['group'] = encodeLevel(group)
-  if (keepMs > 0) user['keep-ms'] = `${Math.round(keepMs)}`
+/** @param now the uptime of the bridge, because the time of day can jump (mqtt.md 3.2). */
+export function encodeValue({ value, group, keepMs, ageMs }: BridgedValue, now: number): Body {
+  const user = {
+    'age-ms': `${Math.round(ageMs)}`,
+    'sent-at': `${Math.round(now)}`,
+    ...(group !== undefined && { group: encodeLevel(group) }),
+    ...(keepMs > 0 && { 'keep-ms': `${Math.round(keepMs)}` }),
+  }
   if (!(value instanceof Uint8Array)) return withProperties(encodeJson(value), user)
   // An empty payload would delete the value.
   if (value.length === 0) return withProperties(encodeJson(''), { ...user, empty: 'true' })
@@ -145,13 +157,13 @@ export function encodeValue({ value, group, keepMs, ageMs }: BridgedValue, wall:
 
 /**
  * Undefined if the value is gone.
- * @param wall the time of day if the broker had stored the message, which has then aged there.
+ * @param now the time by the clock of the sender, if the broker had stored the message, which has then aged there.
  */
-export function decodeValue(body: Body, wall?: number): BridgedValue | undefined {
+export function decodeValue(body: Body, now?: number): BridgedValue | undefined {
   if (body.payload.length === 0 || propertyOf(body, 'gone') === 'true') return undefined
   const isBytes = body.properties?.contentType === BYTES_TYPE
   const said = isBytes ? new Uint8Array(body.payload) : decodeJson(body)
-  const storedMs = wall === undefined ? 0 : wall - (countOf(body, 'sent-at') ?? wall)
+  const storedMs = now === undefined ? 0 : now - (countOf(body, 'sent-at') ?? now)
   return {
     value: propertyOf(body, 'empty') === 'true' ? NO_BYTES : said,
     group: decodeLevel(propertyOf(body, 'group') ?? '') || undefined,
@@ -160,10 +172,9 @@ export function decodeValue(body: Body, wall?: number): BridgedValue | undefined
   }
 }
 
-/** The content of a shout. One frame needs no property. @throws RangeError if it has too many frames. */
+/** The content of a shout. One frame needs no property. */
 export function encodeShout(content: Frames): Body {
   if (content.length === 1) return { payload: content[0] as Uint8Array }
-  if (content.length > FRAMES_MAX) throw new RangeError(`it has more than ${FRAMES_MAX} frames`)
   const frames = JSON.stringify(content.map((frame) => frame.length))
   return { payload: concatenate(content), properties: { userProperties: { frames } } }
 }
@@ -176,7 +187,10 @@ export function decodeShout(body: Body): Frames {
   const isList = /^\[[\d,]*\]$/.test(frames)
   const lengths = (frames.match(/\d+/g) ?? []).map(Number)
   if (!isList || lengths.reduce((sum, length) => sum + length, 0) !== payload.length) {
-    throw new WireError('its property frames does not list the lengths of its frames')
+    throw new WireError(
+      'mqtt.md 4.2',
+      'its property frames does not list the lengths of its frames',
+    )
   }
   let end = 0
   return lengths.map((length) => {
@@ -197,10 +211,10 @@ export function encodeCall({ args, timeoutMs }: BridgedCall): Body {
   return withProperties(encodeJson(args), { 'timeout-ms': `${ms}` })
 }
 
-/** An empty payload is no call: it is how clients delete a retained one (mqtt.md 5.2). */
+/** Reads a call (mqtt.md 5.2). */
 export function decodeCall(body: Body): BridgedCall {
   const args = withBytes(decodeJson(body))
-  if (!Array.isArray(args)) throw new WireError('it is no JSON array')
+  if (!Array.isArray(args)) throw new WireError('mqtt.md 5.2', 'it is no JSON array')
   return { args, timeoutMs: Math.min(countOf(body, 'timeout-ms') ?? CALL_MS.usual, CALL_MS.max) }
 }
 
@@ -212,10 +226,10 @@ export type Answer =
 /** Reads the answer to a call. */
 export function decodeAnswer(body: Body): Answer {
   const answer = decodeJson(body)
-  if (!isObject(answer)) throw new WireError('it is no JSON object')
+  if (!isObject(answer)) throw new WireError('mqtt.md 5.3', 'it is no JSON object')
   const { result, error } = answer as { readonly result?: unknown; readonly error?: unknown }
   if (error === undefined) return { result: withBytes(result) }
   const { code, message } = Object(error)
   if (typeof code === 'string' && typeof message === 'string') return { error: { code, message } }
-  throw new WireError('its error needs the fields code and message')
+  throw new WireError('mqtt.md 5.3', 'its error needs the fields code and message')
 }

@@ -126,6 +126,15 @@ const LIBRARY_METRICS = {
   lyre_leading: gauge('1 while the node holds a role, else 0.', ['role']),
   lyre_leader_terms_total: counter('Terms that the node has won.', ['role']),
   lyre_leader_voters: gauge('Voters of a role by state: `here` or `missing`.', ['role', 'state']),
+  lyre_mqtt_connected: gauge('1 while the bridge of a site is connected to its broker, else 0.', [
+    'site',
+  ]),
+  lyre_mqtt_connections_total: counter('Connections that the bridge has made.', ['site']),
+  lyre_mqtt_messages_total: counter(
+    'Messages of a bridge by direction, `in` or `out`, and by outcome: `passed` or `dropped`.',
+    ['site', 'direction', 'outcome'],
+  ),
+  lyre_mqtt_proxies: gauge('Devices and nodes of other sites that appear as peers.', ['site']),
 } as const
 
 /** The descriptions of all metrics by name. The label `peer` is a uuid. */

@@ -1,5 +1,7 @@
 // The entry `lyre/mqtt`: a bridge between a network and an MQTT broker.
 
+export { bridgeMqtt } from './bridge.ts'
+export { forgetMqttNode } from './forget.ts'
 export type {
   MqttBridge,
   MqttBridgeOptions,

@@ -1,0 +1,51 @@
+// What the lists of a bridge let cross.
+// Spec: mqtt.md.
+
+import type { Uuid } from '../base/bytes.ts'
+import { HOME_ASSISTANT, ROOT } from './topics.ts'
+
+/** The beginning of the keys of hints for Home Assistant. */
+export const HINT_PREFIX = `${HOME_ASSISTANT}/`
+
+/** Whether Lyre or Zyre has made up the name of a node (mqtt.md 2.4). */
+export function isUnnamed({ name, uuid }: { readonly name: string; readonly uuid: Uuid }): boolean {
+  return name === '' || name.toLowerCase() === uuid.slice(0, 6)
+}
+
+/** Whether a value leaves the site (mqtt.md 3.1). */
+export function isListedValue(
+  { values, groups }: { readonly values: readonly string[]; readonly groups: readonly string[] },
+  key: string,
+  group: string | undefined,
+): boolean {
+  const reserved = [`${ROOT}/`, HINT_PREFIX].find((prefix) => key.startsWith(prefix)) ?? ''
+  const lists = (entry: string) =>
+    entry.startsWith(reserved) &&
+    (entry.endsWith('*') ? key.startsWith(entry.slice(0, -1)) : key === entry)
+  return (group === undefined || groups.includes(group)) && values.some(lists)
+}
+
+/** Whether clients of the broker may call a method (mqtt.md 5.1). */
+export function isListedCall(calls: readonly string[], service: string, method: string): boolean {
+  return methodsOf(calls, service).some((listed) => listed === '*' || listed === method)
+}
+
+/** The listed methods of a node by service. A node of an earlier Lyre does not name its methods. */
+export function listedMethods(
+  calls: readonly string[],
+  services: readonly string[],
+  methods: Readonly<Record<string, readonly string[]>>,
+): Record<string, string[]> {
+  const entries = services.map((service) => {
+    const served = Object.hasOwn(methods, service) ? methods[service] : undefined
+    const names = served ?? methodsOf(calls, service).filter((method) => method !== '*')
+    return [service, names.filter((method) => isListedCall(calls, service, method))] as const
+  })
+  return Object.fromEntries(entries.filter(([, names]) => names.length > 0))
+}
+
+function methodsOf(calls: readonly string[], service: string): string[] {
+  return calls
+    .filter((call) => call.slice(0, call.lastIndexOf('.')) === service)
+    .map((call) => call.slice(service.length + 1))
+}

@@ -1,0 +1,150 @@
+// Lets clients of the broker call the listed methods.
+// Spec: mqtt.md.
+
+import { WireError } from '../../../protocol/base/errors.ts'
+import { isListedCall } from '../../../protocol/mqtt/lists.ts'
+import {
+  type Answer,
+  type Body,
+  decodeCall,
+  encodeJson,
+  PAYLOAD_BYTES_MAX,
+} from '../../../protocol/mqtt/payloads.ts'
+import {
+  ANY,
+  isResponseTopic,
+  parseTopic,
+  type Topic,
+  topicOf,
+} from '../../../protocol/mqtt/topics.ts'
+import { onAbort } from '../../base/signals.ts'
+import { TimeoutError } from '../../errors.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import { CallError, defineService, methodOf, use } from '../calls/index.ts'
+import type { Message, Session } from './session.ts'
+
+/** The payloads of all running calls. Each counts at least a thousandth of it. */
+const RUNNING_BYTES_MAX = 4_194_304
+/** A node that has just entered needs a moment to name its services. */
+const FIND_MS = 1_000
+
+type CallTopic = Extract<Topic, { kind: 'call' }>
+
+/** Answers calls until the session ends. @param caller the node that makes them in the site. */
+export function answerCalls(session: Session, caller: Lyre): void {
+  const calls = new RunningCalls(session, caller)
+  const { site } = session.settings
+  const filter = topicOf({ kind: 'call', site, node: ANY, service: ANY, method: ANY })
+  session.subscribe(filter, { retained: false }, (message) => calls.handleMessage(message))
+}
+
+class RunningCalls {
+  readonly #session: Session
+  readonly #caller: Lyre
+  /** The calls that their callers can cancel. */
+  readonly #cancels = new Map<string, AbortController>()
+  #bytes = 0
+
+  constructor(session: Session, caller: Lyre) {
+    this.#session = session
+    this.#caller = caller
+  }
+
+  handleMessage(message: Message): void {
+    const topic = parseTopic(message.topic)
+    const { responseTopic } = message.properties ?? {}
+    if (topic?.kind !== 'call')
+      throw new WireError('mqtt.md 1.3', 'a name in its topic is empty or wrongly escaped')
+    if (responseTopic !== undefined && !isResponseTopic(responseTopic)) {
+      throw new WireError(
+        'mqtt.md 5.4',
+        'its response topic is not allowed: use lyre/SITE/reply/ID',
+      )
+    }
+    const id = idOf(message)
+    if (id !== undefined && message.payload.length === 0) this.#cancels.get(id)?.abort()
+    else void this.#answer(topic, message, id)
+  }
+
+  async #answer(topic: CallTopic, message: Message, id: string | undefined): Promise<void> {
+    const session = this.#session
+    const cancel = new AbortController()
+    const unlisten = onAbort(session.signal, () => cancel.abort())
+    if (id !== undefined) this.#cancels.set(id, cancel)
+    const outcome = await this.#call(topic, message, cancel.signal).then(
+      (result): Answer => ({ result }),
+      errorOf,
+    )
+    unlisten()
+    if (id !== undefined && this.#cancels.get(id) === cancel) this.#cancels.delete(id)
+    if (cancel.signal.aborted) return
+    const { responseTopic, correlationData } = message.properties ?? {}
+    if (responseTopic !== undefined) {
+      const { payload, properties } = encodeAnswer(outcome)
+      const correlation = correlationData && { correlationData }
+      session.publish(responseTopic, { payload, properties: { ...properties, ...correlation } })
+    } else if ('error' in outcome) {
+      const { code, message: cause } = outcome.error
+      session.warn(
+        'mqtt-dropped',
+        `a call from ${message.topic} has failed: ${cause}`,
+        `${code} ${message.topic}`,
+      )
+    }
+  }
+
+  async #call(
+    { node, service, method }: CallTopic,
+    message: Message,
+    signal: AbortSignal,
+  ): Promise<unknown> {
+    const { site, calls } = this.#session.settings
+    if (!isListedCall(calls, service, method)) {
+      throw new CallError(
+        'method',
+        `the bridge of ${site} does not list ${service}.${method} in calls (--call)`,
+      )
+    }
+    const { args, timeoutMs } = decodeCall(message)
+    const peer = this.#caller.peer(this.#session.nodes.get(node)?.uuid ?? '')
+    if (peer === undefined || peer.state === 'silent')
+      throw new CallError('unserved', `${node} is offline at ${site}`)
+    const bytes = Math.max(message.payload.length, RUNNING_BYTES_MAX / 1_024)
+    if (this.#bytes + bytes > RUNNING_BYTES_MAX)
+      throw new CallError('busy', `the bridge of ${site} has too many calls`)
+    this.#bytes += bytes
+    try {
+      const options = { peer, timeoutMs, findMs: FIND_MS, signal }
+      return await methodOf(use(this.#caller, defineService(service), options), method)(...args)
+    } finally {
+      this.#bytes -= bytes
+    }
+  }
+}
+
+/** What tells a call from all others (mqtt.md 5.5). */
+function idOf({ topic, properties }: Message): string | undefined {
+  const { responseTopic, correlationData } = properties ?? {}
+  return correlationData && `${topic}#${responseTopic}#${correlationData.join()}`
+}
+
+function errorOf(error: unknown): Answer {
+  if (error instanceof CallError) return { error: { code: error.code, message: error.reason } }
+  const { message } = Object(error)
+  if (error instanceof TimeoutError) return { error: { code: 'timeout', message } }
+  return { error: { code: 'arguments', message: `the call cannot be made, because ${message}` } }
+}
+
+function encodeAnswer(answer: Answer): Body {
+  const refuse = (cause: string) =>
+    encodeJson({ error: { code: 'result', message: `the result cannot cross to MQTT: ${cause}` } })
+  try {
+    const body = encodeJson(answer)
+    const { length } = body.payload
+    return length > PAYLOAD_BYTES_MAX
+      ? refuse(`it has ${length} bytes, and a bridge takes ${PAYLOAD_BYTES_MAX}`)
+      : body
+  } catch (error) {
+    return refuse(Object(error).message)
+  }
+}

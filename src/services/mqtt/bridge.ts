@@ -1,0 +1,198 @@
+// Starts and stops a bridge, and joins its parts.
+
+import { cut } from '../../../protocol/base/bytes.ts'
+import { HINT_PREFIX } from '../../../protocol/mqtt/lists.ts'
+import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
+import { captureSite, withSite } from '../../base/call-site.ts'
+import { onAbort } from '../../base/signals.ts'
+import { NetworkError, UsageError } from '../../errors.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import { answerCalls } from './answer-calls.ts'
+import { type Failure, loadConnect } from './client.ts'
+import type { Context } from './connection.ts'
+import { exportShouts } from './export-shouts.ts'
+import { exportState } from './export-state.ts'
+import { startHomeAssistant } from './home-assistant.ts'
+import { startInbound } from './inbound/inbound.ts'
+import { type Broker, checkBroker, checkCrossing, checkSeal } from './options.ts'
+import { Reports } from './reports.ts'
+import type { Connection, Crossing, Part, Session } from './session.ts'
+import { SiteNodes } from './site-nodes.ts'
+import { contend, hasStandby } from './standby.ts'
+import { lookAtSite, type TurnHandlers, takeTurn } from './turn.ts'
+import type { MqttBridge, MqttBridgeOptions, MqttBridgeState } from './types.ts'
+
+/**
+ * Connects the network of a started node to an MQTT 5 broker. Of several bridges for one site, one is connected and the others stand
+ * by. Resolves when the site is online, when this bridge stands by, or after the warning that the broker is unreachable: the bridge
+ * then keeps trying. Later problems are warnings of the node, whose codes begin with `mqtt-`.
+ * @throws UsageError if an option is wrong or the package `mqtt` is missing; NetworkError if the broker refuses the password, has a
+ * wrong certificate or does not speak MQTT 5; the signal's reason if it is aborted.
+ */
+export async function bridgeMqtt(lyre: Lyre, options: MqttBridgeOptions): Promise<MqttBridge> {
+  const callSite = captureSite()
+  const broker = checkBroker(options)
+  const settings = checkCrossing(options)
+  const { state } = lyre.diagnostics()
+  if (state === 'starting') await lyre.start()
+  else if (state !== 'started') throw new UsageError('call start() before bridgeMqtt()')
+  checkSeal(lyre, broker, options.inTheClear)
+  const connect = options.connect ?? (await loadConnect())
+  options.signal?.throwIfAborted()
+  const bridge = new Bridge(lyre, { ...broker, connect }, settings, options)
+  try {
+    await bridge.started
+    options.signal?.throwIfAborted()
+    return bridge
+  } catch (error) {
+    await bridge.stop()
+    throw error instanceof NetworkError ? withSite(error, callSite) : error
+  }
+}
+
+class Bridge implements MqttBridge {
+  readonly site: string
+  readonly started: Promise<void>
+  readonly #context: Context
+  readonly #settings: Crossing
+  /** A node of its own, so that the values, shouts and services of the program's node cross like those of any other. */
+  readonly #listener: Lyre
+  readonly #nodes: SiteNodes
+  readonly #onState: MqttBridgeOptions['onState']
+  readonly #ending = new AbortController()
+  readonly #ended: Promise<void>
+  #state: MqttBridgeState = 'connecting'
+  #connection: Connection | undefined
+  /** Undefined once `started` is settled. */
+  #start: { resolve(): void; reject(error: unknown): void } | undefined
+
+  constructor(
+    lyre: Lyre,
+    broker: Broker,
+    settings: Crossing,
+    { signal, onState }: MqttBridgeOptions,
+  ) {
+    const { site, values, homeAssistant } = settings
+    const reports = new Reports(lyre)
+    const listener = lyre.createSibling({
+      name: `${cut(lyre.name, 200)}/bridge`,
+      headers: { [BRIDGED_HEADER]: site },
+      want: [...values, ...(homeAssistant ? [`${HINT_PREFIX}*`] : [])],
+      lightweight: true,
+    })
+    const nodes = new SiteNodes(listener, settings, reports)
+    const outlet = () => this.#connection ?? (this.#state === 'standby' ? 'standby' : undefined)
+    exportShouts({ listener, settings, nodes, reports, outlet })
+    this.site = site
+    this.#context = { lyre, broker, reports }
+    this.#settings = settings
+    this.#listener = listener
+    this.#nodes = nodes
+    this.#onState = onState
+    this.started = new Promise((resolve, reject) => {
+      this.#start = { resolve, reject }
+    })
+    const ends = [
+      lyre.beforeStop(() => this.stop()),
+      lyre.addMetrics(() => reports.samples(site, this.#state === 'connected')),
+      onAbort(signal, () => void this.stop()),
+    ]
+    this.#ended = this.#run().finally(() => {
+      for (const end of ends) end()
+      this.#enter('stopped')
+    })
+  }
+
+  get state(): MqttBridgeState {
+    return this.#state
+  }
+
+  async stop(): Promise<void> {
+    this.#ending.abort()
+    await this.#ended
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop()
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#ending
+    const context = this.#context
+    const { lyre } = context
+    const handlers: TurnHandlers = {
+      begin: (connection) => this.#begin(connection),
+      handleOnline: () => this.#enter('connected'),
+      handleFailure: (failure) => this.#handleFailure(failure),
+      hasStandby: () => hasStandby(lyre, this.site),
+    }
+    try {
+      await this.#listener.start()
+      // A standby also has to learn now that its password is wrong, and not when it is needed.
+      const seen = await lookAtSite(context, signal)
+      if (typeof seen === 'object' && !signal.aborted) this.#handleFailure(seen)
+      const candidate = {
+        isSiteOffline: seen === 'offline',
+        takeTurn: async (turn: AbortSignal) => {
+          this.#enter('connecting')
+          await takeTurn(context, handlers, turn)
+          if (!signal.aborted) this.#enter('connecting')
+        },
+        handleStandby: () => this.#enter('standby'),
+      }
+      if (!signal.aborted) await contend(lyre, this.site, candidate, signal)
+    } catch (error) {
+      if (this.#start === undefined) throw error
+      this.#start.reject(error)
+    } finally {
+      this.#ending.abort()
+      await this.#listener.stop()
+    }
+  }
+
+  async #begin(connection: Connection): Promise<void> {
+    const { lyre, reports } = this.#context
+    const session: Session = {
+      ...connection,
+      lyre,
+      settings: this.#settings,
+      nodes: this.#nodes,
+      warn: (code, text, subject) => reports.warn(code, text, subject),
+    }
+    reports.handleConnection()
+    this.#connection = connection
+    onAbort(connection.signal, () => {
+      this.#connection = undefined
+    })
+    const parts: Part[] = [exportState, () => answerCalls(session, this.#listener), startInbound]
+    if (this.#settings.homeAssistant) parts.push(startHomeAssistant)
+    await Promise.all(parts.map((part) => part(session)))
+  }
+
+  #handleFailure({ kind, text }: Failure): void {
+    const { reports } = this.#context
+    if (kind === 'refused' && this.#start !== undefined) {
+      this.#start.reject(new NetworkError(text))
+      this.#ending.abort()
+    } else if (kind === 'evicted') {
+      reports.warn('mqtt-evicted', text)
+      this.#enter('standby')
+    } else {
+      reports.warn('mqtt-disconnected', `${text}; the bridge keeps trying`)
+      this.#enter('connecting')
+      this.#settleStart()
+    }
+  }
+
+  #enter(state: MqttBridgeState): void {
+    if (state === this.#state) return
+    this.#state = state
+    this.#context.reports.tell(() => this.#onState?.(state))
+    if (state !== 'connecting') this.#settleStart()
+  }
+
+  #settleStart(): void {
+    this.#start?.resolve()
+    this.#start = undefined
+  }
+}

@@ -1,0 +1,155 @@
+// The place where a bridge meets mqtt.js: loading it, the options of a connection, and the causes of its failures.
+
+import type { Properties } from '../../../protocol/mqtt/payloads.ts'
+import { hideSecrets } from '../../base/secrets.ts'
+import { UsageError } from '../../errors.ts'
+import type { Broker } from './options.ts'
+import type { MqttConnect } from './types.ts'
+
+/** The broker sends the will after one and a half times this. */
+const KEEPALIVE_SECONDS = 10
+/** The broker drops larger packets without a word. Smaller ones that are too large for a bridge get a warning. */
+const PACKET_BYTES_MAX = 16_777_216
+const SESSION_TAKEN_OVER = 142
+
+/** What a broker says about itself when it accepts a connection. */
+export interface BrokerLimits {
+  readonly receiveMaximum?: number
+  readonly maximumPacketSize?: number
+  readonly subscriptionIdentifiersAvailable?: boolean
+}
+
+/** A message as mqtt.js parses it. */
+export interface Packet {
+  readonly retain: boolean
+  readonly properties?: Properties & { readonly subscriptionIdentifier?: number | number[] }
+}
+
+/** MqttClient with the types that a bridge relies on. */
+export interface Client {
+  on(event: 'connect', listener: (packet: { readonly properties?: BrokerLimits }) => void): void
+  on(event: 'message', listener: (topic: string, payload: Uint8Array, packet: Packet) => void): void
+  on(event: 'disconnect', listener: (packet: { readonly reasonCode?: number }) => void): void
+  on(event: 'error' | 'close', listener: (error?: unknown) => void): void
+  publish(topic: string, payload: Uint8Array, options: object, done?: Done): void
+  subscribe(filter: string, options: object, done: Done): void
+  unsubscribe(filter: string, options: object, done: Done): void
+  end(force: boolean): void
+  readonly stream?: {
+    readonly writableLength: number
+    setNoDelay?(isOn: boolean): void
+    destroy?(): void
+  }
+}
+
+type Done = (error?: Error | null) => void
+
+/** Why a connection has ended or never began. */
+export interface Failure {
+  /** `refused`: trying again does not help until a person changes something. `evicted`: another client has taken the id. */
+  readonly kind: 'refused' | 'lost' | 'evicted'
+  /** A sentence that names the broker, and has no password. */
+  readonly text: string
+}
+
+/** @throws UsageError if the package is not installed. */
+export async function loadConnect(): Promise<MqttConnect> {
+  try {
+    return (await import('mqtt')).default.connect
+  } catch (error) {
+    if (!String(Object(error).code).endsWith('MODULE_NOT_FOUND')) throw error
+    throw new UsageError('a bridge to MQTT needs the package mqtt: npm install mqtt')
+  }
+}
+
+/** Begins one connection. The client never reconnects and queues nothing. @param will the topic that then says `offline`. */
+export function createClient(broker: Broker, clientId: string, will?: string): Client {
+  const { url, username, password, ca, cert, key } = broker
+  const pem = (given?: string | Uint8Array) => (typeof given === 'object' ? asBuffer(given) : given)
+  const options = {
+    clientId,
+    // MQTT 5 allows a password without a user, but mqtt.js does not.
+    username: username ?? (password === undefined ? undefined : ''),
+    password,
+    ca: pem(ca),
+    cert: pem(cert),
+    key: pem(key),
+    protocolVersion: 5,
+    clean: true,
+    keepalive: KEEPALIVE_SECONDS,
+    reconnectPeriod: 0,
+    resubscribe: false,
+    queueQoSZero: false,
+    properties: { maximumPacketSize: PACKET_BYTES_MAX },
+    will: will && { topic: will, payload: 'offline', qos: 1, retain: true },
+  }
+  return broker.connect(url, options) as unknown as Client
+}
+
+/** A view that mqtt.js accepts. */
+export function asBuffer(bytes: Uint8Array): Uint8Array {
+  // biome-ignore lint/style/noRestrictedGlobals: mqtt.js refuses other bytes.
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+}
+
+/** The failure behind an error of the client. */
+export function failureOf(broker: Broker, error: unknown, wasConnected: boolean): Failure {
+  const { code, reason, message } = Object(error)
+  const said = hideSecrets(String(reason || message || code), [broker.password ?? '']).trim()
+  const name = `the broker at ${broker.url}`
+  const refused = (text: string): Failure => ({ kind: 'refused', text: `${name} ${text}` })
+  const lost = (text: string): Failure => ({ kind: 'lost', text })
+  if (wasConnected) return lost(`the connection to ${name} is lost: ${said}`)
+  if (code === 1 || code === 132)
+    return refused('does not speak MQTT 5: update it, or turn MQTT 5 on')
+  if (code === 4 || code === 5 || code === 134 || code === 135) {
+    const hasLogin = broker.username !== undefined || broker.password !== undefined
+    return refused(
+      hasLogin ? 'refuses the user name or the password' : 'needs a user name and a password',
+    )
+  }
+  if (code === 129) return refused('does not answer in MQTT 5: check its port and its version')
+  // Unavailable, busy, or above a quota.
+  if ([3, 136, 137, 151, 159].includes(code)) return lost(`${name} is not ready: ${said}`)
+  if (typeof code === 'number') return refused(`refuses this client: ${said}`)
+  // A machine without a clock of its own begins in the past, until NTP arrives.
+  if (code === 'CERT_NOT_YET_VALID') {
+    return lost(`the certificate of ${name} is not yet valid: check the clock of this machine`)
+  }
+  if (/ALERT/.test(code)) {
+    return refused(`refuses the TLS connection, and may need a certificate of this client: ${said}`)
+  }
+  if (/SELF_SIGNED|UNABLE_TO_/.test(code)) {
+    return refused(`has a certificate of an unknown authority (${said}): set the option ca (--ca)`)
+  }
+  if (/CERT|ERR_TLS/.test(code)) return refused(`has a wrong certificate: ${said}`)
+  if (/ERR_SSL|EPROTO/.test(code)) return refused(`does not speak TLS on this port: ${said}`)
+  if (error === undefined || code === 'ECONNRESET') {
+    return lost(
+      `${name} closes the connection without an answer: check that this port is for ${broker.isTls ? 'TLS' : 'MQTT without TLS'}, and that it speaks MQTT 5`,
+    )
+  }
+  return lost(`${name} is unreachable: ${said}`)
+}
+
+/** The failure behind a DISCONNECT of the broker. */
+export function failureOfReason({ url, site }: Broker, reasonCode = 0): Failure {
+  if (reasonCode !== SESSION_TAKEN_OVER) {
+    const reason = REASONS[reasonCode] ?? `reason code ${reasonCode}`
+    return { kind: 'lost', text: `the broker at ${url} has closed the connection: ${reason}` }
+  }
+  const cause = 'either this network is split, or another network has the same site name'
+  return {
+    kind: 'evicted',
+    text: `another bridge has taken over the site ${site} at ${url}: ${cause}`,
+  }
+}
+
+const REASONS: Readonly<Record<number, string>> = {
+  135: 'this client is not authorized',
+  139: 'it shuts down',
+  141: 'it has not heard this client in time',
+  149: 'a packet was too large',
+  150: 'there were too many messages',
+  151: 'a quota is exceeded',
+}

@@ -1,0 +1,186 @@
+// One connection to a broker, from its CONNECT to its end.
+
+import type { Body } from '../../../protocol/mqtt/payloads.ts'
+import { encodeLevel, topicOf } from '../../../protocol/mqtt/topics.ts'
+import { hideSecrets } from '../../base/secrets.ts'
+import { onAbort } from '../../base/signals.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import {
+  type BrokerLimits,
+  type Client,
+  createClient,
+  type Failure,
+  failureOf,
+  failureOfReason,
+} from './client.ts'
+import type { Broker } from './options.ts'
+import { Outbox } from './outbox.ts'
+import type { Reports } from './reports.ts'
+import type { Connection, Message, SubscribeOptions } from './session.ts'
+import { Subscriptions } from './subscriptions.ts'
+
+const CONNECT_MS = 10_000
+/** Less than a node waits for its hooks when it stops. */
+const CLOSE_MS = 500
+
+/** What all connections of a bridge share. */
+export interface Context {
+  readonly lyre: Lyre
+  readonly broker: Broker
+  readonly reports: Reports
+}
+
+/** A connection that the broker has accepted. */
+export interface OpenConnection extends Connection {
+  /** Why it has ended. */
+  readonly ended: Promise<Failure>
+  /** Sends what waits, but not for long, and disconnects. */
+  close(): Promise<void>
+}
+
+/**
+ * Connects to the broker.
+ * @param role `bridge` has the one client id of the site and its will (mqtt.md 2.1). A `visitor` disturbs no bridge.
+ * @param signal ends the attempt, but not the open connection.
+ */
+export function openConnection(
+  context: Context,
+  role: 'bridge' | 'visitor',
+  signal: AbortSignal | undefined,
+): Promise<OpenConnection | Failure> {
+  const { lyre, broker } = context
+  const status = topicOf({ kind: 'site-status', site: broker.site })
+  const id = `lyre-${encodeLevel(broker.site)}`
+  let client: Client
+  try {
+    client =
+      role === 'bridge'
+        ? createClient(broker, id, status)
+        : createClient(broker, `${id}+${lyre.uuid.slice(0, 12)}`)
+  } catch (error) {
+    const cause = hideSecrets(String(Object(error).message), [broker.password ?? ''])
+    return Promise.resolve({
+      kind: 'refused',
+      text: `the client for ${broker.url} cannot start: ${cause}`,
+    })
+  }
+  return new Promise((resolve) => {
+    let open: Accepted | undefined
+    let hasFailed = false
+    const fail = (failure: Failure) => {
+      if (hasFailed) return
+      hasFailed = true
+      stopWaiting()
+      open?.handleEnd(failure)
+      client.end(true)
+      client.stream?.destroy?.()
+      resolve(failure)
+    }
+    const failWith = (error: unknown) => fail(failureOf(broker, error, open !== undefined))
+    const ends = [
+      lyre.clock.schedule(CONNECT_MS, () =>
+        failWith(new Error(`no answer within ${CONNECT_MS / 1_000} s`)),
+      ),
+      onAbort(signal, () => failWith(signal?.reason)),
+    ]
+    const stopWaiting = () => {
+      for (const end of ends) end()
+    }
+    client.on('error', failWith)
+    client.on('close', () => failWith(open && new Error('the broker has closed it')))
+    client.on('disconnect', ({ reasonCode }) => fail(failureOfReason(broker, reasonCode)))
+    client.on('connect', ({ properties = {} }) => {
+      if (hasFailed) return
+      stopWaiting()
+      client.stream?.setNoDelay?.(true)
+      open = new Accepted(context, client, properties, () => failWith(new Error('no answer')))
+      resolve(open)
+    })
+    if (signal?.aborted) failWith(signal.reason)
+  })
+}
+
+class Accepted implements OpenConnection {
+  readonly ended: Promise<Failure>
+  readonly signal: AbortSignal
+  readonly #ending = new AbortController()
+  readonly #context: Context
+  readonly #client: Client
+  readonly #outbox: Outbox
+  readonly #subscriptions: Subscriptions
+  readonly #destroy: () => void
+  #resolveEnded: (failure: Failure) => void = () => {}
+
+  constructor(context: Context, client: Client, limits: BrokerLimits, destroy: () => void) {
+    this.signal = this.#ending.signal
+    this.#context = context
+    this.#client = client
+    this.#destroy = destroy
+    this.#outbox = new Outbox(client, limits, context.reports)
+    this.#subscriptions = new Subscriptions(client, limits, context.reports)
+    this.ended = new Promise((resolve) => {
+      this.#resolveEnded = resolve
+    })
+  }
+
+  publish(topic: string, body: Body): boolean {
+    return this.#outbox.publish(topic, body)
+  }
+
+  retain(topic: string, ...bodies: readonly Body[]): void {
+    this.#outbox.retain(topic, bodies)
+  }
+
+  subscribe(
+    filter: string,
+    options: SubscribeOptions,
+    handler: (message: Message) => void,
+  ): () => void {
+    return this.#subscriptions.add(filter, options, handler)
+  }
+
+  /** MQTT has no mark for the last stored message. But a broker answers in order, also a request that changes nothing. */
+  async settled(): Promise<void> {
+    const unused = topicOf({ kind: 'reply', site: this.#context.broker.site, id: 'none' })
+    for (let count = -1; count !== this.#subscriptions.storedCount && !this.signal.aborted; ) {
+      count = this.#subscriptions.storedCount
+      let unlisten = () => {}
+      await new Promise<void>((resolve) => {
+        unlisten = onAbort(this.signal, resolve)
+        this.#outbox.afterState(() => this.#client.unsubscribe(unused, {}, () => resolve()))
+      })
+      unlisten()
+    }
+  }
+
+  async close(): Promise<void> {
+    if (this.signal.aborted) return
+    const cancel = this.#context.lyre.clock.schedule(CLOSE_MS, this.#destroy)
+    this.#subscriptions.close()
+    await this.settled()
+    this.#outbox.close()
+    if (!this.signal.aborted) this.#client.end(false)
+    await this.ended
+    cancel()
+  }
+
+  handleEnd(failure: Failure): void {
+    this.#outbox.close()
+    this.#subscriptions.close()
+    this.#ending.abort()
+    this.#resolveEnded(failure)
+  }
+}
+
+/** The messages that the broker keeps for some filters, by topic. */
+export async function readStored(
+  connection: Connection,
+  filters: readonly string[],
+): Promise<Map<string, Message>> {
+  const stored = new Map<string, Message>()
+  const keep = (message: Message) => void stored.set(message.topic, message)
+  const ends = filters.map((filter) => connection.subscribe(filter, { retained: true }, keep))
+  await connection.settled()
+  for (const end of ends) end()
+  return stored
+}

@@ -1,0 +1,50 @@
+// Publishes the shouts of the listed groups.
+// Spec: mqtt.md.
+
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { encodeShout, FRAMES_MAX } from '../../../protocol/mqtt/payloads.ts'
+import { topicOf } from '../../../protocol/mqtt/topics.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import type { Reports } from './reports.ts'
+import type { Connection, Crossing } from './session.ts'
+import type { SiteNodes } from './site-nodes.ts'
+
+const KNOWN_TOPICS_MAX = 1_024
+
+/** What the shouts need of their bridge. */
+export interface ShoutContext {
+  readonly listener: Lyre
+  readonly settings: Crossing
+  readonly nodes: SiteNodes
+  readonly reports: Reports
+  /** The connection now; `standby` if the shouts are another bridge's job. */
+  outlet(): Connection | 'standby' | undefined
+}
+
+/** Lasts as long as the listener, so that shouts are also counted while the broker is away. */
+export function exportShouts({ listener, settings, nodes, reports, outlet }: ShoutContext): void {
+  const { site, groups } = settings
+  const topicsOf = new Map(
+    groups.map((group) => [group, new RecentMap<string, string>(KNOWN_TOPICS_MAX)]),
+  )
+  for (const group of groups) listener.join(group)
+  listener.on('shout', ({ peer, group, content }) => {
+    const connection = outlet()
+    const topics = topicsOf.get(group)
+    if (connection === 'standby' || topics === undefined || !nodes.admitsShout(peer)) return
+    let topic = topics.get(peer.name)
+    if (topic === undefined) {
+      topic = topicOf({ kind: 'shout', site, node: peer.name, group })
+      topics.set(peer.name, topic)
+    }
+    if (connection === undefined) reports.out.dropped++
+    else if (content.length <= FRAMES_MAX) connection.publish(topic, encodeShout(content))
+    else {
+      reports.out.dropped++
+      reports.warn(
+        'mqtt-dropped',
+        `a message to ${topic} is too large: it has more than ${FRAMES_MAX} frames`,
+      )
+    }
+  })
+}

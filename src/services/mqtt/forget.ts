@@ -1,0 +1,74 @@
+// Deletes what the broker keeps of a node that will not come back.
+// Spec: mqtt.md.
+
+import { configTopic } from '../../../protocol/mqtt/home-assistant.ts'
+import { EMPTY, isOnline } from '../../../protocol/mqtt/payloads.ts'
+import { ANY, topicOf } from '../../../protocol/mqtt/topics.ts'
+import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
+import { onAbort } from '../../base/signals.ts'
+import { NetworkError, UsageError } from '../../errors.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import { loadConnect } from './client.ts'
+import { openConnection, readStored } from './connection.ts'
+import { checkBroker } from './options.ts'
+import { Reports } from './reports.ts'
+import type { Connection } from './session.ts'
+import type { MqttBrokerOptions } from './types.ts'
+
+/**
+ * Deletes the status, the info and the values of a node from the broker, and its device from Home Assistant. A running bridge is not
+ * disturbed. `lyre` only lends its clock, and need not be started.
+ * @returns the number of deleted topics; 0 if the broker knows no such node.
+ * @throws UsageError if an argument is wrong or the node is online; NetworkError if the broker is unreachable or refuses.
+ */
+export async function forgetMqttNode(
+  lyre: Lyre,
+  name: string,
+  options: MqttBrokerOptions,
+): Promise<number> {
+  const broker = checkBroker(options)
+  if (typeof name !== 'string' || name === '' || !fits(name, TEXT_BYTES_MAX)) {
+    throw new UsageError(`the name of a node is a text of 1 to ${TEXT_BYTES_MAX} bytes`)
+  }
+  const { signal, connect = await loadConnect() } = options
+  const reports = new Reports(lyre)
+  const opened = await openConnection(
+    { lyre, broker: { ...broker, connect }, reports },
+    'visitor',
+    signal,
+  )
+  if ('kind' in opened) {
+    signal?.throwIfAborted()
+    throw new NetworkError(opened.text)
+  }
+  const unlisten = onAbort(signal, () => void opened.close())
+  try {
+    const count = await forget(opened, broker.site, name)
+    signal?.throwIfAborted()
+    if (opened.signal.aborted) throw new NetworkError((await opened.ended).text)
+    if (reports.out.dropped === 0) return count
+    throw new NetworkError(
+      `the broker at ${broker.url} refuses to delete ${reports.out.dropped} topics of ${name}: check its access rules`,
+    )
+  } finally {
+    unlisten()
+    await opened.close()
+  }
+}
+
+async function forget(connection: Connection, site: string, node: string): Promise<number> {
+  const statuses = [topicOf({ kind: 'site-status', site }), topicOf({ kind: 'status', site, node })]
+  const stored = await readStored(connection, [
+    ...statuses,
+    topicOf({ kind: 'info', site, node }),
+    topicOf({ kind: 'value', site, node, key: ANY }),
+    configTopic(site, node),
+  ])
+  if (statuses.every((topic) => isOnline(stored.get(topic) ?? EMPTY))) {
+    throw new UsageError(`${node} is online at ${site}: stop it first`)
+  }
+  const topics = [...stored.keys()].filter((topic) => topic !== statuses[0])
+  for (const topic of topics) connection.retain(topic, EMPTY)
+  await connection.settled()
+  return topics.length
+}

@@ -1,0 +1,171 @@
+// Checks the arguments of `lyre/mqtt`. No message repeats the url, which may have a password in it.
+
+import { isAddress, isLoopback } from '../../../protocol/base/addresses.ts'
+import { isFilter } from '../../../protocol/mqtt/topics.ts'
+import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
+import { UsageError } from '../../errors.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import type { Crossing } from './session.ts'
+import type { MqttBridgeOptions, MqttBrokerOptions, MqttConnect } from './types.ts'
+
+/** It leaves room in the names of roles, proxies and services. */
+const SITE_BYTES_MAX = 64
+
+/** The checked options that say how to reach a broker. */
+export interface Broker extends Omit<MqttBrokerOptions, 'signal'> {
+  /** Without user and password. */
+  readonly url: string
+  readonly host: string
+  readonly isTls: boolean
+  readonly connect: MqttConnect
+}
+
+/** @throws UsageError if an option is wrong. */
+export function checkBroker(options: MqttBrokerOptions): Omit<Broker, 'connect'> {
+  const { site, ca, cert, key, connect, signal } = options ?? {}
+  const url = parseUrl(options?.url)
+  const isTls = url.protocol === 'mqtts:' || url.protocol === 'wss:'
+  checkSite('site', site)
+  for (const name of ['username', 'password'] as const) {
+    if (options[name] !== undefined && typeof options[name] !== 'string') {
+      throw new UsageError(`${name} has to be a text`)
+    }
+  }
+  for (const [name, pem] of Object.entries({ ca, cert, key })) {
+    if (pem === undefined) continue
+    const text = ArrayBuffer.isView(pem) ? new TextDecoder().decode(pem) : String(pem)
+    if (!text.includes('-----BEGIN ')) {
+      throw new UsageError(
+        `${name} has to be the content of a PEM file, which has a line -----BEGIN`,
+      )
+    }
+    if (!isTls) throw new UsageError(`${name} needs TLS: begin the url with mqtts://`)
+  }
+  if ((cert === undefined) !== (key === undefined))
+    throw new UsageError('cert and key need each other')
+  if (connect !== undefined && typeof connect !== 'function') {
+    throw new UsageError('connect has to be a function')
+  }
+  if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
+    throw new UsageError('signal has to be an AbortSignal')
+  }
+  return {
+    url: `${url.protocol}//${url.host}${url.protocol.startsWith('ws') ? url.pathname : ''}`,
+    host: url.hostname.replace(/^\[|\]$/g, ''),
+    isTls,
+    site,
+    username: options.username ?? unescaped(url.username),
+    password: options.password ?? unescaped(url.password),
+    ca,
+    cert,
+    key,
+  }
+}
+
+function parseUrl(given: unknown): URL {
+  const text = String(given).trim()
+  const url = URL.canParse(text) ? new URL(text) : undefined
+  if (url === undefined || !/^(mqtt|ws)s?:$/.test(url.protocol) || url.hostname === '') {
+    const hint = text.includes('@') ? '; percent-encode special characters of a password in it' : ''
+    throw new UsageError(
+      `url has to be mqtt://HOST[:PORT], or begin with mqtts://, ws:// or wss://${hint}`,
+    )
+  }
+  // A password with / or # in it ends the host early, so that a part of it would be taken for the port.
+  const path = url.protocol.startsWith('ws') ? url.pathname : '/'
+  if (![path, ''].includes(url.pathname + url.search + url.hash) || path.includes('@')) {
+    throw new UsageError(
+      'url has text after its host; percent-encode special characters of a password in it',
+    )
+  }
+  return url
+}
+
+function unescaped(part: string): string | undefined {
+  try {
+    return decodeURIComponent(part) || undefined
+  } catch {
+    return part
+  }
+}
+
+function checkSite(option: string, site: unknown): void {
+  if (typeof site === 'string' && /^[^\p{Cc}\p{Cs}]+$/u.test(site) && fits(site, SITE_BYTES_MAX))
+    return
+  throw new UsageError(
+    `${option} has to be a name of 1 to ${SITE_BYTES_MAX} bytes without control characters`,
+  )
+}
+
+/** @throws UsageError if an option is wrong. */
+export function checkCrossing(options: MqttBridgeOptions): Crossing {
+  const { site, homeAssistant = false, deviceTimeoutMs = 3_600_000, proxiesMax = 128 } = options
+  const list = (
+    name: 'values' | 'groups' | 'calls' | 'devices' | 'sites',
+    form: string,
+    isRight: (item: string) => boolean,
+  ) => {
+    const items: unknown = options[name] ?? []
+    if (!Array.isArray(items)) throw new UsageError(`${name} has to be a list of ${form}`)
+    for (const item of items) {
+      if (typeof item !== 'string' || item === '' || !isRight(item)) {
+        throw new UsageError(`${name} has to list ${form}, not "${String(item)}"`)
+      }
+    }
+    return [...new Set<string>(items)]
+  }
+  const isText = (item: string) => fits(item, TEXT_BYTES_MAX)
+  const sites = list('sites', 'names of other sites', (other) => other !== site)
+  for (const other of sites) checkSite('each of sites', other)
+  if (typeof homeAssistant !== 'boolean')
+    throw new UsageError('homeAssistant has to be true or false')
+  if (typeof deviceTimeoutMs !== 'number' || !(deviceTimeoutMs > 0)) {
+    throw new UsageError(
+      `deviceTimeoutMs has to be a number above 0, not ${String(deviceTimeoutMs)}`,
+    )
+  }
+  if (!Number.isInteger(proxiesMax) || proxiesMax < 1) {
+    throw new UsageError(`proxiesMax has to be an integer from 1, not ${String(proxiesMax)}`)
+  }
+  if (options.onState !== undefined && typeof options.onState !== 'function') {
+    throw new UsageError('onState has to be a function')
+  }
+  return {
+    site,
+    values: list(
+      'values',
+      'keys, which may end with *',
+      (key) => isText(key) && !key.slice(0, -1).includes('*'),
+    ),
+    groups: list(
+      'groups',
+      'names of groups, without wildcards',
+      (group) => isText(group) && group !== '*',
+    ),
+    calls: list('calls', 'methods such as lamp.set or lamp.*', (call) =>
+      /^[^*]+\.([^*.]+|\*)$/.test(call),
+    ),
+    devices: list(
+      'devices',
+      'topic filters with a +, such as tele/+/SENSOR',
+      (filter) => isFilter(filter) && filter.includes('+'),
+    ),
+    sites,
+    homeAssistant,
+    deviceTimeoutMs,
+    proxiesMax,
+  }
+}
+
+/** @throws UsageError if what a sealed network encrypts would cross another network in the clear. */
+export function checkSeal(
+  lyre: Lyre,
+  { url, host, isTls }: Omit<Broker, 'connect'>,
+  inTheClear: unknown,
+): void {
+  const isLocal = host === 'localhost' || (isAddress(host) && isLoopback(host))
+  if (isTls || isLocal || inTheClear === true || lyre.diagnostics().security === null) return
+  throw new UsageError(
+    `this network is sealed, but ${url} has no TLS: use mqtts://, or set the option inTheClear (--in-the-clear)`,
+  )
+}

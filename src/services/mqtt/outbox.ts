@@ -1,0 +1,132 @@
+// What a connection sends. A slow broker makes nothing grow: state waits once for each topic, and other messages are dropped.
+// Spec: mqtt.md.
+
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { type Body, EMPTY, PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
+import { asBuffer, type BrokerLimits, type Client } from './client.ts'
+import type { Reports } from './reports.ts'
+
+const UNSENT_BYTES_MAX = 4_194_304
+const UNCONFIRMED_MAX = 64
+const TRIED_TOPICS_MAX = 4_096
+const PLAIN = { qos: 0 }
+
+/** The outgoing half of a connection. */
+export class Outbox {
+  readonly #client: Client
+  readonly #reports: Reports
+  readonly #packetBytesMax: number
+  /** State by topic, and between it the callbacks of afterState(). */
+  readonly #waiting = new Map<string | (() => void), Body[]>()
+  readonly #triedTopics = new RecentMap<string, true>(TRIED_TOPICS_MAX)
+  /** How many more messages of QoS 1 the broker takes now. mqtt.js does not keep to that limit. */
+  #room: number
+  #isClosed = false
+
+  constructor(client: Client, limits: BrokerLimits, reports: Reports) {
+    this.#client = client
+    this.#reports = reports
+    this.#packetBytesMax = limits.maximumPacketSize ?? Number.POSITIVE_INFINITY
+    this.#room = Math.min(limits.receiveMaximum ?? UNCONFIRMED_MAX, UNCONFIRMED_MAX)
+  }
+
+  /** See Connection.publish(). */
+  publish(topic: string, body: Body): boolean {
+    if (this.#isClosed) {
+      this.#reports.out.dropped++
+      return false
+    }
+    if (!this.#fits(topic, body)) return false
+    if ((this.#client.stream?.writableLength ?? 0) > UNSENT_BYTES_MAX) {
+      this.#reports.out.dropped++
+      this.#reports.warn(
+        'mqtt-dropped',
+        'the broker reads too slowly, so shouts and calls are dropped',
+      )
+      return false
+    }
+    if (this.#room > 0 && !this.#triedTopics.has(topic)) {
+      // Only QoS 1 tells of a refusal. A clean session never repeats a message.
+      this.#triedTopics.set(topic, true)
+      this.#sendConfirmed(topic, body, false)
+    } else {
+      const options = body.properties === undefined ? PLAIN : { qos: 0, ...propertiesOf(body) }
+      this.#client.publish(topic, asBuffer(body.payload), options)
+      this.#reports.out.passed++
+    }
+    return true
+  }
+
+  /** See Connection.retain(). */
+  retain(topic: string, bodies: readonly Body[]): void {
+    if (this.#isClosed) return
+    // The broker must not keep an earlier state in place of one that is too large.
+    this.#waiting.set(
+      topic,
+      bodies.map((body) => (this.#fits(topic, body) ? body : EMPTY)),
+    )
+    this.#sendWaiting()
+  }
+
+  /** Calls back when the state that waits now is written. */
+  afterState(callback: () => void): void {
+    this.#waiting.set(callback, [])
+    this.#sendWaiting()
+  }
+
+  /** Forgets what waits. */
+  close(): void {
+    this.#isClosed = true
+    this.#waiting.clear()
+  }
+
+  #sendWaiting(): void {
+    for (const [key, bodies] of this.#waiting) {
+      if (typeof key === 'string') {
+        while (bodies.length > 0 && this.#room > 0)
+          this.#sendConfirmed(key, bodies.shift() as Body, true)
+        if (bodies.length > 0) return
+      }
+      this.#waiting.delete(key)
+      if (typeof key !== 'string') key()
+    }
+  }
+
+  #sendConfirmed(topic: string, body: Body, retain: boolean): void {
+    this.#room--
+    const options = { qos: 1, retain, ...propertiesOf(body) }
+    this.#client.publish(topic, asBuffer(body.payload), options, (error) => {
+      this.#reports.out[error ? 'dropped' : 'passed']++
+      if (this.#isClosed) return
+      if (error && error.message !== 'Connection closed') {
+        const text = `the broker refuses messages to ${topic} (${error.message}): check its access rules and limits`
+        this.#reports.warn('mqtt-refused', text, topic)
+      }
+      this.#room++
+      this.#sendWaiting()
+    })
+  }
+
+  #fits(topic: string, { payload, properties }: Body): boolean {
+    const { length } = payload
+    // The header is only estimated. A packet above the broker's limit would end the connection.
+    const headerBytes = 16 + 3 * topic.length + (properties ? JSON.stringify(properties).length : 0)
+    const limit = Math.min(PAYLOAD_BYTES_MAX, this.#packetBytesMax - headerBytes)
+    if (length <= limit) return true
+    const whose = limit < PAYLOAD_BYTES_MAX ? 'the broker' : 'a bridge'
+    this.#reports.out.dropped++
+    const text = `a message to ${topic} is too large: it has ${length} bytes, and ${whose} takes ${Math.max(0, limit)}`
+    this.#reports.warn('mqtt-dropped', text, topic)
+    return false
+  }
+}
+
+function propertiesOf({ properties }: Body): { readonly properties?: object } {
+  if (properties === undefined) return {}
+  const { correlationData } = properties
+  return {
+    properties: correlationData
+      ? { ...properties, correlationData: asBuffer(correlationData) }
+      : properties,
+  }
+}

@@ -1,0 +1,203 @@
+// The nodes of this site by name. A standby follows them too, so that it has the values of sleeping sensors when it takes over.
+// Spec: mqtt.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import {
+  HINT_PREFIX,
+  isListedValue,
+  isUnnamed,
+  listedMethods,
+} from '../../../protocol/mqtt/lists.ts'
+import type { BridgedValue, NodeInfo } from '../../../protocol/mqtt/payloads.ts'
+import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { ValueEvent } from '../../base/events.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import { type Server, watchServers } from '../calls/index.ts'
+import type { Reports } from './reports.ts'
+import type { Crossing, ExportedNode, ExportedNodes } from './session.ts'
+
+/** A node that is here, or whose values are still kept. */
+interface Member {
+  readonly uuid: Uuid
+  readonly name: string
+  readonly values: Map<string, BridgedValue>
+  readonly hints: Map<string, unknown>
+  methods: NodeInfo['methods']
+}
+
+/** Follows the peers of the node by which a bridge listens. */
+export class SiteNodes implements ExportedNodes {
+  readonly #listener: Lyre
+  readonly #settings: Crossing
+  readonly #reports: Reports
+  readonly #byUuid = new Map<Uuid, Member>()
+  /** In the order in which they entered. */
+  readonly #byName = new Map<string, Member[]>()
+  readonly #changed = new Set<string>()
+  readonly #watchers = new Set<(name: string) => void>()
+  readonly #checks = new Map<string, () => void>()
+
+  constructor(listener: Lyre, settings: Crossing, reports: Reports) {
+    this.#listener = listener
+    this.#settings = settings
+    this.#reports = reports
+    listener.on('enter', ({ peer }) => this.#handleEnter(peer))
+    for (const type of ['join', 'leave', 'silent', 'heard', 'exit'] as const) {
+      listener.on(type, ({ peer }: { readonly peer: Peer }) =>
+        this.#touch(this.#byUuid.get(peer.uuid)),
+      )
+    }
+    listener.on('value', (event) => this.#handleValue(event))
+    listener.on('stop', () => {
+      for (const cancel of this.#checks.values()) cancel()
+    })
+    if (settings.calls.length > 0) watchServers(listener, (servers) => this.#handleServers(servers))
+  }
+
+  names(): string[] {
+    return [...this.#byName.keys()]
+  }
+
+  get(name: string): ExportedNode | undefined {
+    const member = this.#ownerOf(name)
+    if (member === undefined) return undefined
+    const { uuid, values, hints, methods } = member
+    const peer = this.#listener.peer(uuid)
+    const isKept = [...values.values()].some(({ keepMs }) => keepMs > 0)
+    const isOnline = isKept || (peer !== undefined && peer.state !== 'silent')
+    const groups = this.#settings.groups.filter((group) => peer?.groups.includes(group))
+    return { name, uuid, isOnline, groups, methods, values, hints }
+  }
+
+  watch(watcher: (name: string) => void): () => void {
+    this.#watchers.add(watcher)
+    return () => void this.#watchers.delete(watcher)
+  }
+
+  /** Whether the shouts of a peer cross. Watchers first learn of all changes, so that a node is announced before it shouts. */
+  admitsShout(peer: Peer): boolean {
+    if (this.#changed.size > 0) this.#tell()
+    if (this.#byUuid.has(peer.uuid)) return this.#ownerOf(peer.name)?.uuid === peer.uuid
+    this.#skip(peer)
+    return false
+  }
+
+  /** The latest node with the name that answers, so that a restarted node is back at once (mqtt.md 2.5). */
+  #ownerOf(name: string): Member | undefined {
+    const members = this.#byName.get(name)
+    if (members === undefined || members.length === 1) return members?.[0]
+    const here = members.filter(({ uuid }) => this.#listener.peer(uuid) !== undefined)
+    const answers = ({ uuid }: Member) => this.#listener.peer(uuid)?.state !== 'silent'
+    return here.findLast(answers) ?? here.at(-1) ?? members.at(-1)
+  }
+
+  #handleEnter(peer: Peer): void {
+    const { uuid, name, headers } = peer
+    if (isUnnamed(peer) || Object.hasOwn(headers, BRIDGED_HEADER)) return
+    const known = this.#byUuid.get(uuid)
+    if (known !== undefined) this.#remove(known)
+    const member = {
+      uuid,
+      name,
+      values: known?.values ?? new Map(),
+      hints: known?.hints ?? new Map(),
+      methods: {},
+    }
+    const namesakes = this.#byName.get(name) ?? []
+    this.#byUuid.set(uuid, member)
+    this.#byName.set(name, [...namesakes, member])
+    this.#touch(known)
+    this.#touch(member)
+    if (namesakes.length > 0) this.#checkLater(name)
+  }
+
+  /** By then, a node that has lost power no longer counts as entered. */
+  #checkLater(name: string): void {
+    const listener = this.#listener
+    const check = () => {
+      this.#checks.delete(name)
+      const count = listener.peersByName(name).filter(({ state }) => state === 'entered').length
+      if (count < 2) return
+      const text = `${count} nodes have the name ${name}, and only the latest crosses to MQTT: give each a name of its own`
+      this.#reports.warn('mqtt-skipped', text)
+    }
+    this.#checks.get(name)?.()
+    this.#checks.set(
+      name,
+      listener.clock.schedule(listener.timeouts.silentTimeoutMs + 1_000, check),
+    )
+  }
+
+  #handleValue({ peer, key, value, group, keepMs, ageMs }: ValueEvent): void {
+    const member = this.#byUuid.get(peer.uuid)
+    const isListed = value !== undefined && isListedValue(this.#settings, key, group)
+    if (member === undefined) {
+      if (isListed) this.#skip(peer)
+      return
+    }
+    const { clock } = this.#listener
+    const setAt = clock.now() - ageMs
+    const said = {
+      value,
+      group,
+      keepMs,
+      get ageMs() {
+        return clock.now() - setAt
+      },
+    }
+    if (isListed) member.values.set(key, said)
+    else member.values.delete(key)
+    if (this.#settings.homeAssistant && key.startsWith(HINT_PREFIX)) {
+      if (value === undefined) member.hints.delete(key.slice(HINT_PREFIX.length))
+      else member.hints.set(key.slice(HINT_PREFIX.length), value)
+    }
+    this.#touch(member)
+  }
+
+  #handleServers(servers: readonly Server[]): void {
+    const byUuid = new Map(servers.map((server) => [server.peer.uuid, server]))
+    for (const member of this.#byUuid.values()) {
+      const { services = [], methods = {} } = byUuid.get(member.uuid) ?? {}
+      const listed = listedMethods(this.#settings.calls, services, methods)
+      if (JSON.stringify(listed) === JSON.stringify(member.methods)) continue
+      member.methods = listed
+      this.#touch(member)
+    }
+    for (const { peer, services, methods } of servers) {
+      const listed = isUnnamed(peer) ? listedMethods(this.#settings.calls, services, methods) : {}
+      if (Object.keys(listed).length > 0) this.#skip(peer)
+    }
+  }
+
+  #skip(peer: Peer): void {
+    if (Object.hasOwn(peer.headers, BRIDGED_HEADER)) return
+    const text = `the node ${peer.name} has no name, so nothing of it crosses to MQTT: set its option name (--name)`
+    this.#reports.warn('mqtt-skipped', text)
+  }
+
+  #touch(member: Member | undefined): void {
+    if (member === undefined) return
+    if (this.#changed.size === 0) this.#listener.clock.defer(() => this.#tell())
+    this.#changed.add(member.name)
+  }
+
+  #tell(): void {
+    const names = [...this.#changed]
+    this.#changed.clear()
+    for (const name of names) {
+      for (const member of this.#byName.get(name) ?? []) {
+        if (member.values.size === 0 && this.#listener.peer(member.uuid) === undefined)
+          this.#remove(member)
+      }
+      for (const watcher of this.#watchers) watcher(name)
+    }
+  }
+
+  #remove(member: Member): void {
+    const rest = this.#byName.get(member.name)?.filter((other) => other !== member) ?? []
+    this.#byUuid.delete(member.uuid)
+    if (rest.length > 0) this.#byName.set(member.name, rest)
+    else this.#byName.delete(member.name)
+  }
+}

@@ -1,0 +1,78 @@
+// Decides which of the bridges of a site has the turn.
+// Spec: mqtt.md.
+
+import { onAbort } from '../../base/signals.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import { listRoles, watchLeader, whileLeader } from '../leaders/index.ts'
+import { pause } from './turn.ts'
+
+/** How long a new bridge looks for others, and meets the nodes of its site, before it connects without an election. */
+const MEET_MS = 500
+
+/** What the election needs of its bridge. */
+export interface Candidate {
+  /** Whether the broker has said that no bridge of the site is connected. */
+  readonly isSiteOffline: boolean
+  /** Resolves when `signal` is aborted, or to let a standby try. */
+  takeTurn(signal: AbortSignal): Promise<void>
+  /** Another bridge leads, and this one has no turn. */
+  handleStandby(): void
+}
+
+const roleOf = (site: string): string => `mqtt/${site}`
+
+/** Whether another bridge of the site is here. */
+export function hasStandby(lyre: Lyre, site: string): boolean {
+  const role = listRoles(lyre).find(({ role }) => role === roleOf(site))
+  return (role?.contenders.length ?? 0) > 1
+}
+
+/** Gives the candidate its turns until `signal` is aborted. @throws UsageError if the node already has a bridge for the site. */
+export async function contend(
+  lyre: Lyre,
+  site: string,
+  candidate: Candidate,
+  signal: AbortSignal,
+): Promise<void> {
+  let turn: { readonly ending: AbortController; readonly ended: Promise<void> } | undefined
+  let isLeading = false
+  let hasOtherLeader = false
+  const begin = () => {
+    if (turn !== undefined) return turn
+    const ending = new AbortController()
+    const ended = candidate.takeTurn(ending.signal).then(() => {
+      turn = undefined
+      if (hasOtherLeader && !signal.aborted) candidate.handleStandby()
+    })
+    turn = { ending, ended }
+    return turn
+  }
+  const lead = async ({ signal: term }: { readonly signal: AbortSignal }) => {
+    isLeading = true
+    hasOtherLeader = false
+    const { ending, ended } = begin()
+    onAbort(term, () => ending.abort())
+    await ended
+    isLeading = false
+    return 'resigned'
+  }
+  const unwatch = watchLeader(lyre, roleOf(site), (leader) => {
+    hasOtherLeader = leader !== undefined && leader.uuid !== lyre.uuid
+    if (!hasOtherLeader || isLeading || signal.aborted) return
+    if (turn === undefined) candidate.handleStandby()
+    else turn.ending.abort()
+  })
+  const unlisten = onAbort(signal, () => turn?.ending.abort())
+  // The first election takes a whole lease, and a lone bridge need not wait for it (mqtt.md 2.6).
+  void pause(lyre.clock, MEET_MS, signal).then(() => {
+    if (!signal.aborted && candidate.isSiteOffline && !hasStandby(lyre, site)) begin()
+  })
+  try {
+    while (await whileLeader(lyre, roleOf(site), lead, { voters: 'none', signal })) {}
+  } finally {
+    unwatch()
+    unlisten()
+    turn?.ending.abort()
+    await turn?.ended
+  }
+}

@@ -1,0 +1,140 @@
+// The time in which a bridge has the turn: it connects, runs a session, and connects again.
+// Spec: mqtt.md.
+
+import {
+  encodeSiteOnline,
+  encodeStatus,
+  isOnline,
+  ONLINE_MS,
+} from '../../../protocol/mqtt/payloads.ts'
+import { topicOf } from '../../../protocol/mqtt/topics.ts'
+import type { NodeClock } from '../../base/node-clock.ts'
+import { onAbort } from '../../base/signals.ts'
+import type { Failure } from './client.ts'
+import { type Context, type OpenConnection, openConnection, readStored } from './connection.ts'
+import type { Connection } from './session.ts'
+
+const RETRY_MS = { first: 250, max: 4_000 }
+/** After this long without a connection, a standby may have more luck. A connection that lasts as long has proven itself. */
+const PATIENCE_MS = 10_000
+const EVICTED_MS = 30_000
+/** How often an evicted bridge looks whether the other one is still there. */
+const LOOK_MS = 3_000
+
+/** What a turn needs of its bridge. */
+export interface TurnHandlers {
+  /** Starts the parts of a session. Resolves when they have said what is true now. */
+  begin(connection: Connection): Promise<void>
+  handleOnline(): void
+  handleFailure(failure: Failure): void
+  hasStandby(): boolean
+}
+
+/** Keeps the site connected. Resolves when `signal` is aborted, or when a standby should try. */
+export async function takeTurn(
+  context: Context,
+  handlers: TurnHandlers,
+  signal: AbortSignal,
+): Promise<void> {
+  const { lyre } = context
+  const { clock } = lyre
+  let workedAt = clock.now()
+  let retryMs = RETRY_MS.first
+  while (!signal.aborted) {
+    const opened = await openConnection(context, 'bridge', signal)
+    const openedAt = clock.now()
+    const failure = 'kind' in opened ? opened : await runSession(context, handlers, opened, signal)
+    if (signal.aborted) return
+    handlers.handleFailure(failure)
+    if (failure.kind === 'evicted') await giveWay(context, signal)
+    if (failure.kind === 'evicted' || clock.now() - openedAt >= PATIENCE_MS) {
+      workedAt = clock.now()
+      retryMs = RETRY_MS.first
+    }
+    if (clock.now() - workedAt >= PATIENCE_MS && handlers.hasStandby()) return
+    // Many sites lose their broker at the same moment.
+    await pause(clock, retryMs * (1 - lyre.random() / 2), signal)
+    retryMs = Math.min(2 * retryMs, RETRY_MS.max)
+  }
+}
+
+async function runSession(
+  { lyre, broker }: Context,
+  handlers: TurnHandlers,
+  open: OpenConnection,
+  turn: AbortSignal,
+): Promise<Failure> {
+  const status = topicOf({ kind: 'site-status', site: broker.site })
+  const ending = new AbortController()
+  const { signal } = ending
+  const leave = () => {
+    ending.abort()
+    open.retain(status, encodeStatus(false))
+    void open.close()
+  }
+  const sayOnline = async () => {
+    await handlers.begin({
+      signal,
+      publish: (topic, body) => !signal.aborted && open.publish(topic, body),
+      retain: (topic, ...bodies) => void (signal.aborted || open.retain(topic, ...bodies)),
+      subscribe: (filter, options, handler) => open.subscribe(filter, options, handler),
+      settled: () => open.settled(),
+    })
+    await open.settled()
+    for (let isFirst = true; !signal.aborted; isFirst = false) {
+      open.retain(status, encodeSiteOnline(lyre.clock.uptime()))
+      if (isFirst) await open.settled()
+      if (isFirst && !signal.aborted) handlers.handleOnline()
+      await pause(lyre.clock, ONLINE_MS / 3, signal)
+    }
+  }
+  onAbort(open.signal, () => ending.abort())
+  const unlisten = onAbort(turn, leave)
+  if (turn.aborted) leave()
+  else if (!open.signal.aborted) void sayOnline()
+  const failure = await open.ended
+  unlisten()
+  return failure
+}
+
+/** Two bridges that cannot see each other take turns slowly (mqtt.md 2.7). */
+async function giveWay(context: Context, signal: AbortSignal): Promise<void> {
+  const { clock } = context.lyre
+  const endsAt = clock.now() + EVICTED_MS
+  do await pause(clock, Math.min(LOOK_MS, endsAt - clock.now()), signal)
+  while (
+    !signal.aborted &&
+    clock.now() < endsAt &&
+    (await lookAtSite(context, signal)) !== 'offline'
+  )
+}
+
+/** Asks the broker whether a bridge of the site is connected, and disturbs none. */
+export async function lookAtSite(
+  context: Context,
+  signal: AbortSignal,
+): Promise<'online' | 'offline' | Failure> {
+  const status = topicOf({ kind: 'site-status', site: context.broker.site })
+  const opened = await openConnection(context, 'visitor', signal)
+  if ('kind' in opened) return opened
+  const unlisten = onAbort(signal, () => void opened.close())
+  const stored = (await readStored(opened, [status])).get(status)
+  unlisten()
+  if (opened.signal.aborted) return opened.ended
+  await opened.close()
+  return stored !== undefined && isOnline(stored) ? 'online' : 'offline'
+}
+
+/** Resolves after a time, or when the signal is aborted. */
+export function pause(clock: NodeClock, ms: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = () => {
+      cancel()
+      unlisten()
+      resolve()
+    }
+    const cancel = clock.schedule(ms, end)
+    const unlisten = onAbort(signal, end)
+    if (signal.aborted) end()
+  })
+}
