@@ -1,9 +1,9 @@
 /** The systems of `npm run bench -- feeds`, and the commands that start their brokers on loopback. */
 
-import { spawnSync } from 'node:child_process'
 import { existsSync, writeFileSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
+import { findBroker } from './brokers.ts'
 import type { CLIENTS, Place } from './feeds-clients.ts'
 import { RIVALS } from './paths.ts'
 
@@ -15,16 +15,6 @@ export interface System {
   readonly isSynced: boolean
   /** Writes the settings of its broker. @returns the command that starts it. */
   readonly broker?: (place: Place) => readonly string[]
-}
-
-/** Finds a broker on the PATH, or in /usr/sbin, where Debian has both. */
-function findBroker(name: string, flag: string): { file: string; version: string } | undefined {
-  for (const file of [name, `/usr/sbin/${name}`]) {
-    const { stdout } = spawnSync(file, [flag], { encoding: 'utf8' })
-    const [version] = /\d+\.\d+\.\d+/.exec(stdout ?? '') ?? []
-    if (version !== undefined) return { file, version }
-  }
-  return undefined
 }
 
 function brokerOf(file: string, linesOf: (place: Place) => readonly string[]) {

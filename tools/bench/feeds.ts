@@ -3,26 +3,22 @@
  * folder, and the figures are medians of the rounds.
  */
 
-import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { type AddressInfo, connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { Command, InvalidArgumentError } from 'commander'
+import { Command } from 'commander'
+import { freePort, untilListening } from './brokers.ts'
 import type { FeedTask } from './feeds-node.ts'
 import { findSystems, type System } from './feeds-systems.ts'
+import { type Figures, mediansOf, parseCount, rounded } from './figures.ts'
 import { programPath } from './paths.ts'
 import { type Program, withPrograms } from './program.ts'
 
 /** Starts a process of the system under trial. */
 type Start = (role: FeedTask['role'], inFlight?: number) => Program
-/** Figures by the heads of their columns. */
-type Figures = Record<string, number>
 
 const MIB = 2 ** 20
 const MANY = 256
-const BROKER_START_MS = 20_000
 /** A broker that syncs each entry needs minutes to accept a day of them. */
 const FILL_MS = 600_000
 
@@ -35,35 +31,6 @@ const { rounds, ms, waiting } = new Command('npm run bench -- feeds')
   .opts<{ rounds: number; ms: number; waiting: number }>()
 const root = mkdtempSync(join(tmpdir(), 'lyre-'))
 process.once('exit', () => rmSync(root, { recursive: true, force: true }))
-
-function parseCount(text: string): number {
-  if (/^[1-9]\d*$/.test(text)) return Number(text)
-  throw new InvalidArgumentError('It has to be an integer from 1.')
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address() as AddressInfo
-  await once(server.close(), 'close')
-  return port
-}
-
-async function untilListening(port: number): Promise<void> {
-  const lateAt = performance.now() + BROKER_START_MS
-  while (performance.now() < lateAt) {
-    const socket = connect(port, '127.0.0.1')
-    try {
-      await once(socket, 'connect')
-      return
-    } catch {
-      await sleep(10)
-    } finally {
-      socket.destroy()
-    }
-  }
-  throw new Error(`the broker does not listen at port ${port}`)
-}
 
 async function trial<Result>(
   { name, client, broker }: System,
@@ -119,18 +86,6 @@ async function measureOnce(system: System): Promise<Figures> {
     }
   }
   return { ...figures, ...(await trial(system, (start) => catchUp(system, start))) }
-}
-
-function mediansOf(all: readonly Figures[]): Figures {
-  const median = (head: string) =>
-    all.map((figures) => figures[head] as number).sort((a, b) => a - b)[all.length >> 1] as number
-  return Object.fromEntries(Object.keys(all[0] ?? {}).map((head) => [head, median(head)]))
-}
-
-function rounded(figures: Figures): Figures {
-  return Object.fromEntries(
-    Object.entries(figures).map(([head, figure]) => [head, Number(figure.toPrecision(3))]),
-  )
 }
 
 const results = new Map<System, Figures[]>()
