@@ -12,6 +12,10 @@ const EXIT_USAGE = 2
 const ERROR_LENGTH_MAX = 10_000
 /** `lyre web` accepts no shorter token. */
 const TOKEN_LENGTH_MIN = 16
+/** A shorter password would be found in the words of a message, and the gaps would reveal it. */
+const PASSWORD_LENGTH_MIN = 7
+/** The password in `mqtt://USER:PASSWORD@HOST`. People do not escape its marks, and some leave out the scheme. */
+const URL_PASSWORD = /^(?:[^:]*:\/\/)?[^:]*(:.+@)/s
 
 /** The file of a verb. */
 interface VerbFile {
@@ -62,6 +66,10 @@ const VERBS: Readonly<Record<string, VerbEntry>> = {
   leader: {
     what: 'run a command on one machine at a time',
     load: () => import('./verbs/leader/options.ts'),
+  },
+  mqtt: {
+    what: 'bridge to an MQTT broker, Home Assistant and other sites',
+    load: () => import('./verbs/mqtt.ts'),
   },
   pair: {
     what: 'let another machine join a sealed network',
@@ -215,18 +223,22 @@ async function report(
   return name === 'UsageError' ? EXIT_USAGE : 1
 }
 
-/** The text of an error without keys and tokens. A token that the user chose may look like any word. */
+/** The text of an error without keys, tokens and passwords. A token that the user chose may look like any word. */
 async function withoutSecrets(
   text: string,
   args: readonly string[],
   { variables }: Surroundings,
 ): Promise<string> {
   const { hideSecrets } = await loadWording()
-  const { LYRE_WEB_TOKEN = '' } = variables
+  const { LYRE_WEB_TOKEN = '', LYRE_MQTT_PASSWORD = '' } = variables
   const typed = args.flatMap((arg, index) =>
     args[index - 1] === '--token' ? arg : (/^--token=(.*)/s.exec(arg)?.[1] ?? []),
   )
   const tokens = [LYRE_WEB_TOKEN, ...typed].filter(({ length }) => length >= TOKEN_LENGTH_MIN)
-  const hidden = hideSecrets(text, tokens)
+  const passwords = [
+    ...args.flatMap((arg) => URL_PASSWORD.exec(arg)?.[1] ?? []),
+    ...(LYRE_MQTT_PASSWORD.length < PASSWORD_LENGTH_MIN ? [] : [LYRE_MQTT_PASSWORD]),
+  ]
+  const hidden = hideSecrets(text, [...tokens, ...passwords])
   return hidden.length > ERROR_LENGTH_MAX ? `${hidden.slice(0, ERROR_LENGTH_MAX)}…\n` : hidden
 }

@@ -157,9 +157,12 @@ export function withPeers(command: Command): Command {
   )
 }
 
-/** Adds --metrics. */
-export function withMetrics(command: Command): Command {
-  shared(command, '--in-the-clear', 'serve metrics of a sealed network to other machines')
+/** Adds --metrics. @param inTheClear what --in-the-clear allows. */
+export function withMetrics(
+  command: Command,
+  inTheClear = 'serve metrics of a sealed network to other machines',
+): Command {
+  shared(command, '--in-the-clear', inTheClear)
   return shared(
     command,
     '--metrics <place>',

@@ -15,6 +15,11 @@ const LISTS: readonly string[] = [
   'LYRE_LOG_NODE',
   'LYRE_LOG_EVENT',
   'LYRE_LOG_GROUP',
+  'LYRE_MQTT_VALUE',
+  'LYRE_MQTT_GROUP',
+  'LYRE_MQTT_CALL',
+  'LYRE_MQTT_DEVICE',
+  'LYRE_MQTT_LINK',
   'LYRE_PIPE_WANT',
   'LYRE_WEB_ALIAS',
 ]

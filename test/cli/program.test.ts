@@ -16,6 +16,7 @@ const VERBS = [
   'bench',
   'doctor',
   'log',
+  'mqtt',
   'demo',
 ]
 
