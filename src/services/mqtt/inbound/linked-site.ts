@@ -81,7 +81,9 @@ export class LinkedSite {
     if (topic?.kind !== 'status' && topic?.kind !== 'info') return
     const { node, kind } = topic
     const roster = this.#roster
-    if (!(kind === 'info' ? roster.handleInfo(node, message) : roster.handleStatus(node, message))) {
+    if (
+      !(kind === 'info' ? roster.handleInfo(node, message) : roster.handleStatus(node, message))
+    ) {
       const text = `some nodes of the site ${this.#site} do not appear, because the broker keeps too many: remove former ones with --forget`
       this.#session.warn('mqtt-limit', text)
     }
@@ -102,7 +104,8 @@ export class LinkedSite {
 
   #handlePeer({ uuid, name }: Peer): void {
     for (const node of this.#roster.names()) {
-      if (this.#roster.infoOf(node)?.uuid === uuid || this.#nameOf(node) === name) this.#review(node)
+      if (this.#roster.infoOf(node)?.uuid === uuid || this.#nameOf(node) === name)
+        this.#review(node)
     }
   }
 
@@ -132,7 +135,8 @@ export class LinkedSite {
     const info = isWanted ? this.#roster.infoOf(node) : undefined
     if (isLocal) this.#shared.proxies.discard(this.#nameOf(node))
     const remote = this.#present.get(node)
-    if (remote && (remote.origin.uuid !== info?.uuid || remote.proxy.isLeaving)) this.#remove(remote)
+    if (remote && (remote.origin.uuid !== info?.uuid || remote.proxy.isLeaving))
+      this.#remove(remote)
     if (info === undefined || isCertain) {
       this.#doubtful.get(node)?.()
       this.#doubtful.delete(node)

@@ -40,7 +40,10 @@ export class RemoteCalls {
     const address = { responseTopic: this.#responseTopic, correlationData: utf8(id) }
     const { payload, properties } = encodeArguments(args)
     if (!session.publish(topic, { payload, properties: { ...properties, ...address } })) {
-      throw new CallError('busy', 'the broker is not connected or too slow, so the call has not run')
+      throw new CallError(
+        'busy',
+        'the broker is not connected or too slow, so the call has not run',
+      )
     }
     const body = await new Promise<Body | undefined>((resolve) => {
       this.#open.set(id, resolve)
@@ -71,7 +74,10 @@ function resultOf(body: Body): unknown {
   try {
     answer = decodeAnswer(body)
   } catch (error) {
-    throw new CallError('result', `the answer from the broker is broken: ${(error as Error).message}`)
+    throw new CallError(
+      'result',
+      `the answer from the broker is broken: ${(error as Error).message}`,
+    )
   }
   if ('error' in answer) throw new CallError(answer.error.code, answer.error.message)
   return answer.result
