@@ -12,8 +12,8 @@ const NODE_BYTES = 512
 export interface SiteStatus {
   /** How long it stays true. */
   readonly leftMs: number
-  /** The time of day at its bridge now, if it says so. */
-  readonly wall: number | undefined
+  /** The time on the clock of its bridge now, if it says so. */
+  readonly time: number | undefined
 }
 
 /** Reads the status of a site (sites.md 3.2, 3.3). Undefined unless it is online. */
@@ -22,7 +22,7 @@ export function decodeSiteStatus(body: Body): SiteStatus | undefined {
   const { messageExpiryInterval = ONLINE_MS, userProperties } = body.properties ?? {}
   const leftMs = Math.min(1_000 * messageExpiryInterval, ONLINE_MS)
   const sentAt = Number(userProperties?.['sent-at'])
-  return { leftMs, wall: Number.isFinite(sentAt) ? sentAt + ONLINE_MS - leftMs : undefined }
+  return { leftMs, time: Number.isFinite(sentAt) ? sentAt + ONLINE_MS - leftMs : undefined }
 }
 
 interface Entry {

@@ -33,8 +33,8 @@ export class LinkedSite {
   /** The nodes that may be local, each with the function that ends its timer. */
   readonly #doubtful = new Map<string, () => void>()
   #isOnline = false
-  /** From our monotonic clock to the time of day at the bridge of the site. */
-  #wallOffsetMs = 0
+  /** From our uptime to that of the other bridge. */
+  #clockOffsetMs: number | undefined
   #cancelExpiry = (): void => {}
 
   constructor(session: Session, site: string, shared: SharedBySites) {
@@ -68,7 +68,7 @@ export class LinkedSite {
     if (isOnline) {
       const { clock } = this.#session.lyre
       this.#cancelExpiry = clock.schedule(status.leftMs, () => this.#setStatus(undefined))
-      this.#wallOffsetMs = (status.wall ?? clock.wall()) - clock.now()
+      this.#clockOffsetMs = status.time === undefined ? undefined : status.time - clock.uptime()
     }
     if (isOnline === this.#isOnline) return
     this.#isOnline = isOnline
@@ -157,8 +157,7 @@ export class LinkedSite {
     const { proxies, calls } = this.#shared
     const proxy = proxies.create(this.#nameOf(node))
     if (proxy === undefined) return
-    const wall = () => this.#session.lyre.clock.now() + this.#wallOffsetMs
-    const origin = { site: this.#site, node, uuid: info.uuid, wall }
+    const origin = { site: this.#site, node, uuid: info.uuid, time: () => this.#time() }
     const remote = new RemoteNode(this.#session, proxy, calls, origin)
     this.#present.set(node, remote)
     remote.update(info)
@@ -170,6 +169,11 @@ export class LinkedSite {
     this.#present.delete(node)
     this.#shared.neighbours.handleGone(this.#nameOf(node), uuid)
     remote.leave()
+  }
+
+  #time(): number | undefined {
+    const offsetMs = this.#clockOffsetMs
+    return offsetMs === undefined ? undefined : this.#session.lyre.clock.uptime() + offsetMs
   }
 
   #nameOf(node: string): string {

@@ -4,7 +4,7 @@
 import { fits, TEXT_BYTES_MAX } from '../../../../protocol/zre/zre.ts'
 import type { Session } from '../session.ts'
 import { HeldShouts, type Shout } from './held-shouts.ts'
-import { ProxyNode } from './proxy-node.ts'
+import { ProxyNode, type ProxyPlace } from './proxy-node.ts'
 
 /** All proxies of a session. They exit when it ends. */
 export class Proxies {
@@ -12,6 +12,9 @@ export class Proxies {
   readonly #held: HeldShouts
   /** The latest proxy of each name, until it has stopped. */
   readonly #byName = new Map<string, ProxyNode>()
+  /** The proxy of each name that runs. The latest one waits for it to stop. */
+  readonly #occupants = new Map<string, ProxyNode>()
+  readonly #place: ProxyPlace
   /** The names that count for `proxiesMax`. */
   readonly #counted = new Set<string>()
   readonly #listeners: (() => void)[] = []
@@ -19,6 +22,11 @@ export class Proxies {
   constructor(session: Session) {
     this.#session = session
     this.#held = new HeldShouts(session, (name) => this.#handleLate(name))
+    this.#place = {
+      held: this.#held,
+      occupy: (proxy) => this.#occupy(proxy),
+      vacate: (proxy) => this.#vacate(proxy),
+    }
     const labels = { site: session.settings.site }
     const removeMetrics = session.lyre.addMetrics(() => ({
       lyre_mqtt_proxies: [{ labels, value: this.#counted.size }],
@@ -42,7 +50,6 @@ export class Proxies {
   create(name: string, { isCounted = true } = {}): ProxyNode | undefined {
     const session = this.#session
     const { proxiesMax } = session.settings
-    const former = this.#byName.get(name)
     if (session.signal.aborted) return undefined
     if (this.has(name) || !fits(name, TEXT_BYTES_MAX)) {
       const problem = this.has(name) ? 'is taken' : `has more than ${TEXT_BYTES_MAX} bytes`
@@ -50,21 +57,14 @@ export class Proxies {
       session.warn('mqtt-skipped', text)
       return undefined
     }
-    if (isCounted && former === undefined && this.#counted.size >= proxiesMax) {
+    if (isCounted && !this.#counted.has(name) && this.#counted.size >= proxiesMax) {
       const text = `${name} does not appear, because ${proxiesMax} devices and nodes of other sites are here already: raise proxiesMax (--proxies-max)`
       session.warn('mqtt-limit', text, 'proxiesMax')
       return undefined
     }
-    const proxy = new ProxyNode(session, name, { held: this.#held, vacated: former?.gone })
+    const proxy = new ProxyNode(session, name, this.#place)
     this.#byName.set(name, proxy)
     if (isCounted) this.#counted.add(name)
-    void proxy.gone.then(() => {
-      if (this.#byName.get(name) !== proxy) return
-      this.#byName.delete(name)
-      this.#counted.delete(name)
-      if (session.signal.aborted) this.#held.take(name)
-      else for (const listener of this.#listeners) listener()
-    })
     return proxy
   }
 
@@ -85,9 +85,29 @@ export class Proxies {
     this.#held.take(name)
   }
 
+  #occupy(proxy: ProxyNode): boolean {
+    if (this.#occupants.has(proxy.lyre.name)) return false
+    this.#occupants.set(proxy.lyre.name, proxy)
+    return true
+  }
+
+  #vacate(proxy: ProxyNode): void {
+    const { name } = proxy.lyre
+    if (this.#occupants.get(name) === proxy) this.#occupants.delete(name)
+    const latest = this.#byName.get(name)
+    latest?.proceed()
+    if (!latest?.isStopped || this.#occupants.has(name)) return
+    this.#byName.delete(name)
+    this.#counted.delete(name)
+    if (this.#session.signal.aborted) this.#held.take(name)
+    else for (const listener of this.#listeners) listener()
+  }
+
   #handleLate(name: string): void {
-    if (this.#byName.get(name)?.release()) return
+    const proxy = this.#byName.get(name)
+    if (proxy?.release()) return
     const { length } = this.#held.take(name)
+    if (proxy?.isLeaving) proxy.leave()
     const text = `shouts of ${name} were dropped (${length}), because it does not appear here`
     this.#session.warn('mqtt-dropped', text, `shouts of ${name}`)
   }

@@ -4,6 +4,7 @@
 import type { BridgedValue } from '../../../../protocol/mqtt/payloads.ts'
 import { BRIDGED_HEADER } from '../../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import { onAbort } from '../../../base/signals.ts'
 import { UsageError } from '../../../errors.ts'
 import type { Lyre } from '../../../node/lyre.ts'
 import type { Session } from '../session.ts'
@@ -15,34 +16,34 @@ const RETRY_MS = 10_000
 /** What a proxy needs of the others. */
 export interface ProxyPlace {
   readonly held: HeldShouts
-  /** Resolves when the former proxy with this name has stopped. */
-  readonly vacated: Promise<void> | undefined
+  /** Takes the name for a proxy. @returns false while a former proxy with this name runs. */
+  occupy(proxy: ProxyNode): boolean
+  /** A proxy has stopped. */
+  vacate(proxy: ProxyNode): void
 }
 
 /** One proxy, from its creation to its exit. Its values, groups and services can be set before it starts. */
 export class ProxyNode {
   readonly lyre: Lyre
-  /** Resolves when it has stopped. */
-  readonly gone: Promise<void>
   readonly #session: Session
-  readonly #held: HeldShouts
-  readonly #vacated: Promise<void> | undefined
-  #state: 'new' | 'starting' | 'meeting' | 'ready' | 'failed' | 'stopped' = 'new'
+  readonly #place: ProxyPlace
+  /** `waiting`: for the former proxy with its name to stop. `meeting`: it runs, and its shouts wait. */
+  #state: 'new' | 'waiting' | 'starting' | 'meeting' | 'ready' | 'failed' | 'stopped' = 'new'
   #isLeaving = false
-  /** The local nodes that it has not met yet. */
-  #awaited = new Set<string>()
-  #cancelTimer = (): void => {}
-  #resolveGone = (): void => {}
+  #stopWaiting = (): void => {}
 
-  constructor(session: Session, name: string, { held, vacated }: ProxyPlace) {
-    const headers = { [BRIDGED_HEADER]: session.settings.site }
-    this.lyre = session.lyre.createSibling({ name, headers, want: [], lightweight: true })
-    this.#session = session
-    this.#held = held
-    this.#vacated = vacated
-    this.gone = new Promise((resolve) => {
-      this.#resolveGone = resolve
+  constructor(session: Session, name: string, place: ProxyPlace) {
+    const { site } = session.settings
+    this.lyre = session.lyre.createSibling({
+      name,
+      headers: { [BRIDGED_HEADER]: site },
+      // Peers then know that it replaces an earlier proxy, also one of a bridge that has lost power.
+      identity: JSON.stringify([BRIDGED_HEADER, site, name]),
+      want: [],
+      lightweight: true,
     })
+    this.#session = session
+    this.#place = place
   }
 
   /** Whether leave() was called, or its start has failed. */
@@ -50,11 +51,24 @@ export class ProxyNode {
     return this.#isLeaving
   }
 
+  get isStopped(): boolean {
+    return this.#state === 'stopped'
+  }
+
   /** Lets it enter, as soon as the former proxy with its name has stopped. */
   start(): void {
-    if (this.#state !== 'new') return
+    if (this.#state === 'new') this.#state = 'waiting'
+    this.proceed()
+  }
+
+  /** Enters if it waits, and its name is free. */
+  proceed(): void {
+    if (this.#state !== 'waiting' || !this.#place.occupy(this)) return
     this.#state = 'starting'
-    this.#enter().catch((error: unknown) => this.#fail(error))
+    this.lyre.start().then(
+      () => this.#meet(),
+      (error: unknown) => this.#fail(error),
+    )
   }
 
   /** Sets a value, or takes it back. @returns false, after a warning, if the value exceeds a limit. */
@@ -76,17 +90,16 @@ export class ProxyNode {
   /** Shouts at once, or when the proxy has met its peers. */
   shout(shout: Shout): void {
     if (this.#state === 'ready') this.lyre.shout(shout.group, shout.content)
-    else this.#held.add(this.lyre.name, shout)
+    else this.#place.held.add(this.lyre.name, shout)
   }
 
   /** Sends the shouts that wait to the peers that it has now. @returns false if it has not started. */
   release(): boolean {
     if (this.#state !== 'meeting') return false
     this.#state = 'ready'
-    this.#cancelTimer()
-    this.#awaited.clear()
+    this.#stopWaiting()
     this.lyre.off('enter')
-    for (const { group, content } of this.#held.take(this.lyre.name)) {
+    for (const { group, content } of this.#place.held.take(this.lyre.name)) {
       try {
         this.lyre.shout(group, content)
       } catch (error) {
@@ -101,52 +114,50 @@ export class ProxyNode {
   /** Lets it exit, after the shouts that wait (sites.md 1.4). */
   leave(): void {
     this.#isLeaving = true
-    const isHolding = this.#state === 'meeting' && this.#held.has(this.lyre.name)
-    if (this.#state === 'failed' && !this.#session.signal.aborted) return
-    if (this.#state !== 'starting' && !isHolding) this.#stop()
+    if (this.#state === 'starting' || this.#state === 'failed') return
+    const willShout = this.#state === 'waiting' || this.#state === 'meeting'
+    if (!(willShout && this.#place.held.has(this.lyre.name))) this.#stop()
   }
 
-  async #enter(): Promise<void> {
-    await this.#vacated
+  #meet(): void {
     const { lyre } = this
-    const isNeeded = () => !this.#isLeaving || this.#held.has(lyre.name)
-    if (isNeeded()) await lyre.start()
-    if (!isNeeded()) return this.#stop()
-    this.#state = 'meeting'
     const parent = this.#session.lyre
     const locals = parent.peers().filter((peer) => !isBridged(peer) && peer.state !== 'silent')
     const uuids = [parent, ...locals].map(({ uuid }) => uuid)
-    this.#awaited = new Set(uuids.filter((uuid) => lyre.peer(uuid) === undefined))
-    this.#cancelTimer = lyre.clock.schedule(HOLD_MS, () => this.release())
+    const awaited = new Set(uuids.filter((uuid) => lyre.peer(uuid) === undefined))
+    this.#state = 'meeting'
+    this.#stopWaiting = lyre.clock.schedule(HOLD_MS, () => this.release())
     lyre.on('enter', ({ peer }) => {
-      // The groups of a peer are known by now, because they come with its HELLO.
-      if (this.#awaited.delete(peer.uuid) && this.#awaited.size === 0) this.release()
+      if (awaited.delete(peer.uuid) && awaited.size === 0) this.release()
     })
-    if (this.#awaited.size === 0) this.release()
+    if (awaited.size === 0) this.release()
+    if (this.#isLeaving) this.leave()
   }
 
   #fail(error: unknown): void {
+    const { signal } = this.#session
     this.#state = 'failed'
     this.#isLeaving = true
-    if (this.#session.signal.aborted) {
-      this.#stop()
-      return
+    const cancel = this.lyre.clock.schedule(signal.aborted ? 0 : RETRY_MS, () => this.#stop())
+    const unlisten = onAbort(signal, () => this.#stop())
+    this.#stopWaiting = () => {
+      cancel()
+      unlisten()
     }
+    if (signal.aborted) return
     const text = `${this.lyre.name} cannot appear: ${(error as Error).message}`
     this.#session.warn('mqtt-skipped', text, 'start of a proxy')
-    this.#cancelTimer = this.lyre.clock.schedule(RETRY_MS, () => this.#stop())
   }
 
   #stop(): void {
     if (this.#state === 'stopped') return
     this.#state = 'stopped'
-    this.#cancelTimer()
-    const stopped = Promise.allSettled([this.#vacated, this.lyre.stop()])
-    void stopped.then(() => this.#resolveGone())
+    this.#stopWaiting()
+    void this.lyre.stop().then(() => this.#place.vacate(this))
   }
 }
 
 /** Whether a peer is a proxy of any bridge. */
-export function isBridged({ headers }: Peer): boolean {
+function isBridged({ headers }: Peer): boolean {
   return headers[BRIDGED_HEADER] !== undefined
 }

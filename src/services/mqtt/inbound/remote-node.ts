@@ -15,8 +15,8 @@ export interface Origin {
   readonly site: string
   readonly node: string
   readonly uuid: Uuid
-  /** The time of day at its bridge, which may differ from ours by years. */
-  wall(): number
+  /** The time on the clock of its bridge, if that is known. */
+  time(): number | undefined
 }
 
 /** A node of a linked site while it appears here. */
@@ -39,8 +39,8 @@ export class RemoteNode {
     this.#unsubscribe = session.subscribe(filter, { retained: true }, (message) => {
       const topic = parseTopic(message.topic)
       if (topic?.kind !== 'value') return
-      const wall = message.isStored ? origin.wall() : undefined
-      proxy.set(topic.key, decodeValue(message, wall) ?? { value: undefined })
+      const time = message.isStored ? origin.time() : undefined
+      proxy.set(topic.key, decodeValue(message, time) ?? { value: undefined })
     })
   }
 
