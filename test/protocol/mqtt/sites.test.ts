@@ -9,14 +9,14 @@ t.test('online lasts until its message expires, at most a minute (sites.md 3.2)'
   const leftOf = (messageExpiryInterval: number) =>
     decodeSiteStatus({ payload, properties: { messageExpiryInterval } })?.leftMs
   t.same([leftOf(15), leftOf(3_600)], [15_000, 60_000])
-  t.strictSame(decodeSiteStatus({ payload }), { leftMs: 60_000, wall: undefined })
+  t.strictSame(decodeSiteStatus({ payload }), { leftMs: 60_000, time: undefined })
   t.equal(decodeSiteStatus(encodeStatus(false)), undefined)
   t.equal(decodeSiteStatus(EMPTY), undefined)
 })
 
-t.test('online tells the time of day at its bridge (sites.md 3.3)', async (t) => {
+t.test('online tells the time on the clock of its bridge (sites.md 3.3)', async (t) => {
   const properties = { messageExpiryInterval: 45, userProperties: { 'sent-at': '1000' } }
-  t.equal(decodeSiteStatus({ payload, properties })?.wall, 16_000)
+  t.equal(decodeSiteStatus({ payload, properties })?.time, 16_000)
 })
 
 t.test('a roster keeps the info of a node that is offline, until it is forgotten', async (t) => {
