@@ -94,9 +94,17 @@ export function encodeStatus(isOnline: boolean): Body {
 }
 
 /** The `online` of a site. It expires unless its bridge repeats it (mqtt.md 2.2). @param now as for encodeValue(). */
-export function encodeSiteOnline(now: number): Body {
+export function encodeSiteOnline(bridge: Uuid, now: number): Body {
   const properties = { messageExpiryInterval: ONLINE_MS / 1_000 }
-  return withProperties({ ...encodeStatus(true), properties }, { 'sent-at': `${Math.round(now)}` })
+  return withProperties(
+    { ...encodeStatus(true), properties },
+    { bridge, 'sent-at': `${Math.round(now)}` },
+  )
+}
+
+/** The bridge that has said the `online` of a site. */
+export function bridgeOf(status: Body): Uuid | undefined {
+  return propertyOf(status, 'bridge')
 }
 
 /** Whether a status says `online`. */

@@ -78,6 +78,8 @@ class RunningCalls {
     unlisten()
     if (id !== undefined && this.#cancels.get(id) === cancel) this.#cancels.delete(id)
     if (cancel.signal.aborted) return
+    // It ends a stream, because streams do not cross.
+    cancel.abort()
     const { responseTopic, correlationData } = message.properties ?? {}
     if (responseTopic !== undefined) {
       const { payload, properties } = encodeAnswer(outcome)
@@ -115,7 +117,15 @@ class RunningCalls {
     this.#bytes += bytes
     try {
       const options = { peer, timeoutMs, findMs: FIND_MS, signal }
-      return await methodOf(use(this.#caller, defineService(service), options), method)(...args)
+      const result = await methodOf(
+        use(this.#caller, defineService(service), options),
+        method,
+      )(...args)
+      if (!(Symbol.asyncIterator in Object(result))) return result
+      throw new CallError(
+        'result',
+        `${service}.${method} returns a stream, and streams do not cross to MQTT`,
+      )
     } finally {
       this.#bytes -= bytes
     }

@@ -132,7 +132,7 @@ class Bridge implements MqttBridge {
       const seen = await lookAtSite(context, signal)
       if (typeof seen === 'object' && !signal.aborted) this.#handleFailure(seen)
       const candidate = {
-        isSiteOffline: seen === 'offline',
+        isSiteOffline: seen === 'free',
         takeTurn: async (turn: AbortSignal) => {
           this.#enter('connecting')
           await takeTurn(context, handlers, turn)
@@ -164,8 +164,13 @@ class Bridge implements MqttBridge {
     onAbort(connection.signal, () => {
       this.#connection = undefined
     })
-    const parts: Part[] = [exportState, () => answerCalls(session, this.#listener), startInbound]
-    if (this.#settings.homeAssistant) parts.push(startHomeAssistant)
+    const parts: Part[] = [
+      exportState,
+      () => answerCalls(session, this.#listener),
+      startHomeAssistant,
+      startInbound,
+    ]
+
     await Promise.all(parts.map((part) => part(session)))
   }
 

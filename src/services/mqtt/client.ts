@@ -95,7 +95,7 @@ export function asBuffer(bytes: Uint8Array): Uint8Array {
 /** The failure behind an error of the client. */
 export function failureOf(broker: Broker, error: unknown, wasConnected: boolean): Failure {
   const { code, reason, message } = Object(error)
-  const said = hideSecrets(String(reason || message || code), [broker.password ?? '']).trim()
+  const said = hideSecrets(String(reason || message || code), secretsOf(broker)).trim()
   const name = `the broker at ${broker.url}`
   const refused = (text: string): Failure => ({ kind: 'refused', text: `${name} ${text}` })
   const lost = (text: string): Failure => ({ kind: 'lost', text })
@@ -133,11 +133,14 @@ export function failureOf(broker: Broker, error: unknown, wasConnected: boolean)
 }
 
 /** The failure behind a DISCONNECT of the broker. */
-export function failureOfReason({ url, site }: Broker, reasonCode = 0): Failure {
-  if (reasonCode !== SESSION_TAKEN_OVER) {
-    const reason = REASONS[reasonCode] ?? `reason code ${reasonCode}`
-    return { kind: 'lost', text: `the broker at ${url} has closed the connection: ${reason}` }
-  }
+export function failureOfReason(broker: Broker, reasonCode = 0): Failure {
+  if (reasonCode === SESSION_TAKEN_OVER) return evictionOf(broker)
+  const reason = REASONS[reasonCode] ?? `reason code ${reasonCode}`
+  return { kind: 'lost', text: `the broker at ${broker.url} has closed the connection: ${reason}` }
+}
+
+/** Another bridge has connected with the client id of the site. */
+export function evictionOf({ url, site }: Broker): Failure {
   const cause = 'either this network is split, or another network has the same site name'
   return {
     kind: 'evicted',
@@ -152,4 +155,9 @@ const REASONS: Readonly<Record<number, string>> = {
   149: 'a packet was too large',
   150: 'there were too many messages',
   151: 'a quota is exceeded',
+}
+
+/** What to hide in a foreign error. Hiding a very short password would only show which letters it has. */
+export function secretsOf({ password = '' }: Broker): string[] {
+  return password.length < 4 ? [] : [password]
 }

@@ -12,6 +12,7 @@ import {
   type Failure,
   failureOf,
   failureOfReason,
+  secretsOf,
 } from './client.ts'
 import type { Broker } from './options.ts'
 import { Outbox } from './outbox.ts'
@@ -58,7 +59,7 @@ export function openConnection(
         ? createClient(broker, id, status)
         : createClient(broker, `${id}+${lyre.uuid.slice(0, 12)}`)
   } catch (error) {
-    const cause = hideSecrets(String(Object(error).message), [broker.password ?? ''])
+    const cause = hideSecrets(String(Object(error).message), secretsOf(broker))
     return Promise.resolve({
       kind: 'refused',
       text: `the client for ${broker.url} cannot start: ${cause}`,

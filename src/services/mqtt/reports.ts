@@ -2,7 +2,8 @@
 
 import { cut } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
-import { hideSecrets } from '../../base/secrets.ts'
+
+import { NEVER } from '../../../protocol/base/time.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import type { MetricSource } from '../../observation/library-metrics.ts'
 import type { MqttWarning } from './session.ts'
@@ -31,10 +32,10 @@ export class Reports {
       this.#codes.get(code) ?? new RecentMap<string, number>(10 * WARNINGS_PER_MINUTE)
     this.#codes.set(code, warnedAt)
     const key = subject.slice(0, TEXT_BYTES_MAX)
-    if (now < (warnedAt.get(key) ?? -REPEAT_MS) + REPEAT_MS) return
-    if (now < ([...warnedAt.values()].at(-WARNINGS_PER_MINUTE) ?? -60_000) + 60_000) return
+    if (now < (warnedAt.get(key) ?? -NEVER) + REPEAT_MS) return
+    if (now < ([...warnedAt.values()].at(-WARNINGS_PER_MINUTE) ?? -NEVER) + 60_000) return
     warnedAt.set(key, now)
-    const shown = cut(hideSecrets(text), TEXT_BYTES_MAX)
+    const shown = cut(text, TEXT_BYTES_MAX)
     this.tell(() => this.#lyre.emit('warning', { type: 'warning', code, text: shown, causes: [] }))
   }
 

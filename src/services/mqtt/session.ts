@@ -38,6 +38,8 @@ export interface Crossing {
 export interface ExportedNode extends NodeInfo {
   readonly name: string
   readonly isOnline: boolean
+  /** False if the node is gone, and only its values with `keepMs` are left. */
+  readonly isHere: boolean
   /** Its listed values by key. */
   readonly values: ReadonlyMap<string, BridgedValue>
   /** With the option `homeAssistant`, its values below `homeassistant/`, by the rest of their keys. */

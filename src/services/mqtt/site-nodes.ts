@@ -67,7 +67,7 @@ export class SiteNodes implements ExportedNodes {
     const isKept = [...values.values()].some(({ keepMs }) => keepMs > 0)
     const isOnline = isKept || (peer !== undefined && peer.state !== 'silent')
     const groups = this.#settings.groups.filter((group) => peer?.groups.includes(group))
-    return { name, uuid, isOnline, groups, methods, values, hints }
+    return { name, uuid, isOnline, isHere: peer !== undefined, groups, methods, values, hints }
   }
 
   watch(watcher: (name: string) => void): () => void {

@@ -2,6 +2,7 @@
 // Spec: mqtt.md.
 
 import {
+  bridgeOf,
   encodeSiteOnline,
   encodeStatus,
   isOnline,
@@ -10,13 +11,15 @@ import {
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
 import type { NodeClock } from '../../base/node-clock.ts'
 import { onAbort } from '../../base/signals.ts'
-import type { Failure } from './client.ts'
+import { evictionOf, type Failure } from './client.ts'
 import { type Context, type OpenConnection, openConnection, readStored } from './connection.ts'
 import type { Connection } from './session.ts'
 
 const RETRY_MS = { first: 250, max: 4_000 }
 /** After this long without a connection, a standby may have more luck. A connection that lasts as long has proven itself. */
 const PATIENCE_MS = 10_000
+/** How long a bridge that has evicted this one may need to say `online`. */
+const TAKEOVER_MS = 1_000
 const EVICTED_MS = 30_000
 /** How often an evicted bridge looks whether the other one is still there. */
 const LOOK_MS = 3_000
@@ -45,9 +48,15 @@ export async function takeTurn(
     const openedAt = clock.now()
     const failure = 'kind' in opened ? opened : await runSession(context, handlers, opened, signal)
     if (signal.aborted) return
+    const hasLasted = clock.now() - openedAt >= PATIENCE_MS && !('kind' in opened)
     handlers.handleFailure(failure)
-    if (failure.kind === 'evicted') await giveWay(context, signal)
-    if (failure.kind === 'evicted' || clock.now() - openedAt >= PATIENCE_MS) {
+    const isEvicted =
+      failure.kind === 'evicted' || (!('kind' in opened) && (await isTakenOver(context, signal)))
+    if (isEvicted) {
+      if (failure.kind !== 'evicted') handlers.handleFailure(evictionOf(context.broker))
+      await giveWay(context, signal)
+    }
+    if (isEvicted || hasLasted) {
       workedAt = clock.now()
       retryMs = RETRY_MS.first
     }
@@ -82,7 +91,7 @@ async function runSession(
     })
     await open.settled()
     for (let isFirst = true; !signal.aborted; isFirst = false) {
-      open.retain(status, encodeSiteOnline(lyre.clock.uptime()))
+      open.retain(status, encodeSiteOnline(lyre.uuid, lyre.clock.uptime()))
       if (isFirst) await open.settled()
       if (isFirst && !signal.aborted) handlers.handleOnline()
       await pause(lyre.clock, ONLINE_MS / 3, signal)
@@ -97,23 +106,25 @@ async function runSession(
   return failure
 }
 
+/** Some brokers, such as mosquitto 2.0.11, close the connection of an evicted client without a reason. */
+async function isTakenOver(context: Context, signal: AbortSignal): Promise<boolean> {
+  await pause(context.lyre.clock, TAKEOVER_MS, signal)
+  return !signal.aborted && (await lookAtSite(context, signal)) === 'taken'
+}
+
 /** Two bridges that cannot see each other take turns slowly (mqtt.md 2.7). */
 async function giveWay(context: Context, signal: AbortSignal): Promise<void> {
   const { clock } = context.lyre
   const endsAt = clock.now() + EVICTED_MS
   do await pause(clock, Math.min(LOOK_MS, endsAt - clock.now()), signal)
-  while (
-    !signal.aborted &&
-    clock.now() < endsAt &&
-    (await lookAtSite(context, signal)) !== 'offline'
-  )
+  while (!signal.aborted && clock.now() < endsAt && (await lookAtSite(context, signal)) !== 'free')
 }
 
-/** Asks the broker whether a bridge of the site is connected, and disturbs none. */
+/** Asks the broker whether another bridge of the site is connected, and disturbs none. */
 export async function lookAtSite(
   context: Context,
   signal: AbortSignal,
-): Promise<'online' | 'offline' | Failure> {
+): Promise<'taken' | 'free' | Failure> {
   const status = topicOf({ kind: 'site-status', site: context.broker.site })
   const opened = await openConnection(context, 'visitor', signal)
   if ('kind' in opened) return opened
@@ -122,7 +133,7 @@ export async function lookAtSite(
   unlisten()
   if (opened.signal.aborted) return opened.ended
   await opened.close()
-  return stored !== undefined && isOnline(stored) ? 'online' : 'offline'
+  return stored && isOnline(stored) && bridgeOf(stored) !== context.lyre.uuid ? 'taken' : 'free'
 }
 
 /** Resolves after a time, or when the signal is aborted. */

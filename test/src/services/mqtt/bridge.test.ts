@@ -220,10 +220,18 @@ t.test(
 t.test(
   'each failure of a call has its code, or a warning if there is no response topic (mqtt.md 5.3)',
   async (t) => {
+    t.plan(9)
     const { broker, ask, run, warnings } = await startLamp(t, {
       set: () => Promise.reject(Object.assign(new Error('too hot'), { code: 'hot' })),
       hang: () => new Promise(() => {}),
       map: () => new Map([[1, 2]]),
+      async *stream() {
+        try {
+          for (;;) yield 1
+        } finally {
+          t.pass('the stream is ended')
+        }
+      },
       long: () => 'x'.repeat(300_000),
     })
     const errorOf = async (method, payload = '[]', properties) =>
@@ -234,6 +242,7 @@ t.test(
       code: 'timeout',
     })
     t.match(await errorOf('map'), { code: 'result', message: /Map/ })
+    t.match(await errorOf('stream'), { code: 'result', message: /streams do not cross/ })
     t.match(await errorOf('long'), { code: 'result', message: /262144/ })
     t.match(await ask('lyre/house/node/gone/call/lamp/set', '[]'), {
       error: { code: 'unserved', message: 'gone is offline at house' },
@@ -265,7 +274,7 @@ t.test(
     await run()
     t.match(warnings, [/mqtt-dropped: .*it is retained/])
     broker.cut('lyre-house')
-    await run(1_000)
+    await run(2_000)
     t.equal(running.state, 'connected')
   },
 )
@@ -597,5 +606,22 @@ t.test(
     t.same(broker.texts(STATUS), ['online'])
     broker.stop()
     await t.rejects(forget(), { name: 'NetworkError', message: /is unreachable/ })
+  },
+)
+
+t.test(
+  'a bridge also notices an eviction for which the broker gives no reason (mqtt.md 2.7)',
+  async (t) => {
+    const { broker, running, run, warnings } = await startHouse(t)
+    broker.cut('lyre-house')
+    broker.publish(STATUS, 'online', {
+      retain: true,
+      properties: { userProperties: { bridge: 'other' } },
+    })
+    await run(30_000)
+    t.equal(running.state, 'standby')
+    t.match(warnings.at(-1), /mqtt-evicted/)
+    await run(2_000)
+    t.equal(running.state, 'connected')
   },
 )
