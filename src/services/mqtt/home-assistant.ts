@@ -68,24 +68,27 @@ class Device {
   }
 
   handleChange(node: ExportedNode): void {
-    const { lyre } = this.#session
     this.#forget = undefined
-    this.#isHere = node.uuid === lyre.uuid || lyre.peer(node.uuid) !== undefined
+    // The hints of a node that returns follow a moment after it.
+    if (node.isHere && !this.#isHere) this.cancel()
+    this.#isHere = node.isHere
     if (this.#isHere || !this.#wasHere) this.#node = this.#copy(node)
     this.#wasHere ||= this.#isHere
-    this.#publishAt(lyre.clock.now() + GATHER_MS)
+    this.#publishSoon()
   }
 
   /** @param forget is called when the last change is published. */
   handleGone(forget: () => void): void {
     this.#isHere = false
     this.#forget = forget
-    this.#publishAt(this.#session.lyre.clock.now() + GATHER_MS)
+    this.#publishSoon()
   }
 
   handleBirth(): void {
+    // A node that is gone may have been forgotten.
+    if (this.#forget !== undefined) return
     this.#isRepeated = true
-    this.#publishAt(this.#session.lyre.clock.now() + GATHER_MS)
+    this.#publishSoon()
   }
 
   cancel(): void {
@@ -96,7 +99,7 @@ class Device {
   async publish(): Promise<void> {
     const session = this.#session
     this.cancel()
-    if (this.#isBusy) return this.#publishAt(session.lyre.clock.now() + GATHER_MS)
+    if (this.#isBusy) return this.#publishSoon()
     this.#isBusy = true
     const former = this.#announced ?? (await this.#readStored())
     if (session.signal.aborted) return
@@ -134,6 +137,10 @@ class Device {
     await this.#session.settled()
     unsubscribe()
     return stored
+  }
+
+  #publishSoon(): void {
+    this.#publishAt(this.#session.lyre.clock.now() + GATHER_MS)
   }
 
   #publishAt(at: number): void {
