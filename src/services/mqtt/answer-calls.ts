@@ -2,7 +2,7 @@
 // Spec: mqtt.md.
 
 import { WireError } from '../../../protocol/base/errors.ts'
-import { isListedCall } from '../../../protocol/mqtt/lists.ts'
+import { isListedCall } from '../../../protocol/mqtt/mqtt.ts'
 import {
   type Answer,
   type Body,

@@ -1,7 +1,7 @@
 // Starts and stops a bridge, and joins its parts.
 
 import { cut } from '../../../protocol/base/bytes.ts'
-import { HINT_PREFIX } from '../../../protocol/mqtt/lists.ts'
+import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
 import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
 import { captureSite, withSite } from '../../base/call-site.ts'
 import { onAbort } from '../../base/signals.ts'

@@ -7,7 +7,7 @@ import {
   isListedValue,
   isUnnamed,
   listedMethods,
-} from '../../../protocol/mqtt/lists.ts'
+} from '../../../protocol/mqtt/mqtt.ts'
 import type { BridgedValue, NodeInfo } from '../../../protocol/mqtt/payloads.ts'
 import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'

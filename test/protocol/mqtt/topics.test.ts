@@ -4,7 +4,7 @@ import {
   isListedValue,
   isUnnamed,
   listedMethods,
-} from '../../../protocol/mqtt/lists.ts'
+} from '../../../protocol/mqtt/mqtt.ts'
 import {
   ANY,
   isFilter,
