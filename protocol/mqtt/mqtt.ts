@@ -1,11 +1,36 @@
-// What the lists of a bridge let cross.
+// Decides what crosses from a site to its broker.
 // Spec: mqtt.md.
 
 import type { Uuid } from '../base/bytes.ts'
-import { HOME_ASSISTANT, ROOT } from './topics.ts'
+import { encodeLevel, HOME_ASSISTANT, ROOT } from './topics.ts'
 
 /** The beginning of the keys of hints for Home Assistant. */
 export const HINT_PREFIX = `${HOME_ASSISTANT}/`
+
+/** How a bridge sees a node. A node that is `gone` may still have values with `keepMs`. */
+export type Presence = 'answering' | 'silent' | 'gone'
+
+/** The client id of all bridges of a site (mqtt.md 2.1). */
+export function clientIdOf(site: string): string {
+  return `${ROOT}-${encodeLevel(site)}`
+}
+
+/** Which of the nodes with one name crosses, so that a restarted node is back at once (mqtt.md 2.5). @param nodes oldest first. */
+export function ownerAmong<Node>(
+  nodes: readonly Node[],
+  presenceOf: (node: Node) => Presence,
+): Node | undefined {
+  const latest = (presence: Presence) => nodes.findLast((node) => presenceOf(node) === presence)
+  return latest('answering') ?? latest('silent') ?? nodes.at(-1)
+}
+
+/** A sensor that sleeps stays online while its values are kept (mqtt.md 2.6). */
+export function isNodeOnline(
+  presence: Presence,
+  values: Iterable<{ readonly keepMs: number }>,
+): boolean {
+  return presence === 'answering' || [...values].some(({ keepMs }) => keepMs > 0)
+}
 
 /** Whether Lyre or Zyre has made up the name of a node (mqtt.md 2.4). */
 export function isUnnamed({ name, uuid }: { readonly name: string; readonly uuid: Uuid }): boolean {

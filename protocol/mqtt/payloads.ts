@@ -54,7 +54,7 @@ export function decodeJson({ payload }: Body): unknown {
   } catch (error) {
     // The message of a SyntaxError repeats the content.
     throw new WireError(
-      'mqtt.md 6.2',
+      'mqtt.md 6.1',
       error instanceof RangeError ? error.message : 'it is no JSON',
     )
   }
@@ -196,7 +196,7 @@ export function decodeShout(body: Body): Frames {
   const lengths = (frames.match(/\d+/g) ?? []).map(Number)
   if (!isList || lengths.reduce((sum, length) => sum + length, 0) !== payload.length) {
     throw new WireError(
-      'mqtt.md 4.2',
+      'mqtt.md 4.1',
       'its property frames does not list the lengths of its frames',
     )
   }

@@ -132,7 +132,7 @@ class RunningCalls {
   }
 }
 
-/** What tells a call from all others (mqtt.md 5.5). */
+/** What tells a call from all others. */
 function idOf({ topic, properties }: Message): string | undefined {
   const { responseTopic, correlationData } = properties ?? {}
   return correlationData && `${topic}#${responseTopic}#${correlationData.join()}`

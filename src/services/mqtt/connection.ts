@@ -1,7 +1,8 @@
 // One connection to a broker, from its CONNECT to its end.
 
+import { clientIdOf } from '../../../protocol/mqtt/mqtt.ts'
 import type { Body } from '../../../protocol/mqtt/payloads.ts'
-import { encodeLevel, topicOf } from '../../../protocol/mqtt/topics.ts'
+import { topicOf } from '../../../protocol/mqtt/topics.ts'
 import { hideSecrets } from '../../base/secrets.ts'
 import { onAbort } from '../../base/signals.ts'
 import type { Lyre } from '../../node/lyre.ts'
@@ -51,7 +52,7 @@ export function openConnection(
 ): Promise<OpenConnection | Failure> {
   const { lyre, broker } = context
   const status = topicOf({ kind: 'site-status', site: broker.site })
-  const id = `lyre-${encodeLevel(broker.site)}`
+  const id = clientIdOf(broker.site)
   let client: Client
   try {
     client =

@@ -5,8 +5,11 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import {
   HINT_PREFIX,
   isListedValue,
+  isNodeOnline,
   isUnnamed,
   listedMethods,
+  ownerAmong,
+  type Presence,
 } from '../../../protocol/mqtt/mqtt.ts'
 import type { BridgedValue, NodeInfo } from '../../../protocol/mqtt/payloads.ts'
 import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
@@ -64,8 +67,7 @@ export class SiteNodes implements ExportedNodes {
     if (member === undefined) return undefined
     const { uuid, values, hints, methods } = member
     const peer = this.#listener.peer(uuid)
-    const isKept = [...values.values()].some(({ keepMs }) => keepMs > 0)
-    const isOnline = isKept || (peer !== undefined && peer.state !== 'silent')
+    const isOnline = isNodeOnline(this.#presenceOf(member), values.values())
     const groups = this.#settings.groups.filter((group) => peer?.groups.includes(group))
     return { name, uuid, isOnline, isHere: peer !== undefined, groups, methods, values, hints }
   }
@@ -83,13 +85,16 @@ export class SiteNodes implements ExportedNodes {
     return false
   }
 
-  /** The latest node with the name that answers, so that a restarted node is back at once (mqtt.md 2.5). */
   #ownerOf(name: string): Member | undefined {
-    const members = this.#byName.get(name)
-    if (members === undefined || members.length === 1) return members?.[0]
-    const here = members.filter(({ uuid }) => this.#listener.peer(uuid) !== undefined)
-    const answers = ({ uuid }: Member) => this.#listener.peer(uuid)?.state !== 'silent'
-    return here.findLast(answers) ?? here.at(-1) ?? members.at(-1)
+    const members = this.#byName.get(name) ?? []
+    // Each shout asks this.
+    if (members.length === 1) return members[0]
+    return ownerAmong(members, (member) => this.#presenceOf(member))
+  }
+
+  #presenceOf({ uuid }: Member): Presence {
+    const state = this.#listener.peer(uuid)?.state ?? 'gone'
+    return state === 'gone' || state === 'silent' ? state : 'answering'
   }
 
   #handleEnter(peer: Peer): void {

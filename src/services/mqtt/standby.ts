@@ -63,7 +63,7 @@ export async function contend(
     else turn.ending.abort()
   })
   const unlisten = onAbort(signal, () => turn?.ending.abort())
-  // The first election takes a whole lease, and a lone bridge need not wait for it (mqtt.md 2.6).
+  // The first election takes a whole lease, and a lone bridge need not wait for it.
   void pause(lyre.clock, MEET_MS, signal).then(() => {
     if (!signal.aborted && candidate.isSiteOffline && !hasStandby(lyre, site)) begin()
   })

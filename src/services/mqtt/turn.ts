@@ -112,7 +112,7 @@ async function isTakenOver(context: Context, signal: AbortSignal): Promise<boole
   return !signal.aborted && (await lookAtSite(context, signal)) === 'taken'
 }
 
-/** Two bridges that cannot see each other take turns slowly (mqtt.md 2.7). */
+/** Two bridges that cannot see each other take turns slowly. */
 async function giveWay(context: Context, signal: AbortSignal): Promise<void> {
   const { clock } = context.lyre
   const endsAt = clock.now() + EVICTED_MS

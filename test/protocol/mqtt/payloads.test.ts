@@ -67,7 +67,7 @@ t.test(
   },
 )
 
-t.test('a shout keeps its frames (mqtt.md 4.2)', async (t) => {
+t.test('a shout keeps its frames (mqtt.md 4.1)', async (t) => {
   t.same(encodeShout([utf8('a'), utf8('bc')]), body('abc', { frames: '[1,2]' }))
   for (const frames of [[], [''], ['a', '', 'bc']]) {
     t.same(decodeShout(encodeShout(frames.map(utf8))).map(fromUtf8), frames)
@@ -98,7 +98,7 @@ t.test('an answer is a result or an error (mqtt.md 5.3)', async (t) => {
   t.throws(() => decodeAnswer(body('{"error":"a"}')), /code and message/)
 })
 
-t.test('unreadable JSON is refused without its content (mqtt.md 6.2)', async (t) => {
-  t.throws(() => decodeJson(body('secret')), { message: 'it is no JSON (mqtt.md 6.2)' })
+t.test('unreadable JSON is refused without its content (mqtt.md 6.1)', async (t) => {
+  t.throws(() => decodeJson(body('secret')), { message: 'it is no JSON (mqtt.md 6.1)' })
   t.throws(() => decodeJson(body('['.repeat(2_000))), /levels of nesting/)
 })

@@ -1,9 +1,12 @@
 import t from 'tap'
 import {
+  clientIdOf,
   isListedCall,
   isListedValue,
+  isNodeOnline,
   isUnnamed,
   listedMethods,
+  ownerAmong,
 } from '../../../protocol/mqtt/mqtt.ts'
 import {
   ANY,
@@ -109,4 +112,27 @@ t.test('methods are listed by name or by service (mqtt.md 2.3, 5.1)', async (t) 
     'a.b': ['c'],
     old: ['get'],
   })
+})
+
+t.test('a site has one client id (mqtt.md 2.1)', async (t) => {
+  t.equal(clientIdOf('a+b'), 'lyre-a%2Bb')
+})
+
+t.test('of nodes with one name, the latest that answers crosses (mqtt.md 2.5)', async (t) => {
+  const owner = (...presences) => ownerAmong([...presences.keys()], (index) => presences[index])
+  t.same(
+    [owner('answering', 'answering', 'silent'), owner('silent', 'gone'), owner('gone', 'gone')],
+    [1, 0, 1],
+  )
+})
+
+t.test('a silent node is offline, unless a value of it is kept (mqtt.md 2.6)', async (t) => {
+  t.same(
+    [
+      isNodeOnline('answering', []),
+      isNodeOnline('silent', [{ keepMs: 0 }]),
+      isNodeOnline('gone', [{ keepMs: 1 }]),
+    ],
+    [true, false, true],
+  )
 })

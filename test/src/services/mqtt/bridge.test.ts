@@ -61,7 +61,7 @@ function countOf(lyre, direction, outcome) {
 }
 
 t.test(
-  'a lone bridge is online within a second, and keeps its connection when it is elected (mqtt.md 2.6)',
+  'a lone bridge is online within a second, and keeps its connection when it is elected',
   async (t) => {
     const { simulation, broker, pi, running, run, warnings } = await startHouse(t)
     t.ok(simulation.now < 1_000)
@@ -107,7 +107,7 @@ t.test("the values, shouts and services of the bridge's own node cross too", asy
 })
 
 t.test(
-  'an unplugged node is offline within ten seconds, and online when it is heard again (mqtt.md 2.8)',
+  'an unplugged node is offline within ten seconds, and online when it is heard again (mqtt.md 2.6)',
   async (t) => {
     const { simulation, broker, kitchen, run } = await startHouse(t)
     simulation.unplug(kitchen)
@@ -119,7 +119,7 @@ t.test(
   },
 )
 
-t.test('a sleeping sensor stays online while its values are kept (mqtt.md 2.8)', async (t) => {
+t.test('a sleeping sensor stays online while its values are kept (mqtt.md 2.6)', async (t) => {
   const { simulation, broker, kitchen, run } = await startHouse(t)
   kitchen.set('t', 20, { keepMs: 15_000 })
   await run()
@@ -180,20 +180,17 @@ t.test(
   },
 )
 
-t.test(
-  'shouts of listed groups cross unretained, after the info of their node (mqtt.md 4.1)',
-  async (t) => {
-    const { broker, node, run } = await startHouse(t)
-    const door = await node('door')
-    door.on('join', ({ group }) => door.shout(group, 'ring'))
-    door.on('enter', () => door.shout('OTHER', 'no'))
-    await run()
-    const sent = broker.log.filter(({ topic }) => topic.startsWith('lyre/house/node/door/'))
-    t.match(sent[0], { topic: /info$/ })
-    t.match(sent.at(-1), { topic: /shout\/CHAT$/, text: 'ring', retain: false })
-    t.notOk(sent.some(({ text }) => text === 'no'))
-  },
-)
+t.test('shouts of listed groups cross unretained, after the info of their node', async (t) => {
+  const { broker, node, run } = await startHouse(t)
+  const door = await node('door')
+  door.on('join', ({ group }) => door.shout(group, 'ring'))
+  door.on('enter', () => door.shout('OTHER', 'no'))
+  await run()
+  const sent = broker.log.filter(({ topic }) => topic.startsWith('lyre/house/node/door/'))
+  t.match(sent[0], { topic: /info$/ })
+  t.match(sent.at(-1), { topic: /shout\/CHAT$/, text: 'ring', retain: false })
+  t.notOk(sent.some(({ text }) => text === 'no'))
+})
 
 t.test(
   'a listed method is called and answered, and the info names it (mqtt.md 2.3, 5.1, 5.3)',
@@ -253,7 +250,7 @@ t.test(
   },
 )
 
-t.test('a caller cancels its call, and too many calls are refused (mqtt.md 5.5)', async (t) => {
+t.test('a caller cancels its call, and too many calls are refused', async (t) => {
   const signals = []
   const { broker, ask } = await startLamp(t, {
     set: () => new Promise(() => signals.push(callContext().signal)),
@@ -287,7 +284,7 @@ t.test('a call with a forbidden response topic is not made (mqtt.md 5.4)', async
 })
 
 t.test(
-  'after an outage the bridge corrects the state, then says online, and has counted the shouts (mqtt.md 2.9)',
+  'after an outage the bridge corrects the state, then says online, and has counted the shouts',
   async (t) => {
     const { simulation, broker, pi, kitchen, node, run, warnings } = await startHouse(t)
     const cellar = await node('cellar')
@@ -315,63 +312,57 @@ t.test(
   },
 )
 
-t.test(
-  'a frozen broker gets only the latest state, and shouts are dropped (mqtt.md 6.1)',
-  async (t) => {
-    const { broker, pi, kitchen, run, warnings } = await startHouse(t)
-    broker.freeze()
-    for (let count = 1; count <= 60; count++) {
-      kitchen.set('count', count)
-      if (count <= 20) kitchen.shout('CHAT', new Uint8Array(250_000))
-      await run(10)
-    }
-    broker.thaw()
-    await run()
-    const counts = broker.texts(`${KITCHEN}/value/count`)
-    t.equal(counts.at(-1), '60')
-    t.ok(counts.length <= 21)
-    t.equal(broker.unconfirmedMax, 20)
-    t.equal(countOf(pi, 'out', 'dropped'), 3)
-    t.match(warnings, [/mqtt-dropped: the broker reads too slowly/])
-  },
-)
+t.test('a frozen broker gets only the latest state, and shouts are dropped', async (t) => {
+  const { broker, pi, kitchen, run, warnings } = await startHouse(t)
+  broker.freeze()
+  for (let count = 1; count <= 60; count++) {
+    kitchen.set('count', count)
+    if (count <= 20) kitchen.shout('CHAT', new Uint8Array(250_000))
+    await run(10)
+  }
+  broker.thaw()
+  await run()
+  const counts = broker.texts(`${KITCHEN}/value/count`)
+  t.equal(counts.at(-1), '60')
+  t.ok(counts.length <= 21)
+  t.equal(broker.unconfirmedMax, 20)
+  t.equal(countOf(pi, 'out', 'dropped'), 3)
+  t.match(warnings, [/mqtt-dropped: the broker reads too slowly/])
+})
 
-t.test(
-  'refused topics and oversized messages get a warning, and the rest goes on (mqtt.md 6.2)',
-  async (t) => {
-    const { broker, node, bridge, run, warnings } = createHouse(t)
-    broker.denied = [
-      'lyre/house/node/+/value/pin',
-      'lyre/house/node/+/shout/SECRET',
-      'lyre/house/node/+/status',
-    ]
-    broker.limits = { receiveMaximum: 20, maximumPacketSize: 2_000 }
-    const pi = await node('pi', { limits: { messageFramesMax: 10_000 } })
-    await bridge(pi, { values: ['*'], groups: ['SECRET', 'CHAT'] })
-    pi.set('pin', 1)
-    pi.set('long', 'short')
-    pi.shout('SECRET', 'x')
-    await run()
-    pi.set('long', 'x'.repeat(3_000))
-    pi.set('t', 1)
-    pi.shout('CHAT', new Uint8Array(300_000))
-    pi.shout('CHAT', Array(9_000).fill(''))
-    broker.publish(SET, new Uint8Array(300_000))
-    await run()
-    for (const pattern of [
-      /mqtt-refused: .*subscription to lyre\/house\/node\/\+\/status/,
-      /mqtt-refused: .*value\/pin \(Not authorized\)/,
-      /mqtt-refused: .*shout\/SECRET/,
-      /mqtt-dropped: .*value\/long is too large: it has 3002 bytes, and the broker takes/,
-      /mqtt-dropped: .*shout\/CHAT is too large: it has 300000 bytes/,
-      /mqtt-dropped: .*more than 8192 frames/,
-      /mqtt-dropped: .*lamp\/set .*too large/,
-    ]) {
-      t.match(warnings.join('\n'), pattern)
-    }
-    t.same(broker.retained('lyre/house/node/+/value/+'), { 'lyre/house/node/pi/value/t': '1' })
-  },
-)
+t.test('refused topics and oversized messages get a warning, and the rest goes on', async (t) => {
+  const { broker, node, bridge, run, warnings } = createHouse(t)
+  broker.denied = [
+    'lyre/house/node/+/value/pin',
+    'lyre/house/node/+/shout/SECRET',
+    'lyre/house/node/+/status',
+  ]
+  broker.limits = { receiveMaximum: 20, maximumPacketSize: 2_000 }
+  const pi = await node('pi', { limits: { messageFramesMax: 10_000 } })
+  await bridge(pi, { values: ['*'], groups: ['SECRET', 'CHAT'] })
+  pi.set('pin', 1)
+  pi.set('long', 'short')
+  pi.shout('SECRET', 'x')
+  await run()
+  pi.set('long', 'x'.repeat(3_000))
+  pi.set('t', 1)
+  pi.shout('CHAT', new Uint8Array(300_000))
+  pi.shout('CHAT', Array(9_000).fill(''))
+  broker.publish(SET, new Uint8Array(300_000))
+  await run()
+  for (const pattern of [
+    /mqtt-refused: .*subscription to lyre\/house\/node\/\+\/status/,
+    /mqtt-refused: .*value\/pin \(Not authorized\)/,
+    /mqtt-refused: .*shout\/SECRET/,
+    /mqtt-dropped: .*value\/long is too large: it has 3002 bytes, and the broker takes/,
+    /mqtt-dropped: .*shout\/CHAT is too large: it has 300000 bytes/,
+    /mqtt-dropped: .*more than 8192 frames/,
+    /mqtt-dropped: .*lamp\/set .*too large/,
+  ]) {
+    t.match(warnings.join('\n'), pattern)
+  }
+  t.same(broker.retained('lyre/house/node/+/value/+'), { 'lyre/house/node/pi/value/t': '1' })
+})
 
 t.test('a flood of broken messages causes few warnings', async (t) => {
   const { broker, run, warnings } = await startHouse(t)
@@ -381,7 +372,7 @@ t.test('a flood of broken messages causes few warnings', async (t) => {
 })
 
 t.test(
-  'a standby does not evict, and takes over within ten seconds of a power cut (mqtt.md 2.1, 2.6)',
+  'a standby does not evict, and takes over within ten seconds of a power cut (mqtt.md 2.1)',
   async (t) => {
     const { simulation, broker, pi, kitchen, node, bridge, run, warnings } = await startHouse(t)
     const standby = await bridge(await node('pi-2'), { groups: ['CHAT'] })
@@ -418,7 +409,7 @@ t.test(
   },
 )
 
-t.test('a leader that cannot reach the broker lets its standby try (mqtt.md 2.10)', async (t) => {
+t.test('a leader that cannot reach the broker lets its standby try', async (t) => {
   const { simulation, broker, node, bridge } = createHouse(t)
   const away = new Broker(simulation)
   away.stop()
@@ -430,7 +421,7 @@ t.test('a leader that cannot reach the broker lets its standby try (mqtt.md 2.10
 })
 
 t.test(
-  'bridges that cannot see each other warn and alternate slowly, until one is left (mqtt.md 2.7)',
+  'bridges that cannot see each other warn and alternate slowly, until one is left',
   async (t) => {
     const { simulation, broker, pi, running, node, bridge, run, warnings } = await startHouse(t)
     const other = await node('pi-2')
@@ -449,7 +440,7 @@ t.test(
   },
 )
 
-t.test('an evicted bridge returns early when the other one has gone (mqtt.md 2.7)', async (t) => {
+t.test('an evicted bridge returns early when the other one has gone', async (t) => {
   const { simulation, broker, running, run } = await startHouse(t)
   broker.cut('lyre-house', 142)
   await run()
@@ -570,7 +561,7 @@ t.test('wrong options are refused, and no message repeats the url', async (t) =>
   t.equal(first.state, 'connected')
 })
 
-t.test('a sealed network needs TLS, loopback or inTheClear (mqtt.md 6.3)', async (t) => {
+t.test('a sealed network needs TLS, loopback or inTheClear', async (t) => {
   const { simulation, node, bridge } = createHouse(t)
   const pi = await node('pi', { networkKey: await simulation.createNetworkKey() })
   await t.rejects(bridge(pi), /sealed.*--in-the-clear/)
@@ -584,7 +575,7 @@ t.test('a sealed network needs TLS, loopback or inTheClear (mqtt.md 6.3)', async
 })
 
 t.test(
-  'forgetting deletes all topics of a node that is offline, and disturbs no bridge (mqtt.md 2.11)',
+  'forgetting deletes all topics of a node that is offline, and disturbs no bridge',
   async (t) => {
     const { simulation, broker, kitchen, run } = await startHouse(t, { homeAssistant: true })
     const forget = () =>
@@ -609,19 +600,16 @@ t.test(
   },
 )
 
-t.test(
-  'a bridge also notices an eviction for which the broker gives no reason (mqtt.md 2.7)',
-  async (t) => {
-    const { broker, running, run, warnings } = await startHouse(t)
-    broker.cut('lyre-house')
-    broker.publish(STATUS, 'online', {
-      retain: true,
-      properties: { userProperties: { bridge: 'other' } },
-    })
-    await run(30_000)
-    t.equal(running.state, 'standby')
-    t.match(warnings.at(-1), /mqtt-evicted/)
-    await run(2_000)
-    t.equal(running.state, 'connected')
-  },
-)
+t.test('a bridge also notices an eviction for which the broker gives no reason', async (t) => {
+  const { broker, running, run, warnings } = await startHouse(t)
+  broker.cut('lyre-house')
+  broker.publish(STATUS, 'online', {
+    retain: true,
+    properties: { userProperties: { bridge: 'other' } },
+  })
+  await run(30_000)
+  t.equal(running.state, 'standby')
+  t.match(warnings.at(-1), /mqtt-evicted/)
+  await run(2_000)
+  t.equal(running.state, 'connected')
+})
