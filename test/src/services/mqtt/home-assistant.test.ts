@@ -67,7 +67,7 @@ t.test('without the option, Home Assistant gets nothing', async (t) => {
   t.same(broker.texts('homeassistant/#'), [])
 })
 
-t.test('a bridge repeats itself when Home Assistant starts (home-assistant.md 4.4)', async (t) => {
+t.test('a bridge repeats itself when Home Assistant starts', async (t) => {
   const { broker, lamp, run, take, warnings } = await startHouse(t)
   lamp.set('watts', 1)
   lamp.set('homeassistant/watts', { unit: 'W' })
