@@ -44,7 +44,7 @@ t.test('a remote node enters, changes, restarts and exits (sites.md 3.1)', async
   await region.run(1_500)
   t.same(valuesOf(ada, 'barn/stable'), { fresh: true })
   await region.until(again.stop())
-  await region.run(10_000)
+  await region.run(8_000)
   t.same(ada.seen.slice(0, 3), ['enter barn/stable', 'exit barn/stable', 'enter barn/stable'])
   t.same(proxiesAt(ada), [])
 })
@@ -57,7 +57,7 @@ t.test('values keep their group and age, whatever the clocks say (sites.md 3.3)'
   bob.leave('CHAT')
   stable.set('door', 'open', { group: 'CHAT', keepMs: 9_000, ageMs: 100_000 })
   await region.bridge('barn')
-  await region.run(25_000)
+  await region.run(5_000)
   const house = await region.bridge('house', { sites: ['barn'], wallOffsetMs: 3e9 })
   await region.run(500)
   const [door] = ada.values('door')
@@ -76,7 +76,7 @@ t.test('values keep their group and age, whatever the clocks say (sites.md 3.3)'
   )
 })
 
-t.test('two shouts arrive twice in a ring of three sites (sites.md 1.1, 3.7)', async (t) => {
+t.test('each shout crosses once in a ring of three sites (sites.md 1.1, 3.7)', async (t) => {
   const region = new Region(t)
   const nodes = []
   for (const [site, next] of ['ab', 'bc', 'ca']) {
