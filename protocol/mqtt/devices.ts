@@ -13,14 +13,14 @@ export interface DeviceReport {
   readonly values: readonly (readonly [key: string, value: unknown])[]
 }
 
-/** The name of the device in a topic that matches `filter` (sites.md 4.1). @throws WireError if it is empty. */
+/** The name of the device in a topic that matches `filter` (sites.md 2.1). @throws WireError if it is empty. */
 export function deviceOf(filter: string, topic: string): string {
   const name = topic.split('/')[filter.split('/').indexOf('+')]
-  if (!name) throw new WireError('sites.md 4.1', 'the level that names the device is empty')
+  if (!name) throw new WireError('sites.md 2.1', 'the level that names the device is empty')
   return name
 }
 
-/** Reads a message (sites.md 4.2 to 4.4). @throws WireError if it begins like a JSON object and is none. */
+/** Reads a message (sites.md 2.2 to 2.4). @throws WireError if it begins like a JSON object and is none. */
 export function decodeReport(topic: string, payload: Uint8Array): DeviceReport {
   if (payload.length === 0) return { type: 'cleared', values: [] }
   const key = topic.replace(/\/$/, '').split('/').at(-1) as string

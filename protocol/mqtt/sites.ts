@@ -16,7 +16,7 @@ export interface SiteStatus {
   readonly time: number | undefined
 }
 
-/** Reads the status of a site (sites.md 3.2, 3.3). Undefined unless it is online. */
+/** Reads the status of a site (sites.md 1.1, 1.2). Undefined unless it is online. */
 export function decodeSiteStatus(body: Body): SiteStatus | undefined {
   if (!isOnline(body)) return undefined
   const { messageExpiryInterval = ONLINE_MS, userProperties } = body.properties ?? {}
@@ -52,7 +52,7 @@ export class SiteRoster {
     return this.#entries.get(node)?.isOnline === true
   }
 
-  /** @returns false if there is no room for the node (sites.md 3.7). */
+  /** @returns false if there is no room for the node (sites.md 1.3). */
   handleStatus(node: string, body: Body): boolean {
     return this.#change(node, { isOnline: isOnline(body) })
   }

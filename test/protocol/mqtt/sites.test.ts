@@ -5,7 +5,7 @@ import { decodeSiteStatus, SiteRoster } from '../../../protocol/mqtt/sites.ts'
 const info = { uuid: 'a'.repeat(32), groups: [], methods: {} }
 const { payload } = encodeStatus(true)
 
-t.test('online lasts until its message expires, at most a minute (sites.md 3.2)', async (t) => {
+t.test('online lasts until its message expires, at most a minute (sites.md 1.1)', async (t) => {
   const leftOf = (messageExpiryInterval: number) =>
     decodeSiteStatus({ payload, properties: { messageExpiryInterval } })?.leftMs
   t.same([leftOf(15), leftOf(3_600)], [15_000, 60_000])
@@ -14,7 +14,7 @@ t.test('online lasts until its message expires, at most a minute (sites.md 3.2)'
   t.equal(decodeSiteStatus(EMPTY), undefined)
 })
 
-t.test('online tells the time on the clock of its bridge (sites.md 3.3)', async (t) => {
+t.test('online tells the time on the clock of its bridge (sites.md 1.2)', async (t) => {
   const properties = { messageExpiryInterval: 45, userProperties: { 'sent-at': '1000' } }
   t.equal(decodeSiteStatus({ payload, properties })?.time, 16_000)
 })
@@ -31,7 +31,7 @@ t.test('a roster keeps the info of a node that is offline, until it is forgotten
   t.same([roster.names(), roster.isOnline('lamp'), roster.infoOf('lamp')], [[], false, undefined])
 })
 
-t.test('a full roster takes no more nodes until one is forgotten (sites.md 3.7)', async (t) => {
+t.test('a full roster takes no more nodes until one is forgotten (sites.md 1.3)', async (t) => {
   const roster = new SiteRoster()
   const large = encodeJson({ ...info, groups: ['g'.repeat(250_000)] })
   const taken = Array.from({ length: 10 }, (_, index) => roster.handleInfo(`n${index}`, large))

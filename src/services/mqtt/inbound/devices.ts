@@ -25,7 +25,7 @@ export class Devices {
   readonly #session: Session
   readonly #proxies: Proxies
   readonly #devices = new Map<string, Device>()
-  /** The devices that are offline, until all stored messages have arrived. Those come in any order (sites.md 4.5). */
+  /** The devices that are offline, until all stored messages have arrived. Those come in any order. */
   #absent: Set<string> | undefined = new Set()
 
   constructor(session: Session, proxies: Proxies) {

@@ -4,7 +4,7 @@
 import type { Frames } from '../../../../protocol/zre/zre.ts'
 import type { Session } from '../session.ts'
 
-/** How long a shout waits at most (sites.md 1.3). */
+/** How long a shout waits at most. */
 export const HOLD_MS = 2_000
 /** The memory for all shouts that wait. */
 const HELD_BYTES_MAX = 8_388_608

@@ -21,7 +21,7 @@ export const startInbound: Part = (session) => {
   for (const site of sites) new LinkedSite(session, site, shared).start()
 }
 
-/** Clients of the broker shout through one proxy, which enters with the first shout (sites.md 2.1). */
+/** Clients of the broker shout through one proxy, which enters with the first shout. */
 function relayShouts(session: Session, proxies: Proxies, group: string): void {
   const topic = topicOf({ kind: 'site-shout', site: session.settings.site, group })
   session.subscribe(topic, { retained: false }, (message) => {

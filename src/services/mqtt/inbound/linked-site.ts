@@ -18,7 +18,7 @@ export interface SharedBySites {
   readonly neighbours: Neighbours
 }
 
-/** How much later than another bridge on the same network this one may see a node enter or exit (sites.md 5.2). */
+/** How much later than another bridge on the same network this one may see a node enter or exit. */
 const DOUBT_MS = 5_000
 
 /** A site that this bridge links, for one session. */
@@ -61,7 +61,7 @@ export class LinkedSite {
     session.signal.addEventListener('abort', () => this.#setStatus(undefined))
   }
 
-  /** `online` ends by itself, because a broker that has crashed sends no will (sites.md 3.2). */
+  /** `online` ends by itself, because a broker that has crashed sends no will (sites.md 1.1). */
   #setStatus(status: SiteStatus | undefined): void {
     this.#cancelExpiry()
     const isOnline = status !== undefined
@@ -126,7 +126,7 @@ export class LinkedSite {
     } else this.#local.delete(node)
   }
 
-  /** Lets the proxy of a node enter, change or exit (sites.md 3.1). */
+  /** Lets the proxy of a node enter, change or exit. */
   #review(node: string, { isCertain = false } = {}): void {
     const hasNeighbours = this.#local.size > 0
     this.#classify(node)

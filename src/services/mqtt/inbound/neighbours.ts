@@ -29,20 +29,20 @@ export class Neighbours {
     this.#listeners.push(listener)
   }
 
-  /** Whether this node is in the local network (sites.md 5.1). */
+  /** Whether this node is in the local network. */
   isLocal(uuid: Uuid): boolean {
     const { lyre } = this.#session
     return uuid === lyre.uuid || lyre.peer(uuid) !== undefined
   }
 
-  /** Whether the bridge of another site has a proxy with this name here, and goes first (sites.md 5.3). */
+  /** Whether the bridge of another site has a proxy with this name here, and goes first. */
   isProxied(name: string): boolean {
     const { lyre, settings } = this.#session
     const siteOf = ({ headers }: Peer) => headers[BRIDGED_HEADER] ?? settings.site
     return lyre.peersByName(name).some((peer) => siteOf(peer) < settings.site)
   }
 
-  /** Whether the proxy `name` passes on this shout. Two linked sites on one network both export it (sites.md 5.4). */
+  /** Whether the proxy `name` passes on this shout. Two linked sites on one network both export it. */
   speaksFor(name: string, uuid: Uuid, group: string): boolean {
     const speakers = this.#speakers.get(uuid) ?? new Map<string, string>()
     if (!speakers.has(group)) this.#speakers.set(uuid, speakers.set(group, name))

@@ -45,7 +45,7 @@ export class Proxies {
 
   /**
    * Creates a proxy. It enters when you call its start().
-   * @returns undefined, after a warning, if the name is taken or too long, or if there are too many (sites.md 1.5).
+   * @returns undefined, after a warning, if the name is taken or too long, or if there are too many.
    */
   create(name: string, { isCounted = true } = {}): ProxyNode | undefined {
     const session = this.#session

@@ -111,7 +111,7 @@ export class ProxyNode {
     return true
   }
 
-  /** Lets it exit, after the shouts that wait (sites.md 1.4). */
+  /** Lets it exit, after the shouts that wait. */
   leave(): void {
     this.#isLeaving = true
     if (this.#state === 'starting' || this.#state === 'failed') return

@@ -30,7 +30,7 @@ export class RemoteCalls {
   }
 
   /**
-   * Calls the method of a topic, and waits for its answer (sites.md 3.5, 3.6).
+   * Calls the method of a topic, and waits for its answer.
    * @param signal cancels the call. It is aborted when the caller gives up, and when the proxy stops.
    * @throws CallError with the code and the message that the other site answers.
    */

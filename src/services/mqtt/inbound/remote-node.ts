@@ -29,7 +29,7 @@ export class RemoteNode {
   /** By the name at the other site. `methods` is their list as JSON. */
   readonly #services = new Map<string, { readonly methods: string; readonly serving: Serving }>()
 
-  /** Subscribes to the values of this node alone, so that absent nodes cost no memory and no traffic (sites.md 3.7). */
+  /** Subscribes to the values of this node alone, so that absent nodes cost no memory and no traffic. */
   constructor(session: Session, proxy: ProxyNode, calls: RemoteCalls, origin: Origin) {
     this.origin = origin
     this.proxy = proxy
@@ -68,7 +68,7 @@ export class RemoteNode {
     this.proxy.leave()
   }
 
-  /** The name of the site comes first, so that a call of a local service never goes to another site (sites.md 3.4). */
+  /** The name of the site comes first, so that a call of a local service never goes to another site. */
   #serve(service: string, names: readonly string[]): void {
     const { site, node } = this.origin
     const { lyre } = this.proxy

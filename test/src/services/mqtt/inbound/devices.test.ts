@@ -18,7 +18,7 @@ async function house(t, options, prepare = (_broker) => {}) {
   return { region, ada, bridge, publish }
 }
 
-t.test('a device is a peer with values, which never leave the site (sites.md 1.1)', async (t) => {
+t.test('a device is a peer with values, which never leave the site', async (t) => {
   const { region, ada, publish } = await house(t, { devices: [...TASMOTA, 'stat/+/POWER'] })
   await publish('tele/plug/SENSOR', '{"ENERGY":{"Power":45},"TempUnit":"C"}')
   await publish('tele/plug/SENSOR', '{"ENERGY":{"Power":0}}')
@@ -30,7 +30,7 @@ t.test('a device is a peer with values, which never leave the site (sites.md 1.1
   t.notMatch(Object.keys(region.broker.retained()).join(), /plug/)
 })
 
-t.test('a device exits when it says offline, and returns (sites.md 4.3)', async (t) => {
+t.test('a device exits when it says offline, and returns', async (t) => {
   const { region, ada, publish } = await house(t, { devices: TASMOTA })
   await publish('tele/plug/SENSOR', '{"Power":45}')
   await publish('tele/plug/LWT', 'Offline', { retain })
@@ -46,7 +46,7 @@ t.test('a device exits when it says offline, and returns (sites.md 4.3)', async 
 })
 
 for (const devices of [ZIGBEE, ZIGBEE.toReversed()]) {
-  t.test(`stored readings bring no absent device back: ${devices} (sites.md 4.5)`, async (t) => {
+  t.test(`stored readings bring no absent device back: ${devices}`, async (t) => {
     const { ada } = await house(t, { devices }, (broker) => {
       for (const [name, state] of Object.entries({ lamp: 'online', door: 'offline' })) {
         broker.publish(`zigbee2mqtt/${name}`, '{"state":"ON"}', { retain })
@@ -61,7 +61,7 @@ for (const devices of [ZIGBEE, ZIGBEE.toReversed()]) {
   })
 }
 
-t.test('an empty payload takes back the values of its topic (sites.md 4.4)', async (t) => {
+t.test('an empty payload takes back the values of its topic', async (t) => {
   const { ada, publish } = await house(t, { devices: ['esp/+/#'] })
   await publish('esp/attic/climate', '{"temperature":30,"humidity":40}', { retain })
   await publish('esp/attic/door', 'open', { retain })
@@ -72,7 +72,7 @@ t.test('an empty payload takes back the values of its topic (sites.md 4.4)', asy
   t.same(ada.seen, ['enter mqtt/attic', 'exit mqtt/attic'])
 })
 
-t.test('a device exits after deviceTimeoutMs without a message (sites.md 4.6)', async (t) => {
+t.test('a device exits after deviceTimeoutMs without a message', async (t) => {
   const { region, ada, publish } = await house(t, { devices: TASMOTA, deviceTimeoutMs: 3_000 })
   await publish('tele/plug/SENSOR', '{"Power":45}')
   await region.run(2_000)
@@ -83,7 +83,7 @@ t.test('a device exits after deviceTimeoutMs without a message (sites.md 4.6)', 
   t.same(proxiesAt(ada), [])
 })
 
-t.test('what exceeds a limit gets a warning, and the rest arrives (sites.md 1.7)', async (t) => {
+t.test('what exceeds a limit gets a warning, and the rest arrives', async (t) => {
   const { region, ada, publish } = await house(t, { devices: TASMOTA })
   const fields = Array.from({ length: 300 }, (_, index) => [`f${index}`, index])
   await publish('tele/wide/SENSOR', JSON.stringify(Object.fromEntries(fields)))
@@ -105,7 +105,7 @@ t.test('what exceeds a limit gets a warning, and the rest arrives (sites.md 1.7)
   ])
 })
 
-t.test('devices beyond proxiesMax enter when there is room (sites.md 1.5)', async (t) => {
+t.test('devices beyond proxiesMax enter when there is room', async (t) => {
   const { region, ada, bridge, publish } = await house(t, { devices: TASMOTA, proxiesMax: 2 })
   for (const name of 'abcd') await publish(`tele/${name}/LWT`, 'Online')
   await publish('lyre/house/shout/CHAT', 'hello')
@@ -117,7 +117,7 @@ t.test('devices beyond proxiesMax enter when there is room (sites.md 1.5)', asyn
   t.same(proxiesAt(ada), ['mqtt', 'mqtt/b', 'mqtt/d'])
 })
 
-t.test('the first shout of a client arrives, and never returns (sites.md 2.1, 1.3)', async (t) => {
+t.test('the first shout of a client arrives, and never returns', async (t) => {
   const { region, ada, publish } = await house(t, {})
   const bob = await region.node('house', 'bob')
   await region.run(100)
@@ -130,7 +130,7 @@ t.test('the first shout of a client arrives, and never returns (sites.md 2.1, 1.
   t.same(region.broker.texts('lyre/+/node/+/shout/+'), [])
 })
 
-t.test('a shout waits at most 2 s for a node that does not answer (sites.md 1.3)', async (t) => {
+t.test('a shout waits at most 2 s for a node that does not answer', async (t) => {
   const { region, ada, publish } = await house(t, {})
   const bob = await region.node('house', 'bob')
   await region.run(100)

@@ -3,7 +3,7 @@ import { defineService, serve, use } from '../../../../../src/services/calls/ind
 import { memory } from '../../../../support/memory.ts'
 import { proxiesAt, Region } from './region.ts'
 
-t.test('nothing remains of proxies that have left (sites.md 1.6)', async (t) => {
+t.test('nothing remains of proxies that have left', async (t) => {
   const region = new Region(t)
   const { broker } = region
   const ada = await region.node('house', 'ada')

@@ -23,7 +23,7 @@ function announce(broker, node, { uuid = 'a'.repeat(32), status = 'online' } = {
   broker.publish(`lyre/barn/node/${node}/status`, status, { retain: true })
 }
 
-t.test('a remote node enters, changes, restarts and exits (sites.md 3.1)', async (t) => {
+t.test('a remote node enters, changes, restarts and exits', async (t) => {
   const { region, ada, stable } = await linked(t)
   const members = () => ada.peersInGroup('CHAT').map(({ name }) => name)
   stable.set('a/b+#', 12)
@@ -49,7 +49,7 @@ t.test('a remote node enters, changes, restarts and exits (sites.md 3.1)', async
   t.same(proxiesAt(ada), [])
 })
 
-t.test('values keep their group and age, whatever the clocks say (sites.md 3.3)', async (t) => {
+t.test('values keep their group and age, whatever the clocks say', async (t) => {
   const region = new Region(t)
   const ada = await region.node('house', 'ada')
   const bob = await region.node('house', 'bob')
@@ -76,7 +76,7 @@ t.test('values keep their group and age, whatever the clocks say (sites.md 3.3)'
   )
 })
 
-t.test('each shout crosses once in a ring of three sites (sites.md 1.1, 3.7)', async (t) => {
+t.test('each shout crosses once in a ring of three sites', async (t) => {
   const region = new Region(t)
   const nodes = []
   for (const [site, next] of ['ab', 'bc', 'ca']) {
@@ -96,7 +96,7 @@ t.test('each shout crosses once in a ring of three sites (sites.md 1.1, 3.7)', a
   t.notMatch(region.broker.filters.join(' '), /lyre\/[+#]/)
 })
 
-t.test('a node that shouts and stops at once is heard (sites.md 1.3, 1.4)', async (t) => {
+t.test('a node that shouts and stops at once is heard', async (t) => {
   const { region, ada } = await linked(t)
   region.broker.publish('lyre/barn/node/bell/shout/CHAT', 'before its status')
   announce(region.broker, 'bell')
@@ -109,7 +109,7 @@ t.test('a node that shouts and stops at once is heard (sites.md 1.3, 1.4)', asyn
   t.match(region.warnings, [/^mqtt-dropped: shouts of barn\/ghost were dropped \(1\)/])
 })
 
-t.test("a call of lamp never switches another site's lamp (sites.md 3.4)", async (t) => {
+t.test("a call of lamp never switches another site's lamp", async (t) => {
   const { region, ada, stable } = await linked(t)
   serve(await region.node('house', 'kitchen'), lamp, { set: () => 'kitchen' })
   const serving = serve(stable, lamp, { set: () => 'stable' })
@@ -122,7 +122,7 @@ t.test("a call of lamp never switches another site's lamp (sites.md 3.4)", async
   await t.rejects(region.until(use(ada, barnLamp, { findMs: 10 }).set(true)), { code: 'unserved' })
 })
 
-t.test('calls keep their results, errors and timeouts (sites.md 3.5, 3.6)', async (t) => {
+t.test('calls keep their results, errors and timeouts', async (t) => {
   const { region, ada, stable } = await linked(t)
   const signals = []
   const handlers = {
@@ -161,7 +161,7 @@ for (const [event, cause] of Object.entries({
     region.broker.cut('lyre-barn')
   },
 })) {
-  t.test(`proxies exit and calls fail at once when ${event} (sites.md 1.6)`, async (t) => {
+  t.test(`proxies exit and calls fail at once when ${event}`, async (t) => {
     const sites = await linked(t)
     const { region, ada, stable } = sites
     serve(stable, lamp, { set: () => new Promise(() => {}) })
@@ -190,7 +190,7 @@ t.test('after an outage, proxies return with the present values and no old shout
   t.same(ada.heard, [])
 })
 
-t.test('online expires if broker and bridge have both crashed (sites.md 3.2)', async (t) => {
+t.test('online expires if broker and bridge have both crashed (sites.md 1.1)', async (t) => {
   const { region, ada, barn } = await linked(t)
   await region.run(65_000)
   t.same(ada.seen, ['enter barn/stable'], 'a bridge that repeats it keeps its site')
@@ -203,7 +203,7 @@ t.test('online expires if broker and bridge have both crashed (sites.md 3.2)', a
   t.ok(Math.abs(region.simulation.now - saidAt - 60_000) < 1_100)
 })
 
-t.test('nodes beyond proxiesMax enter when there is room (sites.md 1.5, 3.7)', async (t) => {
+t.test('nodes beyond proxiesMax enter when there is room', async (t) => {
   const { region, ada, stable } = await linked(t, { proxiesMax: 1 })
   await region.node('barn', 'silo')
   await region.run(1_500)
@@ -215,7 +215,7 @@ t.test('nodes beyond proxiesMax enter when there is room (sites.md 1.5, 3.7)', a
   t.same([proxiesAt(ada), valueFilters()], [['barn/silo'], ['lyre/barn/node/silo/value/+']])
 })
 
-t.test('sites on one network double nothing (sites.md 5.1, 5.2, 5.3, 5.4)', async (t) => {
+t.test('sites on one network double nothing', async (t) => {
   const region = new Region(t)
   const [ada, bob] = [await region.node('lan', 'ada'), await region.node('lan', 'bob')]
   const far = await region.node('far', 'far')
@@ -240,7 +240,7 @@ t.test('sites on one network double nothing (sites.md 5.1, 5.2, 5.3, 5.4)', asyn
   t.same(proxiesAt(ada), ['far/far'], 'the other bridge takes over')
 })
 
-t.test('sealed sites with different keys are linked, and stay sealed (sites.md 1.2)', async (t) => {
+t.test('sealed sites with different keys are linked, and stay sealed', async (t) => {
   const region = new Region(t, { fidelity: 'wire' })
   const { simulation } = region
   const [ours, theirs] = [
