@@ -15,7 +15,7 @@ export interface Gap extends Range {
 /** The lowest gap of a log (feeds.md 5.2). @param all the logs of its origin whose holders answer. */
 export function gapOf(remote: RemoteLog, all: readonly RemoteLog[]): Gap | undefined {
   const [lowest] = unavailable(remote, remote.gone, all)
-  if (lowest === undefined) return undefined
+  if (lowest === undefined || !isInTurn(remote, lowest.first)) return undefined
   const { deleted, lost } = remote.log
   const damage = rangeAt(lost, lowest.first)
   const { last } = damage ?? (rangeAt(subtract(deleted, lost), lowest.first) as Range)
@@ -27,6 +27,11 @@ export function gapOf(remote: RemoteLog, all: readonly RemoteLog[]): Gap | undef
 /** How many entries of a log the reader waits for, because only an absent node can have them. */
 export function missingOf(remote: RemoteLog, all: readonly RemoteLog[]): number {
   return countOf(unavailable(remote, subtract(remote.unread, remote.gone), all))
+}
+
+/** The reader goes on behind a gap, so the gap has to keep the order of its epoch. */
+function isInTurn({ marks, unread }: RemoteLog, number: number): boolean {
+  return rangeAt(unread, number - 1) === undefined || rangeAt(marks, number)?.first === number
 }
 
 function unavailable(remote: RemoteLog, wanted: Range[], all: readonly RemoteLog[]): Range[] {

@@ -332,6 +332,16 @@ t.test('a gap is what the writer and all present holders lack (feeds.md 5.2)', a
   }
 })
 
+t.test('a gap waits for the earlier entries of its epoch (feeds.md 5.2)', async (t) => {
+  const { puller, have, poll, reply } = createPuller()
+  have('w', [log({ ranges: [range(8, 9)], deleted: [range(1, 7)] })])
+  have('k', [log({ isOwn: false, marks: [mark(1, 1, 3)], ranges: [range(1, 3)] })])
+  t.same(poll(0), ['k from 1'])
+  t.same([poll(10_000), puller.take()], [[], undefined], 'the keeper is slow')
+  reply('k', 1, [batch(1, 3)], 10_000)
+  t.equal(puller.take().batches[0].first, 1)
+})
+
 t.test('damage is declared when the keepers are here, or late (feeds.md 5.3)', async (t) => {
   const [losses, carrier] = [new Losses(), new Losses()]
   const logs = [
