@@ -75,7 +75,11 @@ export function declare(verb: Verb): void {
     .option('--call <method>', 'let the broker call it: lamp.set or lamp.*', listed)
     .option('--home-assistant', 'let Home Assistant discover the nodes')
     .option('--device <filter>', 'show devices as peers; the first + names them', listed)
-    .option('--device-timeout <duration>', 'a silent device exits (default 1h)', parseTimeout)
+    .option(
+      '--device-timeout <duration>',
+      'a silent device exits (default 1h), or never',
+      parseTimeout,
+    )
     .option('--link <site>', 'show the nodes of another site as peers', listed)
     .option('--proxies-max <n>', 'limit for such peers (default 128)', integer(1))
     .option('--forget <node>', 'delete a node from the broker, and end', parseText)
@@ -179,9 +183,14 @@ async function bridge(visit: Visit, options: MqttBridgeOptions): Promise<number>
   await lyre.start({ signal })
   const { uuid, name, endpoint } = lyre
   tell({ event: 'start', time: Date.now(), uuid, name, endpoint, site })
-  const running = await bridgeMqtt(lyre, { ...options, onState })
-  if (!signal.aborted) await once(signal, 'abort')
-  await running.stop()
+  try {
+    const running = await bridgeMqtt(lyre, { ...options, onState })
+    if (!signal.aborted) await once(signal, 'abort')
+    await running.stop()
+  } catch (error) {
+    // Ctrl-C is no failure, also while a slow broker delays the start.
+    if (!signal.aborted || error !== signal.reason) throw error
+  }
   return 0
 }
 

@@ -2,8 +2,8 @@
 
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { type AddressInfo, createServer } from 'node:net'
-import t from 'tap'
+import { type AddressInfo, createServer, type Server } from 'node:net'
+import t, { type Test } from 'tap'
 import { use } from '../../src/services/calls/index.ts'
 import { ended } from '../support/command.ts'
 import { createCertificates, startBroker } from './mosquitto.ts'
@@ -15,6 +15,13 @@ const LOGIN = { LYRE_MQTT_PASSWORD: PASSWORD }
 const clientFlags = ['-u', 'homeassistant', '-P', PASSWORD]
 
 t.jobs = 4
+
+/** @returns the URL of a server that stands in for a broker. */
+async function listen(t: Test, server: Server): Promise<string> {
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  t.teardown(() => void server.close())
+  return `mqtt://127.0.0.1:${(server.address() as AddressInfo).port}`
+}
 
 t.test('a password comes from its variable or the URL, and is in no output', async (t) => {
   const [broker, house] = [await startBroker(t, { users: USERS }), await createSite(t)]
@@ -106,8 +113,15 @@ t.test('a broker without MQTT 5 is named as the cause', async (t) => {
   const server = createServer((socket) => {
     socket.on('error', () => {}).once('data', () => socket.end(Uint8Array.of(0x20, 2, 0, 1)))
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  t.teardown(() => void server.close())
-  const url = `mqtt://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const url = await listen(t, server)
   t.match(await ended((await createSite(t)).bridge(url)), { code: 1, errors: /MQTT 5/ })
+})
+
+t.test('Ctrl-C ends with 0 while the broker does not answer', async (t) => {
+  const server = createServer((socket) => socket.on('error', () => {}).resume())
+  const asked = once(server, 'connection')
+  const bridge = (await createSite(t)).bridge(await listen(t, server))
+  await asked
+  bridge.process.kill('SIGINT')
+  t.equal(await bridge.exited, 0)
 })

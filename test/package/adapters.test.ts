@@ -1,13 +1,17 @@
 /** The adapters for other packages: they use the copy that the program has, and say which package is missing. */
 
+import { once } from 'node:events'
 import { readFileSync, symlinkSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import t from 'tap'
+import { freePort } from '../support/nodes.ts'
 import {
   createProject,
   pack,
   ROOT,
   runProgram,
+  succeed,
   TIMEOUT_MS,
   temporaryFolder,
   write,
@@ -65,6 +69,28 @@ t.test('Lyre installs beside any version of its optional packages', async (t) =>
   const { code, stderr } = await runProgram(folder, 'npm', ['install', ...quiet, await pack(t)])
   t.equal(code, 0, stderr)
   t.notMatch(stderr, /ERESOLVE/)
+})
+
+t.test('lyre mqtt says how to install its package, also beside a global Lyre', async (t) => {
+  const folder = temporaryFolder(t)
+  const quiet = ['--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline']
+  // A broker that refuses each client as not authorized.
+  const broker = createServer((socket) => {
+    socket.on('error', () => {}).once('data', () => socket.end(Uint8Array.of(0x20, 3, 0, 135, 0)))
+  })
+  await once(broker.listen(0, '127.0.0.1'), 'listening')
+  t.teardown(() => void broker.close())
+  const url = `mqtt://127.0.0.1:${(broker.address() as AddressInfo).port}`
+  const network = ['--interface', '127.0.0.1', '--port', `${await freePort()}`, '--open']
+  const args = ['mqtt', url, '--site', 'house', ...network]
+  const local = join(project, 'node_modules/.bin/lyre')
+  t.match(await runProgram(project, local, args), { code: 2, stderr: 'npm install mqtt' })
+
+  await succeed(folder, 'npm', ['install', '--global', '--prefix', folder, ...quiet, await pack(t)])
+  const bridge = () => runProgram(folder, join(folder, 'bin/lyre'), args)
+  t.match(await bridge(), { code: 2, stderr: 'npm install --global mqtt' })
+  symlinkSync(join(ROOT, 'node_modules/mqtt'), join(folder, 'lib/node_modules/mqtt'))
+  t.match(await bridge(), { code: 1, stderr: 'needs a user name' })
 })
 
 t.test('the adapters have types', async (t) => {
