@@ -11,6 +11,8 @@ interface Benchmark {
   readonly about: string
   /** Its arguments, if it takes any. */
   readonly takes?: string
+  /** The name of its file, if it is not that of the benchmark. */
+  readonly program?: string
   /** The command that runs it, if plain Node.js is not enough. */
   readonly command?: readonly string[]
 }
@@ -29,6 +31,7 @@ const BENCHMARKS = new Map<string, Benchmark>(
       takes: '[CASE...]',
       command: [join(ROOT, 'test/network/run'), process.execPath],
     },
+    mqtt: { about: 'the bridge, with mosquitto', takes: OPTIONS, program: 'bridge' },
     web: { about: 'the frames of the page with 200 nodes', takes: '[PATH OF CHROMIUM]' },
     sim: {
       about: 'the simulator; `sim --help` lists its options',
@@ -76,7 +79,7 @@ async function main(words: readonly string[]): Promise<number> {
   const [name = '', ...args] = isNamed ? words : [DEFAULT, ...words]
   const benchmark = BENCHMARKS.get(name)
   if (benchmark === undefined) return refuse(`there is no benchmark ${name}`)
-  const { takes, command = [process.execPath] } = benchmark
+  const { takes, program = name, command = [process.execPath] } = benchmark
   if (args.includes('--help')) {
     if (!isNamed || takes !== OPTIONS) console.log(HELP)
     if (takes !== OPTIONS) return 0
@@ -84,7 +87,7 @@ async function main(words: readonly string[]): Promise<number> {
   if (takes === undefined && args.length > 0) return refuse(`${name} takes no arguments`)
   const flag = takes === OPTIONS ? undefined : args.find((arg) => arg.startsWith('-'))
   if (flag !== undefined) return refuse(`${name} has no option ${flag}`)
-  return run([...command, programPath(name), ...args])
+  return run([...command, programPath(program), ...args])
 }
 
 process.exitCode = await main(process.argv.slice(2))
