@@ -37,6 +37,7 @@ export interface Client {
   end(force: boolean): void
   readonly stream?: {
     readonly writableLength: number
+    write?(bytes: Uint8Array): void
     setNoDelay?(isOn: boolean): void
     destroy?(): void
   }

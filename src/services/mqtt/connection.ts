@@ -118,7 +118,7 @@ class Accepted implements OpenConnection {
     this.#context = context
     this.#client = client
     this.#destroy = destroy
-    this.#outbox = new Outbox(client, limits, context.reports)
+    this.#outbox = new Outbox(client, limits, context.reports, context.lyre.clock)
     this.#subscriptions = new Subscriptions(client, limits, context.reports)
     this.ended = new Promise((resolve) => {
       this.#resolveEnded = resolve

@@ -1,15 +1,17 @@
 // What a connection sends. A slow broker makes nothing grow: state waits once for each topic, and other messages are dropped.
 // Spec: mqtt.md.
 
+import { utf8 } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { type Body, EMPTY, PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
+import type { NodeClock } from '../../base/node-clock.ts'
+import { BATCHED_BYTES_MAX, Batch } from './batch.ts'
 import { asBuffer, type BrokerLimits, type Client } from './client.ts'
 import type { Reports } from './reports.ts'
 
 const UNSENT_BYTES_MAX = 4_194_304
 const UNCONFIRMED_MAX = 64
 const TRIED_TOPICS_MAX = 4_096
-const PLAIN = { qos: 0 }
 
 /** The outgoing half of a connection. */
 export class Outbox {
@@ -18,12 +20,18 @@ export class Outbox {
   readonly #packetBytesMax: number
   /** State by topic, and between it the callbacks of afterState(). */
   readonly #waiting = new Map<string | (() => void), Body[]>()
-  readonly #triedTopics = new RecentMap<string, true>(TRIED_TOPICS_MAX)
+  /** With their UTF-8. */
+  readonly #triedTopics = new RecentMap<string, Uint8Array>(TRIED_TOPICS_MAX)
+  /** Undefined if the client has no socket. */
+  readonly #batch: Batch | undefined
   /** How many more messages of QoS 1 the broker takes now. mqtt.js does not keep to that limit. */
   #room: number
   #isClosed = false
 
-  constructor(client: Client, limits: BrokerLimits, reports: Reports) {
+  constructor(client: Client, limits: BrokerLimits, reports: Reports, clock: NodeClock) {
+    const { stream } = client
+    this.#batch =
+      stream?.write && new Batch(clock, (bytes) => this.#isClosed || stream.write?.(bytes))
     this.#client = client
     this.#reports = reports
     this.#packetBytesMax = limits.maximumPacketSize ?? Number.POSITIVE_INFINITY
@@ -45,15 +53,21 @@ export class Outbox {
       )
       return false
     }
-    if (this.#room > 0 && !this.#triedTopics.has(topic)) {
+    const tried = this.#triedTopics.get(topic)
+    const { payload, properties } = body
+    if (tried === undefined && this.#room > 0) {
       // Only QoS 1 tells of a refusal. A clean session never repeats a message.
-      this.#triedTopics.set(topic, true)
+      this.#triedTopics.set(topic, utf8(topic))
       this.#sendConfirmed(topic, body, false)
-    } else {
-      const options = body.properties === undefined ? PLAIN : { qos: 0, ...propertiesOf(body) }
-      this.#client.publish(topic, asBuffer(body.payload), options)
-      this.#reports.out.passed++
+      return true
     }
+    if (this.#batch && tried && !properties && tried.length + payload.length <= BATCHED_BYTES_MAX) {
+      this.#batch.add(tried, payload)
+    } else {
+      this.#batch?.flush()
+      this.#client.publish(topic, asBuffer(payload), { qos: 0, ...propertiesOf(body) })
+    }
+    this.#reports.out.passed++
     return true
   }
 
@@ -88,11 +102,14 @@ export class Outbox {
         if (bodies.length > 0) return
       }
       this.#waiting.delete(key)
-      if (typeof key !== 'string') key()
+      if (typeof key === 'string') continue
+      this.#batch?.flush()
+      key()
     }
   }
 
   #sendConfirmed(topic: string, body: Body, retain: boolean): void {
+    this.#batch?.flush()
     this.#room--
     const options = { qos: 1, retain, ...propertiesOf(body) }
     this.#client.publish(topic, asBuffer(body.payload), options, (error) => {

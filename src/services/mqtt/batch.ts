@@ -1,0 +1,54 @@
+// Writes small messages without properties, such as most shouts, in one piece for each turn. mqtt.js makes six writes of each
+// message, which take most of a bridge's time and several times the message's memory while they wait.
+
+import type { NodeClock } from '../../base/node-clock.ts'
+import { asBuffer } from './client.ts'
+
+/** The most bytes of a topic and a payload together. The length of the packet then fits into two bytes. */
+export const BATCHED_BYTES_MAX = 4_096
+
+const BATCH_BYTES = 65_536
+/** A PUBLISH with QoS 0 and no flags. */
+const PUBLISH = 0x30
+/** The type, the length of the packet, that of the topic, and that of the properties. */
+const HEADER_BYTES_MAX = 6
+
+/** PUBLISH packets of MQTT 5 on their way to a socket. mqtt.js writes whole packets, so those of both can alternate. */
+export class Batch {
+  readonly #bytes = new Uint8Array(BATCH_BYTES)
+  readonly #clock: Pick<NodeClock, 'defer'>
+  readonly #write: (bytes: Uint8Array) => void
+  #length = 0
+
+  constructor(clock: Pick<NodeClock, 'defer'>, write: (bytes: Uint8Array) => void) {
+    this.#clock = clock
+    this.#write = write
+  }
+
+  /** @param topic as UTF-8. */
+  add(topic: Uint8Array, payload: Uint8Array): void {
+    if (this.#length + HEADER_BYTES_MAX + topic.length + payload.length > BATCH_BYTES) this.flush()
+    if (this.#length === 0) this.#clock.defer(() => this.flush())
+    const bytes = this.#bytes
+    const rest = 3 + topic.length + payload.length
+    let at = this.#length
+    bytes[at++] = PUBLISH
+    bytes[at++] = rest < 128 ? rest : 128 | (rest & 127)
+    if (rest >= 128) bytes[at++] = rest >> 7
+    bytes[at++] = topic.length >> 8
+    bytes[at++] = topic.length & 255
+    bytes.set(topic, at)
+    at += topic.length
+    bytes[at++] = 0
+    bytes.set(payload, at)
+    this.#length = at + payload.length
+  }
+
+  /** Writes what it has. Call it before each other message, to keep their order. */
+  flush(): void {
+    if (this.#length === 0) return
+    const packets = this.#bytes.slice(0, this.#length)
+    this.#length = 0
+    this.#write(asBuffer(packets))
+  }
+}
