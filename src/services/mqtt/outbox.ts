@@ -9,7 +9,8 @@ import { BATCHED_BYTES_MAX, Batch } from './batch.ts'
 import { asBuffer, type BrokerLimits, type Client } from './client.ts'
 import type { Reports } from './reports.ts'
 
-const UNSENT_BYTES_MAX = 4_194_304
+/** A burst may wait. A lasting backlog may not: on a slow uplink, the keepalive behind it would come too late. */
+const BACKLOG = { bytesMin: 65_536, bytesMax: 8_388_608, msMax: 3_000 }
 const UNCONFIRMED_MAX = 64
 const TRIED_TOPICS_MAX = 4_096
 
@@ -17,6 +18,7 @@ const TRIED_TOPICS_MAX = 4_096
 export class Outbox {
   readonly #client: Client
   readonly #reports: Reports
+  readonly #clock: NodeClock
   readonly #packetBytesMax: number
   /** State by topic, and between it the callbacks of afterState(). */
   readonly #waiting = new Map<string | (() => void), Body[]>()
@@ -26,6 +28,7 @@ export class Outbox {
   readonly #batch: Batch | undefined
   /** How many more messages of QoS 1 the broker takes now. mqtt.js does not keep to that limit. */
   #room: number
+  #backlogAt: number | undefined
   #isClosed = false
 
   constructor(client: Client, limits: BrokerLimits, reports: Reports, clock: NodeClock) {
@@ -34,6 +37,7 @@ export class Outbox {
       stream?.write && new Batch(clock, (bytes) => this.#isClosed || stream.write?.(bytes))
     this.#client = client
     this.#reports = reports
+    this.#clock = clock
     this.#packetBytesMax = limits.maximumPacketSize ?? Number.POSITIVE_INFINITY
     this.#room = Math.min(limits.receiveMaximum ?? UNCONFIRMED_MAX, UNCONFIRMED_MAX)
   }
@@ -45,7 +49,7 @@ export class Outbox {
       return false
     }
     if (!this.#fits(topic, body)) return false
-    if ((this.#client.stream?.writableLength ?? 0) > UNSENT_BYTES_MAX) {
+    if (this.#isBehind()) {
       this.#reports.out.dropped++
       this.#reports.warn(
         'mqtt-dropped',
@@ -92,6 +96,17 @@ export class Outbox {
   close(): void {
     this.#isClosed = true
     this.#waiting.clear()
+  }
+
+  #isBehind(): boolean {
+    const unsentBytes = this.#client.stream?.writableLength ?? 0
+    if (unsentBytes <= BACKLOG.bytesMin) {
+      this.#backlogAt = undefined
+      return false
+    }
+    const now = this.#clock.now()
+    this.#backlogAt ??= now
+    return unsentBytes > BACKLOG.bytesMax || now - this.#backlogAt > BACKLOG.msMax
   }
 
   #sendWaiting(): void {

@@ -317,7 +317,7 @@ t.test('a frozen broker gets only the latest state, and shouts are dropped', asy
   broker.freeze()
   for (let count = 1; count <= 60; count++) {
     kitchen.set('count', count)
-    if (count <= 20) kitchen.shout('CHAT', new Uint8Array(250_000))
+    if (count <= 37) kitchen.shout('CHAT', new Uint8Array(250_000))
     await run(10)
   }
   broker.thaw()
@@ -612,4 +612,18 @@ t.test('a bridge also notices an eviction for which the broker gives no reason',
   t.match(warnings.at(-1), /mqtt-evicted/)
   await run(2_000)
   t.equal(running.state, 'connected')
+})
+
+t.test('shouts are dropped while a backlog lasts, and cross again after it', async (t) => {
+  const { broker, pi, kitchen, run } = await startHouse(t)
+  broker.freeze()
+  for (const content of [new Uint8Array(100_000), 'waits', 'dropped']) {
+    kitchen.shout('CHAT', content)
+    await run(3_100)
+  }
+  broker.thaw()
+  kitchen.shout('CHAT', 'again')
+  await run()
+  t.same(broker.texts(`${KITCHEN}/shout/CHAT`).slice(1), ['waits', 'again'])
+  t.equal(countOf(pi, 'out', 'dropped'), 1)
 })
