@@ -16,6 +16,8 @@ import { defineService, serve, use } from '../../../src/services/calls/index.ts'
 import { openFeed } from '../../../src/services/feeds/index.ts'
 import { offers, publish } from '../../../src/services/files/index.ts'
 import { whileLeader } from '../../../src/services/leaders/index.ts'
+import { bridgeMqtt } from '../../../src/services/mqtt/index.ts'
+import { Broker } from '../../support/broker.ts'
 import { World } from '../../support/world.ts'
 
 /** The value of the only sample with these labels. */
@@ -108,6 +110,8 @@ t.test('each sample has the labels of its metric, and no duplicate', async (t) =
   await simulation.runUntil((await open(ada)).append(21))
   void (await open(bob)).read(() => undefined)
   void whileLeader(ada, 'pump', ({ signal }) => once(signal, 'abort'), { voters: 'none' })
+  const { connect } = new Broker(simulation)
+  void bridgeMqtt(ada, { url: 'mqtt://broker', site: 'house', groups: ['CHAT'], connect })
   await simulation.run(60_000)
   for (const [name, metric] of Object.entries(ada.metrics())) {
     const told = metric.samples.map(({ labels }) => labels)
