@@ -20,10 +20,15 @@ export function deviceOf(filter: string, topic: string): string {
   return name
 }
 
+/** The last level of a topic, without regard to a slash at its end. */
+export function lastLevelOf(topic: string): string {
+  return topic.replace(/\/$/, '').split('/').at(-1) as string
+}
+
 /** Reads a message (sites.md 2.2 to 2.4). @throws WireError if it begins like a JSON object and is none. */
 export function decodeReport(topic: string, payload: Uint8Array): DeviceReport {
   if (payload.length === 0) return { type: 'cleared', values: [] }
-  const key = topic.replace(/\/$/, '').split('/').at(-1) as string
+  const key = lastLevelOf(topic)
   const text = fromUtf8(payload)
   if (!isEqual(utf8(text), payload)) {
     return { type: 'values', values: [[key, new Uint8Array(payload)]] }

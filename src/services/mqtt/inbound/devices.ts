@@ -1,7 +1,12 @@
 // Devices on the broker, as peers with values.
 // Spec: sites.md.
 
-import { type DeviceReport, decodeReport, deviceOf } from '../../../../protocol/mqtt/devices.ts'
+import {
+  type DeviceReport,
+  decodeReport,
+  deviceOf,
+  lastLevelOf,
+} from '../../../../protocol/mqtt/devices.ts'
 import type { Message, Session } from '../session.ts'
 import type { Proxies } from './proxies.ts'
 import type { ProxyNode } from './proxy-node.ts'
@@ -67,12 +72,20 @@ export class Devices {
     let refusedCount = 0
     for (const [key, value] of values) {
       if (refusedCount >= REFUSED_MAX && !device.topics.has(key)) continue
+      this.#checkSource(name, key, device.topics.get(key) ?? topic, topic)
       if (device.proxy.set(key, { value })) device.topics.set(key, topic)
       else {
         device.topics.delete(key)
         refusedCount++
       }
     }
+  }
+
+  /** Topics that end alike, such as `heat/state` and `humidity/state`, are about different things. */
+  #checkSource(name: string, key: string, former: string, topic: string): void {
+    if (former === topic || lastLevelOf(former) !== lastLevelOf(topic)) return
+    const text = `${former} and ${topic} both set the value ${key} of ${name}: list only one in devices (--device), or let them end differently`
+    this.#session.warn('mqtt-skipped', text, `topics of ${name}`)
   }
 
   #add(name: string): Device | undefined {

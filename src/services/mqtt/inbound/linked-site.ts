@@ -135,6 +135,8 @@ export class LinkedSite {
     const info = isWanted ? this.#roster.infoOf(node) : undefined
     if (isLocal) this.#shared.proxies.discard(this.#nameOf(node))
     const remote = this.#present.get(node)
+    // A node says offline only when its own site has stopped keeping its values (mqtt.md 2.6).
+    if (!this.#roster.isOnline(node)) remote?.proxy.takeBackKept()
     if (remote && (remote.origin.uuid !== info?.uuid || remote.proxy.isLeaving))
       this.#remove(remote)
     if (info === undefined || isCertain) {

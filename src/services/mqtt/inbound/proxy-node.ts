@@ -2,7 +2,7 @@
 // Spec: sites.md.
 
 import type { BridgedValue } from '../../../../protocol/mqtt/payloads.ts'
-import { BRIDGED_HEADER } from '../../../../protocol/mqtt/topics.ts'
+import { BRIDGED_HEADER, ROOT } from '../../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import { onAbort } from '../../../base/signals.ts'
 import { UsageError } from '../../../errors.ts'
@@ -71,20 +71,32 @@ export class ProxyNode {
     )
   }
 
-  /** Sets a value, or takes it back. @returns false, after a warning, if the value exceeds a limit. */
+  /** Sets a value, or takes it back. @returns false, after a warning, if the value is left out. */
   set(key: string, { value, ...options }: Partial<BridgedValue>): boolean {
+    const { name } = this.lyre
+    // With them, a proxy would contend for roles, and offer files and feeds that it does not have.
+    if (key.startsWith(`${ROOT}/`)) {
+      const text = `${name} lacks the value ${key.slice(0, 255)}: Lyre's own values below ${ROOT}/ hold only in their own network`
+      this.#session.warn('mqtt-skipped', text, `values of ${name}`)
+      return false
+    }
     try {
       this.lyre.set(key, value, options)
       return true
     } catch (error) {
       if (!(error instanceof UsageError)) throw error
-      const { name } = this.lyre
       const text = `${name} lacks the value ${key.slice(0, 255)}: ${error.message.replace(/: take one back.*/, '')}`
       this.#session.warn('mqtt-limit', text, `values of ${name}`)
       // The former value would pass for the present one.
       if (this.lyre.ownValues().some((own) => own.key === key)) this.lyre.set(key, undefined)
       return false
     }
+  }
+
+  /** Takes back the values that would outlive its exit. */
+  takeBackKept(): void {
+    for (const { key, keepMs } of this.lyre.ownValues())
+      if (keepMs > 0) this.lyre.set(key, undefined)
   }
 
   /** Shouts at once, or when the proxy has met its peers. */

@@ -72,6 +72,16 @@ t.test('an empty payload takes back the values of its topic', async (t) => {
   t.same(ada.seen, ['enter mqtt/attic', 'exit mqtt/attic'])
 })
 
+t.test('topics that overwrite each other because they end alike get a warning', async (t) => {
+  const { region, publish } = await house(t, { devices: ['esp/+/#'] })
+  await publish('esp/attic/SENSOR', '{"Time":1}')
+  await publish('esp/attic/STATE', '{"Time":2}')
+  for (const number of '12') await publish('esp/attic/heat/state', number)
+  t.same(region.warnings, [])
+  await publish('esp/attic/humidity/state', '40')
+  t.match(region.warnings, [/heat\/state and esp\/attic\/humidity\/state both set the value state/])
+})
+
 t.test('a device exits after deviceTimeoutMs without a message', async (t) => {
   const { region, ada, publish } = await house(t, { devices: TASMOTA, deviceTimeoutMs: 3_000 })
   await publish('tele/plug/SENSOR', '{"Power":45}')

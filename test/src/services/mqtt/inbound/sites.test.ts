@@ -76,6 +76,30 @@ t.test('values keep their group and age, whatever the clocks say', async (t) => 
   )
 })
 
+t.test('the value of a sleeping node is kept as long as at its own site', async (t) => {
+  const { region, ada, stable } = await linked(t)
+  stable.set('door', 'open', { keepMs: 2_000 })
+  await region.run(100)
+  await region.until(stable.stop())
+  await region.run(1_800)
+  t.same(valuesOf(ada, 'barn/stable'), { door: 'open' })
+  await region.run(400)
+  t.same(ada.values('door'), [])
+})
+
+t.test("a proxy does not take Lyre's own values, such as the roles of its node", async (t) => {
+  const region = new Region(t)
+  const ada = await region.node('house', 'ada')
+  const stable = await region.node('barn', 'stable')
+  stable.set('lyre/leaders/pump', 1)
+  stable.set('lyre', 2)
+  await region.bridge('barn', { values: ['*', 'lyre/leaders/pump'] })
+  await region.bridge('house', { sites: ['barn'] })
+  await region.run(500)
+  t.same(valuesOf(ada, 'barn/stable'), { lyre: 2 })
+  t.match(region.warnings, [/^mqtt-skipped: barn\/stable lacks the value lyre\/leaders\/pump/])
+})
+
 t.test('each shout crosses once in a ring of three sites', async (t) => {
   const region = new Region(t)
   const nodes = []
