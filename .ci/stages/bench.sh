@@ -7,3 +7,4 @@ npm_packages tools/bench/rivals
 plain 200 npm run bench -- --case whisper --size 100 --rounds 1 --rival net,zeromq,libzmq,zyre,mqtt
 debian nats-server mosquitto
 plain 200 npm run bench -- feeds --rounds 1 --ms 50 --waiting 1000
+plain 200 node dist-bench/bench/bench.js mqtt --case shouts --rounds 1 --shouts 1

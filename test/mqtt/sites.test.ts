@@ -12,7 +12,7 @@ import { createSite, sees, serveLamp, warned } from './site.ts'
 const CROSSING = '--value * --group CHAT --call lamp.set'
 const REMOTE_LAMP = defineService<{ set(on: boolean): string }>('barn/lamp')
 
-t.jobs = 3
+t.jobs = 4
 
 function shoutsOf({ heard }: Node, name: string): string[] {
   return heard.items.flatMap((event) =>
@@ -119,4 +119,13 @@ t.test('the sites go on without their broker, and replay nothing when it is back
   door.lyre.shout('CHAT', 'back')
   t.equal(text((await display.next('shout', 'barn/door')).content), 'back')
   t.same(calls, [])
+})
+
+t.test('two networks with one site name are told so', async (t) => {
+  const broker = await startBroker(t)
+  const sites = [await createSite(t), await createSite(t)]
+  const bridges = sites.map((site) => site.bridge(broker.url))
+  const findEvicted = () => bridges.find(({ errors }) => errors.includes('has taken over'))
+  await eventually('a bridge is evicted', () => findEvicted() !== undefined)
+  t.match(findEvicted()?.errors, 'the same site name')
 })
