@@ -64,7 +64,8 @@ export function updates(lyre: Lyre, group: string, options: UpdateOptions): Upda
 
 /** A node on a host without a disk, and a wrapper of a node that passes none on, use the disk of this machine. */
 function storeOf(lyre: Lyre): FileStore {
-  const disk: Disk | undefined = (hostOf(lyre) ?? lyre).disk
+  const host = hostOf(lyre)
+  const disk: Disk | undefined = host && host.disk === undefined ? undefined : lyre.disk
   return createStore(disk ?? systemHost.disk, sha256)
 }
 
