@@ -113,16 +113,16 @@ export function licences() {
   }
 }
 
-/** The licences of the packages that these files belong to. */
+/** The licences of the packages that these files belong to. Packages with the same text share it. */
 export function licencesOf(paths) {
   const folders = paths.flatMap(
     (path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path.replaceAll('\\', '/'))?.[0] ?? [],
   )
-  return [...new Set(folders)]
-    .sort()
-    .map((folder) => {
-      const file = readdirSync(folder).find((name) => /^licen[cs]e/i.test(name))
-      return `${folder.split('node_modules/').at(-1)}\n\n${readFileSync(`${folder}/${file}`, 'utf8')}`
-    })
-    .join('\n')
+  const namesByText = new Map()
+  for (const folder of [...new Set(folders)].sort()) {
+    const file = readdirSync(folder).find((name) => /^licen[cs]e/i.test(name))
+    const text = readFileSync(`${folder}/${file}`, 'utf8')
+    namesByText.set(text, `${namesByText.get(text) ?? ''}${folder.split('node_modules/').at(-1)}\n`)
+  }
+  return Array.from(namesByText, ([text, names]) => `${names}\n${text}`).join('\n')
 }
