@@ -192,7 +192,9 @@ class Bridge implements MqttBridge {
   #enter(state: MqttBridgeState): void {
     if (state === this.#state) return
     this.#state = state
-    this.#context.reports.tell(() => this.#onState?.(state))
+    // If the start fails, the caller gets its error and no bridge.
+    const isUnstarted = state === 'stopped' && this.#start !== undefined
+    if (!isUnstarted) this.#context.reports.tell(() => this.#onState?.(state))
     if (state !== 'connecting') this.#settleStart()
   }
 

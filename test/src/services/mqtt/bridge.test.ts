@@ -497,6 +497,7 @@ t.test('a frozen broker does not hold up stop()', async (t) => {
 t.test('a refusal at the start rejects with its cause and without the password', async (t) => {
   const { broker, node, bridge } = createHouse(t)
   const pi = await node('pi')
+  const states = []
   for (const [code, cause] of [
     [135, /refuses the user name or the password/],
     [1, /does not speak MQTT 5/],
@@ -507,10 +508,12 @@ t.test('a refusal at the start rejects with its cause and without the password',
     ['ERR_SSL_WRONG_VERSION_NUMBER', /does not speak TLS/],
   ]) {
     broker.refusal = Object.assign(new Error('no hunter2'), { code })
-    const error = await bridge(pi, { url: 'mqtts://me:hunter2@broker' }).catch((error) => error)
+    const options = { url: 'mqtts://me:hunter2@broker', onState: (state) => states.push(state) }
+    const error = await bridge(pi, options).catch((error) => error)
     t.match(error, { name: 'NetworkError', message: cause })
     t.notMatch(error.stack, /hunter2/)
   }
+  t.same(states, [], 'a bridge that never began has no state to report')
   t.same(pi.peers(), [])
 })
 
