@@ -67,6 +67,8 @@ export class Deliveries {
     for (const { entries } of delivery.batches) {
       for (const { value } of entries) bytes += ENTRY_BYTES + value.length
     }
+    // Values are views, which keep their whole message in memory.
+    bytes = Math.max(bytes, delivery.batches[0]?.entries[0]?.value.buffer.byteLength ?? 0)
     this.#bytesOf.set(delivery, bytes)
     this.#bytes += bytes
   }

@@ -6,6 +6,7 @@ import { WireError } from '../base/errors.ts'
 import { type Batch, ENTRY_BYTES_MAX, type Entry, markOf } from './batch.ts'
 import {
   GRAMMAR,
+  NUMBER_MAX,
   readList,
   readMarks,
   readName,
@@ -245,7 +246,8 @@ function readBatches(reader: Reader): Batch[] {
       before !== undefined && (flags & BEGINS) === 0 ? before : readEpoch(reader, flags, first)
     const writtenAt = readNumber(reader)
     const age = { ms: readNumber(reader), isExact: (flags & IS_EXACT) > 0 }
-    const entries = readList(reader, BATCH_ENTRIES_MAX - (first - start), readEntry)
+    const room = Math.min(BATCH_ENTRIES_MAX - (first - start), NUMBER_MAX - first + 1)
+    const entries = readList(reader, room, readEntry)
     const follows =
       before === undefined ||
       (epoch === before.epoch

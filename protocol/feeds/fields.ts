@@ -14,7 +14,7 @@ export const RANGES_MAX = 256
 /** The most trails of one origin. */
 export const TRAILS_MAX = 256
 /** Sums of a few numbers stay exact. */
-const NUMBER_MAX = 2 ** 50
+export const NUMBER_MAX = 2 ** 50
 
 /** Writes a number in groups of seven bits, the lowest first. */
 export function writeNumber(writer: Writer, value: number): void {

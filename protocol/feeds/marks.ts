@@ -32,7 +32,7 @@ export function nameToBytes(name: string): Uint8Array {
 
 /** The marks of a log whose tip has moved on to `mark.last`. */
 export function extendMarks(marks: readonly Mark[], mark: Mark): readonly Mark[] {
-  return thin([...(marks.at(-1)?.epoch === mark.epoch ? marks.slice(0, -1) : marks), mark])
+  return thin([...marks.filter(({ epoch }) => epoch !== mark.epoch), mark])
 }
 
 /**

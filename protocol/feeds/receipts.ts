@@ -4,7 +4,7 @@
 import type { Receipt } from './feeds.ts'
 import { finishedIn, handledIn, presumedIn, weightOf } from './history.ts'
 import type { Mark } from './marks.ts'
-import { countOf, type Range, rangeAt, subtract } from './ranges.ts'
+import { countOf, intersect, type Range, rangeAt } from './ranges.ts'
 
 /** The most items in the receipts of other readers. */
 export const RECEIPTS_WEIGHT_MAX = 65_536
@@ -51,12 +51,14 @@ export class Receipts {
   /** For each reader, its name and how many entries of these logs it has not finished. */
   backlogs(logs: readonly Holding[]): Map<string, { name: string; backlog: number }> {
     const backlogs = new Map<string, { name: string; backlog: number }>()
-    for (const { reader, name } of this.all) backlogs.set(reader, { name, backlog: 0 })
-    for (const [reader, counted] of backlogs) {
-      for (const { origin, marks, ranges } of logs) {
-        const trails = this.#receipts.get(`${origin} ${reader}`)?.trails ?? []
-        counted.backlog += countOf(subtract(ranges, presumedIn(trails, marks)))
+    const total = logs.reduce((sum, { ranges }) => sum + countOf(ranges), 0)
+    for (const { reader, name, origin, trails } of this.all) {
+      let backlog = backlogs.get(reader)?.backlog ?? total
+      for (const log of logs) {
+        if (log.origin !== origin) continue
+        backlog -= countOf(intersect(log.ranges, presumedIn(trails, log.marks)))
       }
+      backlogs.set(reader, { name, backlog })
     }
     return backlogs
   }

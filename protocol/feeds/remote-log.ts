@@ -6,7 +6,7 @@ import type { HeldLog } from './feeds.ts'
 import { RANGES_MAX } from './fields.ts'
 import { finishedIn, presumedIn, type Trail, tipOf, upTo, withMarks } from './history.ts'
 import type { Mark } from './marks.ts'
-import { intersect, type Range, rangeAt, subtract, unite } from './ranges.ts'
+import { coarsen, intersect, type Range, rangeAt, subtract, unite } from './ranges.ts'
 
 /** How long a reader lets keepers enter before it reports a gap, or goes on beyond a hole. */
 export const GRACE_MS = 3_000
@@ -27,7 +27,8 @@ export class RemoteLog {
   #log: HeldLog
   #marks: readonly Mark[]
   readonly #learnt = new RecentMap<string, Mark>(LEARNT_MARKS_MAX)
-  readonly #probed = new RecentMap<number, true>(PROBED_MAX)
+  /** It only grows, or a long series of probes would begin again before its end. */
+  #probed: readonly Range[] = []
   /** It only grows, so that a present log is read once even if the position forgets it. */
   #finished: readonly Range[] = []
   #presumed: readonly Range[] = []
@@ -94,7 +95,7 @@ export class RemoteLog {
 
   /** The holder has answered a probe. */
   handleMark(number: number, mark: Mark | undefined): void {
-    this.#probed.set(number, true)
+    this.#probed = coarsen(unite([...this.#probed, { first: number, last: number }]), PROBED_MAX)
     if (mark === undefined || rangeAt([mark], number) === undefined) return
     this.#learnt.set(mark.epoch, mark)
     this.#describe(this.#log)
@@ -171,7 +172,7 @@ export class RemoteLog {
   }
 
   #isUnknown(number: number): boolean {
-    return !this.#probed.has(number) && rangeAt(this.#marks, number) === undefined
+    return rangeAt(this.#probed, number) === undefined && rangeAt(this.#marks, number) === undefined
   }
 
   /** The lowest number that follows a finished one, or begins an epoch (feeds.md 5.1). */

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { Announcer } from '../../../protocol/feeds/announcer.ts'
 import { Copies } from '../../../protocol/feeds/copies.ts'
-import { runsOf } from '../../../protocol/feeds/deliveries.ts'
+import { Deliveries, runsOf } from '../../../protocol/feeds/deliveries.ts'
 import {
   decodeFeedMessage,
   encodeFeedMessage,
@@ -11,6 +11,7 @@ import {
 } from '../../../protocol/feeds/feeds.ts'
 import { finishedIn } from '../../../protocol/feeds/history.ts'
 import { Losses } from '../../../protocol/feeds/losses.ts'
+import { extendMarks } from '../../../protocol/feeds/marks.ts'
 import { Assembler, splitMessage } from '../../../protocol/feeds/parts.ts'
 import { Position } from '../../../protocol/feeds/position.ts'
 import { Puller } from '../../../protocol/feeds/puller.ts'
@@ -119,6 +120,7 @@ t.test('messages are decoded as they were, or refused (feeds.md 2.1, feeds.md 2.
   const wrong = [
     answer([batch(1, 0)]),
     answer([batch(1, 2_049)]),
+    answer([batch(2 ** 50, 2)]),
     answer([batch(1, 1), batch(2, 1, { epoch: name(2) })]),
     { type: 'have', logs: [log({ marks: [] })], removed: [] },
   ]
@@ -489,4 +491,45 @@ t.test('a node reads its own copy first, and a keeper follows a log without entr
   for (const peer of ['w', 'self']) reader.have(peer, [log({ isOwn: peer === 'w' })])
   keeper.have('w', [log({ ranges: [], deleted: [range(1, 9)] })])
   t.same([reader.poll(0), keeper.poll(0)], [['self from 1'], ['w from 10']])
+})
+
+t.test('probes end, also if the position has many long branches (feeds.md 4.2)', async (t) => {
+  const branch = (id) =>
+    many(96, (at) => mark(1_000 * id + at, 9 * at + 2 * id, 9 * at + 2 * id + 1))
+  const { have, poll, reply } = createPuller(many(2, (id) => trail(branch(id), [range(1, 900)])))
+  have('w', [log({ marks: [mark(5, 999, 999)], ranges: [range(1, 999)] })])
+  let [asked] = poll(0)
+  for (let id = 1; id <= 2 * 2 * 96 && asked.includes('mark'); id++) {
+    const number = Number(asked.split(' ')[2])
+    asked = reply('w', id, [], 0, { mark: mark(9_000 + number, number, number) })[0]
+  }
+  t.equal(asked, 'w from 1')
+})
+
+t.test('a waiting entry weighs as much as the message that it holds on to', async (t) => {
+  const deliveries = new Deliveries()
+  const value = new Uint8Array(512 * 1_024).subarray(0, 1)
+  many(8, () => deliveries.add({ batches: [batch(1, 1, { entries: [entry({ value })] })] }))
+  t.ok(deliveries.isFull)
+})
+
+t.test('a copy in which a writer has used an epoch twice can still be announced', async (t) => {
+  const marks = [mark(1, 1, 3), mark(2, 4, 6), mark(1, 7, 9)].reduce(extendMarks, [])
+  const have = { type: 'have', logs: [log({ marks })], removed: [] }
+  t.same(decodeFeedMessage(encodeFeedMessage(have)), have)
+})
+
+t.test('a backlog counts each log of an origin, and needs no work for other origins', async (t) => {
+  const receipts = new Receipts()
+  many(100, (id) => receipts.put(receipt(2, `r${id}`), false))
+  let looks = 0
+  const other = {
+    ...log({ origin: name(1) }),
+    get ranges() {
+      looks++
+      return [range(1, 5)]
+    },
+  }
+  t.same(receipts.backlogs([log(), log(), other]).get('r7'), { name: 'r7', backlog: 19 })
+  t.equal(looks, 1)
 })
