@@ -5,11 +5,14 @@ import { certificateTarget } from './certificate.ts'
 import { beaconTarget, framesTarget, zreTarget } from './codecs.ts'
 import { pipeTarget, tabTarget } from './commands.ts'
 import { curveTarget } from './curve.ts'
+import { feedFilesTarget, feedsTarget } from './feeds.ts'
 import { gossipTarget } from './gossip.ts'
 import { harmonyTarget } from './harmony.ts'
 import { jsonTarget, wordsTarget } from './json.ts'
+import { leadersTarget } from './leaders.ts'
 import { logTarget } from './log.ts'
 import { mdnsTarget } from './mdns.ts'
+import { mqttTarget } from './mqtt.ts'
 import { nodeTarget } from './node.ts'
 import { Random } from './random.ts'
 import { newTally, type Tally, type Target } from './trial.ts'
@@ -33,6 +36,10 @@ export const TARGETS: readonly Target[] = [
   valuesTarget,
   pipeTarget,
   tabTarget,
+  feedsTarget,
+  feedFilesTarget,
+  leadersTarget,
+  mqttTarget,
 ]
 
 /** The most runs for reducing one failure. */

@@ -1,0 +1,220 @@
+/** Feeds: a reader and a keeper among holders that say anything, and the files of a feed. */
+
+import { Writer } from '../../protocol/base/bytes.ts'
+import { type Batch, markOf } from '../../protocol/feeds/batch.ts'
+import { runsOf } from '../../protocol/feeds/deliveries.ts'
+import {
+  decodeFeedMessage,
+  encodeFeedMessage,
+  type FeedMessage,
+  type HeldLog,
+  type Receipt,
+  type Want,
+} from '../../protocol/feeds/feeds.ts'
+import { Losses } from '../../protocol/feeds/losses.ts'
+import type { Mark } from '../../protocol/feeds/marks.ts'
+import { Assembler, splitMessage } from '../../protocol/feeds/parts.ts'
+import { Position } from '../../protocol/feeds/position.ts'
+import { Puller } from '../../protocol/feeds/puller.ts'
+import { type Range, unite } from '../../protocol/feeds/ranges.ts'
+import { Receipts } from '../../protocol/feeds/receipts.ts'
+import { decodeState, encodeState, recordsIn, writeRecord } from '../../protocol/feeds/records.ts'
+import {
+  decodePeers,
+  decodePosition,
+  encodePeers,
+  encodePosition,
+} from '../../protocol/feeds/saved.ts'
+import { decodeBody, encodeBody } from '../../protocol/feeds/segment.ts'
+import { attempt, inputOf, statelessTarget } from './decoders.ts'
+import type { Random } from './random.ts'
+import { expect, same, type Tally, type Target, type Trial } from './trial.ts'
+
+const PEERS = ['a', 'b', 'c']
+/** The numbers of a case begin after one of these. The last is near the highest that a message can have. */
+const BASES = [0, 0, 0, 2 ** 32, 2 ** 50 - 12]
+const DELIVERIES_MAX = 1_000
+
+const nameOf = (random: Random, count: number) => `${random.below(count)}`.padStart(16, '0')
+const some = <Item>(count: number, make: () => Item) => Array.from({ length: count }, make)
+
+export const feedsTarget: Target = {
+  name: 'feeds',
+  share: 2,
+  stepsMax: 100,
+  begin: (random, tally) => new FeedsTrial(random, tally),
+  replay: (octets) => void attempt(() => decodeFeedMessage(octets)),
+}
+
+export const feedFilesTarget = statelessTarget('feed-files', (random, tally) => {
+  const base = random.pick(BASES)
+  const { origin, trails } = receiptOf(random, base)
+  const input = (bytes: Uint8Array) => inputOf(random, tally, bytes)
+  const origins = [[origin, trails] as const]
+  attempt(() => decodePosition(input(encodePosition({ name: 'r', hasSkipped: false, origins }))))
+  const peers = { keepers: ['k'], words: [logOf(random, base)], receipts: [] }
+  attempt(() => decodePeers(input(encodePeers(peers, 4_096))))
+
+  const source = { origin, writer: 'w', stamp: { boot: origin, uptime: 1, time: 2 } }
+  const content = random.once(2)
+    ? { batch: batchOf(random, base + 1) }
+    : { since: 1, marks: marksOf(random, base) }
+  const body = input(encodeBody({ ...source, ...content }))
+  decodeBody(body)
+  for (const record of recordsIn('f', 0, input(writeRecord(new Writer(), 'f', 0, body).finish()))) {
+    expect(same(record.body, body), 'a changed record does not count')
+  }
+  const state = decodeState('f', input(encodeState('f', 1, body)))?.state
+  expect(same(state ?? body, body), 'a changed state does not count')
+})
+
+class FeedsTrial implements Trial {
+  readonly over = false
+  readonly #tally: Tally
+  readonly #base: number
+  readonly #position = new Position()
+  readonly #receipts = new Receipts()
+  readonly #losses = new Losses()
+  readonly #assembler = new Assembler()
+  readonly #puller: Puller
+  readonly #asked: { readonly peer: string; readonly want: Want }[] = []
+  #now = 0
+
+  constructor(random: Random, tally: Tally) {
+    const position = this.#position
+    const [trailsOf, anchor] = [position.trailsOf.bind(position), position.anchor.bind(position)]
+    this.#tally = tally
+    this.#base = random.pick(BASES)
+    this.#puller = new Puller({ uuid: 'self', isKeeper: random.once(4), trailsOf, anchor }, 1)
+  }
+
+  step(random: Random): void {
+    const [kind, peer] = [random.below(13), random.pick(PEERS)]
+    if (kind === 0) this.#puller.handleExit(peer, this.#now)
+    else if (kind === 1) this.#now += random.below(random.once(4) ? 100_000 : 4_000)
+    else if (kind === 2) {
+      const receipt = receiptOf(random, this.#base)
+      this.#say(random, peer, { type: 'done', isCarried: random.once(2), receipt })
+    } else if (kind === 3) {
+      const number = this.#base + random.below(20)
+      const fields = { isReader: true, isKeeper: false, partBytesMax: number, credit: number }
+      const type = random.pick(['hello', 'want'] as const)
+      this.#say(random, peer, { type, ...fields, id: number, from: number, log: nameOf(random, 3) })
+    } else if (kind < 6 || this.#asked.length === 0) {
+      const removed = some(random.below(2), () => nameOf(random, 3))
+      this.#say(random, peer, { type: 'have', logs: [logOf(random, this.#base)], removed })
+    } else this.#answer(random)
+    this.#drain()
+  }
+
+  /** A feed whose saved state cannot be read would never open again. */
+  end(): void {
+    const origins = this.#position.all()
+    decodePosition(encodePosition({ name: 'r', hasSkipped: false, origins }))
+    const { words } = this.#losses
+    decodePeers(encodePeers({ keepers: [], words, receipts: [...this.#receipts.all] }, 4_096))
+    this.#receipts.backlogs(words)
+    for (const peer of PEERS) this.#puller.handleExit(peer, this.#now)
+    this.#puller.pollEffects(this.#now)
+    expect(!Number.isFinite(this.#puller.pollTimeout()), 'no timer outlives the holders')
+  }
+
+  #answer(random: Random): void {
+    for (const { peer, want } of this.#asked.splice(random.below(this.#asked.length), 1)) {
+      const batches = some(Number(want.credit > 0 && !random.once(8)), () =>
+        batchOf(random, want.from),
+      )
+      const mark = random.once(4) ? undefined : markOf(batchOf(random, want.from))
+      this.#say(random, peer, { type: 'batch', id: want.id, heldMs: 0, mark, batches })
+    }
+  }
+
+  #say(random: Random, peer: string, said: FeedMessage): void {
+    for (const part of splitMessage(encodeFeedMessage(said), random.pick([32, 256]))) {
+      const bytes = this.#assembler.handlePart(inputOf(random, this.#tally, part, 8))
+      const message = bytes && attempt(() => decodeFeedMessage(bytes))
+      if (message?.type === 'batch') this.#puller.handleAnswer(peer, message, this.#now)
+      else if (message?.type === 'done') this.#receipts.put(message.receipt, message.isCarried)
+      else if (message?.type === 'have') {
+        this.#puller.handleHave(peer, message, this.#now)
+        for (const log of message.logs) this.#losses.handleLog(log)
+      }
+    }
+  }
+
+  #drain(): void {
+    for (let count = 0; ; count++) {
+      expect(count < DELIVERIES_MAX, 'one input does not cause deliveries without end')
+      for (const effect of this.#puller.pollEffects(this.#now)) {
+        if (effect.type === 'send') this.#asked.push(effect)
+      }
+      expect(this.#puller.pollTimeout() > this.#now, 'the next timeout lies ahead')
+      const delivery = this.#puller.take()
+      if (delivery === undefined) return
+      for (const { mark, marks, batches } of runsOf(delivery)) {
+        const range = { first: (batches[0] as Batch).first, last: mark.last }
+        this.#position.open(delivery.remote.log.origin, marks, mark)(range, false)
+      }
+      this.#puller.finish(delivery)
+    }
+  }
+}
+
+function rangesOf(random: Random, base: number): Range[] {
+  return unite(
+    some(random.below(3), () => {
+      const first = base + 1 + random.below(8)
+      return { first, last: first + random.below(5) }
+    }),
+  )
+}
+
+/** Few names, so that histories meet and contradict each other. */
+function marksOf(random: Random, base: number): Mark[] {
+  let last = base
+  return some(1 + random.below(3), () => {
+    const first = last + 1 + Number(random.once(3))
+    last = first + random.below(4)
+    return { epoch: nameOf(random, 8), first, last }
+  })
+}
+
+function logOf(random: Random, base: number): HeldLog {
+  return {
+    id: nameOf(random, 3),
+    origin: nameOf(random, 2),
+    writer: 'w',
+    isOwn: random.once(2),
+    marks: marksOf(random, base),
+    ranges: rangesOf(random, base),
+    deleted: random.once(2) ? [{ first: 1, last: base + 1 + random.below(8) }] : [],
+    lost: rangesOf(random, base),
+  }
+}
+
+function receiptOf(random: Random, base: number): Receipt {
+  const trails = some(random.below(3), () => ({
+    marks: marksOf(random, base),
+    ranges: rangesOf(random, base),
+    passed: rangesOf(random, base),
+  }))
+  const reader = random.pick(PEERS)
+  return { reader, name: reader, origin: nameOf(random, 2), trails }
+}
+
+function batchOf(random: Random, first: number): Batch {
+  return {
+    epoch: nameOf(random, 8),
+    epochFirst: Math.max(1, first - random.below(3)),
+    parent: random.once(3) ? undefined : nameOf(random, 8),
+    first,
+    entries: some(1 + random.below(4), () => ({
+      value: Uint8Array.of(random.u32()),
+      isJson: random.once(2),
+      to: random.once(4) ? 'r' : undefined,
+      expiresMs: random.once(4) ? random.u32() : undefined,
+    })),
+    writtenAt: random.u32(),
+    age: { ms: random.u32(), isExact: random.once(2) },
+  }
+}
