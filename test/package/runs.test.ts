@@ -102,7 +102,7 @@ for (const command of [[process.execPath], ...commandsIn(LYRE_OTHER_NODEJS)]) {
     )
     quiet(t, await run(commonjs, command, ['sim.cjs']), 'function function\n', 'other entries')
     const both = await run(module, command, ['both.mjs'])
-    quiet(t, both, 'true\n'.repeat(6), 'import and require() give the same module')
+    quiet(t, both, 'true\n'.repeat(9), 'import and require() give the same module')
   })
 
   t.test(`the command works on ${name}`, { buffered: true }, async (t) => {
