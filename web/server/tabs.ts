@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto'
 import type { NodeClock } from '../../src/base/node-clock.ts'
 import { type Lyre, UsageError } from '../../src/index.ts'
 import { BEAT_MS, type TabPost } from '../shared/exchange.ts'
+import { Downloads } from './downloads.ts'
 import { Guest } from './guest.ts'
 import { Refusal } from './refusal.ts'
 import { Tab, type TabServices } from './tab.ts'
@@ -24,6 +25,7 @@ export interface TabsOptions extends Pick<TabServices, 'scene'> {
 
 /** Finds the tab of each post, and notices tabs that sleep. */
 export class Tabs {
+  readonly downloads = new Downloads()
   readonly #clock: NodeClock
   readonly #services: TabServices
   readonly #keepMs: number
