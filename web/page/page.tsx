@@ -6,13 +6,16 @@ import { EventsPane } from './events-pane.tsx'
 import { Invite } from './invite.tsx'
 import { MapPane } from './map-pane.tsx'
 import { NodesPane } from './nodes-pane.tsx'
+import { OperationsPane } from './operations/operations-pane.tsx'
 import { Icon, type PaneProps } from './parts.tsx'
 import { TimePane } from './time-pane.tsx'
-import type { Pane } from './viewer.ts'
+import { type Pane, VIEWS } from './viewer.ts'
 import { CONDITIONS, counted } from './words.ts'
 
 const PANES: Readonly<Record<Pane, string>> = {
   map: 'Map',
+  values: 'Values',
+  operate: 'Operate',
   nodes: 'Nodes',
   events: 'Events',
   chat: 'Chat',
@@ -23,7 +26,7 @@ export function Page({ viewer, chat }: Omit<PaneProps, 'scene'>): VNode {
   if (scene === undefined || refusal !== undefined) {
     return (
       <main class="waiting">
-        <img src="/lyre/icon.svg" alt="Lyre" width="48" height="48" />
+        <img src="lyre/icon.svg" alt="Lyre" width="48" height="48" />
         <h1>{refusal === undefined ? 'Connecting…' : 'This page cannot be opened'}</h1>
         <p role="alert" class="sentence">
           {refusal}
@@ -33,42 +36,60 @@ export function Page({ viewer, chat }: Omit<PaneProps, 'scene'>): VNode {
   }
   const props = { viewer, chat, scene }
   const { room } = scene
-  const panes = (Object.keys(PANES) as Pane[]).filter((each) => each !== 'chat' || room !== null)
+  const panes: Pane[] = scene.run ? ['map'] : [...VIEWS]
+  panes.push('nodes', 'events')
+  if (room !== null) panes.push('chat')
   const pane = panes.includes(viewer.pane) ? viewer.pane : 'map'
   if (pane === 'chat') chat.unread = 0
   return (
     <>
       <Head {...props} />
       <main
-        class={`panes show-${pane} ${scene.run ? 'run' : 'live'} ${isConnected ? '' : 'stale'}`}
+        class={`panes show-${pane} view-${viewer.view} ${scene.run ? 'run' : 'live'} ${isConnected ? '' : 'stale'}`}
       >
         <MapPane {...props} />
         <TimePane {...props} />
+        {viewer.view === 'operate' && <OperationsPane {...props} />}
         <NodesPane {...props} />
         <EventsPane {...props} />
         {room !== null && <ChatPane {...props} firstRoom={room} />}
       </main>
-      <nav aria-label="Views">
-        {panes.map((each) => (
-          <button
-            key={each}
-            type="button"
-            aria-current={each === pane}
-            onClick={() => viewer.change({ pane: each })}
-          >
-            <Icon name={each} />
-            {PANES[each]}
-            {each === 'chat' && chat.unread > 0 && (
-              <span class="badge">{Math.min(99, chat.unread)}</span>
-            )}
-          </button>
-        ))}
-      </nav>
+      <Switch {...props} place="bar" panes={panes} current={pane} />
     </>
   )
 }
 
-function Head({ viewer, scene: { nodes, run, invitation } }: PaneProps): VNode {
+interface SwitchProps extends PaneProps {
+  readonly panes: readonly Pane[]
+  readonly current: Pane | undefined
+  /** The bar of a small screen, or the switch in the head of a large one. */
+  readonly place: 'bar' | 'switch'
+}
+
+function Switch({ viewer, chat, panes, current, place }: SwitchProps): VNode {
+  return (
+    <nav class={place} aria-label="Views">
+      {panes.map((each) => (
+        <button
+          key={each}
+          type="button"
+          aria-current={each === current}
+          onClick={() => viewer.change({ pane: each })}
+        >
+          <Icon name={each} />
+          {PANES[each]}
+          {each === 'chat' && chat.unread > 0 && (
+            <span class="badge">{Math.min(99, chat.unread)}</span>
+          )}
+        </button>
+      ))}
+    </nav>
+  )
+}
+
+function Head(props: PaneProps): VNode {
+  const { viewer } = props
+  const { nodes, run, invitation, isSealed } = props.scene
   const count = (wanted: string): number =>
     nodes.filter(({ condition }) => condition === wanted).length
   const problems = (['evasive', 'silent', 'asleep', 'crashed'] as const)
@@ -80,7 +101,7 @@ function Head({ viewer, scene: { nodes, run, invitation } }: PaneProps): VNode {
   const present = counted(nodes.length - count('gone'), 'node')
   return (
     <header>
-      <img src="/lyre/icon.svg" alt="Lyre" width="32" height="32" />
+      <img src="lyre/icon.svg" alt="Lyre" width="32" height="32" />
       <div>
         <h1>
           {run ? `Simulation of ${counted(nodes.length, 'node')}` : `${present} on this network`}
@@ -89,7 +110,22 @@ function Head({ viewer, scene: { nodes, run, invitation } }: PaneProps): VNode {
           {status || (run?.title ?? 'Nearby programs that talk directly')}
         </p>
       </div>
+      {!run && <Switch {...props} place="switch" panes={VIEWS} current={viewer.view} />}
+      {!run && <Seal isSealed={isSealed === true} />}
       {!run && <Invite invitation={invitation} />}
     </header>
+  )
+}
+
+function Seal({ isSealed }: { readonly isSealed: boolean }): VNode {
+  const meaning = isSealed
+    ? 'Only nodes with a key can join this network, and their messages are encrypted'
+    : 'Any program nearby can join this network and read its messages'
+  return (
+    <p class={`seal ${isSealed ? 'sealed' : ''}`} title={meaning}>
+      <Icon name={isSealed ? 'sealed' : 'open'} />
+      {isSealed ? 'Sealed' : 'Open'}
+      <span class="spoken"> network. {meaning}.</span>
+    </p>
   )
 }

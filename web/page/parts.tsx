@@ -13,6 +13,10 @@ export interface PaneProps {
 
 const ICONS = {
   map: 'M12 3a2.5 2.5 0 1 0 .01 0M5 16a2.5 2.5 0 1 0 .01 0M19 16a2.5 2.5 0 1 0 .01 0M10.5 8l-4 8M13.5 8l4 8M8 18.5h8',
+  values: 'M4 4v16h16M8 15l4-5 3 3 5-6',
+  operate: 'M4 7h8M17 7h3M4 17h3M12 17h8M14.5 4.5a2.5 2.5 0 1 0 .01 0M9.5 14.5a2.5 2.5 0 1 0 .01 0',
+  sealed: 'M6 11h12v9H6zM8.5 11V8a3.5 3.5 0 0 1 7 0v3',
+  open: 'M6 11h12v9H6zM8.5 11V7a3.5 3.5 0 0 1 6.8-1.2',
   nodes: 'M4 6h1M9 6h11M4 12h1M9 12h11M4 18h1M9 18h11',
   events: 'M3 12h4l3-7 4 14 3-7h4',
   chat: 'M4 5h16v11H10l-4 4v-4H4z',

@@ -1,10 +1,14 @@
 // What the person looks at, and the latest scene for it.
 
 import { Connection } from '../client/connection.ts'
+import type { TabLine } from '../shared/exchange.ts'
 import type { PageFacts, Scene, SceneQuery } from '../shared/scene.ts'
 
+/** A large screen has one of these in its middle. */
+export const VIEWS = ['map', 'values', 'operate'] as const
+export type View = (typeof VIEWS)[number]
 /** A small screen shows one pane at a time. */
-export type Pane = 'map' | 'nodes' | 'events' | 'chat'
+export type Pane = View | 'nodes' | 'events' | 'chat'
 export type PageScene = Scene & PageFacts
 type RunPlace = Pick<SceneQuery, 'at' | 'step' | 'move'>
 
@@ -15,6 +19,7 @@ export class Viewer {
   isConnected = true
   refusal: string | undefined
   pane: Pane = location.search === '?chat' ? 'chat' : 'map'
+  #view: View = 'map'
   node: string | undefined
   group: string | undefined
   withMessages = true
@@ -26,16 +31,32 @@ export class Viewer {
   #place: RunPlace = { at: 0 }
   #hurry = (): void => {}
   readonly #update: () => void
+  readonly #connection: Connection
+  /** As in frame.css. */
+  readonly #large = matchMedia('(min-width: 62em)')
 
   constructor(update: () => void) {
     this.#update = update
-    void this.#follow(
-      new Connection({ status: (isConnected, refusal) => this.change({ isConnected, refusal }) }),
-    )
+    this.#connection = new Connection({
+      status: (isConnected, refusal) => this.change({ isConnected, refusal }),
+    })
+    this.#large.onchange = () => this.change({})
+    void this.#follow()
+  }
+
+  /** The view that is on the screen. */
+  get view(): View | undefined {
+    return this.#large.matches || this.pane === this.#view ? this.#view : undefined
+  }
+
+  /** Sends a command of a tab to the server. */
+  request<Result>(command: TabLine): Promise<Result> {
+    return this.#connection.request(command)
   }
 
   change(changes: Partial<Viewer>): void {
     Object.assign(this, changes)
+    this.#view = VIEWS.find((view) => view === this.pane) ?? this.#view
     this.#update()
     this.#hurry()
   }
@@ -54,7 +75,7 @@ export class Viewer {
     this.change({ isPlaying: false })
   }
 
-  async #follow(connection: Connection): Promise<void> {
+  async #follow(): Promise<void> {
     let askedAt = performance.now()
     while (this.refusal === undefined) {
       const rested = new Promise<void>((resolve) => {
@@ -66,7 +87,7 @@ export class Viewer {
       askedAt = performance.now()
       const scene: SceneQuery = { node, group, withMessages, ...place }
       // The server sends the parts that have changed.
-      const changes = await connection.request<PageScene>({ scene }).catch(() => undefined)
+      const changes = await this.request<PageScene>({ scene }).catch(() => undefined)
       if (changes !== undefined) this.#show({ ...this.scene, ...changes }, place)
       if (this.#wanted.length === 0) await rested
       // A hidden tab gets no frames, and so asks for nothing.
