@@ -13,6 +13,7 @@ import { callCommand, network, run } from '../support/command.ts'
 import { createNodes, freePort } from '../support/nodes.ts'
 import { NEEDS_LINKS } from '../support/platform.ts'
 
+const TOKEN = 'x'.repeat(16)
 const POST = JSON.stringify({ tab: 'a'.repeat(16), isNew: true, seen: 0, first: 1, commands: [] })
 
 /** A spelling of loopback that the server takes for an address in a LAN. The test resolves it, because not every system does. */
@@ -41,8 +42,14 @@ async function start(t, options = {}) {
   return { lyre, server: await serveWeb(lyre, { port: 0, ...options }) }
 }
 
-t.test('all files of the page together have at most 150 KB', async (t) => {
-  t.ok(Buffer.byteLength(Object.values(FILES).join('')) <= 150_000)
+t.test('a first visit loads at most 150 KB, and each other file has at most 80 KB', async (t) => {
+  const linked = FILES['/index.html'].matchAll(/(?:src|rel="(?:icon|stylesheet)" href)="(.+?)"/g)
+  const first = ['/index.html', '/lyre/worker.js', ...Array.from(linked, ([, name]) => `/${name}`)]
+  const bytesOf = (names) => names.reduce((sum, name) => sum + Buffer.byteLength(FILES[name]), 0)
+  t.ok(first.includes('/lyre/page.js'))
+  t.ok(bytesOf(first) <= 150_000, `${bytesOf(first)} bytes`)
+  for (const name of Object.keys(FILES))
+    if (!first.includes(name)) t.ok(bytesOf([name]) <= 80_000, name)
 })
 
 t.test('other sites and other names are refused', async (t) => {
@@ -72,6 +79,31 @@ t.test('beyond loopback, events and commands need the token', async (t) => {
   t.match(await ask(server, '/lyre/post', { authorization: `Bearer ${token}` }, POST), {
     status: 200,
   })
+})
+
+t.test('a proxy may use Authorization for its own password', async (t) => {
+  const { server } = await start(t, { token: TOKEN })
+  const post = (headers) =>
+    ask(server, '/lyre/post', { authorization: 'Basic YTpi', ...headers }, POST)
+  t.match(await post({ 'lyre-token': TOKEN }), { status: 200 })
+  t.match(await post({}), { status: 401 })
+})
+
+t.test('a closing tab has its token in the body, and other sites cannot imitate it', async (t) => {
+  const { lyre, server } = await start(t, { token: TOKEN })
+  await ask(server, '/lyre/post', { 'lyre-token': TOKEN }, POST.replace('[]', '[{"start":{}}]'))
+  await lyre.waitForPeers(1)
+  const leave = (fields, headers = {}) => {
+    const body = JSON.stringify({ ...JSON.parse(POST), token: TOKEN, ...fields })
+    return ask(server, '/lyre/goodbye', { 'content-type': 'application/json', ...headers }, body)
+  }
+  t.match(await leave({ token: undefined }), { status: 401 })
+  t.match(await leave({}, { origin: 'http://other.test' }), { status: 403 })
+  t.match(await leave({}, { 'content-type': 'text/plain' }), { status: 415 })
+  t.match(await leave({ commands: ['x'.repeat(70_000)] }), { status: 413 })
+  const exit = new Promise((resolve) => lyre.once('exit', resolve))
+  t.match(await leave({}), { status: 200 })
+  t.match(await exit, { cause: 'goodbye' })
 })
 
 t.test('the page of a sealed network stays on loopback, and its tabs are members', async (t) => {

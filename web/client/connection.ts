@@ -4,20 +4,26 @@ import { jsonExcess, measureJson } from '../../protocol/base/json-size.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
 import { type ErrorData, errorFromData } from '../shared/data.ts'
 import {
+  GOODBYE_PATH,
   POST_BYTES_MAX,
   POST_LENGTH_MAX,
   POST_PATH,
+  SERVER_HEADER,
   type TabLine,
   type TabPost,
+  TOKEN_HEADER,
 } from '../shared/exchange.ts'
 import { SILENCE_MS, type StreamNews } from './event-reader.ts'
-import { findToken, listen } from './listen.ts'
+import { listen } from './listen.ts'
+import { findToken, ROOT } from './server-link.ts'
 
 const COMMANDS_MAX = 100_000
 /** Posts are short, because each one is also a sign of life. Browsers send no more than 64 KiB for a tab that closes. */
 const BATCH_LENGTH = 20_000
 /** A post that is slower than this is sent again. */
 const CHARACTERS_PER_MS = 50
+/** It keeps the number of a command that cannot be sent. The server answers it with an error that no one awaits. */
+const NO_COMMAND = '0'
 
 export interface ConnectionHandlers {
   /** An event, or a step of a call. */
@@ -59,7 +65,7 @@ export class Connection {
   constructor(handlers: ConnectionHandlers) {
     this.#handlers = handlers
     const { signal } = this.#closing
-    addEventListener('pagehide', () => void this.#leave(), { signal })
+    addEventListener('pagehide', () => this.#sayGoodbye(), { signal })
     addEventListener('pageshow', ({ persisted }) => persisted && this.#beginAgain(), { signal })
     this.#listen()
   }
@@ -97,12 +103,18 @@ export class Connection {
     if (this.#closing.signal.aborted) return
     this.#closing.abort(reason)
     for (const { reject } of this.#session.replies.values()) reject(reason)
-    await this.#leave()
+    this.#stopListening()
+    await this.#fetch(this.#nextBatch(true), true).catch(() => {})
   }
 
-  async #leave(): Promise<void> {
+  /** Firefox often drops the fetch() of a tab that closes, also with `keepalive`. */
+  #sayGoodbye(): void {
     this.#stopListening()
-    await this.#fetch(true).catch(() => {})
+    const body = this.#bodyOf(this.#nextBatch(true), { isLast: true, token: this.#token })
+    navigator.sendBeacon(
+      new URL(`.${GOODBYE_PATH}`, ROOT),
+      new Blob([body], { type: 'application/json' }),
+    )
   }
 
   #stopListening(): void {
@@ -176,10 +188,13 @@ export class Connection {
 
   async #exchange(): Promise<void> {
     const session = this.#session
-    const response = await this.#fetch(false)
+    const batch = this.#nextBatch(false)
+    const response = await this.#fetch(batch, false)
     const text = await response.text()
     if (session !== this.#session || this.#stream === '') return
-    if (response.status === 410) this.#beginAgain()
+    if (response.status === 413) this.#dropLongest(batch)
+    else if (!response.headers.has(SERVER_HEADER)) this.#break(undefined)
+    else if (response.status === 410) this.#beginAgain()
     else if (!response.ok) this.#break(response.status < 500 ? text : undefined)
     else {
       const { length } = session.commands.splice(0, Number(text) + 1 - session.first)
@@ -189,15 +204,33 @@ export class Connection {
     }
   }
 
-  #fetch(isLast: boolean): Promise<Response> {
-    const { id: tab, commands, first, seen, isNew } = this.#session
+  /** A proxy has refused a post for its size. One command fails, and the others go on. */
+  #dropLongest(batch: readonly string[]): void {
+    const { commands, replies, first } = this.#session
+    const longest = batch.reduce((a, b) => (b.length > a.length ? b : a), NO_COMMAND)
+    if (longest === NO_COMMAND) return
+    const index = batch.indexOf(longest)
+    commands[index] = NO_COMMAND
+    const advice = 'send less, or raise its limit (client_max_body_size in nginx)'
+    replies
+      .get(first + index)
+      ?.reject(new UsageError(`a proxy refuses ${longest.length} characters at once: ${advice}`))
+    this.#isDue = true
+  }
+
+  #nextBatch(isLast: boolean): string[] {
     const batch: string[] = []
     let length = 0
-    for (const json of commands) {
+    for (const json of this.#session.commands) {
       length += json.length + 1
       if (length > BATCH_LENGTH && (isLast || batch.length > 0)) break
       batch.push(json)
     }
+    return batch
+  }
+
+  #bodyOf(batch: readonly string[], more: Pick<TabPost, 'isLast' | 'token'>): string {
+    const { id: tab, first, seen, isNew } = this.#session
     const head: Omit<TabPost, 'commands'> = {
       tab,
       isNew,
@@ -205,12 +238,16 @@ export class Connection {
       attempt: this.#attempt,
       seen,
       first,
-      isLast,
+      ...more,
     }
-    const body = `${JSON.stringify(head).slice(0, -1)},"commands":[${batch.join()}]}`
-    return fetch(POST_PATH, {
+    return `${JSON.stringify(head).slice(0, -1)},"commands":[${batch.join()}]}`
+  }
+
+  #fetch(batch: readonly string[], isLast: boolean): Promise<Response> {
+    const body = this.#bodyOf(batch, { isLast })
+    return fetch(new URL(`.${POST_PATH}`, ROOT), {
       method: 'POST',
-      headers: { authorization: `Bearer ${this.#token}` },
+      headers: { [TOKEN_HEADER]: this.#token },
       body,
       keepalive: isLast,
       signal: AbortSignal.timeout(SILENCE_MS + Math.ceil(body.length / CHARACTERS_PER_MS)),

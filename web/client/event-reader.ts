@@ -1,6 +1,12 @@
 // Reads the server-sent events of a browser, and passes each line to its tab. It uses fetch(), because EventSource cannot send a token.
 
-import { BEAT_MS, EVENTS_PATH, type StreamData } from '../shared/exchange.ts'
+import {
+  BEAT_MS,
+  EVENTS_PATH,
+  SERVER_HEADER,
+  type StreamData,
+  TOKEN_HEADER,
+} from '../shared/exchange.ts'
 
 /** Data of the server, or the news that the stream has broken. `refusal` is set if another attempt is useless. */
 export type StreamNews = StreamData | { readonly refusal: string | undefined }
@@ -12,12 +18,15 @@ export const SILENCE_MS = 5 * BEAT_MS
 
 /** Keeps one stream open while it has listeners. */
 export class EventReader {
+  readonly #url: URL
   readonly #token: string
   readonly #listeners = new Map<string, StreamListener>()
   #lastBeat: string | undefined
   #reading: AbortController | undefined
 
-  constructor(token: string) {
+  /** @param root the root of the server. */
+  constructor(root: URL, token: string) {
+    this.#url = new URL(`.${EVENTS_PATH}`, root)
     this.#token = token
   }
 
@@ -47,12 +56,13 @@ export class EventReader {
     const abort = (): void => reading.abort()
     let timer = setTimeout(abort, SILENCE_MS)
     try {
-      const headers = { authorization: `Bearer ${this.#token}` }
-      const response = await fetch(EVENTS_PATH, {
+      const headers = { [TOKEN_HEADER]: this.#token }
+      const response = await fetch(this.#url, {
         headers,
         signal: reading.signal,
         cache: 'no-store',
       })
+      if (!response.headers.has(SERVER_HEADER)) return undefined
       if (response.status === 401 || response.status === 403) return await response.text()
       const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
       let rest = ''

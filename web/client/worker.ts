@@ -2,7 +2,7 @@
 
 import { EventReader } from './event-reader.ts'
 
-const reader = new EventReader(self.name)
+const reader = new EventReader(new URL('../', location.href), self.name)
 
 addEventListener('connect', (event) => {
   const port = (event as MessageEvent).ports[0] as MessagePort

@@ -1,8 +1,10 @@
 // The chat of this tab: its node, whom it writes to, and what was said.
 
 import { type BrowserLyre, join, type Peer, text } from '../client/index.ts'
+import { storageKey } from '../client/server-link.ts'
 import { label, plain } from './words.ts'
 
+const STORAGE_KEY = storageKey('lyre-chat')
 const LINES_MAX = 300
 const FRAME_BYTES_MAX = 16_000
 /** After it has joined, a tab meets those that were there before. They are no news. */
@@ -35,7 +37,7 @@ export class ChatSession {
   constructor(update: () => void) {
     this.#update = update
     const [name, room] =
-      remembered((storage) => JSON.parse(storage.getItem('lyre-chat') ?? '[]')) ?? []
+      remembered((storage) => JSON.parse(storage.getItem(STORAGE_KEY) ?? '[]')) ?? []
     if (name !== undefined) void this.join(name, room)
   }
 
@@ -127,7 +129,7 @@ export class ChatSession {
     const { lyre, room, isJoining } = Object.assign(this, changes)
     if (!isJoining)
       remembered((storage) =>
-        storage.setItem('lyre-chat', JSON.stringify(lyre ? [lyre.name, room] : [])),
+        storage.setItem(STORAGE_KEY, JSON.stringify(lyre ? [lyre.name, room] : [])),
       )
     this.#update()
   }

@@ -4,6 +4,7 @@ import { createHash, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { isIPv6 } from 'node:net'
 import { hostname } from 'node:os'
+import { TOKEN_HEADER } from '../shared/exchange.ts'
 import { Refusal } from './refusal.ts'
 
 /** An address or a name as it stands in a URL. */
@@ -34,17 +35,18 @@ export function checkOrigin({ headers, socket }: IncomingMessage, names: readonl
   }
 }
 
+/** The token in the headers of a request. */
+export function tokenOf({ headers }: IncomingMessage): string | undefined {
+  return headers[TOKEN_HEADER]?.toString() ?? headers.authorization?.replace(/^Bearer /, '')
+}
+
 /**
- * The header is needed even without a token, because browsers do not let other sites set it.
+ * A request needs some token even if the server has none, because browsers do not let other sites set a header.
  * @throws Refusal without the token.
  */
-export function checkToken(
-  { headers: { authorization } }: IncomingMessage,
-  token: string | undefined,
-): void {
+export function checkToken(given: string | undefined, token: string | undefined): void {
   const hash = (text: string): Buffer => createHash('sha256').update(text).digest()
-  if (authorization !== undefined && token === undefined) return
-  if (timingSafeEqual(hash(authorization ?? ''), hash(`Bearer ${token}`))) return
+  if (given !== undefined && timingSafeEqual(hash(given), hash(token ?? given))) return
   throw new Refusal(
     401,
     'this link is incomplete or too old: open the whole link that the server shows, or scan its code',

@@ -9,7 +9,7 @@ import { Refusal } from './refusal.ts'
 /** If all unfinished posts together have more, long ones are refused for now. */
 const UNREAD_BYTES_MAX = 67_108_864
 /** Most posts are shorter. They always pass, because each is a sign of life. */
-const SHORT_POST_BYTES = 65_536
+export const SHORT_POST_BYTES = 65_536
 const TAB_ID = /^\w{16,64}$/
 
 /** The posts of one server. */
@@ -17,14 +17,14 @@ export class PostReader {
   #unreadBytes = 0
 
   /** @throws Refusal, or SyntaxError if it is no JSON. */
-  async read(request: IncomingMessage): Promise<TabPost> {
+  async read(request: IncomingMessage, bytesMax = POST_BYTES_MAX): Promise<TabPost> {
     const body = new GrowingBytes()
     try {
       // The connection has to stay, so that a refusal reaches the tab.
       for await (const chunk of request.iterator({ destroyOnReturn: false })) {
         body.add(chunk)
         this.#unreadBytes += chunk.length
-        if (body.length > POST_BYTES_MAX) throw new Refusal(413, 'this post is too large')
+        if (body.length > bytesMax) throw new Refusal(413, 'this post is too large')
         if (body.length > SHORT_POST_BYTES && this.#unreadBytes > UNREAD_BYTES_MAX) {
           throw new Refusal(503, 'too many long posts are on their way')
         }
@@ -51,13 +51,14 @@ export function parsePost(body: Uint8Array): TabPost {
     isLast = false,
     stream = '',
     attempt = 0,
+    token = '',
   } = post
   const isPost =
-    [tab, stream].every((text) => typeof text === 'string') &&
+    [tab, stream, token].every((text) => typeof text === 'string') &&
     TAB_ID.test(tab as string) &&
     [seen, first, attempt].every(Number.isSafeInteger) &&
     [isNew, isLast].every((flag) => typeof flag === 'boolean') &&
     Array.isArray(commands)
   if (!isPost) throw new Refusal(400, 'this is no post of a tab')
-  return { tab, seen, first, commands, isNew, isLast, stream, attempt } as TabPost
+  return { tab, seen, first, commands, isNew, isLast, stream, attempt, token } as TabPost
 }

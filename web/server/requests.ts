@@ -1,10 +1,16 @@
 // Answers the HTTP requests of browsers.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { EVENTS_PATH, POST_PATH } from '../shared/exchange.ts'
-import { checkOrigin, checkToken } from './guard.ts'
+import {
+  EVENTS_PATH,
+  GOODBYE_PATH,
+  POST_PATH,
+  SERVER_HEADER,
+  type TabPost,
+} from '../shared/exchange.ts'
+import { checkOrigin, checkToken, tokenOf } from './guard.ts'
 import { APP_PATH, readPage } from './pages.ts'
-import type { PostReader } from './posts.ts'
+import { type PostReader, SHORT_POST_BYTES } from './posts.ts'
 import { Refusal } from './refusal.ts'
 import type { Tabs } from './tabs.ts'
 
@@ -17,6 +23,7 @@ const HEADERS: Readonly<Record<string, string>> = {
   'cross-origin-resource-policy': 'same-origin',
   'referrer-policy': 'same-origin',
   'x-content-type-options': 'nosniff',
+  [SERVER_HEADER]: 'yes',
 }
 
 /** What a server serves, and to whom. */
@@ -38,9 +45,12 @@ export async function answer(
     checkOrigin(request, site.names)
     const { method, url = '' } = request
     const path = url.replace(/\?.*/, '')
-    if (path === EVENTS_PATH || path === POST_PATH) checkToken(request, site.token)
-    if (method === 'POST' && path === POST_PATH) {
-      const count = site.tabs.handlePost(await site.posts.read(request))
+    if (path === EVENTS_PATH || path === POST_PATH) checkToken(tokenOf(request), site.token)
+    if (method === 'POST' && (path === POST_PATH || path === GOODBYE_PATH)) {
+      const post = await (path === POST_PATH
+        ? site.posts.read(request)
+        : readGoodbye(site, request))
+      const count = site.tabs.handlePost(post)
       response.writeHead(200, HEADERS).end(String(count))
     } else if (method !== 'GET' && method !== 'HEAD')
       throw new Refusal(405, 'pages can only be read')
@@ -55,6 +65,16 @@ export async function answer(
       error instanceof Refusal ? error : new Refusal(400, 'this request cannot be read')
     response.writeHead(status, HEADERS).end(message)
   }
+}
+
+/** Its token is in its body, so it is read before it is trusted. Browsers do not let other sites send its type. */
+async function readGoodbye(site: Site, request: IncomingMessage): Promise<TabPost> {
+  if (request.headers['content-type'] !== 'application/json') {
+    throw new Refusal(415, 'a goodbye has the type application/json')
+  }
+  const post = await site.posts.read(request, SHORT_POST_BYTES)
+  checkToken(post.token, site.token)
+  return { ...post, isLast: true }
 }
 
 function stream(tabs: Tabs, response: ServerResponse): void {

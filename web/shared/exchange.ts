@@ -4,6 +4,12 @@
 export const EVENTS_PATH = '/lyre/events'
 /** Tabs post their commands here. */
 export const POST_PATH = '/lyre/post'
+/** A tab that closes posts here, with `token` in the body, because sendBeacon() sets no headers. */
+export const GOODBYE_PATH = '/lyre/goodbye'
+/** The header with the token. `Authorization` may belong to a proxy that asks for a password. */
+export const TOKEN_HEADER = 'lyre-token'
+/** Only responses of the server have this header. Error pages and login pages of a proxy lack it. */
+export const SERVER_HEADER = 'lyre-server'
 /** How often the server asks tabs whether they are awake. */
 export const BEAT_MS = 1_000
 /** The most characters of the commands in one post. */
@@ -31,6 +37,8 @@ export interface TabPost {
   readonly commands: readonly TabLine[]
   /** Whether the tab leaves after these commands. */
   readonly isLast: boolean
+  /** Only for `GOODBYE_PATH`. */
+  readonly token?: string
 }
 
 /** The data of a server-sent event: a beat, or a line for one tab. */
