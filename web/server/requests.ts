@@ -8,6 +8,7 @@ import {
   SERVER_HEADER,
   type TabPost,
 } from '../shared/exchange.ts'
+import { DOWNLOAD_PATH } from '../shared/operations.ts'
 import { checkOrigin, checkToken, tokenOf } from './guard.ts'
 import { APP_PATH, readPage } from './pages.ts'
 import { type PostReader, SHORT_POST_BYTES } from './posts.ts'
@@ -55,6 +56,8 @@ export async function answer(
     } else if (method !== 'GET' && method !== 'HEAD')
       throw new Refusal(405, 'pages can only be read')
     else if (path === EVENTS_PATH) stream(site.tabs, response)
+    else if (path.startsWith(`/${DOWNLOAD_PATH}`))
+      await site.tabs.downloads.answer(path.slice(DOWNLOAD_PATH.length + 1), request, response)
     else if (`${path}/` === APP_PATH) response.writeHead(307, { location: APP_PATH }).end()
     else {
       const { headers, body } = await readPage(path, site.app)

@@ -56,6 +56,7 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
     if (!isLocal && invitation?.url !== url) invitation = { url, code: codeOf(url) }
     return invitation
   }
+  const canAct = lyre !== undefined && peersMax > 0
   const clock = lendClock(systemHost.clock, () => {})
   const tabs = new Tabs({
     clock,
@@ -64,7 +65,9 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
     scene: (query) => ({
       ...subject.scene(query),
       invitation: invite(),
-      room: lyre && peersMax > 0 ? room : null,
+      room: canAct ? room : null,
+      isSealed,
+      canAct,
     }),
   })
   const site = { tabs, posts: new PostReader(), token, app, names: [host, ...aliases] }

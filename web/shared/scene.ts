@@ -116,9 +116,9 @@ export interface PageFacts {
   readonly invitation: Invitation | null
   /** The group in which the chat begins. Null if tabs cannot be peers. */
   readonly room: string | null
-  readonly isSealed?: boolean
+  readonly isSealed: boolean
   /** False for a page that only shows, and for a run. */
-  readonly canAct?: boolean
+  readonly canAct: boolean
 }
 
 /** Whether an event is about the chosen node, or else about the chosen group. @param members the ids in that group. */
