@@ -1,10 +1,10 @@
-/** The program in the README is examples/minimal.ts, which is compiled and can be run. */
+/** The chat program of the guide is examples/minimal.ts, which is compiled and can be run. */
 
 import { readFileSync } from 'node:fs'
 import t from 'tap'
 
-t.test('the README shows examples/minimal.ts as it is', async (t) => {
+t.test('getting-started.md shows examples/minimal.ts as it is', async (t) => {
   const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8')
   const program = read('examples/minimal.ts').replace(/^(\/\/.*\n)+\n/, '')
-  t.ok(read('README.md').includes(`\`\`\`ts\n${program}\`\`\``))
+  t.ok(read('docs/guide/getting-started.md').includes(`\`\`\`ts\n${program}\`\`\``))
 })
