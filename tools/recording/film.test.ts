@@ -1,4 +1,4 @@
-/** Pictures of terminals become one SVG, and the README shows such a file. */
+/** Pictures of terminals become one SVG, and the guide shows such a file. */
 
 import { readFileSync } from 'node:fs'
 import t from 'tap'
@@ -39,7 +39,7 @@ t.test('colours, backgrounds and bold text are drawn', async (t) => {
   t.match(svg, /<text class="b d" x="16" y="13" textLength="16"[^>]* style="fill:#ff0000">hi</)
 })
 
-t.test('the recording in the README is small and loads nothing', async (t) => {
+t.test('the recording in the guide is small and loads nothing', async (t) => {
   const svg = readFileSync(new URL('../../docs/recording.svg', import.meta.url), 'utf8')
   t.ok(svg.length < 100_000, `${svg.length} octets`)
   t.notMatch(svg, /<script|<foreignObject|\bon\w+=|@import|@font-face|url\(|href=/)
