@@ -8,6 +8,7 @@ import { join } from 'node:path/posix'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import {
+  checkAnchors,
   checkGlobals,
   checkHosts,
   checkLinks,
@@ -79,6 +80,14 @@ t.test('dead links and missing scripts are found', async (t) => {
   t.equal(checkScripts(file('README.md', text), scripts).length, 1)
 })
 
+t.test('links to missing headings are found', async (t) => {
+  const api = file('docs/api.md', '# Start, `stop()`', '```sh', '# a comment', '```', '[a](#gone)')
+  const links = '[a](docs/api.md#start-stop) [b](docs/api.md#a-comment) [c](https://d.e/f.md#g)'
+  const complaints = checkAnchors([api, file('README.md', links)])
+  t.match(complaints, [/#gone/, /#a-comment/])
+  t.equal(complaints.length, 2)
+})
+
 t.test('files that no other file imports are found', async (t) => {
   const tree = [
     file('protocol/index.ts', "export { a } from './a.ts'", "export { b } from './b.ts'"),
@@ -134,6 +143,7 @@ t.test('the tree is tidy', async (t) => {
     [],
     'links lead somewhere',
   )
+  t.same(checkAnchors(pages), [], 'links lead to their headings')
   t.same(
     pages.flatMap((page) => checkScripts(page, scripts)),
     [],

@@ -64,12 +64,44 @@ export function checkHosts({ path, text }: File): string[] {
 
 /** Finds dead links in a page. `exists` knows files and folders by their path from the root. */
 export function checkLinks({ path, text }: File, exists: (path: string) => boolean): string[] {
-  const prose = text.replaceAll(/^```[\s\S]*?^```/gm, '')
-  return [...prose.matchAll(/\]\(([^)\s]+)[^)]*\)/g)]
-    .map(([, target = '']) => target)
-    .filter((target) => !/^([a-z]+:|#)/.test(target))
+  return targetsOf(text)
+    .filter((target) => !target.startsWith('#'))
     .filter((target) => !exists(normalize(join(dirname(path), target.replace(/[#?].*/, '')))))
     .map((target) => `${path} links to ${target}, which is not there`)
+}
+
+/** Finds links to headings that their page does not have. */
+export function checkAnchors(pages: readonly File[]): string[] {
+  const anchors = new Map(pages.map(({ path, text }) => [path, anchorsOf(text)]))
+  return pages.flatMap(({ path, text }) =>
+    targetsOf(text)
+      .filter((target) => {
+        const [file = '', anchor] = target.split('#')
+        const page = file === '' ? path : normalize(join(dirname(path), file))
+        return anchor !== undefined && anchors.get(page)?.includes(anchor) === false
+      })
+      .map((target) => `${path} links to ${target}, which is no heading there`),
+  )
+}
+
+/** Where the links of a page lead, except those to other sites. */
+function targetsOf(page: string): string[] {
+  const links = withoutBlocks(page).matchAll(/\]\(([^)\s]+)[^)]*\)/g)
+  return Array.from(links, ([, target = '']) => target).filter((target) => !/^[a-z]+:/.test(target))
+}
+
+/** The anchors that GitHub gives to the headings of a page. */
+function anchorsOf(page: string): string[] {
+  return Array.from(withoutBlocks(page).matchAll(/^#+ (.*)$/gm), ([, heading = '']) =>
+    heading
+      .toLowerCase()
+      .replaceAll(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  )
+}
+
+function withoutBlocks(page: string): string {
+  return page.replaceAll(/^```[\s\S]*?^```/gm, '')
 }
 
 /** Finds npm scripts that a page mentions and package.json does not have. */

@@ -1,0 +1,54 @@
+/** The first programs and commands that a reader copies work together, each in its own process. */
+
+import { readFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import t, { type Test } from 'tap'
+import { type Child, startProgram } from '../support/child.ts'
+import { type Command, startCommand } from '../support/command.ts'
+import { freePort } from '../support/nodes.ts'
+
+// From here, the programs find this checkout by the name `lyre`.
+process.chdir(fileURLToPath(new URL('../..', import.meta.url)))
+
+/** Starts what a page shows, in a network of its own. */
+async function follow(t: Test, path: string) {
+  const page = readFileSync(path, 'utf8')
+  const port = await freePort()
+  const find = (pattern: string, flags: string): string => {
+    const [, found] = new RegExp(pattern, flags).exec(page) ?? []
+    if (found === undefined) throw new Error(`${path} has nothing like ${pattern}`)
+    return found
+  }
+  return {
+    /** The output in its block of text. */
+    output: (): string => find('```text\n(.*)\n```', ''),
+    program(name: string): Child {
+      const source = find(`\`\`\`js\n// ${name}\\b.*?\n(.*?)\`\`\``, 's')
+      const own = source.replace("interface: '127.0.0.1'", `$&, beaconPort: ${port}`)
+      if (own === source) throw new Error(`${name} does not stay on this machine`)
+      return startProgram(t, process.execPath, ['--input-type=module', '--eval', own])
+    },
+    command(verb: string): Command {
+      const line = find(`^npx lyre (${verb} .*?--interface 127\\.0\\.0\\.1)`, 'm')
+      return startCommand(t, [...line.split(' '), '--port', String(port)])
+    },
+  }
+}
+
+function prints(child: Child, part: string): Promise<unknown> {
+  return child.heard.next(part, ({ text }) => text?.includes(part))
+}
+
+t.test('the thermostat of getting-started.md follows its thermometer', async (t) => {
+  const { output, program, command } = await follow(t, 'docs/guide/getting-started.md')
+  const thermometer = command('set')
+  const heater = program('heater.mjs')
+  // The thermostat gives up a call if the heater takes seconds to start.
+  while ((await command('call').exited) !== 0 && heater.errors === '');
+  t.equal(heater.errors, '')
+  const thermostat = program('thermostat.mjs')
+  await prints(thermostat, output())
+  thermometer.process.kill('SIGINT')
+  await prints(thermostat, 'the heater is resting')
+  t.equal(thermostat.errors, '')
+})
