@@ -16,6 +16,8 @@ const REFRESH_MS = 200
 
 export class Viewer {
   scene: PageScene | undefined
+  /** Added to a time of the scene, this gives the time of day here. The clock of the server may be wrong. */
+  clockOffsetMs = 0
   isConnected = true
   refusal: string | undefined
   pane: Pane = location.search === '?chat' ? 'chat' : 'map'
@@ -65,6 +67,13 @@ export class Viewer {
     this.change({ node, ...(node !== undefined && { pane: 'nodes' }) })
   }
 
+  /** Takes a dead node off all pages, or all dead nodes for `*`. */
+  dismiss(node: string): void {
+    // Without a connection, the node stays, and the head says why.
+    this.request({ dismiss: node }).catch(() => {})
+    if (node === this.node) this.choose(undefined)
+  }
+
   goTo(at: number, isPlaying = false): void {
     this.#wanted = [{ at }]
     this.change({ isPlaying })
@@ -108,6 +117,9 @@ export class Viewer {
     if (run && this.scene === undefined) this.withMessages = false
     if (run?.result && run.at >= timeline.toAt && this.#wanted.length === 0) this.isPlaying = false
     this.#place = place.move ? { step: run?.step } : place
+    const offsetMs = Date.now() - scene.now
+    // Replies differ in their delay, which must not make the times on the page flicker.
+    if (Math.abs(offsetMs - this.clockOffsetMs) > 1_000) this.clockOffsetMs = offsetMs
     this.scene = scene
     this.#update()
   }

@@ -38,6 +38,22 @@ export function clockTime(at: number): string {
   return new Date(at).toTimeString().slice(0, 8)
 }
 
+/** A time that has passed, roughly. */
+export function age(ms: number): string {
+  const seconds = Math.max(0, Math.floor(ms / 1_000))
+  if (seconds < 120) return `${seconds} s`
+  if (seconds < 7_200) return `${Math.floor(seconds / 60)} min`
+  return seconds < 172_800
+    ? `${Math.floor(seconds / 3_600)} h`
+    : `${Math.floor(seconds / 86_400)} d`
+}
+
+/** The time of day, with the date unless it is today. */
+export function dayTime(at: number): string {
+  const date = new Date(at).toDateString()
+  return (date === new Date().toDateString() ? '' : `${date.slice(4, 10)}, `) + clockTime(at)
+}
+
 /** The time since a run began: 13:07.412. */
 export function runTime(at: number, withMs = true): string {
   const hours = Math.floor(at / 3_600_000)

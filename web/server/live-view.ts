@@ -1,9 +1,15 @@
 // A real network, as one of its nodes sees it.
 
 import { RecentMap } from '../../protocol/base/recent-map.ts'
-import { type ExitCause, type Lyre, type LyreEvent, type Peer, text } from '../../src/index.ts'
+import {
+  type ExitCause,
+  type Lyre,
+  type LyreEvent,
+  text,
+  type ValueEvent,
+} from '../../src/index.ts'
 import { hubOf } from '../../src/services/calls/hub.ts'
-import { servers } from '../../src/services/calls/index.ts'
+import { servers, watchServers } from '../../src/services/calls/index.ts'
 import {
   BARS,
   concerns,
@@ -12,19 +18,18 @@ import {
   type Scene,
   type SceneDetails,
   type SceneEvent,
-  type SceneNode,
   type SceneQuery,
 } from '../shared/scene.ts'
-import { BROWSER_HEADER } from './guest.ts'
+import { cut, isInternal, show } from './readings.ts'
+import { groupsShown, Roster } from './roster.ts'
+import { type ValueNews, ValueTable } from './value-table.ts'
 
 /** How many messages are kept, and how many other events. They are apart, so that a flood hides no exit. */
 const KEPT_MAX = 1_000
 const LISTED_MAX = 50
 const BAR_MS = 3_000
-/** How long a node stays in the picture after its exit. */
-const LINGER_MS = 4_000
-/** The details of a node have all its groups. */
-const GROUPS_MAX = 32
+/** The own values of a node have no events. */
+const OWN_VALUES_MS = 500
 const QUOTE_LENGTH_MAX = 200
 const VALUE_LENGTH_MAX = 2_000
 
@@ -59,36 +64,55 @@ export class LiveView {
   readonly #changes: SceneEvent[] = []
   readonly #messages: SceneEvent[] = []
   readonly #bars = new RecentMap<number, [number, number]>(BARS)
-  /** The node of each exit, as it was last. */
-  readonly #exits = new WeakMap<SceneEvent, SceneNode>()
+  readonly #table = new ValueTable()
+  readonly #roster: Roster
   readonly #withdrawWish: () => void
+  readonly #unwatchServers: () => void
+  #cancelLook = (): void => {}
+  /** When each own value was set, on `clock.now()`. */
+  #ownTimes = new Map<string, number>()
+  #ownUuid = ''
   #count = 0
 
   constructor(lyre: Lyre) {
+    const now = lyre.clock.uptime()
     this.#lyre = lyre
-    // From this call on, the node learns what peers serve.
-    servers(lyre)
+    this.#roster = new Roster(lyre, this.#table)
+    const noteServers = (): void => {
+      for (const { peer } of servers(lyre)) this.#roster.handleWork(peer.uuid, 'work', now)
+    }
+    this.#unwatchServers = watchServers(lyre, noteServers)
     this.#withdrawWish = lyre.want('*')
-    for (const type of TYPES) lyre.on(type, this.#add, this)
+    for (const type of TYPES) lyre.on(type, this.#handle, this)
+    for (const peer of lyre.peers()) this.#roster.handleEnter(peer, now)
+    for (const value of lyre.values()) this.#takeValue(value)
+    noteServers()
+    this.#lookAtOwnValues()
   }
 
   close(): void {
+    this.#cancelLook()
+    this.#unwatchServers()
     this.#withdrawWish()
-    for (const type of TYPES) this.#lyre.off(type, this.#add, this)
+    for (const type of TYPES) this.#lyre.off(type, this.#handle, this)
+  }
+
+  /** Forgets a dead node, or all of them for `*`. */
+  dismiss(id: string): void {
+    this.#roster.dismiss(id)
   }
 
   scene(query: SceneQuery): Scene {
-    const { uuid, name, clock } = this.#lyre
-    const peers = this.#lyre.peers().map(nodeOf)
-    const groups = this.#lyre.ownGroups().slice(0, GROUPS_MAX)
-    const host: SceneNode = { id: uuid, name, groups, kind: 'host', condition: 'here' }
-    const gone = this.#changes.flatMap(
-      (event) => (clock.wall() - event.at < LINGER_MS && this.#exits.get(event)) || [],
-    )
-    const nodes = [...new Map([host, ...gone, ...peers].map((node) => [node.id, node])).values()]
+    const { uuid, clock } = this.#lyre
+    const now = Math.ceil(clock.uptime())
+    const nodes = this.#roster.nodes(now)
+    const peers = nodes.filter(({ kind, condition }) => kind !== 'host' && condition !== 'gone')
     const members = new Set(membersOf(nodes, query.group).map(({ id }) => id))
     const firstBar = Math.floor(clock.wall() / BAR_MS) - BARS + 1
     return {
+      now,
+      ...(query.table && { table: this.#table.changes(query.table) }),
+      ...(query.lines && { lines: this.#table.lines(query.lines, now) }),
       nodes,
       links: peers.map(({ id, condition }) => [uuid, id, condition === 'here' ? 'up' : 'weak']),
       events: [this.#changes, this.#messages]
@@ -96,7 +120,7 @@ export class LiveView {
           events.filter((event) => concerns(event, query, members)).slice(-LISTED_MAX),
         )
         .sort((one, other) => other.id - one.id),
-      details: query.node === undefined ? null : detailsOf(this.#lyre, query.node),
+      details: query.node === undefined ? null : this.#detailsOf(query.node),
       timeline: {
         fromAt: firstBar * BAR_MS,
         toAt: (firstBar + BARS) * BAR_MS,
@@ -109,23 +133,67 @@ export class LiveView {
     }
   }
 
+  #detailsOf(id: string): SceneDetails | null {
+    const last = this.#roster.detailsOf(id)
+    if (last === undefined) return detailsOf(this.#lyre, id)
+    return { 'Last values': this.#table.rowsOf(id).map(({ key, text }) => [key, text]), ...last }
+  }
+
+  #handle(event: WatchedEvent): void {
+    const { clock } = this.#lyre
+    if (event.type === 'enter') this.#roster.handleEnter(event.peer, clock.uptime())
+    if (event.type === 'exit') this.#roster.handleExit(event.peer, event.cause, clock.uptime())
+    const isShown =
+      event.type === 'value'
+        ? this.#takeValue(event)
+        : !('group' in event && isInternal(event.group))
+    if (isShown) this.#add(event)
+  }
+
+  /** @returns whether the page shows it. */
+  #takeValue(news: ValueNews & Pick<ValueEvent, 'peer'>): boolean {
+    const { uuid } = news.peer
+    // The node drops the values of a peer that has exited, but they are its last ones.
+    if (this.#lyre.peer(uuid) === undefined) return false
+    const now = this.#lyre.clock.uptime()
+    const isShown = !isInternal(news.key)
+    this.#roster.handleWork(uuid, isShown ? 'values' : 'work', now)
+    if (isShown) this.#table.set(uuid, news, now)
+    return isShown
+  }
+
+  #lookAtOwnValues(): void {
+    const { uuid, clock } = this.#lyre
+    this.#cancelLook = clock.schedule(OWN_VALUES_MS, () => this.#lookAtOwnValues())
+    const former = this.#ownTimes
+    if (uuid !== this.#ownUuid) {
+      this.#table.forget(this.#ownUuid)
+      former.clear()
+    }
+    this.#ownUuid = uuid
+    this.#ownTimes = new Map()
+    const [lookedAt, now] = [clock.now(), clock.uptime()]
+    for (const own of this.#lyre.ownValues().filter(({ key }) => !isInternal(key))) {
+      const setAt = lookedAt - own.ageMs
+      // Ages are rounded.
+      const isSame = Math.abs(setAt - (former.get(own.key) ?? Number.NaN)) < 2
+      if (!isSame) this.#table.set(uuid, own, now)
+      this.#ownTimes.set(own.key, setAt)
+      former.delete(own.key)
+    }
+    for (const key of former.keys()) this.#table.set(uuid, { key, value: undefined, ageMs: 0 }, now)
+  }
+
   #add(given: WatchedEvent): void {
     const { uuid: node, name: who } = given.peer
     const at = this.#lyre.clock.wall()
     const event = { id: ++this.#count, at, node, who, ...describe(given, this.#lyre) }
-    if (given.type === 'exit') this.#exits.set(event, { ...nodeOf(given.peer), condition: 'gone' })
     const events = event.kind === 'message' ? this.#messages : this.#changes
     if (events.push(event) > KEPT_MAX) events.shift()
     const bar = Math.floor(at / BAR_MS)
     const [all, problems] = this.#bars.get(bar) ?? [0, 0]
     this.#bars.set(bar, [all + 1, problems + Number(isProblem(event.kind))])
   }
-}
-
-function nodeOf({ uuid, name, state, headers, groups }: Peer): SceneNode {
-  const condition = state === 'evasive' || state === 'silent' ? state : 'here'
-  const kind = headers[BROWSER_HEADER] === undefined ? 'program' : 'browser'
-  return { id: uuid, name, condition, kind, groups: groups.slice(0, GROUPS_MAX) }
 }
 
 function describe(event: WatchedEvent, host: Lyre): Omit<SceneEvent, 'id' | 'at'> {
@@ -157,7 +225,7 @@ function describe(event: WatchedEvent, host: Lyre): Omit<SceneEvent, 'id' | 'at'
     case 'value': {
       const { key, value } = event
       const what =
-        value === undefined ? `took back ${key}` : `set ${key} to ${show(value, QUOTE_LENGTH_MAX)}`
+        value === undefined ? `deleted ${key}` : `set ${key} to ${show(value, QUOTE_LENGTH_MAX)}`
       return { kind: 'message', text: what }
     }
   }
@@ -172,16 +240,6 @@ function quoteOf(content: readonly Uint8Array[]): string {
   return isBinary ? `${content.reduce((sum, { length }) => sum + length, 0)} bytes` : quote
 }
 
-function show(value: unknown, lengthMax: number): string {
-  if (value instanceof Uint8Array) return `${value.length} bytes`
-  return cut(JSON.stringify(value), lengthMax)
-}
-
-function cut(long: string, lengthMax: number): string {
-  // A slice would keep the whole text in memory.
-  return long.length > lengthMax ? [...long.slice(0, lengthMax), '…'].join('') : long
-}
-
 function detailsOf(lyre: Lyre, uuid: string): SceneDetails | null {
   const peer = lyre.diagnostics().peers.find((each) => each.uuid === uuid)
   const isHost = uuid === lyre.uuid
@@ -192,9 +250,14 @@ function detailsOf(lyre: Lyre, uuid: string): SceneDetails | null {
     ? ownServices(lyre)
     : servers(lyre).find((each) => each.peer.uuid === uuid)?.services
   return {
-    Values: values.map(({ key, value }) => [key, show(value, VALUE_LENGTH_MAX)]),
+    Values: values
+      .filter(({ key }) => !isInternal(key))
+      .map(({ key, value }) => [key, show(value, VALUE_LENGTH_MAX)]),
     Services: (services ?? []).map((name) => [name, '']),
-    Groups: ('groups' in node ? node.groups : node.ownGroups()).map((name) => [name, '']),
+    Groups: groupsShown('groups' in node ? node.groups : node.ownGroups()).map((name) => [
+      name,
+      '',
+    ]),
     Connection: Object.entries({
       Endpoint: node.endpoint ?? '',
       ...(peer && {

@@ -96,6 +96,7 @@ export class Recording {
         : (this.#momentOf(step)?.at ?? timeline.fromAt)
     const faults = faultsOf(state, at).map(({ text }) => text)
     return {
+      now: at,
       nodes: nodesOf(state),
       links: linksOf(state, { at, chosen: query.node }),
       events: this.#eventsUntil(step, isListed),

@@ -1,11 +1,26 @@
 // The types of the fields of a query for a scene.
 
 import { BOOLEAN, COUNT, type Field, field, objectOf, TEXT } from '../../src/pipe/shapes.ts'
+import { LINES_MAX } from '../shared/values.ts'
 
 const TIME = field('a number', Number.isFinite)
 const MOVE = field('1 or -1', (value) => value === 1 || value === -1)
+const CURSOR = objectOf({
+  needed: { version: COUNT, passVersion: COUNT, nextId: COUNT, removals: COUNT },
+})
+const LINES = field(
+  `a list of up to ${LINES_MAX} lists of a row, the milliseconds of a step, and the first step`,
+  (value) => Array.isArray(value) && value.length <= LINES_MAX && value.every(isLine),
+)
 
 /** Checks a `SceneQuery`. */
 export const SCENE_QUERY: Field = objectOf({
-  optional: { node: TEXT, group: TEXT, at: TIME, step: COUNT, move: MOVE, withMessages: BOOLEAN },
+  optional: {
+    ...{ node: TEXT, group: TEXT, table: CURSOR, lines: LINES },
+    ...{ at: TIME, step: COUNT, move: MOVE, withMessages: BOOLEAN },
+  },
 })
+
+function isLine(line: unknown): boolean {
+  return Array.isArray(line) && line.length === 3 && line.every(Number.isSafeInteger) && line[1] > 0
+}

@@ -1,6 +1,7 @@
 // What the page shows. A real network and a recorded run both answer its questions with a scene.
 
 import type { Moment, MomentKind, NodeCondition } from '../../src/observation/moments.ts'
+import type { LinePart, LineQuery, TableChanges, TableCursor } from './values.ts'
 
 /** How many bars a timeline has. */
 export const BARS = 100
@@ -11,6 +12,10 @@ export interface SceneQuery {
   readonly node?: string | undefined
   /** Only members of this group. */
   readonly group?: string | undefined
+  /** Asks for the changes of the table of values. */
+  readonly table?: TableCursor | undefined
+  /** Asks for the history of values. */
+  readonly lines?: readonly LineQuery[] | undefined
   /** In a run: the virtual time to show. */
   readonly at?: number | undefined
   /** In a run, in place of `at`: how many moments have passed. */
@@ -29,6 +34,8 @@ export interface SceneNode {
   /** `host` serves the page. */
   readonly kind: 'program' | 'browser' | 'host'
   readonly groups: readonly string[]
+  /** In a real network, a dead node stays until it returns or is dismissed. `hasLeft`: it said goodbye. */
+  readonly death?: { readonly at: number; readonly hasLeft: boolean }
 }
 
 /** The contact between two nodes. `weak`: one does not hear the other. `cut`: a fault separates them. */
@@ -94,6 +101,10 @@ export interface RunPosition {
 
 /** Everything on the page, except the chat. */
 export interface Scene {
+  /** The time of values and deaths. It never jumps back, and has nothing to do with the time of day. */
+  readonly now: number
+  readonly table?: TableChanges
+  readonly lines?: readonly LinePart[]
   readonly nodes: readonly SceneNode[]
   readonly links: readonly SceneLink[]
   /** The latest first. */

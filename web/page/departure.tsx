@@ -1,0 +1,29 @@
+// Since when a node is dead, and the button that takes it off the page.
+
+import type { VNode } from 'preact'
+import type { SceneNode } from '../shared/scene.ts'
+import type { PaneProps } from './parts.tsx'
+import { age, dayTime } from './words.ts'
+
+/** Nothing for a living node. */
+export function Departure({
+  viewer,
+  scene,
+  node,
+}: PaneProps & { readonly node: SceneNode | undefined }): VNode | null {
+  if (node?.death === undefined) return null
+  const { at, hasLeft } = node.death
+  return (
+    <p class="departure">
+      <span>
+        {hasLeft ? 'Stopped' : 'Lost'} {age(scene.now - at)} ago, at{' '}
+        {dayTime(at + viewer.clockOffsetMs)}
+      </span>
+      {scene.canAct && (
+        <button type="button" onClick={() => viewer.dismiss(node.id)}>
+          Dismiss
+        </button>
+      )}
+    </p>
+  )
+}

@@ -1,0 +1,122 @@
+// The history of numbers, in bounded memory. The older a part is, the fewer of its points are kept, but peaks and gaps stay.
+
+/** For all series together. A point has 16 bytes. */
+const POINTS_MAX = 1_000_000
+const SERIES_POINTS_MAX = 8_000
+/** Seven days. */
+const KEPT_MS = 604_800_000
+/** All points of the last minute are equally important. */
+const RECENT_MS = 60_000
+
+/** Times and numbers in turn. A number holds until the next point. NaN begins a gap. */
+export interface Series {
+  points: number[]
+}
+
+/** Shares a number of points among all series. */
+export class History {
+  readonly #pointsMax: number
+  /** The first one is thinned next. */
+  readonly #all = new Set<Series>()
+  #count = 0
+
+  constructor(pointsMax: number = POINTS_MAX) {
+    this.#pointsMax = pointsMax
+  }
+
+  add(series: Series, at: number, number: number): void {
+    const { points } = series
+    if (Object.is(points.at(-1) ?? Number.NaN, number)) return
+    points.push(Math.max(at, points.at(-2) ?? at), number)
+    this.#all.add(series)
+    this.#count++
+    if (points.length > 2 * SERIES_POINTS_MAX) this.#thin(series, at, SERIES_POINTS_MAX)
+    for (const next of this.#count > this.#pointsMax ? [...this.#all] : []) {
+      this.#thin(next, at, Math.max(16, this.#pointsMax / this.#all.size))
+      this.#all.delete(next)
+      this.#all.add(next)
+      if (this.#count < 0.99 * this.#pointsMax) break
+    }
+  }
+
+  /** Moves the points of an earlier series before those of another. */
+  prepend(series: Series, earlier: Series): void {
+    const firstAt = series.points[0] ?? Number.POSITIVE_INFINITY
+    const kept = earlier.points.filter((_, index, all) => all[index & ~1]! < firstAt)
+    this.forget(earlier)
+    if (kept.length === 0) return
+    series.points = kept.concat(series.points)
+    this.#all.add(series)
+    this.#count += kept.length / 2
+  }
+
+  forget(series: Series): void {
+    this.#count -= series.points.length / 2
+    this.#all.delete(series)
+    series.points = []
+  }
+
+  /** Leaves a quarter of `countMax` free, so that this is rarely needed. */
+  #thin(series: Series, now: number, countMax: number): void {
+    const before = series.points.length
+    for (let detail = countMax / 16; series.points.length / 2 > 0.75 * countMax; detail /= 1.5) {
+      series.points = thinned(series.points, now, detail)
+    }
+    this.#count -= (before - series.points.length) / 2
+  }
+}
+
+/** Of each span of time, keeps the lowest, the highest and the last point, and a gap. A span lasts about its age divided by `detail`. */
+function thinned(points: readonly number[], now: number, detail: number): number[] {
+  const kept: number[] = []
+  let index = 0
+  while (points[index + 2]! < now - KEPT_MS) index += 2
+  while (index < points.length) {
+    const ageMs = Math.min(KEPT_MS, Math.max(RECENT_MS, now - points[index]!))
+    const spanMs = 2 ** Math.round(Math.log2(ageMs / detail))
+    const endAt = (Math.floor(points[index]! / spanMs) + 1) * spanMs
+    const { low, high, gap, end } = survey(points, index, endAt)
+    for (; index < end; index += 2) {
+      if (index === low || index === high || index === gap || index === end - 2)
+        kept.push(points[index]!, points[index + 1]!)
+    }
+  }
+  return kept
+}
+
+/** The indexes of notable points from `begin` until a time, or -1. */
+function survey(
+  points: readonly number[],
+  begin: number,
+  endAt: number,
+): Record<'low' | 'high' | 'gap' | 'end', number> {
+  let [low, high, gap, end] = [-1, -1, -1, begin]
+  for (; end < points.length && points[end]! < endAt; end += 2) {
+    const number = points[end + 1]!
+    if (Number.isNaN(number)) gap = end
+    else {
+      if (low < 0 || number < points[low + 1]!) low = end
+      if (high < 0 || number > points[high + 1]!) high = end
+    }
+  }
+  return { low, high, gap, end }
+}
+
+/** The numbers of a `LinePart`, for the steps from `first` to `last`. */
+export function sample(
+  { points }: Series,
+  { stepMs, first, last }: Record<'stepMs' | 'first' | 'last', number>,
+): (number | null)[] {
+  const numbers: (number | null)[] = []
+  let index = points.length
+  while (index > 0 && points[index - 2]! >= first * stepMs) index -= 2
+  for (let step = first; step <= last; step++) {
+    const { low, high, end } = survey(points, index, (step + 1) * stepMs)
+    for (const at of low < 0 ? [end - 2, end - 2] : [Math.min(low, high), Math.max(low, high)]) {
+      const number = points[at + 1] ?? Number.NaN
+      numbers.push(Number.isNaN(number) ? null : number)
+    }
+    index = end
+  }
+  return numbers
+}

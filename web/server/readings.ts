@@ -1,0 +1,66 @@
+// Turns a value into texts and numbers for people.
+
+/** An object with more fields also gets a row for the whole. */
+const FIELDS_MAX = 32
+const DEPTH_MAX = 3
+/** A longer list is one text. */
+const ITEMS_MAX = 8
+const FIELD_LENGTH_MAX = 40
+const TEXT_LENGTH_MAX = 120
+const DECIMAL = /^-?(0|[1-9]\d*)(\.\d+)?$/
+const SWITCHES = new Map(Object.entries({ false: 0, true: 1, off: 0, on: 1 }))
+
+/** What a row shows. */
+export interface Reading {
+  readonly text: string
+  readonly number: number | undefined
+}
+
+/** Whether a key or a group belongs to a library of Lyre. */
+export function isInternal(name: string): boolean {
+  return name.startsWith('lyre/')
+}
+
+/** The readings of a value by their paths: '' for a plain value, `.humidity` or `[0]` for a field. */
+export function readingsOf(value: unknown): Map<string, Reading> {
+  const readings = new Map<string, Reading>()
+  if (value === undefined) return readings
+  for (const [path, field] of fieldsOf(value, '', DEPTH_MAX)) {
+    if (readings.size === FIELDS_MAX) return readings.set('', readingOf(value))
+    readings.set(path, readingOf(field))
+  }
+  return readings
+}
+
+function* fieldsOf(value: unknown, path: string, depth: number): Generator<[string, unknown]> {
+  const isList = Array.isArray(value)
+  const hasFields = isList
+    ? value.length <= ITEMS_MAX && value.every((item) => typeof item !== 'string')
+    : typeof value === 'object' && value !== null && !(value instanceof Uint8Array)
+  const fields = hasFields && depth > 0 ? Object.entries(value as object) : []
+  if (fields.length === 0) yield [path, value]
+  for (const [name, field] of fields) {
+    const step = isList ? `[${name}]` : `.${cut(name, FIELD_LENGTH_MAX)}`
+    yield* fieldsOf(field, path + step, depth - 1)
+  }
+}
+
+/** Devices behind a bridge often send numbers and switches as texts. */
+function readingOf(value: unknown): Reading {
+  const text =
+    typeof value === 'string' ? cut(value, TEXT_LENGTH_MAX) : show(value, TEXT_LENGTH_MAX)
+  const isNumber = Number.isFinite(value) || DECIMAL.test(text)
+  return { text, number: isNumber ? Number(text) : SWITCHES.get(text.toLowerCase()) }
+}
+
+/** A value as one text. */
+export function show(value: unknown, lengthMax: number): string {
+  if (value instanceof Uint8Array) return `${value.length} bytes`
+  return cut(JSON.stringify(value), lengthMax)
+}
+
+/** The beginning of a text. */
+export function cut(long: string, lengthMax: number): string {
+  // A slice would keep the whole text in memory.
+  return long.length > lengthMax ? [...long.slice(0, lengthMax), '…'].join('') : long
+}

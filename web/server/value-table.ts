@@ -1,0 +1,234 @@
+// The last values of all nodes with their history, and what a tab lacks of them.
+
+import {
+  type LinePart,
+  type LineQuery,
+  STEPS_MAX,
+  TABLE_START,
+  type TableChanges,
+  type TableCursor,
+  type ValueRow,
+} from '../shared/values.ts'
+import { History, type Series, sample } from './history.ts'
+import { type Reading, readingsOf } from './readings.ts'
+
+const ROWS_MAX = 20_000
+/** One node cannot fill the table. */
+const NODE_ROWS_MAX = 2_000
+/** How many deleted values keep their history, in case they are set again. */
+const HIDDEN_MAX = 2_000
+const REMOVALS_MAX = 10_000
+/** The rest of a long reply waits for the next query. */
+const REPLY_LENGTH_MAX = 200_000
+const REPLY_NUMBERS_MAX = 30_000
+
+interface Entry extends Series {
+  owner: Owner
+  readonly key: string
+  readonly path: string
+  reading: Reading
+  setAt: number
+  /** 0 while it is hidden. */
+  id: number
+  version: number
+  /** It was among the last values of the node that its owner has replaced. */
+  isInherited: boolean
+}
+
+interface Owner {
+  readonly node: string
+  /** By key and path. */
+  readonly entries: Map<string, Map<string, Entry>>
+  rowCount: number
+}
+
+/** A value that a node has set, or deleted. */
+export interface ValueNews {
+  readonly key: string
+  readonly value: unknown
+  readonly ageMs: number
+}
+
+/** A row for each value of each node, until forget(). */
+export class ValueTable {
+  readonly #history = new History()
+  readonly #owners = new Map<string, Owner>()
+  /** In the order of their ids. */
+  readonly #rows = new Map<number, Entry>()
+  readonly #hidden = new Set<Entry>()
+  readonly #removed: number[] = []
+  #removals = 0
+  #lastId = 0
+  #version = 0
+
+  get isFull(): boolean {
+    return this.#rows.size >= ROWS_MAX
+  }
+
+  set(node: string, { key, value, ageMs }: ValueNews, now: number): void {
+    const owner = this.#ownerOf(node)
+    const readings = readingsOf(value)
+    for (const entry of owner.entries.get(key)?.values() ?? []) {
+      if (readings.has(entry.path)) continue
+      this.#history.add(entry, now, Number.NaN)
+      this.#hide(entry)
+    }
+    for (const [path, reading] of readings) {
+      const known = owner.entries.get(key)?.get(path)
+      if (!known?.id && (this.isFull || owner.rowCount >= NODE_ROWS_MAX)) continue
+      const setAt = Math.round(now - ageMs)
+      const entry =
+        known ??
+        adopt({
+          owner,
+          key,
+          path,
+          reading,
+          setAt,
+          points: [],
+          id: 0,
+          version: 0,
+          isInherited: false,
+        })
+      Object.assign(entry, { reading, setAt, isInherited: false })
+      // An old value that arrives again must not cover the time in which its node was away.
+      this.#history.add(entry, known ? now : setAt, reading.number ?? Number.NaN)
+      this.#show(entry)
+    }
+    this.#trim()
+  }
+
+  /** A node is gone. Its rows stay, and its lines end. If it had no time to set values, those of its predecessor return. */
+  end(node: string, at: number): void {
+    const isEmpty = !this.#owners.get(node)?.rowCount
+    for (const entry of this.#entriesOf(node)) {
+      this.#history.add(entry, at, Number.NaN)
+      if (isEmpty && entry.isInherited && !this.isFull) this.#show(entry)
+    }
+  }
+
+  /** A node takes the place of one that has ended, and continues its lines. Both may have the same id. */
+  inherit(node: string, former: string): void {
+    const entries = this.#entriesOf(former)
+    this.#owners.delete(former)
+    const owner = this.#ownerOf(node)
+    for (const entry of entries) {
+      entry.isInherited = entry.id !== 0
+      this.#hide(entry)
+      const heir = owner.entries.get(entry.key)?.get(entry.path)
+      if (heir === undefined) {
+        adopt(Object.assign(entry, { owner }))
+        continue
+      }
+      this.#history.prepend(heir, entry)
+      this.#hidden.delete(entry)
+      if (heir.id === 0) continue
+      // The new id makes tabs ask for the longer history.
+      this.#hide(heir)
+      this.#show(heir)
+    }
+    this.#trim()
+  }
+
+  forget(node: string): void {
+    for (const entry of this.#entriesOf(node)) this.#drop(entry)
+    this.#owners.delete(node)
+  }
+
+  rowsOf(node: string): ValueRow[] {
+    return this.#entriesOf(node).flatMap((entry) => (entry.id === 0 ? [] : rowOf(entry)))
+  }
+
+  changes(given: TableCursor): TableChanges {
+    const missed = this.#removals - given.removals
+    const isReset = missed < 0 || missed > this.#removed.length
+    const { version, passVersion, nextId } = isReset ? TABLE_START : given
+    const isEmpty = version === 0 && nextId === 0
+    const begun = nextId === 0 ? this.#version : passVersion
+    const cursor = { version: begun, passVersion: 0, nextId: 0, removals: this.#removals }
+    const rows: ValueRow[] = []
+    let length = 0
+    for (const entry of version === this.#version ? [] : this.#rows.values()) {
+      if (entry.id < nextId || entry.version <= version) continue
+      if (length > REPLY_LENGTH_MAX) {
+        Object.assign(cursor, { version, passVersion: begun, nextId: entry.id })
+        break
+      }
+      const row = rowOf(entry)
+      length += 100 + row.key.length + row.text.length
+      rows.push(row)
+    }
+    const removed = isEmpty ? [] : this.#removed.slice(this.#removed.length - missed)
+    const isFull =
+      this.isFull || [...this.#owners.values()].some(({ rowCount }) => rowCount >= NODE_ROWS_MAX)
+    return { isReset, removed, rows, cursor, isFull }
+  }
+
+  lines(queries: readonly LineQuery[], now: number): LinePart[] {
+    const parts: LinePart[] = []
+    let count = 0
+    for (const [id, stepMs, wanted] of queries) {
+      const entry = this.#rows.get(id)
+      if (entry === undefined || count > REPLY_NUMBERS_MAX) continue
+      const last = Math.floor(now / stepMs)
+      const first = Math.max(wanted, last - STEPS_MAX)
+      const numbers = sample(entry, { stepMs, first, last })
+      count += numbers.length
+      parts.push([id, stepMs, first, numbers])
+    }
+    return parts
+  }
+
+  #ownerOf(node: string): Owner {
+    const owner = this.#owners.get(node) ?? { node, entries: new Map(), rowCount: 0 }
+    this.#owners.set(node, owner)
+    return owner
+  }
+
+  #entriesOf(node: string): Entry[] {
+    const keys = this.#owners.get(node)?.entries.values() ?? []
+    return [...keys].flatMap((paths) => [...paths.values()])
+  }
+
+  #show(entry: Entry): void {
+    entry.version = ++this.#version
+    if (entry.id !== 0) return
+    entry.id = ++this.#lastId
+    entry.owner.rowCount++
+    this.#rows.set(entry.id, entry)
+    this.#hidden.delete(entry)
+  }
+
+  #hide(entry: Entry): void {
+    if (!this.#rows.delete(entry.id)) return
+    this.#removals++
+    if (this.#removed.push(entry.id) > REMOVALS_MAX) this.#removed.splice(0, REMOVALS_MAX / 2)
+    entry.id = 0
+    entry.owner.rowCount--
+    this.#hidden.add(entry)
+  }
+
+  #trim(): void {
+    while (this.#hidden.size > HIDDEN_MAX) this.#drop(this.#hidden.values().next().value as Entry)
+  }
+
+  #drop(entry: Entry): void {
+    const { owner, key, path } = entry
+    this.#hide(entry)
+    this.#hidden.delete(entry)
+    this.#history.forget(entry)
+    owner.entries.get(key)?.delete(path)
+    if (owner.entries.get(key)?.size === 0) owner.entries.delete(key)
+  }
+}
+
+/** Lists an entry with its owner. */
+function adopt(entry: Entry): Entry {
+  const { owner, key, path } = entry
+  owner.entries.set(key, (owner.entries.get(key) ?? new Map<string, Entry>()).set(path, entry))
+  return entry
+}
+
+function rowOf({ id, owner, key, path, reading, setAt }: Entry): ValueRow {
+  return { id, node: owner.node, key: key + path, ...reading, setAt }
+}

@@ -1,0 +1,51 @@
+// How the table of values and their history travel to a tab. Times are on the clock of `Scene.now`.
+
+/** A value, or one field of an object. */
+export interface ValueRow {
+  readonly id: number
+  /** The id of its node in the scene. */
+  readonly node: string
+  /** The key, and the path of the field: `climate.humidity`. */
+  readonly key: string
+  readonly text: string
+  /** Missing if the value cannot be plotted. */
+  readonly number?: number | undefined
+  readonly setAt: number
+}
+
+/** How much of the table a tab has. The server goes through all rows by their ids, again and again, and sends those that changed. */
+export interface TableCursor {
+  /** The tab has all changes up to this version. */
+  readonly version: number
+  /** The version at which the present pass began. */
+  readonly passVersion: number
+  /** The pass goes on with this row. 0: a new pass begins. */
+  readonly nextId: number
+  /** How many removals the tab has. */
+  readonly removals: number
+}
+
+/** The cursor of a tab that has no rows. */
+export const TABLE_START: TableCursor = { version: 0, passVersion: 0, nextId: 0, removals: 0 }
+
+/** What has changed since a cursor. */
+export interface TableChanges {
+  /** The tab was away for long, and has to forget its rows first. */
+  readonly isReset: boolean
+  readonly removed: readonly number[]
+  readonly rows: readonly ValueRow[]
+  readonly cursor: TableCursor
+  /** Whether the server leaves out values, because there are too many. */
+  readonly isFull: boolean
+}
+
+/** The most steps of a line. */
+export const STEPS_MAX = 400
+/** The most lines in one query. */
+export const LINES_MAX = 1_024
+
+/** Asks for the history of a row, from step `first` until now. Step n begins at n times `stepMs`. */
+export type LineQuery = readonly [row: number, stepMs: number, first: number]
+
+/** Two numbers for each step: its lowest and its highest, in the order of time. Null: there was no value. */
+export type LinePart = readonly [...LineQuery, numbers: readonly (number | null)[]]
