@@ -31,6 +31,7 @@ const BENCHMARKS = new Map<string, Benchmark>(
       takes: '[CASE...]',
       command: [join(ROOT, 'test/network/run'), process.execPath],
     },
+    loss: { about: 'how lost packets delay whispers in the simulator' },
     mqtt: { about: 'the bridge, with mosquitto', takes: OPTIONS, program: 'bridge' },
     web: { about: 'the frames of the page with 200 nodes', takes: '[PATH OF CHROMIUM]' },
     sim: {
@@ -46,7 +47,7 @@ const BENCHMARKS = new Map<string, Benchmark>(
     values: { about: 'live values of 100 nodes' },
     wifi: {
       about: 'the load of many nodes on a simulated WiFi, and how many fit',
-      takes: '[figures] [table]',
+      takes: '[figures] [start] [table]',
       command: [process.execPath, '--max-old-space-size=4096'],
     },
   }),

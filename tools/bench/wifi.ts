@@ -1,6 +1,7 @@
 /**
- * Many nodes on one simulated access point: `npm run bench -- wifi`. `figures` prints the load of idle nodes and of sensors, and
- * `table` the table of docs/guide/wifi.md. Everything runs in virtual time, so the results are the same on each machine.
+ * Many nodes on one simulated access point: `npm run bench -- wifi`. `figures` prints the load of idle nodes and of sensors,
+ * `start` how soon nodes meet that start at once, and `table` the table of docs/guide/wifi.md.
+ * Everything runs in virtual time, so the results are the same on each machine.
  */
 
 import { execFile } from 'node:child_process'
@@ -15,13 +16,14 @@ const NODES = 100
 const SETTLE_MS = 30_000
 const IDLE_MS = 60_000
 const SENSING_MS = 600_000
+const MEETING_MAX_MS = 600_000
 const PROMPT_MS = 500
 const PROGRAMS = {
   idle: 'idle nodes',
   sensor: 'sensors: one value each 10 s, and two displays',
   chat: 'chat: each shouts 100 bytes to all, every 30 s',
 }
-const PARTS = { figures: printFigures, table: printTable }
+const PARTS = { figures: printFigures, start: printStart, table: printTable }
 
 /** Starts nodes one after the other, and lets them settle. @param connectMs the time for each new pair, so that the air is not jammed. */
 async function startAll(
@@ -107,6 +109,18 @@ async function printFigures(): Promise<void> {
   console.log(`${NODES} sensors on 802.11g: ${await measureSensors('g')}`)
 }
 
+async function printStart(): Promise<void> {
+  for (const count of [NODES / 2, NODES]) {
+    const simulation = new Simulation({ seed: 1, wifi: 'g' })
+    const lyres = create(simulation, count)
+    for (const lyre of lyres) await lyre.start()
+    const met = Promise.all(lyres.map((lyre) => lyre.waitForPeers(count - 1)))
+    await simulation.runUntil(met, { timeoutMs: MEETING_MAX_MS })
+    const seconds = Math.round(simulation.now / 1_000)
+    console.log(`${count} idle nodes that start at once on 802.11g have met after ${seconds} s`)
+  }
+}
+
 async function printTable(): Promise<void> {
   console.log('| Program | 802.11g | 802.11n |\n|---|---|---|')
   for (const [name, about] of Object.entries(PROGRAMS)) {
@@ -134,7 +148,7 @@ function percent(share: number): string {
 const words = process.argv.slice(2)
 const unknown = words.find((word) => !Object.hasOwn(PARTS, word))
 if (unknown !== undefined) {
-  console.error(`there is no part ${unknown}; there are ${Object.keys(PARTS).join(' and ')}`)
+  console.error(`there is no part ${unknown}; there are ${Object.keys(PARTS).join(', ')}`)
   process.exit(2)
 }
 for (const [name, print] of Object.entries(PARTS)) {
