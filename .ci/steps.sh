@@ -5,10 +5,12 @@ log=$temporary/log
 times=$temporary/times
 files=$temporary/files
 failures=$temporary/failures
-touch "$times" "$files" "$failures"
-passed=0
-failed=0
-running=
+# Steps in the background count too, so these are files: one number a line.
+passed=$temporary/passed
+failed=$temporary/failed
+touch "$times" "$files" "$failures" "$passed" "$failed"
+priority=()
+background=()
 
 # step SECONDS COMMAND...: runs a command without counting it. The time limit ends a step that hangs, and all that it started.
 # Its output goes through a file, because a pipe would also wait for whatever a broken step left running.
@@ -16,23 +18,65 @@ step() {
   local seconds=$1 status=0 begun=$SECONDS
   shift
   echo "== ${*:1:12}${13:+ ...}"
-  timeout --kill-after=10 "$seconds" "$@" </dev/null >"$log" 2>&1 &
-  running=$!
-  wait "$running" || status=$?
-  running=
+  "${priority[@]}" timeout --kill-after=10 "$seconds" "$@" </dev/null >"$log" 2>&1 &
+  wait $! || status=$?
   cat "$log"
-  printf '%5d s  %s: %.120s\n' $((SECONDS - begun)) "$stage" "$*" >>"$times"
+  note_time "$begun" "$*"
   return "$status"
 }
 
-# Ends the step that runs. Ctrl-C does not reach it, because timeout gives it a process group of its own.
-end_step() {
-  if [ -n "$running" ]; then kill "$running" && wait "$running"; fi
+# Ends the steps that run or wait. Ctrl-C does not reach them, because timeout gives each a process group of its own.
+end_steps() {
+  jobs -pr | xargs --no-run-if-empty kill 2>/dev/null
+  wait
+}
+
+# in_turn QUEUE COMMAND...: runs a function of these scripts in the background, while no other one of that queue runs.
+# catch_up prints its output.
+in_turn() {
+  local queue=$temporary/$1.lock folder
+  shift
+  folder=$(mktemp -d -p "$temporary")
+  background+=("$folder")
+  (
+    trap end_steps EXIT
+    log=$folder/log
+    flock 9
+    # Otherwise a process that a step leaves behind would keep the lock.
+    "$@" 9>&-
+    touch "$folder/done"
+  ) 9>"$queue" >"$folder/output" 2>&1 &
+}
+
+# meanwhile plain|tests ...: runs that step beside the following ones, on the processor time that they leave. It may get none for
+# minutes, so it needs a long time limit and must not depend on real time. It must not write what other steps use.
+meanwhile() {
+  # The limit of processor time ends an endless loop sooner.
+  local priority=(.ci/idle prlimit --cpu=240)
+  in_turn idle "$@"
+}
+
+# Waits for all steps in the background, and prints their output.
+catch_up() {
+  local folder begun=$SECONDS
+  if [ ${#background[@]} -eq 0 ]; then return; fi
+  wait
+  note_time "$begun" "waiting for the steps in the background"
+  for folder in "${background[@]}"; do
+    tee "$log" <"$folder/output"
+    [ -f "$folder/done" ] || fail 1 "a step in the background was ended before it was counted"
+  done
+  background=()
+}
+
+# note_time BEGUN TEXT: keeps a line for the summary.
+note_time() {
+  printf '%5d s  %s: %.120s\n' $((SECONDS - $1)) "$stage${priority:+, meanwhile}" "$2" >>"$times"
 }
 
 # fail COUNT COMMAND...: counts failures of the last step, and keeps tap's failed assertions, or else the end of the output.
 fail() {
-  failed=$((failed + $1))
+  echo "$1" >>"$failed"
   shift
   {
     echo "== FAILED in $stage: $*"
@@ -43,7 +87,7 @@ fail() {
 
 # plain SECONDS COMMAND...: a step that passes or fails as a whole.
 plain() {
-  if step "$@"; then passed=$((passed + 1)); else fail 1 "${@:2}"; fi
+  if step "$@"; then echo 1 >>"$passed"; else fail 1 "${@:2}"; fi
 }
 
 # count NAME: the number after NAME in tap's closing line, '# { total: 9, pass: 7, fail: 1, skip: 1 }'.
@@ -64,7 +108,7 @@ tests() {
   if [ "$wrong" -eq 0 ] && { [ "$status" -ne 0 ] || [ "$(count pass)" -eq 0 ]; }; then wrong=1; fi
   sed -nE -e 's/^(not )?ok [0-9]+ - ([^ ]+\.test\.ts) # time=([0-9]+).*/\3 ms  \2/p' \
     -e 's/^ *# ([^ ]+\.test\.ts) took ([0-9]+) ms.*/\2 ms  \1/p' "$log" | grep -v ' test/suites/' >>"$files"
-  passed=$((passed + $(count pass)))
+  count pass >>"$passed"
   if [ "$wrong" -ne 0 ]; then fail "$wrong" "${@:2}"; fi
 }
 
@@ -72,18 +116,28 @@ tests() {
 # shellcheck disable=SC2034
 tap=(npx tap --disable-coverage --reporter=tap)
 
+# The command for one test file with `meanwhile`. Two runs of tap would remove each other's files in .tap/.
+# shellcheck disable=SC2034
+one_file=(env TAP_TYPE_STRIP_ONLY=1 node --import=tsx)
+
 # skipped TEXT: says what was not checked, now and in the summary.
 skipped() {
   echo "== skipped in $stage: $1" | tee -a "$failures" >&2
 }
 
+# sum FILE: adds up its lines.
+sum() {
+  awk '{ sum += $1 } END { print sum + 0 }' "$1"
+}
+
 # Prints the end of the run, and fails if a step did.
 summary() {
+  catch_up
   if [ -s "$files" ]; then
     echo "== The slowest test files"
     sort -rn "$files" | head -n 15
   fi
   cat "$times" "$failures"
-  echo "$passed passed, $failed failed"
-  [ "$failed" -eq 0 ]
+  echo "$(sum "$passed") passed, $(sum "$failed") failed"
+  [ "$(sum "$failed")" -eq 0 ]
 }

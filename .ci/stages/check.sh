@@ -2,14 +2,14 @@
 # Types, the linter, the report and the reference of the API, and the workflow with the scripts that it calls.
 
 plain 300 npm run check
-plain 120 npm run api -- --check
-plain 120 npm run docs
+meanwhile plain 1200 npm run api -- --check
+meanwhile plain 1200 npm run docs
 
 if command -v micromamba >/dev/null; then
   linters=$temporary/linters
   plain 300 micromamba create --yes --quiet --prefix "$linters" --override-channels --channel conda-forge actionlint shellcheck
   plain 60 "$linters/bin/actionlint" -shellcheck "$linters/bin/shellcheck"
-  plain 60 "$linters/bin/shellcheck" --severity=warning .ci/run .ci/*.sh .ci/stages/*.sh test/network/run
+  plain 60 "$linters/bin/shellcheck" --severity=warning .ci/run .ci/idle .ci/*.sh .ci/stages/*.sh test/network/run
 else
   skipped "actionlint and shellcheck, because micromamba is missing"
 fi

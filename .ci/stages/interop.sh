@@ -4,5 +4,5 @@
 # The tests compile a hub and a client of czmq.
 debian gcc pkg-config libczmq-dev
 npm_packages test/interop
-plain 120 npx tsc -p test/interop
+meanwhile plain 1200 npx tsc -p test/interop
 tests no-skips 900 "${tap[@]}" test/interop/*.test.ts

@@ -3,10 +3,15 @@
 
 npm_packages test/package
 use_other_nodes
+use_tarball
 # These packages contain the binaries; `bun` and `deno` only choose one.
 deno=$(npm_binary @deno/linux-x64-glibc 2 deno)
 runtimes=$(
   runtime Bun "$(npm_binary @oven/bun-linux-x64 1 bun)"
   runtime Deno "${deno:+$deno run --allow-all}"
 )
-tests no-skips 900 env LYRE_OTHER_RUNTIMES="$runtimes" "${tap[@]}" test/package/*.test.ts
+# These files compile and install, and start no nodes.
+patient=(test/package/{contents,install,types}.test.ts)
+mapfile -t others < <(printf '%s\n' test/package/*.test.ts "${patient[@]}" | sort | uniq --unique)
+tests no-skips 900 env LYRE_OTHER_RUNTIMES="$runtimes" "${tap[@]}" "${others[@]}"
+for file in "${patient[@]}"; do meanwhile tests no-skips 1200 "${one_file[@]}" "$file"; done

@@ -6,7 +6,6 @@ kinds=()
 for workload in book flap flashcrowd rolling sleepers roam soak hostile sealed; do
   for fidelity in wire message; do
     kinds+=("$workload $fidelity")
-    plain 120 "${sim[@]}" --workload "$workload" --fidelity "$fidelity" --seeds 1..3 --nodes 8 --minutes 4
   done
 done
 
@@ -16,4 +15,9 @@ for offset in 0 5; do
   read -r workload fidelity <<<"${kinds[$(((fresh + offset) % ${#kinds[@]}))]}"
   step 120 "${sim[@]}" --workload "$workload" --fidelity "$fidelity" --seeds "$fresh..$((fresh + 9999))" --budget 10s --minutes 6 ||
     echo "== a fresh seed failed: add it to test/sim/seeds.ts, with its options"
+done
+
+for kind in "${kinds[@]}"; do
+  read -r workload fidelity <<<"$kind"
+  meanwhile plain 1200 "${sim[@]}" --workload "$workload" --fidelity "$fidelity" --seeds 1..3 --nodes 8 --minutes 4
 done
