@@ -11,11 +11,12 @@ const PACKAGES_COUNT = 7
 const PROMISE = 'seven packages'
 const ALLOWED = [
   /^(package\.json|README\.md|CHANGELOG\.md|SECURITY\.md|LICENSE)$/,
-  /^docs\/recording\.svg$/,
+  /^docs\/(recording\.svg|page\.png)$/,
   /^(docs\/guide|protocol\/[a-z]+)\/[a-z0-9-]+\.md$/,
   /^cli\/verbs\/chat\/earlier\.md$/,
   /^docs\/monitoring\/[a-z]+\.(json|yml)$/,
   /^examples\/[a-z-]+\.(ts|scenario\.ts|service|html)$/,
+  /^examples\/greenhouse\/[a-z@.-]+\.(mjs|service|sh)$/,
   /^(cli|protocol|sim|src|web\/(client|server|shared))\/([a-z]+\/){0,3}[a-z-]+(\.d)?\.ts$/,
   /^dist\/(chunks|src|protocol|sim|web)\/([a-z]+\/){0,3}[a-z\d-]+\.(m?js|d\.m?ts)(\.map)?$/,
   /^dist\/(package\.json|licences\.txt)$/,

@@ -13,8 +13,8 @@ import type { Test } from 'tap'
 
 /** The root of the checkout. */
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
-/** Long enough for an emulated processor on a busy machine. */
-export const TIMEOUT_MS = 600_000
+/** Long enough for an emulated processor on a busy machine, and for the files that CI runs at the lowest priority. */
+export const TIMEOUT_MS = 1_200_000
 
 /** The output of conversation.cjs. */
 export const SPOKEN = '{"said":["hello","hello yourself"],"mdns":true,"error":true}'
@@ -54,8 +54,10 @@ export async function succeed(
   return stdout
 }
 
-/** Packs the build. @returns the path of the tarball. */
+/** Packs the build, unless `.ci/run` has done so and set `LYRE_TARBALL`. @returns the path of the tarball. */
 export async function pack(t: Pick<Test, 'teardown'>): Promise<string> {
+  const { LYRE_TARBALL } = process.env
+  if (LYRE_TARBALL) return LYRE_TARBALL
   const folder = temporaryFolder(t)
   const args = ['pack', '--ignore-scripts', '--json', '--pack-destination', folder]
   // npm 12 prints the name of the package first.

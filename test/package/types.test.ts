@@ -220,6 +220,7 @@ t.test('AbortSignal has the type of DOM or of @types/node', async (t) => {
 })
 
 t.test('each value that require() returns has a type', async (t) => {
+  const programs: Record<string, string> = {}
   for (const entry of [
     'lyre',
     'lyre/protocol',
@@ -236,13 +237,13 @@ t.test('each value that require() returns has a type', async (t) => {
     t.ok(names.length > 0)
     const program = `import { ${names.join(', ')} } from '${entry}'
       export const values = [${names.join(', ')}]`
-    write(project, { 'all.cts': program, 'all.mts': program })
-    const { stdout } = await compile(TYPESCRIPT, { ...BARE, module: 'node16' }, [
-      'all.cts',
-      'all.mts',
-    ])
-    t.equal(stdout, '', entry)
+    for (const extension of ['cts', 'mts']) programs[`all/${entry}.${extension}`] = program
   }
+  write(project, programs)
+  t.same(await compile(TYPESCRIPT, { ...BARE, module: 'node16' }, Object.keys(programs)), {
+    code: 0,
+    stdout: '',
+  })
 })
 
 t.test('a page gets the types of /lyre.js as the guide says', async (t) => {
