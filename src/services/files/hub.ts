@@ -173,6 +173,17 @@ export class FilesHub {
     return this.#holdings.get(key)?.value
   }
 
+  /** The pieces that this node has of a version. */
+  holding(key: string, id: OfferId): Holding | undefined {
+    const holding = this.#holdings.get(key)
+    return holding?.value.id === id ? holding : undefined
+  }
+
+  /** The keys of all offers that this node has pieces of. */
+  ownKeys(): string[] {
+    return [...this.#holdings.keys()]
+  }
+
   /** The latest version that a peer has. */
   newest(key: string): OfferValue | undefined {
     return newestOf([...(this.#holders.get(key)?.values() ?? [])].map(({ value }) => value))

@@ -9,7 +9,7 @@ import { type PublishOptions, Share } from './share.ts'
 import { createStore, type FileStore } from './store.ts'
 import type { UpdateOptions } from './updates/options.ts'
 import { Updates } from './updates/updates.ts'
-import { watchOffers } from './watch.ts'
+import { findOffers, watchOffers } from './watch.ts'
 
 export type { Attributes, FileEntry, LeftOutEntry } from '../../../protocol/files/files.ts'
 export type { FailedEntry, FleetState } from '../../../protocol/files/fleet.ts'
@@ -49,6 +49,14 @@ export function offers(
   handler: (offer: Offer) => unknown,
 ): { close(): void } {
   return watchOffers(storeOf(lyre), lyre, group, handler)
+}
+
+/**
+ * The latest version of each offer in the groups that this node is in, also of its own. It joins no group. As with `lyre.values()`,
+ * the offers of peers arrive a moment after the first call: make it before start().
+ */
+export function listOffers(lyre: Lyre): Offer[] {
+  return findOffers(storeOf(lyre), lyre)
 }
 
 /**

@@ -13,7 +13,7 @@ import {
   seriesOf,
 } from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
-import { manifestPiece } from '../../../protocol/files/piece-table.ts'
+import { manifestPiece, PieceTable } from '../../../protocol/files/piece-table.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { onAbort } from '../../base/signals.ts'
 import { checkSignal } from '../../base/waiters.ts'
@@ -21,8 +21,10 @@ import { TimeoutError, UsageError } from '../../errors.ts'
 import { IncompleteFetchError, OfferEndedError, TooLargeError } from './errors.ts'
 import { Fetch, type FetchProgress } from './fetch.ts'
 import { fleetOf } from './fleet.ts'
+import { type FleetMember, FleetView } from './fleet-view.ts'
 import type { FilesHub } from './hub.ts'
 import { explain, problemOf } from './problems.ts'
+import { onceGone, readBatch } from './reading.ts'
 import type { FileStore } from './store.ts'
 
 /** 16 GiB. */
@@ -90,7 +92,7 @@ export class Offer {
   #manifest: { readonly encoded: Uint8Array; readonly decoded: Manifest } | undefined
   #fetched: Fetch | undefined
 
-  /** Use offers(). */
+  /** Use offers() or listOffers(). */
   constructor(disk: FileStore, hub: FilesHub, { key, value }: { key: string; value: OfferValue }) {
     this.id = value.id
     this.group = groupOfOffer(key) ?? ''
@@ -118,6 +120,19 @@ export class Offer {
     )
   }
 
+  /**
+   * The peers that are here and have begun to fetch any version, and how far each is with this one. Their failures and trials are known
+   * from the first listOffers() on. `lacks` is empty, because only the publisher knows it.
+   */
+  get fleet(): FleetMember[] {
+    const { id, name, group } = this
+    const key = this.#key
+    const holders = this.#hub.holders(key, id).map(({ peer, value: { held, pieces, full } }) => {
+      return { peer, progress: pieces === 0 ? 1 : held / pieces, isDiskFull: full, lacks: [] }
+    })
+    return new FleetView(this.#hub, () => ({ key, id, name, group, holders })).list()
+  }
+
   /** What the publisher could not offer, and why. It is empty until list() or fetch() has got the list of files. */
   get leftOut(): readonly LeftOutEntry[] {
     return this.#manifest?.decoded.leftOut ?? []
@@ -133,11 +148,61 @@ export class Offer {
   }
 
   /**
+   * The content of one file, in verified pieces of up to 1 MiB, as fast as the loop takes them. Nothing is written to the disk, and
+   * the publisher does not count this node in its fleet.
+   * @param name as list() has it.
+   * @throws UsageError if there is no such file; OfferEndedError if there is a newer version, or no peer has this one any more; the
+   * signal's reason; TimeoutError if the node stops.
+   */
+  async *read(
+    name: string,
+    { signal }: { readonly signal?: AbortSignal | undefined } = {},
+  ): AsyncGenerator<Uint8Array, void, undefined> {
+    checkSignal(signal)
+    const source = { hub: this.#hub, hash: this.#disk.hash, key: this.#key, version: this.#version }
+    const ending = new AbortController()
+    const ends = [
+      onAbort(signal, () => ending.abort(signal?.reason)),
+      onceGone(source, (error) => ending.abort(error)),
+    ]
+    try {
+      const manifest = await this.#list(ending.signal)
+      const file = manifest.files.findIndex((entry) => entry.name === name)
+      if (file < 0) throw new UsageError(`${this.name} has no file ${name}`)
+      const pieces = new PieceTable(manifest)
+      const [first, end] = pieces.rangeOf(file)
+      const begin = (piece: number): Promise<Uint8Array[]> => {
+        const batch = this.#untilAborted(ending.signal, (signal) =>
+          readBatch({ ...source, pieces }, [piece, end], signal),
+        )
+        // It may fail while the loop is busy with the former batch, or after the loop has ended.
+        batch.catch(() => {})
+        return batch
+      }
+      for (let piece = first, next = begin(piece); piece < end; ) {
+        const batch = await next
+        piece += batch.length
+        next = begin(piece)
+        for (const bytes of batch) {
+          signal?.throwIfAborted()
+          yield bytes
+        }
+      }
+    } finally {
+      ending.abort()
+      for (const end of ends) end()
+    }
+  }
+
+  /**
    * Fetches all files, from all peers that have them. Then this node serves them to others, until it stops or has fetched 64 later offers.
    * @throws IncompleteFetchError if entries are in the way or cannot be written; UsageError if the folder is forbidden, or the offer is too large or unsafe; OfferEndedError if there is a newer version; the signal's
    * reason; TimeoutError if the node stops.
    */
   async fetch(options: FetchOptions): Promise<FetchedFile[]> {
+    if (this.#hub.holding(this.#key, this.id)?.value.source) {
+      throw new UsageError(`this node publishes ${this.name} itself, so it cannot fetch it`)
+    }
     const fetched = await this.#fetchInTurn(options, options.to)
     fleetOf(this.#hub.lyre).say(this.#key, { state: 'done', id: this.id })
     return fetched
@@ -239,7 +304,7 @@ export class Offer {
 
   async #load(signal: AbortSignal) {
     if (this.#manifest !== undefined) return this.#manifest
-    let encoded = new Uint8Array()
+    let encoded = this.#hub.holding(this.#key, this.id)?.manifest ?? new Uint8Array()
     const options = {
       id: this.id,
       isManifest: true,
@@ -250,7 +315,9 @@ export class Offer {
         encoded = new Uint8Array(bytes)
       },
     }
-    await this.#hub.fetch(this.#key, { version: this.#version, signal }, options)
+    if (encoded.length === 0) {
+      await this.#hub.fetch(this.#key, { version: this.#version, signal }, options)
+    }
     const decoded = decodeManifest(encoded)
     checkSizes(decoded, this)
     this.#manifest = { encoded, decoded }

@@ -1,7 +1,8 @@
-// Calls a handler for each offer in a group.
+// Finds offers: calls a handler for each one in a group, or lists those of all groups.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
-import { groupOfOffer, isNewer, type OfferId } from '../../../protocol/files/files.ts'
+import { groupOfOffer, isNewer, newestOf, type OfferId } from '../../../protocol/files/files.ts'
+import { FLEET_WISH } from '../../../protocol/files/fleet.ts'
 import { TimeoutError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import { OfferEndedError } from './errors.ts'
@@ -10,6 +11,19 @@ import { Offer } from './offer.ts'
 import type { FileStore } from './store.ts'
 
 const KNOWN_MAX = 16_384
+
+const listers = new WeakSet<Lyre>()
+
+/** As listOffers(), with the files on `disk`. */
+export function findOffers(disk: FileStore, lyre: Lyre): Offer[] {
+  const hub = filesOf(lyre)
+  if (!listers.has(lyre)) lyre.want(FLEET_WISH)
+  listers.add(lyre)
+  return [...new Set([...hub.keys(), ...hub.ownKeys()])].flatMap((key) => {
+    const value = newestOf([hub.newest(key) ?? [], hub.own(key) ?? []].flat())
+    return value === undefined ? [] : new Offer(disk, hub, { key, value })
+  })
+}
 
 /** As offers(), with the files on `disk`. */
 export function watchOffers(
