@@ -3,7 +3,8 @@
 import { Fragment, type VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { membersOf, type SceneNode } from '../shared/scene.ts'
-import { Dot, IconButton, type PaneProps, Scroller } from './parts.tsx'
+import { operatorOf } from './operations/operator.ts'
+import { Dot, Icon, IconButton, type PaneProps, Scroller } from './parts.tsx'
 import { CONDITIONS, inOrder, label, plain } from './words.ts'
 
 /** A longer list gets a search field. */
@@ -20,7 +21,7 @@ export function NodesPane(props: PaneProps): VNode {
   }, [chosen])
   // In a real network, the nodes that need attention come first.
   const rank = ({ condition }: SceneNode): number =>
-    Number(scene.run !== null || condition === 'here' || condition === 'gone')
+    Number(scene.run !== null || condition === 'here')
   const nodes = membersOf(scene.nodes, viewer.group)
     .filter(({ name }) => name.toLowerCase().includes(search.toLowerCase()))
     .sort((one, other) => rank(one) - rank(other) || inOrder(one.name, other.name))
@@ -99,6 +100,13 @@ function Details({ viewer, chat, scene }: PaneProps): VNode {
     viewer.change({ pane: 'chat' })
     requestAnimationFrame(() => document.querySelector<HTMLElement>('.chat input')?.focus())
   }
+  const operate = (service: string): void => {
+    const operator = operatorOf(viewer)
+    operator.form.chooseService(service, { uuid: id, name: name.current })
+    operator.goTo('services')
+    viewer.change({ pane: 'operate' })
+  }
+  const canCall = scene.canAct && condition !== 'gone'
   return (
     <>
       <div class="title">
@@ -127,9 +135,19 @@ function Details({ viewer, chat, scene }: PaneProps): VNode {
               <h3>{heading}</h3>
               {rows.every(([, text]) => text === '') ? (
                 <ul>
-                  {rows.map(([key]) => (
-                    <li key={key}>{label(key, 255)}</li>
-                  ))}
+                  {rows.map(([key]) =>
+                    heading === 'Services' && canCall ? (
+                      <li key={key} class="callable">
+                        <button type="button" onClick={() => operate(key)}>
+                          <Icon name="play" />
+                          <span class="spoken">Call </span>
+                          {label(key, 255)}
+                        </button>
+                      </li>
+                    ) : (
+                      <li key={key}>{label(key, 255)}</li>
+                    ),
+                  )}
                 </ul>
               ) : (
                 <dl>

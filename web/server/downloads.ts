@@ -1,16 +1,139 @@
-// Streams the files of offers to browsers.
+// Streams the files of offers to browsers. A browser sends no token when it follows a link, so the link has a ticket.
 
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
+import { RecentMap } from '../../protocol/base/recent-map.ts'
+import type { NodeClock } from '../../src/base/node-clock.ts'
+import { UsageError } from '../../src/index.ts'
+import { archiveOf, bytesOfArchive, fitsArchive } from './archive.ts'
+import type { ListedOffer } from './offered-files.ts'
 import { Refusal } from './refusal.ts'
+
+/** A ticket works more than once, because some browsers hand the link to a download manager. */
+const TICKET_MS = 60_000
+const TICKETS_MAX = 64
+/** Each download holds up to 12 MiB. */
+const RUNNING_MAX = 6
+/** A download fails if the holders or the browser let it wait this long for one piece. */
+const STALL_MS = 120_000
+const BUSY = `${RUNNING_MAX} downloads are running: try again when one has ended`
+
+/** What a ticket is for. */
+interface Download {
+  readonly name: string
+  readonly bytes: number
+  read(signal: AbortSignal): AsyncIterable<Uint8Array>
+}
 
 /** The downloads of one server. */
 export class Downloads {
-  /** Answers a GET or HEAD for a ticket. @throws Refusal, only before it has written anything. */
-  async answer(
-    _ticket: string,
-    _request: IncomingMessage,
-    _response: ServerResponse,
-  ): Promise<void> {
-    throw new Refusal(404, 'this download is too old: begin it again on the page')
+  readonly #clock: NodeClock
+  readonly #tickets = new RecentMap<string, Download & { readonly endsAt: number }>(TICKETS_MAX)
+  #runningCount = 0
+
+  constructor(clock: NodeClock) {
+    this.#clock = clock
   }
+
+  /**
+   * @param file its name in the offer. Default: all files, as an archive.
+   * @returns a ticket. @throws UsageError if there is no such file, or too many downloads are running.
+   */
+  allow(listed: ListedOffer, file: string | undefined): string {
+    if (this.#runningCount >= RUNNING_MAX) throw new UsageError(BUSY)
+    const ticket = randomBytes(16).toString('hex')
+    const download = file === undefined ? allFiles(listed) : oneFile(listed, file)
+    this.#tickets.set(ticket, { ...download, endsAt: this.#clock.now() + TICKET_MS })
+    return ticket
+  }
+
+  handleBeat(now: number): void {
+    for (const [ticket, { endsAt }] of this.#tickets)
+      if (endsAt <= now) this.#tickets.delete(ticket)
+  }
+
+  /** Answers a GET or HEAD for a ticket. @throws Refusal, only before it has written anything. */
+  async answer(ticket: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const download = this.#tickets.get(ticket)
+    if (download === undefined) {
+      throw new Refusal(404, 'this link is too old: begin the download again on the page')
+    }
+    if (this.#runningCount >= RUNNING_MAX) throw new Refusal(503, BUSY)
+    response.writeHead(200, headersOf(download)).flushHeaders()
+    this.#runningCount++
+    try {
+      if (request.method !== 'HEAD') await this.#send(download, response)
+      response.end()
+    } catch {
+      // The browser has fewer bytes than `content-length`, so it reports a failure.
+      response.destroy()
+    } finally {
+      this.#runningCount--
+    }
+  }
+
+  async #send(download: Download, response: ServerResponse): Promise<void> {
+    const ending = new AbortController()
+    const { signal } = ending
+    const abort = (): void => ending.abort()
+    response.once('close', abort)
+    let cancel = this.#clock.schedule(STALL_MS, abort)
+    try {
+      for await (const bytes of download.read(signal)) {
+        if (!response.write(bytes)) await once(response, 'drain', { signal })
+        cancel()
+        cancel = this.#clock.schedule(STALL_MS, abort)
+      }
+    } finally {
+      cancel()
+    }
+  }
+}
+
+function oneFile({ offer, files }: ListedOffer, name: string): Download {
+  const file = files.find((each) => each.name === name)
+  if (file === undefined) throw new UsageError('this offer has no such file')
+  return {
+    name: name.slice(name.lastIndexOf('/') + 1),
+    bytes: file.bytes,
+    read: (signal) => offer.read(name, { signal }),
+  }
+}
+
+function allFiles({ offer, files }: ListedOffer): Download {
+  if (!fitsArchive(offer)) {
+    throw new UsageError('this offer is too large for an archive: get it with lyre fetch')
+  }
+  return {
+    name: `${offer.name}.zip`,
+    bytes: bytesOfArchive(files),
+    read: (signal) => archiveOf(files, (name) => offer.read(name, { signal })),
+  }
+}
+
+/** Any peer can offer a page with scripts. No browser may show it, because it could read the token of this origin. */
+function headersOf({ name, bytes }: Download): OutgoingHttpHeaders {
+  return {
+    'cache-control': 'no-store, no-transform',
+    'content-disposition': dispositionOf(name),
+    'content-length': bytes,
+    'content-security-policy': "default-src 'none'; sandbox allow-downloads",
+    'content-type': 'application/octet-stream',
+    'cross-origin-resource-policy': 'same-origin',
+    // Otherwise nginx copies the file to its disk, faster than the browser takes it.
+    'x-accel-buffering': 'no',
+    'x-content-type-options': 'nosniff',
+  }
+}
+
+/** The name in ASCII and in UTF-8 (RFC 6266), without characters that name a folder or hide its true ending. */
+function dispositionOf(name: string): string {
+  const safe = name.replace(/[/\\\p{Cc}\p{Cs}\p{Bidi_Control}]/gu, '_')
+  const ascii = safe.replace(/[^\w .,()+-]/g, '_')
+  const encoded = encodeURIComponent(safe).replace(
+    /['()*]/g,
+    (character) => `%${character.charCodeAt(0).toString(16)}`,
+  )
+  return `attachment; filename="${ascii}"; filename*=UTF-8''${encoded}`
 }

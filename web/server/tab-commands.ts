@@ -15,6 +15,8 @@ import {
   TEXT,
 } from '../../src/pipe/shapes.ts'
 import type { CallStep } from '../shared/call-bridge.ts'
+import { OPERATION_COMMANDS } from './operations.ts'
+import { SCENE_QUERY } from './scene-query.ts'
 
 const METHODS_MAX = 1_024
 const STEPS: Readonly<Record<CallStep['step'], true>> = {
@@ -26,8 +28,6 @@ const STEP = field(
   `one of ${Object.keys(STEPS).join(', ')}`,
   (value) => typeof value === 'string' && Object.hasOwn(STEPS, value),
 )
-const TIME = field('a number', Number.isFinite)
-const MOVE = field('1 or -1', (value) => value === 1 || value === -1)
 const HEADERS = field(
   'an object of texts',
   (value) => isObject(value) && Object.values(value).every((text) => typeof text === 'string'),
@@ -46,20 +46,7 @@ const METHODS: Field = (value, key) => {
 
 /** For checkCommand(). */
 export const TAB_COMMANDS: Readonly<Record<string, Shape>> = {
-  scene: {
-    needed: {
-      scene: objectOf({
-        optional: {
-          node: TEXT,
-          group: TEXT,
-          at: TIME,
-          step: COUNT,
-          move: MOVE,
-          withMessages: BOOLEAN,
-        },
-      }),
-    },
-  },
+  scene: { needed: { scene: SCENE_QUERY } },
   start: { needed: { start: objectOf({ optional: { name: TEXT, headers: HEADERS } }) } },
   call: { needed: { call: objectOf({ needed: { step: STEP, id: COUNT, data: TEXT } }) } },
   serve: {
@@ -68,5 +55,6 @@ export const TAB_COMMANDS: Readonly<Record<string, Shape>> = {
     },
   },
   withdraw: { needed: { withdraw: NAME } },
+  ...OPERATION_COMMANDS,
   ...NODE_COMMANDS,
 }

@@ -1,12 +1,13 @@
 // One tab at the server. Its commands run once and its lines arrive once, whatever happens to the connections between.
 
-import { createHash } from 'node:crypto'
 import { type LyreOptions, UsageError } from '../../src/index.ts'
 import { checkCommand } from '../../src/pipe/shapes.ts'
 import { errorToData } from '../shared/data.ts'
 import { BEAT_MS, type TabLine, type TabPost } from '../shared/exchange.ts'
 import type { PageFacts, Scene, SceneQuery } from '../shared/scene.ts'
+import { Changes } from './changes.ts'
 import type { Guest, GuestLines } from './guest.ts'
+import { OPERATION_COMMANDS, type TabOperations } from './operations.ts'
 import { TAB_COMMANDS } from './tab-commands.ts'
 import { type BrowserStream, type LineTotal, TabLines } from './tab-lines.ts'
 
@@ -25,6 +26,8 @@ export interface TabServices {
   now(): number
   scene(query: SceneQuery): Scene & PageFacts
   createGuest(options: LyreOptions, lines: GuestLines): Guest
+  /** Undefined for a simulated run. */
+  readonly createOperations: (() => TabOperations) | undefined
 }
 
 /** The state of a tab. It has a node once it has joined. */
@@ -36,12 +39,13 @@ export class Tab {
   #commandCount = 0
   #openCount = 0
   #isLeaving = false
-  /** A hash of each part of the last scene. Only parts that differ are sent again. */
-  readonly #shown = new Map<string, string>()
+  readonly #sceneChanges = new Changes()
+  readonly #operations: TabOperations | undefined
 
   constructor(id: string, services: TabServices) {
     this.#services = services
     this.#lines = new TabLines(id, services.total)
+    this.#operations = services.createOperations?.()
   }
 
   get hasNode(): boolean {
@@ -78,12 +82,13 @@ export class Tab {
     this.#lines.flush()
   }
 
-  /** Stops its node. */
+  /** Stops its node, and cancels its calls. */
   async close(): Promise<void> {
     const guest = this.#guest
     this.#guest = undefined
     this.#isLeaving = true
     this.#lines.confirm(Number.POSITIVE_INFINITY)
+    this.#operations?.close()
     await guest?.stop()
   }
 
@@ -107,7 +112,11 @@ export class Tab {
   #execute(json: unknown): unknown {
     const command = checkCommand(json, TAB_COMMANDS)
     const { scene, start } = command.fields
-    if (scene !== undefined) return this.#changesOf(this.#services.scene(scene as SceneQuery))
+    if (scene !== undefined) return this.#sceneChanges.of(this.#services.scene(scene as SceneQuery))
+    if (Object.hasOwn(OPERATION_COMMANDS, command.verb)) {
+      if (this.#operations === undefined) throw new UsageError('a simulation cannot be operated')
+      return this.#operations.run(command)
+    }
     if (start === undefined) {
       if (this.#guest === undefined) throw new UsageError('this tab has not joined')
       return this.#guest.run(command)
@@ -118,18 +127,6 @@ export class Tab {
       hasRoomFor: (bytes) => this.#lines.hasRoomFor(bytes),
     })
     return this.#guest.start()
-  }
-
-  #changesOf(scene: object): object {
-    const changes = Object.entries(scene).filter(([key, part]) => {
-      const former = this.#shown.get(key)
-      const hash = createHash('sha256')
-        .update(JSON.stringify([part]))
-        .digest('base64')
-      this.#shown.set(key, hash)
-      return hash !== former
-    })
-    return Object.fromEntries(changes)
   }
 
   #send(line: TabLine): void {

@@ -6,6 +6,7 @@ import { type Lyre, UsageError } from '../../src/index.ts'
 import { BEAT_MS, type TabPost } from '../shared/exchange.ts'
 import { Downloads } from './downloads.ts'
 import { Guest } from './guest.ts'
+import { createOperations, type OperationsOptions } from './operations.ts'
 import { Refusal } from './refusal.ts'
 import { Tab, type TabServices } from './tab.ts'
 import { type BrowserStream, formatEvent } from './tab-lines.ts'
@@ -20,12 +21,14 @@ export interface TabsOptions extends Pick<TabServices, 'scene'> {
   readonly clock: NodeClock
   /** Undefined: tabs cannot join. */
   readonly lyre: Lyre | undefined
+  /** With 0, the page only shows. */
   readonly peersMax: number
+  readonly dismiss?: OperationsOptions['dismiss']
 }
 
 /** Finds the tab of each post, and notices tabs that sleep. */
 export class Tabs {
-  readonly downloads = new Downloads()
+  readonly downloads: Downloads
   readonly #clock: NodeClock
   readonly #services: TabServices
   readonly #keepMs: number
@@ -33,13 +36,17 @@ export class Tabs {
   readonly #streams = new Map<string, BrowserStream>()
   #cancelBeat = (): void => {}
 
-  constructor({ clock, scene, lyre, peersMax }: TabsOptions) {
+  constructor({ clock, scene, lyre, peersMax, dismiss }: TabsOptions) {
+    const downloads = new Downloads(clock)
+    this.downloads = downloads
     this.#clock = clock
     this.#keepMs = (lyre?.timeouts.expiredTimeoutMs ?? 0) + GRACE_MS
     this.#services = {
       scene,
       total: { bytes: 0 },
       now: () => clock.now(),
+      createOperations:
+        lyre && createOperations({ lyre, canAct: peersMax > 0, downloads, dismiss }),
       createGuest: (options, lines) => {
         if (lyre === undefined) throw new UsageError('a browser cannot join a simulation')
         if ([...this.#tabs.values()].filter(({ hasNode }) => hasNode).length >= peersMax) {
@@ -94,6 +101,7 @@ export class Tabs {
   #beat(): void {
     this.#cancelBeat = this.#clock.schedule(BEAT_MS, () => this.#beat())
     const now = this.#clock.now()
+    this.downloads.handleBeat(now)
     for (const [id, tab] of this.#tabs) {
       if (now - tab.heardAt > this.#keepMs) void this.#remove(id)
       else tab.handleBeat(now)

@@ -1,4 +1,118 @@
 // What the view Operate and its server exchange.
 
+import type { RoleStatus } from '../../src/services/leaders/types.ts'
+
 /** A ticket follows this path. It is relative to the page. */
 export const DOWNLOAD_PATH = 'lyre/download/'
+
+/** A node that serves a service. */
+export interface ServiceNode {
+  readonly uuid: string
+  readonly name: string
+  /** Empty if the node does not list them. */
+  readonly methods: readonly string[]
+}
+
+/** A service with all its nodes. */
+export interface ServiceRow {
+  readonly name: string
+  readonly nodes: readonly ServiceNode[]
+}
+
+/** How far a node is with the latest version of an offer. `full`: it waits for room on its disk. */
+export type MemberState = 'failed' | 'full' | 'behind' | 'fetching' | 'trying' | 'done'
+
+/** The latest version of an offer. */
+export interface OfferRow {
+  readonly id: string
+  readonly group: string
+  readonly name: string
+  readonly from: string
+  readonly files: number
+  readonly bytes: number
+  /** Whether all its files can be downloaded as one archive. */
+  readonly fitsArchive: boolean
+  /** How many members have each state. The worst state comes first. */
+  readonly counts: readonly (readonly [MemberState, number])[]
+}
+
+/** A node that has begun to fetch an offer. */
+export interface MemberRow {
+  readonly name: string
+  readonly state: MemberState
+  /** From 0 to 100. */
+  readonly percent: number
+  /** Why it failed. */
+  readonly reason: string | undefined
+}
+
+/** What one node holds of a feed. */
+export interface FeedRow {
+  readonly name: string
+  readonly uuid: string
+  readonly node: string
+  readonly roles: readonly string[]
+  readonly entries: number
+  readonly bytes: number
+  readonly bytesMax: number
+  readonly readers: readonly {
+    readonly name: string
+    readonly backlog: number
+    readonly isPresent: boolean
+  }[]
+}
+
+/** The reply to `{ overview: true }` has the parts that have changed. A text in place of a list says why the server cannot know it. */
+export interface Overview {
+  readonly services: readonly ServiceRow[] | string
+  readonly offers: readonly OfferRow[] | string
+  readonly roles: readonly RoleStatus[] | string
+  readonly feeds: readonly FeedRow[] | string
+  /** Whether the server has just begun to look, so that an empty list means nothing yet. */
+  readonly isEarly: boolean
+}
+
+/** Names a version of an offer. */
+export interface OfferKey {
+  readonly id: string
+  readonly group: string
+}
+
+/** The reply to `{ offerFiles: OfferKey, search }`. */
+export interface OfferFiles {
+  /** The first files whose names contain the search. */
+  readonly files: readonly { readonly name: string; readonly bytes: number }[]
+  /** How many names contain it. */
+  readonly count: number
+}
+
+/** The reply to `{ offerMembers: OfferKey }` has the members with the worst states first. */
+export type OfferMembers = readonly MemberRow[]
+
+/** The value of the command `invoke`. Its reply is a CallNews. */
+export interface Invocation {
+  /** The tab chooses it. `{ nextOf: id }` asks for the next value of a stream, and `{ cancelCall: id }` ends the call. */
+  readonly id: number
+  readonly service: string
+  readonly method: string
+  /** A uuid. Default: the least busy node. */
+  readonly node?: string | undefined
+  /** As they were typed: JSON, or else a text. */
+  readonly args: readonly string[]
+  /** Whether to call also if an argument looks like a mistake. */
+  readonly isConfirmed?: boolean | undefined
+}
+
+/** A result for a person. */
+export interface ShownValue {
+  readonly text: string
+  /** What the text leaves out. */
+  readonly note?: string | undefined
+}
+
+/** How a call goes on. After a `value`, the stream has more. After `doubts`, nothing was called. */
+export type CallNews =
+  | { readonly step: 'doubts'; readonly doubts: readonly string[] }
+  | { readonly step: 'result'; readonly value: ShownValue | null }
+  | { readonly step: 'value'; readonly value: ShownValue }
+  | { readonly step: 'end' }

@@ -1,8 +1,126 @@
 // The view in which a person operates the network: services, files, leaders and feeds.
 
-import type { VNode } from 'preact'
+import type { ComponentChildren, VNode } from 'preact'
+import { useLayoutEffect, useState } from 'preact/hooks'
+import type { Overview } from '../../shared/operations.ts'
 import type { PaneProps } from '../parts.tsx'
+import { plain } from '../words.ts'
+import { Feeds, troubleOfFeed } from './feeds.tsx'
+import { Offers, troubleOfOffer } from './offers.tsx'
+import { operatorOf, type Topic } from './operator.ts'
+import { Roles, troubleOfRole } from './roles.tsx'
+import type { Trouble } from './rows.tsx'
+import { Caller, ServiceList } from './services.tsx'
 
-export function OperationsPane(_: PaneProps): VNode {
-  return <section class="operations" aria-label="Operate" />
+const TITLES: Readonly<Record<Topic, string>> = {
+  services: 'Services',
+  roles: 'Leaders',
+  feeds: 'Feeds',
+  offers: 'Files',
+}
+const TOPICS = Object.keys(TITLES) as Topic[]
+/** What is missing, and the code that makes it. */
+const EMPTY: Readonly<Record<Topic, readonly [text: string, code: string]>> = {
+  services: ['No node serves anything. Programs offer methods with', 'serve() of lyre/services'],
+  roles: ['No node takes part in a role. Programs elect a leader with', 'lyre/leaders'],
+  feeds: ['No node has a feed open. Programs keep entries for absent readers with', 'lyre/feeds'],
+  offers: ['No files are offered in the groups of this node. Try', 'lyre share FILE --group GROUP'],
+}
+
+export function OperationsPane(props: PaneProps): VNode {
+  const operator = operatorOf(props.viewer)
+  const [, setCount] = useState(0)
+  useLayoutEffect(() => operator.show(() => setCount((count) => count + 1)), [operator])
+  useLayoutEffect(() => {
+    if (operator.isTopicNew) document.getElementById(`topic-${operator.topic}`)?.focus()
+    operator.isTopicNew = false
+  })
+  const { overview, form } = operator
+  const { canAct } = props.scene
+  const [services, offers] = [rowsOf(overview?.services), rowsOf(overview?.offers)]
+  const [roles, feeds] = [rowsOf(overview?.roles), rowsOf(overview?.feeds)]
+  const troubles: Readonly<Record<Topic, readonly Trouble[]>> = {
+    services: services.map(() => undefined),
+    roles: roles.map(troubleOfRole),
+    feeds: feeds.map(troubleOfFeed),
+    offers: offers.map(troubleOfOffer),
+  }
+  // The form and the results stay when the last service has gone.
+  const hasForm = canAct && overview && (services.length > 0 || form.service !== undefined)
+  const contents: Readonly<Record<Topic, ComponentChildren>> = {
+    services: hasForm ? (
+      <Caller {...props} rows={services} />
+    ) : (
+      services.length > 0 && <ServiceList {...props} rows={services} />
+    ),
+    roles: roles.length > 0 && <Roles rows={roles} />,
+    feeds: feeds.length > 0 && <Feeds rows={feeds} />,
+    offers: offers.length > 0 && <Offers {...props} rows={offers} />,
+  }
+  return (
+    <section class="operations" aria-label="Operate">
+      <div class="topics">
+        {TOPICS.map((topic) => (
+          <button
+            key={topic}
+            type="button"
+            aria-current={topic === operator.topic}
+            onClick={() => operator.goTo(topic)}
+          >
+            {TITLES[topic]} <Count troubles={troubles[topic]} />
+          </button>
+        ))}
+      </div>
+      <div class="scroll">
+        {!canAct && (
+          <p class="hint">
+            This page only shows (<code>--peers-max 0</code>): it allows no calls and no downloads.
+          </p>
+        )}
+        {TOPICS.map((topic) => (
+          <section
+            key={topic}
+            class={topic === operator.topic ? 'topic current' : 'topic'}
+            aria-labelledby={`topic-${topic}`}
+          >
+            {/* biome-ignore lint/a11y/noNoninteractiveTabindex: Safari scrolls by keyboard only what has the focus. */}
+            <h2 id={`topic-${topic}`} tabIndex={0}>
+              {TITLES[topic]}
+            </h2>
+            {contents[topic] || <Empty topic={topic} overview={overview} />}
+          </section>
+        ))}
+      </div>
+    </section>
+  )
+}
+
+function rowsOf<Row>(list: readonly Row[] | string | undefined): readonly Row[] {
+  return typeof list === 'object' ? list : []
+}
+
+/** How many rows have trouble, or else how many there are. */
+function Count({ troubles }: { readonly troubles: readonly Trouble[] }): VNode {
+  const count = troubles.filter(Boolean).length
+  if (count === 0) return <small>{troubles.length}</small>
+  return (
+    <span class={`tag ${troubles.includes('bad') ? 'bad' : 'warn'}`}>
+      {count}
+      <span aria-hidden="true">!</span>
+      <span class="spoken"> with trouble</span>
+    </span>
+  )
+}
+
+function Empty(props: { readonly topic: Topic; readonly overview: Overview | undefined }): VNode {
+  const { topic, overview } = props
+  const list = overview?.[topic]
+  if (typeof list === 'string') return <p class="failure sentence">{plain(list)}</p>
+  if (overview?.isEarly !== false) return <p class="hint">Looking…</p>
+  const [text, code] = EMPTY[topic]
+  return (
+    <p class="hint">
+      {text} <code>{code}</code>.
+    </p>
+  )
 }

@@ -1,0 +1,56 @@
+// What a person has chosen and typed for the next call.
+
+import type { ServiceNode, ServiceRow } from '../../shared/operations.ts'
+import { inOrder } from '../words.ts'
+
+export type ChosenNode = Pick<ServiceNode, 'uuid' | 'name'>
+
+/** A choice stays when its node leaves. Otherwise a call could reach another device than the person has seen. */
+export class CallForm {
+  service: string | undefined
+  /** Null: the least busy one. */
+  node: ChosenNode | null | undefined
+  method: string | undefined
+  args: readonly string[] = ['']
+  /** Whether the chosen node shared its name when it was last here. Its twin is no restart of it. */
+  #hadTwin = false
+
+  /** @param node default: the first one. */
+  chooseService(service: string, node?: ChosenNode): void {
+    if (service !== this.service) this.chooseMethod(undefined)
+    this.service = service
+    this.node = node
+  }
+
+  chooseMethod(method: string | undefined): void {
+    this.method = method
+    this.args = ['']
+  }
+
+  /** The arguments, without the empty fields at the end. */
+  get words(): string[] {
+    return this.args.slice(0, this.args.findLastIndex((word) => word !== '') + 1)
+  }
+
+  /**
+   * Fills in what is not chosen yet, and follows a node that has restarted.
+   * @returns the nodes of the service by name, and those of them that a call can reach.
+   */
+  settle(services: readonly ServiceRow[]): Record<'nodes' | 'targets', readonly ServiceNode[]> {
+    this.service ??= services.map(({ name }) => name).sort(inOrder)[0]
+    const nodes = [...(services.find(({ name }) => name === this.service)?.nodes ?? [])].sort(
+      (one, other) => inOrder(one.name, other.name) || inOrder(one.uuid, other.uuid),
+    )
+    if (this.node === undefined) this.node = nodes[0]
+    const { node } = this
+    let targets = node === null ? nodes : nodes.filter(({ uuid }) => uuid === node?.uuid)
+    const namesakes = nodes.filter(({ name }) => name === node?.name)
+    if (targets.length > 0) this.#hadTwin = namesakes.length > 1
+    else if (namesakes.length === 1 && !this.#hadTwin) {
+      targets = namesakes
+      this.node = namesakes[0]
+    }
+    this.method ??= targets[0]?.methods[0]
+    return { nodes, targets }
+  }
+}

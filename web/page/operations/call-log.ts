@@ -1,0 +1,117 @@
+// The calls of this tab, and how far each is.
+
+import { NetworkError } from '../../../src/errors.ts'
+import { CallError } from '../../../src/services/calls/errors.ts'
+import type { CallNews, Invocation, ShownValue } from '../../shared/operations.ts'
+import type { Viewer } from '../viewer.ts'
+
+const ENDED_MAX = 5
+const VALUES_MAX = 50
+/** The same call within this time is a double tap. */
+const DOUBLE_TAP_MS = 700
+
+export type CallRequest = Omit<Invocation, 'id' | 'isConfirmed'>
+
+export interface LoggedCall {
+  readonly id: number
+  readonly request: CallRequest
+  /** Undefined: any node. */
+  readonly nodeName: string | undefined
+  /** The time of day. */
+  readonly at: number
+  /** `lost`: the server has forgotten the tab. `ended`: of a stream. */
+  state: 'waiting' | 'streaming' | 'done' | 'ended' | 'failed' | 'cancelled' | 'lost'
+  /** The latest first. */
+  values: readonly ShownValue[]
+  valueCount: number
+  error?: string
+}
+
+export function isOpen({ state }: LoggedCall): boolean {
+  return state === 'waiting' || state === 'streaming'
+}
+
+export class CallLog {
+  /** The latest first. */
+  calls: readonly LoggedCall[] = []
+  readonly #viewer: Viewer
+  readonly #update: () => void
+  #count = 0
+  /** The last request as JSON, when it was sent, and why the server did not call. */
+  #last = { json: '', at: 0, doubts: [] as readonly string[] }
+
+  constructor(viewer: Viewer, update: () => void) {
+    this.#viewer = viewer
+    this.#update = update
+  }
+
+  /** Whether this call has just been made, or is still open. */
+  isBusyWith(request: CallRequest): boolean {
+    const json = JSON.stringify(request)
+    if (json === this.#last.json && performance.now() - this.#last.at < DOUBLE_TAP_MS) return true
+    return this.calls.some((call) => isOpen(call) && JSON.stringify(call.request) === json)
+  }
+
+  /** Why the server has not made this call. If the person calls again, it does. */
+  doubtsAbout(request: CallRequest): readonly string[] {
+    return JSON.stringify(request) === this.#last.json ? this.#last.doubts : []
+  }
+
+  async call(request: CallRequest, nodeName: string | undefined): Promise<void> {
+    if (this.isBusyWith(request)) return
+    const id = ++this.#count
+    const invoke: Invocation = { ...request, id, isConfirmed: this.doubtsAbout(request).length > 0 }
+    const last = { json: JSON.stringify(request), at: performance.now(), doubts: [] }
+    const call: LoggedCall = {
+      ...{ id, request, nodeName, at: Date.now() },
+      ...{ state: 'waiting', values: [], valueCount: 0 },
+    }
+    const forgotten = this.calls.filter((each) => !isOpen(each)).slice(ENDED_MAX - 1)
+    this.calls = [call, ...this.calls.filter((each) => !forgotten.includes(each))]
+    this.#last = last
+    this.#update()
+    try {
+      const news = await this.#viewer.request<CallNews>({ invoke })
+      if (news.step === 'doubts') {
+        Object.assign(last, { doubts: news.doubts })
+        this.calls = this.calls.filter((each) => each !== call)
+      } else await this.#follow(call, news)
+    } catch (error) {
+      if (isOpen(call)) Object.assign(call, failureOf(error as Error))
+    }
+    this.#update()
+  }
+
+  cancel(call: LoggedCall): void {
+    call.state = call.state === 'streaming' ? 'ended' : 'cancelled'
+    // A server that has forgotten the tab has cancelled the call itself.
+    this.#viewer.request({ cancelCall: call.id }).catch(() => {})
+    this.#update()
+  }
+
+  async #follow(call: LoggedCall, first: CallNews): Promise<void> {
+    for (let news = first; call.state !== 'ended'; ) {
+      if ('value' in news && news.value !== null) {
+        call.values = [news.value, ...call.values].slice(0, VALUES_MAX)
+        call.valueCount++
+      }
+      // An answer that has crossed a cancellation is still the truth.
+      if (news.step === 'value' && isOpen(call)) call.state = 'streaming'
+      else {
+        call.state = news.step === 'result' ? 'done' : 'ended'
+        return
+      }
+      this.#update()
+      // A stream goes no faster than the screen, and waits while the tab is hidden.
+      await new Promise(requestAnimationFrame)
+      news = await this.#viewer.request<CallNews>({ nextOf: call.id })
+    }
+  }
+}
+
+function failureOf(error: Error): Pick<LoggedCall, 'state' | 'error'> {
+  if (error instanceof NetworkError) return { state: 'lost' }
+  if (!(error instanceof CallError)) return { state: 'failed', error: error.message }
+  const code = error.code === 'failed' ? '' : ` (${error.code})`
+  return { state: 'failed', error: error.reason + code }
+}

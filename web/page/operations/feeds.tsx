@@ -1,0 +1,72 @@
+// The feeds that nodes hold, and the backlog of each reader.
+
+import type { VNode } from 'preact'
+import type { FeedRow } from '../../shared/operations.ts'
+import { Name, numberOf, Rows, sizeOf, Tag, type Trouble } from './rows.tsx'
+
+type Reader = FeedRow['readers'][number]
+
+/** A reader that is here catches up with a shorter backlog in a moment. */
+const LONG_BACKLOG = 1_000
+/** A feed deletes its oldest entries when it is full. */
+const NEARLY_FULL = 0.8
+
+export function troubleOfFeed(row: FeedRow): Trouble {
+  const troubles = row.readers.map((reader) => troubleOfReader(reader, row))
+  return troubles.includes('bad') ? 'bad' : troubles.find(Boolean)
+}
+
+function troubleOfReader({ backlog, isPresent }: Reader, feed: FeedRow): Trouble {
+  if (backlog === 0) return undefined
+  if ((feed.bytes * backlog) / feed.entries > NEARLY_FULL * feed.bytesMax) return 'bad'
+  return !isPresent || backlog >= LONG_BACKLOG ? 'warn' : undefined
+}
+
+export function Feeds({ rows }: { readonly rows: readonly FeedRow[] }): VNode {
+  return (
+    <Rows
+      rows={rows}
+      find="Find a feed or a node"
+      textOf={({ name, node, readers }) =>
+        [name, node, ...readers.map(({ name }) => name)].join(' ')
+      }
+      troubleOf={troubleOfFeed}
+    >
+      {(row) => <Feed key={row.uuid + row.name} row={row} />}
+    </Rows>
+  )
+}
+
+function Feed({ row }: { readonly row: FeedRow }): VNode {
+  const { name, node, roles, entries, bytes, bytesMax, readers } = row
+  const trouble = troubleOfFeed(row)
+  const size = `${numberOf(entries)} ${entries === 1 ? 'entry' : 'entries'}, ${sizeOf(bytes)} of ${sizeOf(bytesMax)}`
+  return (
+    <li class={trouble}>
+      <div class="line">
+        <span>
+          <b>
+            <Name of={name} />
+          </b>{' '}
+          on <Name of={node} />
+        </span>
+        <small>{[roles.join(', '), entries > 0 && size].filter(Boolean).join(' · ')}</small>
+      </div>
+      {readers.map((reader, index) => (
+        <p key={index} class="line">
+          <span>
+            Reader <Name of={reader.name} />
+            {!reader.isPresent && ' is absent'}
+          </span>
+          <Tag kind={reader.backlog === 0 ? 'good' : troubleOfReader(reader, row)}>
+            {reader.backlog === 0 ? 'no backlog' : `backlog of ${numberOf(reader.backlog)}`}
+          </Tag>
+        </p>
+      ))}
+      {readers.length === 0 && entries > 0 && <p>No reader has come yet.</p>}
+      {trouble === 'bad' && (
+        <p class="problem">The backlog nearly fills the feed, which then deletes unread entries.</p>
+      )}
+    </li>
+  )
+}

@@ -1,0 +1,73 @@
+// The state of the view Operate. It outlasts the view, so that a look at the map loses no call.
+
+import type { Overview } from '../../shared/operations.ts'
+import type { Viewer } from '../viewer.ts'
+import { CallForm } from './call-form.ts'
+import { CallLog } from './call-log.ts'
+
+/** A small screen shows one topic at a time. */
+export type Topic = 'services' | 'offers' | 'roles' | 'feeds'
+
+const REFRESH_MS = 500
+
+const operators = new WeakMap<Viewer, Operator>()
+
+/** It is created at the first use. */
+export function operatorOf(viewer: Viewer): Operator {
+  const operator = operators.get(viewer) ?? new Operator(viewer)
+  operators.set(viewer, operator)
+  return operator
+}
+
+export class Operator {
+  /** Undefined until the first answer. */
+  overview: Overview | undefined
+  /** How many answers have come. */
+  answerCount = 0
+  topic: Topic = 'services'
+  /** Whether the view has to scroll to the topic. */
+  isTopicNew = false
+  readonly form = new CallForm()
+  readonly log: CallLog
+  readonly #viewer: Viewer
+  #draw: (() => void) | undefined
+  #isFollowing = false
+
+  constructor(viewer: Viewer) {
+    this.#viewer = viewer
+    this.log = new CallLog(viewer, () => this.update())
+  }
+
+  /** Keeps the overview fresh while the view is visible. @returns a function that ends this. */
+  show(draw: () => void): () => void {
+    this.#draw = draw
+    if (!this.#isFollowing) void this.#follow()
+    return () => {
+      this.#draw = undefined
+    }
+  }
+
+  update(): void {
+    this.#draw?.()
+  }
+
+  goTo(topic: Topic): void {
+    this.topic = topic
+    this.isTopicNew = true
+    this.update()
+  }
+
+  async #follow(): Promise<void> {
+    this.#isFollowing = true
+    while (this.#draw !== undefined) {
+      const changes = await this.#viewer.request<Overview>({ overview: true }).catch(() => {})
+      if (changes) this.overview = { ...this.overview, ...changes }
+      this.answerCount++
+      this.update()
+      await new Promise((resolve) => setTimeout(resolve, REFRESH_MS))
+      // A hidden tab gets no frames, and so asks for nothing.
+      await new Promise(requestAnimationFrame)
+    }
+    this.#isFollowing = false
+  }
+}

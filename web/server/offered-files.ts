@@ -1,0 +1,72 @@
+// Finds the offers that tabs name, and keeps the latest lists of their files.
+
+import { RecentMap } from '../../protocol/base/recent-map.ts'
+import { type Lyre, TimeoutError, UsageError } from '../../src/index.ts'
+import { type FileEntry, listOffers, type Offer } from '../../src/services/files/index.ts'
+import type { OfferFiles, OfferKey } from '../shared/operations.ts'
+
+/** A list can take 16 MiB. So many are kept, and as many can be on their way. */
+const LISTS_MAX = 4
+const LIST_MS = 30_000
+/** A tab gets so many names, and searches for others. */
+const SHOWN_MAX = 100
+
+/** An offer that has its list of files. */
+export interface ListedOffer {
+  readonly offer: Offer
+  readonly files: readonly FileEntry[]
+}
+
+/** The offers of one server. */
+export class OfferedFiles {
+  readonly #lyre: Lyre
+  readonly #lists = new RecentMap<string, Promise<ListedOffer>>(LISTS_MAX)
+  #openCount = 0
+
+  constructor(lyre: Lyre) {
+    this.#lyre = lyre
+  }
+
+  /** @throws UsageError if it is not the latest version of an offer. */
+  find({ id, group }: OfferKey): Offer {
+    const offer = listOffers(this.#lyre).find((each) => each.id === id && each.group === group)
+    if (offer !== undefined) return offer
+    throw new UsageError('this version is not offered any more')
+  }
+
+  /** @throws UsageError as find() does, or if too many lists are on their way; TimeoutError; OfferEndedError. */
+  async list(key: OfferKey): Promise<ListedOffer> {
+    const offer = this.find(key)
+    const name = `${offer.id} ${offer.from} ${offer.name} ${offer.group}`
+    const listed = this.#lists.get(name) ?? this.#load(offer)
+    this.#lists.set(name, listed)
+    listed.catch(() => this.#lists.delete(name))
+    return listed
+  }
+
+  /** @throws as list() does. */
+  async search(key: OfferKey, search = ''): Promise<OfferFiles> {
+    const wanted = search.toLowerCase()
+    const { files } = await this.list(key)
+    const found = files.filter(({ name }) => name.toLowerCase().includes(wanted))
+    const shown = found.slice(0, SHOWN_MAX).map(({ name, bytes }) => ({ name, bytes }))
+    return { files: shown, count: found.length }
+  }
+
+  async #load(offer: Offer): Promise<ListedOffer> {
+    if (this.#openCount >= LISTS_MAX) {
+      throw new UsageError('the server waits for other lists of files: try again in a moment')
+    }
+    const late = new AbortController()
+    const cancel = this.#lyre.clock.schedule(LIST_MS, () =>
+      late.abort(new TimeoutError('no node has sent the list of files')),
+    )
+    this.#openCount++
+    try {
+      return { offer, files: await offer.list({ signal: late.signal }) }
+    } finally {
+      this.#openCount--
+      cancel()
+    }
+  }
+}

@@ -1,0 +1,110 @@
+// The commands of the view Operate, and which of them a server allows.
+
+import { type Lyre, UsageError } from '../../src/index.ts'
+import {
+  BOOLEAN,
+  COUNT,
+  type Command,
+  field,
+  NAME,
+  objectOf,
+  type Shape,
+  TEXT,
+  TRUE,
+} from '../../src/pipe/shapes.ts'
+import type { Invocation, OfferKey } from '../shared/operations.ts'
+import { Changes } from './changes.ts'
+import type { Downloads } from './downloads.ts'
+import { OfferedFiles } from './offered-files.ts'
+import { membersOf, Overviews } from './overview.ts'
+import { OwnCaller, PageCalls } from './page-calls.ts'
+
+const ARGUMENTS_MAX = 64
+const OFFER = objectOf({ needed: { id: NAME, group: NAME } })
+const WORDS = field(
+  `an array of up to ${ARGUMENTS_MAX} texts`,
+  (value) =>
+    Array.isArray(value) &&
+    value.length <= ARGUMENTS_MAX &&
+    value.every((word) => typeof word === 'string'),
+)
+
+/** A page that only shows has these commands, too. */
+const QUESTIONS: Readonly<Record<string, Shape>> = {
+  overview: { needed: { overview: TRUE } },
+  offerFiles: { needed: { offerFiles: OFFER }, optional: { search: TEXT } },
+  offerMembers: { needed: { offerMembers: OFFER } },
+}
+
+/** For checkCommand(). web/shared/operations.ts has their replies. */
+export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
+  ...QUESTIONS,
+  invoke: {
+    needed: {
+      invoke: objectOf({
+        needed: { id: COUNT, service: NAME, method: NAME, args: WORDS },
+        optional: { node: NAME, isConfirmed: BOOLEAN },
+      }),
+    },
+  },
+  nextOf: { needed: { nextOf: COUNT } },
+  cancelCall: { needed: { cancelCall: COUNT } },
+  download: { needed: { download: OFFER }, optional: { file: TEXT } },
+  dismiss: { needed: { dismiss: TEXT } },
+}
+
+/** What the tabs of a server operate. */
+export interface OperationsOptions {
+  readonly lyre: Lyre
+  readonly canAct: boolean
+  readonly downloads: Downloads
+  /** Removes a node that is gone from the page. `*` removes all of them. */
+  readonly dismiss: ((id: string) => void) | undefined
+}
+
+/** What one tab does in the view Operate. */
+export interface TabOperations {
+  /** Runs one of OPERATION_COMMANDS. @throws UsageError if it is an action, and the page only shows. */
+  run(command: Command): unknown
+  /** Cancels its calls. */
+  close(): void
+}
+
+/** @returns a function that gives a new tab its operations. */
+export function createOperations(options: OperationsOptions): () => TabOperations {
+  const { lyre, canAct, downloads, dismiss } = options
+  const overviews = new Overviews(lyre)
+  const offers = new OfferedFiles(lyre)
+  const ownCaller = new OwnCaller(lyre)
+  return () => {
+    const calls = new PageCalls(lyre, ownCaller)
+    const changes = new Changes()
+    const run = ({ verb, fields }: Command): unknown => {
+      if (!canAct && !Object.hasOwn(QUESTIONS, verb)) {
+        throw new UsageError('this page only shows, because peersMax (--peers-max) is 0')
+      }
+      const { [verb]: value, search, file } = fields
+      switch (verb) {
+        case 'overview':
+          return changes.of(overviews.get())
+        case 'offerFiles':
+          return offers.search(value as OfferKey, search as string | undefined)
+        case 'offerMembers':
+          return membersOf(offers.find(value as OfferKey))
+        case 'invoke':
+          return calls.invoke(value as Invocation)
+        case 'nextOf':
+          return calls.next(value as number)
+        case 'cancelCall':
+          return calls.cancel(value as number)
+        case 'download':
+          return offers
+            .list(value as OfferKey)
+            .then((listed) => downloads.allow(listed, file as string | undefined))
+        default:
+          return dismiss?.(value as string)
+      }
+    }
+    return { run, close: () => calls.close() }
+  }
+}

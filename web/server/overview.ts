@@ -1,0 +1,121 @@
+// Lists the services, offers, roles and feeds of a network for the view Operate.
+
+import { FEED_PREFIX } from '../../protocol/feeds/feeds.ts'
+import { type Lyre, UsageError } from '../../src/index.ts'
+import { methodsOf } from '../../src/services/calls/handlers.ts'
+import { hubOf } from '../../src/services/calls/hub.ts'
+import { servers } from '../../src/services/calls/index.ts'
+import { listFeeds } from '../../src/services/feeds/status.ts'
+import type { FeedStatus } from '../../src/services/feeds/types.ts'
+import { listOffers, type Offer } from '../../src/services/files/index.ts'
+import { listRoles } from '../../src/services/leaders/watch.ts'
+import type {
+  FeedRow,
+  MemberRow,
+  MemberState,
+  OfferRow,
+  Overview,
+  ServiceNode,
+  ServiceRow,
+} from '../shared/operations.ts'
+import { fitsArchive } from './archive.ts'
+
+/** All tabs get the same overview for this long. */
+const FRESH_MS = 500
+/** Peers need a moment to answer the first look. */
+const EARLY_MS = 1_500
+const WORST_FIRST: readonly MemberState[] = [
+  'failed',
+  'full',
+  'behind',
+  'fetching',
+  'trying',
+  'done',
+]
+
+/** Makes overviews. Its node asks peers for nothing until a tab wants the first one. */
+export class Overviews {
+  readonly #lyre: Lyre
+  #firstAt: number | undefined
+  #last: { readonly at: number; readonly overview: Overview } | undefined
+
+  constructor(lyre: Lyre) {
+    this.#lyre = lyre
+  }
+
+  get(): Overview {
+    const lyre = this.#lyre
+    const at = lyre.clock.now()
+    if (this.#last !== undefined && at - this.#last.at < FRESH_MS) return this.#last.overview
+    this.#firstAt ??= at
+    const overview = {
+      services: orWhyNot(() => servicesOf(lyre)),
+      offers: orWhyNot(() => listOffers(lyre).map(rowOf)),
+      roles: orWhyNot(() => listRoles(lyre)),
+      feeds: orWhyNot(() => feedsOf(lyre)),
+      isEarly: at - this.#firstAt < EARLY_MS,
+    }
+    this.#last = { at, overview }
+    return overview
+  }
+}
+
+/** The nodes that have begun to fetch an offer, with the worst states first. */
+export function membersOf({ fleet }: Offer): MemberRow[] {
+  const members = fleet.map(({ peer, state, isDiskFull, progress, failure }): MemberRow => {
+    const percent = Math.floor(100 * progress)
+    return { name: peer.name, state: isDiskFull ? 'full' : state, percent, reason: failure?.reason }
+  })
+  return WORST_FIRST.flatMap((wanted) => members.filter(({ state }) => state === wanted))
+}
+
+/** The limits of a node may forbid one list, for example if it can join no more groups. The other lists still work. */
+function orWhyNot<Row>(list: () => Row[]): Row[] | string {
+  try {
+    return list()
+  } catch (error) {
+    if (error instanceof UsageError) return error.message
+    throw error
+  }
+}
+
+function servicesOf(lyre: Lyre): ServiceRow[] {
+  const rows = new Map<string, ServiceNode[]>()
+  const add = (service: string, node: ServiceNode): void => {
+    if (!rows.get(service)?.push(node)) rows.set(service, [node])
+  }
+  for (const [service, served] of hubOf(lyre).runner.services) {
+    add(service, { uuid: lyre.uuid, name: lyre.name, methods: methodsOf(served) })
+  }
+  for (const { peer, services, methods } of servers(lyre)) {
+    const { uuid, name } = peer
+    for (const service of services) add(service, { uuid, name, methods: methods[service] ?? [] })
+  }
+  return Array.from(rows, ([name, nodes]) => ({ name, nodes }))
+}
+
+function rowOf(offer: Offer): OfferRow {
+  const { id, group, name, from, files, bytes } = offer
+  const counts = new Map<MemberState, number>()
+  for (const { state } of membersOf(offer)) counts.set(state, (counts.get(state) ?? 0) + 1)
+  return {
+    id,
+    group,
+    name,
+    from,
+    files,
+    bytes,
+    fitsArchive: fitsArchive(offer),
+    counts: [...counts],
+  }
+}
+
+function feedsOf(lyre: Lyre): FeedRow[] {
+  const own = lyre
+    .ownValues()
+    .filter(({ key }) => key.startsWith(FEED_PREFIX))
+    .map(({ key, value }) => ({ ...(value as FeedStatus), name: key.slice(FEED_PREFIX.length) }))
+  return [...own.map((status) => ({ ...status, peer: lyre })), ...listFeeds(lyre)].map(
+    ({ peer, ...status }) => ({ ...status, uuid: peer.uuid, node: peer.name }),
+  )
+}

@@ -1,0 +1,120 @@
+// Makes the calls that a person begins in the view Operate.
+
+import { type Lyre, UsageError } from '../../src/index.ts'
+import { isStream, leaveStream } from '../../src/services/calls/handlers.ts'
+import { CallError, defineService, methodOf, use } from '../../src/services/calls/index.ts'
+import type { CallNews, Invocation } from '../shared/operations.ts'
+import { readArguments, show } from './call-texts.ts'
+import { BROWSER_HEADER } from './guest.ts'
+
+const TAB_CALLS_MAX = 8
+
+interface OpenCall {
+  readonly ending: AbortController
+  /** Set while a stream waits until the tab asks for its next value. */
+  values?: AsyncIterator<unknown> | undefined
+}
+
+/** A node cannot call itself. So while its own services are being called, a second node runs beside it. */
+export class OwnCaller {
+  readonly #lyre: Lyre
+  #sibling: { readonly lyre: Lyre; readonly started: Promise<unknown> } | undefined
+  #count = 0
+
+  constructor(lyre: Lyre) {
+    this.#lyre = lyre
+  }
+
+  /** @param signal ends the loan. */
+  async borrow(signal: AbortSignal): Promise<Lyre> {
+    if (this.#sibling === undefined) {
+      // The second header keeps chats from announcing it.
+      const headers = { [BROWSER_HEADER]: this.#lyre.uuid, 'lyre-visitor': 'yes' }
+      const lyre = this.#lyre.createSibling({ name: 'page', headers, lightweight: true })
+      this.#sibling = { lyre, started: lyre.start() }
+    }
+    const { lyre, started } = this.#sibling
+    this.#count++
+    signal.addEventListener('abort', () => {
+      if (--this.#count > 0) return
+      this.#sibling = undefined
+      void lyre.stop()
+    })
+    await started
+    return lyre
+  }
+}
+
+/** The open calls of one tab. They have no time limit: the person cancels them, or they end with the tab. */
+export class PageCalls {
+  readonly #lyre: Lyre
+  readonly #ownCaller: OwnCaller
+  readonly #open = new Map<number, OpenCall>()
+
+  constructor(lyre: Lyre, ownCaller: OwnCaller) {
+    this.#lyre = lyre
+    this.#ownCaller = ownCaller
+  }
+
+  /** @throws UsageError if nothing was called; the error of the call. */
+  async invoke(invocation: Invocation): Promise<CallNews> {
+    const { id, service, method, node, isConfirmed } = invocation
+    const { args, doubts } = readArguments(invocation.args, this.#lyre.limits.jsonBytesMax)
+    if (doubts.length > 0 && !isConfirmed) return { step: 'doubts', doubts }
+    if (this.#open.has(id)) throw new UsageError('a call with this id is still open')
+    if (this.#open.size >= TAB_CALLS_MAX) {
+      throw new UsageError(`${TAB_CALLS_MAX} calls are open: cancel one of them`)
+    }
+    const call: OpenCall = { ending: new AbortController() }
+    const { signal } = call.ending
+    this.#open.set(id, call)
+    signal.addEventListener('abort', () => this.#open.delete(id))
+    return this.#step(call, async () => {
+      const caller = node === this.#lyre.uuid ? await this.#ownCaller.borrow(signal) : this.#lyre
+      const options = { peer: node, signal, timeoutMs: Number.POSITIVE_INFINITY }
+      const result = await methodOf(use(caller, defineService(service), options), method)(...args)
+      if (isStream(result)) return pull(call, result[Symbol.asyncIterator]())
+      return { step: 'result', value: result === undefined ? null : show(result) }
+    })
+  }
+
+  /** @throws UsageError unless a stream waits; the error of the call. */
+  async next(id: number): Promise<CallNews> {
+    const call = this.#open.get(id)
+    const values = call?.values
+    if (call === undefined || values === undefined) throw new UsageError('no such stream is open')
+    return this.#step(call, () => pull(call, values))
+  }
+
+  /** The call may have ended already. */
+  cancel(id: number): void {
+    const call = this.#open.get(id)
+    if (call !== undefined) end(call)
+  }
+
+  close(): void {
+    for (const call of this.#open.values()) end(call)
+  }
+
+  async #step(call: OpenCall, act: () => Promise<CallNews>): Promise<CallNews> {
+    let news: CallNews | undefined
+    try {
+      news = await act()
+      return news
+    } finally {
+      if (news?.step !== 'value') end(call)
+    }
+  }
+}
+
+async function pull(call: OpenCall, values: AsyncIterator<unknown>): Promise<CallNews> {
+  call.values = undefined
+  const { done, value } = await values.next()
+  call.values = values
+  return done ? { step: 'end' } : { step: 'value', value: show(value) }
+}
+
+function end({ ending, values }: OpenCall): void {
+  if (values !== undefined) void leaveStream(values)
+  ending.abort(new CallError('cancelled', 'the call was cancelled'))
+}
