@@ -30,6 +30,8 @@ interface WebSettings extends NodeSettings, JsonLimitSettings {
   readonly app?: string
   readonly token?: string
   readonly alias?: readonly string[]
+  readonly cert?: string
+  readonly certKey?: string
   readonly peersMax?: number
 }
 
@@ -39,14 +41,23 @@ export function declare(verb: Verb): void {
     .option('--lan', 'let phones and other machines open the page')
     .option(
       '--listen <place>',
-      '[HOST:]PORT of the page (default 127.0.0.1:5680)',
+      '[HOST:]PORT of the page (default 127.0.0.1, or 0.0.0.0 with --lan; port 5680, or any if that is taken)',
       parseHostAndPort,
     )
     .option('--app <path>', 'also serve a page or a folder of your own, at /app/', parsePath)
-    .option('--token <secret>', 'the secret in the link (default random)')
-    .option('--alias <name>', 'another name under which browsers reach this machine', listed)
-    .option('--peers-max <n>', 'how many tabs can join (default 32)', integer(0, 500))
-    .option('--in-the-clear', 'serve the page of a sealed network to other machines')
+    .option(
+      '--token <secret>',
+      'the secret in the link (default random; none if the network is open and only this machine has the page)',
+    )
+    .option('--alias <url>', 'URL of the page at a proxy, or another name of this machine', listed)
+    .option('--cert <file>', 'serve HTTPS with this certificate, as PEM', parsePath)
+    .option('--cert-key <file>', 'private key of --cert, as PEM (default: in that file)', parsePath)
+    .option(
+      '--peers-max <n>',
+      'how many tabs can join; 0 also forbids calls and downloads (default 32)',
+      integer(0, 500),
+    )
+    .option('--in-the-clear', 'let other machines open the page of a sealed network without HTTPS')
   withJsonLimit(verb, 'the arguments or the result of a call')
   withNetwork(withJson(withGroups(withName(verb, 'public name (default web@host)')))).addHelpText(
     'after',
@@ -58,18 +69,20 @@ do what a node can do.
 Examples:
   lyre web
   lyre web --lan
-  lyre web --lan --app page.html`,
+  lyre web --lan --app page.html
+  lyre web --lan --cert cert.pem --cert-key key.pem
+  lyre web --alias https://home.example/lyre/`,
   )
   verb.performs(web)
 }
 
 function web(settings: WebSettings, surroundings: Surroundings): Promise<number> {
   const { name = defaultName('web'), lan, listen, group, alias: aliases } = settings
-  const { app, token, peersMax, inTheClear } = settings
+  const { app, token, peersMax, inTheClear, cert, certKey } = settings
   const host = listen?.host ?? (lan && '0.0.0.0')
   const own = { ...settings, name, options: limitsOf(settings) }
   return visit(own, surroundings, async ({ lyre, signal, output, say, tell }) => {
-    const place = { host, port: listen?.port, aliases, token, inTheClear }
+    const place = { host, port: listen?.port, aliases, token, inTheClear, cert, certKey }
     const server = await serveWeb(lyre, { ...place, app, peersMax, room: group?.[0] })
     try {
       if (group === undefined)
@@ -101,13 +114,15 @@ function followOrMakeRoom(lyre: Lyre, peer: Peer, group: string): void {
   follow(lyre, group)
 }
 
-function describe({ url, joinUrl, code }: WebServer, { app, lan }: WebSettings): string[] {
+function describe({ url, joinUrl, code }: WebServer, { app, lan, alias }: WebSettings): string[] {
   const links = [`the network is at ${url}`, ...(app ? [`your page is at ${joinUrl}`] : [])]
   if (lan && (code === undefined || url.startsWith('http://127.')))
     return [
       ...links,
       'phones cannot reach this address: check the network and --listen. Ctrl-C ends this',
     ]
+  if (code === undefined && alias !== undefined)
+    return [...links, 'for a link through your proxy, give --alias its whole URL. Ctrl-C ends this']
   if (code === undefined)
     return [...links, 'only this machine can open it; --lan lets phones in. Ctrl-C ends this']
   return [...drawCode(code), ...links, 'scan the code with a phone to join. Ctrl-C ends this']

@@ -1,46 +1,12 @@
 /** Who gets what from the web server. */
 
-import dns from 'node:dns'
-import { once } from 'node:events'
-import { request } from 'node:http'
-import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import t from 'tap'
 import { FILES } from '#built'
 import { createNetworkKey } from '../../src/index.ts'
 import { serveWeb } from '../../web/server/index.ts'
 import { callCommand, network, run } from '../support/command.ts'
 import { createNodes, freePort } from '../support/nodes.ts'
-import { NEEDS_LINKS } from '../support/platform.ts'
-
-const TOKEN = 'x'.repeat(16)
-const POST = JSON.stringify({ tab: 'a'.repeat(16), isNew: true, seen: 0, first: 1, commands: [] })
-
-/** A spelling of loopback that the server takes for an address in a LAN. The test resolves it, because not every system does. */
-function elsewhere(t) {
-  const short = '127.1'
-  const { lookup } = dns
-  t.capture(dns, 'lookup', (host, ...rest) => lookup(host === short ? '127.0.0.1' : host, ...rest))
-  return short
-}
-
-async function ask({ port }, path, headers = {}, body = undefined) {
-  const method = body === undefined ? 'GET' : 'POST'
-  const [response] = await once(
-    request({ host: '127.0.0.1', port, path, method, headers, agent: false }).end(body),
-    'response',
-  )
-  return {
-    status: response.statusCode,
-    policy: response.headers['content-security-policy'],
-    body: await text(response),
-  }
-}
-
-async function start(t, options = {}) {
-  const [{ lyre }] = await createNodes(t, ['host'])
-  return { lyre, server: await serveWeb(lyre, { port: 0, ...options }) }
-}
+import { ask, elsewhere, POST, start, TOKEN } from '../support/web-requests.ts'
 
 t.test('a first visit loads at most 150 KB, and each other file has at most 80 KB', async (t) => {
   const linked = FILES['/index.html'].matchAll(/(?:src|rel="(?:icon|stylesheet)" href)="(.+?)"/g)
@@ -56,7 +22,7 @@ t.test('other sites and other names are refused', async (t) => {
   const { server } = await start(t)
   t.equal(server.url, `http://127.0.0.1:${server.port}/`)
   const { policy } = await ask(server, '/')
-  t.match(policy, "default-src 'self'; script-src 'self'; style-src 'self';")
+  t.match(policy, /^default-src 'self'; script-src 'self' 'sha256-[^']+'; style-src 'self';/)
   const authorization = 'Bearer none'
   for (const [headers, status] of [
     [{ authorization }, 200],
@@ -125,31 +91,17 @@ t.test('the page of a sealed network stays on loopback, and its tabs are members
   t.match(await ada.next('enter', 'tab'), { peer: { headers: { 'lyre-browser': lyre.uuid } } })
 })
 
-t.test('only visible files inside the folder of an app are served', async (t) => {
-  const app = {
-    'index.html': '<script>a\r\n</script>',
-    'b.html': '<script>a\n</script>',
-    '.env': '',
-    ...(!NEEDS_LINKS.skip && { link: t.fixture('symlink', '../secret') }),
-  }
-  const { server } = await start(t, { app: join(t.testdir({ app, secret: '' }), 'app') })
-  const { policy } = await ask(server, '/app/')
-  t.match(policy, "script-src 'self' 'sha256-")
-  t.equal(
-    (await ask(server, '/app/b.html')).policy,
-    policy,
-    'browsers ignore the line ends of Windows',
-  )
-  for (const name of ['.env', 'link', '../secret', '%2e%2e%2fsecret', '%', '%00']) {
-    t.match(await ask(server, `/app/${name}`), { status: 404 }, name)
-  }
-})
-
 t.test('a server that cannot open says why, and one that can ends with its node', async (t) => {
   const { lyre, server } = await start(t)
   await t.rejects(serveWeb(lyre, { port: server.port }), { name: 'NetworkError' })
   await t.rejects(serveWeb(lyre, { token: 'short' }), /token has to be 16/)
-  for (const alias of ['http://box.test', 'box.test:8080'])
+  for (const alias of [
+    'box.test:8080',
+    'box.test/lyre',
+    'ftp://box.test',
+    'http://a:b@box.test',
+    'http://box.test/#a',
+  ])
     await t.rejects(serveWeb(lyre, { port: 0, aliases: [alias] }), /without a scheme or a port/)
   await t.rejects(serveWeb(lyre, { prot: 1 }), /no option prot/)
   await t.rejects(serveWeb(lyre, { app: t.testdir() }), /there is no page/)
@@ -164,6 +116,19 @@ t.test('lyre web prints a code and a link, until Ctrl-C', async (t) => {
   t.match(await ask(url, '/lyre.js'), { status: 200 })
   web.process.kill('SIGINT')
   t.equal(await web.exited, 0)
+})
+
+t.test('lyre web prints the link at its proxy', async (t) => {
+  const web = callCommand(t, [
+    'web',
+    '--listen',
+    '0',
+    '--alias',
+    'https://box.test/net',
+    ...(await network()),
+  ])
+  await web.next('███')
+  t.match(await web.next('the network is at'), 'https://box.test/net/#token=')
 })
 
 t.test('lyre web follows a new group after many others have come and gone', async (t) => {

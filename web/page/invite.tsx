@@ -2,8 +2,12 @@
 
 import type { VNode } from 'preact'
 import { useRef } from 'preact/hooks'
+import { ROOT } from '../client/server-link.ts'
 import type { Invitation } from '../shared/scene.ts'
 import { Icon, IconButton } from './parts.tsx'
+
+/** Otherwise a proxy shows the page, and only the browser knows its URL. */
+const IS_LOCAL = /^(localhost|127\.[\d.]+|\[::1\])$/.test(ROOT.hostname)
 
 export function Invite({ invitation }: { readonly invitation: Invitation | null }): VNode {
   const dialog = useRef<HTMLDialogElement>(null)
@@ -16,22 +20,22 @@ export function Invite({ invitation }: { readonly invitation: Invitation | null 
       <dialog ref={dialog} aria-labelledby="invite-title">
         <div class="title">
           <h2 id="invite-title">
-            {invitation ? 'Scan to join' : 'Only this machine can open the page'}
+            {invitation ? 'Scan to join' : 'The server has no link for phones'}
           </h2>
           <IconButton name="close" title="Close" onClick={() => dialog.current?.close()} />
         </div>
         {invitation ? (
           <>
             <Code rows={invitation.code} />
-            <p>The phone has to be in the same network. Everybody with this link can take part:</p>
+            <p>The phone has to reach this address. Everybody with this link can take part:</p>
             <code>{invitation.url}</code>
           </>
         ) : (
           <>
             <p>To get a code for phones, start it like this:</p>
-            <code>lyre web --lan</code>
+            <code>lyre web {IS_LOCAL ? '--lan' : `--alias ${ROOT}`}</code>
             <p>In a program:</p>
-            <code>{"serveWeb(lyre, { host: '0.0.0.0' })"}</code>
+            <code>{`serveWeb(lyre, { ${IS_LOCAL ? "host: '0.0.0.0'" : `aliases: ['${ROOT}']`} })`}</code>
           </>
         )}
       </dialog>

@@ -2,37 +2,48 @@
 
 import { createHash, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
-import { isIPv6 } from 'node:net'
-import { hostname } from 'node:os'
 import { TOKEN_HEADER } from '../shared/exchange.ts'
+import { type Addresses, inUrl } from './addresses.ts'
 import { Refusal } from './refusal.ts'
 
-/** An address or a name as it stands in a URL. */
-export function inUrl(address: string): string {
-  const plain = address.replace(/^::ffff:(?=\d+\.)|%.*/g, '').toLowerCase()
-  return isIPv6(plain) ? `[${plain}]` : plain
-}
+/** Proxies add these. */
+const PROXY_HEADERS = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host', 'x-real-ip']
+const PROXY_ADVICE =
+  'give the server the URL of this page in aliases (--alias URL), and open the link that it then shows'
 
-/** @param names more names of this server. @throws Refusal if the request is for another server, or comes from another site. */
-export function checkOrigin({ headers, socket }: IncomingMessage, names: readonly string[]): void {
+/** @throws Refusal if the request is for another server, or comes from another site. */
+export function checkOrigin({ headers, socket }: IncomingMessage, addresses: Addresses): void {
   const host = headers.host?.toLowerCase() ?? ''
-  const own = [
-    'localhost',
-    '127.0.0.1',
-    '::1',
-    socket.localAddress ?? '',
-    hostname(),
-    `${hostname()}.local`,
-  ]
-  if (![...own, ...names].map(inUrl).includes(host.replace(/:\d+$/, ''))) {
+  if (![inUrl(socket.localAddress ?? ''), ...addresses.names].includes(nameOf(host))) {
     throw new Refusal(
       403,
-      'this server has another name: use its address, or add this one to aliases (--alias)',
+      `this server does not have the name ${nameOf(host)}: use its address, or add the name to aliases (--alias)`,
     )
   }
-  if (![undefined, `http://${host}`, `https://${host}`].includes(headers.origin)) {
-    throw new Refusal(403, 'only pages of this server may use it')
-  }
+  if (headers.origin !== undefined && !isOwnOrigin(headers.origin, host, addresses))
+    throw new Refusal(403, `only pages of this server may use it. Behind a proxy, ${PROXY_ADVICE}`)
+}
+
+function isOwnOrigin(origin: string, host: string, { roots, aliasNames }: Addresses): boolean {
+  const authority = /^https?:\/\/(.+)/.exec(origin)?.[1] ?? 'null:'
+  if (authority === host || roots.some((root) => root.origin === origin)) return true
+  // A proxy may replace the host or drop its port. If both are there, another port is another site.
+  const name = nameOf(authority)
+  return aliasNames.includes(name) && !host.startsWith(`${name}:`)
+}
+
+function nameOf(authority: string): string {
+  return authority.replace(/:\d+$/, '')
+}
+
+/**
+ * A server without a token is for this machine alone, and a proxy would let everybody in. With its defaults, nginx adds no header,
+ * but speaks HTTP/1.0, which no browser does.
+ * @throws Refusal if the request has passed a proxy.
+ */
+export function checkDirect({ headers, httpVersion }: IncomingMessage): void {
+  if (httpVersion === '1.0' || PROXY_HEADERS.some((name) => name in headers))
+    throw new Refusal(403, `this server has no token, so it refuses proxies: ${PROXY_ADVICE}`)
 }
 
 /** The token in the headers of a request. */

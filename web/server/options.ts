@@ -2,6 +2,7 @@
 
 import { isIPv6 } from 'node:net'
 import { UsageError } from '../../src/errors.ts'
+import { rootOf } from './addresses.ts'
 
 /** Where a page is served, and to whom. */
 export interface ListenOptions {
@@ -11,16 +12,23 @@ export interface ListenOptions {
   readonly host?: string | undefined
   /**
    * The secret in the link: 16 to 128 letters, digits, `-` and `_`. Pass one to keep links valid after a restart. Default: a random one,
-   * and none on loopback in an open network.
+   * and none on loopback in an open network without `aliases` or `cert`.
    */
   readonly token?: string | undefined
-  /** More names or addresses under which browsers reach this machine, for example through a proxy. */
+  /**
+   * More names, addresses or URLs under which browsers reach this server. Behind a proxy, give the URL of the page, such as
+   * `https://home.example/lyre/`. Links and the QR code have the first URL.
+   */
   readonly aliases?: readonly string[] | undefined
+  /** The path of a certificate with its chain, as PEM. The server then has HTTPS, and notices when the file is renewed. */
+  readonly cert?: string | undefined
+  /** The path of the private key of `cert`, as PEM. Default: `cert`. */
+  readonly certKey?: string | undefined
 }
 
 /** The options of serveWeb(). */
 export interface WebOptions extends ListenOptions {
-  /** Allows another `host` than loopback in a sealed network, although HTTP is not encrypted. Default: false. */
+  /** Lets the page of a sealed network reach other machines without HTTPS. Default: false. */
   readonly inTheClear?: boolean | undefined
   /** A page of your own, or a folder with an `index.html`. It is served at `/app/`, also to browsers without the token. */
   readonly app?: string | undefined
@@ -44,8 +52,8 @@ export interface WebServer {
 }
 
 const isText = (value: unknown): value is string => typeof value === 'string' && value !== ''
-const isName = (value: unknown): boolean =>
-  isText(value) && (isIPv6(value) || !/\/|:\d*$/.test(value))
+const isAlias = (value: unknown): boolean =>
+  isText(value) && (isIPv6(value) || rootOf(value) !== undefined || !/\/|:\d*$/.test(value))
 const isUpTo = (max: number, value: unknown): boolean =>
   Number.isInteger(value) && Number(value) >= 0 && Number(value) <= max
 
@@ -57,9 +65,11 @@ const RULES: Readonly<Record<keyof WebOptions, readonly [string, (value: unknown
     (value) => isText(value) && /^[\w-]{16,128}$/.test(value),
   ],
   aliases: [
-    'a list of names or addresses, without a scheme or a port',
-    (value) => Array.isArray(value) && value.every(isName),
+    'a list of names or addresses without a scheme or a port, or of URLs such as https://home.example:8443/lyre/',
+    (value) => Array.isArray(value) && value.every(isAlias),
   ],
+  cert: ['the path of a file', isText],
+  certKey: ['the path of a file', isText],
   inTheClear: ['true or false', (value) => typeof value === 'boolean'],
   app: ['the path of a page or a folder', isText],
   room: ['the name of a group', isText],
@@ -77,4 +87,6 @@ export function checkOptions(options: WebOptions): void {
     const [what, isRight] = RULES[name as keyof WebOptions]
     if (value !== undefined && !isRight(value)) throw new UsageError(`${name} has to be ${what}`)
   }
+  if (options.certKey !== undefined && options.cert === undefined)
+    throw new UsageError('certKey (--cert-key) needs cert (--cert)')
 }

@@ -1,90 +1,71 @@
-// The files that a server hands out: its own page, and the pages of the user below /app/.
+// The files of Lyre's own page, and the headers that say what a file is and may do.
 
 import { createHash } from 'node:crypto'
-import { readFile, realpath, stat } from 'node:fs/promises'
-import { extname, join, sep } from 'node:path'
+import { extname } from 'node:path'
+import { lookup } from 'mrmime'
 import { FILES } from '#built'
-import { UsageError } from '../../src/index.ts'
-import { Refusal } from './refusal.ts'
 
-/** Where the pages of the user are. */
-export const APP_PATH = '/app/'
-
-const TYPES: Readonly<Record<string, string>> = {
-  '.html': 'text/html; charset=utf-8',
-  '.htm': 'text/html; charset=utf-8',
-  '.js': 'text/javascript; charset=utf-8',
-  '.mjs': 'text/javascript; charset=utf-8',
-  '.css': 'text/css; charset=utf-8',
-  '.txt': 'text/plain; charset=utf-8',
-  '.json': 'application/json',
-  '.svg': 'image/svg+xml',
-  '.png': 'image/png',
-  '.jpg': 'image/jpeg',
-  '.jpeg': 'image/jpeg',
-  '.gif': 'image/gif',
-  '.webp': 'image/webp',
+/** mrmime has no types with `x-` or `vnd.`. */
+const MORE_TYPES: Readonly<Record<string, string>> = {
+  '.flac': 'audio/flac',
   '.ico': 'image/x-icon',
-  '.woff2': 'font/woff2',
+  '.m3u8': 'application/vnd.apple.mpegurl',
+  '.m4v': 'video/mp4',
+  '.mkv': 'video/x-matroska',
 }
 
-/** A file with its headers. */
-export interface PageFile {
-  readonly headers: Readonly<Record<string, string>>
-  readonly body: string | Buffer
+const NEVER = "object-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+
+/** The content security policies. `hashes` allows the scripts that stand in a file itself. Markup from peers has other ones. */
+const POLICIES = {
+  lyre: (hashes: string): string =>
+    `default-src 'self'; script-src 'self'${hashes}; style-src 'self'; img-src 'self' blob: data:; ${NEVER}`,
+  // Frames and scripts from `data:` would let markup bring its own code.
+  app: (hashes: string): string =>
+    [
+      "default-src 'self' blob: data:",
+      `script-src 'self' 'wasm-unsafe-eval'${hashes}`,
+      "style-src 'self' blob: data: 'unsafe-inline'",
+      "worker-src 'self' blob:",
+      "frame-src 'self'",
+      NEVER,
+    ].join('; '),
+} as const
+
+/** The headers of a response. */
+export type Headers = Readonly<Record<string, string>>
+
+/** A file of Lyre's page with its headers, if there is one at this path. */
+export function builtFile(path: string): { headers: Headers; body: string } | undefined {
+  const name = path === '/' ? '/index.html' : path
+  if (!Object.hasOwn(FILES, name)) return undefined
+  const body = FILES[name] as string
+  return { headers: headersOf('lyre', name, isHtml(name) ? body : ''), body }
 }
 
-/** Finds the page or the folder of the user. @returns its path without links. @throws UsageError if there is no page. */
-export async function findApp(path: string): Promise<string> {
-  try {
-    const app = await realpath(path)
-    await stat(await fileOf(app, ''))
-    return app
-  } catch {
-    throw new UsageError(
-      `there is no page at ${path}: name an HTML file, or a folder with an index.html`,
-    )
+/** Whether headersOf() needs the text of a file. */
+export function isHtml(name: string): boolean {
+  return typeOf(name).startsWith('text/html')
+}
+
+/** The type and the policy of a file. @param html the text of the file if it is HTML. */
+export function headersOf(owner: keyof typeof POLICIES, name: string, html = ''): Headers {
+  const blocks = html
+    .replace(/\r\n?/g, '\n')
+    .matchAll(/<!--.*?-->|<(script|style)\b[^>]*>(.*?)<\/\1/gis)
+  const hashes = [...blocks]
+    .filter(([, tag, text]) => tag?.toLowerCase() === 'script' && text !== '')
+    .map(([, , text = '']) => ` 'sha256-${createHash('sha256').update(text).digest('base64')}'`)
+  return {
+    'content-type': typeOf(name),
+    'content-security-policy': POLICIES[owner](hashes.join('')),
   }
 }
 
-/** @param app a result of findApp(). @throws Refusal if there is no such file. */
-export async function readPage(path: string, app: string | undefined): Promise<PageFile> {
-  const own = path === '/' ? '/index.html' : path
-  if (Object.hasOwn(FILES, own)) return withHeaders(own, FILES[own] as string)
-  try {
-    if (app !== undefined && path.startsWith(APP_PATH)) {
-      const file = await fileOf(app, decodeURIComponent(path.slice(APP_PATH.length)))
-      return withHeaders(file, await readFile(file))
-    }
-  } catch {
-    // Strangers learn nothing about the disk.
-  }
-  throw new Refusal(404, 'there is no such page')
-}
-
-async function fileOf(app: string, name: string): Promise<string> {
-  if (name === '' && (await stat(app)).isFile()) return app
-  const file = await realpath(join(app, name.replace(/(^|\/)$/, '$1index.html')))
-  if (file.startsWith(app + sep) && !file.includes(`${sep}.`, app.length)) return file
-  throw new Error('the file is hidden, or outside the folder')
-}
-
-/** Scripts and styles that stand in a file itself are allowed by their hashes. Markup from peers has other ones. */
-function withHeaders(name: string, body: string | Buffer): PageFile {
-  const type = TYPES[extname(name).toLowerCase()] ?? 'application/octet-stream'
-  const html = type.startsWith('text/html') ? String(body).replace(/\r\n?/g, '\n') : ''
-  const blocks = [...html.matchAll(/<!--.*?-->|<(script|style)\b[^>]*>(.*?)<\/\1/gis)]
-  const sources = (tag: string): string =>
-    blocks
-      .filter(([, found, text]) => found?.toLowerCase() === tag && text !== '')
-      .map(([, , text = '']) => ` 'sha256-${createHash('sha256').update(text).digest('base64')}'`)
-      .join('')
-  const policy = [
-    "default-src 'self'",
-    `script-src 'self'${sources('script')}`,
-    `style-src 'self'${sources('style')}`,
-    "img-src 'self' blob: data:",
-    "object-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-  ]
-  return { headers: { 'content-type': type, 'content-security-policy': policy.join('; ') }, body }
+function typeOf(name: string): string {
+  const extension = extname(name).toLowerCase()
+  const type = MORE_TYPES[extension] ?? lookup(extension)
+  // The table of mrmime is a plain object, so it also has `constructor`.
+  if (typeof type !== 'string') return 'application/octet-stream'
+  return type.startsWith('text/') ? `${type}; charset=utf-8` : type
 }

@@ -1,6 +1,7 @@
 // Answers the HTTP requests of browsers.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { TLSSocket } from 'node:tls'
 import {
   EVENTS_PATH,
   GOODBYE_PATH,
@@ -9,8 +10,10 @@ import {
   type TabPost,
 } from '../shared/exchange.ts'
 import { DOWNLOAD_PATH } from '../shared/operations.ts'
-import { checkOrigin, checkToken, tokenOf } from './guard.ts'
-import { APP_PATH, readPage } from './pages.ts'
+import type { Addresses } from './addresses.ts'
+import { APP_PATH, serveAppFile } from './app-files.ts'
+import { checkDirect, checkOrigin, checkToken, tokenOf } from './guard.ts'
+import { builtFile, type Headers } from './pages.ts'
 import { type PostReader, SHORT_POST_BYTES } from './posts.ts'
 import { Refusal } from './refusal.ts'
 import type { Tabs } from './tabs.ts'
@@ -18,7 +21,12 @@ import type { Tabs } from './tabs.ts'
 /** Only beats are written to a stream that is full. After so many it is closed, and its tabs go on in a new one. */
 const UNREAD_BEATS_MAX = 120
 
-const HEADERS: Readonly<Record<string, string>> = {
+/** How the paths of a server begin. */
+const OWN_PATH = /^\/($|index\.html$|lyre\.js$|lyre\/|app(\/|$))/
+const TAB_PATHS: readonly string[] = [EVENTS_PATH, POST_PATH, GOODBYE_PATH]
+
+/** Each response has these, unless it sets others. */
+const HEADERS: Headers = {
   'cache-control': 'no-store',
   'content-type': 'text/plain; charset=utf-8',
   'cross-origin-resource-policy': 'same-origin',
@@ -32,7 +40,7 @@ export interface Site {
   readonly tabs: Tabs
   readonly posts: PostReader
   readonly token: string | undefined
-  readonly names: readonly string[]
+  readonly addresses: Addresses
   readonly app: string | undefined
 }
 
@@ -42,31 +50,67 @@ export async function answer(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
+  for (const [name, value] of Object.entries(HEADERS)) response.setHeader(name, value)
   try {
-    checkOrigin(request, site.names)
-    const { method, url = '' } = request
-    const path = url.replace(/\?.*/, '')
-    if (path === EVENTS_PATH || path === POST_PATH) checkToken(tokenOf(request), site.token)
-    if (method === 'POST' && (path === POST_PATH || path === GOODBYE_PATH)) {
-      const post = await (path === POST_PATH
-        ? site.posts.read(request)
-        : readGoodbye(site, request))
-      const count = site.tabs.handlePost(post)
-      response.writeHead(200, HEADERS).end(String(count))
-    } else if (method !== 'GET' && method !== 'HEAD')
-      throw new Refusal(405, 'pages can only be read')
-    else if (path === EVENTS_PATH) stream(site.tabs, response)
-    else if (path.startsWith(`/${DOWNLOAD_PATH}`))
-      await site.tabs.downloads.answer(path.slice(DOWNLOAD_PATH.length + 1), request, response)
-    else if (`${path}/` === APP_PATH) response.writeHead(307, { location: APP_PATH }).end()
-    else {
-      const { headers, body } = await readPage(path, site.app)
-      response.writeHead(200, { ...HEADERS, ...headers }).end(body)
-    }
+    checkOrigin(request, site.addresses)
+    const { method, url = '', headers, socket } = request
+    const path = pathOf(site, url)
+    if (site.addresses.isSecure && !(socket instanceof TLSSocket)) {
+      response.writeHead(307, { location: `https://${headers.host}${url}`, connection: 'close' })
+      response.end('this port has HTTPS: use https:// in place of http://')
+    } else if (TAB_PATHS.includes(path)) await answerTab(site, path, request, response)
+    else if (method === 'GET' || method === 'HEAD') await answerFile(site, path, request, response)
+    else throw new Refusal(405, 'pages can only be read')
   } catch (error) {
     const { status, message } =
       error instanceof Refusal ? error : new Refusal(400, 'this request cannot be read')
-    response.writeHead(status, HEADERS).end(message)
+    if (response.headersSent) response.destroy()
+    else response.writeHead(status).end(message)
+  }
+}
+
+/** A proxy may leave its own path before that of the server, or only its last slash. */
+function pathOf({ addresses, app }: Site, url: string): string {
+  const path = url.replace(/\?.*/, '').replace(/^\/+/, '/')
+  if (app !== undefined && path.startsWith(APP_PATH)) return path
+  const below = addresses.roots
+    .filter(({ pathname }) => `${path}/`.startsWith(pathname))
+    .map(({ pathname }) => `/${path.slice(pathname.length)}`)
+  return below.findLast((rest) => rest !== path && OWN_PATH.test(rest)) ?? path
+}
+
+async function answerTab(
+  site: Site,
+  path: string,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  if (site.token === undefined) checkDirect(request)
+  if (path !== GOODBYE_PATH) checkToken(tokenOf(request), site.token)
+  const method = path === EVENTS_PATH ? 'GET' : 'POST'
+  if (request.method !== method) throw new Refusal(405, `this path needs ${method}`)
+  if (path === EVENTS_PATH) return stream(site.tabs, response)
+  const post = await (path === POST_PATH ? site.posts.read(request) : readGoodbye(site, request))
+  response.end(String(site.tabs.handlePost(post)))
+}
+
+async function answerFile(
+  { tabs, app }: Site,
+  path: string,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const built = builtFile(path)
+  if (built !== undefined) response.writeHead(200, built.headers).end(built.body)
+  else if (path.startsWith(`/${DOWNLOAD_PATH}`))
+    await tabs.downloads.answer(path.slice(DOWNLOAD_PATH.length + 1), request, response)
+  else if (app !== undefined && `${path}/`.startsWith(APP_PATH))
+    await serveAppFile(app, path, request, response)
+  else {
+    throw new Refusal(
+      404,
+      'there is no such page. Below the path of a proxy, give the server its URL in aliases (--alias URL)',
+    )
   }
 }
 
@@ -82,7 +126,8 @@ async function readGoodbye(site: Site, request: IncomingMessage): Promise<TabPos
 
 function stream(tabs: Tabs, response: ServerResponse): void {
   response.writeHead(200, {
-    ...HEADERS,
+    // Proxies must neither collect nor compress the events.
+    'cache-control': 'no-store, no-transform',
     'content-type': 'text/event-stream',
     'x-accel-buffering': 'no',
   })

@@ -1,30 +1,28 @@
 // Opens the HTTP server of a page, and finds the links to it.
 
 import { randomBytes } from 'node:crypto'
-import { once } from 'node:events'
-import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { encode as encodeQr } from 'uqr'
 import { lendClock } from '../../src/base/node-clock.ts'
-import { hideSecrets, type Lyre, NetworkError, UsageError } from '../../src/index.ts'
+import { hideSecrets, type Lyre, UsageError } from '../../src/index.ts'
 import { systemHost } from '../../src/system/index.ts'
 import type { Invitation, Scene, SceneQuery } from '../shared/scene.ts'
-import { inUrl } from './guard.ts'
+import { Addresses, isLoopback } from './addresses.ts'
+import { APP_PATH, findApp } from './app-files.ts'
+import { Certificate } from './certificate.ts'
+import { listen } from './listener.ts'
 import { checkOptions, type WebOptions, type WebServer } from './options.ts'
-import { APP_PATH, findApp } from './pages.ts'
 import { PostReader } from './posts.ts'
 import { answer } from './requests.ts'
 import { Tabs } from './tabs.ts'
-
-const PORT = 5680
-const CONNECTIONS_MAX = 2_048
-const LOOPBACK = /^(127(\.\d+){3}|::1|localhost)$/
 
 /** What a page shows. */
 export interface PageSubject {
   /** Undefined for a recorded run. */
   readonly lyre: Lyre | undefined
   scene(query: SceneQuery): Scene
+  /** Removes a node that is gone from the page. */
+  dismiss?(id: string): void
   /** Called when the server closes. */
   close(): void
 }
@@ -33,27 +31,24 @@ export interface PageSubject {
 export async function openServer(subject: PageSubject, options: WebOptions): Promise<WebServer> {
   checkOptions(options)
   const { lyre } = subject
-  const { host = '127.0.0.1', aliases = [], room = 'CHAT', peersMax = 32 } = options
-  const isLocal = LOOPBACK.test(host)
+  const { host = '127.0.0.1', aliases = [], room = 'CHAT', peersMax = 32, cert, certKey } = options
+  const certificate = cert === undefined ? undefined : await Certificate.read({ cert, certKey })
+  const addresses = new Addresses({ host, aliases, certificate, lyre })
   const isSealed = Boolean(lyre?.diagnostics().security)
-  if (isSealed && !isLocal && !options.inTheClear) {
-    throw new UsageError(
-      'this network is sealed, and the page is not encrypted: serve it at 127.0.0.1, or set inTheClear (--in-the-clear)',
-    )
-  }
-  // Each user of this machine could run a node in an open network anyway. An alias means that a proxy lets others in.
-  const isOpen = isLocal && !isSealed && aliases.length === 0
+  if (isSealed && !options.inTheClear) checkEncrypted(host, addresses)
+  // Each user of this machine could run a node in an open network anyway. An alias or a certificate means that others get in.
+  const isOpen = isLoopback(host) && !isSealed && aliases.length === 0 && !addresses.isSecure
   const token = options.token ?? (isOpen ? undefined : drawToken())
   const app = options.app === undefined ? undefined : await findApp(options.app)
-  const server = await listen(host, options.port)
-  const { address, port } = server.address() as AddressInfo
+  const listener = await listen(host, options.port, certificate)
+  const { address, port } = listener.server.address() as AddressInfo
   const linkTo = (path: string): string =>
-    `http://${reachable(address, lyre)}:${port}${path}${token === undefined ? '' : `#token=${token}`}`
+    `${addresses.linkRoot(address, port)}${path.slice(1)}${token === undefined ? '' : `#token=${token}`}`
   const joinPath = app === undefined ? '/?chat' : APP_PATH
   let invitation: Invitation | null = null
   const invite = (): Invitation | null => {
     const url = linkTo(joinPath)
-    if (!isLocal && invitation?.url !== url) invitation = { url, code: codeOf(url) }
+    if (addresses.isPublic && invitation?.url !== url) invitation = { url, code: codeOf(url) }
     return invitation
   }
   const canAct = lyre !== undefined && peersMax > 0
@@ -70,8 +65,8 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
       canAct,
     }),
   })
-  const site = { tabs, posts: new PostReader(), token, app, names: [host, ...aliases] }
-  server.on('request', (request, response) => void answer(site, request, response))
+  const site = { tabs, posts: new PostReader(), token, app, addresses }
+  listener.server.on('request', (request, response) => void answer(site, request, response))
   let closed: Promise<void> | undefined
   return {
     port,
@@ -86,40 +81,24 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
     },
     close() {
       subject.close()
-      server.close().closeAllConnections()
+      listener.close()
       closed ??= tabs.close()
       return closed
     },
   }
 }
 
-async function listen(host: string, port: number | undefined): Promise<Server> {
-  const server = createServer().listen({ host, port: port ?? PORT })
-  server.maxConnections = CONNECTIONS_MAX
-  try {
-    await once(server, 'listening')
-  } catch (cause) {
-    if (port === undefined && (cause as NodeJS.ErrnoException).code === 'EADDRINUSE')
-      return listen(host, 0)
-    throw new NetworkError(
-      `the page cannot be served at ${host}:${port ?? PORT}: choose another address or port`,
-      { cause },
+/** @throws UsageError if the page would leave this machine without TLS. */
+function checkEncrypted(host: string, { isSecure, roots }: Addresses): void {
+  const refuse = (remedy: string): never => {
+    throw new UsageError(
+      `this network is sealed, and the page is not encrypted: ${remedy}, or set inTheClear (--in-the-clear)`,
     )
   }
-  // If a connection cannot be accepted, its browser tries again.
-  return server.on('error', () => {})
-}
-
-/** The address for a link. A server that listens everywhere names the address of its node, which may change. */
-function reachable(address: string, lyre: Lyre | undefined): string {
-  if (address !== '0.0.0.0' && address !== '::') return inUrl(address)
-  const own = /^tcp:\/\/(?!127\.)([\d.]+):/.exec(lyre?.endpoint ?? '')?.[1]
-  return (
-    own ??
-    systemHost.interfaces().find(({ family, loopback }) => family === 'IPv4' && !loopback)
-      ?.address ??
-    '127.0.0.1'
-  )
+  if (!isSecure && !isLoopback(host))
+    refuse('give it a certificate (--cert), serve it at 127.0.0.1')
+  if (roots.some(({ protocol, hostname }) => protocol === 'http:' && !isLoopback(hostname)))
+    refuse('give it an alias with https://')
 }
 
 function codeOf(url: string): string[] {

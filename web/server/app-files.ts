@@ -1,0 +1,115 @@
+// Serves the pages of the user from the disk.
+
+import type { Stats } from 'node:fs'
+import { type FileHandle, open, realpath, stat } from 'node:fs/promises'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { join, sep } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import parseRange from 'range-parser'
+import { UsageError } from '../../src/index.ts'
+import { headersOf, isHtml } from './pages.ts'
+import { Refusal } from './refusal.ts'
+
+/** Where the pages of the user are. */
+export const APP_PATH = '/app/'
+
+/** The result of range-parser if all ranges are beyond the end. */
+const UNSATISFIABLE = -1
+
+/** Finds the page or the folder of the user. @returns its path without links. @throws UsageError if there is no page. */
+export async function findApp(path: string): Promise<string> {
+  try {
+    const app = await realpath(path)
+    await stat(await fileOf(app, ''))
+    return app
+  } catch {
+    throw new UsageError(
+      `there is no page at ${path}: name an HTML file, or a folder with an index.html`,
+    )
+  }
+}
+
+/**
+ * Answers a request for a file of the user.
+ * @param app a result of findApp(). @param path begins with `APP_PATH`, or is that without its last slash.
+ * @throws Refusal if there is no such file.
+ */
+export async function serveAppFile(
+  app: string,
+  path: string,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const found = await openFile(app, path).catch(() => {
+    // Strangers learn nothing about the disk.
+    throw new Refusal(404, 'there is no such page')
+  })
+  if (found === 'folder') {
+    // A relative location is also right below the path of a proxy.
+    const query = /\?.*/.exec(request.url ?? '')?.[0] ?? ''
+    response.writeHead(307, { location: `.${path.slice(path.lastIndexOf('/'))}/${query}` }).end()
+    return
+  }
+  try {
+    if (!isHtml(found.name)) return await streamFile(found, request, response)
+    const html = await found.handle.readFile()
+    response.writeHead(200, headersOf('app', found.name, String(html))).end(html)
+  } finally {
+    await found.handle.close()
+  }
+}
+
+interface OpenFile {
+  readonly name: string
+  readonly handle: FileHandle
+  readonly stats: Stats
+}
+
+/** @returns `folder` if the path lacks its last slash. @throws if there is nothing to serve. */
+async function openFile(app: string, path: string): Promise<OpenFile | 'folder'> {
+  if (`${path}/` === APP_PATH) return 'folder'
+  const wanted = decodeURIComponent(path.slice(APP_PATH.length))
+  const name = await fileOf(app, wanted)
+  const stats = await stat(name)
+  if (stats.isFile()) return { name, stats, handle: await open(name) }
+  await fileOf(app, `${wanted}/`)
+  return 'folder'
+}
+
+async function fileOf(app: string, name: string): Promise<string> {
+  if (name === '' && (await stat(app)).isFile()) return app
+  const file = await realpath(join(app, name.replace(/(^|\/)$/, '$1index.html')))
+  if (file.startsWith(app + sep) && !file.includes(`${sep}.`, app.length)) return file
+  throw new Error('the file is hidden, or outside the folder')
+}
+
+/** Browsers may keep such a file, but have to ask each time whether it has changed. */
+async function streamFile(
+  { name, handle, stats: { size, mtimeMs, ctimeMs } }: OpenFile,
+  { method, headers }: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const etag = `"${size}-${mtimeMs}-${ctimeMs}"`
+  const own = {
+    ...headersOf('app', name),
+    etag,
+    'cache-control': 'no-cache',
+    'accept-ranges': 'bytes',
+  }
+  // A proxy that compresses puts W/ before the tag.
+  if (headers['if-none-match']?.includes(etag)) return void response.writeHead(304, own).end()
+  const isRanged = headers.range?.startsWith('bytes=') && (headers['if-range'] ?? etag) === etag
+  const ranges = isRanged ? parseRange(size, headers.range as string, { combine: true }) : []
+  if (ranges === UNSATISFIABLE)
+    return void response.writeHead(416, { 'content-range': `bytes */${size}` }).end()
+  // A server may answer several ranges, or an unreadable one, with the whole file.
+  const range = Array.isArray(ranges) && ranges.length === 1 ? ranges[0] : undefined
+  const { start, end } = range ?? { start: 0, end: size - 1 }
+  response.writeHead(range ? 206 : 200, {
+    ...own,
+    'content-length': end + 1 - start,
+    ...(range && { 'content-range': `bytes ${start}-${end}/${size}` }),
+  })
+  if (method === 'HEAD' || size === 0) response.end()
+  else await pipeline(handle.createReadStream({ start, end }), response)
+}
