@@ -34,6 +34,7 @@ function buildPage() {
     '/lyre.js': bundle({ entryPoints: ['web/client/index.ts'], format: 'esm' }),
     '/lyre/worker.js': bundle({ entryPoints: ['web/client/worker.ts'] }),
     '/lyre/page.js': bundle({ entryPoints: ['web/page/main.tsx'], format: 'esm' }),
+    '/lyre/plot.js': bundle({ entryPoints: ['web/page/values/chart.ts'], format: 'esm' }),
     '/lyre/page.css': bundle({ entryPoints: ['web/page/styles/index.css'] }),
     '/lyre/icon.svg': readFileSync('web/page/icon.svg', 'utf8'),
   }

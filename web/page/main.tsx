@@ -19,8 +19,6 @@ function update(): void {
   })
 }
 
-// A link with a new token differs only in its fragment, for which browsers load nothing.
-addEventListener('hashchange', () => location.reload())
 addEventListener(
   'keydown',
   ({ key }) =>

@@ -69,7 +69,7 @@ export function MapPane(props: PaneProps): VNode {
 function Legend({ scene: { run } }: PaneProps): VNode {
   const conditions = run
     ? (['here', 'asleep', 'crashed', 'gone'] as const)
-    : (['here', 'evasive', 'silent'] as const)
+    : (['here', 'evasive', 'silent', 'gone'] as const)
   return (
     <ul class="legend" aria-label="Legend">
       {conditions.map((condition) => (

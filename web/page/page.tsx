@@ -9,8 +9,9 @@ import { NodesPane } from './nodes-pane.tsx'
 import { OperationsPane } from './operations/operations-pane.tsx'
 import { Icon, type PaneProps } from './parts.tsx'
 import { TimePane } from './time-pane.tsx'
+import { ValuesPane } from './values/values-pane.tsx'
 import { type Pane, VIEWS } from './viewer.ts'
-import { CONDITIONS, counted } from './words.ts'
+import { CONDITIONS, counted, label } from './words.ts'
 
 const PANES: Readonly<Record<Pane, string>> = {
   map: 'Map',
@@ -49,6 +50,7 @@ export function Page({ viewer, chat }: Omit<PaneProps, 'scene'>): VNode {
       >
         <MapPane {...props} />
         <TimePane {...props} />
+        {viewer.view === 'values' && <ValuesPane {...props} />}
         {viewer.view === 'operate' && <OperationsPane {...props} />}
         <NodesPane {...props} />
         <EventsPane {...props} />
@@ -89,12 +91,14 @@ function Switch({ viewer, chat, panes, current, place }: SwitchProps): VNode {
 
 function Head(props: PaneProps): VNode {
   const { viewer } = props
-  const { nodes, run, invitation, isSealed } = props.scene
+  const { nodes, run, invitation, isSealed, canAct } = props.scene
   const count = (wanted: string): number =>
     nodes.filter(({ condition }) => condition === wanted).length
   const problems = (['evasive', 'silent', 'asleep', 'crashed'] as const)
     .filter((condition) => count(condition) > 0)
     .map((condition) => `${count(condition)} ${CONDITIONS[condition]}`)
+  const dead = nodes.filter(({ death }) => death !== undefined)
+  if (dead.length > 0) problems.unshift(goneText(dead.map(({ name }) => label(name, 20))))
   const status = viewer.isConnected
     ? problems.join(', ')
     : 'No connection to the server. Trying again…'
@@ -106,15 +110,31 @@ function Head(props: PaneProps): VNode {
         <h1>
           {run ? `Simulation of ${counted(nodes.length, 'node')}` : `${present} on this network`}
         </h1>
-        <p role="status" aria-live={run ? 'off' : 'polite'} class={status && 'warn'}>
-          {status || (run?.title ?? 'Nearby programs that talk directly')}
-        </p>
+        <div class="status">
+          <p role="status" aria-live={run ? 'off' : 'polite'} class={status && 'warn'}>
+            {status || (run?.title ?? 'Nearby programs that talk directly')}
+          </p>
+          {dead.length > 0 && canAct && viewer.isConnected && (
+            <button
+              type="button"
+              aria-label="Dismiss all nodes that are gone"
+              onClick={() => viewer.dismiss('*')}
+            >
+              Dismiss
+            </button>
+          )}
+        </div>
       </div>
       {!run && <Switch {...props} place="switch" panes={VIEWS} current={viewer.view} />}
-      {!run && <Seal isSealed={isSealed === true} />}
+      {!run && <Seal isSealed={isSealed} />}
       {!run && <Invite invitation={invitation} />}
     </header>
   )
+}
+
+function goneText(names: readonly string[]): string {
+  if (names.length > 2) return `${names.length} nodes are gone`
+  return `${names.join(' and ')} ${names.length === 1 ? 'is' : 'are'} gone`
 }
 
 function Seal({ isSealed }: { readonly isSealed: boolean }): VNode {

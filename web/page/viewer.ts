@@ -3,6 +3,8 @@
 import { Connection } from '../client/connection.ts'
 import type { TabLine } from '../shared/exchange.ts'
 import type { PageFacts, Scene, SceneQuery } from '../shared/scene.ts'
+import { Plots } from './values/plots.ts'
+import { Table } from './values/table.ts'
 
 /** A large screen has one of these in its middle. */
 export const VIEWS = ['map', 'values', 'operate'] as const
@@ -25,6 +27,8 @@ export class Viewer {
   node: string | undefined
   group: string | undefined
   withMessages = true
+  readonly table: Table = new Table()
+  readonly plots: Plots = new Plots(this.table)
   /** In a run: whether its time passes, and how much faster than real time. */
   isPlaying = true
   speed = 5
@@ -41,6 +45,10 @@ export class Viewer {
     this.#update = update
     this.#connection = new Connection({
       status: (isConnected, refusal) => this.change({ isConnected, refusal }),
+      forgotten: () => {
+        this.table.clear()
+        this.plots.clear()
+      },
     })
     this.#large.onchange = () => this.change({})
     void this.#follow()
@@ -94,14 +102,19 @@ export class Viewer {
       const { node, group, withMessages } = this
       const place = this.#nextPlace(Math.min(performance.now() - askedAt, 5 * REFRESH_MS))
       askedAt = performance.now()
-      const scene: SceneQuery = { node, group, withMessages, ...place }
+      const scene: SceneQuery = { node, group, withMessages, ...place, ...this.#valuesQuery() }
       // The server sends the parts that have changed.
       const changes = await this.request<PageScene>({ scene }).catch(() => undefined)
-      if (changes !== undefined) this.#show({ ...this.scene, ...changes }, place)
+      if (changes !== undefined) this.#show({ ...this.scene, ...changes }, scene, place)
       if (this.#wanted.length === 0) await rested
       // A hidden tab gets no frames, and so asks for nothing.
       await new Promise(requestAnimationFrame)
     }
+  }
+
+  #valuesQuery(): Pick<SceneQuery, 'table' | 'lines'> {
+    if (this.view !== 'values' || this.scene === undefined) return {}
+    return { table: this.table.cursor, lines: this.plots.query(this.scene.now) }
   }
 
   #nextPlace(passedMs: number): RunPlace {
@@ -111,8 +124,10 @@ export class Viewer {
     return run && this.isPlaying ? { at: run.at + this.speed * passedMs } : this.#place
   }
 
-  #show(scene: PageScene, place: RunPlace): void {
-    const { run, timeline } = scene
+  #show(scene: PageScene, query: SceneQuery, place: RunPlace): void {
+    const { run, timeline, table, lines } = scene
+    if (query.table && table) this.table.take(table, scene.nodes)
+    if (query.lines && lines) this.plots.take(lines)
     // Most moments of a run are messages.
     if (run && this.scene === undefined) this.withMessages = false
     if (run?.result && run.at >= timeline.toAt && this.#wanted.length === 0) this.isPlaying = false

@@ -38,6 +38,14 @@ export function clockTime(at: number): string {
   return new Date(at).toTimeString().slice(0, 8)
 }
 
+/** Shortens a long fraction, such as 0.30000000000000004. Other texts stay as they are. */
+export function rounded(text: string): string {
+  const [, whole] = /^-?(\d+)\.\d{8,}$/.exec(text) ?? []
+  return whole === undefined
+    ? text
+    : String(Number(Number(text).toPrecision(Math.min(21, whole.length + 6))))
+}
+
 /** A time that has passed, roughly. */
 export function age(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1_000))

@@ -184,7 +184,10 @@ export class Graph {
         if (node === undefined || [chosen, own, this.#pointed].includes(node.id) !== isNeeded)
           continue
         const matters =
-          isNeeded || node.kind !== 'program' || !['here', 'gone'].includes(node.condition)
+          isNeeded ||
+          node.kind !== 'program' ||
+          node.death !== undefined ||
+          !['here', 'gone'].includes(node.condition)
         if (matters || spots.length <= NAMES_MAX)
           painter.name(
             label(node.name, 20) + (node.id === own ? ' (you)' : ''),

@@ -87,8 +87,8 @@ export class Painter {
     context.stroke()
   }
 
-  node(at: Point, { kind, condition }: SceneNode, radius: number): void {
-    const colour = kind === 'host' ? 'ink' : COLOURS[condition]
+  node(at: Point, { kind, condition, death }: SceneNode, radius: number): void {
+    const colour = kind === 'host' ? 'ink' : death ? 'bad' : COLOURS[condition]
     const sign = SIGNS[condition]
     const size = sign === '' ? radius : Math.max(7, radius)
     if (kind === 'browser')

@@ -1,0 +1,130 @@
+// Draws a plot with uPlot. This is a bundle of its own, which the page loads for its first plot.
+
+import UPlot from 'uplot'
+import { ticksFor } from './ticks.ts'
+
+const DAY_MS = 86_400_000
+const FONT = '11px Inter, system-ui, sans-serif'
+/** More lines than these are thin, and get no marks at the cursor. */
+const FEW = 12
+
+export interface ChartLine {
+  /** The name of a variable in the style sheet. */
+  readonly colour: string
+  readonly numbers: readonly (number | null)[]
+}
+
+export interface ChartData {
+  /** Times of day. */
+  readonly times: number[]
+  readonly lines: readonly ChartLine[]
+  /** The words for 0 and 1, if the values are switches. */
+  readonly states: readonly string[] | undefined
+}
+
+export class Chart {
+  readonly #element: HTMLElement
+  readonly #point: (index: number | undefined) => void
+  readonly #observer = new ResizeObserver(() => this.#plot?.setSize(this.#size()))
+  #plot: UPlot | undefined
+  #colours = ''
+  #labels: readonly string[] = []
+
+  /** @param point gets the index of the time under the pointer. */
+  constructor(element: HTMLElement, point: (index: number | undefined) => void) {
+    this.#element = element
+    this.#point = point
+    this.#observer.observe(element)
+    // uPlot follows only a mouse.
+    element.onpointermove = element.onpointerdown = ({ pointerType, clientX }) => {
+      const left = clientX - (this.#plot?.over.getBoundingClientRect().left ?? 0)
+      if (pointerType !== 'mouse') this.#plot?.setCursor({ left, top: 1 })
+    }
+    element.onpointerleave = () => this.#plot?.setCursor({ left: -10, top: -10 })
+  }
+
+  /** uPlot gets heights instead of numbers, because its own axes fail for very large, very small and nearly equal ones. */
+  draw({ times, lines, states }: ChartData): void {
+    let [least, most] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]
+    for (const { numbers } of lines) {
+      for (const number of numbers) {
+        if (number === null) continue
+        least = Math.min(least, number)
+        most = Math.max(most, number)
+      }
+    }
+    const isSwitch = states !== undefined && least >= 0 && most <= 1
+    const { labels, heightOf } = isSwitch
+      ? { labels: states, heightOf: Number }
+      : least > most
+        ? { labels: ['', ''], heightOf: Number }
+        : ticksFor(least, most)
+    this.#labels = labels
+    const heights = lines.map(({ numbers }) =>
+      numbers.map((number) => (number === null ? null : heightOf(number))),
+    )
+    const style = getComputedStyle(this.#element)
+    const colours = ['soft', 'rule', ...lines.map(({ colour }) => colour)].map((name) =>
+      style.getPropertyValue(`--${name}`),
+    )
+    if (colours.join() === this.#colours) {
+      this.#plot?.setData([times, ...heights])
+      return
+    }
+    this.#colours = colours.join()
+    this.#plot?.destroy()
+    this.#plot = new UPlot(this.#options(colours), [times, ...heights], this.#element)
+  }
+
+  close(): void {
+    this.#observer.disconnect()
+    this.#plot?.destroy()
+  }
+
+  #size(): { width: number; height: number } {
+    return { width: Math.max(120, this.#element.clientWidth), height: this.#element.clientHeight }
+  }
+
+  #options([stroke = '', rule = '', ...colours]: readonly string[]): UPlot.Options {
+    const isFew = colours.length <= FEW
+    const axis = { stroke, font: FONT, grid: { stroke: rule, width: 1 }, ticks: { show: false } }
+    // A value holds until the next one is set.
+    const paths = UPlot.paths.stepped!({ align: 1 })
+    return {
+      ...this.#size(),
+      ms: 1,
+      padding: [6, 18, 0, 0],
+      legend: { show: false },
+      cursor: { y: false, drag: { x: false }, ...(!isFew && { points: { show: false } }) },
+      scales: { y: { range: () => [-0.06, this.#labels.length - 0.94] } },
+      series: [
+        {},
+        ...colours.map((colour) => {
+          return { stroke: colour, width: isFew ? 1.5 : 1, paths, points: { show: false } }
+        }),
+      ],
+      axes: [
+        {
+          ...axis,
+          size: 22,
+          space: 64,
+          values: (_, times, _axis, _space, stepMs) => times.map((at) => timeLabel(at, stepMs)),
+        },
+        {
+          ...axis,
+          space: 1,
+          size: () => 16 + 7 * Math.max(3, ...this.#labels.map(({ length }) => length)),
+          splits: () => this.#labels.map((_, index) => index),
+          values: () => [...this.#labels],
+        },
+      ],
+      hooks: { setCursor: [({ cursor }) => this.#point(cursor.idx ?? undefined)] },
+    }
+  }
+}
+
+function timeLabel(at: number, stepMs: number): string {
+  const date = new Date(at)
+  const time = date.toTimeString().slice(0, stepMs < 60_000 ? 8 : 5)
+  return stepMs >= DAY_MS || time === '00:00' ? date.toDateString().slice(4, 10) : time
+}

@@ -1,0 +1,155 @@
+// One plot, with its legend.
+
+import type { VNode } from 'preact'
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import type { ValueRow } from '../../shared/values.ts'
+import { IconButton, type PaneProps } from '../parts.tsx'
+import { counted, dayTime, label, rounded } from '../words.ts'
+import type { Chart } from './chart.ts'
+import type { Plot } from './plots.ts'
+
+/** Beside the script of the page. */
+const CHART_FILE = './plot.js'
+/** How many colours the style sheet has for lines. */
+const COLOURS = 8
+/** A longer legend gets a button for all lines. */
+const SHORT_LEGEND = 3
+const STATES = [
+  ['false', 'true'],
+  ['off', 'on'],
+]
+
+/** Browsers remember that an import has failed, so the next one needs another URL. */
+let failureCount = 0
+
+export function PlotCard({ viewer, scene, plot }: PaneProps & { readonly plot: Plot }): VNode {
+  const { table, plots } = viewer
+  const element = useRef<HTMLDivElement>(null)
+  const [chart, setChart] = useState<Chart | 'failed'>()
+  const [pointed, setPointed] = useState<number>()
+  useEffect(() => {
+    if (chart !== undefined) return () => chart !== 'failed' && chart.close()
+    import(CHART_FILE + (failureCount === 0 ? '' : `?${failureCount}`)).then(
+      (module: { Chart: typeof Chart }) =>
+        element.current && setChart(new module.Chart(element.current, setPointed)),
+      () => {
+        failureCount++
+        setChart('failed')
+      },
+    )
+    return undefined
+  }, [chart])
+  useEffect(() => void element.current?.closest('.plots')?.scrollTo(0, 0), [])
+  const { key, rows } = plot
+  const { times, lines } = useMemo(() => plots.dataOf(plot, scene.now), [plots.version, rows])
+  const shown = rows.map((row) => plot.shows(table.nameOf(row)))
+  const states = STATES.find((words) =>
+    rows.every(({ text }) => words.includes(text.toLowerCase())),
+  )
+  useEffect(() => {
+    if (chart === undefined || chart === 'failed') return
+    chart.draw({
+      times: times.map((at) => at + viewer.clockOffsetMs),
+      lines: lines.flatMap((numbers, index) =>
+        shown[index] ? { colour: `line-${index % COLOURS}`, numbers } : [],
+      ),
+      states,
+    })
+  }, [chart, times, shown.join()])
+  const textOf = (row: ValueRow, index: number): string => {
+    if (pointed === undefined) return table.nodes.get(row.node)?.death ? 'gone' : row.text
+    const number = lines[index]?.[pointed] ?? null
+    return number === null ? '–' : (states?.[number] ?? String(number))
+  }
+  const pointedAt = times[pointed ?? -1]
+  return (
+    <section class="plot" aria-label={`Plot of ${label(key)}`}>
+      <div class="title">
+        <h3>
+          <bdi>{label(key, 255)}</bdi>
+        </h3>
+        <small>
+          {pointedAt === undefined
+            ? counted(rows.length, 'node') +
+              (plot.restCount > 0 ? ` of ${rows.length + plot.restCount}` : '')
+            : dayTime(pointedAt + viewer.clockOffsetMs)}
+        </small>
+        <IconButton
+          name="close"
+          title="Close the plot"
+          onClick={() => {
+            plots.toggle(key)
+            viewer.change({})
+            document.querySelector<HTMLElement>('.rows')?.focus()
+          }}
+        />
+      </div>
+      {chart === 'failed' ? (
+        <p class="empty" role="alert">
+          The plot could not be loaded.{' '}
+          <button type="button" onClick={() => setChart(undefined)}>
+            Try again
+          </button>
+        </p>
+      ) : (
+        <div
+          ref={element}
+          class="chart"
+          role="img"
+          aria-label="A line for each node of the legend"
+        />
+      )}
+      <Legend viewer={viewer} plot={plot} texts={rows.map(textOf)} />
+    </section>
+  )
+}
+
+interface LegendProps extends Pick<PaneProps, 'viewer'> {
+  readonly plot: Plot
+  /** The value of each line, now or under the pointer. */
+  readonly texts: readonly string[]
+}
+
+function Legend({ viewer, plot, texts }: LegendProps): VNode {
+  const { table } = viewer
+  const { rows } = plot
+  const shown = rows.map((row) => plot.shows(table.nameOf(row)))
+  const isWhole = shown.every(Boolean)
+  const showAll = (showsAll: boolean): void => {
+    plot.showsAll = showsAll
+    plot.exceptions.clear()
+    viewer.change({})
+  }
+  const toggle = (name: string): void => {
+    if (!plot.exceptions.delete(name)) plot.exceptions.add(name)
+    viewer.change({})
+  }
+  return (
+    <div class="lines" role="toolbar" aria-label="Nodes in the plot" onKeyDown={moveFocus}>
+      {(rows.length > SHORT_LEGEND || !isWhole) && (
+        <button type="button" class="all" onClick={() => showAll(!isWhole)}>
+          {isWhole ? 'Hide all' : 'Show all'}
+        </button>
+      )}
+      {rows.map((row, index) => (
+        <button
+          key={row.id}
+          type="button"
+          style={{ '--line': `var(--line-${index % COLOURS})` }}
+          tabIndex={index === 0 || rows.length <= SHORT_LEGEND ? 0 : -1}
+          aria-pressed={shown[index]}
+          onClick={() => toggle(table.nameOf(row))}
+        >
+          <bdi>{label(table.nameOf(row), 24)}</bdi> <b>{label(rounded(texts[index] ?? ''), 16)}</b>
+        </button>
+      ))}
+    </div>
+  )
+}
+
+/** Arrow keys move in the legend, so that Tab leaves it at once. */
+function moveFocus({ key, target }: KeyboardEvent): void {
+  const { previousElementSibling, nextElementSibling } = target as Element
+  const next = { ArrowLeft: previousElementSibling, ArrowRight: nextElementSibling }[key]
+  if (next instanceof HTMLElement) next.focus()
+}

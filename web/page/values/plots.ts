@@ -1,0 +1,131 @@
+// The keys that a person has chosen to plot, and the copy that the tab has of their history.
+
+import { LINES_MAX, type LinePart, type LineQuery, type ValueRow } from '../../shared/values.ts'
+import { inOrder } from '../words.ts'
+import type { Table } from './table.ts'
+
+/** Another plot closes the oldest. */
+const PLOTS_MAX = 4
+const REFRESH_MS = 1_000
+/** More lines than these are drawn with fewer steps. */
+const FINE_LINES_MAX = 24
+const FINE_STEPS = 300
+const COARSE_STEPS = 60
+
+/** One key of all nodes. */
+export class Plot {
+  readonly key: string
+  /** By the names of their nodes. */
+  rows: readonly ValueRow[] = []
+  /** How many rows have no line, because they are too many. */
+  restCount = 0
+  /** Whether the line of a node is shown, unless its name is among the exceptions. */
+  showsAll = true
+  readonly exceptions = new Set<string>()
+
+  constructor(key: string) {
+    this.key = key
+  }
+
+  get stepCount(): number {
+    return this.rows.length > FINE_LINES_MAX ? COARSE_STEPS : FINE_STEPS
+  }
+
+  shows(name: string): boolean {
+    return this.showsAll !== this.exceptions.has(name)
+  }
+}
+
+export class Plots {
+  /** The latest first. */
+  all: Plot[] = []
+  spanMs = 300_000
+  /** Grows whenever there is something new to draw. */
+  version = 0
+  readonly #table: Table
+  #lines = new Map<number, LinePart>()
+  #askedAt = 0
+
+  constructor(table: Table) {
+    this.#table = table
+  }
+
+  has(key: string): boolean {
+    return this.all.some((plot) => plot.key === key)
+  }
+
+  toggle(key: string): void {
+    const others = this.all.filter((plot) => plot.key !== key)
+    this.all = this.has(key) ? others : [new Plot(key), ...others].slice(0, PLOTS_MAX)
+    this.#findRows()
+  }
+
+  /** The ids of rows mean nothing to another server. */
+  clear(): void {
+    this.#lines.clear()
+  }
+
+  /** Asks for what is new, and for the whole of new lines. */
+  query(now: number): LineQuery[] | undefined {
+    const isDue = Math.abs(now - this.#askedAt) >= REFRESH_MS
+    if (isDue) {
+      this.#askedAt = now
+      this.#findRows()
+    }
+    const queries = this.all.flatMap(({ rows, stepCount }) => {
+      const stepMs = this.spanMs / stepCount
+      const first = Math.floor(now / stepMs) - stepCount
+      return rows.flatMap(({ id }): LineQuery[] => {
+        const [, hadMs, begin = 0, numbers = []] = this.#lines.get(id) ?? []
+        if (hadMs !== stepMs) return [[id, stepMs, first]]
+        // The last step was not over.
+        return isDue ? [[id, stepMs, Math.max(first, begin + numbers.length / 2 - 1)]] : []
+      })
+    })
+    return queries.length === 0 ? undefined : queries
+  }
+
+  take(parts: readonly LinePart[]): void {
+    for (const [id, stepMs, first, news] of parts) {
+      const [, hadMs, begin = 0, numbers = []] = this.#lines.get(id) ?? []
+      const end = 2 * (first - begin)
+      const isJoined = hadMs === stepMs && end >= 0 && end <= numbers.length
+      const kept = isJoined ? numbers.slice(0, end).slice(-2 * FINE_STEPS) : []
+      this.#lines.set(id, [id, stepMs, first - kept.length / 2, kept.concat(news)])
+    }
+    this.version++
+  }
+
+  /** The times of a plot, and the numbers of each of its rows at these times. */
+  dataOf({ rows, stepCount }: Plot, now: number): { times: number[]; lines: (number | null)[][] } {
+    const stepMs = this.spanMs / stepCount
+    const parts = rows.map(({ id }) => this.#lines.get(id))
+    const ends = parts.flatMap((part) => (part?.[1] === stepMs ? part[2] + part[3].length / 2 : []))
+    const first = (ends.length === 0 ? Math.floor(now / stepMs) : Math.max(...ends)) - stepCount
+    const times = Array.from({ length: 2 * stepCount }, (_, index) => (first + index / 2) * stepMs)
+    const lines = parts.map((part) =>
+      times.map((_, index) =>
+        part?.[1] === stepMs ? (part[3][2 * (first - part[2]) + index] ?? null) : null,
+      ),
+    )
+    return { times, lines }
+  }
+
+  /** A row that has a line keeps it while its value is no number. */
+  #findRows(): void {
+    const table = this.#table
+    const lines = new Map<number, LinePart>()
+    for (const plot of this.all) {
+      const rows = [...table.rows.values()]
+        .filter(
+          ({ id, key, number }) =>
+            key === plot.key && (number !== undefined || this.#lines.has(id)),
+        )
+        .sort((one, other) => inOrder(table.nameOf(one), table.nameOf(other)))
+      plot.rows = rows.slice(0, LINES_MAX / PLOTS_MAX)
+      plot.restCount = rows.length - plot.rows.length
+      for (const { id } of plot.rows) if (this.#lines.has(id)) lines.set(id, this.#lines.get(id)!)
+    }
+    this.#lines = lines
+  }
+}

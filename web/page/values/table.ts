@@ -1,0 +1,116 @@
+// The copy that a tab has of the table of values, in the order that the person has chosen.
+
+import type { SceneNode } from '../../shared/scene.ts'
+import {
+  TABLE_START,
+  type TableChanges,
+  type TableCursor,
+  type ValueRow,
+} from '../../shared/values.ts'
+import { inOrder } from '../words.ts'
+
+export type Column = 'node' | 'key' | 'value' | 'age'
+
+/** Rows that change their places more often than this cannot be read or tapped. */
+const REORDER_MS = 1_000
+
+export class Table {
+  cursor: TableCursor = TABLE_START
+  isFull = false
+  column: Column = 'node'
+  isDescending = false
+  /** Each of its words has to be in the name, the key or the value. */
+  filter = ''
+  /** A row stays the same object while its value changes. */
+  readonly rows = new Map<number, ValueRow>()
+  nodes: ReadonlyMap<string, SceneNode> = new Map()
+  /** Grows whenever rows come or go. */
+  shape = 0
+  /** The last order. Sorting it again is cheap, because little has changed. */
+  #sorted: ValueRow[] = []
+  #added: ValueRow[] = []
+  #listed: ValueRow[] = []
+  #listedFor = ''
+  #listedAt = 0
+
+  take(
+    { isReset, removed, rows, cursor, isFull }: TableChanges,
+    nodes: readonly SceneNode[],
+  ): void {
+    if (isReset) this.clear()
+    for (const id of removed) if (this.rows.delete(id)) this.shape++
+    for (const row of rows) {
+      const known = this.rows.get(row.id)
+      if (known !== undefined) Object.assign(known, { number: undefined }, row)
+      else {
+        this.rows.set(row.id, row)
+        this.#added.push(row)
+        this.shape++
+      }
+    }
+    this.nodes = new Map(nodes.map((node) => [node.id, node]))
+    this.cursor = cursor
+    this.isFull = isFull
+  }
+
+  clear(): void {
+    this.rows.clear()
+    this.cursor = TABLE_START
+    this.shape++
+  }
+
+  nameOf({ node }: ValueRow): string {
+    return this.nodes.get(node)?.name ?? ''
+  }
+
+  /** A second choice of the same column reverses the order. */
+  sortBy(column: Column): void {
+    this.isDescending = column === this.column && !this.isDescending
+    this.column = column
+  }
+
+  /** The rows that pass the filter. @param isHeld rows keep their places, although their values change. */
+  list(now: number, isHeld: boolean): readonly ValueRow[] {
+    const wanted = [this.shape, this.column, this.isDescending, this.filter].join()
+    const isDue = !isHeld && Math.abs(now - this.#listedAt) >= REORDER_MS
+    if (wanted === this.#listedFor && !isDue) return this.#listed
+    this.#listedFor = wanted
+    this.#listedAt = now
+    this.#sorted = this.#sorted
+      .concat(this.#added.splice(0))
+      .filter((row) => this.rows.get(row.id) === row)
+      .sort((one, other) => this.#compare(one, other))
+    const words = this.filter.toLowerCase().match(/\S+/g)
+    this.#listed = this.#sorted.filter((row) => {
+      const text = words ? `${this.nameOf(row)} ${row.key} ${row.text}`.toLowerCase() : ''
+      return words?.every((word) => text.includes(word)) ?? true
+    })
+    return this.#listed
+  }
+
+  #compare(one: ValueRow, other: ValueRow): number {
+    const [first, second] = this.isDescending ? [other, one] : [one, other]
+    return (
+      this.#compareIn(this.column, first, second) ||
+      this.#compareIn('node', one, other) ||
+      this.#compareIn('key', one, other)
+    )
+  }
+
+  #compareIn(column: Column, one: ValueRow, other: ValueRow): number {
+    if (column === 'age') return other.setAt - one.setAt
+    if (column === 'key') return compareTexts(one.key, other.key)
+    if (column === 'node') {
+      if (one.node === other.node) return 0
+      return compareTexts(this.nameOf(one), this.nameOf(other)) || (one.node < other.node ? -1 : 1)
+    }
+    if (one.number !== undefined && other.number !== undefined) return one.number - other.number
+    if (one.number === other.number) return compareTexts(one.text, other.text)
+    // Texts follow numbers in both directions, so that the largest number can be first.
+    return (one.number === undefined) === this.isDescending ? -1 : 1
+  }
+}
+
+function compareTexts(one: string, other: string): number {
+  return one === other ? 0 : inOrder(one, other)
+}

@@ -1,0 +1,79 @@
+// The view Values: the plots, and the table below them.
+
+import type { VNode } from 'preact'
+import { TABLE_START } from '../../shared/values.ts'
+import type { PaneProps } from '../parts.tsx'
+import { counted } from '../words.ts'
+import { PlotCard } from './plot-card.tsx'
+import { ValueRows } from './value-rows.tsx'
+
+const SPANS = {
+  '1 minute': 60_000,
+  '5 minutes': 300_000,
+  '1 hour': 3_600_000,
+  '6 hours': 21_600_000,
+  '24 hours': 86_400_000,
+  '7 days': 604_800_000,
+}
+
+export function ValuesPane(props: PaneProps): VNode {
+  const { viewer, scene } = props
+  const { table, plots } = viewer
+  // Rows must not run away from the keyboard.
+  const rows = table.list(scene.now, document.querySelector('.rows tbody :focus-visible') !== null)
+  const { size } = table.rows
+  return (
+    <section class="values" aria-label="Values">
+      <div class="title">
+        <h2 class="spoken">Values</h2>
+        <input
+          type="search"
+          aria-label="Filter by node, key or value"
+          placeholder="Filter by node, key or value"
+          value={table.filter}
+          onInput={({ currentTarget }) => {
+            table.filter = currentTarget.value
+            viewer.change({})
+          }}
+        />
+        <small>{(rows.length < size ? `${rows.length} of ` : '') + counted(size, 'value')}</small>
+        {plots.all.length > 0 && (
+          <select
+            aria-label="Time that the plots show"
+            value={plots.spanMs}
+            onChange={({ currentTarget }) => {
+              plots.spanMs = Number(currentTarget.value)
+              viewer.change({})
+            }}
+          >
+            {Object.entries(SPANS).map(([name, spanMs]) => (
+              <option key={name} value={spanMs}>
+                {name}
+              </option>
+            ))}
+          </select>
+        )}
+      </div>
+      {plots.all.length > 0 && (
+        <div class="plots">
+          {plots.all.map((plot) => (
+            <PlotCard key={plot.key} {...props} plot={plot} />
+          ))}
+        </div>
+      )}
+      {table.isFull && (
+        <p class="empty warn">
+          The nodes have more values than the server keeps. Some are missing.
+        </p>
+      )}
+      {rows.length > 0 && <ValueRows {...props} rows={rows} />}
+      {rows.length === 0 && size > 0 && <p class="empty">No value matches the filter.</p>}
+      {size === 0 && table.cursor !== TABLE_START && (
+        <p class="empty">
+          No node has set a value yet. Try <code>lyre set temperature 21.5</code>, or call{' '}
+          <code>lyre.set()</code> in a program.
+        </p>
+      )}
+    </section>
+  )
+}
