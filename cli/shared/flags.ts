@@ -5,7 +5,7 @@ import { type Command, InvalidArgumentError } from 'commander'
 import type { LogLevel, LyreOptions } from '../../src/index.ts'
 import type { HttpPlace, MetricsSettings } from './exporter.ts'
 import { type KeySettings, withKey } from './key-flags.ts'
-import { SharedFlag } from './verb.ts'
+import { createFlag, SharedFlag } from './verb.ts'
 
 /** Flags of the command line and their variables. */
 export interface NodeSettings extends KeySettings, MetricsSettings {
@@ -15,7 +15,7 @@ export interface NodeSettings extends KeySettings, MetricsSettings {
   readonly port?: number
   readonly mailboxPort?: { readonly from: number; readonly to: number }
   readonly advertise?: string
-  /** Seeds. */
+  /** Seed addresses. */
   readonly connect?: readonly string[]
   readonly state?: string
   readonly remember?: boolean
@@ -78,31 +78,67 @@ export function nameFlag(message: string): string {
 /** Adds --name. */
 export function withName(
   command: Command,
-  what = 'public name; by default the first digits of its uuid',
+  what = 'public name (default the first digits of its uuid)',
 ): Command {
   return shared(command, '--name <name>', what)
 }
 
+/** What --name means for verbs that use defaultName(). */
+export const USER_NAME = 'public name (default user@host)'
+
 /** The heading of the network's flags in --help. */
-const NETWORK = 'Network (the same for all verbs):'
+const NETWORK = 'Network:'
 
 /** How long verbs look for peers with --scan, unless --wait is given. A round on a /24 takes 13 s. */
 export const SCAN_WAIT_MS = 15_000
 
+/** Adds --wait, the time to look for peers. @param options `prefix`: as for createFlag(). */
+export function withWait(
+  command: Command,
+  what: string,
+  { ms, prefix }: { readonly ms: number; readonly prefix?: readonly string[] },
+): Command {
+  const text = `${what} (default ${formatDuration(ms)}; ${formatDuration(SCAN_WAIT_MS)} with --scan)`
+  command.addOption(createFlag('--wait <duration>', text, prefix).argParser(parsePatience))
+  return command.hook('preAction', () => {
+    const { scan, wait } = command.opts<{ scan?: boolean; wait?: number }>()
+    command.setOptionValue('wait', wait ?? (scan ? SCAN_WAIT_MS : ms))
+  })
+}
+
+/** The flag of withWait(). */
+export interface WaitSettings {
+  /** Milliseconds. */
+  readonly wait: number
+}
+
+/** How long verbs look for peers before they print a list. */
+export const LOOK_MS = 2_000
+
 /** Adds the flags that choose the network. --help lists them below all others. */
 export function withNetwork(command: Command): Command {
   command.optionsGroup(NETWORK)
-  shared(command, '--interface <name>', 'network interface: name, address or pattern', listed)
+  shared(
+    command,
+    '--interface <name>',
+    'network interface: name, address or pattern (default all that reach a network)',
+    listed,
+  )
   shared(command, '--await-interface', 'wait until the interface is there')
   shared(command, '--port <port>', 'UDP port of the beacons (default 5670)', parsePort)
-  shared(command, '--mailbox-port <port>', 'TCP port to listen at, or a range', parsePorts)
+  shared(
+    command,
+    '--mailbox-port <port>',
+    'TCP port to listen at, or a range (default any free one)',
+    parsePorts,
+  )
   shared(
     command,
     '--advertise <endpoint>',
     'address that peers connect to, if it is not that of this node (NAT)',
     parseEndpoint,
   )
-  shared(command, '--connect <endpoint>', 'connect to a node, HOST:PORT', listedEndpoints)
+  shared(command, '--connect <endpoint>', 'seed address of a node, HOST:PORT', listedEndpoints)
   shared(command, '--state <folder>', 'keep the identity of this node in a folder')
   shared(command, '--remember', 'with --state: reconnect to earlier peers')
   shared(command, '--gossip-bind <endpoint>', 'be a gossip hub, *:PORT', parseEndpoint)
@@ -115,24 +151,15 @@ export function withNetwork(command: Command): Command {
   )
   withKey(command)
   shared(command, '--mdns', 'also find nodes by multicast DNS')
-  shared(
-    command,
-    '--scan',
-    'also send beacons to each address of the subnet; verbs then look for 15s',
-  )
+  shared(command, '--scan', 'also send beacons to each address of the subnet')
   shared(command, '--ipv6', 'also use IPv6')
   shared(command, '--log-level <level>', 'send logs to lyre log (default off)', parseLogLevel)
-  command.hook('preAction', () => {
-    const { scan, wait } = command.opts<{ scan?: boolean; wait?: number }>()
-    const hasWait = command.options.some(({ long }) => long === '--wait')
-    if (scan && hasWait && wait === undefined) command.setOptionValue('wait', SCAN_WAIT_MS)
-  })
   return command.optionsGroup('Options:')
 }
 
 /** Adds --group, as a list of groups to join. */
-export function withGroups(command: Command): Command {
-  return shared(command, '--group <group>', 'group to join; can be given several times', listed)
+export function withGroups(command: Command, what = 'group to join'): Command {
+  return shared(command, '--group <group>', `${what}; can be given several times`, listed)
 }
 
 /** Adds --header. */
@@ -145,15 +172,6 @@ export function withHeaders(command: Command): Command {
       ...headers,
       ...parseHeader(header),
     }),
-  )
-}
-
-/** Adds --peer, as a list of names or uuids. */
-export function withPeers(command: Command): Command {
-  return command.option(
-    '--peer <peer>',
-    'only messages of the peer with this name or uuid; if given twice, only those between the two',
-    listed,
   )
 }
 
@@ -215,6 +233,12 @@ export function parseDuration(text: string): number {
   const [, digits, unit = ''] = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(text) ?? []
   if (digits !== undefined) return Math.round(Number(digits) * (UNITS[unit] as number))
   throw new InvalidArgumentError('A duration is a number with ms, s, m or h, such as 8m.')
+}
+
+/** A duration as users type it, in its largest whole unit. */
+export function formatDuration(ms: number): string {
+  const [unit, size] = Object.entries(UNITS).findLast(([, size]) => ms % size === 0) ?? ['ms', 1]
+  return `${ms / size}${unit}`
 }
 
 /** A time to wait. Timers have this limit. */

@@ -40,7 +40,8 @@ export function personOf({ uuid, headers }: Pick<Peer, 'uuid' | 'headers'>): str
   return stableIdOf(headers) ?? uuid
 }
 
-function stableIdOf(headers: Peer['headers']): string | undefined {
+/** The stable id in the headers of a peer, if it has one. */
+export function stableIdOf(headers: Peer['headers']): string | undefined {
   const id = headers['X-LYRE-ID']
   return id !== undefined && STABLE_ID.test(id) ? id : undefined
 }
@@ -116,7 +117,7 @@ export class Presence {
   }
 
   /** The postponed reports about peers that have not come back in time. Each is returned once. */
-  takeDepartures(now: number): (Gone & { readonly text: string })[] {
+  takeDepartures(now: number): (Gone & { readonly peer: Former; readonly text: string })[] {
     const due = [...this.#departures.values()].filter(
       ({ at, reported }) => !reported && now - at >= RETURN_MS,
     )

@@ -12,6 +12,8 @@ const LISTS: readonly string[] = [
   'LYRE_HEADER',
   'LYRE_CONNECT',
   'LYRE_GOSSIP_CONNECT',
+  'LYRE_LEADER_PEER',
+  'LYRE_LOG_PEER',
   'LYRE_LOG_NODE',
   'LYRE_LOG_EVENT',
   'LYRE_LOG_GROUP',
@@ -20,7 +22,12 @@ const LISTS: readonly string[] = [
   'LYRE_MQTT_CALL',
   'LYRE_MQTT_DEVICE',
   'LYRE_MQTT_LINK',
+  'LYRE_PEERS_PEER',
   'LYRE_PIPE_WANT',
+  'LYRE_SERVICES_PEER',
+  'LYRE_STATUS_PEER',
+  'LYRE_VALUES_PEER',
+  'LYRE_WATCH_PEER',
   'LYRE_WEB_ALIAS',
 ]
 /** The values that turn a switch on or off. */
@@ -45,6 +52,11 @@ export class SharedFlag extends Option {
     super(flags, description)
     this.variable = variableOf([...prefix, this.name(), ...suffix])
   }
+}
+
+/** @param prefix words before the name in the variable. Without them, the variable contains the verb. */
+export function createFlag(flags: string, what: string, prefix?: readonly string[]): Option {
+  return prefix === undefined ? new Option(flags, what) : new SharedFlag(flags, what, prefix)
 }
 
 /** One call of the command. */

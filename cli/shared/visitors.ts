@@ -4,10 +4,19 @@
 import type { LyreOptions, Peer } from '../../src/index.ts'
 
 const HEADER = 'lyre-visitor'
+const PUBLISHER_HEADER = 'lyre-publisher'
 
 /** Options for a node that is a visitor. */
 export function asVisitor(options: LyreOptions): LyreOptions {
   return { ...options, headers: { ...options.headers, [HEADER]: 'yes' } }
+}
+
+/** The headers of a visitor that offers files. Only the members of its group see the offer. */
+export const PUBLISHER_HEADERS: Readonly<Record<string, string>> = { [PUBLISHER_HEADER]: 'yes' }
+
+/** Whether a peer is a visitor that has nothing for the members of its groups. */
+export function isOnlooker(peer: Pick<Peer, 'headers'>): boolean {
+  return isVisitor(peer) && peer.headers[PUBLISHER_HEADER] !== 'yes'
 }
 
 /** Whether a peer is a visitor. */

@@ -16,6 +16,7 @@ import {
 import { type ColourDepth, Colours } from '../terminal/colours.ts'
 import { clean, MESSAGE_LENGTH_MAX, styled } from '../terminal/controls.ts'
 import type { Prompt } from '../terminal/terminal.ts'
+import { compareTexts } from './order.ts'
 import { personOf } from './presence.ts'
 import type { RoomSummary } from './rooms.ts'
 
@@ -24,6 +25,8 @@ const NAME_LENGTH_MAX = 40
 /** How many rooms with unread messages the prompt names, and how many characters of each name. */
 const PROMPT_ROOMS_MAX = 3
 const PROMPT_NAME_LENGTH_MAX = 20
+/** How many names one line lists. */
+const NAMES_MAX = 20
 /** How many results of looksOf() are cached. */
 const LOOKS_MAX = 4_096
 
@@ -281,6 +284,13 @@ export function withoutLineEnd(text: string): string {
   return text.replace(/\r?\n$/, '')
 }
 
+/** The first names, and how many more there are. */
+export function listNames(names: readonly string[]): string {
+  const shown = names.slice(0, NAMES_MAX)
+  if (names.length > shown.length) shown.push(`${names.length - shown.length} more`)
+  return shown.join(', ')
+}
+
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
@@ -289,6 +299,7 @@ export function counted(count: number, noun: string): string {
 export function headersOf({ headers }: Peer): string[] {
   return Object.entries(headers)
     .filter(([key]) => !/^(X-LYRE-|X-PUBLICKEY$|lyre-)/.test(key))
+    .sort(([one], [other]) => compareTexts(one, other))
     .map(([key, value]) => `${key}=${value}`)
 }
 

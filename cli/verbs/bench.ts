@@ -2,16 +2,20 @@
 // and messages in one direction, as fast as the other node takes them. Both send whispers of two frames: a word and its content.
 
 import { type Lyre, type Peer, TimeoutError, text, UsageError } from '../../src/index.ts'
-import { peersOf } from '../../src/pipe/commands.ts'
 import {
+  formatDuration,
   integer,
   type NodeSettings,
   parsePatience,
+  type WaitSettings,
   withJson,
   withMetrics,
   withName,
   withNetwork,
+  withWait,
 } from '../shared/flags.ts'
+import { comparePeers } from '../shared/order.ts'
+import { peersCalled, withPeer } from '../shared/peer-flags.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import { ARGUMENTS, type Verb, withChoice } from '../shared/verb.ts'
 import { type Visit, visit } from '../shared/visit.ts'
@@ -19,15 +23,15 @@ import { clean } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre bench`. */
-interface BenchSettings extends NodeSettings {
+interface BenchSettings extends NodeSettings, WaitSettings {
   /** Answers other nodes until a signal comes. */
   readonly serve?: true
   /** Bytes of a message, by default 20, 100, 1,024, 10,240 and 102,400. */
   readonly size?: readonly number[]
   /** Milliseconds for each size and each way, by default 2,000. */
   readonly duration?: number
-  /** How long to look for the other node: milliseconds, by default 5,000. */
-  readonly wait?: number
+  /** Name or uuid of the other node. */
+  readonly peer?: string
 }
 
 /** The group of the nodes that serve. */
@@ -47,19 +51,29 @@ const ANSWER_TIMEOUT_MS = 60_000
 
 /** Adds the flags of `lyre bench`, and what it does. */
 export function declare(verb: Verb): void {
-  verb
-    .argument('[peer]', 'name or uuid of a peer that runs lyre bench --serve')
+  verb.argument('[peer]', 'the same as --peer')
+  withPeer(verb, 'name or uuid of a peer that runs lyre bench --serve (default the only one)')
     .option('--serve', 'answer other nodes until Ctrl-C')
-    .option('--size <bytes>', 'size of the messages; several, separated by commas', parseSizes)
-    .option('--duration <duration>', 'time for each figure (default 2s)', parsePatience)
-    .option('--wait <duration>', 'how long to look for the peer (default 5s)', parsePatience)
-  withChoice(verb, ['serve'], [ARGUMENTS])
+    .option('--size <bytes>', `sizes of the messages (default ${SIZES.join()})`, parseSizes)
+    .option(
+      '--duration <duration>',
+      `time for each figure (default ${formatDuration(DURATION_MS)})`,
+      parsePatience,
+    )
+  withWait(verb, 'how long to look for the peer', { ms: WAIT_MS })
+  withChoice(verb, ['serve'], [ARGUMENTS, 'peer'])
+  verb.hook('preAction', () => {
+    const [word] = verb.args
+    if (word === undefined || verb.getOptionValueSource('peer') !== 'cli') return
+    if (word === verb.getOptionValue('peer')) return
+    verb.error(`error: --peer and '${word}' name different peers: give one of them.`)
+  })
   withNetwork(withJson(withMetrics(withName(verb)))).addHelpText(
     'after',
     `
 Examples:
   lyre bench --serve --name kitchen
-  lyre bench kitchen
+  lyre bench --peer kitchen
   lyre bench --size "20,1024" --duration 500ms --json`,
   )
   verb.performs(bench)
@@ -68,8 +82,9 @@ Examples:
 function bench(
   settings: BenchSettings,
   surroundings: Surroundings,
-  to: string | undefined,
+  word: string | undefined,
 ): Promise<number> {
+  const to = word ?? settings.peer
   if (settings.serve && to !== undefined) {
     throw new UsageError(`--serve answers all nodes: leave out ${to}`)
   }
@@ -148,7 +163,7 @@ interface Result {
 async function measure(
   visit: Visit,
   to: string | undefined,
-  { size: sizes = SIZES, duration = DURATION_MS, wait = WAIT_MS }: BenchSettings,
+  { size: sizes = SIZES, duration = DURATION_MS, wait }: BenchSettings,
 ): Promise<number> {
   const { lyre, signal, say, tell, complain } = visit
   await lyre.start({ signal })
@@ -179,9 +194,9 @@ async function findServer(
 ): Promise<Peer> {
   const poll = () => {
     const serving = lyre.peersInGroup(GROUP)
-    const named = to === undefined ? serving : peersOf(lyre, to)
+    const named = to === undefined ? serving : peersCalled(lyre, to)
     const fits = serving.filter(({ uuid }) => named.some((peer) => peer.uuid === uuid))
-    return fits.length > 0 ? fits : undefined
+    return fits.length > 0 ? fits.sort(comparePeers) : undefined
   }
   const [peer, ...others] = await find({ timeoutMs, poll })
   if (others.length === 0) return peer as Peer

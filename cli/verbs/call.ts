@@ -4,7 +4,6 @@ import { isUtf8 } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { addAbortSignal } from 'node:stream'
 import { TimeoutError, UsageError } from '../../src/index.ts'
-import { peersOf } from '../../src/pipe/commands.ts'
 import { valueToJson } from '../../src/pipe/data.ts'
 import { GrowingBytes } from '../../src/pipe/growing-bytes.ts'
 import { JSON_BYTES_MAX, LINE_BYTES_MAX, parseJson } from '../../src/pipe/json-reader.ts'
@@ -13,19 +12,20 @@ import { parseArguments, parseTarget } from '../../src/pipe/outgoing-calls.ts'
 import { parseData } from '../../src/pipe/typed-data.ts'
 import { CallError, defineService, methodOf, use } from '../../src/services/calls/index.ts'
 import {
+  formatDuration,
   type NodeSettings,
   parsePath,
   parsePatience,
-  parseText,
   SCAN_WAIT_MS,
   withJson,
   withName,
   withNetwork,
 } from '../shared/flags.ts'
 import { type JsonLimitSettings, limitsOf, withJsonLimit } from '../shared/json-limit.ts'
+import { findPeer, withPeer } from '../shared/peer-flags.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import type { Verb } from '../shared/verb.ts'
-import { type Visit, visit } from '../shared/visit.ts'
+import { visit } from '../shared/visit.ts'
 import { showValue } from '../shared/words.ts'
 import { clean } from '../terminal/controls.ts'
 import { decodeStream } from '../terminal/decoding.ts'
@@ -52,14 +52,17 @@ export function declare(verb: Verb): void {
     .argument('<method>', 'the service and its method, such as lamp.set')
     .argument('[arguments...]', 'JSON, or else text')
     .option('--args <file>', 'read the arguments as a JSON array; - is standard input', parsePath)
-    .option('--peer <peer>', 'call the peer with this name or uuid (default: any)', parseText)
-    .option('--timeout <duration>', 'how long to wait for the answer (default 30s)', parsePatience)
+  withPeer(verb, 'call the peer with this name or uuid (default the least busy one)').option(
+    '--timeout <duration>',
+    `how long to wait for the answer (default ${formatDuration(TIMEOUT_MS)})`,
+    parsePatience,
+  )
   withJsonLimit(verb, 'the arguments or the result')
   withNetwork(withJson(withName(verb))).addHelpText(
     'after',
     `
-If the method returns a stream, each value is a line, until Ctrl-C. lyre services
-lists what there is to call. The exit code is 1 if the call failed.
+If the method returns a stream, each value is a line, until Ctrl-C. The exit
+code is 1 if the call failed. lyre services lists what there is to call.
 An object needs single quotes around it in sh. cmd.exe and PowerShell remove its
 double quotes: use --args there. In that file, {"base64":"..."} is bytes.
 
@@ -98,7 +101,7 @@ async function callMethod(
     use(lyre, definition, options)
     await lyre.start({ signal })
     try {
-      const peer = wanted === undefined ? undefined : await findPeer(visit, wanted, findMs)
+      const peer = wanted === undefined ? undefined : (await findPeer(visit, wanted, findMs)).uuid
       const remote = use(lyre, definition, { ...options, peer })
       for await (const value of methodOf(remote, method)(...args)) {
         if (settings.json) tell({ reply: 'value', value: valueToJson(value) })
@@ -166,19 +169,4 @@ function showResult(value: unknown): string {
     if (text.length > SHOWN_LENGTH_MAX) break
   }
   return showValue(text)
-}
-
-/** @throws TimeoutError if the peer is not there, UsageError if several have the name. */
-async function findPeer(
-  { lyre, find }: Visit,
-  wanted: string,
-  timeoutMs: number,
-): Promise<string | undefined> {
-  const poll = () => (peersOf(lyre, wanted).length > 0 ? peersOf(lyre, wanted) : undefined)
-  const peers = await find({ timeoutMs, poll }).catch((error: unknown) => {
-    throw error instanceof TimeoutError ? new TimeoutError(`${wanted} is not here`) : error
-  })
-  if (peers.length === 1) return peers[0]?.uuid
-  const uuids = peers.map(({ uuid }) => uuid).join(', ')
-  throw new UsageError(`${peers.length} peers have this name; use one of their uuids: ${uuids}`)
 }

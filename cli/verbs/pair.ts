@@ -18,17 +18,19 @@ import {
   userKeyFile,
 } from '../../src/index.ts'
 import {
+  formatDuration,
   listedEndpoints,
   ownCommand,
   parseDuration,
   parsePort,
   parsePorts,
-  parseText,
   withJson,
   withName,
 } from '../shared/flags.ts'
 import { KEY_FLAG, withKeyFile } from '../shared/key-flags.ts'
 import { keyFileOf, sealingAdvice } from '../shared/key-use.ts'
+import { sorted } from '../shared/order.ts'
+import { withPeer } from '../shared/peer-flags.ts'
 import { defaultName } from '../shared/person.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import { SharedFlag, type Verb } from '../shared/verb.ts'
@@ -39,6 +41,9 @@ import { Questions } from '../terminal/questions.ts'
 /** The flags of `lyre pair`. */
 interface PairSettings {
   readonly join?: true
+  /** The name that the other machine shows. */
+  readonly peer?: string
+  /** The same, if it was given as --from. */
   readonly from?: string
   readonly replace?: true
   readonly key?: string
@@ -58,13 +63,14 @@ const WAIT_MAX_MS = 3_600_000
 
 /** Adds the flags of `lyre pair`, and what it does. */
 export function declare(verb: Verb): void {
-  verb
-    .option('--join', 'get the key from a machine that shows a code')
-    .option('--from <name>', 'with --join: the name that this machine shows', parseText)
+  verb.option('--join', 'get the key from a machine that shows a code')
+  withPeer(verb, 'with --join: the name that the other machine shows beside its code', {
+    alias: '--from <peer>',
+  })
     .option('--replace', 'with --join: replace the key that is in the file')
     .option(
       '--wait <duration>',
-      'how long to wait (default 5m; with --join 30s, or 2m with --scan)',
+      `how long to wait (default ${formatDuration(MEMBER_WAIT_MS)}; with --join 30s, or 2m with --scan)`,
       parseWait,
     )
     .addOption(
@@ -78,10 +84,12 @@ export function declare(verb: Verb): void {
         parsePorts,
       ),
     )
-    .option('--connect <endpoint>', 'where the other machine is, HOST:PORT', listedEndpoints)
+    .option('--connect <endpoint>', 'seed address of the other machine, HOST:PORT', listedEndpoints)
     .addOption(new SharedFlag('--scan', 'also send beacons to each address of the subnet'))
   withKeyFile(verb, KEY_FLAG)
-  withJson(withName(verb, 'with --join: what the other machine calls this one')).addHelpText(
+  withJson(
+    withName(verb, 'with --join: what the other machine calls this one (default user@host)'),
+  ).addHelpText(
     'after',
     `
 A code works once. After a wrong one there is a new one, and ten wrong codes end
@@ -90,17 +98,18 @@ the pairing. Without a terminal, --join reads the code from standard input.
 Examples:
   lyre pair
   lyre pair --join
-  lyre pair --join --from heron-violin --key /etc/lyre/network.key`,
+  lyre pair --join --peer heron-violin --key /etc/lyre/network.key`,
   )
   verb.performs(pair)
 }
 
 async function pair(settings: PairSettings, surroundings: Surroundings): Promise<number> {
-  const { join, from, replace } = settings
+  const { join, peer, from, replace } = settings
   // A member only reads its key, which may be the text of a variable.
   const key = (join ? undefined : settings.key) ?? keyFileOf(settings, surroundings)
-  if (!join && (from !== undefined || replace)) {
-    throw new UsageError(`${replace ? '--replace' : '--from'} goes with --join`)
+  if (!join && (peer !== undefined || replace)) {
+    const flag = from === undefined ? '--peer' : '--from'
+    throw new UsageError(`${replace ? '--replace' : flag} goes with --join`)
   }
   return perform(settings, surroundings, async (stage) => {
     try {
@@ -219,7 +228,7 @@ async function getKey(
   signal: AbortSignal,
 ): Promise<NetworkKey> {
   const { name = defaultName(), wait: timeoutMs, formerKey } = settings
-  let { from } = settings
+  let { peer: from } = settings
   let code = await askCode(questions, 'Code on the other machine: ')
   for (;;) {
     try {
@@ -229,9 +238,9 @@ async function getKey(
       if (!(error instanceof PairingError)) throw error
       const { reason, names } = error
       if (reason === 'several') {
-        const list = names.slice(0, 10).join(', ')
+        const list = sorted(names).slice(0, 10).join(', ')
         if (!questions.isPerson) {
-          throw new UsageError(`several machines are pairing: choose one with --from: ${list}`)
+          throw new UsageError(`several machines are pairing: choose one with --peer: ${list}`)
         }
         from = await questions.ask(`Several machines show a code: ${list}. Which one is yours? `)
       } else if (reason === 'wrong-code' && questions.isPerson) {

@@ -3,13 +3,17 @@
 import { type Peer, TimeoutError } from '../../src/index.ts'
 import {
   integer,
+  LOOK_MS,
   type NodeSettings,
-  parsePatience,
   parseText,
+  type WaitSettings,
   withJson,
   withName,
   withNetwork,
+  withWait,
 } from '../shared/flags.ts'
+import { comparePeers, sorted } from '../shared/order.ts'
+import { isChosen, type PeerFilterSettings, withPeerFilter } from '../shared/peer-flags.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import type { Verb } from '../shared/verb.ts'
 import { visit } from '../shared/visit.ts'
@@ -18,14 +22,11 @@ import { clean } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre peers`. */
-interface PeersSettings extends NodeSettings {
-  /** Milliseconds, by default 2,000. */
-  readonly wait?: number
+interface PeersSettings extends NodeSettings, PeerFilterSettings, WaitSettings {
   /** Wait until this many peers are here. */
   readonly count?: number
 }
 
-const WAIT_MS = 2_000
 /** Longer names, lists of groups and headers are cut. */
 const CELL_LENGTH_MAX = 40
 
@@ -33,8 +34,8 @@ const CELL_LENGTH_MAX = 40
 export function declare(verb: Verb): void {
   verb
     .option('--count <n>', 'wait for this many peers; exit with 1 if there are fewer', integer(1))
-    .option('--wait <duration>', 'how long to look (default 2s)', parsePatience)
     .option('--group <group>', 'only peers in this group', (group: string) => [parseText(group)])
+  withWait(withPeerFilter(verb, 'the line of'), 'how long to look', { ms: LOOK_MS })
   withNetwork(withJson(withName(verb))).addHelpText(
     'after',
     `
@@ -42,19 +43,21 @@ Examples:
   lyre peers
   lyre peers --group CHAT --interface wlan0
   lyre peers --count 3 --wait 30s
+  lyre peers --peer pump --count 1
   lyre peers --json | jq -r ".peers[].name"`,
   )
   verb.performs(listPeers)
 }
 
 function listPeers(settings: PeersSettings, surroundings: Surroundings): Promise<number> {
-  const { wait = WAIT_MS, count } = settings
+  const { wait, count } = settings
   const [group] = settings.group ?? []
   // A node can see the members of a group without joining it.
   return visit({ ...settings, group: [] }, surroundings, async (visit) => {
     const { lyre, say, tell, complain } = visit
     await lyre.start({ signal: visit.signal })
-    const look = () => (group === undefined ? lyre.peers() : lyre.peersInGroup(group))
+    const all = () => (group === undefined ? lyre.peers() : lyre.peersInGroup(group))
+    const look = () => all().filter((peer) => isChosen(peer, settings))
     if (count === undefined) {
       await visit.pause(wait)
     } else {
@@ -62,14 +65,17 @@ function listPeers(settings: PeersSettings, surroundings: Surroundings): Promise
       await visit.find({ timeoutMs: wait, poll }).catch(ignoreLate)
     }
     const peers = look()
+      .map((peer) => ({ ...peer, groups: sorted(peer.groups) }))
+      .sort(comparePeers)
     tell({ reply: 'peers', peers })
     if (peers.length > 0) say(tableOf(HEADS, peers.map(cellsOf)))
     if (peers.length >= (count ?? 1)) return 0
+    const called = settings.peer === undefined ? '' : ` called ${clean(settings.peer.join(' or '))}`
     const seconds = `${wait / 1_000} s`
     complain(
       count === undefined
-        ? `no peer answered within ${seconds}`
-        : `${peers.length} of ${count} peers answered within ${seconds}`,
+        ? `no peer${called} answered within ${seconds}`
+        : `${peers.length} of ${count} peers${called} answered within ${seconds}`,
     )
     return count === undefined ? 0 : 1
   })

@@ -70,7 +70,7 @@ Commands: {"join":"G"}  {"leave":"G"}  {"shout":"G","content":C}
           {"serve":"lamp","methods":["set"]}  {"withdraw":"lamp"}
           {"answer":7,"value":V}  {"answer":7,"error":"why"}
 C is a text, an array of texts, or {"base64":"..."} in place of a text.
-V is any JSON or {"base64":"..."}; set without "value" takes the value back.
+V is any JSON or {"base64":"..."}; set without "value" deletes the value.
 waitForPeers delays the next commands until N peers are there. Its group and
 timeoutMs can be left out. The last reply to a call has "done":true. A served
 call is an event "call" with the id for its answer; each value of a stream is an

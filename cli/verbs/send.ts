@@ -7,18 +7,21 @@ import {
   TimeoutError,
   UsageError,
 } from '../../src/index.ts'
-import { peersOf } from '../../src/pipe/commands.ts'
 import type { JsonLine } from '../../src/pipe/json.ts'
 import {
   integer,
   type NodeSettings,
-  parsePatience,
   parseText,
+  USER_NAME,
+  type WaitSettings,
   withHeaders,
   withJson,
   withName,
   withNetwork,
+  withWait,
 } from '../shared/flags.ts'
+import { comparePeers } from '../shared/order.ts'
+import { findPeer, withPeer } from '../shared/peer-flags.ts'
 import { defaultName } from '../shared/person.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import { type Verb, withChoice } from '../shared/verb.ts'
@@ -27,13 +30,13 @@ import { isVisitor } from '../shared/visitors.ts'
 import { clean } from '../terminal/controls.ts'
 
 /** The flags of `lyre send`. */
-interface SendSettings extends NodeSettings {
+interface SendSettings extends NodeSettings, WaitSettings {
   /** Name or uuid of the recipient, if it is a whisper. */
+  readonly peer?: string
+  /** The same, if it was given as --to. */
   readonly to?: string
   /** Wait until this many peers are in the group, by default 1. */
   readonly count?: number
-  /** How long to look for them: milliseconds, by default 5,000. */
-  readonly wait?: number
 }
 
 const WAIT_MS = 5_000
@@ -45,21 +48,20 @@ const CONTENT_BYTES_MAX = 67_108_864 - 262
 
 /** Adds the flags of `lyre send`, and what it does. */
 export function declare(verb: Verb): void {
-  verb
-    .argument('[text...]', 'the message; - reads it from standard input')
-    .option('--to <peer>', 'send it to the peer with this name or uuid', parseText)
+  verb.argument('[text...]', 'the message; - reads it from standard input')
+  withChoice(verb, ['peer', 'to'], ['group', 'count'])
+  withPeer(verb, 'send it to the peer with this name or uuid', { alias: '--to <peer>' })
     .option('--group <group>', 'send it to this group', (group: string) => [parseText(group)])
     .option('--count <n>', 'with --group: wait for this many peers in it (default 1)', integer(1))
-    .option('--wait <duration>', 'how long to look for them (default 5s)', parsePatience)
-  withChoice(verb, ['to'], ['group', 'count'])
-  withNetwork(withJson(withHeaders(withName(verb)))).addHelpText(
+  withWait(verb, 'how long to look for them', { ms: WAIT_MS })
+  withNetwork(withJson(withHeaders(withName(verb, USER_NAME)))).addHelpText(
     'after',
     `
 The exit code is 0 when all recipients have confirmed the message. Lyre, C Zyre,
 pyre and zyre.js do so. For a node that never does, it is 0 after 10 seconds.
 
 Examples:
-  lyre send --to ada "the soup is ready"
+  lyre send --peer ada "the soup is ready"
   lyre send --group CHAT --count 3 good morning
   hostname | lyre send --group OPS -`,
   )
@@ -71,16 +73,19 @@ async function send(
   surroundings: Surroundings,
   words: readonly string[],
 ): Promise<number> {
-  const { to, group: groups = [], count = 1 } = settings
+  const { peer: to, group: groups = [], count = 1 } = settings
+  const flag = settings.to === undefined ? '--peer' : '--to'
   const [group] = groups
   if (to === undefined && group === undefined) {
-    throw new UsageError('name the recipient: --to NAME for one peer, or --group GROUP for a group')
+    throw new UsageError(
+      'name the recipient: --peer NAME for one peer, or --group GROUP for a group',
+    )
   }
   if (to !== undefined && group !== undefined) {
-    throw new UsageError('--to and --group exclude each other: give one of them')
+    throw new UsageError(`${flag} and --group exclude each other: give one of them`)
   }
   if (to !== undefined && settings.count !== undefined) {
-    throw new UsageError('--count goes with --group, not with --to')
+    throw new UsageError(`--count goes with --group, not with ${flag}`)
   }
   if (words.length === 0) {
     throw new UsageError('the message is missing; - reads it from standard input')
@@ -112,30 +117,22 @@ async function send(
 
 /** Finds the recipients. If there are too few, it reports that and returns none. */
 async function recipients(
-  { lyre, find, complain }: Visit,
-  { to, group = [], count = 1, wait = WAIT_MS }: SendSettings,
+  visit: Visit,
+  { peer, group = [], count = 1, wait }: SendSettings,
 ): Promise<Peer[]> {
+  const { lyre, find, complain } = visit
   const [room = ''] = group
   // Any member can read a message. A larger --count waits for certain nodes, and a visitor must not take the place of one.
-  const fitting = () =>
-    to === undefined
-      ? lyre.peersInGroup(room).filter((peer) => count === 1 || !isVisitor(peer))
-      : peersOf(lyre, to)
+  const fitting = () => lyre.peersInGroup(room).filter((peer) => count === 1 || !isVisitor(peer))
   const poll = () => (fitting().length >= count ? fitting() : undefined)
   try {
-    const peers = await find({ timeoutMs: wait, poll })
-    if (to === undefined || peers.length === 1) return peers
-    const uuids = peers.map(({ uuid }) => uuid).join(', ')
-    throw new UsageError(`${peers.length} peers have this name; use one of their uuids: ${uuids}`)
+    if (peer !== undefined) return [await findPeer(visit, peer, wait)]
+    return (await find({ timeoutMs: wait, poll })).sort(comparePeers)
   } catch (error) {
     if (!(error instanceof TimeoutError)) throw error
-    if (to === undefined) {
+    if (peer === undefined)
       complain(`group ${clean(room)} has ${fitting().length} of ${count} peers`)
-      return []
-    }
-    const others = lyre.peers().map(({ name }) => clean(name))
-    const here = others.length === 0 ? '' : `. Here: ${others.slice(0, 20).join(', ')}`
-    complain(`${clean(to)} is not here${here}`)
+    else complain(error.message)
     return []
   }
 }

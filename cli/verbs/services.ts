@@ -3,12 +3,21 @@
 import { serverToJson } from '../../src/pipe/session.ts'
 import { type Server, servers } from '../../src/services/calls/index.ts'
 import {
+  LOOK_MS,
   type NodeSettings,
-  parsePatience,
+  type WaitSettings,
   withJson,
   withName,
   withNetwork,
+  withWait,
 } from '../shared/flags.ts'
+import { comparePeers, sorted } from '../shared/order.ts'
+import {
+  describeEmpty,
+  isChosen,
+  type PeerFilterSettings,
+  withPeerFilter,
+} from '../shared/peer-flags.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import type { Verb } from '../shared/verb.ts'
 import { visit } from '../shared/visit.ts'
@@ -16,12 +25,8 @@ import { clean } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre services`. */
-interface ServicesSettings extends NodeSettings {
-  /** Milliseconds, by default 2,000. */
-  readonly wait?: number
-}
+type ServicesSettings = NodeSettings & PeerFilterSettings & WaitSettings
 
-const WAIT_MS = 2_000
 /** Longer names are cut. */
 const CELL_LENGTH_MAX = 60
 /** A longer list of methods goes on in the next row. */
@@ -30,7 +35,7 @@ const HEADS = ['NAME', 'UUID', 'SERVICES', 'METHODS']
 
 /** Adds the flags of `lyre services`, and what it does. */
 export function declare(verb: Verb): void {
-  verb.option('--wait <duration>', 'how long to look (default 2s)', parsePatience)
+  withWait(withPeerFilter(verb, 'services of'), 'how long to look', { ms: LOOK_MS })
   withNetwork(withJson(withName(verb))).addHelpText(
     'after',
     `
@@ -39,6 +44,7 @@ A ? stands for methods that a peer does not list.
 
 Examples:
   lyre services
+  lyre services --peer kitchen
   lyre services --json | jq -r ".servers[].name"`,
   )
   verb.performs(listServices)
@@ -47,20 +53,27 @@ Examples:
 function listServices(settings: ServicesSettings, surroundings: Surroundings): Promise<number> {
   return visit(settings, surroundings, async (visit) => {
     const { lyre, say, tell, complain } = visit
-    const { wait = WAIT_MS } = settings
     // From this call on, the node takes part.
     servers(lyre)
     await lyre.start({ signal: visit.signal })
-    await visit.pause(wait)
+    await visit.pause(settings.wait)
     const found = servers(lyre)
+      .filter(({ peer }) => isChosen(peer, settings))
+      .map(sortServices)
+      .sort((one, other) => comparePeers(one.peer, other.peer))
     tell({
       reply: 'services',
       servers: found.map(serverToJson),
     })
-    if (found.length === 0) complain(`none of ${lyre.peers().length} peers serves anything`)
+    if (found.length === 0) complain(describeEmpty(lyre, settings, 'serves anything'))
     else say(tableOf(HEADS, found.flatMap(rowsOf)))
     return 0
   })
+}
+
+function sortServices({ peer, services, methods }: Server): Server {
+  const lists = Object.entries(methods).map(([service, names]) => [service, sorted(names)])
+  return { peer, services: sorted(services), methods: Object.fromEntries(lists) }
 }
 
 /** A row for each service. */

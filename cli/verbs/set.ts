@@ -6,6 +6,7 @@ import {
   type NodeSettings,
   parseDuration,
   parseText,
+  USER_NAME,
   withHeaders,
   withJson,
   withName,
@@ -37,7 +38,7 @@ export function declare(verb: Verb): void {
       parseText(group),
     ])
     .option('--keep <duration>', 'others keep it for so long after this ends', parseDuration)
-  withNetwork(withJson(withHeaders(withName(verb)))).addHelpText(
+  withNetwork(withJson(withHeaders(withName(verb, USER_NAME)))).addHelpText(
     'after',
     `
 Peers that come later get the value, too. It is gone when this command ends:

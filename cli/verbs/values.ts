@@ -3,14 +3,23 @@
 import type { PeerValue } from '../../src/index.ts'
 import { eventToJson, peerValueToJson } from '../../src/pipe/json.ts'
 import {
+  LOOK_MS,
   type NodeSettings,
-  parsePatience,
   parseText,
+  type WaitSettings,
   withGroups,
   withJson,
   withName,
   withNetwork,
+  withWait,
 } from '../shared/flags.ts'
+import { comparePeers, compareTexts } from '../shared/order.ts'
+import {
+  describeEmpty,
+  isChosen,
+  type PeerFilterSettings,
+  withPeerFilter,
+} from '../shared/peer-flags.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import type { Verb } from '../shared/verb.ts'
 import { type Visit, visit } from '../shared/visit.ts'
@@ -19,14 +28,11 @@ import { clean } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
 /** The flags of `lyre values`. */
-interface ValuesSettings extends NodeSettings {
-  /** Milliseconds, by default 2,000. */
-  readonly wait?: number
+interface ValuesSettings extends NodeSettings, PeerFilterSettings, WaitSettings {
   /** Show changes until a signal arrives. */
   readonly watch?: true
 }
 
-const WAIT_MS = 2_000
 /** Longer names, keys and values are cut. */
 const CELL_LENGTH_MAX = 60
 const HEADS = ['NAME', 'KEY', 'VALUE', 'AGE']
@@ -35,16 +41,17 @@ const HEADS = ['NAME', 'KEY', 'VALUE', 'AGE']
 export function declare(verb: Verb): void {
   verb
     .argument('[key]', 'show only the values of this key', parseText)
-    .option('--wait <duration>', 'how long to look (default 2s)', parsePatience)
     .option('--watch', 'show each change instead, until Ctrl-C')
+  withWait(withPeerFilter(verb, 'values of'), 'how long to look', { ms: LOOK_MS })
   withNetwork(withJson(withGroups(withName(verb)))).addHelpText(
     'after',
     `
-A node says values about itself with lyre set, or lyre.set() in a program. Some
+A node sets its values with lyre set, or with lyre.set() in a program. Some
 are only for members of a group: join it with --group.
 
 Examples:
   lyre values
+  lyre values --peer kitchen
   lyre values temperature --watch
   lyre values --json | jq ".values[].value"`,
   )
@@ -60,16 +67,18 @@ function showValues(
   const want = key?.replace(/\*.*/s, '*') ?? '*'
   return visit({ ...settings, options: { want } }, surroundings, async (visit) => {
     const { lyre, say, tell, complain } = visit
-    if (settings.watch) return watchValues(visit, key)
-    const { wait = WAIT_MS } = settings
+    if (settings.watch) return watchValues(visit, settings, key)
     await lyre.start({ signal: visit.signal })
-    await visit.pause(wait)
-    const values = lyre.values(key)
+    await visit.pause(settings.wait)
+    const values = lyre
+      .values(key)
+      .filter(({ peer }) => isChosen(peer, settings))
+      .sort((one, other) => comparePeers(one.peer, other.peer) || compareTexts(one.key, other.key))
     tell({ reply: 'values', values: values.map(peerValueToJson) })
     if (values.length > 0) say(tableOf(HEADS, values.map(cellsOf), { right: [3] }))
     else {
       const what = key === undefined ? 'a value' : `a value of ${clean(key)}`
-      complain(`none of ${lyre.peers().length} peers has ${what}`)
+      complain(describeEmpty(lyre, settings, `has ${what}`))
     }
     return 0
   })
@@ -77,12 +86,14 @@ function showValues(
 
 async function watchValues(
   { lyre, signal, output, say, tell }: Visit,
+  settings: PeerFilterSettings,
   key: string | undefined,
 ): Promise<number> {
   const events = lyre.events({ signal })
   await lyre.start({ signal })
   for await (const event of events) {
     if (event.type !== 'value' || (key !== undefined && event.key !== key)) continue
+    if (!isChosen(event.peer, settings)) continue
     say(`${clean(event.peer.name)}  ${clean(event.key)}  ${showValue(event.value)}`)
     tell(eventToJson(event, Date.now()))
     await output.ready()

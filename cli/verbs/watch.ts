@@ -12,6 +12,8 @@ import {
   withName,
   withNetwork,
 } from '../shared/flags.ts'
+import { sorted } from '../shared/order.ts'
+import { isChosen, type PeerFilterSettings, withPeerFilter } from '../shared/peer-flags.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import type { Verb } from '../shared/verb.ts'
 import { follow, OWN_WARNINGS, visit } from '../shared/visit.ts'
@@ -21,7 +23,7 @@ import { Sheet } from '../terminal/sheet.ts'
 import { fill } from '../terminal/table.ts'
 
 /** The flags of `lyre watch`. */
-interface WatchSettings extends NodeSettings {
+interface WatchSettings extends NodeSettings, PeerFilterSettings {
   /** Also show connections that the node makes, refuses and loses. */
   readonly trace?: true
 }
@@ -34,6 +36,7 @@ const DETAIL_LENGTH_MAX = 1_000
 
 /** Adds the flags of `lyre watch`, and what it does. */
 export function declare(verb: Verb): void {
+  withPeerFilter(verb, 'events of')
   withGroups(withName(verb)).option('--trace', 'also show connections that it makes and loses')
   withNetwork(withJson(withMetrics(withHeaders(verb)))).addHelpText(
     'after',
@@ -44,6 +47,7 @@ It joins all groups that somebody is in, because only members get messages. Give
 Examples:
   lyre watch
   lyre watch --group OPS --interface 127.0.0.1
+  lyre watch --peer kitchen
   lyre watch --metrics 9464
   lyre watch --json | jq -r .event`,
   )
@@ -76,11 +80,12 @@ function watch(settings: WatchSettings, surroundings: Surroundings): Promise<num
       const names = new Set(lyre.diagnostics().interface?.chosen.map((chosen) => chosen.name))
       say(
         lines.notice(
-          `watching as ${clean(name)} at ${endpoint}, on ${[...names].join(', ') || 'no interface yet'}`,
+          `watching as ${clean(name)} at ${endpoint}, on ${sorted([...names]).join(', ') || 'no interface yet'}`,
         ),
       )
       for await (const event of events) {
         if (isAll && event.type === 'join') follow(lyre, event.group)
+        if ('peer' in event && !isChosen(event.peer, settings)) continue
         const isHidden =
           event.type === 'warning' && (event.afterGoodbye || OWN_WARNINGS.includes(event.code))
         if (!isHidden) say(lines.event(event))

@@ -1,15 +1,13 @@
 // The answers to commands that list something: rooms, people, and the own node.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
+import { comparePeers, sorted } from '../../shared/order.ts'
 import type { Presence } from '../../shared/presence.ts'
 import type { Rooms } from '../../shared/rooms.ts'
 import { isVisitor } from '../../shared/visitors.ts'
-import { formatTime, type Words } from '../../shared/words.ts'
+import { formatTime, listNames, type Words } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import type { Outcome } from './deliveries.ts'
-
-/** How many names one line lists; the others are counted. */
-const NAMES_MAX = 20
 
 /** The node and the state of its chat. */
 export interface Subject {
@@ -19,17 +17,18 @@ export interface Subject {
   readonly presence: Presence
 }
 
-/** The peers of a group, or all peers, without visitors. */
+/** The peers of a group, or all peers, sorted and without visitors. */
 export function companyOf(lyre: Lyre, group?: string): Peer[] {
   const peers = group === undefined ? lyre.peers() : lyre.peersInGroup(group)
-  return peers.filter((peer) => !isVisitor(peer))
+  return peers.filter((peer) => !isVisitor(peer)).sort(comparePeers)
 }
 
 /** The name, address and groups of the own node. */
 export function describeSelf(lyre: Lyre): string[] {
   const { interface: choice, beacon } = lyre.diagnostics()
-  const where = choice?.chosen.map(({ name }) => name).join(', ') || 'no interface yet'
-  const groups = lyre.ownGroups().map((group) => clean(group))
+  const where =
+    sorted(choice?.chosen.map(({ name }) => name) ?? []).join(', ') || 'no interface yet'
+  const groups = sorted(lyre.ownGroups()).map((group) => clean(group))
   return [
     `you are ${clean(lyre.name)} at ${lyre.endpoint}, beacon port ${beacon?.port}, on ${where}`,
     `you are in ${groups.join(', ')}; type a message and press Enter, or /help`,
@@ -39,13 +38,13 @@ export function describeSelf(lyre: Lyre): string[] {
 /** `in CHAT: ada (you), bob` */
 export function describeNames({ lyre, words }: Subject, group: string): string {
   const others = companyOf(lyre, group).map((peer) => words.nameOf(peer))
-  return `in ${clean(group)}: ${listed([`${clean(lyre.name)} (you)`, ...others])}`
+  return `in ${clean(group)}: ${listNames([`${clean(lyre.name)} (you)`, ...others])}`
 }
 
 /** `Here: bob, carol` */
 export function describeCompany({ lyre, words }: Subject): string {
   const names = companyOf(lyre).map((peer) => words.nameOf(peer))
-  return names.length === 0 ? 'You are alone' : `Here: ${listed(names)}`
+  return names.length === 0 ? 'You are alone' : `Here: ${listNames(names)}`
 }
 
 /** A line for each peer. */
@@ -53,7 +52,7 @@ export function describePeers({ lyre, words, presence }: Subject, now: number): 
   const peers = companyOf(lyre)
   if (peers.length === 0) return ['you are alone']
   return peers.map((peer) => {
-    const groups = clean(peer.groups.join(', ')) || 'no group'
+    const groups = clean(sorted(peer.groups).join(', ')) || 'no group'
     const since = presence.quietSince(peer.uuid)
     const quiet = since === undefined ? '' : `, not heard since ${formatTime({ at: since, now })}`
     const ignored = presence.isIgnored(peer) ? ', ignored' : ''
@@ -69,25 +68,19 @@ export function describeRooms({ lyre, words, rooms }: Subject): string[] {
     const here = group === rooms.current ? ' (here)' : ''
     const unread =
       unreadCount === 0 ? '' : `, ${unreadCount} unread${named ? ', you are named' : ''}`
-    const company = names.length === 0 ? 'nobody else' : listed(names)
+    const company = names.length === 0 ? 'nobody else' : listNames(names)
     return `${index + 1} ${clean(group)}${here}${unread}: ${company}`
   })
   if (lines.length === 0) lines.push(NO_GROUP)
-  const others = lyre.peerGroups().filter((group) => !rooms.has(group))
+  const others = sorted(lyre.peerGroups()).filter((group) => !rooms.has(group))
   if (others.length > 0) {
-    lines.push(`others are in ${listed(others.map((group) => clean(group)))}`)
+    lines.push(`others are in ${listNames(others.map((group) => clean(group)))}`)
   }
   return lines
 }
 
 /** The answer to a command that needs a group. */
 export const NO_GROUP = 'you are in no group; type /join GROUP'
-
-function listed(names: readonly string[]): string {
-  const shown = names.slice(0, NAMES_MAX)
-  if (names.length > shown.length) shown.push(`${names.length - shown.length} more`)
-  return shown.join(', ')
-}
 
 /** Says whether the messages of a program have arrived. */
 export function describeOutcome({ sent, unheard, lost }: Outcome): string {

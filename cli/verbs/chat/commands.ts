@@ -1,6 +1,7 @@
 // Reads typed lines: the commands, the names of people, and the candidates for Tab.
 
 import type { Peer } from '../../../src/index.ts'
+import { compareTexts } from '../../shared/order.ts'
 import type { Completion } from '../../terminal/editor.ts'
 
 /** All commands: their arguments, and what they do. */
@@ -140,6 +141,6 @@ function among(
   { words, suffix }: { readonly words: readonly string[]; readonly suffix: string },
 ): Completion {
   const part = before.slice(start).toLowerCase()
-  const candidates = words.filter((word) => word.toLowerCase().startsWith(part)).sort()
+  const candidates = words.filter((word) => word.toLowerCase().startsWith(part)).sort(compareTexts)
   return { start, candidates, suffix }
 }

@@ -2,6 +2,7 @@
 
 import type { Lyre, Peer } from '../../../src/index.ts'
 import { type Offer, offers } from '../../../src/services/files/index.ts'
+import { sortedOffers } from '../../shared/order.ts'
 import { Recent } from '../../shared/recent.ts'
 import { clean } from '../../terminal/controls.ts'
 import { sizeOf } from '../../terminal/progress.ts'
@@ -67,7 +68,7 @@ export class RoomOffers {
 
   /** The offers that can still be fetched. */
   list(): Offer[] {
-    return [...this.#offers].filter(({ peers }) => peers.length > 0)
+    return sortedOffers([...this.#offers].filter(({ peers }) => peers.length > 0))
   }
 
   /** Forgets an offer, because it was saved or replaced. */
@@ -104,7 +105,7 @@ export class RoomOffers {
     }
     this.#fresh.clear()
     const where = `, in ${clean(this.#group)}`
-    for (const { from, name, bytes } of news.slice(0, LINES_MAX)) {
+    for (const { from, name, bytes } of sortedOffers(news).slice(0, LINES_MAX)) {
       notice(`${clean(from)} ${offerLine(clean(name), bytes, where)}`)
     }
     if (news.length > LINES_MAX)

@@ -12,10 +12,11 @@ import {
 import {
   type NodeSettings,
   nodeOptions,
-  parsePatience,
+  type WaitSettings,
   withJson,
   withName,
   withNetwork,
+  withWait,
 } from '../../shared/flags.ts'
 import { sealingCall } from '../../shared/key-use.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
@@ -30,10 +31,7 @@ import { withIdentity } from './identity.ts'
 import { gatherFacts, hasInterface, holderOf, type Machine, systemMachine } from './machine.ts'
 
 /** The flags of `lyre doctor`. */
-interface DoctorSettings extends NodeSettings {
-  /** How long to listen: milliseconds, by default 5,000. */
-  readonly wait?: number
-}
+type DoctorSettings = NodeSettings & WaitSettings
 
 const WAIT_MS = 5_000
 const BEACON_PORT = 5_670
@@ -49,7 +47,7 @@ const TURN_MS = 100
 
 /** Adds the flags of `lyre doctor`, and what it does. */
 export function declare(verb: Verb): void {
-  withName(verb).option('--wait <duration>', 'how long to listen (default 5s)', parsePatience)
+  withWait(withName(verb), 'how long to listen', { ms: WAIT_MS })
   withNetwork(withJson(verb)).addHelpText(
     'after',
     `
@@ -76,7 +74,7 @@ export function doctor(
 ): Promise<number> {
   // Another node may be using the state folder, which also counts starts.
   const { state, remember: _, ...settings } = given
-  const { port: beaconPort = BEACON_PORT, mailboxPort: mailboxPorts, wait = WAIT_MS } = settings
+  const { port: beaconPort = BEACON_PORT, mailboxPort: mailboxPorts, wait } = settings
   return visit({ ...settings, options: IMPATIENT }, surroundings, async (visit) => {
     const { lyre, failures } = await open(visit, settings, machine)
     try {

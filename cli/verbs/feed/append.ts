@@ -3,7 +3,8 @@
 import { TimeoutError, UsageError } from '../../../src/index.ts'
 import { parseData } from '../../../src/pipe/typed-data.ts'
 import { DeliveryError, type Feed, openFeed } from '../../../src/services/feeds/index.ts'
-import { parseDuration, parsePatience, parseText } from '../../shared/flags.ts'
+import { formatDuration, parseDuration, parsePatience, SCAN_WAIT_MS } from '../../shared/flags.ts'
+import { findName, withPeer } from '../../shared/peer-flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import type { Visit } from '../../shared/visit.ts'
@@ -20,7 +21,8 @@ import {
 
 /** The flags of `lyre feed append`. */
 interface AppendSettings extends FeedSettings {
-  readonly to?: string
+  /** The only reader that gets the entries. */
+  readonly peer?: string
   /** Milliseconds. */
   readonly expires?: number
   /** Milliseconds. */
@@ -32,7 +34,7 @@ interface AppendSettings extends FeedSettings {
 type Append = (line: string) => Promise<void>
 
 const WAIT_MS = 5_000
-/** A reader saves its position every few seconds, and only then confirms entries without --to. */
+/** A reader saves its position every few seconds, and only then confirms entries without --peer. */
 const CONFIRM_MS = 15_000
 /** Cron starts jobs at the same moment, so they take turns with a folder. */
 const TURN_MS = 30_000
@@ -45,11 +47,16 @@ export function declareAppend(verb: Verb): void {
   verb
     .argument('<feed>', 'the name of the feed')
     .argument('<value>', 'JSON, or else a text; - appends each line of input')
+  withPeer(verb, 'only the reader with this name or uuid gets it', {
+    alias: '--to <peer>',
+    prefix: ['feed'],
+  })
+  const [usual, long, scan] = [WAIT_MS, CONFIRM_MS, SCAN_WAIT_MS].map(formatDuration)
+  const wait = `time for other nodes (default ${usual}; ${long} with --confirm, ${scan} with --scan)`
   withStore(verb, [
-    ['--to <name>', 'only the reader with this name gets it', parseText],
     ['--expires <duration>', 'readers skip it after this time', parseDuration],
     ['--confirm', 'fail unless a reader has finished it in time'],
-    ['--wait <duration>', 'time for other nodes (default 5s, 15s with --confirm)', parsePatience],
+    ['--wait <duration>', wait, parsePatience],
     KEEPER_FLAG,
   ]).addHelpText(
     'after',
@@ -61,7 +68,7 @@ the entries leave with a later call.
 Examples:
   lyre feed append farm 21.5 --state sensor
   vmstat 5 | lyre feed append load - --state server --sync 30s
-  lyre feed append farm open --to valve --expires 10m --confirm --state panel
+  lyre feed append farm open --peer valve --expires 10m --confirm --state panel
 
 Exit codes: 0: all is stored; 1: an entry is not stored, or not confirmed;
 2: wrong usage.`,
@@ -75,12 +82,14 @@ async function appendValues(
   name: string,
   word: string,
 ): Promise<number> {
-  const { confirm, memory, wait = confirm ? CONFIRM_MS : WAIT_MS } = settings
+  const { confirm, memory, scan } = settings
+  const { wait = confirm ? CONFIRM_MS : scan ? SCAN_WAIT_MS : WAIT_MS } = settings
   const act = async (visit: Visit, timeoutMs: number) => {
     const { lyre, signal, tell, warn, complain } = visit
+    const reader = settings.peer && { peer: await findName(visit, settings.peer) }
     const feed = await openFeed(lyre, name, feedOptions(settings))
     try {
-      const append = appenderOf(feed, visit, { ...settings, wait: timeoutMs })
+      const append = appenderOf(feed, visit, { ...settings, ...reader, wait: timeoutMs })
       let isWhole = true
       if (word === '-') isWhole = await appendLines(linesOf(surroundings, signal), append, visit)
       else await append(word)
@@ -142,7 +151,7 @@ function withoutNetwork(settings: FeedSettings): FeedSettings {
 function appenderOf(
   feed: Feed,
   { lyre, signal, tell, warn }: Visit,
-  { to, expires: expiresMs, confirm, wait: timeoutMs }: AppendSettings,
+  { peer: to, expires: expiresMs, confirm, wait: timeoutMs }: AppendSettings,
 ): Append {
   const warned = new Set<string>()
   return async (line) => {

@@ -7,6 +7,7 @@ import {
   type NodeSettings,
   parseDuration,
   parsePatience,
+  USER_NAME,
   withJson,
   withMetrics,
   withName,
@@ -60,7 +61,7 @@ function withFeedFlags(command: Command, flags: readonly FeedFlag[]): Command {
 /** Adds the flags of a verb that opens a feed, after its own. */
 export function withStore(command: Command, own: readonly FeedFlag[]): Command {
   withFeedFlags(command, [...own, ...STORE_FLAGS])
-  return withNetwork(withMetrics(withJson(withName(command, 'public name (default user@host)'))))
+  return withNetwork(withMetrics(withJson(withName(command, USER_NAME))))
 }
 
 /** Converts flags into the options of a feed. */

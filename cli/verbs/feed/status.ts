@@ -2,12 +2,21 @@
 
 import { listFeeds, type PeerFeedStatus } from '../../../src/services/feeds/index.ts'
 import {
+  LOOK_MS,
   type NodeSettings,
-  parsePatience,
+  type WaitSettings,
   withJson,
   withName,
   withNetwork,
+  withWait,
 } from '../../shared/flags.ts'
+import { comparePeers, compareTexts, sorted } from '../../shared/order.ts'
+import {
+  describeEmpty,
+  isChosen,
+  type PeerFilterSettings,
+  withPeerFilter,
+} from '../../shared/peer-flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import { visit } from '../../shared/visit.ts'
@@ -16,21 +25,16 @@ import { sizeOf } from '../../terminal/progress.ts'
 import { tableOf } from '../../terminal/table.ts'
 
 /** The flags of `lyre feed status`. */
-interface StatusSettings extends NodeSettings {
-  /** Milliseconds, by default 2,000. */
-  readonly wait?: number
-}
+type StatusSettings = NodeSettings & PeerFilterSettings & WaitSettings
 
-const WAIT_MS = 2_000
 /** Longer names are cut. */
 const CELL_LENGTH_MAX = 60
 const HEADS = ['FEED', 'NODE', 'ROLES', 'ENTRIES', 'SIZE', 'READER', 'BACKLOG']
 
 /** Adds the flags of `lyre feed status`, and what it does. */
 export function declareStatus(verb: Verb): void {
-  verb
-    .argument('[feed]', 'show only this feed')
-    .option('--wait <duration>', 'how long to look (default 2s)', parsePatience)
+  verb.argument('[feed]', 'show only this feed')
+  withWait(withPeerFilter(verb, 'feeds of'), 'how long to look', { ms: LOOK_MS })
   withNetwork(withJson(withName(verb))).addHelpText(
     'after',
     `
@@ -39,13 +43,14 @@ reader has not finished. The command needs no --state, and leaves it alone.
 
 Examples:
   lyre feed status
+  lyre feed status --peer sensor
   lyre feed status farm --json`,
   )
   verb.performs(showStatus)
 }
 
 function showStatus(
-  { state: _, remember: __, wait = WAIT_MS, ...settings }: StatusSettings,
+  { state: _, remember: __, wait, ...settings }: StatusSettings,
   surroundings: Surroundings,
   name: string | undefined,
 ): Promise<number> {
@@ -57,7 +62,12 @@ function showStatus(
     await visit.pause(wait)
     const found = listFeeds(lyre)
       .filter((feed) => name === undefined || feed.name === name)
-      .sort((a, b) => a.name.localeCompare(b.name) || a.peer.name.localeCompare(b.peer.name))
+      .filter(({ peer }) => isChosen(peer, settings))
+      .map((feed) => ({
+        ...feed,
+        readers: feed.readers.toSorted((a, b) => compareTexts(a.name, b.name)),
+      }))
+      .sort((a, b) => compareTexts(a.name, b.name) || comparePeers(a.peer, b.peer))
     const feeds = found.map(({ peer, name: feed, ...status }) => ({
       feed,
       uuid: peer.uuid,
@@ -68,7 +78,7 @@ function showStatus(
     if (found.length > 0) say(tableOf(HEADS, found.flatMap(rowsOf), { right: [3, 4, 6] }))
     else {
       const what = name === undefined ? 'a feed' : `the feed ${clean(name)}`
-      complain(`none of ${lyre.peers().length} peers has ${what} open`)
+      complain(describeEmpty(lyre, settings, `has ${what} open`))
     }
     return 0
   })
@@ -77,7 +87,7 @@ function showStatus(
 /** A row for each reader. */
 function rowsOf({ name, peer, roles, entries, bytes, readers }: PeerFeedStatus): string[][] {
   const names = [name, peer.name].map((cell) => clean(cell, CELL_LENGTH_MAX))
-  const head = [...names, roles.join(', '), String(entries), sizeOf(bytes)]
+  const head = [...names, sorted(roles).join(', '), String(entries), sizeOf(bytes)]
   if (readers.length === 0) return [[...head, '', '']]
   return readers.map((reader, index) => [
     ...head.map((cell) => (index === 0 ? cell : '')),

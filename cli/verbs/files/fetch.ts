@@ -7,10 +7,14 @@ import {
   parsePath,
   parsePatience,
   parseText,
+  USER_NAME,
   withJson,
   withName,
   withNetwork,
+  withWait,
 } from '../../shared/flags.ts'
+import { sortedOffers } from '../../shared/order.ts'
+import { findName, withPeer } from '../../shared/peer-flags.ts'
 import { defaultName } from '../../shared/person.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
@@ -23,7 +27,6 @@ import { Atomic } from './atomic.ts'
 import { Fetches, type FetchSettings } from './fetches.ts'
 
 const WAIT_MS = 10_000
-const NAME = 'public name (default user@host)'
 /** Other offers of the group arrive within this time after the first. */
 const QUIET_MS = 500
 const POLL_MS = 50
@@ -37,7 +40,7 @@ export function declare(verb: Verb): void {
     ])
     .option('--to <folder>', 'write them into this folder', parsePath)
     .option('--list', 'only show what is offered')
-    .option('--from <name>', 'only what this person or machine offers', parseText)
+  withPeer(verb, 'only what the peer with this name or uuid offers', { alias: '--from <peer>' })
     .option('--watch', 'also get what is offered later, and serve it, until Ctrl-C')
     .option('--overwrite', 'replace files that have other content')
     .option('--delete', 'remove the files of earlier versions that the new one lacks')
@@ -49,8 +52,8 @@ export function declare(verb: Verb): void {
     )
     .option('--trial <duration>', 'how long that command may take (default 60s)', parseTrial)
     .option('--max <size>', 'refuse larger offers (default 16G)', parseSize)
-    .option('--wait <duration>', 'how long to look for offers (default 10s)', parsePatience)
-  withNetwork(withJson(withName(verb, NAME))).addHelpText(
+  withWait(verb, 'how long to look for offers', { ms: WAIT_MS })
+  withNetwork(withJson(withName(verb, USER_NAME))).addHelpText(
     'after',
     `
 If it is interrupted, the same command goes on where it stopped. It ends when it
@@ -92,12 +95,13 @@ function fetch(
     throw new UsageError('--trial is the time limit of a command: add --then COMMAND')
   }
   const isAtomic = !list && (settings.atomic || settings.then !== undefined)
-  const accept = (offer: Pick<Offer, 'name' | 'from'>) =>
-    (names.length === 0 || names.includes(offer.name)) &&
-    (settings.from === undefined || settings.from === offer.from)
   return visit({ ...settings, name, options: { want: [] } }, surroundings, async (visit) => {
     const { lyre, network, signal, say, complain, pause } = visit
     lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(clean(text), []))
+    const from = settings.peer && (await findName(visit, settings.peer))
+    const accept = (offer: Pick<Offer, 'name' | 'from'>) =>
+      (names.length === 0 || names.includes(offer.name)) &&
+      (from === undefined || from === offer.from)
     const found: Offer[] = []
     const fetches = new Fetches(visit, settings, to ?? '')
     const { variables } = surroundings
@@ -120,14 +124,15 @@ function fetch(
         await work.done()
         return 0
       }
-      const lateAt = network.now + (settings.wait ?? WAIT_MS)
+      const lateAt = network.now + settings.wait
       while (found.length === 0 && network.now < lateAt) await pause(POLL_MS)
       // A trial that was interrupted is repeated also if no peer is there.
       if (found.length === 0) await work.done()
       signal.throwIfAborted()
       if (found.length === 0) {
         const called = names.length === 0 ? '' : ` called ${clean(names.join(' or '))}`
-        const by = settings.from === undefined ? '' : ` by ${clean(settings.from)} (--from)`
+        const flag = settings.from === undefined ? '--peer' : '--from'
+        const by = from === undefined ? '' : ` by ${clean(from)} (${flag})`
         const why = `nothing${called} is offered to ${clean(group)}${by}: start lyre share there`
         complain(`${why}, or wait longer with --wait while it reads large files`)
         return 1
@@ -135,7 +140,7 @@ function fetch(
       const quietAt = network.now + QUIET_MS
       await work.done()
       await pause(Math.max(0, quietAt - network.now))
-      if (list) for (const offer of found) show(visit, offer)
+      if (list) for (const offer of sortedOffers(found)) show(visit, offer)
       const isComplete = await work.done()
       signal.throwIfAborted()
       return isComplete ? 0 : 1

@@ -6,18 +6,20 @@ import {
   type Offer,
   OfferEndedError,
 } from '../../../src/services/files/index.ts'
-import type { NodeSettings } from '../../shared/flags.ts'
+import type { NodeSettings, WaitSettings } from '../../shared/flags.ts'
 import type { Visit } from '../../shared/visit.ts'
 import { counted } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { Progress, sizeOf } from '../../terminal/progress.ts'
 
 /** The flags of `lyre fetch`. */
-export interface FetchSettings extends NodeSettings {
+export interface FetchSettings extends NodeSettings, WaitSettings {
   /** The folder for the files. */
   readonly to?: string
   readonly list?: true
-  /** The name of a publisher. */
+  /** Name or uuid of a publisher. */
+  readonly peer?: string
+  /** The same, if it was given as --from. */
   readonly from?: string
   /** Go on until a signal arrives. */
   readonly watch?: true
@@ -29,8 +31,6 @@ export interface FetchSettings extends NodeSettings {
   readonly then?: string
   /** How long it may take, in milliseconds. */
   readonly trial?: number
-  /** How long to look for offers: milliseconds, by default 10,000. */
-  readonly wait?: number
   /** The most bytes that an offer may take. */
   readonly max?: number
 }

@@ -2,6 +2,7 @@
 
 import type { JsonLine } from '../../../src/pipe/json.ts'
 import type { FleetFailure, FleetMember, Share } from '../../../src/services/files/index.ts'
+import { compareTexts } from '../../shared/order.ts'
 import type { Visit } from '../../shared/visit.ts'
 import { counted } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
@@ -57,7 +58,8 @@ export class FleetReport {
       return [clean(peer.name), shortOf(version), stateOf(member)]
     })
     const unheard = missing.map((name) => [clean(name), shortOf(undefined), 'missing'])
-    this.#visit.say(tableOf(['MACHINE', 'VERSION', 'STATE'], [...rows, ...unheard]))
+    const all = [...rows, ...unheard].sort(([one = ''], [other = '']) => compareTexts(one, other))
+    this.#visit.say(tableOf(['MACHINE', 'VERSION', 'STATE'], all))
   }
 
   /** Writes the last line for a program. */

@@ -1,12 +1,14 @@
 // Decides when `lyre share` ends, and with which code.
 
 import type { FleetMember } from '../../../src/services/files/index.ts'
+import { sorted } from '../../shared/order.ts'
+import { isCalled } from '../../shared/peer-flags.ts'
 
 /** The flags that say when to end. */
 export interface Goal {
   /** How many machines have to be done. */
   readonly count?: number | undefined
-  /** The names of machines that have to be done. */
+  /** The names or uuids of machines that have to be done. */
   readonly expect?: readonly string[] | undefined
   /** The time limit in milliseconds. */
   readonly wait?: number | undefined
@@ -49,13 +51,13 @@ export function standingOf(fleet: readonly FleetMember[], goal: Goal): Standing 
     isReached,
     isSuccess: isReached || isWell,
     isLost: !isReached && isMet(isOver) && !isBusy,
-    missing: expect.filter((_, index) => named[index]?.length === 0),
+    missing: sorted(expect.filter((_, index) => named[index]?.length === 0)),
   }
 }
 
 /** Clones have one name, and all have to be done. An earlier Lyre that restarts leaves a member behind, which does not count. */
 function membersCalled(name: string, fleet: readonly FleetMember[]): FleetMember[] {
-  const all = fleet.filter(({ peer }) => peer.name === name)
+  const all = fleet.filter(({ peer }) => isCalled(peer, name))
   const current = all.filter(
     ({ isHere, state }) => isHere || state === 'done' || state === 'failed',
   )

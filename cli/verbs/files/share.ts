@@ -8,19 +8,23 @@ import {
   type Share,
 } from '../../../src/services/files/index.ts'
 import {
+  formatDuration,
   integer,
   listed,
   type NodeSettings,
   parsePatience,
   parseText,
+  USER_NAME,
   withJson,
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
+import { comparePeers } from '../../shared/order.ts'
 import { defaultName } from '../../shared/person.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import { type Visit, visit } from '../../shared/visit.ts'
+import { PUBLISHER_HEADERS } from '../../shared/visitors.ts'
 import { expandWildcards } from '../../shared/wildcards.ts'
 import { counted } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
@@ -29,7 +33,7 @@ import { FleetReport } from './fleet-report.ts'
 import { type Goal, standingOf } from './goal.ts'
 import { listOf } from './words.ts'
 
-const NAME = 'public name (default user@host); a new version needs the same one'
+const NAME = `${USER_NAME}; a new version needs the same one`
 /** How often it looks for a new version. */
 const TICK_MS = 2_000
 const LARGE_BYTES = 104_857_600
@@ -52,8 +56,16 @@ export function declare(verb: Verb): void {
     .option('--as <name>', 'its name; a later offer with this name replaces it', parseText)
     .option('--exclude <pattern>', 'leave out what matches, as in .gitignore', listed)
     .option('--count <n>', 'end when this many peers have everything', integer(1))
-    .option('--expect <names>', 'end when these machines have it: pi1,pi2', parseNames)
-    .option('--wait <duration>', 'end after this time (default 10m with --expect)', parsePatience)
+    .option(
+      '--expect <peers>',
+      'end when the peers with these names or uuids have it: pi1,pi2',
+      parseNames,
+    )
+    .option(
+      '--wait <duration>',
+      `end after this time (default ${formatDuration(WAIT_MS)} with --expect, else never)`,
+      parsePatience,
+    )
   withNetwork(withJson(withName(verb, NAME))).addHelpText(
     'after',
     `
@@ -85,10 +97,18 @@ function share(
   const goal = { count, expect, wait }
   if (group === undefined) throw new UsageError('name the group that gets the files: --group GROUP')
   const paths = patterns.flatMap(expandWildcards)
-  return visit({ ...settings, name, options: { want: [] } }, surroundings, async (visit) => {
+  const options = { want: [], headers: PUBLISHER_HEADERS }
+  return visit({ ...settings, name, options }, surroundings, async (visit) => {
     const { lyre, signal, complain } = visit
-    lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(clean(text), []))
-    const share = await read(visit, { group, as, paths, exclude })
+    let share: Share | undefined
+    lyre.on('warning', ({ code, text }) => {
+      if (code !== 'offer-failed') return
+      // The report tells a person about each failed machine. A program gets both lines.
+      const isAbout = ({ peer, state }: FleetMember) =>
+        state === 'failed' && text.startsWith(`${peer.name} has not got `)
+      if (settings.json || !share?.fleet.some(isAbout)) complain(clean(text), [])
+    })
+    share = await read(visit, { group, as, paths, exclude })
     await lyre.start({ signal })
     const report = new FleetReport(visit, share)
     const { fleet, isLate } = await follow(visit, { share, report, goal })
@@ -118,12 +138,12 @@ function follow(
       cancelTick()
       cancelLate?.()
       lyre.off('value', look).off('warning', look)
-      resolve({ fleet: share.fleet, isLate })
+      resolve({ fleet: sortedFleet(share), isLate })
     }
     const look = () => {
       cancelTick()
       cancelTick = network.schedule(TICK_MS, look)
-      const { fleet } = share
+      const fleet = sortedFleet(share)
       report.look(fleet)
       const { isReached, isLost } = standingOf(fleet, goal)
       if (isReached || isLost || signal.aborted) end(false)
@@ -134,6 +154,10 @@ function follow(
     lyre.on('value', look).on('warning', look)
     look()
   })
+}
+
+function sortedFleet({ fleet }: Share): FleetMember[] {
+  return fleet.toSorted((one, other) => comparePeers(one.peer, other.peer))
 }
 
 /** Names the machines that do not have the version. */

@@ -1,6 +1,7 @@
 // Describes entries of a folder that do not arrive.
 
 import type { FailedEntry } from '../../../src/services/files/index.ts'
+import { sorted } from '../../shared/order.ts'
 import { clean } from '../../terminal/controls.ts'
 
 const NAMES_MAX = 5
@@ -19,5 +20,5 @@ export function describeOmissions(entries: readonly FailedEntry[]): string[] {
 /** The first names, and how many more there are. */
 export function listOf(names: readonly string[]): string {
   const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : ''
-  return clean(names.slice(0, NAMES_MAX).join(', ')) + more
+  return clean(sorted(names).slice(0, NAMES_MAX).join(', ')) + more
 }

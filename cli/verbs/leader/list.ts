@@ -1,19 +1,17 @@
 // `lyre leader list`: lists the roles in the network, and leaves.
 
 import { listRoles, type RoleStatus } from '../../../src/services/leaders/index.ts'
-import type { NodeSettings } from '../../shared/flags.ts'
+import type { NodeSettings, WaitSettings } from '../../shared/flags.ts'
+import { compareTexts, sorted } from '../../shared/order.ts'
+import { describeEmpty, isChosen, type PeerFilterSettings } from '../../shared/peer-flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { visit } from '../../shared/visit.ts'
 import { clean } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
 
 /** The flags of `lyre leader list`. */
-interface ListSettings extends NodeSettings {
-  /** Milliseconds. */
-  readonly wait?: number
-}
+type ListSettings = NodeSettings & PeerFilterSettings & WaitSettings
 
-const WAIT_MS = 2_000
 /** Longer texts are cut. */
 const CELL_LENGTH_MAX = 60
 const HEADS = ['ROLE', 'LEADER', 'TERM', 'CONTENDERS', 'VOTERS', 'MISSING']
@@ -25,10 +23,16 @@ export function listLeaders(settings: ListSettings, surroundings: Surroundings):
     // From this call on, the node takes part.
     listRoles(lyre)
     await lyre.start({ signal })
-    await visit.pause(settings.wait ?? WAIT_MS)
+    await visit.pause(settings.wait)
+    // A voter that is missing has only a name.
+    const isShown = (name: string) =>
+      [{ name }, ...lyre.peersByName(name)].some((peer) => isChosen(peer, settings))
     const roles = listRoles(lyre)
+      .filter((role) => settings.peer === undefined || namesIn(role).some(isShown))
+      .map(sortNames)
+      .sort((one, other) => compareTexts(one.role, other.role))
     tell({ reply: 'roles', roles: roles.map((role) => ({ ...role, leader: role.leader ?? null })) })
-    if (roles.length === 0) complain(`none of ${lyre.peers().length} peers takes part in a role`)
+    if (roles.length === 0) complain(describeEmpty(lyre, settings, 'takes part in a role'))
     else say(tableOf(HEADS, roles.map(rowOf)))
     for (const { role, disagreeing } of roles.filter((role) => role.disagreeing.length > 0)) {
       const names = clean(disagreeing.join(', '))
@@ -36,6 +40,20 @@ export function listLeaders(settings: ListSettings, surroundings: Surroundings):
     }
     return 0
   })
+}
+
+function namesIn({ contenders, voters, disagreeing }: RoleStatus): string[] {
+  return [...contenders, ...(voters === 'none' ? [] : voters), ...disagreeing]
+}
+
+function sortNames(role: RoleStatus): RoleStatus {
+  return {
+    ...role,
+    voters: role.voters === 'none' ? 'none' : sorted(role.voters),
+    missing: sorted(role.missing),
+    contenders: sorted(role.contenders),
+    disagreeing: sorted(role.disagreeing),
+  }
 }
 
 function rowOf({ role, leader, contenders, voters, missing }: RoleStatus): string[] {

@@ -2,14 +2,16 @@
 
 import { type Command, InvalidArgumentError } from 'commander'
 import {
+  LOOK_MS,
   parseDuration,
-  parsePatience,
   parseText,
   withJson,
   withMetrics,
   withName,
   withNetwork,
+  withWait,
 } from '../../shared/flags.ts'
+import { withPeerFilter } from '../../shared/peer-flags.ts'
 import { SharedFlag, type Verb } from '../../shared/verb.ts'
 import { listLeaders } from './list.ts'
 import { castVotes } from './role.ts'
@@ -67,7 +69,8 @@ Examples:
   vote.performs(castVotes)
 
   const list = verb.command('list').description('list roles, leaders and missing voters') as Verb
-  list.addOption(flag('--wait <duration>', 'how long to look (default 2s)', parsePatience))
+  withPeerFilter(list, 'roles of', { prefix: ['leader'] })
+  withWait(list, 'how long to look', { ms: LOOK_MS, prefix: ['leader'] })
   withNetwork(withJson(withName(list))).addHelpText(
     'after',
     `

@@ -3,6 +3,7 @@
 import type { Collector, LoggingNodeDiagnostics, LogLine } from '../../../src/index.ts'
 import { heapBytesOf } from '../../../src/pipe/saved-json.ts'
 import {
+  formatDuration,
   type NodeSettings,
   nodeOptions,
   parseDuration,
@@ -10,6 +11,7 @@ import {
   withName,
   withNetwork,
 } from '../../shared/flags.ts'
+import { compareTexts, sorted } from '../../shared/order.ts'
 import type { Network, Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import {
@@ -63,17 +65,22 @@ const NAME_LENGTH_MAX = 40
 /** Adds the flags of `lyre log` and of its verbs, and what they do. */
 export function declare(verb: Verb): void {
   verb.usage('[options] | show|stats|import [options] <path>')
-  withTopics(withNodes(withName(verb)))
+  withTopics(withNodes(withName(verb), 'info'))
   logOption(verb, '--save <folder>', 'save all records in files in this folder')
-  logOption(verb, '--rotate-size <size>', 'begin a new file at this size (default 64M)', parseSize)
+  logOption(
+    verb,
+    '--rotate-size <size>',
+    `begin a new file at this size (default ${ROTATION.bytesMax / 2 ** 20}M)`,
+    parseSize,
+  )
   logOption(
     verb,
     '--rotate-time <duration>',
-    'begin a new file after this time (default 24h)',
+    `begin a new file after this time (default ${formatDuration(ROTATION.ageMaxMs)})`,
     parseAge,
   )
   logOption(verb, '--sqlite <file>', 'save all records in a database; needs Node.js 22.13')
-  logOption(verb, '--listen <endpoint>', 'where nodes connect to (default tcp://*:*, any port)')
+  logOption(verb, '--listen <endpoint>', 'where nodes connect to (default any free port)')
   const hold = 'how long to wait for older records, to show all in order (default 200ms)'
   logOption(verb, '--hold <duration>', hold, parseDuration)
   withNetwork(withJson(verb, 'write lines of JSON, as they are saved')).addHelpText(
@@ -81,11 +88,11 @@ export function declare(verb: Verb): void {
     `
 Nodes send no logs unless you tell them to: start them with --log-level info, or
 with the option log: { level: 'info' } of createLyre().
---node, --event and --group choose what is shown. Everything is saved.
+--peer, --event and --group choose what is shown. Everything is saved.
 
 Examples:
   lyre log
-  lyre log --level debug --node kitchen --event text
+  lyre log --level debug --peer kitchen --event text
   lyre log --save logs --rotate-size 16M
   lyre log --json | jq -r .record.text
   lyre log show logs --since 10m --level warning
@@ -110,7 +117,7 @@ function declareReaders(log: Verb): void {
     `
 Examples:
   lyre log show logs
-  lyre log show logs --since 10m --level warning --node kitchen
+  lyre log show logs --since 10m --level warning --peer kitchen
   lyre log show logs --event exit --json | jq -r .record.fields.cause`,
   )
   lookUp.performs(query)
@@ -179,7 +186,9 @@ function collect(settings: LogSettings, surroundings: Surroundings): Promise<num
       count()
       await collector.stop()
       flush()
-      const { nodes = [], refused = {}, counters = {} } = known ?? {}
+      const { nodes: heard = [], refused = {}, counters = {} } = known ?? {}
+      const nodes: LoggingNodeDiagnostics[] = [...heard]
+      nodes.sort((one, other) => compareTexts(one.name, other.name))
       tell({ event: 'stop', time: Date.now(), nodes, refused, counters })
       if (nodes.length > 0) say(tableOf(HEADS, nodes.map(cellsOf), { right: RIGHT }))
       const strange = countsOf(refused, STRANGE)
@@ -217,7 +226,7 @@ const STRANGE = ['malformed', 'foreign', 'later']
 
 /** Formats counts as `malformed 3, later 1`. Empty if all are 0. */
 function countsOf(counts: Readonly<Record<string, number>>, names = Object.keys(counts)): string {
-  const told = names.filter((name) => (counts[name] ?? 0) > 0)
+  const told = sorted(names).filter((name) => (counts[name] ?? 0) > 0)
   return told.map((name) => `${name} ${counts[name]}`).join(', ')
 }
 

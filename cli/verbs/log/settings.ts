@@ -9,11 +9,12 @@ import {
   UsageError,
 } from '../../../src/index.ts'
 import { parseDuration, parseText } from '../../shared/flags.ts'
+import { isCalled, withPeerFilter } from '../../shared/peer-flags.ts'
 import { SharedFlag } from '../../shared/verb.ts'
 
 /** The lines to show. */
 export interface LogWishes {
-  readonly node?: readonly string[]
+  readonly peer?: readonly string[]
   readonly group?: readonly string[]
   readonly level?: LogLevel
   /** Names of events. */
@@ -26,8 +27,6 @@ export interface LogWishes {
 
 const LEVELS = Object.keys(LOG_LEVELS)
 const SIZE_UNITS: Readonly<Record<string, number>> = { '': 1, k: 2 ** 10, M: 2 ** 20, G: 2 ** 30 }
-/** A node can be named by the first digits of its uuid, if there are at least this many. */
-const UUID_DIGITS_MIN = 6
 
 /** A flag that the verbs of `lyre log` share. Its variable is LYRE_LOG_ and the name of the flag. */
 export function logOption<Value>(
@@ -41,14 +40,15 @@ export function logOption<Value>(
   return command.addOption(option)
 }
 
-/** Adds --node and --level. */
-export function withNodes(command: Command): Command {
-  logOption(command, '--node <node>', 'only nodes with this name or uuid; several times', listed)
+/** Adds --peer and --level. @param usual the level that the verb shows by default. */
+export function withNodes(command: Command, usual = 'all'): Command {
+  withPeerFilter(command, 'records of', { alias: '--node <peer>', prefix: ['log'] })
   // LYRE_LOG_LEVEL is the variable of --log-level, which sets what a node logs itself.
-  const level = new SharedFlag('--level <level>', 'records of this level and above', [
-    'log',
-    'collect',
-  ])
+  const level = new SharedFlag(
+    '--level <level>',
+    `records of this level and above (default ${usual})`,
+    ['log', 'collect'],
+  )
   return command.addOption(level.choices(LEVELS))
 }
 
@@ -72,7 +72,7 @@ export function withTopics(command: Command): Command {
  * @throws UsageError if no record can match.
  */
 export function filterOf(wishes: LogWishes): (line: LogLine) => boolean {
-  const { node: nodes, group: groups, level, event: events, text, since, until } = wishes
+  const { peer: nodes, group: groups, level, event: events, text, since, until } = wishes
   if (since !== undefined && until !== undefined && since > until) {
     throw new UsageError('--since is after --until, so no record matches')
   }
@@ -82,7 +82,7 @@ export function filterOf(wishes: LogWishes): (line: LogLine) => boolean {
     const { node, time } = line
     if (since !== undefined && time < since) return false
     if (until !== undefined && time > until) return false
-    if (nodes?.some((called) => isCalled(node, called)) === false) return false
+    if (nodes?.some((called) => isNodeCalled(node, called)) === false) return false
     if (line.event === 'restart') return true
     if (line.event === 'gap') return levelOf(line.level) <= levelMax
     const { record } = line
@@ -98,10 +98,10 @@ function levelOf(level: string): number {
   return Object.hasOwn(LOG_LEVELS, level) ? LOG_LEVELS[level as LogLevel] : Number(level)
 }
 
-function isCalled({ name, uuid, hash }: LogLine['node'], called: string): boolean {
-  if (name === called || uuid === called) return true
-  if (uuid !== undefined) return called.length >= UUID_DIGITS_MIN && uuid.startsWith(called)
-  return hash?.toString(16).padStart(4, '0') === called
+/** A node without a uuid is shown with its hash. */
+function isNodeCalled(node: LogLine['node'], called: string): boolean {
+  const hash = node.uuid === undefined ? node.hash?.toString(16).padStart(4, '0') : undefined
+  return hash === called || isCalled(node, called)
 }
 
 /** A size in bytes. */

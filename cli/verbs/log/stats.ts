@@ -2,6 +2,7 @@
 // times.
 
 import { type LogFields, type LogLine, UsageError } from '../../../src/index.ts'
+import { compareTexts } from '../../shared/order.ts'
 import { dropOldest, Recent } from '../../shared/recent.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { perform } from '../../shared/visit.ts'
@@ -26,7 +27,7 @@ const NODES_MAX = 50_000
 const PEERS_MAX = 4_096
 
 /** The flags of `lyre log stats`. Choosing events or groups would look like gaps. */
-interface StatsSettings extends Pick<LogWishes, 'node' | 'level' | 'since' | 'until'> {
+interface StatsSettings extends Pick<LogWishes, 'peer' | 'level' | 'since' | 'until'> {
   readonly json?: true
 }
 
@@ -51,13 +52,15 @@ export function stats(
         const known = nodes.get(id) ?? new NodeStats(id)
         if (nodes.set(id, known).size > NODES_MAX) {
           throw new UsageError(
-            `${path} has more than ${NODES_MAX} nodes: choose some with --since, --until or --node`,
+            `${path} has more than ${NODES_MAX} nodes: choose some with --since, --until or --peer`,
           )
         }
         known.add(line)
       }
     }
-    const all = joinLives(nodes.values(), stableIds)
+    const all = joinLives(nodes.values(), stableIds).sort((one, other) =>
+      compareTexts(one.name, other.name),
+    )
     tell({ reply: 'stats', nodes: all.map((node) => node.toJson()) })
     say(reportOf(all))
     return 0
@@ -314,6 +317,8 @@ function shortOf(id: string): string {
 }
 
 function countsOf(counts: Readonly<Record<string, number>>): string {
-  const entries = Object.entries(counts).sort(([, one], [, other]) => other - one)
+  const entries = Object.entries(counts).sort(
+    ([one, oneCount], [other, otherCount]) => otherCount - oneCount || compareTexts(one, other),
+  )
   return entries.map(([name, count]) => `${clean(name, NAME_LENGTH_MAX)} ${count}`).join(', ')
 }

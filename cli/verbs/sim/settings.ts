@@ -106,7 +106,11 @@ ${wrapped('none', 'cables; the default, except that swarm draws a WiFi for some 
 /** Adds the flags that describe a run. */
 export function withPlan(command: Command): Command {
   return command
-    .option('--seed <n>', 'seed of the run; the same seed repeats it (default random)', integer(0))
+    .option(
+      '--seed <n>',
+      'seed of the run; the same seed repeats it (default random; for a file, see --seeds)',
+      integer(0),
+    )
     .addOption(
       new Option(
         '--seeds <a..b>',
@@ -114,10 +118,10 @@ export function withPlan(command: Command): Command {
       ).argParser(parseSeeds),
     )
     .option('--nodes <n>', 'number of nodes (default 10)', integer(2, NODES_MAX))
-    .option('--hours <n>', 'virtual time, added to --minutes', positive)
+    .option('--hours <n>', 'virtual time; --hours and --minutes add up', positive)
     .option(
       '--minutes <n>',
-      'virtual time (default 10); for a file, the time with faults (default 1)',
+      'virtual time (default 10 without --hours); for a file, the time with faults (default that of the scenario, or 1)',
       positive,
     )
     .addOption(
@@ -136,17 +140,25 @@ export function withPlan(command: Command): Command {
     )
     .option(
       '--calm <duration>',
-      'time without faults before the nodes have to agree (default 50s)',
+      'time without faults before the nodes have to agree (default that of the scenario, or 50s)',
       parseDuration,
     )
     .option(
       '--jobs <n>',
-      'with --seeds: runs at the same time (default all cores)',
+      'with several seeds: runs at the same time (default all cores)',
       integer(1, JOBS_MAX),
     )
-    .option('--budget <duration>', 'with --seeds: start no run after this time', parseDuration)
+    .option(
+      '--budget <duration>',
+      'with several seeds: start no run after this time',
+      parseDuration,
+    )
     .option('--repro <folder>', 'folder for files that repeat a failed run', '.')
-    .option('--shrink <runs>', 'most runs in the search for fewer faults (default 100)', integer(0))
+    .option(
+      '--shrink <runs>',
+      'most runs in the search for fewer faults (default 100; fewer for long runs)',
+      integer(0),
+    )
     .option('--junit <file>', 'write a JUnit report, with a test for each check')
 }
 
@@ -167,7 +179,7 @@ export function withWatch(command: Command): Command {
     .option('--twice', 'play it twice, and end with 3 if the runs differ')
     .option(
       '--hang <duration>',
-      'processor time after which a callback of a scenario counts as an endless loop (default 10s)',
+      'processor time after which a callback of a scenario counts as an endless loop (default 10s; more on a slow machine)',
       parseDuration,
     )
 }

@@ -1,6 +1,7 @@
 // Draws ZRE messages as a sequence diagram of text, with a column for each node and an arrow in a line for each message. Messages of
 // nodes for which there is no column are described in words.
 
+import { isCalled } from '../../shared/peer-flags.ts'
 import { Recent } from '../../shared/recent.ts'
 import { textWidth } from '../../terminal/columns.ts'
 import { clean } from '../../terminal/controls.ts'
@@ -46,10 +47,11 @@ export class Participants {
   /** Whether to show a line. */
   isChosen(line: Captured, { peer: who = [], group: where = [] }: Choice): boolean {
     const { node, peer } = line
-    const isCalled = (uuid: string | null, call: string) =>
+    const isEnd = (uuid: string | null, call: string) =>
       uuid !== null &&
-      (this.#names.get(uuid) === call || (call.length >= 4 && uuid.startsWith(call)))
-    if (!who.every((call) => isCalled(node, call) || isCalled(peer, call))) return false
+      (isCalled({ name: this.#names.get(uuid) ?? uuid, uuid }, call) ||
+        (call.length >= 4 && uuid.startsWith(call)))
+    if (!who.every((call) => isEnd(node, call) || isEnd(peer, call))) return false
     if (where.length === 0) return true
     return line.type === 'message' && line.group !== undefined && where.includes(line.group)
   }

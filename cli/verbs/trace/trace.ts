@@ -2,10 +2,12 @@
 // `lyre trace show` draws again.
 
 import { createWriteStream, openSync } from 'node:fs'
+import type { Command } from 'commander'
 import { UsageError, type WireEvent } from '../../../src/index.ts'
 import { heapBytesOf } from '../../../src/pipe/saved-json.ts'
 import {
   integer,
+  listed,
   type NodeSettings,
   withGroups,
   withHeaders,
@@ -13,7 +15,6 @@ import {
   withMetrics,
   withName,
   withNetwork,
-  withPeers,
 } from '../../shared/flags.ts'
 import { type Damage, describeDamage } from '../../shared/saved-lines.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
@@ -58,7 +59,7 @@ export function declare(verb: Verb): void {
     .option('--save <file>', 'save the messages in a new file, for lyre trace show')
     .option(
       '--content <bytes>',
-      'how much of each message to keep (default 256)',
+      `how much of each message to keep (default ${CONTENT_BYTES})`,
       integer(0, 1_048_576),
     )
     .option('--count <n>', 'end after this number of messages', integer(1))
@@ -76,7 +77,10 @@ Examples:
   )
   verb.performs(trace)
   const show = verb.command('show <file>').description('draw the messages in a saved file') as Verb
-  withJson(withPeers(withGroups(show)), 'write the lines of the file as they are').addHelpText(
+  withJson(
+    withPeers(withGroups(show, 'only messages of this group')),
+    'write the lines of the file as they are',
+  ).addHelpText(
     'after',
     `
 Examples:
@@ -84,6 +88,15 @@ Examples:
   lyre trace show run.ndjson --peer node-1 --peer node-2`,
   )
   show.performs(showTrace)
+}
+
+/** Adds --peer, for one or both ends of a message. */
+function withPeers(command: Command): Command {
+  return command.option(
+    '--peer <peer>',
+    'only messages of the peer with this name or uuid; if given twice, only those between the two',
+    listed,
+  )
 }
 
 async function trace(settings: TraceSettings, surroundings: Surroundings): Promise<number> {

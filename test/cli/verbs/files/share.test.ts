@@ -64,6 +64,33 @@ t.test('--expect names the machine that failed and its file, also as JSON', asyn
   t.match(share.errors, 'lyre: 1 machine done; failed: bob')
 })
 
+t.test('a person reads of a failed fetch once', async (t) => {
+  const folder = t.testdir({ app: { main: 'new' }, bob: { app: { main: 'mine' } } })
+  const node = ['--group', 'G', ...(await network())]
+  const share = callCommand(t, ['share', join(folder, 'app'), ...node])
+  await lyre(['fetch', '--to', join(folder, 'bob'), '--name', 'bob', ...node])
+  t.match(await share.next('bob failed'), 'main')
+  share.process.kill('SIGINT')
+  await share.exited
+  t.notMatch(share.errors, 'has not got')
+})
+
+t.test('fetch takes the uuid of a publisher, and lists offers in order', async (t) => {
+  const folder = t.testdir({ a: 'x' })
+  const node = ['--group', 'G', ...(await network())]
+  for (const name of ['pi-10', 'pi-2']) {
+    await callCommand(t, ['share', join(folder, 'a'), '--name', name, ...node]).next('version')
+  }
+  const [all, peers] = await Promise.all([
+    lyre(['fetch', '--list', ...node]),
+    lyre(['peers', '--peer', 'pi-10', '--count', '1', '--json', ...node]),
+  ])
+  t.match(all.lines, ['from pi-2;', 'from pi-10;'])
+  const [{ uuid }] = JSON.parse(peers.text).peers
+  const { text } = await lyre(['fetch', '--list', '--peer', uuid, ...node])
+  t.same(text.match(/pi-\d+/g), ['pi-10'])
+})
+
 t.test('the table also lists a fleet that is done', async (t) => {
   const folder = t.testdir({ a: 'x' })
   const node = ['--group', 'G', ...(await network())]

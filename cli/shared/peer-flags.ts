@@ -1,0 +1,151 @@
+// The flag --peer, and the peers that its value stands for.
+
+import { type Command, InvalidArgumentError } from 'commander'
+import { type Lyre, type Peer, TimeoutError, UsageError } from '../../src/index.ts'
+import { peersOf } from '../../src/pipe/commands.ts'
+import { clean } from '../terminal/controls.ts'
+import { parseText } from './flags.ts'
+import { comparePeers, sorted } from './order.ts'
+import { stableIdOf } from './presence.ts'
+import { createFlag } from './verb.ts'
+import type { Visit } from './visit.ts'
+import { listNames } from './words.ts'
+
+/** The flag of a verb that lists things of peers. */
+export interface PeerFilterSettings {
+  readonly peer?: readonly string[]
+}
+
+interface PeerFlagOptions {
+  /** Another flag with the same meaning, such as `--to <peer>`. */
+  readonly alias?: string
+  /** The words before the name in the variables, if they are not the verb. */
+  readonly prefix?: readonly string[]
+}
+
+/** The first digits of a uuid, alone or as chat and watch show them: `bob#4f1c2a`. */
+const SHORT_UUID = /^(?:(.*)#)?([0-9a-f]{6,32})$/s
+/** How long to look for the peer with a uuid, to learn its name. */
+const NAME_WAIT_MS = 2_000
+
+/** Adds --peer, for one peer. */
+export function withPeer(verb: Command, what: string, options: PeerFlagOptions = {}): Command {
+  verb.addOption(createFlag('--peer <peer>', what, options.prefix).argParser(parseOnePeer))
+  return withAlias(verb, parseText, options)
+}
+
+/** Adds --peer, which narrows a list. @param what the part of the list that stays: `values of`. */
+export function withPeerFilter(
+  verb: Command,
+  what: string,
+  options: PeerFlagOptions = {},
+): Command {
+  const text = `only ${what} the peer with this name or uuid; can be given several times`
+  verb.addOption(createFlag('--peer <peer>', text, options.prefix).argParser(parsePeers))
+  return withAlias(verb, parsePeers, options)
+}
+
+/** The verb reads `peer`, whichever flag was given. The alias keeps its value only if it counts. */
+function withAlias(
+  verb: Command,
+  parse: (text: string) => unknown,
+  { alias, prefix }: PeerFlagOptions,
+): Command {
+  if (alias === undefined) return verb
+  const option = createFlag(alias, 'the same as --peer', prefix).argParser(parse)
+  const key = option.attributeName()
+  return verb.addOption(option).hook('preAction', (_, acting) => {
+    const { peer, [key]: other } = verb.opts()
+    if (acting !== verb || other === undefined) return
+    const [source, otherSource] = ['peer', key].map((flag) => verb.getOptionValueSource(flag))
+    if (source === otherSource && String(peer) !== String(other)) {
+      verb.error(`error: --peer and ${option.long} name different peers: give one of them.`)
+    }
+    if (source === 'cli') verb.setOptionValue(key, undefined)
+    else if (peer === undefined || otherSource === 'cli') verb.setOptionValue('peer', other)
+  })
+}
+
+function parseOnePeer(text: string, previous: string | undefined): string {
+  if (previous === undefined || previous === text) return parseText(text)
+  throw new InvalidArgumentError('This verb takes one peer.')
+}
+
+function parsePeers(text: string, others: readonly string[] = []): readonly string[] {
+  return [...others, parseText(text)]
+}
+
+/** What is known of a peer. Saved logs may lack its uuid. */
+type Known = Pick<Peer, 'name'> & {
+  readonly uuid?: string | undefined
+  readonly headers?: Peer['headers']
+}
+
+/** Whether a word is the name of a peer, its stable id, its uuid, or at least six first digits of that. */
+export function isCalled({ name, uuid = '', headers = {} }: Known, word: string): boolean {
+  if (word === name || word === stableIdOf(headers)) return true
+  const [, before = name, digits] = SHORT_UUID.exec(word) ?? []
+  return digits !== undefined && before === name && uuid.startsWith(digits)
+}
+
+/** Whether --peer lets a list show this peer. */
+export function isChosen(peer: Known, { peer: words }: PeerFilterSettings): boolean {
+  return words?.some((word) => isCalled(peer, word)) ?? true
+}
+
+/** The peers that a word stands for. A whole name or id wins over digits of a uuid. */
+export function peersCalled(lyre: Lyre, word: string): Peer[] {
+  const exact = peersOf(lyre, word)
+  const peers = exact.length > 0 ? exact : lyre.peers().filter((peer) => isCalled(peer, word))
+  return peers.toSorted(comparePeers)
+}
+
+/** Waits for the peer that a word stands for. @throws TimeoutError if it is not here, UsageError if there are several. */
+export async function findPeer(
+  { lyre, find }: Visit,
+  word: string,
+  timeoutMs: number,
+): Promise<Peer> {
+  const poll = () => {
+    const [peer, ...others] = peersCalled(lyre, word)
+    return peer && { peer, others }
+  }
+  const { peer, others } = await find({ timeoutMs, poll }).catch((error: unknown) => {
+    throw error instanceof TimeoutError ? new TimeoutError(describeAbsent(lyre, [word])) : error
+  })
+  if (others.length === 0) return peer
+  const uuids = [peer, ...others].map(({ uuid }) => uuid)
+  throw new UsageError(
+    `${uuids.length} peers have this name; use one of their uuids: ${uuids.join(', ')}`,
+  )
+}
+
+/** Feeds and offers know nodes only by name, because these may be absent. If the word can be a uuid, this starts the node to look. */
+export async function findName(visit: Visit, word: string): Promise<string> {
+  const { lyre, signal, find, warn } = visit
+  if (!SHORT_UUID.test(word)) return word
+  await lyre.start({ signal })
+  try {
+    return await find({ timeoutMs: NAME_WAIT_MS, poll: () => peersCalled(lyre, word)[0]?.name })
+  } catch (error) {
+    if (!(error instanceof TimeoutError)) throw error
+    warn(`${clean(word)} is not here, so it counts as a name and not as a uuid`)
+    return word
+  }
+}
+
+/** Explains why a list is empty. @param lack what no peer does: `serves anything`. */
+export function describeEmpty(lyre: Lyre, settings: PeerFilterSettings, lack: string): string {
+  const { peer: words } = settings
+  const { length } = lyre.peers().filter((peer) => isChosen(peer, settings))
+  if (words === undefined) return `none of ${length} peers ${lack}`
+  if (length === 0) return describeAbsent(lyre, words)
+  return `no peer called ${clean(words.join(' or '))} ${lack}`
+}
+
+/** `carol is not here. Here: ada, bob` */
+export function describeAbsent(lyre: Lyre, words: readonly string[]): string {
+  const names = sorted(lyre.peers().map(({ name }) => clean(name)))
+  const here = names.length === 0 ? '' : `. Here: ${listNames(names)}`
+  return `${clean(words.join(', '))} ${words.length === 1 ? 'is' : 'are'} not here${here}`
+}
