@@ -29,93 +29,118 @@ interface VerbEntry {
   readonly isHidden?: true
 }
 
-/** All verbs, in the order of `lyre --help`. */
-const VERBS: Readonly<Record<string, VerbEntry>> = {
-  chat: { what: 'talk with others in groups', load: () => import('./verbs/chat/options.ts') },
-  peers: { what: 'list the peers in the network', load: () => import('./verbs/peers.ts') },
-  watch: { what: 'show events as they happen', load: () => import('./verbs/watch.ts') },
-  web: {
-    what: 'show the network on a page, and let phones join',
-    load: () => import('./verbs/web.ts'),
+/** All verbs below their headings, in the order of `lyre --help`. */
+const TASKS: Readonly<Record<string, Readonly<Record<string, VerbEntry>>>> = {
+  'Try it, and talk:': {
+    demo: { what: 'try Lyre on this machine alone', load: () => import('./verbs/demo/demo.ts') },
+    chat: { what: 'talk with others in groups', load: () => import('./verbs/chat/options.ts') },
+    send: {
+      what: 'send one message, and wait until it was read',
+      load: () => import('./verbs/send.ts'),
+    },
+    // `lyre demo` starts it.
+    companion: {
+      what: 'play a part in the demonstration',
+      load: () => import('./verbs/demo/companion.ts'),
+      isHidden: true,
+    },
   },
-  trace: {
-    what: 'show the messages between a node of its own and its peers',
-    load: () => import('./verbs/trace/trace.ts'),
+  'See the network:': {
+    peers: { what: 'list the peers', load: () => import('./verbs/peers.ts') },
+    watch: { what: 'show events as they happen', load: () => import('./verbs/watch.ts') },
+    web: {
+      what: 'show and operate the network on a page, and let phones join',
+      load: () => import('./verbs/web.ts'),
+    },
   },
-  send: {
-    what: 'send one message to a peer or a group, and wait until it was read',
-    load: () => import('./verbs/send.ts'),
+  'Read sensors and control devices:': {
+    values: { what: 'list the live values of the peers', load: () => import('./verbs/values.ts') },
+    set: { what: 'set a live value that all peers see', load: () => import('./verbs/set.ts') },
+    services: { what: 'list what the peers serve', load: () => import('./verbs/services.ts') },
+    call: { what: 'call a method that a peer serves', load: () => import('./verbs/call.ts') },
   },
-  values: { what: 'list the live values of the peers', load: () => import('./verbs/values.ts') },
-  services: { what: 'list what the peers serve', load: () => import('./verbs/services.ts') },
-  call: { what: 'call a method that a peer serves', load: () => import('./verbs/call.ts') },
-  set: { what: 'say a live value to all peers', load: () => import('./verbs/set.ts') },
-  feed: {
-    what: 'write and read messages that wait for absent readers',
-    load: () => import('./verbs/feed/feed.ts'),
+  'Deliver data and files:': {
+    feed: {
+      what: 'write and read messages that wait for absent readers',
+      load: () => import('./verbs/feed/feed.ts'),
+    },
+    share: {
+      what: 'offer files or an update to a group',
+      load: () => import('./verbs/files/share.ts'),
+    },
+    fetch: {
+      what: 'get the files that are offered to a group',
+      load: () => import('./verbs/files/fetch.ts'),
+    },
   },
-  share: { what: 'offer files to a group', load: () => import('./verbs/files/share.ts') },
-  fetch: {
-    what: 'get the files that are offered to a group',
-    load: () => import('./verbs/files/fetch.ts'),
+  'Connect other programs:': {
+    pipe: {
+      what: 'run a node for another program, with lines of JSON',
+      load: () => import('./verbs/pipe.ts'),
+    },
+    leader: {
+      what: 'run a command on one machine at a time',
+      load: () => import('./verbs/leader/options.ts'),
+    },
+    mqtt: {
+      what: 'bridge to an MQTT broker, Home Assistant and other sites',
+      load: () => import('./verbs/mqtt.ts'),
+    },
   },
-  pipe: {
-    what: 'run a node for another program, with lines of JSON',
-    load: () => import('./verbs/pipe.ts'),
+  'Set up a machine:': {
+    secure: {
+      what: 'seal the network, so that only members can read and talk',
+      load: () => import('./verbs/secure.ts'),
+    },
+    pair: {
+      what: 'let another machine join a sealed network',
+      load: () => import('./verbs/pair.ts'),
+    },
+    completion: {
+      what: 'print a script that completes lyre in a shell',
+      load: () => import('./verbs/completion.ts'),
+    },
   },
-  leader: {
-    what: 'run a command on one machine at a time',
-    load: () => import('./verbs/leader/options.ts'),
-  },
-  mqtt: {
-    what: 'bridge to an MQTT broker, Home Assistant and other sites',
-    load: () => import('./verbs/mqtt.ts'),
-  },
-  pair: {
-    what: 'let another machine join a sealed network',
-    load: () => import('./verbs/pair.ts'),
-  },
-  bench: { what: 'measure the speed of the network', load: () => import('./verbs/bench.ts') },
-  doctor: {
-    what: 'find out why nodes do not see each other',
-    load: () => import('./verbs/doctor/doctor.ts'),
-  },
-  secure: {
-    what: 'seal the network, so that only members can read and talk',
-    load: () => import('./verbs/secure.ts'),
-  },
-  log: { what: 'collect the logs of all nodes', load: () => import('./verbs/log/log.ts') },
-  sim: {
-    what: 'test your program, or Lyre, in a simulated network with faults',
-    load: () => import('./verbs/sim/sim.ts'),
-  },
-  demo: { what: 'try Lyre on this machine alone', load: () => import('./verbs/demo/demo.ts') },
-  completion: {
-    what: 'print a script that completes lyre in a shell',
-    load: () => import('./verbs/completion.ts'),
-  },
-  // `lyre demo` starts it.
-  companion: {
-    what: 'play a part in the demonstration',
-    load: () => import('./verbs/demo/companion.ts'),
-    isHidden: true,
+  'Find faults:': {
+    doctor: {
+      what: 'find out why nodes do not see each other',
+      load: () => import('./verbs/doctor/doctor.ts'),
+    },
+    log: {
+      what: 'collect, save and search the logs of all nodes',
+      load: () => import('./verbs/log/log.ts'),
+    },
+    trace: {
+      what: 'show the messages between a node of its own and its peers',
+      load: () => import('./verbs/trace/trace.ts'),
+    },
+    bench: { what: 'measure the speed of the network', load: () => import('./verbs/bench.ts') },
+    sim: {
+      what: 'test your program, or Lyre, in a simulated network with faults',
+      load: () => import('./verbs/sim/sim.ts'),
+    },
   },
 }
+
+const VERBS = new Map(
+  Object.entries(TASKS).flatMap(([task, verbs]) =>
+    Object.entries(verbs).map(([name, entry]) => [name, { ...entry, task }] as const),
+  ),
+)
 
 const EXAMPLES = `
 Examples:
   lyre demo
-  lyre chat --name ada
-  lyre peers
   lyre web
-  lyre send --to ada "the soup is ready"
-  lyre watch --json | jq
-  lyre trace --peer ada
+  lyre set temperature 21.5 --name bed-1
+  lyre values temperature --peer bed-1
+  lyre call pump.run 30 --peer pump-1
+  lyre feed read readings --state logger
+  lyre share app --group FLEET --expect bed-1,bed-2
+  lyre send --peer ada "the tomatoes are ripe"
   lyre doctor
-  lyre log --save logs
-  lyre completion --help
 
-Each verb has its own --help: lyre chat --help.
+Each verb has its own --help: lyre values --help.
 NO_COLOR turns colours off.
 Exit codes: 0 it worked, 1 it failed, 2 it was used wrongly. lyre sim has more.`
 
@@ -157,7 +182,7 @@ export async function call(args: readonly string[], surroundings: Surroundings):
 function withoutHelpVerb(args: readonly string[]): readonly string[] {
   const [verb = '', ...others] = args
   if (verb === 'help') return withoutHelpVerb([...others, '--help'])
-  return verb.startsWith('-') || Object.hasOwn(VERBS, verb) ? args : args.slice(0, 1)
+  return verb.startsWith('-') || VERBS.has(verb) ? args : args.slice(0, 1)
 }
 
 async function createProgram(
@@ -168,8 +193,9 @@ async function createProgram(
   const { output } = run.surroundings
   const program = new Verb('lyre', run)
     .description(
-      'Programs on a local network find each other, form groups and talk, without a server.',
+      'Programs on a local network find each other without a server. They talk, share live values and files, and call each other.',
     )
+    .usage('<verb> [options]')
     .version(manifest.version)
     .configureHelp({ showGlobalOptions: false })
     .configureOutput({
@@ -181,13 +207,13 @@ async function createProgram(
     .exitOverride()
     .hook('preAction', (_, verb) => (verb as Verb).complete())
     .addHelpText('after', EXAMPLES)
-  for (const [name, { what, load, isHidden: hidden = false }] of Object.entries(VERBS)) {
-    const verb = program.command(name, { hidden }).description(what) as Verb
+  for (const [name, { what, task, load, isHidden: hidden = false }] of VERBS) {
+    const verb = program.command(name, { hidden }).description(what).helpGroup(task) as Verb
     // Completion scripts need the flags of all verbs.
     if (name === called || called === 'completion') (await load()).declare(verb)
   }
   // A verb that fails may no longer be able to open files.
-  if (Object.hasOwn(VERBS, called)) await loadWording()
+  if (VERBS.has(called)) await loadWording()
   return program
 }
 

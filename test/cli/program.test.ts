@@ -27,6 +27,8 @@ t.test('lyre --help lists the verbs', async (t) => {
   for (const verb of [...VERBS, 'sim', 'completion']) t.match(text, `\n  ${verb} `)
   t.notMatch(text, 'companion', 'only the demonstration starts it')
   t.equal((await lyre(['help'])).text, text)
+  t.match(text, /\nFind faults:\n {2}doctor /, 'below the heading of their task')
+  t.notMatch(text, /Commands:|.{81}/)
 })
 
 t.test('the --help of a verb has its flags and examples', async (t) => {
@@ -68,11 +70,20 @@ t.test('a mistake on the command line ends with 2 and advice', async (t) => {
     [['peers', '--wait', '600h'], /The longest time is 24 days/],
     [['peers', '--group', 'x'.repeat(256)], /a text of 1 to 255 bytes/],
     [['send', '--to', '', 'hi'], /a text of 1 to 255 bytes/],
-    [['send', 'hello'], /name the recipient: --to NAME for one peer, or --group GROUP/],
+    [['send', 'hello'], /name the recipient: --peer NAME for one peer, or --group GROUP/],
     [['send', '--to', 'ada', '--group', 'CHAT', 'hello'], /--to and --group exclude each other/],
     [['send', '--to', 'ada', '--count', '2', 'hello'], /--count goes with --group/],
     [['send', '--to', 'ada'], /the message is missing; - reads it from standard input/],
     [['bench', 'ada', '--serve'], /--serve answers all nodes: leave out ada/],
+    [['bench', 'ada', '--peer', 'bob'], /--peer and 'ada' name different peers/],
+    [['send', '--peer', 'ada', '--to', 'bob', 'hi'], /--peer and --to name different peers/],
+    [['send', '--peer', 'ada', '--peer', 'bob', 'hi'], /This verb takes one peer/],
+    [['send', '--peer', 'ada', '--group', 'CHAT', 'hi'], /--peer and --group exclude each other/],
+    [['fetch', '--peer', 'ada', '--from', 'bob'], /--peer and --from name different peers/],
+    [['pair', '--key', 'k', '--peer', 'ada'], /--peer goes with --join/],
+    [['pair', '--key', 'k', '--from', 'ada'], /--from goes with --join/],
+    [['feed', 'append', 'f', '1', '--peer', 'a', '--to', 'b'], /--peer and --to name different/],
+    [['log', 'show', 'x', '--peer', 'a', '--node', 'b'], /--peer and --node name different/],
     [['bench', '--size', '1,x'], /an integer from 1 to 16777216/],
     [['completion'], /missing required argument 'shell'/],
     [['completion', 'csh'], /Allowed choices are bash, zsh, fish/],
@@ -157,6 +168,7 @@ t.test('a flag overrides the variables of flags that it excludes', async (t) => 
   for (const [variables, args] of [
     [{ LYRE_SEND_TO: 'ada' }, ['send', '--group', 'CHAT', 'hi']],
     [{ LYRE_SEND_GROUP: 'CHAT', LYRE_SEND_COUNT: '3' }, ['send', '--to', 'ada', 'hi']],
+    [{ LYRE_SEND_PEER: 'ada' }, ['send', '--group', 'CHAT', 'hi']],
     [{ LYRE_BENCH_SERVE: '1' }, ['bench', 'ada']],
   ] as const) {
     const { code } = await lyre(args, { simulation, variables })
