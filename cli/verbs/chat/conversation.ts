@@ -1,5 +1,5 @@
-// Turns events into lines, and typed lines into messages and commands. On a terminal only the current room is shown, with times;
-// a program gets all rooms at once. chat.ts starts and stops the node.
+// Turns events into lines, and typed lines into messages and commands. On a terminal only the current room is shown, with times,
+// and only people in our rooms are announced; a program gets everything at once. chat.ts starts and stops the node.
 
 import {
   type Lyre,
@@ -9,6 +9,7 @@ import {
   UsageError,
 } from '../../../src/index.ts'
 import { encodeLine, eventToJson, type JsonLine } from '../../../src/pipe/json.ts'
+import { sorted } from '../../shared/order.ts'
 import { Presence } from '../../shared/presence.ts'
 import { ROOM_LINES_MAX, Rooms } from '../../shared/rooms.ts'
 import { isVisitor } from '../../shared/visitors.ts'
@@ -150,8 +151,10 @@ export class Conversation {
       (peer) => !isVisitor(peer) && this.#lyre.peer(peer.uuid) === undefined,
     )
     for (const { uuid } of missing) this.#returning.delete(uuid)
-    const names = missing.map((peer) => this.#words.nameOf(peer)).join(', ')
-    const rest = missing.length === 0 ? '' : `; not found again yet: ${names}`
+    const names = missing
+      .filter((peer) => this.#isNear(peer))
+      .map((peer) => this.#words.nameOf(peer))
+    const rest = names.length === 0 ? '' : `; not found again yet: ${sorted(names).join(', ')}`
     this.notice(`you are now ${clean(this.#lyre.name)}${rest}`)
   }
 
@@ -177,11 +180,11 @@ export class Conversation {
     if (event.type === 'stop') this.#reportDepartures(Number.POSITIVE_INFINITY)
     if (json) this.#write(eventToJson(event, now))
     const text = this.#describe(event, now)
-    if (text === undefined) return
+    if (text === undefined || !this.#isAnnounced(event)) return
     const named = message && this.#words.isNamed(event.content)
     this.#post(text, { group: 'group' in event ? event.group : undefined, message, named })
     if (bell && (named || event.type === 'whisper')) this.#display?.ring()
-    if (event.type === 'enter') this.#reportNamesake(event.peer)
+    if (event.type === 'enter' || event.type === 'join') this.#reportNamesake(event.peer)
   }
 
   /** Reports peers that are heard again or have left for good. There are no events for that, so call it once a second. */
@@ -190,12 +193,28 @@ export class Conversation {
     for (const peer of this.#presence.takeReturned(this.#lyre)) {
       const back = `${this.#words.nameOf(peer)} is back`
       if (this.#options.json) this.notice(back)
-      else this.#post(this.#words.notice(back))
+      else if (this.#isNear(peer)) this.#post(this.#words.notice(back))
     }
   }
 
   #reportDepartures(now: number): void {
-    for (const { text, at } of this.#presence.takeDepartures(now)) this.#post(text, { at })
+    for (const { peer, text, at } of this.#presence.takeDepartures(now)) {
+      if (this.#isNear(peer)) this.#post(text, { at })
+    }
+  }
+
+  /** Whether the reader cares about a peer. On a terminal, these are only the people in our rooms. */
+  #isNear(peer: Pick<Peer, 'groups'> & Partial<Pick<Peer, 'headers'>>): boolean {
+    if (!this.#options.interactive) return true
+    const { groups, headers = {} } = peer
+    return !isVisitor({ headers }) && groups.some((group) => this.#rooms.has(group))
+  }
+
+  /** Messages and lost messages are always shown, also those of peers outside our rooms. */
+  #isAnnounced(event: ChatEvent): boolean {
+    if (!('peer' in event) || event.type === 'shout' || event.type === 'whisper') return true
+    if (event.type === 'exit' && event.lost > 0) return true
+    return this.#isNear('group' in event ? { groups: [event.group ?? ''] } : event.peer)
   }
 
   /** @returns undefined if the event does not interest a person, or is reported later. */
@@ -219,6 +238,7 @@ export class Conversation {
     if (cause === 'stop') return lost === 0 ? undefined : text
     this.#returning.delete(peer.uuid)
     if (isVisitor(peer) && lost === 0) return undefined
+    if (lost > 0 && !this.#isNear(peer)) return text
     return this.#presence.postpone(peer, { cause, at: now, text }) ? undefined : text
   }
 
@@ -426,7 +446,7 @@ export class Conversation {
     const { peers } = this.#findAddressees(line)
     const [peer, ...others] = peers
     if (others.length > 0) {
-      const names = peers.map((each) => this.#words.nameOf(each)).join(', ')
+      const names = sorted(peers.map((each) => this.#words.nameOf(each))).join(', ')
       this.notice(`several people have that name; type one of these: ${names}`)
       return undefined
     }

@@ -27,7 +27,8 @@ commands. Without a terminal, a message waits up to 5 seconds for somebody to
 read it. The exit code is 1 if a message reached nobody.
 
 On a terminal, you also see the recent lines that other chats in a room
-remember, marked as earlier. Whispers are never passed on.
+remember, marked as earlier. Whispers are never passed on. Only people in your
+rooms are announced; /peers lists the others, too.
 
 Examples:
   lyre chat

@@ -131,7 +131,6 @@ t.test('other people see a new name as the same person', async (t) => {
   t.notMatch(ada.lines.items.join('\n'), /carol exits|you have left/)
   ada.end()
   await carol.shows('eva leaves CHAT')
-  await carol.shows('eva exits (goodbye)')
 })
 
 t.test('a program learns that no peer received its message', async (t) => {
@@ -195,6 +194,40 @@ t.test('nodes that only visit are not announced', async (t) => {
   t.notMatch(lines.items.join('\n'), /eve (enters|joins|exits)/)
 })
 
+t.test('a person learns only who is in their rooms, and a program of everybody', async (t) => {
+  const { beaconPort, shows, lines, bob } = await startPair(t)
+  const piped = await startChat(t, { beaconPort, name: 'piped', interactive: false })
+  const eve = createNode(t, { name: 'eve', beaconPort })
+  eve.lyre.join('GARDEN')
+  await eve.lyre.start()
+  await Promise.all([piped.shows('eve joins GARDEN'), eve.next('enter', 'ada')])
+  eve.lyre.join('CHAT')
+  eve.lyre.join('SHED')
+  eve.lyre.leave('CHAT')
+  eve.lyre.whisper(eve.lyre.peersByName('ada')[0]?.uuid ?? '', 'psst')
+  await shows('(whisper) eve: psst')
+  await eve.lyre.stop()
+  await piped.shows('eve exits (goodbye)')
+  await bob.lyre.stop()
+  await shows('bob exits (goodbye)')
+  t.same(
+    lines.items.flatMap((line) => /\* (eve .*)/.exec(line)?.[1] ?? []),
+    ['eve joins CHAT', 'eve leaves CHAT'],
+  )
+})
+
+t.test('the chat lists people in order', async (t) => {
+  const { beaconPort, type, shows } = await startPair(t)
+  for (const name of ['pi-10', 'pi-2', 'Alan']) {
+    const { lyre } = createNode(t, { name, beaconPort })
+    lyre.join('CHAT')
+    await lyre.start()
+    await shows(`${name} joins CHAT`)
+  }
+  type('/names')
+  t.match(await shows('in CHAT:'), 'ada (you), Alan, bob, pi-2, pi-10')
+})
+
 t.test('a message that only a visitor has read is delivered', async (t) => {
   const beaconPort = await freePort()
   const visitor = createNode(t, { name: 'eye', beaconPort, headers: { 'lyre-visitor': 'yes' } })
@@ -233,6 +266,7 @@ t.test('messages in another room wait there and are counted', async (t) => {
 t.test('/reply answers the last whisper, and the longest name wins', async (t) => {
   const { type, shows, bob, beaconPort } = await startPair(t)
   const two = createNode(t, { name: 'bob two', beaconPort })
+  two.lyre.join('CHAT')
   await two.lyre.start()
   await shows('bob two enters')
   type('/whisper bob two psst')
