@@ -1,0 +1,159 @@
+/** The help and the reference say what the verbs do. */
+
+import { readFileSync } from 'node:fs'
+import t from 'tap'
+import { parseDuration } from '../../cli/shared/flags.ts'
+import { defaultName } from '../../cli/shared/person.ts'
+import { Simulation } from '../../sim/index.ts'
+import { lyre } from '../support/command.ts'
+
+const PAGE = readFileSync(new URL('../../docs/guide/command-line.md', import.meta.url), 'utf8')
+
+/** The help of each verb below this one, such as `feed` and `feed read`, in their order. */
+async function helpsBelow(path: readonly string[] = []): Promise<[string, string][]> {
+  const { text } = await lyre([...path, '--help'])
+  const helps: [string, string][] = path.length === 0 ? [] : [[path.join(' '), text]]
+  const [, list = ''] =
+    (path.length === 0 ? /(.*)Examples:/s : /Commands:\n(.*?)\n\n/s).exec(text) ?? []
+  for (const [, verb = ''] of list.matchAll(/^ {2}(?!help)([a-z]+)/gm)) {
+    helps.push(...(await helpsBelow([...path, verb])))
+  }
+  return helps
+}
+
+const HELPS = new Map(await helpsBelow())
+
+function flagsOf(help: string): string[] {
+  return help.match(/(?<=^ {2})--[\w-]+/gm) ?? []
+}
+
+/** The default that the help of a verb gives for a flag. */
+function defaultOf(verb: string, flag: string): string {
+  const [entry = ''] = new RegExp(`^  ${flag} .*(\n {3}.*)*`, 'm').exec(HELPS.get(verb) ?? '') ?? []
+  return /\(default (.*?)\)/.exec(entry.replaceAll(/\s+/g, ' '))?.[1] ?? ''
+}
+
+/** The rows of the first table below a heading of the reference. */
+function rowsBelow(heading: string): string[][] {
+  const [table = ''] = /(^\|.*\n)+/m.exec(PAGE.slice(PAGE.indexOf(`# ${heading}\n`))) ?? []
+  return table
+    .trim()
+    .split('\n')
+    .slice(2)
+    .map((row) => row.split('|').slice(1, -1))
+}
+
+function codeIn(cell = ''): string[] {
+  return [...cell.matchAll(/`([^`]+)`/g)].map(([, code = '']) => code)
+}
+
+t.test('each help fits in 80 columns', async (t) => {
+  t.ok(HELPS.has('feed read'))
+  for (const [verb, help] of HELPS) t.notMatch(help, /.{81}/, verb)
+})
+
+t.test('the default name is the one that peers see', async (t) => {
+  for (const [verb, ...args] of [
+    ['peers'],
+    ['send', '--peer', 'ada', 'hi'],
+    ['values'],
+    ['services'],
+    ['call', 'a.b'],
+    ['feed append', 'f', '1', '--memory'],
+    ['feed read', 'f', '--memory', '--idle', '1s'],
+    ['feed status'],
+    ['fetch', '--group', 'G', '--list'],
+    ['leader list'],
+    ['bench'],
+    ['pipe'],
+    ['set', '', '1'],
+  ] as const) {
+    await using simulation = new Simulation({ seed: 1 })
+    let actual = ''
+    const create = simulation.createLyre.bind(simulation)
+    simulation.createLyre = (options) => {
+      actual = options?.name ?? 'the first digits of its uuid'
+      return create(options)
+    }
+    await lyre([...verb.split(' '), ...args], { simulation })
+    t.equal(defaultOf(verb, '--name').replace('user@host', defaultName()), actual, verb)
+  }
+})
+
+t.test('a verb looks for as long as its help says, also with --scan', async (t) => {
+  for (const [verb, ...args] of [
+    ['peers'],
+    ['send', '--peer', 'ada', 'hi'],
+    ['values'],
+    ['services'],
+    ['feed append', 'f', '1', '--memory'],
+    ['feed status'],
+    ['fetch', '--group', 'G', '--list'],
+    ['leader list'],
+    ['bench'],
+  ] as const) {
+    const [, usual = '', scan = ''] =
+      /^(\w+);.* (\w+) with --scan/.exec(defaultOf(verb, '--wait')) ?? []
+    for (const [told, ...flags] of [[usual], [scan, '--scan']] as const) {
+      await using simulation = new Simulation({ seed: 1 })
+      simulation.createSubnet('lan', { bits: 24 })
+      const beganAt = simulation.now
+      await lyre([...verb.split(' '), ...args, ...flags], { simulation })
+      const seconds = Math.round((simulation.now - beganAt) / 1_000)
+      t.equal(seconds * 1_000, parseDuration(told), [verb, ...flags].join(' '))
+    }
+  }
+})
+
+t.test('the reference has the verbs in the order of the help', async (t) => {
+  t.same(
+    rowsBelow('Verbs').flatMap((cells) => codeIn(cells[1])),
+    [...HELPS.keys()].filter((verb) => !verb.includes(' ')),
+  )
+})
+
+t.test('the reference says which verbs have a shared flag', async (t) => {
+  const having = (flag: string) =>
+    [...HELPS].filter(([, help]) => flagsOf(help).includes(flag)).map(([verb]) => verb)
+  const nameOf = (code: string) => code.split(' ')[0] ?? ''
+  const network = rowsBelow('Flags of the network').flatMap(([cell]) => codeIn(cell).map(nameOf))
+  const [, listed = ''] = HELPS.get('peers')?.split('\nNetwork:') ?? []
+  t.same(network.toSorted(), flagsOf(listed).sort())
+  const [, exceptions] = /has these flags, except (.*?)\./s.exec(PAGE) ?? []
+  const without = [...HELPS].filter(
+    ([, help]) => !network.every((flag) => flagsOf(help).includes(flag)),
+  )
+  t.same(
+    without.map(([verb]) => verb).filter((verb) => !['feed', 'leader'].includes(verb)),
+    codeIn(exceptions),
+  )
+  for (const [flag, , verbs] of rowsBelow('Flags of some verbs')) {
+    const [name = ''] = codeIn(flag).map(nameOf)
+    t.same(codeIn(verbs), having(name), name)
+  }
+  t.same(
+    rowsBelow('Naming a peer')
+      .flatMap(([verbs]) => codeIn(verbs))
+      .sort(),
+    having('--peer').sort(),
+  )
+})
+
+t.test('each command in the reference and in the help has flags that exist', async (t) => {
+  const blocks = [...PAGE.matchAll(/```sh\n(.*?)```/gs)].map(([, block = '']) => block)
+  const { text: top } = await lyre(['--help'])
+  const examples = [top, ...HELPS.values()].map(
+    (help) => /Examples:\n((?: .*\n?)*)/.exec(help)?.[1],
+  )
+  for (const [line, first = '', second = ''] of [...blocks, ...examples]
+    .join('\n')
+    .matchAll(/\blyre (\w+) ?(\w*)[^|#\n]*/g)) {
+    const help =
+      HELPS.get(`${first} ${second.replace('show', first === 'log' ? 'query' : 'show')}`) ??
+      HELPS.get(first)
+    const unknown = (line.match(/(?<= )--[\w-]+/g) ?? []).filter(
+      (flag) => !flagsOf(help ?? '').includes(flag),
+    )
+    t.ok(help !== undefined && unknown.length === 0, line)
+  }
+})
