@@ -24,7 +24,7 @@ export interface LyreOptions {
    */
   readonly want?: string | readonly string[] | undefined
   /**
-   * Endpoints of other nodes, `tcp://HOST:PORT`, one or up to 64. Use them where beacons do not pass. A host name
+   * Seed addresses: endpoints of other nodes, `tcp://HOST:PORT`, one or up to 64. Use them where beacons do not pass. A host name
    * stands for a node at each of its addresses. The node goes on trying for as long as it runs, at least every 30
    * seconds. Default: none.
    */
@@ -50,7 +50,7 @@ export interface LyreOptions {
   readonly networkKey?: string | NetworkKey | undefined
   /**
    * Whether to send beacons and listen to those of others. Default: true. Without beacons, nodes find each other by
-   * seeds, gossip and `requirePeer()` only.
+   * seed addresses, gossip and `requirePeer()` only.
    */
   readonly beacon?: boolean | undefined
   /**

@@ -284,10 +284,10 @@ function resolveSeed(seed: unknown): string {
   }
   if (endpoint.startsWith('tcp://[fe80:') && !endpoint.includes('%')) {
     const example = endpoint.replace(']', '%eth0]')
-    throw new UsageError(`a seed with a link-local address needs its interface, as in ${example}`)
+    throw new UsageError(`a link-local seed address needs its interface, as in ${example}`)
   }
   if (/^tcp:\/\/(0\.0\.0\.0|\[::\]):/.test(endpoint)) {
-    throw new UsageError(`a seed has to be the address of another node, not ${endpoint}`)
+    throw new UsageError(`a seed address has to be that of another node, not ${endpoint}`)
   }
   return endpoint
 }

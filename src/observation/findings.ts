@@ -106,7 +106,7 @@ function ofSeed({ endpoint, remembered, state, lastReason }: SeedEvidence): Find
     {
       code: 'seed-unreachable',
       severity: remembered ? 'note' : 'problem',
-      seen: `no peer has entered at the seed ${endpoint}: ${lastReason ?? 'it has not answered yet'}`,
+      seen: `no peer has entered at the seed address ${endpoint}: ${lastReason ?? 'it has not answered yet'}`,
       why: remembered ? 'a peer was there at an earlier start' : 'this node cannot connect to it',
       remedy: 'check that a node runs at this address and port, and that its firewall lets TCP in',
     },

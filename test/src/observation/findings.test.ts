@@ -344,7 +344,7 @@ t.test('problems of seeds and of the state folder are found', async (t) => {
   t.match(findingsOf(of(dialling))[0], {
     code: 'seed-unreachable',
     severity: 'problem',
-    seen: 'no peer has entered at the seed tcp://10.1.0.5:49152: it has not answered yet',
+    seen: 'no peer has entered at the seed address tcp://10.1.0.5:49152: it has not answered yet',
   })
   const refused = { ...dialling, remembered: true, lastReason: 'refused' }
   const seeds = findingsOf(of(refused)).filter(({ code }) => code === 'seed-unreachable')
