@@ -287,7 +287,7 @@ function resolveSeed(seed: unknown): string {
     throw new UsageError(`a link-local seed address needs its interface, as in ${example}`)
   }
   if (/^tcp:\/\/(0\.0\.0\.0|\[::\]):/.test(endpoint)) {
-    throw new UsageError(`a seed address has to be that of another node, not ${endpoint}`)
+    throw new UsageError(`a seed address has to be the address of another node, not ${endpoint}`)
   }
   return endpoint
 }
