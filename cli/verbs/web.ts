@@ -18,7 +18,7 @@ import { defaultName } from '../shared/person.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import type { Verb } from '../shared/verb.ts'
 import { follow, OWN_WARNINGS, visit } from '../shared/visit.ts'
-import { isVisitor } from '../shared/visitors.ts'
+import { isOnlooker } from '../shared/visitors.ts'
 import { warningLines } from '../shared/words.ts'
 import { styled } from '../terminal/controls.ts'
 import { isColoured } from '../terminal/terminal.ts'
@@ -103,14 +103,16 @@ function web(settings: WebSettings, surroundings: Surroundings): Promise<number>
   })
 }
 
-/** A node can be in a limited number of groups. At the limit, it leaves those that have only visitors. */
+/** A node can be in a limited number of groups. At the limit, it leaves those that have only onlookers. */
 function followOrMakeRoom(lyre: Lyre, peer: Peer, group: string): void {
   // Two nodes that followed each other would join and leave without end.
-  if (isVisitor(peer)) return
+  if (isOnlooker(peer)) return
   follow(lyre, group)
   const own = lyre.ownGroups()
   if (own.includes(group)) return
-  for (const each of own) if (lyre.peersInGroup(each).every(isVisitor)) lyre.leave(each)
+  // The page joins the groups of Lyre's libraries only once.
+  const followed = own.filter((each) => !each.startsWith('lyre/'))
+  for (const each of followed) if (lyre.peersInGroup(each).every(isOnlooker)) lyre.leave(each)
   follow(lyre, group)
 }
 

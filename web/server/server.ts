@@ -57,6 +57,7 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
     clock,
     lyre,
     peersMax,
+    dismiss: subject.dismiss,
     scene: (query) => ({
       ...subject.scene(query),
       invitation: invite(),
