@@ -43,7 +43,7 @@ function Feed({ row }: { readonly row: FeedRow }): VNode {
   const size = `${numberOf(entries)} ${entries === 1 ? 'entry' : 'entries'}, ${sizeOf(bytes)} of ${sizeOf(bytesMax)}`
   return (
     <li class={trouble}>
-      <div class="line">
+      <div class="spread">
         <span>
           <b>
             <Name of={name} />
@@ -53,7 +53,7 @@ function Feed({ row }: { readonly row: FeedRow }): VNode {
         <small>{[roles.join(', '), entries > 0 && size].filter(Boolean).join(' · ')}</small>
       </div>
       {readers.map((reader, index) => (
-        <p key={index} class="line">
+        <p key={index} class="spread">
           <span>
             Reader <Name of={reader.name} />
             {!reader.isPresent && ' is absent'}

@@ -60,7 +60,7 @@ function Offer(props: OfferProps): VNode {
     <li class={troubleOfOffer(props.row)}>
       <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
         <summary>
-          <span class="line">
+          <span class="spread">
             <b>
               <Name of={name} />
             </b>
@@ -68,7 +68,7 @@ function Offer(props: OfferProps): VNode {
               {numberOf(files)} {files === 1 ? 'file' : 'files'}, {sizeOf(bytes)}
             </small>
           </span>
-          <span class="line">
+          <span class="spread">
             <small>
               From <Name of={from} /> for <Name of={group} /> · version {id.slice(0, 8)}
             </small>
@@ -132,7 +132,7 @@ function Files({ viewer, scene, row }: OfferProps): VNode {
   if (listed === undefined) return <p>Asking for the list of files…</p>
   if (listed instanceof Error) {
     return (
-      <div class="line">
+      <div class="spread">
         <p role="alert" class="failure sentence">
           {plain(listed.message)}
         </p>
@@ -145,7 +145,7 @@ function Files({ viewer, scene, row }: OfferProps): VNode {
   const more = listed.count - listed.files.length
   return (
     <>
-      <div class="line">
+      <div class="spread">
         <h3>Files</h3>
         {scene.canAct && row.files > 1 && row.fitsArchive && (
           <button type="button" disabled={!viewer.isConnected} onClick={() => download()}>
@@ -214,7 +214,7 @@ function Member({ name, state, percent, reason }: MemberRow): VNode {
   const [words, kind] = STATES[state]
   return (
     <li>
-      <div class="line">
+      <div class="spread">
         <Name of={name} />
         <Tag kind={kind}>{state === 'fetching' ? `${words}, ${percent} %` : words}</Tag>
       </div>

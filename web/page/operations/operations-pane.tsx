@@ -32,8 +32,11 @@ export function OperationsPane(props: PaneProps): VNode {
   const [, setCount] = useState(0)
   useLayoutEffect(() => operator.show(() => setCount((count) => count + 1)), [operator])
   useLayoutEffect(() => {
-    if (operator.isTopicNew) document.getElementById(`topic-${operator.topic}`)?.focus()
+    if (!operator.isTopicNew) return
     operator.isTopicNew = false
+    const heading = document.getElementById(`topic-${operator.topic}`)
+    heading?.focus({ preventScroll: true })
+    heading?.scrollIntoView()
   })
   const { overview, form } = operator
   const { canAct } = props.scene

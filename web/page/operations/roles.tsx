@@ -26,7 +26,7 @@ function Role({ row }: { readonly row: RoleStatus }): VNode {
   const { role, leader, contenders, voters, missing, disagreeing } = row
   return (
     <li class={troubleOfRole(row)}>
-      <div class="line">
+      <div class="spread">
         <b>
           <Name of={role} />
         </b>

@@ -98,7 +98,7 @@ export function Caller({ viewer, rows }: ServicesProps): VNode {
           )}
         </div>
         <Arguments operator={operator} />
-        <div class="line">
+        <div class="spread">
           <button
             type="button"
             disabled={form.args.length >= ARGUMENTS_MAX}
@@ -268,7 +268,7 @@ function Call(props: {
   }
   return (
     <li class={kind}>
-      <div class="line">
+      <div class="spread">
         <code>
           <Name of={`${request.service}.${request.method}`} />(
           <bdi>{plain(request.args.join(', '), 200)}</bdi>)
@@ -277,7 +277,7 @@ function Call(props: {
           <Tag kind={state === 'done' ? 'good' : kind}>{state}</Tag>
         </span>
       </div>
-      <div class="line">
+      <div class="spread">
         <small>
           {nodeName === undefined ? 'Any node' : <Name of={nodeName} />} · {clockTime(at)}
           {state === 'waiting' && ` · ${Math.max(0, Math.floor((Date.now() - at) / 1_000))} s`}
