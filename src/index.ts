@@ -4,6 +4,7 @@ import { UsageError } from './errors.ts'
 import type { Disk } from './host.ts'
 import { Lyre } from './node/lyre.ts'
 import type { LyreOptions } from './node/options.ts'
+import { withVariables } from './node/variables.ts'
 import { findKey, placeOf, readKeyFile, writeKeyFile } from './security/key-file.ts'
 import { drawNetworkKey, FORMER_MAX_MS, type NetworkKey, succeed } from './security/network-key.ts'
 import { Collector, type CollectorOptions } from './services/collector/collector.ts'
@@ -15,6 +16,7 @@ import {
   pairAt,
 } from './services/pairing/pairing.ts'
 import { systemHost } from './system/index.ts'
+import { startAsProgram } from './system/program.ts'
 import { userKeyFile, userVariables } from './system/user.ts'
 
 export type { Uuid } from '../protocol/base/bytes.ts'
@@ -95,6 +97,7 @@ export type {
   DiskWriteOptions,
 } from './host.ts'
 export type { LogOptions, LyreLimits, LyreOptions } from './node/options.ts'
+export type { Round } from './node/rounds.ts'
 export type { SiblingOptions } from './node/siblings.ts'
 export type { StopHook } from './node/stop-hooks.ts'
 export type { Diagnostics, RememberedPeer, StateDiagnostics } from './observation/diagnostics.ts'
@@ -165,6 +168,26 @@ export const disk: Disk = systemHost.disk
  */
 export function createLyre(options: LyreOptions = {}): Lyre {
   return new Lyre(options, systemHost)
+}
+
+/**
+ * Creates and starts the node of a program. Unlike createLyre(), it behaves as the command `lyre` does:
+ * - Variables such as `LYRE_NAME`, `LYRE_INTERFACE`, `LYRE_PORT`, `LYRE_STATE` and `LYRE_KEY_FILE` replace the options.
+ * - Without a key in either, it uses that of `lyre secure` if there is one. With `LYRE_OPEN=1`, only the option gives a key.
+ * - It prints warnings to standard error, unless the program has a handler for `warning`.
+ * - SIGINT and SIGTERM stop the node. The process then ends, after two more seconds at the latest.
+ *
+ * Add handlers before the next `await`, so that they get all events.
+ * @throws UsageError if an option or a variable is wrong; the errors of start().
+ */
+export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
+  const userKey = () => {
+    const file = userKeyFile()
+    return file === undefined ? undefined : readNetworkKey(file)
+  }
+  const lyre = createLyre(withVariables(options, userVariables, userKey))
+  await startAsProgram(lyre)
+  return lyre
 }
 
 /** Draws the key of a new sealed network. All its nodes need the same one: `createLyre({ networkKey })`. */

@@ -17,6 +17,7 @@ export interface WarningEvent {
    * out of time. `document-refused`: a message of a peer about a shared document exceeds a limit. `handler-failed`: a handler of a
    * service has thrown; it is emitted at most once a minute for each method. `scan-refused`: the node is on a subnet that is too
    * large for the option `scan`. `state-copied`: a peer runs with a copy of the state folder; it is emitted once after each start.
+   * `round-failed`: a round of every() has thrown; it is emitted at most once a minute for each loop.
    *
    * Of `lyre/feeds`: `feed-waiting`: a reader waits for entries that no present node has. `feed-damaged`: entries or a position on
    * this node's disk are damaged. `feed-unwritten`: the disk refuses a copy, a position or a sync. `feed-refused`: a peer sent
@@ -42,6 +43,7 @@ export interface WarningEvent {
     | 'handler-failed'
     | 'scan-refused'
     | 'state-copied'
+    | 'round-failed'
     | 'feed-waiting'
     | 'feed-damaged'
     | 'feed-unwritten'
@@ -63,6 +65,8 @@ export interface WarningEvent {
   readonly causes: readonly Finding[]
   /** Set if the last peer said goodbye: then probably nothing is wrong. */
   readonly afterGoodbye?: true
+  /** With `round-failed`: what the round threw. */
+  readonly error?: unknown
 }
 
 /** A live value of a peer changed. */

@@ -46,6 +46,7 @@ import { Membership } from '../security/membership.ts'
 import type { LyreLimits, LyreOptions } from './options.ts'
 import { Pump } from './pump.ts'
 import { QuietPeers } from './quiet-peers.ts'
+import { type Round, repeat } from './rounds.ts'
 import { checkLogLevel, resolveOptions, type Settings } from './settings.ts'
 import {
   hooksOfSibling,
@@ -333,6 +334,20 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   beforeStop(hook: StopHook): () => void {
     return this.#pump.stopHooks.add(hook)
+  }
+
+  /**
+   * Calls `round` now, and then every `ms` milliseconds, until `signal` is aborted or the node stops. Rounds never overlap, and
+   * stop() waits for the last one. If a round throws, the node emits the warning `round-failed`, and the next round comes as usual.
+   * @returns a promise that resolves when the loop has ended, and never rejects.
+   * @throws UsageError if an argument is wrong.
+   */
+  every(
+    ms: number,
+    round: Round,
+    { signal }: { readonly signal?: AbortSignal | undefined } = {},
+  ): Promise<void> {
+    return repeat(this, ms, round, signal)
   }
 
   /** Calls stop() at the end of the block: `await using lyre = createLyre()`. */

@@ -1,0 +1,90 @@
+// The loop of every(): periodic work of a program, which outlives its errors and ends with the node.
+
+import type { WarningEvent } from '../base/events.ts'
+import type { NodeClock } from '../base/node-clock.ts'
+import { hideSecrets } from '../base/secrets.ts'
+import { onAbort } from '../base/signals.ts'
+import { checkSignal } from '../base/waiters.ts'
+import { UsageError } from '../errors.ts'
+import type { StopHook } from './stop-hooks.ts'
+
+/** One round of every(). `signal` is aborted when the loop ends. */
+export type Round = (context: { readonly signal: AbortSignal }) => unknown
+
+/** What the loop needs of its node. */
+interface LoopNode {
+  readonly clock: NodeClock
+  beforeStop(hook: StopHook): () => void
+  on(type: 'stop', handler: () => void): unknown
+  off(type: 'stop', handler: () => void): unknown
+  emit(type: 'warning', warning: WarningEvent): unknown
+}
+
+/** A sensor that stays broken must not fill a log. */
+const QUIET_MS = 60_000
+
+/** See `Lyre.every()`. */
+export function repeat(
+  node: LoopNode,
+  ms: number,
+  round: Round,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  if (!Number.isFinite(ms) || ms < 1) {
+    throw new UsageError(`every() takes a number of milliseconds from 1, not ${String(ms)}`)
+  }
+  if (typeof round !== 'function') throw new UsageError('every() takes milliseconds and a function')
+  if (signal?.aborted) return Promise.resolve()
+  checkSignal(signal)
+  const ending = new AbortController()
+  const end = () => ending.abort()
+  const unlisten = onAbort(signal, end)
+  const unhook = node.beforeStop(() => {
+    end()
+    return running
+  })
+  // A loop that begins during stop() has missed the hooks.
+  node.on('stop', end)
+  const running = run(node, ms, round, ending.signal).finally(() => {
+    unlisten()
+    unhook()
+    node.off('stop', end)
+  })
+  return running
+}
+
+async function run(node: LoopNode, ms: number, round: Round, signal: AbortSignal): Promise<void> {
+  const { clock } = node
+  let warnedAt = Number.NEGATIVE_INFINITY
+  while (!signal.aborted) {
+    const beganAt = clock.now()
+    try {
+      await round({ signal })
+    } catch (error) {
+      if (!signal.aborted && clock.now() - warnedAt >= QUIET_MS) {
+        warnedAt = clock.now()
+        clock.defer(() => node.emit('warning', warningOf(error, ms)))
+      }
+    }
+    if (!signal.aborted) await pause(clock, Math.max(0, beganAt + ms - clock.now()), signal)
+  }
+}
+
+function pause(clock: NodeClock, ms: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = () => {
+      cancel()
+      unlisten()
+      resolve()
+    }
+    const cancel = clock.schedule(ms, end)
+    const unlisten = onAbort(signal, end)
+  })
+}
+
+function warningOf(error: unknown, ms: number): WarningEvent {
+  const { message } = Object(error) as { readonly message?: unknown }
+  const reason = hideSecrets(String(message ?? error))
+  const text = `a round of every(${ms}) failed, and the loop goes on: ${reason}`
+  return { type: 'warning', code: 'round-failed', text, causes: [], error }
+}

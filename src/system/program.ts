@@ -1,0 +1,32 @@
+// Ties a node to the process whose main part it is: to its signals, and to its standard error.
+
+/** What a process needs of its node. */
+export interface ProgramNode {
+  readonly name: string
+  start(): Promise<void>
+  stop(): Promise<void>
+  on(type: 'warning', handler: (warning: { readonly text: string }) => void): unknown
+  once(type: 'stop', handler: () => void): unknown
+  listenerCount(type: 'warning'): number
+}
+
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const
+/** How long a program has for its own work after a signal has stopped its node. */
+const EXIT_MS = 2_000
+
+/** Starts the node. Until it stops, a signal stops it and ends the process. @throws the errors of start(). */
+export async function startAsProgram(node: ProgramNode): Promise<void> {
+  node.on('warning', ({ text }) => {
+    // Peers choose parts of the text, which must not control the terminal.
+    const line = `${node.name}: ${text}`.replaceAll(/\p{Cc}/gu, ' ')
+    if (node.listenerCount('warning') === 1) console.error(line)
+  })
+  // Before this, a signal ends the process at once, also while start() waits for an interface.
+  await node.start()
+  // The timer fires only if something else keeps the process alive, such as an interval of the program.
+  const stop = () => void node.stop().finally(() => setTimeout(process.exit, EXIT_MS).unref())
+  for (const signal of SIGNALS) process.on(signal, stop)
+  node.once('stop', () => {
+    for (const signal of SIGNALS) process.off(signal, stop)
+  })
+}

@@ -1,0 +1,73 @@
+/** every() on a simulated machine. */
+
+import t from 'tap'
+import { Simulation } from '../../../sim/index.ts'
+
+async function startNode() {
+  const simulation = new Simulation({ seed: 1 })
+  const lyre = simulation.createLyre({ lonelyAfterMs: 0 })
+  const warnings = []
+  lyre.on('warning', (warning) => warnings.push(warning))
+  await lyre.start()
+  return { simulation, lyre, warnings }
+}
+
+t.test('rounds begin at once, keep their pace, and neither overlap nor catch up', async (t) => {
+  const { simulation, lyre } = await startNode()
+  const [beginnings, durations] = [[], [300, 2_500]]
+  lyre.every(1_000, () => {
+    beginnings.push(Math.round(simulation.now))
+    return simulation.sleep(durations.shift() ?? 0)
+  })
+  await simulation.run(5_000)
+  t.same(beginnings, [0, 1_000, 3_500, 4_500])
+})
+
+t.test('a loop outlives its errors, and warns of them once a minute', async (t) => {
+  const { simulation, lyre, warnings } = await startNode()
+  const error = new Error('no probe')
+  let count = 0
+  lyre.every(1_000, () => {
+    if (count++ % 2 === 0) throw error
+    return Promise.reject(null)
+  })
+  await simulation.run(90_500)
+  t.equal(count, 91)
+  t.match(warnings[0], { code: 'round-failed', text: /every\(1000\).*no probe$/, error })
+  t.equal(warnings.length, 2)
+})
+
+t.test('stop() aborts the signal of a round, waits for it, and ends the loop', async (t) => {
+  const { simulation, lyre, warnings } = await startNode()
+  const story = []
+  const loop = lyre.every(100, async ({ signal }) => {
+    await simulation.sleep(500)
+    story.push('round')
+    signal.throwIfAborted()
+  })
+  lyre.on('stop', () => story.push('stop'))
+  await simulation.runUntil(Promise.all([lyre.stop(), loop]))
+  await simulation.run(1_000)
+  t.same([story, warnings], [['round', 'stop'], []])
+})
+
+t.test('a signal ends a loop, also before it begins, and leaves nothing', async (t) => {
+  const { simulation, lyre } = await startNode()
+  const [ending, listeners] = [new AbortController(), lyre.listenerCount('stop')]
+  let count = 0
+  const loop = lyre.every(60_000, () => count++, ending)
+  await simulation.run(10)
+  ending.abort()
+  await loop
+  await lyre.every(1, () => count++, ending)
+  t.same([count, lyre.listenerCount('stop')], [1, listeners])
+})
+
+t.test('wrong arguments of every() are refused at once', async (t) => {
+  const { lyre } = await startNode()
+  for (const ms of [0, Number.NaN, Number.POSITIVE_INFINITY, '5', () => {}]) {
+    t.throws(() => lyre.every(ms, () => {}), /milliseconds from 1/)
+  }
+  t.throws(() => lyre.every(5), /a function/)
+  t.throws(() => lyre.every(5, () => {}, { signal: {} }), /AbortSignal/)
+})

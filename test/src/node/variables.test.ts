@@ -1,0 +1,80 @@
+/** The options that startLyre() takes from the environment. */
+
+import { Command } from 'commander'
+import t from 'tap'
+import { nodeOptions, withName, withNetwork } from '../../../cli/shared/flags.ts'
+import { withVariables } from '../../../src/node/variables.ts'
+
+const noKey = () => undefined
+const ALL = {
+  LYRE_NAME: 'bed',
+  LYRE_INTERFACE: 'eth0,wlan0',
+  LYRE_AWAIT_INTERFACE: '1',
+  LYRE_PORT: '5671',
+  LYRE_MAILBOX_PORT: '49152-49160',
+  LYRE_ADVERTISE: '10.0.0.1:7',
+  LYRE_CONNECT: '10.0.0.2:7,tcp://10.0.0.3:7',
+  LYRE_STATE: 'state',
+  LYRE_REMEMBER: 'yes',
+  LYRE_GOSSIP_BIND: '*:7',
+  LYRE_GOSSIP_CONNECT: '10.0.0.4:7',
+  LYRE_BEACON_INTERVAL: '1.5s',
+  LYRE_KEY_FILE: 'network.key',
+  LYRE_MDNS: 'true',
+  LYRE_SCAN: 'ON',
+  LYRE_IPV6: '1',
+  LYRE_LOG_LEVEL: 'info',
+}
+
+t.test('the variable of each flag for the network means what it does in the command', async (t) => {
+  const flags = withNetwork(withName(new Command())).options.filter(({ long }) => long !== '--open')
+  t.same(flags.map(({ variable }) => variable).sort(), Object.keys(ALL).sort())
+  const settings = flags.map((flag) => {
+    const parse = (values, text) => flag.parseArg?.(text, values) ?? text
+    const value = flag.isBoolean() || ALL[flag.variable].split(',').reduce(parse, undefined)
+    return [flag.attributeName(), value]
+  })
+  t.strictSame(withVariables({}, ALL, noKey), nodeOptions(Object.fromEntries(settings)))
+})
+
+t.test('variables replace options, unless they are empty or describe a container', async (t) => {
+  const options = { name: 'a', beaconPort: 7, state: 'here', log: { publish: false } }
+  const variables = { LYRE_STATE: 'there', LYRE_LOG_LEVEL: 'info', LYRE_INTERFACE: '' }
+  const foreign = { LYRE_NAME: '/web/lyre', LYRE_PORT: 'tcp://10.43.7.9:5671' }
+  t.same(withVariables(options, { ...variables, ...foreign }, noKey), {
+    ...options,
+    state: 'there',
+    log: { publish: false, level: 'info' },
+    networkKey: undefined,
+  })
+  t.match(withVariables({ remember: true }, { LYRE_NAME: 'a', LYRE_STATE: 'b' }, noKey), {
+    remember: true,
+  })
+})
+
+t.test('the key is that of the variable, the option or the user, in this order', async (t) => {
+  const keyOf = (networkKey, variables) =>
+    withVariables({ networkKey }, variables, () => 'user').networkKey
+  t.equal(keyOf('option', { LYRE_KEY_FILE: 'variable' }), 'variable')
+  t.equal(keyOf('option', {}), 'option')
+  t.equal(keyOf(undefined, { LYRE_OPEN: '0' }), 'user')
+  t.equal(keyOf(undefined, { LYRE_OPEN: '1', LYRE_KEY_FILE: 'variable' }), undefined)
+  t.equal(keyOf('option', { LYRE_OPEN: '1' }), 'option', 'a program that has a key stays sealed')
+})
+
+t.test('the error for a wrong variable names it', async (t) => {
+  for (const [name, text] of Object.entries({
+    LYRE_PORT: '70000',
+    LYRE_MAILBOX_PORT: '5-x',
+    LYRE_BEACON_INTERVAL: '5',
+    LYRE_LOG_LEVEL: 'loud',
+    LYRE_CONNECT: 'nowhere',
+    LYRE_REMEMBER: '1',
+    LYRE_OPEN: 'maybe',
+  })) {
+    t.throws(() => withVariables({}, { [name]: text }, noKey), {
+      code: 'ERR_LYRE_USAGE',
+      message: `the variable ${name} has the value '${text}': `,
+    })
+  }
+})
