@@ -19,6 +19,7 @@ export class VoteFiles {
 
   /**
    * Reads the last vote, and writes it again, which repairs a damaged copy and shows whether the disk works.
+   * @param folderName where the files are in the state folder.
    * @returns `isLost`: both copies were damaged.
    * @throws the errors of the disk.
    */
@@ -26,9 +27,10 @@ export class VoteFiles {
     lyre: Lyre,
     role: string,
     leaseMs: number,
+    folderName = 'leaders',
   ): Promise<{ readonly files: VoteFiles; readonly vote: Vote; readonly isLost: boolean }> {
     const { disk } = lyre
-    const folder = await lyre.stateFolder('leaders')
+    const folder = await lyre.stateFolder(folderName)
     const paths = voteFilesOf(role).map((name) => disk.path.join(folder, name))
     const copies = await Promise.all(paths.map((path) => readCopy(disk, path)))
     const [first, second] = copies.map((copy) => (typeof copy === 'object' ? copy : undefined))
