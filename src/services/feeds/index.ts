@@ -1,5 +1,6 @@
 // The entry `lyre/feeds`: messages that survive restarts and absent readers.
 
+export { saveFeed } from './archive.ts'
 export { DeliveryError } from './errors.ts'
 export { openFeed } from './open.ts'
 export { listFeeds } from './status.ts'
@@ -13,4 +14,5 @@ export type {
   FeedStatus,
   FeedWaitOptions,
   PeerFeedStatus,
+  SaveFeedOptions,
 } from './types.ts'

@@ -118,14 +118,16 @@ export function parseId(id: string): EntryId {
   return { epoch, number: Number(number), to }
 }
 
-function checkKeys(call: string, options: object, keys: readonly string[]): void {
+/** @throws UsageError if `options` is no object, or has another key. */
+export function checkKeys(call: string, options: object, keys: readonly string[]): void {
   if (!isObject(options)) throw new UsageError(`the options of ${call} are an object`)
   const unknown = Object.keys(options).find((key) => !keys.includes(key))
   if (unknown === undefined) return
   throw new UsageError(`${call} has no option ${unknown}; its options are ${keys.join(', ')}`)
 }
 
-function checkNumber(key: string, value: number, min: number): void {
+/** @throws UsageError if the option is no number from `min`. */
+export function checkNumber(key: string, value: number, min: number): void {
   if (typeof value === 'number' && value >= min && value <= Number.MAX_SAFE_INTEGER) return
   throw new UsageError(`${key} has to be a number from ${min}, not ${String(value)}`)
 }

@@ -50,6 +50,16 @@ export interface FeedEntry<Value = unknown> {
   readonly ageMs: number | undefined
 }
 
+/** The options of saveFeed(). */
+export interface SaveFeedOptions {
+  /** The folder of the files, which is created. Each feed needs its own. */
+  readonly to: string
+  /** Beyond this size, the oldest file is deleted. At least 64 KiB. Default: 64 MiB. */
+  readonly bytesMax?: number | undefined
+  /** Ends the call. */
+  readonly signal?: AbortSignal | undefined
+}
+
 /** Entries that this reader will never get. */
 export interface FeedGap {
   readonly writer: string
