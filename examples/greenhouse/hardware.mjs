@@ -1,0 +1,21 @@
+// SIMULATED HARDWARE. This is the only file to replace for a real greenhouse.
+/** @typedef {{ readMoisture(): Promise<number>, switchPump(isOn: boolean): void }} Hardware */
+
+/** @type {(lyre: import('lyre').Lyre) => Hardware} */
+export function connectHardware(lyre) {
+  // Simulated soil gets its water from the live value of the pump. It dries in half a minute.
+  lyre.want('watering')
+  const dryingMs = 40_000 + 20_000 * lyre.random()
+  let percent = 50
+  let readAt = lyre.clock.now()
+  return {
+    async readMoisture() {
+      const isWatered = lyre.values('watering').some(({ value }) => value === 1)
+      const [target, ms] = isWatered ? [100, dryingMs / 3] : [0, dryingMs]
+      percent = target + (percent - target) * Math.exp((readAt - lyre.clock.now()) / ms)
+      readAt = lyre.clock.now()
+      return Math.round(percent * 10) / 10
+    },
+    switchPump: (isOn) => console.log(`the pump is ${isOn ? 'on' : 'off'}`),
+  }
+}
