@@ -108,7 +108,8 @@ function Head(props: PaneProps): VNode {
       <img src="lyre/icon.svg" alt="Lyre" width="32" height="32" />
       <div>
         <h1>
-          {run ? `Simulation of ${counted(nodes.length, 'node')}` : `${present} on this network`}
+          {run ? `Simulation of ${counted(nodes.length, 'node')}` : present}
+          {!run && <span> on this network</span>}
         </h1>
         <div class="status">
           <p role="status" aria-live={run ? 'off' : 'polite'} class={status && 'warn'}>
@@ -144,8 +145,8 @@ function Seal({ isSealed }: { readonly isSealed: boolean }): VNode {
   return (
     <p class={`seal ${isSealed ? 'sealed' : ''}`} title={meaning}>
       <Icon name={isSealed ? 'sealed' : 'open'} />
-      {isSealed ? 'Sealed' : 'Open'}
-      <span class="spoken"> network. {meaning}.</span>
+      {isSealed ? 'Sealed' : 'Not sealed'}
+      <span class="spoken">. {meaning}.</span>
     </p>
   )
 }

@@ -43,7 +43,7 @@ export function rounded(text: string): string {
   const [, whole] = /^-?(\d+)\.\d{8,}$/.exec(text) ?? []
   return whole === undefined
     ? text
-    : String(Number(Number(text).toPrecision(Math.min(21, whole.length + 6))))
+    : String(Number(Number(text).toPrecision(Math.min(21, whole.length + 3))))
 }
 
 /** A time that has passed, roughly. */

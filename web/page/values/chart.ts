@@ -88,8 +88,6 @@ export class Chart {
   #options([stroke = '', rule = '', ...colours]: readonly string[]): UPlot.Options {
     const isFew = colours.length <= FEW
     const axis = { stroke, font: FONT, grid: { stroke: rule, width: 1 }, ticks: { show: false } }
-    // A value holds until the next one is set.
-    const paths = UPlot.paths.stepped!({ align: 1 })
     return {
       ...this.#size(),
       ms: 1,
@@ -100,7 +98,7 @@ export class Chart {
       series: [
         {},
         ...colours.map((colour) => {
-          return { stroke: colour, width: isFew ? 1.5 : 1, paths, points: { show: false } }
+          return { stroke: colour, width: isFew ? 1.5 : 1, paths: stepsOf, points: { show: false } }
         }),
       ],
       axes: [
@@ -113,7 +111,7 @@ export class Chart {
         {
           ...axis,
           space: 1,
-          size: () => 16 + 7 * Math.max(3, ...this.#labels.map(({ length }) => length)),
+          size: () => 16 + 7 * Math.max(5, ...this.#labels.map(({ length }) => length)),
           splits: () => this.#labels.map((_, index) => index),
           values: () => [...this.#labels],
         },
@@ -121,6 +119,24 @@ export class Chart {
       hooks: { setCursor: [({ cursor }) => this.#point(cursor.idx ?? undefined)] },
     }
   }
+}
+
+/** A value holds until the next one is set. The steps of uPlot would also draw a vertical line at the end of each gap. */
+function stepsOf(plot: UPlot, series: number): UPlot.Series.Paths {
+  const stroke = new Path2D()
+  const [times, heights] = [plot.data[0], plot.data[series] ?? []]
+  const xOf = (index: number): number =>
+    Math.round(plot.valToPos(times[Math.min(index, times.length - 1)]!, 'x', true))
+  const yOf = (height: number): number => Math.round(plot.valToPos(height, 'y', true))
+  let held: number | null = null
+  for (let index = 0; index <= heights.length; index++) {
+    const height = heights[index] ?? null
+    if (height === held) continue
+    if (held !== null) stroke.lineTo(xOf(index), yOf(held))
+    if (height !== null) stroke[held === null ? 'moveTo' : 'lineTo'](xOf(index), yOf(height))
+    held = height
+  }
+  return { stroke }
 }
 
 function timeLabel(at: number, stepMs: number): string {

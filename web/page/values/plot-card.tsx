@@ -74,6 +74,9 @@ export function PlotCard({ viewer, scene, plot }: PaneProps & { readonly plot: P
               (plot.restCount > 0 ? ` of ${rows.length + plot.restCount}` : '')
             : dayTime(pointedAt + viewer.clockOffsetMs)}
         </small>
+        {rows.length > SHORT_LEGEND && (
+          <AllLines viewer={viewer} plot={plot} isWhole={shown.every(Boolean)} />
+        )}
         <IconButton
           name="close"
           title="Close the plot"
@@ -104,8 +107,22 @@ export function PlotCard({ viewer, scene, plot }: PaneProps & { readonly plot: P
   )
 }
 
-interface LegendProps extends Pick<PaneProps, 'viewer'> {
-  readonly plot: Plot
+type PlotProps = Pick<PaneProps, 'viewer'> & { readonly plot: Plot }
+
+function AllLines({ viewer, plot, isWhole }: PlotProps & { readonly isWhole: boolean }): VNode {
+  const toggle = (): void => {
+    plot.showsAll = !isWhole
+    plot.exceptions.clear()
+    viewer.change({})
+  }
+  return (
+    <button type="button" class="all" onClick={toggle}>
+      {isWhole ? 'Hide all' : 'Show all'}
+    </button>
+  )
+}
+
+interface LegendProps extends PlotProps {
   /** The value of each line, now or under the pointer. */
   readonly texts: readonly string[]
 }
@@ -114,23 +131,12 @@ function Legend({ viewer, plot, texts }: LegendProps): VNode {
   const { table } = viewer
   const { rows } = plot
   const shown = rows.map((row) => plot.shows(table.nameOf(row)))
-  const isWhole = shown.every(Boolean)
-  const showAll = (showsAll: boolean): void => {
-    plot.showsAll = showsAll
-    plot.exceptions.clear()
-    viewer.change({})
-  }
   const toggle = (name: string): void => {
     if (!plot.exceptions.delete(name)) plot.exceptions.add(name)
     viewer.change({})
   }
   return (
     <div class="lines" role="toolbar" aria-label="Nodes in the plot" onKeyDown={moveFocus}>
-      {(rows.length > SHORT_LEGEND || !isWhole) && (
-        <button type="button" class="all" onClick={() => showAll(!isWhole)}>
-          {isWhole ? 'Hide all' : 'Show all'}
-        </button>
-      )}
       {rows.map((row, index) => (
         <button
           key={row.id}
@@ -140,7 +146,7 @@ function Legend({ viewer, plot, texts }: LegendProps): VNode {
           aria-pressed={shown[index]}
           onClick={() => toggle(table.nameOf(row))}
         >
-          <bdi>{label(table.nameOf(row), 24)}</bdi> <b>{label(rounded(texts[index] ?? ''), 16)}</b>
+          <bdi>{label(table.nameOf(row), 20)}</bdi> <b>{label(rounded(texts[index] ?? ''), 16)}</b>
         </button>
       ))}
     </div>

@@ -1,7 +1,7 @@
 // The table of values. Only the rows in sight are in the document, so that its length costs nothing.
 
 import type { VNode } from 'preact'
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { ValueRow } from '../../shared/values.ts'
 import { Dot, Icon, type PaneProps } from '../parts.tsx'
 import { age, CONDITIONS, dayTime, label, plain, rounded } from '../words.ts'
@@ -32,7 +32,7 @@ export function ValueRows(props: RowsProps): VNode {
     setTop(Math.floor(scrollTop / rowHeight))
     setCount(Math.ceil(clientHeight / rowHeight))
   }
-  useEffect(() => {
+  useLayoutEffect(() => {
     const observer = new ResizeObserver(measure)
     observer.observe(scroller.current!)
     return () => observer.disconnect()
