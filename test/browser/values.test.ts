@@ -1,0 +1,52 @@
+/** The view Values in a real browser. */
+
+import t from 'tap'
+import { barriersOf } from '../support/barriers.ts'
+import { openSite, shows } from '../support/browser.ts'
+
+const MARKUP = '<img src=x onerror=alert(1)>'
+
+/** Whether the plot has the colour of its second line. */
+function hasSecondLine() {
+  const canvas = document.querySelector('.chart canvas')
+  if (!canvas) return false
+  const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height)
+  return data.some((red, at) => at % 4 === 0 && red > 200 && data[at + 2] < 40 && data[at + 3] > 0)
+}
+
+t.test('a keyboard goes through a long table and plots a key, and a dead node stays', async (t) => {
+  const { host, ada, server, open } = await openSite(t)
+  for (let index = 0; index < 200; index++) ada.lyre.set(`bed ${index}`, index)
+  ada.lyre.set(MARKUP, 1)
+  host.lyre.set(MARKUP, 2, { ageMs: 60_000 })
+  const page = await open(server.url)
+  const scripts = []
+  page.on(
+    'request',
+    (request) => request.resourceType() === 'script' && scripts.push(request.url()),
+  )
+  await page.getByRole('button', { name: 'Values', exact: true }).click()
+  await shows(page, 'Values', '202 values')
+  t.ok((await page.getByRole('row').count()) < 60, 'only rows in sight are in the document')
+  t.same(scripts, [], 'the plots are not loaded yet')
+  await page.getByRole('button', { name: 'Age' }).focus()
+  for (const key of ['Tab', 'Tab', 'End']) await page.keyboard.press(key)
+  await page.locator('[aria-rowindex="203"] :focus').waitFor()
+  await page.keyboard.press('Enter')
+  await page.waitForFunction(hasSecondLine)
+  await shows(page, `Plot of ${MARKUP}`, /ada 1.*host 2/)
+  await page.getByRole('button', { name: 'host 2' }).click()
+  await page.waitForFunction(`!(${hasSecondLine})()`)
+
+  await page.getByRole('searchbox', { name: 'Filter' }).fill('bed 199')
+  await ada.lyre.stop()
+  await shows(page, 'All values', /ada gonebed 199199/)
+  t.equal(await page.locator('header').getByRole('status').textContent(), 'ada is gone')
+  t.equal(await page.locator('main img').count(), 0)
+  t.same(await barriersOf(page), [])
+  await page.emulateMedia({ colorScheme: 'dark' })
+  await page.setViewportSize({ width: 320, height: 640 })
+  t.same(await barriersOf(page), [], 'on a phone in the dark')
+  await page.getByRole('button', { name: 'Dismiss all' }).click()
+  await shows(page, 'Values', 'No value matches')
+})

@@ -1,0 +1,270 @@
+/** Values, their history and dead nodes, from a simulated network to the copy of a tab. */
+
+import t from 'tap'
+import { serve, service } from '../../src/services/calls/index.ts'
+import { listFeeds } from '../../src/services/feeds/index.ts'
+import { Plots } from '../../web/page/values/plots.ts'
+import { Table } from '../../web/page/values/table.ts'
+import { ticksFor } from '../../web/page/values/ticks.ts'
+import { BROWSER_HEADER } from '../../web/server/guest.ts'
+import { History, sample } from '../../web/server/history.ts'
+import { LiveView } from '../../web/server/live-view.ts'
+import { SCENE_QUERY } from '../../web/server/scene-query.ts'
+import { ValueTable } from '../../web/server/value-table.ts'
+import { memory } from '../support/memory.ts'
+import { startNodes } from '../support/simulation.ts'
+
+const HOUR_MS = 3_600_000
+
+/** A view of a network, and a tab that looks at it. */
+async function watch(t) {
+  const { simulation, nodes } = await startNodes(t, { name: 'host' })
+  const [host] = nodes
+  const view = new LiveView(host)
+  t.teardown(() => view.close())
+  const table = new Table()
+  const plots = new Plots(table)
+  const look = (query = {}) => {
+    const scene = JSON.parse(JSON.stringify(view.scene({ table: table.cursor, ...query })))
+    table.take(scene.table, scene.nodes)
+    return scene
+  }
+  const start = async (name, values = {}, options = {}) => {
+    const node = simulation.createLyre({ name, ...options })
+    for (const [key, value] of Object.entries(values)) node.set(key, value)
+    await node.start()
+    await simulation.run(2_000)
+    return node
+  }
+  const stop = async (node) => {
+    await Promise.all([node.stop(), simulation.run(5_000)])
+  }
+  const rows = () =>
+    table.list(look().now, false).map((row) => `${table.nameOf(row)} ${row.key} ${row.text}`)
+  /** Each line of a plot, without repetitions. */
+  const lines = (key) => {
+    const { now } = look()
+    if (!plots.has(key)) plots.toggle(key)
+    plots.take(look({ lines: plots.query(now) ?? [] }).lines)
+    const { lines } = plots.dataOf(plots.all[0], now)
+    return lines.map((line) => line.filter((number, index) => number !== line[index - 1]))
+  }
+  const dead = () =>
+    look().nodes.flatMap(({ name, condition }) => (condition === 'gone' ? name : []))
+  return { simulation, host, view, table, plots, look, start, stop, rows, lines, dead }
+}
+
+t.test('each field of a value is a row, and only changes travel', async (t) => {
+  const { simulation, host, start, look, rows, table } = await watch(t)
+  host.set('load', 0.5)
+  const values = { air: { dry: true, at: [1, 2] }, level: '3.5', mode: 'on', raw: Uint8Array.of(1) }
+  const ada = await start('ada', values)
+  t.same(rows(), [
+    ...['ada air.at[0] 1', 'ada air.at[1] 2', 'ada air.dry true', 'ada level 3.5', 'ada mode on'],
+    ...['ada raw 1 bytes', 'host load 0.5'],
+  ])
+  t.strictSame(
+    table.list(0, true).map(({ number }) => number),
+    [1, 2, 1, 3.5, 1, undefined, 0.5],
+  )
+  ada.set('air', undefined)
+  ada.set('mode', 'broken')
+  await simulation.run(1_000)
+  t.match(look().table, { rows: { length: 1 }, removed: { length: 3 } })
+  t.match(table.list(0, true), { 1: { text: 'broken', number: undefined }, length: 4 })
+  t.match(look().table, { rows: { length: 0 }, removed: { length: 0 } })
+})
+
+t.test(
+  'the table sorts names naturally and numbers as numbers, and filters by words',
+  async (t) => {
+    const { start, rows, table } = await watch(t)
+    await start('bed-10', { level: 9, note: 'dry' })
+    await start('bed-2', { level: 10, cold: -3 })
+    const by = (column) => {
+      table.sortBy(column)
+      return rows()
+        .map((row) => row.split(' ')[2])
+        .join()
+    }
+    t.same(['value', 'value', 'node', 'key', 'age'].map(by), [
+      ...['-3,9,10,dry', '10,9,-3,dry', '-3,10,9,dry', '-3,10,9,dry', '-3,10,9,dry'],
+    ])
+    t.equal(by('age'), '9,dry,-3,10')
+    table.filter = ' LEV  bed-1'
+    t.same(rows(), ['bed-10 level 9'])
+  },
+)
+
+t.test('the keys and groups of libraries are not shown', async (t) => {
+  const { simulation, host, start, look } = await watch(t)
+  const ada = await start('ada', { 'lyre/leaders/pump': { term: 1 } })
+  for (const node of [ada, host]) listFeeds(node)
+  host.set('lyre/files/G/a', {})
+  await simulation.run(1_000)
+  for (const node of [undefined, ada.uuid, host.uuid])
+    t.notMatch(JSON.stringify(look({ node })), 'lyre/')
+})
+
+t.test('a dead node keeps its last values, until a namesake continues its line', async (t) => {
+  const { simulation, host, start, look, rows, lines, dead } = await watch(t)
+  const first = await start('bed', { level: 1, old: 7 })
+  t.same(lines('level'), [[null, 1]])
+  simulation.crash(first, { by: 'power' })
+  simulation.setWallClock(host, -24 * HOUR_MS)
+  await simulation.run(60_000)
+  const { now, nodes, details, events } = look({ node: first.uuid })
+  t.ok(Math.abs(now - nodes[1].death.at - 60_000) < 2_000, 'since it was heard last')
+  t.same(details['Last values'].flat(), ['level', '1', 'old', '7'])
+  t.notMatch(JSON.stringify(events), 'deleted')
+  t.same(rows(), ['bed level 1', 'bed old 7'])
+  await start('bed', { level: 2 })
+  t.same([dead(), rows(), lines('level')], [[], ['bed level 2'], [[null, 1, null, 2]]])
+})
+
+t.test('a node that is back before its exit leaves nothing dead, but a twin does', async (t) => {
+  const { simulation, start, rows, lines, dead } = await watch(t)
+  simulation.crash(await start('bed', { level: 1 }), { by: 'power' })
+  await simulation.run(3_000)
+  const second = await start('bed', { level: 2 })
+  await simulation.run(60_000)
+  t.same([dead(), rows(), lines('level')], [[], ['bed level 2'], [[null, 1, null, 2]]])
+  await start('bed', { level: 3 })
+  await simulation.run(10_000)
+  simulation.crash(second, { by: 'power' })
+  await simulation.run(60_000)
+  t.same(dead(), ['bed'])
+})
+
+t.test('a node that dies again before it sets a value keeps the last ones', async (t) => {
+  const { start, stop, rows, dead } = await watch(t)
+  await stop(await start('bed', { level: 1 }))
+  await stop(await start('bed'))
+  t.same([dead(), rows()], [['bed'], ['bed level 1']])
+})
+
+t.test('stopped devices stay until they are dismissed, and passers-by do not', async (t) => {
+  const { simulation, view, start, stop, rows, dead } = await watch(t)
+  const visitor = { headers: { 'lyre-visitor': 'yes' } }
+  const pump = await start('pump')
+  serve(pump, service('pump'), {})
+  const nodes = [
+    pump,
+    await start('set', { level: 1 }, visitor),
+    await start('peers', { 'lyre/files/G/a': 1 }, visitor),
+    await start('tab', { tilt: 1 }, { headers: { [BROWSER_HEADER]: 'yes' } }),
+    await start('chat'),
+    await start(undefined, { trial: 1 }),
+  ]
+  simulation.crash(await start('call', {}, visitor), { by: 'power' })
+  for (const node of nodes) await stop(node)
+  await simulation.run(30_000)
+  t.same([dead(), rows()], [['pump', 'set'], ['set level 1']])
+  view.dismiss(pump.uuid)
+  t.same(dead(), ['set'])
+  view.dismiss('*')
+  t.same([dead(), rows()], [[], []])
+})
+
+t.test('a flood of names does not push out a dead sensor', async (t) => {
+  const { simulation, host, start, stop, dead } = await watch(t)
+  const sensor = await start('sensor', { level: 1 })
+  await simulation.run(10_000)
+  await stop(sensor)
+  for (let count = 0; count < 300; count++) {
+    const peer = { uuid: `${count}`, name: `n${count}`, headers: {}, groups: [], endpoint: '' }
+    host.emit('enter', { type: 'enter', peer })
+    host.emit('exit', { type: 'exit', peer, cause: 'link' })
+  }
+  t.match(dead(), { 0: 'sensor', length: 250 })
+})
+
+t.test('a value from before the span of a plot is a line across it', async (t) => {
+  const { simulation, start, lines, plots } = await watch(t)
+  const bed = await start('bed')
+  bed.set('level', 4, { ageMs: HOUR_MS })
+  await simulation.run(1_000)
+  t.same(lines('level'), [[4]])
+  plots.spanMs = 6 * HOUR_MS
+  t.same(lines('level'), [[null, 4]])
+})
+
+t.test('a crowded history keeps a day with its peaks, gaps and last values', async (t) => {
+  const history = new History(4_000)
+  const all = Array.from({ length: 10 }, () => ({ points: [] }))
+  const switched = { points: [] }
+  for (let at = 0; at < 24 * HOUR_MS; at += 10_000) {
+    const isAway = at >= 14 * HOUR_MS && at < 20 * HOUR_MS
+    const number = at === 3 * HOUR_MS ? 99 : isAway ? Number.NaN : Math.sin(at)
+    for (const series of all) history.add(series, at, number)
+    history.add(switched, at, Number(at < HOUR_MS && at % 20_000 === 0))
+  }
+  t.ok([...all, switched].flatMap(({ points }) => points).length <= 2 * 4_000)
+  const hours = { stepMs: HOUR_MS, first: 0, last: 23 }
+  const numbers = sample(all[0], hours)
+  t.equal(numbers.indexOf(99) >> 1, 3)
+  t.same(numbers.slice(2 * 15, 2 * 20), Array(10).fill(null))
+  t.same(sample(switched, hours).slice(2), Array(46).fill(0))
+})
+
+t.test(
+  'keys without end take bounded memory, and a tab that missed them starts over',
+  async (t) => {
+    const values = new ValueTable()
+    const table = new Table()
+    const set = (key, value, at) => values.set('ada', { key, value, ageMs: 0 }, at)
+    set('early', 1, 0)
+    table.take(values.changes(table.cursor), [])
+    set('early', undefined, 0)
+    const before = memory('heapUsed')
+    for (let count = 1; count <= 40_000; count++) {
+      set(`key ${count}`, count, count)
+      set(`key ${count - 1}`, undefined, count)
+    }
+    t.ok(memory('heapUsed') - before < 5_000_000)
+    table.take(values.changes(table.cursor), [])
+    t.match([...table.rows.values()], { 0: { key: 'key 40000' }, length: 1 })
+  },
+)
+
+t.test('a large table arrives in parts, also while all of it changes', async (t) => {
+  const values = new ValueTable()
+  const table = new Table()
+  const setAll = (value) => {
+    for (let index = 0; index < 5_000; index++)
+      values.set(`n${index % 2}`, { key: `k${index}`, value, ageMs: 0 }, value)
+  }
+  const sizes = [1, 2, 3].map((value) => {
+    setAll(value)
+    table.take(values.changes(table.cursor), [])
+    return table.rows.size
+  })
+  t.ok(sizes[0] < 4_000)
+  t.same([sizes[2], table.isFull], [4_000, true])
+  for (const _ of [1, 2, 3]) table.take(values.changes(table.cursor), [])
+  t.ok([...table.rows.values()].every(({ number }) => number === 3))
+})
+
+t.test('a query for lines cannot ask for steps without end', async (t) => {
+  const values = new ValueTable()
+  values.set('ada', { key: 'k', value: 1, ageMs: 0 }, 0)
+  t.ok(JSON.stringify(values.lines(Array(1_024).fill([1, 1, -1e15]), 1e9)).length < 100_000)
+  t.throws(() => SCENE_QUERY({ lines: [[1, 0, 0]] }, 'scene'), { name: 'UsageError' })
+})
+
+t.test('an axis has round ticks around numbers of any size', async (t) => {
+  t.same(ticksFor(0.1, 0.3).labels, ['0.1', '0.15', '0.2', '0.25', '0.3'])
+  const ranges = [
+    [0, 0],
+    [-7, -7],
+    [1e8 - 4e-8, 1e8 + 4e-8],
+    [-1.3e-11, 4e-12],
+    [-1e308, 1e308],
+    [5e-324, 1e-323],
+  ]
+  for (const [least, most] of ranges) {
+    const { labels, heightOf } = ticksFor(least, most)
+    const isInside = heightOf(least) >= 0 && heightOf(most) <= labels.length - 1
+    t.ok(isInside && labels.length <= 6 && new Set(labels).size === labels.length, `${labels}`)
+  }
+})
