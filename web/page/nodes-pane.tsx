@@ -3,6 +3,7 @@
 import { Fragment, type VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { membersOf, type SceneNode } from '../shared/scene.ts'
+import { Departure } from './departure.tsx'
 import { operatorOf } from './operations/operator.ts'
 import { Dot, Icon, IconButton, type PaneProps, Scroller } from './parts.tsx'
 import { CONDITIONS, inOrder, label, plain } from './words.ts'
@@ -20,8 +21,8 @@ export function NodesPane(props: PaneProps): VNode {
     if (chosen !== undefined) setCurrent(chosen)
   }, [chosen])
   // In a real network, the nodes that need attention come first.
-  const rank = ({ condition }: SceneNode): number =>
-    Number(scene.run !== null || condition === 'here')
+  const rank = ({ condition, death }: SceneNode): number =>
+    Number(scene.run !== null || condition === 'here' || (condition === 'gone' && !death))
   const nodes = membersOf(scene.nodes, viewer.group)
     .filter(({ name }) => name.toLowerCase().includes(search.toLowerCase()))
     .sort((one, other) => rank(one) - rank(other) || inOrder(one.name, other.name))
@@ -90,7 +91,8 @@ function moveFocus(event: KeyboardEvent): void {
   targets[event.key]?.querySelector('button')?.focus()
 }
 
-function Details({ viewer, chat, scene }: PaneProps): VNode {
+function Details(props: PaneProps): VNode {
+  const { viewer, chat, scene } = props
   const node = scene.nodes.find(({ id }) => id === viewer.node)
   const name = useRef('')
   name.current = node?.name ?? name.current
@@ -128,6 +130,7 @@ function Details({ viewer, chat, scene }: PaneProps): VNode {
             </button>
           )}
         </p>
+        <Departure {...props} node={node} />
         {Object.entries(scene.details ?? {})
           .filter(([, rows]) => rows.length > 0)
           .map(([heading, rows]) => (

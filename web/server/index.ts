@@ -32,7 +32,10 @@ export async function serveWeb(lyre: Lyre, options: WebOptions = {}): Promise<We
     view.close()
     lyre.off('stop', stop)
   }
-  const opened = openServer({ lyre, scene: (query) => view.scene(query), close }, options)
+  const opened = openServer(
+    { lyre, scene: (query) => view.scene(query), dismiss: (id) => view.dismiss(id), close },
+    options,
+  )
   const stop = (): void => void opened.then((server) => server.close(), close)
   lyre.on('stop', stop)
   opened.catch(close)

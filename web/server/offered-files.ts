@@ -37,7 +37,7 @@ export class OfferedFiles {
   /** @throws UsageError as find() does, or if too many lists are on their way; TimeoutError; OfferEndedError. */
   async list(key: OfferKey): Promise<ListedOffer> {
     const offer = this.find(key)
-    const name = `${offer.id} ${offer.from} ${offer.name} ${offer.group}`
+    const name = JSON.stringify([offer.id, offer.from, offer.name, offer.group])
     const listed = this.#lists.get(name) ?? this.#load(offer)
     this.#lists.set(name, listed)
     listed.catch(() => this.#lists.delete(name))

@@ -37,7 +37,7 @@ export function Rows<Row>({ rows, find, textOf, troubleOf, children }: RowsProps
       {(rows.length > SHORT_LIST || search !== '') && (
         <Search name={find} value={search} onInput={setSearch} />
       )}
-      <ul class="rows">{found.slice(0, countMax).map(({ row }) => children(row))}</ul>
+      <ul class="cards">{found.slice(0, countMax).map(({ row }) => children(row))}</ul>
       {found.length === 0 && <p class="hint">Nothing matches this search.</p>}
       {found.length > countMax && (
         <button type="button" onClick={() => setCountMax(countMax + MORE_ROWS)}>

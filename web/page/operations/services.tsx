@@ -112,7 +112,7 @@ export function Caller({ viewer, rows }: ServicesProps): VNode {
               )
             }}
           >
-            Add an argument
+            Add a field
           </button>
           <button type="submit" class="primary" aria-disabled={!isReady || log.isBusyWith(request)}>
             {doubts.length > 0 ? 'Call anyway' : 'Call'}
@@ -133,7 +133,7 @@ export function Caller({ viewer, rows }: ServicesProps): VNode {
           ))}
         </div>
       </form>
-      <ol class="rows" aria-label="Calls">
+      <ol class="cards" aria-label="Calls">
         {log.calls.map((call) => (
           <Call
             key={call.id}
@@ -224,14 +224,14 @@ function Arguments({ operator }: { readonly operator: Operator }): VNode {
   }
   return (
     <fieldset class="arguments">
-      <legend>Arguments, as JSON or text</legend>
+      <legend>Arguments: JSON or text, one in each field</legend>
       <ol>
         {form.args.map((word, index) => (
           <li key={index}>
             <Literal
               name={`Argument ${index + 1}`}
               value={word}
-              placeholder={index === 0 ? 'None, or true, 20, {"on":true}' : ''}
+              placeholder={index === 0 ? 'Optional, such as {"on":true}' : ''}
               onInput={(typed) => set(form.args.map((each, at) => (at === index ? typed : each)))}
             />
             {form.args.length > 1 && (
