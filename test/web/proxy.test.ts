@@ -42,6 +42,9 @@ t.test(
         name,
       )
     }
+    const origin = 'http://box.test'
+    t.match(await ask(server, '/lyre/page.js', { origin }), { status: 200 }, 'the page can show it')
+    t.match(await ask(server, '/lyre.js', { origin }), { status: 403 })
     const socket = connect(server.port, '127.0.0.1')
     socket.write('GET /lyre/events HTTP/1.0\r\nhost: 127.0.0.1\r\nlyre-token: none\r\n\r\n')
     t.match(await text(socket), /^HTTP\/1.1 403.*--alias URL/s)

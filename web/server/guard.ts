@@ -11,15 +11,20 @@ const PROXY_HEADERS = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host'
 const PROXY_ADVICE =
   'give the server the URL of this page in aliases (--alias URL), and open the link that it then shows'
 
-/** @throws Refusal if the request is for another server, or comes from another site. */
-export function checkOrigin({ headers, socket }: IncomingMessage, addresses: Addresses): void {
-  const host = headers.host?.toLowerCase() ?? ''
-  if (![inUrl(socket.localAddress ?? ''), ...addresses.names].includes(nameOf(host))) {
+/** @throws Refusal if the request is for another server. */
+export function checkHost({ headers, socket }: IncomingMessage, addresses: Addresses): void {
+  const name = nameOf(headers.host?.toLowerCase() ?? '')
+  if (![inUrl(socket.localAddress ?? ''), ...addresses.names].includes(name)) {
     throw new Refusal(
       403,
-      `this server does not have the name ${nameOf(host)}: use its address, or add the name to aliases (--alias)`,
+      `this server does not have the name ${name}: use its address, or add the name to aliases (--alias)`,
     )
   }
+}
+
+/** @throws Refusal if the request comes from another site. */
+export function checkOrigin({ headers }: IncomingMessage, addresses: Addresses): void {
+  const host = headers.host?.toLowerCase() ?? ''
   if (headers.origin !== undefined && !isOwnOrigin(headers.origin, host, addresses))
     throw new Refusal(403, `only pages of this server may use it. Behind a proxy, ${PROXY_ADVICE}`)
 }

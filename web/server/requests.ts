@@ -12,7 +12,7 @@ import {
 import { DOWNLOAD_PATH } from '../shared/operations.ts'
 import type { Addresses } from './addresses.ts'
 import { APP_PATH, serveAppFile } from './app-files.ts'
-import { checkDirect, checkOrigin, checkToken, tokenOf } from './guard.ts'
+import { checkDirect, checkHost, checkOrigin, checkToken, tokenOf } from './guard.ts'
 import { builtFile, type Headers } from './pages.ts'
 import { type PostReader, SHORT_POST_BYTES } from './posts.ts'
 import { Refusal } from './refusal.ts'
@@ -23,6 +23,8 @@ const UNREAD_BEATS_MAX = 120
 
 /** How the paths of a server begin. */
 const OWN_PATH = /^\/($|index\.html$|lyre\.js$|lyre\/|app(\/|$))/
+/** The page needs it to say why its origin is refused. Other sites cannot use it, because it has no CORS headers. */
+const PAGE_SCRIPT = '/lyre/page.js'
 const TAB_PATHS: readonly string[] = [EVENTS_PATH, POST_PATH, GOODBYE_PATH]
 
 /** Each response has these, unless it sets others. */
@@ -52,9 +54,10 @@ export async function answer(
 ): Promise<void> {
   for (const [name, value] of Object.entries(HEADERS)) response.setHeader(name, value)
   try {
-    checkOrigin(request, site.addresses)
+    checkHost(request, site.addresses)
     const { method, url = '', headers, socket } = request
     const path = pathOf(site, url)
+    if (path !== PAGE_SCRIPT) checkOrigin(request, site.addresses)
     if (site.addresses.isSecure && !(socket instanceof TLSSocket)) {
       response.writeHead(307, { location: `https://${headers.host}${url}`, connection: 'close' })
       response.end('this port has HTTPS: use https:// in place of http://')
