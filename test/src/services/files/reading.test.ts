@@ -1,0 +1,79 @@
+/** listOffers(), and files that are read as streams. */
+
+import t from 'tap'
+import { listOffers, offers, publish } from '../../../../src/services/files/index.ts'
+import { startNodes } from '../../../support/simulation.ts'
+
+const MIB = 1_048_576
+/** No two of its pieces are alike. */
+const FILM = Buffer.alloc(13 * MIB + 5, 'a film in 14 pieces')
+
+/** ada offers a folder, and bob is in its group. */
+async function start(t, ...others) {
+  const names = ['ada', 'bob', ...others].map((name) => ({ name, group: 'G', want: [] }))
+  const { simulation, nodes } = await startNodes(t, ...names)
+  const [ada, bob] = nodes
+  const files = { '/app/a.txt': 'first', '/app/empty': '', '/app/film': FILM, '/app/z.txt': 'last' }
+  for (const [path, data] of Object.entries(files)) simulation.disk(ada).writeFile(path, data)
+  const share = await simulation.runUntil(publish(ada, 'G', ['/app']))
+  await simulation.runUntil(() => listOffers(bob).length > 0)
+  const collect = async (pieces) => {
+    const all = []
+    for await (const piece of pieces) all.push(piece)
+    return Buffer.concat(all)
+  }
+  const read = (pieces) => simulation.runUntil(collect(pieces))
+  return { simulation, nodes, ada, bob, share, read, offer: listOffers(bob)[0] }
+}
+
+t.test('a node reads files in order, and does not become a member of the fleet', async (t) => {
+  const { simulation, bob, share, offer, read } = await start(t)
+  t.ok(FILM.equals(await read(offer.read('app/film'))))
+  t.equal(String(await read(offer.read('app/z.txt'))), 'last')
+  t.equal(String(await read(offer.read('app/empty'))), '')
+  await t.rejects(read(offer.read('film')), { name: 'UsageError', message: /no file film/ })
+  await simulation.run(2_000)
+  t.same([share.fleet, share.holders, bob.ownValues()], [[], [], []])
+})
+
+t.test('a reading waits for its loop, and fails when the last holder has gone', async (t) => {
+  const { simulation, share, offer } = await start(t)
+  const pieces = offer.read('app/film')
+  await simulation.runUntil(pieces.next())
+  await simulation.run(5_000)
+  share.close()
+  await simulation.run(1_000)
+  let count = 1
+  const finish = async () => {
+    for await (const _ of pieces) count++
+  }
+  await t.rejects(simulation.runUntil(finish()), { name: 'OfferEndedError' })
+  t.equal(count, 8)
+})
+
+t.test('a signal ends a reading', async (t) => {
+  const { simulation, offer, read } = await start(t)
+  const ending = new AbortController()
+  const pieces = offer.read('app/film', { signal: ending.signal })
+  await simulation.runUntil(pieces.next())
+  ending.abort(new Error('enough'))
+  await t.rejects(read(pieces), { message: 'enough' })
+})
+
+t.test('a publisher lists and reads its own offer, but cannot fetch it', async (t) => {
+  const { ada, read } = await start(t)
+  const [own] = listOffers(ada)
+  t.ok(FILM.equals(await read(own.read('app/film'))))
+  await t.rejects(own.fetch({ to: '/in' }), { name: 'UsageError', message: /publishes app itself/ })
+})
+
+t.test('an offer knows which peers have it, and which have failed', async (t) => {
+  const { simulation, nodes, offer } = await start(t, 'carol', 'dan')
+  offers(nodes[2], 'G', (found) => found.fetch({ to: '/in' }))
+  offers(nodes[3], 'G', (found) => found.fetch({ to: '/in', bytesMax: 1 }).catch(() => {}))
+  await simulation.runUntil(() => offer.fleet[0]?.state === 'done' && offer.fleet[1]?.failure)
+  t.match(offer.fleet, [
+    { peer: { name: 'carol' }, progress: 1 },
+    { peer: { name: 'dan' }, state: 'failed', failure: { reason: /limit/ } },
+  ])
+})

@@ -1,0 +1,101 @@
+/** Downloads over HTTP, from offers whose pieces the test controls. */
+
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import t from 'tap'
+import { lendClock } from '../../src/base/node-clock.ts'
+import { systemHost } from '../../src/system/index.ts'
+import { Downloads } from '../../web/server/downloads.ts'
+
+/** @param contents a text, or a generator of pieces for a file of 1 GB. */
+async function start(t, contents) {
+  const clock = lendClock(systemHost.clock, () => {})
+  const downloads = new Downloads(clock)
+  const answers = []
+  const server = createServer((request, response) => {
+    const answer = downloads.answer(request.url.slice(1), request, response)
+    answers.push(answer.catch(({ status }) => response.writeHead(status).end()))
+  }).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  t.teardown(() => server.close().closeAllConnections())
+  const files = Object.entries(contents).map(([name, content]) => {
+    return { name, bytes: typeof content === 'string' ? content.length : 1e9, mode: 0o755 }
+  })
+  const read = (name, { signal }) =>
+    typeof contents[name] === 'string' ? [Buffer.from(contents[name])] : contents[name](signal)
+  const offer = { name: 'app', files: files.length, bytes: 0, read }
+  const link = (file) =>
+    `http://127.0.0.1:${server.address().port}/${downloads.allow({ offer, files }, file)}`
+  return { clock, downloads, answers, link }
+}
+
+t.test('a page in an offer is an attachment with a harmless name', async (t) => {
+  const name = 'site/..\\"<b>\r\nü\u202e\'.html'
+  const { link } = await start(t, { [name]: '<script></script>' })
+  const response = await fetch(link(name))
+  t.match(Object.fromEntries(response.headers), {
+    'content-disposition': `attachment; filename="..___b______.html"; filename*=UTF-8''.._%22%3Cb%3E__%C3%BC_%27.html`,
+    'content-type': 'application/octet-stream',
+    'content-security-policy': /sandbox/,
+    'x-accel-buffering': 'no',
+  })
+  t.equal(await response.text(), '<script></script>')
+  t.throws(() => link('other'), /no such file/)
+})
+
+t.test('a transfer that breaks is a failure for the browser, also in an archive', async (t) => {
+  const { link } = await start(t, {
+    async *film() {
+      yield Buffer.alloc(100_000)
+      throw new Error('the holder has gone')
+    },
+  })
+  for (const url of [link('film'), link()]) {
+    await t.rejects(fetch(url).then((response) => response.arrayBuffer()))
+  }
+})
+
+t.test('six downloads run at a time, wait for their browsers, and end with them', async (t) => {
+  const counts = { pieces: 0, ended: 0 }
+  const piece = Buffer.alloc(1_000_000)
+  const { answers, link } = await start(t, {
+    async *film() {
+      try {
+        for (let count = 0; count < 1_000; count++, counts.pieces++) yield piece
+      } finally {
+        counts.ended++
+      }
+    },
+  })
+  const url = link('film')
+  const responses = await Promise.all(Array.from({ length: 6 }, () => fetch(url)))
+  t.equal((await fetch(url)).status, 503)
+  t.throws(() => link('film'), /6 downloads are running/)
+  await Promise.all(responses.map(({ body }) => body.cancel()))
+  await Promise.all(answers)
+  t.equal(counts.ended, 6)
+  t.ok(counts.pieces < 600, `${counts.pieces} of 6,000 pieces were read`)
+  t.equal((await fetch(link('film'), { method: 'HEAD' })).status, 200)
+})
+
+t.test('a ticket is valid for a minute', async (t) => {
+  const { clock, downloads, link } = await start(t, { a: 'one' })
+  const url = link('a')
+  t.equal(await (await fetch(url)).text(), 'one')
+  downloads.handleBeat(clock.now() + 60_000)
+  t.equal((await fetch(url)).status, 404)
+})
+
+t.test('the directory of an archive leads to each file, and has its checksum', async (t) => {
+  const { link } = await start(t, { 'app/empty': '', 'app/..\\ü': '123456789' })
+  const zip = Buffer.from(await (await fetch(link())).arrayBuffer())
+  const end = zip.subarray(-22)
+  t.same([end.toString('latin1', 0, 4), end.readUInt16LE(10)], ['PK\x05\x06', 2])
+  const entry = zip.subarray(end.readUInt32LE(16) + 46 + 'app/empty'.length, -22)
+  // This is the check value of CRC-32.
+  t.same(
+    [entry.readUInt32LE(16), entry.readUInt16LE(40), entry.toString('utf8', 46)],
+    [0xcbf43926, 0o100755, 'app/.._ü'],
+  )
+  t.match(zip.toString('utf8', entry.readUInt32LE(42) + 30), /^app\/\.\._ü123456789PK/)
+})
