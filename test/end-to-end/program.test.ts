@@ -1,0 +1,39 @@
+/** startLyre() in a process of its own. */
+
+import { spawn } from 'node:child_process'
+import { join } from 'node:path'
+import t from 'tap'
+import { createNetworkKey, saveNetworkKey } from '../../src/index.ts'
+import { Command } from '../support/command.ts'
+import { freePort } from '../support/nodes.ts'
+import { NEEDS_SIGNALS } from '../support/platform.ts'
+
+const PROGRAM = `
+  import { startLyre } from 'lyre'
+  const lyre = await startLyre({ name: 'option', interface: '127.0.0.1' })
+  const warn = (text) => lyre.emit('warning', { type: 'warning', code: 'outsider', text, causes: [] })
+  warn('unheard\\x1b[2J')
+  lyre.on('warning', () => {})
+  warn('heard')
+  lyre.on('stop', () => console.log('stopped'))
+  setInterval(() => {}, 1_000)
+  console.log(lyre.name, JSON.stringify(lyre.diagnostics().security))
+`
+
+t.test(
+  'a program has the key of its user, warns, and ends at a signal',
+  NEEDS_SIGNALS,
+  async (t) => {
+    const [XDG_CONFIG_HOME, key] = [t.testdir(), await createNetworkKey()]
+    saveNetworkKey(join(XDG_CONFIG_HOME, 'lyre', 'network.key'), key)
+    const env = { XDG_CONFIG_HOME, LYRE_NAME: 'bed', LYRE_PORT: String(await freePort()) }
+    const args = ['--input-type=module', '--eval', PROGRAM]
+    const program = new Command(spawn(process.execPath, args, { env }))
+    t.teardown(() => program.process.kill('SIGKILL'))
+    t.match(await program.next('bed '), key.publicKey)
+    program.process.kill('SIGTERM')
+    await program.next('stopped')
+    t.equal(await program.exited, 0, 'although its interval still runs')
+    t.equal(program.errors, 'bed: unheard [2J\n')
+  },
+)
