@@ -52,3 +52,12 @@ t.test('the thermostat of getting-started.md follows its thermometer', async (t)
   await prints(thermostat, 'the heater is resting')
   t.equal(thermostat.errors, '')
 })
+
+t.test('the pump of the README waters for its sensor, and for a caller', async (t) => {
+  const { program, command } = await follow(t, 'README.md')
+  const [sensor, pump] = [program('sensor.mjs'), program('pump.mjs')]
+  await prints(pump, 'watering')
+  sensor.kill('SIGINT')
+  t.equal(await sensor.exited, 0)
+  t.equal(await command('call').exited, 0)
+})

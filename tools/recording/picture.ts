@@ -1,0 +1,72 @@
+/**
+ * Takes the picture of the README: `npm run picture` writes docs/page.png. It runs the greenhouse for a minute, and opens its real
+ * page in Chromium. Arguments go to the greenhouse. `LYRE_CHROMIUM` names a browser other than Debian's.
+ */
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { homedir, hostname, tmpdir } from 'node:os'
+import { createInterface } from 'node:readline'
+import type { Readable } from 'node:stream'
+import { fileURLToPath } from 'node:url'
+import { chromium, type Page } from 'playwright-core'
+
+const DEMO = fileURLToPath(new URL('../../examples/greenhouse/demo.mjs', import.meta.url))
+const FILE = fileURLToPath(new URL('../../docs/page.png', import.meta.url))
+const VIEWPORT = { width: 1_200, height: 640 }
+const KEYS = ['moisture', 'watering']
+/** The time that the plots show. */
+const SPAN = { label: '1 minute', ms: 60_000 }
+
+async function readUrl(output: Readable): Promise<string> {
+  for await (const line of createInterface({ input: output })) {
+    const [url] = /http:\S+/.exec(line) ?? []
+    if (url !== undefined) return url
+  }
+  throw new Error('the greenhouse ended before it named its page')
+}
+
+async function showPlots(page: Page): Promise<void> {
+  await page.getByRole('button', { name: 'Values' }).click()
+  for (const key of KEYS) {
+    const button = page.getByRole('button', { name: `Plot ${key}` }).first()
+    if ((await button.getAttribute('aria-pressed')) !== 'true') await button.click()
+  }
+  await page.getByLabel('Time that the plots show').selectOption({ label: SPAN.label })
+  // A click on the background takes the focus and the pointer away.
+  await page.mouse.click(0, 0)
+  await page.waitForTimeout(SPAN.ms)
+}
+
+/** @throws Error if the page shows the name or a folder of this machine. */
+async function checkAnonymous(page: Page): Promise<void> {
+  const text = await page.locator('body').innerText()
+  const found = [homedir(), tmpdir()].find((path) => text.includes(path))
+  const isNamed = text.split(/[^\w.-]/).includes(hostname())
+  if (found !== undefined || isNamed) throw new Error(`the page shows ${found ?? hostname()}`)
+}
+
+const { LYRE_CHROMIUM = '/usr/bin/chromium' } = process.env
+const browser = await chromium.launch({
+  executablePath: LYRE_CHROMIUM,
+  args: ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1', '--no-proxy-server'],
+})
+const demo = spawn(process.execPath, [DEMO, ...process.argv.slice(2)], {
+  stdio: ['pipe', 'pipe', 'inherit'],
+})
+const exited = once(demo, 'exit')
+try {
+  const url = await readUrl(demo.stdout)
+  demo.stdout.resume()
+  const page = await browser.newPage({ viewport: VIEWPORT, locale: 'en-GB', timezoneId: 'UTC' })
+  await page.goto(url)
+  await showPlots(page)
+  await checkAnonymous(page)
+  const png = await page.screenshot()
+  writeFileSync(FILE, png)
+  console.log(`docs/page.png: ${png.length} bytes`)
+} finally {
+  demo.kill()
+  await Promise.all([exited, browser.close()])
+}
