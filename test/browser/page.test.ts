@@ -2,25 +2,15 @@
 
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
-import axe from 'axe-core'
 import t from 'tap'
 import { text } from '../../src/index.ts'
 import { serve, service } from '../../src/services/calls/index.ts'
+import { barriersOf } from '../support/barriers.ts'
 import { openBrowser, openSite, shows, type } from '../support/browser.ts'
 import { run, startCommand } from '../support/command.ts'
 import { createNode } from '../support/nodes.ts'
 
 const PHONE = { width: 320, height: 640 }
-
-async function barriersOf(page) {
-  await page.evaluate(axe.source)
-  const { violations } = await page.evaluate('axe.run({ preload: false })')
-  const isTooWide = await page.evaluate('document.documentElement.scrollWidth > innerWidth')
-  return [
-    ...violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}`),
-    ...(isTooWide ? ['too wide'] : []),
-  ]
-}
 
 t.test('a node appears, stops answering, recovers and vanishes', async (t) => {
   const { server, flags, open } = await openSite(t)
