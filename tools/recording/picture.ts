@@ -14,7 +14,7 @@ import { chromium, type Page } from 'playwright-core'
 
 const DEMO = fileURLToPath(new URL('../../examples/greenhouse/demo.mjs', import.meta.url))
 const FILE = fileURLToPath(new URL('../../docs/page.png', import.meta.url))
-const VIEWPORT = { width: 1_200, height: 640 }
+const VIEWPORT = { width: 1_200, height: 780 }
 const KEYS = ['moisture', 'watering']
 /** The time that the plots show. */
 const SPAN = { label: '1 minute', ms: 60_000 }
@@ -50,7 +50,11 @@ async function checkAnonymous(page: Page): Promise<void> {
 const { LYRE_CHROMIUM = '/usr/bin/chromium' } = process.env
 const browser = await chromium.launch({
   executablePath: LYRE_CHROMIUM,
-  args: ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1', '--no-proxy-server'],
+  args: [
+    '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
+    '--no-proxy-server',
+    '--disable-lcd-text',
+  ],
 })
 const demo = spawn(process.execPath, [DEMO, ...process.argv.slice(2)], {
   stdio: ['pipe', 'pipe', 'inherit'],
