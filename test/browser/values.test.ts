@@ -29,7 +29,7 @@ t.test('a keyboard goes through a long table and plots a key, and a dead node st
   await shows(page, 'Values', '202 values')
   t.ok((await page.getByRole('row').count()) < 60, 'only rows in sight are in the document')
   t.same(scripts, [], 'the plots are not loaded yet')
-  await page.getByRole('button', { name: 'Age' }).focus()
+  await page.getByRole('button', { name: 'Age', exact: true }).focus()
   for (const key of ['Tab', 'Tab', 'End']) await page.keyboard.press(key)
   await page.locator('[aria-rowindex="203"] :focus').waitFor()
   await page.keyboard.press('Enter')

@@ -124,6 +124,13 @@ export class Viewer {
     return run && this.isPlaying ? { at: run.at + this.speed * passedMs } : this.#place
   }
 
+  /** The node that has taken the place of a dead one. */
+  #heirOf(node: string | undefined, { nodes }: Scene): string | undefined {
+    const former = this.scene?.nodes.find(({ id }) => id === node)
+    if (former === undefined || nodes.some(({ id }) => id === node)) return undefined
+    return nodes.findLast(({ name, kind }) => name === former.name && kind === former.kind)?.id
+  }
+
   #show(scene: PageScene, query: SceneQuery, place: RunPlace): void {
     const { run, timeline, table, lines } = scene
     if (query.table && table) this.table.take(table, scene.nodes)
@@ -132,6 +139,7 @@ export class Viewer {
     if (run && this.scene === undefined) this.withMessages = false
     if (run?.result && run.at >= timeline.toAt && this.#wanted.length === 0) this.isPlaying = false
     this.#place = place.move ? { step: run?.step } : place
+    this.node = this.#heirOf(this.node, scene) ?? this.node
     const offsetMs = Date.now() - scene.now
     // Replies differ in their delay, which must not make the times on the page flicker.
     if (Math.abs(offsetMs - this.clockOffsetMs) > 1_000) this.clockOffsetMs = offsetMs

@@ -33,6 +33,7 @@ const SIGNS = { here: '', evasive: '?', silent: '!', asleep: 'z', crashed: '×',
 export class Painter {
   readonly #context: CanvasRenderingContext2D
   readonly #style: CSSStyleDeclaration
+  readonly #colours = new Map<string, string>()
   readonly #width: number
   readonly #family: string
   /** The places that a name must not cover. */
@@ -171,7 +172,8 @@ export class Painter {
   }
 
   #use({ colour, alpha = 1, width = 1, dash = [] }: Stroke): CanvasRenderingContext2D {
-    const value = this.#style.getPropertyValue(`--${colour}`)
+    const value = this.#colours.get(colour) ?? this.#style.getPropertyValue(`--${colour}`)
+    this.#colours.set(colour, value)
     const context = Object.assign(this.#context, {
       fillStyle: value,
       strokeStyle: value,
