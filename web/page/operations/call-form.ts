@@ -1,8 +1,9 @@
 // What a person has chosen and typed for the next call.
 
-import type { ServiceNode, ServiceRow } from '../../shared/operations.ts'
+import type { Invocation, ServiceNode, ServiceRow } from '../../shared/operations.ts'
 import { inOrder } from '../words.ts'
 
+export type CallRequest = Omit<Invocation, 'id' | 'isConfirmed'>
 export type ChosenNode = Pick<ServiceNode, 'uuid' | 'name'>
 
 /** A choice stays when its node leaves. Otherwise a call could reach another device than the person has seen. */
@@ -27,9 +28,11 @@ export class CallForm {
     this.args = ['']
   }
 
-  /** The arguments, without the empty fields at the end. */
-  get words(): string[] {
-    return this.args.slice(0, this.args.findLastIndex((word) => word !== '') + 1)
+  /** Empty fields at the end are no arguments. */
+  get request(): CallRequest {
+    const { service = '', method = '', node } = this
+    const args = this.args.slice(0, this.args.findLastIndex((word) => word !== '') + 1)
+    return { service, method, node: node?.uuid, args }
   }
 
   /**

@@ -4,13 +4,12 @@ import { NetworkError } from '../../../src/errors.ts'
 import { CallError } from '../../../src/services/calls/errors.ts'
 import type { CallNews, Invocation, ShownValue } from '../../shared/operations.ts'
 import type { Viewer } from '../viewer.ts'
+import type { CallRequest } from './call-form.ts'
 
 const ENDED_MAX = 5
 const VALUES_MAX = 50
 /** The same call within this time is a double tap. */
 const DOUBLE_TAP_MS = 700
-
-export type CallRequest = Omit<Invocation, 'id' | 'isConfirmed'>
 
 export interface LoggedCall {
   readonly id: number

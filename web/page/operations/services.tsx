@@ -5,7 +5,7 @@ import type { ServiceNode, ServiceRow } from '../../shared/operations.ts'
 import { IconButton, type PaneProps } from '../parts.tsx'
 import { clockTime, counted, inOrder, label, plain } from '../words.ts'
 import type { ChosenNode } from './call-form.ts'
-import { type CallRequest, isOpen, type LoggedCall } from './call-log.ts'
+import { isOpen, type LoggedCall } from './call-log.ts'
 import { type Operator, operatorOf } from './operator.ts'
 import { Name, Names, Rows, Tag } from './rows.tsx'
 
@@ -45,18 +45,20 @@ export function Caller({ viewer, rows }: ServicesProps): VNode {
   const operator = operatorOf(viewer)
   const { form, log } = operator
   const { nodes, targets } = form.settle(rows)
-  const { service = '', node, method = '' } = form
+  const { node, request } = form
+  const { service, method } = request
   const methods = methodsOf(targets)
-  const request: CallRequest = { service, method, node: node?.uuid, args: form.words }
   const doubts = log.doubtsAbout(request)
-  const isReady = viewer.isConnected && targets.length > 0 && method !== ''
+  const isReady = (): boolean =>
+    viewer.isConnected && form.settle(rows).targets.length > 0 && form.request.method !== ''
   const change = (act: (value: string) => unknown) => (value: string) => {
     act(value)
     operator.update()
   }
   const submit = (event: Event): void => {
     event.preventDefault()
-    if (isReady) void log.call(request, node?.name)
+    // Keys can come faster than the page is drawn.
+    if (isReady()) void log.call(form.request, form.node?.name)
   }
   return (
     <>
@@ -114,7 +116,11 @@ export function Caller({ viewer, rows }: ServicesProps): VNode {
           >
             Add a field
           </button>
-          <button type="submit" class="primary" aria-disabled={!isReady || log.isBusyWith(request)}>
+          <button
+            type="submit"
+            class="primary"
+            aria-disabled={!isReady() || log.isBusyWith(request)}
+          >
             {doubts.length > 0 ? 'Call anyway' : 'Call'}
           </button>
         </div>
