@@ -4,10 +4,12 @@
 import { crc32 } from 'node:zlib'
 import type { FileEntry, Offer } from '../../src/services/files/index.ts'
 
-/** Each file takes at least one round trip to a holder. */
+/** The time to find a file in its offer grows with their number. */
 const FILES_MAX = 10_000
 /** An archive has less than 4 GiB. This leaves room for the longest names. */
 const BYTES_MAX = 4_000_000_000
+/** Each file takes a round trip to a holder, so small ones are read ahead. */
+const AHEAD = { filesMax: 32, fileBytesMax: 131_072 }
 const [HEADER_BYTES, DESCRIPTOR_BYTES, ENTRY_BYTES, END_BYTES] = [30, 16, 46, 22]
 /** The checksum follows the content, and the name is UTF-8. */
 const FLAGS = 0x0808
@@ -36,7 +38,15 @@ export async function* archiveOf(
 ): AsyncGenerator<Uint8Array> {
   const directory: Uint8Array[] = []
   let offset = 0
-  for (const file of files) {
+  const early = new Map<FileEntry, Promise<Uint8Array[]>>()
+  for (const [index, file] of files.entries()) {
+    for (const next of files.slice(index, index + AHEAD.filesMax)) {
+      if (next.bytes > AHEAD.fileBytesMax || early.has(next)) continue
+      const pieces = collect(read(next.name))
+      // The archive fails when it reaches this file.
+      pieces.catch(() => {})
+      early.set(next, pieces)
+    }
     const name = nameOf(file)
     const kind: Slot[] = [
       [VERSION, 2],
@@ -54,10 +64,11 @@ export async function* archiveOf(
     ]
     yield record([[0x04034b50, 4], ...kind, [0, 4], ...sizes, ...lengths], name)
     let sum = 0
-    for await (const bytes of read(file.name)) {
+    for await (const bytes of (await early.get(file)) ?? read(file.name)) {
       sum = crc32(bytes, sum)
       yield bytes
     }
+    early.delete(file)
     const content: Slot[] = [[sum, 4], ...sizes]
     yield record([[0x08074b50, 4], ...content])
     const mode = (REGULAR_FILE | (file.mode ?? 0o644)) * 0x10000
@@ -77,6 +88,12 @@ export async function* archiveOf(
   yield entries
   const count: Slot = [files.length, 2]
   yield record([[0x06054b50, 4], [0, 4], count, count, [entries.length, 4], [offset, 4], [0, 2]])
+}
+
+async function collect(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
+  const all: Uint8Array[] = []
+  for await (const piece of pieces) all.push(piece)
+  return all
 }
 
 /** Windows would take a backslash for the end of a folder, and a colon for that of a drive. */

@@ -13,7 +13,7 @@ import { Refusal } from './refusal.ts'
 /** A ticket works more than once, because some browsers hand the link to a download manager. */
 const TICKET_MS = 60_000
 const TICKETS_MAX = 64
-/** Each download holds up to 12 MiB. */
+/** Each download holds about 12 MiB. */
 const RUNNING_MAX = 6
 /** A download fails if the holders or the browser let it wait this long for one piece. */
 const STALL_MS = 120_000
