@@ -15,7 +15,7 @@ const ALLOWED = [
   /^(docs\/guide|protocol\/[a-z]+)\/[a-z0-9-]+\.md$/,
   /^cli\/verbs\/chat\/earlier\.md$/,
   /^docs\/monitoring\/[a-z]+\.(json|yml)$/,
-  /^examples\/[a-z-]+\.(ts|scenario\.ts|service|html)$/,
+  /^examples\/[a-z-]+\.(ts|html)$/,
   /^examples\/greenhouse\/[a-z@.-]+\.(mjs|service|sh)$/,
   /^(cli|protocol|sim|src|web\/(client|server|shared))\/([a-z]+\/){0,3}[a-z-]+(\.d)?\.ts$/,
   /^dist\/(chunks|src|protocol|sim|web)\/([a-z]+\/){0,3}[a-z\d-]+\.(m?js|d\.m?ts)(\.map)?$/,
@@ -69,7 +69,7 @@ t.test('each source of a map is in the package or in the map', async (t) => {
 })
 
 t.test('inlined packages have their licences', async (t) => {
-  for (const name of ['uuid', 'tweetnacl', 'uqr', 'ignore'])
+  for (const name of ['uuid', 'tweetnacl', 'uqr', 'ignore', 'mrmime', 'range-parser'])
     t.match(read('dist/licences.txt'), `${name}\n`)
 })
 
