@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# The page and /lyre.js in Chromium. zbarimg reads the QR code.
+# The page and /lyre.js in Chromium, Firefox and WebKit. zbarimg reads the QR code. nginx is the proxy, and openssl makes its certificates.
 
-debian chromium fonts-dejavu-core zbar-tools
-tests no-skips 600 "${tap[@]}" --jobs=1 test/browser/*.test.ts
+debian chromium firefox-esr webkit2gtk-driver xvfb fonts-dejavu-core zbar-tools nginx-light openssl
+tests no-skips 900 "${tap[@]}" --jobs=1 test/browser/*.test.ts
