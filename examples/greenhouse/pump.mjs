@@ -21,7 +21,7 @@ export default function pump(lyre, { switchPump }) {
     async water(term) {
       // Controllers send their term, and a deposed one is refused. People call without a term.
       if (term !== undefined) await fence(lyre, 'gardener', term)
-      if (!callContext().signal.aborted) turn(true)
+      if (!callContext().signal.aborted) turn(true) // unless the call has ended meanwhile
     },
   })
 }

@@ -26,7 +26,7 @@ async function createPlant() {
   return { simulation, pump, elect, pass }
 }
 
-t.test('a lower term is refused, also after a power cut (leaders.md 8.1)', async (t) => {
+t.test('a lower term is refused, also after a power cut', async (t) => {
   const { simulation, pump, elect, pass } = await createPlant()
   const first = await elect()
   await pass(first)
@@ -41,7 +41,7 @@ t.test('a lower term is refused, also after a power cut (leaders.md 8.1)', async
   await t.resolves(pass(second, again))
 })
 
-t.test('a term in which no node leads locks out no leader (leaders.md 8.2)', async (t) => {
+t.test('a term in which no node leads locks out no leader', async (t) => {
   const { elect, pass } = await createPlant()
   const term = await elect()
   await t.rejects(pass(999), { code: 'ERR_LYRE_TERM', message: 'no node leads role in term 999' })
