@@ -1,16 +1,51 @@
-/** Reads the tutorial and the units of examples/greenhouse/. */
+/** The watering of examples/greenhouse/ without faults, its tutorial and its units. */
 
 import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { Simulation } from 'lyre/sim'
 import t from 'tap'
+import controller from '../../examples/greenhouse/controller.mjs'
+import { connectHardware } from '../../examples/greenhouse/hardware.mjs'
+import pump from '../../examples/greenhouse/pump.mjs'
+import sensor from '../../examples/greenhouse/sensor.mjs'
+import voter from '../../examples/greenhouse/voter.mjs'
 
 const FOLDER = fileURLToPath(new URL('../../examples/greenhouse', import.meta.url))
 
 function read(name: string): string {
   return readFileSync(join(FOLDER, name), 'utf8')
 }
+
+t.test('the soil dries and is watered within a minute, also if a sensor is stuck', async (t) => {
+  const printed = t.capture(console, 'log')
+  const simulation = new Simulation({ seed: 1 })
+  const start = (name, program, hardware = connectHardware) => {
+    const lyre = simulation.createLyre({ name, state: 'state', want: [] })
+    void lyre.start().then(() => program(lyre, hardware(lyre)))
+    return lyre
+  }
+  start('sensor-1', sensor)
+  start('sensor-2', sensor)
+  start('sensor-3', sensor, () => ({ readMoisture: async () => 0 }))
+  start('pump', pump)
+  start('voter', voter)
+  const readings = []
+  start('controller-1', controller).on('value', ({ peer, key, value }) => {
+    if (key === 'moisture' && peer.name !== 'sensor-3') readings.push(value)
+  })
+  await simulation.run(50_000)
+  t.same(printed.args().flat().slice(0, 4), [
+    'the pump is off',
+    'controller-1 leads in term 1',
+    'the pump is on',
+    'the pump is off',
+  ])
+  t.ok(Math.min(...readings) > 30 && Math.min(...readings) < 35)
+  t.ok(Math.max(...readings) > 60 && Math.max(...readings) < 80)
+  await simulation.stop()
+})
 
 t.test('the tutorial shows each program whole, and no other code than the example', async (t) => {
   const page = read('../../docs/guide/greenhouse.md')
