@@ -54,5 +54,11 @@ t.test('a page that takes no peers offers no chat', async (t) => {
   t.equal(await page.getByRole('textbox').count(), 0)
   await page.setViewportSize({ width: 390, height: 780 })
   await shows(page, 'Map', 'All groups')
-  t.same(await page.locator('nav button').allTextContents(), ['Map', 'Nodes', 'Events'])
+  t.same(await page.locator('nav button:visible').allTextContents(), [
+    'Map',
+    'Values',
+    'Operate',
+    'Nodes',
+    'Events',
+  ])
 })

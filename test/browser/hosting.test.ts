@@ -128,6 +128,20 @@ t.test('error pages and login pages of a proxy only interrupt a tab', async (t) 
   t.equal(await name, 'eve')
 })
 
+t.test('a closed tab exits if only its beacon or only its fetch arrives', async (t) => {
+  const server = await serveWeb(host.lyre, { port: 0, app })
+  for (const lost of ['navigator.sendBeacon', 'window.fetch']) {
+    const page = await open(`${server.url}app/empty.html`)
+    await page.evaluate(
+      `import('/lyre.js').then(({ join }) => join({ name: '${lost}' })).then(() => {})`,
+    )
+    await ada.next('enter', lost)
+    await page.evaluate(`void (${lost} = async () => {})`)
+    await page.close({ runBeforeUnload: true })
+    t.match(await ada.next('exit', lost), { cause: 'goodbye' }, lost)
+  }
+})
+
 t.test('a new link works in an open tab, and other fragments load nothing', async (t) => {
   const first = await serveWeb(host.lyre, { port: 0, app, token: 'a'.repeat(16) })
   const page = await visit(t, first.joinUrl)

@@ -107,14 +107,17 @@ export class Connection {
     await this.#fetch(this.#nextBatch(true), true).catch(() => {})
   }
 
-  /** Firefox often drops the fetch() of a tab that closes, also with `keepalive`. */
+  /** Firefox often drops the fetch() of a tab that closes, and WebKit sends a beacon without the password of a proxy. */
   #sayGoodbye(): void {
     this.#stopListening()
-    const body = this.#bodyOf(this.#nextBatch(true), { isLast: true, token: this.#token })
+    const batch = this.#nextBatch(true)
+    const body = this.#bodyOf(batch, { isLast: true, token: this.#token })
     navigator.sendBeacon(
       new URL(`.${GOODBYE_PATH}`, ROOT),
       new Blob([body], { type: 'application/json' }),
     )
+    // The server refuses the later one, except from a new tab, whose commands it would run twice.
+    if (!this.#session.isNew) this.#fetch(batch, true).catch(() => {})
   }
 
   #stopListening(): void {
