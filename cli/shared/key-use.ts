@@ -25,5 +25,11 @@ export function sealingCall(key: string, { variables }: Surroundings): string {
 
 /** The same with its explanation, in two lines. */
 export function sealingAdvice(key: string, surroundings: Surroundings): string {
-  return `Your own programs stay open until you give them the key:\n  ${sealingCall(key, surroundings)}`
+  const { variables } = surroundings
+  const { LYRE_KEY_FILE } = variables
+  const advice =
+    key === (LYRE_KEY_FILE || userKeyFile(variables))
+      ? 'Programs with startLyre() use this key, too. Others stay open until you give it to them'
+      : 'Your own programs stay open until you give them the key'
+  return `${advice}:\n  ${sealingCall(key, surroundings)}`
 }

@@ -96,7 +96,7 @@ function ofKey({ sealing }: Examined): Diagnosis[] {
       code: 'network-sealed',
       severity: 'note',
       seen: 'this command uses the key of a sealed network',
-      why: 'your own programs stay open until you give them the key',
+      why: 'programs with createLyre() stay open until you give them the key',
       remedy: sealing,
     },
   ]
