@@ -107,7 +107,7 @@ export class Graph {
     this.#drawSides(painter)
     this.#drawLines(painter)
     for (const { event, begunAt } of moving)
-      this.#drawPulse(painter, event, (now - begunAt) / PULSE_MS)
+      this.#drawPulse(painter, event, Math.max(0, now - begunAt) / PULSE_MS)
     this.#drawSpots(painter)
     const quotes = new Map(
       quoted
