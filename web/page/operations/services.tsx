@@ -1,13 +1,13 @@
-// The form for a call, and the latest calls with their results.
+// The services of the network, and the form for a call.
 
 import type { VNode } from 'preact'
 import type { ServiceNode, ServiceRow } from '../../shared/operations.ts'
 import { IconButton, type PaneProps } from '../parts.tsx'
-import { clockTime, counted, inOrder, label, plain } from '../words.ts'
+import { inOrder, label } from '../words.ts'
+import { Call } from './call.tsx'
 import type { ChosenNode } from './call-form.ts'
-import { isOpen, type LoggedCall } from './call-log.ts'
 import { type Operator, operatorOf } from './operator.ts'
-import { Name, Names, Rows, Tag } from './rows.tsx'
+import { Name, Names, Rows } from './rows.tsx'
 
 const ARGUMENTS_MAX = 16
 /** Without these, phones capitalize `true`, and curl quotes. */
@@ -101,21 +101,7 @@ export function Caller({ viewer, rows }: ServicesProps): VNode {
         </div>
         <Arguments operator={operator} />
         <div class="spread">
-          <button
-            type="button"
-            disabled={form.args.length >= ARGUMENTS_MAX}
-            onClick={({ currentTarget }) => {
-              form.args = [...form.args, '']
-              operator.update()
-              requestAnimationFrame(() =>
-                currentTarget.form
-                  ?.querySelector<HTMLElement>('.arguments li:last-child input')
-                  ?.focus(),
-              )
-            }}
-          >
-            Add a field
-          </button>
+          <AddField operator={operator} />
           <button
             type="submit"
             class="primary"
@@ -254,63 +240,18 @@ function Arguments({ operator }: { readonly operator: Operator }): VNode {
   )
 }
 
-function Call(props: {
-  readonly call: LoggedCall
-  readonly isConnected: boolean
-  readonly onCancel: () => void
-}): VNode {
-  const { call, isConnected } = props
-  const { request, nodeName, at, state, values, valueCount, error } = call
-  const kind =
-    state === 'failed' ? 'bad' : state === 'lost' || state === 'cancelled' ? 'warn' : undefined
-  const notes = {
-    waiting: isConnected ? '' : 'The call goes on when the connection is back.',
-    streaming: `${counted(valueCount, 'value')}, the latest first`,
-    ended: `${counted(valueCount, 'value')}, the latest first`,
-    done: valueCount === 0 ? 'The method returned nothing.' : '',
-    failed: '',
-    cancelled: 'The method may have run, wholly or in part.',
-    lost: 'The connection to the server was lost. The method may have run or not.',
+function AddField({ operator }: { readonly operator: Operator }): VNode {
+  const { form } = operator
+  const add = (): void => {
+    form.args = [...form.args, '']
+    operator.update()
+    requestAnimationFrame(() =>
+      document.querySelector<HTMLElement>('.arguments li:last-child input')?.focus(),
+    )
   }
   return (
-    <li class={kind}>
-      <div class="spread">
-        <code>
-          <Name of={`${request.service}.${request.method}`} />(
-          <bdi>{plain(request.args.join(', '), 200)}</bdi>)
-        </code>
-        <span role="status">
-          <Tag kind={state === 'done' ? 'good' : kind}>{state}</Tag>
-        </span>
-      </div>
-      <div class="spread">
-        <small>
-          {nodeName === undefined ? 'Any node' : <Name of={nodeName} />} · {clockTime(at)}
-          {state === 'waiting' && ` · ${Math.max(0, Math.floor((Date.now() - at) / 1_000))} s`}
-        </small>
-        {isOpen(call) && (
-          <button type="button" onClick={props.onCancel}>
-            {state === 'waiting' ? 'Cancel' : 'Stop'}
-          </button>
-        )}
-      </div>
-      {notes[state] !== '' && <p>{notes[state]}</p>}
-      {error !== undefined && (
-        <p role="alert" class="failure">
-          {plain(error, 2_000)}
-        </p>
-      )}
-      {values.length > 0 && (
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: Safari scrolls by keyboard only what has the focus.
-        <div class="result" tabIndex={0}>
-          {values.map(({ text, note }, index) => (
-            <div key={valueCount - index} class="shown">
-              {note !== undefined && <small>{note}</small>}
-              <pre>{plain(text, text.length)}</pre>
-            </div>
-          ))}
-        </div>
-      )}
-    </li>
+    <button type="button" disabled={form.args.length >= ARGUMENTS_MAX} onClick={add}>
+      Add a field
+    </button>
   )
 }

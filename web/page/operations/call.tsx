@@ -1,0 +1,67 @@
+// One call, with its result or its error.
+
+import type { VNode } from 'preact'
+import { clockTime, counted, plain } from '../words.ts'
+import { isOpen, type LoggedCall } from './call-log.ts'
+import { Name, Tag } from './rows.tsx'
+
+export function Call(props: {
+  readonly call: LoggedCall
+  readonly isConnected: boolean
+  readonly onCancel: () => void
+}): VNode {
+  const { call, isConnected } = props
+  const { request, nodeName, at, state, values, valueCount, error } = call
+  const kind =
+    state === 'failed' ? 'bad' : state === 'lost' || state === 'cancelled' ? 'warn' : undefined
+  const notes = {
+    waiting: isConnected ? '' : 'The call goes on when the connection is back.',
+    streaming: `${counted(valueCount, 'value')}, the latest first`,
+    ended: `${counted(valueCount, 'value')}, the latest first`,
+    done: valueCount === 0 ? 'The method returned nothing.' : '',
+    failed: '',
+    cancelled: 'The method may have run, wholly or in part.',
+    lost: 'The connection to the server was lost. The method may have run or not.',
+  }
+  return (
+    <li class={kind}>
+      <div class="spread">
+        <code>
+          <Name of={`${request.service}.${request.method}`} />(
+          <bdi>{plain(request.args.join(', '), 200)}</bdi>)
+        </code>
+        <span role="status">
+          <Tag kind={state === 'done' ? 'good' : kind}>{state}</Tag>
+        </span>
+      </div>
+      <div class="spread">
+        <small>
+          {nodeName === undefined ? 'Any node' : <Name of={nodeName} />} · {clockTime(at)}
+          {state === 'waiting' && ` · ${Math.max(0, Math.floor((Date.now() - at) / 1_000))} s`}
+        </small>
+        {isOpen(call) && (
+          <button type="button" onClick={props.onCancel}>
+            {state === 'waiting' ? 'Cancel' : 'Stop'}
+          </button>
+        )}
+      </div>
+      {notes[state] !== '' && <p>{notes[state]}</p>}
+      {error !== undefined && (
+        <p role="alert" class="failure">
+          {plain(error, 2_000)}
+        </p>
+      )}
+      {values.length > 0 && (
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: Safari scrolls by keyboard only what has the focus.
+        <div class="result" tabIndex={0}>
+          {values.map(({ text, note }, index) => (
+            <div key={valueCount - index} class="shown">
+              {note !== undefined && <small>{note}</small>}
+              <pre>{plain(text, text.length)}</pre>
+            </div>
+          ))}
+        </div>
+      )}
+    </li>
+  )
+}
