@@ -14,6 +14,7 @@ const ALLOWED = [
   /^docs\/(recording\.svg|page\.png)$/,
   /^(docs\/guide|protocol\/[a-z]+)\/[a-z0-9-]+\.md$/,
   /^cli\/verbs\/chat\/earlier\.md$/,
+  /^docs\/guide\/README\.md$/,
   /^docs\/monitoring\/[a-z]+\.(json|yml)$/,
   /^examples\/[a-z-]+\.(ts|html)$/,
   /^examples\/greenhouse\/[a-z@.-]+\.(mjs|service|sh)$/,
