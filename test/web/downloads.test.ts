@@ -5,7 +5,7 @@ import { createServer } from 'node:http'
 import t from 'tap'
 import { lendClock } from '../../src/base/node-clock.ts'
 import { systemHost } from '../../src/system/index.ts'
-import { Downloads } from '../../web/server/downloads.ts'
+import { Downloads } from '../../web/server/operations/downloads.ts'
 
 /** @param contents a text, or a generator of pieces for a file of 1 GB. */
 async function start(t, contents) {

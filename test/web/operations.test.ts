@@ -5,8 +5,8 @@ import { callContext, defineService, serve } from '../../src/services/calls/inde
 import { openFeed } from '../../src/services/feeds/index.ts'
 import { publish } from '../../src/services/files/index.ts'
 import { vote } from '../../src/services/leaders/index.ts'
-import { readArguments, show } from '../../web/server/call-texts.ts'
-import { Tabs } from '../../web/server/tabs.ts'
+import { readArguments, show } from '../../web/server/operations/call-texts.ts'
+import { Tabs } from '../../web/server/tabs/tabs.ts'
 import { startNodes } from '../support/simulation.ts'
 
 /** A tab of the node `host`. Its peer ada serves a pump. */

@@ -3,8 +3,8 @@
 import t from 'tap'
 import { planRun, run, Simulation } from '../../sim/index.ts'
 import { Narrator } from '../../sim/runs/narrator.ts'
-import { LiveView } from '../../web/server/live-view.ts'
-import { Recording } from '../../web/server/recording.ts'
+import { LiveView } from '../../web/server/scenes/live-view.ts'
+import { Recording } from '../../web/server/scenes/recording.ts'
 import { memory } from '../support/memory.ts'
 import { startNodes } from '../support/simulation.ts'
 

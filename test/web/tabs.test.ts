@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { defineService, serve } from '../../src/services/calls/index.ts'
-import { Tabs } from '../../web/server/tabs.ts'
+import { Tabs } from '../../web/server/tabs/tabs.ts'
 import { pack, unpack } from '../../web/shared/data.ts'
 import { startNodes, tell } from '../support/simulation.ts'
 

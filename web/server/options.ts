@@ -2,7 +2,7 @@
 
 import { isIPv6 } from 'node:net'
 import { UsageError } from '../../src/errors.ts'
-import { rootOf } from './addresses.ts'
+import { rootOf } from './http/addresses.ts'
 
 /** Where a page is served, and to whom. */
 export interface ListenOptions {

@@ -1,7 +1,7 @@
 // The types of the fields of a query for a scene.
 
-import { BOOLEAN, COUNT, type Field, field, objectOf, TEXT } from '../../src/pipe/shapes.ts'
-import { LINES_MAX } from '../shared/values.ts'
+import { BOOLEAN, COUNT, type Field, field, objectOf, TEXT } from '../../../src/pipe/shapes.ts'
+import { LINES_MAX } from '../../shared/values.ts'
 
 const TIME = field('a number', Number.isFinite)
 const MOVE = field('1 or -1', (value) => value === 1 || value === -1)

@@ -1,7 +1,7 @@
 // The lines for one tab. Each is kept until the tab confirms it, so that it can be written again to another stream.
 
-import { encodeJson } from '../../src/pipe/json-writer.ts'
-import type { StreamData, TabLine } from '../shared/exchange.ts'
+import { encodeJson } from '../../../src/pipe/json-writer.ts'
+import type { StreamData, TabLine } from '../../shared/exchange.ts'
 
 /** With more bytes on their way, a tab is behind. */
 const UNSEEN_BYTES_MAX = 1_048_576

@@ -1,6 +1,6 @@
 // Keeps the moments of a simulated run, so that the page can go to any of them.
 
-import type { Moment } from '../../src/observation/moments.ts'
+import type { Moment } from '../../../src/observation/moments.ts'
 import {
   BARS,
   concerns,
@@ -11,7 +11,7 @@ import {
   type SceneEvent,
   type SceneQuery,
   type Timeline,
-} from '../shared/scene.ts'
+} from '../../shared/scene.ts'
 import {
   advance,
   detailsOf,

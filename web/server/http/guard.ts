@@ -2,9 +2,9 @@
 
 import { createHash, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
-import { TOKEN_HEADER } from '../shared/exchange.ts'
+import { TOKEN_HEADER } from '../../shared/exchange.ts'
+import { Refusal } from '../refusal.ts'
 import { type Addresses, inUrl } from './addresses.ts'
-import { Refusal } from './refusal.ts'
 
 /** Proxies add these. */
 const PROXY_HEADERS = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host', 'x-real-ip']

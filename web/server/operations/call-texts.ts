@@ -1,10 +1,10 @@
 // Reads the arguments that a person has typed, and writes results for that person.
 
-import { valueToJson } from '../../src/pipe/data.ts'
-import { encodeJson, piecesOf } from '../../src/pipe/json-writer.ts'
-import { parseArguments } from '../../src/pipe/outgoing-calls.ts'
-import { parseData, type TypedData } from '../../src/pipe/typed-data.ts'
-import type { ShownValue } from '../shared/operations.ts'
+import { valueToJson } from '../../../src/pipe/data.ts'
+import { encodeJson, piecesOf } from '../../../src/pipe/json-writer.ts'
+import { parseArguments } from '../../../src/pipe/outgoing-calls.ts'
+import { parseData, type TypedData } from '../../../src/pipe/typed-data.ts'
+import type { ShownValue } from '../../shared/operations.ts'
 
 const SHOWN_LENGTH_MAX = 10_000
 const SHOWN_BYTES_MAX = 64

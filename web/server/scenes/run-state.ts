@@ -5,8 +5,8 @@ import type {
   Moment,
   NodeCondition,
   NodeFacts,
-} from '../../src/observation/moments.ts'
-import type { SceneDetails, SceneLink, SceneNode } from '../shared/scene.ts'
+} from '../../../src/observation/moments.ts'
+import type { SceneDetails, SceneLink, SceneNode } from '../../shared/scene.ts'
 
 /** More lines than these only hide each other. */
 const LINKS_MAX = 500

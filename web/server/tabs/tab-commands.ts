@@ -1,7 +1,7 @@
 // The commands that a tab can give, with the types of their fields.
 
-import { UsageError } from '../../src/index.ts'
-import { NODE_COMMANDS } from '../../src/pipe/commands.ts'
+import { UsageError } from '../../../src/index.ts'
+import { NODE_COMMANDS } from '../../../src/pipe/commands.ts'
 import {
   BOOLEAN,
   COUNT,
@@ -13,10 +13,10 @@ import {
   objectOf,
   type Shape,
   TEXT,
-} from '../../src/pipe/shapes.ts'
-import type { CallStep } from '../shared/call-bridge.ts'
-import { OPERATION_COMMANDS } from './operations.ts'
-import { SCENE_QUERY } from './scene-query.ts'
+} from '../../../src/pipe/shapes.ts'
+import type { CallStep } from '../../shared/call-bridge.ts'
+import { OPERATION_COMMANDS } from '../operations/operations.ts'
+import { SCENE_QUERY } from '../scenes/scene-query.ts'
 
 const METHODS_MAX = 1_024
 const STEPS: Readonly<Record<CallStep['step'], true>> = {

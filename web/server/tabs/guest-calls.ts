@@ -1,8 +1,8 @@
 // Lets the node of a tab call services for it, and serve its services.
 
-import { utf8 } from '../../protocol/base/bytes.ts'
-import { measureJson } from '../../protocol/base/json-size.ts'
-import type { Lyre } from '../../src/index.ts'
+import { utf8 } from '../../../protocol/base/bytes.ts'
+import { measureJson } from '../../../protocol/base/json-size.ts'
+import type { Lyre } from '../../../src/index.ts'
 import {
   type AnyService,
   all,
@@ -17,11 +17,11 @@ import {
   servers,
   service,
   use,
-} from '../../src/services/calls/index.ts'
-import { excessOf } from '../../src/services/calls/json-guard.ts'
-import { type BridgedCall, CallBridge, type CallStep } from '../shared/call-bridge.ts'
-import { errorToData } from '../shared/data.ts'
-import type { TabLine } from '../shared/exchange.ts'
+} from '../../../src/services/calls/index.ts'
+import { excessOf } from '../../../src/services/calls/json-guard.ts'
+import { type BridgedCall, CallBridge, type CallStep } from '../../shared/call-bridge.ts'
+import { errorToData } from '../../shared/data.ts'
+import type { TabLine } from '../../shared/exchange.ts'
 
 type AnyMethods = Record<string, (...args: readonly unknown[]) => unknown>
 

@@ -1,7 +1,7 @@
 // The node of a tab. It is a whole ZRE node in the network of the node that serves the page.
 
 import { setMaxListeners } from 'node:events'
-import { EVENT_TYPES } from '../../src/base/events.ts'
+import { EVENT_TYPES } from '../../../src/base/events.ts'
 import {
   type HeardEvent,
   type Lyre,
@@ -9,14 +9,14 @@ import {
   type LyreOptions,
   NetworkError,
   UsageError,
-} from '../../src/index.ts'
-import { type CommandReply, runCommand } from '../../src/pipe/commands.ts'
-import { bytesToJson } from '../../src/pipe/data.ts'
-import { bytesOfContent, eventToJson } from '../../src/pipe/json.ts'
-import { longText } from '../../src/pipe/json-writer.ts'
-import type { Command } from '../../src/pipe/shapes.ts'
-import type { CallStep } from '../shared/call-bridge.ts'
-import type { TabLine } from '../shared/exchange.ts'
+} from '../../../src/index.ts'
+import { type CommandReply, runCommand } from '../../../src/pipe/commands.ts'
+import { bytesToJson } from '../../../src/pipe/data.ts'
+import { bytesOfContent, eventToJson } from '../../../src/pipe/json.ts'
+import { longText } from '../../../src/pipe/json-writer.ts'
+import type { Command } from '../../../src/pipe/shapes.ts'
+import type { CallStep } from '../../shared/call-bridge.ts'
+import type { TabLine } from '../../shared/exchange.ts'
 import { GuestCalls } from './guest-calls.ts'
 import { SleepingHost } from './sleeping-host.ts'
 

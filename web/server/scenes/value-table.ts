@@ -8,7 +8,7 @@ import {
   type TableChanges,
   type TableCursor,
   type ValueRow,
-} from '../shared/values.ts'
+} from '../../shared/values.ts'
 import { History, type Series, sample } from './history.ts'
 import { type Reading, readingsOf } from './readings.ts'
 

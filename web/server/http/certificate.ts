@@ -4,7 +4,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { createSecureContext } from 'node:tls'
-import { UsageError } from '../../src/errors.ts'
+import { UsageError } from '../../../src/errors.ts'
 
 const CERT = 'cert (--cert)'
 const CERT_KEY = 'certKey (--cert-key)'

@@ -1,14 +1,14 @@
 // Lists the services, offers, roles and feeds of a network for the view Operate.
 
-import { FEED_PREFIX } from '../../protocol/feeds/feeds.ts'
-import { type Lyre, UsageError } from '../../src/index.ts'
-import { methodsOf } from '../../src/services/calls/handlers.ts'
-import { hubOf } from '../../src/services/calls/hub.ts'
-import { servers } from '../../src/services/calls/index.ts'
-import { listFeeds } from '../../src/services/feeds/status.ts'
-import type { FeedStatus } from '../../src/services/feeds/types.ts'
-import { listOffers, type Offer } from '../../src/services/files/index.ts'
-import { listRoles } from '../../src/services/leaders/watch.ts'
+import { FEED_PREFIX } from '../../../protocol/feeds/feeds.ts'
+import { type Lyre, UsageError } from '../../../src/index.ts'
+import { methodsOf } from '../../../src/services/calls/handlers.ts'
+import { hubOf } from '../../../src/services/calls/hub.ts'
+import { servers } from '../../../src/services/calls/index.ts'
+import { listFeeds } from '../../../src/services/feeds/status.ts'
+import type { FeedStatus } from '../../../src/services/feeds/types.ts'
+import { listOffers, type Offer } from '../../../src/services/files/index.ts'
+import { listRoles } from '../../../src/services/leaders/watch.ts'
 import type {
   FeedRow,
   MemberRow,
@@ -17,7 +17,7 @@ import type {
   Overview,
   ServiceNode,
   ServiceRow,
-} from '../shared/operations.ts'
+} from '../../shared/operations.ts'
 import { fitsArchive } from './archive.ts'
 
 /** All tabs get the same overview for this long. */

@@ -1,6 +1,6 @@
 // The commands of the view Operate, and which of them a server allows.
 
-import { type Lyre, UsageError } from '../../src/index.ts'
+import { type Lyre, UsageError } from '../../../src/index.ts'
 import {
   BOOLEAN,
   COUNT,
@@ -11,9 +11,9 @@ import {
   type Shape,
   TEXT,
   TRUE,
-} from '../../src/pipe/shapes.ts'
-import type { Invocation, OfferKey } from '../shared/operations.ts'
-import { Changes } from './changes.ts'
+} from '../../../src/pipe/shapes.ts'
+import type { Invocation, OfferKey } from '../../shared/operations.ts'
+import { Changes } from '../changes.ts'
 import type { Downloads } from './downloads.ts'
 import { OfferedFiles } from './offered-files.ts'
 import { membersOf, Overviews } from './overview.ts'

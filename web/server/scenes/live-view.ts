@@ -1,15 +1,15 @@
 // A real network, as one of its nodes sees it.
 
-import { RecentMap } from '../../protocol/base/recent-map.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import {
   type ExitCause,
   type Lyre,
   type LyreEvent,
   text,
   type ValueEvent,
-} from '../../src/index.ts'
-import { hubOf } from '../../src/services/calls/hub.ts'
-import { servers, watchServers } from '../../src/services/calls/index.ts'
+} from '../../../src/index.ts'
+import { hubOf } from '../../../src/services/calls/hub.ts'
+import { servers, watchServers } from '../../../src/services/calls/index.ts'
 import {
   BARS,
   concerns,
@@ -19,7 +19,7 @@ import {
   type SceneDetails,
   type SceneEvent,
   type SceneQuery,
-} from '../shared/scene.ts'
+} from '../../shared/scene.ts'
 import { cut, isInternal, show } from './readings.ts'
 import { groupsShown, Roster } from './roster.ts'
 import { type ValueNews, ValueTable } from './value-table.ts'

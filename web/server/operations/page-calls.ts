@@ -1,11 +1,11 @@
 // Makes the calls that a person begins in the view Operate.
 
-import { type Lyre, UsageError } from '../../src/index.ts'
-import { isStream, leaveStream } from '../../src/services/calls/handlers.ts'
-import { CallError, defineService, methodOf, use } from '../../src/services/calls/index.ts'
-import type { CallNews, Invocation } from '../shared/operations.ts'
+import { type Lyre, UsageError } from '../../../src/index.ts'
+import { isStream, leaveStream } from '../../../src/services/calls/handlers.ts'
+import { CallError, defineService, methodOf, use } from '../../../src/services/calls/index.ts'
+import type { CallNews, Invocation } from '../../shared/operations.ts'
+import { BROWSER_HEADER } from '../tabs/guest.ts'
 import { readArguments, show } from './call-texts.ts'
-import { BROWSER_HEADER } from './guest.ts'
 
 const TAB_CALLS_MAX = 8
 

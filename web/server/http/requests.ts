@@ -8,15 +8,15 @@ import {
   POST_PATH,
   SERVER_HEADER,
   type TabPost,
-} from '../shared/exchange.ts'
-import { DOWNLOAD_PATH } from '../shared/operations.ts'
+} from '../../shared/exchange.ts'
+import { DOWNLOAD_PATH } from '../../shared/operations.ts'
+import { Refusal } from '../refusal.ts'
+import type { Tabs } from '../tabs/tabs.ts'
 import type { Addresses } from './addresses.ts'
 import { APP_PATH, serveAppFile } from './app-files.ts'
 import { checkDirect, checkHost, checkOrigin, checkToken, tokenOf } from './guard.ts'
 import { builtFile, type Headers } from './pages.ts'
 import { type PostReader, SHORT_POST_BYTES } from './posts.ts'
-import { Refusal } from './refusal.ts'
-import type { Tabs } from './tabs.ts'
 
 /** Only beats are written to a stream that is full. After so many it is closed, and its tabs go on in a new one. */
 const UNREAD_BEATS_MAX = 120

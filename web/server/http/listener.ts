@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import { createServer as createSecureServer } from 'node:https'
 import type { Socket } from 'node:net'
-import { NetworkError } from '../../src/errors.ts'
+import { NetworkError } from '../../../src/errors.ts'
 import type { Certificate } from './certificate.ts'
 
 const PORT = 5680

@@ -1,10 +1,10 @@
 // Reads the posts of tabs, and checks them before anything is parsed or run.
 
 import type { IncomingMessage } from 'node:http'
-import { JSON_BYTES_MAX, jsonExcess, measureJson } from '../../protocol/base/json-size.ts'
-import { GrowingBytes } from '../../src/pipe/growing-bytes.ts'
-import { POST_BYTES_MAX, type TabPost } from '../shared/exchange.ts'
-import { Refusal } from './refusal.ts'
+import { JSON_BYTES_MAX, jsonExcess, measureJson } from '../../../protocol/base/json-size.ts'
+import { GrowingBytes } from '../../../src/pipe/growing-bytes.ts'
+import { POST_BYTES_MAX, type TabPost } from '../../shared/exchange.ts'
+import { Refusal } from '../refusal.ts'
 
 /** If all unfinished posts together have more, long ones are refused for now. */
 const UNREAD_BYTES_MAX = 67_108_864

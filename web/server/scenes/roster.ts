@@ -1,9 +1,9 @@
 // The nodes of a real network: those that are here, those that have died, and which one takes the place of which.
 
-import { ID_HEADER } from '../../protocol/zre/zre.ts'
-import type { ExitCause, Lyre, Peer } from '../../src/index.ts'
-import type { SceneDetails, SceneNode } from '../shared/scene.ts'
-import { BROWSER_HEADER } from './guest.ts'
+import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import type { ExitCause, Lyre, Peer } from '../../../src/index.ts'
+import type { SceneDetails, SceneNode } from '../../shared/scene.ts'
+import { BROWSER_HEADER } from '../tabs/guest.ts'
 import { cut, isInternal } from './readings.ts'
 import type { ValueTable } from './value-table.ts'
 

@@ -1,13 +1,13 @@
 // All tabs of a server, and the event streams of their browsers.
 
 import { randomUUID } from 'node:crypto'
-import type { NodeClock } from '../../src/base/node-clock.ts'
-import { type Lyre, UsageError } from '../../src/index.ts'
-import { BEAT_MS, type TabPost } from '../shared/exchange.ts'
-import { Downloads } from './downloads.ts'
+import type { NodeClock } from '../../../src/base/node-clock.ts'
+import { type Lyre, UsageError } from '../../../src/index.ts'
+import { BEAT_MS, type TabPost } from '../../shared/exchange.ts'
+import { Downloads } from '../operations/downloads.ts'
+import { createOperations, type OperationsOptions } from '../operations/operations.ts'
+import { Refusal } from '../refusal.ts'
 import { Guest } from './guest.ts'
-import { createOperations, type OperationsOptions } from './operations.ts'
-import { Refusal } from './refusal.ts'
 import { Tab, type TabServices } from './tab.ts'
 import { type BrowserStream, formatEvent } from './tab-lines.ts'
 

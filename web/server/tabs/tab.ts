@@ -1,13 +1,13 @@
 // One tab at the server. Its commands run once and its lines arrive once, whatever happens to the connections between.
 
-import { type LyreOptions, UsageError } from '../../src/index.ts'
-import { checkCommand } from '../../src/pipe/shapes.ts'
-import { errorToData } from '../shared/data.ts'
-import { BEAT_MS, type TabLine, type TabPost } from '../shared/exchange.ts'
-import type { PageFacts, Scene, SceneQuery } from '../shared/scene.ts'
-import { Changes } from './changes.ts'
+import { type LyreOptions, UsageError } from '../../../src/index.ts'
+import { checkCommand } from '../../../src/pipe/shapes.ts'
+import { errorToData } from '../../shared/data.ts'
+import { BEAT_MS, type TabLine, type TabPost } from '../../shared/exchange.ts'
+import type { PageFacts, Scene, SceneQuery } from '../../shared/scene.ts'
+import { Changes } from '../changes.ts'
+import { OPERATION_COMMANDS, type TabOperations } from '../operations/operations.ts'
 import type { Guest, GuestLines } from './guest.ts'
-import { OPERATION_COMMANDS, type TabOperations } from './operations.ts'
 import { TAB_COMMANDS } from './tab-commands.ts'
 import { type BrowserStream, type LineTotal, TabLines } from './tab-lines.ts'
 

@@ -6,9 +6,9 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { join, sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import parseRange from 'range-parser'
-import { UsageError } from '../../src/index.ts'
+import { UsageError } from '../../../src/index.ts'
+import { Refusal } from '../refusal.ts'
 import { headersOf, isHtml } from './pages.ts'
-import { Refusal } from './refusal.ts'
 
 /** Where the pages of the user are. */
 export const APP_PATH = '/app/'

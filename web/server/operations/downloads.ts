@@ -3,12 +3,12 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
-import { RecentMap } from '../../protocol/base/recent-map.ts'
-import type { NodeClock } from '../../src/base/node-clock.ts'
-import { UsageError } from '../../src/index.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import type { NodeClock } from '../../../src/base/node-clock.ts'
+import { UsageError } from '../../../src/index.ts'
+import { Refusal } from '../refusal.ts'
 import { archiveOf, bytesOfArchive, fitsArchive } from './archive.ts'
 import type { ListedOffer } from './offered-files.ts'
-import { Refusal } from './refusal.ts'
 
 /** A ticket works more than once, because some browsers hand the link to a download manager. */
 const TICKET_MS = 60_000

@@ -1,9 +1,9 @@
 // Finds the offers that tabs name, and keeps the latest lists of their files.
 
-import { RecentMap } from '../../protocol/base/recent-map.ts'
-import { type Lyre, TimeoutError, UsageError } from '../../src/index.ts'
-import { type FileEntry, listOffers, type Offer } from '../../src/services/files/index.ts'
-import type { OfferFiles, OfferKey } from '../shared/operations.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
+import { type FileEntry, listOffers, type Offer } from '../../../src/services/files/index.ts'
+import type { OfferFiles, OfferKey } from '../../shared/operations.ts'
 
 /** A list can take 16 MiB. So many are kept, and as many can be on their way. */
 const LISTS_MAX = 4
