@@ -16,7 +16,7 @@ import type { Holding } from './holding.ts'
 import { type FilesHub, filesOf } from './hub.ts'
 import { OwnSeries } from './series.ts'
 import { SourceTree } from './source-tree.ts'
-import type { ReadProgress, Snapshot } from './sources.ts'
+import { EmptyShareError, type ReadProgress, type Snapshot } from './sources.ts'
 import type { FileStore } from './store.ts'
 import { listOf } from './title.ts'
 import { Versions } from './versions.ts'
@@ -30,6 +30,11 @@ export interface PublishOptions {
   readonly name?: string | undefined
   /** Entries that are not offered, as in a .gitignore in each shared folder: `['*.log', '/cache/']`. */
   readonly exclude?: readonly string[] | undefined
+  /**
+   * Accepts a folder that has no files yet. The offer then begins with its first file. Default: false, because a disk that is not
+   * mounted looks the same.
+   */
+  readonly mayBeEmpty?: boolean | undefined
   readonly signal?: AbortSignal | undefined
   /** Called while the files are read for the first time, which takes some seconds for each GiB. */
   readonly onProgress?: ((progress: ReadProgress) => void) | undefined
@@ -97,7 +102,7 @@ export class Share {
     this.#options = options
   }
 
-  /** The SHA-256 of the manifest. It changes when an entry does, also its date or mode. Undefined after close(). */
+  /** The SHA-256 of the manifest. It changes when an entry does, also its date or mode. Undefined before the first file, and after close(). */
   get id(): OfferId | undefined {
     return this.#value?.id
   }
@@ -166,10 +171,12 @@ export class Share {
     this.#hub.join(this.group)
     this.#fleet.open()
     try {
-      const snapshot = await this.#versions.first(this.#options)
-      this.#name = this.#options.name ?? snapshot.title
+      const snapshot = await this.#versions.first(this.#options).catch((error: unknown) => {
+        if (!(error instanceof EmptyShareError && this.#options.mayBeEmpty)) throw error
+      })
+      this.#name = this.#options.name ?? this.#versions.title
       await this.#series.load(this.#name)
-      this.#offer(snapshot)
+      if (snapshot !== undefined) this.#offer(snapshot)
     } catch (error) {
       this.close()
       throw error
@@ -277,7 +284,7 @@ export class Share {
   }
 
   #warn(error: unknown, topic?: string): void {
-    const text = `${this.name}: ${error instanceof Error ? error.message : String(error)}`
+    const text = `${this.#name}: ${error instanceof Error ? error.message : String(error)}`
     this.#hub.warnings.warn(text, topic)
   }
 }

@@ -75,6 +75,9 @@ export interface Snapshot {
   read(piece: number): Promise<Uint8Array | undefined>
 }
 
+/** The shared folders have no entries. */
+export class EmptyShareError extends UsageError {}
+
 /** The content of shared files. */
 export class Sources {
   readonly #store: FileStore
@@ -227,7 +230,7 @@ function checkContent({ files, folders, links, leftOut }: Manifest): void {
   if (files.length + links.length > 0) return
   if (leftOut.length > 0) throw new UsageError(`there are no files to share: ${listOf(leftOut)}`)
   if (folders.some(({ name }) => name.includes('/'))) return
-  throw new UsageError('there are no files to share')
+  throw new EmptyShareError('there are no files to share')
 }
 
 function lacksOf({ files, folders, links }: Manifest, plainCount: number): LeftOutEntry[] {

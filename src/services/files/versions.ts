@@ -73,8 +73,15 @@ export class Versions {
     this.#running.abort()
   }
 
+  /** The files and folders of the last look, for people. */
+  get title(): string {
+    const entries = [...this.#seen.values()]
+    const files = entries.filter(({ kind }) => kind === 'file')
+    return titleOf((files.length > 0 ? files : entries).map(({ name }) => name))
+  }
+
   /** Reads all files for the first time. @throws UsageError if there is nothing to offer; the signal's reason. */
-  async first(options: ReadOptions): Promise<Snapshot & { readonly title: string }> {
+  async first(options: ReadOptions): Promise<Snapshot> {
     for (let attempt = 1; ; attempt++) {
       this.#seen = await this.#look(options.signal)
       const reading = await this.#sources.read(this.#seen, options)
@@ -86,11 +93,7 @@ export class Versions {
         await new Promise<void>((resolve) => void this.#clock.schedule(ATTEMPT_MS, resolve))
         continue
       }
-      const snapshot = this.#conclude(reading)
-      const entries = [...this.#seen.values()]
-      const files = entries.filter(({ kind }) => kind === 'file')
-      const title = titleOf((files.length > 0 ? files : entries).map(({ name }) => name))
-      return { ...snapshot, title }
+      return this.#conclude(reading)
     }
   }
 

@@ -297,3 +297,16 @@ t.test('many small files take few messages, and the publisher opens none again',
   )
   t.ok(messages > 0 && messages < MANY.length / 2, `${messages} messages`)
 })
+
+t.test('a folder that may be empty is offered from its first file on', async (t) => {
+  const { simulation, disk, run, seen, warnings, share } = await start(t, [])
+  await t.rejects(share({ mayBeEmpty: true }), /app/, 'it has to exist')
+  await run(disk.mkdir('/app'))
+  await t.rejects(share(), /no files to share$/)
+  const waiting = await share({ mayBeEmpty: true })
+  await simulation.run(20_000)
+  t.same([waiting.id, seen, warnings], [undefined, [], []])
+  await run(disk.writeFile('/app/log', 'first'))
+  await run(() => seen.length > 0)
+  t.match(seen, [{ id: waiting.id, name: 'app', files: 1 }])
+})
