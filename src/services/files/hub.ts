@@ -189,6 +189,11 @@ export class FilesHub {
     return newestOf([...(this.#holders.get(key)?.values() ?? [])].map(({ value }) => value))
   }
 
+  /** The latest version that a peer or this node has. */
+  latest(key: string): OfferValue | undefined {
+    return newestOf([this.newest(key) ?? [], this.own(key) ?? []].flat())
+  }
+
   /** The peers that have a version, or a part of it. Earlier versions of Lyre have the id of its plain version. */
   holders(key: string, id: OfferId): HolderRecord[] {
     const all = [...(this.#holders.get(key)?.values() ?? [])]
@@ -255,6 +260,7 @@ export class FilesHub {
     const peers: TransferPeers = {
       send: (uuid, message) => {
         const id = this.#idAt(transfer, uuid)
+        if (message.type === 'cancel' && this.#isAwaited(uuid, id, message.piece)) return
         if (id !== message.id) this.#outbox.send(uuid, { ...message, id })
         else if (message.type === 'request' && version.plain !== undefined) {
           this.#outbox.bundle(uuid, { type: 'request', id, piece: message.piece })
@@ -287,6 +293,13 @@ export class FilesHub {
     for (const { peer, value } of this.holders(key, id)) {
       if (value.source) this.#outbox.send(peer.uuid, { type: 'problem', id, problem })
     }
+  }
+
+  /** A holder has one request for all our transfers that want a piece, so only the last of them may cancel it. */
+  #isAwaited(uuid: Uuid, id: OfferId, piece: number): boolean {
+    return [...this.#transfers.keys()].some(
+      (transfer) => transfer.awaits(uuid, piece) && this.#idAt(transfer, uuid) === id,
+    )
   }
 
   #nameOf(uuid: Uuid): string {

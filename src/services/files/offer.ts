@@ -13,7 +13,7 @@ import {
   seriesOf,
 } from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
-import { manifestPiece, PieceTable } from '../../../protocol/files/piece-table.ts'
+import { manifestPiece } from '../../../protocol/files/piece-table.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { onAbort } from '../../base/signals.ts'
 import { checkSignal } from '../../base/waiters.ts'
@@ -24,7 +24,7 @@ import { fleetOf } from './fleet.ts'
 import { type FleetMember, FleetView } from './fleet-view.ts'
 import type { FilesHub } from './hub.ts'
 import { explain, problemOf } from './problems.ts'
-import { onceGone, readBatch } from './reading.ts'
+import { FileReader } from './reading.ts'
 import type { FileStore } from './store.ts'
 
 /** 16 GiB. */
@@ -91,6 +91,7 @@ export class Offer {
   readonly #version: OfferValue
   #manifest: { readonly encoded: Uint8Array; readonly decoded: Manifest } | undefined
   #fetched: Fetch | undefined
+  #reader: FileReader | undefined
 
   /** Use offers() or listOffers(). */
   constructor(disk: FileStore, hub: FilesHub, { key, value }: { key: string; value: OfferValue }) {
@@ -149,9 +150,9 @@ export class Offer {
 
   /**
    * The content of one file, in verified pieces of up to 1 MiB, as fast as the loop takes them. Nothing is written to the disk, and
-   * the publisher does not count this node in its fleet.
+   * the publisher does not count this node in its fleet. It goes on when a newer version appears, as long as the file stays or only grows.
    * @param name as list() has it.
-   * @throws UsageError if there is no such file; OfferEndedError if there is a newer version, or no peer has this one any more; the
+   * @throws UsageError if there is no such file; OfferEndedError if it has changed, or no peer has it any more; the
    * signal's reason; TimeoutError if the node stops.
    */
   async *read(
@@ -159,38 +160,30 @@ export class Offer {
     { signal }: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<Uint8Array, void, undefined> {
     checkSignal(signal)
-    const source = { hub: this.#hub, hash: this.#disk.hash, key: this.#key, version: this.#version }
+    const reader = this.#readerOf()
     const ending = new AbortController()
-    const ends = [
-      onAbort(signal, () => ending.abort(signal?.reason)),
-      onceGone(source, (error) => ending.abort(error)),
-    ]
+    const endListening = onAbort(signal, () => ending.abort(signal?.reason))
+    const begin = (piece: number): Promise<Uint8Array[]> => {
+      const batch = this.#untilAborted(ending.signal, (signal) =>
+        reader.readBatch(name, piece, signal),
+      )
+      // It may fail while the loop is busy with the former batch, or after the loop has ended.
+      batch.catch(() => {})
+      return batch
+    }
     try {
-      const manifest = await this.#list(ending.signal)
-      const file = manifest.files.findIndex((entry) => entry.name === name)
-      if (file < 0) throw new UsageError(`${this.name} has no file ${name}`)
-      const pieces = new PieceTable(manifest)
-      const [first, end] = pieces.rangeOf(file)
-      const begin = (piece: number): Promise<Uint8Array[]> => {
-        const batch = this.#untilAborted(ending.signal, (signal) =>
-          readBatch({ ...source, pieces }, [piece, end], signal),
-        )
-        // It may fail while the loop is busy with the former batch, or after the loop has ended.
-        batch.catch(() => {})
-        return batch
-      }
-      for (let piece = first, next = begin(piece); piece < end; ) {
-        const batch = await next
+      for (let piece = 0, batch = await begin(piece); batch.length > 0; ) {
         piece += batch.length
-        next = begin(piece)
+        const next = begin(piece)
         for (const bytes of batch) {
           signal?.throwIfAborted()
           yield bytes
         }
+        batch = await next
       }
     } finally {
       ending.abort()
-      for (const end of ends) end()
+      endListening()
     }
   }
 
@@ -206,6 +199,16 @@ export class Offer {
     const fetched = await this.#fetchInTurn(options, options.to)
     fleetOf(this.#hub.lyre).say(this.#key, { state: 'done', id: this.id })
     return fetched
+  }
+
+  #readerOf(): FileReader {
+    const [disk, hub, key] = [this.#disk, this.#hub, this.#key]
+    const load = async (value: OfferValue, signal: AbortSignal): Promise<Manifest> => {
+      const offer = value.id === this.id ? this : new Offer(disk, hub, { key, value })
+      return (await offer.#load(signal)).decoded
+    }
+    this.#reader ??= new FileReader({ hub, hash: disk.hash, key, load }, this.#version)
+    return this.#reader
   }
 
   async #list(signal: AbortSignal | undefined): Promise<Manifest> {

@@ -45,6 +45,8 @@ export class Transfer {
   #isOver = false
   /** Pieces that the disk does not have yet. */
   readonly #writes = new Set<Promise<void>>()
+  /** The holder of each piece that was requested and has not arrived. */
+  readonly #awaited = new Map<number, Uuid>()
 
   constructor(lyre: Lyre, peers: TransferPeers, options: TransferOptions) {
     this.id = options.id
@@ -83,6 +85,11 @@ export class Transfer {
     this.#drain()
   }
 
+  /** Whether it has requested a piece from a holder. @param piece as in messages. */
+  awaits(uuid: Uuid, piece: number): boolean {
+    return !this.#isOver && this.#awaited.get(piece) === uuid
+  }
+
   fail(reason: unknown): void {
     if (this.#isOver) return
     this.#fetcher.close()
@@ -108,6 +115,7 @@ export class Transfer {
       else if (next.type === 'damaged') this.#peers.blame(next.uuid)
       else if (next.type === 'write') {
         const { piece, bytes } = next
+        this.#awaited.delete(piece)
         const written = write(piece, bytes).then(
           () => {
             this.#writes.delete(written)
@@ -121,6 +129,8 @@ export class Transfer {
         this.#writes.add(written)
       } else {
         const piece = this.isManifest ? MANIFEST_PIECE : next.piece
+        if (next.type === 'request') this.#awaited.set(piece, next.uuid)
+        else this.#awaited.delete(piece)
         this.#peers.send(next.uuid, { type: next.type, id, piece })
       }
     }

@@ -1,7 +1,7 @@
 // Finds offers: calls a handler for each one in a group, or lists those of all groups.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
-import { groupOfOffer, isNewer, newestOf, type OfferId } from '../../../protocol/files/files.ts'
+import { groupOfOffer, isNewer, type OfferId } from '../../../protocol/files/files.ts'
 import { FLEET_WISH } from '../../../protocol/files/fleet.ts'
 import { TimeoutError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
@@ -20,7 +20,7 @@ export function findOffers(disk: FileStore, lyre: Lyre): Offer[] {
   if (!listers.has(lyre)) lyre.want(FLEET_WISH)
   listers.add(lyre)
   return [...new Set([...hub.keys(), ...hub.ownKeys()])].flatMap((key) => {
-    const value = newestOf([hub.newest(key) ?? [], hub.own(key) ?? []].flat())
+    const value = hub.latest(key)
     return value === undefined ? [] : new Offer(disk, hub, { key, value })
   })
 }

@@ -77,3 +77,55 @@ t.test('an offer knows which peers have it, and which have failed', async (t) =>
     { peer: { name: 'dan' }, state: 'failed', failure: { reason: /limit/ } },
   ])
 })
+
+t.test('a reading goes on while its offer changes, also if its file grows', async (t) => {
+  const { simulation, ada, bob, share, offer, read } = await start(t)
+  const change = async (path, data) => {
+    const { id } = share
+    simulation.disk(ada).writeFile(path, data)
+    await simulation.runUntil(() => listOffers(bob)[0].id !== id)
+  }
+  const [own] = listOffers(ada)
+  await simulation.runUntil(own.list())
+  const pieces = offer.read('app/film')
+  const { value: head } = await simulation.runUntil(pieces.next())
+  await change('/app/before the film', 'moves all pieces')
+  await change('/app/film', Buffer.concat([FILM, FILM.subarray(0, MIB)]))
+  await change('/app/z.txt', 'lost')
+  t.ok(FILM.equals(Buffer.concat([head, await read(pieces)])))
+  t.ok(FILM.equals(await read(own.read('app/film'))))
+  t.equal(String(await read(offer.read('app/a.txt'))), 'first')
+  const changed = { name: 'OfferEndedError', message: 'app/z.txt has changed' }
+  await t.rejects(read(offer.read('app/z.txt')), changed)
+  await simulation.runUntil(ada.disk.rm('/app/z.txt'))
+  await change('/app/a.txt', 'later')
+  await t.rejects(read(offer.read('app/z.txt')), changed)
+})
+
+t.test('a reading that a new version interrupts takes its pieces from that', async (t) => {
+  const { simulation, ada, bob, offer, read } = await start(t)
+  await simulation.runUntil(offer.list())
+  simulation.disk(ada).writeFile('/app/z.txt', 'later')
+  await simulation.run(1_000)
+  simulation.stall(bob, ada, { ms: 3_000 })
+  t.ok(FILM.equals(await read(offer.read('app/film'))))
+  t.not(listOffers(bob)[0].id, offer.id)
+})
+
+t.test('a publisher does not wait for a piece of its own that has changed', async (t) => {
+  const { simulation, ada, read } = await start(t)
+  simulation.disk(ada).writeFile('/app/z.txt', 'lost')
+  await t.rejects(read(listOffers(ada)[0].read('app/z.txt')), /z.txt has changed/)
+})
+
+t.test('a reading that is cancelled does not delay another one of the same file', async (t) => {
+  const { simulation, offer, read } = await start(t)
+  await simulation.runUntil(offer.list())
+  const ending = new AbortController()
+  const begunAt = simulation.now
+  const cancelled = t.rejects(offer.read('app/film', { signal: ending.signal }).next())
+  simulation.schedule(0, () => ending.abort())
+  t.ok(FILM.equals(await read(offer.read('app/film'))))
+  t.ok(simulation.now - begunAt < 5_000, `${simulation.now - begunAt} virtual ms`)
+  await cancelled
+})
