@@ -3,8 +3,12 @@
 import { EventReader, type StreamListener } from './event-reader.ts'
 import { ROOT } from './server-link.ts'
 
+/** Lyre's page and `/lyre.js` each have a copy of this code, and share one stream. */
+const READERS = Symbol.for(`lyre readers ${ROOT}`)
+const shared = globalThis as { [READERS]?: Map<string, EventReader> }
+shared[READERS] ??= new Map()
 /** The streams of this tab alone, by token, in a browser without shared workers. */
-const ownReaders = new Map<string, EventReader>()
+const ownReaders = shared[READERS]
 
 /** @returns a function that ends the listening. */
 export function listen(token: string, tab: string, listener: StreamListener): () => void {

@@ -1,7 +1,9 @@
 // The chat of this tab: its node, whom it writes to, and what was said.
 
-import { type BrowserLyre, join, type Peer, text } from '../client/index.ts'
+import { text } from '../../src/base/events.ts'
+import type { BrowserLyre, Peer } from '../client/index.ts'
 import { storageKey } from '../client/server-link.ts'
+import { load } from './scripts.ts'
 import { label, plain } from './words.ts'
 
 const STORAGE_KEY = storageKey('lyre-chat')
@@ -45,6 +47,7 @@ export class ChatSession {
     if (this.isJoining) return
     this.#change({ isJoining: true, room, error: '' })
     try {
+      const { join } = await load('lyre.js')
       const lyre = await join({ name, groups: [room] })
       this.#follow(lyre)
       this.#change({ lyre, isJoining: false })

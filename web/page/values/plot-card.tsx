@@ -4,12 +4,11 @@ import type { VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { ValueRow } from '../../shared/values.ts'
 import { IconButton, type PaneProps } from '../parts.tsx'
+import { load } from '../scripts.ts'
 import { counted, dayTime, label, rounded } from '../words.ts'
 import type { Chart } from './chart.ts'
 import type { Plot } from './plots.ts'
 
-/** Beside the script of the page. */
-const CHART_FILE = './plot.js'
 /** How many colours the style sheet has for lines. */
 const COLOURS = 8
 /** A longer legend gets a button for all lines. */
@@ -19,9 +18,6 @@ const STATES = [
   ['off', 'on'],
 ]
 
-/** Browsers remember that an import has failed, so the next one needs another URL. */
-let failureCount = 0
-
 export function PlotCard({ viewer, scene, plot }: PaneProps & { readonly plot: Plot }): VNode {
   const { table, plots } = viewer
   const element = useRef<HTMLDivElement>(null)
@@ -29,22 +25,21 @@ export function PlotCard({ viewer, scene, plot }: PaneProps & { readonly plot: P
   const [pointed, setPointed] = useState<number>()
   useEffect(() => {
     if (chart !== undefined) return () => chart !== 'failed' && chart.close()
-    import(CHART_FILE + (failureCount === 0 ? '' : `?${failureCount}`)).then(
-      (module: { Chart: typeof Chart }) =>
-        element.current && setChart(new module.Chart(element.current, setPointed)),
-      () => {
-        failureCount++
-        setChart('failed')
-      },
+    load('lyre/plot.js').then(
+      (module) => element.current && setChart(new module.Chart(element.current, setPointed)),
+      () => setChart('failed'),
     )
     return undefined
   }, [chart])
-  useEffect(() => void element.current?.closest('.plots')?.scrollTo(0, 0), [])
+  // A new plot is the first one. Which of these two scrolls depends on the screen.
+  useEffect(() => {
+    for (const name of ['.plots', '.values']) element.current?.closest(name)?.scrollTo(0, 0)
+  }, [])
   const { key, rows } = plot
   const { times, lines } = useMemo(() => plots.dataOf(plot, scene.now), [plots.version, rows])
   const shown = rows.map((row) => plot.shows(table.nameOf(row)))
-  const states = STATES.find((words) =>
-    rows.every(({ text }) => words.includes(text.toLowerCase())),
+  const states = STATES.find(
+    (words) => rows.length > 0 && rows.every(({ text }) => words.includes(text.toLowerCase())),
   )
   useEffect(() => {
     if (chart === undefined || chart === 'failed') return
@@ -83,7 +78,7 @@ export function PlotCard({ viewer, scene, plot }: PaneProps & { readonly plot: P
           onClick={() => {
             plots.toggle(key)
             viewer.change({})
-            document.querySelector<HTMLElement>('.rows')?.focus()
+            document.querySelector<HTMLElement>('.rows')?.focus({ preventScroll: true })
           }}
         />
       </div>

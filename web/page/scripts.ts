@@ -1,0 +1,21 @@
+// Loads the parts of the page that a first visit does not need.
+
+import { ROOT } from '../client/server-link.ts'
+
+interface Scripts {
+  'lyre.js': typeof import('../client/index.ts')
+  'lyre/plot.js': typeof import('./values/chart.ts')
+}
+
+/** Browsers remember that an import has failed, so the next one needs another URL. */
+let failureCount = 0
+
+/** @throws Error if the server cannot be reached. */
+export async function load<Path extends keyof Scripts>(path: Path): Promise<Scripts[Path]> {
+  try {
+    return await import(ROOT + path + (failureCount === 0 ? '' : `?${failureCount}`))
+  } catch (cause) {
+    failureCount++
+    throw new Error('the server cannot be reached: try again', { cause })
+  }
+}
