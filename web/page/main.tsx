@@ -1,12 +1,14 @@
 // Starts the page.
 
 import { render } from 'preact'
+import { Address } from './address.ts'
 import { ChatSession } from './chat-session.ts'
 import { Page } from './page.tsx'
 import { Viewer } from './viewer.ts'
 
 let isDue = false
 const viewer = new Viewer(update)
+const address = new Address(viewer)
 const chat = new ChatSession(update)
 
 /** Draws the page again, once for all changes of a turn. */
@@ -14,6 +16,7 @@ function update(): void {
   if (isDue) return
   isDue = true
   requestAnimationFrame(() => {
+    if (viewer.scene) address.align()
     isDue = false
     render(<Page viewer={viewer} chat={chat} />, document.getElementById('page')!)
   })

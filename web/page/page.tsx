@@ -13,7 +13,7 @@ import { ValuesPane } from './values/values-pane.tsx'
 import { type Pane, VIEWS } from './viewer.ts'
 import { CONDITIONS, counted, label } from './words.ts'
 
-const PANES: Readonly<Record<Pane, string>> = {
+const TITLES: Readonly<Record<Pane, string>> = {
   map: 'Map',
   values: 'Values',
   operate: 'Operate',
@@ -79,7 +79,7 @@ function Switch({ viewer, chat, panes, current, place }: SwitchProps): VNode {
           onClick={() => viewer.change({ pane: each })}
         >
           <Icon name={each} />
-          {PANES[each]}
+          {TITLES[each]}
           {each === 'chat' && chat.unread > 0 && (
             <span class="badge">{Math.min(99, chat.unread)}</span>
           )}
@@ -113,7 +113,8 @@ function Head(props: PaneProps): VNode {
         </h1>
         <div class="status">
           <p role="status" aria-live={run ? 'off' : 'polite'} class={status && 'warn'}>
-            {status || (run?.title ?? 'Nearby programs that talk directly')}
+            {status ||
+              (run?.title ?? <span class="motto">Nearby programs that talk directly</span>)}
           </p>
           {dead.length > 0 && canAct && viewer.isConnected && (
             <button

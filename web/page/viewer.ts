@@ -10,7 +10,8 @@ import { Table } from './values/table.ts'
 export const VIEWS = ['map', 'values', 'operate'] as const
 export type View = (typeof VIEWS)[number]
 /** A small screen shows one pane at a time. */
-export type Pane = View | 'nodes' | 'events' | 'chat'
+export const PANES = [...VIEWS, 'nodes', 'events', 'chat'] as const
+export type Pane = (typeof PANES)[number]
 export type PageScene = Scene & PageFacts
 type RunPlace = Pick<SceneQuery, 'at' | 'step' | 'move'>
 
@@ -22,8 +23,9 @@ export class Viewer {
   clockOffsetMs = 0
   isConnected = true
   refusal: string | undefined
-  pane: Pane = location.search === '?chat' ? 'chat' : 'map'
-  #view: View = 'map'
+  pane: Pane = 'map'
+  /** The last view, which stays in the middle of a large screen. */
+  middle: View = 'map'
   node: string | undefined
   group: string | undefined
   withMessages = true
@@ -56,7 +58,7 @@ export class Viewer {
 
   /** The view that is on the screen. */
   get view(): View | undefined {
-    return this.#large.matches || this.pane === this.#view ? this.#view : undefined
+    return this.#large.matches || this.pane === this.middle ? this.middle : undefined
   }
 
   /** Sends a command of a tab to the server. */
@@ -66,7 +68,7 @@ export class Viewer {
 
   change(changes: Partial<Viewer>): void {
     Object.assign(this, changes)
-    this.#view = VIEWS.find((view) => view === this.pane) ?? this.#view
+    this.middle = VIEWS.find((view) => view === this.pane) ?? this.middle
     this.#update()
     this.#hurry()
   }

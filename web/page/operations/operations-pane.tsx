@@ -7,7 +7,7 @@ import type { PaneProps } from '../parts.tsx'
 import { plain } from '../words.ts'
 import { Feeds, troubleOfFeed } from './feeds.tsx'
 import { Offers, troubleOfOffer } from './offers.tsx'
-import { operatorOf, type Topic } from './operator.ts'
+import { operatorOf, TOPICS, type Topic } from './operator.ts'
 import { Roles, troubleOfRole } from './roles.tsx'
 import type { Trouble } from './rows.tsx'
 import { Caller, ServiceList } from './services.tsx'
@@ -18,7 +18,6 @@ const TITLES: Readonly<Record<Topic, string>> = {
   feeds: 'Feeds',
   offers: 'Files',
 }
-const TOPICS = Object.keys(TITLES) as Topic[]
 /** What is missing, and the code that makes it. */
 const EMPTY: Readonly<Record<Topic, readonly [text: string, code: string]>> = {
   services: ['No node serves anything. Programs offer methods with', 'lyre/services'],

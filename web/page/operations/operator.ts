@@ -6,7 +6,8 @@ import { CallForm } from './call-form.ts'
 import { CallLog } from './call-log.ts'
 
 /** A small screen shows one topic at a time. */
-export type Topic = 'services' | 'offers' | 'roles' | 'feeds'
+export const TOPICS = ['services', 'roles', 'feeds', 'offers'] as const
+export type Topic = (typeof TOPICS)[number]
 
 const REFRESH_MS = 500
 

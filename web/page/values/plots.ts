@@ -4,6 +4,15 @@ import { LINES_MAX, type LinePart, type LineQuery, type ValueRow } from '../../s
 import { inOrder } from '../words.ts'
 import type { Table } from './table.ts'
 
+/** The times that a plot can show, by their names. */
+export const SPANS: ReadonlyMap<string, number> = new Map([
+  ['1 minute', 60_000],
+  ['5 minutes', 300_000],
+  ['1 hour', 3_600_000],
+  ['6 hours', 21_600_000],
+  ['24 hours', 86_400_000],
+  ['7 days', 604_800_000],
+])
 /** Another plot closes the oldest. */
 const PLOTS_MAX = 4
 const REFRESH_MS = 1_000
@@ -60,18 +69,23 @@ export class Plots {
     this.#findRows()
   }
 
+  /** Replaces all plots. */
+  open(keys: readonly string[]): void {
+    this.all = [...new Set(keys)].slice(0, PLOTS_MAX).map((key) => new Plot(key))
+    this.#findRows()
+  }
+
   /** The ids of rows mean nothing to another server. */
   clear(): void {
     this.#lines.clear()
+    this.#findRows()
   }
 
   /** Asks for what is new, and for the whole of new lines. */
   query(now: number): LineQuery[] | undefined {
     const isDue = Math.abs(now - this.#askedAt) >= REFRESH_MS
-    if (isDue) {
-      this.#askedAt = now
-      this.#findRows()
-    }
+    if (isDue) this.#askedAt = now
+    if (isDue || this.all.some(({ rows }) => rows.length === 0)) this.#findRows()
     const queries = this.all.flatMap(({ rows, stepCount }) => {
       const stepMs = this.spanMs / stepCount
       const first = Math.floor(now / stepMs) - stepCount

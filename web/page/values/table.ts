@@ -9,7 +9,9 @@ import {
 } from '../../shared/values.ts'
 import { inOrder } from '../words.ts'
 
-export type Column = 'node' | 'key' | 'value' | 'age'
+/** The headings of the columns. */
+export const COLUMNS = { node: 'Node', key: 'Key', value: 'Value', age: 'Age' } as const
+export type Column = keyof typeof COLUMNS
 
 /** Rows that change their places more often than this cannot be read or tapped. */
 const REORDER_MS = 1_000

@@ -5,14 +5,8 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { ValueRow } from '../../shared/values.ts'
 import { Dot, Icon, type PaneProps } from '../parts.tsx'
 import { age, CONDITIONS, dayTime, label, plain, rounded } from '../words.ts'
-import type { Column } from './table.ts'
+import { COLUMNS, type Column } from './table.ts'
 
-const COLUMNS: Readonly<Record<Column, string>> = {
-  node: 'Node',
-  key: 'Key',
-  value: 'Value',
-  age: 'Age',
-}
 /** How many rows are ready above and below those in sight. */
 const SPARE = 8
 

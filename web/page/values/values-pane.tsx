@@ -5,16 +5,8 @@ import { TABLE_START } from '../../shared/values.ts'
 import type { PaneProps } from '../parts.tsx'
 import { counted } from '../words.ts'
 import { PlotCard } from './plot-card.tsx'
+import { SPANS } from './plots.ts'
 import { ValueRows } from './value-rows.tsx'
-
-const SPANS = {
-  '1 minute': 60_000,
-  '5 minutes': 300_000,
-  '1 hour': 3_600_000,
-  '6 hours': 21_600_000,
-  '24 hours': 86_400_000,
-  '7 days': 604_800_000,
-}
 
 export function ValuesPane(props: PaneProps): VNode {
   const { viewer, scene } = props
@@ -29,7 +21,7 @@ export function ValuesPane(props: PaneProps): VNode {
         <input
           type="search"
           aria-label="Filter by node, key or value"
-          placeholder="Filter by node, key or value"
+          placeholder="Filter"
           value={table.filter}
           onInput={({ currentTarget }) => {
             table.filter = currentTarget.value
@@ -46,7 +38,7 @@ export function ValuesPane(props: PaneProps): VNode {
               viewer.change({})
             }}
           >
-            {Object.entries(SPANS).map(([name, spanMs]) => (
+            {[...SPANS].map(([name, spanMs]) => (
               <option key={name} value={spanMs}>
                 {name}
               </option>

@@ -1,0 +1,99 @@
+// Keeps what the person looks at in the address of the tab, for Back, a reload and bookmarks.
+// It stands in the fragment, beside the token, because a proxy logs a query and limits its length.
+
+import { operatorOf, TOPICS } from './operations/operator.ts'
+import { SPANS } from './values/plots.ts'
+import { COLUMNS, type Column } from './values/table.ts'
+import { PANES, VIEWS, type Viewer } from './viewer.ts'
+
+/** The address leaves out what is as in a new tab. */
+const START = {
+  view: location.search === '?chat' ? 'chat' : 'map',
+  middle: 'map',
+  topic: 'services',
+  span: '5 minutes',
+  sort: 'node',
+} as const
+
+export class Address {
+  readonly #viewer: Viewer
+  /** How much of the address the page has yet to follow. Back changes the place, but closes no plot. */
+  #unread: 'all' | 'place' | undefined = 'all'
+
+  constructor(viewer: Viewer) {
+    this.#viewer = viewer
+    addEventListener('popstate', ({ state }) => {
+      // A link that was pasted has no state.
+      this.#unread = state ? 'place' : 'all'
+      viewer.change({})
+    })
+  }
+
+  /** Follows a new address, and writes the changes of the page into it. The viewer needs a scene. */
+  align(): void {
+    const had = new URLSearchParams(location.hash.slice(1))
+    const unread = this.#unread
+    this.#unread = undefined
+    if (unread) this.#readPlace(had)
+    if (unread === 'all') this.#readValues(had)
+    const fields = this.#fields(had.get('token'))
+    if (history.state && `${fields}` === `${had}`) return
+    const isStep = !unread && placeOf(fields) !== placeOf(had)
+    const url = location.pathname + location.search + (`${fields}` && `#${fields}`)
+    try {
+      history[isStep ? 'pushState' : 'replaceState'](true, '', url)
+    } catch {
+      // Safari refuses many changes in a short time. The next frame tries again.
+    }
+  }
+
+  #readPlace(fields: URLSearchParams): void {
+    const viewer = this.#viewer
+    operatorOf(viewer).topic = oneOf(TOPICS, fields.get('topic')) ?? START.topic
+    viewer.change({
+      pane: oneOf(PANES, fields.get('view')) ?? START.view,
+      middle: oneOf(VIEWS, fields.get('middle')) ?? START.middle,
+      node: viewer.scene?.nodes.find(({ id }) => id === fields.get('node'))?.id,
+      group: fields.get('group') ?? undefined,
+    })
+  }
+
+  #readValues(fields: URLSearchParams): void {
+    const { table, plots } = this.#viewer
+    table.filter = fields.get('filter') ?? ''
+    table.column = oneOf(Object.keys(COLUMNS) as Column[], fields.get('sort')) ?? START.sort
+    table.isDescending = fields.has('descending')
+    plots.spanMs = SPANS.get(fields.get('span') ?? '') ?? SPANS.get(START.span)!
+    plots.open(fields.getAll('plot'))
+  }
+
+  #fields(token: string | null): URLSearchParams {
+    const { pane, middle, node, group, table, plots } = this.#viewer
+    const fields = new URLSearchParams()
+    for (const [name, value] of Object.entries({
+      token,
+      view: pane,
+      middle: middle !== pane && middle,
+      node,
+      group,
+      topic: operatorOf(this.#viewer).topic,
+      filter: table.filter,
+      sort: table.column,
+      descending: table.isDescending && '1',
+      span: [...SPANS].find(([, ms]) => ms === plots.spanMs)?.[0],
+    })) {
+      if (value && value !== START[name as keyof typeof START]) fields.set(name, value)
+    }
+    for (const { key } of plots.all) fields.append('plot', key)
+    return fields
+  }
+}
+
+/** Back undoes a change of this. A node that restarts gets a new id, which is no step of the person. */
+function placeOf(fields: URLSearchParams): string {
+  return `${fields.get('view')} ${fields.has('node')}`
+}
+
+function oneOf<Word>(words: readonly Word[], given: unknown): Word | undefined {
+  return words.find((word) => word === given)
+}
