@@ -18,6 +18,13 @@ export function EventsPane({ viewer, scene }: PaneProps): VNode {
     <section class="events" aria-label="Events">
       <div class="title">
         <h2>{subject === undefined ? 'What happens' : `Only ${label(subject, 20)}`}</h2>
+        {subject !== undefined && (
+          <IconButton
+            name="close"
+            title="Show all events"
+            onClick={() => viewer.change({ node: undefined, group: undefined })}
+          />
+        )}
         <label>
           <input
             type="checkbox"

@@ -35,6 +35,13 @@ export function NodesPane(props: PaneProps): VNode {
         <>
           <div class="title">
             <h2>{viewer.group === undefined ? 'Who is here' : `In ${label(viewer.group)}`}</h2>
+            {viewer.group !== undefined && (
+              <IconButton
+                name="close"
+                title="Show all nodes"
+                onClick={() => viewer.change({ group: undefined })}
+              />
+            )}
           </div>
           {(scene.nodes.length > SHORT_LIST || search !== '') && (
             <input

@@ -40,7 +40,7 @@ export function clockTime(at: number): string {
 
 /** Shortens a long fraction, such as 0.30000000000000004. Other texts stay as they are. */
 export function rounded(text: string): string {
-  const [, whole] = /^-?(\d+)\.\d{8,}$/.exec(text) ?? []
+  const [, whole] = /^-?(?=[\d.]{13}|\d+\.\d{8})(\d+)\.\d{4,}$/.exec(text) ?? []
   return whole === undefined
     ? text
     : String(Number(Number(text).toPrecision(Math.min(21, whole.length + 3))))

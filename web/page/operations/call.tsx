@@ -1,6 +1,7 @@
 // One call, with its result or its error.
 
 import type { VNode } from 'preact'
+import { useLayoutEffect, useRef } from 'preact/hooks'
 import { clockTime, counted, plain } from '../words.ts'
 import { isOpen, type LoggedCall } from './call-log.ts'
 import { Name, Tag } from './rows.tsx'
@@ -12,6 +13,14 @@ export function Call(props: {
 }): VNode {
   const { call, isConnected } = props
   const { request, nodeName, at, state, values, valueCount, error } = call
+  const card = useRef<HTMLLIElement>(null)
+  const isWaiting = state === 'waiting'
+  // On a phone, the form fills the screen, and the answer to the latest call would arrive below it.
+  const hasWaited = useRef(isWaiting)
+  useLayoutEffect(() => {
+    if (isWaiting || !hasWaited.current || card.current?.previousSibling) return
+    card.current?.scrollIntoView({ block: 'nearest' })
+  }, [isWaiting])
   const kind =
     state === 'failed' ? 'bad' : state === 'lost' || state === 'cancelled' ? 'warn' : undefined
   const notes = {
@@ -24,7 +33,7 @@ export function Call(props: {
     lost: 'The connection to the server was lost. The method may have run or not.',
   }
   return (
-    <li class={kind}>
+    <li ref={card} class={kind}>
       <div class="spread">
         <code>
           <Name of={`${request.service}.${request.method}`} />(

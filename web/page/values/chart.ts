@@ -105,7 +105,8 @@ export class Chart {
         {
           ...axis,
           size: 22,
-          space: 64,
+          // Labels with seconds need more room. They begin at steps of half a minute.
+          space: (_, _axis, from, to, width) => ((width * 30_000) / (to - from) < 42 ? 42 : 64),
           values: (_, times, _axis, _space, stepMs) => times.map((at) => timeLabel(at, stepMs)),
         },
         {
