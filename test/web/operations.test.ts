@@ -157,6 +157,19 @@ t.test('a page that only shows lists everything, and refuses each action', async
   t.same(story, [])
 })
 
+t.test('a tab that is a version behind gets the files of the latest one', async (t) => {
+  const { simulation, ada, ask } = await start(t)
+  simulation.disk(ada).writeFile('/log', 'one')
+  const share = await simulation.runUntil(publish(ada, 'G', ['/log']))
+  const offer = { id: share.id, group: 'G', name: 'log', from: 'ada' }
+  await ask({ overview: true })
+  simulation.disk(ada).writeFile('/log', 'one, two')
+  await simulation.run(5_000)
+  t.match(await ask({ offerFiles: offer }), { files: [{ bytes: 8 }] })
+  t.match(await ask({ download: offer, file: 'log' }), /^[0-9a-f]{32}$/)
+  t.match(await ask({ download: { ...offer, from: 'bob' } }), { text: /not offered any more/ })
+})
+
 t.test('a simulated run refuses each action', async (t) => {
   const { ask, invoke } = await start(t, { lyre: undefined })
   for (const command of [invoke('echo'), { download: { id: 'a', group: 'G' } }]) {

@@ -72,10 +72,12 @@ export interface Overview {
   readonly isEarly: boolean
 }
 
-/** Names a version of an offer. */
+/** Names a version of an offer. With `name` and `from`, a later version takes its place. */
 export interface OfferKey {
   readonly id: string
   readonly group: string
+  readonly name?: string
+  readonly from?: string
 }
 
 /** The reply to `{ offerFiles: OfferKey, search }`. */

@@ -27,9 +27,13 @@ export class OfferedFiles {
     this.#lyre = lyre
   }
 
-  /** @throws UsageError if it is not the latest version of an offer. */
-  find({ id, group }: OfferKey): Offer {
-    const offer = listOffers(this.#lyre).find((each) => each.id === id && each.group === group)
+  /** @throws UsageError if there is no such offer. */
+  find({ id, group, name, from }: OfferKey): Offer {
+    const offers = listOffers(this.#lyre).filter((each) => each.group === group)
+    const namesakes = offers.filter((each) => each.name === name && each.from === from)
+    // Clones of one machine have the same names, and their files must not be confused.
+    const offer =
+      offers.find((each) => each.id === id) ?? (namesakes.length === 1 ? namesakes[0] : undefined)
     if (offer !== undefined) return offer
     throw new UsageError('this version is not offered any more')
   }

@@ -20,7 +20,7 @@ import { membersOf, Overviews } from './overview.ts'
 import { OwnCaller, PageCalls } from './page-calls.ts'
 
 const ARGUMENTS_MAX = 64
-const OFFER = objectOf({ needed: { id: NAME, group: NAME } })
+const OFFER = objectOf({ needed: { id: NAME, group: NAME }, optional: { name: TEXT, from: TEXT } })
 const WORDS = field(
   `an array of up to ${ARGUMENTS_MAX} texts`,
   (value) =>
