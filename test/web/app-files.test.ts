@@ -1,7 +1,7 @@
 /** How the pages of the user are served. */
 
 import { once } from 'node:events'
-import { truncateSync, writeFileSync } from 'node:fs'
+import { renameSync, truncateSync, writeFileSync } from 'node:fs'
 import { get } from 'node:http'
 import { join } from 'node:path'
 import t from 'tap'
@@ -28,6 +28,15 @@ t.test('only visible files inside the folder of an app are served', async (t) =>
   for (const name of ['.env', '.git', 'bare', 'link', '../secret', '%2e%2e%2fsecret', '%', '%00']) {
     t.match(await ask(server, `/app/${name}`), { status: 404 }, name)
   }
+})
+
+t.test('an app behind a link changes when an update moves the link', NEEDS_LINKS, async (t) => {
+  const versions = { one: { 'index.html': 'one' }, two: { 'index.html': 'two' } }
+  const links = { current: t.fixture('symlink', 'one'), next: t.fixture('symlink', 'two') }
+  const folder = t.testdir({ ...versions, ...links })
+  const { server } = await start(t, { app: join(folder, 'current') })
+  renameSync(join(folder, 'next'), join(folder, 'current'))
+  t.match(await ask(server, '/app/'), { body: 'two' })
 })
 
 t.test('a folder without its slash leads to a relative location', async (t) => {

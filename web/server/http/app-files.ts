@@ -3,7 +3,7 @@
 import type { Stats } from 'node:fs'
 import { type FileHandle, open, realpath, stat } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { join, sep } from 'node:path'
+import { join, resolve, sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import parseRange from 'range-parser'
 import { UsageError } from '../../../src/index.ts'
@@ -16,10 +16,10 @@ export const APP_PATH = '/app/'
 /** The result of range-parser if all ranges are beyond the end. */
 const UNSATISFIABLE = -1
 
-/** Finds the page or the folder of the user. @returns its path without links. @throws UsageError if there is no page. */
+/** Finds the page or the folder of the user. @returns its absolute path. @throws UsageError if there is no page. */
 export async function findApp(path: string): Promise<string> {
   try {
-    const app = await realpath(path)
+    const app = resolve(path)
     await stat(await fileOf(app, ''))
     return app
   } catch {
@@ -76,7 +76,9 @@ async function openFile(app: string, path: string): Promise<OpenFile | 'folder'>
   return 'folder'
 }
 
-async function fileOf(app: string, name: string): Promise<string> {
+async function fileOf(given: string, name: string): Promise<string> {
+  // An update may move a link to another version while the server runs.
+  const app = await realpath(given)
   if (name === '' && (await stat(app)).isFile()) return app
   const file = await realpath(join(app, name.replace(/(^|\/)$/, '$1index.html')))
   if (file.startsWith(app + sep) && !file.includes(`${sep}.`, app.length)) return file
