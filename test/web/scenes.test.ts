@@ -144,3 +144,33 @@ t.test('the page shows values, also if the program of its node wants none', asyn
   await simulation.run(1)
   t.same(host.values(), [])
 })
+
+t.test('a value is an event only if it changes, and values hide no shout', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'host', group: 'G' }, { name: 'ada' })
+  const view = new LiveView(nodes[0])
+  await simulation.run(2_000)
+  nodes[1].shout('G', 'hello')
+  for (let count = 0; count < 60; count++) {
+    nodes[1].set('pump', { isOn: true })
+    nodes[1].set('level', count)
+    await simulation.run(1_000)
+    if (count === 1)
+      t.equal(view.scene({}).events.filter(({ text }) => /pump/.test(text)).length, 1)
+  }
+  t.ok(view.scene({}).events.some(({ quote }) => quote === 'hello'))
+})
+
+t.test('events from before the clock was set have their true time', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'host' }, { name: 'ada' })
+  const [{ clock }, ada] = nodes
+  const view = new LiveView(nodes[0])
+  ada.set('door', 'open')
+  await simulation.run(2_000)
+  const [{ at }] = view.scene({}).events
+  const { wall } = clock
+  clock.wall = () => wall() + 1e12
+  const { events, timeline } = view.scene({})
+  t.ok(Math.abs(events[0].at - at - 1e12) <= 1)
+  t.ok(timeline.fromAt < events[0].at && events[0].at < timeline.toAt)
+  t.ok(timeline.bars.some(([count]) => count > 0))
+})

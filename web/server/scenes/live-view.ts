@@ -1,5 +1,6 @@
 // A real network, as one of its nodes sees it.
 
+import { isDeepStrictEqual } from 'node:util'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import {
   type ExitCause,
@@ -24,10 +25,12 @@ import { cut, isInternal, show } from './readings.ts'
 import { groupsShown, Roster } from './roster.ts'
 import { type ValueNews, ValueTable } from './value-table.ts'
 
-/** How many messages are kept, and how many other events. They are apart, so that a flood hides no exit. */
+/** How many messages, values and other events are kept. They are apart, so that a flood of one kind hides no other. */
 const KEPT_MAX = 1_000
 const LISTED_MAX = 50
 const BAR_MS = 3_000
+/** A smaller difference between the clocks is noise, and would make each scene differ from the last one. */
+const CLOCK_JUMP_MS = 1_000
 /** The own values of a node have no events. */
 const OWN_VALUES_MS = 500
 const QUOTE_LENGTH_MAX = 200
@@ -63,6 +66,7 @@ export class LiveView {
   readonly #lyre: Lyre
   readonly #changes: SceneEvent[] = []
   readonly #messages: SceneEvent[] = []
+  readonly #values: SceneEvent[] = []
   readonly #bars = new RecentMap<number, [number, number]>(BARS)
   readonly #table = new ValueTable()
   readonly #roster: Roster
@@ -73,6 +77,8 @@ export class LiveView {
   #ownTimes = new Map<string, number>()
   #ownUuid = ''
   #count = 0
+  /** When `clock.uptime()` was 0. Events and bars are kept on that clock, because the other one jumps when it is set. */
+  #bootAt = Number.NEGATIVE_INFINITY
 
   constructor(lyre: Lyre) {
     const now = lyre.clock.uptime()
@@ -108,22 +114,25 @@ export class LiveView {
     const nodes = this.#roster.nodes(now)
     const peers = nodes.filter(({ kind, condition }) => kind !== 'host' && condition !== 'gone')
     const members = new Set(membersOf(nodes, query.group).map(({ id }) => id))
-    const firstBar = Math.floor(clock.wall() / BAR_MS) - BARS + 1
+    const firstBar = Math.floor(now / BAR_MS) - BARS + 1
+    const bootAt = Math.round(clock.wall() - now)
+    if (Math.abs(bootAt - this.#bootAt) > CLOCK_JUMP_MS) this.#bootAt = bootAt
     return {
       now,
       ...(query.table && { table: this.#table.changes(query.table) }),
       ...(query.lines && { lines: this.#table.lines(query.lines, now) }),
       nodes,
       links: peers.map(({ id, condition }) => [uuid, id, condition === 'here' ? 'up' : 'weak']),
-      events: [this.#changes, this.#messages]
+      events: [this.#changes, this.#messages, this.#values]
         .flatMap((events) =>
           events.filter((event) => concerns(event, query, members)).slice(-LISTED_MAX),
         )
-        .sort((one, other) => other.id - one.id),
+        .sort((one, other) => other.id - one.id)
+        .map((event) => ({ ...event, at: this.#bootAt + event.at })),
       details: query.node === undefined ? null : this.#detailsOf(query.node),
       timeline: {
-        fromAt: firstBar * BAR_MS,
-        toAt: (firstBar + BARS) * BAR_MS,
+        fromAt: this.#bootAt + firstBar * BAR_MS,
+        toAt: this.#bootAt + (firstBar + BARS) * BAR_MS,
         bars: Array.from(
           { length: BARS },
           (_, index) => this.#bars.get(firstBar + index) ?? [0, 0],
@@ -145,7 +154,7 @@ export class LiveView {
     if (event.type === 'exit') this.#roster.handleExit(event.peer, event.cause, clock.uptime())
     const isShown =
       event.type === 'value'
-        ? this.#takeValue(event)
+        ? this.#takeValue(event) && !isDeepStrictEqual(event.value, event.previous)
         : !('group' in event && isInternal(event.group))
     if (isShown) this.#add(event)
   }
@@ -186,9 +195,10 @@ export class LiveView {
 
   #add(given: WatchedEvent): void {
     const { uuid: node, name: who } = given.peer
-    const at = this.#lyre.clock.wall()
+    const at = Math.floor(this.#lyre.clock.uptime())
     const event = { id: ++this.#count, at, node, who, ...describe(given, this.#lyre) }
-    const events = event.kind === 'message' ? this.#messages : this.#changes
+    const messages = given.type === 'value' ? this.#values : this.#messages
+    const events = event.kind === 'message' ? messages : this.#changes
     if (events.push(event) > KEPT_MAX) events.shift()
     const bar = Math.floor(at / BAR_MS)
     const [all, problems] = this.#bars.get(bar) ?? [0, 0]
