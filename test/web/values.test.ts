@@ -10,7 +10,7 @@ import { History, sample } from '../../web/server/scenes/history.ts'
 import { LiveView } from '../../web/server/scenes/live-view.ts'
 import { SCENE_QUERY } from '../../web/server/scenes/scene-query.ts'
 import { ValueTable } from '../../web/server/scenes/value-table.ts'
-import { BROWSER_HEADER } from '../../web/server/tabs/guest.ts'
+import { BROWSER_HEADER } from '../../web/shared/headers.ts'
 import { memory } from '../support/memory.ts'
 import { startNodes } from '../support/simulation.ts'
 

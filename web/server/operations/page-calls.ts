@@ -3,8 +3,8 @@
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import { isStream, leaveStream } from '../../../src/services/calls/handlers.ts'
 import { CallError, defineService, methodOf, use } from '../../../src/services/calls/index.ts'
+import { BROWSER_HEADER, VISITOR_HEADER } from '../../shared/headers.ts'
 import type { CallNews, Invocation } from '../../shared/operations.ts'
-import { BROWSER_HEADER } from '../tabs/guest.ts'
 import { readArguments, show } from './call-texts.ts'
 
 const TAB_CALLS_MAX = 8
@@ -28,8 +28,7 @@ export class OwnCaller {
   /** @param signal ends the loan. */
   async borrow(signal: AbortSignal): Promise<Lyre> {
     if (this.#sibling === undefined) {
-      // The second header keeps chats from announcing it.
-      const headers = { [BROWSER_HEADER]: this.#lyre.uuid, 'lyre-visitor': 'yes' }
+      const headers = { [BROWSER_HEADER]: this.#lyre.uuid, [VISITOR_HEADER]: 'yes' }
       const lyre = this.#lyre.createSibling({ name: 'page', headers, lightweight: true })
       this.#sibling = { lyre, started: lyre.start() }
     }

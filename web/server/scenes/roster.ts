@@ -2,8 +2,8 @@
 
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { ExitCause, Lyre, Peer } from '../../../src/index.ts'
+import { BROWSER_HEADER, VISITOR_HEADER } from '../../shared/headers.ts'
 import type { SceneDetails, SceneNode } from '../../shared/scene.ts'
-import { BROWSER_HEADER } from '../tabs/guest.ts'
 import { cut, isInternal } from './readings.ts'
 import type { ValueTable } from './value-table.ts'
 
@@ -15,8 +15,6 @@ const TRIAL_MS = 60_000
 /** The details of a living node have all its groups and headers. */
 const LISTED_MAX = 32
 const HEADER_LENGTH_MAX = 200
-/** Commands such as `lyre peers` have this header. */
-const VISITOR_HEADER = 'lyre-visitor'
 
 /** What is known of a peer beyond its snapshot. */
 interface Life {

@@ -17,11 +17,9 @@ import { longText } from '../../../src/pipe/json-writer.ts'
 import type { Command } from '../../../src/pipe/shapes.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
 import type { TabLine } from '../../shared/exchange.ts'
+import { BROWSER_HEADER } from '../../shared/headers.ts'
 import { GuestCalls } from './guest-calls.ts'
 import { SleepingHost } from './sleeping-host.ts'
-
-/** The header of nodes that stand for a tab. Its value is the uuid of the node that serves the page. */
-export const BROWSER_HEADER = 'lyre-browser'
 
 /** A tab gets an `overrun` in place of a longer message. */
 const MESSAGE_BYTES_MAX = 16_777_216
