@@ -338,7 +338,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /**
    * Calls `round` now, and then every `ms` milliseconds, until `signal` is aborted or the node stops. Rounds never overlap, and
-   * stop() waits for the last one. If a round throws, the node emits the warning `round-failed`, and the next round comes as usual.
+   * stop() lets the last one end before it closes libraries such as feeds. If a round throws, the node emits the warning
+   * `round-failed`, and the next round comes as usual.
    * @returns a promise that resolves when the loop has ended, and never rejects.
    * @throws UsageError if an argument is wrong.
    */
@@ -347,7 +348,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     round: Round,
     { signal }: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<void> {
-    return repeat(this, ms, round, signal)
+    return repeat(this, this.#pump.stopHooks, ms, round, signal)
   }
 
   /** Calls stop() at the end of the block: `await using lyre = createLyre()`. */

@@ -79,8 +79,10 @@ export class Pump {
     this.#waiters = waiters
     this.#emit = emit
     this.#checked = checked
-    this.stopHooks = new StopHooks(waiters, (text) =>
-      this.#warn({ type: 'warning', code: 'stop-hook-failed', text, causes: [] }),
+    this.stopHooks = new StopHooks(
+      waiters,
+      () => this.now(),
+      (text) => this.#warn({ type: 'warning', code: 'stop-hook-failed', text, causes: [] }),
     )
     this.#parts = new NodeParts(node, {
       now: () => this.now(),

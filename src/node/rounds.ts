@@ -6,7 +6,7 @@ import { hideSecrets } from '../base/secrets.ts'
 import { onAbort } from '../base/signals.ts'
 import { checkSignal } from '../base/waiters.ts'
 import { UsageError } from '../errors.ts'
-import type { StopHook } from './stop-hooks.ts'
+import type { StopHooks } from './stop-hooks.ts'
 
 /** One round of every(). `signal` is aborted when the loop ends. */
 export type Round = (context: { readonly signal: AbortSignal }) => unknown
@@ -14,7 +14,6 @@ export type Round = (context: { readonly signal: AbortSignal }) => unknown
 /** What the loop needs of its node. */
 interface LoopNode {
   readonly clock: NodeClock
-  beforeStop(hook: StopHook): () => void
   on(type: 'stop', handler: () => void): unknown
   off(type: 'stop', handler: () => void): unknown
   emit(type: 'warning', warning: WarningEvent): unknown
@@ -26,6 +25,7 @@ const QUIET_MS = 60_000
 /** See `Lyre.every()`. */
 export function repeat(
   node: LoopNode,
+  hooks: StopHooks,
   ms: number,
   round: Round,
   signal: AbortSignal | undefined,
@@ -39,13 +39,22 @@ export function repeat(
   const ending = new AbortController()
   const end = () => ending.abort()
   const unlisten = onAbort(signal, end)
-  const unhook = node.beforeStop(() => {
+  let isInRound = false
+  const watched: Round = async (context) => {
+    isInRound = true
+    try {
+      await round(context)
+    } finally {
+      isInRound = false
+    }
+  }
+  const unhook = hooks.addLoop(() => {
     end()
-    return running
+    return isInRound ? running : undefined
   })
   // A loop that begins during stop() has missed the hooks.
   node.on('stop', end)
-  const running = run(node, ms, round, ending.signal).finally(() => {
+  const running: Promise<void> = run(node, ms, watched, ending.signal).finally(() => {
     unlisten()
     unhook()
     node.off('stop', end)

@@ -9,15 +9,24 @@ import { UsageError } from '../errors.ts'
  */
 export type StopHook = (context: { readonly signal: AbortSignal }) => unknown
 
+/** Tells a loop of every() to end. @returns a promise of that end if a round is running. */
+export type LoopHook = () => Promise<void> | undefined
+
+/** Libraries wait for running rounds for this share of the time, because a round may still use them. */
+const ROUNDS_SHARE = 1 / 3
+
 /** The hooks of one node, over all its starts and stops. */
 export class StopHooks {
   readonly #waiters: Waiters
+  readonly #now: () => number
   readonly #warn: (text: string) => void
   /** Each hook has an object of its own, so that a function can be added twice. */
   readonly #entries = new Set<{ readonly hook: StopHook }>()
+  readonly #loops = new Set<LoopHook>()
 
-  constructor(waiters: Waiters, warn: (text: string) => void) {
+  constructor(waiters: Waiters, now: () => number, warn: (text: string) => void) {
     this.#waiters = waiters
+    this.#now = now
     this.#warn = warn
   }
 
@@ -29,28 +38,57 @@ export class StopHooks {
     return () => void this.#entries.delete(entry)
   }
 
-  /** Calls all hooks at once. @returns a promise that never rejects, or undefined if there is no hook. */
-  run(limits: WaitLimits): Promise<void> | undefined {
-    return this.#entries.size === 0 ? undefined : this.#run(limits)
+  /** @returns a function that removes the hook. */
+  addLoop(hook: LoopHook): () => void {
+    this.#loops.add(hook)
+    return () => void this.#loops.delete(hook)
   }
 
-  async #run({ signal, timeoutMs }: WaitLimits): Promise<void> {
+  /** Ends all loops, and then calls all hooks at once. @returns a promise that never rejects, or undefined if there is nothing to wait for. */
+  run(limits: WaitLimits): Promise<void> | undefined {
+    const rounds = Array.from(this.#loops, (end) => end()).filter((round) => round !== undefined)
+    return this.#entries.size + rounds.length === 0 ? undefined : this.#run(limits, rounds)
+  }
+
+  async #run({ signal, timeoutMs }: WaitLimits, rounds: readonly Promise<void>[]): Promise<void> {
     const patience = new AbortController()
-    const running = new Set(this.#entries)
-    for (const entry of running) {
-      void this.#call(entry, patience.signal).then(() => {
-        running.delete(entry)
+    const haveRoundsEnded = this.#follow(rounds)
+    const wait = (ms: number, isDone: () => boolean) =>
+      this.#waiters.wait(
+        { signal, timeoutMs: ms },
+        { poll: () => isDone() || undefined, late: () => LATE },
+      )
+    let leftMs = timeoutMs
+    if (rounds.length > 0) {
+      const beganAt = this.#now()
+      try {
+        await wait(timeoutMs * ROUNDS_SHARE, haveRoundsEnded)
+      } catch {
+        // A round may end only when its library closes.
+      }
+      leftMs = Math.max(0, timeoutMs - (this.#now() - beganAt))
+    }
+    const calls = [...this.#entries].map((entry) => this.#call(entry, patience.signal))
+    const haveHooksEnded = this.#follow(calls)
+    try {
+      await wait(leftMs, () => haveHooksEnded() && haveRoundsEnded())
+    } catch (reason) {
+      // A caller that allows no time expects losses.
+      if (timeoutMs > 0 && !signal?.aborted) this.#warn(haveHooksEnded() ? LATE_ROUND : LATE)
+      patience.abort(reason)
+    }
+  }
+
+  /** @returns a function that says whether all promises have resolved. */
+  #follow(promises: readonly Promise<void>[]): () => boolean {
+    let count = promises.length
+    for (const promise of promises) {
+      void promise.then(() => {
+        count--
         this.#waiters.settle()
       })
     }
-    const poll = () => running.size === 0 || undefined
-    try {
-      await this.#waiters.wait({ signal, timeoutMs }, { poll, late: () => LATE })
-    } catch (reason) {
-      // A caller that allows no time expects losses.
-      if (timeoutMs > 0 && !signal?.aborted) this.#warn(LATE)
-      patience.abort(reason)
-    }
+    return () => count === 0
   }
 
   async #call(entry: { readonly hook: StopHook }, signal: AbortSignal): Promise<void> {
@@ -68,3 +106,5 @@ export class StopHooks {
 
 const LATE =
   'the node stops before a library has sent all that it has queued: give stop() a longer lingerMs'
+const LATE_ROUND =
+  'the node stops before a round of every() has ended: end the round when its signal is aborted, or give stop() a longer lingerMs'

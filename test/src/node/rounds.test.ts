@@ -2,10 +2,11 @@
 
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
+import { openFeed } from '../../../src/services/feeds/index.ts'
 
 async function startNode() {
   const simulation = new Simulation({ seed: 1 })
-  const lyre = simulation.createLyre({ lonelyAfterMs: 0 })
+  const lyre = simulation.createLyre({ lonelyAfterMs: 0, state: 'state' })
   const warnings = []
   lyre.on('warning', (warning) => warnings.push(warning))
   await lyre.start()
@@ -49,6 +50,29 @@ t.test('stop() aborts the signal of a round, waits for it, and ends the loop', a
   await simulation.runUntil(Promise.all([lyre.stop(), loop]))
   await simulation.run(1_000)
   t.same([story, warnings], [['round', 'stop'], []])
+})
+
+t.test('the last round can still use the libraries of a node that stops', async (t) => {
+  const { simulation, lyre } = await startNode()
+  const feed = await simulation.runUntil(openFeed(lyre, 'readings'))
+  let id = ''
+  lyre.every(1_000, async () => {
+    await simulation.sleep(100)
+    id = await feed.append(1)
+  })
+  await simulation.runUntil(lyre.stop())
+  t.match(id, /-1$/)
+})
+
+t.test('a round that hangs is named, and leaves libraries time to stop', async (t) => {
+  const { simulation, lyre, warnings } = await startNode()
+  const story = []
+  lyre.every(1_000, () => new Promise(() => {}))
+  lyre.beforeStop(() => simulation.sleep(500).then(() => story.push('hook')))
+  lyre.on('stop', () => story.push('stop'))
+  await simulation.runUntil(lyre.stop())
+  t.same(story, ['hook', 'stop'])
+  t.match(warnings, [{ code: 'stop-hook-failed', text: /before a round of every\(\) has ended/ }])
 })
 
 t.test('a signal ends a loop, also before it begins, and leaves nothing', async (t) => {
