@@ -17,7 +17,8 @@ export interface WarningEvent {
    * out of time. `document-refused`: a message of a peer about a shared document exceeds a limit. `handler-failed`: a handler of a
    * service has thrown; it is emitted at most once a minute for each method. `scan-refused`: the node is on a subnet that is too
    * large for the option `scan`. `state-copied`: a peer runs with a copy of the state folder; it is emitted once after each start.
-   * `round-failed`: a round of every() has thrown; it is emitted at most once a minute for each loop.
+   * `round-failed`: a round of every() has thrown; it is emitted at most once a minute for each loop. `value-unwanted`: values() was
+   * called with a key that the node does not want; it is emitted once.
    *
    * Of `lyre/feeds`: `feed-waiting`: a reader waits for entries that no present node has. `feed-damaged`: entries or a position on
    * this node's disk are damaged. `feed-unwritten`: the disk refuses a copy, a position or a sync. `feed-refused`: a peer sent
@@ -44,6 +45,7 @@ export interface WarningEvent {
     | 'scan-refused'
     | 'state-copied'
     | 'round-failed'
+    | 'value-unwanted'
     | 'feed-waiting'
     | 'feed-damaged'
     | 'feed-unwritten'

@@ -567,6 +567,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
         this.#hooks?.handleEvent(event)
         this.#tell(event)
       },
+      warn: (warning) => this.clock.defer(() => this.emit('warning', warning)),
       count: (reason) => this.#harmony.count(reason),
       beforeStop: (hook) => this.beforeStop(hook),
       addMetrics: (source) => this.addMetrics(source),

@@ -14,7 +14,7 @@ import {
 } from '../../../protocol/values/values.ts'
 import { isWanted, PeerWishes, wishOfGroup } from '../../../protocol/values/wishes.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
-import type { LyreEvent, ValueEvent } from '../../base/events.ts'
+import type { LyreEvent, ValueEvent, WarningEvent } from '../../base/events.ts'
 import { UsageError } from '../../errors.ts'
 import type { Clock, Timer } from '../../host.ts'
 import type { Channel } from '../channels/channel.ts'
@@ -60,6 +60,8 @@ export interface ValuesNode extends WishesNode {
   drained(options: { readonly peer: Uuid }): Promise<void>
   /** Passes an event to the application. */
   tell(event: ValueEvent): void
+  /** Emits a warning in a later turn. */
+  warn(warning: WarningEvent): void
   /** Counts something that was ignored. */
   count(reason: string): void
   addMetrics(source: () => ValueSamples): void
@@ -86,6 +88,7 @@ export class Values {
   /** Peers with a long queue. What changes meanwhile is sent once, when there is room. */
   readonly #busy = new Set<Uuid>()
   readonly #changeCounts = { in: 0, out: 0 }
+  #hasWarned = false
 
   /** Opens the channel. @throws UsageError if the node is in too many groups. */
   constructor(node: ValuesNode) {
@@ -164,6 +167,11 @@ export class Values {
   }
 
   list(key: string | undefined): PeerValue[] {
+    if (typeof key === 'string' && !this.#hasWarned && !isWanted(this.#ownWishes.list(), key)) {
+      this.#hasWarned = true
+      const text = `values('${key}') is always empty, because this node does not want that key: add it to the option want, or call want()`
+      this.#node.warn({ type: 'warning', code: 'value-unwanted', text, causes: [] })
+    }
     const known = this.#theirs.list(key, this.#node.clock.now())
     return known.filter((value) => isWanted(this.#shown, value.key))
   }

@@ -155,3 +155,16 @@ t.test('wrong wishes are refused with the reason, and change nothing', async (t)
   await simulation.run(2_000)
   t.same(messages, [['door']])
 })
+
+t.test('a program that reads a key which its node does not want gets one warning', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { want: 'room/*' })
+  const [lyre] = nodes
+  const warnings = []
+  lyre.on('warning', ({ code, text }) => code === 'value-unwanted' && warnings.push(text))
+  lyre.want('door')
+  for (const key of [undefined, 'room/1', 'door', 'level', 'level']) lyre.values(key)
+  await simulation.run(10)
+  t.same(warnings, [
+    "values('level') is always empty, because this node does not want that key: add it to the option want, or call want()",
+  ])
+})
