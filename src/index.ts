@@ -175,7 +175,8 @@ export function createLyre(options: LyreOptions = {}): Lyre {
  * - Variables such as `LYRE_NAME`, `LYRE_INTERFACE`, `LYRE_PORT`, `LYRE_STATE` and `LYRE_KEY_FILE` replace the options.
  * - Without a key in either, it uses that of `lyre secure` if there is one. With `LYRE_OPEN=1`, only the option gives a key.
  * - It prints warnings to standard error, unless the program has a handler for `warning`.
- * - SIGINT and SIGTERM stop the node. The process then ends, after two more seconds at the latest.
+ * - SIGINT, SIGTERM and SIGHUP stop the node. The process then ends, after two more seconds at the latest. If the stop takes
+ *   more than a second, another signal ends the process at once.
  *
  * Add handlers before the next `await`, so that they get all events.
  * @throws UsageError if an option or a variable is wrong; the errors of start().

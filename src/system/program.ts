@@ -10,9 +10,11 @@ export interface ProgramNode {
   listenerCount(type: 'warning'): number
 }
 
-const SIGNALS = ['SIGINT', 'SIGTERM'] as const
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 /** How long a program has for its own work after a signal has stopped its node. */
 const EXIT_MS = 2_000
+/** npm passes on a Ctrl-C that the program also gets itself. So only a signal after this time, which stop() may take, is a second one. */
+const REPEAT_MS = 1_000
 
 /** Starts the node. Until it stops, a signal stops it and ends the process. @throws the errors of start(). */
 export async function startAsProgram(node: ProgramNode): Promise<void> {
@@ -23,10 +25,15 @@ export async function startAsProgram(node: ProgramNode): Promise<void> {
   })
   // Before this, a signal ends the process at once, also while start() waits for an interface.
   await node.start()
-  // The timer fires only if something else keeps the process alive, such as an interval of the program.
-  const stop = () => void node.stop().finally(() => setTimeout(process.exit, EXIT_MS).unref())
-  for (const signal of SIGNALS) process.on(signal, stop)
-  node.once('stop', () => {
+  const unlisten = () => {
     for (const signal of SIGNALS) process.off(signal, stop)
-  })
+  }
+  const stop = () => {
+    // Without a handler, the next signal ends the process at once, also if a disk hangs.
+    setTimeout(unlisten, REPEAT_MS).unref()
+    // The timer fires only if something else keeps the process alive, such as an interval of the program.
+    void node.stop().finally(() => setTimeout(process.exit, EXIT_MS).unref())
+  }
+  for (const signal of SIGNALS) process.on(signal, stop)
+  node.once('stop', unlisten)
 }

@@ -1,6 +1,7 @@
 /** startLyre() in a process of its own. */
 
 import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { join } from 'node:path'
 import t from 'tap'
 import { createNetworkKey, saveNetworkKey } from '../../src/index.ts'
@@ -35,5 +36,30 @@ t.test(
     await program.next('stopped')
     t.equal(await program.exited, 0, 'although its interval still runs')
     t.equal(program.errors, 'bed: unheard [2J\n')
+  },
+)
+
+t.test(
+  'a closed terminal stops a program; if that hangs, Ctrl-C ends it',
+  NEEDS_SIGNALS,
+  async (t) => {
+    const source = `
+    import { startLyre } from 'lyre'
+    const lyre = await startLyre({ interface: '127.0.0.1', beacon: false })
+    lyre.stop = () => new Promise(() => console.log('stopping'))
+    console.log('runs')
+  `
+    const args = ['--input-type=module', '--eval', source]
+    const { process: child } = new Command(
+      spawn(process.execPath, args, { env: { LYRE_OPEN: '1' } }),
+    )
+    t.teardown(() => child.kill('SIGKILL'))
+    await once(child.stdout, 'data')
+    child.kill('SIGHUP')
+    const ended = once(child, 'exit')
+    t.match(String(await Promise.race([once(child.stdout, 'data'), ended])), 'stopping')
+    const pressing = setInterval(() => child.kill('SIGINT'), 100)
+    t.teardown(() => clearInterval(pressing))
+    t.same(await ended, [null, 'SIGINT'])
   },
 )
