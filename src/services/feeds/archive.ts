@@ -18,19 +18,32 @@ const FILE_BYTES_MAX = 4 * 2 ** 20
 const FILE_NAME = /^\d{8}\.ndjson$/
 const LINE_FEED = 0x0a
 
+/** The folders to which each node is saving. */
+const busyFolders = new WeakMap<Lyre, Set<string>>()
+
 /**
  * Reads a feed into files of JSON lines: `00000001.ndjson` and so on. Each entry is written once, also if the power fails or the
  * feed repeats it. It resolves when the signal is aborted or the feed closes.
- * @throws UsageError if an option is wrong; the errors of the disk. The next call goes on with the entry that failed.
+ * @throws UsageError if an option is wrong, or the node already saves to that folder; the errors of the disk. The next call goes on with the entry that failed.
  */
 export async function saveFeed(lyre: Lyre, feed: Feed, options: SaveFeedOptions): Promise<void> {
   checkKeys('saveFeed()', options, ['to', 'bytesMax', 'signal'])
   const { to, bytesMax = BYTES_MAX, signal } = options
   if (typeof to !== 'string' || to === '') throw new UsageError('saveFeed() needs a folder in to')
   checkNumber('bytesMax', bytesMax, BYTES_MIN)
-  const archive = new Archive(lyre.disk, to, bytesMax)
-  await archive.load()
-  await feed.read((entry) => archive.add(entry), { signal })
+  const folder = lyre.disk.path.resolve(to)
+  const busy = busyFolders.get(lyre) ?? new Set<string>()
+  if (busy.has(folder)) {
+    throw new UsageError(`saveFeed() already writes to ${folder}: give each feed its own folder`)
+  }
+  busyFolders.set(lyre, busy.add(folder))
+  try {
+    const archive = new Archive(lyre.disk, folder, bytesMax)
+    await archive.load()
+    await feed.read((entry) => archive.add(entry), { signal })
+  } finally {
+    busy.delete(folder)
+  }
 }
 
 interface ArchiveFile {
@@ -82,7 +95,11 @@ class Archive {
     const line = utf8(`${JSON.stringify(recordOf(entry))}\n`)
     const file = this.#fileFor(line.length)
     await this.#makeRoom(line.length)
-    await this.#disk.appendFile(this.#pathOf(file), line, { flush: true })
+    await closeAfter(this.#disk.open(this.#pathOf(file), 'a'), async (opened) => {
+      // People move, empty and delete logs.
+      file.bytes = (await opened.stat()).size
+      await opened.appendFile(line, { flush: true })
+    })
     if (file.bytes === 0) await this.#disk.sync(this.#folder)
     file.bytes += line.length
     note(file, entry.id)

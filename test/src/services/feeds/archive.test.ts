@@ -1,5 +1,6 @@
 /** saveFeed() on a simulated machine. */
 
+import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { saveFeed } from '../../../../src/services/feeds/index.ts'
 import { Farm, numbers } from './farm.ts'
@@ -8,18 +9,19 @@ const FIRST = '/log/00000001.ndjson'
 
 async function createLogger() {
   const farm = new Farm()
-  const { lyre } = await farm.open('logger')
+  const { lyre, cut } = await farm.open('logger')
   const disk = farm.disk('logger')
   const paths = () => disk.paths().filter((path) => path.startsWith('/log/'))
   /** Passes these entries as a feed would, which may repeat them. */
   const save = (entries, options = {}) => {
     const read = async (handler) => {
-      for (const entry of entries) await handler(entry)
+      for await (const entry of entries) await handler(entry)
     }
     return farm.until(saveFeed(lyre, { read }, { to: '/log', ...options }))
   }
   const lines = () => paths().flatMap((path) => disk.readFile(path, 'utf8').split(/(?<=\n)/))
-  return { disk, paths, save, values: () => lines().map((line) => JSON.parse(line).value) }
+  const values = () => lines().map((line) => JSON.parse(line).value)
+  return { farm, lyre, cut, disk, paths, save, values }
 }
 
 function entryOf(number, value = number, epoch = 'a') {
@@ -77,6 +79,45 @@ t.test('the oldest files make room, and other files stay', async (t) => {
   const kept = text.match(/(?<=-)\d+/g).map(Number)
   t.same(kept, numbers(101 - kept.length, 100))
   t.ok(paths().includes('/log/notes.txt'))
+})
+
+t.test('a file that is moved away meanwhile begins again, and its room is free', async (t) => {
+  const { lyre, cut, save, paths, values } = await createLogger()
+  async function* entries() {
+    for (const number of numbers(1, 100)) {
+      if (number > 1) await lyre.disk.rename(FIRST, '/moved.ndjson')
+      yield entryOf(number, String(number).padEnd(1_000))
+    }
+  }
+  await save(entries(), { bytesMax: 65_536 })
+  cut()
+  t.same([paths(), values().map(Number)], [[FIRST], [100]])
+})
+
+t.test('a folder takes one call at a time, and is free after an error', async (t) => {
+  const { farm, lyre, save, values } = await createLogger()
+  const first = saveFeed(lyre, { read: () => Promise.reject(new Error('no')) }, { to: '/log/' })
+  const failing = t.rejects(first, /no/)
+  await t.rejects(save([entryOf(1)]), /already writes to \/log/)
+  await farm.until(failing)
+  await save([entryOf(2)])
+  t.same(values(), [2])
+})
+
+t.test('the sample of a saved feed is continued, and is what Lyre writes', async (t) => {
+  const url = new URL('../../../fixtures/samples/saved-feed/00000001.ndjson', import.meta.url)
+  const sample = readFileSync(url, 'utf8')
+  const entries = [
+    entryOf(1, { moisture: 41.5 }),
+    entryOf(2, Uint8Array.of(0, 255)),
+    { ...entryOf(1, 'für dich'), id: `${'b'.repeat(16)}-1@logger`, writer: 'panel' },
+  ]
+  const { lyre, farm, disk, save, values } = await createLogger()
+  await save(entries)
+  t.equal(disk.readFile(FIRST, 'utf8'), sample)
+  await farm.until(lyre.disk.writeFile(FIRST, sample))
+  await save([...entries, entryOf(3)])
+  t.same(values(), [{ moisture: 41.5 }, { base64: 'AP8=' }, 'für dich', 3])
 })
 
 t.test('wrong options of saveFeed() are refused', async (t) => {
