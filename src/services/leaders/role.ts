@@ -211,7 +211,7 @@ export class Role {
 
   #check(): void {
     this.#cancelCheck = this.lyre.clock.schedule(CHECK_MS, () => this.#check())
-    this.#warnings.check(this.#census)
+    this.#warnings.check(this.#census, this.#voting?.isStarting === true)
   }
 
   #samples(): ReturnType<MetricSource> {

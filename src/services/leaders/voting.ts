@@ -42,6 +42,11 @@ export class Voting {
     return this.#open !== undefined
   }
 
+  /** Whether its disk has neither worked nor failed yet. */
+  get isStarting(): boolean {
+    return this.#open === undefined && this.#cancelRetry === undefined
+  }
+
   /** A contender with the same charter has sent a message. */
   handleMessage(from: Uuid, message: LeaderMessage): void {
     this.#open?.voter.handleMessage(from, message, this.#role.lyre.clock.uptime())

@@ -29,17 +29,20 @@ export class RoleWarnings {
     warn(lyre, 'no-failover', text)
   }
 
-  /** Call it at a steady pace. */
-  check(census: Census): void {
+  /** Call it at a steady pace. @param isStarting whether the voter of this node still waits for its disk. */
+  check(census: Census, isStarting: boolean): void {
     const before = this.#found
     this.#found = new Map()
-    for (const [code, text] of this.#problems(census)) {
+    for (const [code, text] of this.#problems(census, isStarting)) {
       if (before.get(text) === false) warn(this.#lyre, code, text)
       this.#found.set(text, before.has(text))
     }
   }
 
-  *#problems({ missing, doubled, strangers }: Census): Iterable<[Code, string]> {
+  *#problems(
+    { missing, doubled, strangers }: Census,
+    isStarting: boolean,
+  ): Iterable<[Code, string]> {
     const [role, charter] = [this.#role, this.#charter]
     const [stranger] = strangers
     if (stranger !== undefined) {
@@ -50,7 +53,10 @@ export class RoleWarnings {
       const text = `several voters of ${role} have the name ${name}, so their votes do not count`
       yield ['voters-differ', `${text}: give each node its own name`]
     }
-    const absent = [...missing, ...doubled].sort()
+    const own = this.#lyre.name
+    if (isStarting)
+      yield ['vote-unsaved', `${own} does not vote for ${role} until its disk answers`]
+    const absent = [...missing.filter((name) => !isStarting || name !== own), ...doubled].sort()
     if (absent.length > 0 && charter.voters.length - absent.length < majorityOf(charter)) {
       const text = `${role} can have no leader, because it needs ${majorityOf(charter)} of ${charter.voters.length} voters`
       yield ['no-majority', `${text}. Missing: ${absent.join(', ')}`]

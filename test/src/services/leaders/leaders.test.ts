@@ -256,6 +256,16 @@ t.test('the file of a later version stays as it is, and its voter does not vote'
   t.match(textsOf('vote-unsaved'), [/later version/])
 })
 
+t.test('a voter that waits for its disk says so, and does not miss itself', async (t) => {
+  const { simulation, create, contend, textsOf } = createPlant()
+  const lyre = create('a')
+  lyre.stateFolder = () => new Promise(() => {})
+  await contend(lyre)
+  await simulation.run(7_000)
+  t.match(textsOf('no-majority'), [/Missing: b, c$/])
+  t.same(textsOf('vote-unsaved'), ['a does not vote for pump until its disk answers'])
+})
+
 for (const fault of ['isFull', 'isReadOnly', 'isBroken']) {
   t.test(`a voter does not vote while its disk ${fault}`, async (t) => {
     const { simulation, create, contend, addVoter, terms, nextTerm, textsOf } = createPlant()
