@@ -3,6 +3,7 @@
 export { fence, TermError } from './fence.ts'
 export { vote, whileLeader } from './take-part.ts'
 export type {
+  FenceOptions,
   Leader,
   LeaderOptions,
   Leadership,

@@ -62,3 +62,12 @@ export interface RoleStatus {
   /** The names of the nodes that have other `voters` or another `leaseMs`. */
   readonly disagreeing: readonly string[]
 }
+
+/** The options of fence(). */
+export interface FenceOptions {
+  /**
+   * What happens if the disk cannot save a term. With `warn`, the node emits `vote-unsaved` and keeps the term in memory, so after a
+   * restart a deposed leader can pass until the node sees a later one. Default: `throw`.
+   */
+  readonly ifUnsaved?: 'throw' | 'warn' | undefined
+}
