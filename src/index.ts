@@ -61,6 +61,7 @@ export {
   type WarningEvent,
 } from './base/events.ts'
 export type { NodeClock } from './base/node-clock.ts'
+export { saveFile } from './base/save-file.ts'
 export { hideSecrets } from './base/secrets.ts'
 export type { ChosenInterface } from './base/whereabouts.ts'
 export type {
