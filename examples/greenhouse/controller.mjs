@@ -6,7 +6,6 @@ import { pumpService, voters } from './shared.mjs'
 /** @param {import('lyre').Lyre} lyre */
 export default async function controller(lyre) {
   const pump = use(lyre, pumpService, { timeoutMs: 2_000 })
-  lyre.want('moisture')
 
   /** The median of the fresh readings, so that one broken sensor of three floods nothing. */
   function moisture() {

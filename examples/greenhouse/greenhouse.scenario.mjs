@@ -11,7 +11,7 @@ import voter from './voter.mjs'
 
 export default scenario(
   (tools) => {
-    const node = { networkKey: tools.networkKey, state: 'state', want: [] }
+    const node = { networkKey: tools.networkKey, state: 'state' }
     tools.program('controller', ({ lyre }) => controller(lyre), { node, count: 2 })
     tools.program('voter', ({ lyre }) => voter(lyre), { node })
     testWatering(tools, node)
@@ -32,7 +32,7 @@ function testWatering({ program, always, eventually, sometimes, now }, node) {
     },
     /** @param {boolean} isOn */
     switchPump(isOn) {
-      Object.assign(truth, { isOn, switchedAt: now() })
+      if (isOn !== truth.isOn) Object.assign(truth, { isOn, switchedAt: now() })
       if (isOn) truth.callers.add(callContext().peer.name)
     },
   }

@@ -1,13 +1,12 @@
 // SIMULATED HARDWARE. This is the only file to replace for a real greenhouse.
-/** @typedef {{ readMoisture(): Promise<number>, switchPump(isOn: boolean): void }} Hardware */
 
-/** @type {(lyre: import('lyre').Lyre) => Hardware} */
+/** @param {import('lyre').Lyre} lyre */
 export function connectHardware(lyre) {
   // Simulated soil gets its water from the live value of the pump. It dries in half a minute.
-  lyre.want('watering')
   const dryingMs = 40_000 + 20_000 * lyre.random()
   let percent = 50
   let readAt = lyre.clock.now()
+  let wasOn = false
   return {
     async readMoisture() {
       const isWatered = lyre.values('watering').some(({ value }) => value === 1)
@@ -16,6 +15,10 @@ export function connectHardware(lyre) {
       readAt = lyre.clock.now()
       return Math.round(percent * 10) / 10
     },
-    switchPump: (isOn) => console.log(`the pump is ${isOn ? 'on' : 'off'}`),
+    /** @param {boolean} isOn */
+    switchPump(isOn) {
+      if (isOn !== wasOn) console.log(`the pump is ${isOn ? 'on' : 'off'}`)
+      wasOn = isOn
+    },
   }
 }

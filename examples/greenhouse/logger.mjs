@@ -7,7 +7,6 @@ export default async function logger(lyre) {
   const feed = await openFeed(lyre, 'readings')
   const to = await lyre.stateFolder('readings')
   // saveFeed() runs until the disk fails. Then the next round tries again.
-  lyre.every(10_000, () => saveFeed(lyre, feed, { to }))
-  await lyre.disk.appendFile(`${to}/00000001.ndjson`, '') // an empty folder cannot be offered
-  await publish(lyre, 'LOGS', [to])
+  lyre.every(10_000, ({ signal }) => saveFeed(lyre, feed, { to, signal }))
+  await publish(lyre, 'LOGS', [to], { mayBeEmpty: true })
 }

@@ -5,6 +5,6 @@ import { connectHardware } from './hardware.mjs'
 const name = process.argv[2]
 if (!name) throw new Error('name the program to run, such as sensor-1')
 const { default: program } = await import(`./${name.split('-')[0]}.mjs`)
-const lyre = await startLyre({ name, state: `state/${name}`, want: [] })
+const lyre = await startLyre({ name, state: `state/${name}` })
 console.log(`${name} runs`)
 await program(lyre, connectHardware(lyre))

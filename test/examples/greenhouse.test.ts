@@ -11,6 +11,7 @@ import { connectHardware } from '../../examples/greenhouse/hardware.mjs'
 import pump from '../../examples/greenhouse/pump.mjs'
 import sensor from '../../examples/greenhouse/sensor.mjs'
 import voter from '../../examples/greenhouse/voter.mjs'
+import { NEEDS_SIGNALS } from '../support/platform.ts'
 
 const FOLDER = fileURLToPath(new URL('../../examples/greenhouse', import.meta.url))
 
@@ -22,7 +23,7 @@ t.test('the soil dries and is watered within a minute, also if a sensor is stuck
   const printed = t.capture(console, 'log')
   const simulation = new Simulation({ seed: 1 })
   const start = (name, program, hardware = connectHardware) => {
-    const lyre = simulation.createLyre({ name, state: 'state', want: [] })
+    const lyre = simulation.createLyre({ name, state: 'state' })
     void lyre.start().then(() => program(lyre, hardware(lyre)))
     return lyre
   }
@@ -36,8 +37,7 @@ t.test('the soil dries and is watered within a minute, also if a sensor is stuck
     if (key === 'moisture' && peer.name !== 'sensor-3') readings.push(value)
   })
   await simulation.run(50_000)
-  t.same(printed.args().flat().slice(0, 4), [
-    'the pump is off',
+  t.same(printed.args().flat().slice(0, 3), [
     'controller-1 leads in term 1',
     'the pump is on',
     'the pump is off',
@@ -46,6 +46,26 @@ t.test('the soil dries and is watered within a minute, also if a sensor is stuck
   t.ok(Math.max(...readings) > 60 && Math.max(...readings) < 80)
   await simulation.stop()
 })
+
+t.test(
+  'the soil is watered although the cards of the sensor and the pump are broken',
+  async (t) => {
+    t.capture(console, 'log')
+    const simulation = new Simulation({ seed: 1 })
+    const switches = []
+    const hardware = { readMoisture: async () => 20, switchPump: (isOn) => switches.push(isOn) }
+    const programs = { sensor, pump, voter, 'controller-1': controller }
+    for (const [name, program] of Object.entries(programs)) {
+      const lyre = simulation.createLyre({ name, state: 'state' })
+      await lyre.start()
+      simulation.disk(lyre).isReadOnly = program === sensor || program === pump
+      void program(lyre, hardware)
+    }
+    await simulation.runUntil(() => switches.at(-1))
+    await simulation.stop()
+    t.equal(switches.at(-1), false, 'and a pump that stops is off')
+  },
+)
 
 t.test('the tutorial shows each program whole, and no other code than the example', async (t) => {
   const page = read('../../docs/guide/greenhouse.md')
@@ -59,6 +79,17 @@ t.test('the tutorial shows each program whole, and no other code than the exampl
     blocks.filter((code) => !names.some((name) => read(name).includes(code))),
     [],
   )
+})
+
+t.test('a version passes its trial only if programs run with it', NEEDS_SIGNALS, async (t) => {
+  const passes = (before: string, after: string) => {
+    const mocks = `systemctl() { [ $1 = restart ] || printf "$now"; }; now='${before}'; sleep() { now='${after}'; }`
+    return spawnSync('sh', ['-c', `${mocks}\n${read('try-update.sh')}`]).status === 0
+  }
+  t.ok(passes('7\n\n8\n', '7\n\n8\n'))
+  t.notOk(passes('7\n\n8\n', '7\n\n9\n'), 'one has crashed and runs again')
+  t.notOk(passes('7\n\n0\n', '7\n\n0\n'), 'one does not start')
+  t.notOk(passes('', ''), 'none is enabled')
 })
 
 const isAbsent = spawnSync('systemd-analyze', ['--version']).error !== undefined
