@@ -9,7 +9,7 @@ import { comparePeers, sorted } from './order.ts'
 import { stableIdOf } from './presence.ts'
 import { createFlag } from './verb.ts'
 import type { Visit } from './visit.ts'
-import { listNames } from './words.ts'
+import { hintsOf, listNames } from './words.ts'
 
 /** The flag of a verb that lists things of peers. */
 export interface PeerFilterSettings {
@@ -93,6 +93,11 @@ export function isChosen(peer: Known, { peer: words }: PeerFilterSettings): bool
   return words?.some((word) => isCalled(peer, word)) ?? true
 }
 
+/** As isChosen(), for a voter or a reader. It has only a name, and may be absent. */
+export function isNameChosen(lyre: Lyre, name: string, settings: PeerFilterSettings): boolean {
+  return [{ name }, ...lyre.peersByName(name)].some((peer) => isChosen(peer, settings))
+}
+
 /** The peers that a word stands for. A whole name or id wins over digits of a uuid. */
 export function peersCalled(lyre: Lyre, word: string): Peer[] {
   const exact = peersOf(lyre, word)
@@ -111,7 +116,8 @@ export async function findPeer(
     return peer && { peer, others }
   }
   const { peer, others } = await find({ timeoutMs, poll }).catch((error: unknown) => {
-    throw error instanceof TimeoutError ? new TimeoutError(describeAbsent(lyre, [word])) : error
+    if (!(error instanceof TimeoutError)) throw error
+    throw new TimeoutError(describeAbsent([word]) + describeHere(lyre))
   })
   if (others.length === 0) return peer
   const uuids = [peer, ...others].map(({ uuid }) => uuid)
@@ -135,17 +141,34 @@ export async function findName(visit: Visit, word: string): Promise<string> {
 }
 
 /** Explains why a list is empty. @param lack what no peer does: `serves anything`. */
-export function describeEmpty(lyre: Lyre, settings: PeerFilterSettings, lack: string): string {
+export function reportEmpty(
+  { lyre, complain }: Visit,
+  settings: PeerFilterSettings,
+  lack: string,
+): void {
   const { peer: words } = settings
-  const { length } = lyre.peers().filter((peer) => isChosen(peer, settings))
-  if (words === undefined) return `none of ${length} peers ${lack}`
-  if (length === 0) return describeAbsent(lyre, words)
-  return `no peer called ${clean(words.join(' or '))} ${lack}`
+  const peers = lyre.peers()
+  if (words !== undefined && peers.some((peer) => isChosen(peer, settings))) {
+    complain(`no peer called ${clean(words.join(' or '))} ${lack}`)
+    return
+  }
+  const what = words === undefined ? `none of ${peers.length} peers ${lack}` : describeAbsent(words)
+  complain(what + describeHere(lyre), hintsOfSearch(lyre))
 }
 
-/** `carol is not here. Here: ada, bob` */
-export function describeAbsent(lyre: Lyre, words: readonly string[]): string {
+/** The hints for a list that lacks something. A node without peers gets advice also if it knows no cause. */
+export function hintsOfSearch(lyre: Lyre): string[] {
+  const hints = hintsOf(lyre.diagnostics())
+  const isClueless = hints.length === 0 && lyre.peers().length === 0
+  return isClueless ? ['look longer with --wait, or run lyre doctor'] : hints
+}
+
+function describeAbsent(words: readonly string[]): string {
+  return `${clean(words.join(', '))} ${words.length === 1 ? 'is' : 'are'} not here`
+}
+
+/** `. Here: ada, bob`, or nothing without peers. */
+function describeHere(lyre: Lyre): string {
   const names = sorted(lyre.peers().map(({ name }) => clean(name)))
-  const here = names.length === 0 ? '' : `. Here: ${listNames(names)}`
-  return `${clean(words.join(', '))} ${words.length === 1 ? 'is' : 'are'} not here${here}`
+  return names.length === 0 ? '' : `. Here: ${listNames(names)}`
 }

@@ -284,6 +284,11 @@ export function withoutLineEnd(text: string): string {
   return text.replace(/\r?\n$/, '')
 }
 
+/** Whether a key or a group belongs to a library of Lyre. Verbs such as `lyre leader list` show what these mean. */
+export function isInternal(name: string): boolean {
+  return name.startsWith('lyre/')
+}
+
 /** The first names, and how many more there are. */
 export function listNames(names: readonly string[]): string {
   const shown = names.slice(0, NAMES_MAX)

@@ -13,7 +13,12 @@ import {
   withWait,
 } from '../shared/flags.ts'
 import { comparePeers, sorted } from '../shared/order.ts'
-import { isChosen, type PeerFilterSettings, withPeerFilter } from '../shared/peer-flags.ts'
+import {
+  hintsOfSearch,
+  isChosen,
+  type PeerFilterSettings,
+  withPeerFilter,
+} from '../shared/peer-flags.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import type { Verb } from '../shared/verb.ts'
 import { visit } from '../shared/visit.ts'
@@ -76,6 +81,7 @@ function listPeers(settings: PeersSettings, surroundings: Surroundings): Promise
       count === undefined
         ? `no peer${called} answered within ${seconds}`
         : `${peers.length} of ${count} peers${called} answered within ${seconds}`,
+      hintsOfSearch(lyre),
     )
     return count === undefined ? 0 : 1
   })

@@ -13,9 +13,9 @@ import {
 } from '../shared/flags.ts'
 import { comparePeers, sorted } from '../shared/order.ts'
 import {
-  describeEmpty,
   isChosen,
   type PeerFilterSettings,
+  reportEmpty,
   withPeerFilter,
 } from '../shared/peer-flags.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
@@ -52,7 +52,7 @@ Examples:
 
 function listServices(settings: ServicesSettings, surroundings: Surroundings): Promise<number> {
   return visit(settings, surroundings, async (visit) => {
-    const { lyre, say, tell, complain } = visit
+    const { lyre, say, tell } = visit
     // From this call on, the node takes part.
     servers(lyre)
     await lyre.start({ signal: visit.signal })
@@ -65,7 +65,7 @@ function listServices(settings: ServicesSettings, surroundings: Surroundings): P
       reply: 'services',
       servers: found.map(serverToJson),
     })
-    if (found.length === 0) complain(describeEmpty(lyre, settings, 'serves anything'))
+    if (found.length === 0) reportEmpty(visit, settings, 'serves anything')
     else say(tableOf(HEADS, found.flatMap(rowsOf)))
     return 0
   })

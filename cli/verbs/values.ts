@@ -15,15 +15,15 @@ import {
 } from '../shared/flags.ts'
 import { comparePeers, compareTexts } from '../shared/order.ts'
 import {
-  describeEmpty,
   isChosen,
   type PeerFilterSettings,
+  reportEmpty,
   withPeerFilter,
 } from '../shared/peer-flags.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
 import type { Verb } from '../shared/verb.ts'
 import { type Visit, visit } from '../shared/visit.ts'
-import { showValue } from '../shared/words.ts'
+import { isInternal, showValue } from '../shared/words.ts'
 import { clean } from '../terminal/controls.ts'
 import { tableOf } from '../terminal/table.ts'
 
@@ -47,7 +47,8 @@ export function declare(verb: Verb): void {
     'after',
     `
 A node sets its values with lyre set, or with lyre.set() in a program. Some
-are only for members of a group: join it with --group.
+are only for members of a group: join it with --group. Lyre's own keys begin
+with lyre/, and are shown only if you name one, or with --json.
 
 Examples:
   lyre values
@@ -66,7 +67,7 @@ function showValues(
   // A key may contain *, and a wish only ends with it.
   const want = key?.replace(/\*.*/s, '*') ?? '*'
   return visit({ ...settings, options: { want } }, surroundings, async (visit) => {
-    const { lyre, say, tell, complain } = visit
+    const { lyre, say, tell } = visit
     if (settings.watch) return watchValues(visit, settings, key)
     await lyre.start({ signal: visit.signal })
     await visit.pause(settings.wait)
@@ -75,10 +76,11 @@ function showValues(
       .filter(({ peer }) => isChosen(peer, settings))
       .sort((one, other) => comparePeers(one.peer, other.peer) || compareTexts(one.key, other.key))
     tell({ reply: 'values', values: values.map(peerValueToJson) })
-    if (values.length > 0) say(tableOf(HEADS, values.map(cellsOf), { right: [3] }))
+    const shown = values.filter((value) => settings.json || isShown(value.key, key))
+    if (shown.length > 0) say(tableOf(HEADS, shown.map(cellsOf), { right: [3] }))
     else {
       const what = key === undefined ? 'a value' : `a value of ${clean(key)}`
-      complain(describeEmpty(lyre, settings, `has ${what}`))
+      reportEmpty(visit, settings, `has ${what}`)
     }
     return 0
   })
@@ -94,11 +96,17 @@ async function watchValues(
   for await (const event of events) {
     if (event.type !== 'value' || (key !== undefined && event.key !== key)) continue
     if (!isChosen(event.peer, settings)) continue
-    say(`${clean(event.peer.name)}  ${clean(event.key)}  ${showValue(event.value)}`)
+    if (isShown(event.key, key)) {
+      say(`${clean(event.peer.name)}  ${clean(event.key)}  ${showValue(event.value)}`)
+    }
     tell(eventToJson(event, Date.now()))
     await output.ready()
   }
   return 0
+}
+
+function isShown(key: string, named: string | undefined): boolean {
+  return key === named || !isInternal(key)
 }
 
 function cellsOf({ peer, key, value, ageMs, isOld }: PeerValue): string[] {

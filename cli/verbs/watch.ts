@@ -17,7 +17,14 @@ import { isChosen, type PeerFilterSettings, withPeerFilter } from '../shared/pee
 import type { Surroundings } from '../shared/surroundings.ts'
 import type { Verb } from '../shared/verb.ts'
 import { follow, OWN_WARNINGS, visit } from '../shared/visit.ts'
-import { headersOf, showValue, Words, warningLines, withoutLineEnd } from '../shared/words.ts'
+import {
+  headersOf,
+  isInternal,
+  showValue,
+  Words,
+  warningLines,
+  withoutLineEnd,
+} from '../shared/words.ts'
 import { clean } from '../terminal/controls.ts'
 import { Sheet } from '../terminal/sheet.ts'
 import { fill } from '../terminal/table.ts'
@@ -86,9 +93,7 @@ function watch(settings: WatchSettings, surroundings: Surroundings): Promise<num
       for await (const event of events) {
         if (isAll && event.type === 'join') follow(lyre, event.group)
         if ('peer' in event && !isChosen(event.peer, settings)) continue
-        const isHidden =
-          event.type === 'warning' && (event.afterGoodbye || OWN_WARNINGS.includes(event.code))
-        if (!isHidden) say(lines.event(event))
+        if (!isHidden(event)) say(lines.event(event))
         if (settings.json) tell(eventToJson(event, Date.now()))
         await output.ready()
       }
@@ -98,6 +103,13 @@ function watch(settings: WatchSettings, surroundings: Surroundings): Promise<num
       return 0
     },
   )
+}
+
+/** Only --json shows these events. */
+function isHidden(event: LyreEvent | OverrunEvent): boolean {
+  if (event.type === 'value') return isInternal(event.key)
+  if (event.type === 'join' || event.type === 'leave') return isInternal(event.group)
+  return event.type === 'warning' && (event.afterGoodbye || OWN_WARNINGS.includes(event.code))
 }
 
 /** Events in columns: time, peer, type and details. */

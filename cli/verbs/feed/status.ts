@@ -12,9 +12,10 @@ import {
 } from '../../shared/flags.ts'
 import { comparePeers, compareTexts, sorted } from '../../shared/order.ts'
 import {
-  describeEmpty,
   isChosen,
+  isNameChosen,
   type PeerFilterSettings,
+  reportEmpty,
   withPeerFilter,
 } from '../../shared/peer-flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
@@ -34,7 +35,7 @@ const HEADS = ['FEED', 'NODE', 'ROLES', 'ENTRIES', 'SIZE', 'READER', 'BACKLOG']
 /** Adds the flags of `lyre feed status`, and what it does. */
 export function declareStatus(verb: Verb): void {
   verb.argument('[feed]', 'show only this feed')
-  withWait(withPeerFilter(verb, 'feeds of'), 'how long to look', { ms: LOOK_MS })
+  withWait(withPeerFilter(verb, 'feeds and backlogs of'), 'how long to look', { ms: LOOK_MS })
   withNetwork(withJson(withName(verb))).addHelpText(
     'after',
     `
@@ -55,18 +56,21 @@ function showStatus(
   name: string | undefined,
 ): Promise<number> {
   return visit({ ...settings, options: { want: [] } }, surroundings, async (visit) => {
-    const { lyre, signal, say, tell, complain } = visit
+    const { lyre, signal, say, tell } = visit
     // From this call on, peers send their summaries.
     listFeeds(lyre)
     await lyre.start({ signal })
     await visit.pause(wait)
     const found = listFeeds(lyre)
       .filter((feed) => name === undefined || feed.name === name)
-      .filter(({ peer }) => isChosen(peer, settings))
       .map((feed) => ({
         ...feed,
-        readers: feed.readers.toSorted((a, b) => compareTexts(a.name, b.name)),
+        // The writers know the backlog of a reader.
+        readers: feed.readers
+          .filter(({ name }) => isChosen(feed.peer, settings) || isNameChosen(lyre, name, settings))
+          .sort((a, b) => compareTexts(a.name, b.name)),
       }))
+      .filter(({ peer, readers }) => isChosen(peer, settings) || readers.length > 0)
       .sort((a, b) => compareTexts(a.name, b.name) || comparePeers(a.peer, b.peer))
     const feeds = found.map(({ peer, name: feed, ...status }) => ({
       feed,
@@ -78,7 +82,7 @@ function showStatus(
     if (found.length > 0) say(tableOf(HEADS, found.flatMap(rowsOf), { right: [3, 4, 6] }))
     else {
       const what = name === undefined ? 'a feed' : `the feed ${clean(name)}`
-      complain(describeEmpty(lyre, settings, `has ${what} open`))
+      reportEmpty(visit, settings, `has ${what} open`)
     }
     return 0
   })

@@ -3,7 +3,7 @@
 import { listRoles, type RoleStatus } from '../../../src/services/leaders/index.ts'
 import type { NodeSettings, WaitSettings } from '../../shared/flags.ts'
 import { compareTexts, sorted } from '../../shared/order.ts'
-import { describeEmpty, isChosen, type PeerFilterSettings } from '../../shared/peer-flags.ts'
+import { isNameChosen, type PeerFilterSettings, reportEmpty } from '../../shared/peer-flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { visit } from '../../shared/visit.ts'
 import { clean } from '../../terminal/controls.ts'
@@ -19,20 +19,18 @@ const HEADS = ['ROLE', 'LEADER', 'TERM', 'CONTENDERS', 'VOTERS', 'MISSING']
 /** Looks for roles, and prints them. */
 export function listLeaders(settings: ListSettings, surroundings: Surroundings): Promise<number> {
   return visit({ ...settings, options: { want: [] } }, surroundings, async (visit) => {
-    const { lyre, signal, say, tell, warn, complain } = visit
+    const { lyre, signal, say, tell, warn } = visit
     // From this call on, the node takes part.
     listRoles(lyre)
     await lyre.start({ signal })
     await visit.pause(settings.wait)
-    // A voter that is missing has only a name.
-    const isShown = (name: string) =>
-      [{ name }, ...lyre.peersByName(name)].some((peer) => isChosen(peer, settings))
+    const isShown = (name: string) => isNameChosen(lyre, name, settings)
     const roles = listRoles(lyre)
       .filter((role) => settings.peer === undefined || namesIn(role).some(isShown))
       .map(sortNames)
       .sort((one, other) => compareTexts(one.role, other.role))
     tell({ reply: 'roles', roles: roles.map((role) => ({ ...role, leader: role.leader ?? null })) })
-    if (roles.length === 0) complain(describeEmpty(lyre, settings, 'takes part in a role'))
+    if (roles.length === 0) reportEmpty(visit, settings, 'takes part in a role')
     else say(tableOf(HEADS, roles.map(rowOf)))
     for (const { role, disagreeing } of roles.filter((role) => role.disagreeing.length > 0)) {
       const names = clean(disagreeing.join(', '))

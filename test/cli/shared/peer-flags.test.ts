@@ -65,6 +65,18 @@ t.test('each list is sorted, and --peer narrows it', async (t) => {
   t.match((await run(['values', 'y', '--peer', 'pi-2'])).errors, 'no peer called pi-2 has a value')
 })
 
+t.test('an empty list says which peers are here, or what to do if they are slow', async (t) => {
+  const { run, simulation } = await startPis(t)
+  t.match((await run(['values', 'y'])).errors, 'has a value of y. Here: pi-2, pi-3, pi-10')
+  simulation.setLinks({ latencyMs: 800 })
+  for (const verb of LISTS) {
+    for (const flags of [[], ['--peer', 'pi-2']]) {
+      const { errors } = await run([...verb, ...flags])
+      t.match(errors, 'look longer with --wait, or run lyre doctor')
+    }
+  }
+})
+
 t.test('send and call find one peer in the same way', async (t) => {
   const { run, pi10 } = await startPis(t)
   for (const verb of [
@@ -111,5 +123,21 @@ t.test('--peer narrows what watch and values --watch show', async (t) => {
   for (const watcher of watchers) {
     await watcher.next('door  open')
     t.notMatch(watcher.lines.items.join(), 'bob')
+  }
+})
+
+t.test('watch and values --watch leave out the keys and groups of the libraries', async (t) => {
+  const flags = await network()
+  const watchers = [['watch'], ['values', '--watch']].map((verb) =>
+    callCommand(t, [...verb, ...flags]),
+  )
+  const ada = callCommand(t, ['pipe', '--group', 'lyre/inner', ...flags])
+  ada.type('{"set":"lyre/inner","value":1}')
+  ada.type('{"set":"door","value":"open"}')
+  for (const watcher of watchers) await watcher.next('door  open')
+  ada.type('{"set":"door","value":"shut"}')
+  for (const watcher of watchers) {
+    await watcher.next('door  shut')
+    t.notMatch(watcher.lines.items.join(), 'lyre/')
   }
 })

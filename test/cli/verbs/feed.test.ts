@@ -163,6 +163,7 @@ t.test('status lists sizes and backlogs, also while its --state is in use', asyn
   await simulation.run(60_000)
   const { lines } = await feed('sensor', ['status'])
   t.match(lines, [/^FEED +NODE/, /^farm +sensor +writer +3 .* logger \(absent\) +2$/])
+  t.same((await feed('sensor', ['status', '--peer', 'logger'])).lines, lines, 'also for a reader')
   const { text } = await lyre(['feed', 'status', 'farm', '--json'], { simulation })
   t.match(JSON.parse(text).feeds, [{ feed: 'farm', name: 'sensor', readers: [{ backlog: 2 }] }])
 })

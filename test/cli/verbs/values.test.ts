@@ -33,6 +33,15 @@ t.test('values lists what the peers say about themselves', async (t) => {
   t.match(none, { code: 0, text: '', errors: /none of 2 peers has a value of humidity/ })
 })
 
+t.test('values shows the keys of the libraries only if one is named, or with --json', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' })
+  const run = (...args: string[]) => lyre(['values', ...args], { simulation })
+  nodes[0]?.set('lyre/leaders/pump', 7)
+  t.same(await run().then(({ text, errors }) => [text, /has a value/.test(errors)]), ['', true])
+  t.match((await run('lyre/leaders/pump')).text, /ada +lyre\/leaders\/pump +7/)
+  t.match(JSON.parse((await run('--json')).text).values, [{ key: 'lyre/leaders/pump' }])
+})
+
 t.test('set keeps its value there until it ends, and values --watch shows both', async (t) => {
   const network = ['--interface', '127.0.0.1', '--port', String(await freePort())]
   const watch = callCommand(t, ['values', '--watch', ...network])
