@@ -3,6 +3,7 @@
 import { text } from '../../src/base/events.ts'
 import type { BrowserLyre, Peer } from '../client/index.ts'
 import { storageKey } from '../client/server-link.ts'
+import { VISITOR_HEADER } from '../shared/headers.ts'
 import { load } from './scripts.ts'
 import { label, plain } from './words.ts'
 
@@ -140,7 +141,7 @@ export class ChatSession {
 
 /** Visitors, such as the node of `lyre web`, only look around. */
 function isReader({ headers }: Peer): boolean {
-  return !('lyre-visitor' in headers)
+  return !(VISITOR_HEADER in headers)
 }
 
 /** A tab that is loaded again stays in the chat, unless the user has forbidden storage. */

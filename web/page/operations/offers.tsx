@@ -8,6 +8,7 @@ import {
   type MemberRow,
   type MemberState,
   type OfferFiles,
+  type OfferKey,
   type OfferMembers,
   type OfferRow,
 } from '../../shared/operations.ts'
@@ -81,11 +82,16 @@ function Offer(props: OfferProps): VNode {
             </span>
           </span>
         </summary>
-        {isOpen && <Files key={id} {...props} />}
+        {isOpen && <Files {...props} />}
         {isOpen && counts.length > 0 && <Members {...props} />}
       </details>
     </li>
   )
+}
+
+/** By its name and its publisher, the server finds an offer that has a new version meanwhile. */
+function keyOf({ id, group, name, from }: OfferRow): OfferKey {
+  return { id, group, name, from }
 }
 
 /** The latest reply to a command. It is sent again when it or `round` changes. */
@@ -107,7 +113,7 @@ function useReply<Reply>(
 }
 
 function Files({ viewer, scene, row }: OfferProps): VNode {
-  const offer = { id: row.id, group: row.group }
+  const offer = keyOf(row)
   const [search, setSearch] = useState('')
   const [attempt, setAttempt] = useState(0)
   const [problem, setProblem] = useState('')
@@ -190,9 +196,9 @@ function Files({ viewer, scene, row }: OfferProps): VNode {
   )
 }
 
-function Members({ viewer, row: { id, group } }: OfferProps): VNode | null {
+function Members({ viewer, row }: OfferProps): VNode | null {
   const { answerCount } = operatorOf(viewer)
-  const members = useReply<OfferMembers>(viewer, { offerMembers: { id, group } }, answerCount)
+  const members = useReply<OfferMembers>(viewer, { offerMembers: keyOf(row) }, answerCount)
   if (members === undefined || members instanceof Error) return null
   const rows = members.map((member, index) => ({ ...member, index }))
   return (
