@@ -50,7 +50,9 @@ function Feed({ row }: { readonly row: FeedRow }): VNode {
           </b>{' '}
           on <Name of={node} />
         </span>
-        <small>{[roles.join(', '), entries > 0 && size].filter(Boolean).join(' · ')}</small>
+        <small>
+          {[roles.join(', '), entries > 0 && size].filter(Boolean).join(' · ') || 'no entries yet'}
+        </small>
       </div>
       {readers.map((reader, index) => (
         <p key={index} class="spread">

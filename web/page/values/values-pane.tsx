@@ -21,7 +21,7 @@ export function ValuesPane(props: PaneProps): VNode {
         <input
           type="search"
           aria-label="Filter by node, key or value"
-          placeholder="Filter"
+          placeholder="Filter by node, key or value"
           value={table.filter}
           onInput={({ currentTarget }) => {
             table.filter = currentTarget.value
