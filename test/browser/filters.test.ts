@@ -3,15 +3,24 @@
 import t from 'tap'
 import { openSite, shows } from '../support/browser.ts'
 
-t.test('a held list follows the choice of a node', async (t) => {
-  const { ada, server, open } = await openSite(t)
-  ada.lyre.join('HALL')
-  const page = await open(server.url)
-  await shows(page, 'Events', 'ada joined HALL')
-  await page.getByRole('button', { name: 'Hold the list' }).click()
-  await page.getByRole('button', { name: /^host/ }).click()
-  await t.resolves(shows(page, 'Events', /Only host.*Nothing has happened/))
-})
+t.test(
+  'a held list follows the choice of a node, and only a chosen node has its values there',
+  async (t) => {
+    const { host, ada, server, open } = await openSite(t)
+    const page = await open(server.url)
+    ada.lyre.set('light', 1)
+    await host.next('value', 'ada')
+    ada.lyre.join('HALL')
+    await shows(page, 'Events', 'ada joined HALL')
+    t.notMatch(await page.locator('.events').textContent(), 'light')
+    await page.getByRole('button', { name: /^ada/ }).click()
+    await shows(page, 'Events', 'ada set light to 1')
+    await page.getByRole('button', { name: 'Show all events' }).click()
+    await page.getByRole('button', { name: 'Hold the list' }).click()
+    await page.getByRole('button', { name: /^host/ }).click()
+    await t.resolves(shows(page, 'Events', /Only host.*Nothing has happened/))
+  },
+)
 
 t.test('the map does not show an old message again when a choice ends', async (t) => {
   const { host, ada, server, open } = await openSite(t)

@@ -10,7 +10,12 @@ export function EventsPane({ viewer, scene }: PaneProps): VNode {
   const [held, setHeld] = useState<readonly SceneEvent[]>()
   const { withMessages, node, group } = viewer
   useLayoutEffect(() => setHeld(undefined), [node, group])
-  const events = (held ?? scene.events).filter(({ kind }) => withMessages || kind !== 'message')
+  const events = (held ?? scene.events).filter((event) => {
+    if (event.kind !== 'message') return true
+    // A few sensors would push all else out of sight. Only a value has no receiver.
+    const isValue = !scene.run && (event.group ?? event.peer) === undefined
+    return withMessages && (!isValue || node !== undefined)
+  })
   const subject =
     node === undefined ? group : (scene.nodes.find(({ id }) => id === node)?.name ?? 'one node')
   const [latest] = events
