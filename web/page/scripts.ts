@@ -1,10 +1,12 @@
 // Loads the parts of the page that a first visit does not need.
 
+import type * as client from '../client/index.ts'
 import { ROOT } from '../client/server-link.ts'
+import type * as chart from './values/chart.ts'
 
 interface Scripts {
-  'lyre.js': typeof import('../client/index.ts')
-  'lyre/plot.js': typeof import('./values/chart.ts')
+  'lyre.js': typeof client
+  'lyre/plot.js': typeof chart
 }
 
 /** Browsers remember that an import has failed, so the next one needs another URL. */
