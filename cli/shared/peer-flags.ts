@@ -1,6 +1,6 @@
 // The flag --peer, and the peers that its value stands for.
 
-import { type Command, InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
 import { type Lyre, type Peer, TimeoutError, UsageError } from '../../src/index.ts'
 import { peersOf } from '../../src/pipe/commands.ts'
 import { clean } from '../terminal/controls.ts'
@@ -30,7 +30,7 @@ const NAME_WAIT_MS = 2_000
 
 /** Adds --peer, for one peer. */
 export function withPeer(verb: Command, what: string, options: PeerFlagOptions = {}): Command {
-  verb.addOption(createFlag('--peer <peer>', what, options.prefix).argParser(parseOnePeer))
+  verb.addOption(createFlag('--peer <peer>', what, options.prefix).argParser(parseText))
   return withAlias(verb, parseText, options)
 }
 
@@ -64,11 +64,6 @@ function withAlias(
     if (source === 'cli') verb.setOptionValue(key, undefined)
     else if (peer === undefined || otherSource === 'cli') verb.setOptionValue('peer', other)
   })
-}
-
-function parseOnePeer(text: string, previous: string | undefined): string {
-  if (previous === undefined || previous === text) return parseText(text)
-  throw new InvalidArgumentError('This verb takes one peer.')
 }
 
 function parsePeers(text: string, others: readonly string[] = []): readonly string[] {

@@ -77,7 +77,6 @@ t.test('a mistake on the command line ends with 2 and advice', async (t) => {
     [['bench', 'ada', '--serve'], /--serve answers all nodes: leave out ada/],
     [['bench', 'ada', '--peer', 'bob'], /--peer and 'ada' name different peers/],
     [['send', '--peer', 'ada', '--to', 'bob', 'hi'], /--peer and --to name different peers/],
-    [['send', '--peer', 'ada', '--peer', 'bob', 'hi'], /This verb takes one peer/],
     [['send', '--peer', 'ada', '--group', 'CHAT', 'hi'], /--peer and --group exclude each other/],
     [['fetch', '--peer', 'ada', '--from', 'bob'], /--peer and --from name different peers/],
     [['pair', '--key', 'k', '--peer', 'ada'], /--peer goes with --join/],

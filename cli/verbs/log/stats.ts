@@ -58,11 +58,10 @@ export function stats(
         known.add(line)
       }
     }
-    const all = joinLives(nodes.values(), stableIds).sort((one, other) =>
-      compareTexts(one.name, other.name),
-    )
+    const all = joinLives(nodes.values(), stableIds)
+    // Programs can rely on the order of the first records.
     tell({ reply: 'stats', nodes: all.map((node) => node.toJson()) })
-    say(reportOf(all))
+    say(reportOf(all.toSorted((one, other) => compareTexts(one.name, other.name))))
     return 0
   })
 }

@@ -82,7 +82,7 @@ t.test('where several machines are pairing, a person chooses one', async (t) => 
   const codes = await Promise.all(members.map((member) => member.next('code')))
   const { code, name } = JSON.parse(codes[0] ?? '')
   const piped = await lyre(['pair', '--join', ...network], { variables, input: code })
-  t.match(piped, { code: 2, errors: /several machines are pairing: choose one with --from: / })
+  t.match(piped, { code: 2, errors: /several machines are pairing: choose one with --peer: / })
   const newcomer = onTerminal(callCommand(t, ['pair', '--join', ...network], { variables }))
   await answer(newcomer, 'Code on the other machine', code)
   await answer(newcomer, 'Which one is yours?', name)

@@ -275,6 +275,7 @@ t.test('log stats sums up saved records', async (t) => {
     },
     { name: 'cellar', records: 1, lost: 0, restarts: 0, flaps: 0, exits: {}, roundTrips: null },
   ])
+  t.match((await lyre(['log', 'stats', folder])).text, /^NAME.*\ncellar .*\nkitchen /)
   const words = await lyre(['log', 'stats', folder, '--node', 'kitchen'])
   t.match(words.text, /^NAME +NODE +FROM +TO +RECORDS +PER S +MOST +ERRORS +WARNINGS +LOST/)
   t.match(
