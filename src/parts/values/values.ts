@@ -167,7 +167,9 @@ export class Values {
   }
 
   list(key: string | undefined): PeerValue[] {
-    if (typeof key === 'string' && !this.#hasWarned && !isWanted(this.#ownWishes.list(), key)) {
+    // Libraries look for their keys also where no part of them wants these.
+    const isOfProgram = typeof key === 'string' && !key.startsWith('lyre/')
+    if (isOfProgram && !this.#hasWarned && !isWanted(this.#ownWishes.list(), key)) {
       this.#hasWarned = true
       const text = `values('${key}') is always empty, because this node does not want that key: add it to the option want, or call want()`
       this.#node.warn({ type: 'warning', code: 'value-unwanted', text, causes: [] })

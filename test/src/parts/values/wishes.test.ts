@@ -162,7 +162,7 @@ t.test('a program that reads a key which its node does not want gets one warning
   const warnings = []
   lyre.on('warning', ({ code, text }) => code === 'value-unwanted' && warnings.push(text))
   lyre.want('door')
-  for (const key of [undefined, 'room/1', 'door', 'level', 'level']) lyre.values(key)
+  for (const key of [undefined, 'room/1', 'door', 'lyre/x', 'level', 'level']) lyre.values(key)
   await simulation.run(10)
   t.same(warnings, [
     "values('level') is always empty, because this node does not want that key: add it to the option want, or call want()",
