@@ -15,8 +15,8 @@ import { damage, drawData } from './json-texts.ts'
 import type { Random } from './random.ts'
 import { expect, type Target } from './trial.ts'
 
-/** Longer than any command of a case waits by itself. */
-const CALM_MS = 2_000
+/** Longer than any command of a case waits by itself. A call of the page looks for its service for 5 s. */
+const CALM_MS = 6_000
 const ECHO = defineService<Record<string, (...args: unknown[]) => unknown>>('echo')
 const LAMP = defineService<{ set(on: boolean): unknown }>('lamp')
 const TAB = 't'.repeat(16)
@@ -120,6 +120,14 @@ function drawTabCommand(random: Random): JsonLine {
   return random.pick<JsonLine>([
     { start: { name: 'tab', headers: { a: 'b' } } },
     { scene: { node: 'a', group: 'G', at: 7, withMessages: true } },
+    {
+      scene: {
+        table: { version: id, passVersion: 0, nextId: id, removals: id },
+        lines: [[id, 7, 0]],
+      },
+    },
+    { invoke: { id, service: 'echo', method: random.pick(['all', 'each', 'then']), args: ['1'] } },
+    { [random.pick(['nextOf', 'cancelCall'])]: id },
     { serve: { name: 'lamp', methods: { set: { oneAtATime: random.once(2) } }, isExact } },
     { withdraw: 'lamp' },
     { call: { step: 'call', id, data: pack(mistyped(random, call), isExact) } },
@@ -157,9 +165,10 @@ async function playTab(
   lyre: Lyre,
 ): Promise<void> {
   const view = new LiveView(lyre)
+  const facts = { invitation: null, room: null, isSealed: false, canAct: true }
   const tabs = new Tabs({
     ...{ clock: lyre.clock, lyre, peersMax: 1 },
-    scene: (query) => ({ ...view.scene(query), invitation: null, room: null }),
+    scene: (query) => ({ ...view.scene(query), ...facts }),
   })
   const open = new Map<number, string>()
   let [stream, seen, first] = ['', 0, 1]
