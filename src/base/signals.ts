@@ -1,5 +1,7 @@
 // Listens to AbortSignals that many waits share. A signal searches all its listeners for each new one, and warns above ten.
 
+import type { NodeClock } from './node-clock.ts'
+
 const callbacksOf = new WeakMap<AbortSignal, Set<() => void>>()
 
 /** Calls back when the signal is aborted from now on. @returns a function that ends this. */
@@ -15,6 +17,20 @@ export function onAbort(signal: AbortSignal | undefined, callback: () => void): 
     if (!callbacks.delete(callback) || callbacks.size > 0) return
     signal.removeEventListener('abort', handleAbort)
   }
+}
+
+/** Resolves after a time, or when the signal is aborted. */
+export function pause(clock: NodeClock, ms: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = () => {
+      cancel()
+      unlisten()
+      resolve()
+    }
+    const cancel = clock.schedule(ms, end)
+    const unlisten = onAbort(signal, end)
+    if (signal.aborted) end()
+  })
 }
 
 function handleAbort(this: AbortSignal): void {

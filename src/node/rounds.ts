@@ -3,7 +3,7 @@
 import type { WarningEvent } from '../base/events.ts'
 import type { NodeClock } from '../base/node-clock.ts'
 import { hideSecrets } from '../base/secrets.ts'
-import { onAbort } from '../base/signals.ts'
+import { onAbort, pause } from '../base/signals.ts'
 import { checkSignal } from '../base/waiters.ts'
 import { UsageError } from '../errors.ts'
 import type { StopHooks } from './stop-hooks.ts'
@@ -77,18 +77,6 @@ async function run(node: LoopNode, ms: number, round: Round, signal: AbortSignal
     }
     if (!signal.aborted) await pause(clock, Math.max(0, beganAt + ms - clock.now()), signal)
   }
-}
-
-function pause(clock: NodeClock, ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const end = () => {
-      cancel()
-      unlisten()
-      resolve()
-    }
-    const cancel = clock.schedule(ms, end)
-    const unlisten = onAbort(signal, end)
-  })
 }
 
 function warningOf(error: unknown, ms: number): WarningEvent {

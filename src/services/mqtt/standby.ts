@@ -1,10 +1,9 @@
 // Decides which of the bridges of a site has the turn.
 // Spec: mqtt.md.
 
-import { onAbort } from '../../base/signals.ts'
+import { onAbort, pause } from '../../base/signals.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import { listRoles, watchLeader, whileLeader } from '../leaders/index.ts'
-import { pause } from './turn.ts'
 
 /** How long a new bridge looks for others, and meets the nodes of its site, before it connects without an election. */
 const MEET_MS = 500

@@ -9,8 +9,7 @@ import {
   ONLINE_MS,
 } from '../../../protocol/mqtt/payloads.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
-import type { NodeClock } from '../../base/node-clock.ts'
-import { onAbort } from '../../base/signals.ts'
+import { onAbort, pause } from '../../base/signals.ts'
 import { evictionOf, type Failure } from './client.ts'
 import { type Context, type OpenConnection, openConnection, readStored } from './connection.ts'
 import type { Connection } from './session.ts'
@@ -134,18 +133,4 @@ export async function lookAtSite(
   if (opened.signal.aborted) return opened.ended
   await opened.close()
   return stored && isOnline(stored) && bridgeOf(stored) !== context.lyre.uuid ? 'taken' : 'free'
-}
-
-/** Resolves after a time, or when the signal is aborted. */
-export function pause(clock: NodeClock, ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const end = () => {
-      cancel()
-      unlisten()
-      resolve()
-    }
-    const cancel = clock.schedule(ms, end)
-    const unlisten = onAbort(signal, end)
-    if (signal.aborted) end()
-  })
 }
