@@ -13,10 +13,8 @@ const ROOT = fileURLToPath(new URL('../../', import.meta.url))
 export function buildRelease(t: Pick<Test, 'teardown'>, commit: string): string {
   const folder = mkdtempSync(join(tmpdir(), 'lyre-former-'))
   t.teardown(() => rmSync(folder, { recursive: true }))
-  // tap would hook into each process by NODE_OPTIONS.
-  const { NODE_OPTIONS: _, ...env } = process.env
   const run = (command: string, cwd: string) =>
-    execFileSync('sh', ['-c', command], { cwd, env, stdio: 'pipe' })
+    execFileSync('sh', ['-c', command], { cwd, stdio: 'pipe' })
   try {
     run(`git cat-file -e ${commit}^{commit}`, ROOT)
   } catch {

@@ -10,6 +10,7 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import type { Test } from 'tap'
+import { NODE_EXTRA_CA_CERTS } from '../support/plain-children.mjs'
 
 /** The root of the checkout. */
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
@@ -29,13 +30,14 @@ export function temporaryFolder(t: Pick<Test, 'teardown'>): string {
   return folder
 }
 
-/** Runs a program to its end, without the variables by which tap and npm hook into child processes. */
+/** Runs a program to its end, without the variable by which npm would take this checkout for its project. */
 export async function runProgram(
   folder: string,
   program: string,
   args: readonly string[],
 ): Promise<Ended> {
-  const { NODE_OPTIONS: _, npm_config_local_prefix: __, ...env } = process.env
+  const { npm_config_local_prefix: _, ...inherited } = process.env
+  const env = program === 'npm' ? { ...inherited, NODE_EXTRA_CA_CERTS } : inherited
   const options = { cwd: folder, env, timeout: TIMEOUT_MS, maxBuffer: 2 ** 26 }
   return promisify(execFile)(program, args, options).then(
     (said) => ({ code: 0, ...said }),

@@ -103,9 +103,8 @@ async function run({ text }: Program): Promise<string[]> {
   const own = text.replaceAll(/(?<=beaconPort: )567\d/g, (port) => String(networks.get(port)))
   const options = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext }
   const { outputText } = ts.transpileModule(own, { compilerOptions: options })
-  const { NODE_OPTIONS: _, ...env } = process.env
   const args = ['--input-type=module', '--eval', outputText]
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT, env })
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT })
   return stdout.trimEnd().split('\n')
 }
 

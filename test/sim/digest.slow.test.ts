@@ -38,10 +38,9 @@ function isEmulator(command: string): boolean {
 /** The verdict and the digest of a run. */
 async function digestOf(command: string, run: string): Promise<string> {
   const [program = '', ...options] = command.split(/\s+/)
-  const { NODE_OPTIONS: _, ...env } = process.env
   const args = [...options, MAIN, 'sim', ...run.split(' '), '--json', '--repro', tmpdir()]
   // Other tests check whether runs pass. Here they only have to fail in the same way.
-  const { stdout } = await promisify(execFile)(program, args, { env }).catch((error) => error)
+  const { stdout } = await promisify(execFile)(program, args).catch((error) => error)
   const { digest, verdict } = JSON.parse(String(stdout).trimEnd().split('\n').at(-1) ?? '')
   return `${verdict} ${digest}`
 }

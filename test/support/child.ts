@@ -61,10 +61,7 @@ export class Child {
   }
 }
 
-/**
- * Starts `node SCRIPT ARGUMENTS`, and ends it with the test. tap would hook into child processes through NODE_OPTIONS, which
- * costs a second for each, so that variable is removed.
- */
+/** Starts `node SCRIPT ARGUMENTS`, and ends it with the test. */
 export function startChild(
   t: Pick<Test, 'teardown'>,
   script: URL | string,
@@ -81,8 +78,7 @@ export function startProgram(
   command: string,
   args: readonly string[],
 ): Child {
-  const { NODE_OPTIONS: _, ...env } = process.env
-  const started = spawn(command, args, { env, stdio: 'pipe' })
+  const started = spawn(command, args, { stdio: 'pipe' })
   const child = new Child(started)
   t.teardown(async () => {
     started.kill('SIGKILL')

@@ -63,7 +63,7 @@ export class Command {
 }
 
 /**
- * Starts `lyre ARGUMENTS`, without the NODE_OPTIONS by which tap hooks into child processes.
+ * Starts `lyre ARGUMENTS`.
  * @param options of Node.js itself.
  * @param variables of the environment, besides those of the test.
  */
@@ -91,8 +91,7 @@ export function startWithOutput(
   args: readonly string[],
   output: number,
 ): Command {
-  const { NODE_OPTIONS: _, ...env } = process.env
-  return own(t, spawn(process.execPath, [MAIN, ...args], { env, stdio: ['pipe', output, 'pipe'] }))
+  return own(t, spawn(process.execPath, [MAIN, ...args], { stdio: ['pipe', output, 'pipe'] }))
 }
 
 /**
@@ -106,7 +105,7 @@ export function startOnTerminal(
   columns: number,
   { told = true }: { readonly told?: boolean } = {},
 ): Command {
-  const { NODE_OPTIONS: _, NO_COLOR: __, XTERM_VERSION: ___, STY: ____, ...env } = process.env
+  const { NO_COLOR: _, XTERM_VERSION: __, STY: ___, ...env } = process.env
   const lyre = [process.execPath, MAIN, ...args].map((word) => `'${word}'`).join(' ')
   const run = told ? `exec ${lyre}` : `trap : HUP; ${lyre}; :`
   const line = `stty rows 24 cols ${columns}; tty; ${run}`
@@ -119,7 +118,7 @@ function start(
   args: readonly string[],
   variables: Readonly<Record<string, string>> = {},
 ): Command {
-  const { NODE_OPTIONS: _, ...env } = { ...process.env, ...variables }
+  const env = { ...process.env, ...variables }
   return own(t, spawn(process.execPath, args, { env, stdio: 'pipe' }))
 }
 

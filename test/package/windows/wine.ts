@@ -47,9 +47,8 @@ export function installWindows(t: Pick<Test, 'teardown'>): StartOnWindows {
     const server = createServer().listen(0, '127.0.0.1')
     await once(server, 'listening')
     const { port } = server.address() as AddressInfo
-    const relay = ['wine', node, windowsPath(RELAY), String(port), ...args]
-    // tap adds its hooks to every child process, with paths that Windows cannot load.
-    const wine = spawn('env', ['-u', 'NODE_OPTIONS', ...relay], options)
+    const relay = [node, windowsPath(RELAY), String(port), ...args]
+    const wine = spawn('wine', relay, options)
     t.teardown(() => void wine.kill('SIGKILL'))
     const ended = once(wine, 'exit').then(([code]) => {
       throw new Error(

@@ -12,17 +12,16 @@ import { logFolder, recordLine } from '../../../support/log-lines.ts'
 import { NEEDS_MODES } from '../../../support/platform.ts'
 
 const SAMPLES = fileURLToPath(new URL('../../../fixtures/samples/', import.meta.url))
-const { NODE_OPTIONS: _, LYRE_OTHER_NODEJS = '', ...env } = process.env
+const { LYRE_OTHER_NODEJS = '' } = process.env
 /** The versions of Node.js in LYRE_OTHER_NODEJS that run here and have SQLite without a flag. */
 const commands = [process.execPath, ...LYRE_OTHER_NODEJS.split('\n')]
   .map((command) => command.trim())
   .filter((command) => command !== '' && !command.includes(' '))
-  .filter((node) => spawnSync(node, ['-e', 'require("node:sqlite")'], { env }).status === 0)
+  .filter((node) => spawnSync(node, ['-e', 'require("node:sqlite")']).status === 0)
 
 /** Runs `lyre log ...` with this Node.js. */
 function log(node: string, ...args: readonly string[]) {
   const { status, stdout, stderr } = spawnSync(node, [MAIN, 'log', ...args], {
-    env,
     encoding: 'utf8',
   })
   return { code: status, text: stdout, errors: stderr }
@@ -65,7 +64,7 @@ t.test('a Node.js without SQLite is refused with advice', { skip: isHere }, asyn
 })
 
 for (const node of commands) {
-  const { stdout: version } = spawnSync(node, ['--version'], { encoding: 'utf8', env })
+  const { stdout: version } = spawnSync(node, ['--version'], { encoding: 'utf8' })
   t.test(`with Node.js ${version.trim()}, repeated imports add each record once`, async (t) => {
     const { folder, file } = saved(t, LINES)
     const first = log(node, 'import', folder, '--sqlite', file)
@@ -88,7 +87,7 @@ for (const node of commands) {
     const sql = `new (require('node:sqlite').DatabaseSync)(${JSON.stringify(file)})
       .prepare('SELECT level, sequence, count FROM gaps').all()`
     const script = `console.log(JSON.stringify(${sql}))`
-    const { stdout } = spawnSync(node, ['-e', script], { encoding: 'utf8', env })
+    const { stdout } = spawnSync(node, ['-e', script], { encoding: 'utf8' })
     t.same(JSON.parse(stdout), [{ level: 'info', sequence: 2, count: 2 }])
   })
 
@@ -98,7 +97,7 @@ for (const node of commands) {
     const foreign = join(folder, 'foreign.db')
     const script = `new (require('node:sqlite').DatabaseSync)(${JSON.stringify(foreign)})
       .exec('CREATE TABLE songs (title)')`
-    t.equal(spawnSync(node, ['-e', script], { env }).status, 0)
+    t.equal(spawnSync(node, ['-e', script]).status, 0)
     const before = [file, foreign].map((path) => readFileSync(path))
     for (const verb of ['query', 'stats']) {
       t.match(log(node, verb, file), { code: 0, errors: '' })
@@ -139,16 +138,14 @@ for (const node of commands) {
           beside.length === 0 ? 'database.close()' : "process.kill(process.pid, 'SIGKILL')"
         const script = `const database = new (require('node:sqlite').DatabaseSync)(${JSON.stringify(file)})
       database.exec("UPDATE records SET text = 'changed'"); ${end}`
-        spawnSync(node, ['-e', script], { env })
+        spawnSync(node, ['-e', script])
         if (!beside.includes('-shm')) rmSync(`${file}-shm`, { force: true })
         chmodSync(file, 0o444)
         chmodSync(folder, 0o555)
         // Root could write to the folder, so another user runs the command.
         const other = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {}
-        // Unsets NODE_OPTIONS, because the hooks of tap write files, too.
-        const words = ['-u', 'NODE_OPTIONS', node, MAIN, 'log', 'query', file, '--json']
-        const { status, stdout, stderr } = spawnSync('env', words, {
-          env,
+        const words = [MAIN, 'log', 'query', file, '--json']
+        const { status, stdout, stderr } = spawnSync(node, words, {
           encoding: 'utf8',
           ...other,
         })
@@ -164,7 +161,7 @@ for (const node of commands) {
     t.equal(log(node, 'import', folder, '--sqlite', file).code, 0)
     const script = `new (require('node:sqlite').DatabaseSync)(${JSON.stringify(file)}).exec(
       "UPDATE records SET fields = '{' WHERE id = 2; UPDATE records SET text = hex(zeroblob(1000000)) WHERE id = 3")`
-    t.equal(spawnSync(node, ['-e', script], { env }).status, 0)
+    t.equal(spawnSync(node, ['-e', script]).status, 0)
     t.match(log(node, 'query', file), { code: 0, text: "it's ä", errors: /not log records: 2\n$/ })
   })
 
