@@ -5,7 +5,7 @@
  * "blocksUntil":"/a/file", the handler of each shout blocks the whole process until that file exists.
  * `node flow.mjs '{"sender":{"peers":30,"bytes":1024,"waits":false},"beaconPort":12345,"options":{...}}'` starts one node that
  * shouts as fast as it can, for the time given on stdin ({"ms":3000}), or with {"until":"limit"} until a peer exits with that
- * cause. Then it prints {"event":"sent"} with the resources that it used.
+ * cause. It shouts at least once. Then it prints {"event":"sent"} with the resources that it used.
  */
 
 import { existsSync } from 'node:fs'
@@ -65,7 +65,7 @@ if (sender !== undefined) {
     const { ms, until } = JSON.parse(line)
     const end = performance.now() + ms
     const isDue = () => performance.now() < end || (until !== undefined && !(exits[until] >= 1))
-    for (let count = 0; isDue(); count++) {
+    for (let count = 0; count === 0 || isDue(); count++) {
       lyre.shout(GROUP, content)
       if (sender.waits && lyre.congested({ group: GROUP })) await lyre.drained({ group: GROUP })
       if (count % 50 === 0) {

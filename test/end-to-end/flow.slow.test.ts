@@ -37,6 +37,16 @@ async function sums(children: readonly Child[]): Promise<number[]> {
   return lines.flatMap(({ counts }) => counts)
 }
 
+/** Lets the sender shout once at a time, until each node of that process has heard one more. */
+async function allHear(sender: Child, listeners: Child): Promise<void> {
+  const before = await sums([listeners])
+  await eventually('all hear a shout', async () => {
+    sender.send({ ms: 0 })
+    await sender.next('sent')
+    return (await sums([listeners])).every((count, index) => count > (before[index] as number))
+  })
+}
+
 for (const [bytes, waits] of [
   [1_024, false],
   [1_024, true],
@@ -59,21 +69,15 @@ for (const [bytes, waits] of [
     t.ok(rssMax < 150 * 10 ** 6, 'RSS stays below 150 MB')
     const { sent, waiting, unconfirmed, confirmed, lost, dropped } = messages
     t.equal(waiting + unconfirmed + confirmed + lost + dropped, sent, 'each message is counted')
-    const counts = await sums([listeners])
-    t.ok(Math.min(...counts) > 0, 'all others hear it')
     // A sender that waits loses only the stalled peer.
     const exitCount = Object.values(exits).reduce((sum: number, count) => sum + Number(count), 0)
     if (waits) t.ok(exitCount <= 1)
     else t.ok(exits.limit >= 1, 'the one that does not read has gone')
+    // A sender that never waits also overflows the queues of the others, which may then have heard nothing so far.
+    if (waits) t.ok(Math.min(...(await sums([listeners]))) > 0, 'all others have heard it')
+    await t.resolves(allHear(sender, listeners), 'all others hear it while one is stalled')
     stalled.kill('SIGCONT')
-    const before = (await sums([stalled]))[0] as number
-    let now = before
-    for (let round = 0; round < 100 && now === before; round++) {
-      sender.send({ ms: 100 })
-      await sender.next('sent')
-      now = (await sums([stalled]))[0] as number
-    }
-    t.ok(now > before, 'and it hears again once it goes on')
+    await t.resolves(allHear(sender, stalled), 'and it hears again once it goes on')
     for (const child of [sender, listeners, stalled]) child.end()
     for (const child of [sender, listeners, stalled]) {
       t.equal(await child.exited, 0)
