@@ -26,7 +26,8 @@ t.test('a fetch goes on after either side was killed', async (t) => {
   await killed.exited
   t.ok((await readdir(join(folder, 'to'))).every((name) => name !== 'large'))
   const resumed = fetch()
-  const { bytes } = JSON.parse(await resumed.next('"progress"'))
+  // It counts no bytes while it checks what is there.
+  const { bytes } = JSON.parse(await resumed.next('"isChecking":false'))
   share.process.kill('SIGKILL')
   t.ok(bytes > 0, `${bytes} bytes were there`)
   start()
