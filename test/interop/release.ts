@@ -25,7 +25,8 @@ export function buildRelease(t: Pick<Test, 'teardown'>, commit: string): string 
   run(`git archive ${commit} | tar -x -C ${folder}`, ROOT)
   // Only their builds need terser, which is among our development dependencies for this reason.
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'))
-  run('npm run build', folder)
+  // Their types were checked when they were released.
+  run("sed -i 's/tsc -p/tsc --noCheck -p/g' package.json && npm run build", folder)
   // Fails if a package is missing that only the former version needs.
   run('node dist/src/cli/main.js --version', folder)
   return folder
