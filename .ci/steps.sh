@@ -53,7 +53,8 @@ in_turn() {
 meanwhile() {
   # The limit of processor time ends an endless loop sooner.
   local priority=(.ci/idle prlimit --cpu=240)
-  in_turn idle "$@"
+  # Two queues, so that catch_up uses both cores.
+  in_turn "idle-$((${#background[@]} % 2))" "$@"
 }
 
 # Waits for all steps in the background, and prints their output.
