@@ -1,13 +1,23 @@
 /**
- * .taprc loads this before each file of tests, so that child processes start as they do for users. With the hooks of tap, each
- * would start half a second later, read all source maps, and write to .tap/.
+ * .taprc loads this before each file of tests, so that child processes and threads start as they do for users. With the hooks of
+ * tap, each would start up to seconds later, read all source maps, and write to .tap/.
  */
 
+import { syncBuiltinESMExports } from 'node:module'
+import threads from 'node:worker_threads'
 import processOnSpawn from 'process-on-spawn'
 
 // tap adds its hooks inside spawn(), whatever the environment that a test gives.
 processOnSpawn.removeAllListeners()
 delete process.env.NODE_OPTIONS
+
+// A thread would inherit the flags of this process, which load the hooks and the compilers.
+threads.Worker = class extends threads.Worker {
+  constructor(file, options) {
+    super(file, { execArgv: [], ...options })
+  }
+}
+syncBuiltinESMExports()
 
 /** Node.js reads these certificates at each start, which can take longer than all else. Only npm needs them. */
 export const { NODE_EXTRA_CA_CERTS } = process.env

@@ -43,7 +43,6 @@ async function endOf(command: Command): Promise<End> {
   return { code, lines: [...items], text: items.join('\n'), errors: command.errors, json }
 }
 
-/** Starts a process, because each thread of this one would first load the compilers of the tests. */
 function sim(t: Test, ...args: readonly string[]): Promise<End> {
   // A whole search for fewer faults takes many seconds.
   return endOf(startCommand(t, ['sim', ...args], [], { LYRE_SIM_SHRINK: '3' }))
