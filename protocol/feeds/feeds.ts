@@ -57,6 +57,8 @@ export interface Receipt {
   readonly name: string
   readonly origin: string
   readonly trails: readonly Trail[]
+  /** Whether the position of the reader is in memory, and ends when it closes the feed. */
+  readonly isTransient?: boolean
 }
 
 /** What a node does with the feed. It is the first message, and comes again with each change. */
@@ -134,6 +136,7 @@ export function encodeFeedMessage(message: FeedMessage): Uint8Array {
       break
     case 'done':
       writeReceipt(writer.u8(Number(message.isCarried)), message.receipt)
+      writeReceiptFlags(writer, message.receipt)
   }
   return writer.finish()
 }
@@ -165,8 +168,10 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
       const [id, heldMs] = [readNumber(reader), readNumber(reader)]
       return { type, id, heldMs, mark: readMarks(reader, 0)[0], batches: readBatches(reader) }
     }
-    case 'done':
-      return { type, isCarried: reader.u8() > 0, receipt: readReceipt(reader) }
+    case 'done': {
+      const isCarried = reader.u8() > 0
+      return { type, isCarried, receipt: readReceiptFlags(reader, readReceipt(reader)) }
+    }
     default:
       return undefined
   }
@@ -215,6 +220,16 @@ export function writeReceipt(writer: Writer, { reader, name, origin, trails }: R
 export function readReceipt(source: Reader): Receipt {
   const [reader, name] = [readText(source), readText(source)]
   return { reader, name, origin: readName(source), trails: readTrails(source) }
+}
+
+/** Writes the flags of a receipt. They stand last, where earlier versions ignore them. */
+export function writeReceiptFlags(writer: Writer, { isTransient = false }: Receipt): void {
+  writer.u8(Number(isTransient))
+}
+
+/** Adds its flags to a receipt. Earlier versions write none. */
+export function readReceiptFlags(source: Reader, receipt: Receipt): Receipt {
+  return source.left > 0 && source.u8() & 1 ? { ...receipt, isTransient: true } : receipt
 }
 
 function writeBatches(writer: Writer, batches: readonly Batch[]): void {

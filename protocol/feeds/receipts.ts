@@ -48,11 +48,18 @@ export class Receipts {
     return [...this.all].filter((it) => it.origin === origin && (to ?? it.name) === it.name)
   }
 
-  /** For each reader, its name and how many entries of these logs it has not finished. */
-  backlogs(logs: readonly Holding[]): Map<string, { name: string; backlog: number }> {
+  /**
+   * For each reader, its name and how many entries of these logs it has not finished.
+   * @param present the keys of the readers that are here. A transient reader counts only then (feeds.md 7.4).
+   */
+  backlogs(
+    logs: readonly Holding[],
+    present: ReadonlySet<string> = new Set(),
+  ): Map<string, { name: string; backlog: number }> {
     const backlogs = new Map<string, { name: string; backlog: number }>()
     const total = logs.reduce((sum, { ranges }) => sum + countOf(ranges), 0)
-    for (const { reader, name, origin, trails } of this.all) {
+    for (const { reader, name, origin, trails, isTransient } of this.all) {
+      if (isTransient && !present.has(reader)) continue
       let backlog = backlogs.get(reader)?.backlog ?? total
       for (const log of logs) {
         if (log.origin !== origin) continue

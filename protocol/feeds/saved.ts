@@ -8,8 +8,10 @@ import {
   type Receipt,
   readLog,
   readReceipt,
+  readReceiptFlags,
   writeLog,
   writeReceipt,
+  writeReceiptFlags,
 } from './feeds.ts'
 import {
   readList,
@@ -67,6 +69,7 @@ export function encodePeers(peers: SavedPeers, bytesMax: number): Uint8Array {
   writeList(writer, keepers, (_, keeper) => writer.text1(keeper))
   writeList(writer, words, writeLog)
   writeList(writer, receipts, writeReceipt)
+  for (const receipt of receipts) writeReceiptFlags(writer, receipt)
   const countMax = Math.max(keepers.length, words.length, receipts.length)
   if (writer.size <= bytesMax || countMax === 0) return writer.finish()
   const newer = <Item>(items: readonly Item[]) =>
@@ -80,7 +83,8 @@ export function decodePeers(bytes: Uint8Array): SavedPeers {
   const reader = readerOf(bytes)
   const keepers = readList(reader, ITEMS_MAX, readText)
   const words = readList(reader, ITEMS_MAX, readLog)
-  return { keepers, words, receipts: readList(reader, ITEMS_MAX, readReceipt) }
+  const receipts = readList(reader, ITEMS_MAX, readReceipt)
+  return { keepers, words, receipts: receipts.map((each) => readReceiptFlags(reader, each)) }
 }
 
 function readerOf(bytes: Uint8Array): Reader {

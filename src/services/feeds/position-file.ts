@@ -84,10 +84,11 @@ export class PositionFile {
   }
 
   #issue(origins: readonly string[]): void {
-    const { ledger, links } = this.#context
+    const { ledger, links, settings } = this.#context
     const { key: reader, name } = links.self
     for (const origin of origins) {
-      ledger.handleOwn({ reader, name, origin, trails: this.position.trailsOf(origin) })
+      const trails = this.position.trailsOf(origin)
+      ledger.handleOwn({ reader, name, origin, trails, isTransient: settings.memory })
     }
   }
 }

@@ -30,9 +30,10 @@ export function statusOf({ store, links, ledger, settings, reports }: FeedContex
   }
   const entries = logs.reduce((sum, { ranges }) => sum + countOf(ranges), 0)
   const present = [self, ...members].filter(({ isReader }) => isReader)
+  const keys = new Set(present.map(({ key }) => key))
   const readers = new Map([
     ...present.map(({ key, name }) => [key, { name, backlog: entries }] as const),
-    ...ledger.receipts.backlogs(logs),
+    ...ledger.receipts.backlogs(logs, keys),
   ])
   return {
     name: reports.feed,
@@ -41,7 +42,7 @@ export function statusOf({ store, links, ledger, settings, reports }: FeedContex
     bytes: logs.reduce((sum, { bytes }) => sum + bytes, 0),
     bytesMax: settings.bytesMax,
     readers: (logs.length === 0 ? [] : [...readers])
-      .map(([key, reader]) => ({ ...reader, isPresent: present.some((it) => it.key === key) }))
+      .map(([key, reader]) => ({ ...reader, isPresent: keys.has(key) }))
       .sort((one, other) => other.backlog - one.backlog)
       .slice(0, READERS_MAX),
   }

@@ -82,7 +82,7 @@ export interface FeedStatus {
   readonly entries: number
   readonly bytes: number
   readonly bytesMax: number
-  /** The readers that it knows, also absent ones. `backlog` counts its entries that the reader has not finished. */
+  /** The readers that it knows, also absent ones unless they had `memory`. `backlog` counts its entries that the reader has not finished. */
   readonly readers: readonly {
     readonly name: string
     readonly backlog: number

@@ -114,6 +114,7 @@ t.test('messages are decoded as they were, or refused (feeds.md 2.1, feeds.md 2.
     answer([batch(1, 2), batch(3, 1), batch(4, 1, { ...next, entries })]),
     answer([], { mark: mark(1, 1, 2) }),
     { type: 'done', isCarried: true, receipt: receipt(3) },
+    { type: 'done', isCarried: false, receipt: { ...receipt(3), isTransient: true } },
   ])
     t.strictSame(decodeFeedMessage(Uint8Array.of(...encodeFeedMessage(message), 0)), message)
   t.equal(decodeFeedMessage(hex('09')), undefined)
@@ -427,6 +428,15 @@ t.test('saved state has a version and a limit (feeds.md 4.6, feeds.md 8.1)', asy
   const peers = { keepers: ['k'], words: [log()], receipts: many(64, (id) => receipt(id)) }
   t.same(decodePeers(encodePeers(peers, 400)), { ...peers, receipts: peers.receipts.slice(-8) })
   t.throws(() => decodePeers(hex('02')), { rule: 'feeds.md 8.1' })
+})
+
+t.test('a transient reader has no backlog while it is absent (feeds.md 7.4)', async (t) => {
+  const done = `05 00 0172 0172 ${origin} 01 01 ${name(1)} 0008 01 0002 00`
+  t.strictSame(decodeFeedMessage(hex(done)).receipt, receipt(3), 'a receipt without flags')
+  const receipts = new Receipts()
+  receipts.put(decodeFeedMessage(hex(`${done} 01`)).receipt, false)
+  const readers = (...present) => [...receipts.backlogs([log()], new Set(present)).keys()]
+  t.same([readers('r'), readers()], [['r'], []])
 })
 
 t.test('a writer that stays for less than the grace gets its gap reported', async (t) => {

@@ -107,6 +107,23 @@ t.test('the status has the backlog of each reader, and peers can list it', async
   t.same(listFeeds(visitor), [])
 })
 
+t.test('a reader without a disk has a backlog only while it is present', async (t) => {
+  const farm = new Farm()
+  const [sensor, keeper] = [await farm.open('sensor'), await farm.open('keeper', { keeper: true })]
+  const visitor = await farm.reader('visitor', { memory: true })
+  const id = await sensor.append(1)
+  await farm.until(sensor.feed.delivered(id))
+  t.same(sensor.feed.status().readers, [{ name: 'visitor', backlog: 0, isPresent: true }])
+  await visitor.stop()
+  await sensor.append(2)
+  await farm.run(3_000)
+  t.same([sensor.feed.status().readers, keeper.feed.status().readers], [[], []])
+  await sensor.stop()
+  const restarted = await farm.open('sensor')
+  t.same(restarted.feed.status().readers, [])
+  await t.resolves(farm.until(restarted.feed.delivered(id, { timeoutMs: 0 })), 'its receipt stays')
+})
+
 t.test('a node that stops closes its feed, and opens it again', async (t) => {
   const farm = new Farm()
   const sensor = await farm.open('sensor', { syncMs: 30_000 })
