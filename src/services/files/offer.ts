@@ -10,6 +10,7 @@ import {
   type Manifest,
   type OfferId,
   type OfferValue,
+  PIECE_BYTES,
   seriesOf,
 } from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
@@ -43,6 +44,13 @@ export interface FetchOptions {
   readonly bytesMax?: number | undefined
   /** Whether entries of earlier versions are removed if this one lacks them and the user has not changed them. Default: false. */
   readonly delete?: boolean | undefined
+}
+
+/** How to read a file. */
+export interface ReadFileOptions {
+  readonly signal?: AbortSignal | undefined
+  /** How many bytes to skip. Default: 0. */
+  readonly start?: number | undefined
 }
 
 /** Where and how to fetch a version that gets a folder of its own. */
@@ -157,9 +165,12 @@ export class Offer {
    */
   async *read(
     name: string,
-    { signal }: { readonly signal?: AbortSignal | undefined } = {},
+    { signal, start = 0 }: ReadFileOptions = {},
   ): AsyncGenerator<Uint8Array, void, undefined> {
     checkSignal(signal)
+    if (!Number.isSafeInteger(start) || start < 0) {
+      throw new UsageError(`start has to be an integer from 0, not ${String(start)}`)
+    }
     const reader = this.#readerOf()
     const ending = new AbortController()
     const endListening = onAbort(signal, () => ending.abort(signal?.reason))
@@ -171,13 +182,16 @@ export class Offer {
       batch.catch(() => {})
       return batch
     }
+    let piece = Math.floor(start / PIECE_BYTES)
+    let skipped = start % PIECE_BYTES
     try {
-      for (let piece = 0, batch = await begin(piece); batch.length > 0; ) {
+      for (let batch = await begin(piece); batch.length > 0; ) {
         piece += batch.length
         const next = begin(piece)
         for (const bytes of batch) {
           signal?.throwIfAborted()
-          yield bytes
+          if (bytes.length > skipped) yield bytes.subarray(skipped)
+          skipped = 0
         }
         batch = await next
       }

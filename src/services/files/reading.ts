@@ -61,7 +61,7 @@ export class FileReader {
   async readBatch(name: string, from: number, signal: AbortSignal): Promise<Uint8Array[]> {
     const place = await this.#find(this.#own, name, signal)
     if (place === undefined) throw new UsageError(`${this.#own.value.name} has no file ${name}`)
-    const length = Math.min(BATCH_PIECES, place.count - from)
+    const length = Math.max(0, Math.min(BATCH_PIECES, place.count - from))
     const batch: Batch = { name, place, from, contents: Array.from({ length }) }
     while (batch.contents.includes(undefined)) {
       const version = this.#findLatest()

@@ -36,6 +36,16 @@ t.test('a node reads files in order, and does not become a member of the fleet',
   t.same([share.fleet, share.holders, bob.ownValues()], [[], [], []])
 })
 
+t.test('a reading can start at any byte', async (t) => {
+  const { offer, read } = await start(t)
+  for (const start of [9 * MIB + 7, 13 * MIB, FILM.length, 99 * MIB]) {
+    t.ok(FILM.subarray(start).equals(await read(offer.read('app/film', { start }))), `${start}`)
+  }
+  for (const start of [-1, 0.5, '1']) {
+    await t.rejects(read(offer.read('app/film', { start })), { name: 'UsageError' })
+  }
+})
+
 t.test('a reading waits for its loop, and fails when the last holder has gone', async (t) => {
   const { simulation, share, offer } = await start(t)
   const pieces = offer.read('app/film')
