@@ -9,7 +9,8 @@ import { Downloads } from '../../web/server/operations/downloads.ts'
 
 /** @param contents a text, or a generator of pieces for a file of 1 GB. */
 async function start(t, contents) {
-  const clock = lendClock(systemHost.clock, () => {})
+  const real = lendClock(systemHost.clock, () => {})
+  const clock = { ...real, skippedMs: 0, now: () => real.now() + clock.skippedMs }
   const downloads = new Downloads(clock)
   const answers = []
   const server = createServer((request, response) => {
@@ -21,9 +22,11 @@ async function start(t, contents) {
   const files = Object.entries(contents).map(([name, content]) => {
     return { name, bytes: typeof content === 'string' ? content.length : 1e9, mode: 0o755 }
   })
-  const read = (name, { signal }) =>
-    typeof contents[name] === 'string' ? [Buffer.from(contents[name])] : contents[name](signal)
-  const offer = { name: 'app', files: files.length, bytes: 0, read }
+  const read = (name, { signal, start }) =>
+    typeof contents[name] === 'string'
+      ? [...contents[name].slice(start)].map((letter) => Buffer.from(letter))
+      : contents[name](signal)
+  const offer = { id: 'ab', name: 'app', files: files.length, bytes: 0, read }
   const link = (file) =>
     `http://127.0.0.1:${server.address().port}/${downloads.allow({ offer, files }, file)}`
   return { clock, downloads, answers, link }
@@ -78,12 +81,32 @@ t.test('six downloads run at a time, wait for their browsers, and end with them'
   t.equal((await fetch(link('film'), { method: 'HEAD' })).status, 200)
 })
 
-t.test('a ticket is valid for a minute', async (t) => {
+t.test('a ticket is valid for 15 minutes after its last use', async (t) => {
   const { clock, downloads, link } = await start(t, { a: 'one' })
   const url = link('a')
-  t.equal(await (await fetch(url)).text(), 'one')
-  downloads.handleBeat(clock.now() + 60_000)
-  t.equal((await fetch(url)).status, 404)
+  const statusAfter = async (minutes) => {
+    clock.skippedMs += minutes * 60_000
+    downloads.handleBeat(clock.now())
+    const response = await fetch(url)
+    await response.text()
+    return response.status
+  }
+  t.same([await statusAfter(14), await statusAfter(14), await statusAfter(15)], [200, 200, 404])
+})
+
+t.test('a file is sent from where its download broke', async (t) => {
+  const { link } = await start(t, { a: '0123456789' })
+  const { headers } = await fetch(link('a'), { method: 'HEAD' })
+  t.equal(headers.get('accept-ranges'), 'bytes')
+  const get = async (range, etag = headers.get('etag')) => {
+    const response = await fetch(link('a'), { headers: { range, 'if-range': etag } })
+    return [response.status, response.headers.get('content-range'), await response.text()]
+  }
+  t.same(await get('bytes=7-'), [206, 'bytes 7-9/10', '789'])
+  t.same(await get('bytes=2-3'), [206, 'bytes 2-3/10', '23'])
+  t.same(await get('bytes=10-'), [416, 'bytes */10', ''])
+  t.same(await get('bytes=7-', '"other"'), [200, null, '0123456789'])
+  t.equal((await fetch(link(), { headers: { range: 'bytes=7-' } })).status, 200, 'an archive')
 })
 
 t.test('the directory of an archive leads to each file, and has its checksum', async (t) => {

@@ -5,16 +5,13 @@ import { type FileHandle, open, realpath, stat } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { join, resolve, sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import parseRange from 'range-parser'
 import { UsageError } from '../../../src/index.ts'
+import { writeRangeHead } from '../ranges.ts'
 import { Refusal } from '../refusal.ts'
 import { headersOf, isHtml } from './pages.ts'
 
 /** Where the pages of the user are. */
 export const APP_PATH = '/app/'
-
-/** The result of range-parser if all ranges are beyond the end. */
-const UNSATISFIABLE = -1
 
 /** Finds the page or the folder of the user. @returns its absolute path. @throws UsageError if there is no page. */
 export async function findApp(path: string): Promise<string> {
@@ -92,26 +89,10 @@ async function streamFile(
   response: ServerResponse,
 ): Promise<void> {
   const etag = `"${size}-${mtimeMs}-${ctimeMs}"`
-  const own = {
-    ...headersOf('app', name),
-    etag,
-    'cache-control': 'no-cache',
-    'accept-ranges': 'bytes',
-  }
+  const own = { ...headersOf('app', name), etag, 'cache-control': 'no-cache' }
   // A proxy that compresses puts W/ before the tag.
   if (headers['if-none-match']?.includes(etag)) return void response.writeHead(304, own).end()
-  const isRanged = headers.range?.startsWith('bytes=') && (headers['if-range'] ?? etag) === etag
-  const ranges = isRanged ? parseRange(size, headers.range as string, { combine: true }) : []
-  if (ranges === UNSATISFIABLE)
-    return void response.writeHead(416, { 'content-range': `bytes */${size}` }).end()
-  // A server may answer several ranges, or an unreadable one, with the whole file.
-  const range = Array.isArray(ranges) && ranges.length === 1 ? ranges[0] : undefined
-  const { start, end } = range ?? { start: 0, end: size - 1 }
-  response.writeHead(range ? 206 : 200, {
-    ...own,
-    'content-length': end + 1 - start,
-    ...(range && { 'content-range': `bytes ${start}-${end}/${size}` }),
-  })
-  if (method === 'HEAD' || size === 0) response.end()
-  else await pipeline(handle.createReadStream({ start, end }), response)
+  const { start, length } = writeRangeHead(headers, response, { bytes: size, etag, headers: own })
+  if (method === 'HEAD' || length === 0) response.end()
+  else await pipeline(handle.createReadStream({ start, end: start + length - 1 }), response)
 }

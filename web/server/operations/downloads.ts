@@ -6,12 +6,13 @@ import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { NodeClock } from '../../../src/base/node-clock.ts'
 import { UsageError } from '../../../src/index.ts'
+import { type Part, writeRangeHead } from '../ranges.ts'
 import { Refusal } from '../refusal.ts'
 import { archiveOf, bytesOfArchive, fitsArchive } from './archive.ts'
 import type { ListedOffer } from './offered-files.ts'
 
-/** A ticket works more than once, because some browsers hand the link to a download manager. */
-const TICKET_MS = 60_000
+/** A ticket works so long after its last use, because browsers hand the link to download managers, and continue after a break. */
+const TICKET_MS = 900_000
 const TICKETS_MAX = 64
 /** Each download holds about 12 MiB. */
 const RUNNING_MAX = 6
@@ -23,7 +24,9 @@ const BUSY = `${RUNNING_MAX} downloads are running: try again when one has ended
 interface Download {
   readonly name: string
   readonly bytes: number
-  read(signal: AbortSignal): AsyncIterable<Uint8Array>
+  /** Only a download with it can start after its first byte. */
+  readonly etag: string | undefined
+  read(signal: AbortSignal, start: number): AsyncIterable<Uint8Array>
 }
 
 /** The downloads of one server. */
@@ -44,7 +47,7 @@ export class Downloads {
     if (this.#runningCount >= RUNNING_MAX) throw new UsageError(BUSY)
     const ticket = randomBytes(16).toString('hex')
     const download = file === undefined ? allFiles(listed) : oneFile(listed, file)
-    this.#tickets.set(ticket, { ...download, endsAt: this.#clock.now() + TICKET_MS })
+    this.#renew(ticket, download)
     return ticket
   }
 
@@ -60,10 +63,14 @@ export class Downloads {
       throw new Refusal(404, 'this link is too old: begin the download again on the page')
     }
     if (this.#runningCount >= RUNNING_MAX) throw new Refusal(503, BUSY)
-    response.writeHead(200, headersOf(download)).flushHeaders()
+    const content = { ...download, headers: headersOf(download) }
+    const part = writeRangeHead(request.headers, response, content)
+    response.flushHeaders()
     this.#runningCount++
     try {
-      if (request.method !== 'HEAD') await this.#send(download, response)
+      if (request.method !== 'HEAD' && part.length > 0) {
+        await this.#send(ticket, download, part, response)
+      }
       response.end()
     } catch {
       // The browser has fewer bytes than `content-length`, so it reports a failure.
@@ -73,15 +80,28 @@ export class Downloads {
     }
   }
 
-  async #send(download: Download, response: ServerResponse): Promise<void> {
+  #renew(ticket: string, download: Download): void {
+    this.#tickets.set(ticket, { ...download, endsAt: this.#clock.now() + TICKET_MS })
+  }
+
+  async #send(
+    ticket: string,
+    download: Download,
+    { start, length }: Part,
+    response: ServerResponse,
+  ): Promise<void> {
     const ending = new AbortController()
     const { signal } = ending
     const abort = (): void => ending.abort()
     response.once('close', abort)
     let cancel = this.#clock.schedule(STALL_MS, abort)
+    let left = length
     try {
-      for await (const bytes of download.read(signal)) {
-        if (!response.write(bytes)) await once(response, 'drain', { signal })
+      for await (const bytes of download.read(signal, start)) {
+        this.#renew(ticket, download)
+        if (!response.write(bytes.subarray(0, left))) await once(response, 'drain', { signal })
+        left -= bytes.length
+        if (left <= 0) return
         cancel()
         cancel = this.#clock.schedule(STALL_MS, abort)
       }
@@ -97,7 +117,8 @@ function oneFile({ offer, files }: ListedOffer, name: string): Download {
   return {
     name: name.slice(name.lastIndexOf('/') + 1),
     bytes: file.bytes,
-    read: (signal) => offer.read(name, { signal }),
+    etag: `"${offer.id}"`,
+    read: (signal, start) => offer.read(name, { signal, start }),
   }
 }
 
@@ -108,16 +129,17 @@ function allFiles({ offer, files }: ListedOffer): Download {
   return {
     name: `${offer.name}.zip`,
     bytes: bytesOfArchive(files),
+    // Its directory has the checksums of all files, so all have to be read.
+    etag: undefined,
     read: (signal) => archiveOf(files, (name) => offer.read(name, { signal })),
   }
 }
 
 /** Any peer can offer a page with scripts. No browser may show it, because it could read the token of this origin. */
-function headersOf({ name, bytes }: Download): OutgoingHttpHeaders {
+function headersOf({ name }: Download): OutgoingHttpHeaders {
   return {
     'cache-control': 'no-store, no-transform',
     'content-disposition': dispositionOf(name),
-    'content-length': bytes,
     'content-security-policy': "default-src 'none'; sandbox allow-downloads",
     'content-type': 'application/octet-stream',
     'cross-origin-resource-policy': 'same-origin',
