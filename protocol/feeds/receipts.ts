@@ -18,7 +18,7 @@ interface Holding {
   readonly ranges: readonly Range[]
 }
 
-/** The latest receipt of each reader for each origin. The oldest give way. */
+/** The latest receipt of each reader for each origin, and before a transient one the latest other (feeds.md 7.5). The oldest give way. */
 export class Receipts {
   readonly #receipts = new Map<string, Receipt>()
   #weight = 0
@@ -30,10 +30,11 @@ export class Receipts {
 
   /** A receipt that a keeper has carried may be old, so it counts only if it has more (feeds.md 7.2). @returns whether it counts. */
   put(receipt: Receipt, isCarried: boolean): boolean {
-    const key = `${receipt.origin} ${receipt.reader}`
+    const key = keyOf(receipt)
     const known = this.#receipts.get(key)
     if (known !== undefined && isCarried && progressOf(receipt) <= progressOf(known)) return false
     this.#remove(key)
+    this.#remove(keyOf({ ...receipt, isTransient: true }))
     this.#receipts.set(key, receipt)
     this.#weight += RECEIPT_WEIGHT + weightOf(receipt.trails)
     for (const oldest of this.#receipts.keys()) {
@@ -58,8 +59,8 @@ export class Receipts {
   ): Map<string, { name: string; backlog: number }> {
     const backlogs = new Map<string, { name: string; backlog: number }>()
     const total = logs.reduce((sum, { ranges }) => sum + countOf(ranges), 0)
-    for (const { reader, name, origin, trails, isTransient } of this.all) {
-      if (isTransient && !present.has(reader)) continue
+    const counted = [...this.all].filter((it) => !it.isTransient || present.has(it.reader))
+    for (const { reader, name, origin, trails } of latestOf(counted)) {
       let backlog = backlogs.get(reader)?.backlog ?? total
       for (const log of logs) {
         if (log.origin !== origin) continue
@@ -86,7 +87,16 @@ export function outcomeOf(
 ): 'handled' | 'passed' | undefined {
   if (receipts.some(({ trails }) => rangeAt(handledIn(trails, marks), number))) return 'handled'
   const isFinished = ({ trails }: Receipt) => rangeAt(finishedIn(trails, marks), number)
-  return receipts.length > 0 && receipts.every(isFinished) ? 'passed' : undefined
+  return receipts.length > 0 && latestOf(receipts).every(isFinished) ? 'passed' : undefined
+}
+
+function keyOf({ origin, reader, isTransient = false }: Receipt): string {
+  return `${origin} ${isTransient} ${reader}`
+}
+
+/** The last receipt of each reader for each origin. */
+function latestOf(receipts: readonly Receipt[]): Receipt[] {
+  return [...new Map(receipts.map((it) => [`${it.origin} ${it.reader}`, it])).values()]
 }
 
 function progressOf({ trails }: Receipt): number {

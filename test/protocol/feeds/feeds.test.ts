@@ -425,6 +425,8 @@ t.test('saved state has a version and a limit (feeds.md 4.6, feeds.md 8.1)', asy
     words: [],
     receipts: [receipt(3)],
   })
+  const flagged = { keepers: [], words: [], receipts: [{ ...receipt(3), isTransient: true }] }
+  t.same(decodePeers(hex(`01 00 00 01 0172 0172 ${origin} ${trails} 01`)), flagged)
   const peers = { keepers: ['k'], words: [log()], receipts: many(64, (id) => receipt(id)) }
   t.same(decodePeers(encodePeers(peers, 400)), { ...peers, receipts: peers.receipts.slice(-8) })
   t.throws(() => decodePeers(hex('02')), { rule: 'feeds.md 8.1' })
@@ -437,6 +439,19 @@ t.test('a transient reader has no backlog while it is absent (feeds.md 7.4)', as
   receipts.put(decodeFeedMessage(hex(`${done} 01`)).receipt, false)
   const readers = (...present) => [...receipts.backlogs([log()], new Set(present)).keys()]
   t.same([readers('r'), readers()], [['r'], []])
+})
+
+t.test('a transient reader hides no other reader of its name (feeds.md 7.5)', async (t) => {
+  const receipts = new Receipts()
+  const backlog = (...present) => receipts.backlogs([log()], new Set(present)).get('r')?.backlog
+  const outcome = () => outcomeOf(receipts.of(origin), log().marks, 5)
+  const { trails } = receipt(7)
+  const passed = trails.map((trail) => ({ ...trail, passed: trail.ranges }))
+  receipts.put(receipt(3), false)
+  receipts.put({ ...receipt(7), trails: passed, isTransient: true }, false)
+  t.same([backlog(), backlog('r'), outcome()], [6, 2, 'passed'])
+  t.ok(receipts.put(receipt(4), true), 'a carried receipt is compared with its own kind')
+  t.same([backlog(), backlog('r'), outcome()], [5, 5, undefined])
 })
 
 t.test('a writer that stays for less than the grace gets its gap reported', async (t) => {
