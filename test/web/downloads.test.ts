@@ -24,7 +24,7 @@ async function start(t, contents) {
   })
   const read = (name, { signal, start }) =>
     typeof contents[name] === 'string'
-      ? [...contents[name].slice(start)].map((letter) => Buffer.from(letter))
+      ? (contents[name].slice(start).match(/.{1,3}/g) ?? []).map((piece) => Buffer.from(piece))
       : contents[name](signal)
   const offer = { id: 'ab', name: 'app', files: files.length, bytes: 0, read }
   const link = (file) =>
@@ -107,6 +107,22 @@ t.test('a file is sent from where its download broke', async (t) => {
   t.same(await get('bytes=10-'), [416, 'bytes */10', ''])
   t.same(await get('bytes=7-', '"other"'), [200, null, '0123456789'])
   t.equal((await fetch(link(), { headers: { range: 'bytes=7-' } })).status, 200, 'an archive')
+})
+
+t.test('a continued download takes the place of its broken one, if all are taken', async (t) => {
+  const { link } = await start(t, {
+    async *film() {
+      for (;;) yield Buffer.alloc(1_000_000)
+    },
+  })
+  const [other, ...urls] = Array.from({ length: 7 }, () => link('film'))
+  const [broken, ...running] = await Promise.all(urls.map((url) => fetch(url)))
+  const headers = { range: 'bytes=7-' }
+  t.equal((await fetch(other, { headers })).status, 503)
+  t.equal((await fetch(urls[0], { headers })).status, 206)
+  await t.rejects(broken.arrayBuffer())
+  // Until here, because a response that is collected ends its download.
+  await Promise.all(running.map(({ body }) => body.cancel()))
 })
 
 t.test('the directory of an archive leads to each file, and has its checksum', async (t) => {

@@ -33,7 +33,8 @@ interface Download {
 export class Downloads {
   readonly #clock: NodeClock
   readonly #tickets = new RecentMap<string, Download & { readonly endsAt: number }>(TICKETS_MAX)
-  #runningCount = 0
+  /** The tickets of the responses that are being sent, the oldest first. */
+  readonly #running = new Map<ServerResponse, string>()
 
   constructor(clock: NodeClock) {
     this.#clock = clock
@@ -44,7 +45,7 @@ export class Downloads {
    * @returns a ticket. @throws UsageError if there is no such file, or too many downloads are running.
    */
   allow(listed: ListedOffer, file: string | undefined): string {
-    if (this.#runningCount >= RUNNING_MAX) throw new UsageError(BUSY)
+    if (this.#running.size >= RUNNING_MAX) throw new UsageError(BUSY)
     const ticket = randomBytes(16).toString('hex')
     const download = file === undefined ? allFiles(listed) : oneFile(listed, file)
     this.#renew(ticket, download)
@@ -62,11 +63,12 @@ export class Downloads {
     if (download === undefined) {
       throw new Refusal(404, 'this link is too old: begin the download again on the page')
     }
-    if (this.#runningCount >= RUNNING_MAX) throw new Refusal(503, BUSY)
+    if (this.#running.size >= RUNNING_MAX && 'range' in request.headers) this.#endOldest(ticket)
+    if (this.#running.size >= RUNNING_MAX) throw new Refusal(503, BUSY)
     const content = { ...download, headers: headersOf(download) }
     const part = writeRangeHead(request.headers, response, content)
     response.flushHeaders()
-    this.#runningCount++
+    this.#running.set(response, ticket)
     try {
       if (request.method !== 'HEAD' && part.length > 0) {
         await this.#send(ticket, download, part, response)
@@ -76,8 +78,14 @@ export class Downloads {
       // The browser has fewer bytes than `content-length`, so it reports a failure.
       response.destroy()
     } finally {
-      this.#runningCount--
+      this.#running.delete(response)
     }
+  }
+
+  /** When a WiFi breaks, the browser notices first. The server would keep the old response until STALL_MS. */
+  #endOldest(ticket: string): void {
+    const [response] = [...this.#running].find(([, each]) => each === ticket) ?? []
+    if (response !== undefined) this.#running.delete(response.destroy())
   }
 
   #renew(ticket: string, download: Download): void {
