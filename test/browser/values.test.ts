@@ -3,6 +3,7 @@
 import t from 'tap'
 import { barriersOf } from '../support/barriers.ts'
 import { openSite, shows } from '../support/browser.ts'
+import { eventually } from '../support/heard.ts'
 
 const MARKUP = '<img src=x onerror=alert(1)>'
 
@@ -36,7 +37,7 @@ t.test('a keyboard goes through a long table and plots a key, and a dead node st
   await page.waitForFunction(hasSecondLine)
   await shows(page, `Plot of ${MARKUP}`, /ada 1.*host 2/)
   await page.getByRole('button', { name: 'host 2' }).click()
-  await page.waitForFunction(`!(${hasSecondLine})()`)
+  await eventually('the line is hidden', async () => !(await page.evaluate(hasSecondLine)))
 
   await page.getByRole('searchbox', { name: 'Filter' }).fill('bed 199')
   await ada.lyre.stop()
