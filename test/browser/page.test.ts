@@ -8,6 +8,7 @@ import { serve, service } from '../../src/services/calls/index.ts'
 import { barriersOf } from '../support/barriers.ts'
 import { openBrowser, openSite, shows, type } from '../support/browser.ts'
 import { run, startCommand } from '../support/command.ts'
+import { eventually } from '../support/heard.ts'
 import { createNode } from '../support/nodes.ts'
 
 const PHONE = { width: 320, height: 640 }
@@ -176,7 +177,8 @@ t.test('a failed scenario shows its check, its fault and the sides of a partitio
   await shows(page, 'Timeline', /Check “nobody is lost” failed at \d\d:\d\d.*a partition/)
   await shows(page, 'Events', 'The check “nobody is lost” fails')
   await shows(page, 'Nodes', 'till-4')
-  await page.waitForFunction(`(${sideColoursOf})(document.querySelector('canvas')) === 2`)
+  const map = page.locator('canvas').first()
+  await eventually('each side has a colour', async () => (await map.evaluate(sideColoursOf)) === 2)
   t.same(await barriersOf(page), [])
   await page.setViewportSize(PHONE)
   t.same(await barriersOf(page), [], 'on a phone')
