@@ -18,7 +18,7 @@ interface Holding {
   readonly ranges: readonly Range[]
 }
 
-/** The latest receipt of each reader for each origin, and before a transient one the latest other (feeds.md 7.5). The oldest give way. */
+/** The latest receipt of each reader for each origin. A transient one replaces only its own kind (feeds.md 7.5). The oldest give way. */
 export class Receipts {
   readonly #receipts = new Map<string, Receipt>()
   #weight = 0
