@@ -2,7 +2,7 @@
 // This is the only file of sim/ that imports from node:*, for the hash. It hashes 64 KiB at once, because a call takes a
 // microsecond and a record a few nanoseconds. Measured, hashing takes less than a twentieth of a run.
 
-// biome-ignore lint/correctness/noNodejsModules: a hash is the same in every run.
+// The one module of Node.js in the simulated world: a hash is the same in every run.
 import { createHash } from 'node:crypto'
 
 const BUFFER_BYTES = 65_536

@@ -1,0 +1,156 @@
+// Who may import whom. `npm run check` holds the sources to it, also their imports of types.
+
+/**
+ * A folder imports only the folders to its left. Folders that a comma joins do not import each other, and those that a plus joins do.
+ * A new folder needs its place here.
+ */
+const ORDER = {
+  '': 'protocol < src < sim < web < cli < test < tools',
+  'protocol/':
+    'base < zre < zmtp, channels, calls, feeds, files, leaders, logging, mqtt < security, peers < discovery, values < former-names.ts < index.ts',
+  'src/':
+    'host.ts + errors.ts + base < disk < system, security < transport < discovery < parts < observation < node < services < index.ts < pipe',
+  'sim/':
+    'world < loop.ts + node-creator.ts + options.ts + simulation.ts < judge < runs < scenarios < sweeps < former-names.ts < index.ts',
+  'web/': 'shared < client, server < page',
+  'cli/': 'terminal < shared < verbs < program.ts < main.ts',
+}
+
+const LIBRARY_ENTRIES = 'src/services/*/index.ts'
+/** These give a node the real machine, or need Node.js. */
+const REAL = `src/index.ts src/system/ src/pipe/ ${LIBRARY_ENTRIES}`
+
+/** Of Lyre, these folders import only their own files and what is listed. */
+const IMPORTS_ONLY = {
+  'src/system/': 'src/host.ts src/errors.ts src/disk/',
+  'src/pipe/': `protocol/base/ src/index.ts ${LIBRARY_ENTRIES}`,
+  'sim/world/disk/': 'protocol/ src/host.ts src/errors.ts src/base/ src/disk/ sim/world/',
+  'sim/world/wifi/': 'src/errors.ts sim/world/',
+  // What the command cannot do through the entries is a gap in the API.
+  'cli/': `src/index.ts ${LIBRARY_ENTRIES} src/pipe/ sim/index.ts sim/sweeps/ web/server/index.ts`,
+  'cli/shared/': 'src/index.ts src/pipe/ cli/terminal/',
+  'cli/terminal/': 'src/index.ts src/pipe/',
+  'test/protocol/': 'protocol/ test/',
+}
+
+/** These folders import nothing of what is listed. */
+const IMPORTS_NONE = {
+  'sim/': REAL,
+  'web/shared/ web/client/ web/page/': `${REAL} sim/ web/server/`,
+}
+
+/** Apart from tests and tools, only the listed folders import these files. */
+const IMPORTED_ONLY_BY = {
+  'protocol/index.ts': 'sim/ web/',
+  'src/disk/': 'src/system/ sim/',
+  'src/system/': `src/index.ts ${LIBRARY_ENTRIES} web/server/`,
+}
+
+/** The packages that a folder may import. Other folders of the source import none. docs/adr/0001 has the reasons. */
+const PACKAGES = {
+  'src/system/': 'node:* multicast-dns tweetnacl',
+  'src/parts/': 'eventemitter3',
+  'src/node/': 'eventemitter3 uuid',
+  'src/services/': 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
+  'src/pipe/': 'node:*',
+  'sim/world/digest.ts': 'node:*',
+  'sim/scenarios/ sim/sweeps/': 'node:*',
+  'web/server/': 'node:* mrmime range-parser uqr',
+  'web/shared/ web/client/ web/page/': 'eventemitter3 preact d3-force uplot',
+  'cli/terminal/': 'node:* get-east-asian-width',
+  'cli/shared/': 'node:* commander prom-client',
+  'cli/verbs/ cli/program.ts cli/main.ts': 'node:* commander',
+  'examples/': 'node:* yjs',
+}
+
+const SOURCE = 'protocol/ src/ sim/ web/ cli/'
+const OURS = `${SOURCE} test/ tools/ examples/ dist/`
+
+/** Turns paths between spaces into patterns. A `*` stands for one name. */
+const paths = (list) =>
+  list.split(' ').map((path) => `^${path.replaceAll('.', '\\.').replaceAll('*', '[^/]+')}`)
+const forbid = (name, from, to) => ({ name, severity: 'error', from, to })
+
+function orderRules([parent, line]) {
+  const place = (names) => names.map((name) => parent + name + (name.includes('.') ? '' : '/'))
+  const levels = line
+    .split(' < ')
+    .map((level) => level.split(', ').map((group) => place(group.split(' + ')).join(' ')))
+  const rules = levels.flatMap((level, index) =>
+    level.map((group) =>
+      forbid(
+        `${group} imports only what is left of it in ORDER`,
+        { path: paths(group) },
+        { path: paths(levels.slice(index).flat().join(' ')), pathNot: paths(group) },
+      ),
+    ),
+  )
+  if (parent === '') return rules
+  const unplaced = { path: paths(parent), pathNot: paths(levels.flat().join(' ')) }
+  return [...rules, forbid(`each folder of ${parent} needs a place in ORDER`, {}, unplaced)]
+}
+
+function packageRules([folders, list]) {
+  const names = list.split(' ')
+  const from = { path: paths(folders) }
+  const allowed = names.map((name) => `node_modules/(@types/)?${name}/`)
+  const name = `${folders} imports only its PACKAGES`
+  return [
+    forbid(name, from, { path: 'node_modules/', pathNot: allowed }),
+    ...(names.includes('node:*') ? [] : [forbid(name, from, { dependencyTypes: ['core'] })]),
+  ]
+}
+
+const withoutPackages = { path: paths(SOURCE), pathNot: paths(Object.keys(PACKAGES).join(' ')) }
+
+// biome-ignore lint/style/noDefaultExport: dependency-cruiser reads it.
+export default {
+  forbidden: [
+    ...Object.entries(ORDER).flatMap(orderRules),
+    ...Object.entries(IMPORTS_ONLY).map(([folder, list]) =>
+      forbid(
+        `${folder} imports only ${list}`,
+        { path: paths(folder) },
+        { path: paths(OURS), pathNot: paths(`${folder} ${list}`) },
+      ),
+    ),
+    ...Object.entries(IMPORTS_NONE).map(([folders, list]) =>
+      forbid(`${folders} imports none of ${list}`, { path: paths(folders) }, { path: paths(list) }),
+    ),
+    ...Object.entries(IMPORTED_ONLY_BY).map(([files, list]) =>
+      forbid(
+        `only ${list} may import ${files}`,
+        { path: paths(SOURCE), pathNot: paths(`${files} ${list}`) },
+        { path: paths(files) },
+      ),
+    ),
+    ...Object.entries(PACKAGES).flatMap(packageRules),
+    forbid('this folder has no PACKAGES', withoutPackages, { path: 'node_modules/' }),
+    forbid('this folder has no PACKAGES', withoutPackages, { dependencyTypes: ['core'] }),
+    forbid(
+      'the source imports no example and no build',
+      { path: paths(SOURCE) },
+      { path: paths('examples/ dist/'), pathNot: paths('dist/web/built.js') },
+    ),
+    forbid(
+      "an example imports 'lyre', as its reader will",
+      { path: paths('examples/') },
+      { path: paths(OURS), pathNot: paths('examples/'), dependencyTypesNot: ['aliased-tsconfig'] },
+    ),
+    // No other rule would see such an import.
+    forbid(
+      'the import leads nowhere',
+      { path: paths(`${SOURCE} examples/`) },
+      { couldNotResolve: true, pathNot: '^#built$' },
+    ),
+  ],
+  options: {
+    tsPreCompilationDeps: true,
+    tsConfig: { fileName: 'tsconfig.json' },
+    doNotFollow: { path: '(^|/)(node_modules|dist[^/]*)/' },
+    enhancedResolveOptions: {
+      exportsFields: ['exports'],
+      conditionNames: ['import', 'require', 'node', 'default'],
+    },
+  },
+}
