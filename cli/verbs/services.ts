@@ -1,6 +1,6 @@
 // `lyre services`: lists which peers serve what, and leaves.
 
-import { serverToJson } from '../../src/pipe/session.ts'
+import { serverToJson } from '../../src/pipe/calls.ts'
 import { type Server, servers } from '../../src/services/calls/index.ts'
 import {
   LOOK_MS,

@@ -1,5 +1,5 @@
 // The commands that `lyre pipe` and browsers give to a node, as JSON.
-// The format is documented in docs/guide/command-line.md.
+// The format is documented in docs/guide/pipe.md.
 
 import { type Lyre, type Peer, UsageError, type ValueOptions } from '../index.ts'
 import { contentFromJson, type JsonLine, peerValueToJson, valueFromJson } from './json.ts'

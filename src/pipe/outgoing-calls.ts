@@ -1,9 +1,10 @@
 // The calls that the program behind `lyre pipe` makes. Each ends with one reply that has `done: true`.
-// The format is documented in docs/guide/command-line.md.
+// The format is documented in docs/guide/pipe.md.
 
 import { type Lyre, TimeoutError, UsageError } from '../index.ts'
 import { CallError, defineService, methodOf, use } from '../services/calls/index.ts'
-import { bytesOfData, dataFromJson, valueToJson } from './data.ts'
+import { type CallTarget, parseArguments, parseTarget } from './calls.ts'
+import { bytesOfData, valueToJson } from './data.ts'
 import type { JsonLine } from './json.ts'
 import { Room } from './room.ts'
 import { BOOLEAN, DURATION, type Field, field, isName, NAME, type Shape, TEXT } from './shapes.ts'
@@ -15,21 +16,12 @@ const CALL_COST_BYTES = 4_096
 /** If the replies that the program has not read take more, the next results are dropped. */
 const UNREAD_BYTES_MAX = 268_435_456
 
-/** Many more would exceed the stack. */
-const ARGUMENTS_MAX = 10_000
-
 /** The way to the program. */
 export interface ProgramOutput {
   /** The memory of the replies that the program has not read. Commands wait while it is full. */
   readonly replies: Room
   /** @param room counts the line until it is written. */
   write(line: JsonLine, room: Room): void
-}
-
-/** A method with its service. */
-export interface CallTarget {
-  readonly service: string
-  readonly method: string
 }
 
 interface CallFields {
@@ -60,22 +52,6 @@ export const CALLER_COMMANDS: Readonly<Record<string, Shape>> = {
     },
   },
   cancel: { needed: { cancel: ID } },
-}
-
-/** Splits `lamp.set`. Names of services may contain dots. @throws UsageError if a part is missing. */
-export function parseTarget(text: string): CallTarget {
-  const dot = text.lastIndexOf('.')
-  const [service, method] = [text.slice(0, Math.max(0, dot)), text.slice(dot + 1)]
-  if (isName(service) && isName(method)) return { service, method }
-  throw new UsageError('name the method with its service, such as lamp.set')
-}
-
-/** Reads the arguments of a call, with bytes at any depth. @throws UsageError if they are no array. */
-export function parseArguments(json: unknown): unknown[] {
-  if (Array.isArray(json) && json.length <= ARGUMENTS_MAX) return json.map(dataFromJson)
-  throw new UsageError(
-    `the arguments have to be an array of up to ${ARGUMENTS_MAX} values, such as [{"copies":2}]`,
-  )
 }
 
 /** Runs calls beside the other commands. */

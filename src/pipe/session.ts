@@ -1,8 +1,9 @@
 // Executes the lines that a program gives to `lyre pipe`.
-// The format is documented in docs/guide/command-line.md.
+// The format is documented in docs/guide/pipe.md.
 
 import { type Lyre, TimeoutError, UsageError } from '../index.ts'
-import { type Server, servers, watchServers } from '../services/calls/index.ts'
+import { servers, watchServers } from '../services/calls/index.ts'
+import { serverToJson } from './calls.ts'
 import { type CommandReply, NODE_COMMANDS, runCommand } from './commands.ts'
 import { IncomingCalls, SERVER_COMMANDS } from './incoming-calls.ts'
 import type { JsonLine } from './json.ts'
@@ -23,11 +24,6 @@ const QUOTE_LENGTH_MAX = 200
 
 /** Whether the program has asked to stop. A promise means that the next lines have to wait. */
 export type LineOutcome = 'stop' | undefined | Promise<'stop' | undefined>
-
-/** A peer and what it serves, as JSON. */
-export function serverToJson({ peer: { uuid, name }, services, methods }: Server): JsonLine {
-  return { uuid, name, services, methods }
-}
 
 /** The commands of one program. */
 export class PipeSession {

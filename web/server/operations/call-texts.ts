@@ -1,8 +1,8 @@
 // Reads the arguments that a person has typed, and writes results for that person.
 
+import { parseArguments } from '../../../src/pipe/calls.ts'
 import { valueToJson } from '../../../src/pipe/data.ts'
 import { encodeJson, piecesOf } from '../../../src/pipe/json-writer.ts'
-import { parseArguments } from '../../../src/pipe/outgoing-calls.ts'
 import { parseData, type TypedData } from '../../../src/pipe/typed-data.ts'
 import type { ShownValue } from '../../shared/operations.ts'
 
