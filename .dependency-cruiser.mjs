@@ -9,27 +9,27 @@ const ORDER = {
   'protocol/':
     'base < zre < zmtp, channels, calls, feeds, files, leaders, logging, mqtt < security, peers < discovery, values < former-names.ts < index.ts',
   'src/':
-    'host.ts + errors.ts + base < disk < system, security < transport < discovery < parts < observation < node < services < index.ts < pipe',
+    'host.ts + errors.ts + base < disk < system, security < transport < discovery < channels, log < values < observation < node < collector, pairing, prometheus, libraries < index.ts < json',
   'sim/':
     'world < loop.ts + node-creator.ts + options.ts + simulation.ts < judge < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',
   'cli/': 'terminal < shared < verbs < program.ts < main.ts',
 }
 
-const LIBRARY_ENTRIES = 'src/services/*/index.ts'
+const LIBRARY_ENTRIES = 'src/libraries/*/index.ts'
 /** These give a node the real machine, or need Node.js. */
-const REAL = `src/index.ts src/system/ src/pipe/ ${LIBRARY_ENTRIES}`
+const REAL = `src/index.ts src/system/ src/json/ ${LIBRARY_ENTRIES}`
 
 /** Of Lyre, these folders import only their own files and what is listed. */
 const IMPORTS_ONLY = {
   'src/system/': 'src/host.ts src/errors.ts src/disk/',
-  'src/pipe/': `protocol/base/ src/index.ts ${LIBRARY_ENTRIES}`,
+  'src/json/': `protocol/base/ src/index.ts ${LIBRARY_ENTRIES}`,
   'sim/world/disk/': 'protocol/ src/host.ts src/errors.ts src/base/ src/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts sim/world/',
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts ${LIBRARY_ENTRIES} src/pipe/ sim/index.ts sim/sweeps/ web/server/index.ts`,
-  'cli/shared/': 'src/index.ts src/pipe/ cli/terminal/',
-  'cli/terminal/': 'src/index.ts src/pipe/',
+  'cli/': `src/index.ts ${LIBRARY_ENTRIES} src/json/ sim/index.ts sim/sweeps/ web/server/index.ts`,
+  'cli/shared/': 'src/index.ts src/json/ cli/terminal/',
+  'cli/terminal/': 'src/index.ts src/json/',
   'test/protocol/': 'protocol/ test/',
 }
 
@@ -49,10 +49,10 @@ const IMPORTED_ONLY_BY = {
 /** The packages that a folder may import. Other folders of the source import none. docs/adr/0001 has the reasons. */
 const PACKAGES = {
   'src/system/': 'node:* multicast-dns tweetnacl',
-  'src/parts/': 'eventemitter3',
+  'src/channels/ src/log/ src/collector/ src/pairing/': 'eventemitter3',
   'src/node/': 'eventemitter3 uuid',
-  'src/services/': 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
-  'src/pipe/': 'node:*',
+  'src/libraries/': 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
+  'src/json/': 'node:*',
   'sim/world/digest.ts': 'node:*',
   'sim/scenarios/ sim/sweeps/': 'node:*',
   'web/server/': 'node:* mrmime range-parser uqr',

@@ -19,19 +19,19 @@ const { dependencies, peerDependencies, version } = JSON.parse(readFileSync('pac
 /** The sources of the entries, by their paths in dist/. Programs may use these paths, so they stay when a source moves. */
 const LIBRARIES = {
   'src/index': 'src/index.ts',
-  'src/services/index': 'src/services/calls/index.ts',
-  'src/services/files/index': 'src/services/files/index.ts',
-  'src/services/feeds/index': 'src/services/feeds/index.ts',
-  'src/services/leaders/index': 'src/services/leaders/index.ts',
-  'src/services/mqtt/index': 'src/services/mqtt/index.ts',
+  'src/services/index': 'src/libraries/calls/index.ts',
+  'src/services/files/index': 'src/libraries/files/index.ts',
+  'src/services/feeds/index': 'src/libraries/feeds/index.ts',
+  'src/services/leaders/index': 'src/libraries/leaders/index.ts',
+  'src/services/mqtt/index': 'src/libraries/mqtt/index.ts',
   'src/web/index': 'web/server/index.ts',
   'protocol/index': 'protocol/index.ts',
   'sim/index': 'sim/index.ts',
 }
 /** They import a package of the user, and have to get the copy that the user imports. So they are also built as ES modules. */
 const ADAPTERS = {
-  'src/services/documents/yjs': 'src/services/documents/yjs.ts',
-  'src/services/documents/automerge': 'src/services/documents/automerge.ts',
+  'src/services/documents/yjs': 'src/libraries/documents/yjs.ts',
+  'src/services/documents/automerge': 'src/libraries/documents/automerge.ts',
 }
 /** The command, and the file from which threads start. Other copies of Lyre look for it at this path. */
 const PROGRAMS = { 'src/cli/main': 'cli/main.ts', 'sim/thread': 'sim/sweeps/thread-main.ts' }

@@ -76,7 +76,7 @@ const TASKS: Readonly<Record<string, Readonly<Record<string, VerbEntry>>>> = {
   'Connect other programs:': {
     pipe: {
       what: 'run a node for another program, with lines of JSON',
-      load: () => import('./verbs/pipe.ts'),
+      load: () => import('./verbs/pipe/pipe.ts'),
     },
     leader: {
       what: 'run a command on one machine at a time',

@@ -1,6 +1,11 @@
 // The exports of `lyre/sim`: a simulated network for tests of programs that use Lyre.
 
 export type { LogLevel } from '../protocol/logging/log.ts'
+export type {
+  Collector,
+  CollectorEvents,
+  CollectorOptions,
+} from '../src/collector/collector.ts'
 export { TimeoutError, UsageError } from '../src/errors.ts'
 export type {
   Address,
@@ -29,6 +34,7 @@ export type {
   Timer,
   WriteOptions,
 } from '../src/host.ts'
+export type { LogLine, LogLineNode, LogLineRecord } from '../src/log/lines.ts'
 export type { Lyre } from '../src/node/lyre.ts'
 export type { Action } from '../src/node/simulation-hooks.ts'
 export type {
@@ -39,13 +45,7 @@ export type {
   NodeFacts,
 } from '../src/observation/moments.ts'
 export type { WireEvent } from '../src/observation/wire.ts'
-export type { LogLine, LogLineNode, LogLineRecord } from '../src/parts/log/lines.ts'
 export type { NetworkKey } from '../src/security/network-key.ts'
-export type {
-  Collector,
-  CollectorEvents,
-  CollectorOptions,
-} from '../src/services/collector/collector.ts'
 export type { Link, Observer, Place, Whereabouts } from './former-names.ts'
 export type { ChainRecord, Finding, Invariant } from './judge/findings.ts'
 export type { NodePlace, SimulationOptions } from './options.ts'

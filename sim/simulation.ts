@@ -2,12 +2,12 @@
 // as on a real network, but time passes only in run() and runUntil().
 
 import type { LyreEvent } from '../src/base/events.ts'
+import type { Collector, CollectorOptions } from '../src/collector/collector.ts'
 import { TimeoutError, UsageError } from '../src/errors.ts'
 import type { CompleteHost } from '../src/host.ts'
 import type { Lyre } from '../src/node/lyre.ts'
 import type { LyreOptions } from '../src/node/options.ts'
 import type { NetworkKey } from '../src/security/network-key.ts'
-import type { Collector, CollectorOptions } from '../src/services/collector/collector.ts'
 import { SimulationLoop } from './loop.ts'
 import { NodeCreator } from './node-creator.ts'
 import {

@@ -1,20 +1,20 @@
 // The exports of the package `lyre`, on the network of this machine.
 
+import { Collector, type CollectorOptions } from './collector/collector.ts'
 import { UsageError } from './errors.ts'
 import type { Disk } from './host.ts'
 import { Lyre } from './node/lyre.ts'
 import type { LyreOptions } from './node/options.ts'
 import { withVariables } from './node/variables.ts'
-import { findKey, placeOf, readKeyFile, writeKeyFile } from './security/key-file.ts'
-import { drawNetworkKey, FORMER_MAX_MS, type NetworkKey, succeed } from './security/network-key.ts'
-import { Collector, type CollectorOptions } from './services/collector/collector.ts'
 import {
   openPairingAt,
   type Pairing,
   type PairingOptions,
   type PairWithOptions,
   pairAt,
-} from './services/pairing/pairing.ts'
+} from './pairing/pairing.ts'
+import { findKey, placeOf, readKeyFile, writeKeyFile } from './security/key-file.ts'
+import { drawNetworkKey, FORMER_MAX_MS, type NetworkKey, succeed } from './security/network-key.ts'
 import { systemHost } from './system/index.ts'
 import { startAsProgram } from './system/program.ts'
 import { userKeyFile, userVariables } from './system/user.ts'
@@ -65,6 +65,13 @@ export { saveFile } from './base/save-file.ts'
 export { hideSecrets } from './base/secrets.ts'
 export type { ChosenInterface } from './base/whereabouts.ts'
 export type {
+  Channel,
+  ChannelEvents,
+  ChannelMessage,
+  Withdrawal,
+} from './channels/channel.ts'
+export type { CollectorEvents, CollectorOptions } from './collector/collector.ts'
+export type {
   BeaconCounts,
   BeaconDiagnostics,
   BeaconKind,
@@ -97,6 +104,11 @@ export type {
   DiskStats,
   DiskWriteOptions,
 } from './host.ts'
+export type { LogLine, LogLineNode, LogLineRecord } from './log/lines.ts'
+export type { LogDiagnostics, Observation } from './log/observer.ts'
+export type { LogReceiverDiagnostics } from './log/receiver.ts'
+export type { LogSenderDiagnostics, LogTargetDiagnostics } from './log/sender.ts'
+export { type LogStream, logStream } from './log/stream.ts'
 export type { LogOptions, LyreLimits, LyreOptions } from './node/options.ts'
 export type { Round } from './node/rounds.ts'
 export type { SiblingOptions } from './node/siblings.ts'
@@ -132,32 +144,20 @@ export type {
   WireMoment,
 } from './observation/wire.ts'
 export type {
-  Channel,
-  ChannelEvents,
-  ChannelMessage,
-  Withdrawal,
-} from './parts/channels/channel.ts'
-export type { LogLine, LogLineNode, LogLineRecord } from './parts/log/lines.ts'
-export type { LogDiagnostics, Observation } from './parts/log/observer.ts'
-export type { LogReceiverDiagnostics } from './parts/log/receiver.ts'
-export type { LogSenderDiagnostics, LogTargetDiagnostics } from './parts/log/sender.ts'
-export { type LogStream, logStream } from './parts/log/stream.ts'
-export type { OwnValue, ValueOptions } from './parts/values/values.ts'
-export { looksLikeKey } from './security/key-text.ts'
-export type { SecurityDiagnostics } from './security/membership.ts'
-export { NetworkKey } from './security/network-key.ts'
-export type { CollectorEvents, CollectorOptions } from './services/collector/collector.ts'
-export type {
   JoinedMachine,
   Pairing,
   PairingEvents,
   PairingNetwork,
   PairingOptions,
   PairWithOptions,
-} from './services/pairing/pairing.ts'
-export { type PrometheusRegistry, registerMetrics } from './services/prometheus/prometheus.ts'
+} from './pairing/pairing.ts'
+export { type PrometheusRegistry, registerMetrics } from './prometheus/prometheus.ts'
+export { looksLikeKey } from './security/key-text.ts'
+export type { SecurityDiagnostics } from './security/membership.ts'
+export { NetworkKey } from './security/network-key.ts'
 export type { Variables } from './system/user.ts'
 export { userKeyFile } from './system/user.ts'
+export type { OwnValue, ValueOptions } from './values/values.ts'
 export type { Collector, Lyre }
 
 /** The files of this machine. A node has them as `lyre.disk`, which is virtual in a simulation. */

@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import type { LyreOptions } from '../../src/index.ts'
-import { JSON_BYTES_MAX } from '../../src/pipe/json-reader.ts'
+import { JSON_BYTES_MAX } from '../../src/json/json-reader.ts'
 import { integer } from './flags.ts'
 
 /** A longer text would exceed what JavaScript engines allow. */

@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import { type Lyre, type Peer, TimeoutError, UsageError } from '../../src/index.ts'
-import { peersOf } from '../../src/pipe/commands.ts'
+import { peersOf } from '../../src/json/commands.ts'
 import { clean } from '../terminal/controls.ts'
 import { parseText } from './flags.ts'
 import { comparePeers, sorted } from './order.ts'

@@ -11,7 +11,7 @@ import {
   TimeoutError,
   UsageError,
 } from '../../src/index.ts'
-import type { JsonLine } from '../../src/pipe/json.ts'
+import type { JsonLine } from '../../src/json/json.ts'
 import { wrapLine } from '../terminal/columns.ts'
 import { JsonOutput } from '../terminal/json-output.ts'
 import type { Output } from '../terminal/output.ts'

@@ -3,7 +3,7 @@
 import { emitKeypressEvents } from 'node:readline'
 import type { ReadStream, WriteStream } from 'node:tty'
 import { UsageError } from '../../src/index.ts'
-import type { LongJson } from '../../src/pipe/json-writer.ts'
+import type { LongJson } from '../../src/json/json-writer.ts'
 import type { ColourDepth } from './colours.ts'
 import { breakRows, textWidth, wrapLine } from './columns.ts'
 import { control, visible } from './controls.ts'

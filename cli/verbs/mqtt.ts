@@ -10,7 +10,7 @@ import {
   type MqttBridgeOptions,
   type MqttBridgeState,
   type MqttBrokerOptions,
-} from '../../src/services/mqtt/index.ts'
+} from '../../src/libraries/mqtt/index.ts'
 import {
   integer,
   listed,

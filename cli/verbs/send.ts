@@ -7,7 +7,7 @@ import {
   TimeoutError,
   UsageError,
 } from '../../src/index.ts'
-import type { JsonLine } from '../../src/pipe/json.ts'
+import type { JsonLine } from '../../src/json/json.ts'
 import {
   integer,
   type NodeSettings,

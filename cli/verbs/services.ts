@@ -1,7 +1,7 @@
 // `lyre services`: lists which peers serve what, and leaves.
 
-import { serverToJson } from '../../src/pipe/calls.ts'
-import { type Server, servers } from '../../src/services/calls/index.ts'
+import { serverToJson } from '../../src/json/calls.ts'
+import { type Server, servers } from '../../src/libraries/calls/index.ts'
 import {
   LOOK_MS,
   type NodeSettings,

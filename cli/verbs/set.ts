@@ -1,7 +1,7 @@
 // `lyre set`: says a live value to all peers. The value lives as long as its node, so the command runs until a signal arrives.
 
 import { UsageError } from '../../src/index.ts'
-import { parseData } from '../../src/pipe/typed-data.ts'
+import { parseData } from '../../src/json/typed-data.ts'
 import {
   type NodeSettings,
   parseDuration,

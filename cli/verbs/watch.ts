@@ -2,7 +2,7 @@
 // peer is in, or only those of --group.
 
 import { type Lyre, type LyreEvent, type OverrunEvent, type Trace, text } from '../../src/index.ts'
-import { eventToJson } from '../../src/pipe/json.ts'
+import { eventToJson } from '../../src/json/json.ts'
 import {
   type NodeSettings,
   withGroups,

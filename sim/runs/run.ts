@@ -3,12 +3,12 @@
 // A plan is plain JSON, and the same plan repeats the run.
 
 import { LOG_LEVELS, type LogLevel } from '../../protocol/logging/log.ts'
+import type { Collector } from '../../src/collector/collector.ts'
 import { UsageError } from '../../src/errors.ts'
+import type { LogLine } from '../../src/log/lines.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
 import type { Moment } from '../../src/observation/moments.ts'
 import type { WireEvent } from '../../src/observation/wire.ts'
-import type { LogLine } from '../../src/parts/log/lines.ts'
-import type { Collector } from '../../src/services/collector/collector.ts'
 import type { Finding } from '../judge/findings.ts'
 import { Judge } from '../judge/judge.ts'
 import type { RunNetwork } from '../judge/nodes.ts'

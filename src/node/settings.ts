@@ -20,9 +20,9 @@ import {
 import { UsageError } from '../errors.ts'
 import type { Address } from '../host.ts'
 import type { WireEvent } from '../observation/wire.ts'
-import { checkWishes } from '../parts/values/own-wishes.ts'
 import { refuseKey } from '../security/key-text.ts'
 import { NetworkKey } from '../security/network-key.ts'
+import { checkWishes } from '../values/own-wishes.ts'
 import type { LogOptions, LyreLimits, LyreOptions } from './options.ts'
 
 const LIMITS: LyreLimits = {

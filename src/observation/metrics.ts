@@ -5,7 +5,7 @@ import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { MessageCounts } from '../../protocol/peers/mailbox.ts'
 import type { ConnectionId, ExitCause, PeerState } from '../../protocol/peers/peer-record.ts'
 import type { ConnectionChange, Delay, NodePart, PeerChange } from '../base/part.ts'
-import type { Status } from '../parts/log/observer.ts'
+import type { Status } from '../log/observer.ts'
 import { COMMANDS, type Counts, createTraffic } from '../transport/traffic.ts'
 import type { Diagnostics } from './diagnostics.ts'
 

@@ -6,7 +6,7 @@
 import t, { type Test } from 'tap'
 import { type CollectedEvent, topicOf } from '../../protocol/index.ts'
 import type { Stream } from '../../src/host.ts'
-import { LogReceiver } from '../../src/parts/log/receiver.ts'
+import { LogReceiver } from '../../src/log/receiver.ts'
 import { systemHost } from '../../src/system/index.ts'
 import { type Child, startChild } from '../support/child.ts'
 import { eventually } from '../support/heard.ts'

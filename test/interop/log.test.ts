@@ -22,8 +22,8 @@ import {
   topicOf,
 } from '../../protocol/index.ts'
 import { createLyre } from '../../src/index.ts'
-import { LogReceiver } from '../../src/parts/log/receiver.ts'
-import { LogSender } from '../../src/parts/log/sender.ts'
+import { LogReceiver } from '../../src/log/receiver.ts'
+import { LogSender } from '../../src/log/sender.ts'
 import { Membership } from '../../src/security/membership.ts'
 import { systemHost } from '../../src/system/index.ts'
 import { type Child, startProgram } from '../support/child.ts'

@@ -1,3 +1,3 @@
 import { runTogether } from '../support/together.ts'
 
-await runTogether('src', { except: ['src/services'] })
+await runTogether('src', { except: ['src/libraries'] })

@@ -2,8 +2,8 @@
 
 import type { CollectedEvent } from '../../protocol/index.ts'
 import type { Host } from '../../src/host.ts'
-import { LogReceiver, type LogReceiverOptions } from '../../src/parts/log/receiver.ts'
-import { LogSender, type LogSenderOptions } from '../../src/parts/log/sender.ts'
+import { LogReceiver, type LogReceiverOptions } from '../../src/log/receiver.ts'
+import { LogSender, type LogSenderOptions } from '../../src/log/sender.ts'
 import { NODE, plain, RING } from './log.ts'
 import { OPEN } from './open.ts'
 import { Raw } from './raw.ts'

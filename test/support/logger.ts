@@ -2,7 +2,7 @@
 
 import type { Test } from 'tap'
 import type { Lyre, LyreOptions } from '../../src/index.ts'
-import { LogSender } from '../../src/parts/log/sender.ts'
+import { LogSender } from '../../src/log/sender.ts'
 import { systemHost } from '../../src/system/index.ts'
 import { entryOf, RING } from './log.ts'
 import { createNode } from './nodes.ts'

@@ -1,7 +1,7 @@
 /** A publisher and a machine that updates `/opt`, in a sealed simulated network. */
 
 import { Simulation } from '../../sim/index.ts'
-import { publish, updates } from '../../src/services/files/index.ts'
+import { publish, updates } from '../../src/libraries/files/index.ts'
 
 /** The trial fails if `app/main` has the word "broken". */
 export async function createFleet({ seed = 1, ...options } = {}) {

@@ -1,8 +1,8 @@
 /** Values, their history and dead nodes, from a simulated network to the copy of a tab. */
 
 import t from 'tap'
-import { serve, service } from '../../src/services/calls/index.ts'
-import { listFeeds } from '../../src/services/feeds/index.ts'
+import { serve, service } from '../../src/libraries/calls/index.ts'
+import { listFeeds } from '../../src/libraries/feeds/index.ts'
 import { Plots } from '../../web/page/values/plots.ts'
 import { Table } from '../../web/page/values/table.ts'
 import { ticksFor } from '../../web/page/values/ticks.ts'

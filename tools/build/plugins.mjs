@@ -67,17 +67,23 @@ export function entryFiles({ libraries, adapters, version }) {
         const { exports } = bundle[`${name}.js`]
         emit(`${name}.mjs`, `export { ${exports.join(', ')} } from './index.js'\n`)
         emit(`${name}.d.mts`, "export * from './index.js'\n")
-        if (source === `${name}.ts`) continue
-        const declarations = posix.relative(posix.dirname(name), source).replace(/ts$/, 'js')
-        emit(`${name}.d.ts`, `export * from './${declarations}'\n`)
+        if (source !== `${name}.ts`) emit(`${name}.d.ts`, handOn(name, source, 'js'))
       }
-      for (const name of Object.keys(adapters)) {
-        emit(`${name}.d.mts`, readFileSync(`dist/${name}.d.ts`, 'utf8'))
+      for (const [name, source] of Object.entries(adapters)) {
+        const declarations = readFileSync(`dist/${source.replace(/ts$/, 'd.ts')}`, 'utf8')
+        emit(source.replace(/ts$/, 'd.mts'), declarations)
+        emit(`${name}.d.ts`, handOn(name, source, 'js'))
+        emit(`${name}.d.mts`, handOn(name, source, 'mjs'))
       }
     },
     // npm makes it executable when it installs Lyre, and not when a linked checkout is built again.
     writeBundle: () => chmodSync('dist/src/cli/main.js', 0o755),
   }
+}
+
+/** The declarations of an entry whose source lies elsewhere. tsc has written those of the source. */
+function handOn(name, source, ending) {
+  return `export * from './${posix.relative(posix.dirname(name), source).replace(/ts$/, ending)}'\n`
 }
 
 /** The package has its own sources as files, because go-to-definition needs that. So maps keep only those of inlined packages. */

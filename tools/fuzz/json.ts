@@ -3,9 +3,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import { measureJson } from '../../protocol/base/json-size.ts'
 import { UsageError } from '../../src/errors.ts'
-import { formatLine } from '../../src/pipe/json.ts'
-import { parseJson, salvageFields } from '../../src/pipe/json-reader.ts'
-import { parseData } from '../../src/pipe/typed-data.ts'
+import { formatLine } from '../../src/json/json.ts'
+import { parseJson, salvageFields } from '../../src/json/json-reader.ts'
+import { parseData } from '../../src/json/typed-data.ts'
 import { damage, drawData } from './json-texts.ts'
 import { expect, type Target } from './trial.ts'
 

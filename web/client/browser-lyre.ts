@@ -13,8 +13,8 @@ import {
   type OverrunEvent,
 } from '../../src/base/events.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
-import type { ValueOptions } from '../../src/parts/values/values.ts'
-import { CallError } from '../../src/services/calls/errors.ts'
+import { CallError } from '../../src/libraries/calls/errors.ts'
+import type { ValueOptions } from '../../src/values/values.ts'
 import type { CallStep } from '../shared/call-bridge.ts'
 import { toBase64 } from '../shared/data.ts'
 import type { TabLine } from '../shared/exchange.ts'

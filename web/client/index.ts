@@ -1,10 +1,10 @@
 // Exports of '/lyre.js': a browser tab as a peer.
 
 import { UsageError } from '../../src/errors.ts'
-import type { CallContext, ContextStore, ServeOptions } from '../../src/services/calls/handlers.ts'
-import type { Handlers, Implementation, Serving } from '../../src/services/calls/serve.ts'
-import type { AnyService, Service, ServiceDefinition } from '../../src/services/calls/service.ts'
-import type { AllOptions, Remote, RemoteOfAll, UseOptions } from '../../src/services/calls/use.ts'
+import type { CallContext, ContextStore, ServeOptions } from '../../src/libraries/calls/handlers.ts'
+import type { Handlers, Implementation, Serving } from '../../src/libraries/calls/serve.ts'
+import type { AnyService, Service, ServiceDefinition } from '../../src/libraries/calls/service.ts'
+import type { AllOptions, Remote, RemoteOfAll, UseOptions } from '../../src/libraries/calls/use.ts'
 import { BrowserLyre, type JoinOptions } from './browser-lyre.ts'
 import { callsOf } from './tab-calls.ts'
 
@@ -12,9 +12,9 @@ export type { Peer } from '../../protocol/peers/peer-record.ts'
 export type { PeerValue } from '../../protocol/values/peer-values.ts'
 export { type LyreEvent, text } from '../../src/base/events.ts'
 export { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
-export { CallError } from '../../src/services/calls/errors.ts'
-export { methodOf } from '../../src/services/calls/remote.ts'
-export { defineService, service } from '../../src/services/calls/service.ts'
+export { CallError } from '../../src/libraries/calls/errors.ts'
+export { methodOf } from '../../src/libraries/calls/remote.ts'
+export { defineService, service } from '../../src/libraries/calls/service.ts'
 export type { BrowserEvents, BrowserLyre, JoinOptions } from './browser-lyre.ts'
 
 /**

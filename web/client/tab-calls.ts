@@ -3,7 +3,7 @@
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { CallSite } from '../../src/base/call-site.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
-import { CallError, slowValidator, withOrigin } from '../../src/services/calls/errors.ts'
+import { CallError, slowValidator, withOrigin } from '../../src/libraries/calls/errors.ts'
 import {
   type CallContext,
   checkServed,
@@ -12,11 +12,11 @@ import {
   methodsOf,
   type ServedService,
   within,
-} from '../../src/services/calls/handlers.ts'
-import { type CallTarget, createRemote } from '../../src/services/calls/remote.ts'
-import type { Serving } from '../../src/services/calls/serve.ts'
-import { type AnyService, optionsOf, validate } from '../../src/services/calls/service.ts'
-import type { UseOptions } from '../../src/services/calls/use.ts'
+} from '../../src/libraries/calls/handlers.ts'
+import { type CallTarget, createRemote } from '../../src/libraries/calls/remote.ts'
+import type { Serving } from '../../src/libraries/calls/serve.ts'
+import { type AnyService, optionsOf, validate } from '../../src/libraries/calls/service.ts'
+import type { UseOptions } from '../../src/libraries/calls/use.ts'
 import { type BridgedCall, CallBridge, type CallStep } from '../shared/call-bridge.ts'
 import { type ErrorData, errorFromData, errorToData, pack } from '../shared/data.ts'
 import type { TabLine } from '../shared/exchange.ts'

@@ -1,9 +1,9 @@
 // Carries calls between a tab and its node. Both ends use this class, because a tab can call and serve.
 
 import { onAbort } from '../../src/base/signals.ts'
-import { type Answer, AnswerFiller } from '../../src/services/calls/answer.ts'
-import { CallError } from '../../src/services/calls/errors.ts'
-import { isStream, leaveStream } from '../../src/services/calls/handlers.ts'
+import { type Answer, AnswerFiller } from '../../src/libraries/calls/answer.ts'
+import { CallError } from '../../src/libraries/calls/errors.ts'
+import { isStream, leaveStream } from '../../src/libraries/calls/handlers.ts'
 import { type ErrorData, errorFromData, errorToData, pack, unpack } from './data.ts'
 
 /** How many values of a stream may be on their way. */

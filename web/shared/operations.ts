@@ -1,6 +1,6 @@
 // What the view Operate and its server exchange.
 
-import type { RoleStatus } from '../../src/services/leaders/types.ts'
+import type { RoleStatus } from '../../src/libraries/leaders/types.ts'
 
 /** A ticket follows this path. It is relative to the page. */
 export const DOWNLOAD_PATH = 'lyre/download/'

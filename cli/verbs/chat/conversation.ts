@@ -8,7 +8,7 @@ import {
   type Peer,
   UsageError,
 } from '../../../src/index.ts'
-import { encodeLine, eventToJson, type JsonLine } from '../../../src/pipe/json.ts'
+import { encodeLine, eventToJson, type JsonLine } from '../../../src/json/json.ts'
 import { sorted } from '../../shared/order.ts'
 import { Presence } from '../../shared/presence.ts'
 import { ROOM_LINES_MAX, Rooms } from '../../shared/rooms.ts'

@@ -8,7 +8,7 @@ import {
   type Offer,
   publish,
   type Share,
-} from '../../../src/services/files/index.ts'
+} from '../../../src/libraries/files/index.ts'
 import { Recent } from '../../shared/recent.ts'
 import { expandWildcards } from '../../shared/wildcards.ts'
 import { clean } from '../../terminal/controls.ts'

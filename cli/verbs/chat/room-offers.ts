@@ -1,7 +1,7 @@
 // The files that others offer in one room of a chat. A person who has missed the line of /send learns of them here.
 
 import type { Lyre, Peer } from '../../../src/index.ts'
-import { type Offer, offers } from '../../../src/services/files/index.ts'
+import { type Offer, offers } from '../../../src/libraries/files/index.ts'
 import { sortedOffers } from '../../shared/order.ts'
 import { Recent } from '../../shared/recent.ts'
 import { clean } from '../../terminal/controls.ts'

@@ -1,7 +1,7 @@
 // `lyre feed keep`: stores copies of the entries of all writers, until a signal arrives.
 
 import { once } from 'node:events'
-import { openFeed } from '../../../src/services/feeds/index.ts'
+import { openFeed } from '../../../src/libraries/feeds/index.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import { clean } from '../../terminal/controls.ts'

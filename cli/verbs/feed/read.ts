@@ -1,9 +1,9 @@
 // `lyre feed read`: prints entries. An entry is finished only when its line has been written.
 
 import type { Writable } from 'node:stream'
-import { valueToJson } from '../../../src/pipe/data.ts'
-import { formatLine } from '../../../src/pipe/json.ts'
-import { type FeedEntry, type FeedGap, openFeed } from '../../../src/services/feeds/index.ts'
+import { valueToJson } from '../../../src/json/data.ts'
+import { formatLine } from '../../../src/json/json.ts'
+import { type FeedEntry, type FeedGap, openFeed } from '../../../src/libraries/feeds/index.ts'
 import { integer, parsePatience } from '../../shared/flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'

@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import { type LyreOptions, UsageError } from '../../../src/index.ts'
-import type { FeedOptions } from '../../../src/services/feeds/index.ts'
+import type { FeedOptions } from '../../../src/libraries/feeds/index.ts'
 import {
   type NodeSettings,
   parseDuration,

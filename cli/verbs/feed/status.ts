@@ -1,6 +1,6 @@
 // `lyre feed status`: lists the feeds that peers have open, with their sizes and the backlog of each reader.
 
-import { listFeeds, type PeerFeedStatus } from '../../../src/services/feeds/index.ts'
+import { listFeeds, type PeerFeedStatus } from '../../../src/libraries/feeds/index.ts'
 import {
   LOOK_MS,
   type NodeSettings,

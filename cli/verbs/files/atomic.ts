@@ -6,7 +6,7 @@ import {
   type UpdateOptions,
   type Updates,
   updates,
-} from '../../../src/services/files/index.ts'
+} from '../../../src/libraries/files/index.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Visit } from '../../shared/visit.ts'
 import { clean } from '../../terminal/controls.ts'

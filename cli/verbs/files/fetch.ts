@@ -2,7 +2,7 @@
 
 import { InvalidArgumentError } from 'commander'
 import { UsageError } from '../../../src/index.ts'
-import { type Offer, offers } from '../../../src/services/files/index.ts'
+import { type Offer, offers } from '../../../src/libraries/files/index.ts'
 import {
   parsePath,
   parsePatience,

@@ -5,7 +5,7 @@ import {
   IncompleteFetchError,
   type Offer,
   OfferEndedError,
-} from '../../../src/services/files/index.ts'
+} from '../../../src/libraries/files/index.ts'
 import type { NodeSettings, WaitSettings } from '../../shared/flags.ts'
 import type { Visit } from '../../shared/visit.ts'
 import { counted } from '../../shared/words.ts'

@@ -1,7 +1,7 @@
 // What `lyre share` says about its versions and about the machines that fetch them.
 
-import type { JsonLine } from '../../../src/pipe/json.ts'
-import type { FleetFailure, FleetMember, Share } from '../../../src/services/files/index.ts'
+import type { JsonLine } from '../../../src/json/json.ts'
+import type { FleetFailure, FleetMember, Share } from '../../../src/libraries/files/index.ts'
 import { compareTexts } from '../../shared/order.ts'
 import type { Visit } from '../../shared/visit.ts'
 import { counted } from '../../shared/words.ts'

@@ -1,6 +1,6 @@
 // Decides when `lyre share` ends, and with which code.
 
-import type { FleetMember } from '../../../src/services/files/index.ts'
+import type { FleetMember } from '../../../src/libraries/files/index.ts'
 import { sorted } from '../../shared/order.ts'
 import { isCalled } from '../../shared/peer-flags.ts'
 

@@ -6,7 +6,7 @@ import {
   publish,
   type ReadProgress,
   type Share,
-} from '../../../src/services/files/index.ts'
+} from '../../../src/libraries/files/index.ts'
 import {
   formatDuration,
   integer,

@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import type { Writable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Trial } from '../../../src/services/files/index.ts'
+import type { Trial } from '../../../src/libraries/files/index.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 
 /** A shell ends with this plus the number of the signal that ended its program. */

@@ -1,6 +1,6 @@
 // Describes entries of a folder that do not arrive.
 
-import type { FailedEntry } from '../../../src/services/files/index.ts'
+import type { FailedEntry } from '../../../src/libraries/files/index.ts'
 import { sorted } from '../../shared/order.ts'
 import { clean } from '../../terminal/controls.ts'
 

@@ -1,6 +1,6 @@
 // `lyre leader list`: lists the roles in the network, and leaves.
 
-import { listRoles, type RoleStatus } from '../../../src/services/leaders/index.ts'
+import { listRoles, type RoleStatus } from '../../../src/libraries/leaders/index.ts'
 import type { NodeSettings, WaitSettings } from '../../shared/flags.ts'
 import { compareTexts, sorted } from '../../shared/order.ts'
 import { isNameChosen, type PeerFilterSettings, reportEmpty } from '../../shared/peer-flags.ts'

@@ -1,7 +1,7 @@
 // What `lyre leader run` and `vote` share: a node that takes part in a role, and says what happens to it.
 
 import { type Lyre, UsageError } from '../../../src/index.ts'
-import { type Leader, vote, watchLeader } from '../../../src/services/leaders/index.ts'
+import { type Leader, vote, watchLeader } from '../../../src/libraries/leaders/index.ts'
 import type { NodeSettings } from '../../shared/flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { type Visit, visit } from '../../shared/visit.ts'

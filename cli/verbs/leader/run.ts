@@ -3,7 +3,7 @@
 import { accessSync, constants, statSync } from 'node:fs'
 import { delimiter, resolve } from 'node:path'
 import { UsageError } from '../../../src/index.ts'
-import { type Leadership, whileLeader } from '../../../src/services/leaders/index.ts'
+import { type Leadership, whileLeader } from '../../../src/libraries/leaders/index.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { visit } from '../../shared/visit.ts'
 import { clean } from '../../terminal/controls.ts'

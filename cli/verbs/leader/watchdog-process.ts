@@ -3,7 +3,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { isatty } from 'node:tty'
 import type { Lyre } from '../../../src/index.ts'
-import type { Leadership } from '../../../src/services/leaders/index.ts'
+import type { Leadership } from '../../../src/libraries/leaders/index.ts'
 import {
   type Allowance,
   type Ending,

@@ -16,7 +16,7 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type LogLine, UsageError } from '../../../src/index.ts'
-import { parseSavedObject } from '../../../src/pipe/saved-json.ts'
+import { parseSavedObject } from '../../../src/json/saved-json.ts'
 import { type Damage, type LineFormat, readEntries } from '../../shared/saved-lines.ts'
 
 /** When a new file begins. */

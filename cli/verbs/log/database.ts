@@ -16,7 +16,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL, type URL } from 'node:url'
 import { type LogLine, UsageError } from '../../../src/index.ts'
-import { parseSavedObject } from '../../../src/pipe/saved-json.ts'
+import { parseSavedObject } from '../../../src/json/saved-json.ts'
 import { Recent } from '../../shared/recent.ts'
 import { isLine, LINE_BYTES_MAX } from './archive.ts'
 

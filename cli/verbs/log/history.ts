@@ -2,7 +2,7 @@
 // reads in batches, so the logs can be larger than the memory.
 
 import { type LogLine, UsageError } from '../../../src/index.ts'
-import { heapBytesOf } from '../../../src/pipe/saved-json.ts'
+import { heapBytesOf } from '../../../src/json/saved-json.ts'
 import { Recent } from '../../shared/recent.ts'
 import { describeDamage } from '../../shared/saved-lines.ts'
 import type { Bar } from '../../terminal/bar.ts'

@@ -12,7 +12,7 @@ import type { AnyProgress, ScenarioVerdict } from '../../../sim/sweeps/messages.
 import type { Outcome } from '../../../sim/sweeps/outcome.ts'
 import { WorkerPool } from '../../../sim/sweeps/pool.ts'
 import { indent, WORDS } from '../../../sim/sweeps/story.ts'
-import { formatLine, type JsonLine } from '../../../src/pipe/json.ts'
+import { formatLine, type JsonLine } from '../../../src/json/json.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { clean } from '../../terminal/controls.ts'
 import { Output } from '../../terminal/output.ts'

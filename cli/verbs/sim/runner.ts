@@ -15,7 +15,7 @@ import { counted, figure, pageResultOf, WORDS } from '../../../sim/sweeps/story.
 import { sweep } from '../../../sim/sweeps/sweep.ts'
 import { type Seeds, Totals } from '../../../sim/sweeps/totals.ts'
 import { hideSecrets } from '../../../src/index.ts'
-import { formatLine, type JsonLine } from '../../../src/pipe/json.ts'
+import { formatLine, type JsonLine } from '../../../src/json/json.ts'
 import type { RunServer } from '../../../web/server/index.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { styled } from '../../terminal/controls.ts'

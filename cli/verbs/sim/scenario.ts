@@ -11,7 +11,7 @@ import {
 } from '../../../sim/sweeps/scenario-report.ts'
 import { checkLines } from '../../../sim/sweeps/story.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'
-import type { JsonLine } from '../../../src/pipe/json.ts'
+import type { JsonLine } from '../../../src/json/json.ts'
 import { ownCommand } from '../../shared/flags.ts'
 import { NO_PROOF, type SeedReport, type Subject } from './subject.ts'
 import { airLines, instant, shrunkJson } from './words.ts'

@@ -3,7 +3,7 @@
 import type { Job } from '../../../sim/sweeps/messages.ts'
 import type { Outcome } from '../../../sim/sweeps/outcome.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'
-import type { JsonLine } from '../../../src/pipe/json.ts'
+import type { JsonLine } from '../../../src/json/json.ts'
 
 /** The result of a seed, for a person and for a program. */
 export interface SeedReport {

@@ -2,7 +2,7 @@
 
 import { checkLines, describeCounts, figure } from '../../../sim/sweeps/story.ts'
 import type { Totals } from '../../../sim/sweeps/totals.ts'
-import type { JsonLine } from '../../../src/pipe/json.ts'
+import type { JsonLine } from '../../../src/json/json.ts'
 import type { Subject } from './subject.ts'
 import { instant, seconds, speedOf } from './words.ts'
 

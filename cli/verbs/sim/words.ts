@@ -17,7 +17,7 @@ import {
   indent,
 } from '../../../sim/sweeps/story.ts'
 import { wifiLine } from '../../../sim/sweeps/wifi-line.ts'
-import type { JsonLine } from '../../../src/pipe/json.ts'
+import type { JsonLine } from '../../../src/json/json.ts'
 import { clean } from '../../terminal/controls.ts'
 import type { Order } from './settings.ts'
 import { NO_PROOF } from './subject.ts'

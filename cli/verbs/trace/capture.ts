@@ -3,8 +3,8 @@
 
 import { createReadStream } from 'node:fs'
 import { UsageError, type WireEvent, type ZreMessage } from '../../../src/index.ts'
-import { formatLine, type JsonFrame, type JsonLine, jsonFrame } from '../../../src/pipe/json.ts'
-import { parseSavedObject } from '../../../src/pipe/saved-json.ts'
+import { formatLine, type JsonFrame, type JsonLine, jsonFrame } from '../../../src/json/json.ts'
+import { parseSavedObject } from '../../../src/json/saved-json.ts'
 import { type Damage, readEntries } from '../../shared/saved-lines.ts'
 import { clean } from '../../terminal/controls.ts'
 

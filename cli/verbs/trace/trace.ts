@@ -4,7 +4,7 @@
 import { createWriteStream, openSync } from 'node:fs'
 import type { Command } from 'commander'
 import { UsageError, type WireEvent } from '../../../src/index.ts'
-import { heapBytesOf } from '../../../src/pipe/saved-json.ts'
+import { heapBytesOf } from '../../../src/json/saved-json.ts'
 import {
   integer,
   listed,

@@ -4,7 +4,7 @@ import { PassThrough, Writable } from 'node:stream'
 import t from 'tap'
 import { call } from '../../../cli/program.ts'
 import { Simulation } from '../../../sim/index.ts'
-import { openFeed } from '../../../src/services/feeds/index.ts'
+import { openFeed } from '../../../src/libraries/feeds/index.ts'
 import { callCommand, lyre, network } from '../../support/command.ts'
 
 const STATE = ['--state', '/state']

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
-import { whileLeader } from '../../../src/services/leaders/index.ts'
+import { whileLeader } from '../../../src/libraries/leaders/index.ts'
 import { lyre } from '../../support/command.ts'
 import { NEEDS_MODES } from '../../support/platform.ts'
 

@@ -9,7 +9,7 @@ import {
   type Offer,
   offers,
   publish,
-} from '../../../src/services/files/index.ts'
+} from '../../../src/libraries/files/index.ts'
 import { eventually } from '../../support/heard.ts'
 import { freePort } from '../../support/nodes.ts'
 import { load } from './load.ts'

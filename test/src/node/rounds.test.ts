@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
-import { openFeed } from '../../../src/services/feeds/index.ts'
+import { openFeed } from '../../../src/libraries/feeds/index.ts'
 
 async function startNode() {
   const simulation = new Simulation({ seed: 1 })

@@ -1,9 +1,9 @@
 import t from 'tap'
 import { LOCK } from '../../../src/disk/lock.ts'
 import { UsageError } from '../../../src/errors.ts'
+import type { Observation } from '../../../src/log/observer.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options.ts'
-import type { Observation } from '../../../src/parts/log/observer.ts'
 import { World } from '../../support/world.ts'
 
 const PATH = '/var/lib/robot'

@@ -3,6 +3,11 @@
 import { once } from 'node:events'
 import t, { type Test } from 'tap'
 import { Simulation, type SimulationOptions } from '../../../sim/index.ts'
+import { defineService, serve, use } from '../../../src/libraries/calls/index.ts'
+import { openFeed } from '../../../src/libraries/feeds/index.ts'
+import { offers, publish } from '../../../src/libraries/files/index.ts'
+import { whileLeader } from '../../../src/libraries/leaders/index.ts'
+import { bridgeMqtt } from '../../../src/libraries/mqtt/index.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import {
   type HistogramSample,
@@ -12,11 +17,6 @@ import {
   type MetricLabels,
   type Metrics,
 } from '../../../src/observation/metrics.ts'
-import { defineService, serve, use } from '../../../src/services/calls/index.ts'
-import { openFeed } from '../../../src/services/feeds/index.ts'
-import { offers, publish } from '../../../src/services/files/index.ts'
-import { whileLeader } from '../../../src/services/leaders/index.ts'
-import { bridgeMqtt } from '../../../src/services/mqtt/index.ts'
 import { Broker } from '../../support/broker.ts'
 import { World } from '../../support/world.ts'
 

@@ -1,7 +1,7 @@
 // The roles of the network, and who leads each.
 
 import type { VNode } from 'preact'
-import type { RoleStatus } from '../../../src/services/leaders/types.ts'
+import type { RoleStatus } from '../../../src/libraries/leaders/types.ts'
 import { Name, Names, Rows, Tag, type Trouble } from './rows.tsx'
 
 export function troubleOfRole({ leader, missing, disagreeing }: RoleStatus): Trouble {

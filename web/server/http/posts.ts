@@ -2,7 +2,7 @@
 
 import type { IncomingMessage } from 'node:http'
 import { JSON_BYTES_MAX, jsonExcess, measureJson } from '../../../protocol/base/json-size.ts'
-import { GrowingBytes } from '../../../src/pipe/growing-bytes.ts'
+import { GrowingBytes } from '../../../src/json/growing-bytes.ts'
 import { POST_BYTES_MAX, type TabPost } from '../../shared/exchange.ts'
 import { Refusal } from '../refusal.ts'
 

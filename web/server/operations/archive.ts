@@ -2,7 +2,7 @@
 // The format is that of APPNOTE.TXT by PKWARE, section 4.3, without ZIP64.
 
 import { crc32 } from 'node:zlib'
-import type { FileEntry, Offer } from '../../../src/services/files/index.ts'
+import type { FileEntry, Offer } from '../../../src/libraries/files/index.ts'
 
 /** The time to find a file in its offer grows with their number. */
 const FILES_MAX = 10_000

@@ -1,9 +1,9 @@
 // Reads the arguments that a person has typed, and writes results for that person.
 
-import { parseArguments } from '../../../src/pipe/calls.ts'
-import { valueToJson } from '../../../src/pipe/data.ts'
-import { encodeJson, piecesOf } from '../../../src/pipe/json-writer.ts'
-import { parseData, type TypedData } from '../../../src/pipe/typed-data.ts'
+import { parseArguments } from '../../../src/json/calls.ts'
+import { valueToJson } from '../../../src/json/data.ts'
+import { encodeJson, piecesOf } from '../../../src/json/json-writer.ts'
+import { parseData, type TypedData } from '../../../src/json/typed-data.ts'
 import type { ShownValue } from '../../shared/operations.ts'
 
 const SHOWN_LENGTH_MAX = 10_000

@@ -2,7 +2,7 @@
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
-import { type FileEntry, listOffers, type Offer } from '../../../src/services/files/index.ts'
+import { type FileEntry, listOffers, type Offer } from '../../../src/libraries/files/index.ts'
 import type { OfferFiles, OfferKey } from '../../shared/operations.ts'
 
 /** A list can take 16 MiB. So many are kept, and as many can be on their way. */

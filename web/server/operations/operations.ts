@@ -11,7 +11,7 @@ import {
   type Shape,
   TEXT,
   TRUE,
-} from '../../../src/pipe/shapes.ts'
+} from '../../../src/json/shapes.ts'
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
 import { Changes } from '../changes.ts'
 import type { Downloads } from './downloads.ts'

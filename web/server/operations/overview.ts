@@ -2,13 +2,13 @@
 
 import { FEED_PREFIX } from '../../../protocol/feeds/feeds.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
-import { methodsOf } from '../../../src/services/calls/handlers.ts'
-import { hubOf } from '../../../src/services/calls/hub.ts'
-import { servers } from '../../../src/services/calls/index.ts'
-import { listFeeds } from '../../../src/services/feeds/status.ts'
-import type { FeedStatus } from '../../../src/services/feeds/types.ts'
-import { listOffers, type Offer } from '../../../src/services/files/index.ts'
-import { listRoles } from '../../../src/services/leaders/watch.ts'
+import { methodsOf } from '../../../src/libraries/calls/handlers.ts'
+import { hubOf } from '../../../src/libraries/calls/hub.ts'
+import { servers } from '../../../src/libraries/calls/index.ts'
+import { listFeeds } from '../../../src/libraries/feeds/status.ts'
+import type { FeedStatus } from '../../../src/libraries/feeds/types.ts'
+import { listOffers, type Offer } from '../../../src/libraries/files/index.ts'
+import { listRoles } from '../../../src/libraries/leaders/watch.ts'
 import type {
   FeedRow,
   MemberRow,

@@ -9,8 +9,8 @@ import {
   text,
   type ValueEvent,
 } from '../../../src/index.ts'
-import { hubOf } from '../../../src/services/calls/hub.ts'
-import { servers, watchServers } from '../../../src/services/calls/index.ts'
+import { hubOf } from '../../../src/libraries/calls/hub.ts'
+import { servers, watchServers } from '../../../src/libraries/calls/index.ts'
 import {
   BARS,
   concerns,

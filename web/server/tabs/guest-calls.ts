@@ -17,8 +17,8 @@ import {
   servers,
   service,
   use,
-} from '../../../src/services/calls/index.ts'
-import { excessOf } from '../../../src/services/calls/json-guard.ts'
+} from '../../../src/libraries/calls/index.ts'
+import { excessOf } from '../../../src/libraries/calls/json-guard.ts'
 import { type BridgedCall, CallBridge, type CallStep } from '../../shared/call-bridge.ts'
 import { errorToData } from '../../shared/data.ts'
 import type { TabLine } from '../../shared/exchange.ts'

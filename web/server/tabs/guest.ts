@@ -10,11 +10,11 @@ import {
   NetworkError,
   UsageError,
 } from '../../../src/index.ts'
-import { type CommandReply, runCommand } from '../../../src/pipe/commands.ts'
-import { bytesToJson } from '../../../src/pipe/data.ts'
-import { bytesOfContent, eventToJson } from '../../../src/pipe/json.ts'
-import { longText } from '../../../src/pipe/json-writer.ts'
-import type { Command } from '../../../src/pipe/shapes.ts'
+import { type CommandReply, runCommand } from '../../../src/json/commands.ts'
+import { bytesToJson } from '../../../src/json/data.ts'
+import { bytesOfContent, eventToJson } from '../../../src/json/json.ts'
+import { longText } from '../../../src/json/json-writer.ts'
+import type { Command } from '../../../src/json/shapes.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
 import type { TabLine } from '../../shared/exchange.ts'
 import { BROWSER_HEADER } from '../../shared/headers.ts'

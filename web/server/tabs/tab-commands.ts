@@ -1,7 +1,7 @@
 // The commands that a tab can give, with the types of their fields.
 
 import { UsageError } from '../../../src/index.ts'
-import { NODE_COMMANDS } from '../../../src/pipe/commands.ts'
+import { NODE_COMMANDS } from '../../../src/json/commands.ts'
 import {
   BOOLEAN,
   COUNT,
@@ -13,7 +13,7 @@ import {
   objectOf,
   type Shape,
   TEXT,
-} from '../../../src/pipe/shapes.ts'
+} from '../../../src/json/shapes.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
 import { OPERATION_COMMANDS } from '../operations/operations.ts'
 import { SCENE_QUERY } from '../scenes/scene-query.ts'

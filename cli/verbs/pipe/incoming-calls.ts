@@ -1,0 +1,197 @@
+// The services that the program behind `lyre pipe` serves. It gets each call as an event, and answers it with a command.
+// The format is documented in docs/guide/pipe.md.
+
+import { type Lyre, UsageError } from '../../../src/index.ts'
+import { bytesOfData, dataFromJson, valueToJson } from '../../../src/json/data.ts'
+import type { JsonLine } from '../../../src/json/json.ts'
+import { Room, STALL_MS } from '../../../src/json/room.ts'
+import {
+  ANY,
+  BOOLEAN,
+  COUNT,
+  type Field,
+  field,
+  isName,
+  NAME,
+  objectOf,
+  type Shape,
+  TEXT,
+} from '../../../src/json/shapes.ts'
+import {
+  CallError,
+  callContext,
+  defineService,
+  type Serving,
+  serve,
+} from '../../../src/libraries/calls/index.ts'
+import type { ProgramOutput } from './outgoing-calls.ts'
+import { ServedCall } from './served-call.ts'
+
+/** If the events of calls that the program has not read take more, callers get the error `busy`. */
+const UNREAD_BYTES_MAX = 67_108_864
+/** The memory of all values of streams that their callers have not asked for yet. */
+const UNSENT_BYTES_MAX = 8_388_608
+const METHODS_MAX = 1_024
+
+interface ServeFields {
+  readonly serve: string
+  readonly methods: readonly string[]
+  readonly oneAtATime?: readonly string[]
+}
+
+interface AnswerFields {
+  readonly answer: number
+  readonly value?: unknown
+  readonly error?: { readonly message: string; readonly code?: string }
+  readonly done?: boolean
+}
+
+const METHODS = field(
+  `an array of up to ${METHODS_MAX} names of methods`,
+  (value) => Array.isArray(value) && value.length <= METHODS_MAX && value.every(isName),
+)
+const CODED_ERROR = objectOf({ needed: { message: TEXT }, optional: { code: NAME } })
+const ERROR: Field = (value, key) =>
+  typeof value === 'string' ? { message: value } : CODED_ERROR(value, key)
+
+/** The commands of IncomingCalls. */
+export const SERVER_COMMANDS: Readonly<Record<string, Shape>> = {
+  serve: { needed: { serve: NAME, methods: METHODS }, optional: { oneAtATime: METHODS } },
+  withdraw: { needed: { withdraw: NAME } },
+  answer: { needed: { answer: COUNT }, optional: { value: ANY, error: ERROR, done: BOOLEAN } },
+}
+
+/** The node limits the calls that wait for an answer. This class limits what waits in the output and in streams. */
+export class IncomingCalls {
+  readonly #lyre: Lyre
+  readonly #output: ProgramOutput
+  readonly #served = new Map<string, Serving>()
+  readonly #open = new Map<number, ServedCall>()
+  readonly #unread = new Room(UNREAD_BYTES_MAX)
+  readonly #unsent = new Room(UNSENT_BYTES_MAX)
+  #count = 0
+  #handleEnd = (): void => {}
+
+  constructor(lyre: Lyre, output: ProgramOutput) {
+    this.#lyre = lyre
+    this.#output = output
+  }
+
+  /** @throws UsageError if the node serves it already. */
+  serve(fields: JsonLine): void {
+    const { serve: service, methods, oneAtATime = [] } = fields as unknown as ServeFields
+    if (!oneAtATime.every((method) => methods.includes(method))) {
+      throw new UsageError('"oneAtATime" has a name that is not in "methods"')
+    }
+    const options = Object.fromEntries(oneAtATime.map((method) => [method, { oneAtATime: true }]))
+    const handlers = Object.fromEntries(
+      methods.map((method) => [
+        method,
+        (...args: readonly unknown[]) => this.#handle({ service, method, args }),
+      ]),
+    )
+    const definition = defineService<typeof handlers>(service, options)
+    const onError = (error: unknown): void => this.#report(error)
+    this.#served.set(service, serve(this.#lyre, definition, handlers, { onError }))
+  }
+
+  /** Tells of an answer that cannot be sent. The program knows the errors that it has answered with. */
+  #report(error: unknown): void {
+    if (!(error instanceof UsageError)) return
+    const line = { event: 'error', time: Date.now(), message: error.message }
+    this.#output.write(line, this.#output.replies)
+  }
+
+  /** Calls that are open can still be answered. */
+  withdraw(service: string): void {
+    this.#served.get(service)?.stop()
+    this.#served.delete(service)
+  }
+
+  /** An answer to a call that has ended is ignored. @returns a promise if the next commands have to wait. @throws UsageError */
+  answer(fields: JsonLine): Promise<undefined> | undefined {
+    const { answer: id, value, error, done = true } = fields as unknown as AnswerFields
+    if (id === 0 || id > this.#count) throw new UsageError(`no event "call" had the id ${id}`)
+    const call = this.#open.get(id)
+    if (call === undefined || call.isAnswered) return undefined
+    const data = dataFromJson(value)
+    if (error !== undefined) call.fail(new CallError(error.code ?? 'failed', error.message))
+    else if (done && !call.isStream) call.resolve(data)
+    else {
+      call.openStream()
+      if (value !== undefined) call.push(data, bytesOfData(data))
+      if (done) call.endStream()
+    }
+    return this.#unsent.isFull ? this.#makeRoom() : undefined
+  }
+
+  /** Fails a call whose answer was wrong, so that its caller does not wait. */
+  refuse(id: unknown, { message }: Error): void {
+    this.#cancel(id as number, new CallError('result', `the answer was wrong: ${message}`))
+  }
+
+  /** No more answers will come. Fails the calls that wait for one, and resolves when callers have taken the rest or stall. */
+  async close(): Promise<void> {
+    for (const service of this.#served.keys()) this.withdraw(service)
+    const error = new CallError('exit', 'the program ended before it answered')
+    for (const call of this.#open.values()) call.fail(error)
+    for (let before = -1; this.#open.size > 0 && this.#unsent.bytes !== before; ) {
+      before = this.#unsent.bytes
+      await new Promise<void>((resolve) => {
+        const cancel = this.#lyre.clock.schedule(STALL_MS, resolve)
+        this.#handleEnd = () => {
+          if (this.#open.size > 0) return
+          cancel()
+          resolve()
+        }
+      })
+    }
+    if (this.#count === 0) return
+    // The node sends an answer some promises after its handler has returned, and only when the queue for its caller is short.
+    do {
+      await this.#lyre.drained()
+      await new Promise<void>((resolve) => this.#lyre.clock.schedule(0, resolve))
+    } while (this.#lyre.congested())
+  }
+
+  #handle({ args, ...target }: JsonLine): Promise<unknown> {
+    if (this.#unread.isFull) throw new CallError('busy', 'the program does not read its calls')
+    const { peer, signal } = callContext()
+    const id = ++this.#count
+    const abort = (): void => this.#cancel(id, signal.reason)
+    const call = new ServedCall(this.#unsent, {
+      taken: () => this.#output.write({ reply: 'answer', id }, this.#output.replies),
+      left: () => this.#cancel(id, undefined),
+      ended: () => {
+        signal.removeEventListener('abort', abort)
+        this.#open.delete(id)
+        this.#handleEnd()
+      },
+    })
+    this.#open.set(id, call)
+    signal.addEventListener('abort', abort)
+    const { uuid, name } = peer
+    const event = { event: 'call', time: Date.now(), id, uuid, name, ...target }
+    this.#output.write({ ...event, args: valueToJson(args) }, this.#unread)
+    return call.result
+  }
+
+  #cancel(id: number, error: unknown): void {
+    const call = this.#open.get(id)
+    if (call === undefined) return
+    if (!call.isAnswered)
+      this.#output.write({ event: 'cancel', time: Date.now(), id }, this.#unread)
+    call.abort(error)
+  }
+
+  /** Waits for the callers of streams. If they stall, the stream that holds the most ends. */
+  async #makeRoom(): Promise<undefined> {
+    await this.#unsent.ready(this.#lyre.clock)
+    while (this.#unsent.isFull) {
+      const [id] = [...this.#open].reduce((one, other) =>
+        other[1].unsentBytes > one[1].unsentBytes ? other : one,
+      )
+      this.#cancel(id, new CallError('busy', 'the values of this stream were taken too slowly'))
+    }
+  }
+}

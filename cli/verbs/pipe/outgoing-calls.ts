@@ -1,0 +1,191 @@
+// The calls that the program behind `lyre pipe` makes. Each ends with one reply that has `done: true`.
+// The format is documented in docs/guide/pipe.md.
+
+import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
+import { type CallTarget, parseArguments, parseTarget } from '../../../src/json/calls.ts'
+import { bytesOfData, valueToJson } from '../../../src/json/data.ts'
+import type { JsonLine } from '../../../src/json/json.ts'
+import { Room } from '../../../src/json/room.ts'
+import {
+  BOOLEAN,
+  DURATION,
+  type Field,
+  field,
+  isName,
+  NAME,
+  type Shape,
+  TEXT,
+} from '../../../src/json/shapes.ts'
+import { CallError, defineService, methodOf, use } from '../../../src/libraries/calls/index.ts'
+
+/** The memory of open calls, with their arguments. */
+const OPEN_BYTES_MAX = 33_554_432
+/** What an open call takes beside its arguments, about. */
+const CALL_COST_BYTES = 4_096
+/** If the replies that the program has not read take more, the next results are dropped. */
+const UNREAD_BYTES_MAX = 268_435_456
+
+/** The way to the program. */
+export interface ProgramOutput {
+  /** The memory of the replies that the program has not read. Commands wait while it is full. */
+  readonly replies: Room
+  /** @param room counts the line until it is written. */
+  write(line: JsonLine, room: Room): void
+}
+
+interface CallFields {
+  readonly call: CallTarget
+  readonly id?: CallId
+  readonly args?: readonly unknown[]
+  readonly peer?: string
+  readonly timeoutMs?: number
+  readonly idempotent?: boolean
+}
+
+type CallId = string | number
+
+const isId = (value: unknown): value is CallId => typeof value === 'number' || isName(value)
+const ID = field('a number or a short text', isId)
+const TARGET: Field = (value, key) => parseTarget(TEXT(value, key) as string)
+
+/** The commands of OutgoingCalls. */
+export const CALLER_COMMANDS: Readonly<Record<string, Shape>> = {
+  call: {
+    needed: { call: TARGET },
+    optional: {
+      args: parseArguments,
+      id: ID,
+      peer: NAME,
+      timeoutMs: DURATION,
+      idempotent: BOOLEAN,
+    },
+  },
+  cancel: { needed: { cancel: ID } },
+}
+
+/** Runs calls beside the other commands. */
+export class OutgoingCalls {
+  readonly #lyre: Lyre
+  readonly #output: ProgramOutput
+  /** A call without an id has a symbol. */
+  readonly #open = new Map<CallId | symbol, AbortController>()
+  readonly #room = new Room(OPEN_BYTES_MAX)
+  /** Full while any call is open. */
+  readonly #busy = new Room(1)
+  /** Whether a call has waited for room in vain. The next ones do not wait. */
+  #isStalled = false
+
+  constructor(lyre: Lyre, output: ProgramOutput) {
+    this.#lyre = lyre
+    this.#output = output
+  }
+
+  /** Begins a call. @returns a promise if it has to wait for room. @throws UsageError if its id is in use. */
+  call(fields: JsonLine): Promise<undefined> | undefined {
+    const call = fields as unknown as CallFields
+    if (call.id !== undefined && this.#open.has(call.id)) {
+      throw new UsageError('a call with this id is still open')
+    }
+    const ready = this.#isStalled ? undefined : this.#room.ready(this.#lyre.clock)
+    return ready === undefined ? this.#begin(call) : ready.then(() => this.#begin(call))
+  }
+
+  /** The call may have ended already. */
+  cancel(id: unknown): void {
+    this.#open.get(id as CallId)?.abort(new CallError('cancelled', 'the call was cancelled'))
+  }
+
+  /** Ends a call whose command was wrong, so that the program does not wait for its id. */
+  refuse(id: unknown, error: Error): void {
+    if (!isId(id)) this.#fail(undefined, error)
+    else if (!this.#open.has(id)) this.#fail(id, error)
+  }
+
+  /** Fails all calls. */
+  stop(): void {
+    const error = new CallError('stop', 'this node stopped before the call was answered')
+    for (const controller of this.#open.values()) controller.abort(error)
+  }
+
+  /** Resolves when each call has its last reply. */
+  async ended(): Promise<void> {
+    await this.#busy.ready()
+  }
+
+  #begin({ call, args = [], id, peer, timeoutMs, idempotent }: CallFields): undefined {
+    this.#isStalled = this.#room.isFull
+    if (this.#isStalled) {
+      this.#fail(id, new CallError('busy', 'too many calls are open: wait for their replies'))
+      return
+    }
+    const controller = new AbortController()
+    const { signal } = controller
+    const definition = defineService(call.service, { [call.method]: { idempotent } })
+    const remote = use(this.#lyre, definition, { peer, timeoutMs, signal })
+    const answer = methodOf(remote, call.method)(...args)
+    const key = id ?? Symbol()
+    const bytes = CALL_COST_BYTES + bytesOfData(args)
+    this.#open.set(key, controller)
+    this.#room.take(bytes)
+    this.#busy.take(1)
+    void this.#follow(id, answer, signal)
+      .catch((error: unknown) => ({ error: errorToJson(error) }))
+      .then((last) => {
+        this.#open.delete(key)
+        this.#reply({ id, ...last, done: true })
+        this.#room.give(bytes)
+        this.#busy.give(1)
+      })
+  }
+
+  /** Writes the values of a stream. @returns the fields of the last reply. */
+  async #follow(id: CallId | undefined, answer: unknown, signal: AbortSignal): Promise<JsonLine> {
+    const result = await answer
+    if (!isStream(result)) return { value: this.#admit(result) }
+    const values = result[Symbol.asyncIterator]()
+    try {
+      while (await this.#writeNext(id, values, signal)) await this.#output.replies.ready()
+    } finally {
+      await values.return?.()
+    }
+    return {}
+  }
+
+  /** A function of its own, so that no value stays in memory while the output is full. @returns false at the end. */
+  async #writeNext(
+    id: CallId | undefined,
+    values: AsyncIterator<unknown>,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { done, value } = await values.next()
+    if (done) return false
+    // Values that had arrived before a cancellation are not wanted.
+    signal.throwIfAborted()
+    this.#reply({ id, value: this.#admit(value) ?? null, done: false })
+    return true
+  }
+
+  /** A peer cannot be told to hold back a result. */
+  #admit(value: unknown): unknown {
+    if (this.#output.replies.bytes <= UNREAD_BYTES_MAX) return valueToJson(value)
+    throw new CallError('overrun', 'the call has run, but its result was dropped: read the output')
+  }
+
+  #fail(id: CallId | undefined, error: Error): void {
+    this.#reply({ id, error: errorToJson(error), done: true })
+  }
+
+  #reply(fields: JsonLine): void {
+    this.#output.write({ reply: 'call', ...fields }, this.#output.replies)
+  }
+}
+
+function isStream(value: unknown): value is AsyncIterable<unknown> {
+  return typeof value === 'object' && value !== null && Symbol.asyncIterator in value
+}
+
+function errorToJson(error: unknown): JsonLine {
+  const { code = 'failed', message, reason = message } = error as CallError
+  if (error instanceof TimeoutError) return { code: 'timeout', message, reason }
+  return { code: error instanceof UsageError ? 'usage' : code, message, reason }
+}

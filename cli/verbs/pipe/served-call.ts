@@ -1,0 +1,130 @@
+// One call that the program behind `lyre pipe` answers: it turns the program's answers into what a handler returns.
+
+import type { Room } from '../../../src/json/room.ts'
+
+/** What happens to a call. */
+export interface ServedCallHandlers {
+  /** A value of its stream is on its way to the caller. */
+  taken(): void
+  /** The node takes no more values, also if it could not send one. */
+  left(): void
+  /** Nothing of it waits any more. */
+  ended(): void
+}
+
+/** A value of a stream, in a list. */
+interface Unsent {
+  readonly value: unknown
+  readonly bytes: number
+  next: Unsent | undefined
+}
+
+/** A result, an error, or a stream with its unsent values. */
+export class ServedCall {
+  /** What the handler returns. */
+  readonly result: Promise<unknown>
+  readonly #room: Room
+  readonly #handlers: ServedCallHandlers
+  #resolve = (_: unknown): void => {}
+  #reject = (_: unknown): void => {}
+  #wake = (): void => {}
+  #isStream = false
+  #first: Unsent | undefined
+  #last: Unsent | undefined
+  #unsentBytes = 0
+  #end: { readonly error?: unknown } | undefined
+
+  /** @param room counts the unsent values. */
+  constructor(room: Room, handlers: ServedCallHandlers) {
+    this.#room = room
+    this.#handlers = handlers
+    this.result = new Promise((resolve, reject) => {
+      this.#resolve = resolve
+      this.#reject = reject
+    })
+  }
+
+  get isStream(): boolean {
+    return this.#isStream
+  }
+
+  /** Whether the program has nothing more to say. */
+  get isAnswered(): boolean {
+    return this.#end !== undefined
+  }
+
+  get unsentBytes(): number {
+    return this.#unsentBytes
+  }
+
+  resolve(value: unknown): void {
+    this.#resolve(value)
+    this.#finish({})
+  }
+
+  openStream(): void {
+    if (!this.#isStream) this.#resolve(this.#values())
+    this.#isStream = true
+  }
+
+  push(value: unknown, bytes: number): void {
+    const unsent = { value, bytes, next: undefined }
+    if (this.#first === undefined) this.#first = unsent
+    else (this.#last as Unsent).next = unsent
+    this.#last = unsent
+    this.#unsentBytes += bytes
+    this.#room.take(bytes)
+    this.#wake()
+  }
+
+  endStream(): void {
+    this.#finish({})
+  }
+
+  /** The caller gets the error after the unsent values. It does nothing if the call is answered. */
+  fail(error: unknown): void {
+    if (this.isAnswered) return
+    this.#reject(error)
+    this.#finish({ error })
+  }
+
+  /** Drops the unsent values, and fails. */
+  abort(error: unknown): void {
+    while (this.#first !== undefined) this.#shift(this.#first)
+    this.#reject(error)
+    this.#finish({ error })
+    this.#handlers.ended()
+  }
+
+  #finish(end: { readonly error?: unknown }): void {
+    this.#end = end
+    this.#wake()
+    if (!this.#isStream) this.#handlers.ended()
+  }
+
+  #shift({ value, bytes, next }: Unsent): unknown {
+    this.#first = next
+    if (next === undefined) this.#last = undefined
+    this.#unsentBytes -= bytes
+    this.#room.give(bytes)
+    return value
+  }
+
+  async *#values(): AsyncGenerator<unknown, void> {
+    try {
+      while (this.#first !== undefined || this.#end === undefined) {
+        if (this.#first === undefined) {
+          await new Promise<void>((resolve) => {
+            this.#wake = resolve
+          })
+        } else {
+          this.#handlers.taken()
+          yield this.#shift(this.#first)
+        }
+      }
+      if ('error' in this.#end) throw this.#end.error
+    } finally {
+      this.#handlers.left()
+    }
+  }
+}

@@ -1,0 +1,140 @@
+// Executes the lines that a program gives to `lyre pipe`.
+// The format is documented in docs/guide/pipe.md.
+
+import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
+import { serverToJson } from '../../../src/json/calls.ts'
+import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../src/json/commands.ts'
+import { parseJson, salvageFields } from '../../../src/json/json-reader.ts'
+import { Room } from '../../../src/json/room.ts'
+import { type Command, checkCommand, TRUE } from '../../../src/json/shapes.ts'
+import { servers, watchServers } from '../../../src/libraries/calls/index.ts'
+import { IncomingCalls, SERVER_COMMANDS } from './incoming-calls.ts'
+import { CALLER_COMMANDS, OutgoingCalls, type ProgramOutput } from './outgoing-calls.ts'
+
+const COMMANDS = {
+  ...NODE_COMMANDS,
+  services: { needed: { services: TRUE } },
+  ...CALLER_COMMANDS,
+  ...SERVER_COMMANDS,
+}
+const SPACE = 0x20
+/** Longer bad lines are cut in error messages. */
+const QUOTE_LENGTH_MAX = 200
+
+/** Whether the program has asked to stop. A promise means that the next lines have to wait. */
+export type LineOutcome = 'stop' | undefined | Promise<'stop' | undefined>
+
+/** The commands of one program. */
+export class PipeSession {
+  readonly #lyre: Lyre
+  readonly #output: ProgramOutput
+  readonly #signal: AbortSignal
+  readonly #jsonBytesMax: number
+  readonly #outgoing: OutgoingCalls
+  readonly #incoming: IncomingCalls
+  #unwatch: (() => void) | undefined
+
+  /** @param signal ends a wait for peers. */
+  constructor(lyre: Lyre, output: ProgramOutput, signal: AbortSignal) {
+    this.#lyre = lyre
+    this.#output = output
+    this.#signal = signal
+    this.#jsonBytesMax = lyre.limits.jsonBytesMax
+    this.#outgoing = new OutgoingCalls(lyre, output)
+    this.#incoming = new IncomingCalls(lyre, output)
+  }
+
+  /** Executes a line of UTF-8, and writes its reply or its error. */
+  handleLine(line: Uint8Array): LineOutcome {
+    if (line.every((byte) => byte <= SPACE)) return undefined
+    const fail = (error: unknown): undefined => {
+      if (!(error instanceof UsageError || error instanceof TimeoutError)) throw error
+      this.handleBadLine(line, error)
+    }
+    try {
+      const reply = this.#run(checkCommand(this.#parse(line), COMMANDS))
+      if (!(reply instanceof Promise)) return this.#reply(reply)
+      return reply.then((late) => this.#reply(late), fail)
+    } catch (error) {
+      return fail(error)
+    }
+  }
+
+  /** Reports a line that was not executed. If it belongs to a call, that call ends. @param line may be only its beginning. */
+  handleBadLine(line: Uint8Array, error: Error): void {
+    const quoted = new TextDecoder().decode(line.subarray(0, 4 * QUOTE_LENGTH_MAX + 4))
+    const cut = quoted.length > QUOTE_LENGTH_MAX ? `${quoted.slice(0, QUOTE_LENGTH_MAX)}…` : quoted
+    this.#reply({ event: 'error', time: Date.now(), message: error.message, line: cut })
+    const { call, id, answer } = salvageFields(line, ['call', 'id', 'answer'])
+    if (call !== undefined) this.#outgoing.refuse(id, error)
+    else this.#incoming.refuse(answer, error)
+  }
+
+  /** The input has ended. Resolves when the answers are sent and the own calls have ended. */
+  async finish(): Promise<void> {
+    await Promise.all([this.#incoming.close(), this.#outgoing.ended()])
+  }
+
+  /** Fails the own calls. Resolves when each has its last reply. */
+  async stop(): Promise<void> {
+    this.#unwatch?.()
+    this.#outgoing.stop()
+    await this.#outgoing.ended()
+  }
+
+  #parse(line: Uint8Array): unknown {
+    try {
+      return parseJson(line, this.#jsonBytesMax)
+    } catch (error) {
+      if (!(error instanceof SyntaxError)) throw error
+      throw new UsageError(`not JSON: ${error.message}; a command is one line; with jq, use -c`)
+    }
+  }
+
+  #run(command: Command): CommandReply | Promise<CommandReply> {
+    const { verb, fields } = command
+    switch (verb) {
+      case 'services':
+        this.#unwatch ??= this.#watchServers()
+        return { reply: verb, servers: servers(this.#lyre).map(serverToJson) }
+      case 'call':
+        return this.#outgoing.call(fields)
+      case 'cancel':
+        return void this.#outgoing.cancel(fields[verb])
+      case 'serve':
+        return void this.#incoming.serve(fields)
+      case 'withdraw':
+        return void this.#incoming.withdraw(fields[verb] as string)
+      case 'answer':
+        return this.#incoming.answer(fields)
+      default:
+        return runCommand(this.#lyre, command, this.#signal)
+    }
+  }
+
+  #reply(reply: CommandReply): 'stop' | undefined {
+    if (typeof reply !== 'object') return reply
+    this.#output.write(reply, this.#output.replies)
+    return undefined
+  }
+
+  /** While one of these events waits for the program, later changes become one event. */
+  #watchServers(): () => void {
+    const unread = new Room(1)
+    let state: 'idle' | 'due' | 'ended' = 'idle'
+    const tell = async (): Promise<void> => {
+      if (state !== 'idle') return
+      state = 'due'
+      await unread.ready()
+      if (state !== 'due') return
+      state = 'idle'
+      const found = servers(this.#lyre).map(serverToJson)
+      this.#output.write({ event: 'services', time: Date.now(), servers: found }, unread)
+    }
+    const unwatch = watchServers(this.#lyre, () => void tell())
+    return () => {
+      state = 'ended'
+      unwatch()
+    }
+  }
+}

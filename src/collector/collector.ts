@@ -1,0 +1,244 @@
+// A node that collects the logs of others. Its header names an endpoint, to which the other nodes connect and send their
+// records. The collector emits them in the order of their times.
+// Spec: log.md 5.7 and 6.
+
+import { EventEmitter } from 'eventemitter3'
+import { parseEndpoint } from '../../protocol/base/endpoints.ts'
+import { NEVER } from '../../protocol/base/time.ts'
+import { LOG_HEADER, LOG_LEVELS, type LogLevel } from '../../protocol/logging/log.ts'
+import { checkSignal } from '../base/waiters.ts'
+import { chooseInterfaces, isOffline, listInterfaces } from '../discovery/interfaces.ts'
+import { UsageError } from '../errors.ts'
+import type { Address, Host, Timer } from '../host.ts'
+import { type LogLine, lineOf } from '../log/lines.ts'
+import { LogReceiver, type LogReceiverDiagnostics } from '../log/receiver.ts'
+import type { Lyre } from '../node/lyre.ts'
+import type { LyreOptions } from '../node/options.ts'
+import { bindOf, integer, resolveOptions } from '../node/settings.ts'
+import { Membership } from '../security/membership.ts'
+
+/** The options of a collector. All have defaults. */
+export interface CollectorOptions {
+  /** The least severe level to collect: `error`, `warning`, `info` or `debug`. Default: `info`. */
+  readonly level?: LogLevel | undefined
+  /**
+   * The address at which to listen, `tcp://ADDRESS:PORT`: an IPv4 address of this machine or `*` for all, and a port or `*` for any free one.
+   * Nodes that do not run Lyre need an address. Default: `tcp://*:*`, or a loopback address if the node uses only loopback.
+   */
+  readonly listen?: string | undefined
+  /**
+   * How long to hold each record, so that older ones that arrive later can be emitted first, in milliseconds, 0 to 60,000.
+   * Default: 200.
+   */
+  readonly holdMs?: number | undefined
+  /** How many nodes can be connected at a time, 1 to 65,535. Default: 1,024. */
+  readonly connectionsMax?: number | undefined
+  /** Options of the collector's own node. With `log`, its records are collected too. */
+  readonly node?: LyreOptions | undefined
+}
+
+/** The handler of each event, for `collector.on(type, handler)`. */
+export type CollectorEvents = {
+  [Type in LogLine['event']]: (line: Extract<LogLine, { event: Type }>) => void
+} & {
+  /** The collector's own node is about to start. A handler that you add to it here also gets the warnings of its start. */
+  starting: (lyre: Lyre) => void
+}
+
+/** The objects that exist between start() and stop(). */
+interface Session {
+  readonly lyre: Lyre
+  readonly receiver: LogReceiver
+  readonly timer: Timer
+}
+
+const LOOPBACK = '127.0.0.1'
+const ANY = '0.0.0.0'
+const KEYS: readonly string[] = ['level', 'listen', 'holdMs', 'connectionsMax', 'node']
+
+/**
+ * Collects the logs of other nodes. Create it with createCollector(). It emits each log record as `record`. `gap` and `restart`
+ * say that records are missing.
+ */
+export class Collector extends EventEmitter<CollectorEvents> {
+  readonly #host: Host
+  readonly #createLyre: (options: LyreOptions) => Lyre
+  readonly #node: LyreOptions
+  readonly #listen: string | undefined
+  readonly #holdMs: number
+  readonly #connectionsMax: number
+  #level: LogLevel
+  #session: Session | undefined
+  /** The last call of start() or stop(). The next one waits for it. */
+  #last: Promise<void> = Promise.resolve()
+  /** How many calls of stop() are waiting. */
+  #stopCount = 0
+
+  /**
+   * @param createLyre creates the collector's node, whose header names the endpoint.
+   * @throws UsageError if an option is wrong.
+   */
+  constructor(options: CollectorOptions, host: Host, createLyre: (options: LyreOptions) => Lyre) {
+    super()
+    const { level = 'info', listen, holdMs = 200, connectionsMax = 1_024, node = {} } = options
+    const unknown = Object.keys(options).find((key) => !KEYS.includes(key))
+    if (unknown !== undefined) {
+      throw new UsageError(`there is no option ${unknown}; the options are ${KEYS.join(', ')}`)
+    }
+    this.#host = host
+    this.#createLyre = createLyre
+    this.#level = checkLevel(level)
+    this.#holdMs = integer('holdMs', holdMs, { min: 0, max: 60_000 })
+    this.#connectionsMax = integer('connectionsMax', connectionsMax, { min: 1, max: 65_535 })
+    this.#listen = listen
+    if (listen !== undefined) addressOf(listen)
+    const own = Object.keys(node.headers ?? {}).find((key) => key.toUpperCase() === LOG_HEADER)
+    if (own !== undefined)
+      throw new UsageError(`remove ${own} from node.headers: the collector sets it`)
+    resolveOptions(node)
+    this.#node = node
+  }
+
+  /** The collector's own node, a new one after each start(). Undefined unless started. */
+  get lyre(): Lyre | undefined {
+    return this.#session?.lyre
+  }
+
+  /** The least severe level to collect. You can change it at any time. */
+  get level(): LogLevel {
+    return this.#level
+  }
+  set level(level: LogLevel) {
+    this.#level = checkLevel(level)
+    this.#session?.receiver.setLevel(level)
+  }
+
+  /**
+   * Joins the network and begins to collect. A started collector stays as it is.
+   * @param options if `signal` is aborted, the collector stops again and start() rejects with the signal's reason.
+   * @throws UsageError if no interface fits the option `interface`, NetworkError if a port is in use.
+   */
+  async start({ signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+    checkSignal(signal)
+    await this.#inTurn(() => this.#open(signal))
+    if (!signal?.aborted) return
+    await this.stop()
+    signal.throwIfAborted()
+  }
+
+  /** Leaves the network and emits the records that it still holds. You can start the collector again. */
+  async stop(): Promise<void> {
+    this.#stopCount++
+    this.#hurry()
+    await this.#inTurn(async () => {
+      this.#stopCount--
+      const session = this.#session
+      if (session === undefined) return
+      await session.lyre.stop()
+      await close(session)
+      this.#session = undefined
+    })
+  }
+
+  /** Calls stop() at the end of the block: `await using collector = createCollector()`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop()
+  }
+
+  /** Endpoints, nodes and refused messages. Null unless started. */
+  diagnostics(): LogReceiverDiagnostics | null {
+    return this.#session?.receiver.diagnostics() ?? null
+  }
+
+  /** Stops a node that still waits for its interface, because stop() would otherwise wait for it too. */
+  #hurry(): void {
+    this.#session?.lyre.stop().catch(() => {})
+  }
+
+  #inTurn(act: () => Promise<void>): Promise<void> {
+    const turn = this.#last.then(act)
+    this.#last = turn.catch(() => {})
+    return turn
+  }
+
+  async #open(signal: AbortSignal | undefined): Promise<void> {
+    if (this.#session !== undefined) return
+    const { clock } = this.#host
+    const membership = new Membership(this.#host, this.#node.networkKey)
+    await membership.prepare()
+    const options = {
+      holdMs: this.#holdMs,
+      connectionsMax: this.#connectionsMax,
+      membership,
+    }
+    const timer = clock.timer(() => receiver.handleTimeout(clock.now()))
+    const receiver: LogReceiver = new LogReceiver(
+      this.#host,
+      { level: this.#level, ...options },
+      {
+        event: (collected) => this.#emit(lineOf(collected)),
+        sooner: () => timer.set(receiver.pollTimeout()),
+      },
+    )
+    const at = this.#listen === undefined ? this.#place() : addressOf(this.#listen)
+    const bound = parseEndpoint(await receiver.listen(at))
+    const endpoint = `tcp://${at.address === ANY ? '*' : at.address}:${bound?.port}`
+    // The headers of a node cannot change, so the node is created only now that the port is known.
+    const headers = { ...this.#node.headers, [LOG_HEADER]: endpoint }
+    try {
+      const lyre = this.#createLyre({ ...this.#node, headers })
+      this.#session = { lyre, receiver, timer }
+      this.emit('starting', lyre)
+      const started = lyre.start({ signal })
+      if (this.#stopCount > 0) this.#hurry()
+      await started
+    } catch (error) {
+      this.#session = undefined
+      await close({ receiver, timer })
+      throw error
+    }
+  }
+
+  /** All addresses, or a loopback address if the node uses only loopback, so that other machines cannot connect. */
+  #place(): Address {
+    const { interfaces, awaitInterface } = resolveOptions(this.#node)
+    const listed = listInterfaces(this.#host, interfaces)
+    try {
+      const { chosen } = chooseInterfaces(listed, interfaces)
+      const [best] = chosen
+      const isLocal = best !== undefined && chosen.every(({ loopback }) => loopback)
+      return { address: isLocal ? best.address : ANY, port: 0 }
+    } catch (error) {
+      // The interface that the node waits for may have any address.
+      const isAwaited = awaitInterface || isOffline(listed, interfaces)
+      if (!isAwaited || !(error instanceof UsageError)) throw error
+      const isLocal = interfaces.length > 0 && interfaces.every((name) => name === LOOPBACK)
+      return { address: isLocal ? LOOPBACK : ANY, port: 0 }
+    }
+  }
+
+  #emit(line: LogLine): void {
+    try {
+      // The types of emit() pair each name with its own line, which a union cannot show.
+      this.emit(line.event, line as never)
+    } catch (error) {
+      this.#host.surface(error)
+    }
+  }
+}
+
+async function close({ receiver, timer }: Pick<Session, 'receiver' | 'timer'>): Promise<void> {
+  await receiver.stop()
+  timer.set(NEVER)
+}
+
+function checkLevel(level: LogLevel): LogLevel {
+  if (Object.hasOwn(LOG_LEVELS, level)) return level
+  throw new UsageError(`level has to be one of ${Object.keys(LOG_LEVELS).join(', ')}, not ${level}`)
+}
+
+function addressOf(listen: string): Address {
+  const at = bindOf(listen)
+  if (at !== undefined) return at
+  throw new UsageError(`listen has to be tcp://ADDRESS:PORT, an IPv4 address or *, not ${listen}`)
+}

@@ -1,0 +1,147 @@
+// What this node and its peers serve. Each says it to the others when they meet, and when it changes.
+// Spec: calls.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { Catalog } from '../../../protocol/calls/caller.ts'
+import {
+  type CalleeMessage,
+  type CatalogEntry,
+  encodeCallMessage,
+  METHODS_MAX,
+  NAME_BYTES_MAX,
+} from '../../../protocol/calls/calls.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import { type Frames, fits } from '../../../protocol/zre/zre.ts'
+import type { Channel } from '../../channels/channel.ts'
+import type { Lyre } from '../../node/lyre.ts'
+
+/** How often a node says at most how busy it is. Answers say it as well. */
+const LOAD_MS = 1_000
+
+/** A peer and what it serves. */
+export interface Server {
+  readonly peer: Peer
+  readonly services: readonly string[]
+  /** The names of the methods of each service. A service is missing here if its peer does not list them, as earlier Lyres do not. */
+  readonly methods: Readonly<Record<string, readonly string[]>>
+}
+
+/** The announcements of one node and of its peers. */
+export class Announcements {
+  readonly #lyre: Lyre
+  readonly #channel: Channel
+  readonly #roomBytes: number
+  readonly #services = new Map<string, CatalogEntry>()
+  readonly #theirServices = new Map<Uuid, readonly string[]>()
+  readonly #theirCatalogs = new Map<Uuid, Catalog>()
+  #said = 0
+  #running = 0
+  /** The lowest number of running calls since the last look. Short calls do not count, because each would be news. */
+  #lowest = 0
+  #isLooking = false
+
+  /** @param roomBytes the room of each caller at this node. */
+  constructor(lyre: Lyre, channel: Channel, roomBytes: number) {
+    this.#roomBytes = roomBytes
+    this.#lyre = lyre
+    this.#channel = channel
+  }
+
+  /** The last catalog of a peer. */
+  catalogOf(uuid: Uuid): Catalog | undefined {
+    return this.#theirCatalogs.get(uuid)
+  }
+
+  /** All peers that serve something. */
+  servers(): Server[] {
+    return this.#channel.peers().flatMap((peer) => {
+      const services = this.#theirServices.get(peer.uuid) ?? []
+      const listed = services.flatMap((name) => {
+        const methods = this.catalogOf(peer.uuid)?.services.get(name)?.methods
+        return methods ? [[name, methods] as const] : []
+      })
+      // Without a prototype, a service with a name such as `constructor` finds nothing there.
+      const methods = Object.setPrototypeOf(Object.fromEntries(listed), null)
+      return services.length === 0 ? [] : [{ peer, services, methods }]
+    })
+  }
+
+  handleEnter(uuid: Uuid): void {
+    if (this.#services.size === 0) return
+    this.#channel.send(uuid, this.#encodeCatalog())
+    this.#channel.send(uuid, this.#encode())
+  }
+
+  /** The names of the services follow it. */
+  handleCatalog(
+    uuid: Uuid,
+    { roomBytes, value }: CalleeMessage & { readonly type: 'catalog' },
+  ): void {
+    const services = new Map(value.map((entry) => [entry.name, entry]))
+    this.#theirCatalogs.set(uuid, { roomBytes, services })
+  }
+
+  /** @returns whether the services differ from the last ones. Often only the load does. */
+  handleServices(uuid: Uuid, services: readonly string[]): boolean {
+    const before = this.#theirServices.get(uuid) ?? []
+    this.#theirServices.set(uuid, services)
+    return before.length !== services.length || before.some((name, at) => name !== services[at])
+  }
+
+  /** @returns whether the peer served something. */
+  handleExit(uuid: Uuid): boolean {
+    const hasServed = this.handleServices(uuid, [])
+    this.#theirServices.delete(uuid)
+    this.#theirCatalogs.delete(uuid)
+    return hasServed
+  }
+
+  add(entry: CatalogEntry): void {
+    const methods = entry.methods?.filter((name) => fits(name, NAME_BYTES_MAX)) ?? []
+    let count = methods.length
+    for (const other of this.#services.values()) count += other.methods?.length ?? 0
+    this.#services.set(entry.name, { ...entry, methods: count > METHODS_MAX ? null : methods })
+    this.#sayChange()
+  }
+
+  delete(service: string): void {
+    this.#services.delete(service)
+    this.#sayChange()
+  }
+
+  /** The number of running calls has changed. */
+  handleLoad(running: number): void {
+    this.#running = running
+    if (running < this.#lowest) this.#lowest = running
+    if (this.#isLooking || running === this.#said) return
+    this.#lowest = running
+    this.#isLooking = true
+    this.#lyre.clock.schedule(LOAD_MS, () => {
+      this.#isLooking = false
+      if (this.#lowest !== this.#said) {
+        this.#said = this.#lowest
+        this.#say()
+      }
+      this.handleLoad(this.#running)
+    })
+  }
+
+  #sayChange(): void {
+    this.#channel.shout(this.#encodeCatalog())
+    this.#say()
+  }
+
+  #say(): void {
+    this.#channel.shout(this.#encode())
+  }
+
+  #encode(): Frames {
+    const value = [...this.#services.keys()]
+    return encodeCallMessage({ type: 'services', id: 0, running: this.#said, value })
+  }
+
+  #encodeCatalog(): Frames {
+    const value = [...this.#services.values()]
+    return encodeCallMessage({ type: 'catalog', id: 0, roomBytes: this.#roomBytes, value })
+  }
+}

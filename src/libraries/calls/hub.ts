@@ -1,0 +1,331 @@
+// Connects the calls of one node, in both directions, to its channel and its clock.
+// Spec: calls.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { Callee } from '../../../protocol/calls/callee.ts'
+import { Caller, type CallRequest, type OutgoingCall } from '../../../protocol/calls/caller.ts'
+import {
+  CALLS_CHANNEL,
+  type CallHead,
+  type CallMessage,
+  type CatalogEntry,
+  decodeCallMessage,
+  encodeCallMessage,
+  measureCallMessage,
+} from '../../../protocol/calls/calls.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import { type Frames, ID_HEADER } from '../../../protocol/zre/zre.ts'
+import type { Channel } from '../../channels/channel.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import type { MetricSource } from '../../observation/library-metrics.ts'
+import { Announcements, type Server } from './announcements.ts'
+import { JsonGuard } from './json-guard.ts'
+import { CallMeter, NAMELESS } from './meter.ts'
+import { Runner } from './runner.ts'
+
+/** Ids of calls begin with the time of day, so that those of a restarted node are new. A millisecond has room for this many. */
+const IDS_PER_MS = 2_048
+/** After this time, a node reads what has arrived before it starts more calls. */
+const TURN_MS = 10
+
+const hubs = new WeakMap<Lyre, Hub>()
+
+/** The hub of a node. It is created at the first use of services. */
+export function hubOf(lyre: Lyre): Hub {
+  const known = hubs.get(lyre)
+  if (known !== undefined) return known
+  const hub = new Hub(lyre)
+  hubs.set(lyre, hub)
+  return hub
+}
+
+/** All calls of one node. */
+export class Hub {
+  readonly lyre: Lyre
+  readonly runner: Runner
+  readonly meter = new CallMeter()
+  /** How many bytes of one stream may wait for the application. */
+  readonly streamBytesMax: number
+  readonly #guard: JsonGuard
+  readonly #channel: Channel
+  readonly #caller: Caller
+  readonly #callee: Callee
+  readonly #announcements: Announcements
+  /** Peers whose queues are long. Calls for them wait. */
+  readonly #draining = new Set<Uuid>()
+  readonly #watchers = new Set<() => void>()
+  /** The peer whose exit is being handled. */
+  #exiting: Peer | undefined
+  #isStarting = false
+  #isMakingRoom = false
+  #timerAt = Number.POSITIVE_INFINITY
+  #cancelTimer = () => {}
+
+  constructor(lyre: Lyre) {
+    const { clock, limits } = lyre
+    this.lyre = lyre
+    this.streamBytesMax = Math.max(limits.unreadBytesMax, 2 * limits.messageBytesMax)
+    this.#guard = new JsonGuard(limits.jsonBytesMax, lyre.name)
+    this.#channel = lyre.channel(CALLS_CHANNEL)
+    this.#caller = new Caller(
+      { uuid: lyre.uuid, firstId: clock.wall() * IDS_PER_MS },
+      {
+        send: (uuid, content, call) => this.#send(uuid, content, call),
+        // It goes to nobody, but its size is checked.
+        check: (content) => this.#sendChecked(lyre.uuid, content),
+        catalogOf: (uuid) => this.#announcements.catalogOf(uuid),
+        isCongested: (uuid) => this.#isCongested(uuid),
+        isQuiet: (uuid) => lyre.peer(uuid)?.state !== 'entered',
+        isNamed: (uuid, name) => isNamed(lyre.peer(uuid), name),
+      },
+    )
+    this.#callee = new Callee(
+      {
+        send: (uuid, content) => this.#sendChecked(uuid, content),
+        abort: (call) => this.runner.abort(call),
+        resume: (call) => this.runner.resume(call),
+      },
+      limits.unreadBytesMax,
+    )
+    this.runner = new Runner(lyre, this.#callee, this.meter, () => this.#handleEnded())
+    this.#announcements = new Announcements(lyre, this.#channel, this.#callee.roomBytes)
+    lyre.addMetrics(() => this.#samples())
+    this.#channel.on('message', ({ peer, content }) => this.#receive(peer.uuid, content))
+    this.#channel.on('enter', ({ peer }) => this.#announcements.handleEnter(peer.uuid))
+    this.#channel.on('exit', ({ peer }) => this.#handleExit(peer))
+    lyre.on('evasive', ({ peer }) => {
+      this.#caller.handleEvasive(peer.uuid, clock.now())
+      this.#arm()
+    })
+    lyre.on('stop', () => {
+      this.#caller.handleStop()
+      this.#cancelTimer()
+      this.#timerAt = Number.POSITIVE_INFINITY
+    })
+  }
+
+  /**
+   * Serves a service from now on.
+   * @param single its methods that take one call at a time.
+   */
+  serve(entry: CatalogEntry, single: ReadonlySet<string>): void {
+    this.#announcements.add(entry)
+    this.#callee.serve(entry.name, single)
+  }
+
+  /** Serves it no longer. */
+  withdraw(service: string): void {
+    this.#callee.withdraw(service)
+    this.#announcements.delete(service)
+  }
+
+  /** @throws TypeError if an argument cannot travel, UsageError if they are too large. */
+  call(request: CallRequest, given: Parameters<Caller['call']>[1]): OutgoingCall {
+    const call = this.#caller.call(request, given, this.lyre.clock.now())
+    this.#arm()
+    return call
+  }
+
+  /** The arguments of a held call are valid. */
+  release(call: OutgoingCall): void {
+    this.#caller.release(call, this.lyre.clock.now())
+    this.#arm()
+  }
+
+  cancel(call: OutgoingCall): void {
+    if (call.aborted) return
+    this.#caller.cancel(call)
+    if (!this.#caller.isWaiting || this.#isMakingRoom) return
+    // Not at once, because one signal may cancel the waiting calls as well.
+    this.#isMakingRoom = true
+    this.lyre.clock.defer(() => {
+      this.#isMakingRoom = false
+      this.#caller.handleRoom(this.lyre.clock.now())
+      this.#arm()
+    })
+  }
+
+  /** The application has taken values of a stream. */
+  take(call: OutgoingCall, count: number): void {
+    this.#caller.take(call, count)
+  }
+
+  /** The peers that serve a service. */
+  serversOf(service: string): Uuid[] {
+    return this.#caller.servers.of(service).map(({ uuid }) => uuid)
+  }
+
+  /** All peers that serve something. */
+  servers(): Server[] {
+    return this.#announcements.servers()
+  }
+
+  /** A peer, also if it has just exited. */
+  peer(uuid: Uuid): Peer | undefined {
+    return this.lyre.peer(uuid) ?? (this.#exiting?.uuid === uuid ? this.#exiting : undefined)
+  }
+
+  /** A peer with this uuid, name or stable id. */
+  peerNamed(name: string): Peer | undefined {
+    return this.lyre.peers().find((peer) => isNamed(peer, name))
+  }
+
+  /** Calls back whenever the servers have changed. @returns a function that ends this. */
+  watch(callback: () => void): () => void {
+    this.#watchers.add(callback)
+    return () => this.#watchers.delete(callback)
+  }
+
+  #tellWatchers(): void {
+    for (const callback of this.#watchers) callback()
+  }
+
+  /** Parses a message only if its size allows that. */
+  #receive(uuid: Uuid, content: Frames): void {
+    const head = measureCallMessage(content)
+    if (head === undefined) return
+    const { type, id } = head
+    if (type === 'value') {
+      this.#handle(uuid, { type, id, value: this.#guard.keep(content, head) }, head)
+      return
+    }
+    const text = this.#guard.problemOf(head)
+    if (text !== undefined) {
+      const error = { type: 'error', id, running: 0, text } as const
+      if (type === 'result') this.#handle(uuid, { ...error, code: 'result' }, head)
+      if (type !== 'call') return
+      this.meter.count('in', NAMELESS, 'failed')
+      this.#send(uuid, encodeCallMessage({ ...error, code: 'arguments' }))
+    } else if (type === 'call' && !this.#callee.admit(uuid, head)) {
+      this.meter.count('in', NAMELESS, 'busy')
+    } else {
+      const message = decodeCallMessage(content)
+      if (message !== undefined) this.#handle(uuid, message, head)
+    }
+  }
+
+  #handle(uuid: Uuid, message: CallMessage, { memoryBytes }: CallHead): void {
+    switch (message.type) {
+      case 'call':
+        this.#callee.handleMessage(uuid, message, memoryBytes)
+        this.#startSoon()
+        return
+      case 'catalog':
+        this.#announcements.handleCatalog(uuid, message)
+        return
+      case 'services': {
+        const { value: services, running } = message
+        const isNews = this.#announcements.handleServices(uuid, services)
+        this.#caller.handleServices(uuid, { services, running }, this.lyre.clock.now())
+        if (isNews) this.#tellWatchers()
+        break
+      }
+      case 'cancel':
+      case 'more':
+        this.#callee.handleMessage(uuid, message)
+        break
+      default:
+        this.#caller.handleMessage(uuid, message, this.lyre.clock.now())
+    }
+    this.#arm()
+  }
+
+  #handleExit(peer: Peer): void {
+    this.#exiting = peer
+    const hasServed = this.#announcements.handleExit(peer.uuid)
+    this.#callee.handleExit(peer.uuid)
+    this.#caller.handleExit(peer.uuid, this.lyre.clock.now())
+    this.#exiting = undefined
+    if (hasServed) this.#tellWatchers()
+    this.#arm()
+  }
+
+  #handleEnded(): void {
+    this.#announcements.handleLoad(this.#callee.running)
+    // The next call of a method that takes one at a time.
+    if (this.#callee.isReady) this.#startSoon()
+    this.#arm()
+  }
+
+  /** Starts calls after everything that has arrived was read, because a cancellation may be behind its call. */
+  #startSoon(): void {
+    if (this.#isStarting) return
+    this.#isStarting = true
+    this.lyre.clock.defer(() => {
+      this.#isStarting = false
+      this.#start()
+    })
+  }
+
+  #start(): void {
+    const { clock } = this.lyre
+    const endAt = clock.now() + TURN_MS
+    for (let call = this.#callee.next(); call !== undefined; call = this.#callee.next()) {
+      this.runner.run(call)
+      if (clock.now() < endAt) continue
+      this.#startSoon()
+      break
+    }
+    this.#announcements.handleLoad(this.#callee.running)
+  }
+
+  #send(uuid: Uuid, content: Frames, call?: OutgoingCall): boolean {
+    return this.#channel.send(uuid, content, { signal: call }) === 1
+  }
+
+  /** @throws UsageError if the message exceeds a limit. */
+  #sendChecked(uuid: Uuid, content: Frames): void {
+    this.#guard.check(content)
+    this.#send(uuid, content)
+  }
+
+  #samples(): ReturnType<MetricSource> {
+    return {
+      lyre_calls_total: this.meter.countSamples(),
+      lyre_call_seconds: this.meter.timeSamples(),
+      lyre_calls_open: [
+        { labels: { direction: 'in' }, value: this.#callee.running },
+        { labels: { direction: 'out' }, value: this.#caller.openCount },
+      ],
+      lyre_call_memory_bytes: [{ labels: {}, value: this.#callee.memoryBytes }],
+    }
+  }
+
+  #isCongested(uuid: Uuid): boolean {
+    if (!this.lyre.congested({ peer: uuid })) return false
+    if (!this.#draining.has(uuid)) {
+      this.#draining.add(uuid)
+      const go = () => {
+        this.#draining.delete(uuid)
+        this.#caller.handleRoom(this.lyre.clock.now())
+        this.#arm()
+      }
+      // It rejects if the node stops, which ends all calls.
+      this.lyre.drained({ peer: uuid }).then(go, go)
+    }
+    return true
+  }
+
+  #arm(): void {
+    // What a stopped node has yet to forget must not keep its process alive.
+    const isStarted = this.lyre.endpoint !== undefined
+    const forgetAt = isStarted ? this.#callee.pollTimeout() : Number.POSITIVE_INFINITY
+    const at = Math.min(this.#caller.pollTimeout(), forgetAt)
+    if (at >= this.#timerAt) return
+    const { clock } = this.lyre
+    this.#cancelTimer()
+    this.#timerAt = at
+    this.#cancelTimer = clock.schedule(Math.max(0, at - clock.now()), () => {
+      this.#timerAt = Number.POSITIVE_INFINITY
+      const now = clock.now()
+      this.#caller.handleTimeout(now)
+      this.#callee.handleTimeout(now)
+      this.#announcements.handleLoad(this.#callee.running)
+      this.#arm()
+    })
+  }
+}
+
+function isNamed(peer: Peer | undefined, name: string): boolean {
+  return peer !== undefined && [peer.uuid, peer.name, peer.headers[ID_HEADER]].includes(name)
+}

@@ -1,0 +1,291 @@
+// Messages of any size between the peers that share the same documents. A large one goes in parts, so that it fits the limits of a
+// small machine, and waits while its receiver reads slowly, so that the receiver is not dropped. Messages that wait are still sent
+// after close(), and before the node stops.
+//
+// A message of one frame is a part of at least 16 KiB, and others follow. One of two frames is the end: a head and the last part.
+// One of three empty frames comes first. What arrives before it was meant for a channel that this node has closed and opened again.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { concatenate, NO_BYTES } from '../../../protocol/base/bytes.ts'
+import { Queue } from '../../../protocol/base/queue.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Channel } from '../../channels/channel.ts'
+import { UsageError } from '../../errors.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import { COST_PER_JSON_BYTE } from './memory-cost.ts'
+
+/** The callbacks of a channel for documents. */
+export interface DocumentChannelHandlers {
+  enter(uuid: Uuid): void
+  exit(uuid: Uuid): void
+  /** A message arrived as a whole. */
+  message(uuid: Uuid, head: Uint8Array, body: Uint8Array): void
+  /** A message was too large. Only its head is left. */
+  dropped?(uuid: Uuid, head: Uint8Array): void
+  /** isBusy() was true for this peer, and is false now. */
+  free?(uuid: Uuid): void
+  /** The node is about to stop, and waits for the promise until `signal` is aborted. */
+  stopping?(signal: AbortSignal): Promise<void>
+}
+
+const PART_BYTES = 16_384
+/** Room for the head of a message. */
+const HEAD_BYTES = 1_024
+/**
+ * The bytes of all messages that are being put together, and of those that wait for one peer behind the first. Yjs and Automerge cannot
+ * work with documents of this size.
+ */
+const BODY_BYTES_MAX = 268_435_456
+/** A peer causes at most one warning in this time. */
+const QUIET_MS = 60_000
+const BEGINNING = [NO_BYTES, NO_BYTES, NO_BYTES]
+
+interface WaitingMessage {
+  readonly head: Uint8Array | string
+  readonly body: Uint8Array
+  sentBytes: number
+}
+
+/** What is on its way between this node and one peer. */
+interface Traffic {
+  outbox: Queue<WaitingMessage>
+  outboxBytes: number
+  /** Set while the peer reads slowly, so that the outbox has to wait. */
+  waiting: Promise<void> | undefined
+  /** Whether the first message has arrived. */
+  hasBegun: boolean
+  /** Whether the outbox overflowed. Nothing passes until the peer has exited. */
+  isCut: boolean
+  /** Undefined while the parts of a message are dropped. */
+  parts: Uint8Array[] | undefined
+  partsBytes: number
+  quietUntil: number
+}
+
+/** Channels that are closed but still send, each with the function that ends this. */
+const closing = new WeakMap<Channel, () => void>()
+
+/** A channel for the documents of one name. */
+export class DocumentChannel {
+  /** The bytes of heap that a message may take once it is parsed. */
+  readonly costMax: number
+  readonly #lyre: Lyre
+  readonly #channel: Channel
+  readonly #traffic = new Map<Uuid, Traffic>()
+  readonly #removeHook: () => void
+  /** Undefined after close(). */
+  #handlers: DocumentChannelHandlers | undefined
+  #partsBytes = 0
+
+  /**
+   * Opens the channel. Peers that are in it already cause no `enter`: see peers().
+   * @throws UsageError if the name is wrong, if this node shares it already, or if `limits.messageBytesMax` is too small.
+   */
+  constructor(lyre: Lyre, name: string, handlers: DocumentChannelHandlers) {
+    this.costMax = lyre.limits.jsonBytesMax * COST_PER_JSON_BYTE
+    this.#lyre = lyre
+    this.#handlers = handlers
+    closing.get(lyre.channel(name))?.()
+    const channel = lyre.channel(name)
+    if (channel.listenerCount('message') > 0) {
+      throw new UsageError(`this node shares ${name} already: close that first`)
+    }
+    this.#channel = channel
+    try {
+      // It goes to nobody, but its size is checked. Otherwise an edit of the user would throw later.
+      channel.send(lyre.uuid, new Uint8Array(PART_BYTES + HEAD_BYTES))
+    } catch (error) {
+      channel.close()
+      throw error
+    }
+    for (const peer of channel.peers()) channel.send(peer, BEGINNING)
+    channel.on('enter', ({ peer }) => {
+      channel.send(peer, BEGINNING)
+      this.#handlers?.enter(peer.uuid)
+    })
+    channel.on('exit', ({ peer }) => {
+      this.#takeParts(this.#trafficWith(peer.uuid))
+      this.#traffic.delete(peer.uuid)
+      this.#handlers?.exit(peer.uuid)
+    })
+    channel.on('message', ({ peer, content }) => this.#read(peer, content))
+    this.#removeHook = lyre.beforeStop(async ({ signal }) => {
+      await this.#handlers?.stopping?.(signal)
+      await this.sent()
+    })
+  }
+
+  peers(): Uuid[] {
+    return this.#channel.peers().map(({ uuid }) => uuid)
+  }
+
+  /** Sends a message, or keeps it until the peer has read enough. */
+  send(uuid: Uuid, head: Uint8Array | string, body: Uint8Array = NO_BYTES): void {
+    const traffic = this.#trafficWith(uuid)
+    if (traffic.isCut) return
+    if (traffic.outboxBytes - (traffic.outbox.first?.body.length ?? 0) > BODY_BYTES_MAX) {
+      this.#cut(uuid, traffic)
+      return
+    }
+    traffic.outbox.push({ head, body, sentBytes: 0 })
+    traffic.outboxBytes += HEAD_BYTES + body.length
+    this.#write(uuid, traffic)
+  }
+
+  /** Whether a message to this peer would have to wait. If so, `free` is called later. */
+  isBusy(uuid: Uuid): boolean {
+    const traffic = this.#trafficWith(uuid)
+    if (!traffic.waiting && this.#lyre.congested({ peer: uuid })) this.#wait(uuid, traffic)
+    return traffic.waiting !== undefined
+  }
+
+  /** Sends a message that may be left out. @returns false if the peer reads too slowly for it. */
+  sendUnlessBusy(uuid: Uuid, head: Uint8Array | string, body: Uint8Array): boolean {
+    if (this.isBusy(uuid)) return false
+    this.send(uuid, head, body)
+    return true
+  }
+
+  /** Resolves when the node has taken all messages that wait, or their peers have exited. */
+  async sent(): Promise<void> {
+    for (let waiting = this.#waiting(); waiting; waiting = this.#waiting()) await waiting
+  }
+
+  /** Whether a message of a peer may be parsed. Warns if it is too large. @param cost undefined if it is malformed. */
+  admits(uuid: Uuid, cost: number | undefined, costMax = this.costMax): boolean {
+    if (cost === undefined) return false
+    if (cost <= costMax) return true
+    const excess = Number.isFinite(cost)
+      ? `would take more than ${costMax} bytes of memory: raise limits.jsonBytesMax to accept it`
+      : 'is nested too deeply'
+    this.#warn(uuid, `sent a message that ${excess}`)
+    return false
+  }
+
+  /** Calls `exit` for each peer, and no handler after that. The node leaves the channel once nothing waits. */
+  close(): void {
+    const handlers = this.#handlers
+    if (handlers === undefined) return
+    this.#handlers = undefined
+    const channel = this.#channel
+    const peers = this.peers()
+    const leave = () => {
+      closing.delete(channel)
+      this.#removeHook()
+      channel.close()
+    }
+    if ([...this.#traffic.values()].some(({ outbox }) => outbox.length > 0)) {
+      closing.set(channel, leave)
+      void this.sent().then(leave)
+    } else leave()
+    for (const uuid of peers) handlers.exit(uuid)
+  }
+
+  #waiting(): Promise<void> | undefined {
+    return [...this.#traffic.values()].find(({ waiting }) => waiting)?.waiting
+  }
+
+  #write(uuid: Uuid, traffic: Traffic): void {
+    for (let next = traffic.outbox.first; next && !this.isBusy(uuid); next = traffic.outbox.first) {
+      const { head, body, sentBytes } = next
+      if (body.length - sentBytes > PART_BYTES) {
+        next.sentBytes += PART_BYTES
+        this.#channel.send(uuid, body.subarray(sentBytes, next.sentBytes))
+      } else {
+        traffic.outbox.shift()
+        traffic.outboxBytes -= HEAD_BYTES + body.length
+        this.#channel.send(uuid, [head, body.subarray(sentBytes)])
+      }
+      if (this.#traffic.get(uuid) !== traffic) return
+    }
+  }
+
+  #wait(uuid: Uuid, traffic: Traffic): void {
+    const proceed = () => {
+      // The peer may have exited, and entered again.
+      if (this.#traffic.get(uuid) !== traffic) return
+      traffic.waiting = undefined
+      this.#write(uuid, traffic)
+      if (!traffic.waiting) this.#handlers?.free?.(uuid)
+    }
+    traffic.waiting = this.#lyre.drained({ peer: uuid }).then(proceed, proceed)
+  }
+
+  #cut(uuid: Uuid, traffic: Traffic): void {
+    traffic.isCut = true
+    traffic.outbox = new Queue()
+    this.#takeParts(traffic)
+    traffic.quietUntil = Number.NEGATIVE_INFINITY
+    this.#warn(uuid, 'reads too slowly, and gets no changes until it connects again')
+    this.#handlers?.exit(uuid)
+  }
+
+  #read({ uuid }: Peer, content: readonly Uint8Array[]): void {
+    const traffic = this.#trafficWith(uuid)
+    if (content.length === BEGINNING.length) traffic.hasBegun = true
+    if (!traffic.hasBegun || traffic.isCut) return
+    const [head = NO_BYTES, last = NO_BYTES] = content
+    if (content.length === 1) {
+      this.#readPart(traffic, head)
+      return
+    }
+    const parts = this.#takeParts(traffic)
+    traffic.parts = []
+    if (content.length !== 2) return
+    if (parts === undefined) {
+      this.#warn(uuid, `sent a message that does not fit into ${BODY_BYTES_MAX} bytes`)
+      this.#handlers?.dropped?.(uuid, head)
+    } else this.#handlers?.message(uuid, head, parts.length ? concatenate([...parts, last]) : last)
+  }
+
+  #readPart(traffic: Traffic, part: Uint8Array): void {
+    // Many small parts would take more memory than their bytes.
+    if (part.length < PART_BYTES) this.#takeParts(traffic)
+    if (traffic.parts === undefined) return
+    traffic.parts.push(part)
+    traffic.partsBytes += part.length
+    this.#partsBytes += part.length
+    if (this.#partsBytes <= BODY_BYTES_MAX) return
+    // The largest message is dropped, so that one peer cannot keep out those of others.
+    const [largest = traffic] = [...this.#traffic.values()].sort(
+      (one, other) => other.partsBytes - one.partsBytes,
+    )
+    this.#takeParts(largest)
+  }
+
+  /** Removes the parts of a message. Its later parts are dropped. */
+  #takeParts(traffic: Traffic): Uint8Array[] | undefined {
+    const { parts } = traffic
+    this.#partsBytes -= traffic.partsBytes
+    traffic.parts = undefined
+    traffic.partsBytes = 0
+    return parts
+  }
+
+  #warn(uuid: Uuid, problem: string): void {
+    const traffic = this.#trafficWith(uuid)
+    const now = this.#lyre.clock.now()
+    if (now < traffic.quietUntil) return
+    traffic.quietUntil = now + QUIET_MS
+    const text = `${this.#channel.name}: the peer ${uuid} ${problem}`
+    this.#lyre.emit('warning', { type: 'warning', code: 'document-refused', text, causes: [] })
+  }
+
+  #trafficWith(uuid: Uuid): Traffic {
+    let traffic = this.#traffic.get(uuid)
+    if (traffic === undefined) {
+      traffic = {
+        outbox: new Queue(),
+        outboxBytes: 0,
+        waiting: undefined,
+        hasBegun: false,
+        isCut: false,
+        parts: [],
+        partsBytes: 0,
+        quietUntil: Number.NEGATIVE_INFINITY,
+      }
+      this.#traffic.set(uuid, traffic)
+    }
+    return traffic
+  }
+}

@@ -1,0 +1,167 @@
+// Carries the messages of a feed over its channel. The node is also its own peer, so that it reads its logs like any others.
+// Spec: feeds.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { WireError } from '../../../protocol/base/errors.ts'
+import {
+  decodeFeedMessage,
+  encodeFeedMessage,
+  FEED_PREFIX,
+  type FeedMessage,
+  type Hello,
+} from '../../../protocol/feeds/feeds.ts'
+import { Assembler, PART_BYTES_MIN, splitMessage } from '../../../protocol/feeds/parts.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import type { Channel } from '../../channels/channel.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import type { Reports } from './reports.ts'
+
+/** The header of a whisper, the mark of the channel and the flags of a part. */
+const HEADER_BYTES_MAX = 512
+const PART_BYTES_MAX = 65_536
+/** More parts than this do not wait here for a peer that reads slowly. The node takes them, and drops the peer at its limit. */
+const WAITING_PARTS_MAX = 4_096
+
+/** A node in the feed, and what it does there. */
+export interface Member extends Pick<Hello, 'isReader' | 'isKeeper'> {
+  readonly uuid: Uuid
+  readonly name: string
+  /** See keyOf(). */
+  readonly key: string
+}
+
+/** What the links tell their feed. A member has said HELLO. */
+export interface LinkHandlers {
+  readonly message: (member: Member, message: FeedMessage) => void
+  readonly exit: (uuid: Uuid) => void
+  /** isFree() has become true. */
+  readonly free: (uuid: Uuid) => void
+}
+
+interface Link {
+  member: Member | undefined
+  partBytes: number
+  isWaiting: boolean
+  readonly assembler: Assembler
+  readonly parts: Uint8Array[]
+}
+
+/** What names a node over its restarts: its name, unless that is only the beginning of its uuid. */
+export function keyOf({ uuid, name, headers }: Pick<Peer, 'uuid' | 'name' | 'headers'>): string {
+  return name === uuid.slice(0, 6) ? (headers[ID_HEADER]?.slice(0, 32) ?? name) : name
+}
+
+/** The peers of one feed. */
+export class Links {
+  readonly #lyre: Lyre
+  readonly #reports: Reports
+  readonly #handlers: LinkHandlers
+  readonly #channel: Channel
+  readonly #links = new Map<Uuid, Link>()
+  readonly #partBytesMax: number
+  #self: Member
+  #isClosed = false
+
+  /** @throws UsageError if the node is in too many groups. */
+  constructor(lyre: Lyre, reports: Reports, handlers: LinkHandlers) {
+    this.#lyre = lyre
+    this.#reports = reports
+    this.#handlers = handlers
+    const { uuid, name, limits } = lyre
+    this.#self = { uuid, name, key: keyOf(lyre), isReader: false, isKeeper: false }
+    const room = Math.min(limits.messageBytesMax - HEADER_BYTES_MAX, limits.queueBytesMax / 4)
+    this.#partBytesMax = Math.max(PART_BYTES_MIN, Math.floor(Math.min(PART_BYTES_MAX, room)))
+    this.#channel = lyre.channel(FEED_PREFIX + reports.feed)
+    this.#channel.on('enter', ({ peer }) => this.#enter(peer))
+    this.#channel.on('exit', ({ peer }) => {
+      this.#links.delete(peer.uuid)
+      handlers.exit(peer.uuid)
+    })
+    this.#channel.on('message', ({ peer, content }) => this.#read(peer, content))
+    for (const peer of this.#channel.peers()) this.#enter(peer)
+  }
+
+  get self(): Member {
+    return this.#self
+  }
+
+  /** The other nodes that have said HELLO. */
+  get members(): Member[] {
+    return [...this.#links.values()].flatMap(({ member }) => member ?? [])
+  }
+
+  /** Tells all members, also this node, what it does from now on. */
+  setRoles(roles: Partial<Pick<Member, 'isReader' | 'isKeeper'>>): void {
+    this.#self = { ...this.#self, ...roles }
+    for (const uuid of [this.#self.uuid, ...this.#links.keys()]) this.#greet(uuid)
+  }
+
+  /** Whether a message would leave soon. Large messages wait for this. */
+  isFree(uuid: Uuid): boolean {
+    return uuid === this.#self.uuid || this.#links.get(uuid)?.isWaiting === false
+  }
+
+  send(uuid: Uuid, message: FeedMessage): void {
+    if (uuid === this.#self.uuid) {
+      this.#lyre.clock.defer(() => this.#isClosed || this.#handlers.message(this.#self, message))
+      return
+    }
+    const link = this.#links.get(uuid)
+    if (link === undefined) return
+    link.parts.push(...splitMessage(encodeFeedMessage(message), link.partBytes))
+    if (!link.isWaiting || link.parts.length > WAITING_PARTS_MAX) this.#write(uuid, link)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#links.clear()
+    this.#channel.removeAllListeners()
+    this.#channel.close()
+  }
+
+  #enter({ uuid }: Peer): void {
+    const state = { member: undefined, partBytes: PART_BYTES_MIN, isWaiting: false }
+    this.#links.set(uuid, { ...state, assembler: new Assembler(), parts: [] })
+    this.#greet(uuid)
+  }
+
+  #greet(uuid: Uuid): void {
+    const { isReader, isKeeper } = this.#self
+    this.send(uuid, { type: 'hello', isReader, isKeeper, partBytesMax: this.#partBytesMax })
+  }
+
+  #write(uuid: Uuid, link: Link): void {
+    const isCongested = () => this.#lyre.congested({ peer: uuid })
+    while (link.parts.length > WAITING_PARTS_MAX || (link.parts.length > 0 && !isCongested())) {
+      this.#channel.send(uuid, link.parts.shift() as Uint8Array)
+    }
+    if (link.isWaiting || !isCongested()) return
+    link.isWaiting = true
+    const proceed = () => {
+      link.isWaiting = false
+      if (this.#links.get(uuid) === link) this.#write(uuid, link)
+      if (this.isFree(uuid)) this.#handlers.free(uuid)
+    }
+    this.#lyre.drained({ peer: uuid }).then(proceed, proceed)
+  }
+
+  #read(peer: Peer, [part]: readonly Uint8Array[]): void {
+    const link = this.#links.get(peer.uuid)
+    if (link === undefined || part === undefined) return
+    let message: FeedMessage | undefined
+    try {
+      const bytes = link.assembler.handlePart(part)
+      message = bytes && decodeFeedMessage(bytes)
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error
+      this.#reports.refuse(peer.name, error.message)
+    }
+    if (message?.type === 'hello') {
+      const { isReader, isKeeper, partBytesMax } = message
+      link.member = { uuid: peer.uuid, name: peer.name, key: keyOf(peer), isReader, isKeeper }
+      link.partBytes = Math.max(PART_BYTES_MIN, Math.min(this.#partBytesMax, partBytesMax))
+    }
+    if (message && link.member) this.#handlers.message(link.member, message)
+  }
+}

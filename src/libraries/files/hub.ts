@@ -1,0 +1,415 @@
+// Connects the files of one node to its channel and its live values.
+// Spec: files.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { WireError } from '../../../protocol/base/errors.ts'
+import { decodeBundle } from '../../../protocol/files/bundles.ts'
+import {
+  decodeFilesMessage,
+  FILES_CHANNEL,
+  type FilesMessage,
+  type FilesProblem,
+  groupOfOffer,
+  isNewer,
+  newestOf,
+  OFFERS_WISH,
+  type OfferId,
+  type OfferValue,
+  offerKey,
+  PART_BYTES,
+  readOffer,
+  writeOffer,
+} from '../../../protocol/files/files.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Channel } from '../../channels/channel.ts'
+import { TimeoutError, UsageError } from '../../errors.ts'
+import type { Lyre } from '../../node/lyre.ts'
+import { OfferEndedError } from './errors.ts'
+import type { Holding } from './holding.ts'
+import { FileMetrics } from './metrics.ts'
+import { Outbox } from './outbox.ts'
+import { Transfer, type TransferOptions, type TransferPeers } from './transfer.ts'
+import { Uploads } from './uploads.ts'
+import { FileWarnings } from './warnings.ts'
+
+/** How often a node says at most how many pieces it has. */
+const SAY_MS = 1_000
+/** How many fetched offers a node serves. Each takes one of its live values. */
+const FETCHED_MAX = 64
+/** The key of a live value has at most 255 bytes, and the series is in it. */
+const GROUP_BYTES_MAX = 255 - offerKey('0'.repeat(32), '').length
+
+const hubs = new WeakMap<Lyre, FilesHub>()
+
+/** The files of a node. They are created at the first use. */
+export function filesOf(lyre: Lyre): FilesHub {
+  const known = hubs.get(lyre)
+  if (known !== undefined) return known
+  const hub = new FilesHub(lyre)
+  hubs.set(lyre, hub)
+  return hub
+}
+
+/** A peer that has a version of an offer, or a part of it. */
+export interface HolderRecord {
+  readonly peer: Peer
+  readonly value: OfferValue
+}
+
+/** All offers that one node makes, fetches or knows. Keys are those of the live values. */
+export class FilesHub {
+  readonly lyre: Lyre
+  readonly warnings: FileWarnings
+  readonly #channel: Channel
+  readonly #outbox: Outbox
+  readonly #metrics: FileMetrics
+  readonly #uploads: Uploads
+  readonly #holdings = new Map<string, Holding>()
+  readonly #holders = new Map<string, Map<Uuid, HolderRecord>>()
+  /** The version that each transfer fetches. */
+  readonly #transfers = new Map<Transfer, { readonly key: string; readonly version: OfferValue }>()
+  readonly #watchers = new Set<(key: string) => void>()
+  /** The last fetch of each key. */
+  readonly #fetches = new Map<string, Promise<unknown>>()
+  /** Paths that are being written, and the keys of their offers. */
+  readonly #claimed = new Map<string, string>()
+  /** Holdings that have changed a moment ago. */
+  readonly #saying = new Set<string>()
+  #stopping = new AbortController()
+
+  /** @throws UsageError if the node cannot send pieces. */
+  constructor(lyre: Lyre) {
+    this.lyre = lyre
+    this.warnings = new FileWarnings(lyre)
+    this.#channel = lyre.channel(FILES_CHANNEL)
+    this.#outbox = new Outbox(lyre.clock, this.#channel)
+    this.#check()
+    this.#metrics = new FileMetrics(lyre, () => this.#holdings.values())
+    this.#uploads = new Uploads(lyre, this.#outbox, this.#metrics, (uuid, id) =>
+      this.#find(uuid, id),
+    )
+    this.#channel.on('enter', ({ peer }) => this.#tellTransfers(peer.uuid))
+    this.#channel.on('exit', ({ peer }) => {
+      this.#uploads.handleExit(peer.uuid)
+      this.#tellTransfers(peer.uuid)
+    })
+    this.#channel.on('message', ({ peer, content }) => this.#read(peer.uuid, content))
+    lyre.want(OFFERS_WISH)
+    lyre.on('value', ({ peer, key, value }) => this.#handleValue(peer, key, value))
+    lyre.on('stop', () => {
+      this.#stopping.abort(new TimeoutError('this node stopped before all files were here'))
+      this.#stopping = new AbortController()
+    })
+    for (const { peer, key, value } of lyre.values()) this.#handleValue(peer, key, value)
+  }
+
+  /** Aborted when the node stops. */
+  get stopping(): AbortSignal {
+    return this.#stopping.signal
+  }
+
+  /** Joins a group, because only its members learn of its offers. @throws UsageError if its name is wrong. */
+  join(group: string): void {
+    if (new TextEncoder().encode(group).length > GROUP_BYTES_MAX) {
+      throw new UsageError(`a group for files has a name of at most ${GROUP_BYTES_MAX} bytes`)
+    }
+    if (!this.lyre.ownGroups().includes(group)) this.lyre.join(group)
+  }
+
+  /**
+   * Offers files to the group, also while some pieces are missing. They replace what this node offered with the same key.
+   * @throws UsageError above 256 live values.
+   */
+  add(holding: Holding): void {
+    const { key, value, held } = holding
+    this.lyre.set(key, writeOffer(value, held), { group: groupOfOffer(key) })
+    // The order of the map says which holding is the oldest.
+    this.#holdings.delete(key)
+    this.#holdings.set(key, holding)
+  }
+
+  /** Ends serving the oldest fetched offers if there are too many. */
+  trim(): void {
+    const fetched = [...this.#holdings.values()].filter(
+      ({ held, value }) => held.isComplete && !value.source,
+    )
+    for (const holding of fetched.slice(0, -FETCHED_MAX)) this.remove(holding)
+  }
+
+  /** Says soon that a holding has changed. */
+  update(holding: Holding): void {
+    const { key } = holding
+    if (this.#saying.has(key)) return
+    this.#saying.add(key)
+    this.lyre.clock.schedule(SAY_MS, () => {
+      this.#saying.delete(key)
+      this.say(holding)
+    })
+  }
+
+  /** Says at once what a holding has. */
+  say(holding: Holding): void {
+    if (!this.has(holding)) return
+    try {
+      this.add(holding)
+    } catch (error) {
+      // All live values together have a limit, and this one has grown by a digit. The peers keep the last number.
+      if (!(error instanceof UsageError)) throw error
+    }
+  }
+
+  remove(holding: Holding): void {
+    if (!this.has(holding)) return
+    this.#holdings.delete(holding.key)
+    this.lyre.set(holding.key, undefined)
+  }
+
+  has(holding: Holding): boolean {
+    return this.#holdings.get(holding.key) === holding
+  }
+
+  /** What this node offers with a key. */
+  own(key: string): OfferValue | undefined {
+    return this.#holdings.get(key)?.value
+  }
+
+  /** The pieces that this node has of a version. */
+  holding(key: string, id: OfferId): Holding | undefined {
+    const holding = this.#holdings.get(key)
+    return holding?.value.id === id ? holding : undefined
+  }
+
+  /** The keys of all offers that this node has pieces of. */
+  ownKeys(): string[] {
+    return [...this.#holdings.keys()]
+  }
+
+  /** The latest version that a peer has. */
+  newest(key: string): OfferValue | undefined {
+    return newestOf([...(this.#holders.get(key)?.values() ?? [])].map(({ value }) => value))
+  }
+
+  /** The latest version that a peer or this node has. */
+  latest(key: string): OfferValue | undefined {
+    return newestOf([this.newest(key) ?? [], this.own(key) ?? []].flat())
+  }
+
+  /** The peers that have a version, or a part of it. Earlier versions of Lyre have the id of its plain version. */
+  holders(key: string, id: OfferId): HolderRecord[] {
+    const all = [...(this.#holders.get(key)?.values() ?? [])]
+    const own = this.own(key)
+    const version = own?.id === id ? own : all.find(({ value }) => value.id === id)?.value
+    return all.filter(({ value }) => value.id === id || value.id === version?.plain?.id)
+  }
+
+  /** Whether the publisher of a version is here, and offers it still. */
+  hasPublisher(key: string, id: OfferId): boolean {
+    return this.holders(key, id).some(({ value }) => value.source)
+  }
+
+  /** The keys of all offers of peers. */
+  keys(): string[] {
+    return [...this.#holders.keys()]
+  }
+
+  /** Calls back when the holders of an offer change. @returns a function that ends this. */
+  watch(callback: (key: string) => void): () => void {
+    this.#watchers.add(callback)
+    return () => this.#watchers.delete(callback)
+  }
+
+  /** Runs the fetches of one key one after the other, because they write the same files. */
+  async inTurn<Result>(key: string, act: () => Promise<Result>): Promise<Result> {
+    const former = this.#fetches.get(key)
+    const turn = (async () => {
+      await former?.catch(() => undefined)
+      return act()
+    })()
+    this.#fetches.set(key, turn)
+    try {
+      return await turn
+    } finally {
+      if (this.#fetches.get(key) === turn) this.#fetches.delete(key)
+    }
+  }
+
+  /**
+   * Reserves paths, because two offers must not write the same file.
+   * @returns a function that releases them. @throws UsageError if one is taken.
+   */
+  claim({ paths }: { readonly paths: readonly string[] }, key: string): () => void {
+    const taken = paths.find((path) => this.#claimed.has(path))
+    if (taken !== undefined) {
+      throw new UsageError(
+        `two offers have a file for ${taken}: choose one of them (--from), or another folder`,
+      )
+    }
+    for (const path of paths) this.#claimed.set(path, key)
+    return () => {
+      for (const path of paths) this.#claimed.delete(path)
+    }
+  }
+
+  /** Fetches pieces. @throws the signal's reason; OfferEndedError. */
+  async fetch(
+    key: string,
+    { version, signal }: { readonly version: OfferValue; readonly signal: AbortSignal },
+    options: TransferOptions,
+  ): Promise<void> {
+    signal.throwIfAborted()
+    const peers: TransferPeers = {
+      send: (uuid, message) => {
+        const id = this.#idAt(transfer, uuid)
+        if (message.type === 'cancel' && this.#isAwaited(uuid, id, message.piece)) return
+        if (id !== message.id) this.#outbox.send(uuid, { ...message, id })
+        else if (message.type === 'request' && version.plain !== undefined) {
+          this.#outbox.bundle(uuid, { type: 'request', id, piece: message.piece })
+        } else this.#outbox.send(uuid, message)
+      },
+      blame: (uuid) => {
+        this.#metrics.damagedCount++
+        peers.send(uuid, { type: 'problem', id: version.id, problem: 'damaged' })
+        const piece = `a piece of ${version.name} from ${this.#nameOf(uuid)}`
+        this.warnings.warn(`${piece} arrived damaged, and is requested again`)
+      },
+    }
+    const transfer = new Transfer(this.lyre, peers, options)
+    const abort = () => transfer.fail(signal.reason)
+    signal.addEventListener('abort', abort)
+    this.#transfers.set(transfer, { key, version })
+    this.#checkVersion(transfer)
+    for (const { peer } of this.holders(key, version.id)) this.#tell(transfer, peer.uuid)
+    try {
+      await transfer.done
+    } finally {
+      await transfer.settled()
+      this.#transfers.delete(transfer)
+      signal.removeEventListener('abort', abort)
+    }
+  }
+
+  /** Tells the publisher of a version why this node has not got it. */
+  report(key: string, id: OfferId, problem: FilesProblem): void {
+    for (const { peer, value } of this.holders(key, id)) {
+      if (value.source) this.#outbox.send(peer.uuid, { type: 'problem', id, problem })
+    }
+  }
+
+  /** A holder has one request for all our transfers that want a piece, so only the last of them may cancel it. */
+  #isAwaited(uuid: Uuid, id: OfferId, piece: number): boolean {
+    return [...this.#transfers.keys()].some(
+      (transfer) => transfer.awaits(uuid, piece) && this.#idAt(transfer, uuid) === id,
+    )
+  }
+
+  #nameOf(uuid: Uuid): string {
+    return this.lyre.peer(uuid)?.name ?? uuid
+  }
+
+  #handleValue(peer: Peer, key: string, value: unknown): void {
+    if (groupOfOffer(key) === undefined) return
+    const offer = readOffer(value)
+    const holders = this.#holders.get(key) ?? new Map<Uuid, HolderRecord>()
+    if (offer === undefined) holders.delete(peer.uuid)
+    else holders.set(peer.uuid, { peer, value: offer })
+    if (holders.size === 0) this.#holders.delete(key)
+    else this.#holders.set(key, holders)
+    for (const [transfer, wanted] of this.#transfers) {
+      if (wanted.key !== key) continue
+      this.#tell(transfer, peer.uuid)
+      this.#checkVersion(transfer)
+    }
+    for (const callback of this.#watchers) callback(key)
+  }
+
+  /** The former version ends, also if somebody still has it: the user wants the latest. */
+  #checkVersion(transfer: Transfer): void {
+    const wanted = this.#transfers.get(transfer)
+    const newest = wanted && this.newest(wanted.key)
+    if (newest === undefined || newest.id === wanted?.version.id) return
+    if (wanted !== undefined && !isNewer(newest, wanted.version)) return
+    transfer.fail(new OfferEndedError(`there is a newer version of ${newest.name}`))
+  }
+
+  #tellTransfers(uuid: Uuid): void {
+    for (const transfer of this.#transfers.keys()) this.#tell(transfer, uuid)
+  }
+
+  /** A peer can be asked while it offers the version and is in the channel. */
+  #tell(transfer: Transfer, uuid: Uuid): void {
+    const wanted = this.#transfers.get(transfer)
+    const value = wanted && this.#holders.get(wanted.key)?.get(uuid)?.value
+    const isHere = this.#channel.peers().some((peer) => peer.uuid === uuid)
+    const hasIt = isHere && value?.id === this.#idAt(transfer, uuid)
+    transfer.handleHolder(uuid, hasIt ? value.held : undefined)
+  }
+
+  /** What a peer calls the version of a transfer. A holder of the plain version has the first pieces, but another manifest. */
+  #idAt(transfer: Transfer, uuid: Uuid): OfferId {
+    const wanted = this.#transfers.get(transfer)
+    if (wanted === undefined || transfer.isManifest) return transfer.id
+    const id = this.#holders.get(wanted.key)?.get(uuid)?.value.id
+    return id !== undefined && id === wanted.version.plain?.id ? id : transfer.id
+  }
+
+  #read(uuid: Uuid, content: readonly Uint8Array[]): void {
+    let bundled: readonly FilesMessage[] | undefined
+    let messages: readonly FilesMessage[]
+    try {
+      bundled = decodeBundle(content)
+      messages = bundled ?? [decodeFilesMessage(content)]
+    } catch (error) {
+      if (error instanceof WireError) return
+      throw error
+    }
+    for (const message of messages) this.#handleMessage(uuid, message, bundled !== undefined)
+  }
+
+  #handleMessage(uuid: Uuid, message: FilesMessage, isBundled: boolean): void {
+    const { id } = message
+    if (message.type === 'request') this.#uploads.handleRequest(uuid, message)
+    else if (message.type === 'cancel') this.#uploads.handleCancel(uuid, message)
+    else if (message.type === 'taken') this.#uploads.handleTaken(uuid)
+    else if (message.type === 'problem') {
+      const holding = this.#find(uuid, id)
+      if (holding !== undefined) this.warnings.handleProblem(uuid, holding, message.problem)
+    } else if (message.type === 'ask') {
+      const bits = this.#find(uuid, id)?.held.bits
+      // It changes while more pieces arrive, and the message may have to wait.
+      if (bits !== undefined) this.#outbox.send(uuid, { type: 'pieces', id, bits: bits.slice() })
+    } else {
+      if (message.type === 'part') {
+        this.#metrics.bytes.in += message.content.length
+        const taken = { type: 'taken', id, piece: message.piece } as const
+        if (isBundled) this.#outbox.bundle(uuid, taken)
+        else this.#outbox.send(uuid, taken)
+      }
+      for (const transfer of this.#transfers.keys()) {
+        if (this.#idAt(transfer, uuid) === id) transfer.handleMessage(uuid, message)
+      }
+    }
+  }
+
+  /** The holding with this id that a peer may have, because it is in the group. */
+  #find(uuid: Uuid, id: OfferId): Holding | undefined {
+    const groups = this.lyre.peer(uuid)?.groups ?? []
+    for (const [key, holding] of this.#holdings) {
+      const { value } = holding
+      if (value.id !== id && value.plain?.id !== id) continue
+      if (groups.includes(groupOfOffer(key) ?? '')) return holding
+    }
+    return undefined
+  }
+
+  /** Sends the largest message to nobody, which checks the limits of the node. */
+  #check(): void {
+    const content = new Uint8Array(PART_BYTES)
+    const place = { id: '0'.repeat(64), piece: 0, offset: 0, size: 0 }
+    try {
+      this.#outbox.send(this.lyre.uuid, { type: 'part', ...place, content })
+    } catch {
+      const needed = PART_BYTES + 1_024
+      throw new UsageError(`files need limits.messageBytesMax of at least ${needed} bytes`)
+    }
+  }
+}

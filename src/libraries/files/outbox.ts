@@ -1,0 +1,42 @@
+// Sends the messages about files in their order, and bundles those about small pieces.
+// Spec: files.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { Bundle, type BundledMessage } from '../../../protocol/files/bundles.ts'
+import { encodeFilesMessage, type FilesMessage } from '../../../protocol/files/files.ts'
+import type { Channel } from '../../channels/channel.ts'
+import type { Lyre } from '../../node/lyre.ts'
+
+/** What one node sends in the channel of files. */
+export class Outbox {
+  readonly #clock: Lyre['clock']
+  readonly #channel: Channel
+  readonly #bundles = new Map<Uuid, Bundle>()
+
+  constructor(clock: Lyre['clock'], channel: Channel) {
+    this.#clock = clock
+    this.#channel = channel
+  }
+
+  /** Sends at once. */
+  send(uuid: Uuid, message: FilesMessage): void {
+    this.#flush(uuid)
+    this.#channel.send(uuid, encodeFilesMessage(message))
+  }
+
+  /** Sends soon, with the messages that follow. The peer has to know bundles. */
+  bundle(uuid: Uuid, message: BundledMessage): void {
+    if (this.#bundles.get(uuid)?.add(message)) return
+    this.#flush(uuid)
+    const bundle = new Bundle(message.id)
+    bundle.add(message)
+    this.#bundles.set(uuid, bundle)
+    this.#clock.defer(() => this.#flush(uuid))
+  }
+
+  #flush(uuid: Uuid): void {
+    const bundle = this.#bundles.get(uuid)
+    this.#bundles.delete(uuid)
+    if (bundle !== undefined) this.#channel.send(uuid, bundle.finish())
+  }
+}

@@ -1,0 +1,306 @@
+// Passes the key of a sealed network to another machine. Both machines run a node for this alone, which does not encrypt; the
+// protocol keeps the key secret.
+// Spec: pairing.md.
+
+import { EventEmitter } from 'eventemitter3'
+import type { Ciphers } from '../../protocol/security/ciphers.ts'
+import { PAIRING_PORT } from '../../protocol/security/pairing.ts'
+import { PairingMember, type PairingMemberEffect } from '../../protocol/security/pairing-member.ts'
+import { PairingNewcomer, type PairingOutcome } from '../../protocol/security/pairing-newcomer.ts'
+import { fits, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
+import { type CallSite, captureSite, withSite } from '../base/call-site.ts'
+import { checkSignal } from '../base/waiters.ts'
+import { PairingError, TimeoutError, UsageError } from '../errors.ts'
+import type { Host } from '../host.ts'
+import type { Lyre } from '../node/lyre.ts'
+import type { LyreOptions } from '../node/options.ts'
+import { integer } from '../node/settings.ts'
+import { asOfNow, findKey } from '../security/key-file.ts'
+import { formatForNewcomer, NetworkKey, parseAsNewcomer } from '../security/network-key.ts'
+import { pairingName } from './pairing-names.ts'
+import { PairingNode } from './pairing-node.ts'
+
+/**
+ * The options that both sides of a pairing have. `scan`, `seeds` and `mailboxPort` are for networks without broadcasts, and for firewalls.
+ */
+export interface PairingNetwork
+  extends Pick<LyreOptions, 'interface' | 'mailboxPort' | 'scan' | 'seeds'> {
+  /** The UDP port on which the two machines find each other. Default: 5669. */
+  readonly beaconPort?: number | undefined
+  /** Ends the pairing when it is aborted. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Options of openPairing(). */
+export interface PairingOptions extends PairingNetwork {
+  /** The key of the network, the text of its file, or its path. A former key that the network still accepts is not passed on. */
+  readonly networkKey: NetworkKey | string
+  /** How long to wait for a machine, in milliseconds, 1 to 3,600,000. Default: 300,000, which is 5 minutes. */
+  readonly forMs?: number | undefined
+}
+
+/** Options of pairWith(). */
+export interface PairWithOptions extends PairingNetwork {
+  /** The name that the other machine shows beside its code. Needed only if several machines are pairing. */
+  readonly from?: string | undefined
+  /** What the other machine calls this one when it says who joined. Default: two drawn words. */
+  readonly name?: string | undefined
+  /**
+   * The key that this machine had before. If the network has replaced it and still accepts it, this machine does so too, and stays in
+   * touch with machines that do not have the new key yet.
+   */
+  readonly formerKey?: NetworkKey | undefined
+  /** How long to try, in milliseconds, 1 to 3,600,000. Default: 30,000, and with `scan` 120,000. */
+  readonly timeoutMs?: number | undefined
+}
+
+/** The handlers of a {@link Pairing}. */
+export interface PairingEvents {
+  /** The former code is no longer valid, because a machine used a wrong one or left. Show this one. */
+  code: (code: string) => void
+}
+
+/** The surroundings of a pairing: those of this machine, or of a simulation. */
+export interface PairingPlace {
+  readonly host: Host
+  readonly createLyre: (options: LyreOptions) => Lyre
+}
+
+const DURATION = { min: 1, max: 3_600_000 }
+const JOIN_MS = 30_000
+/** A round on the largest subnet takes 51 s, and longer while others scan. */
+const SCAN_JOIN_MS = 120_000
+/** Errors name at most this many machines. */
+const NAMES_MAX = 10
+
+/** The machine that got the key. */
+export interface JoinedMachine {
+  /** What it calls itself: the option `name` of pairWith(). */
+  readonly name: string
+}
+
+/** Not a method, because programs get a pairing that has started. */
+let startPairing: (pairing: Pairing) => Promise<void>
+
+/** Waits for a machine that gets the key of the network. Create it with openPairing(). */
+export class Pairing extends EventEmitter<PairingEvents> {
+  /** What this machine is called during the pairing, such as `heron-violin`. The other one needs it if several are pairing. */
+  readonly name: string
+  /**
+   * Resolves once a machine has the key. Rejects with a TimeoutError if none joined in time or the pairing was closed, with a
+   * PairingError after ten wrong codes, and with the reason of the signal if it is aborted.
+   */
+  readonly done: Promise<JoinedMachine>
+  readonly #member: PairingMember
+  readonly #node: PairingNode<Outcome>
+  readonly #signal: AbortSignal | undefined
+  #resolve: (joined: JoinedMachine) => void = () => {}
+  #reject: (error: unknown) => void = () => {}
+  #ended: Promise<void> | undefined
+  /** Its async frames lead to the program that awaits openPairing(). */
+  readonly #site: CallSite = captureSite()
+
+  static {
+    startPairing = async (pairing) => {
+      const signal = pairing.#signal
+      await pairing.#node.start(signal)
+      signal?.addEventListener('abort', pairing.#abort)
+    }
+  }
+
+  /** Use openPairing(). @internal */
+  constructor(
+    node: { readonly lyre: Lyre; readonly host: Host },
+    member: PairingMember,
+    signal: AbortSignal | undefined,
+  ) {
+    super()
+    this.name = node.lyre.name
+    this.#member = member
+    this.#signal = signal
+    this.done = new Promise((resolve, reject) => {
+      this.#resolve = resolve
+      this.#reject = reject
+    })
+    // Programs need not wait for the end.
+    this.done.catch(() => {})
+    this.#node = new PairingNode<Outcome>(node, member, (effect) => this.#handle(effect))
+  }
+
+  /** The code to type on the other machine: six digits. */
+  get code(): string {
+    return this.#member.code
+  }
+
+  /** Ends the pairing. After the first call, or after a machine has joined, it only waits for the end. */
+  close(): Promise<void> {
+    return this.#end(() =>
+      this.#fail(new TimeoutError('the pairing was closed before a machine joined')),
+    )
+  }
+
+  /** Calls close() at the end of the block: `await using pairing = await openPairing({ networkKey })`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  readonly #abort = (): void => {
+    void this.#end(() => this.#reject(this.#signal?.reason))
+  }
+
+  #fail(error: Error): void {
+    this.#reject(withSite(error, this.#site))
+  }
+
+  #handle(effect: Outcome): void {
+    if (effect.type === 'code') {
+      this.emit('code', effect.code)
+      return
+    }
+    void this.#end(() => {
+      if (effect.type === 'joined') this.#resolve({ name: effect.name })
+      else if (effect.type === 'late') this.#fail(new TimeoutError('no machine joined in time'))
+      else this.#fail(new PairingError('guesses', 'the pairing ended after ten wrong codes'))
+    })
+  }
+
+  /** Settles `done` after the node has stopped, so that the program can exit then. */
+  #end(settle: () => void): Promise<void> {
+    this.#signal?.removeEventListener('abort', this.#abort)
+    this.#ended ??= this.#node.stop().then(settle)
+    return this.#ended
+  }
+}
+
+/** Everything that a member has to do except whispers. */
+type Outcome = Exclude<PairingMemberEffect, { readonly type: 'whisper' }>
+
+/** Implements openPairing(). */
+export async function openPairingAt(
+  place: PairingPlace,
+  options: PairingOptions,
+): Promise<Pairing> {
+  checkKeys(options, ['networkKey', 'forMs'])
+  const { networkKey, forMs = 300_000, signal } = options
+  checkSignal(signal)
+  integer('forMs', forMs, DURATION)
+  const keyText = textOf(networkKey, place.host)
+  const node = await createNode(place, options)
+  const { ciphers, host, lyre } = node
+  const until = host.clock.now() + forMs
+  const member = new PairingMember({ ciphers, uuid: lyre.uuid, keyText, until })
+  const pairing = new Pairing(node, member, signal)
+  await startPairing(pairing)
+  return pairing
+}
+
+/** Implements pairWith(). */
+export async function pairAt(
+  place: PairingPlace,
+  typed: string,
+  options: PairWithOptions,
+): Promise<NetworkKey> {
+  checkKeys(options, ['from', 'name', 'formerKey', 'timeoutMs'])
+  const { from, name, formerKey, scan, timeoutMs = scan ? SCAN_JOIN_MS : JOIN_MS, signal } = options
+  checkSignal(signal)
+  integer('timeoutMs', timeoutMs, DURATION)
+  const code = String(typed).replaceAll(/[\s-]/g, '')
+  if (!/^\d{6}$/.test(code)) {
+    throw new UsageError('a code has six digits, such as 482 913')
+  }
+  if (name !== undefined && !(typeof name === 'string' && fits(name, TEXT_BYTES_MAX))) {
+    throw new UsageError(`name has to be a text of at most ${TEXT_BYTES_MAX} bytes of UTF-8`)
+  }
+  if (formerKey !== undefined && !(formerKey instanceof NetworkKey)) {
+    throw new UsageError('formerKey has to be a NetworkKey')
+  }
+  const node = await createNode(place, options)
+  const { ciphers, host, lyre } = node
+  const newcomer = new PairingNewcomer({
+    ...{ ciphers, uuid: lyre.uuid, code, from },
+    name: name ?? lyre.name,
+    until: host.clock.now() + timeoutMs,
+  })
+  return parseAsNewcomer(textIn(await outcomeOf(node, newcomer, signal), from), formerKey)
+}
+
+/** Runs a newcomer to its end, and stops its node. */
+function outcomeOf(
+  node: { readonly lyre: Lyre; readonly host: Host },
+  newcomer: PairingNewcomer,
+  signal: AbortSignal | undefined,
+): Promise<PairingOutcome> {
+  return new Promise((resolve, reject) => {
+    const run = new PairingNode<PairingOutcome>(node, newcomer, (outcome) =>
+      end(() => resolve(outcome)),
+    )
+    const abort = () => end(() => reject(signal?.reason))
+    const end = (settle: () => void) => {
+      signal?.removeEventListener('abort', abort)
+      void run.stop().then(settle)
+    }
+    run.start(signal).then(() => signal?.addEventListener('abort', abort), reject)
+  })
+}
+
+/** @throws UsageError if an option does not exist, so that a typing error is found. */
+function checkKeys(options: object, own: readonly string[]): void {
+  const known = [...own, 'interface', 'mailboxPort', 'scan', 'seeds', 'beaconPort', 'signal']
+  const unknown = Object.keys(options).find((key) => !known.includes(key))
+  if (unknown === undefined) return
+  throw new UsageError(`there is no option ${unknown}; the options are ${known.join(', ')}`)
+}
+
+/** Creates a node that tells nothing about its machine. */
+async function createNode(
+  { host, createLyre }: PairingPlace,
+  { interface: wanted, beaconPort = PAIRING_PORT, mailboxPort, scan, seeds }: PairingNetwork,
+): Promise<{ readonly lyre: Lyre; readonly host: Host; readonly ciphers: Ciphers }> {
+  const name = pairingName(host.random(2))
+  const network = { interface: wanted, beaconPort, mailboxPort, scan, seeds }
+  const lyre = createLyre({ name, ...network, lonelyAfterMs: 0 })
+  return { lyre, host, ciphers: await host.ciphers() }
+}
+
+/** The key file for the newcomer. */
+function textOf(networkKey: NetworkKey | string, host: Host): string {
+  const key = typeof networkKey === 'string' ? findKey(host, networkKey) : networkKey
+  if (!(key instanceof NetworkKey)) {
+    throw new UsageError('networkKey has to be a NetworkKey, or the path or text of a key file')
+  }
+  return formatForNewcomer(asOfNow(host, key))
+}
+
+/** @throws PairingError or TimeoutError if the newcomer got no key. */
+function textIn(outcome: PairingOutcome, from: string | undefined): string {
+  switch (outcome.type) {
+    case 'paired':
+      return outcome.text
+    case 'refused':
+      if (outcome.guessesLeft === 0) {
+        throw new PairingError(
+          'guesses',
+          'the other machine ended the pairing: ten codes were wrong',
+        )
+      }
+      throw new PairingError(
+        'wrong-code',
+        'the code is wrong; the other machine now shows a new one',
+      )
+    case 'left':
+      throw new PairingError('ended', 'the other machine ended the pairing')
+    case 'several': {
+      const { names } = outcome
+      const text = `${names.length} machines are pairing: choose one with the option from`
+      throw new PairingError('several', `${text}: ${names.slice(0, NAMES_MAX).join(', ')}`, names)
+    }
+    case 'late':
+      throw new TimeoutError(explainLate(outcome.names, from))
+  }
+}
+
+function explainLate(names: readonly string[], from: string | undefined): string {
+  if (names.length === 0) return 'no machine of this network is pairing'
+  if (from === undefined || names.includes(from)) return 'the other machine did not answer in time'
+  return `${from} is not pairing. Pairing are: ${names.slice(0, NAMES_MAX).join(', ')}`
+}

@@ -1,0 +1,54 @@
+/** A Yjs document with random edits, while everything else goes wrong. */
+
+import t from 'tap'
+import { Doc } from 'yjs'
+import { type Lyre, Simulation } from '../../../../sim/index.ts'
+import { shareYjs, type YjsProvider } from '../../../../src/libraries/documents/yjs.ts'
+import { disturb } from '../../../support/disturb.ts'
+import { FIDELITIES } from '../../../support/simulation.ts'
+
+const { LYRE_SEED } = process.env
+const SEEDS = LYRE_SEED === undefined ? [1, 2, 3, 4, 5] : [Number(LYRE_SEED)]
+
+for (const fidelity of FIDELITIES) {
+  t.test(`after random edits and faults, all have the same document, ${fidelity}`, async (t) => {
+    for (const seed of SEEDS) {
+      const simulation = new Simulation({ seed, fidelity })
+      const random = simulation.random.fork('documents')
+      const providers: YjsProvider[] = []
+      const share = (lyre: Lyre, index: number) => {
+        providers[index]?.close()
+        const doc = new Doc()
+        // Yjs draws it, and concurrent insertions are sorted by it.
+        doc.clientID = 1 + random.below(2 ** 31)
+        providers[index] = shareYjs(lyre, 'notes', doc)
+      }
+      const nodes = Array.from({ length: 5 }, (_, index) =>
+        simulation.createLyre({ name: `${index}` }),
+      )
+      nodes.forEach(share)
+      await Promise.all(nodes.map((node) => node.start()))
+      for (let round = 0; round < 20; round++) {
+        for (let count = 0; count < 10; count++) {
+          const { doc, awareness } = random.pick(providers)
+          const text = doc.getText('text')
+          if (random.chance(0.3)) text.delete(0, Math.min(text.length, random.below(10)))
+          else text.insert(random.below(text.length + 1), `${round}.${count} `)
+          awareness.setLocalStateField('round', round)
+          await simulation.run(random.below(50))
+        }
+        await disturb(simulation, random, nodes, share)
+      }
+      simulation.heal()
+      await simulation.run(90_000)
+      const texts = providers.map(({ doc }) => doc.getText('text').toString())
+      t.not(texts[0], '')
+      t.same(texts, Array(5).fill(texts[0]), `seed ${seed}`)
+      const cursors = providers.map(({ awareness }) => [...awareness.getStates().keys()].sort())
+      const members = providers.map(({ awareness }) => awareness.clientID).sort()
+      t.same(cursors, Array(5).fill(members), `the cursors of seed ${seed}`)
+      for (const provider of providers) provider.close()
+      await simulation.stop()
+    }
+  })
+}

@@ -1,0 +1,128 @@
+/** saveFeed() on a simulated machine. */
+
+import { readFileSync } from 'node:fs'
+import t from 'tap'
+import { saveFeed } from '../../../../src/libraries/feeds/index.ts'
+import { Farm, numbers } from './farm.ts'
+
+const FIRST = '/log/00000001.ndjson'
+
+async function createLogger() {
+  const farm = new Farm()
+  const { lyre, cut } = await farm.open('logger')
+  const disk = farm.disk('logger')
+  const paths = () => disk.paths().filter((path) => path.startsWith('/log/'))
+  /** Passes these entries as a feed would, which may repeat them. */
+  const save = (entries, options = {}) => {
+    const read = async (handler) => {
+      for await (const entry of entries) await handler(entry)
+    }
+    return farm.until(saveFeed(lyre, { read }, { to: '/log', ...options }))
+  }
+  const lines = () => paths().flatMap((path) => disk.readFile(path, 'utf8').split(/(?<=\n)/))
+  const values = () => lines().map((line) => JSON.parse(line).value)
+  return { farm, lyre, cut, disk, paths, save, values }
+}
+
+function entryOf(number, value = number, epoch = 'a') {
+  return { id: `${epoch.repeat(16)}-${number}`, writer: 'bed', writtenAt: 7, value }
+}
+
+t.test('entries of a feed become lines of JSON, until the signal ends the call', async (t) => {
+  const farm = new Farm()
+  const [writer, logger] = [await farm.open('bed'), await farm.open('logger')]
+  const ids = [await writer.append({ a: 1 }), await writer.append(Uint8Array.of(0, 255))]
+  const ending = new AbortController()
+  const saving = saveFeed(logger.lyre, logger.feed, { to: '/log', signal: ending.signal })
+  await farm.run(5_000)
+  ending.abort()
+  await farm.until(saving)
+  logger.cut()
+  const lines = farm.disk('logger').readFile(FIRST, 'utf8').trimEnd().split('\n')
+  t.match(
+    lines.map((line) => JSON.parse(line)),
+    [
+      { id: ids[0], writer: 'bed', writtenAt: Number, value: { a: 1 } },
+      { id: ids[1], value: { base64: 'AP8=' } },
+    ],
+  )
+})
+
+t.test('an entry that comes again, or late, is in the files once', async (t) => {
+  const { save, values } = await createLogger()
+  const addressed = { ...entryOf(5), id: `${entryOf(5).id}@logger` }
+  await save([entryOf(1), entryOf(3), entryOf(1), addressed])
+  await save([entryOf(3), entryOf(2), addressed, entryOf(1, 'other', 'b'), entryOf(4)])
+  t.same(values(), [1, 3, 5, 2, 'other', 4])
+})
+
+t.test('a line that a full disk has torn is written again as a whole', async (t) => {
+  const { disk, save, values } = await createLogger()
+  await save([entryOf(1)])
+  const long = entryOf(2, 'x'.repeat(5_000))
+  disk.isFull = true
+  await t.rejects(save([long]), { code: 'ENOSPC' })
+  t.throws(values, 'the line is torn')
+  disk.isFull = false
+  await save([long])
+  t.same(values(), [1, long.value])
+})
+
+t.test('the oldest files make room, and other files stay', async (t) => {
+  const { disk, paths, save } = await createLogger()
+  disk.writeFile('/log/notes.txt', '')
+  const entries = numbers(1, 100).map((number) => entryOf(number, 'x'.repeat(1_000)))
+  await save(entries.slice(0, 70), { bytesMax: 65_536 })
+  await save(entries.slice(60), { bytesMax: 65_536 })
+  const text = paths().reduce((all, path) => all + disk.readFile(path, 'utf8'), '')
+  t.ok(text.length > 60_000 && text.length <= 65_536)
+  const kept = text.match(/(?<=-)\d+/g).map(Number)
+  t.same(kept, numbers(101 - kept.length, 100))
+  t.ok(paths().includes('/log/notes.txt'))
+})
+
+t.test('a file that is moved away meanwhile begins again, and its room is free', async (t) => {
+  const { lyre, cut, save, paths, values } = await createLogger()
+  async function* entries() {
+    for (const number of numbers(1, 100)) {
+      if (number > 1) await lyre.disk.rename(FIRST, '/moved.ndjson')
+      yield entryOf(number, String(number).padEnd(1_000))
+    }
+  }
+  await save(entries(), { bytesMax: 65_536 })
+  cut()
+  t.same([paths(), values().map(Number)], [[FIRST], [100]])
+})
+
+t.test('a folder takes one call at a time, and is free after an error', async (t) => {
+  const { farm, lyre, save, values } = await createLogger()
+  const first = saveFeed(lyre, { read: () => Promise.reject(new Error('no')) }, { to: '/log/' })
+  const failing = t.rejects(first, /no/)
+  await t.rejects(save([entryOf(1)]), /already writes to \/log/)
+  await farm.until(failing)
+  await save([entryOf(2)])
+  t.same(values(), [2])
+})
+
+t.test('the sample of a saved feed is continued, and is what Lyre writes', async (t) => {
+  const url = new URL('../../../fixtures/samples/saved-feed/00000001.ndjson', import.meta.url)
+  const sample = readFileSync(url, 'utf8')
+  const entries = [
+    entryOf(1, { moisture: 41.5 }),
+    entryOf(2, Uint8Array.of(0, 255)),
+    { ...entryOf(1, 'für dich'), id: `${'b'.repeat(16)}-1@logger`, writer: 'panel' },
+  ]
+  const { lyre, farm, disk, save, values } = await createLogger()
+  await save(entries)
+  t.equal(disk.readFile(FIRST, 'utf8'), sample)
+  await farm.until(lyre.disk.writeFile(FIRST, sample))
+  await save([...entries, entryOf(3)])
+  t.same(values(), [{ moisture: 41.5 }, { base64: 'AP8=' }, 'für dich', 3])
+})
+
+t.test('wrong options of saveFeed() are refused', async (t) => {
+  const { save } = await createLogger()
+  await t.rejects(save([], { to: '' }), /needs a folder/)
+  await t.rejects(save([], { bytesMax: 5 }), /bytesMax has to be/)
+  await t.rejects(save([], { folder: 'x' }), /no option folder/)
+})

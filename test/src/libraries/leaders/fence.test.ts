@@ -1,0 +1,123 @@
+/** fence() on simulated machines. */
+
+import { readFileSync } from 'node:fs'
+import t from 'tap'
+import { Simulation } from '../../../../sim/index.ts'
+import { fence, whileLeader } from '../../../../src/libraries/leaders/index.ts'
+
+/** A receiver, and a single voter that wins a new term with each call of `elect`. */
+async function createPlant() {
+  const simulation = new Simulation({ seed: 1 })
+  const [leader, pump] = ['a', 'pump'].map((name) =>
+    simulation.createLyre({ name, state: 'state' }),
+  )
+  await Promise.all([leader.start(), pump.start()])
+  let resign = async () => {}
+  const elect = async () => {
+    await simulation.runUntil(resign())
+    const ending = new AbortController()
+    const won = new Promise((resolve) => {
+      const work = ({ term, signal }) => leader.every(1_000, () => resolve(term), { signal })
+      const done = whileLeader(leader, 'role', work, { voters: ['a'], signal: ending.signal })
+      resign = () => ending.abort() ?? done
+    })
+    return await simulation.runUntil(won)
+  }
+  const pass = (term, lyre = pump, options = {}) =>
+    simulation.runUntil(fence(lyre, 'role', term, options))
+  return { simulation, pump, elect, pass }
+}
+
+t.test('a lower term is refused, also after a power cut', async (t) => {
+  const { simulation, pump, elect, pass } = await createPlant()
+  const first = await elect()
+  await pass(first)
+  const second = await elect()
+  await t.resolves(pass(first), 'a term passes until a later one has')
+  await pass(second)
+  await t.rejects(pass(first), { name: 'TermError', code: 'ERR_LYRE_TERM', message: /is over/ })
+  simulation.crash(pump)
+  const again = simulation.restart(pump)
+  await again.start()
+  await t.rejects(pass(first, again), /is over/)
+  await t.resolves(pass(second, again))
+})
+
+t.test('a term in which no node leads locks out no leader', async (t) => {
+  const { elect, pass } = await createPlant()
+  const term = await elect()
+  await t.rejects(pass(999), { code: 'ERR_LYRE_TERM', message: 'no node leads role in term 999' })
+  await t.resolves(pass(term))
+})
+
+t.test('a new term passes only when it is on the disk', async (t) => {
+  const { simulation, pump, elect, pass } = await createPlant()
+  await pass(await elect())
+  const term = await elect()
+  simulation.disk(pump).isReadOnly = true
+  await t.rejects(pass(term), { code: 'EROFS' })
+  simulation.disk(pump).isReadOnly = false
+  await t.resolves(pass(term))
+})
+
+t.test('if it may warn, a fence on a read-only card goes on refusing former terms', async (t) => {
+  const { simulation, pump, elect, pass } = await createPlant()
+  const options = { ifUnsaved: 'warn' }
+  const warnings = []
+  pump.on('warning', (warning) => warnings.push(warning))
+  const first = await elect()
+  await pass(first)
+  simulation.disk(pump).isReadOnly = true
+  const second = await elect()
+  await pass(second, pump, options)
+  await pass(second, pump, options)
+  await t.rejects(pass(first, pump, options), /is over/)
+  await t.rejects(pass(second), { code: 'EROFS' }, 'other calls still need the disk')
+  t.match(warnings, [{ code: 'vote-unsaved', text: /cannot save term 2 of role.*EROFS/ }])
+  t.equal(warnings.length, 1)
+  simulation.crash(pump)
+  const again = simulation.restart(pump)
+  await again.start()
+  await t.rejects(pass(first, again, options), /no node leads/)
+  await pass(second, again, options)
+  simulation.disk(again).isReadOnly = false
+  await pass(second, again, options)
+  t.match(
+    await simulation.runUntil(again.disk.readFile('state/fences/role-role.1.vote', 'utf8')),
+    '"term":2',
+  )
+})
+
+t.test('no term passes after the node has stopped', async (t) => {
+  const { simulation, pump, elect, pass } = await createPlant()
+  const term = await elect()
+  await pass(term)
+  simulation.crash(pump)
+  const again = simulation.restart(pump)
+  await again.start()
+  const folder = await simulation.runUntil(again.stateFolder('fences'))
+  again.stateFolder = () => again.stop().then(() => folder)
+  await t.rejects(pass(term, again), /has stopped/, 'also if the call has begun before')
+  await t.rejects(pass(term, again, { ifUnsaved: 'warn' }), /has stopped/)
+})
+
+t.test('the sample of a fence refuses the terms before its own', async (t) => {
+  const { simulation, pump, pass } = await createPlant()
+  const folder = await simulation.runUntil(pump.stateFolder('fences'))
+  for (const name of ['role-role.1.vote', 'role-role.2.vote']) {
+    const sample = new URL(`../../../fixtures/samples/fences/${name}`, import.meta.url)
+    await simulation.runUntil(pump.disk.writeFile(`${folder}/${name}`, readFileSync(sample)))
+  }
+  await t.rejects(pass(2), /term 3 has begun/)
+  await t.resolves(pass(3))
+})
+
+t.test('a fence needs a term and a state folder', async (t) => {
+  const { simulation, pass } = await createPlant()
+  for (const term of [undefined, 0, 1.5, '2']) await t.rejects(pass(term), /a term is an integer/)
+  const stateless = simulation.createLyre()
+  await stateless.start()
+  await t.rejects(pass(1, stateless), /set the option state/)
+  await t.rejects(pass(1, stateless, { ifUnsaved: 'warn' }), /set the option state/)
+  await t.rejects(pass(1, undefined, { ifUnsaved: true }), /ifUnsaved is/)
+})

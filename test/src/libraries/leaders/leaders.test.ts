@@ -1,0 +1,388 @@
+/** `lyre/leaders` on simulated machines. */
+
+import t from 'tap'
+import { Simulation } from '../../../../sim/index.ts'
+import {
+  listRoles,
+  vote,
+  watchLeader,
+  whileLeader,
+} from '../../../../src/libraries/leaders/index.ts'
+
+const VOTERS = ['a', 'b', 'c']
+const FILES = [1, 2].map((copy) => `state/leaders/role-pump.${copy}.vote`)
+
+const aborted = (signal) => new Promise((resolve) => signal.addEventListener('abort', resolve))
+
+/** A network whose nodes contend for `pump`. `terms` has each term that was won. */
+function createPlant(options = {}, settings = {}) {
+  const simulation = new Simulation({ seed: 1, ...settings })
+  const [terms, warnings] = [[], []]
+  const listen = (lyre) => lyre.on('warning', (event) => warnings.push({ lyre, ...event }))
+  const create = (name, more = {}) =>
+    listen(simulation.createLyre({ name, state: 'state', ...more }))
+  const contend = async (lyre, more = {}, work = ({ signal }) => aborted(signal)) => {
+    const record = (leadership) => {
+      terms.push({ lyre, ...leadership })
+      return work(leadership)
+    }
+    const done = whileLeader(lyre, 'pump', record, { voters: VOTERS, ...options, ...more })
+    await lyre.start()
+    return { done }
+  }
+  const leaders = () => terms.filter(({ isLeader }) => isLeader()).map(({ lyre }) => lyre)
+  /** @returns the milliseconds until the next term. */
+  const nextTerm = async () => {
+    const [count, beganAt] = [terms.length, simulation.now]
+    await simulation.runUntil(() => terms.length > count)
+    return simulation.now - beganAt
+  }
+  const addVoter = async (name) => {
+    const lyre = create(name)
+    void vote(lyre, 'pump', { voters: VOTERS, ...options })
+    await lyre.start()
+    return lyre
+  }
+  const restart = async (lyre, more = {}) => {
+    const next = listen(simulation.restart(lyre))
+    await contend(next, more)
+    return next
+  }
+  const textsOf = (code) => warnings.filter((one) => one.code === code).map(({ text }) => text)
+  return { simulation, terms, create, contend, addVoter, restart, leaders, nextTerm, textsOf }
+}
+
+/** Three contenders, one of which leads. */
+async function createRunning(options = {}, settings = {}) {
+  const plant = createPlant(options, settings)
+  const nodes = VOTERS.map((name) => plant.create(name))
+  for (const lyre of nodes) await plant.contend(lyre)
+  await plant.nextTerm()
+  await plant.simulation.run(2_000)
+  const [leader] = plant.leaders()
+  return { ...plant, leader, others: nodes.filter((lyre) => lyre !== leader) }
+}
+
+/** One node that is its own voter, and leads. */
+async function createSingle(work = undefined, more = {}) {
+  const plant = createPlant({ voters: ['a'] })
+  const lyre = plant.create('a')
+  const { done } = await plant.contend(lyre, more, work)
+  done.catch(() => undefined)
+  await plant.nextTerm()
+  return { ...plant, lyre, done, disk: plant.simulation.disk(lyre) }
+}
+
+for (const [kind, voters] of [
+  ['with voters', VOTERS],
+  ['without voters', 'none'],
+]) {
+  t.test(`${kind}, a leader that stops has a successor within a second`, async (t) => {
+    const { leader, leaders, nextTerm, terms } = await createRunning({ voters })
+    void leader.stop()
+    t.ok((await nextTerm()) < 1_000)
+    t.equal(leaders().length, 1)
+    t.equal(terms[1].term, voters === 'none' ? undefined : 2)
+  })
+
+  t.test(`${kind}, a power cut takes under 7 s, and joins never move the leader`, async (t) => {
+    const plant = await createRunning({ voters })
+    plant.simulation.crash(plant.leader)
+    t.ok((await plant.nextTerm()) < 7_000)
+    await plant.restart(plant.leader)
+    for (const name of ['d', 'e']) await plant.contend(plant.create(name))
+    await plant.simulation.run(15_000)
+    t.equal(plant.terms.length, 2)
+    t.ok(plant.terms[1].isLeader())
+  })
+}
+
+t.test('a leader that is cut off ends before the majority has a new one', async (t) => {
+  const { simulation, leader, others, terms, nextTerm, create, contend, leaders, textsOf } =
+    await createRunning()
+  const fourth = create('d')
+  await contend(fourth)
+  simulation.partition([[leader, fourth], others])
+  await nextTerm()
+  t.ok(terms[0].signal.aborted)
+  await simulation.run(15_000)
+  t.same(leaders(), [terms[1].lyre], 'two contenders are no majority')
+  const missing = others.map(({ name }) => name).join(', ')
+  const text = `pump can have no leader, because it needs 2 of 3 voters. Missing: ${missing}`
+  t.same(textsOf('no-majority'), [text, text])
+})
+
+t.test('without voters each side has a leader, and one stays when they meet', async (t) => {
+  const { simulation, leader, others, leaders } = await createRunning({ voters: 'none' })
+  simulation.partition([[leader], others])
+  await simulation.run(7_000)
+  t.equal(leaders().length, 2)
+  simulation.heal()
+  await simulation.runUntil(() => leaders().length === 1)
+})
+
+for (const by of ['pause', 'suspend']) {
+  t.test(`after a ${by}, isLeader() is false before any timer has run`, async (t) => {
+    const { simulation, leader, terms, nextTerm } = await createRunning()
+    simulation.pause(leader, by === 'suspend' ? { by } : {})
+    await nextTerm()
+    simulation.setWallClock(leader, -60_000)
+    t.same([terms[0].isLeader(), terms[0].signal.aborted], [false, false])
+    simulation.resume(leader)
+    t.notOk(terms[0].isLeader())
+    await simulation.runUntil(() => terms[0].signal.aborted, { timeoutMs: 1_100 })
+  })
+}
+
+t.test('a loss of 10 % moves no leader', async (t) => {
+  const { simulation, terms } = await createRunning({}, { links: { loss: 0.1 } })
+  await simulation.run(60_000)
+  t.same([terms.length, terms[0].isLeader()], [1, true])
+})
+
+t.test('in a sealed network, only nodes with the key vote', async (t) => {
+  const { simulation, create, contend, addVoter, terms, nextTerm } = createPlant()
+  const networkKey = await simulation.createNetworkKey()
+  await contend(create('a', { networkKey }))
+  await addVoter('b')
+  await simulation.run(8_000)
+  t.equal(terms.length, 0)
+  await contend(create('c', { networkKey }))
+  t.ok((await nextTerm()) < 7_000)
+})
+
+t.test('work that ends by itself settles the call with its result or error', async (t) => {
+  const returning = await createSingle(() => 42)
+  t.equal(await returning.simulation.runUntil(returning.done), 42)
+  t.same([returning.terms[0].isLeader(), returning.terms[0].signal.aborted], [false, true])
+  const throwing = await createSingle(() => Promise.reject(new Error('no water')))
+  await t.rejects(throwing.simulation.runUntil(throwing.done), /no water/)
+})
+
+t.test('a node that has done its work still votes, until its signal is aborted', async (t) => {
+  const { simulation, create, contend, terms } = createPlant()
+  const ending = new AbortController()
+  for (const name of VOTERS) await contend(create(name), { signal: ending.signal }, () => 1)
+  await simulation.runUntil(() => terms.length === 3, { timeoutMs: 8_000 })
+  await simulation.run(100)
+  ending.abort()
+  await simulation.run(100)
+  t.same([terms[0].lyre.ownValues(), listRoles(terms[0].lyre)], [[], []])
+})
+
+t.test('a node that has done its work can contend with other options', async (t) => {
+  const { simulation, lyre, done } = await createSingle(() => 1)
+  await simulation.runUntil(done)
+  const again = whileLeader(lyre, 'pump', ({ term }) => term, { voters: ['a'], leaseMs: 1_000 })
+  t.equal(await simulation.runUntil(again), 2)
+})
+
+t.test('a leader keeps the role until its work has ended', async (t) => {
+  const ending = new AbortController()
+  const ends = []
+  const work = ({ onRenew }) =>
+    new Promise((resolve) => onRenew((lease) => ends.push(lease) === 10 && resolve(1)))
+  const { simulation, lyre, terms, done } = await createSingle(work, { signal: ending.signal })
+  ending.abort()
+  await simulation.run(8_000)
+  t.same([terms[0].signal.aborted, terms[0].isLeader()], [true, true])
+  t.same(terms[0].lease(), ends.at(-1))
+  t.equal(Math.round(ends.at(-1).promisesEndAt - ends.at(-1).endsAt), 1_000)
+  t.ok(ends.at(-1).endsAt > lyre.clock.uptime() + 2_900)
+  t.equal(await simulation.runUntil(done), undefined)
+})
+
+t.test('work that outlasts its node does not lead', async (t) => {
+  const { simulation, lyre, terms } = await createSingle(() => new Promise(() => undefined))
+  await simulation.runUntil(lyre.stop())
+  t.same([terms[0].signal.aborted, terms[0].isLeader()], [true, false])
+})
+
+t.test('after a lost lease the work runs again, once it has ended', async (t) => {
+  let fail = (_error) => undefined
+  const plant = await createSingle(() => new Promise((_, reject) => (fail = reject)))
+  plant.simulation.pause(plant.lyre)
+  await plant.simulation.run(5_000)
+  plant.simulation.resume(plant.lyre)
+  await plant.simulation.run(20_000)
+  t.equal(plant.terms.length, 1)
+  fail(new Error('stuck'))
+  await plant.nextTerm()
+  t.match(plant.textsOf('work-failed'), [/stuck/])
+  t.same(plant.lyre.metrics().lyre_leader_terms_total.samples, [
+    { labels: { role: 'pump' }, value: 2 },
+  ])
+})
+
+t.test('terms rise over a power cut, also if one file is damaged', async (t) => {
+  const { simulation, lyre, disk, terms, restart, nextTerm } = await createSingle()
+  let node = lyre
+  for (const damaged of [[], [FILES[0]], [FILES[1]]]) {
+    simulation.crash(node)
+    for (const path of damaged) disk.damage(path)
+    node = await restart(node)
+    t.ok((await nextTerm()) >= 5_000, 'it waits for its earlier promises')
+  }
+  t.same(
+    terms.map(({ term }) => term),
+    [1, 2, 3, 4],
+  )
+})
+
+t.test('a voter that restarts with a shorter lease waits for the longer one', async (t) => {
+  const { simulation, lyre, restart, nextTerm } = await createSingle(undefined, { leaseMs: 20_000 })
+  simulation.crash(lyre)
+  await restart(lyre)
+  t.ok((await nextTerm()) >= 20_000)
+})
+
+t.test('a voter whose files are both damaged warns, and begins again', async (t) => {
+  const { simulation, lyre, disk, restart, nextTerm, textsOf } = await createSingle()
+  simulation.crash(lyre)
+  for (const path of FILES) disk.damage(path)
+  await restart(lyre)
+  t.ok((await nextTerm()) >= 5_000, 'it waits for the promises that it has forgotten')
+  t.match(textsOf('vote-unsaved'), [/damaged, so a term may repeat/])
+})
+
+t.test('the file of a later version stays as it is, and its voter does not vote', async (t) => {
+  const { simulation, lyre, disk, restart, terms, textsOf } = await createSingle()
+  simulation.crash(lyre)
+  const later = disk.readFile(FILES[0], 'utf8').replaceAll('"version":1', '"version":2')
+  disk.writeFile(FILES[0], later)
+  await restart(lyre)
+  await simulation.run(12_000)
+  t.same([terms.length, disk.readFile(FILES[0], 'utf8')], [1, later])
+  t.match(textsOf('vote-unsaved'), [/later version/])
+})
+
+t.test('a voter that waits for its disk says so, and does not miss itself', async (t) => {
+  const { simulation, create, contend, textsOf } = createPlant()
+  const lyre = create('a')
+  lyre.stateFolder = () => new Promise(() => {})
+  await contend(lyre)
+  await simulation.run(7_000)
+  t.match(textsOf('no-majority'), [/Missing: b, c$/])
+  t.same(textsOf('vote-unsaved'), ['a does not vote for pump until its disk answers'])
+})
+
+for (const fault of ['isFull', 'isReadOnly', 'isBroken']) {
+  t.test(`a voter does not vote while its disk ${fault}`, async (t) => {
+    const { simulation, create, contend, addVoter, terms, nextTerm, textsOf } = createPlant()
+    const lyre = create('a')
+    await contend(lyre)
+    const disk = simulation.disk(await addVoter('b'))
+    if (fault !== 'isFull') await simulation.run(2_000)
+    disk[fault] = true
+    await simulation.run(15_000)
+    t.equal(terms.length, 0)
+    t.match(listRoles(lyre), [{ missing: ['b', 'c'] }])
+    t.equal(textsOf('vote-unsaved').length, 1)
+    disk[fault] = false
+    await nextTerm()
+  })
+}
+
+t.test('nodes with different lists give no votes, and warn', async (t) => {
+  const { simulation, create, contend, terms, textsOf } = createPlant()
+  const lyre = create('a')
+  await contend(lyre)
+  await contend(create('b'), { voters: ['a', 'b', 'd'] })
+  await simulation.run(10_000)
+  t.equal(terms.length, 0)
+  t.match(textsOf('voters-differ').sort()[1], /^b has the voters a, b, d and a lease of 5000 ms/)
+  t.match(listRoles(lyre), [{ voters: VOTERS, disagreeing: ['b'] }])
+})
+
+t.test('a newcomer with a list of its own does not lead beside the leader', async (t) => {
+  const { simulation, create, contend, terms } = await createRunning()
+  await contend(create('d'), { voters: ['d'] })
+  await contend(create('e'), { voters: 'none' })
+  await simulation.run(10_000)
+  t.same([terms.length, terms[0].isLeader()], [1, true])
+})
+
+t.test('two voters with one name have no vote, and a mere namesake does no harm', async (t) => {
+  const { simulation, create, contend, addVoter, terms, nextTerm, textsOf } = createPlant()
+  await contend(create('a'))
+  await create('b').start()
+  await addVoter('b')
+  const twin = await addVoter('b')
+  await simulation.run(10_000)
+  t.equal(terms.length, 0)
+  t.match(textsOf('voters-differ')[0], /several voters of pump have the name b/)
+  void twin.stop()
+  await nextTerm()
+})
+
+t.test('two voters elect a leader, and warn that they have no failover', async (t) => {
+  const { create, contend, addVoter, nextTerm, textsOf } = createPlant({ voters: ['b', 'a'] })
+  await contend(create('a'), { voters: ['a', 'b'] })
+  await addVoter('b')
+  await nextTerm()
+  t.equal(textsOf('no-failover').length, 2)
+})
+
+t.test('a latecomer learns of the leader, its successor, and the end of both', async (t) => {
+  const { simulation, create, leader, terms, nextTerm } = await createRunning()
+  const [watcher, seen] = [create('w', { want: [] }), []]
+  watchLeader(watcher, 'pump', (now) => seen.push(now))
+  await watcher.start()
+  await simulation.runUntil(() => seen.length === 1)
+  t.same(seen, [{ name: leader.name, uuid: leader.uuid, term: 1 }])
+  t.match(listRoles(watcher), [{ role: 'pump', leader: seen[0], voters: VOTERS, leaseMs: 5_000 }])
+  simulation.crash(leader)
+  await nextTerm()
+  await simulation.run(100)
+  t.equal(seen.at(-1).term, 2)
+  simulation.crash(terms[1].lyre)
+  await simulation.runUntil(() => seen.at(-1) === undefined, { timeoutMs: 8_000 })
+})
+
+t.test('a watcher does not return to a leader that has had a successor', async (t) => {
+  const { simulation, leader, others, terms, nextTerm } = await createRunning({ leaseMs: 1_000 })
+  const seen = []
+  for (const lyre of others) watchLeader(lyre, 'pump', (now) => seen.push(now?.term))
+  simulation.crash(leader)
+  await nextTerm()
+  await simulation.run(100)
+  await simulation.runUntil(terms[1].lyre.stop())
+  await simulation.run(100)
+  t.same(seen, [1, 1, 2, 2, undefined, undefined])
+})
+
+t.test('metrics show who leads, and how many voters are missing', async (t) => {
+  const { simulation, leader, others } = await createRunning()
+  await simulation.runUntil(others[0].stop())
+  await simulation.run(100)
+  const valuesOf = (lyre, name) => lyre.metrics()[name].samples.map(({ value }) => value)
+  t.same([valuesOf(leader, 'lyre_leading'), valuesOf(others[1], 'lyre_leading')], [[1], [0]])
+  t.same(valuesOf(leader, 'lyre_leader_voters'), [2, 1])
+})
+
+t.test('wrong arguments are refused with what to do', async (t) => {
+  const { simulation, lyre } = await createSingle()
+  const stateless = simulation.createLyre({ name: 'a' })
+  const lead = (options, node = lyre, role = 'pump') => whileLeader(node, role, () => 1, options)
+  for (const [promise, message] of [
+    [() => lead(undefined), /a list of node names/],
+    [() => lead({ voters: 'a,b,c' }), /split it first/],
+    [() => lead({ voters: [] }), /1 to 7 nodes, not 0/],
+    [() => lead({ voters: [...'abcdefgh'] }), /1 to 7 nodes, not 8/],
+    [() => lead({ voters: ['a', 'a'] }), /names a twice/],
+    [() => lead({ voters: ['a', undefined] }), /voter 2 has to be/],
+    [() => lead({ voters: ['a', ' b'] }), /remove the spaces/],
+    [() => lead({ voters: ['none'] }), /write voters: 'none'/],
+    [() => lead({ voters: ['a'], leaseMs: 5 }), /leaseMs has to be/],
+    [() => lead({ voters: ['a'], signal: {} }), /AbortSignal/],
+    [() => lead({ voters: ['a'] }, lyre, ''), /a role is a text/],
+    [() => lead({ voters: ['a'] }), /already contends/],
+    [() => lead({ voters: VOTERS }), /already has other voters/],
+    [() => lead({ voters: ['a'] }, stateless), /set the option state/],
+    [() => lead({ voters: 'none' }, stateless), /call start\(\) first/],
+    [() => vote(lyre, 'pump', { voters: ['b'] }), /set the option name/],
+    [() => vote(lyre, 'pump', { voters: 'none' }), /needs no votes/],
+  ]) {
+    await t.rejects(simulation.runUntil(promise()), { name: 'UsageError', message })
+  }
+})

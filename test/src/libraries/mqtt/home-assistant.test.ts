@@ -1,0 +1,163 @@
+/** What a bridge tells Home Assistant over time. */
+
+import t from 'tap'
+import { configTopic, GRACE_MS } from '../../../../protocol/mqtt/home-assistant.ts'
+import { Simulation } from '../../../../sim/index.ts'
+import { defineService, serve } from '../../../../src/libraries/calls/index.ts'
+import { bridgeMqtt, forgetMqttNode } from '../../../../src/libraries/mqtt/index.ts'
+import { Broker } from '../../../support/broker.ts'
+
+const CONFIG = configTopic('house', 'lamp')
+const WATTS = { device_class: 'power', unit_of_measurement: 'W' }
+
+/** A bridge on `pi`, and the node `lamp`, which is not started yet. */
+async function startHouse(t, options = {}) {
+  const simulation = new Simulation({ seed: 1, fidelity: 'message' })
+  t.teardown(() => simulation.stop())
+  const broker = new Broker(simulation)
+  const pi = simulation.createLyre({ name: 'pi', want: [], beaconIntervalMs: 2_000 })
+  const lamp = simulation.createLyre({ name: 'lamp', want: [], beaconIntervalMs: 2_000 })
+  const warnings = []
+  pi.on('warning', ({ code, text }) => code === 'mqtt-skipped' && warnings.push(text))
+  await pi.start()
+  const login = { url: 'mqtt://broker', site: 'house', connect: broker.connect }
+  const lists = { values: ['*'], calls: ['lamp.set'], homeAssistant: true, ...options }
+  const bridge = () => simulation.runUntil(bridgeMqtt(pi, { ...login, ...lists }))
+  const run = (ms = 2_000) => simulation.run(ms)
+  /** The components of each discovery message since the last call. */
+  const take = () => {
+    const texts = broker.texts(CONFIG)
+    broker.log.length = 0
+    return texts.map((text) => Object.values(JSON.parse(text).components))
+  }
+  return { simulation, broker, pi, lamp, warnings, login, bridge, run, take, first: await bridge() }
+}
+
+t.test('the topics in a discovery message switch a lamp and show its state', async (t) => {
+  const { simulation, broker, lamp, run, warnings } = await startHouse(t)
+  serve(lamp, defineService('lamp'), { set: (isOn) => lamp.set('on', isOn) })
+  lamp.set('on', false)
+  lamp.set('homeassistant/on', { platform: 'switch', call: 'lamp.set' })
+  await lamp.start()
+  await run()
+  t.equal(broker.texts('homeassistant/#').length, 1)
+  const { availability, components } = JSON.parse(broker.retained()[CONFIG])
+  const [entity] = Object.values(components)
+  const statuses = () => availability.map(({ topic }) => broker.retained()[topic])
+  t.same(statuses(), ['online', 'online'])
+  broker.publish(entity.command_topic, entity.payload_on, { retain: true })
+  await run()
+  t.equal(broker.retained()[entity.state_topic], entity.state_off, 'a retained command is dropped')
+  broker.publish(entity.command_topic, entity.payload_on)
+  await run()
+  t.equal(broker.retained()[entity.state_topic], entity.state_on)
+  simulation.crash(lamp)
+  await run(10_000)
+  t.same(statuses(), ['online', 'offline'])
+  await run(30_000)
+  t.equal(broker.texts('homeassistant/#').length, 1, 'the device stays as it is')
+  t.same(warnings, [])
+})
+
+t.test('without the option, Home Assistant gets nothing', async (t) => {
+  const { broker, lamp, run } = await startHouse(t, { homeAssistant: false })
+  lamp.set('watts', 1)
+  await lamp.start()
+  await run()
+  t.same(broker.texts('homeassistant/#'), [])
+})
+
+t.test('a bridge repeats itself when Home Assistant starts', async (t) => {
+  const { broker, lamp, run, take, warnings } = await startHouse(t)
+  lamp.set('watts', 1)
+  lamp.set('homeassistant/watts', { unit: 'W' })
+  await lamp.start()
+  await run()
+  const before = take()
+  t.match(warnings, [/homeassistant\/watts of lamp is ignored: a sensor has no field unit, only/])
+  broker.publish('homeassistant/status', 'offline')
+  await run()
+  t.same(take(), [])
+  broker.publish('homeassistant/status', 'online', { retain: true })
+  await run()
+  t.same(take(), before)
+  broker.stop({ keepsRetained: false })
+  broker.start()
+  await run()
+  t.same(take(), before, 'also for a broker that has lost everything')
+})
+
+t.test('a later bridge removes what went while none ran', async (t) => {
+  const { simulation, lamp, run, take, first, bridge } = await startHouse(t)
+  for (const key of ['a', 'b', 'c']) lamp.set(key, 1)
+  await lamp.start()
+  await run()
+  await simulation.runUntil(first.stop())
+  take()
+  lamp.set('b', undefined)
+  lamp.set('homeassistant/c', false)
+  await bridge()
+  await run()
+  const names = () => take().map((components) => components.map(({ name = 'removed' }) => name))
+  t.same(names(), [
+    ['removed', 'a', 'b'],
+    ['a', 'b'],
+  ])
+  await run(GRACE_MS)
+  t.same(names(), [['removed', 'a'], ['a']])
+})
+
+t.test('a slow broker gets each removal', async (t) => {
+  const { broker, lamp, run, take } = await startHouse(t)
+  broker.limits = { receiveMaximum: 1 }
+  broker.cut(broker.clientIds[0])
+  for (const key of ['a', 'b', 'c']) lamp.set(key, 1)
+  await lamp.start()
+  await run()
+  take()
+  broker.freeze()
+  for (const key of ['a', 'b', 'c']) {
+    lamp.set(`homeassistant/${key}`, false)
+    await run(1_000)
+  }
+  broker.thaw()
+  await run()
+  const removals = take()
+    .flat()
+    .filter(({ name }) => name === undefined)
+  t.equal(removals.length, 3)
+})
+
+t.test('a sensor that wakes only for a moment keeps its unit while it sleeps', async (t) => {
+  const { simulation, broker, lamp, run, take } = await startHouse(t)
+  lamp.set('watts', 1, { keepMs: 60_000 })
+  lamp.set('homeassistant/watts', WATTS)
+  const wake = async () => {
+    await lamp.start()
+    await run(200)
+    await simulation.runUntil(lamp.stop())
+    await run()
+  }
+  await wake()
+  t.match(take(), [[WATTS]])
+  broker.cut(broker.clientIds[0])
+  await run()
+  await wake()
+  t.same(take(), [])
+})
+
+t.test('a forgotten node has no device until it comes back', async (t) => {
+  const { simulation, broker, pi, lamp, login, run } = await startHouse(t)
+  lamp.set('watts', 1)
+  await lamp.start()
+  await run()
+  await simulation.runUntil(lamp.stop())
+  await run(100)
+  await simulation.runUntil(forgetMqttNode(pi, 'lamp', login))
+  broker.publish('homeassistant/status', 'online')
+  await run()
+  t.same(broker.retained('homeassistant/#'), {})
+  await lamp.start()
+  await run()
+  t.same(Object.keys(broker.retained('homeassistant/#')), [CONFIG])
+})

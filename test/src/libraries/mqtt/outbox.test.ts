@@ -1,0 +1,51 @@
+import t from 'tap'
+import { Outbox } from '../../../../src/libraries/mqtt/outbox.ts'
+
+function createOutbox() {
+  const [sent, deferred] = [[], []]
+  const client = {
+    publish: (_, payload) => sent.push(`client ${payload.length}`),
+    stream: { writableLength: 0, write: (bytes) => sent.push(bytes.toString('hex')) },
+  }
+  const outbox = new Outbox(
+    client,
+    {},
+    { out: { passed: 0 } },
+    { defer: (act) => deferred.push(act) },
+  )
+  const publish = (length) => outbox.publish('a/b', { payload: new Uint8Array(length).fill(0x78) })
+  const endTurn = () => {
+    for (const act of deferred.splice(0)) act()
+  }
+  return { outbox, sent, publish, endTurn }
+}
+
+t.test(
+  'small shouts of a turn are one write, and keep their order among other messages',
+  async (t) => {
+    const { outbox, sent, publish, endTurn } = createOutbox()
+    for (const length of [1, 0, 122, 5_000, 1]) publish(length)
+    outbox.retain('state', [{ payload: new Uint8Array(2) }])
+    publish(2)
+    endTurn()
+    t.same(sent, [
+      'client 1',
+      `30060003612f62003080010003612f6200${'78'.repeat(122)}`,
+      'client 5000',
+      '30070003612f620078',
+      'client 2',
+      '30080003612f62007878',
+    ])
+  },
+)
+
+t.test('a full batch is written at once, and none after the end', async (t) => {
+  const { outbox, sent, publish, endTurn } = createOutbox()
+  for (let count = 0; count < 18; count++) publish(4_000)
+  outbox.close()
+  endTurn()
+  t.same(
+    sent.slice(1).map((hex) => hex.length / 2),
+    [16 * 4_009],
+  )
+})
