@@ -1,6 +1,6 @@
-/** Files that format version 1 of Lyre wrote are read whole. The database is in log-database.test.ts. */
+/** Files that format version 1 of Lyre wrote are read whole. ../fixtures/samples/README.md lists the other samples. */
 
-import { cpSync } from 'node:fs'
+import { cpSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
@@ -9,7 +9,7 @@ import { History } from '../../cli/verbs/chat/history.ts'
 import { recall } from '../../cli/verbs/log/history.ts'
 import { orderOfFile } from '../../cli/verbs/sim/settings.ts'
 import { type Captured, readCapture } from '../../cli/verbs/trace/capture.ts'
-import type { LogLine } from '../../src/index.ts'
+import { type LogLine, NetworkKey } from '../../src/index.ts'
 import { State } from '../../src/node/state.ts'
 import { systemStorage } from '../../src/system/disk.ts'
 import { run } from '../support/command.ts'
@@ -74,6 +74,12 @@ t.test('a state folder is read', async (t) => {
   t.equal(incarnation, 1)
   t.same(remembered?.map(({ name }) => name).sort(), ['ben', 'eye', 'tracer'])
   t.same(problems, [])
+})
+
+t.test('a key file is read with its former key', async (t) => {
+  const text = readFileSync(join(SAMPLES, 'key'), 'utf8')
+  const sectionsOf = (file: string) => file.slice(file.indexOf('metadata'))
+  t.equal(sectionsOf(NetworkKey.parse(text).format()), sectionsOf(text))
 })
 
 t.test('the history of a chat is read', async (t) => {

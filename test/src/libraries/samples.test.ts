@@ -1,0 +1,42 @@
+/** The libraries go on with whole folders that a release has written. */
+
+import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import t from 'tap'
+import { Simulation } from '../../../sim/index.ts'
+import { offers, publish } from '../../../src/libraries/files/index.ts'
+import { Farm } from './feeds/farm.ts'
+
+/** Copies a folder of samples to a simulated disk. */
+function copy(sample, disk, to) {
+  const folder = fileURLToPath(new URL(`../../fixtures/samples/${sample}`, import.meta.url))
+  for (const name of readdirSync(folder, { recursive: true })) {
+    const path = join(folder, name)
+    if (statSync(path).isDirectory()) continue
+    disk.writeFile(`${to}/${name.replaceAll('\\', '/')}`, readFileSync(path))
+  }
+}
+
+t.test('the writer of a feed keeps its receipts, and the reader its position', async (t) => {
+  const farm = new Farm()
+  for (const name of ['bed', 'logger']) copy(`feeds/${name}`, farm.disk(name), '/state')
+  const bed = await farm.open('bed')
+  await t.resolves(farm.until(bed.feed.delivered('dab11af3cd0c6c64-1')))
+  const logger = await farm.reader('logger')
+  await logger.has(1)
+  t.same([logger.values, bed.warnings, logger.warnings], [['unread'], [], []])
+})
+
+t.test('a later version replaces a fetched file without overwrite', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  const [ada, bob] = [simulation.createLyre({ name: 'ada' }), simulation.createLyre()]
+  copy('fetched', simulation.disk(bob), '/in')
+  await simulation.run(60_000)
+  simulation.disk(ada).writeFile('/app/main', 'two')
+  await Promise.all([ada.start(), bob.start()])
+  await simulation.runUntil(publish(ada, 'G', ['/app']))
+  const offer = await simulation.runUntil(new Promise((found) => offers(bob, 'G', found)))
+  await simulation.runUntil(offer.fetch({ to: '/in' }))
+  t.equal(simulation.disk(bob).readFile('/in/app/main', 'utf8'), 'two')
+})
