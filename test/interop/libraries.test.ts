@@ -1,0 +1,93 @@
+/** The libraries beside those of release 689a6d5, the first one with feeds and leaders, in one process on loopback. */
+
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import t, { type Test } from 'tap'
+import { createLyre, type Lyre } from '../../src/index.ts'
+import { defineService, serve, use } from '../../src/libraries/calls/index.ts'
+import { openFeed } from '../../src/libraries/feeds/index.ts'
+import { type Offer, offers, publish } from '../../src/libraries/files/index.ts'
+import { vote, whileLeader } from '../../src/libraries/leaders/index.ts'
+import { eventually } from '../support/heard.ts'
+import { freePort } from '../support/nodes.ts'
+import { buildRelease } from './release.ts'
+
+const load = createRequire(`${buildRelease(t, '689a6d5')}/`)
+const current = {
+  ...{ createLyre, defineService, serve, use },
+  ...{ offers, publish, openFeed, vote, whileLeader },
+}
+const ENTRIES = ['', 'services/', 'services/files/', 'services/feeds/', 'services/leaders/']
+const former: typeof current = Object.assign(
+  {},
+  ...ENTRIES.map((entry) => load(`./dist/src/${entry}index.js`)),
+)
+const VERSIONS = { former, current }
+type Version = keyof typeof VERSIONS
+
+interface Box {
+  echo(data: unknown): unknown
+}
+
+/** Starts a node of each version, with its functions and a state folder. */
+async function startBoth(t: Test, first: Version, second: Version) {
+  const network = { interface: '127.0.0.1', beaconPort: await freePort(), beaconIntervalMs: 100 }
+  const folder = mkdtempSync(join(tmpdir(), 'lyre-libraries-'))
+  const nodes: Lyre[] = []
+  t.teardown(async () => {
+    await Promise.all(nodes.map((lyre) => lyre.stop()))
+    rmSync(folder, { recursive: true })
+  })
+  const start = async (name: Version) => {
+    const lyre = VERSIONS[name].createLyre({ ...network, name, state: join(folder, name) })
+    nodes.push(lyre)
+    await lyre.start()
+    return { ...VERSIONS[name], lyre }
+  }
+  return { one: await start(first), other: await start(second), folder }
+}
+
+for (const [first, second] of [
+  ['former', 'current'],
+  ['current', 'former'],
+] as const) {
+  t.test(`a ${second} node gets the values and answers of a ${first} one`, async (t) => {
+    const { one, other } = await startBoth(t, first, second)
+    one.lyre.set('door', 'open')
+    await eventually('the value', () => other.lyre.values('door')[0]?.value === 'open')
+    one.serve(one.lyre, one.defineService<Box>('box'), { echo: (data) => data })
+    const box = other.use(other.lyre, other.defineService<Box>('box'), { findMs: 30_000 })
+    const data = [new Date(7), undefined, Uint8Array.of(1)]
+    t.strictSame(await box.echo(data), data)
+  })
+
+  t.test(`a ${second} node fetches the files of a ${first} one`, async (t) => {
+    const { one, other, folder } = await startBoth(t, first, second)
+    writeFileSync(join(folder, 'app'), 'text')
+    const share = await one.publish(one.lyre, 'G', [join(folder, 'app')])
+    const offer = await new Promise<Offer>((found) => other.offers(other.lyre, 'G', found))
+    await offer.fetch({ to: join(folder, 'in') })
+    t.equal(readFileSync(join(folder, 'in/app'), 'utf8'), 'text')
+    await eventually('the publisher knows it', () => share.fleet[0]?.state === 'done')
+  })
+
+  t.test(`a ${second} node reads and confirms the feed of a ${first} one`, async (t) => {
+    const { one, other } = await startBoth(t, first, second)
+    const writer = await one.openFeed(one.lyre, 'farm')
+    const id = await writer.append({ celsius: 21.5 })
+    const reader = await other.openFeed(other.lyre, 'farm')
+    const values: unknown[] = []
+    void reader.read(({ value }) => void values.push(value))
+    await writer.delivered(id, { timeoutMs: 30_000 })
+    t.same(values, [{ celsius: 21.5 }])
+  })
+
+  t.test(`a ${first} node leads with the vote of a ${second} one`, async (t) => {
+    const { one, other } = await startBoth(t, first, second)
+    const options = { voters: [first, second], leaseMs: 1_000 }
+    void other.vote(other.lyre, 'pump', options)
+    t.equal(await one.whileLeader(one.lyre, 'pump', ({ term }) => typeof term, options), 'number')
+  })
+}
