@@ -56,6 +56,7 @@ export {
   type LyreEvent,
   type LyreEvents,
   type OverrunEvent,
+  type StartEvent,
   text,
   type ValueEvent,
   type WarningEvent,

@@ -18,7 +18,8 @@ export interface WarningEvent {
    * service has thrown; it is emitted at most once a minute for each method. `scan-refused`: the node is on a subnet that is too
    * large for the option `scan`. `state-copied`: a peer runs with a copy of the state folder; it is emitted once after each start.
    * `round-failed`: a round of every() has thrown; it is emitted at most once a minute for each loop. `value-unwanted`: values() was
-   * called with a key that the node does not want; it is emitted once.
+   * called with a key that the node does not want; it is emitted once. `option-unknown`: a function has ignored an option that it
+   * does not have; it is emitted once for each mistake.
    *
    * Of `lyre/feeds`: `feed-waiting`: a reader waits for entries that no present node has. `feed-damaged`: entries or a position on
    * this node's disk are damaged. `feed-unwritten`: the disk refuses a copy, a position or a sync. `feed-refused`: a peer sent
@@ -46,6 +47,7 @@ export interface WarningEvent {
     | 'state-copied'
     | 'round-failed'
     | 'value-unwanted'
+    | 'option-unknown'
     | 'feed-waiting'
     | 'feed-damaged'
     | 'feed-unwritten'
@@ -95,6 +97,11 @@ export interface HeardEvent {
   readonly peer: Peer
 }
 
+/** The node has started, and start() is about to resolve. Only handlers get this event: it is no {@link LyreEvent} of events(). */
+export interface StartEvent {
+  readonly type: 'start'
+}
+
 /** Any event in the stream of a node: about a peer, a live value, a warning, or `stop`, after which the node is stopped. */
 export type LyreEvent = PeerEvent | ValueEvent | WarningEvent | { readonly type: 'stop' }
 
@@ -122,11 +129,11 @@ export interface OverrunEvent {
 
 /** The handler of each event, for `lyre.on(type, handler)`. */
 export type LyreEvents = {
-  [Type in (LyreEvent | HeardEvent)['type']]: (event: EventOf<Type>) => void
+  [Type in (LyreEvent | HeardEvent | StartEvent)['type']]: (event: EventOf<Type>) => void
 }
 
 /** The event of one type: `EventOf<'shout'>`. */
-export type EventOf<Type, Event = LyreEvent | HeardEvent> = Event extends {
+export type EventOf<Type, Event = LyreEvent | HeardEvent | StartEvent> = Event extends {
   readonly type: infer Types
 }
   ? Type extends Types

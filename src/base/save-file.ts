@@ -2,9 +2,9 @@
 
 import type { Disk, DiskData } from '../host.ts'
 import { closeAfter, isMissing } from './files.ts'
+import { Turns } from './turns.ts'
 
-/** The last call on each disk. It never rejects. */
-const lastCalls = new WeakMap<Disk, Promise<void>>()
+const turnsOf = new WeakMap<Disk, Turns>()
 
 /**
  * Creates or replaces a file, so that a crash or power cut leaves the old or the new content. It writes `PATH.draft` first. Calls run
@@ -13,12 +13,12 @@ const lastCalls = new WeakMap<Disk, Promise<void>>()
  * @throws the errors of the disk.
  */
 export function saveFile(disk: Disk, path: string, data: DiskData): Promise<void> {
-  const done = Promise.resolve(lastCalls.get(disk)).then(() => save(disk, path, data))
-  lastCalls.set(
-    disk,
-    done.catch(() => undefined),
-  )
-  return done
+  const turns = turnsOf.get(disk) ?? new Turns()
+  turnsOf.set(disk, turns)
+  const saved = turns.take(() => save(disk, path, data))
+  // A full SD card must not end a program that does not await the call.
+  saved.catch(() => undefined)
+  return saved
 }
 
 async function save(disk: Disk, path: string, data: DiskData): Promise<void> {

@@ -4,6 +4,7 @@
 import { TimeoutError, UsageError } from '../errors.ts'
 import type { Clock } from '../host.ts'
 import { type CallSite, captureSite, withSite } from './call-site.ts'
+import { checkSignal } from './checks.ts'
 import { onAbort } from './signals.ts'
 
 interface Waiter {
@@ -11,15 +12,6 @@ interface Waiter {
   readonly attempt: () => boolean
   /** Rejects the promise with an error of Lyre. A text becomes a TimeoutError. */
   readonly fail: (error: string | Error) => void
-}
-
-/** @throws UsageError if it is not an AbortSignal; the signal's reason if it is already aborted. */
-export function checkSignal(signal: AbortSignal | undefined): void {
-  if (signal === undefined) return
-  if (typeof signal?.addEventListener !== 'function') {
-    throw new UsageError('signal has to be an AbortSignal')
-  }
-  signal.throwIfAborted()
 }
 
 /** When to give up. `timeoutMs` may be Infinity. */
@@ -51,7 +43,7 @@ export class Waiters {
     { signal, timeoutMs, site }: WaitLimits,
     { poll, late }: { readonly poll: () => Found | undefined; readonly late: () => string | Error },
   ): Promise<Found> {
-    checkSignal(signal)
+    checkSignal(signal)?.throwIfAborted()
     if (!(timeoutMs >= 0)) {
       throw new UsageError(`timeoutMs has to be a number from 0, not ${String(timeoutMs)}`)
     }

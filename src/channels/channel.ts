@@ -4,6 +4,9 @@ import { EventEmitter } from 'eventemitter3'
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { Content } from '../base/content.ts'
+import { warnOfUnknownOptions } from '../base/unknown-options.ts'
+
+const SEND_OPTIONS = { signal: true }
 
 /** A message in a channel. */
 export interface ChannelMessage {
@@ -58,9 +61,10 @@ export class Channel extends EventEmitter<ChannelEvents> {
   send(
     peer: Uuid | Peer,
     content: Content,
-    { signal }: { readonly signal?: Withdrawal | undefined } = {},
+    options: { readonly signal?: Withdrawal | undefined } = {},
   ): number {
-    return this.#node.send(typeof peer === 'string' ? peer : peer.uuid, content, signal)
+    warnOfUnknownOptions(undefined, 'send()', options, SEND_OPTIONS)
+    return this.#node.send(typeof peer === 'string' ? peer : peer.uuid, content, options.signal)
   }
 
   /** Sends a message to all peers in the channel. @returns for how many it was queued. */

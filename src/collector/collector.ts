@@ -6,7 +6,9 @@ import { EventEmitter } from 'eventemitter3'
 import { parseEndpoint } from '../../protocol/base/endpoints.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import { LOG_HEADER, LOG_LEVELS, type LogLevel } from '../../protocol/logging/log.ts'
-import { checkSignal } from '../base/waiters.ts'
+import { checkInteger, checkSignal } from '../base/checks.ts'
+import { Turns } from '../base/turns.ts'
+import { type OptionNames, refuseUnknownOptions } from '../base/unknown-options.ts'
 import { chooseInterfaces, isOffline, listInterfaces } from '../discovery/interfaces.ts'
 import { UsageError } from '../errors.ts'
 import type { Address, Host, Timer } from '../host.ts'
@@ -14,7 +16,7 @@ import { type LogLine, lineOf } from '../log/lines.ts'
 import { LogReceiver, type LogReceiverDiagnostics } from '../log/receiver.ts'
 import type { Lyre } from '../node/lyre.ts'
 import type { LyreOptions } from '../node/options.ts'
-import { bindOf, integer, resolveOptions } from '../node/settings.ts'
+import { bindOf, resolveOptions } from '../node/settings.ts'
 import { Membership } from '../security/membership.ts'
 
 /** The options of a collector. All have defaults. */
@@ -54,7 +56,13 @@ interface Session {
 
 const LOOPBACK = '127.0.0.1'
 const ANY = '0.0.0.0'
-const KEYS: readonly string[] = ['level', 'listen', 'holdMs', 'connectionsMax', 'node']
+const OPTIONS: OptionNames<CollectorOptions> = {
+  level: true,
+  listen: true,
+  holdMs: true,
+  connectionsMax: true,
+  node: true,
+}
 
 /**
  * Collects the logs of other nodes. Create it with createCollector(). It emits each log record as `record`. `gap` and `restart`
@@ -70,7 +78,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
   #level: LogLevel
   #session: Session | undefined
   /** The last call of start() or stop(). The next one waits for it. */
-  #last: Promise<void> = Promise.resolve()
+  readonly #turns = new Turns()
   /** How many calls of stop() are waiting. */
   #stopCount = 0
 
@@ -81,15 +89,12 @@ export class Collector extends EventEmitter<CollectorEvents> {
   constructor(options: CollectorOptions, host: Host, createLyre: (options: LyreOptions) => Lyre) {
     super()
     const { level = 'info', listen, holdMs = 200, connectionsMax = 1_024, node = {} } = options
-    const unknown = Object.keys(options).find((key) => !KEYS.includes(key))
-    if (unknown !== undefined) {
-      throw new UsageError(`there is no option ${unknown}; the options are ${KEYS.join(', ')}`)
-    }
+    refuseUnknownOptions('a collector', options, OPTIONS)
     this.#host = host
     this.#createLyre = createLyre
     this.#level = checkLevel(level)
-    this.#holdMs = integer('holdMs', holdMs, { min: 0, max: 60_000 })
-    this.#connectionsMax = integer('connectionsMax', connectionsMax, { min: 1, max: 65_535 })
+    this.#holdMs = checkInteger('holdMs', holdMs, { min: 0, max: 60_000 })
+    this.#connectionsMax = checkInteger('connectionsMax', connectionsMax, { min: 1, max: 65_535 })
     this.#listen = listen
     if (listen !== undefined) addressOf(listen)
     const own = Object.keys(node.headers ?? {}).find((key) => key.toUpperCase() === LOG_HEADER)
@@ -119,8 +124,8 @@ export class Collector extends EventEmitter<CollectorEvents> {
    * @throws UsageError if no interface fits the option `interface`, NetworkError if a port is in use.
    */
   async start({ signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
-    checkSignal(signal)
-    await this.#inTurn(() => this.#open(signal))
+    checkSignal(signal)?.throwIfAborted()
+    await this.#turns.take(() => this.#open(signal))
     if (!signal?.aborted) return
     await this.stop()
     signal.throwIfAborted()
@@ -130,7 +135,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
   async stop(): Promise<void> {
     this.#stopCount++
     this.#hurry()
-    await this.#inTurn(async () => {
+    await this.#turns.take(async () => {
       this.#stopCount--
       const session = this.#session
       if (session === undefined) return
@@ -153,12 +158,6 @@ export class Collector extends EventEmitter<CollectorEvents> {
   /** Stops a node that still waits for its interface, because stop() would otherwise wait for it too. */
   #hurry(): void {
     this.#session?.lyre.stop().catch(() => {})
-  }
-
-  #inTurn(act: () => Promise<void>): Promise<void> {
-    const turn = this.#last.then(act)
-    this.#last = turn.catch(() => {})
-    return turn
   }
 
   async #open(signal: AbortSignal | undefined): Promise<void> {

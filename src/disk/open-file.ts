@@ -1,6 +1,7 @@
 // An open file of a disk.
 
 import { codeOf } from '../base/files.ts'
+import { Turns } from '../base/turns.ts'
 import { UsageError } from '../errors.ts'
 import type { DiskData, DiskEncoding, DiskFile, DiskStats, DiskWriteOptions } from '../host.ts'
 import { bytesOf, checkCount, checkMode, isText } from './arguments.ts'
@@ -15,7 +16,7 @@ export class OpenFile implements DiskFile {
   readonly #fs: FileSystem
   readonly #path: string
   #descriptor: number | undefined
-  #last: Promise<unknown> = Promise.resolve()
+  readonly #turns = new Turns()
 
   constructor(fs: FileSystem, path: string, descriptor: number) {
     this.#fs = fs
@@ -102,7 +103,7 @@ export class OpenFile implements DiskFile {
   }
 
   async close(): Promise<void> {
-    if (this.#descriptor === undefined) return void (await this.#last)
+    if (this.#descriptor === undefined) return await this.#turns.idle()
     const closed = this.#inTurn((file) => this.#fs.request('close', file))
     this.#descriptor = undefined
     await closed
@@ -160,17 +161,7 @@ export class OpenFile implements DiskFile {
     if (file === undefined) {
       throw Object.assign(new Error(`EBADF: ${this.#path} is closed`), { code: 'EBADF' })
     }
-    const before = this.#last
-    let end = () => {}
-    this.#last = new Promise<void>((resolve) => {
-      end = resolve
-    })
-    try {
-      await before
-      return await act(file)
-    } finally {
-      end()
-    }
+    return await this.#turns.take(() => act(file))
   }
 }
 

@@ -20,6 +20,7 @@ import {
   TEXT_BYTES_MAX,
 } from '../../protocol/zre/zre.ts'
 import { captureSite } from '../base/call-site.ts'
+import { checkSignal } from '../base/checks.ts'
 import { type Content, type ContentLimits, framesOf } from '../base/content.ts'
 import type { LyreEvents } from '../base/events.ts'
 import {
@@ -27,11 +28,13 @@ import {
   type HeardEvent,
   type LyreEvent,
   type OverrunEvent,
+  type StartEvent,
   type WarningEvent,
 } from '../base/events.ts'
 import { codeOf } from '../base/files.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
-import { checkSignal, Waiters, type WaitLimits } from '../base/waiters.ts'
+import { warnOfUnknownOptions } from '../base/unknown-options.ts'
+import { Waiters, type WaitLimits } from '../base/waiters.ts'
 import type { Channel, Withdrawal } from '../channels/channel.ts'
 import { Channels } from '../channels/channels.ts'
 import { UsageError } from '../errors.ts'
@@ -131,12 +134,13 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#membership = membership
     this.#quietPeers = new QuietPeers(
       (uuid) => harmony.peer(uuid),
-      (event) => this.#tellHeard(event),
+      (event) => this.#tellHandlers(event),
     )
     this.#pump = new Pump(node, {
       hooks,
       waiters,
       emit: (event) => this.#emit(event),
+      started: () => this.#tellHandlers({ type: 'start' }),
       checked: () => this.#quietPeers.look(),
     })
   }
@@ -236,6 +240,16 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return this.#host
   }
 
+  /** Whether the node runs. It is still `started` during the hooks of beforeStop(), and `stopping` from its goodbye on. */
+  get state(): 'stopped' | 'starting' | 'started' | 'stopping' {
+    return this.#pump.state
+  }
+
+  /** Whether the node has a network key, and so encrypts all its connections. */
+  get isSealed(): boolean {
+    return this.#membership.isSealed
+  }
+
   /** The endpoint that peers connect to, `tcp://HOST:PORT`. Undefined unless started, and `tcp://0.0.0.0:0` until the machine has an interface. */
   get endpoint(): string | undefined {
     return this.#pump.endpoint
@@ -248,8 +262,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if no interface fits the option `interface` or `scan`, or if this is a sibling whose parent does not run;
    * NetworkError if a port is in use.
    */
-  async start({ signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
-    checkSignal(signal)
+  async start(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+    warnOfUnknownOptions(this, 'start()', options, { signal: true })
+    const { signal } = options
+    checkSignal(signal)?.throwIfAborted()
     if (this.#settings.want?.length) this.#openValues()
     const family = this.#family
     family?.siblings.add(family.node)
@@ -274,13 +290,14 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @param options `lingerMs`: how long to wait for peers that read slowly and for the hooks of beforeStop(), in milliseconds.
    * Default: 1,000. An aborted `signal` ends this wait at once.
    */
-  async stop({
-    lingerMs = 1_000,
-    signal,
-  }: {
-    readonly lingerMs?: number | undefined
-    readonly signal?: AbortSignal | undefined
-  } = {}): Promise<void> {
+  async stop(
+    options: {
+      readonly lingerMs?: number | undefined
+      readonly signal?: AbortSignal | undefined
+    } = {},
+  ): Promise<void> {
+    warnOfUnknownOptions(this, 'stop()', options, { lingerMs: true, signal: true })
+    const { lingerMs = 1_000, signal } = options
     if (!(lingerMs >= 0))
       throw new UsageError(`lingerMs has to be a number from 0, not ${lingerMs}`)
     const startCount = this.#startCount
@@ -346,9 +363,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
   every(
     ms: number,
     round: Round,
-    { signal }: { readonly signal?: AbortSignal | undefined } = {},
+    options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<void> {
-    return repeat(this, this.#pump.stopHooks, ms, round, signal)
+    warnOfUnknownOptions(this, 'every()', options, { signal: true })
+    return repeat(this, this.#pump.stopHooks, ms, round, options.signal)
   }
 
   /** Calls stop() at the end of the block: `await using lyre = createLyre()`. */
@@ -479,6 +497,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if an argument is wrong, or above 256 values or 64 KiB for all of them with their keys.
    */
   set(key: string, value: unknown, options: ValueOptions = {}): void {
+    warnOfUnknownOptions(this, 'set()', options, { group: true, keepMs: true, ageMs: true })
     this.#openValues().set(key, value, options)
     this.#hooks?.handleAction({ type: 'value', key, value })
   }
@@ -667,6 +686,11 @@ export class Lyre extends EventEmitter<LyreEvents> {
       readonly timeoutMs?: number | undefined
     } = {},
   ): Promise<Peer[]> {
+    warnOfUnknownOptions(this, 'waitForPeers()', options, {
+      group: true,
+      signal: true,
+      timeoutMs: true,
+    })
     const { group, signal, timeoutMs = Number.POSITIVE_INFINITY } = options
     if (!Number.isInteger(count) || count < 0) {
       throw new UsageError(`count has to be an integer from 0, not ${String(count)}`)
@@ -699,7 +723,11 @@ export class Lyre extends EventEmitter<LyreEvents> {
   congested(
     options: { readonly peer?: Uuid | Peer | undefined; readonly group?: string | undefined } = {},
   ): boolean {
-    const { peer, group } = options
+    warnOfUnknownOptions(this, 'congested()', options, QUEUE_OPTIONS)
+    return this.#isCongested(options.peer, options.group)
+  }
+
+  #isCongested(peer: Uuid | Peer | undefined, group: string | undefined): boolean {
     const uuid = typeof peer === 'object' ? peer.uuid : peer
     const isLong = this.#harmony.congested(uuid, group)
     // Loops call this for each message, so they do not check each digit.
@@ -721,11 +749,12 @@ export class Lyre extends EventEmitter<LyreEvents> {
       readonly timeoutMs?: number | undefined
     } = {},
   ): Promise<void> {
-    const { signal, timeoutMs = Number.POSITIVE_INFINITY } = options
+    warnOfUnknownOptions(this, 'drained()', options, QUEUE_OPTIONS)
+    const { peer, group, signal, timeoutMs = Number.POSITIVE_INFINITY } = options
     await this.#waiters.wait(
       { signal, timeoutMs },
       {
-        poll: () => (this.congested(options) ? undefined : true),
+        poll: () => (this.#isCongested(peer, group) ? undefined : true),
         late: () => `messages still wait to be sent after ${timeoutMs} ms`,
       },
     )
@@ -736,12 +765,11 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * signal is aborted. If the loop reads too slowly, it misses events and gets an `overrun` with their number. Live values are among
    * the events once the node takes part: call values() before.
    */
-  events({
-    signal,
-  }: {
-    readonly signal?: AbortSignal | undefined
-  } = {}): AsyncIterableIterator<LyreEvent | OverrunEvent> {
-    if (!signal?.aborted) checkSignal(signal)
+  events(
+    options: { readonly signal?: AbortSignal | undefined } = {},
+  ): AsyncIterableIterator<LyreEvent | OverrunEvent> {
+    warnOfUnknownOptions(this, 'events()', options, { signal: true })
+    const signal = checkSignal(options.signal)
     const end = () => stream.end()
     const stream = new EventStream(this.#settings.limits, () => {
       this.#streams.delete(stream)
@@ -836,9 +864,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#tell(event)
   }
 
-  #tellHeard(event: HeardEvent): void {
+  /** For the events that stay out of events(). */
+  #tellHandlers(event: HeardEvent | StartEvent): void {
     try {
-      if (this.emit('heard', event)) this.#hooks?.handleWake()
+      if (this.emit(event.type, event as never)) this.#hooks?.handleWake()
     } catch (error) {
       this.#host.surface(error)
     }
@@ -863,6 +892,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
     if (ending !== undefined) for (const stream of ending) stream.end()
   }
 }
+
+/** Loops pass one object to both congested() and drained(). */
+const QUEUE_OPTIONS = { peer: true, group: true, signal: true, timeoutMs: true }
 
 /** How long waitForPeers() waits for start(). */
 const START_WAIT_MS = 10_000

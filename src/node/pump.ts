@@ -9,6 +9,7 @@ import { ZMTP_LIMITS } from '../../protocol/zmtp/zmtp.ts'
 import type { Headers } from '../../protocol/zre/zre.ts'
 import type { LyreEvent, WarningEvent } from '../base/events.ts'
 import type { ConnectionChange, PeerChange } from '../base/part.ts'
+import { Turns } from '../base/turns.ts'
 import type { Waiters, WaitLimits } from '../base/waiters.ts'
 import { UsageError } from '../errors.ts'
 import type { Observer } from '../log/observer.ts'
@@ -42,6 +43,7 @@ export interface PumpHandlers {
   readonly waiters: Waiters
   /** Gives an event to the application, which may call the node. */
   readonly emit: (event: LyreEvent) => void
+  readonly started: () => void
   /** The node has checked its timeouts. It does so at least once a second while it has peers. */
   readonly checked: () => void
 }
@@ -56,12 +58,13 @@ export class Pump {
   readonly #hooks: SimulationHooks | undefined
   readonly #waiters: Waiters
   readonly #emit: (event: LyreEvent) => void
+  readonly #started: () => void
   readonly #checked: () => void
   readonly #parts: NodeParts
   #session: Session | undefined
   #state: Diagnostics['state'] = 'stopped'
-  /** The last call of start() or stop(). The next one waits for it. */
-  #last: Promise<void> = Promise.resolve()
+  /** Calls of start() and stop(), and moves to other addresses. */
+  readonly #turns = new Turns()
   /** How many calls of stop() wait for their turn. */
   #stopCount = 0
   /** Set while the node looks for its first interface. */
@@ -73,11 +76,12 @@ export class Pump {
   #toldAt = Number.NEGATIVE_INFINITY
   #commandCount = 0
 
-  constructor(node: NodeContext, { hooks, waiters, emit, checked }: PumpHandlers) {
+  constructor(node: NodeContext, { hooks, waiters, emit, started, checked }: PumpHandlers) {
     this.#node = node
     this.#hooks = hooks
     this.#waiters = waiters
     this.#emit = emit
+    this.#started = started
     this.#checked = checked
     this.stopHooks = new StopHooks(
       waiters,
@@ -169,23 +173,17 @@ export class Pump {
 
   /** Joins the network, after earlier calls are done. @throws UsageError or NetworkError if an address or port is unavailable. */
   start(signal?: AbortSignal): Promise<void> {
-    return this.#inTurn(() => this.#open(signal))
+    return this.#turns.take(() => this.#open(signal))
   }
 
   /** Says goodbye and closes everything, after earlier calls are done. An aborted `signal` ends `lingerMs` at once. */
   stop(linger: Linger): Promise<void> {
     this.#stopCount++
     this.#opening?.abandon(stopped())
-    return this.#inTurn(async () => {
+    return this.#turns.take(async () => {
       this.#stopCount--
       if (this.#session !== undefined) await this.#close(this.#session, linger)
     })
-  }
-
-  #inTurn(act: () => Promise<void>): Promise<void> {
-    const done = this.#last.then(act)
-    this.#last = done.catch(() => {})
-    return done
   }
 
   async #open(signal: AbortSignal | undefined): Promise<void> {
@@ -222,6 +220,7 @@ export class Pump {
       for (const part of list) part.handleFailure?.(error)
       throw error
     }
+    this.#started()
   }
 
   /** Harmony meets nobody until the node has an address that it can tell. */
@@ -471,9 +470,11 @@ export class Pump {
     const { sleptMs, isNews } = news
     if (sleptMs > 0) this.#trace({ type: 'woke', reason: `slept ${Math.round(sleptMs)} ms` })
     if (sleptMs === 0 && !isNews && !list.some((part) => part.isPartial)) return 0
-    this.#inTurn(() => this.#follow(session, sleptMs)).catch((error: unknown) => {
-      this.#node.host.surface(error)
-    })
+    this.#turns
+      .take(() => this.#follow(session, sleptMs))
+      .catch((error: unknown) => {
+        this.#node.host.surface(error)
+      })
     this.#hooks?.handleWake()
     return sleptMs
   }

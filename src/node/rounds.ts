@@ -1,10 +1,10 @@
 // The loop of every(): periodic work of a program, which outlives its errors and ends with the node.
 
-import type { WarningEvent } from '../base/events.ts'
+import { checkSignal } from '../base/checks.ts'
 import type { NodeClock } from '../base/node-clock.ts'
 import { hideSecrets } from '../base/secrets.ts'
 import { onAbort, pause } from '../base/signals.ts'
-import { checkSignal } from '../base/waiters.ts'
+import { type WarningNode, Warnings } from '../base/warnings.ts'
 import { UsageError } from '../errors.ts'
 import type { StopHooks } from './stop-hooks.ts'
 
@@ -12,15 +12,11 @@ import type { StopHooks } from './stop-hooks.ts'
 export type Round = (context: { readonly signal: AbortSignal }) => unknown
 
 /** What the loop needs of its node. */
-interface LoopNode {
+interface LoopNode extends WarningNode {
   readonly clock: NodeClock
   on(type: 'stop', handler: () => void): unknown
   off(type: 'stop', handler: () => void): unknown
-  emit(type: 'warning', warning: WarningEvent): unknown
 }
-
-/** A sensor that stays broken must not fill a log. */
-const QUIET_MS = 60_000
 
 /** See `Lyre.every()`. */
 export function repeat(
@@ -64,24 +60,20 @@ export function repeat(
 
 async function run(node: LoopNode, ms: number, round: Round, signal: AbortSignal): Promise<void> {
   const { clock } = node
-  let warnedAt = Number.NEGATIVE_INFINITY
+  const warnings = new Warnings(node)
   while (!signal.aborted) {
     const beganAt = clock.now()
     try {
       await round({ signal })
     } catch (error) {
-      if (!signal.aborted && clock.now() - warnedAt >= QUIET_MS) {
-        warnedAt = clock.now()
-        clock.defer(() => node.emit('warning', warningOf(error, ms)))
-      }
+      if (!signal.aborted) warnings.warn('round-failed', textOf(error, ms), { topic: '', error })
     }
     if (!signal.aborted) await pause(clock, Math.max(0, beganAt + ms - clock.now()), signal)
   }
 }
 
-function warningOf(error: unknown, ms: number): WarningEvent {
+function textOf(error: unknown, ms: number): string {
   const { message } = Object(error) as { readonly message?: unknown }
   const reason = hideSecrets(String(message ?? error))
-  const text = `a round of every(${ms}) failed, and the loop goes on: ${reason}`
-  return { type: 'warning', code: 'round-failed', text, causes: [], error }
+  return `a round of every(${ms}) failed, and the loop goes on: ${reason}`
 }

@@ -17,6 +17,8 @@ import {
   INCARNATION_HEADER,
   TEXT_BYTES_MAX,
 } from '../../protocol/zre/zre.ts'
+import { checkInteger, checkObject, checkText, checkType, shown } from '../base/checks.ts'
+import { type OptionNames, refuseUnknownOptions } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
 import type { Address } from '../host.ts'
 import type { WireEvent } from '../observation/wire.ts'
@@ -91,12 +93,7 @@ export interface Settings {
 
 /** @param stableId of a sibling, which has no state folder. @throws UsageError if an option is wrong. */
 export function resolveOptions(options: LyreOptions, stableId?: string): Settings {
-  plain('the options of a node', options)
-  for (const key of Object.keys(options)) {
-    if (!KEYS.has(key)) {
-      throw new UsageError(`there is no option ${key}; the options are ${[...KEYS].join(', ')}`)
-    }
-  }
+  refuseUnknownOptions('a node', options, OPTIONS)
   const { mailboxPort = 0 } = options
   if (typeof mailboxPort === 'string') {
     throw new UsageError(
@@ -106,78 +103,81 @@ export function resolveOptions(options: LyreOptions, stableId?: string): Setting
   const ports =
     typeof mailboxPort === 'object' ? mailboxPort : { from: mailboxPort, to: mailboxPort }
   const portMin = options.mailboxPort === undefined ? 0 : 1
-  const from = integer('mailboxPort', ports.from, { min: portMin, max: 65_535 })
+  const from = checkInteger('mailboxPort', ports.from, { min: portMin, max: 65_535 })
   const timeouts = resolveTimeouts(options)
   return {
-    name: options.name === undefined ? undefined : textOption('name', options.name),
+    name: options.name === undefined ? undefined : checkText('name', options.name),
     headers: resolveHeaders(options, stableId),
     want: options.want === undefined ? undefined : checkWishes(options.want),
     seeds: resolveSeeds(options.seeds),
     ...resolveState(options),
     networkKey: resolveNetworkKey(options.networkKey),
-    beacon: typed('beacon', options.beacon, 'boolean') ?? true,
-    beaconPort: integer('beaconPort', options.beaconPort ?? BEACON_PORT, { min: 1, max: 65_535 }),
-    beaconIntervalMs: integer('beaconIntervalMs', options.beaconIntervalMs ?? 1_000, {
+    beacon: checkType('beacon', options.beacon, 'boolean') ?? true,
+    beaconPort: checkInteger('beaconPort', options.beaconPort ?? BEACON_PORT, {
+      min: 1,
+      max: 65_535,
+    }),
+    beaconIntervalMs: checkInteger('beaconIntervalMs', options.beaconIntervalMs ?? 1_000, {
       min: 10,
       max: 60_000,
     }),
-    mdns: typed('mdns', options.mdns, 'boolean') ?? false,
+    mdns: checkType('mdns', options.mdns, 'boolean') ?? false,
     scan: resolveScan(options),
-    ipv6: typed('ipv6', options.ipv6, 'boolean'),
-    awaitInterface: typed('awaitInterface', options.awaitInterface, 'boolean') ?? false,
+    ipv6: checkType('ipv6', options.ipv6, 'boolean'),
+    awaitInterface: checkType('awaitInterface', options.awaitInterface, 'boolean') ?? false,
     interfaces: resolveInterfaces(options.interface ?? []),
-    mailboxPorts: { from, to: integer('mailboxPort', ports.to, { min: from, max: 65_535 }) },
+    mailboxPorts: { from, to: checkInteger('mailboxPort', ports.to, { min: from, max: 65_535 }) },
     advertise: resolveAdvertise(options.advertise),
     gossipBind: resolveGossipBind(options.gossipBind),
     gossipConnect: resolveGossipConnect(options.gossipConnect),
-    gossipTtlMs: integer('gossipTtlMs', options.gossipTtlMs ?? 30_000, {
+    gossipTtlMs: checkInteger('gossipTtlMs', options.gossipTtlMs ?? 30_000, {
       min: 1_000,
       max: LEASE_MAX_MS,
     }),
     ...timeouts,
     lonelyAfterMs: resolveLonely(options.lonelyAfterMs ?? 10_000),
-    copy: typed('copy', options.copy, 'boolean') ?? false,
-    trace: typed('trace', options.trace, 'function'),
-    log: resolveLog(plain('log', options.log ?? {})),
-    wire: typed('wire', options.wire, 'function'),
-    overflow: resolveOverflow(plain('overflow', options.overflow ?? {})),
-    limits: resolveLimits(plain('limits', options.limits ?? {})),
+    copy: checkType('copy', options.copy, 'boolean') ?? false,
+    trace: checkType('trace', options.trace, 'function'),
+    log: resolveLog(checkObject('log', options.log ?? {})),
+    wire: checkType('wire', options.wire, 'function'),
+    overflow: resolveOverflow(checkObject('overflow', options.overflow ?? {})),
+    limits: resolveLimits(checkObject('limits', options.limits ?? {})),
   }
 }
 
-const KEYS = new Set([
-  'name',
-  'headers',
-  'want',
-  'seeds',
-  'state',
-  'keepUuid',
-  'remember',
-  'networkKey',
-  'beacon',
-  'beaconPort',
-  'beaconIntervalMs',
-  'mdns',
-  'scan',
-  'ipv6',
-  'interface',
-  'awaitInterface',
-  'mailboxPort',
-  'advertise',
-  'gossipBind',
-  'gossipConnect',
-  'gossipTtlMs',
-  'evasiveTimeoutMs',
-  'silentTimeoutMs',
-  'expiredTimeoutMs',
-  'lonelyAfterMs',
-  'copy',
-  'trace',
-  'log',
-  'wire',
-  'overflow',
-  'limits',
-])
+const OPTIONS: OptionNames<LyreOptions> = {
+  name: true,
+  headers: true,
+  want: true,
+  seeds: true,
+  state: true,
+  keepUuid: true,
+  remember: true,
+  networkKey: true,
+  beacon: true,
+  beaconPort: true,
+  beaconIntervalMs: true,
+  mdns: true,
+  scan: true,
+  ipv6: true,
+  interface: true,
+  awaitInterface: true,
+  mailboxPort: true,
+  advertise: true,
+  gossipBind: true,
+  gossipConnect: true,
+  gossipTtlMs: true,
+  evasiveTimeoutMs: true,
+  silentTimeoutMs: true,
+  expiredTimeoutMs: true,
+  lonelyAfterMs: true,
+  copy: true,
+  trace: true,
+  log: true,
+  wire: true,
+  overflow: true,
+  limits: true,
+}
 
 /** The longest a timeout can be: a day. */
 const TIMEOUT_MAX_MS = 86_400_000
@@ -187,9 +187,9 @@ function resolveTimeouts(
 ): Pick<Settings, 'evasiveTimeoutMs' | 'silentTimeoutMs' | 'expiredTimeoutMs'> {
   const { evasiveTimeoutMs = 5_000, silentTimeoutMs = 6_000, expiredTimeoutMs = 30_000 } = options
   const range = { min: 10, max: TIMEOUT_MAX_MS }
-  integer('evasiveTimeoutMs', evasiveTimeoutMs, range)
-  integer('silentTimeoutMs', silentTimeoutMs, range)
-  integer('expiredTimeoutMs', expiredTimeoutMs, range)
+  checkInteger('evasiveTimeoutMs', evasiveTimeoutMs, range)
+  checkInteger('silentTimeoutMs', silentTimeoutMs, range)
+  checkInteger('expiredTimeoutMs', expiredTimeoutMs, range)
   if (evasiveTimeoutMs >= silentTimeoutMs || silentTimeoutMs >= expiredTimeoutMs) {
     throw new UsageError(
       `silentTimeoutMs (${silentTimeoutMs}) has to be above evasiveTimeoutMs (${evasiveTimeoutMs}), ` +
@@ -200,7 +200,7 @@ function resolveTimeouts(
 }
 
 function resolveScan({ scan = false, beacon }: LyreOptions): boolean {
-  if (typed('scan', scan, 'boolean') && beacon === false) {
+  if (checkType('scan', scan, 'boolean') && beacon === false) {
     throw new UsageError('scan sends beacons: leave out beacon: false')
   }
   return scan
@@ -210,7 +210,7 @@ function resolveLonely(lonelyAfterMs: number): number {
   if (lonelyAfterMs === 0 || lonelyAfterMs === Number.POSITIVE_INFINITY) {
     return Number.POSITIVE_INFINITY
   }
-  return integer('lonelyAfterMs', lonelyAfterMs, { min: 10, max: TIMEOUT_MAX_MS })
+  return checkInteger('lonelyAfterMs', lonelyAfterMs, { min: 10, max: TIMEOUT_MAX_MS })
 }
 
 function resolveHeaders(
@@ -219,7 +219,7 @@ function resolveHeaders(
 ): Headers {
   const headersMax = HELLO_HEADERS_MAX - ((state ?? stableId) === undefined ? 0 : OWN_HEADERS)
   const headers: Record<string, string> = Object.create(null)
-  const entries = Object.entries(plain('headers', given))
+  const entries = Object.entries(checkObject('headers', given))
   if (entries.length > headersMax) {
     throw new UsageError(`headers has ${entries.length} entries, but at most ${headersMax} fit`)
   }
@@ -228,7 +228,7 @@ function resolveHeaders(
     if (/^x-lyre-/i.test(key)) {
       throw new UsageError(`rename header ${key}: keys that begin with X-LYRE- are reserved`)
     }
-    textOption('the key of a header', key)
+    checkText('the key of a header', key)
     if (typeof value !== 'string' || !fits(value, HEADER_VALUE_BYTES_MAX)) {
       const found = typeof value === 'string' ? `one of ${utf8(value).length}` : shown(value)
       throw new UsageError(
@@ -248,8 +248,8 @@ const OWN_HEADERS = 2
 
 function resolveState(options: LyreOptions): Pick<Settings, 'state' | 'keepUuid' | 'remember'> {
   const { state } = options
-  const keepUuid = typed('keepUuid', options.keepUuid, 'boolean') ?? false
-  const remember = typed('remember', options.remember, 'boolean') ?? false
+  const keepUuid = checkType('keepUuid', options.keepUuid, 'boolean') ?? false
+  const remember = checkType('remember', options.remember, 'boolean') ?? false
   if (state !== undefined && (typeof state !== 'string' || state === '' || state.includes('\0'))) {
     throw new UsageError(`state has to be the path of a folder, not ${shown(state)}`)
   }
@@ -315,7 +315,7 @@ function resolveAdvertise(advertise: string | undefined): string | undefined {
   if (typeof advertise !== 'string' || parseEndpoint(advertise) === undefined) {
     throw new UsageError(`advertise has to be tcp://HOST:PORT, not ${shown(advertise)}`)
   }
-  return textOption('advertise', advertise)
+  return checkText('advertise', advertise)
 }
 
 const INPROC = /^inproc:\/\/(\S{1,255})$/
@@ -369,7 +369,7 @@ function resolveOverflow(
     )
   }
   for (const [group, policy] of policies) {
-    textOption('a group of overflow', group)
+    checkText('a group of overflow', group)
     if (!POLICIES.includes(policy)) {
       throw new UsageError(
         `overflow.${group} has to be ${POLICIES.join(' or ')}, not ${shown(policy)}`,
@@ -382,11 +382,8 @@ function resolveOverflow(
 const LEVELS: readonly string[] = ['off', ...Object.keys(LOG_LEVELS)]
 
 function resolveLog(given: LogOptions): LogSettings {
-  for (const key of Object.keys(given)) {
-    if (key === 'level' || key === 'publish') continue
-    throw new UsageError(`there is no option log.${key}; the options are level, publish`)
-  }
-  const publish = typed('log.publish', given.publish, 'boolean') ?? true
+  refuseUnknownOptions('log', given, { level: true, publish: true })
+  const publish = checkType('log.publish', given.publish, 'boolean') ?? true
   return { level: checkLogLevel(given.level ?? 'off'), publish }
 }
 
@@ -403,60 +400,13 @@ const MOST: Readonly<Record<string, number>> = {
 }
 
 function resolveLimits(given: NonNullable<LyreOptions['limits']>): LyreLimits {
+  refuseUnknownOptions('limits', given, LIMITS)
   const limits = { ...LIMITS }
   for (const [key, value] of Object.entries(given)) {
-    if (!Object.hasOwn(LIMITS, key)) {
-      throw new UsageError(
-        `there is no limit ${key}; the limits are ${Object.keys(LIMITS).join(', ')}`,
-      )
-    }
     if (value === undefined) continue
     const min = key === 'messageFramesMax' ? 2 : 1
     const max = MOST[key] ?? Number.MAX_SAFE_INTEGER
-    ;(limits as Record<string, number>)[key] = integer(`limits.${key}`, value, { min, max })
+    ;(limits as Record<string, number>)[key] = checkInteger(`limits.${key}`, value, { min, max })
   }
   return limits
-}
-
-function typed<Value>(
-  option: string,
-  value: Value,
-  type: 'string' | 'boolean' | 'function',
-): Value {
-  if (value === undefined || typeof value === type) return value
-  throw new UsageError(`${option} has to be a ${type}, not ${shown(value, type)}`)
-}
-
-function textOption(option: string, value: string): string {
-  if (typeof value === 'string' && fits(value, TEXT_BYTES_MAX)) return value
-  const found = typeof value === 'string' ? `one of ${utf8(value).length}` : shown(value)
-  throw new UsageError(
-    `${option} has to be a text of at most ${TEXT_BYTES_MAX} bytes of UTF-8, not ${found}`,
-  )
-}
-
-/** An option that is an integer in a range. @throws UsageError */
-export function integer(
-  option: string,
-  value: number,
-  { min, max }: { readonly min: number; readonly max: number },
-): number {
-  if (Number.isInteger(value) && value >= min && value <= max) return value
-  throw new UsageError(
-    `${option} has to be an integer from ${min} to ${max}, not ${shown(value, 'number')}`,
-  )
-}
-
-/** Checks that a value is an object with named properties. The entries of a Map or an array would be ignored. @throws UsageError */
-function plain<Value extends object>(option: string, value: Value): Value {
-  if (typeof value === 'object' && value !== null && !(Symbol.iterator in value)) return value
-  throw new UsageError(`${option} has to be an object, such as { key: value }, not ${shown(value)}`)
-}
-
-/** A wrong value as an error shows it. A text has quotes, because settings from environment variables are texts such as "7". */
-function shown(value: unknown, type = 'string'): string {
-  if (typeof value === 'string') return `${type === 'string' ? '' : 'the text '}"${value}"`
-  if (typeof value !== 'object' || value === null) return String(value)
-  const { name } = value.constructor ?? Object
-  return name === 'Object' ? 'an object' : `${/^[AEIO]/.test(name) ? 'an' : 'a'} ${name}`
 }

@@ -3,6 +3,7 @@
 import { NIL, v5 } from 'uuid'
 import { type Uuid, utf8 } from '../../protocol/base/bytes.ts'
 import { NEVER } from '../../protocol/base/time.ts'
+import { type OptionNames, refuseUnknownOptions } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
 import type { Clock, Host, Timer } from '../host.ts'
 import type { NetworkKey } from '../security/network-key.ts'
@@ -52,7 +53,14 @@ export interface SiblingNode {
 /** How often a sibling looks for peers of its parent that it has lost. */
 const LOOK_INTERVAL_MS = 1_000
 
-const KEYS = ['name', 'headers', 'want', 'identity', 'lightweight', 'host']
+const OPTIONS: OptionNames<SiblingOptions> = {
+  name: true,
+  headers: true,
+  want: true,
+  identity: true,
+  lightweight: true,
+  host: true,
+}
 
 /** The running siblings of one node. */
 export class Siblings {
@@ -122,10 +130,7 @@ export function optionsOfSibling(
   parent: Settings,
   networkKey: NetworkKey | undefined,
 ): LyreOptions {
-  for (const key of Object.keys(options)) {
-    if (KEYS.includes(key)) continue
-    throw new UsageError(`a sibling has no option ${key}; the options are ${KEYS.join(', ')}`)
-  }
+  refuseUnknownOptions('a sibling', options, OPTIONS)
   const { name, headers, want, lightweight = false } = options
   if (typeof lightweight !== 'boolean') {
     throw new UsageError(`lightweight has to be a boolean, not ${String(lightweight)}`)

@@ -9,12 +9,12 @@ import { PairingMember, type PairingMemberEffect } from '../../protocol/security
 import { PairingNewcomer, type PairingOutcome } from '../../protocol/security/pairing-newcomer.ts'
 import { fits, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import { type CallSite, captureSite, withSite } from '../base/call-site.ts'
-import { checkSignal } from '../base/waiters.ts'
+import { checkInteger, checkSignal } from '../base/checks.ts'
+import { type OptionNames, refuseUnknownOptions } from '../base/unknown-options.ts'
 import { PairingError, TimeoutError, UsageError } from '../errors.ts'
 import type { Host } from '../host.ts'
 import type { Lyre } from '../node/lyre.ts'
 import type { LyreOptions } from '../node/options.ts'
-import { integer } from '../node/settings.ts'
 import { asOfNow, findKey } from '../security/key-file.ts'
 import { formatForNewcomer, NetworkKey, parseAsNewcomer } from '../security/network-key.ts'
 import { pairingName } from './pairing-names.ts'
@@ -72,6 +72,13 @@ const JOIN_MS = 30_000
 const SCAN_JOIN_MS = 120_000
 /** Errors name at most this many machines. */
 const NAMES_MAX = 10
+const NETWORK_OPTIONS: OptionNames<Omit<PairingNetwork, 'signal'>> = {
+  interface: true,
+  mailboxPort: true,
+  scan: true,
+  seeds: true,
+  beaconPort: true,
+}
 
 /** The machine that got the key. */
 export interface JoinedMachine {
@@ -180,10 +187,15 @@ export async function openPairingAt(
   place: PairingPlace,
   options: PairingOptions,
 ): Promise<Pairing> {
-  checkKeys(options, ['networkKey', 'forMs'])
+  refuseUnknownOptions('openPairing()', options, {
+    networkKey: true,
+    forMs: true,
+    ...NETWORK_OPTIONS,
+    signal: true,
+  })
   const { networkKey, forMs = 300_000, signal } = options
-  checkSignal(signal)
-  integer('forMs', forMs, DURATION)
+  checkSignal(signal)?.throwIfAborted()
+  checkInteger('forMs', forMs, DURATION)
   const keyText = textOf(networkKey, place.host)
   const node = await createNode(place, options)
   const { ciphers, host, lyre } = node
@@ -200,10 +212,17 @@ export async function pairAt(
   typed: string,
   options: PairWithOptions,
 ): Promise<NetworkKey> {
-  checkKeys(options, ['from', 'name', 'formerKey', 'timeoutMs'])
+  refuseUnknownOptions('pairWith()', options, {
+    from: true,
+    name: true,
+    formerKey: true,
+    timeoutMs: true,
+    ...NETWORK_OPTIONS,
+    signal: true,
+  })
   const { from, name, formerKey, scan, timeoutMs = scan ? SCAN_JOIN_MS : JOIN_MS, signal } = options
-  checkSignal(signal)
-  integer('timeoutMs', timeoutMs, DURATION)
+  checkSignal(signal)?.throwIfAborted()
+  checkInteger('timeoutMs', timeoutMs, DURATION)
   const code = String(typed).replaceAll(/[\s-]/g, '')
   if (!/^\d{6}$/.test(code)) {
     throw new UsageError('a code has six digits, such as 482 913')
@@ -241,14 +260,6 @@ function outcomeOf(
     }
     run.start(signal).then(() => signal?.addEventListener('abort', abort), reject)
   })
-}
-
-/** @throws UsageError if an option does not exist, so that a typing error is found. */
-function checkKeys(options: object, own: readonly string[]): void {
-  const known = [...own, 'interface', 'mailboxPort', 'scan', 'seeds', 'beaconPort', 'signal']
-  const unknown = Object.keys(options).find((key) => !known.includes(key))
-  if (unknown === undefined) return
-  throw new UsageError(`there is no option ${unknown}; the options are ${known.join(', ')}`)
 }
 
 /** Creates a node that tells nothing about its machine. */

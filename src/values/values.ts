@@ -15,6 +15,7 @@ import {
 import { isWanted, PeerWishes, wishOfGroup } from '../../protocol/values/wishes.ts'
 import { fits, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
 import type { LyreEvent, ValueEvent, WarningEvent } from '../base/events.ts'
+import { type Queues, SlowPeers } from '../base/slow-peers.ts'
 import type { Channel } from '../channels/channel.ts'
 import { UsageError } from '../errors.ts'
 import type { Clock, Timer } from '../host.ts'
@@ -46,7 +47,7 @@ type ValueSamples = Record<
 >
 
 /** What the values need of their node. */
-export interface ValuesNode extends WishesNode {
+export interface ValuesNode extends WishesNode, Queues {
   readonly clock: Clock
   readonly messageBytesMax: number
   /** The option `want`. */
@@ -56,8 +57,6 @@ export interface ValuesNode extends WishesNode {
   peerGroups(): string[]
   members(group: string): Peer[]
   peer(uuid: Uuid): Peer | undefined
-  congested(options: { readonly peer: Uuid }): boolean
-  drained(options: { readonly peer: Uuid }): Promise<void>
   /** Passes an event to the application. */
   tell(event: ValueEvent): void
   /** Emits a warning in a later turn. */
@@ -86,13 +85,14 @@ export class Values {
   #shown: readonly string[]
   readonly #showTimer: Timer
   /** Peers with a long queue. What changes meanwhile is sent once, when there is room. */
-  readonly #busy = new Set<Uuid>()
+  readonly #slowPeers: SlowPeers
   readonly #changeCounts = { in: 0, out: 0 }
   #hasWarned = false
 
   /** Opens the channel. @throws UsageError if the node is in too many groups. */
   constructor(node: ValuesNode) {
     this.#node = node
+    this.#slowPeers = new SlowPeers(node, (uuid) => this.#write(uuid))
     const isIn = (uuid: Uuid, group: string) => node.peer(uuid)?.groups.includes(group) === true
     const wishesOf = (uuid: Uuid) => this.#peerWishes.of(uuid)
     this.#own = new OwnValues(isIn, node.messageBytesMax - HEADER_BYTES_MAX, wishesOf)
@@ -253,17 +253,7 @@ export class Values {
   }
 
   #write(uuid: Uuid): void {
-    if (this.#busy.has(uuid)) return
-    if (!this.#node.congested({ peer: uuid })) {
-      this.#send(uuid)
-      return
-    }
-    this.#busy.add(uuid)
-    const proceed = () => {
-      this.#busy.delete(uuid)
-      this.#write(uuid)
-    }
-    this.#node.drained({ peer: uuid }).then(proceed, proceed)
+    if (!this.#slowPeers.mustWait(uuid)) this.#send(uuid)
   }
 
   #send(uuid: Uuid): void {

@@ -35,7 +35,7 @@ export interface JoinOptions {
 }
 
 /** The events of a node, and two more. */
-export type BrowserEvents = LyreEvents & {
+export type BrowserEvents = Omit<LyreEvents, 'start'> & {
   /** A message was too large for a tab. */
   overrun: (event: OverrunEvent) => void
   /** The connection to the server broke or came back. With a `refusal`, it stays broken and the node stops. */

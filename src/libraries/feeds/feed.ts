@@ -2,8 +2,9 @@
 
 import { EventEmitter } from 'eventemitter3'
 import type { SavedPeers, SavedPosition } from '../../../protocol/feeds/saved.ts'
+import { checkSignal } from '../../base/checks.ts'
 import { onAbort } from '../../base/signals.ts'
-import { checkSignal, Waiters } from '../../base/waiters.ts'
+import { Waiters } from '../../base/waiters.ts'
 import { UsageError } from '../../errors.ts'
 import type { Lyre } from '../../node/lyre.ts'
 import { Alarm } from './alarm.ts'

@@ -17,8 +17,8 @@ import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { manifestPiece } from '../../../protocol/files/piece-table.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { onAbort } from '../../base/signals.ts'
-import { checkSignal } from '../../base/waiters.ts'
 import { TimeoutError, UsageError } from '../../errors.ts'
+import { checkSignal } from '../kit.ts'
 import { IncompleteFetchError, OfferEndedError, TooLargeError } from './errors.ts'
 import { Fetch, type FetchProgress } from './fetch.ts'
 import { fleetOf } from './fleet.ts'
@@ -167,7 +167,7 @@ export class Offer {
     name: string,
     { signal, start = 0 }: ReadFileOptions = {},
   ): AsyncGenerator<Uint8Array, void, undefined> {
-    checkSignal(signal)
+    checkSignal(signal)?.throwIfAborted()
     if (!Number.isSafeInteger(start) || start < 0) {
       throw new UsageError(`start has to be an integer from 0, not ${String(start)}`)
     }
@@ -348,7 +348,7 @@ export class Offer {
   ): Promise<Result> {
     const { lyre, stopping } = this.#hub
     if (lyre.endpoint === undefined) throw new TimeoutError('this node is not started')
-    checkSignal(signal)
+    checkSignal(signal)?.throwIfAborted()
     const ending = new AbortController()
     const ends = [signal, stopping].map((one) => onAbort(one, () => ending.abort(one?.reason)))
     try {

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
+import { createNetworkKey } from '../../../src/index.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import { recordsOf } from '../../support/log-records.ts'
 import { PORT, receiverOf } from '../../support/log-world.ts'
@@ -115,4 +116,27 @@ t.test('the warning of a library reaches handlers, events() and the log, once ea
   t.same(read, heard)
   t.equal(recordsOf(events).filter(({ text }) => text === warning.text).length, 1)
   t.equal(lyre.off('warning').emit('warning', warning), false, 'says that no handler has heard it')
+})
+
+t.test('a node says whether it runs, and only handlers get the event start', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  const lyre = simulation.createLyre()
+  const stream = lyre.events()
+  const states = [lyre.state]
+  lyre.on('start', ({ type }) => states.push(`${type} ${lyre.state}`))
+  lyre.on('stop', ({ type }) => states.push(`${type} ${lyre.state}`))
+  for (const step of ['start', 'start', 'stop', 'start', 'stop']) {
+    await simulation.runUntil(lyre[step]())
+  }
+  t.same(states, ['stopped', 'start started', 'stop stopped', 'start started', 'stop stopped'])
+  t.same((await stream.next()).value, { type: 'stop' })
+})
+
+t.test('a node says whether it is sealed, also before its start', async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  const options = [{}, { networkKey: await createNetworkKey() }]
+  t.same(
+    options.map((given) => simulation.createLyre(given).isSealed),
+    [false, true],
+  )
 })

@@ -216,9 +216,9 @@ t.test('unknown options and limits are refused with a list of the valid ones', a
   t.match(complaint({ beaconport: 7 }), /beaconport.*beaconPort/)
   t.match(
     complaint({ limits: { peermax: 7 } }),
-    /^there is no limit peermax; the limits are peersMax/,
+    /^there is no option peermax of limits; the options are peersMax/,
   )
-  t.match(complaint({ limits: { toString: 7 } }), /^there is no limit toString/)
+  t.match(complaint({ limits: { toString: 7 } }), /^there is no option toString of limits/)
   for (const [limits, words] of [
     [{ peersMax: 0 }, 'limits.peersMax has to be an integer from 1 to'],
     [{ messageFramesMax: 1 }, 'limits.messageFramesMax has to be an integer from 2 to'],

@@ -79,7 +79,10 @@ t.test('a sibling has the timeouts and limits of its parent, and another port', 
   t.same(one.timeouts, { evasiveTimeoutMs: 5_000, silentTimeoutMs: 6_000, expiredTimeoutMs: 9_000 })
   t.equal(one.limits.peersMax, 7)
   t.not(one.endpoint, ada.endpoint)
-  t.throws(() => ada.createSibling({ state: '/x' } as never), /a sibling has no option state/)
+  t.throws(
+    () => ada.createSibling({ state: '/x' } as never),
+    /there is no option state of a sibling/,
+  )
   t.throws(() => ada.createSibling({ lightweight: 'yes' } as never), UsageError)
 })
 

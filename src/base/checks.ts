@@ -1,0 +1,70 @@
+// Checks what programs pass to Lyre. Each function throws a UsageError that names the option and what is wrong with it.
+
+import { utf8 } from '../../protocol/base/bytes.ts'
+import { fits, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
+import { UsageError } from '../errors.ts'
+
+/** The values that an option may have. */
+export interface NumberRange {
+  readonly min: number
+  /** Default: any safe integer. */
+  readonly max?: number | undefined
+}
+
+/** Undefined passes. */
+export function checkType<Value>(
+  option: string,
+  value: Value,
+  type: 'string' | 'boolean' | 'function',
+): Value {
+  if (value === undefined || typeof value === type) return value
+  throw new UsageError(`${option} has to be a ${type}, not ${shown(value, type)}`)
+}
+
+/** A string that fits into a field of ZRE. */
+export function checkText(option: string, value: string): string {
+  if (typeof value === 'string' && fits(value, TEXT_BYTES_MAX)) return value
+  const found = typeof value === 'string' ? `one of ${utf8(value).length}` : shown(value)
+  throw new UsageError(
+    `${option} has to be a text of at most ${TEXT_BYTES_MAX} bytes of UTF-8, not ${found}`,
+  )
+}
+
+export function checkInteger(option: string, value: number, range: NumberRange): number {
+  if (Number.isInteger(value) && isIn(range, value)) return value
+  throw outside(range, `${option} has to be an integer`, value)
+}
+
+export function checkNumber(option: string, value: number, range: NumberRange): number {
+  if (typeof value === 'number' && isIn(range, value)) return value
+  throw outside(range, `${option} has to be a number`, value)
+}
+
+/** An object with named properties. The entries of a Map or an array would be ignored. */
+export function checkObject<Value extends object>(option: string, value: Value): Value {
+  if (typeof value === 'object' && value !== null && !(Symbol.iterator in value)) return value
+  throw new UsageError(`${option} has to be an object, such as { key: value }, not ${shown(value)}`)
+}
+
+/** Undefined passes, and so does an aborted signal. */
+export function checkSignal(signal: AbortSignal | undefined): AbortSignal | undefined {
+  if (signal === undefined || typeof signal?.addEventListener === 'function') return signal
+  throw new UsageError('signal has to be an AbortSignal')
+}
+
+/** A wrong value as an error shows it. A string has quotes, because settings from environment variables are strings such as "7". */
+export function shown(value: unknown, type = 'string'): string {
+  if (typeof value === 'string') return `${type === 'string' ? '' : 'the text '}"${value}"`
+  if (typeof value !== 'object' || value === null) return String(value)
+  const { name } = value.constructor ?? Object
+  return name === 'Object' ? 'an object' : `${/^[AEIO]/.test(name) ? 'an' : 'a'} ${name}`
+}
+
+function isIn({ min, max = Number.MAX_SAFE_INTEGER }: NumberRange, value: number): boolean {
+  return value >= min && value <= max
+}
+
+function outside({ min, max }: NumberRange, rule: string, value: unknown): UsageError {
+  const upTo = max === undefined ? '' : ` to ${max}`
+  return new UsageError(`${rule} from ${min}${upTo}, not ${shown(value, 'number')}`)
+}

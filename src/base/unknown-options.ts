@@ -1,0 +1,79 @@
+// Finds misspelt options. Ignoring one can do harm: `excludes` for `exclude` would share every file of a folder.
+
+import { RecentMap } from '../../protocol/base/recent-map.ts'
+import { UsageError } from '../errors.ts'
+import { checkObject, shown } from './checks.ts'
+import { hideSecrets } from './secrets.ts'
+import type { WarningNode } from './warnings.ts'
+
+/** An object with a key for each option of a type. The compiler notices if one is missing. */
+export type OptionNames<Options> = Readonly<Record<keyof NonNullable<Options>, unknown>>
+
+const TOLD_MAX = 256
+/** Stands for the calls that have no node. */
+const NO_NODE = {}
+const toldOf = new WeakMap<object, RecentMap<string, true>>()
+
+/** @param call such as `openFeed()`. @throws UsageError if `options` is no object, or has an unknown key. */
+export function refuseUnknownOptions<Options extends object>(
+  call: string,
+  options: Options,
+  names: NoInfer<OptionNames<Options>>,
+): void {
+  const keys = Object.keys(checkObject(`the options of ${call}`, options))
+  const unknown = keys.find((key) => !Object.hasOwn(names, key))
+  if (unknown === undefined) return
+  throw new UsageError(`there is no option ${unknown} of ${call}; ${listOf(names)}`)
+}
+
+/**
+ * For a released function that accepts any option, and so must not throw. Each mistake is reported once: as the warning
+ * `option-unknown`, or on the console if there is no node or no handler.
+ */
+export function warnOfUnknownOptions<Options extends object | undefined>(
+  node: WarningNode | undefined,
+  call: string,
+  options: Options,
+  names: NoInfer<OptionNames<Options>>,
+): void {
+  if (options === undefined || options === null) return
+  // Programs call some functions for each message, so correct options cost no allocation.
+  let isRight = typeof options === 'object'
+  for (const key in options) isRight &&= Object.hasOwn(names, key)
+  if (isRight) return
+  for (const mistake of mistakesIn(options, names)) {
+    tell(node, `${call} ignores ${mistake}; ${listOf(names)}`)
+  }
+}
+
+function mistakesIn(options: unknown, names: object): string[] {
+  const isPlain = typeof options === 'object' && !Array.isArray(options)
+  if (!isPlain || options instanceof AbortSignal) {
+    const given = typeof options === 'object' ? shown(options) : `a ${typeof options}`
+    return [`${given}, because it takes an object`]
+  }
+  const keys: string[] = []
+  for (const key in options) if (!Object.hasOwn(names, key)) keys.push(`the unknown option ${key}`)
+  return keys
+}
+
+function listOf(names: object): string {
+  const list = Object.keys(names)
+  return list.length === 1 ? `the only option is ${list[0]}` : `the options are ${list.join(', ')}`
+}
+
+function tell(node: WarningNode | undefined, mistake: string): void {
+  const text = hideSecrets(mistake)
+  const told = toldOf.get(node ?? NO_NODE) ?? new RecentMap<string, true>(TOLD_MAX)
+  if (told.has(text)) return
+  toldOf.set(node ?? NO_NODE, told.set(text, true))
+  // biome-ignore lint/style/noRestrictedGlobals: programs that listen to no warning have to learn of their mistakes, too.
+  const print = (): void => console.warn(`lyre: ${text}`)
+  if (node === undefined) print()
+  else {
+    node.clock.defer(() => {
+      if (!node.emit('warning', { type: 'warning', code: 'option-unknown', text, causes: [] }))
+        print()
+    })
+  }
+}

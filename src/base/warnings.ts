@@ -1,0 +1,78 @@
+// Emits warnings without filling a log. A sensor may stay broken for a year, and peers can cause many warnings at will.
+
+import { RecentMap } from '../../protocol/base/recent-map.ts'
+import { NEVER } from '../../protocol/base/time.ts'
+import type { WarningEvent } from './events.ts'
+import type { NodeClock } from './node-clock.ts'
+
+export type WarningCode = WarningEvent['code']
+
+/** What warnings need of a node. */
+export interface WarningNode {
+  readonly clock: Pick<NodeClock, 'now' | 'defer'>
+  emit(type: 'warning', warning: WarningEvent): boolean
+}
+
+/** When a warning counts as a repetition, and what else it carries. */
+export interface WarningOptions {
+  /** What it is about, such as a peer or a file. Default: its text. */
+  readonly topic?: string | undefined
+  /** For this time, further warnings with this code and topic are left out. Default: a minute. */
+  readonly quietMs?: number | undefined
+  /** How many warnings with this code may come in a minute, so that one kind does not hide the others. Default: 64. */
+  readonly perMinuteMax?: number | undefined
+  /** The field `error` of the event. */
+  readonly error?: unknown
+}
+
+const MINUTE_MS = 60_000
+const TOPICS_MAX = 256
+const TOPIC_LENGTH_MAX = 600
+
+/** The recent warnings of one code. */
+interface Recent {
+  readonly quietUntil: RecentMap<string, number>
+  /** The instants of those of the last minute, oldest first. */
+  readonly ats: number[]
+}
+
+/** The warnings of one part of a node, or of one thing that a library has opened. */
+export class Warnings {
+  readonly #node: WarningNode
+  readonly #codes = new Map<WarningCode, Recent>()
+
+  constructor(node: WarningNode) {
+    this.#node = node
+  }
+
+  /** Emits a warning in a turn of its own, so that a handler that throws cannot break off the work of the caller. */
+  warn(code: WarningCode, text: string, options: WarningOptions = {}): void {
+    if (!this.#admit(code, options.topic ?? text, options)) return
+    const error = 'error' in options ? { error: options.error } : undefined
+    const warning: WarningEvent = { type: 'warning', code, text, causes: [], ...error }
+    this.#node.clock.defer(() => this.#node.emit('warning', warning))
+  }
+
+  /** The cause is gone, so the next warning about this topic, or about any, is no repetition. */
+  clear(code: WarningCode, topic?: string): void {
+    if (topic === undefined) this.#codes.delete(code)
+    else this.#codes.get(code)?.quietUntil.delete(topic.slice(0, TOPIC_LENGTH_MAX))
+  }
+
+  #admit(
+    code: WarningCode,
+    topic: string,
+    { quietMs = MINUTE_MS, perMinuteMax = 64 }: WarningOptions,
+  ): boolean {
+    const now = this.#node.clock.now()
+    const recent = this.#codes.get(code) ?? { quietUntil: new RecentMap(TOPICS_MAX), ats: [] }
+    const { quietUntil, ats }: Recent = recent
+    const key = topic.slice(0, TOPIC_LENGTH_MAX)
+    this.#codes.set(code, recent)
+    while (now - (ats[0] ?? NEVER) >= MINUTE_MS) ats.shift()
+    if (now < (quietUntil.get(key) ?? now) || ats.length >= perMinuteMax) return false
+    quietUntil.set(key, now + quietMs)
+    ats.push(now)
+    return true
+  }
+}

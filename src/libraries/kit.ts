@@ -1,0 +1,37 @@
+// The one door from the libraries to the node, and the tools that they share. docs/internals.md says how to use them. It is not exported.
+
+import type { Lyre } from '../node/lyre.ts'
+
+export { Alarm } from '../base/alarm.ts'
+export { type CallSite, captureSite, withSite } from '../base/call-site.ts'
+export { checkInteger, checkNumber, checkSignal, checkType } from '../base/checks.ts'
+export { text, type ValueEvent, type WarningEvent } from '../base/events.ts'
+export { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/files.ts'
+export type { NodeClock } from '../base/node-clock.ts'
+export { hideSecrets } from '../base/secrets.ts'
+export { onAbort, pause } from '../base/signals.ts'
+export type { SlowPeers } from '../base/slow-peers.ts'
+export { Turns } from '../base/turns.ts'
+export {
+  type OptionNames,
+  refuseUnknownOptions,
+  warnOfUnknownOptions,
+} from '../base/unknown-options.ts'
+export { Waiters } from '../base/waiters.ts'
+export type { WarningCode, WarningOptions } from '../base/warnings.ts'
+export type { Channel, ChannelMessage } from '../channels/channel.ts'
+export { NetworkError, TimeoutError, UsageError } from '../errors.ts'
+export type { Disk, DiskFile, DiskFlags, DiskStats, Host, Storage } from '../host.ts'
+export type { MetricSource } from '../observation/library-metrics.ts'
+export { Histogram, type MetricSample, type Metrics } from '../observation/metrics.ts'
+export { Scope } from './scope.ts'
+export type { Lyre }
+
+/** State of which each node has its own. @returns a function that gives that of a node, and creates it at the first call. */
+export function perNode<State>(create: (lyre: Lyre) => State): (lyre: Lyre) => State {
+  const states = new WeakMap<Lyre, State>()
+  return (lyre) => {
+    if (!states.has(lyre)) states.set(lyre, create(lyre))
+    return states.get(lyre) as State
+  }
+}
