@@ -6,11 +6,9 @@ import type { Contender, Sender } from '../../../protocol/leaders/contender.ts'
 import { LEASE_SHARE, type LeaderMessage } from '../../../protocol/leaders/leaders.ts'
 import { MajorityContender } from '../../../protocol/leaders/majority-contender.ts'
 import { VoterlessContender } from '../../../protocol/leaders/voterless-contender.ts'
-import type { NodeClock } from '../../base/node-clock.ts'
-import { onAbort } from '../../base/signals.ts'
+import { type Alarm, type NodeClock, onAbort, type Scope } from '../kit.ts'
 import type { Role, RoleContender } from './role.ts'
 import type { Leadership, Lease } from './types.ts'
-import { warn } from './warnings.ts'
 
 /** The work of a leader. */
 export type Work<Result> = (leadership: Leadership) => Result | PromiseLike<Result>
@@ -26,23 +24,26 @@ interface Reign {
 /** One call of whileLeader(). */
 export class Campaign implements RoleContender {
   termCount = 0
+  readonly #scope: Scope
   readonly #role: Role
   readonly #clock: NodeClock
   readonly #machine: Contender
+  readonly #alarm: Alarm
   #reign: Reign | undefined
   /** Ends the wait for a term. */
   #wake: (() => void) | undefined
-  #timer: { readonly at: number; readonly cancel: () => void } | undefined
   /** The term that peers know of. */
   #published = 0
   #isDraining = false
-  #isOver = false
 
-  constructor(role: Role) {
-    const { lyre, charter } = role
+  /** @param scope of the call. Work that outlasts it no longer leads. */
+  constructor(scope: Scope, role: Role) {
+    const [{ lyre }, { charter }] = [scope, role]
     const [random, now] = [() => lyre.random(), lyre.clock.uptime()]
+    this.#scope = scope
     this.#role = role
     this.#clock = lyre.clock
+    this.#alarm = scope.alarm(() => this.#handleTimeout(), 'uptime')
     this.#machine =
       charter.voters.length === 0
         ? new VoterlessContender(charter, random, now, lyre.uuid)
@@ -56,22 +57,19 @@ export class Campaign implements RoleContender {
 
   /** A node with the same charter has sent a message. */
   handleMessage(from: Sender, message: LeaderMessage): void {
-    if (this.#isOver) return
+    if (this.#scope.isClosed) return
     this.#machine.handleMessage(from, message, this.#clock.uptime())
     this.#drain()
   }
 
-  /** Runs the work in each term, until it ends by itself or `signal` is aborted. */
-  async run<Result>(work: Work<Result>, signal: AbortSignal): Promise<Result | undefined> {
-    const { lyre } = this.#role
-    const detach = this.#role.attach(this)
-    const unlisten = onAbort(signal, () => {
+  /** Runs the work in each term, until it ends by itself or the signal of the scope is aborted. */
+  async run<Result>(work: Work<Result>): Promise<Result | undefined> {
+    const { signal } = this.#scope
+    this.#scope.own(this.#role.attach(this))
+    onAbort(signal, () => {
       this.#wake?.()
       this.#reign?.ending.abort(signal.reason)
     })
-    // Work that outlasts the node must not keep its timers running.
-    const end = () => this.#end()
-    lyre.on('stop', end)
     try {
       while (!signal.aborted) {
         await this.#nextTerm()
@@ -83,10 +81,6 @@ export class Campaign implements RoleContender {
       return undefined
     } finally {
       this.#resign()
-      this.#end()
-      lyre.off('stop', end)
-      unlisten()
-      detach()
     }
   }
 
@@ -117,7 +111,7 @@ export class Campaign implements RoleContender {
       const { name, message = String(error) } = Object(error)
       if (error !== signal.reason && name !== 'AbortError') {
         const text = `the work of ${this.#role.name} failed at the end of its term: ${message}`
-        warn(this.#role.lyre, 'work-failed', text)
+        this.#scope.warn('work-failed', text, { quietMs: 0 })
       }
       return undefined
     } finally {
@@ -129,7 +123,7 @@ export class Campaign implements RoleContender {
   #leadershipOf(reign: Reign): Leadership {
     const isLeader = () =>
       this.#reign === reign &&
-      !this.#isOver &&
+      !this.#scope.isClosed &&
       this.#clock.uptime() < (this.#machine.lease?.endsAt ?? -NEVER)
     return {
       term: this.#role.charter.voters.length === 0 ? undefined : reign.term,
@@ -153,14 +147,15 @@ export class Campaign implements RoleContender {
     this.#drain()
   }
 
-  #end(): void {
-    this.#isOver = true
-    this.#timer?.cancel()
+  #handleTimeout(): void {
+    this.#machine.isBarred = this.#role.hasForeignLeader
+    this.#machine.handleTimeout(this.#clock.uptime())
+    this.#drain()
   }
 
   /** The own voter answers at once, so this can be called from within itself. */
   #drain(): void {
-    if (this.#isDraining || this.#isOver) return
+    if (this.#isDraining || this.#scope.isClosed) return
     const machine = this.#machine
     this.#isDraining = true
     try {
@@ -170,27 +165,12 @@ export class Campaign implements RoleContender {
     } finally {
       this.#isDraining = false
     }
-    this.#arm(machine.pollTimeout())
+    this.#alarm.set(machine.pollTimeout())
     if (this.leads !== this.#published) {
       this.#published = this.leads
       this.#role.publish()
     }
     this.#tellWork()
-  }
-
-  #arm(at: number): void {
-    if (at === this.#timer?.at) return
-    this.#timer?.cancel()
-    this.#timer = undefined
-    if (at === NEVER) return
-    // At least a millisecond, so that time advances however the two clocks round.
-    const cancel = this.#clock.schedule(Math.max(1, at - this.#clock.uptime()), () => {
-      this.#timer = undefined
-      this.#machine.isBarred = this.#role.hasForeignLeader
-      this.#machine.handleTimeout(this.#clock.uptime())
-      this.#drain()
-    })
-    this.#timer = { at, cancel }
   }
 
   #tellWork(): void {

@@ -1,21 +1,20 @@
 // The receiver of a leader's commands refuses those of earlier terms.
 // Spec: leaders.md.
 
+import { NEVER } from '../../../protocol/base/time.ts'
 import { leaderAmong } from '../../../protocol/leaders/members.ts'
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { type Lyre, perNode, Scope, Turns, UsageError, warnOfUnknownOptions } from '../kit.ts'
 import { checkRole } from './options.ts'
 import { rosterOf } from './roster.ts'
 import type { FenceOptions } from './types.ts'
 import { VoteFiles } from './vote-files.ts'
-import { warn } from './warnings.ts'
 
 /** The folder in the state folder. */
 const FOLDER = 'fences'
 /** A leader's first command may arrive before the value with its term. */
 const CLAIM_MS = 2_000
 
-const fences = new WeakMap<Lyre, Map<string, Fence>>()
+const fencesOf = perNode(() => new Map<string, Fence>())
 
 /** The reason why fence() has refused a term. */
 export class TermError extends Error {
@@ -34,64 +33,61 @@ export async function fence(
   lyre: Lyre,
   role: string,
   term: number | undefined,
-  { ifUnsaved = 'throw' }: FenceOptions = {},
+  options: FenceOptions = {},
 ): Promise<void> {
   checkRole(role)
+  warnOfUnknownOptions(lyre, 'fence()', options, { ifUnsaved: true })
+  const { ifUnsaved = 'throw' } = options
   if (ifUnsaved !== 'throw' && ifUnsaved !== 'warn') {
     throw new UsageError(`ifUnsaved is 'throw' or 'warn', not ${String(ifUnsaved)}`)
   }
   if (term === undefined || !Number.isSafeInteger(term) || term < 1) {
     throw new UsageError(`a term is an integer from 1, and needs voters; it is not ${String(term)}`)
   }
-  const roles = fences.get(lyre) ?? new Map<string, Fence>()
-  const found = roles.get(role) ?? new Fence(lyre, role)
-  fences.set(lyre, roles.set(role, found))
+  const fences = fencesOf(lyre)
+  const found = fences.get(role) ?? new Fence(lyre, role)
+  fences.set(role, found)
   await found.pass(term, ifUnsaved === 'warn')
 }
 
 /** The fence of one role on one node. */
 class Fence {
   readonly #lyre: Lyre
+  readonly #scope: Scope
   readonly #role: string
+  readonly #turns = new Turns()
   /** Undefined before the first term, and after an error of the disk. */
   #files: VoteFiles | undefined
   #highest = 0
   /** Below `#highest` while the disk fails. */
   #saved = 0
-  #hasWarned = false
-  #last: Promise<unknown> = Promise.resolve()
 
   constructor(lyre: Lyre, role: string) {
     this.#lyre = lyre
+    this.#scope = Scope.overRestarts(lyre)
     this.#role = role
   }
 
   async pass(term: number, mayWarn: boolean): Promise<void> {
-    await this.#inTurn(() => this.#open()).catch((error: unknown) => {
-      if (!mayWarn || error instanceof UsageError) throw error
-    })
+    await this.#turns
+      .take(() => this.#open())
+      .catch((error: unknown) => {
+        if (!mayWarn || error instanceof UsageError) throw error
+      })
     // Without this, a mistyped term would lock out all leaders for good.
     if (term > this.#highest && !(await this.#isClaimed(term)) && term > this.#highest) {
       throw new TermError(`no node leads ${this.#role} in term ${term}`)
     }
-    await this.#inTurn(() => this.#raise(term, mayWarn))
+    await this.#turns.take(() => this.#raise(term, mayWarn))
     this.#checkStarted()
   }
 
   /** A stopped node has given up its state folder, and its program has switched off what the command would switch on. */
   #checkStarted(): void {
-    if (this.#lyre.endpoint !== undefined) return
+    if (this.#lyre.state === 'started') return
     throw new UsageError(
       `no term of ${this.#role} passes, because the node has stopped or is not started`,
     )
-  }
-
-  #inTurn<Result>(act: () => Promise<Result>): Promise<Result> {
-    const done = this.#last.then(act)
-    this.#last = done.catch(() => {
-      // The caller gets the error.
-    })
-    return done
   }
 
   async #open(): Promise<VoteFiles> {
@@ -107,12 +103,11 @@ class Fence {
   async #raise(term: number, mayWarn: boolean): Promise<void> {
     try {
       await this.#save(Math.max(term, this.#highest))
-      this.#hasWarned = false
+      this.#scope.clearWarning('vote-unsaved')
     } catch (error) {
       if (!mayWarn || error instanceof UsageError) throw error
       const text = `${this.#lyre.name} cannot save term ${term} of ${this.#role}, and forgets it at a restart: ${(error as Error).message}`
-      if (!this.#hasWarned) warn(this.#lyre, 'vote-unsaved', text)
-      this.#hasWarned = true
+      this.#scope.warn('vote-unsaved', text, { topic: 'disk', quietMs: NEVER })
     }
     if (term < this.#highest) {
       throw new TermError(
@@ -134,17 +129,16 @@ class Fence {
   /** Whether a node says that it leads in this term, and none names a later one, now or soon. */
   #isClaimed(term: number): Promise<boolean> {
     const roster = rosterOf(this.#lyre)
+    const wait = Scope.overRestarts(this.#lyre)
     return new Promise((resolve) => {
-      const end = (isClaimed: boolean) => {
-        cancel()
-        unwatch()
-        resolve(isClaimed)
-      }
       const look = () => {
-        if (leaderAmong(roster.members(this.#role))?.leads === term) end(true)
+        if (leaderAmong(roster.members(this.#role))?.leads !== term) return
+        resolve(true)
+        wait.close()
       }
-      const cancel = this.#lyre.clock.schedule(CLAIM_MS, () => end(false))
-      const unwatch = roster.watch(this.#role, look)
+      wait.own(() => resolve(false))
+      wait.own(roster.watch(this.#role, look))
+      wait.after(CLAIM_MS, () => wait.close())
       look()
     })
   }

@@ -7,8 +7,7 @@ import {
   VOTERS_MAX,
 } from '../../../protocol/leaders/leaders.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { checkInteger, checkSignal, type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
 import type { LeaderOptions } from './types.ts'
 
 const DEFAULT_LEASE_MS = 5_000
@@ -24,16 +23,11 @@ export function checkRole(role: string): void {
 }
 
 /** @throws UsageError if an option is wrong, or if the node is a voter without a state folder. */
-export function charterOf(lyre: Lyre, options: LeaderOptions | undefined): Charter {
+export function charterOf(lyre: Lyre, call: string, options: LeaderOptions | undefined): Charter {
+  warnOfUnknownOptions(lyre, call, options, { voters: true, leaseMs: true, signal: true })
   const { voters, leaseMs = DEFAULT_LEASE_MS, signal } = options ?? {}
-  if (!Number.isInteger(leaseMs) || leaseMs < LEASE_MS.min || leaseMs > LEASE_MS.max) {
-    throw new UsageError(
-      `leaseMs has to be an integer from ${LEASE_MS.min} to ${LEASE_MS.max}, not ${String(leaseMs)}`,
-    )
-  }
-  if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
-    throw new UsageError('signal has to be an AbortSignal')
-  }
+  checkInteger('leaseMs', leaseMs, LEASE_MS)
+  checkSignal(signal)
   if (voters === 'none') return { voters: [], leaseMs }
   checkVoters(voters)
   if (voters.includes(lyre.name) && lyre.stableId === undefined) {

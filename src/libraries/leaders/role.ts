@@ -14,11 +14,14 @@ import {
   ROLE_PREFIX,
 } from '../../../protocol/leaders/leaders.ts'
 import { type Census, takeCensus } from '../../../protocol/leaders/members.ts'
-import { onAbort } from '../../base/signals.ts'
-import type { Channel, ChannelMessage } from '../../channels/channel.ts'
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
-import type { MetricSource } from '../../observation/library-metrics.ts'
+import {
+  type Channel,
+  type ChannelMessage,
+  type MetricSource,
+  perNode,
+  Scope,
+  UsageError,
+} from '../kit.ts'
 import { type Roster, rosterOf } from './roster.ts'
 import { Voting } from './voting.ts'
 import { RoleWarnings } from './warnings.ts'
@@ -34,77 +37,69 @@ export interface RoleContender {
 }
 
 /** By name. A closed role stays until its voter no longer writes. */
-const rolesOf = new WeakMap<Lyre, Map<string, Role>>()
+const rolesOf = perNode(() => new Map<string, Role>())
 
 /** One role of one node. */
 export class Role {
-  readonly lyre: Lyre
   readonly name: string
   readonly charter: Charter
+  /** Closes with the last user. */
+  readonly #scope: Scope
   readonly #roster: Roster
   readonly #channel: Channel
   readonly #voting: Voting | undefined
-  readonly #warnings: RoleWarnings
-  readonly #ends: (() => void)[]
   #census: Census
   #contender: RoleContender | undefined
   #userCount = 0
-  /** Ends the use that linger() has added. */
-  #stopLingering: (() => Promise<void>) | undefined
-  #cancelCheck: () => void
-  /** Set by the closing. Resolves when the voter no longer writes. */
-  #closed: Promise<void> | undefined
+  /** The user that linger() has added. */
+  #lingering: Scope | undefined
 
   /**
-   * Opens a role, or shares it if it is open. Call leave() at the end.
+   * Opens a role, or shares it if it is open, until the scope of the user closes.
    * @throws UsageError if it is open with another charter, or if the node has too many groups or values.
    */
-  static enter(lyre: Lyre, name: string, charter: Charter): Role {
-    const roles = rolesOf.get(lyre) ?? new Map<string, Role>()
-    rolesOf.set(lyre, roles)
+  static enter(user: Scope, name: string, charter: Charter): Role {
+    const roles = rolesOf(user.lyre)
     let role = roles.get(name)
-    if (role !== undefined && !isSameCharter(role.charter, charter)) void role.#stopLingering?.()
-    const closed = role === undefined ? undefined : role.#closed
-    if (role === undefined || closed !== undefined) {
-      role = new Role(lyre, name, charter, closed)
+    if (role !== undefined && !isSameCharter(role.charter, charter)) role.#lingering?.close()
+    if (role === undefined || role.#scope.isClosed) {
+      const after = role === undefined ? undefined : role.#scope.undone()
+      role = Scope.overRestarts(user.lyre).setUp((scope) => new Role(scope, name, charter, after))
       roles.set(name, role)
     } else if (!isSameCharter(role.charter, charter)) {
       throw new UsageError(`this node already has other voters or another leaseMs for ${name}`)
     }
-    role.#userCount++
+    role.#addUser(user)
     return role
   }
 
-  private constructor(lyre: Lyre, name: string, charter: Charter, after?: Promise<void>) {
-    this.lyre = lyre
+  private constructor(scope: Scope, name: string, charter: Charter, after?: Promise<void>) {
+    const { lyre } = scope
     this.name = name
     this.charter = charter
+    this.#scope = scope
     this.#roster = rosterOf(lyre)
-    this.#channel = lyre.channel(ROLE_PREFIX + name)
-    try {
-      this.publish()
-    } catch (error) {
-      this.#channel.close()
-      throw error
-    }
+    scope.own(() => this.#roster.publish(name, undefined))
+    this.#channel = scope.channel(ROLE_PREFIX + name)
+    this.publish()
     this.#census = this.#count()
-    this.#warnings = new RoleWarnings(lyre, name, charter)
     if (charter.voters.includes(lyre.name)) {
       const send = (to: Uuid, message: LeaderMessage) => this.#send(to, message)
       const changed = () => this.publish()
-      this.#voting = new Voting({ lyre, name, leaseMs: charter.leaseMs, send, changed }, after)
+      this.#voting = new Voting(scope, { name, leaseMs: charter.leaseMs, send, changed }, after)
     }
     this.#channel.on('message', (event) => this.#read(event))
-    const close = () => void this.#close()
-    lyre.on('stop', close)
-    this.#cancelCheck = lyre.clock.schedule(CHECK_MS, () => this.#check())
-    this.#ends = [
-      () => lyre.off('stop', close),
-      lyre.addMetrics(() => this.#samples()),
-      this.#roster.watch(name, () => {
-        this.#census = this.#count()
-      }),
-    ]
+    const warnings = new RoleWarnings(scope, name, charter)
+    const check = scope.alarm(() => {
+      check.within(CHECK_MS)
+      warnings.check(this.#census, this.#voting?.isStarting === true)
+    })
+    check.within(CHECK_MS)
+    scope.addMetrics(() => this.#samples())
+    const recount = () => {
+      this.#census = this.#count()
+    }
+    scope.own(this.#roster.watch(name, recount))
   }
 
   /** Whether a node with another charter leads. */
@@ -127,7 +122,7 @@ export class Role {
 
   /** Sends a message of the contender. */
   post({ to, message }: ContenderEffect): void {
-    if (this.#closed !== undefined) return
+    if (this.#scope.isClosed) return
     const frame = encodeLeaderMessage(this.charter, message)
     if (to === 'all') this.#channel.shout(frame)
     else {
@@ -135,12 +130,12 @@ export class Role {
         if (this.charter.voters.includes(peer.name)) this.#channel.send(peer, frame)
       }
     }
-    this.#deliver(this.lyre, message)
+    this.#deliver(this.#scope.lyre, message)
   }
 
   /** Tells peers what this node is in the role. */
   publish(): void {
-    if (this.#closed !== undefined) return
+    if (this.#scope.isClosed) return
     const votes = this.#voting?.isAble === true
     const contends = this.#contender !== undefined
     const leads = this.#contender?.leads ?? 0
@@ -149,39 +144,25 @@ export class Role {
 
   /** A voter goes on voting after its own work, because the others may need it: until `signal` is aborted or the node stops. */
   linger(signal: AbortSignal | undefined): void {
-    if (this.#voting === undefined || this.#closed !== undefined || signal?.aborted) return
-    void this.#stopLingering?.()
-    const stop = () => {
-      this.#stopLingering = undefined
-      for (const end of ends) end()
-      return this.leave()
-    }
-    const ends = [onAbort(signal, () => void stop()), this.lyre.beforeStop(stop)]
-    this.#stopLingering = stop
+    if (this.#voting === undefined) return
+    this.#lingering?.close()
+    this.#lingering = new Scope(this.#scope.lyre, signal)
+    this.#addUser(this.#lingering)
+  }
+
+  #addUser(user: Scope): void {
     this.#userCount++
-  }
-
-  /** Ends one use. After the last one, it resolves when the voter no longer writes. */
-  async leave(): Promise<void> {
-    if (--this.#userCount === 0) await this.#close()
-  }
-
-  #close(): Promise<void> {
-    if (this.#closed !== undefined) return this.#closed
-    const roles = rolesOf.get(this.lyre)
-    this.#closed = Promise.resolve(this.#voting?.close()).then(() => {
-      if (roles?.get(this.name) === this) roles.delete(this.name)
+    user.own(async () => {
+      if (--this.#userCount > 0) return
+      this.#scope.close()
+      await this.#scope.undone()
+      const roles = rolesOf(user.lyre)
+      if (roles.get(this.name) === this) roles.delete(this.name)
     })
-    void this.#stopLingering?.()
-    this.#cancelCheck()
-    for (const end of this.#ends) end()
-    this.#channel.close()
-    this.#roster.publish(this.name, undefined)
-    return this.#closed
   }
 
   #send(to: Uuid, message: LeaderMessage): void {
-    if (to === this.lyre.uuid) this.#deliver(this.lyre, message)
+    if (to === this.#scope.lyre.uuid) this.#deliver(this.#scope.lyre, message)
     else this.#channel.send(to, encodeLeaderMessage(this.charter, message))
   }
 
@@ -199,7 +180,7 @@ export class Role {
   #deliver(from: Sender, message: LeaderMessage): void {
     const { doubled } = this.#census
     const isAnswer = ['state', 'grant', 'refuse'].includes(message.type)
-    if (!doubled.includes(this.lyre.name) || message.type === 'release') {
+    if (!doubled.includes(this.#scope.lyre.name) || message.type === 'release') {
       this.#voting?.handleMessage(from.uuid, message)
     }
     if (!(isAnswer && doubled.includes(from.name))) this.#contender?.handleMessage(from, message)
@@ -207,11 +188,6 @@ export class Role {
 
   #count(): Census {
     return takeCensus(this.charter, this.#roster.members(this.name))
-  }
-
-  #check(): void {
-    this.#cancelCheck = this.lyre.clock.schedule(CHECK_MS, () => this.#check())
-    this.#warnings.check(this.#census, this.#voting?.isStarting === true)
   }
 
   #samples(): ReturnType<MetricSource> {

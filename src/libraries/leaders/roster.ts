@@ -3,27 +3,16 @@
 
 import { ROLE_PREFIX } from '../../../protocol/leaders/leaders.ts'
 import { type Member, readStanding, type Standing } from '../../../protocol/leaders/members.ts'
-import type { ValueEvent } from '../../base/events.ts'
-import type { Lyre } from '../../node/lyre.ts'
-
-/** No event says that a silent peer answers again, so watchers look this often. */
-const SILENT_CHECK_MS = 1_000
-
-const rosters = new WeakMap<Lyre, Roster>()
+import { type Lyre, perNode, type ValueEvent } from '../kit.ts'
 
 /** The roster of a node. From the first call on, the node wants the values of all roles. */
-export function rosterOf(lyre: Lyre): Roster {
-  const roster = rosters.get(lyre) ?? new Roster(lyre)
-  rosters.set(lyre, roster)
-  return roster
-}
+export const rosterOf = perNode((lyre) => new Roster(lyre))
 
 /** The members of all roles that one node sees. */
 export class Roster {
   readonly #lyre: Lyre
   readonly #own = new Map<string, Standing>()
   readonly #watchers = new Set<{ readonly role: string; readonly changed: () => void }>()
-  #cancelCheck: (() => void) | undefined
 
   constructor(lyre: Lyre) {
     this.#lyre = lyre
@@ -31,8 +20,7 @@ export class Roster {
     lyre.on('value', ({ key }: ValueEvent) => {
       if (key.startsWith(ROLE_PREFIX)) this.#tell(key.slice(ROLE_PREFIX.length))
     })
-    lyre.on('silent', () => this.#checkSilent())
-    lyre.on('stop', () => this.#checkSilent())
+    for (const type of ['silent', 'heard', 'stop'] as const) lyre.on(type, () => this.#tell())
   }
 
   /** Sets the standing of this node, or takes it back. @throws UsageError if the node has too many values. */
@@ -54,8 +42,9 @@ export class Roster {
   /** The members of a role with this node, sorted by name. Silent peers are left out, because they may be without power. */
   members(role: string): Member[] {
     const lyre = this.#lyre
-    const silent = this.#silentPeers()
-    const said = lyre.values(ROLE_PREFIX + role).filter(({ peer }) => !silent.has(peer.uuid))
+    const said = lyre
+      .values(ROLE_PREFIX + role)
+      .filter(({ peer }) => lyre.peer(peer.uuid)?.state !== 'silent')
     return [...said, { peer: lyre, value: this.#own.get(role) }]
       .flatMap(({ peer: { uuid, name }, value }) => {
         const standing = readStanding(value)
@@ -68,7 +57,6 @@ export class Roster {
   watch(role: string, changed: () => void): () => void {
     const watcher = { role, changed }
     this.#watchers.add(watcher)
-    if (this.#cancelCheck === undefined) this.#planCheck()
     return () => void this.#watchers.delete(watcher)
   }
 
@@ -76,23 +64,5 @@ export class Roster {
     for (const watcher of this.#watchers) {
       if (role === undefined || role === watcher.role) watcher.changed()
     }
-  }
-
-  #checkSilent(): void {
-    this.#cancelCheck?.()
-    this.#planCheck()
-    this.#tell()
-  }
-
-  #planCheck(): void {
-    const isNeeded = this.#watchers.size > 0 && this.#silentPeers().size > 0
-    this.#cancelCheck = isNeeded
-      ? this.#lyre.clock.schedule(SILENT_CHECK_MS, () => this.#checkSilent())
-      : undefined
-  }
-
-  #silentPeers(): Set<string> {
-    const { peers } = this.#lyre.diagnostics()
-    return new Set(peers.filter(({ state }) => state === 'silent').map(({ uuid }) => uuid))
   }
 }

@@ -2,9 +2,7 @@
 // Spec: leaders.md.
 
 import { decodeVote, encodeVote, type Vote, voteFilesOf } from '../../../protocol/leaders/votes.ts'
-import { closeAfter, isMissing } from '../../base/files.ts'
-import type { Disk } from '../../host.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { closeAfter, type Disk, isMissing, type Lyre } from '../kit.ts'
 
 /** The files of one role. */
 export class VoteFiles {

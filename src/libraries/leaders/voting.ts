@@ -2,18 +2,17 @@
 // Spec: leaders.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
 import type { LeaderMessage } from '../../../protocol/leaders/leaders.ts'
 import { Voter } from '../../../protocol/leaders/voter.ts'
 import type { Vote } from '../../../protocol/leaders/votes.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import type { Alarm, Scope } from '../kit.ts'
 import { VoteFiles } from './vote-files.ts'
-import { warn } from './warnings.ts'
 
 const RETRY_MS = 5_000
 
 /** What the voter needs of its role. */
 export interface VotingRole {
-  readonly lyre: Lyre
   readonly name: string
   readonly leaseMs: number
   send(to: Uuid, message: LeaderMessage): void
@@ -21,20 +20,28 @@ export interface VotingRole {
   changed(): void
 }
 
-/** The voter of one role, until close(). */
+/** The voter of one role, until the scope of the role closes. */
 export class Voting {
+  readonly #scope: Scope
   readonly #role: VotingRole
+  readonly #retry: Alarm
   #open: { readonly voter: Voter; readonly files: VoteFiles } | undefined
   /** The last work of the disk. It never rejects. */
   #writing: Promise<void>
-  #cancelRetry: (() => void) | undefined
-  #hasWarned = false
-  #isClosed = false
+  #hasFailed = false
 
   /** @param after resolves when the previous voter of the role no longer writes. */
-  constructor(role: VotingRole, after: Promise<void> | undefined) {
+  constructor(scope: Scope, role: VotingRole, after: Promise<void> | undefined) {
+    this.#scope = scope
     this.#role = role
+    this.#retry = scope.alarm(() => {
+      this.#writing = this.#start()
+    })
     this.#writing = Promise.resolve(after).then(() => this.#start())
+    scope.own(() => {
+      this.#open = undefined
+      return this.#writing
+    })
   }
 
   /** Whether it answers contenders. */
@@ -44,35 +51,27 @@ export class Voting {
 
   /** Whether its disk has neither worked nor failed yet. */
   get isStarting(): boolean {
-    return this.#open === undefined && this.#cancelRetry === undefined
+    return this.#open === undefined && !this.#hasFailed
   }
 
   /** A contender with the same charter has sent a message. */
   handleMessage(from: Uuid, message: LeaderMessage): void {
-    this.#open?.voter.handleMessage(from, message, this.#role.lyre.clock.uptime())
+    this.#open?.voter.handleMessage(from, message, this.#scope.lyre.clock.uptime())
     this.#drain()
   }
 
-  /** Answers no more. Resolves when it no longer writes. */
-  close(): Promise<void> {
-    this.#isClosed = true
-    this.#open = undefined
-    this.#cancelRetry?.()
-    return this.#writing
-  }
-
   async #start(): Promise<void> {
-    const { lyre, name, leaseMs } = this.#role
-    if (this.#isClosed) return
+    const [{ lyre }, { name, leaseMs }] = [this.#scope, this.#role]
+    if (this.#scope.isClosed) return
     try {
       const { files, vote, isLost } = await VoteFiles.open(lyre, name, leaseMs)
-      if (this.#isClosed) return
+      if (this.#scope.isClosed) return
       this.#open = { files, voter: new Voter(leaseMs, vote, lyre.clock.uptime()) }
-      this.#hasWarned = false
+      this.#scope.clearWarning('vote-unsaved')
       this.#role.changed()
       if (!isLost) return
       const text = `the saved votes of ${lyre.name} for ${name} were damaged, so a term may repeat: check its disk`
-      warn(lyre, 'vote-unsaved', text)
+      this.#scope.warn('vote-unsaved', text)
     } catch (error) {
       this.#fail(error)
     }
@@ -98,16 +97,12 @@ export class Voting {
   }
 
   #fail(error: unknown): void {
-    const { lyre, name } = this.#role
-    if (this.#isClosed) return
+    if (this.#scope.isClosed) return
     this.#open = undefined
-    this.#cancelRetry = lyre.clock.schedule(RETRY_MS, () => {
-      this.#writing = this.#start()
-    })
+    this.#hasFailed = true
+    this.#retry.within(RETRY_MS)
     this.#role.changed()
-    if (this.#hasWarned) return
-    this.#hasWarned = true
-    const text = `${lyre.name} does not vote for ${name} until it can save its votes: ${(error as Error).message}`
-    warn(lyre, 'vote-unsaved', text)
+    const text = `${this.#scope.lyre.name} does not vote for ${this.#role.name} until it can save its votes: ${(error as Error).message}`
+    this.#scope.warn('vote-unsaved', text, { topic: 'disk', quietMs: NEVER })
   }
 }

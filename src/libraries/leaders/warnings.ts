@@ -2,31 +2,23 @@
 
 import { type Charter, majorityOf } from '../../../protocol/leaders/leaders.ts'
 import type { Census } from '../../../protocol/leaders/members.ts'
-import type { WarningEvent } from '../../base/events.ts'
-import type { Lyre } from '../../node/lyre.ts'
-
-type Code = WarningEvent['code']
-
-/** Emits a warning in a turn of its own, so that a handler that throws cannot disturb an election. */
-export function warn(lyre: Lyre, code: Code, text: string): void {
-  lyre.clock.defer(() => lyre.emit('warning', { type: 'warning', code, text, causes: [] }))
-}
+import type { Scope, WarningCode } from '../kit.ts'
 
 /** Warns once of each problem that two checks in a row find, because nodes never start at the same moment. */
 export class RoleWarnings {
-  readonly #lyre: Lyre
+  readonly #scope: Scope
   readonly #role: string
   readonly #charter: Charter
   /** By text: whether it has been reported. */
   #found = new Map<string, boolean>()
 
-  constructor(lyre: Lyre, role: string, charter: Charter) {
-    this.#lyre = lyre
+  constructor(scope: Scope, role: string, charter: Charter) {
+    this.#scope = scope
     this.#role = role
     this.#charter = charter
     if (charter.voters.length !== 2) return
     const text = `${role} has two voters and needs both, so it has no leader when one fails: add a third voter`
-    warn(lyre, 'no-failover', text)
+    scope.warn('no-failover', text)
   }
 
   /** Call it at a steady pace. @param isStarting whether the voter of this node still waits for its disk. */
@@ -34,7 +26,7 @@ export class RoleWarnings {
     const before = this.#found
     this.#found = new Map()
     for (const [code, text] of this.#problems(census, isStarting)) {
-      if (before.get(text) === false) warn(this.#lyre, code, text)
+      if (before.get(text) === false) this.#scope.warn(code, text, { quietMs: 0 })
       this.#found.set(text, before.has(text))
     }
   }
@@ -42,7 +34,7 @@ export class RoleWarnings {
   *#problems(
     { missing, doubled, strangers }: Census,
     isStarting: boolean,
-  ): Iterable<[Code, string]> {
+  ): Iterable<[WarningCode, string]> {
     const [role, charter] = [this.#role, this.#charter]
     const [stranger] = strangers
     if (stranger !== undefined) {
@@ -53,7 +45,7 @@ export class RoleWarnings {
       const text = `several voters of ${role} have the name ${name}, so their votes do not count`
       yield ['voters-differ', `${text}: give each node its own name`]
     }
-    const own = this.#lyre.name
+    const own = this.#scope.lyre.name
     if (isStarting)
       yield ['vote-unsaved', `${own} does not vote for ${role} until its disk answers`]
     const absent = [...missing.filter((name) => !isStarting || name !== own), ...doubled].sort()

@@ -8,8 +8,7 @@ import {
   type Member,
   takeCensus,
 } from '../../../protocol/leaders/members.ts'
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { type Lyre, Scope, UsageError } from '../kit.ts'
 import { checkRole } from './options.ts'
 import { rosterOf } from './roster.ts'
 import type { Leader, RoleStatus } from './types.ts'
@@ -28,12 +27,11 @@ export function watchLeader(
   checkRole(role)
   if (typeof listener !== 'function') throw new UsageError('watchLeader() takes a function')
   const roster = rosterOf(lyre)
+  const scope = Scope.overRestarts(lyre)
   /** Terms that a later one has followed. Their leaders still claim them if they have lost power. */
   let ended = new Map<Uuid, number>()
   let told: Member | undefined
-  let isWatching = true
   const look = () => {
-    if (!isWatching) return
     const claimants = roster.members(role).filter(({ leads }) => leads > 0)
     const leader = leaderAmong(claimants.filter(({ uuid, leads }) => ended.get(uuid) !== leads))
     const former = claimants.filter((member) => member !== leader && member.voters.length > 0)
@@ -42,14 +40,9 @@ export function watchLeader(
     told = leader
     listener(leader && leaderOf(leader))
   }
-  // In a turn of its own, so that a listener that throws cannot disturb an election.
-  const lookSoon = () => lyre.clock.defer(look)
-  const unwatch = roster.watch(role, lookSoon)
-  lookSoon()
-  return () => {
-    isWatching = false
-    unwatch()
-  }
+  scope.own(roster.watch(role, () => scope.defer(look)))
+  scope.defer(look)
+  return () => scope.close()
 }
 
 /**
