@@ -2,11 +2,16 @@
 
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { type Range, rangeAt, unite } from '../../../protocol/feeds/ranges.ts'
-import { closeAfter } from '../../base/files.ts'
-import { UsageError } from '../../errors.ts'
-import type { Disk } from '../../host.ts'
-import type { Lyre } from '../../node/lyre.ts'
-import { checkKeys, checkNumber, parseId } from './options.ts'
+import {
+  checkNumber,
+  closeAfter,
+  type Disk,
+  type Lyre,
+  perNode,
+  refuseUnknownOptions,
+  UsageError,
+} from '../kit.ts'
+import { parseId } from './options.ts'
 import type { Feed, FeedEntry, SaveFeedOptions } from './types.ts'
 
 const BYTES_MAX = 64 * 2 ** 20
@@ -19,7 +24,7 @@ const FILE_NAME = /^\d{8}\.ndjson$/
 const LINE_FEED = 0x0a
 
 /** The folders to which each node is saving. */
-const busyFolders = new WeakMap<Lyre, Set<string>>()
+const busyFoldersOf = perNode(() => new Set<string>())
 
 /**
  * Reads a feed into files of JSON lines: `00000001.ndjson` and so on. Each entry is written once, also if the power fails or the
@@ -27,16 +32,16 @@ const busyFolders = new WeakMap<Lyre, Set<string>>()
  * @throws UsageError if an option is wrong, or the node already saves to that folder; the errors of the disk. The next call goes on with the entry that failed.
  */
 export async function saveFeed(lyre: Lyre, feed: Feed, options: SaveFeedOptions): Promise<void> {
-  checkKeys('saveFeed()', options, ['to', 'bytesMax', 'signal'])
+  refuseUnknownOptions('saveFeed()', options, { to: true, bytesMax: true, signal: true })
   const { to, bytesMax = BYTES_MAX, signal } = options
   if (typeof to !== 'string' || to === '') throw new UsageError('saveFeed() needs a folder in to')
-  checkNumber('bytesMax', bytesMax, BYTES_MIN)
+  checkNumber('bytesMax', bytesMax, { min: BYTES_MIN })
   const folder = lyre.disk.path.resolve(to)
-  const busy = busyFolders.get(lyre) ?? new Set<string>()
+  const busy = busyFoldersOf(lyre)
   if (busy.has(folder)) {
     throw new UsageError(`saveFeed() already writes to ${folder}: give each feed its own folder`)
   }
-  busyFolders.set(lyre, busy.add(folder))
+  busy.add(folder)
   try {
     const archive = new Archive(lyre.disk, folder, bytesMax)
     await archive.load()

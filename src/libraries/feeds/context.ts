@@ -1,6 +1,6 @@
 // What the parts of an open feed share.
 
-import type { NodeClock } from '../../base/node-clock.ts'
+import type { NodeClock, Scope } from '../kit.ts'
 import type { Ledger } from './ledger.ts'
 import type { Links } from './links.ts'
 import type { FeedSettings } from './options.ts'
@@ -9,6 +9,7 @@ import type { Store } from './store/types.ts'
 
 /** The parts of a feed on which its reader, its keeper and its holder stand. */
 export interface FeedContext {
+  readonly scope: Scope
   readonly clock: NodeClock
   readonly random: () => number
   readonly settings: FeedSettings

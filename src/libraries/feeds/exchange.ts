@@ -4,7 +4,6 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { FeedMessage } from '../../../protocol/feeds/feeds.ts'
 import type { SavedPeers } from '../../../protocol/feeds/saved.ts'
-import type { Lyre } from '../../node/lyre.ts'
 import type { FeedContext } from './context.ts'
 import { Holder } from './holder.ts'
 import { Keeper } from './keeper.ts'
@@ -21,18 +20,18 @@ export class Exchange {
   readonly #status: StatusValue
   readonly #changed: () => void
   #reader: Pulling | undefined
-  #isClosed = false
 
   /** @param changed called when something has happened for which a promise may wait. */
   constructor(
-    lyre: Lyre,
-    base: Pick<FeedContext, 'settings' | 'reports' | 'store'>,
+    base: Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'store'>,
     saved: SavedPeers | undefined,
     changed: () => void,
   ) {
+    const { scope } = base
+    const { lyre } = scope
     const { clock } = lyre
-    const ledger = new Ledger({ ...base, clock }, saved)
-    const links = new Links(lyre, base.reports, {
+    const ledger = new Ledger(base, saved)
+    const links = new Links(scope, base.reports, {
       message: (member, message) => this.#handleMessage(member, message),
       exit: (uuid) => this.#handleExit(uuid),
       free: (uuid) => this.holder.tell([uuid]),
@@ -43,13 +42,16 @@ export class Exchange {
       return peer === lyre.uuid ? undefined : this.#pullings[0]?.puller.roleOf(peer, origin)
     })
     this.#keeper = base.settings.keeper ? new Keeper(this.context) : undefined
-    this.#status = new StatusValue(lyre, this.context)
+    this.#status = new StatusValue(this.context)
     this.#status.publish()
+    scope.own(() => {
+      for (const pulling of this.#pullings) pulling.end()
+    })
   }
 
   /** A reader begins, or ends. */
   setReader(reader: Pulling | undefined): void {
-    if (this.#isClosed) return
+    if (this.context.scope.isClosed) return
     if (reader === undefined) this.holder.tell(undefined, true)
     this.#reader = reader
     this.context.links.setRoles({ isReader: reader !== undefined })
@@ -59,7 +61,7 @@ export class Exchange {
 
   /** The logs have changed. */
   handleChange(): void {
-    if (this.#isClosed) return
+    if (this.context.scope.isClosed) return
     this.#keeper?.handleChange()
     this.holder.handleChange()
     this.#status.publishSoon()
@@ -67,19 +69,10 @@ export class Exchange {
 
   /** The ledger has new receipts. */
   handleReceipts(): void {
-    if (this.#isClosed) return
+    if (this.context.scope.isClosed) return
     this.holder.tell()
     this.#status.publishSoon()
     this.#changed()
-  }
-
-  close(): void {
-    this.holder.tell(undefined, true)
-    this.#isClosed = true
-    for (const pulling of this.#pullings) pulling.end()
-    this.holder.close()
-    this.#status.close()
-    this.context.links.close()
   }
 
   get #pullings(): Pulling[] {

@@ -2,12 +2,7 @@
 
 import { EventEmitter } from 'eventemitter3'
 import type { SavedPeers, SavedPosition } from '../../../protocol/feeds/saved.ts'
-import { checkSignal } from '../../base/checks.ts'
-import { onAbort } from '../../base/signals.ts'
-import { Waiters } from '../../base/waiters.ts'
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
-import { Alarm } from './alarm.ts'
+import { Alarm, checkSignal, onAbort, UsageError, Waiters, warnOfUnknownOptions } from '../kit.ts'
 import { Confirmations } from './confirmations.ts'
 import type { FeedContext } from './context.ts'
 import { Exchange } from './exchange.ts'
@@ -26,9 +21,10 @@ import type {
 
 /** How long a feed that closes waits for its handler and its pullers. The rest of the default `lingerMs` is for the disk. */
 const LINGER_MS = 500
+const WAIT_OPTIONS = { signal: true, timeoutMs: true }
 
 /** What openFeed() has read from the disk. */
-export interface Opening extends Pick<FeedContext, 'settings' | 'reports' | 'store'> {
+export interface Opening extends Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'store'> {
   readonly peers: SavedPeers | undefined
   readonly position: SavedPosition | undefined
   /** Called when the store is closed. */
@@ -43,30 +39,34 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
   readonly #waiters: Waiters
   readonly #confirmations: Confirmations
   readonly #file: PositionFile
-  readonly #releases: (() => void)[]
+  readonly #release: () => void
   #reading: Reading | undefined
   /** Appends settle in their order. */
   #lastAppend: Promise<unknown> = Promise.resolve()
   #closing: Promise<void> | undefined
   #ending: Promise<void> | undefined
 
-  constructor(lyre: Lyre, { peers, position, release, ...base }: Opening) {
+  constructor({ peers, position, release, ...base }: Opening) {
     super()
-    const { clock } = lyre
+    const { scope } = base
+    const { clock } = scope.lyre
     this.name = base.reports.feed
     const timer = (callback: () => void) => new Alarm(clock, callback)
     this.#waiters = new Waiters({ now: clock.now, timer }, () => clock.defer(() => {}))
-    const exchange = new Exchange(lyre, base, peers, () => this.#waiters.settle())
+    const exchange = new Exchange(base, peers, () => this.#waiters.settle())
     this.#exchange = exchange
     this.#context = exchange.context
     this.#file = new PositionFile(this.#context, position, () => exchange.handleReceipts())
     this.#confirmations = new Confirmations(this.#context, exchange.holder.progress, this.#waiters)
-    this.#releases = [
-      release,
-      lyre.addMetrics(() => base.reports.samples(this.status())),
-      // The node holds its state folder only until it stops.
-      lyre.beforeStop(({ signal }) => this.#close(signal).finally(() => this.#end())),
-    ]
+    this.#release = release
+    scope.addMetrics(() => base.reports.samples(this.status()))
+    // The caller of close() or the hook of the node reports a failure.
+    scope.own(() => this.#end().catch(() => {}))
+  }
+
+  /** The node holds its state folder only until it stops. */
+  handleStop(signal: AbortSignal): Promise<void> {
+    return this.#close(signal).finally(() => this.#end())
   }
 
   /** The logs have changed. */
@@ -88,11 +88,12 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
 
   async read(
     handler: (entry: FeedEntry) => unknown,
-    { signal }: { readonly signal?: AbortSignal | undefined } = {},
+    options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<void> {
     if (typeof handler !== 'function') throw new UsageError('read() takes a function')
+    warnOfUnknownOptions(this.#context.scope.lyre, 'read()', options, { signal: true })
+    const signal = checkSignal(options.signal)
     if (signal?.aborted) return
-    checkSignal(signal)
     this.#checkOpen()
     if (this.#reading !== undefined) {
       throw new UsageError(`the feed ${this.name} has one position: await the read() before first`)
@@ -117,11 +118,13 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
 
   async delivered(id: string, options: FeedWaitOptions = {}): Promise<void> {
     this.#checkOpen()
+    warnOfUnknownOptions(this.#context.scope.lyre, 'delivered()', options, WAIT_OPTIONS)
     await this.#confirmations.delivered(id, options)
   }
 
   async fetched(options: FeedWaitOptions = {}): Promise<void> {
     this.#checkOpen()
+    warnOfUnknownOptions(this.#context.scope.lyre, 'fetched()', options, WAIT_OPTIONS)
     await this.#confirmations.fetched(
       options,
       this.#lastAppend.catch(() => {}),
@@ -141,7 +144,7 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
   }
 
   #checkOpen(): void {
-    if (this.#closing === undefined) return
+    if (this.#closing === undefined && !this.#context.scope.isClosed) return
     throw new UsageError(`the feed ${this.name} is closed, or its node has stopped: open it again`)
   }
 
@@ -179,14 +182,15 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
   }
 
   async #shutDown(): Promise<void> {
-    const { store, ledger } = this.#context
+    const { scope, store, ledger } = this.#context
     try {
       await this.#file.close()
-      this.#exchange.close()
+      this.#exchange.holder.tell(undefined, true)
+      scope.close()
       await ledger.save()
       await store.close()
     } finally {
-      for (const release of this.#releases) release()
+      this.#release()
       this.#waiters.reject(`the feed ${this.name} was closed, or its node has stopped`)
     }
   }

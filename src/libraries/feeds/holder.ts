@@ -8,7 +8,7 @@ import { markOf } from '../../../protocol/feeds/batch.ts'
 import { CREDIT_BYTES, type Want, withinCredit } from '../../../protocol/feeds/feeds.ts'
 import { tipOf } from '../../../protocol/feeds/history.ts'
 import { type PendingWant, Progress, Wants } from '../../../protocol/feeds/wants.ts'
-import { Alarm } from './alarm.ts'
+import type { Alarm } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import type { Member } from './links.ts'
 import type { Excerpt } from './store/types.ts'
@@ -22,10 +22,9 @@ export class Holder {
   readonly #alarm: Alarm
   /** Peers for which the store is being read. One answer at a time bounds the memory. */
   readonly #serving = new Set<Uuid>()
-  #isClosed = false
 
   constructor(context: FeedContext, roleOf: AnnouncerOptions['roleOf']) {
-    const { clock, store, links, ledger, settings } = context
+    const { scope, clock, store, links, ledger, settings } = context
     this.#context = context
     this.#wants = new Wants((id) => this.#tipOf(id))
     this.#announcer = new Announcer({
@@ -36,7 +35,7 @@ export class Holder {
       isFree: (peer) => links.isFree(peer),
       send: (peer, message) => links.send(peer, message),
     })
-    this.#alarm = new Alarm(clock, () => {
+    this.#alarm = scope.alarm(() => {
       const { losses } = ledger
       if (clock.now() >= losses.pollTimeout()) {
         losses.describe(store.logs(), clock.now())
@@ -97,13 +96,8 @@ export class Holder {
     for (const peer of peers ?? []) void this.#serve(peer)
   }
 
-  close(): void {
-    this.#isClosed = true
-    this.#alarm.clear()
-  }
-
   #pace(): void {
-    if (this.#isClosed) return
+    if (this.#context.scope.isClosed) return
     const { clock, ledger } = this.#context
     this.#announcer.handleTimeout(clock.now())
     this.#alarm.set(Math.min(this.#announcer.pollTimeout(), ledger.losses.pollTimeout()))
@@ -111,13 +105,13 @@ export class Holder {
 
   async #serve(peer: Uuid): Promise<void> {
     if (this.#serving.has(peer)) return
-    const { links, clock } = this.#context
+    const { scope, links, clock } = this.#context
     this.#serving.add(peer)
-    while (!this.#isClosed && links.isFree(peer)) {
+    while (!scope.isClosed && links.isFree(peer)) {
       const want = this.#wants.take(peer)
       if (want === undefined) break
       const { mark, batches } = await this.#read(want)
-      if (this.#isClosed) break
+      if (scope.isClosed) break
       const last = batches.at(-1)
       const isAtTip = last !== undefined && markOf(last).last === this.#tipOf(want.log)
       if (!isAtTip) this.#announcer.tellLog(peer, want.log)
@@ -129,14 +123,14 @@ export class Holder {
 
   /** If the disk fails, the answer is empty, and the puller asks another holder. */
   async #read({ log, from, credit }: PendingWant): Promise<Excerpt> {
-    const { store, reports } = this.#context
+    const { scope, store, reports } = this.#context
     try {
       if (credit === 0) return { mark: await store.markAt(log, from), batches: [] }
       const { batches } = await store.read(log, from, Math.min(credit, CREDIT_BYTES))
       return { mark: undefined, batches: withinCredit(batches, credit) }
     } catch (error) {
       const text = `the feed ${reports.feed} cannot read its entries: ${(error as Error).message}`
-      if (!this.#isClosed) reports.warn('feed-damaged', text, 'read')
+      if (!scope.isClosed) scope.warn('feed-damaged', text, { topic: 'read' })
       return { mark: undefined, batches: [] }
     }
   }

@@ -6,9 +6,7 @@ import type { Done, Have, Receipt } from '../../../protocol/feeds/feeds.ts'
 import { Losses } from '../../../protocol/feeds/losses.ts'
 import { Receipts } from '../../../protocol/feeds/receipts.ts'
 import { decodePeers, encodePeers, type SavedPeers } from '../../../protocol/feeds/saved.ts'
-import type { NodeClock } from '../../base/node-clock.ts'
-import { UsageError } from '../../errors.ts'
-import { Alarm } from './alarm.ts'
+import { type Alarm, type Scope, UsageError } from '../kit.ts'
 import type { Member } from './links.ts'
 import type { FeedSettings } from './options.ts'
 import type { Reports } from './reports.ts'
@@ -53,13 +51,13 @@ export class Ledger {
   }
 
   constructor(
-    context: { clock: NodeClock; store: Store; settings: FeedSettings; reports: Reports },
+    context: { scope: Scope; store: Store; settings: FeedSettings; reports: Reports },
     saved: SavedPeers | undefined,
   ) {
     this.#store = context.store
     this.#settings = context.settings
     this.#reports = context.reports
-    this.#alarm = new Alarm(context.clock, () => void this.save())
+    this.#alarm = context.scope.alarm(() => void this.save())
     for (const keeper of saved?.keepers ?? []) this.losses.handleKeeper(keeper)
     for (const log of saved?.words ?? []) this.losses.handleLog(log)
     for (const receipt of saved?.receipts ?? []) this.receipts.put(receipt, false)

@@ -13,8 +13,7 @@ import {
 import { Assembler, PART_BYTES_MIN, splitMessage } from '../../../protocol/feeds/parts.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
-import type { Channel } from '../../channels/channel.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import type { Channel, Scope, SlowPeers } from '../kit.ts'
 import type { Reports } from './reports.ts'
 
 /** The header of a whisper, the mark of the channel and the flags of a part. */
@@ -42,7 +41,6 @@ export interface LinkHandlers {
 interface Link {
   member: Member | undefined
   partBytes: number
-  isWaiting: boolean
   readonly assembler: Assembler
   readonly parts: Uint8Array[]
 }
@@ -54,31 +52,34 @@ export function keyOf({ uuid, name, headers }: Pick<Peer, 'uuid' | 'name' | 'hea
 
 /** The peers of one feed. */
 export class Links {
-  readonly #lyre: Lyre
+  readonly #scope: Scope
   readonly #reports: Reports
   readonly #handlers: LinkHandlers
   readonly #channel: Channel
+  readonly #slowPeers: SlowPeers
   readonly #links = new Map<Uuid, Link>()
   readonly #partBytesMax: number
   #self: Member
-  #isClosed = false
 
   /** @throws UsageError if the node is in too many groups. */
-  constructor(lyre: Lyre, reports: Reports, handlers: LinkHandlers) {
-    this.#lyre = lyre
+  constructor(scope: Scope, reports: Reports, handlers: LinkHandlers) {
+    const { lyre } = scope
+    this.#scope = scope
     this.#reports = reports
     this.#handlers = handlers
     const { uuid, name, limits } = lyre
     this.#self = { uuid, name, key: keyOf(lyre), isReader: false, isKeeper: false }
     const room = Math.min(limits.messageBytesMax - HEADER_BYTES_MAX, limits.queueBytesMax / 4)
     this.#partBytesMax = Math.max(PART_BYTES_MIN, Math.floor(Math.min(PART_BYTES_MAX, room)))
-    this.#channel = lyre.channel(FEED_PREFIX + reports.feed)
-    this.#channel.on('enter', ({ peer }) => this.#enter(peer))
-    this.#channel.on('exit', ({ peer }) => {
+    this.#slowPeers = scope.slowPeers((uuid) => this.#proceed(uuid))
+    this.#channel = scope.channel(FEED_PREFIX + reports.feed)
+    scope.own(() => this.#links.clear())
+    scope.on(this.#channel, 'enter', ({ peer }) => this.#enter(peer))
+    scope.on(this.#channel, 'exit', ({ peer }) => {
       this.#links.delete(peer.uuid)
       handlers.exit(peer.uuid)
     })
-    this.#channel.on('message', ({ peer, content }) => this.#read(peer, content))
+    scope.on(this.#channel, 'message', ({ peer, content }) => this.#read(peer, content))
     for (const peer of this.#channel.peers()) this.#enter(peer)
   }
 
@@ -99,29 +100,22 @@ export class Links {
 
   /** Whether a message would leave soon. Large messages wait for this. */
   isFree(uuid: Uuid): boolean {
-    return uuid === this.#self.uuid || this.#links.get(uuid)?.isWaiting === false
+    return uuid === this.#self.uuid || (this.#links.has(uuid) && !this.#slowPeers.isAwaited(uuid))
   }
 
   send(uuid: Uuid, message: FeedMessage): void {
     if (uuid === this.#self.uuid) {
-      this.#lyre.clock.defer(() => this.#isClosed || this.#handlers.message(this.#self, message))
+      this.#scope.defer(() => this.#handlers.message(this.#self, message))
       return
     }
     const link = this.#links.get(uuid)
     if (link === undefined) return
     link.parts.push(...splitMessage(encodeFeedMessage(message), link.partBytes))
-    if (!link.isWaiting || link.parts.length > WAITING_PARTS_MAX) this.#write(uuid, link)
-  }
-
-  close(): void {
-    this.#isClosed = true
-    this.#links.clear()
-    this.#channel.removeAllListeners()
-    this.#channel.close()
+    this.#write(uuid, link)
   }
 
   #enter({ uuid }: Peer): void {
-    const state = { member: undefined, partBytes: PART_BYTES_MIN, isWaiting: false }
+    const state = { member: undefined, partBytes: PART_BYTES_MIN }
     this.#links.set(uuid, { ...state, assembler: new Assembler(), parts: [] })
     this.#greet(uuid)
   }
@@ -131,19 +125,19 @@ export class Links {
     this.send(uuid, { type: 'hello', isReader, isKeeper, partBytesMax: this.#partBytesMax })
   }
 
-  #write(uuid: Uuid, link: Link): void {
-    const isCongested = () => this.#lyre.congested({ peer: uuid })
-    while (link.parts.length > WAITING_PARTS_MAX || (link.parts.length > 0 && !isCongested())) {
-      this.#channel.send(uuid, link.parts.shift() as Uint8Array)
+  #write(uuid: Uuid, { parts }: Link): void {
+    while (
+      parts.length > WAITING_PARTS_MAX ||
+      (!this.#slowPeers.mustWait(uuid) && parts.length > 0)
+    ) {
+      this.#channel.send(uuid, parts.shift() as Uint8Array)
     }
-    if (link.isWaiting || !isCongested()) return
-    link.isWaiting = true
-    const proceed = () => {
-      link.isWaiting = false
-      if (this.#links.get(uuid) === link) this.#write(uuid, link)
-      if (this.isFree(uuid)) this.#handlers.free(uuid)
-    }
-    this.#lyre.drained({ peer: uuid }).then(proceed, proceed)
+  }
+
+  #proceed(uuid: Uuid): void {
+    const link = this.#links.get(uuid)
+    if (link !== undefined) this.#write(uuid, link)
+    if (this.isFree(uuid)) this.#handlers.free(uuid)
   }
 
   #read(peer: Peer, [part]: readonly Uint8Array[]): void {

@@ -1,7 +1,6 @@
 // Opens a feed: starts the node, and reads the store.
 
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { type Lyre, perNode, Scope, UsageError } from '../kit.ts'
 import { OpenFeed } from './feed.ts'
 import { Ledger } from './ledger.ts'
 import { type FeedSettings, settingsOf } from './options.ts'
@@ -10,7 +9,7 @@ import { Reports } from './reports.ts'
 import { openStore } from './store/store.ts'
 import type { Feed, FeedOptions } from './types.ts'
 
-const openNames = new WeakMap<Lyre, Set<string>>()
+const openNamesOf = perNode(() => new Set<string>())
 
 /**
  * Opens a feed: a log on the disk of each writer, which readers fetch whenever they meet the writer or a keeper. It starts the node,
@@ -25,18 +24,20 @@ export async function openFeed<Value = unknown>(
   options: FeedOptions = {},
 ): Promise<Feed<Value>> {
   const settings = settingsOf(lyre, name, options)
-  const names = openNames.get(lyre) ?? new Set<string>()
+  const names = openNamesOf(lyre)
   if (names.has(name)) {
     throw new UsageError(`the feed ${name} is open on this node: share it, or close() it first`)
   }
-  openNames.set(lyre, names.add(name))
+  names.add(name)
   const release = () => void names.delete(name)
   try {
     await lyre.start()
-    const opening = open(lyre, name, settings, release)
+    const scope = new Scope(lyre)
+    const opening = open(scope, name, settings, release)
     // A node that stops meanwhile has to wait, or the store would outlive the lock of its folder.
-    const removeHook = lyre.beforeStop(() => opening.then((feed) => feed.close(), release))
-    return (await opening.finally(removeHook)) as Feed as Feed<Value>
+    scope.beforeStop(({ signal }) => opening.then((feed) => feed.handleStop(signal), release))
+    opening.catch(() => scope.close())
+    return (await opening) as Feed as Feed<Value>
   } catch (error) {
     release()
     throw error
@@ -44,23 +45,23 @@ export async function openFeed<Value = unknown>(
 }
 
 async function open(
-  lyre: Lyre,
+  scope: Scope,
   name: string,
   settings: FeedSettings,
   release: () => void,
 ): Promise<OpenFeed> {
-  const reports = new Reports(lyre, name)
+  const reports = new Reports(scope, name)
   let feed: OpenFeed | undefined
-  const store = await openStore(lyre, name, {
+  const store = await openStore(scope.lyre, name, {
     ...settings,
     onChange: () => feed?.handleChange(),
     onProblem: ({ kind, text }) => {
-      reports.warn(kind === 'damage' ? 'feed-damaged' : 'feed-unwritten', text)
+      scope.warn(kind === 'damage' ? 'feed-damaged' : 'feed-unwritten', text, { topic: '' })
     },
   })
   try {
     const [peers, position] = [await Ledger.load(store, name), await PositionFile.load(store, name)]
-    feed = new OpenFeed(lyre, { settings, reports, store, peers, position, release })
+    feed = new OpenFeed({ scope, settings, reports, store, peers, position, release })
     return feed
   } catch (error) {
     await store.close().catch(() => {})

@@ -8,8 +8,7 @@ import { isChannelName } from '../../../protocol/channels/channels.ts'
 import { ENTRY_BYTES_MAX, type Entry } from '../../../protocol/feeds/batch.ts'
 import { encodeValueOrThrow } from '../../../protocol/values/values.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { checkNumber, checkType, type Lyre, refuseUnknownOptions, UsageError } from '../kit.ts'
 import type { AppendOptions, FeedOptions } from './types.ts'
 
 const NAME_BYTES_MAX = 128
@@ -46,14 +45,20 @@ export function settingsOf(lyre: Lyre, name: string, options: FeedOptions): Feed
       `the name of a feed is a text of 1 to ${NAME_BYTES_MAX} bytes without control characters`,
     )
   }
-  checkKeys('openFeed()', options, ['bytesMax', 'keepMs', 'syncMs', 'keeper', 'memory'])
+  refuseUnknownOptions('openFeed()', options, {
+    bytesMax: true,
+    keepMs: true,
+    syncMs: true,
+    keeper: true,
+    memory: true,
+  })
   const { bytesMax = BYTES_DEFAULT, keepMs, syncMs = 0, keeper = false, memory = false } = options
-  checkNumber('bytesMax', bytesMax, BYTES_MIN)
-  checkNumber('syncMs', syncMs, 0)
-  if (keepMs !== undefined && keepMs !== Number.POSITIVE_INFINITY) checkNumber('keepMs', keepMs, 1)
-  for (const [key, value] of Object.entries({ keeper, memory })) {
-    if (typeof value !== 'boolean') throw new UsageError(`${key} has to be true or false`)
-  }
+  checkNumber('bytesMax', bytesMax, { min: BYTES_MIN })
+  checkNumber('syncMs', syncMs, { min: 0 })
+  if (keepMs !== undefined && keepMs !== Number.POSITIVE_INFINITY)
+    checkNumber('keepMs', keepMs, { min: 1 })
+  checkType('keeper', keeper, 'boolean')
+  checkType('memory', memory, 'boolean')
   if (!memory && lyre.stableId === undefined) {
     throw new UsageError(
       `the feed ${name} needs a state folder: set the option state (--state), or open it with memory: true`,
@@ -70,13 +75,13 @@ export function settingsOf(lyre: Lyre, name: string, options: FeedOptions): Feed
 
 /** @throws UsageError if an argument of append() is wrong. */
 export function entryOf(given: unknown, options: AppendOptions): Entry {
-  checkKeys('append()', options, ['to', 'expiresMs'])
+  refuseUnknownOptions('append()', options, { to: true, expiresMs: true })
   const { to, expiresMs } = options
   if (to !== undefined && (typeof to !== 'string' || to === '' || !fits(to, TEXT_BYTES_MAX))) {
     throw new UsageError(`to is the name of a node: a text of 1 to ${TEXT_BYTES_MAX} bytes`)
   }
   const expires = expiresMs !== undefined && expiresMs !== Number.POSITIVE_INFINITY
-  if (expires) checkNumber('expiresMs', expiresMs, 1)
+  if (expires) checkNumber('expiresMs', expiresMs, { min: 1 })
   let value: Uint8Array
   try {
     // The first byte is the kind of a live value.
@@ -116,18 +121,4 @@ export function parseId(id: string): EntryId {
     throw new UsageError(`${String(id)} is no id of an entry: pass what await append() returned`)
   }
   return { epoch, number: Number(number), to }
-}
-
-/** @throws UsageError if `options` is no object, or has another key. */
-export function checkKeys(call: string, options: object, keys: readonly string[]): void {
-  if (!isObject(options)) throw new UsageError(`the options of ${call} are an object`)
-  const unknown = Object.keys(options).find((key) => !keys.includes(key))
-  if (unknown === undefined) return
-  throw new UsageError(`${call} has no option ${unknown}; its options are ${keys.join(', ')}`)
-}
-
-/** @throws UsageError if the option is no number from `min`. */
-export function checkNumber(key: string, value: number, min: number): void {
-  if (typeof value === 'number' && value >= min && value <= Number.MAX_SAFE_INTEGER) return
-  throw new UsageError(`${key} has to be a number from ${min}, not ${String(value)}`)
 }

@@ -7,7 +7,7 @@ import {
   encodePosition,
   type SavedPosition,
 } from '../../../protocol/feeds/saved.ts'
-import { Alarm } from './alarm.ts'
+import type { Alarm } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import { loadState } from './ledger.ts'
 import type { Store } from './store/types.ts'
@@ -41,12 +41,12 @@ export class PositionFile {
     this.hasSkipped = own?.hasSkipped ?? false
     this.#context = context
     this.#saved = saved
-    this.#alarm = new Alarm(context.clock, () => void this.save(false))
+    this.#alarm = context.scope.alarm(() => void this.save(false))
     this.#issue(this.position.takeChanged())
   }
 
   saveSoon(): void {
-    if (this.position.isChanged && !this.#isClosed) this.#alarm.within(SAVE_MS)
+    if (this.position.isChanged) this.#alarm.within(SAVE_MS)
   }
 
   /**

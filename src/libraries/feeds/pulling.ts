@@ -4,7 +4,7 @@
 import type { Delivery } from '../../../protocol/feeds/deliveries.ts'
 import type { Answer, Have } from '../../../protocol/feeds/feeds.ts'
 import { Puller, type PullerOptions } from '../../../protocol/feeds/puller.ts'
-import { Alarm } from './alarm.ts'
+import { Alarm } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import type { Member } from './links.ts'
 
@@ -22,7 +22,7 @@ export class Pulling {
     const { uuid } = context.links.self
     this.#context = context
     this.puller = new Puller({ ...options, uuid }, Math.floor(context.random() * IDS))
-    this.#alarm = new Alarm(context.clock, () => this.proceed())
+    this.#alarm = new Alarm(context.clock, () => this.proceed(), 'uptime')
   }
 
   get hasEnded(): boolean {
@@ -41,15 +41,15 @@ export class Pulling {
   /** Call this after each input of the puller. */
   proceed(now = this.#context.clock.uptime()): void {
     if (this.#hasEnded) return
-    const { links, reports } = this.#context
+    const { scope, links, reports } = this.#context
     for (const effect of this.puller.pollEffects(now)) {
       if (effect.type === 'send') links.send(effect.peer, effect.want)
       else {
         const text = `the feed ${reports.feed} waits for ${effect.count} entries of ${effect.writer} that no present node has: start ${effect.writer} or a keeper`
-        reports.warn('feed-waiting', text, effect.writer)
+        scope.warn('feed-waiting', text, { topic: effect.writer })
       }
     }
-    this.#alarm.set(this.puller.pollTimeout(), now)
+    this.#alarm.set(this.puller.pollTimeout())
     this.#wake?.()
   }
 

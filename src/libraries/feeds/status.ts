@@ -4,9 +4,7 @@
 import { isObject } from '../../../protocol/base/plain-data.ts'
 import { FEED_PREFIX } from '../../../protocol/feeds/feeds.ts'
 import { countOf } from '../../../protocol/feeds/ranges.ts'
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
-import { Alarm } from './alarm.ts'
+import { type Alarm, type Lyre, perNode, UsageError } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import type { FeedStatus, PeerFeedStatus } from './types.ts'
 
@@ -17,7 +15,10 @@ const PUBLISH_MS = 1_000
 const [READERS_MAX, PUBLISHED_READERS_MAX] = [256, 32]
 const ROLES = ['writer', 'reader', 'keeper'] as const
 
-const watchers = new WeakSet<Lyre>()
+const watchStatuses = perNode((lyre) => {
+  lyre.want(`${FEED_PREFIX}*`)
+  lyre.join(GROUP)
+})
 
 /** The readers with the largest backlogs come first. */
 export function statusOf({ store, links, ledger, settings, reports }: FeedContext): FeedStatus {
@@ -50,24 +51,22 @@ export function statusOf({ store, links, ledger, settings, reports }: FeedContex
 
 /** Keeps the live value of one feed up to date. */
 export class StatusValue {
-  readonly #lyre: Lyre
   readonly #context: FeedContext
   readonly #alarm: Alarm
   #published = ''
-  #isClosed = false
 
-  constructor(lyre: Lyre, context: FeedContext) {
-    this.#lyre = lyre
+  constructor(context: FeedContext) {
     this.#context = context
-    this.#alarm = new Alarm(lyre.clock, () => this.publish())
+    this.#alarm = context.scope.alarm(() => this.publish())
+    context.scope.own(() => this.#set(undefined))
   }
 
   publishSoon(): void {
-    if (!this.#isClosed) this.#alarm.within(PUBLISH_MS)
+    this.#alarm.within(PUBLISH_MS)
   }
 
   publish(): void {
-    if (this.#isClosed) return
+    if (this.#context.scope.isClosed) return
     const { name, readers, ...rest } = statusOf(this.#context)
     const value = { ...rest, readers: readers.slice(0, PUBLISHED_READERS_MAX) }
     const text = JSON.stringify(value)
@@ -76,15 +75,11 @@ export class StatusValue {
     this.#set(value)
   }
 
-  close(): void {
-    this.#isClosed = true
-    this.#alarm.clear()
-    this.#set(undefined)
-  }
-
   #set(value: unknown): void {
     try {
-      this.#lyre.set(FEED_PREFIX + this.#context.reports.feed, value, { group: GROUP })
+      this.#context.scope.lyre.set(FEED_PREFIX + this.#context.reports.feed, value, {
+        group: GROUP,
+      })
     } catch (error) {
       // The program has used up the live values. The feed works without this one.
       if (!(error instanceof UsageError)) throw error
@@ -97,11 +92,7 @@ export class StatusValue {
  * `lyre/feeds`, and the statuses follow a moment later: call it before start(), and again when you want to look.
  */
 export function listFeeds(lyre: Lyre): PeerFeedStatus[] {
-  if (!watchers.has(lyre)) {
-    lyre.want(`${FEED_PREFIX}*`)
-    lyre.join(GROUP)
-    watchers.add(lyre)
-  }
+  watchStatuses(lyre)
   return lyre.values().flatMap(({ peer, key, value }) => {
     const status = key.startsWith(FEED_PREFIX) ? readStatus(value) : undefined
     return status === undefined ? [] : { peer, name: key.slice(FEED_PREFIX.length), ...status }

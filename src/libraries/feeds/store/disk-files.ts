@@ -3,9 +3,7 @@
 import { NO_BYTES } from '../../../../protocol/base/bytes.ts'
 import { BLOCK_BYTES } from '../../../../protocol/feeds/retention.ts'
 import { folderNameOf } from '../../../../protocol/feeds/storage.ts'
-import { closeAfter, codeOf, isMissing } from '../../../base/files.ts'
-import type { DiskFile } from '../../../host.ts'
-import type { Lyre } from '../../../node/lyre.ts'
+import { closeAfter, codeOf, type DiskFile, isMissing, type Lyre } from '../../kit.ts'
 import type { Files } from './files.ts'
 
 /** So many segments stay open for writing. */

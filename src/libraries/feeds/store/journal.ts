@@ -2,8 +2,8 @@
 
 import { decodeState, encodeState } from '../../../../protocol/feeds/records.ts'
 import { journalFileOf } from '../../../../protocol/feeds/storage.ts'
+import { Turns } from '../../kit.ts'
 import type { Files } from './files.ts'
-import { Turns } from './turns.ts'
 import type { Journal, StoreProblem } from './types.ts'
 
 /** What a journal needs from its store. */

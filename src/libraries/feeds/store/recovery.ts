@@ -11,8 +11,7 @@ import {
   segmentFileOf,
   versionOf,
 } from '../../../../protocol/feeds/storage.ts'
-import { forEachAtOnce } from '../../../base/files.ts'
-import { UsageError } from '../../../errors.ts'
+import { forEachAtOnce, UsageError } from '../../kit.ts'
 import { type LogContext, type LogState, reportHole, type Segment } from './log.ts'
 
 type Identity = Pick<SegmentName, 'isOwn' | 'id'>

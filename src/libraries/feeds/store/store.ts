@@ -7,9 +7,7 @@ import { bytesToName, type Mark, NAME_BYTES } from '../../../../protocol/feeds/m
 import { rangeAt } from '../../../../protocol/feeds/ranges.ts'
 import { SEGMENTS_PER_LIMIT, segmentBytesOf } from '../../../../protocol/feeds/retention.ts'
 import { readStamp, writeStamp } from '../../../../protocol/feeds/segment.ts'
-import type { NodeClock } from '../../../base/node-clock.ts'
-import { UsageError } from '../../../errors.ts'
-import type { Lyre } from '../../../node/lyre.ts'
+import { Alarm, type Lyre, type NodeClock, Turns, UsageError } from '../../kit.ts'
 import { DiskFiles } from './disk-files.ts'
 import { createMemoryFiles } from './files.ts'
 import { Intake } from './intake.ts'
@@ -18,7 +16,6 @@ import type { Log } from './log.ts'
 import { findMark, readBatches } from './reading.ts'
 import { recoverLogs } from './recovery.ts'
 import { Shelf, type ShelfContext } from './shelf.ts'
-import { Turns } from './turns.ts'
 import type { Excerpt, LogSummary, Store, StoreOptions } from './types.ts'
 
 /** A sync that failed is tried again after this time, or after `syncMs` if that is longer. */
@@ -50,8 +47,8 @@ class FileStore implements Store {
   #timeOffset = 0
   #clockSavedAt = 0
   #isStepDue = false
-  #cancelSync: (() => void) | undefined
-  #cancelExpiry: (() => void) | undefined
+  readonly #syncAlarm: Alarm
+  readonly #expiryAlarm: Alarm
   /** The latest failure that was reported, so that a full disk is not reported at each attempt. */
   readonly #failures = new Map<string, unknown>()
   #closed: Promise<void> | undefined
@@ -60,6 +57,11 @@ class FileStore implements Store {
     this.#name = name
     this.#writer = lyre.name
     this.#clock = lyre.clock
+    this.#syncAlarm = new Alarm(lyre.clock, () => void this.#attempt('save', () => this.#sync()))
+    this.#expiryAlarm = new Alarm(lyre.clock, () => {
+      void this.#saveClock(EXPIRY_MS_MAX)
+      void this.#expire()
+    })
     this.#context = {
       ...options,
       files: options.memory ? createMemoryFiles() : new DiskFiles(lyre, name),
@@ -142,7 +144,8 @@ class FileStore implements Store {
   }
 
   async #close(): Promise<void> {
-    this.#cancelExpiry?.()
+    this.#syncAlarm.close()
+    this.#expiryAlarm.close()
     try {
       // This comes first, while the journal still takes a state.
       await this.#saveClock(EXPIRY_MS_MIN)
@@ -186,17 +189,14 @@ class FileStore implements Store {
   }
 
   #syncLater(ms = this.#context.syncMs): void {
-    if (this.#closed !== undefined) return
-    const sync = () => void this.#attempt('save', () => this.#sync())
-    this.#cancelSync ??= this.#clock.schedule(ms, sync)
+    if (!this.#syncAlarm.isSet) this.#syncAlarm.within(ms)
   }
 
   /** Tries all files, and then rejects with the first error. */
   #sync(): Promise<void> {
     return this.#changes.take(async () => {
       while (!this.#intake.isEmpty) await this.#intake.step()
-      this.#cancelSync?.()
-      this.#cancelSync = undefined
+      this.#syncAlarm.clear()
       const errors: unknown[] = []
       // Journals come first, so that their dates reach the disk with the sizes of the segments.
       for (const each of [...this.#journals.values(), ...this.#shelf.logs]) {
@@ -222,12 +222,8 @@ class FileStore implements Store {
         if (errors.length > 0) throw errors[0]
       }),
     )
-    if (this.#closed !== undefined) return
     const ms = Math.min(EXPIRY_MS_MAX, Math.max(EXPIRY_MS_MIN, keepMs / SEGMENTS_PER_LIMIT))
-    this.#cancelExpiry = this.#clock.schedule(ms, () => {
-      void this.#saveClock(EXPIRY_MS_MAX)
-      void this.#expire()
-    })
+    this.#expiryAlarm.within(ms)
   }
 
   /** Without new records, the time that passes would be forgotten at each boot, and `keepMs` would never be reached. */
