@@ -20,6 +20,9 @@ const LIBRARY_ENTRIES = 'src/libraries/*/index.ts'
 /** These give a node the real machine, or need Node.js. */
 const REAL = `src/index.ts src/system/ src/json/ ${LIBRARY_ENTRIES}`
 
+/** The options of a node with their flags and variables. */
+const TEXT_OPTIONS = 'src/node/text-options.ts'
+
 /** Of Lyre, these folders import only their own files and what is listed. */
 const IMPORTS_ONLY = {
   'src/system/': 'src/host.ts src/errors.ts src/disk/',
@@ -27,8 +30,8 @@ const IMPORTS_ONLY = {
   'sim/world/disk/': 'protocol/ src/host.ts src/errors.ts src/base/ src/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts sim/world/',
   // What the command cannot do through the entries is a gap in the API.
-  'cli/': `src/index.ts ${LIBRARY_ENTRIES} src/json/ sim/index.ts sim/sweeps/ web/server/index.ts`,
-  'cli/shared/': 'src/index.ts src/json/ cli/terminal/',
+  'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} src/json/ sim/index.ts sim/sweeps/ web/server/index.ts`,
+  'cli/shared/': `src/index.ts ${TEXT_OPTIONS} src/json/ cli/terminal/`,
   'cli/terminal/': 'src/index.ts src/json/',
   'test/protocol/': 'protocol/ test/',
 }

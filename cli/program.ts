@@ -3,6 +3,7 @@
 
 import { CommanderError } from 'commander'
 import manifest from '../package.json' with { type: 'json' }
+import { readVariable, withoutReturn } from '../src/node/text-options.ts'
 import type { Surroundings } from './shared/surroundings.ts'
 import { type Call, Verb } from './shared/verb.ts'
 import { guard } from './terminal/controls.ts'
@@ -185,7 +186,8 @@ function withoutHelpVerb(args: readonly string[]): readonly string[] {
   return verb.startsWith('-') || VERBS.has(verb) ? args : args.slice(0, 1)
 }
 
-async function createProgram(
+/** Creates the command with the flags of the verb that is called. */
+export async function createProgram(
   [called = '']: readonly string[],
   run: Call,
   writeErr: (text: string) => void,
@@ -256,14 +258,17 @@ async function withoutSecrets(
   { variables }: Surroundings,
 ): Promise<string> {
   const { hideSecrets } = await loadWording()
-  const { LYRE_WEB_TOKEN = '', LYRE_MQTT_PASSWORD = '' } = variables
+  const token = readVariable(variables, 'LYRE_WEB_TOKEN') ?? ''
+  const password = readVariable(variables, 'LYRE_MQTT_PASSWORD') ?? ''
   const typed = args.flatMap((arg, index) =>
     args[index - 1] === '--token' ? arg : (/^--token=(.*)/s.exec(arg)?.[1] ?? []),
   )
-  const tokens = [LYRE_WEB_TOKEN, ...typed].filter(({ length }) => length >= TOKEN_LENGTH_MIN)
+  const tokens = [token, ...typed.map(withoutReturn)].filter(
+    ({ length }) => length >= TOKEN_LENGTH_MIN,
+  )
   const passwords = [
     ...args.flatMap((arg) => URL_PASSWORD.exec(arg)?.[1] ?? []),
-    ...(LYRE_MQTT_PASSWORD.length < PASSWORD_LENGTH_MIN ? [] : [LYRE_MQTT_PASSWORD]),
+    ...(password.length < PASSWORD_LENGTH_MIN ? [] : [password]),
   ]
   const hidden = hideSecrets(text, [...tokens, ...passwords])
   return hidden.length > ERROR_LENGTH_MAX ? `${hidden.slice(0, ERROR_LENGTH_MAX)}…\n` : hidden

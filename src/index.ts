@@ -5,6 +5,7 @@ import { UsageError } from './errors.ts'
 import type { Disk } from './host.ts'
 import { Lyre } from './node/lyre.ts'
 import type { LyreOptions } from './node/options.ts'
+import { readVariable } from './node/text-options.ts'
 import { withVariables } from './node/variables.ts'
 import {
   openPairingAt,
@@ -229,8 +230,7 @@ export function createCollector(options: CollectorOptions = {}): Collector {
  * @throws UsageError if there is none, so that the program never talks in the clear by mistake.
  */
 export function savedNetworkKey(): NetworkKey {
-  const { LYRE_KEY_FILE } = userVariables
-  const given = LYRE_KEY_FILE || userKeyFile()
+  const given = readVariable(userVariables, 'LYRE_KEY_FILE') ?? userKeyFile()
   if (given !== undefined) return findKey(systemHost, given)
   throw new UsageError('this user has no home folder: name the file of the key in LYRE_KEY_FILE')
 }

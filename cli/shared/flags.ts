@@ -2,85 +2,57 @@
 
 import { basename, relative } from 'node:path'
 import { type Command, InvalidArgumentError } from 'commander'
-import type { LogLevel, LyreOptions } from '../../src/index.ts'
+import type { LyreOptions } from '../../src/index.ts'
+import {
+  formatDuration,
+  parseDuration,
+  TEXT_OPTIONS,
+  type TextOption,
+  type TextSettings,
+  withOption,
+} from '../../src/node/text-options.ts'
 import type { HttpPlace, MetricsSettings } from './exporter.ts'
 import { type KeySettings, withKey } from './key-flags.ts'
-import { createFlag, SharedFlag } from './verb.ts'
+import { createFlag, NodeFlag, repeated, SharedFlag } from './verb.ts'
+
+export { formatDuration, parseDuration }
 
 /** Flags of the command line and their variables. */
-export interface NodeSettings extends KeySettings, MetricsSettings {
-  readonly name?: string
-  readonly interface?: string | readonly string[]
-  /** The beacons' UDP port. */
-  readonly port?: number
-  readonly mailboxPort?: { readonly from: number; readonly to: number }
-  readonly advertise?: string
-  /** Seed addresses. */
-  readonly connect?: readonly string[]
-  readonly state?: string
-  readonly remember?: boolean
-  readonly gossipBind?: string
-  readonly gossipConnect?: readonly string[]
-  /** Milliseconds. */
-  readonly beaconInterval?: number
-  readonly mdns?: boolean
-  readonly scan?: boolean
-  readonly ipv6?: boolean
-  readonly awaitInterface?: boolean
-  readonly logLevel?: LogLevel | 'off'
+export interface NodeSettings extends TextSettings, KeySettings, MetricsSettings {
   readonly group?: readonly string[]
-  readonly header?: Readonly<Record<string, string>>
+  readonly header?: readonly Header[]
   readonly json?: true
 }
 
-/** The names of the API's options for the flags. */
-const OPTIONS = {
-  name: 'name',
-  interface: 'interface',
-  port: 'beaconPort',
-  mailboxPort: 'mailboxPort',
-  advertise: 'advertise',
-  connect: 'seeds',
-  state: 'state',
-  remember: 'remember',
-  gossipBind: 'gossipBind',
-  gossipConnect: 'gossipConnect',
-  beaconInterval: 'beaconIntervalMs',
-  mdns: 'mdns',
-  scan: 'scan',
-  ipv6: 'ipv6',
-  awaitInterface: 'awaitInterface',
-  header: 'headers',
-  key: 'networkKey',
-} as const satisfies Partial<Record<keyof NodeSettings, keyof LyreOptions>>
+type Header = readonly [key: string, value: string]
+
+const ROWS = Object.entries(TEXT_OPTIONS) as [keyof TextSettings, TextOption][]
 
 /** Converts flags into the options of a node. */
 export function nodeOptions(settings: NodeSettings): LyreOptions {
-  const { logLevel } = settings
-  const options: LyreOptions = Object.fromEntries(
-    Object.entries(OPTIONS)
-      .map(([flag, option]) => [option, settings[flag as keyof typeof OPTIONS]])
-      .filter(([, value]) => value !== undefined),
-  )
-  return logLevel === undefined ? options : { ...options, log: { level: logLevel } }
+  const { header } = settings
+  let options: LyreOptions = header === undefined ? {} : { headers: Object.fromEntries(header) }
+  for (const [key, row] of ROWS) {
+    if (settings[key] !== undefined) options = withOption(options, row, settings[key])
+  }
+  return options
 }
+
+/** The flags by the names of their options. */
+const FLAGS: ReadonlyMap<string, string> = new Map([
+  ...ROWS.map(([, { option, flag }]) => [option, flag.replace(/ .*/, '')] as const),
+  ['headers', '--header'],
+  ['want', '--want'],
+])
 
 /** Changes the name of an option at the beginning of an error message into that of its flag: `seeds` into `--connect`. */
 export function nameFlag(message: string): string {
-  const [word = ''] = message.split(' ', 1)
-  const [flag] =
-    Object.entries({ ...OPTIONS, want: 'want' }).find(([, option]) => option === word) ?? []
-  if (flag === undefined || !message.startsWith(`${word} has to be `)) return message
-  const typed = flag.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
-  return `--${typed}${message.slice(word.length)}`
+  return message.replace(/^\w+(?= has to be )/, (option) => FLAGS.get(option) ?? option)
 }
 
 /** Adds --name. */
-export function withName(
-  command: Command,
-  what = 'public name (default the first digits of its uuid)',
-): Command {
-  return shared(command, '--name <name>', what)
+export function withName(command: Command, what?: string): Command {
+  return command.addOption(new NodeFlag(TEXT_OPTIONS.name, what))
 }
 
 /** What --name means for verbs that use defaultName(). */
@@ -118,42 +90,10 @@ export const LOOK_MS = 2_000
 /** Adds the flags that choose the network. --help lists them below all others. */
 export function withNetwork(command: Command): Command {
   command.optionsGroup(NETWORK)
-  shared(
-    command,
-    '--interface <name>',
-    'network interface: name, address or pattern (default all that reach a network)',
-    listed,
-  )
-  shared(command, '--await-interface', 'wait until the interface is there')
-  shared(command, '--port <port>', 'UDP port of the beacons (default 5670)', parsePort)
-  shared(
-    command,
-    '--mailbox-port <port>',
-    'TCP port to listen at, or a range (default any free one)',
-    parsePorts,
-  )
-  shared(
-    command,
-    '--advertise <endpoint>',
-    'address that peers connect to, if it is not that of this node (NAT)',
-    parseEndpoint,
-  )
-  shared(command, '--connect <endpoint>', 'seed address of a node, HOST:PORT', listedEndpoints)
-  shared(command, '--state <folder>', 'keep the identity of this node in a folder')
-  shared(command, '--remember', 'with --state: reconnect to earlier peers')
-  shared(command, '--gossip-bind <endpoint>', 'be a gossip hub, *:PORT', parseEndpoint)
-  shared(command, '--gossip-connect <endpoint>', 'use a gossip hub, HOST:PORT', listedEndpoints)
-  shared(
-    command,
-    '--beacon-interval <duration>',
-    'time between beacons (default 1s)',
-    parseInterval,
-  )
-  withKey(command)
-  shared(command, '--mdns', 'also find nodes by multicast DNS')
-  shared(command, '--scan', 'also send beacons to each address of the subnet')
-  shared(command, '--ipv6', 'also use IPv6')
-  shared(command, '--log-level <level>', 'send logs to lyre log (default off)', parseLogLevel)
+  for (const [key, row] of ROWS) {
+    if (key === 'key') withKey(command)
+    else if (key !== 'name') command.addOption(new NodeFlag(row))
+  }
   return command.optionsGroup('Options:')
 }
 
@@ -168,10 +108,7 @@ export function withHeaders(command: Command): Command {
     command,
     '--header <key=value>',
     'header that peers see; can be given several times',
-    (header: string, headers: Readonly<Record<string, string>> = {}) => ({
-      ...headers,
-      ...parseHeader(header),
-    }),
+    repeated(parseHeader),
   )
 }
 
@@ -206,40 +143,8 @@ function shared<Value>(
   return command.addOption(option)
 }
 
-/** Collects the values of a flag that can be given several times. */
-export function listed(text: string, others: readonly string[] = []): readonly string[] {
-  return [...others, text]
-}
-
-/** An endpoint. `tcp://` can be left out. */
-function parseEndpoint(text: string): string {
-  return text.includes('://') ? text : `tcp://${text}`
-}
-
-/** Collects the endpoints of a flag that can be given several times. */
-export function listedEndpoints(text: string, others: readonly string[] = []): readonly string[] {
-  return [...others, parseEndpoint(text)]
-}
-
-/** @throws InvalidArgumentError, which Commander shows. All parsers do. */
-export function parsePort(port: string): number {
-  const number = /^[0-9]{1,5}$/.test(port) ? Number(port) : 0
-  if (number >= 1 && number <= 65_535) return number
-  throw new InvalidArgumentError('A port is an integer from 1 to 65535. The port of ZRE is 5670.')
-}
-
-/** A duration in milliseconds. */
-export function parseDuration(text: string): number {
-  const [, digits, unit = ''] = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(text) ?? []
-  if (digits !== undefined) return Math.round(Number(digits) * (UNITS[unit] as number))
-  throw new InvalidArgumentError('A duration is a number with ms, s, m or h, such as 8m.')
-}
-
-/** A duration as users type it, in its largest whole unit. */
-export function formatDuration(ms: number): string {
-  const [unit, size] = Object.entries(UNITS).findLast(([, size]) => ms % size === 0) ?? ['ms', 1]
-  return `${ms / size}${unit}`
-}
+/** The parser of a flag that takes any text, and can be given several times. */
+export const listed = repeated(String)
 
 /** A time to wait. Timers have this limit. */
 export function parsePatience(text: string): number {
@@ -263,8 +168,6 @@ export function parsePath(text: string): string {
   throw new InvalidArgumentError('It has to be the name of a file or a folder.')
 }
 
-const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 }
-
 /** A parser of integers in a range. */
 export function integer(min: number, max = Number.MAX_SAFE_INTEGER): (text: string) => number {
   return (text) => {
@@ -279,30 +182,6 @@ export function ownCommand(): string {
   const [, main = ''] = process.argv
   if (/[\\/]node_modules[\\/]/.test(main)) return 'npx lyre'
   return basename(main) === 'lyre' ? 'lyre' : `node ${relative(process.cwd(), main)}`
-}
-
-function parseInterval(text: string): number {
-  const ms = parseDuration(text)
-  if (ms >= 10 && ms <= 60_000) return ms
-  throw new InvalidArgumentError('It has to be a duration from 10ms to 60s.')
-}
-
-const LOG_LEVELS: readonly string[] = ['off', 'error', 'warning', 'info', 'debug']
-
-function parseLogLevel(text: string): string {
-  if (LOG_LEVELS.includes(text)) return text
-  throw new InvalidArgumentError(`A level is ${LOG_LEVELS.join(', ')}.`)
-}
-
-/** A port, or a range. */
-export function parsePorts(text: string): { readonly from: number; readonly to: number } {
-  const [, first, last] = /^(\d+)(?:-(\d+))?$/.exec(text) ?? []
-  const from = Number(first ?? 0)
-  const to = last === undefined ? from : Number(last)
-  if (from >= 1 && from <= to && to <= 65_535) return { from, to }
-  throw new InvalidArgumentError(
-    'It has to be a port from 1 to 65535, or a range such as 49152-49160.',
-  )
 }
 
 /** The address of an HTTP server. The host is loopback unless the text names one. */
@@ -320,8 +199,8 @@ export function parseHostAndPort(text: string): { host: string | undefined; port
   throw new InvalidArgumentError('It has to be PORT or HOST:PORT, such as 9464 or 0.0.0.0:9464.')
 }
 
-function parseHeader(header: string): Record<string, string> {
+function parseHeader(header: string): Header {
   const at = header.indexOf('=')
-  if (at > 0) return { [header.slice(0, at)]: header.slice(at + 1) }
+  if (at > 0) return [header.slice(0, at), header.slice(at + 1)]
   throw new InvalidArgumentError('A header is KEY=VALUE, such as kind=thermometer.')
 }

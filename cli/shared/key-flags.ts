@@ -2,7 +2,8 @@
 
 import type { Command } from 'commander'
 import { looksLikeKey, readNetworkKey, UsageError, userKeyFile } from '../../src/index.ts'
-import { SharedFlag, type Verb } from './verb.ts'
+import { TEXT_OPTIONS } from '../../src/node/text-options.ts'
+import { NodeFlag, SharedFlag, type Verb } from './verb.ts'
 
 /** The flags of a sealed network. */
 export interface KeySettings {
@@ -15,14 +16,14 @@ export interface KeySettings {
 export const KEY_FLAG = 'file of the key; by default in your configuration folder'
 
 /** Adds --key. */
-export function withKeyFile(command: Command, what: string): Command {
-  command.addOption(new SharedFlag('--key <file>', what, [], ['file']))
+export function withKeyFile(command: Command, what?: string): Command {
+  command.addOption(new NodeFlag(TEXT_OPTIONS.key, what))
   return beforeAction(command, refuseKeysAsPaths)
 }
 
 /** Adds --key and --open. Without them, the verb uses the key file of the user, and says so. */
 export function withKey(command: Command): Command {
-  withKeyFile(command, 'key of a sealed network; by default that of lyre secure')
+  withKeyFile(command)
   command.addOption(new SharedFlag('--open', 'talk in the clear, even if there is a key'))
   return beforeAction(command, findKey)
 }

@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path'
 import { hideSecrets, looksLikeKey, UsageError, userKeyFile } from '../../src/index.ts'
+import { readVariable } from '../../src/node/text-options.ts'
 import type { KeySettings } from './key-flags.ts'
 import type { Surroundings } from './surroundings.ts'
 
@@ -16,8 +17,8 @@ export function keyFileOf({ key }: KeySettings, { variables }: Surroundings): st
 
 /** The call that creates a node with this key. @param key the value of --key or its variable, or the key file of the user. */
 export function sealingCall(key: string, { variables }: Surroundings): string {
-  const { LYRE_KEY_FILE } = variables
-  const isSaved = looksLikeKey(key) || (key === userKeyFile(variables) && !LYRE_KEY_FILE)
+  const named = readVariable(variables, 'LYRE_KEY_FILE')
+  const isSaved = looksLikeKey(key) || (key === userKeyFile(variables) && named === undefined)
   const path = key.startsWith('~') ? key : resolve(key)
   const value = isSaved ? 'savedNetworkKey()' : JSON.stringify(hideSecrets(path))
   return `createLyre({ networkKey: ${value} })`
@@ -26,9 +27,9 @@ export function sealingCall(key: string, { variables }: Surroundings): string {
 /** The same with its explanation, in two lines. */
 export function sealingAdvice(key: string, surroundings: Surroundings): string {
   const { variables } = surroundings
-  const { LYRE_KEY_FILE } = variables
+  const named = readVariable(variables, 'LYRE_KEY_FILE')
   const advice =
-    key === (LYRE_KEY_FILE || userKeyFile(variables))
+    key === (named ?? userKeyFile(variables))
       ? 'Programs with startLyre() use this key, too. Others stay open until you give it to them'
       : 'Your own programs stay open until you give them the key'
   return `${advice}:\n  ${sealingCall(key, surroundings)}`

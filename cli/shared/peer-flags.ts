@@ -7,7 +7,7 @@ import { clean } from '../terminal/controls.ts'
 import { parseText } from './flags.ts'
 import { comparePeers, sorted } from './order.ts'
 import { stableIdOf } from './presence.ts'
-import { createFlag } from './verb.ts'
+import { createFlag, repeated } from './verb.ts'
 import type { Visit } from './visit.ts'
 import { hintsOf, listNames } from './words.ts'
 
@@ -41,6 +41,7 @@ export function withPeerFilter(
   options: PeerFlagOptions = {},
 ): Command {
   const text = `only ${what} the peer with this name or uuid; can be given several times`
+  const parsePeers = repeated(parseText)
   verb.addOption(createFlag('--peer <peer>', text, options.prefix).argParser(parsePeers))
   return withAlias(verb, parsePeers, options)
 }
@@ -64,10 +65,6 @@ function withAlias(
     if (source === 'cli') verb.setOptionValue(key, undefined)
     else if (peer === undefined || otherSource === 'cli') verb.setOptionValue('peer', other)
   })
-}
-
-function parsePeers(text: string, others: readonly string[] = []): readonly string[] {
-  return [...others, parseText(text)]
 }
 
 /** What is known of a peer. Saved logs may lack its uuid. */

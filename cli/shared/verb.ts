@@ -2,37 +2,23 @@
 // Flags that several verbs share have variables such as LYRE_INTERFACE. The variables of all others contain the verb:
 // LYRE_SIM_NODES.
 
-import { Command, type ErrorOptions, type Help, Option, type ParseOptionsResult } from 'commander'
+import {
+  Command,
+  type ErrorOptions,
+  type Help,
+  InvalidArgumentError,
+  Option,
+  type ParseOptionsResult,
+} from 'commander'
+import {
+  parseList,
+  readSwitch,
+  readVariable,
+  splitList,
+  type TextOption,
+  withoutReturn,
+} from '../../src/node/text-options.ts'
 import type { Surroundings } from './surroundings.ts'
-
-/** Variables of flags that can be given several times. They hold several values, separated by commas. */
-const LISTS: readonly string[] = [
-  'LYRE_INTERFACE',
-  'LYRE_GROUP',
-  'LYRE_HEADER',
-  'LYRE_CONNECT',
-  'LYRE_GOSSIP_CONNECT',
-  'LYRE_LEADER_PEER',
-  'LYRE_LOG_PEER',
-  'LYRE_LOG_NODE',
-  'LYRE_LOG_EVENT',
-  'LYRE_LOG_GROUP',
-  'LYRE_MQTT_VALUE',
-  'LYRE_MQTT_GROUP',
-  'LYRE_MQTT_CALL',
-  'LYRE_MQTT_DEVICE',
-  'LYRE_MQTT_LINK',
-  'LYRE_PEERS_PEER',
-  'LYRE_PIPE_WANT',
-  'LYRE_SERVICES_PEER',
-  'LYRE_STATUS_PEER',
-  'LYRE_VALUES_PEER',
-  'LYRE_WATCH_PEER',
-  'LYRE_WEB_ALIAS',
-]
-/** The values that turn a switch on or off. */
-const ON = ['1', 'true', 'yes', 'on']
-const OFF = ['', '0', 'false', 'no', 'off']
 
 const HELP_WIDTH = 80
 /** Matches flags. Anything else that begins with a dash is an argument, such as the text `- two eggs`. */
@@ -42,21 +28,52 @@ const FLAG = /^--?[a-z][\w-]*(=|$)/i
 export class SharedFlag extends Option {
   readonly variable: string
 
-  /** @param prefix words before the name in the variable. @param suffix words after it. */
-  constructor(
-    flags: string,
-    description: string,
-    prefix: readonly string[] = [],
-    suffix: readonly string[] = [],
-  ) {
+  /** @param prefix words before the name in the variable. */
+  constructor(flags: string, description: string, prefix: readonly string[] = []) {
     super(flags, description)
-    this.variable = variableOf([...prefix, this.name(), ...suffix])
+    this.variable = variableOf([...prefix, this.name()])
+  }
+}
+
+/** The flag of an option of a node. */
+export class NodeFlag extends SharedFlag {
+  override readonly variable: string
+
+  constructor(row: TextOption, description = row.what) {
+    super(row.flag, description)
+    this.variable = row.variable
+    const { parse, repeats } = row
+    if (parse === undefined) return
+    if (repeats) this.argParser(repeated(parse))
+    else this.argParser(parse)
   }
 }
 
 /** @param prefix words before the name in the variable. Without them, the variable contains the verb. */
 export function createFlag(flags: string, what: string, prefix?: readonly string[]): Option {
   return prefix === undefined ? new Option(flags, what) : new SharedFlag(flags, what, prefix)
+}
+
+/** The parser of a flag that can be given several times. */
+export interface ListParser<Value> {
+  (text: string, others?: readonly Value[]): readonly Value[]
+  readonly parseVariable: (text: string) => readonly Value[]
+}
+
+/** The parser of a flag that takes one value for each use. Its variable is a list. */
+export function repeated<Value>(parse: (text: string) => Value): ListParser<Value> {
+  const collect = (text: string, others: readonly Value[] = []) => [...others, parse(text)]
+  return Object.assign(collect, { parseVariable: (text: string) => parseList(text, parse) })
+}
+
+/** The parser of a flag that takes a list for each use. Empty values reach `parse`, because `$A,$B` may lack a machine. */
+export function commaSeparated<Value>(parse: (text: string) => Value): ListParser<Value> {
+  const parseVariable = (text: string) => splitList(text).map((value) => parse(value))
+  const collect = (text: string, others: readonly Value[] = []) => [
+    ...others,
+    ...parseVariable(text),
+  ]
+  return Object.assign(collect, { parseVariable })
 }
 
 /** One call of the command. */
@@ -71,6 +88,8 @@ export class Verb extends Command {
   readonly #call: Call
   /** The verb as users type it: `lyre log stats`. */
   readonly #path: string
+  /** The flags that can be given several times, with the parsers of their variables. */
+  readonly #lists = new Map<Option, (text: string) => unknown>()
 
   constructor(name: string, call: Call, path = name) {
     super(name)
@@ -84,6 +103,22 @@ export class Verb extends Command {
 
   override createCommand(name = ''): Verb {
     return new Verb(name, this.#call, `${this.#path} ${name}`)
+  }
+
+  /** Lets the parser of a flag get its value without a carriage return, and throw any error about it. */
+  override addOption(option: Option): this {
+    if (option.isBoolean()) return super.addOption(option)
+    const parse: (text: string, previous: unknown) => unknown = option.parseArg ?? String
+    const { parseVariable } = parse as Partial<ListParser<unknown>>
+    if (parseVariable !== undefined) this.#lists.set(option, parseVariable)
+    option.argParser((text, previous) => {
+      try {
+        return parse(withoutReturn(text), previous)
+      } catch (error) {
+        throw new InvalidArgumentError((error as Error).message)
+      }
+    })
+    return super.addOption(option)
   }
 
   /** Adds a paragraph to --help that names the variables of all flags. */
@@ -120,26 +155,20 @@ export class Verb extends Command {
 
   /** Whether a flag can be given several times. */
   isList(option: Option): boolean {
-    return LISTS.includes(this.variableFor(option))
+    return this.#lists.has(option)
   }
 
   /** Reads the variables of flags that are not on the command line. */
   complete(): void {
     this.#takeFlagsBeforeName()
     for (const option of this.options) {
-      const variable = this.variableFor(option)
-      const value = this.#call.surroundings.variables[variable]
+      const text = readVariable(this.#call.surroundings.variables, this.variableFor(option))
       const key = option.attributeName()
-      if (value === undefined || this.getOptionValueSource(key) === 'cli') continue
-      if (option.isBoolean()) {
-        const isOn = ON.includes(value.toLowerCase())
-        if (isOn) this.setOptionValueWithSource(key, true, 'env')
-        else if (!OFF.includes(value.toLowerCase())) {
-          this.error(`error: the variable ${variable} has to be 1 or 0, not '${value}'.`)
-        }
-      } else if (value !== '' && !isAboutService(variable, value)) {
-        this.setOptionValueWithSource(key, this.#parse(option, { variable, value }), 'env')
-      }
+      if (text === undefined || this.getOptionValueSource(key) === 'cli') continue
+      const value = this.#parseVariable(option, text)
+      // For a node, off is not the same as not given: by default it uses IPv6 where it has no IPv4 address.
+      if (value === false && !(option instanceof NodeFlag)) continue
+      this.setOptionValueWithSource(key, value, 'env')
     }
   }
 
@@ -198,18 +227,20 @@ export class Verb extends Command {
     return `error: ${this.#path} takes ${expected}. '${word}' is too much.`
   }
 
-  #parse(
-    option: Option,
-    { variable, value }: { readonly variable: string; readonly value: string },
-  ): unknown {
-    const { parseArg } = option
-    if (parseArg === undefined) return value
-    const parts = this.isList(option) ? value.split(',') : [value]
+  #parseVariable(option: Option, text: string): unknown {
+    const variable = this.variableFor(option)
+    // A flag whose value is optional is also a switch.
+    const isOn = option.required ? undefined : readSwitch(text)
+    if (isOn !== undefined) return isOn
+    const parse = this.#lists.get(option) ?? option.parseArg
+    if (parse === undefined) {
+      return this.error(`error: the variable ${variable} has to be 1 or 0, not '${text}'.`)
+    }
     try {
-      return parts.reduce((values: unknown, part) => parseArg(part, values), undefined)
+      return parse(text, undefined)
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error)
-      return this.error(`error: the variable ${variable} has the value '${value}'. ${reason}`)
+      const { message } = error as Error
+      return this.error(`error: the variable ${variable} has the value '${text}'. ${message}`)
     }
   }
 }
@@ -236,14 +267,4 @@ export function withChoice(verb: Command, ...sets: readonly (readonly string[])[
 /** LYRE_SIM_NODES, of the words `sim` and `nodes`. */
 export function variableOf(words: readonly string[]): string {
   return `LYRE_${words.join('_').toUpperCase().replaceAll('-', '_')}`
-}
-
-/**
- * Whether Kubernetes or Docker set a variable to describe a service called `lyre`. Kubernetes sets LYRE_PORT=tcp://10.43.7.9:5671,
- * and links of Docker also set LYRE_NAME=/web/lyre. Their other variables have names that no flag has.
- */
-function isAboutService(variable: string, value: string): boolean {
-  if (variable.endsWith('_PORT')) return /^(tcp|udp|sctp):\/\//.test(value)
-  const [, service] = /^\/[^/]+\/([^/]+)$/.exec(value) ?? []
-  return service !== undefined && variable === `${service.toUpperCase().replaceAll('-', '_')}_NAME`
 }

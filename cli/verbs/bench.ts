@@ -2,6 +2,7 @@
 // and messages in one direction, as fast as the other node takes them. Both send whispers of two frames: a word and its content.
 
 import { type Lyre, type Peer, TimeoutError, text, UsageError } from '../../src/index.ts'
+import { splitList } from '../../src/node/text-options.ts'
 import {
   formatDuration,
   integer,
@@ -95,7 +96,7 @@ function bench(
 
 /** @throws InvalidArgumentError, which Commander shows. */
 function parseSizes(text: string): number[] {
-  return text.split(',').map(integer(1, SIZE_MAX))
+  return splitList(text).map(integer(1, SIZE_MAX))
 }
 
 /** Messages and bytes from one peer since its last `BEGIN`. */

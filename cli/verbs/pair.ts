@@ -18,28 +18,26 @@ import {
   userKeyFile,
 } from '../../src/index.ts'
 import {
-  formatDuration,
-  listedEndpoints,
-  ownCommand,
-  parseDuration,
+  parseEndpoint,
   parsePort,
-  parsePorts,
-  withJson,
-  withName,
-} from '../shared/flags.ts'
+  TEXT_OPTIONS,
+  type TextSettings,
+} from '../../src/node/text-options.ts'
+import { formatDuration, ownCommand, parseDuration, withJson, withName } from '../shared/flags.ts'
 import { KEY_FLAG, withKeyFile } from '../shared/key-flags.ts'
 import { keyFileOf, sealingAdvice } from '../shared/key-use.ts'
 import { sorted } from '../shared/order.ts'
 import { withPeer } from '../shared/peer-flags.ts'
 import { defaultName } from '../shared/person.ts'
 import type { Surroundings } from '../shared/surroundings.ts'
-import { SharedFlag, type Verb } from '../shared/verb.ts'
+import { NodeFlag, repeated, type Verb } from '../shared/verb.ts'
 import { perform, type VisitHooks } from '../shared/visit.ts'
 import { clean, control } from '../terminal/controls.ts'
 import { Questions } from '../terminal/questions.ts'
 
 /** The flags of `lyre pair`. */
-interface PairSettings {
+interface PairSettings
+  extends Pick<TextSettings, 'name' | 'interface' | 'port' | 'mailboxPort' | 'connect' | 'scan'> {
   readonly join?: true
   /** The name that the other machine shows. */
   readonly peer?: string
@@ -49,12 +47,6 @@ interface PairSettings {
   readonly key?: string
   /** Milliseconds. */
   readonly wait?: number
-  readonly interface?: readonly string[]
-  readonly port?: number
-  readonly mailboxPort?: { readonly from: number; readonly to: number }
-  readonly connect?: readonly string[]
-  readonly scan?: true
-  readonly name?: string
   readonly json?: true
 }
 
@@ -73,19 +65,15 @@ export function declare(verb: Verb): void {
       `how long to wait (default ${formatDuration(MEMBER_WAIT_MS)}; with --join 30s, or 2m with --scan)`,
       parseWait,
     )
-    .addOption(
-      new SharedFlag('--interface <name>', 'network interface: name, address or pattern').argParser(
-        (name: string, others: readonly string[] = []) => [...others, name],
-      ),
-    )
+    .addOption(new NodeFlag(TEXT_OPTIONS.interface, 'network interface: name, address or pattern'))
     .option('--port <port>', 'UDP port of both machines for this (default 5669)', parsePort)
-    .addOption(
-      new SharedFlag('--mailbox-port <port>', 'TCP port to listen at, or a range').argParser(
-        parsePorts,
-      ),
+    .addOption(new NodeFlag(TEXT_OPTIONS.mailboxPort, 'TCP port to listen at, or a range'))
+    .option(
+      '--connect <endpoint>',
+      'seed address of the other machine, HOST:PORT',
+      repeated(parseEndpoint),
     )
-    .option('--connect <endpoint>', 'seed address of the other machine, HOST:PORT', listedEndpoints)
-    .addOption(new SharedFlag('--scan', 'also send beacons to each address of the subnet'))
+    .addOption(new NodeFlag(TEXT_OPTIONS.scan))
   withKeyFile(verb, KEY_FLAG)
   withJson(
     withName(verb, 'with --join: what the other machine calls this one (default user@host)'),

@@ -186,12 +186,11 @@ t.test('the examples of --help need no particular shell', async (t) => {
 
 t.test('errors do not repeat a token', async (t) => {
   const token = 'correct-horse-battery'
-  const variables = { LYRE_WEB_TOKEN: token }
-  for (const args of [
-    ['peers', token],
-    ['trace', 'show', token],
-  ]) {
-    const { code, errors } = await lyre(args, { variables })
+  for (const [args, end] of [
+    [['peers', token], ''],
+    [['trace', 'show', token], '\r'],
+  ] as const) {
+    const { code, errors } = await lyre(args, { variables: { LYRE_WEB_TOKEN: token + end } })
     t.equal(code, 2)
     t.notMatch(errors, token)
   }

@@ -3,11 +3,11 @@
 
 import { createSocket } from 'node:dgram'
 import { createLyre } from '../../../src/index.ts'
+import { parsePort } from '../../../src/node/text-options.ts'
 import {
   type NodeSettings,
   nodeOptions,
   ownCommand,
-  parsePort,
   withJson,
   withName,
 } from '../../shared/flags.ts'
@@ -48,7 +48,7 @@ async function demonstrate(settings: NodeSettings, { signal }: Surroundings): Pr
   try {
     const json = settings.json === true
     if (json || !isInteractive()) {
-      const lyre = createLyre(nodeOptions({ name, interface: LOOPBACK, port }))
+      const lyre = createLyre(nodeOptions({ name, interface: [LOOPBACK], port }))
       return await perform({ lyre, troupe, port, signal, json })
     }
     const intro = [
@@ -58,7 +58,7 @@ async function demonstrate(settings: NodeSettings, { signal }: Surroundings): Pr
       `  ${ownCommand()} chat --interface ${LOOPBACK} --port ${port} --open`,
       '',
     ].join('\n')
-    const person = withIdentity({ interface: LOOPBACK, port })
+    const person = withIdentity({ interface: [LOOPBACK], port })
     return await converse((nick = name) => createLyre(nodeOptions({ ...person, name: nick })), {
       groups: [STAGE],
       signal,

@@ -22,7 +22,7 @@ import {
 import { comparePeers } from '../../shared/order.ts'
 import { defaultName } from '../../shared/person.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
-import type { Verb } from '../../shared/verb.ts'
+import { commaSeparated, type Verb } from '../../shared/verb.ts'
 import { type Visit, visit } from '../../shared/visit.ts'
 import { PUBLISHER_HEADERS } from '../../shared/visitors.ts'
 import { expandWildcards } from '../../shared/wildcards.ts'
@@ -59,7 +59,7 @@ export function declare(verb: Verb): void {
     .option(
       '--expect <peers>',
       'end when the peers with these names or uuids have it: pi1,pi2',
-      parseNames,
+      commaSeparated(parseText),
     )
     .option(
       '--wait <duration>',
@@ -82,11 +82,6 @@ Exit codes: 0: done; 1: a machine failed or is missing; 2: wrong usage.`,
   verb.performs(share)
 }
 
-/** Collects names with commas between them. */
-function parseNames(text: string, others: readonly string[] = []): readonly string[] {
-  return [...new Set([...others, ...text.split(',').map((name) => parseText(name.trim()))])]
-}
-
 function share(
   settings: ShareSettings,
   surroundings: Surroundings,
@@ -94,7 +89,7 @@ function share(
 ): Promise<number> {
   const { group: [group] = [], name = defaultName(), as, exclude } = settings
   const { count, expect, wait = expect && WAIT_MS } = settings
-  const goal = { count, expect, wait }
+  const goal = { count, expect: expect && [...new Set(expect)], wait }
   if (group === undefined) throw new UsageError('name the group that gets the files: --group GROUP')
   const paths = patterns.flatMap(expandWildcards)
   const options = { want: [], headers: PUBLISHER_HEADERS }

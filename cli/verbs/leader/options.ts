@@ -12,7 +12,7 @@ import {
   withWait,
 } from '../../shared/flags.ts'
 import { withPeerFilter } from '../../shared/peer-flags.ts'
-import { SharedFlag, type Verb } from '../../shared/verb.ts'
+import { commaSeparated, SharedFlag, type Verb } from '../../shared/verb.ts'
 import { listLeaders } from './list.ts'
 import { castVotes } from './role.ts'
 import { runWhileLeader } from './run.ts'
@@ -87,7 +87,7 @@ Examples:
 function withRole(verb: Verb, voters: string): Command {
   verb
     .argument('<role>', 'what the leader does, such as pump', parseText)
-    .addOption(flag('--voters <names>', voters, parseVoters))
+    .addOption(flag('--voters <names>', voters, commaSeparated(parseText)))
     .addOption(
       flag('--lease <duration>', 'how long voters back a silent leader (default 5s)', parseLease),
     )
@@ -101,11 +101,6 @@ function flag<Value>(
   parse: (text: string, previous: Value | undefined) => Value,
 ): SharedFlag {
   return new SharedFlag(flags, what, ['leader']).argParser(parse)
-}
-
-/** Collects names with commas between them. The library checks the list. */
-function parseVoters(text: string, others: readonly string[] = []): readonly string[] {
-  return [...others, ...text.split(',').map((name) => name.trim())]
 }
 
 function parseLease(text: string): number {

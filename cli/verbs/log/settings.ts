@@ -10,7 +10,7 @@ import {
 } from '../../../src/index.ts'
 import { parseDuration, parseText } from '../../shared/flags.ts'
 import { isCalled, withPeerFilter } from '../../shared/peer-flags.ts'
-import { SharedFlag } from '../../shared/verb.ts'
+import { repeated, SharedFlag } from '../../shared/verb.ts'
 
 /** The lines to show. */
 export interface LogWishes {
@@ -62,8 +62,13 @@ export function withTimes(command: Command): Command {
 /** Adds --event and --group. */
 export function withTopics(command: Command): Command {
   const event = 'only this event, such as exit or text; several times'
-  logOption(command, '--event <event>', event, listedEvents)
-  return logOption(command, '--group <group>', 'only this group; several times', listed)
+  logOption(command, '--event <event>', event, repeated(parseEvent))
+  return logOption(
+    command,
+    '--group <group>',
+    'only this group; several times',
+    repeated(parseText),
+  )
 }
 
 /**
@@ -130,11 +135,7 @@ function parseTime(text: string): number {
   )
 }
 
-function listed(text: string, others: readonly string[] = []): readonly string[] {
-  return [...others, parseText(text)]
-}
-
-function listedEvents(text: string, others: readonly string[] = []): readonly string[] {
-  if (Object.hasOwn(LOG_EVENTS, text) || /^\d{1,3}$/.test(text)) return [...others, text]
+function parseEvent(text: string): string {
+  if (Object.hasOwn(LOG_EVENTS, text) || /^\d{1,3}$/.test(text)) return text
   throw new InvalidArgumentError(`Events are ${Object.keys(LOG_EVENTS).join(', ')}, or a number.`)
 }

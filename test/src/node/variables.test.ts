@@ -1,8 +1,8 @@
 /** The options that startLyre() takes from the environment. */
 
-import { Command } from 'commander'
 import t from 'tap'
 import { nodeOptions, withName, withNetwork } from '../../../cli/shared/flags.ts'
+import { Verb } from '../../../cli/shared/verb.ts'
 import { withVariables } from '../../../src/node/variables.ts'
 
 const noKey = () => undefined
@@ -27,14 +27,17 @@ const ALL = {
 }
 
 t.test('the variable of each flag for the network means what it does in the command', async (t) => {
-  const flags = withNetwork(withName(new Command())).options.filter(({ long }) => long !== '--open')
-  t.same(flags.map(({ variable }) => variable).sort(), Object.keys(ALL).sort())
-  const settings = flags.map((flag) => {
-    const parse = (values, text) => flag.parseArg?.(text, values) ?? text
-    const value = flag.isBoolean() || ALL[flag.variable].split(',').reduce(parse, undefined)
-    return [flag.attributeName(), value]
-  })
-  t.strictSame(withVariables({}, ALL, noKey), nodeOptions(Object.fromEntries(settings)))
+  const optionsOf = (variables) => {
+    const verb = new Verb('peers', { surroundings: { variables }, exitCode: 0 })
+    withNetwork(withName(verb))
+    verb.complete()
+    const names = verb.options.map((flag) => verb.variableFor(flag))
+    t.same(names.sort(), [...Object.keys(ALL), 'LYRE_OPEN'].sort())
+    return nodeOptions(verb.opts())
+  }
+  for (const variables of [ALL, { ...ALL, LYRE_IPV6: '0', LYRE_MAILBOX_PORT: 'udp://a:53' }]) {
+    t.strictSame(withVariables({}, variables, noKey), optionsOf(variables))
+  }
 })
 
 t.test('variables replace options, unless they are empty or describe a container', async (t) => {
@@ -49,6 +52,33 @@ t.test('variables replace options, unless they are empty or describe a container
   })
   t.match(withVariables({ remember: true }, { LYRE_NAME: 'a', LYRE_STATE: 'b' }, noKey), {
     remember: true,
+  })
+})
+
+t.test('a switch that is off turns its option off, whatever the program says', async (t) => {
+  for (const [name, option] of [
+    ['LYRE_AWAIT_INTERFACE', 'awaitInterface'],
+    ['LYRE_REMEMBER', 'remember'],
+    ['LYRE_MDNS', 'mdns'],
+    ['LYRE_SCAN', 'scan'],
+    ['LYRE_IPV6', 'ipv6'],
+  ]) {
+    for (const [given, text] of [
+      [false, '0'],
+      [true, 'false'],
+      [undefined, 'Off'],
+    ]) {
+      const options = withVariables({ state: 'here', [option]: given }, { [name]: text }, noKey)
+      t.equal(options[option], false, `${name}=${text} and ${given}`)
+    }
+  }
+})
+
+t.test('spaces around commas and a carriage return at the end change nothing', async (t) => {
+  const untidy = Object.entries(ALL).map(([name, text]) => [name, `${text.replace(',', ' , ')}\r`])
+  t.strictSame(withVariables({}, Object.fromEntries(untidy), noKey), withVariables({}, ALL, noKey))
+  t.strictSame(withVariables({ name: 'a' }, { LYRE_NAME: '\r', LYRE_OPEN: '1\r' }, noKey), {
+    name: 'a',
   })
 })
 

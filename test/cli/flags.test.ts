@@ -1,0 +1,143 @@
+/** The flags of all verbs read their values and their variables alike. */
+
+import type { Option } from 'commander'
+import t from 'tap'
+import { createProgram } from '../../cli/program.ts'
+import type { Verb } from '../../cli/shared/verb.ts'
+
+interface Flag {
+  /** The words of its verb, such as `feed read`. */
+  readonly path: readonly string[]
+  readonly option: Option
+  readonly variable: string
+  readonly repeats: boolean
+}
+
+/** Pairs of values. One of them suits each flag that repeats. */
+const PAIRS = [
+  ['a:1', 'b:2'],
+  ['a=1', 'b=2'],
+  ['exit', 'text'],
+] as const
+/** One of them suits each flag that takes a value. */
+const VALUES = '2 2048 2s 1..2 a=1 exit info n book wire'.split(' ')
+/** These take a list also on the command line. */
+const LISTS = ['--expect', '--voters']
+
+async function verbAt(path: readonly string[], variables = {}): Promise<Verb> {
+  const call = { surroundings: { variables }, exitCode: 0 }
+  // Only `lyre completion` declares all verbs.
+  const program = await createProgram([path[0] ?? 'completion'], call, () => {})
+  return path.reduce((verb, name) => verb.commands.find((one) => one.name() === name), program)
+}
+
+function flagsBelow(parent: Verb, above: readonly string[]): Flag[] {
+  return parent.commands.flatMap((verb: Verb) => {
+    const path = [...above, verb.name()]
+    const flags = verb.options.map((option) => ({
+      path,
+      option,
+      variable: verb.variableFor(option),
+      repeats: verb.isList(option),
+    }))
+    return [...flags, ...flagsBelow(verb, path)]
+  })
+}
+
+const FLAGS = [
+  ...new Map(flagsBelow(await verbAt([]), []).map((flag) => [flag.variable, flag])).values(),
+]
+
+/** The value of a flag that is given once with each of these texts. Undefined if it refuses one. */
+async function typed({ path, option }: Flag, ...texts: readonly string[]): Promise<unknown> {
+  const verb = await verbAt(path)
+  try {
+    verb.parseOptions(texts.flatMap((text) => [option.long, text]))
+    return verb.getOptionValue(option.attributeName())
+  } catch {
+    return undefined
+  }
+}
+
+/** The value of a flag whose variable has this text. */
+async function set({ path, option, variable }: Flag, text: string): Promise<unknown> {
+  const verb = await verbAt(path, { [variable]: text })
+  verb.complete()
+  return verb.getOptionValue(option.attributeName())
+}
+
+function flagOf(variable: string): Flag {
+  return FLAGS.find((flag) => flag.variable === variable)
+}
+
+t.test('the variable of each flag that repeats is a list', async (t) => {
+  for (const flag of FLAGS.filter(({ option }) => option.required)) {
+    let repeats = false
+    for (const [one, other] of PAIRS) {
+      const both = await typed(flag, one, other)
+      if (both === undefined || JSON.stringify(both) === JSON.stringify(await typed(flag, other)))
+        continue
+      repeats = true
+      t.same(await set(flag, `${one}, ${other}\r`), both, flag.variable)
+      break
+    }
+    if (repeats || flag.repeats) t.equal(flag.repeats, repeats, `${flag.variable} says so`)
+  }
+})
+
+t.test('a flag that takes one value for each use is not split', async (t) => {
+  for (const flag of FLAGS.filter(({ repeats }) => repeats)) {
+    const { length = 1 } = (await typed(flag, 'a=1, b=2')) ?? {}
+    t.equal(length, LISTS.includes(flag.option.long) ? 2 : 1, flag.variable)
+  }
+  t.same(await set(flagOf('LYRE_SEND_GROUP'), 'a, b'), ['a, b'])
+})
+
+t.test('a flag that takes a list reads it as its variable does', async (t) => {
+  for (const [variable, values] of [
+    ['LYRE_SHARE_EXPECT', ['1', '2']],
+    ['LYRE_LEADER_VOTERS', ['1', '2']],
+    ['LYRE_BENCH_SIZE', [1, 2]],
+  ] as const) {
+    t.strictSame(await typed(flagOf(variable), '1 , 2\r'), values, variable)
+    t.strictSame(await set(flagOf(variable), '1 , 2\r'), values, variable)
+  }
+})
+
+t.test('a backslash keeps a comma in a value of a list', async (t) => {
+  t.same(await set(flagOf('LYRE_SHARE_EXCLUDE'), '*\\,v,\\#*'), ['*,v', '\\#*'])
+})
+
+t.test('a variable may have a comma too many, unless a machine would be missing', async (t) => {
+  t.same(await set(flagOf('LYRE_GROUP'), ',A,,B, '), ['A', 'B'])
+  await t.rejects(set(flagOf('LYRE_INTERFACE'), ','), /LYRE_INTERFACE .* at least one value/)
+  await t.rejects(set(flagOf('LYRE_SHARE_EXPECT'), 'a,'), /LYRE_SHARE_EXPECT/)
+  await t.rejects(set(flagOf('LYRE_LEADER_VOTERS'), 'a,,c'), /LYRE_LEADER_VOTERS/)
+})
+
+t.test('a carriage return at the end of a value or a variable is left out', async (t) => {
+  // Their values depend on the clock.
+  const times = ['LYRE_LOG_SINCE', 'LYRE_LOG_UNTIL']
+  for (const flag of FLAGS.filter(({ variable }) => !times.includes(variable))) {
+    if (flag.option.isBoolean()) {
+      t.equal(await set(flag, '1\r'), true, flag.variable)
+      continue
+    }
+    const values = await Promise.all(VALUES.map((text) => typed(flag, text)))
+    const index = values.findIndex((value) => value !== undefined)
+    const text = `${VALUES[index]}\r`
+    t.strictSame(
+      [await typed(flag, text), await set(flag, text), await set(flag, '\r')],
+      [values[index], values[index], flag.option.defaultValue],
+      flag.variable,
+    )
+  }
+})
+
+t.test('a variable that is 0 turns no switch on', async (t) => {
+  for (const flag of FLAGS.filter(({ option }) => !option.required)) {
+    t.notOk(await set(flag, '0'), flag.variable)
+  }
+  t.equal(await set(flagOf('LYRE_IPV6'), 'false'), false, 'the default would use IPv6')
+  t.equal(await set(flagOf('LYRE_SIM_TRACE'), '1'), true, 'it is not the name of a file')
+})
