@@ -2,7 +2,7 @@
 // that has it may be met a moment later. So the answers of peers that lack a document are held back for a while.
 
 import type { Message } from '@automerge/automerge-repo'
-import type { NodeClock } from '../../base/node-clock.ts'
+import type { NodeClock } from '../kit.ts'
 
 /** How long a repo looks for a document. Nodes usually meet within a second. */
 export const SEARCH_MS = 3_000

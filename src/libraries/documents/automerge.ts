@@ -13,8 +13,7 @@ import type {
 import { EventEmitter } from 'eventemitter3'
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { jsonExcess, measureJson } from '../../../protocol/base/json-size.ts'
-import { text } from '../../base/events.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { Alarm, type Lyre, pause, text } from '../kit.ts'
 import { SEARCH_MS, Searches } from './automerge-searches.ts'
 import { DocumentChannel } from './document-channel.ts'
 import { costOfCbor } from './memory-cost.ts'
@@ -72,7 +71,7 @@ export class LyreNetworkAdapter
       EventEmitter.prototype.emit.call(this, 'ready', { network: this })
     }
   })
-  #stopWaiting: () => void = () => {}
+  readonly #readyAlarm: Alarm
 
   /**
    * @param name only repos with the same name connect. They share all documents, unless a `shareConfig` of the Repo says otherwise.
@@ -82,6 +81,7 @@ export class LyreNetworkAdapter
     super()
     this.#lyre = lyre
     this.#name = name
+    this.#readyAlarm = new Alarm(lyre.clock, this.#becomeReady)
     this.#searches = new Searches(lyre.clock, (message) => this.emit('message', message))
     // Not in connect(): a Repo ignores errors there.
     this.#channel = this.#open()
@@ -102,7 +102,7 @@ export class LyreNetworkAdapter
     if (peerMetadata !== undefined) this.peerMetadata = peerMetadata
     this.#channel ??= this.#open()
     this.#isConnected = true
-    this.#stopWaiting = this.#lyre.clock.schedule(SEARCH_MS, this.#becomeReady)
+    this.#readyAlarm.within(SEARCH_MS)
     for (const uuid of this.#channel.peers()) this.#greet(uuid)
     for (const [uuid, head] of this.#early) this.#arrive(uuid, head)
     this.#early.clear()
@@ -125,7 +125,7 @@ export class LyreNetworkAdapter
 
   /** The Repo calls this. Peers still get what it has sent, and the node goes on. */
   disconnect(): void {
-    this.#stopWaiting()
+    this.#readyAlarm.clear()
     this.#becomeReady()
     this.#channel?.close()
     this.#channel = undefined
@@ -147,7 +147,7 @@ export class LyreNetworkAdapter
   async #waitForRepo(signal: AbortSignal): Promise<void> {
     for (let round = 0; round < ROUNDS_MAX && this.#repos.size > 0 && !signal.aborted; round++) {
       const count = this.#syncCount
-      await new Promise<void>((resolve) => this.#lyre.clock.schedule(QUIET_MS, resolve))
+      await pause(this.#lyre.clock, QUIET_MS, signal)
       await this.#channel?.sent()
       if (this.#syncCount === count) return
     }
@@ -195,7 +195,7 @@ export class LyreNetworkAdapter
     this.#repos.set(uuid, peerId)
     this.#uuids.set(peerId, uuid)
     this.emit('peer-candidate', { peerId, peerMetadata })
-    this.#stopWaiting()
+    this.#readyAlarm.clear()
     this.#becomeReady()
   }
 }

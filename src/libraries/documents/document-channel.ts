@@ -9,9 +9,7 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { concatenate, NO_BYTES } from '../../../protocol/base/bytes.ts'
 import { Queue } from '../../../protocol/base/queue.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import type { Channel } from '../../channels/channel.ts'
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { type Channel, type Lyre, perNode, Scope, type SlowPeers, UsageError } from '../kit.ts'
 import { COST_PER_JSON_BYTE } from './memory-cost.ts'
 
 /** The callbacks of a channel for documents. */
@@ -36,8 +34,6 @@ const HEAD_BYTES = 1_024
  * work with documents of this size.
  */
 const BODY_BYTES_MAX = 268_435_456
-/** A peer causes at most one warning in this time. */
-const QUIET_MS = 60_000
 const BEGINNING = [NO_BYTES, NO_BYTES, NO_BYTES]
 
 interface WaitingMessage {
@@ -50,8 +46,6 @@ interface WaitingMessage {
 interface Traffic {
   outbox: Queue<WaitingMessage>
   outboxBytes: number
-  /** Set while the peer reads slowly, so that the outbox has to wait. */
-  waiting: Promise<void> | undefined
   /** Whether the first message has arrived. */
   hasBegun: boolean
   /** Whether the outbox overflowed. Nothing passes until the peer has exited. */
@@ -59,20 +53,19 @@ interface Traffic {
   /** Undefined while the parts of a message are dropped. */
   parts: Uint8Array[] | undefined
   partsBytes: number
-  quietUntil: number
 }
 
-/** Channels that are closed but still send, each with the function that ends this. */
-const closing = new WeakMap<Channel, () => void>()
+/** The scopes of channels that are closed but still send, by name. */
+const closingOf = perNode(() => new Map<string, Scope>())
 
 /** A channel for the documents of one name. */
 export class DocumentChannel {
   /** The bytes of heap that a message may take once it is parsed. */
   readonly costMax: number
-  readonly #lyre: Lyre
+  readonly #scope: Scope
   readonly #channel: Channel
   readonly #traffic = new Map<Uuid, Traffic>()
-  readonly #removeHook: () => void
+  readonly #slowPeers: SlowPeers
   /** Undefined after close(). */
   #handlers: DocumentChannelHandlers | undefined
   #partsBytes = 0
@@ -83,21 +76,18 @@ export class DocumentChannel {
    */
   constructor(lyre: Lyre, name: string, handlers: DocumentChannelHandlers) {
     this.costMax = lyre.limits.jsonBytesMax * COST_PER_JSON_BYTE
-    this.#lyre = lyre
     this.#handlers = handlers
-    closing.get(lyre.channel(name))?.()
-    const channel = lyre.channel(name)
-    if (channel.listenerCount('message') > 0) {
+    closingOf(lyre).get(name)?.close()
+    if (lyre.channel(name).listenerCount('message') > 0) {
       throw new UsageError(`this node shares ${name} already: close that first`)
     }
+    const scope = Scope.overRestarts(lyre)
+    const channel = scope.channel(name)
+    // It goes to nobody, but its size is checked. Otherwise an edit of the user would throw later.
+    scope.setUp(() => channel.send(lyre.uuid, new Uint8Array(PART_BYTES + HEAD_BYTES)))
+    this.#scope = scope
     this.#channel = channel
-    try {
-      // It goes to nobody, but its size is checked. Otherwise an edit of the user would throw later.
-      channel.send(lyre.uuid, new Uint8Array(PART_BYTES + HEAD_BYTES))
-    } catch (error) {
-      channel.close()
-      throw error
-    }
+    this.#slowPeers = scope.slowPeers((uuid) => this.#proceed(uuid))
     for (const peer of channel.peers()) channel.send(peer, BEGINNING)
     channel.on('enter', ({ peer }) => {
       channel.send(peer, BEGINNING)
@@ -109,7 +99,7 @@ export class DocumentChannel {
       this.#handlers?.exit(peer.uuid)
     })
     channel.on('message', ({ peer, content }) => this.#read(peer, content))
-    this.#removeHook = lyre.beforeStop(async ({ signal }) => {
+    scope.beforeStop(async ({ signal }) => {
       await this.#handlers?.stopping?.(signal)
       await this.sent()
     })
@@ -134,9 +124,7 @@ export class DocumentChannel {
 
   /** Whether a message to this peer would have to wait. If so, `free` is called later. */
   isBusy(uuid: Uuid): boolean {
-    const traffic = this.#trafficWith(uuid)
-    if (!traffic.waiting && this.#lyre.congested({ peer: uuid })) this.#wait(uuid, traffic)
-    return traffic.waiting !== undefined
+    return this.#slowPeers.mustWait(uuid)
   }
 
   /** Sends a message that may be left out. @returns false if the peer reads too slowly for it. */
@@ -147,8 +135,8 @@ export class DocumentChannel {
   }
 
   /** Resolves when the node has taken all messages that wait, or their peers have exited. */
-  async sent(): Promise<void> {
-    for (let waiting = this.#waiting(); waiting; waiting = this.#waiting()) await waiting
+  sent(): Promise<void> {
+    return this.#slowPeers.allFree()
   }
 
   /** Whether a message of a peer may be parsed. Warns if it is too large. @param cost undefined if it is malformed. */
@@ -167,22 +155,13 @@ export class DocumentChannel {
     const handlers = this.#handlers
     if (handlers === undefined) return
     this.#handlers = undefined
-    const channel = this.#channel
-    const peers = this.peers()
-    const leave = () => {
-      closing.delete(channel)
-      this.#removeHook()
-      channel.close()
-    }
+    const [scope, { name }, peers] = [this.#scope, this.#channel, this.peers()]
     if ([...this.#traffic.values()].some(({ outbox }) => outbox.length > 0)) {
-      closing.set(channel, leave)
-      void this.sent().then(leave)
-    } else leave()
+      const closing = closingOf(scope.lyre).set(name, scope)
+      scope.own(() => closing.delete(name))
+      void this.sent().then(() => scope.close())
+    } else scope.close()
     for (const uuid of peers) handlers.exit(uuid)
-  }
-
-  #waiting(): Promise<void> | undefined {
-    return [...this.#traffic.values()].find(({ waiting }) => waiting)?.waiting
   }
 
   #write(uuid: Uuid, traffic: Traffic): void {
@@ -200,22 +179,17 @@ export class DocumentChannel {
     }
   }
 
-  #wait(uuid: Uuid, traffic: Traffic): void {
-    const proceed = () => {
-      // The peer may have exited, and entered again.
-      if (this.#traffic.get(uuid) !== traffic) return
-      traffic.waiting = undefined
-      this.#write(uuid, traffic)
-      if (!traffic.waiting) this.#handlers?.free?.(uuid)
-    }
-    traffic.waiting = this.#lyre.drained({ peer: uuid }).then(proceed, proceed)
+  #proceed(uuid: Uuid): void {
+    const traffic = this.#traffic.get(uuid)
+    if (traffic !== undefined) this.#write(uuid, traffic)
+    if (!this.#slowPeers.isAwaited(uuid)) this.#handlers?.free?.(uuid)
   }
 
   #cut(uuid: Uuid, traffic: Traffic): void {
     traffic.isCut = true
     traffic.outbox = new Queue()
     this.#takeParts(traffic)
-    traffic.quietUntil = Number.NEGATIVE_INFINITY
+    this.#scope.clearWarning('document-refused', uuid)
     this.#warn(uuid, 'reads too slowly, and gets no changes until it connects again')
     this.#handlers?.exit(uuid)
   }
@@ -263,12 +237,8 @@ export class DocumentChannel {
   }
 
   #warn(uuid: Uuid, problem: string): void {
-    const traffic = this.#trafficWith(uuid)
-    const now = this.#lyre.clock.now()
-    if (now < traffic.quietUntil) return
-    traffic.quietUntil = now + QUIET_MS
     const text = `${this.#channel.name}: the peer ${uuid} ${problem}`
-    this.#lyre.emit('warning', { type: 'warning', code: 'document-refused', text, causes: [] })
+    this.#scope.warn('document-refused', text, { topic: uuid })
   }
 
   #trafficWith(uuid: Uuid): Traffic {
@@ -277,12 +247,10 @@ export class DocumentChannel {
       traffic = {
         outbox: new Queue(),
         outboxBytes: 0,
-        waiting: undefined,
         hasBegun: false,
         isCut: false,
         parts: [],
         partsBytes: 0,
-        quietUntil: Number.NEGATIVE_INFINITY,
       }
       this.#traffic.set(uuid, traffic)
     }

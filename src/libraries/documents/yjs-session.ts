@@ -6,7 +6,7 @@
 import type { Awareness } from 'y-protocols/awareness'
 import { type Doc, encodeStateAsUpdate, encodeStateVector, type Transaction } from 'yjs'
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import type { Lyre } from '../kit.ts'
 import { DocumentChannel } from './document-channel.ts'
 import { costOfStateVector, costOfUpdate } from './memory-cost.ts'
 import { SharedAwareness } from './yjs-awareness.ts'
@@ -136,8 +136,7 @@ export class YjsSession {
   #exit(uuid: Uuid): void {
     if (!this.#members.delete(uuid)) return
     this.#awareness.handleExit(uuid)
-    // A stopped node has no endpoint.
-    if (!this.#isClosed && this.#lyre.endpoint !== undefined) this.#compare()
+    if (!this.#isClosed && this.#lyre.state !== 'stopping') this.#compare()
     this.#ask()
     this.#changed()
   }

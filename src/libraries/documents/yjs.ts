@@ -4,8 +4,7 @@
 import { EventEmitter } from 'eventemitter3'
 import { Awareness } from 'y-protocols/awareness'
 import type { Doc } from 'yjs'
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
 import { YjsSession } from './yjs-session.ts'
 
 /** The options of shareYjs(). */
@@ -49,8 +48,10 @@ export class YjsProvider extends EventEmitter<YjsProviderEvents> {
   #isClosed = false
 
   /** Use shareYjs(). */
-  constructor(lyre: Lyre, name: string, doc: Doc, { awareness, connect = true }: ShareYjsOptions) {
+  constructor(lyre: Lyre, name: string, doc: Doc, options: ShareYjsOptions) {
     super()
+    warnOfUnknownOptions(lyre, 'shareYjs()', options, { awareness: true, connect: true })
+    const { awareness, connect = true } = options
     this.#lyre = lyre
     this.roomname = name
     this.doc = doc

@@ -72,12 +72,14 @@ t.test('nothing of a message reaches a channel that was opened again meanwhile',
 })
 
 t.test('a peer for which more than 256 MiB wait is given up, with a warning', async (t) => {
-  const { ada, bob, channel } = await connect(t)
+  const { simulation, ada, bob, channel } = await connect(t)
   const warnings = []
   ada.on('warning', ({ text }) => warnings.push(text))
   const body = new Uint8Array(2 ** 24)
   for (let count = 0; count < 16; count++) channel.send(bob.uuid, 'head', body)
+  await simulation.run(0)
   t.same(warnings, [])
   for (let count = 0; count < 16; count++) channel.send(bob.uuid, 'head', body)
+  await simulation.run(0)
   t.match(warnings, [/reads too slowly/])
 })
