@@ -57,7 +57,8 @@ export {
   type PartitionShape,
   type ReaderKind,
   readFaults,
-} from './runs/faults.ts'
+} from './runs/faults/faults.ts'
+export type { Schedule, ScheduledFault } from './runs/faults/schedule.ts'
 export {
   describePlan,
   type Plan,
@@ -71,7 +72,6 @@ export {
   type Verdict,
   type Watch,
 } from './runs/run.ts'
-export type { Schedule, ScheduledFault } from './runs/schedule.ts'
 export type { RunWifi } from './runs/wifi.ts'
 export { WORKLOADS, type WorkloadName } from './runs/workloads.ts'
 export {

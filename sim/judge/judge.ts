@@ -14,7 +14,7 @@ import { JudgedNodes } from './nodes.ts'
 import { SealChecks } from './seals.ts'
 import { Troubles } from './troubles.ts'
 
-/** The faults that change what the judge expects. runs/faults.ts describes them. */
+/** The faults that change what the judge expects. runs/faults/faults.ts describes them. */
 type JudgedFault =
   | ('latencyMs' | 'jitterMs' | 'windowBytes' | 'bandwidthBytes' | 'chunkBytes')
   | ('loss' | 'burstMs' | 'reorder' | 'damage' | 'deaf' | 'powerSaveMs')

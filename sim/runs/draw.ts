@@ -4,8 +4,8 @@
 import type { LinkSettings } from '../world/links.ts'
 import type { MachineSettings } from '../world/machines.ts'
 import type { Random } from '../world/random.ts'
-import { type CrashKind, type Faults, NO_FAULTS } from './faults.ts'
-import type { Schedule, ScheduledFault } from './schedule.ts'
+import { type CrashKind, type Faults, NO_FAULTS } from './faults/faults.ts'
+import type { Schedule, ScheduledFault } from './faults/schedule.ts'
 
 /** The machines and the time for which faults are drawn. */
 export interface Span {

@@ -14,8 +14,8 @@ import type {
   SimulatedNode,
 } from '../world/history.ts'
 import type { LinkSettings } from '../world/links.ts'
-import { describeStep } from './fault-words.ts'
-import type { ScheduledFault } from './schedule.ts'
+import type { ScheduledFault } from './faults/schedule.ts'
+import { describeStep } from './faults/words.ts'
 
 type Story = Omit<Moment, 'at'>
 

@@ -4,8 +4,8 @@
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { Simulation } from '../simulation.ts'
 import type { DiskSnapshot, SimulatedDisk } from '../world/disk/controls.ts'
-import type { CrashKind } from './faults.ts'
-import type { FaultOf, Schedule, ScheduledFault } from './schedule.ts'
+import type { CrashKind } from './faults/faults.ts'
+import type { FaultOf, Schedule, ScheduledFault } from './faults/schedule.ts'
 import { SettingsLayers } from './settings-layers.ts'
 
 /** Ends a fault. */

@@ -3,8 +3,8 @@
 
 import type { Random } from '../world/random.ts'
 import { drawConditions, drawStorm } from './draw.ts'
-import type { Faults } from './faults.ts'
-import { endOf, type Schedule, WHOLE_RUN_MS } from './schedule.ts'
+import type { Faults } from './faults/faults.ts'
+import { endOf, type Schedule, WHOLE_RUN_MS } from './faults/schedule.ts'
 
 /** The part of a plan that determines its rounds. */
 export interface RoundsPlan {

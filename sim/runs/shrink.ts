@@ -1,7 +1,12 @@
 // Makes the schedule of a failed run smaller, while the same check fails. It knows nothing of simulations: the caller plays
 // each schedule.
 
-import { machinesMinOf, type Schedule, type ScheduledFault, WHOLE_RUN_MS } from './schedule.ts'
+import {
+  machinesMinOf,
+  type Schedule,
+  type ScheduledFault,
+  WHOLE_RUN_MS,
+} from './faults/schedule.ts'
 
 /** How a run failed. */
 export interface Failure {

@@ -2,10 +2,10 @@
 
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { Simulation } from '../simulation.ts'
-import type { CrashKind } from './faults.ts'
+import type { CrashKind } from './faults/faults.ts'
+import type { ScheduledFault } from './faults/schedule.ts'
 import type { Comeback, Repair, Stage } from './player.ts'
 import { machineOf, type NodeSlot, type RunNodes } from './run-nodes.ts'
-import type { ScheduledFault } from './schedule.ts'
 
 /** The kinds that can hit any running node. */
 const OF_NODES: ReadonlySet<string> = new Set(['crash', 'pause', 'sleep', 'move'])

@@ -3,7 +3,7 @@
 import { UsageError } from '../../src/errors.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
-import type { CrashKind } from '../runs/faults.ts'
+import type { CrashKind } from '../runs/faults/faults.ts'
 import type { Comeback, Repair } from '../runs/player.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNodeRecord } from '../world/simulated-node.ts'

@@ -1,6 +1,6 @@
 // Takes the machines of spared programs out of a schedule.
 
-import { machinesMinOf, type Schedule, type ScheduledFault } from '../runs/schedule.ts'
+import { machinesMinOf, type Schedule, type ScheduledFault } from '../runs/faults/schedule.ts'
 import type { SparedFault } from './scenario.ts'
 
 /** All that a program can be spared from. */

@@ -1,7 +1,7 @@
 // What goes into one run of a scenario, and what comes out. Plans and verdicts are plain JSON, so they pass between threads.
 
 import type { Moment } from '../../src/observation/moments.ts'
-import type { Schedule } from '../runs/schedule.ts'
+import type { Schedule } from '../runs/faults/schedule.ts'
 import type { Airtime } from '../world/wifi/airtime.ts'
 import type { WifiSettings } from '../world/wifi/settings.ts'
 

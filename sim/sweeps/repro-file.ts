@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from
 import { dirname, join, relative, resolve, sep } from 'node:path'
 import manifest from '../../package.json' with { type: 'json' }
 import { UsageError } from '../../src/errors.ts'
-import { checkSchedule } from '../runs/schedule.ts'
+import { checkSchedule } from '../runs/faults/schedule.ts'
 import { planWifi } from '../runs/wifi.ts'
 import type { ScenarioPlan, ScenarioVerdict } from '../scenarios/verdict.ts'
 

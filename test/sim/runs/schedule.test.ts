@@ -3,8 +3,8 @@
 import t from 'tap'
 import { FAULT_KINDS, NO_FAULTS, Random, readFaults } from '../../../sim/index.ts'
 import { drawSchedule } from '../../../sim/runs/draw.ts'
-import { describeFault } from '../../../sim/runs/fault-words.ts'
-import { checkSchedule, endOf } from '../../../sim/runs/schedule.ts'
+import { checkSchedule, endOf } from '../../../sim/runs/faults/schedule.ts'
+import { describeFault } from '../../../sim/runs/faults/words.ts'
 
 const MACHINES = ['store', 'ada', 'bob', 'eve', 'max']
 const SEEDS = Array.from({ length: 200 }, (_, seed) => seed)

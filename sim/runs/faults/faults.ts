@@ -2,9 +2,9 @@
 // Each kind has its own random numbers, so that removing one does not change the others. draw.ts makes a schedule of them. A swarm
 // omits half of the kinds, because many faults at once can hide problems that a few alone would show.
 
-import { UsageError } from '../../src/errors.ts'
-import { checkKeys } from '../options.ts'
-import type { Random } from '../world/random.ts'
+import { UsageError } from '../../../src/errors.ts'
+import { checkKeys } from '../../options.ts'
+import type { Random } from '../../world/random.ts'
 import { drawEveryday } from './everyday.ts'
 
 /**

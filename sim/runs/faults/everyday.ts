@@ -1,7 +1,7 @@
 // The faults that every program meets sooner or later, and that a correct one survives: about 15 in a minute. Most runs have many
 // faults of one theme and few others, because faults hide each other: a wrong clock does no harm on a machine that is cut off.
 
-import type { Random } from '../world/random.ts'
+import type { Random } from '../../world/random.ts'
 import type { Faults } from './faults.ts'
 
 type Theme = 'crashes' | 'network' | 'pauses' | 'clocks'

@@ -1,9 +1,9 @@
 // The faults of a run as plain JSON. Each entry includes its repair, so every subset of a schedule is a schedule too.
 // draw.ts draws a schedule, player.ts plays it, and shrink.ts makes it smaller.
 
-import { UsageError } from '../../src/errors.ts'
-import { type LinkSettings, resolveLink } from '../world/links.ts'
-import { type MachineSettings, resolveMachine } from '../world/machines.ts'
+import { UsageError } from '../../../src/errors.ts'
+import { type LinkSettings, resolveLink } from '../../world/links.ts'
+import { type MachineSettings, resolveMachine } from '../../world/machines.ts'
 import type { CrashKind } from './faults.ts'
 
 /** One fault of a run, with its repair. */

@@ -1,7 +1,7 @@
 // Describes a fault of a schedule in words.
 
-import type { LinkSettings } from '../world/links.ts'
-import type { MachineSettings } from '../world/machines.ts'
+import type { LinkSettings } from '../../world/links.ts'
+import type { MachineSettings } from '../../world/machines.ts'
 import { type ScheduledFault, WHOLE_RUN_MS } from './schedule.ts'
 
 const NAMES_MAX = 5
