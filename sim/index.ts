@@ -58,7 +58,7 @@ export {
   type ReaderKind,
   readFaults,
 } from './runs/faults/faults.ts'
-export type { Schedule, ScheduledFault } from './runs/faults/schedule.ts'
+export type { Schedule, ScheduledFault, SparedFault } from './runs/faults/schedule.ts'
 export {
   describePlan,
   type Plan,
@@ -82,7 +82,6 @@ export {
   type Scenario,
   type ScenarioOptions,
   type ScenarioTools,
-  type SparedFault,
   scenario,
 } from './scenarios/scenario.ts'
 export { type MachineOrNode, Simulation, type Statistics } from './simulation.ts'

@@ -14,19 +14,13 @@ import type {
   SimulatedNode,
 } from '../world/history.ts'
 import type { LinkSettings } from '../world/links.ts'
+import { kindOf } from './faults/kinds.ts'
 import type { ScheduledFault } from './faults/schedule.ts'
 import { describeStep } from './faults/words.ts'
 
 type Story = Omit<Moment, 'at'>
 
 const NAMES_MAX = 4
-const DISK_FAULTS: Readonly<Partial<Record<ScheduledFault['kind'], string>>> = {
-  full: 'is full',
-  readonly: 'is read-only',
-  restore: 'is restored from a backup',
-  clone: 'is replaced by a copy',
-  corrupt: 'is damaged',
-}
 
 /** Observes a simulation, and reports moments. */
 export class Narrator implements HistoryObserver {
@@ -65,12 +59,11 @@ export class Narrator implements HistoryObserver {
   }
 
   /** Reports a fault of a schedule that hits disks. The history has all other faults. */
-  played({ kind, at, ms, machines }: ScheduledFault): void {
-    const what = DISK_FAULTS[kind]
-    if (what === undefined) return
-    const source = kind === 'clone' ? ` of that of ${this.#list(machines.slice(0, 1))}` : ''
-    for (const node of machines.slice(kind === 'clone' ? 1 : 0)) {
-      const text = `The disk of ${this.#list([node])} ${what}${source}`
+  played(fault: ScheduledFault): void {
+    const { kind, at, ms } = fault
+    const label = (machine: string): string => this.#list([machine])
+    for (const [node, what] of kindOf(fault).ofDisks?.(fault, label) ?? []) {
+      const text = `The disk of ${label(node)} ${what}`
       const story = begin({ key: `${kind} ${node} ${at};`, text, untilAt: at + ms })
       this.#tell(at, undefined, { ...story, node })
     }

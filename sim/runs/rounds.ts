@@ -2,9 +2,10 @@
 // leaves each of its faults in its storm.
 
 import type { Random } from '../world/random.ts'
-import { drawConditions, drawStorm } from './draw.ts'
+import { drawFaults } from './draw.ts'
 import type { Faults } from './faults/faults.ts'
-import { endOf, type Schedule, WHOLE_RUN_MS } from './faults/schedule.ts'
+import { endOf, type Schedule } from './faults/schedule.ts'
+import { WHOLE_RUN_MS } from './faults/values.ts'
 
 /** The part of a plan that determines its rounds. */
 export interface RoundsPlan {
@@ -36,9 +37,9 @@ export function* roundsOf(
   { ms, stormMs, calmMs, faults, schedule: given }: RoundsPlan,
   { machines, random }: { readonly machines: readonly string[]; readonly random: Random },
 ): Generator<Round> {
-  let conditions = drawConditions(faults, { machines, random, ms: WHOLE_RUN_MS })
+  let conditions = drawFaults('always', faults, { machines, random, ms: WHOLE_RUN_MS })
   for (let from = 0; from < ms; ) {
-    const storm = drawStorm(faults, { machines, random, from, ms: stormMs })
+    const storm = drawFaults('storm', faults, { machines, random, from, ms: stormMs })
     const calmAt = from + stormMs
     const stillAt = Math.max(calmAt + faults.powerSaveMs, endOf(storm))
     // Nodes with slow clocks need more time.

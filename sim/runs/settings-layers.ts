@@ -4,7 +4,7 @@ import type { Simulation } from '../simulation.ts'
 import type { FaultOf } from './faults/schedule.ts'
 
 /** A fault that consists of settings. */
-type Layer = FaultOf<'links' | 'deaf' | 'machine' | 'full' | 'readonly'>
+export type Layer = FaultOf<'links' | 'deaf' | 'machine' | 'full' | 'readonly'>
 
 /** Combines the settings of all lasting faults. Later ones win. */
 export class SettingsLayers {

@@ -3,12 +3,11 @@
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { Simulation } from '../simulation.ts'
 import type { CrashKind } from './faults/faults.ts'
+import { kindOf } from './faults/kinds.ts'
 import type { ScheduledFault } from './faults/schedule.ts'
 import type { Comeback, Repair, Stage } from './player.ts'
 import { machineOf, type NodeSlot, type RunNodes } from './run-nodes.ts'
 
-/** The kinds that can hit any running node. */
-const OF_NODES: ReadonlySet<string> = new Set(['crash', 'pause', 'sleep', 'move'])
 /** How long a user waits between stopping a node and starting it again. */
 const RESTART_MS = 1_500
 
@@ -27,7 +26,7 @@ export class WorkloadStage implements Stage {
   /** Passes a fault on to the next machine whose node runs. Many nodes of a workload are stopped, so it would often miss. */
   aim(fault: ScheduledFault): ScheduledFault {
     const [machine = '', other] = fault.machines
-    if (!OF_NODES.has(fault.kind) || other !== undefined) return fault
+    if (!kindOf(fault).needsNode || other !== undefined) return fault
     const slot = this.#runNodes.awakeFrom(this.#slot(machine).index)
     return slot === undefined
       ? { ...fault, machines: [] }

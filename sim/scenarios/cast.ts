@@ -2,11 +2,12 @@
 
 import { UsageError } from '../../src/errors.ts'
 import { checkKeys } from '../options.ts'
+import type { SparedFault } from '../runs/faults/schedule.ts'
 import { drawSimulatedKey } from '../world/ciphers.ts'
 import { type Broken, Checks } from './checks.ts'
 import { Copy, type CopySettings, type Surroundings } from './copy.ts'
 import type { Realm } from './realm.ts'
-import type { ProgramOptions, Programs, Scenario, ScenarioTools, SparedFault } from './scenario.ts'
+import type { ProgramOptions, Programs, Scenario, ScenarioTools } from './scenario.ts'
 import { SPARED_FAULTS } from './spare.ts'
 import { describeError, userSite } from './stacks.ts'
 import type { CapacityTrial } from './verdict.ts'

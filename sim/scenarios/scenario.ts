@@ -6,6 +6,7 @@ import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
 import type { NetworkKey } from '../../src/security/network-key.ts'
 import { checkKeys } from '../options.ts'
+import type { SparedFault } from '../runs/faults/schedule.ts'
 import type { RunWifi } from '../runs/wifi.ts'
 
 /** The faults of a scenario, and how long it runs. Flags of `lyre sim` and options of check() replace these. */
@@ -40,12 +41,6 @@ export interface ProgramContext {
   /** Aborted after the process has ended. Its node, disk and timers are dead by then: use it to update variables of the scenario. */
   readonly signal: AbortSignal
 }
-
-/**
- * Faults from which a program can be spared. `crash` is `power` and `kill`; `pause` includes sleep; `disk` is a full, read-only,
- * restored, cloned or damaged disk; `network` is all that happens to the links of its machine alone.
- */
-export type SparedFault = 'crash' | 'power' | 'kill' | 'pause' | 'clock' | 'disk' | 'network'
 
 /** The options of a program. */
 export interface ProgramOptions {

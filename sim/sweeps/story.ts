@@ -1,7 +1,7 @@
 // Describes the results of a sweep in words.
 
-import type { Schedule } from '../runs/faults/schedule.ts'
-import { describeFault, describeInstant } from '../runs/faults/words.ts'
+import { describeFault, type Schedule } from '../runs/faults/schedule.ts'
+import { describeInstant } from '../runs/faults/words.ts'
 import type { ScenarioVerdict } from '../scenarios/verdict.ts'
 import type { AnyVerdict } from './messages.ts'
 import {

@@ -3,6 +3,7 @@
 
 import type { Random } from '../../world/random.ts'
 import type { Faults } from './faults.ts'
+import { DAY_MS } from './values.ts'
 
 type Theme = 'crashes' | 'network' | 'pauses' | 'clocks'
 
@@ -23,7 +24,6 @@ const THEMES: readonly (Theme | undefined)[] = [
 ]
 /** How much more frequent the faults of the theme are, and how much rarer the others. */
 const EMPHASIS = 2.5
-const DAY_MS = 86_400_000
 
 const FAULTS: Readonly<Record<string, EverydayFault>> = {
   crash: {

@@ -2,9 +2,12 @@
 // draw.ts draws a schedule, player.ts plays it, and shrink.ts makes it smaller.
 
 import { UsageError } from '../../../src/errors.ts'
-import { type LinkSettings, resolveLink } from '../../world/links.ts'
-import { type MachineSettings, resolveMachine } from '../../world/machines.ts'
+import type { LinkSettings } from '../../world/links.ts'
+import type { MachineSettings } from '../../world/machines.ts'
 import type { CrashKind } from './faults.ts'
+import { kindOf, SCHEDULED_KINDS } from './kinds.ts'
+import { CHECKS, type Check } from './values.ts'
+import { describeInstant, phrasesOf } from './words.ts'
 
 /** One fault of a run, with its repair. */
 export type ScheduledFault = {
@@ -107,72 +110,21 @@ export type Schedule = readonly ScheduledFault[]
 /** A fault of some kinds. */
 export type FaultOf<Kind extends ScheduledFault['kind']> = ScheduledFault & { readonly kind: Kind }
 
-/** Describes what a field should be. Undefined if the value is right. */
-type Check = (value: unknown) => string | undefined
-
-/** What a kind of fault needs besides its times. */
-interface Shape {
-  readonly machinesMin: number
-  readonly machinesMax?: number
-  readonly fields?: Readonly<Record<string, Check>>
-}
-
-/** The length of a fault that is never repaired. No run is longer. */
-export const WHOLE_RUN_MS = 4e12
-
-const time: Check = (value) =>
-  typeof value === 'number' && value >= 0 && value <= WHOLE_RUN_MS ? undefined : 'a number from 0'
-const flag: Check = (value) =>
-  value === undefined || typeof value === 'boolean' ? undefined : 'a boolean'
-const names: Check = (value) => {
-  const isList = Array.isArray(value) && value.every((name) => typeof name === 'string')
-  return isList && new Set(value).size === value.length ? undefined : 'a list of different names'
-}
-
-const SOME: Shape = { machinesMin: 1 }
-const PAIR: Shape = { machinesMin: 2, machinesMax: 2 }
-
-const SHAPES: Readonly<Record<ScheduledFault['kind'], Shape>> = {
-  crash: {
-    ...SOME,
-    fields: {
-      by: (value) => (value === 'power' || value === 'kill' ? undefined : 'power or kill'),
-      keepPort: flag,
-      keepUuid: flag,
-      diskCalls: (value = 0) => time(value),
-      restedMs: (value = 0) => time(value),
-      after: (value = '') => (typeof value === 'string' ? undefined : 'a text'),
-    },
-  },
-  pause: SOME,
-  stutter: SOME,
-  sleep: SOME,
-  partition: { ...SOME, fields: { others: (value = []) => names(value), oneWay: flag } },
-  stall: { machinesMin: 2, fields: { oneWay: flag } },
-  reset: {
-    ...PAIR,
-    fields: {
-      afterBytes: (value = 0) => (Number.isInteger(value) ? time(value) : 'an integer from 0'),
-    },
-  },
-  deaf: PAIR,
-  move: { ...SOME, fields: { reset: flag } },
-  links: { machinesMin: 0, machinesMax: 0, fields: { settings: settingsFor(resolveLink) } },
-  machine: { ...SOME, fields: { settings: settingsFor(resolveMachine) } },
-  clock: {
-    ...SOME,
-    fields: { byMs: (value) => (Number.isFinite(value) ? undefined : 'a number') },
-  },
-  full: SOME,
-  readonly: SOME,
-  restore: { ...SOME, fields: { backupAt: time } },
-  clone: PAIR,
-  corrupt: SOME,
-}
+/**
+ * Faults from which a program can be spared. `crash` is `power` and `kill`; `pause` includes sleep; `disk` is a full, read-only,
+ * restored, cloned or damaged disk; `network` is all that happens to the links of its machine alone.
+ */
+export type SparedFault = 'crash' | 'power' | 'kill' | 'pause' | 'clock' | 'disk' | 'network'
 
 /** The fewest machines that a fault of this kind can have. */
-export function machinesMinOf({ kind }: ScheduledFault): number {
-  return SHAPES[kind].machinesMin
+export function machinesMinOf(fault: ScheduledFault): number {
+  return kindOf(fault).machinesMin ?? 1
+}
+
+/** A fault in words, such as `at 12.4 s the power of store failed for 3.1 s`. */
+export function describeFault(fault: ScheduledFault): string {
+  const after = fault.kind === 'crash' && fault.after ? `, just after ${fault.after},` : ''
+  return `at ${describeInstant(fault.at)}${after} ${kindOf(fault).describe(fault, phrasesOf(fault))}`
 }
 
 /** The time at which the last fault is repaired. 0 if there is none. */
@@ -203,33 +155,23 @@ export function checkSchedule(
 
 function checkFault(name: string, given: unknown): asserts given is ScheduledFault {
   const { kind, ...fault } = (given ?? {}) as Readonly<Record<string, unknown>>
-  if (typeof kind !== 'string' || !Object.hasOwn(SHAPES, kind)) {
-    const kinds = Object.keys(SHAPES).join(', ')
+  const shape = SCHEDULED_KINDS.get(kind as string)
+  if (shape === undefined) {
+    const kinds = [...SCHEDULED_KINDS.keys()].join(', ')
     throw new UsageError(`${name}.kind has to be one of ${kinds}, not ${JSON.stringify(kind)}`)
   }
-  const { machinesMin, machinesMax, fields } = SHAPES[kind as ScheduledFault['kind']]
+  const { machinesMin = 1, machinesMax, fields } = shape
   const machines: Check = (value) => {
     const count = Array.isArray(value) ? value.length : 0
-    if (count >= machinesMin && count <= (machinesMax ?? count)) return names(value)
+    if (count >= machinesMin && count <= (machinesMax ?? count)) return CHECKS.names(value)
     return `a list of ${machinesMax === undefined ? 'at least ' : ''}${machinesMin} names`
   }
-  const checks: Readonly<Record<string, Check>> = { at: time, ms: time, machines, ...fields }
-  for (const key of new Set([...Object.keys(checks), ...Object.keys(fault)])) {
-    if (!Object.hasOwn(checks, key)) throw new UsageError(`${name} has an unknown field ${key}`)
-    const right = checks[key]?.(fault[key])
+  const checks = new Map(Object.entries({ at: CHECKS.time, ms: CHECKS.time, machines, ...fields }))
+  for (const key of new Set([...checks.keys(), ...Object.keys(fault)])) {
+    const check = checks.get(key)
+    if (check === undefined) throw new UsageError(`${name} has an unknown field ${key}`)
+    const right = check(fault[key])
     if (right === undefined) continue
     throw new UsageError(`${name}.${key} has to be ${right}, not ${JSON.stringify(fault[key])}`)
-  }
-}
-
-function settingsFor(resolve: (settings: object) => unknown): Check {
-  return (value) => {
-    if (typeof value !== 'object' || value === null) return 'an object'
-    try {
-      resolve(value)
-      return undefined
-    } catch (error) {
-      return `valid (${(error as Error).message})`
-    }
   }
 }

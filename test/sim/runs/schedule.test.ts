@@ -1,10 +1,9 @@
 /** Schedules: how they are drawn, checked and told. */
 
 import t from 'tap'
-import { FAULT_KINDS, NO_FAULTS, Random, readFaults } from '../../../sim/index.ts'
+import { FAULT_KINDS, NO_FAULTS, Random, readFaults, readRepro } from '../../../sim/index.ts'
 import { drawSchedule } from '../../../sim/runs/draw.ts'
-import { checkSchedule, endOf } from '../../../sim/runs/faults/schedule.ts'
-import { describeFault } from '../../../sim/runs/faults/words.ts'
+import { checkSchedule, describeFault, endOf } from '../../../sim/runs/faults/schedule.ts'
 
 const MACHINES = ['store', 'ada', 'bob', 'eve', 'max']
 const SEEDS = Array.from({ length: 200 }, (_, seed) => seed)
@@ -97,4 +96,15 @@ t.test('a wrong fault is refused with its place', async (t) => {
   }
   t.throws(() => checkSchedule([null]), /kind has to be/)
   t.throws(() => checkSchedule({}), /has to be a list/)
+})
+
+t.test('the names of the properties of all objects are no faults', async (t) => {
+  const pause = { kind: 'pause', at: 0, ms: 1, machines: ['ada'] }
+  for (const word of ['constructor', '__proto__']) {
+    const plan = { seed: 1, nodes: 2, ms: 1_000, faults: { [word]: 1 } }
+    t.throws(() => readFaults(word, new Random(1)), /there is no fault \w+; there are swarm/)
+    t.throws(() => readRepro({ plan }), /there is no option \w+ of faults/)
+    t.throws(() => checkSchedule([{ ...pause, kind: word }]), /kind has to be one of crash/)
+    t.throws(() => checkSchedule([{ ...pause, [word]: 1 }]), /has an unknown field/)
+  }
 })

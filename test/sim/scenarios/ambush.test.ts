@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
-import { describeFault } from '../../../sim/runs/faults/words.ts'
+import { describeFault } from '../../../sim/runs/faults/schedule.ts'
 import { planScenario, runScenario } from '../../../sim/scenarios/run.ts'
 import { scenario } from '../../../sim/scenarios/scenario.ts'
 import { fault, playProgram } from '../../support/scenarios.ts'

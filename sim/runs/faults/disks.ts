@@ -1,0 +1,89 @@
+// The faults of disks.
+
+import type { DiskSnapshot, SimulatedDisk } from '../../world/disk/controls.ts'
+import type { Repair, Scene } from '../player.ts'
+import type { Kind } from './kind.ts'
+import { addLayer, drawOne, drawPair, lasting, NO_REPAIR, PAIR, recurring } from './kind.ts'
+import { CHECKS, MINUTE_MS, USUAL_GAP } from './values.ts'
+import { describeInstant } from './words.ts'
+
+/** The longest time that a machine is off while its disk is exchanged. */
+const EXCHANGE_MS = 10_000
+
+export const full: Kind<'full'> = {
+  ...lasting('full', 'fullMs', 'fullGapMs', 10_000),
+  cause: addLayer,
+  describe: (_, { who, lasts }) => `the disk of ${who} was full ${lasts}`,
+  ofDisks: ({ machines }) => machines.map((machine) => [machine, 'is full']),
+  sparedBy: () => ['disk'],
+}
+
+export const readonly: Kind<'readonly'> = {
+  ...lasting('readonly', 'readOnlyMs', 'readOnlyGapMs', 10_000),
+  cause: addLayer,
+  describe: (_, { who, lasts }) => `the disk of ${who} was read-only ${lasts}`,
+  ofDisks: ({ machines }) => machines.map((machine) => [machine, 'is read-only']),
+  sparedBy: () => ['disk'],
+}
+
+export const restore: Kind<'restore'> = {
+  limits: { restoreGapMs: USUAL_GAP },
+  storm: recurring('restoreGapMs', (span) => {
+    const { random, at } = span
+    const one = drawOne(span, EXCHANGE_MS)
+    return [{ kind: 'restore', ...one, backupAt: at - random.below(Math.min(at, MINUTE_MS)) }]
+  }),
+  fields: { backupAt: CHECKS.time },
+  prepare(fault, { simulation, backups, at }) {
+    const snapshotOf = (machine: string): DiskSnapshot => simulation.disk(machine).snapshot()
+    at(Math.min(fault.backupAt, fault.at), () => backups.set(fault, fault.machines.map(snapshotOf)))
+  },
+  cause: (fault, scene) =>
+    fault.machines.map((machine, index) => {
+      const backup = scene.backups.get(fault)?.[index] as DiskSnapshot
+      return whileOff(machine, scene, (disk) => disk.restore(backup))
+    }),
+  describe: ({ backupAt }, { who, was }) =>
+    `${who} ${was} restored from a backup made at ${describeInstant(backupAt)}`,
+  ofDisks: ({ machines }) => machines.map((machine) => [machine, 'is restored from a backup']),
+  sparedBy: () => ['disk', 'crash', 'power'],
+}
+
+export const clone: Kind<'clone'> = {
+  limits: { cloneGapMs: USUAL_GAP },
+  needsPeers: true,
+  storm: recurring('cloneGapMs', (span) => {
+    const { random, at } = span
+    const machines = drawPair(span)
+    return [{ kind: 'clone', at, ms: random.between(100, EXCHANGE_MS), machines }]
+  }),
+  ...PAIR,
+  cause: ({ machines: [from = '', to = ''] }, scene) => [
+    whileOff(to, scene, (disk) => disk.restore(scene.simulation.disk(from).snapshot())),
+  ],
+  describe: (_, { first, rest }) => `${rest} got a copy of the disk of ${first}`,
+  ofDisks: ({ machines: [from = '', to = ''] }, nameOf) => [
+    [to, `is replaced by a copy of that of ${nameOf(from)}`],
+  ],
+  sparedBy: () => ['disk', 'crash', 'power'],
+  spare: (fault, isHit) => (isHit(fault.machines[1] as string) ? fault : undefined),
+}
+
+export const corrupt: Kind<'corrupt'> = {
+  limits: { corruptGapMs: USUAL_GAP },
+  storm: recurring('corruptGapMs', (span) => [{ kind: 'corrupt', ...drawOne(span, EXCHANGE_MS) }]),
+  cause: ({ machines }, scene) =>
+    machines.map((name) => whileOff(name, scene, (disk) => disk.damage())),
+  describe: (_, { who }) => `a file on the disk of ${who} was damaged`,
+  ofDisks: ({ machines }) => machines.map((machine) => [machine, 'is damaged']),
+  sparedBy: () => ['disk', 'crash', 'power'],
+}
+
+/** Changes a disk while its machine is off, so that the program finds the change when it starts. */
+function whileOff(machine: string, scene: Scene, change: (disk: SimulatedDisk) => void): Repair {
+  const { simulation, stage } = scene
+  const comeback = { keepPort: false, keepUuid: false }
+  const start = stage.nodeOf(machine) && stage.crash(machine, 'power', comeback)
+  change(simulation.disk(machine))
+  return start ?? NO_REPAIR
+}
