@@ -100,7 +100,7 @@ function pathOf({ key, field }: Source): string {
 
 /** A wrong hint is ignored as a whole. */
 function hintOf(given: unknown, value: unknown, report: (cause: string) => void): Hint {
-  const usual = PLATFORM_OF_TYPE[typeof value]
+  const usual = PLATFORM_OF_TYPE.get(typeof value)
   try {
     return readHint(given, usual)
   } catch (error) {
@@ -111,11 +111,11 @@ function hintOf(given: unknown, value: unknown, report: (cause: string) => void)
   }
 }
 
-const PLATFORM_OF_TYPE: Readonly<Record<string, Platform>> = {
-  number: 'sensor',
-  string: 'sensor',
-  boolean: 'binary_sensor',
-}
+const PLATFORM_OF_TYPE: ReadonlyMap<string, Platform> = new Map([
+  ['number', 'sensor'],
+  ['string', 'sensor'],
+  ['boolean', 'binary_sensor'],
+])
 
 function entityOf(
   node: DescribedNode,

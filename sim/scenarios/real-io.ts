@@ -4,32 +4,34 @@ import { createHook } from 'node:async_hooks'
 import { currentRealm } from './realm.ts'
 
 /** What the resources of Node.js are for, by their type in `node:async_hooks`. */
-const REAL_IO: Readonly<Record<string, string | undefined>> = {
-  FSREQCALLBACK: 'files',
-  FSREQPROMISE: 'files',
-  FSEVENTWRAP: 'files',
-  TCPWRAP: 'sockets',
-  TCPSERVERWRAP: 'sockets',
-  UDPWRAP: 'sockets',
-  PIPECONNECTWRAP: 'sockets',
-  GETADDRINFOREQWRAP: 'DNS',
-  QUERYWRAP: 'DNS',
-  PROCESSWRAP: 'processes',
-  WORKER: 'threads',
-}
+const REAL_IO: ReadonlyMap<string, string> = new Map([
+  ['FSREQCALLBACK', 'files'],
+  ['FSREQPROMISE', 'files'],
+  ['FSEVENTWRAP', 'files'],
+  ['TCPWRAP', 'sockets'],
+  ['TCPSERVERWRAP', 'sockets'],
+  ['UDPWRAP', 'sockets'],
+  ['PIPECONNECTWRAP', 'sockets'],
+  ['GETADDRINFOREQWRAP', 'DNS'],
+  ['QUERYWRAP', 'DNS'],
+  ['PROCESSWRAP', 'processes'],
+  ['WORKER', 'threads'],
+])
 
-const ADVICE: Readonly<Record<string, string | undefined>> = {
-  files: 'Use the `disk` of the program, and import modules at the top of the file',
-  sockets:
+const ADVICE: ReadonlyMap<string, string> = new Map([
+  ['files', 'Use the `disk` of the program, and import modules at the top of the file'],
+  [
+    'sockets',
     'Use the `lyre` of the program, not createLyre(), and give it a stand-in for other servers',
-  'zlib streams': 'Use gzip() or gzipSync() and their relatives',
-}
+  ],
+  ['zlib streams', 'Use gzip() or gzipSync() and their relatives'],
+])
 
 /** Reports real I/O to the realm that begins it. @returns a function that ends this. */
 export function watchRealIo(): () => void {
   const hook = createHook({
     init(_id, type) {
-      const what = type === 'PROMISE' ? undefined : REAL_IO[type]
+      const what = type === 'PROMISE' ? undefined : REAL_IO.get(type)
       if (what === undefined) return
       const realm = currentRealm()
       realm?.handlers.leave(realm, what)
@@ -40,7 +42,7 @@ export function watchRealIo(): () => void {
 
 /** The warning about real I/O. @param site the line that began it, if it is known. */
 export function describeRealIo(who: string, what: string, site: string | undefined): string {
-  const advice = ADVICE[what] ?? 'Give the program a stand-in in the scenario'
+  const advice = ADVICE.get(what) ?? 'Give the program a stand-in in the scenario'
   return (
     `${who} uses real ${what}${site === undefined ? '' : ` at ${site}`}. ` +
     `Virtual time does not wait for real I/O, and faults do not reach it. ${advice}`

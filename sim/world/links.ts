@@ -64,20 +64,20 @@ const DEFAULTS: LinkSettings = {
 
 const INFINITY = Number.POSITIVE_INFINITY
 /** The range of each setting, and whether it has to be an integer. */
-const RANGES: Readonly<Record<string, { min: number; max: number; whole?: boolean }>> = {
-  latencyMs: { min: 0, max: 60_000 },
-  jitterMs: { min: 0, max: 60_000 },
-  bandwidthBytes: { min: 1, max: INFINITY },
-  windowBytes: { min: 1, max: 2 ** 30, whole: true },
-  chunkBytes: { min: 1, max: 2 ** 30, whole: true },
-  loss: { min: 0, max: 1 },
-  burstGapMs: { min: 1, max: INFINITY },
-  burstMs: { min: 1, max: 86_400_000 },
-  duplicate: { min: 0, max: 1 },
-  reorder: { min: 0, max: 1 },
-  reorderMs: { min: 0, max: 60_000 },
-  damage: { min: 0, max: 1 },
-}
+const RANGES: ReadonlyMap<string, { min: number; max: number; whole?: boolean }> = new Map([
+  ['latencyMs', { min: 0, max: 60_000 }],
+  ['jitterMs', { min: 0, max: 60_000 }],
+  ['bandwidthBytes', { min: 1, max: INFINITY }],
+  ['windowBytes', { min: 1, max: 2 ** 30, whole: true }],
+  ['chunkBytes', { min: 1, max: 2 ** 30, whole: true }],
+  ['loss', { min: 0, max: 1 }],
+  ['burstGapMs', { min: 1, max: INFINITY }],
+  ['burstMs', { min: 1, max: 86_400_000 }],
+  ['duplicate', { min: 0, max: 1 }],
+  ['reorder', { min: 0, max: 1 }],
+  ['reorderMs', { min: 0, max: 60_000 }],
+  ['damage', { min: 0, max: 1 }],
+])
 
 /** The defaults on WiFi, where the air decides how long data takes. */
 export const WIFI_LINK: LinkSettings = { ...DEFAULTS, latencyMs: 0, jitterMs: 0 }
@@ -106,7 +106,7 @@ export function resolveLink(
 }
 
 function pick(base: LinkSettings): Partial<LinkSettings> {
-  return Object.fromEntries(Object.entries(base).filter(([key]) => key in DEFAULTS))
+  return Object.fromEntries(Object.entries(base).filter(([key]) => Object.hasOwn(DEFAULTS, key)))
 }
 
 function check(key: string, value: unknown): void {
@@ -116,7 +116,7 @@ function check(key: string, value: unknown): void {
     }
     return
   }
-  const range = RANGES[key]
+  const range = RANGES.get(key)
   if (range === undefined) {
     const keys = Object.keys(DEFAULTS).join(', ')
     throw new UsageError(`there is no setting links.${key}; there are ${keys}`)

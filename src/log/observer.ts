@@ -101,17 +101,17 @@ export interface Status {
 }
 
 /** Traces with a level and event of their own. The others have the level `debug` and the event `trace`. */
-const TRACES: Readonly<Record<string, readonly [LogLevel, LogEventName]>> = {
-  refused: ['warning', 'refused'],
-  'arrival-closed': ['warning', 'refused'],
-  lost: ['warning', 'dropped'],
-  unreachable: ['warning', 'trace'],
-  'link-lost': ['info', 'epoch'],
-  'went-on': ['info', 'epoch'],
-  returned: ['info', 'epoch'],
-  interfaces: ['info', 'trace'],
-  'traces-left-out': ['warning', 'trace'],
-}
+const TRACES: ReadonlyMap<string, readonly [LogLevel, LogEventName]> = new Map([
+  ['refused', ['warning', 'refused']],
+  ['arrival-closed', ['warning', 'refused']],
+  ['lost', ['warning', 'dropped']],
+  ['unreachable', ['warning', 'trace']],
+  ['link-lost', ['info', 'epoch']],
+  ['went-on', ['info', 'epoch']],
+  ['returned', ['info', 'epoch']],
+  ['interfaces', ['info', 'trace']],
+  ['traces-left-out', ['warning', 'trace']],
+])
 
 const STATUS_INTERVAL_MS = 30_000
 /** After a longer delay, peers may have noticed the silence. */
@@ -281,7 +281,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#drop = trace.type === 'drop' ? trace : undefined
     // handleDelay() records this.
     if (trace.type === 'woke') return
-    const [level, event] = TRACES[trace.type] ?? DETAIL
+    const [level, event] = TRACES.get(trace.type) ?? DETAIL
     if (this.#isWanted(level, event)) this.#traces.handleTrace(trace, now)
   }
 
@@ -383,7 +383,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
 
   #recordTrace(trace: Trace): void {
     const { type, uuid, endpoint, reason } = trace
-    const [level, event] = TRACES[type] ?? DETAIL
+    const [level, event] = TRACES.get(type) ?? DETAIL
     // The `uuid` of a seed is its endpoint until the node there is known.
     const peer = isUuid(uuid) ? { uuid, endpoint: endpoint ?? '' } : undefined
     const text = reason === undefined ? type : `${type}: ${reason}`

@@ -394,10 +394,10 @@ export function checkLogLevel(level: LogLevel | 'off'): LogLevel | 'off' {
 }
 
 /** The highest values of limits for which memory is allocated at the start. */
-const MOST: Readonly<Record<string, number>> = {
-  peerGroupsMax: LIMITS.peerGroupsMax,
-  logRecordsMax: 1_048_576,
-}
+const MOST: ReadonlyMap<string, number> = new Map([
+  ['peerGroupsMax', LIMITS.peerGroupsMax],
+  ['logRecordsMax', 1_048_576],
+])
 
 function resolveLimits(given: NonNullable<LyreOptions['limits']>): LyreLimits {
   refuseUnknownOptions('limits', given, LIMITS)
@@ -405,7 +405,7 @@ function resolveLimits(given: NonNullable<LyreOptions['limits']>): LyreLimits {
   for (const [key, value] of Object.entries(given)) {
     if (value === undefined) continue
     const min = key === 'messageFramesMax' ? 2 : 1
-    const max = MOST[key] ?? Number.MAX_SAFE_INTEGER
+    const max = MOST.get(key) ?? Number.MAX_SAFE_INTEGER
     ;(limits as Record<string, number>)[key] = checkInteger(`limits.${key}`, value, { min, max })
   }
   return limits

@@ -55,13 +55,19 @@ function plainOf(given: string): string {
   return KEY_FIELD.test(decoded) ? decoded : text
 }
 
-const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t' }
+const ESCAPES: ReadonlyMap<string, string> = new Map([
+  ['n', '\n'],
+  ['r', '\r'],
+  ['t', '\t'],
+])
 
 /** Escapes may have been escaped again. Word processors curl quotes. */
 function unescaped(text: string): string {
   return text
     .replace(/\\+(?:u([\da-f]{4})|([nrt]))?/g, (_, code?: string, letter = '') =>
-      code === undefined ? (ESCAPES[letter] ?? '') : String.fromCharCode(Number.parseInt(code, 16)),
+      code === undefined
+        ? (ESCAPES.get(letter) ?? '')
+        : String.fromCharCode(Number.parseInt(code, 16)),
     )
     .replace(/[“”„‘’]/g, '"')
 }

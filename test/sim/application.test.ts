@@ -232,6 +232,7 @@ t.test('a wrong argument is a UsageError that names it', async (t) => {
   bad({ seed: 1, links: 7 }, /links/)
   bad({ seed: 1, links: { loss: 2 } }, /links\.loss/)
   bad({ seed: 1, links: { latencyMs: -1 } }, /links\.latencyMs/)
+  bad({ seed: 1, links: { constructor: 1 } }, /there is no setting links\.constructor/)
   bad({ seed: 1, links: { windowBytes: 1.5 } }, /links\.windowBytes/)
   bad({ seed: 1, links: { broadcast: 'no' } }, /links\.broadcast/)
   bad({ seed: 1, links: { colour: 1 } }, /links\.colour/)

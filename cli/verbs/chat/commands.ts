@@ -29,7 +29,11 @@ export const COMMANDS = {
 export type CommandName = keyof typeof COMMANDS
 
 const NAMES = Object.keys(COMMANDS) as CommandName[]
-const SHORT: Readonly<Record<string, CommandName>> = { r: 'reply', n: 'next', msg: 'whisper' }
+const SHORT: ReadonlyMap<string, CommandName> = new Map([
+  ['r', 'reply'],
+  ['n', 'next'],
+  ['msg', 'whisper'],
+])
 const USAGE_WIDTH = 20
 
 /** The answer to /help. */
@@ -52,7 +56,7 @@ export function parseCommand(line: string): {
   const [, typed = '', rest = ''] = /^\/(\S*)\s*(.*)$/s.exec(line.trimEnd()) ?? []
   const verb = typed.toLowerCase()
   // `/n carol` is not /next, which takes nothing.
-  const short = verb === 'n' && rest !== '' ? undefined : SHORT[verb]
+  const short = verb === 'n' && rest !== '' ? undefined : SHORT.get(verb)
   const exact = NAMES.find((name) => name === verb) ?? short
   if (exact !== undefined) return { verb, names: [exact], rest }
   return { verb, names: verb === '' ? [] : NAMES.filter((name) => name.startsWith(verb)), rest }

@@ -26,7 +26,12 @@ export interface LogWishes {
 }
 
 const LEVELS = Object.keys(LOG_LEVELS)
-const SIZE_UNITS: Readonly<Record<string, number>> = { '': 1, k: 2 ** 10, M: 2 ** 20, G: 2 ** 30 }
+const SIZE_UNITS: ReadonlyMap<string, number> = new Map([
+  ['', 1],
+  ['k', 2 ** 10],
+  ['M', 2 ** 20],
+  ['G', 2 ** 30],
+])
 
 /** A flag that the verbs of `lyre log` share. Its variable is LYRE_LOG_ and the name of the flag. */
 export function logOption<Value>(
@@ -112,7 +117,7 @@ function isNodeCalled(node: LogLine['node'], called: string): boolean {
 /** A size in bytes. */
 export function parseSize(text: string): number {
   const [, digits, unit = ''] = /^(\d+)([kMG]?)$/.exec(text) ?? []
-  const size = Number(digits) * (SIZE_UNITS[unit] as number)
+  const size = Number(digits) * (SIZE_UNITS.get(unit) as number)
   if (size >= 1_024 && Number.isSafeInteger(size)) return size
   throw new InvalidArgumentError(
     'A size is a number of bytes with k, M or G, such as 64M. The smallest is 1k.',

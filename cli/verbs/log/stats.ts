@@ -105,9 +105,9 @@ interface Span {
 class NodeStats {
   readonly id: string
   name = ''
-  readonly events: Record<string, number> = {}
-  readonly levels: Record<string, number> = {}
-  readonly causes: Record<string, number> = {}
+  readonly events = new Map<string, number>()
+  readonly levels = new Map<string, number>()
+  readonly causes = new Map<string, number>()
   records = 0
   restarts = 0
   flaps = 0
@@ -155,7 +155,7 @@ class NodeStats {
     this.offsetMs = next.offsetMs
     if (next.lagMaxMs !== undefined) this.lagMaxMs = Math.max(this.lagMaxMs ?? 0, next.lagMaxMs)
     for (const kind of ['events', 'levels', 'causes'] as const) {
-      for (const [key, count] of Object.entries(next[kind])) add(this[kind], key, count)
+      for (const [key, count] of next[kind]) add(this[kind], key, count)
     }
     for (const [key, span] of next.#spans) this.#spans.set(`${next.id} ${key}`, span)
     const { roundTrips } = this
@@ -178,14 +178,15 @@ class NodeStats {
   }
 
   toJson() {
-    const { name, fromMs, toMs, records, rate, peak, levels, events, lost, restarts } = this
-    const { flaps, causes, offsetMs, id, roundTrips, lagMaxMs = null } = this
+    const { name, fromMs, toMs, records, rate, peak, lost, restarts } = this
+    const { flaps, offsetMs, id, roundTrips, lagMaxMs = null } = this
+    const [levels, events, exits] = [this.levels, this.events, this.causes].map(Object.fromEntries)
     const { count, sumMs, minMs, maxMs } = roundTrips
     const measured = { count, minMs, meanMs: sumMs / Math.max(1, count), maxMs }
     const shares = { records, perSecond: Math.round(100 * rate) / 100, perSecondMax: peak }
     return {
       ...{ id, name, fromMs, toMs, ...shares, levels, events },
-      ...{ lost, restarts, flaps, exits: causes, offsetMs },
+      ...{ lost, restarts, flaps, exits, offsetMs },
       roundTrips: count === 0 ? null : measured,
       lagMaxMs,
     }
@@ -266,10 +267,9 @@ function shortened(text: string): string {
   return text.length <= KEY_LENGTH_MAX ? text : structuredClone(text.slice(0, KEY_LENGTH_MAX))
 }
 
-function add(counts: Record<string, number>, key: string, count = 1): void {
-  const hasRoom = Object.hasOwn(counts, key) || Object.keys(counts).length < KEYS_MAX
-  const name = hasRoom ? key : 'other'
-  counts[name] = (Object.hasOwn(counts, name) ? (counts[name] ?? 0) : 0) + count
+function add(counts: Map<string, number>, key: string, count = 1): void {
+  const name = counts.has(key) || counts.size < KEYS_MAX ? key : 'other'
+  counts.set(name, (counts.get(name) ?? 0) + count)
 }
 
 // Words.
@@ -285,14 +285,14 @@ function reportOf(nodes: readonly NodeStats[]): string {
   const rows = nodes.map((node) => {
     const { name, id, fromMs, toMs, records, rate, peak, levels, lost, restarts, flaps } = node
     const times = [fromMs, toMs].map((at) => (Number.isFinite(at) ? formatTime({ at, now }) : ''))
-    const { error = 0, warning = 0 } = levels
+    const [error = 0, warning = 0] = [levels.get('error'), levels.get('warning')]
     const counts = [peak, error, warning, lost, restarts, flaps].map(String)
     return [labelOf(name) || shortOf(id), id, ...times, String(records), rate.toFixed(1), ...counts]
   })
   const details = nodes.flatMap((node) => {
     const { name, id, events, causes, roundTrips, lagMaxMs, offsetMs } = node
     const lines = [`events: ${countsOf(events)}`]
-    if (Object.keys(causes).length > 0) lines.push(`exits: ${countsOf(causes)}`)
+    if (causes.size > 0) lines.push(`exits: ${countsOf(causes)}`)
     const { count, sumMs, minMs, maxMs } = roundTrips
     if (count > 0) {
       const figures = [minMs, sumMs / count, maxMs].map((ms) => durationOf(ms))
@@ -315,8 +315,8 @@ function shortOf(id: string): string {
   return id.includes('@') ? id : id.slice(0, 6)
 }
 
-function countsOf(counts: Readonly<Record<string, number>>): string {
-  const entries = Object.entries(counts).sort(
+function countsOf(counts: ReadonlyMap<string, number>): string {
+  const entries = [...counts].sort(
     ([one, oneCount], [other, otherCount]) => otherCount - oneCount || compareTexts(one, other),
   )
   return entries.map(([name, count]) => `${clean(name, NAME_LENGTH_MAX)} ${count}`).join(', ')

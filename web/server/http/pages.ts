@@ -6,13 +6,13 @@ import { lookup } from 'mrmime'
 import { FILES } from '#built'
 
 /** mrmime has no types with `x-` or `vnd.`. */
-const MORE_TYPES: Readonly<Record<string, string>> = {
-  '.flac': 'audio/flac',
-  '.ico': 'image/x-icon',
-  '.m3u8': 'application/vnd.apple.mpegurl',
-  '.m4v': 'video/mp4',
-  '.mkv': 'video/x-matroska',
-}
+const MORE_TYPES: ReadonlyMap<string, string> = new Map([
+  ['.flac', 'audio/flac'],
+  ['.ico', 'image/x-icon'],
+  ['.m3u8', 'application/vnd.apple.mpegurl'],
+  ['.m4v', 'video/mp4'],
+  ['.mkv', 'video/x-matroska'],
+])
 
 const NEVER = "object-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
@@ -64,7 +64,7 @@ export function headersOf(owner: keyof typeof POLICIES, name: string, html = '')
 
 function typeOf(name: string): string {
   const extension = extname(name).toLowerCase()
-  const type = MORE_TYPES[extension] ?? lookup(extension)
+  const type = MORE_TYPES.get(extension) ?? lookup(extension)
   // The table of mrmime is a plain object, so it also has `constructor`.
   if (typeof type !== 'string') return 'application/octet-stream'
   return type.startsWith('text/') ? `${type}; charset=utf-8` : type

@@ -11,16 +11,16 @@ const NAMES_MAX = 5
 
 const NO_RIGHTS = 'this user may not write it'
 const NO_NAME = 'this disk does not allow its name'
-const REASONS: Readonly<Record<string, string>> = {
-  EACCES: NO_RIGHTS,
-  EPERM: NO_RIGHTS,
-  EROFS: 'the disk is read-only',
-  ENAMETOOLONG: 'its name is too long for this disk',
-  EINVAL: NO_NAME,
-  EILSEQ: NO_NAME,
-  EFBIG: 'it is too large for this disk',
-  EIO: 'the disk reports an error',
-}
+const REASONS: ReadonlyMap<string, string> = new Map([
+  ['EACCES', NO_RIGHTS],
+  ['EPERM', NO_RIGHTS],
+  ['EROFS', 'the disk is read-only'],
+  ['ENAMETOOLONG', 'its name is too long for this disk'],
+  ['EINVAL', NO_NAME],
+  ['EILSEQ', NO_NAME],
+  ['EFBIG', 'it is too large for this disk'],
+  ['EIO', 'the disk reports an error'],
+])
 
 /** The reason of an entry whose name the user has taken. */
 export const IN_THE_WAY = 'something else is in the way'
@@ -111,5 +111,5 @@ function listOf(entries: readonly FailedEntry[], format: (entry: FailedEntry) =>
 function reasonOf(error: unknown): string {
   if (error instanceof UsageError) return error.message
   const code = String(codeOf(error))
-  return `${REASONS[code] ?? 'the disk refuses it'}: ${code}`
+  return `${REASONS.get(code) ?? 'the disk refuses it'}: ${code}`
 }

@@ -39,6 +39,7 @@ t.test('a command can be shortened if that is unambiguous', async (t) => {
   t.same(parseCommand('/n carol').names, ['next', 'names', 'nick'], '/next takes no name')
   t.same(parseCommand('/dance').names, [])
   t.same(parseCommand('/').names, [])
+  for (const line of ['/constructor', '/__proto__']) t.same(parseCommand(line).names, [], line)
 })
 
 t.test('a whisper goes to the longest matching name', async (t) => {

@@ -340,6 +340,15 @@ t.test('round trips are weighted by their number', async (t) => {
   t.match(words.text, 'longest delay of its event loop: 1.5 s')
 })
 
+t.test('log stats counts causes with names that every object has', async (t) => {
+  const file = join(logFolder(t), 'it.ndjson')
+  const lines = ['__proto__', 'constructor'].map((cause, index) =>
+    JSON.stringify(recordLine(index + 1, { event: 'exit', fields: { cause } })),
+  )
+  writeFileSync(file, `${lines.join('\n')}\n`)
+  t.match((await lyre(['log', 'stats', file, '--json'])).text, '{"__proto__":1,"constructor":1}')
+})
+
 t.test('a damaged last line is named on standard error, and JSON stays as it is', async (t) => {
   const file = join(logFolder(t), 'it.ndjson')
   const line = JSON.stringify(recordLine(1))
