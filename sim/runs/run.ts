@@ -7,6 +7,7 @@ import type { Collector } from '../../src/collector/collector.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { LogLine } from '../../src/log/lines.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
+import { splitList } from '../../src/node/text-options.ts'
 import type { Moment } from '../../src/observation/moments.ts'
 import type { WireEvent } from '../../src/observation/wire.ts'
 import type { Finding } from '../judge/findings.ts'
@@ -209,7 +210,7 @@ export function planRun(options: RunOptions): Plan {
   const random = new Random(seed).fork('plan')
   const stormMs = random.fork('rounds').between(20_000, 300_000)
   const share = random.fork('hostiles').between(1, 10) / 100
-  const isSwarm = faults.split(',').some((word) => word.trim() === 'swarm')
+  const isSwarm = splitList(faults).includes('swarm')
   const { wifi = isSwarm ? drawWifi(random.fork('wifi'), { nodes, workload }) : 'none' } = options
   return {
     seed,

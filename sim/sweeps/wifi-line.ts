@@ -1,5 +1,6 @@
 // The WiFi of a run as the text of `lyre sim --wifi`.
 
+import { splitList } from '../../src/node/text-options.ts'
 import type { RunWifi } from '../runs/wifi.ts'
 import { resolveWifi } from '../world/wifi/settings.ts'
 
@@ -9,7 +10,7 @@ import { resolveWifi } from '../world/wifi/settings.ts'
  */
 export function readWifi(line: string): RunWifi {
   if (line === 'none') return line
-  const [standard, ...words] = line.split(',').map((word) => word.trim())
+  const [standard, ...words] = splitList(line)
   const settings = words.map((word) => {
     const [key = '', text = 'true'] = word.split(/=(.*)/)
     const isNumber = /^(\d*\.)?\d+(e-\d+)?$/.test(text)

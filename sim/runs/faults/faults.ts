@@ -3,6 +3,7 @@
 // omits half of the kinds, because many faults at once can hide problems that a few alone would show.
 
 import { UsageError } from '../../../src/errors.ts'
+import { splitList } from '../../../src/node/text-options.ts'
 import { checkKeys } from '../../options.ts'
 import type { Random } from '../../world/random.ts'
 import { drawEveryday } from './everyday.ts'
@@ -128,7 +129,7 @@ export const FAULT_KINDS: readonly string[] = [...NAMED_KINDS.keys()]
  */
 export function readFaults(line: string, random: Random): Faults {
   let faults = NO_FAULTS
-  for (const word of line.split(',')) faults = { ...faults, ...readWord(word.trim(), random) }
+  for (const word of splitList(line)) faults = { ...faults, ...readWord(word, random) }
   return faults
 }
 
