@@ -17,10 +17,8 @@ import {
   type Topic,
   topicOf,
 } from '../../../protocol/mqtt/topics.ts'
-import { onAbort } from '../../base/signals.ts'
-import { TimeoutError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
 import { CallError, defineService, methodOf, use } from '../calls/index.ts'
+import { type Lyre, onAbort, TimeoutError } from '../kit.ts'
 import type { Message, Session } from './session.ts'
 
 /** The payloads of all running calls. Each counts at least a thousandth of it. */

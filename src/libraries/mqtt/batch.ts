@@ -1,7 +1,7 @@
 // Writes small messages without properties, such as most shouts, in one piece for each turn. mqtt.js makes six writes of each
 // message, which take most of a bridge's time and several times the message's memory while they wait.
 
-import type { NodeClock } from '../../base/node-clock.ts'
+import type { NodeClock } from '../kit.ts'
 import { asBuffer } from './client.ts'
 
 /** The most bytes of a topic and a payload together. The length of the packet then fits into two bytes. */

@@ -3,10 +3,7 @@
 import { cut } from '../../../protocol/base/bytes.ts'
 import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
 import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
-import { captureSite, withSite } from '../../base/call-site.ts'
-import { onAbort } from '../../base/signals.ts'
-import { NetworkError, UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { captureSite, type Lyre, NetworkError, Scope, UsageError, withSite } from '../kit.ts'
 import { answerCalls } from './answer-calls.ts'
 import { type Failure, loadConnect } from './client.ts'
 import type { Context } from './connection.ts'
@@ -33,13 +30,14 @@ export async function bridgeMqtt(lyre: Lyre, options: MqttBridgeOptions): Promis
   const callSite = captureSite()
   const broker = checkBroker(options)
   const settings = checkCrossing(options)
-  const { state } = lyre.diagnostics()
-  if (state === 'starting') await lyre.start()
-  else if (state !== 'started') throw new UsageError('call start() before bridgeMqtt()')
+  if (lyre.state === 'starting') await lyre.start()
+  else if (lyre.state !== 'started') throw new UsageError('call start() before bridgeMqtt()')
   checkSeal(lyre, broker, options.inTheClear)
   const connect = options.connect ?? (await loadConnect())
   options.signal?.throwIfAborted()
-  const bridge = new Bridge(lyre, { ...broker, connect }, settings, options)
+  const bridge = new Scope(lyre, options.signal).setUp(
+    (scope) => new Bridge(scope, { ...broker, connect }, settings, options),
+  )
   try {
     await bridge.started
     options.signal?.throwIfAborted()
@@ -53,54 +51,44 @@ export async function bridgeMqtt(lyre: Lyre, options: MqttBridgeOptions): Promis
 class Bridge implements MqttBridge {
   readonly site: string
   readonly started: Promise<void>
+  readonly #scope: Scope
   readonly #context: Context
   readonly #settings: Crossing
   /** A node of its own, so that the values, shouts and services of the program's node cross like those of any other. */
   readonly #listener: Lyre
   readonly #nodes: SiteNodes
   readonly #onState: MqttBridgeOptions['onState']
-  readonly #ending = new AbortController()
   readonly #ended: Promise<void>
   #state: MqttBridgeState = 'connecting'
   #connection: Connection | undefined
   /** Undefined once `started` is settled. */
   #start: { resolve(): void; reject(error: unknown): void } | undefined
 
-  constructor(
-    lyre: Lyre,
-    broker: Broker,
-    settings: Crossing,
-    { signal, onState }: MqttBridgeOptions,
-  ) {
+  constructor(scope: Scope, broker: Broker, settings: Crossing, { onState }: MqttBridgeOptions) {
+    const { lyre } = scope
     const { site, values, homeAssistant } = settings
-    const reports = new Reports(lyre)
+    const reports = new Reports(scope)
     const listener = lyre.createSibling({
       name: `${cut(lyre.name, 200)}/bridge`,
       headers: { [BRIDGED_HEADER]: site },
       want: [...values, ...(homeAssistant ? [`${HINT_PREFIX}*`] : [])],
       lightweight: true,
     })
-    const nodes = new SiteNodes(listener, settings, reports)
+    const nodes = new SiteNodes(scope, listener, settings, reports)
     const outlet = () => this.#connection ?? (this.#state === 'standby' ? 'standby' : undefined)
     exportShouts({ listener, settings, nodes, reports, outlet })
     this.site = site
+    this.#scope = scope
     this.#context = { lyre, broker, reports }
     this.#settings = settings
     this.#listener = listener
     this.#nodes = nodes
     this.#onState = onState
-    this.started = new Promise((resolve, reject) => {
+    this.started = new Promise<void>((resolve, reject) => {
       this.#start = { resolve, reject }
-    })
-    const ends = [
-      lyre.beforeStop(() => this.stop()),
-      lyre.addMetrics(() => reports.samples(site, this.#state === 'connected')),
-      onAbort(signal, () => void this.stop()),
-    ]
-    this.#ended = this.#run().finally(() => {
-      for (const end of ends) end()
-      this.#enter('stopped')
-    })
+    }).then(() => reports.delivered())
+    scope.addMetrics(() => reports.samples(site, this.#state === 'connected'))
+    this.#ended = scope.run(() => this.#run())
   }
 
   get state(): MqttBridgeState {
@@ -108,7 +96,7 @@ class Bridge implements MqttBridge {
   }
 
   async stop(): Promise<void> {
-    this.#ending.abort()
+    this.#scope.end()
     await this.#ended
   }
 
@@ -117,11 +105,11 @@ class Bridge implements MqttBridge {
   }
 
   async #run(): Promise<void> {
-    const { signal } = this.#ending
+    const { signal } = this.#scope
     const context = this.#context
     const { lyre } = context
     const handlers: TurnHandlers = {
-      begin: (connection) => this.#begin(connection),
+      begin: (scope, connection) => this.#begin(scope, connection),
       handleOnline: () => this.#enter('connected'),
       handleFailure: (failure) => this.#handleFailure(failure),
       hasStandby: () => hasStandby(lyre, this.site),
@@ -145,15 +133,18 @@ class Bridge implements MqttBridge {
       if (this.#start === undefined) throw error
       this.#start.reject(error)
     } finally {
-      this.#ending.abort()
+      this.#scope.end()
       await this.#listener.stop()
+      this.#enter('stopped')
+      await context.reports.delivered()
     }
   }
 
-  async #begin(connection: Connection): Promise<void> {
+  async #begin(scope: Scope, connection: Connection): Promise<void> {
     const { lyre, reports } = this.#context
     const session: Session = {
       ...connection,
+      scope,
       lyre,
       settings: this.#settings,
       nodes: this.#nodes,
@@ -161,7 +152,7 @@ class Bridge implements MqttBridge {
     }
     reports.handleConnection()
     this.#connection = connection
-    onAbort(connection.signal, () => {
+    scope.own(() => {
       this.#connection = undefined
     })
     const parts: Part[] = [
@@ -178,7 +169,7 @@ class Bridge implements MqttBridge {
     const { reports } = this.#context
     if (kind === 'refused' && this.#start !== undefined) {
       this.#start.reject(new NetworkError(text))
-      this.#ending.abort()
+      this.#scope.end()
     } else if (kind === 'evicted') {
       reports.warn('mqtt-evicted', text)
       this.#enter('standby')
@@ -194,7 +185,8 @@ class Bridge implements MqttBridge {
     this.#state = state
     // If the start fails, the caller gets its error and no bridge.
     const isUnstarted = state === 'stopped' && this.#start !== undefined
-    if (!isUnstarted) this.#context.reports.tell(() => this.#onState?.(state))
+    // scope.defer() would leave out `stopped` if the node has not waited for the bridge.
+    if (!isUnstarted) this.#scope.lyre.clock.defer(() => this.#onState?.(state))
     if (state !== 'connecting') this.#settleStart()
   }
 

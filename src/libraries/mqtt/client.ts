@@ -1,8 +1,7 @@
 // The place where a bridge meets mqtt.js: loading it, the options of a connection, and the causes of its failures.
 
 import type { Properties } from '../../../protocol/mqtt/payloads.ts'
-import { hideSecrets } from '../../base/secrets.ts'
-import { UsageError } from '../../errors.ts'
+import { hideSecrets, UsageError } from '../kit.ts'
 import type { Broker } from './options.ts'
 import type { MqttConnect } from './types.ts'
 

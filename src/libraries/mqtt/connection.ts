@@ -3,9 +3,7 @@
 import { clientIdOf } from '../../../protocol/mqtt/mqtt.ts'
 import type { Body } from '../../../protocol/mqtt/payloads.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
-import { hideSecrets } from '../../base/secrets.ts'
-import { onAbort } from '../../base/signals.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { hideSecrets, type Lyre, onAbort, Scope } from '../kit.ts'
 import {
   type BrokerLimits,
   type Client,
@@ -66,36 +64,30 @@ export function openConnection(
       text: `the client for ${broker.url} cannot start: ${cause}`,
     })
   }
+  const scope = Scope.overRestarts(lyre)
+  const attempt = Scope.overRestarts(lyre, scope.signal)
   return new Promise((resolve) => {
     let open: Accepted | undefined
-    let hasFailed = false
     const fail = (failure: Failure) => {
-      if (hasFailed) return
-      hasFailed = true
-      stopWaiting()
-      open?.handleEnd(failure)
+      if (scope.isClosed) return
+      scope.close(failure)
       client.end(true)
       client.stream?.destroy?.()
       resolve(failure)
     }
     const failWith = (error: unknown) => fail(failureOf(broker, error, open !== undefined))
-    const ends = [
-      lyre.clock.schedule(CONNECT_MS, () =>
-        failWith(new Error(`no answer within ${CONNECT_MS / 1_000} s`)),
-      ),
-      onAbort(signal, () => failWith(signal?.reason)),
-    ]
-    const stopWaiting = () => {
-      for (const end of ends) end()
-    }
+    attempt.after(CONNECT_MS, () => failWith(new Error(`no answer within ${CONNECT_MS / 1_000} s`)))
+    attempt.own(onAbort(signal, () => failWith(signal?.reason)))
     client.on('error', failWith)
     client.on('close', () => failWith(open && new Error('the broker has closed it')))
     client.on('disconnect', ({ reasonCode }) => fail(failureOfReason(broker, reasonCode)))
     client.on('connect', ({ properties = {} }) => {
-      if (hasFailed) return
-      stopWaiting()
+      if (scope.isClosed) return
+      attempt.close()
       client.stream?.setNoDelay?.(true)
-      open = new Accepted(context, client, properties, () => failWith(new Error('no answer')))
+      open = new Accepted(scope, context, client, properties, () =>
+        failWith(new Error('no answer')),
+      )
       resolve(open)
     })
     if (signal?.aborted) failWith(signal.reason)
@@ -105,23 +97,33 @@ export function openConnection(
 class Accepted implements OpenConnection {
   readonly ended: Promise<Failure>
   readonly signal: AbortSignal
-  readonly #ending = new AbortController()
+  readonly #scope: Scope
   readonly #context: Context
   readonly #client: Client
   readonly #outbox: Outbox
   readonly #subscriptions: Subscriptions
   readonly #destroy: () => void
-  #resolveEnded: (failure: Failure) => void = () => {}
 
-  constructor(context: Context, client: Client, limits: BrokerLimits, destroy: () => void) {
-    this.signal = this.#ending.signal
+  /** @param scope closes with the Failure as its reason. */
+  constructor(
+    scope: Scope,
+    context: Context,
+    client: Client,
+    limits: BrokerLimits,
+    destroy: () => void,
+  ) {
+    this.signal = scope.signal
+    this.#scope = scope
     this.#context = context
     this.#client = client
     this.#destroy = destroy
     this.#outbox = new Outbox(client, limits, context.reports, context.lyre.clock)
     this.#subscriptions = new Subscriptions(client, limits, context.reports)
-    this.ended = new Promise((resolve) => {
-      this.#resolveEnded = resolve
+    this.ended = new Promise((resolve) => scope.own(() => resolve(scope.signal.reason)))
+    // An undo would come after the end of the session, whose parts would still use the client.
+    onAbort(scope.signal, () => {
+      this.#outbox.close()
+      this.#subscriptions.close()
     })
   }
 
@@ -146,31 +148,21 @@ class Accepted implements OpenConnection {
     const unused = topicOf({ kind: 'reply', site: this.#context.broker.site, id: 'none' })
     for (let count = -1; count !== this.#subscriptions.storedCount && !this.signal.aborted; ) {
       count = this.#subscriptions.storedCount
-      let unlisten = () => {}
       await new Promise<void>((resolve) => {
-        unlisten = onAbort(this.signal, resolve)
-        this.#outbox.afterState(() => this.#client.unsubscribe(unused, {}, () => resolve()))
+        const end = this.#scope.own(resolve)
+        this.#outbox.afterState(() => this.#client.unsubscribe(unused, {}, end))
       })
-      unlisten()
     }
   }
 
   async close(): Promise<void> {
     if (this.signal.aborted) return
-    const cancel = this.#context.lyre.clock.schedule(CLOSE_MS, this.#destroy)
+    this.#scope.after(CLOSE_MS, this.#destroy)
     this.#subscriptions.close()
     await this.settled()
     this.#outbox.close()
     if (!this.signal.aborted) this.#client.end(false)
     await this.ended
-    cancel()
-  }
-
-  handleEnd(failure: Failure): void {
-    this.#outbox.close()
-    this.#subscriptions.close()
-    this.#ending.abort()
-    this.#resolveEnded(failure)
   }
 }
 

@@ -11,7 +11,6 @@ import {
   VALUE_GONE,
 } from '../../../protocol/mqtt/payloads.ts'
 import { ANY, parseTopic, topicOf } from '../../../protocol/mqtt/topics.ts'
-import { onAbort } from '../../base/signals.ts'
 import type { Message, Session } from './session.ts'
 
 /** What this session has said about a node. */
@@ -26,7 +25,7 @@ export function exportState(session: Session): void {
   const {
     lyre,
     nodes,
-    signal,
+    scope,
     settings: { site },
   } = session
   const saidOf = new Map<string, Said>()
@@ -82,5 +81,5 @@ export function exportState(session: Session): void {
     correct,
   )
   for (const name of nodes.names()) update(name)
-  onAbort(signal, nodes.watch(update))
+  scope.own(nodes.watch(update))
 }

@@ -5,9 +5,7 @@ import { configTopic } from '../../../protocol/mqtt/home-assistant.ts'
 import { EMPTY, isOnline } from '../../../protocol/mqtt/payloads.ts'
 import { ANY, topicOf } from '../../../protocol/mqtt/topics.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
-import { onAbort } from '../../base/signals.ts'
-import { NetworkError, UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { type Lyre, NetworkError, onAbort, Scope, UsageError } from '../kit.ts'
 import { loadConnect } from './client.ts'
 import { openConnection, readStored } from './connection.ts'
 import { checkBroker } from './options.ts'
@@ -31,7 +29,7 @@ export async function forgetMqttNode(
     throw new UsageError(`the name of a node is a text of 1 to ${TEXT_BYTES_MAX} bytes`)
   }
   const { signal, connect = await loadConnect() } = options
-  const reports = new Reports(lyre)
+  const reports = new Reports(Scope.overRestarts(lyre))
   const opened = await openConnection(
     { lyre, broker: { ...broker, connect }, reports },
     'visitor',
@@ -53,6 +51,7 @@ export async function forgetMqttNode(
   } finally {
     unlisten()
     await opened.close()
+    await reports.delivered()
   }
 }
 

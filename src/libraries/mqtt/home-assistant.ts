@@ -1,7 +1,6 @@
 // Keeps the discovery messages of Home Assistant up to date during one session.
 // Spec: home-assistant.md.
 
-import { NEVER } from '../../../protocol/base/time.ts'
 import {
   type Announced,
   BIRTH_TOPIC,
@@ -12,6 +11,7 @@ import {
 } from '../../../protocol/mqtt/home-assistant.ts'
 import type { DescribedNode } from '../../../protocol/mqtt/home-assistant-entities.ts'
 import { isOnline } from '../../../protocol/mqtt/payloads.ts'
+import { Alarm } from '../kit.ts'
 import type { ExportedNode, Session } from './session.ts'
 
 /** Changes wait this long for others: Home Assistant skips the rest of a message while it still works on the last one. */
@@ -31,10 +31,9 @@ export async function startHomeAssistant(session: Session): Promise<void> {
     devices.set(name, device)
     device.handleChange(node)
   }
-  const unwatch = session.nodes.watch(update)
-  session.signal.addEventListener('abort', () => {
-    unwatch()
-    for (const device of devices.values()) device.cancel()
+  session.scope.own(session.nodes.watch(update))
+  session.scope.own(() => {
+    for (const device of devices.values()) device.close()
   })
   session.subscribe(BIRTH_TOPIC, { retained: true }, (message) => {
     if (message.isStored || !isOnline(message)) return
@@ -48,6 +47,7 @@ export async function startHomeAssistant(session: Session): Promise<void> {
 class Device {
   readonly #session: Session
   readonly #topic: string
+  readonly #alarm: Alarm
   /** The node when it was last here. A sensor that sleeps has lost its hints and methods. */
   #node: DescribedNode
   #wasHere = false
@@ -56,56 +56,54 @@ class Device {
   #announced: Announced | undefined
   #isRepeated = false
   #isBusy = false
-  #dueAt = NEVER
-  #cancelTimer = (): void => {}
   /** Set while the node is gone. */
   #forget: (() => void) | undefined
 
   constructor(session: Session, node: ExportedNode) {
     this.#session = session
     this.#topic = configTopic(session.settings.site, node.name)
+    this.#alarm = new Alarm(session.lyre.clock, () => void this.publish())
     this.#node = this.#copy(node)
   }
 
   handleChange(node: ExportedNode): void {
     this.#forget = undefined
     // The hints of a node that returns follow a moment after it.
-    if (node.isHere && !this.#isHere) this.cancel()
+    if (node.isHere && !this.#isHere) this.#alarm.clear()
     this.#isHere = node.isHere
     if (this.#isHere || !this.#wasHere) this.#node = this.#copy(node)
     this.#wasHere ||= this.#isHere
-    this.#publishSoon()
+    this.#alarm.within(GATHER_MS)
   }
 
   /** @param forget is called when the last change is published. */
   handleGone(forget: () => void): void {
     this.#isHere = false
     this.#forget = forget
-    this.#publishSoon()
+    this.#alarm.within(GATHER_MS)
   }
 
   handleBirth(): void {
     // A node that is gone may have been forgotten.
     if (this.#forget !== undefined) return
     this.#isRepeated = true
-    this.#publishSoon()
+    this.#alarm.within(GATHER_MS)
   }
 
-  cancel(): void {
-    this.#cancelTimer()
-    this.#dueAt = NEVER
+  close(): void {
+    this.#alarm.close()
   }
 
   async publish(): Promise<void> {
     const session = this.#session
-    this.cancel()
-    if (this.#isBusy) return this.#publishSoon()
+    this.#alarm.clear()
+    if (this.#isBusy) return this.#alarm.within(GATHER_MS)
     this.#isBusy = true
     const former = this.#announced ?? (await this.#readStored())
     if (session.signal.aborted) return
     if (this.#send(former)) await session.settled()
     this.#isBusy = false
-    if (this.#dueAt === NEVER) this.#forget?.()
+    if (!this.#alarm.isSet) this.#forget?.()
   }
 
   /** @returns whether there was something to send. */
@@ -122,7 +120,7 @@ class Device {
     }
     this.#announced = announced
     this.#isRepeated = false
-    this.#publishAt(plan.dueAt)
+    this.#alarm.by(plan.dueAt)
     if (bodies.length > 0) session.retain(this.#topic, ...bodies)
     for (const problem of plan.problems) session.warn('mqtt-skipped', problem)
     return bodies.length > 0
@@ -137,18 +135,6 @@ class Device {
     await this.#session.settled()
     unsubscribe()
     return stored
-  }
-
-  #publishSoon(): void {
-    this.#publishAt(this.#session.lyre.clock.now() + GATHER_MS)
-  }
-
-  #publishAt(at: number): void {
-    if (at >= this.#dueAt || this.#session.signal.aborted) return
-    const { clock } = this.#session.lyre
-    this.#cancelTimer()
-    this.#dueAt = at
-    this.#cancelTimer = clock.schedule(Math.max(0, at - clock.now()), () => void this.publish())
   }
 
   #copy({ name, methods, values, hints }: ExportedNode): DescribedNode {

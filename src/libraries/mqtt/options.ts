@@ -3,8 +3,7 @@
 import { isAddress, isLoopback } from '../../../protocol/base/addresses.ts'
 import { isFilter } from '../../../protocol/mqtt/topics.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { checkInteger, checkSignal, checkType, type Lyre, UsageError } from '../kit.ts'
 import type { Crossing } from './session.ts'
 import type { MqttBridgeOptions, MqttBrokerOptions, MqttConnect } from './types.ts'
 
@@ -26,6 +25,7 @@ export function checkBroker(options: MqttBrokerOptions): Omit<Broker, 'connect'>
   const url = parseUrl(options?.url)
   const isTls = url.protocol === 'mqtts:' || url.protocol === 'wss:'
   checkSite('site', site)
+  // checkType() would repeat the value.
   for (const name of ['username', 'password'] as const) {
     if (options[name] !== undefined && typeof options[name] !== 'string') {
       throw new UsageError(`${name} has to be a text`)
@@ -46,9 +46,7 @@ export function checkBroker(options: MqttBrokerOptions): Omit<Broker, 'connect'>
   if (connect !== undefined && typeof connect !== 'function') {
     throw new UsageError('connect has to be a function')
   }
-  if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
-    throw new UsageError('signal has to be an AbortSignal')
-  }
+  checkSignal(signal)
   return {
     url: `${url.protocol}//${url.host}${url.protocol.startsWith('ws') ? url.pathname : ''}`,
     host: url.hostname.replace(/^\[|\]$/g, ''),
@@ -117,19 +115,14 @@ export function checkCrossing(options: MqttBridgeOptions): Crossing {
   const isText = (item: string) => fits(item, TEXT_BYTES_MAX)
   const sites = list('sites', 'names of other sites', (other) => other !== site)
   for (const other of sites) checkSite('each of sites', other)
-  if (typeof homeAssistant !== 'boolean')
-    throw new UsageError('homeAssistant has to be true or false')
+  checkType('homeAssistant', homeAssistant, 'boolean')
   if (typeof deviceTimeoutMs !== 'number' || !(deviceTimeoutMs > 0)) {
     throw new UsageError(
       `deviceTimeoutMs has to be a number above 0, not ${String(deviceTimeoutMs)}`,
     )
   }
-  if (!Number.isInteger(proxiesMax) || proxiesMax < 1) {
-    throw new UsageError(`proxiesMax has to be an integer from 1, not ${String(proxiesMax)}`)
-  }
-  if (options.onState !== undefined && typeof options.onState !== 'function') {
-    throw new UsageError('onState has to be a function')
-  }
+  checkInteger('proxiesMax', proxiesMax, { min: 1 })
+  checkType('onState', options.onState, 'function')
   return {
     site,
     values: list(
@@ -164,7 +157,7 @@ export function checkSeal(
   inTheClear: unknown,
 ): void {
   const isLocal = host === 'localhost' || (isAddress(host) && isLoopback(host))
-  if (isTls || isLocal || inTheClear === true || lyre.diagnostics().security === null) return
+  if (isTls || isLocal || inTheClear === true || !lyre.isSealed) return
   throw new UsageError(
     `this network is sealed, but ${url} has no TLS: use mqtts://, or set the option inTheClear (--in-the-clear)`,
   )

@@ -4,7 +4,7 @@
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { type Body, EMPTY, PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
-import type { NodeClock } from '../../base/node-clock.ts'
+import type { NodeClock } from '../kit.ts'
 import { BATCHED_BYTES_MAX, Batch } from './batch.ts'
 import { asBuffer, type BrokerLimits, type Client } from './client.ts'
 import type { Reports } from './reports.ts'

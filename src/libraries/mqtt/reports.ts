@@ -1,11 +1,7 @@
 // The warnings and the counters of one bridge.
 
 import { cut } from '../../../protocol/base/bytes.ts'
-import { RecentMap } from '../../../protocol/base/recent-map.ts'
-
-import { NEVER } from '../../../protocol/base/time.ts'
-import type { Lyre } from '../../node/lyre.ts'
-import type { MetricSource } from '../../observation/library-metrics.ts'
+import type { MetricSource, Scope } from '../kit.ts'
 import type { MqttWarning } from './session.ts'
 
 const REPEAT_MS = 600_000
@@ -18,42 +14,27 @@ export class Reports {
   readonly in = { passed: 0, dropped: 0 }
   readonly out = { passed: 0, dropped: 0 }
   connectionCount = 0
-  readonly #lyre: Lyre
-  readonly #codes = new Map<MqttWarning, RecentMap<string, number>>()
+  readonly #scope: Scope
 
-  constructor(lyre: Lyre) {
-    this.#lyre = lyre
+  constructor(scope: Scope) {
+    this.#scope = scope
   }
 
   /** See Session.warn(). */
   warn(code: MqttWarning, text: string, subject = text): void {
-    const now = this.#lyre.clock.now()
-    const warnedAt =
-      this.#codes.get(code) ?? new RecentMap<string, number>(10 * WARNINGS_PER_MINUTE)
-    this.#codes.set(code, warnedAt)
-    const key = subject.slice(0, TEXT_BYTES_MAX)
-    if (now < (warnedAt.get(key) ?? -NEVER) + REPEAT_MS) return
-    if (now < ([...warnedAt.values()].at(-WARNINGS_PER_MINUTE) ?? -NEVER) + 60_000) return
-    warnedAt.set(key, now)
-    const shown = cut(text, TEXT_BYTES_MAX)
-    this.tell(() => this.#lyre.emit('warning', { type: 'warning', code, text: shown, causes: [] }))
+    const options = { topic: subject, quietMs: REPEAT_MS, perMinuteMax: WARNINGS_PER_MINUTE }
+    this.#scope.warn(code, cut(text, TEXT_BYTES_MAX), options)
   }
 
-  /** Calls a handler of the program. If it throws, the error surfaces in a turn of its own, and the bridge goes on. */
-  tell(handler: () => void): void {
-    try {
-      handler()
-    } catch (error) {
-      this.#lyre.clock.defer(() => {
-        throw error
-      })
-    }
+  /** Resolves when the program has got the warnings and states so far, which come in later turns. */
+  delivered(): Promise<void> {
+    return new Promise((resolve) => this.#scope.lyre.clock.defer(resolve))
   }
 
   /** Counts a connection. The next outage gets its warning, however soon it comes. */
   handleConnection(): void {
     this.connectionCount++
-    this.#codes.delete('mqtt-disconnected')
+    this.#scope.clearWarning('mqtt-disconnected')
   }
 
   /** The samples of the metrics. */

@@ -1,9 +1,8 @@
 // What the parts of a bridge get: one connection to the broker, and the nodes that the site exports. Each part is started for
-// each session and ends with its signal, so nothing waits while the bridge is disconnected.
+// each session and ends with its scope, so nothing waits while the bridge is disconnected.
 
 import type { Body, BridgedValue, NodeInfo } from '../../../protocol/mqtt/payloads.ts'
-import type { WarningEvent } from '../../base/events.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import type { Lyre, Scope, WarningCode } from '../kit.ts'
 
 /** A message from the broker. Its payload is a view of what was read, of at most PAYLOAD_BYTES_MAX. */
 export interface Message extends Body {
@@ -19,7 +18,7 @@ export interface SubscribeOptions {
 }
 
 /** The codes of the warnings of a bridge. */
-export type MqttWarning = Extract<WarningEvent['code'], `mqtt-${string}`>
+export type MqttWarning = Extract<WarningCode, `mqtt-${string}`>
 
 /** The checked options that say what crosses. */
 export interface Crossing {
@@ -80,6 +79,8 @@ export interface Connection {
 
 /** One connection while this bridge has the turn. */
 export interface Session extends Connection {
+  /** Owns what the parts have started. `signal` is its signal. */
+  readonly scope: Scope
   readonly lyre: Lyre
   readonly settings: Crossing
   readonly nodes: ExportedNodes

@@ -14,9 +14,8 @@ import {
 import type { BridgedValue, NodeInfo } from '../../../protocol/mqtt/payloads.ts'
 import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import type { ValueEvent } from '../../base/events.ts'
-import type { Lyre } from '../../node/lyre.ts'
 import { type Server, watchServers } from '../calls/index.ts'
+import type { Lyre, Scope, ValueEvent } from '../kit.ts'
 import type { Reports } from './reports.ts'
 import type { Crossing, ExportedNode, ExportedNodes } from './session.ts'
 
@@ -31,6 +30,7 @@ interface Member {
 
 /** Follows the peers of the node by which a bridge listens. */
 export class SiteNodes implements ExportedNodes {
+  readonly #scope: Scope
   readonly #listener: Lyre
   readonly #settings: Crossing
   readonly #reports: Reports
@@ -41,7 +41,8 @@ export class SiteNodes implements ExportedNodes {
   readonly #watchers = new Set<(name: string) => void>()
   readonly #checks = new Map<string, () => void>()
 
-  constructor(listener: Lyre, settings: Crossing, reports: Reports) {
+  constructor(scope: Scope, listener: Lyre, settings: Crossing, reports: Reports) {
+    this.#scope = scope
     this.#listener = listener
     this.#settings = settings
     this.#reports = reports
@@ -52,9 +53,6 @@ export class SiteNodes implements ExportedNodes {
       )
     }
     listener.on('value', (event) => this.#handleValue(event))
-    listener.on('stop', () => {
-      for (const cancel of this.#checks.values()) cancel()
-    })
     if (settings.calls.length > 0) watchServers(listener, (servers) => this.#handleServers(servers))
   }
 
@@ -128,10 +126,7 @@ export class SiteNodes implements ExportedNodes {
       this.#reports.warn('mqtt-skipped', text)
     }
     this.#checks.get(name)?.()
-    this.#checks.set(
-      name,
-      listener.clock.schedule(listener.timeouts.silentTimeoutMs + 1_000, check),
-    )
+    this.#checks.set(name, this.#scope.after(listener.timeouts.silentTimeoutMs + 1_000, check))
   }
 
   #handleValue({ peer, key, value, group, keepMs, ageMs }: ValueEvent): void {

@@ -1,8 +1,7 @@
 // Decides which of the bridges of a site has the turn.
 // Spec: mqtt.md.
 
-import { onAbort, pause } from '../../base/signals.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { type Lyre, onAbort, Scope } from '../kit.ts'
 import { listRoles, watchLeader, whileLeader } from '../leaders/index.ts'
 
 /** How long a new bridge looks for others, and meets the nodes of its site, before it connects without an election. */
@@ -33,6 +32,7 @@ export async function contend(
   candidate: Candidate,
   signal: AbortSignal,
 ): Promise<void> {
+  const scope = Scope.overRestarts(lyre, signal)
   let turn: { readonly ending: AbortController; readonly ended: Promise<void> } | undefined
   let isLeading = false
   let hasOtherLeader = false
@@ -61,17 +61,16 @@ export async function contend(
     if (turn === undefined) candidate.handleStandby()
     else turn.ending.abort()
   })
-  const unlisten = onAbort(signal, () => turn?.ending.abort())
+  scope.own(unwatch)
+  scope.own(() => turn?.ending.abort())
   // The first election takes a whole lease, and a lone bridge need not wait for it.
-  void pause(lyre.clock, MEET_MS, signal).then(() => {
-    if (!signal.aborted && candidate.isSiteOffline && !hasStandby(lyre, site)) begin()
+  scope.after(MEET_MS, () => {
+    if (candidate.isSiteOffline && !hasStandby(lyre, site)) begin()
   })
   try {
     while (await whileLeader(lyre, roleOf(site), lead, { voters: 'none', signal })) {}
   } finally {
-    unwatch()
-    unlisten()
-    turn?.ending.abort()
+    scope.close()
     await turn?.ended
   }
 }

@@ -4,7 +4,7 @@
 import { WireError } from '../../../protocol/base/errors.ts'
 import { PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
 import { matches } from '../../../protocol/mqtt/topics.ts'
-import { UsageError } from '../../errors.ts'
+import { UsageError } from '../kit.ts'
 import type { BrokerLimits, Client, Packet } from './client.ts'
 import type { Reports } from './reports.ts'
 import type { Message, SubscribeOptions } from './session.ts'

@@ -9,7 +9,7 @@ import {
   ONLINE_MS,
 } from '../../../protocol/mqtt/payloads.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
-import { onAbort, pause } from '../../base/signals.ts'
+import { onAbort, pause, Scope } from '../kit.ts'
 import { evictionOf, type Failure } from './client.ts'
 import { type Context, type OpenConnection, openConnection, readStored } from './connection.ts'
 import type { Connection } from './session.ts'
@@ -26,7 +26,7 @@ const LOOK_MS = 3_000
 /** What a turn needs of its bridge. */
 export interface TurnHandlers {
   /** Starts the parts of a session. Resolves when they have said what is true now. */
-  begin(connection: Connection): Promise<void>
+  begin(scope: Scope, connection: Connection): Promise<void>
   handleOnline(): void
   handleFailure(failure: Failure): void
   hasStandby(): boolean
@@ -66,22 +66,22 @@ export async function takeTurn(
   }
 }
 
-async function runSession(
+function runSession(
   { lyre, broker }: Context,
   handlers: TurnHandlers,
   open: OpenConnection,
   turn: AbortSignal,
 ): Promise<Failure> {
   const status = topicOf({ kind: 'site-status', site: broker.site })
-  const ending = new AbortController()
-  const { signal } = ending
+  const scope = Scope.overRestarts(lyre, open.signal)
+  const { signal } = scope
   const leave = () => {
-    ending.abort()
+    scope.close()
     open.retain(status, encodeStatus(false))
     void open.close()
   }
   const sayOnline = async () => {
-    await handlers.begin({
+    await handlers.begin(scope, {
       signal,
       publish: (topic, body) => !signal.aborted && open.publish(topic, body),
       retain: (topic, ...bodies) => void (signal.aborted || open.retain(topic, ...bodies)),
@@ -96,13 +96,10 @@ async function runSession(
       await pause(lyre.clock, ONLINE_MS / 3, signal)
     }
   }
-  onAbort(open.signal, () => ending.abort())
-  const unlisten = onAbort(turn, leave)
+  scope.own(onAbort(turn, leave))
   if (turn.aborted) leave()
-  else if (!open.signal.aborted) void sayOnline()
-  const failure = await open.ended
-  unlisten()
-  return failure
+  else if (!scope.isClosed) void sayOnline()
+  return open.ended
 }
 
 /** Some brokers, such as mosquitto 2.0.11, close the connection of an evicted client without a reason. */

@@ -42,7 +42,7 @@ export interface MqttBridgeOptions extends MqttBrokerOptions {
   readonly proxiesMax?: number | undefined
   /** Lets a sealed network use a broker on another machine without TLS. Default: false. */
   readonly inTheClear?: boolean | undefined
-  /** Is called with each new state of the bridge. */
+  /** Is called with each new state of the bridge, in a turn of its own. */
   readonly onState?: ((state: MqttBridgeState) => void) | undefined
 }
 

@@ -7,6 +7,7 @@ import {
   deviceOf,
   lastLevelOf,
 } from '../../../../protocol/mqtt/devices.ts'
+import { Alarm } from '../../kit.ts'
 import type { Message, Session } from '../session.ts'
 import type { Proxies } from './proxies.ts'
 import type { ProxyNode } from './proxy-node.ts'
@@ -22,7 +23,7 @@ interface Device {
   readonly proxy: ProxyNode
   /** The topic that has set each key. */
   readonly topics: Map<string, string>
-  cancelTimeout: () => void
+  readonly timeout: Alarm
 }
 
 /** The devices of one session. */
@@ -43,7 +44,7 @@ export class Devices {
     for (const filter of session.settings.devices) {
       session.subscribe(filter, { retained: true }, (message) => this.#read(filter, message))
     }
-    session.signal.addEventListener('abort', () => {
+    session.scope.own(() => {
       for (const name of this.#devices.keys()) this.#remove(name)
     })
     void session.settled().then(() => {
@@ -67,8 +68,7 @@ export class Devices {
     const device = this.#devices.get(name) ?? this.#add(name)
     if (device === undefined) return
     const { lyre, settings } = this.#session
-    device.cancelTimeout()
-    device.cancelTimeout = lyre.clock.schedule(settings.deviceTimeoutMs, () => this.#remove(name))
+    device.timeout.set(lyre.clock.now() + settings.deviceTimeoutMs)
     let refusedCount = 0
     for (const [key, value] of values) {
       if (refusedCount >= REFUSED_MAX && !device.topics.has(key)) continue
@@ -91,7 +91,8 @@ export class Devices {
   #add(name: string): Device | undefined {
     const proxy = this.#proxies.create(name)
     if (proxy === undefined) return undefined
-    const device = { proxy, topics: new Map(), cancelTimeout() {} }
+    const timeout = new Alarm(this.#session.lyre.clock, () => this.#remove(name))
+    const device = { proxy, topics: new Map(), timeout }
     this.#devices.set(name, device)
     if (this.#absent === undefined) proxy.start()
     return device
@@ -111,7 +112,7 @@ export class Devices {
   #remove(name: string): void {
     const device = this.#devices.get(name)
     this.#devices.delete(name)
-    device?.cancelTimeout()
+    device?.timeout.close()
     device?.proxy.leave()
   }
 }

@@ -5,6 +5,7 @@ import { decodeShout, type NodeInfo } from '../../../../protocol/mqtt/payloads.t
 import { decodeSiteStatus, SiteRoster, type SiteStatus } from '../../../../protocol/mqtt/sites.ts'
 import { ANY, parseTopic, topicOf } from '../../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import type { Alarm } from '../../kit.ts'
 import type { Message, Session } from '../session.ts'
 import type { Neighbours } from './neighbours.ts'
 import type { Proxies } from './proxies.ts'
@@ -32,15 +33,16 @@ export class LinkedSite {
   readonly #local = new Set<string>()
   /** The nodes that may be local, each with the function that ends its timer. */
   readonly #doubtful = new Map<string, () => void>()
+  readonly #expiry: Alarm
   #isOnline = false
   /** From our uptime to that of the other bridge. */
   #clockOffsetMs: number | undefined
-  #cancelExpiry = (): void => {}
 
   constructor(session: Session, site: string, shared: SharedBySites) {
     this.#session = session
     this.#site = site
     this.#shared = shared
+    this.#expiry = session.scope.alarm(() => this.#setStatus(undefined))
   }
 
   start(): void {
@@ -58,16 +60,16 @@ export class LinkedSite {
     }
     this.#shared.proxies.onRoom(() => this.#reviewAbsent())
     this.#shared.neighbours.onChange((peer) => this.#handlePeer(peer))
-    session.signal.addEventListener('abort', () => this.#setStatus(undefined))
+    session.scope.own(() => this.#setStatus(undefined))
   }
 
   /** `online` ends by itself, because a broker that has crashed sends no will (sites.md 1.1). */
   #setStatus(status: SiteStatus | undefined): void {
-    this.#cancelExpiry()
+    this.#expiry.clear()
     const isOnline = status !== undefined
     if (isOnline) {
       const { clock } = this.#session.lyre
-      this.#cancelExpiry = clock.schedule(status.leftMs, () => this.#setStatus(undefined))
+      this.#expiry.within(status.leftMs)
       this.#clockOffsetMs = status.time === undefined ? undefined : status.time - clock.uptime()
     }
     if (isOnline === this.#isOnline) return
@@ -151,7 +153,7 @@ export class LinkedSite {
 
   #doubt(node: string): void {
     const decide = () => this.#review(node, { isCertain: true })
-    this.#doubtful.set(node, this.#session.lyre.clock.schedule(DOUBT_MS, decide))
+    this.#doubtful.set(node, this.#session.scope.after(DOUBT_MS, decide))
     this.#shared.proxies.discard(this.#nameOf(node))
   }
 

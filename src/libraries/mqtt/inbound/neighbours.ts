@@ -15,13 +15,13 @@ export class Neighbours {
 
   constructor(session: Session) {
     this.#session = session
-    const { lyre, signal } = session
+    const { lyre, scope } = session
     const tell = ({ peer }: { readonly peer: Peer }) => {
       if (peer.headers[BRIDGED_HEADER] === session.settings.site) return
       for (const listener of this.#listeners) listener(peer)
     }
-    lyre.on('enter', tell).on('exit', tell)
-    signal.addEventListener('abort', () => lyre.off('enter', tell).off('exit', tell))
+    scope.on(lyre, 'enter', tell)
+    scope.on(lyre, 'exit', tell)
   }
 
   /** Calls back when a peer enters or exits, except a proxy of this site. */

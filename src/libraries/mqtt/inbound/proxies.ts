@@ -28,11 +28,10 @@ export class Proxies {
       vacate: (proxy) => this.#vacate(proxy),
     }
     const labels = { site: session.settings.site }
-    const removeMetrics = session.lyre.addMetrics(() => ({
+    session.scope.addMetrics(() => ({
       lyre_mqtt_proxies: [{ labels, value: this.#counted.size }],
     }))
-    session.signal.addEventListener('abort', () => {
-      removeMetrics()
+    session.scope.own(() => {
       for (const name of this.#held.names()) if (!this.#byName.has(name)) this.#held.take(name)
       for (const proxy of this.#byName.values()) proxy.leave()
     })

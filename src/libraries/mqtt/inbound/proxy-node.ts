@@ -4,9 +4,7 @@
 import type { BridgedValue } from '../../../../protocol/mqtt/payloads.ts'
 import { BRIDGED_HEADER, ROOT } from '../../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
-import { onAbort } from '../../../base/signals.ts'
-import { UsageError } from '../../../errors.ts'
-import type { Lyre } from '../../../node/lyre.ts'
+import { type Lyre, onAbort, Scope, UsageError } from '../../kit.ts'
 import type { Session } from '../session.ts'
 import { type HeldShouts, HOLD_MS, type Shout } from './held-shouts.ts'
 
@@ -27,10 +25,11 @@ export class ProxyNode {
   readonly lyre: Lyre
   readonly #session: Session
   readonly #place: ProxyPlace
+  /** The wait for its peers, or the pause after a failed start. It may outlast the session. */
+  readonly #wait: Scope
   /** `waiting`: for the former proxy with its name to stop. `meeting`: it runs, and its shouts wait. */
   #state: 'new' | 'waiting' | 'starting' | 'meeting' | 'ready' | 'failed' | 'stopped' = 'new'
   #isLeaving = false
-  #stopWaiting = (): void => {}
 
   constructor(session: Session, name: string, place: ProxyPlace) {
     const { site } = session.settings
@@ -44,6 +43,7 @@ export class ProxyNode {
     })
     this.#session = session
     this.#place = place
+    this.#wait = Scope.overRestarts(this.lyre)
   }
 
   /** Whether leave() was called, or its start has failed. */
@@ -109,8 +109,7 @@ export class ProxyNode {
   release(): boolean {
     if (this.#state !== 'meeting') return false
     this.#state = 'ready'
-    this.#stopWaiting()
-    this.lyre.off('enter')
+    this.#wait.close()
     for (const { group, content } of this.#place.held.take(this.lyre.name)) {
       try {
         this.lyre.shout(group, content)
@@ -138,8 +137,8 @@ export class ProxyNode {
     const uuids = [parent, ...locals].map(({ uuid }) => uuid)
     const awaited = new Set(uuids.filter((uuid) => lyre.peer(uuid) === undefined))
     this.#state = 'meeting'
-    this.#stopWaiting = lyre.clock.schedule(HOLD_MS, () => this.release())
-    lyre.on('enter', ({ peer }) => {
+    this.#wait.after(HOLD_MS, () => this.release())
+    this.#wait.on(lyre, 'enter', ({ peer }) => {
       if (awaited.delete(peer.uuid) && awaited.size === 0) this.release()
     })
     if (awaited.size === 0) this.release()
@@ -150,12 +149,8 @@ export class ProxyNode {
     const { signal } = this.#session
     this.#state = 'failed'
     this.#isLeaving = true
-    const cancel = this.lyre.clock.schedule(signal.aborted ? 0 : RETRY_MS, () => this.#stop())
-    const unlisten = onAbort(signal, () => this.#stop())
-    this.#stopWaiting = () => {
-      cancel()
-      unlisten()
-    }
+    this.#wait.after(signal.aborted ? 0 : RETRY_MS, () => this.#stop())
+    this.#wait.own(onAbort(signal, () => this.#stop()))
     if (signal.aborted) return
     const text = `${this.lyre.name} cannot appear: ${(error as Error).message}`
     this.#session.warn('mqtt-skipped', text, 'start of a proxy')
@@ -164,7 +159,7 @@ export class ProxyNode {
   #stop(): void {
     if (this.#state === 'stopped') return
     this.#state = 'stopped'
-    this.#stopWaiting()
+    this.#wait.close()
     void this.lyre.stop().then(() => this.#place.vacate(this))
   }
 }

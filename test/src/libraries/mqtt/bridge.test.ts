@@ -537,6 +537,34 @@ t.test(
   },
 )
 
+t.test(
+  'warnings and states arrive in their order, before the start and the stop resolve',
+  async (t) => {
+    const { simulation, broker, node } = createHouse(t)
+    const pi = await node('pi')
+    const seen = []
+    pi.on('warning', ({ code }) => seen.push(code))
+    const onState = (state) => seen.push(state)
+    broker.stop()
+    const starting = bridgeMqtt(pi, { url: URL, site: 'house', connect: broker.connect, onState })
+    const running = await simulation.runUntil(starting.finally(() => seen.push('start()')))
+    broker.start()
+    await simulation.runUntil(() => running.state === 'connected')
+    broker.cut('lyre-house', 142)
+    await simulation.runUntil(() => running.state === 'standby')
+    await simulation.runUntil(running.stop().finally(() => seen.push('stop()')))
+    t.same(seen, [
+      'mqtt-disconnected',
+      'start()',
+      'connected',
+      'mqtt-evicted',
+      'standby',
+      'stopped',
+      'stop()',
+    ])
+  },
+)
+
 t.test('wrong options are refused, and no message repeats the url', async (t) => {
   const { simulation, node, bridge } = createHouse(t)
   const pi = await node('pi')
