@@ -3,7 +3,15 @@
 import { cut } from '../../../protocol/base/bytes.ts'
 import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
 import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
-import { captureSite, type Lyre, NetworkError, Scope, UsageError, withSite } from '../kit.ts'
+import {
+  captureSite,
+  type Lyre,
+  NetworkError,
+  Scope,
+  UsageError,
+  warnOfUnknownOptions,
+  withSite,
+} from '../kit.ts'
 import { answerCalls } from './answer-calls.ts'
 import { type Failure, loadConnect } from './client.ts'
 import type { Context } from './connection.ts'
@@ -11,7 +19,7 @@ import { exportShouts } from './export-shouts.ts'
 import { exportState } from './export-state.ts'
 import { startHomeAssistant } from './home-assistant.ts'
 import { startInbound } from './inbound/inbound.ts'
-import { type Broker, checkBroker, checkCrossing, checkSeal } from './options.ts'
+import { BRIDGE_OPTIONS, type Broker, checkBroker, checkCrossing, checkSeal } from './options.ts'
 import { Reports } from './reports.ts'
 import type { Connection, Crossing, Part, Session } from './session.ts'
 import { SiteNodes } from './site-nodes.ts'
@@ -28,6 +36,7 @@ import type { MqttBridge, MqttBridgeOptions, MqttBridgeState } from './types.ts'
  */
 export async function bridgeMqtt(lyre: Lyre, options: MqttBridgeOptions): Promise<MqttBridge> {
   const callSite = captureSite()
+  warnOfUnknownOptions(lyre, 'bridgeMqtt()', options, BRIDGE_OPTIONS)
   const broker = checkBroker(options)
   const settings = checkCrossing(options)
   if (lyre.state === 'starting') await lyre.start()

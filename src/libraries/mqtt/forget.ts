@@ -5,10 +5,17 @@ import { configTopic } from '../../../protocol/mqtt/home-assistant.ts'
 import { EMPTY, isOnline } from '../../../protocol/mqtt/payloads.ts'
 import { ANY, topicOf } from '../../../protocol/mqtt/topics.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
-import { type Lyre, NetworkError, onAbort, Scope, UsageError } from '../kit.ts'
+import {
+  type Lyre,
+  NetworkError,
+  onAbort,
+  Scope,
+  UsageError,
+  warnOfUnknownOptions,
+} from '../kit.ts'
 import { loadConnect } from './client.ts'
 import { openConnection, readStored } from './connection.ts'
-import { checkBroker } from './options.ts'
+import { BROKER_OPTIONS, checkBroker } from './options.ts'
 import { Reports } from './reports.ts'
 import type { Connection } from './session.ts'
 import type { MqttBrokerOptions } from './types.ts'
@@ -24,6 +31,7 @@ export async function forgetMqttNode(
   name: string,
   options: MqttBrokerOptions,
 ): Promise<number> {
+  warnOfUnknownOptions(lyre, 'forgetMqttNode()', options, BROKER_OPTIONS)
   const broker = checkBroker(options)
   if (typeof name !== 'string' || name === '' || !fits(name, TEXT_BYTES_MAX)) {
     throw new UsageError(`the name of a node is a text of 1 to ${TEXT_BYTES_MAX} bytes`)

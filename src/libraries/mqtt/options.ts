@@ -3,12 +3,47 @@
 import { isAddress, isLoopback } from '../../../protocol/base/addresses.ts'
 import { isFilter } from '../../../protocol/mqtt/topics.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
-import { checkInteger, checkSignal, checkType, type Lyre, UsageError } from '../kit.ts'
+import {
+  checkInteger,
+  checkSignal,
+  checkType,
+  type Lyre,
+  type OptionNames,
+  UsageError,
+} from '../kit.ts'
 import type { Crossing } from './session.ts'
 import type { MqttBridgeOptions, MqttBrokerOptions, MqttConnect } from './types.ts'
 
 /** It leaves room in the names of roles, proxies and services. */
 const SITE_BYTES_MAX = 64
+
+/** The options of forgetMqttNode(). */
+export const BROKER_OPTIONS: OptionNames<MqttBrokerOptions> = {
+  url: true,
+  site: true,
+  username: true,
+  password: true,
+  ca: true,
+  cert: true,
+  key: true,
+  connect: true,
+  signal: true,
+}
+
+/** The options of bridgeMqtt(). */
+export const BRIDGE_OPTIONS: OptionNames<MqttBridgeOptions> = {
+  ...BROKER_OPTIONS,
+  values: true,
+  groups: true,
+  calls: true,
+  homeAssistant: true,
+  devices: true,
+  deviceTimeoutMs: true,
+  sites: true,
+  proxiesMax: true,
+  inTheClear: true,
+  onState: true,
+}
 
 /** The checked options that say how to reach a broker. */
 export interface Broker extends Omit<MqttBrokerOptions, 'signal'> {

@@ -592,6 +592,27 @@ t.test('wrong options are refused, and no message repeats the url', async (t) =>
   t.equal(first.state, 'connected')
 })
 
+t.test('an unknown option gets a warning without its value, and the call goes on', async (t) => {
+  const { simulation, broker, node, bridge } = createHouse(t)
+  const pi = await node('pi')
+  const warnings = []
+  pi.on('warning', ({ code, text }) => warnings.push(`${code}: ${text}`))
+  const options = {
+    url: 'mqtt://me:hunter2@broker',
+    site: 'house',
+    connect: broker.connect,
+    pass: 'hunter2',
+  }
+  t.equal((await bridge(pi, { ...options, values: ['*'] })).state, 'connected')
+  t.equal(await simulation.runUntil(forgetMqttNode(pi, 'kitchen', options)), 0)
+  t.match(warnings, [
+    /^option-unknown: bridgeMqtt\(\) ignores the unknown option pass; .*password/,
+    /^option-unknown: forgetMqttNode\(\) ignores the unknown option pass; .*password/,
+  ])
+  t.equal(warnings.length, 2)
+  t.notMatch(warnings.join(), /hunter2/)
+})
+
 t.test('a sealed network needs TLS, loopback or inTheClear', async (t) => {
   const { simulation, node, bridge } = createHouse(t)
   const pi = await node('pi', { networkKey: await simulation.createNetworkKey() })
