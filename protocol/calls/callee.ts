@@ -16,6 +16,7 @@ import {
   SMALL_CALL_BYTES,
 } from './calls.ts'
 import { REMEMBERED_MS, RememberedCalls } from './remembered-calls.ts'
+import { Turns } from './turns.ts'
 
 /** Calls of one caller that have not ended. Cancelled ones count until their handlers have returned, or for ABANDONED_MS. */
 const CALLS_MAX = 4 * OPEN_CALLS_MAX
@@ -81,6 +82,8 @@ export interface CalleeHandlers {
   abort(call: IncomingCall): void
   /** The caller of a stream takes more values. */
   resume(call: IncomingCall): void
+  /** No caller waits for the call, but it runs, so that later calls of its method wait. It is repeated while they do. */
+  blocked?(call: IncomingCall): void
 }
 
 interface CallerRecord {
@@ -96,8 +99,7 @@ export class Callee {
   readonly #services = new Map<string, ReadonlySet<string>>()
   readonly #callers = new Map<Uuid, CallerRecord>()
   readonly #arrived = new Queue<IncomingCall>()
-  /** Methods that run a call and take only one at a time, and the calls that wait for it. */
-  readonly #turns = new Map<string, Set<IncomingCall>>()
+  readonly #turns = new Turns<IncomingCall>()
   /** Calls that run although no caller waits for them, and when to forget them. Undefined: the next handleTimeout() decides. */
   readonly #orphans = new Map<IncomingCall, number | undefined>()
   #orphansDueAt = Number.POSITIVE_INFINITY
@@ -197,7 +199,7 @@ export class Callee {
       if (call.isAborted) this.#remove(call)
       else if (single === undefined)
         this.#refuse(call, 'unserved', `does not serve ${call.service}`)
-      else if (!single.has(call.method) || call.hasTurn || this.#takeTurn(call)) {
+      else if (!single.has(call.method) || call.hasTurn || this.#turns.take(call)) {
         call.isRunning = true
         return call
       }
@@ -242,12 +244,17 @@ export class Callee {
 
   /** When handleTimeout() is due. */
   pollTimeout(): number {
-    return this.#orphans.size === 0 ? this.#dueAt : Math.min(this.#dueAt, this.#orphansDueAt)
+    const dueAt = Math.min(this.#dueAt, this.#turns.pollTimeout())
+    return this.#orphans.size === 0 ? dueAt : Math.min(dueAt, this.#orphansDueAt)
   }
 
-  /** Forgets calls that ended long ago, and calls without a caller whose handlers do not return. */
+  /** Forgets calls that ended long ago, and calls without a caller whose handlers do not return. Reports blocked methods. */
   handleTimeout(now: number): void {
     if (now >= this.#orphansDueAt) this.#forgetOrphans(now)
+    for (const { holder, blockedMs } of this.#turns.handleTimeout(now)) {
+      if (!holder.isAborted && blockedMs >= REMEMBERED_MS) this.#abort(holder)
+      else this.#handlers.blocked?.(holder)
+    }
     if (now < this.#dueAt) return
     this.#dueAt = Number.POSITIVE_INFINITY
     for (const [uuid, caller] of this.#callers) {
@@ -272,7 +279,10 @@ export class Callee {
 
   /** The turn of a method ends only with its handler, so a call that has it is never forgotten. */
   #orphan(call: IncomingCall): void {
-    if (call.hasTurn) return
+    if (call.hasTurn) {
+      this.#turns.abandon(call)
+      return
+    }
     // With other orphans, a time is set already, and looking at all of them for each new one would take too long.
     if (this.#orphans.size === 0) this.#orphansDueAt = Number.NEGATIVE_INFINITY
     this.#orphans.set(call, undefined)
@@ -289,6 +299,7 @@ export class Callee {
     if (known !== undefined) {
       // A call that runs will answer. A stream that was aborted cannot.
       if (known.isAborted) this.#handlers.send(uuid, lostAnswer(id))
+      else if (known.hasTurn) this.#turns.reclaim(known)
       else this.#orphans.delete(known)
       return
     }
@@ -322,7 +333,7 @@ export class Callee {
     if (call.isRunning) {
       this.#orphan(call)
       this.#handlers.abort(call)
-    } else if (this.#turns.get(turnOf(call))?.delete(call)) this.#remove(call)
+    } else if (this.#turns.leave(call)) this.#remove(call)
     // next() removes it. It has not run, so the caller may send it again.
     else this.#leaveCaller(call)
   }
@@ -338,18 +349,6 @@ export class Callee {
     if (!call.isAborted) this.#handlers.send(call.uuid, content)
   }
 
-  /** @returns whether no other call of the method runs. If one does, this one waits. */
-  #takeTurn(call: IncomingCall): boolean {
-    const key = turnOf(call)
-    const waiting = this.#turns.get(key)
-    if (waiting !== undefined) waiting.add(call)
-    else {
-      this.#turns.set(key, new Set())
-      call.hasTurn = true
-    }
-    return waiting === undefined
-  }
-
   #leaveCaller(call: IncomingCall): void {
     const caller = this.#callers.get(call.uuid)
     if (caller?.calls.get(call.id) !== call) return
@@ -363,16 +362,8 @@ export class Callee {
     this.#orphans.delete(call)
     this.#memoryBytes -= call.memoryBytes
     this.#running--
-    if (!call.hasTurn) return
-    const waiting = this.#turns.get(turnOf(call))
-    const [next] = waiting ?? []
-    if (next === undefined) {
-      this.#turns.delete(turnOf(call))
-      return
-    }
-    waiting?.delete(next)
-    next.hasTurn = true
-    this.#arrived.push(next)
+    const next = call.hasTurn ? this.#turns.pass(call) : undefined
+    if (next !== undefined) this.#arrived.push(next)
   }
 }
 
@@ -390,10 +381,6 @@ function messageOf(
     case 'error':
       return { type: 'error', id, running, code: outcome.code, text: outcome.text }
   }
-}
-
-function turnOf({ service, method }: IncomingCall): string {
-  return JSON.stringify([service, method])
 }
 
 /** The answer if a call has run, but its result cannot be sent again. */

@@ -19,7 +19,8 @@ export interface WarningEvent {
    * large for the option `scan`. `state-copied`: a peer runs with a copy of the state folder; it is emitted once after each start.
    * `round-failed`: a round of every() has thrown; it is emitted at most once a minute for each loop. `value-unwanted`: values() was
    * called with a key that the node does not want; it is emitted once. `option-unknown`: a function has ignored an option that it
-   * does not have; it is emitted once for each mistake.
+   * does not have; it is emitted once for each mistake. `method-blocked`: calls of a method with `oneAtATime` wait for the handler
+   * of a cancelled call.
    *
    * Of `lyre/feeds`: `feed-waiting`: a reader waits for entries that no present node has. `feed-damaged`: entries or a position on
    * this node's disk are damaged. `feed-unwritten`: the disk refuses a copy, a position or a sync. `feed-refused`: a peer sent
@@ -43,6 +44,7 @@ export interface WarningEvent {
     | 'stop-hook-failed'
     | 'document-refused'
     | 'handler-failed'
+    | 'method-blocked'
     | 'scan-refused'
     | 'state-copied'
     | 'round-failed'

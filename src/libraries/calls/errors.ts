@@ -86,6 +86,12 @@ export function noMethod(service: string, method: string): CallError {
   return new CallError('method', `${service} has no method ${method}`)
 }
 
+/** Why the calls of a method wait that takes one at a time. @param what such as `motor.move`. */
+export function whyBlocked(what: string, callerName: string): string {
+  const problem = `${what} takes one call at a time, and later calls wait for a call of ${callerName} that no caller waits for any more`
+  return `${problem}. Let its handler end when the signal of its call is aborted`
+}
+
 /** A validator has not ended in time. */
 export function slowValidator(
   part: 'arguments' | 'result',

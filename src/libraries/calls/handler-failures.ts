@@ -1,8 +1,9 @@
-// Tells a serving program that a handler has failed.
+// Tells a serving program that a handler has failed, or blocks its method.
 
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { WarningEvent } from '../../base/events.ts'
 import type { Lyre } from '../../node/lyre.ts'
-import { describeError } from './errors.ts'
+import { describeError, whyBlocked } from './errors.ts'
 import type { ServedService } from './handlers.ts'
 
 /** Any peer can make a handler throw, and must not fill a log that way. */
@@ -30,9 +31,18 @@ export class HandlerFailures {
     const what = `${service.name}.${method}`
     if (!this.#isNews(what)) return
     const reason = describeError(error).text.slice(0, TEXT_LENGTH_MAX)
-    const text = `the handler of ${what} failed for ${peer.name}: ${reason}`
-    const warning = { type: 'warning', code: 'handler-failed', text, causes: [] } as const
-    lyre.clock.defer(() => lyre.emit('warning', warning))
+    this.#warn('handler-failed', `the handler of ${what} failed for ${peer.name}: ${reason}`)
+  }
+
+  /** The handler has not thrown, so `onError` does not get this. */
+  reportBlocked({ service }: ServedService, method: string, peer: Peer): void {
+    const what = `${service.name}.${method}`
+    if (this.#isNews(`blocked ${what}`)) this.#warn('method-blocked', whyBlocked(what, peer.name))
+  }
+
+  #warn(code: WarningEvent['code'], text: string): void {
+    const lyre = this.#lyre
+    lyre.clock.defer(() => lyre.emit('warning', { type: 'warning', code, text, causes: [] }))
   }
 
   #isNews(what: string): boolean {

@@ -84,6 +84,7 @@ export class Hub {
         send: (uuid, content) => this.#sendChecked(uuid, content),
         abort: (call) => this.runner.abort(call),
         resume: (call) => this.runner.resume(call),
+        blocked: (call) => this.runner.reportBlocked(call),
       },
       limits.unreadBytesMax,
     )
@@ -267,6 +268,8 @@ export class Hub {
       break
     }
     this.#announcements.handleLoad(this.#callee.running)
+    // A call may wait for a cancelled one now.
+    this.#arm()
   }
 
   #send(uuid: Uuid, content: Frames, call?: OutgoingCall): boolean {

@@ -89,6 +89,11 @@ export class Runner {
     this.#runs.get(call)?.wake?.()
   }
 
+  reportBlocked(call: IncomingCall): void {
+    const run = this.#runs.get(call)
+    if (run !== undefined) this.#failures.reportBlocked(run.served, call.method, run.context.peer)
+  }
+
   /** Runs a call. It ends before this function returns if its validator and its handler are synchronous. */
   run(call: IncomingCall): void {
     const peer = this.#lyre.peer(call.uuid)
@@ -150,7 +155,11 @@ export class Runner {
     this.#callee.openStream(call)
     const iterator = within(served, context, () => values[Symbol.asyncIterator]())
     const next = (): Promise<IteratorResult<unknown>> => iterator.next()
-    const leave = (): Promise<void> => within(served, context, () => leaveStream(iterator))
+    let left: Promise<void> | undefined
+    const leave = (): Promise<void> => {
+      left ??= within(served, context, () => leaveStream(iterator))
+      return left
+    }
     // Iterators that wait for something, such as lyre.events(), have to end at once.
     context.signal.addEventListener('abort', leave)
     let outcome: Outcome | undefined
@@ -159,7 +168,7 @@ export class Runner {
         await new Promise<void>((resolve) => {
           run.wake = resolve
         })
-      } else if (this.#isCongested(call)) await this.#drain(call)
+      } else if (this.#isCongested(call)) await this.#drain(run)
       else {
         const { done, value } = await within(served, context, next)
         if (done) return { type: 'end' }
@@ -206,7 +215,7 @@ export class Runner {
   #finish(run: Run, given: Outcome): void {
     const { call, beganAt } = run
     if (!call.isAborted && this.#isCongested(call)) {
-      void this.#drain(call).then(() => this.#finish(run, given))
+      void this.#drain(run).then(() => this.#finish(run, given))
       return
     }
     this.#runs.delete(call)
@@ -226,8 +235,8 @@ export class Runner {
     return this.#lyre.congested({ peer: uuid })
   }
 
-  #drain({ uuid }: IncomingCall): Promise<void> {
-    // It rejects if the node stops. Then the queue is gone as well.
-    return this.#lyre.drained({ peer: uuid }).catch(() => {})
+  #drain({ call, context }: Run): Promise<void> {
+    // It rejects if the call is cancelled, which has nothing more to send, or if the node stops. Then the queue is gone as well.
+    return this.#lyre.drained({ peer: call.uuid, signal: context.signal }).catch(() => {})
   }
 }

@@ -32,7 +32,7 @@ export interface StandardSchema<Input = unknown, Output = Input> {
 export interface MethodOptions {
   /** Running it on two peers does no harm. If a peer does not answer, the call then goes to another one. Default: false. */
   readonly idempotent?: boolean | undefined
-  /** A peer runs only one call of it at a time, and the others wait. Default: false. */
+  /** A peer runs only one call of it at a time, and the others wait, also for the handler of a cancelled call. Default: false. */
   readonly oneAtATime?: boolean | undefined
   /** Validates the array of arguments, on both sides. */
   readonly arguments?: StandardSchema | undefined

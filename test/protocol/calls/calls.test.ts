@@ -228,6 +228,7 @@ class TestCallee {
       send: (uuid, content) => void this.told.push(`${this.#read(content)} to ${nameOf(uuid)}`),
       abort: ({ id }) => void this.told.push(`abort ${id}`),
       resume: ({ id }) => void this.told.push(`resume ${id}`),
+      blocked: ({ id }) => void this.told.push(`blocked by ${id}`),
     },
     2_000_000,
   )
@@ -252,6 +253,16 @@ class TestCallee {
 
   end(call: IncomingCall | undefined, outcome: Outcome = { type: 'result', value: 1 }, now = 0) {
     this.callee.finish(call as IncomingCall, outcome, now)
+  }
+
+  cancel(id: number): void {
+    this.callee.handleMessage(BOB, { type: 'cancel', id })
+  }
+
+  /** Lets the time pass from one instant to another. @returns what has happened. */
+  pass(from: number, to: number): string[] {
+    for (let now = from; now <= to; now = this.callee.pollTimeout()) this.callee.handleTimeout(now)
+    return this.take()
   }
 
   take(): string[] {
@@ -485,6 +496,50 @@ t.test('calls whose handlers never return are forgotten (calls.md 3.6)', async (
   t.same(counts, [3, 2, 1], 'the one with the turn stays')
   bob.end(first)
   t.same([bob.callee.running, bob.callee.pollTimeout()], [1, Number.POSITIVE_INFINITY])
+})
+
+t.test('a cancelled call keeps its turn, and is reported (calls.md 3.8, 3.9)', async (t) => {
+  const bob = new TestCallee('turn')
+  for (const id of [1, 2]) bob.hear(id, 'turn')
+  const [first] = bob.start()
+  t.same(bob.pass(0, 5_000), [], 'its caller still waits')
+  bob.cancel(1)
+  bob.cancel(2)
+  t.same(bob.pass(5_000, 5_999), ['abort 1'])
+  t.same(bob.pass(6_000, 100_000), ['blocked by 1'], 'once, because no call waits any more')
+  bob.hear(3, 'turn')
+  t.same(bob.start(), [])
+  t.same(bob.pass(100_000, 101_000), ['blocked by 1', 'blocked by 1'])
+  bob.end(first)
+  t.match(bob.start(), [{ id: 3 }])
+  t.same([bob.pass(101_000, 200_000), bob.callee.pollTimeout()], [[], Number.POSITIVE_INFINITY])
+})
+
+t.test('a turn outlasts its service (calls.md 3.8)', async (t) => {
+  const bob = new TestCallee('turn')
+  bob.hear(1, 'turn')
+  const [first] = bob.start()
+  bob.callee.withdraw('lamp')
+  bob.callee.serve('lamp', new Set(['turn']))
+  bob.hear(2, 'turn')
+  t.same(bob.start(), [])
+  bob.end(first)
+  t.match(bob.start(), [{ id: 2 }])
+})
+
+t.test('an idempotent call without a caller blocks for a minute (calls.md 3.10)', async (t) => {
+  for (const isBack of [false, true]) {
+    const bob = new TestCallee('turn')
+    bob.hear(1, 'turn', true)
+    bob.start()
+    bob.callee.handleExit(BOB)
+    t.same(bob.pass(0, 100_000), [], 'it goes on while no call waits')
+    bob.hear(2, 'turn')
+    bob.start()
+    t.same(new Set(bob.pass(100_000, 159_999)), new Set(['blocked by 1']))
+    if (isBack) bob.hear(1, 'turn', true)
+    t.same(bob.pass(160_000, 160_000), isBack ? [] : ['abort 1'])
+  }
 })
 
 t.test('an exact stream waits until its bytes are taken (calls.md 4.2)', async (t) => {
