@@ -20,6 +20,7 @@ import type { UseOptions } from '../../src/libraries/calls/use.ts'
 import { type BridgedCall, CallBridge, type CallStep } from '../shared/call-bridge.ts'
 import { type ErrorData, errorFromData, errorToData, pack } from '../shared/data.ts'
 import type { TabLine } from '../shared/exchange.ts'
+import { MethodTurns } from './method-turns.ts'
 import { inTime, Turns } from './turns.ts'
 
 /** The calls of each node. */
@@ -28,10 +29,11 @@ export const callsOf = new WeakMap<object, TabCalls>()
 export class TabCalls {
   readonly bridge = new CallBridge({
     send: (step) => this.#send(step),
-    run: (call, signal) => this.#run(call, signal),
+    run: (call, signal, ended) => this.#run(call, signal, ended),
     failed: (error, call) => this.#report(error, call),
   })
   readonly #turns = new Turns()
+  readonly #methodTurns = new MethodTurns()
   readonly #request: (command: TabLine) => Promise<unknown>
   readonly #served = new Map<string, ServedService>()
 
@@ -109,11 +111,15 @@ export class TabCalls {
     })
   }
 
-  async #run(call: BridgedCall, signal: AbortSignal): Promise<unknown> {
-    const served = this.#served.get(call.service)
-    if (served === undefined)
-      throw new CallError('unserved', `${call.service} is not served any more`)
+  async #run(call: BridgedCall, signal: AbortSignal, ended: Promise<void>): Promise<unknown> {
     const context = { ...call.options, signal } as CallContext
+    const isSingle = optionsOf(this.#servedFor(call).service, call.method).oneAtATime
+    const what = `${call.service}.${call.method}`
+    while (isSingle && !this.#methodTurns.take(what, context, ended)) {
+      await this.#methodTurns.wait(what, context)
+    }
+    // The service may have been replaced meanwhile.
+    const served = this.#servedFor(call)
     const schema = optionsOf(served.service, call.method).arguments
     const args = await this.#turns.take(`from ${context.peer.uuid} ${call.service}`, () =>
       inTime(validate(schema, call.args, 'arguments'), { signal }),
@@ -121,6 +127,12 @@ export class TabCalls {
     signal.throwIfAborted()
     const result = await invoke(served, call.method, { args, context })
     return isStream(result) ? inContext(result, served, context) : result
+  }
+
+  #servedFor({ service }: BridgedCall): ServedService {
+    const served = this.#served.get(service)
+    if (served === undefined) throw new CallError('unserved', `${service} is not served any more`)
+    return served
   }
 
   #report(error: unknown, { service, method, options }: BridgedCall): void {

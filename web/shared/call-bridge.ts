@@ -43,7 +43,8 @@ export interface BridgeOptions {
 /** What one end does with the calls of the other one. */
 export interface BridgeHandlers {
   readonly send: (step: CallStep) => void
-  readonly run: (call: BridgedCall, signal: AbortSignal) => unknown
+  /** @param ended resolves when the result has settled and its stream has ended, also if the call was cancelled. */
+  readonly run: (call: BridgedCall, signal: AbortSignal, ended: Promise<void>) => unknown
   /** Running a call or sending its result has failed. */
   readonly failed?: (error: unknown, call: BridgedCall) => void
 }
@@ -145,6 +146,11 @@ export class CallBridge {
       wake()
     }
     let call: BridgedCall | undefined
+    let left: Promise<void> | undefined
+    let end = (_: Promise<void> | undefined): void => {}
+    const ended = new Promise<void>((resolve) => {
+      end = resolve
+    })
     const send = (step: CallStep['step'], value?: unknown): void => {
       if (!signal.aborted) this.#send(step, id, value, step !== 'error' && call?.isExact === true)
     }
@@ -152,10 +158,12 @@ export class CallBridge {
     this.#incoming.set(id, { cancel: () => controller.abort(), taken })
     try {
       call = unpack(data, frames) as BridgedCall
-      const result = await this.#handlers.run(call, signal)
+      const result = await this.#handlers.run(call, signal, ended)
       if (!isStream(result)) return send('result', result)
       const values = result[Symbol.asyncIterator]()
-      const leave = (): void => void leaveStream(values)
+      const leave = (): void => {
+        left = leaveStream(values)
+      }
       if (signal.aborted) return leave()
       signal.addEventListener('abort', leave)
       send('stream')
@@ -163,7 +171,7 @@ export class CallBridge {
         const { done, value } = await values.next()
         if (done) return send('end')
         send('value', value)
-        if (--credit === 0)
+        if (--credit === 0 && !signal.aborted)
           await new Promise<void>((resolve) => {
             wake = resolve
           })
@@ -175,6 +183,7 @@ export class CallBridge {
       if (isWanted && call !== undefined) this.#handlers.failed?.(error, call)
     } finally {
       if (!signal.aborted) this.#incoming.delete(id)
+      end(left)
     }
   }
 
