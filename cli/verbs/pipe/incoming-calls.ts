@@ -9,6 +9,7 @@ import {
   ANY,
   BOOLEAN,
   COUNT,
+  DURATION,
   type Field,
   field,
   isName,
@@ -18,12 +19,14 @@ import {
   TEXT,
 } from '../../../src/json/shapes.ts'
 import {
+  type CallContext,
   CallError,
   callContext,
   defineService,
   type Serving,
   serve,
 } from '../../../src/libraries/calls/index.ts'
+import { CancelledCalls, type SingleMethod } from './cancelled-calls.ts'
 import type { ProgramOutput } from './outgoing-calls.ts'
 import { ServedCall } from './served-call.ts'
 
@@ -32,11 +35,23 @@ const UNREAD_BYTES_MAX = 67_108_864
 /** The memory of all values of streams that their callers have not asked for yet. */
 const UNSENT_BYTES_MAX = 8_388_608
 const METHODS_MAX = 1_024
+/** A third of the default timeout of a call, so that the next call has time left if the program does not answer a cancelled one. */
+const CANCEL_TIMEOUT_MS = 10_000
 
 interface ServeFields {
   readonly serve: string
   readonly methods: readonly string[]
   readonly oneAtATime?: readonly string[]
+  readonly cancelTimeoutMs?: number
+}
+
+/** A call on its way to the program. */
+interface Request {
+  readonly service: string
+  readonly method: string
+  readonly args: readonly unknown[]
+  readonly context: CallContext
+  readonly single: SingleMethod | undefined
 }
 
 interface AnswerFields {
@@ -56,7 +71,10 @@ const ERROR: Field = (value, key) =>
 
 /** The commands of IncomingCalls. */
 export const SERVER_COMMANDS: Readonly<Record<string, Shape>> = {
-  serve: { needed: { serve: NAME, methods: METHODS }, optional: { oneAtATime: METHODS } },
+  serve: {
+    needed: { serve: NAME, methods: METHODS },
+    optional: { oneAtATime: METHODS, cancelTimeoutMs: DURATION },
+  },
   withdraw: { needed: { withdraw: NAME } },
   answer: { needed: { answer: COUNT }, optional: { value: ANY, error: ERROR, done: BOOLEAN } },
 }
@@ -67,6 +85,7 @@ export class IncomingCalls {
   readonly #output: ProgramOutput
   readonly #served = new Map<string, Serving>()
   readonly #open = new Map<number, ServedCall>()
+  readonly #cancelled: CancelledCalls
   readonly #unread = new Room(UNREAD_BYTES_MAX)
   readonly #unsent = new Room(UNSENT_BYTES_MAX)
   #count = 0
@@ -75,21 +94,27 @@ export class IncomingCalls {
   constructor(lyre: Lyre, output: ProgramOutput) {
     this.#lyre = lyre
     this.#output = output
+    this.#cancelled = new CancelledCalls(lyre)
   }
 
   /** @throws UsageError if the node serves it already. */
   serve(fields: JsonLine): void {
-    const { serve: service, methods, oneAtATime = [] } = fields as unknown as ServeFields
+    const {
+      serve: service,
+      methods,
+      oneAtATime = [],
+      cancelTimeoutMs = CANCEL_TIMEOUT_MS,
+    } = fields as unknown as ServeFields
     if (!oneAtATime.every((method) => methods.includes(method))) {
       throw new UsageError('"oneAtATime" has a name that is not in "methods"')
     }
     const options = Object.fromEntries(oneAtATime.map((method) => [method, { oneAtATime: true }]))
-    const handlers = Object.fromEntries(
-      methods.map((method) => [
-        method,
-        (...args: readonly unknown[]) => this.#handle({ service, method, args }),
-      ]),
-    )
+    const handlerOf = (method: string): ((...args: readonly unknown[]) => Promise<unknown>) => {
+      const name = `${service}.${method}`
+      const single = oneAtATime.includes(method) ? { name, cancelTimeoutMs } : undefined
+      return (...args) => this.#handle({ service, method, args, context: callContext(), single })
+    }
+    const handlers = Object.fromEntries(methods.map((method) => [method, handlerOf(method)]))
     const definition = defineService<typeof handlers>(service, options)
     const onError = (error: unknown): void => this.#report(error)
     this.#served.set(service, serve(this.#lyre, definition, handlers, { onError }))
@@ -108,10 +133,11 @@ export class IncomingCalls {
     this.#served.delete(service)
   }
 
-  /** An answer to a call that has ended is ignored. @returns a promise if the next commands have to wait. @throws UsageError */
+  /** An answer to a call that has ended reaches no caller. @returns a promise if the next commands have to wait. @throws UsageError */
   answer(fields: JsonLine): Promise<undefined> | undefined {
     const { answer: id, value, error, done = true } = fields as unknown as AnswerFields
     if (id === 0 || id > this.#count) throw new UsageError(`no event "call" had the id ${id}`)
+    this.#cancelled.handleAnswer(id, done || error !== undefined)
     const call = this.#open.get(id)
     if (call === undefined || call.isAnswered) return undefined
     const data = dataFromJson(value)
@@ -125,14 +151,16 @@ export class IncomingCalls {
     return this.#unsent.isFull ? this.#makeRoom() : undefined
   }
 
-  /** Fails a call whose answer was wrong, so that its caller does not wait. */
-  refuse(id: unknown, { message }: Error): void {
+  /** Fails a call whose answer was wrong, so that its caller does not wait. @param isLast whether no more answers to it follow. */
+  refuse(id: unknown, { message }: Error, isLast: boolean): void {
     this.#cancel(id as number, new CallError('result', `the answer was wrong: ${message}`))
+    this.#cancelled.handleAnswer(id, isLast)
   }
 
   /** No more answers will come. Fails the calls that wait for one, and resolves when callers have taken the rest or stall. */
   async close(): Promise<void> {
     for (const service of this.#served.keys()) this.withdraw(service)
+    this.#cancelled.close()
     const error = new CallError('exit', 'the program ended before it answered')
     for (const call of this.#open.values()) call.fail(error)
     for (let before = -1; this.#open.size > 0 && this.#unsent.bytes !== before; ) {
@@ -154,14 +182,28 @@ export class IncomingCalls {
     } while (this.#lyre.congested())
   }
 
-  #handle({ args, ...target }: JsonLine): Promise<unknown> {
+  #handle(request: Request): Promise<unknown> {
+    const { service, context, single } = request
+    if (single === undefined || !this.#cancelled.blocks(single)) return this.#begin(request)
+    return this.#cancelled.wait(single, context.signal).then(() => {
+      context.signal.throwIfAborted()
+      if (this.#served.has(service)) return this.#begin(request)
+      throw new CallError('unserved', `${service} is not served any more`)
+    })
+  }
+
+  #begin({ args, context, single, ...target }: Request): Promise<unknown> {
     if (this.#unread.isFull) throw new CallError('busy', 'the program does not read its calls')
-    const { peer, signal } = callContext()
+    const { peer, signal } = context
     const id = ++this.#count
     const abort = (): void => this.#cancel(id, signal.reason)
     const call = new ServedCall(this.#unsent, {
       taken: () => this.#output.write({ reply: 'answer', id }, this.#output.replies),
       left: () => this.#cancel(id, undefined),
+      interrupted: () => {
+        this.#output.write({ event: 'cancel', time: Date.now(), id }, this.#unread)
+        if (single !== undefined) this.#cancelled.add(id, single)
+      },
       ended: () => {
         signal.removeEventListener('abort', abort)
         this.#open.delete(id)
@@ -177,11 +219,7 @@ export class IncomingCalls {
   }
 
   #cancel(id: number, error: unknown): void {
-    const call = this.#open.get(id)
-    if (call === undefined) return
-    if (!call.isAnswered)
-      this.#output.write({ event: 'cancel', time: Date.now(), id }, this.#unread)
-    call.abort(error)
+    this.#open.get(id)?.abort(error)
   }
 
   /** Waits for the callers of streams. If they stall, the stream that holds the most ends. */

@@ -8,6 +8,8 @@ export interface ServedCallHandlers {
   taken(): void
   /** The node takes no more values, also if it could not send one. */
   left(): void
+  /** The call has ended before the last answer of the program. */
+  interrupted(): void
   /** Nothing of it waits any more. */
   ended(): void
 }
@@ -90,6 +92,7 @@ export class ServedCall {
 
   /** Drops the unsent values, and fails. */
   abort(error: unknown): void {
+    if (!this.isAnswered) this.#handlers.interrupted()
     while (this.#first !== undefined) this.#shift(this.#first)
     this.#reject(error)
     this.#finish({ error })

@@ -67,7 +67,7 @@ export class PipeSession {
     this.#reply({ event: 'error', time: Date.now(), message: error.message, line: cut })
     const { call, id, answer } = salvageFields(line, ['call', 'id', 'answer'])
     if (call !== undefined) this.#outgoing.refuse(id, error)
-    else this.#incoming.refuse(answer, error)
+    else this.#incoming.refuse(answer, error, !mentionsDone(line))
   }
 
   /** The input has ended. Resolves when the answers are sent and the own calls have ended. */
@@ -137,4 +137,9 @@ export class PipeSession {
       unwatch()
     }
   }
+}
+
+/** Only an answer with the key `done` can be followed by more. */
+function mentionsDone({ buffer, byteOffset, length }: Uint8Array): boolean {
+  return Buffer.from(buffer, byteOffset, length).includes('"done"')
 }

@@ -37,6 +37,7 @@ async function start(t) {
     if (!program.isReading) room.take(text.length)
     program.lines.push(JSON.parse(text))
   }
+  lyre.on('warning', ({ code, text }) => program.lines.push({ event: 'warning', code, text }))
   const session = new PipeSession(lyre, { replies, write }, new AbortController().signal)
   /** @returns the lines that follow the commands. */
   const send = async (...commands) => {
@@ -238,4 +239,78 @@ t.test('the program learns of an answer that cannot be sent', async (t) => {
   const lines = await send({ answer: id, value: new Array(1_100).fill({ base64: 'AQID' }) })
   t.match(lines, [{ event: 'error', message: /the result of lamp.set cannot be sent/ }])
   t.equal(await answer, 'result')
+})
+
+/** The program serves `lamp.set` one at a time. Its call 1 is cancelled, and another call waits. */
+async function startCancelled(t, fields = {}) {
+  const started = await start(t)
+  const { ada, send } = started
+  await send({ serve: 'lamp', methods: ['set'], oneAtATime: ['set'], ...fields })
+  void collect(use(ada, LAMP, { timeoutMs: 400 }).set())
+  const next = collect(use(ada, LAMP, { timeoutMs: 600_000 }).set())
+  const [call, cancel, ...lines] = await send()
+  t.match([call, cancel], [{ event: 'call' }, { event: 'cancel', id: 1 }])
+  /** @returns the events of this time. */
+  const pass = async (ms) => {
+    await started.simulation.run(ms)
+    return started.program.lines.splice(0).map(({ event, code }) => code ?? event)
+  }
+  return { ...started, next, lines, pass }
+}
+
+t.test('the next call of oneAtATime waits for the answer to a cancelled one', async (t) => {
+  const { next, lines, send } = await startCancelled(t)
+  t.same(lines, [])
+  t.match(await send({ answer: 1 }), [{ event: 'call', id: 2 }])
+  await send({ answer: 2, value: 'on' })
+  t.same(await next, ['on'])
+})
+
+t.test('a program that never answers a cancelled call gets warnings, and goes on', async (t) => {
+  const { pass } = await startCancelled(t)
+  t.same(await pass(9_000), ['method-blocked'])
+  t.same(await pass(1_000), ['method-blocked', 'call'])
+})
+
+t.test('cancelTimeoutMs says how long a cancelled call can take', async (t) => {
+  const patient = await startCancelled(t, { cancelTimeoutMs: 100_000 })
+  t.same(await patient.pass(99_000), ['method-blocked'])
+  t.match((await startCancelled(t, { cancelTimeoutMs: 0 })).lines, [{ event: 'call', id: 2 }])
+})
+
+t.test('a cancelled stream keeps its method while its values come', async (t) => {
+  const { pass, send } = await startCancelled(t)
+  await pass(8_000)
+  await send({ answer: 1, value: 1, done: false })
+  t.same(await pass(8_000), [])
+  t.match(await send({ answer: 1 }), [{ event: 'call', id: 2 }])
+})
+
+t.test('a call that gives up behind a cancelled one never reaches the program', async (t) => {
+  const { ada, send } = await start(t)
+  const served = { serve: 'lamp', methods: ['set'], oneAtATime: ['set'] }
+  const call = () => void collect(use(ada, LAMP, { timeoutMs: 100 }).set())
+  await send(served)
+  call()
+  await send()
+  await send({ withdraw: 'lamp' }, served)
+  call()
+  const lines = [...(await send()), ...(await send({ answer: 1 }))]
+  t.notOk(
+    lines.some(({ event }) => event === 'call'),
+    'also if the service is served again',
+  )
+})
+
+t.test('a wrong answer frees the method, unless more answers may follow', async (t) => {
+  const { send } = await startCancelled(t)
+  const events = async (line) => (await send(line)).map(({ event }) => event)
+  t.same(await events('{"answer":1,"value":NaN,"done":false}'), ['error'])
+  t.ok((await events('{"answer":1,"value":NaN}')).includes('call'))
+})
+
+t.test('a call behind a cancelled one fails at the end of input', async (t) => {
+  const { simulation, session, next } = await startCancelled(t)
+  await simulation.runUntil(session.finish())
+  t.same(await simulation.runUntil(next, { timeoutMs: 1_000 }), ['unserved'])
 })

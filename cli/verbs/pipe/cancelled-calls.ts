@@ -1,0 +1,103 @@
+// Holds back the next call of a method with oneAtATime while the program behind `lyre pipe` may still work on a cancelled one.
+// The format is documented in docs/guide/pipe.md.
+
+import type { Lyre } from '../../../src/index.ts'
+
+/** The program gets this time to answer a cancelled call before a warning names it. */
+const WARN_MS = 1_000
+
+/** A method that takes one call at a time. */
+export interface SingleMethod {
+  /** Such as `motor.move`. */
+  readonly name: string
+  /** A program does not have to answer a cancelled call, so its work counts as ended after this time without an answer. */
+  readonly cancelTimeoutMs: number
+}
+
+interface CancelledCall {
+  readonly id: number
+  readonly method: SingleMethod
+  warnAt: number
+  endAt: number
+  /** The node runs one handler of the method at a time, so at most one waits. */
+  wake: (() => void) | undefined
+}
+
+/** The cancelled calls that have no last answer. A method has at most one. */
+export class CancelledCalls {
+  readonly #lyre: Lyre
+  readonly #byId = new Map<unknown, CancelledCall>()
+  readonly #byMethod = new Map<string, CancelledCall>()
+
+  constructor(lyre: Lyre) {
+    this.#lyre = lyre
+  }
+
+  add(id: number, method: SingleMethod): void {
+    if (method.cancelTimeoutMs === 0) return
+    const now = this.#lyre.clock.now()
+    const [warnAt, endAt] = [now + WARN_MS, now + method.cancelTimeoutMs]
+    const call: CancelledCall = { id, method, warnAt, endAt, wake: undefined }
+    this.#byId.set(id, call)
+    this.#byMethod.set(method.name, call)
+  }
+
+  blocks({ name }: SingleMethod): boolean {
+    return this.#byMethod.has(name)
+  }
+
+  /** An answer that is not the last one shows that the program still works on the call. */
+  handleAnswer(id: unknown, isLast: boolean): void {
+    const call = this.#byId.get(id)
+    if (call === undefined) return
+    if (isLast) this.#end(call)
+    else call.endAt = this.#lyre.clock.now() + call.method.cancelTimeoutMs
+  }
+
+  /** No more answers will come. */
+  close(): void {
+    for (const call of this.#byId.values()) this.#end(call)
+  }
+
+  /** Resolves when no call blocks the method, or at the signal. */
+  async wait({ name }: SingleMethod, signal: AbortSignal): Promise<void> {
+    const call = this.#byMethod.get(name)
+    while (call !== undefined && this.#byId.has(call.id) && !signal.aborted) {
+      const now = this.#lyre.clock.now()
+      const { cancelTimeoutMs: ms } = call.method
+      if (now >= call.endAt) {
+        this.#end(call)
+        this.#warn(call, `within ${ms} ms (cancelTimeoutMs), so the next call may overlap it`)
+      } else if (now >= call.warnAt) {
+        call.warnAt = Number.POSITIVE_INFINITY
+        this.#warn(call, 'yet, so the next call waits')
+      } else await this.#pause(call, Math.min(call.warnAt, call.endAt) - now, signal)
+    }
+  }
+
+  #pause(call: CancelledCall, ms: number, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        cancel()
+        signal.removeEventListener('abort', wake)
+        call.wake = undefined
+        resolve()
+      }
+      const cancel = this.#lyre.clock.schedule(ms, wake)
+      signal.addEventListener('abort', wake)
+      call.wake = wake
+    })
+  }
+
+  #end(call: CancelledCall): void {
+    this.#byId.delete(call.id)
+    this.#byMethod.delete(call.method.name)
+    call.wake?.()
+  }
+
+  #warn({ id, method }: CancelledCall, consequence: string): void {
+    const problem = `the cancelled call ${id} of ${method.name} has no answer ${consequence}`
+    const text = `${problem}. Send {"answer":${id}} when its work has ended`
+    this.#lyre.emit('warning', { type: 'warning', code: 'method-blocked', text, causes: [] })
+  }
+}
