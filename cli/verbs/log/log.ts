@@ -178,11 +178,12 @@ function collect(settings: LogSettings, surroundings: Surroundings): Promise<num
       })
       tell({ event: 'start', time: Date.now(), uuid, name, headers, endpoints })
       say(board.notice(`collecting as ${clean(name)} at ${endpoints.join(', ')}`))
-      explainSilence(collector, network, () => {
+      const endWait = explainSilence(collector, network, () => {
         tell({ event: 'notice', time: Date.now(), text: NOBODY_LOGS })
         say(board.notice(NOBODY_LOGS))
       })
       await aborted(signal)
+      endWait()
       count()
       await collector.stop()
       flush()
@@ -206,16 +207,26 @@ function collect(settings: LogSettings, surroundings: Surroundings): Promise<num
 const NOBODY_LOGS =
   "no node sends logs yet; start nodes with --log-level info, or createLyre({ log: { level: 'info' } })"
 
-/** Calls back if no records come for a while after the first peer. Without peers, the node itself warns. */
-function explainSilence(collector: Collector, network: Network, explain: () => void): void {
+/**
+ * Calls back if no records come for a while after the first peer. Without peers, the node itself warns.
+ * @returns a function that ends the wait, whose timer would keep the process alive.
+ */
+function explainSilence(collector: Collector, network: Network, explain: () => void): () => void {
   const { lyre } = collector
   const check = () => {
     const { nodes } = collector.diagnostics() ?? {}
     if (nodes?.length === 0) explain()
   }
-  const wait = () => network.schedule(ALONE_MS, check)
+  let cancel = () => {}
+  const wait = () => {
+    cancel = network.schedule(ALONE_MS, check)
+  }
   if (lyre?.peers().length === 0) lyre.once('enter', wait)
   else wait()
+  return () => {
+    lyre?.off('enter', wait)
+    cancel()
+  }
 }
 
 const HEADS = ['NAME', 'UUID', 'ADDRESS', 'RECORDS', 'LOST', 'RESTARTS', 'CLOCK']
