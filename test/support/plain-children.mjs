@@ -6,12 +6,15 @@
 import { syncBuiltinESMExports } from 'node:module'
 import threads from 'node:worker_threads'
 import processOnSpawn from 'process-on-spawn'
+// tap sets NODE_OPTIONS while it loads, so it has to load first.
+import 'tap'
 
 // tap adds its hooks inside spawn(), whatever the environment that a test gives.
 processOnSpawn.removeAllListeners()
 delete process.env.NODE_OPTIONS
 
-// A thread would inherit the flags of this process, which load the hooks and the compilers.
+// The flags of this process load the hooks and the compilers. Verbs pass them to their children, and a thread would inherit them.
+process.execArgv = []
 threads.Worker = class extends threads.Worker {
   constructor(file, options) {
     super(file, { execArgv: [], ...options })
