@@ -3,7 +3,7 @@
 import t from 'tap'
 import { createCollector, createNetworkKey, text } from '../../src/index.ts'
 import { Heard } from '../support/heard.ts'
-import { createNode } from '../support/nodes.ts'
+import { createNode, freePort } from '../support/nodes.ts'
 import { pattern } from '../support/octets.ts'
 import { openRelay } from '../support/relay.ts'
 
@@ -48,7 +48,8 @@ t.test('somebody between two members reads nothing that they say', async (t) => 
 
 t.test('the log of a sealed network goes to a collector with its key', async (t) => {
   const networkKey = await createNetworkKey()
-  const node = { interface: '127.0.0.1', beaconPort: 14_557, beaconIntervalMs: 100, networkKey }
+  const beaconPort = await freePort()
+  const node = { interface: '127.0.0.1', beaconPort, beaconIntervalMs: 100, networkKey }
   const collector = createCollector({ node })
   t.teardown(() => collector.stop())
   const heard = new Heard<string>()

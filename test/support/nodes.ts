@@ -1,7 +1,8 @@
 /** Real nodes on loopback. Each test has its own beacon port, and its nodes stop with it. */
 
-import { createSocket } from 'node:dgram'
+import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
+import { createServer, type Server } from 'node:net'
 import type { Test } from 'tap'
 import { encodeBeacon } from '../../protocol/discovery/beacon.ts'
 import { EVENT_TYPES } from '../../src/base/events.ts'
@@ -73,18 +74,37 @@ export async function createNodes<const Names extends readonly string[]>(
   return nodes as unknown as { [Index in keyof Names]: Node }
 }
 
-/** A free UDP port below the ephemeral ports, so that no other process gets it meanwhile. */
+/** Tests draw their ports from this range. The next one of the same size has the locks, and also ends below the ephemeral ports. */
+const PORTS = { first: 12_000, count: 10_000 }
+
+/**
+ * A port that is free for UDP and TCP. No other test gets it while this process lives, also not in another run: it would be free
+ * until its first use, and nodes that share a beacon port find each other.
+ */
 export async function freePort(): Promise<number> {
   for (;;) {
-    const port = 12_000 + Math.floor(Math.random() * 20_000)
-    const socket = createSocket('udp4').bind(port, '0.0.0.0')
-    const free = await once(socket, 'listening').then(
-      () => true,
-      () => false,
-    )
-    await new Promise<void>((resolve) => socket.close(() => resolve()))
-    if (free) return port
+    const port = PORTS.first + Math.floor(Math.random() * PORTS.count)
+    const lock = createSocket('udp4').unref()
+    const isOurs =
+      (await listens(lock.bind(port + PORTS.count, '127.0.0.1'))) &&
+      (await isFree(createSocket('udp4').bind(port, '0.0.0.0'))) &&
+      (await isFree(createServer().listen(port, '127.0.0.1')))
+    if (isOurs) return port
+    lock.close()
   }
+}
+
+function listens(socket: Socket | Server): Promise<boolean> {
+  return once(socket, 'listening').then(
+    () => true,
+    () => false,
+  )
+}
+
+async function isFree(socket: Socket | Server): Promise<boolean> {
+  const isListening = await listens(socket)
+  await new Promise<void>((resolve) => socket.close(() => resolve()))
+  return isListening
 }
 
 /** Sends a datagram to all nodes at a beacon port on loopback. */
