@@ -22,6 +22,7 @@ function senderOf(t: Test, endpoint: string): LogSender {
     { uuid: NODE, name: 'kitchen', level: 'info', ...RING },
     { sooner: () => timer.set(sender.pollTimeout()) },
   )
+  t.teardown(() => timer.set(Number.POSITIVE_INFINITY))
   t.teardown(() => sender.stop())
   sender.start('tcp://127.0.0.1:1')
   t.ok(sender.announce('1'.repeat(32), endpoint, ADDRESSES))

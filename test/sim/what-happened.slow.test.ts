@@ -7,7 +7,7 @@ import t, { type Test } from 'tap'
 import { Archive, filesOf, ROTATION, readFiles, readingOf } from '../../cli/verbs/log/archive.ts'
 import { type LogLine, planRun, type RunOptions, run, Simulation } from '../../sim/index.ts'
 import type { Lyre } from '../../src/index.ts'
-import { logFolder } from '../support/log-lines.ts'
+import { newFolder } from '../support/folders.ts'
 import { FIDELITIES } from '../support/simulation.ts'
 
 type RecordLine = Extract<LogLine, { event: 'record' }>
@@ -143,7 +143,7 @@ function cutOf(quiet: readonly RecordLine[], nodeCount: number): 'partition' | '
 
 /** Saves lines and reads them again. */
 async function saved(t: Test, lines: readonly LogLine[]): Promise<LogLine[]> {
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const fail = (what: unknown) => t.fail(String(what))
   const archive = new Archive(folder, ROTATION, { failed: fail, recovered: fail })
   for (const line of lines) archive.add([line])

@@ -1,10 +1,5 @@
-/** Log lines as a collector emits them, and folders for them. */
+/** Log lines as a collector emits them. */
 
-import { mkdtempSync } from 'node:fs'
-import { rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import type { Test } from 'tap'
 import type { LogLine, LogLineRecord } from '../../src/index.ts'
 import { EPOCH, NODE } from './log.ts'
 
@@ -21,12 +16,4 @@ export function recordLine(
   const head = { version: 2, level: 'info', event: 'text', time, epoch: EPOCH, sequence } as const
   const whole = { ...head, text: String(sequence), ...record }
   return { event: 'record', time, offsetMs: 0, node, ...rest, record: whole }
-}
-
-/** A folder that is removed after the test. */
-export function logFolder(t: Pick<Test, 'teardown'>): string {
-  const folder = mkdtempSync(join(tmpdir(), 'lyre-log-'))
-  // Windows refuses to remove it while a file in it is still being closed.
-  t.teardown(() => rm(folder, { recursive: true, force: true, maxRetries: 5 }))
-  return folder
 }

@@ -1,6 +1,7 @@
 /** Real nodes that log only what a test tells them. */
 
 import type { Test } from 'tap'
+import type { Timer } from '../../src/host.ts'
 import type { Lyre, LyreOptions } from '../../src/index.ts'
 import { LogSender } from '../../src/log/sender.ts'
 import { systemHost } from '../../src/system/index.ts'
@@ -11,16 +12,17 @@ import { createNode } from './nodes.ts'
 export class Logger {
   readonly lyre: Lyre
   readonly sender: LogSender
+  readonly #timer: Timer
   #told = 0
 
   constructor(lyre: Lyre) {
     const { clock } = systemHost
-    const timer = clock.timer(() => this.sender.handleTimeout(clock.now()))
+    this.#timer = clock.timer(() => this.sender.handleTimeout(clock.now()))
     this.lyre = lyre
     this.sender = new LogSender(
       systemHost,
       { uuid: lyre.uuid, name: lyre.name, level: 'debug', ...RING },
-      { sooner: () => timer.set(this.sender.pollTimeout()) },
+      { sooner: () => this.#timer.set(this.sender.pollTimeout()) },
     )
     this.sender.start(String(lyre.endpoint))
     lyre.on('enter', ({ peer }) => {
@@ -36,6 +38,11 @@ export class Logger {
       this.sender.log(entryOf(`${this.lyre.name} ${++this.#told}`))
     }
   }
+
+  async stop(): Promise<void> {
+    await this.sender.stop()
+    this.#timer.set(Number.POSITIVE_INFINITY)
+  }
 }
 
 /** Creates and starts a logger. */
@@ -43,6 +50,6 @@ export async function startLogger(t: Test, options: LyreOptions): Promise<Logger
   const { lyre } = createNode(t, options)
   await lyre.start()
   const logger = new Logger(lyre)
-  t.teardown(() => logger.sender.stop())
+  t.teardown(() => logger.stop())
   return logger
 }

@@ -6,7 +6,7 @@ import type { Test } from 'tap'
 import { Bar } from '../../cli/terminal/bar.ts'
 import { recall } from '../../cli/verbs/log/history.ts'
 import type { LogLine } from '../../src/index.ts'
-import { logFolder } from './log-lines.ts'
+import { newFolder } from './folders.ts'
 
 const bar = new Bar({ shown: false })
 
@@ -16,7 +16,7 @@ export async function recalled(
   lines: readonly LogLine[],
   complaints: string[] = [],
 ): Promise<LogLine[]> {
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const text = lines.map((line) => `${JSON.stringify(line)}\n`).join('')
   writeFileSync(join(folder, '00000001-20231114T221320Z.ndjson'), text)
   const { signal } = new AbortController()

@@ -1,24 +1,17 @@
 // Scenario files in a folder of the test, which import the built package. Their runs are short.
 
-import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { newFolder } from './folders.ts'
 
 const SIM = new URL('../../dist/sim/index.mjs', import.meta.url).href
 
 /** A check that two crashes of one machine break. */
 export const RESTARTS = "always('one restart', () => nodes.running.every((node) => node < 2))"
 
-/** A folder that is removed after the test. */
-export function folderOf(t): string {
-  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'lyre-scenario-')))
-  t.teardown(() => rmSync(folder, { recursive: true, force: true }))
-  return folder
-}
-
 /** Writes a scenario of two nodes, with code in its module, in its program and as its checks. @returns its path. */
 export function scenarioFile(t, { top = '', main = '', checks = "always('true', () => true)" }) {
-  const file = join(folderOf(t), 'scenario.mjs')
+  const file = join(newFolder(t), 'scenario.mjs')
   const text = `import { check, scenario } from '${SIM}'
 ${top}
 export default scenario(({ program, always, sometimes }) => {

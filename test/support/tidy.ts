@@ -124,7 +124,9 @@ export function checkOrphans(files: readonly File[]): string[] {
   const entries = files.filter(({ path }) => ENTRY.test(path))
   const tests = files.filter(({ path }) => /^(test|tools)\/.*\.test\.ts$/.test(path))
   const shipped = reachable(entries, files)
-  const tested = reachable(tests, files)
+  // .taprc loads the supervisor.
+  const loaded = files.filter(({ path }) => path === 'test/support/supervisor.ts')
+  const tested = reachable([...tests, ...loaded], files)
   const covered = reachable(
     tests.filter(({ path }) => path.startsWith('test/protocol/')),
     files,

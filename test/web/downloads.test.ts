@@ -119,10 +119,11 @@ t.test('a continued download takes the place of its broken one, if all are taken
   const [broken, ...running] = await Promise.all(urls.map((url) => fetch(url)))
   const headers = { range: 'bytes=7-' }
   t.equal((await fetch(other, { headers })).status, 503)
-  t.equal((await fetch(urls[0], { headers })).status, 206)
+  const continued = await fetch(urls[0], { headers })
+  t.equal(continued.status, 206)
   await t.rejects(broken.arrayBuffer())
   // Until here, because a response that is collected ends its download.
-  await Promise.all(running.map(({ body }) => body.cancel()))
+  await Promise.all([continued, ...running].map(({ body }) => body.cancel()))
 })
 
 t.test('the directory of an archive leads to each file, and has its checksum', async (t) => {

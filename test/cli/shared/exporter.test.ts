@@ -1,13 +1,13 @@
 /** `--metrics` serves the metrics of a node over HTTP. */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import t, { type Test } from 'tap'
 import { type Command, callCommand, startCommand } from '../../support/command.ts'
+import { newFolder } from '../../support/folders.ts'
 import { eventually } from '../../support/heard.ts'
 import { freePort } from '../../support/nodes.ts'
 import { IS_WINDOWS } from '../../support/platform.ts'
@@ -86,9 +86,8 @@ t.test('a taken or invalid address for --metrics is an error', async (t) => {
 })
 
 t.test('without prom-client, --metrics says what to install and exits', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'lyre-exporter-'))
+  const folder = newFolder(t)
   const hidden = join(folder, 'hide.cjs')
-  t.teardown(() => rmSync(folder, { recursive: true }))
   writeFileSync(
     hidden,
     `const Module = require('node:module')

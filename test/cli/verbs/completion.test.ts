@@ -1,12 +1,12 @@
 /** The completion scripts, in each shell that is installed. */
 
 import { spawn, spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import t, { type Test } from 'tap'
 import { lyre } from '../../support/command.ts'
+import { newFolder } from '../../support/folders.ts'
 import { eventually } from '../../support/heard.ts'
 
 /** Typed lines, and some words that must be offered. Words after a minus must not be. */
@@ -35,8 +35,7 @@ function missing(shell: string, args: readonly string[] = ['-c', 'true']): strin
 async function scriptFor(t: Test, shell: string): Promise<string> {
   const { code, text, errors } = await lyre(['completion', shell])
   t.same({ code, errors }, { code: 0, errors: '' })
-  const folder = mkdtempSync(join(tmpdir(), 'lyre-completion-'))
-  t.teardown(() => rmSync(folder, { recursive: true }))
+  const folder = newFolder(t)
   const file = join(folder, `lyre.${shell}`)
   writeFileSync(file, text)
   return file

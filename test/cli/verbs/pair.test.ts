@@ -1,12 +1,12 @@
 /** `lyre pair` and `lyre pair --join`, on loopback. */
 
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { drawNetworkKey } from '../../../src/security/network-key.ts'
 import { testCiphers } from '../../support/ciphers.ts'
 import { type Command, callCommand, ended, lyre } from '../../support/command.ts'
+import { newFolder } from '../../support/folders.ts'
 import { eventually } from '../../support/heard.ts'
 import { freePort } from '../../support/nodes.ts'
 import { assertPrivate } from '../../support/platform.ts'
@@ -16,8 +16,7 @@ const OTHER_KEY = drawNetworkKey(testCiphers).format()
 
 /** A user with a home folder, and the network of the test. */
 async function begin(t: Pick<Test, 'teardown'>) {
-  const folder = mkdtempSync(join(tmpdir(), 'lyre-pair-'))
-  t.teardown(() => rmSync(folder, { recursive: true }))
+  const folder = newFolder(t)
   const memberKey = join(folder, 'member.key')
   writeFileSync(memberKey, KEY)
   const port = String(await freePort())

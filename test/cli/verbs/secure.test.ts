@@ -1,18 +1,17 @@
 /** `lyre secure`, and how other verbs find its key. */
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import t, { type Test } from 'tap'
 import { NetworkKey } from '../../../src/index.ts'
 import { lyre, network } from '../../support/command.ts'
+import { newFolder } from '../../support/folders.ts'
 import { createNode, freePort } from '../../support/nodes.ts'
 import { assertPrivate, NEEDS_LINKS } from '../../support/platform.ts'
 
 /** A user with an empty home folder. */
 function homeOf(t: Pick<Test, 'teardown'>) {
-  const folder = mkdtempSync(join(tmpdir(), 'lyre-secure-'))
-  t.teardown(() => rmSync(folder, { recursive: true }))
+  const folder = newFolder(t)
   return { variables: { HOME: folder }, file: join(folder, '.config/lyre/network.key') }
 }
 

@@ -3,12 +3,13 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import t from 'tap'
 import { check, UsageError } from '../../../sim/index.ts'
-import { folderOf, RESTARTS, scenarioFile } from '../../support/scenario-files.ts'
+import { newFolder } from '../../support/folders.ts'
+import { RESTARTS, scenarioFile } from '../../support/scenario-files.ts'
 
 const WHISPER = (what) => `lyre.on('enter', ({ peer }) => lyre.whisper(peer, 'id ' + ${what}))`
 
 function errorOf(t, file, options = {}) {
-  return check(file, { seeds: 1, jobs: 1, repro: folderOf(t), ...options }).then(
+  return check(file, { seeds: 1, jobs: 1, repro: newFolder(t), ...options }).then(
     () => t.fail('it passed'),
     (error) => error,
   )
@@ -24,8 +25,8 @@ t.test('a correct scenario resolves to its counts', async (t) => {
 })
 
 t.test('a failure rejects with a few shrunk stories, however many seeds fail', async (t) => {
-  const repro = folderOf(t)
-  const junit = join(folderOf(t), 'new', 'report.xml')
+  const repro = newFolder(t)
+  const junit = join(newFolder(t), 'new', 'report.xml')
   const file = scenarioFile(t, { checks: RESTARTS })
   const { message, stack } = await errorOf(t, file, { seeds: 6, jobs: 2, repro, junit })
   t.match(
@@ -55,7 +56,7 @@ t.test('runs that differ are told with their first difference and its cause', as
 })
 
 t.test('a wrong scenario is a UsageError that says what is wrong', async (t) => {
-  const empty = join(folderOf(t), 'empty.mjs')
+  const empty = join(newFolder(t), 'empty.mjs')
   writeFileSync(empty, 'export const shop = 1')
   for (const [file, message] of [
     [empty, /empty\.mjs: it has no default export/],

@@ -1,7 +1,3 @@
-/** Two machines that pair over real sockets on loopback. */
-
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { encodePairing } from '../../../protocol/security/pairing.ts'
@@ -20,6 +16,7 @@ import { writeKeyFile } from '../../../src/security/key-file.ts'
 import { drawNetworkKey, succeed } from '../../../src/security/network-key.ts'
 import { systemHost } from '../../../src/system/index.ts'
 import { testCiphers } from '../../support/ciphers.ts'
+import { newFolder } from '../../support/folders.ts'
 import { freePort } from '../../support/nodes.ts'
 
 const KEY = drawNetworkKey(testCiphers)
@@ -78,8 +75,7 @@ t.test('a wrong code is reported on both machines, and the new one works', async
 
 t.test('only a newcomer that has the former key of a rotation keeps it', async (t) => {
   const network = await place()
-  const folder = mkdtempSync(join(tmpdir(), 'lyre-pairing-'))
-  t.teardown(() => rmSync(folder, { recursive: true }))
+  const folder = newFolder(t)
   const networkKey = join(folder, 'network.key')
   const rotated = succeed(testCiphers, KEY, Date.now() + 60_000)
   t.match(rotated.format(), 'former')

@@ -111,8 +111,9 @@ test('a taken beacon port is a problem, and other checks continue', async (t) =>
 
 test('taken ports of an inbox or a hub are problems', async (t) => {
   const node = await network()
-  const holder = createServer().listen(0, '0.0.0.0')
-  await once(holder, 'listening')
+  // A connection that is not read never sees its end.
+  const holder = createServer((socket) => socket.resume().on('error', () => {}))
+  await once(holder.listen(0, '0.0.0.0'), 'listening')
   t.teardown(() => holder.close())
   const bound = holder.address()
   const port = typeof bound === 'object' ? String(bound?.port) : ''

@@ -21,9 +21,10 @@ import {
   readingOf,
 } from '../../../../cli/verbs/log/archive.ts'
 import { appendAsWindows, failure, replaceFiles } from '../../../support/files.ts'
+import { newFolder } from '../../../support/folders.ts'
 import { eventually } from '../../../support/heard.ts'
 import { holds } from '../../../support/holds.ts'
-import { logFolder, recordLine } from '../../../support/log-lines.ts'
+import { recordLine } from '../../../support/log-lines.ts'
 import { IS_WINDOWS, NEEDS_PROC, NEEDS_UNLINK } from '../../../support/platform.ts'
 
 const NEVER = { bytesMax: Number.POSITIVE_INFINITY, ageMaxMs: Number.POSITIVE_INFINITY }
@@ -54,7 +55,7 @@ async function textsOf(path: string): Promise<{ texts: string[]; unreadable: num
 }
 
 t.test('added records are in the file at once, one a line', async (t) => {
-  const folder = join(logFolder(t), 'a', 'b')
+  const folder = join(newFolder(t), 'a', 'b')
   const { archive } = archiveIn(t, folder)
   const lines = [1, 2, 3].map((sequence) => recordLine(sequence))
   archive.add(lines)
@@ -67,7 +68,7 @@ t.test('added records are in the file at once, one a line', async (t) => {
 })
 
 t.test('a new file begins when one is too large, in order', async (t) => {
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const { archive } = archiveIn(t, folder, { ...NEVER, bytesMax: 1_000 })
   const count = 40
   for (let sequence = 1; sequence <= count; sequence++) archive.add([recordLine(sequence)])
@@ -85,7 +86,7 @@ t.test('a new file begins when one is too large, in order', async (t) => {
 })
 
 t.test('a new file begins when one is too old, unless it is empty', async (t) => {
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const { archive } = archiveIn(t, folder, { ...NEVER, ageMaxMs: 0 })
   archive.add([])
   t.equal(readdirSync(folder).length, 1)
@@ -95,7 +96,7 @@ t.test('a new file begins when one is too old, unless it is empty', async (t) =>
 })
 
 t.test('each start has its own files, the newest last, none empty', async (t) => {
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   writeFileSync(join(folder, '99999999-20200101T000000Z.ndjson'), '')
   writeFileSync(join(folder, 'other.ndjson'), 'not ours')
   const { archive: first } = archiveIn(t, folder)
@@ -111,7 +112,7 @@ t.test('each start has its own files, the newest last, none empty', async (t) =>
 })
 
 t.test('only an incomplete last line is skipped', async (t) => {
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const lines = [1, 2, 3].map((sequence) => recordLine(sequence, { text: `ä${sequence}` }))
   const { archive } = archiveIn(t, folder)
   archive.add(lines)
@@ -133,7 +134,7 @@ t.test('only an incomplete last line is skipped', async (t) => {
 })
 
 t.test('compressed files are read in order, and new ones come last', async (t) => {
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   for (const sequence of [1, 2, 3]) {
     const { archive } = archiveIn(t, folder)
     archive.add([recordLine(sequence)])
@@ -150,7 +151,7 @@ t.test('compressed files are read in order, and new ones come last', async (t) =
 
 t.test('a partly written record is removed when the disk is full', async (t) => {
   appendAsWindows(t)
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const { archive, told } = archiveIn(t, folder)
   archive.add([recordLine(1)])
   const { writeSync } = fs
@@ -170,7 +171,7 @@ t.test('a partly written record is removed when the disk is full', async (t) => 
 })
 
 t.test('lines that are no log records are counted', async (t) => {
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const file = join(folder, 'some.ndjson')
   const bad = [
     'x',
@@ -189,7 +190,7 @@ t.test('lines that are no log records are counted', async (t) => {
 })
 
 t.test('a failure to save is reported once, and so is its end', NEEDS_UNLINK, async (t) => {
-  const folder = join(logFolder(t), 'logs')
+  const folder = join(newFolder(t), 'logs')
   const { archive, told } = archiveIn(t, folder)
   archive.add([recordLine(1)])
   rmSync(folder, { recursive: true })
@@ -213,7 +214,7 @@ t.test('a failure to save is reported once, and so is its end', NEEDS_UNLINK, as
 })
 
 t.test('each recovery reports the records lost since the failure', NEEDS_UNLINK, async (t) => {
-  const folder = join(logFolder(t), 'logs')
+  const folder = join(newFolder(t), 'logs')
   const { archive, told } = archiveIn(t, folder)
   const lostBefore: number[] = []
   for (const outage of [1, 2]) {
@@ -238,7 +239,7 @@ t.test('each recovery reports the records lost since the failure', NEEDS_UNLINK,
 })
 
 t.test('records that are text already are saved unchanged', async (t) => {
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const { archive } = archiveIn(t, folder)
   const texts = [1, 2].map((sequence) => JSON.stringify(recordLine(sequence)))
   archive.addTexts([...texts, 'of a later version'])
@@ -248,7 +249,7 @@ t.test('records that are text already are saved unchanged', async (t) => {
 })
 
 t.test('an unusable folder is an error at once', async (t) => {
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   writeFileSync(join(folder, 'file'), '')
   const handlers = { failed: () => {}, recovered: () => {} }
   t.throws(() => new Archive(join(folder, 'file', 'logs'), NEVER, handlers), {

@@ -7,11 +7,18 @@ import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
 import { lineOf } from '../../../../src/log/lines.ts'
 import { lyre, MAIN } from '../../../support/command.ts'
+import { newFolder } from '../../../support/folders.ts'
 import { EPOCH } from '../../../support/log.ts'
-import { logFolder, recordLine } from '../../../support/log-lines.ts'
+import { recordLine } from '../../../support/log-lines.ts'
 import { NEEDS_MODES } from '../../../support/platform.ts'
 
 const SAMPLES = fileURLToPath(new URL('../../../fixtures/samples/', import.meta.url))
+/** Root gives up its right to write everywhere. Another user might be unable to read the project or to run this Node.js. */
+const OBEYING_MODES =
+  process.getuid?.() === 0 && process.platform === 'linux'
+    ? ['setpriv', '--bounding-set=-dac_override', '--inh-caps=-dac_override']
+    : []
+
 const { LYRE_OTHER_NODEJS = '' } = process.env
 /** The versions of Node.js in LYRE_OTHER_NODEJS that run here and have SQLite without a flag. */
 const commands = [process.execPath, ...LYRE_OTHER_NODEJS.split('\n')]
@@ -29,7 +36,7 @@ function log(node: string, ...args: readonly string[]) {
 
 /** A folder with these lines, and a path for a database. */
 function saved(t: Test, lines: readonly unknown[]): { folder: string; file: string } {
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const text = lines.map((line) => `${JSON.stringify(line)}\n`).join('')
   writeFileSync(join(folder, '00000001-20231114T221320Z.ndjson'), text)
   return { folder, file: join(folder, 'logs.db') }
@@ -142,13 +149,8 @@ for (const node of commands) {
         if (!beside.includes('-shm')) rmSync(`${file}-shm`, { force: true })
         chmodSync(file, 0o444)
         chmodSync(folder, 0o555)
-        // Root could write to the folder, so another user runs the command.
-        const other = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {}
-        const words = [MAIN, 'log', 'query', file, '--json']
-        const { status, stdout, stderr } = spawnSync(node, words, {
-          encoding: 'utf8',
-          ...other,
-        })
+        const [program, ...words] = [...OBEYING_MODES, node, MAIN, 'log', 'query', file, '--json']
+        const { status, stdout, stderr } = spawnSync(program, words, { encoding: 'utf8' })
         chmodSync(folder, 0o755)
         t.match({ status, stderr }, { status: 0, stderr: '' })
         t.equal(stdout.match(/"text":"changed"/g)?.length, 4)

@@ -7,7 +7,8 @@ import { Bar } from '../../../../cli/terminal/bar.ts'
 import { recall } from '../../../../cli/verbs/log/history.ts'
 import type { LogLine } from '../../../../src/index.ts'
 import { ended, startCommand } from '../../../support/command.ts'
-import { logFolder, recordLine } from '../../../support/log-lines.ts'
+import { newFolder } from '../../../support/folders.ts'
+import { recordLine } from '../../../support/log-lines.ts'
 import { recalled } from '../../../support/recall.ts'
 
 const bar = new Bar({ shown: false })
@@ -21,7 +22,7 @@ t.test('a long history is read in small parts', async (t) => {
   for (let index = 0; index < count; index += 5_000) {
     lines.splice(index + 2_000, 0, ...lines.splice(index, 1_000))
   }
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const text = lines.map((line) => `${JSON.stringify(line)}\n`).join('')
   writeFileSync(join(folder, '00000001-20231114T221320Z.ndjson'), text)
   const { signal } = new AbortController()
@@ -51,7 +52,7 @@ t.test('a late record is shown even if its gap was forgotten', async (t) => {
 })
 
 t.test('large records and long captures are read with a small heap', async (t) => {
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const [node, peer] = ['a', 'b'].map((digit) => digit.repeat(32))
   const fields = { list: Array.from({ length: 250 }, () => ({})) }
   const content = ['x'.repeat(1_000)]

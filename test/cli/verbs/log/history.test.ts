@@ -7,8 +7,9 @@ import t from 'tap'
 import { Bar } from '../../../../cli/terminal/bar.ts'
 import { recall } from '../../../../cli/verbs/log/history.ts'
 import type { LogLine } from '../../../../src/index.ts'
+import { newFolder } from '../../../support/folders.ts'
 import { EPOCH, PEER } from '../../../support/log.ts'
-import { logFolder, recordLine } from '../../../support/log-lines.ts'
+import { recordLine } from '../../../support/log-lines.ts'
 import { recalled } from '../../../support/recall.ts'
 
 const bar = new Bar({ shown: false })
@@ -105,7 +106,7 @@ t.test('unreadable lines are reported at the end', async (t) => {
 })
 
 t.test('a line in another encoding is reported', async (t) => {
-  const file = join(logFolder(t), 'it.ndjson')
+  const file = join(newFolder(t), 'it.ndjson')
   const lines = [1, 2, 3].map((sequence) => JSON.stringify(recordLine(sequence, { text: 'ä' })))
   writeFileSync(
     file,
@@ -119,7 +120,7 @@ t.test('a line in another encoding is reported', async (t) => {
 })
 
 t.test('a file without a record causes an error with the reason', async (t) => {
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const file = join(folder, 'it.ndjson')
   const { signal } = new AbortController()
   const read = async () => {

@@ -5,8 +5,8 @@ import t from 'tap'
 import type { LogLine } from '../../../../src/index.ts'
 import { startChild } from '../../../support/child.ts'
 import { callChild, lyre, MAIN } from '../../../support/command.ts'
+import { newFolder } from '../../../support/folders.ts'
 import { eventually } from '../../../support/heard.ts'
-import { logFolder } from '../../../support/log-lines.ts'
 import { savedIn, village } from '../../../support/log-village.ts'
 import type { Logger } from '../../../support/logger.ts'
 
@@ -18,7 +18,7 @@ function textsOf(lines: readonly LogLine[], { lyre }: Logger): string[] {
 
 t.test('a collector killed under load loses only a part of its last line', async (t) => {
   const { network, kitchen, cellar } = await village(t)
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const args = ['log', ...network, '--save', folder, '--rotate-size', '4k', '--json']
   let isOver = false
   // At most as many records of each level as the ring holds until the next collector connects.

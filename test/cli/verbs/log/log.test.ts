@@ -12,9 +12,10 @@ import {
   network,
   startPipe,
 } from '../../../support/command.ts'
+import { newFolder } from '../../../support/folders.ts'
 import { eventually } from '../../../support/heard.ts'
 import { EPOCH, entryOf, PEER } from '../../../support/log.ts'
-import { logFolder, recordLine } from '../../../support/log-lines.ts'
+import { recordLine } from '../../../support/log-lines.ts'
 import { savedIn, village } from '../../../support/log-village.ts'
 import { createNode, freePort } from '../../../support/nodes.ts'
 import { startNodes } from '../../../support/simulation.ts'
@@ -48,7 +49,7 @@ t.test('records are shown at once in columns, with a summary at the end', async 
 
 t.test('filters hide records, and all records are saved', async (t) => {
   const { network, kitchen, cellar } = await village(t)
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const wishes = ['--node', 'kitchen', '--event', 'join', '--group', 'A', '--group', 'B']
   const log = callChild(t, ['log', ...network, '--json', '--save', folder, ...wishes])
   const { endpoints, headers } = await log.next('start')
@@ -80,7 +81,7 @@ t.test('--level selects the levels that nodes send', async (t) => {
 
 t.test('collected events of all nodes explain an exit', async (t) => {
   const beaconPort = await freePort()
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const network = ['--interface', '127.0.0.1', '--port', String(beaconPort)]
   const log = callChild(t, ['log', ...network, '--json', '--save', folder])
   await log.next('start')
@@ -182,7 +183,7 @@ t.test('if no node sends logs, log says how to change that', async (t) => {
 
 t.test('a failure to save is reported, and collecting continues', async (t) => {
   const { network, kitchen } = await village(t)
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   writeFileSync(join(folder, 'file'), '')
   const never = await lyre(['log', ...network, '--save', join(folder, 'file')])
   t.equal(never.code, 2)
@@ -196,7 +197,7 @@ t.test('a failure to save is reported, and collecting continues', async (t) => {
 
 /** A folder with a day of records of two nodes. */
 function past(t: Test): string {
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const cellar = { node: { uuid: PEER.uuid, name: 'cellar', address: '127.0.0.1' } }
   const at = (minutes: number) => ({ time: EPOCH + 60_000 * minutes })
   const peer = PEER.uuid
@@ -286,7 +287,7 @@ t.test('log stats sums up saved records', async (t) => {
 })
 
 t.test('a node with a new uuid and the same id counts as restarted', async (t) => {
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const start = (stableId: string) => ({ event: 'start', fields: { stableId } })
   const as = (digit: string) => ({
     node: { uuid: digit.repeat(32), name: 'bob', address: '127.0.0.1' },
@@ -317,7 +318,7 @@ t.test('a node with a new uuid and the same id counts as restarted', async (t) =
 })
 
 t.test('round trips are weighted by their number', async (t) => {
-  const folder = logFolder(t)
+  const folder = newFolder(t)
   const status = (fields: LogFields) => ({ event: 'status', text: 'peers: 1', fields })
   const trips = (roundTrips: number, [min, mean, max]: readonly number[]) => ({
     ...{ roundTrips, roundTripMinMs: min, roundTripMs: mean, roundTripMaxMs: max },
@@ -350,7 +351,7 @@ t.test('log stats counts causes with names that every object has', async (t) => 
 })
 
 t.test('a damaged last line is named on standard error, and JSON stays as it is', async (t) => {
-  const file = join(logFolder(t), 'it.ndjson')
+  const file = join(newFolder(t), 'it.ndjson')
   const line = JSON.stringify(recordLine(1))
   writeFileSync(file, `${line}\n${line.slice(0, 50)}`)
   const errors = `lyre: the last line of ${file} (2) is damaged or incomplete, and is skipped\n`

@@ -5,8 +5,9 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { ended, lyre, startCommand } from '../../../support/command.ts'
+import { newFolder } from '../../../support/folders.ts'
 import { NEEDS_SIGNALS } from '../../../support/platform.ts'
-import { folderOf, RESTARTS, scenarioFile } from '../../../support/scenario-files.ts'
+import { RESTARTS, scenarioFile } from '../../../support/scenario-files.ts'
 
 const ROOT = fileURLToPath(new URL('../../../..', import.meta.url))
 
@@ -16,7 +17,7 @@ t.test('the first scenario of the guide finds its bug, and passes with the fix',
   const guide = readFileSync(join(ROOT, 'docs/guide/testing.md'), 'utf8')
   const [, shop] = /```js\n(.*?)```/s.exec(guide)
   const [, fix] = /With ``(.*?)`` all seeds pass/.exec(guide)
-  const folder = folderOf(t)
+  const folder = newFolder(t)
   mkdirSync(join(folder, 'node_modules'))
   symlinkSync(ROOT, join(folder, 'node_modules/lyre'), 'junction')
   const file = join(folder, 'shop.mjs')
@@ -43,7 +44,7 @@ t.test('a repro file repeats its digest, also after the project has moved', asyn
   })
   t.match(totals, { verdict: 'failed', failed: [1], checks: { 'one restart': [1] } })
 
-  const moved = folderOf(t)
+  const moved = newFolder(t)
   cpSync(dirname(file), moved, { recursive: true })
   rmSync(file)
   const repro = join(moved, 'repros/repro-1.json')
@@ -58,7 +59,7 @@ t.test('a repro file repeats its digest, also after the project has moved', asyn
 })
 
 t.test('an endless loop ends the sweep', async (t) => {
-  const junit = join(folderOf(t), 'report.xml')
+  const junit = join(newFolder(t), 'report.xml')
   const file = scenarioFile(t, { main: 'setTimeout(() => { for (;;); }, 1_500)' })
   const args = ['sim', file, '--faults', 'none', '--hang', '1s', '--jobs', '1', '--junit', junit]
   const { code, text } = await ended(startCommand(t, args))
@@ -87,7 +88,7 @@ t.test('a program that fills the memory ends the sweep', async (t) => {
 })
 
 t.test('Ctrl-C ends with what is known', NEEDS_SIGNALS, async (t) => {
-  const junit = join(folderOf(t), 'report.xml')
+  const junit = join(newFolder(t), 'report.xml')
   const file = scenarioFile(t, {})
   const command = startCommand(t, [
     'sim',

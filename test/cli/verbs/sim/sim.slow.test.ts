@@ -3,8 +3,7 @@
  * too short for all to agree (`--calm 10ms`), and by a hash that contains random data.
  */
 
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { planRun, run } from '../../../../sim/index.ts'
@@ -14,6 +13,7 @@ import {
   startCommand,
   startOnTerminal,
 } from '../../../support/command.ts'
+import { newFolder } from '../../../support/folders.ts'
 import { NEEDS_SIGNALS } from '../../../support/platform.ts'
 import { Screen } from '../../../support/screen.ts'
 
@@ -48,12 +48,6 @@ function sim(t: Test, ...args: readonly string[]): Promise<End> {
   return endOf(startCommand(t, ['sim', ...args], [], { LYRE_SIM_SHRINK: '3' }))
 }
 
-function folder(t: Test): string {
-  const path = mkdtempSync(join(tmpdir(), 'lyre-sim-'))
-  t.teardown(() => rmSync(path, { recursive: true, force: true }))
-  return path
-}
-
 /** The words of the replay line after the name of the command, as a shell splits it. */
 function wordsOf(replay: string): string[] {
   const [, words = ''] = / sim (.*)$/.exec(replay) ?? []
@@ -62,7 +56,7 @@ function wordsOf(replay: string): string[] {
 
 /** A seed that fails because the calm is too short, and its result. */
 async function failed(t: Test) {
-  const repro = folder(t)
+  const repro = newFolder(t)
   const { json, lines } = await sim(
     t,
     ...HASTY,
@@ -124,7 +118,7 @@ t.test('a run ends with a verdict that depends only on the seed', async (t) => {
 })
 
 t.test('--log saves the records of the nodes, and log query reads them', async (t) => {
-  const logs = folder(t)
+  const logs = newFolder(t)
   const base = [...SMALL, '--workload', 'soak', '--seed', '7', '--json'] as const
   const [saved, level, none, many] = await Promise.all([
     sim(t, ...base, '--log', logs, '--twice'),
@@ -157,18 +151,18 @@ t.test('a repro file is replayed with or without logs, as it was run', async (t)
   const [plain, logged] = [planRun(options), planRun({ ...options, log: 'warning' })]
   const files = await Promise.all(
     [plain, logged].map(async (plan) => {
-      const file = join(folder(t), 'repro.json')
+      const file = join(newFolder(t), 'repro.json')
       const { digest } = await run(plan)
       writeFileSync(file, JSON.stringify({ lyre: 'repro', invariant: 'I8', digest, plan }))
       return file
     }),
   )
   const [one = '', other = ''] = files
-  const logs = folder(t)
+  const logs = newFolder(t)
   const [same, more, kept] = await Promise.all([
     sim(t, 'replay', one, '--json'),
     sim(t, 'replay', one, '--json', '--log', logs),
-    sim(t, 'replay', other, '--json', '--log', folder(t)),
+    sim(t, 'replay', other, '--json', '--log', newFolder(t)),
   ])
   t.equal(same.json.digest, same.json.recorded.digest)
   t.equal(more.json.recorded, undefined, 'what the file says is of another run')
@@ -178,11 +172,11 @@ t.test('a repro file is replayed with or without logs, as it was run', async (t)
 })
 
 t.test('an unusable folder is an error before the run', async (t) => {
-  const file = join(folder(t), 'file')
+  const file = join(newFolder(t), 'file')
   writeFileSync(file, '')
   const { code, errors } = await sim(t, ...SMALL, '--log', file)
   t.match([code, errors], [2, /cannot save to .*file: /])
-  const taken = folder(t)
+  const taken = newFolder(t)
   writeFileSync(join(taken, '00000001-20261127T164454Z.ndjson'), '')
   const second = await sim(t, ...SMALL, '--log', taken)
   t.match([second.code, second.errors], [2, /already has logs/])
@@ -257,7 +251,7 @@ t.test('a failure can be repeated from its line and from its file', async (t) =>
   t.equal(failure.plan.calmMs, 10)
   t.ok(existsSync(failure.repro))
   const words = wordsOf(failure.replay)
-  const again = folder(t)
+  const again = newFolder(t)
   const [line, file, spoken] = await Promise.all([
     sim(t, ...words, '--json', '--repro', again),
     sim(t, 'replay', failure.repro, '--json'),
@@ -285,7 +279,7 @@ t.test('a failure can be repeated from its line and from its file', async (t) =>
 
 t.test('replay reports that a file no longer fails', async (t) => {
   const repro = JSON.parse(readFileSync(SAMPLE, 'utf8'))
-  const file = join(folder(t), 'repro.json')
+  const file = join(newFolder(t), 'repro.json')
   writeFileSync(file, JSON.stringify({ ...repro, plan: { ...repro.plan, calmMs: 38_000 } }))
   const { code, text } = await sim(t, 'replay', file)
   t.equal(code, 0)
@@ -294,7 +288,7 @@ t.test('replay reports that a file no longer fails', async (t) => {
 })
 
 t.test('the verdicts do not depend on --jobs', async (t) => {
-  const args = [...HASTY, '--seeds', HASTY_SEEDS, '--repro', folder(t), '--shrink', '0'] as const
+  const args = [...HASTY, '--seeds', HASTY_SEEDS, '--repro', newFolder(t), '--shrink', '0'] as const
   const [one, two] = await Promise.all([
     sim(t, ...args, '--json', '--jobs', '1'),
     sim(t, ...args, '--json', '--jobs', '3'),
@@ -333,7 +327,7 @@ t.test('after --budget only the running seed is finished', async (t) => {
 })
 
 t.test('--trace writes the history to a file or to the output', async (t) => {
-  const file = join(folder(t), 'history.ndjson')
+  const file = join(newFolder(t), 'history.ndjson')
   const [toFile, both, alone, plain] = await Promise.all([
     sim(t, ...SMALL, '--seed', '7', '--trace', file),
     sim(t, ...SMALL, '--seed', '7', '--trace', '--json'),
@@ -395,7 +389,7 @@ t.test('the progress bar fits the terminal and is removed at the end', async (t)
 })
 
 t.test('wrong usage ends with 2 and advice', async (t) => {
-  const file = join(folder(t), 'repro.json')
+  const file = join(newFolder(t), 'repro.json')
   writeFileSync(file, '{"plan":{"seed":1}}')
   const wrong = [
     [['--sed', '1'], /unknown option '--sed'\n\(Did you mean --seed\?\)\nTry lyre sim --help/],
