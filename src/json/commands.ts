@@ -73,9 +73,11 @@ function execute(lyre: Lyre, { verb, fields }: Command): CommandReply {
       return { reply: verb, group: object, count: lyre.shout(object, content) }
     case 'whisper':
       return whisper(lyre, object, content)
-    case 'set':
-      lyre.set(object, valueFromJson(value), fields as ValueOptions)
+    case 'set': {
+      const { group, keepMs, ageMs } = fields as ValueOptions
+      lyre.set(object, valueFromJson(value), { group, keepMs, ageMs })
       return undefined
+    }
     case 'values':
       return { reply: verb, values: lyre.values(object || undefined).map(peerValueToJson) }
     case 'peers':
