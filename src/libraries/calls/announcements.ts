@@ -12,8 +12,7 @@ import {
 } from '../../../protocol/calls/calls.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { type Frames, fits } from '../../../protocol/zre/zre.ts'
-import type { Channel } from '../../channels/channel.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import type { Alarm, Channel, Scope } from '../kit.ts'
 
 /** How often a node says at most how busy it is. Answers say it as well. */
 const LOAD_MS = 1_000
@@ -28,7 +27,7 @@ export interface Server {
 
 /** The announcements of one node and of its peers. */
 export class Announcements {
-  readonly #lyre: Lyre
+  readonly #look: Alarm
   readonly #channel: Channel
   readonly #roomBytes: number
   readonly #services = new Map<string, CatalogEntry>()
@@ -38,12 +37,11 @@ export class Announcements {
   #running = 0
   /** The lowest number of running calls since the last look. Short calls do not count, because each would be news. */
   #lowest = 0
-  #isLooking = false
 
   /** @param roomBytes the room of each caller at this node. */
-  constructor(lyre: Lyre, channel: Channel, roomBytes: number) {
+  constructor(scope: Scope, channel: Channel, roomBytes: number) {
     this.#roomBytes = roomBytes
-    this.#lyre = lyre
+    this.#look = scope.alarm(() => this.#sayLoad())
     this.#channel = channel
   }
 
@@ -113,17 +111,17 @@ export class Announcements {
   handleLoad(running: number): void {
     this.#running = running
     if (running < this.#lowest) this.#lowest = running
-    if (this.#isLooking || running === this.#said) return
+    if (this.#look.isSet || running === this.#said) return
     this.#lowest = running
-    this.#isLooking = true
-    this.#lyre.clock.schedule(LOAD_MS, () => {
-      this.#isLooking = false
-      if (this.#lowest !== this.#said) {
-        this.#said = this.#lowest
-        this.#say()
-      }
-      this.handleLoad(this.#running)
-    })
+    this.#look.within(LOAD_MS)
+  }
+
+  #sayLoad(): void {
+    if (this.#lowest !== this.#said) {
+      this.#said = this.#lowest
+      this.#say()
+    }
+    this.handleLoad(this.#running)
   }
 
   #sayChange(): void {

@@ -2,8 +2,7 @@
 
 import type { CallFailure, CallRequest } from '../../../protocol/calls/caller.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { type CallSite, withSite } from '../../base/call-site.ts'
-import { TimeoutError, UsageError } from '../../errors.ts'
+import { type CallSite, TimeoutError, UsageError, withSite } from '../kit.ts'
 
 /**
  * A call failed. If the handler threw an error, `code` is the code of that error; without a code, it is `failed`.

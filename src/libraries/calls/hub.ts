@@ -2,6 +2,7 @@
 // Spec: calls.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
 import { Callee } from '../../../protocol/calls/callee.ts'
 import { Caller, type CallRequest, type OutgoingCall } from '../../../protocol/calls/caller.ts'
 import {
@@ -15,9 +16,15 @@ import {
 } from '../../../protocol/calls/calls.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { type Frames, ID_HEADER } from '../../../protocol/zre/zre.ts'
-import type { Channel } from '../../channels/channel.ts'
-import type { Lyre } from '../../node/lyre.ts'
-import type { MetricSource } from '../../observation/library-metrics.ts'
+import {
+  type Alarm,
+  type Channel,
+  type Lyre,
+  type MetricSource,
+  perNode,
+  Scope,
+  type SlowPeers,
+} from '../kit.ts'
 import { Announcements, type Server } from './announcements.ts'
 import { JsonGuard } from './json-guard.ts'
 import { CallMeter, NAMELESS } from './meter.ts'
@@ -28,16 +35,8 @@ const IDS_PER_MS = 2_048
 /** After this time, a node reads what has arrived before it starts more calls. */
 const TURN_MS = 10
 
-const hubs = new WeakMap<Lyre, Hub>()
-
 /** The hub of a node. It is created at the first use of services. */
-export function hubOf(lyre: Lyre): Hub {
-  const known = hubs.get(lyre)
-  if (known !== undefined) return known
-  const hub = new Hub(lyre)
-  hubs.set(lyre, hub)
-  return hub
-}
+export const hubOf = perNode((lyre) => new Hub(lyre))
 
 /** All calls of one node. */
 export class Hub {
@@ -52,21 +51,23 @@ export class Hub {
   readonly #callee: Callee
   readonly #announcements: Announcements
   /** Peers whose queues are long. Calls for them wait. */
-  readonly #draining = new Set<Uuid>()
+  readonly #slowPeers: SlowPeers
+  readonly #alarm: Alarm
   readonly #watchers = new Set<() => void>()
   /** The peer whose exit is being handled. */
   #exiting: Peer | undefined
   #isStarting = false
   #isMakingRoom = false
-  #timerAt = Number.POSITIVE_INFINITY
-  #cancelTimer = () => {}
 
   constructor(lyre: Lyre) {
     const { clock, limits } = lyre
+    const scope = Scope.overRestarts(lyre)
     this.lyre = lyre
+    this.#alarm = scope.alarm(() => this.#handleTimeout())
+    this.#slowPeers = scope.slowPeers(() => this.#handleRoom())
     this.streamBytesMax = Math.max(limits.unreadBytesMax, 2 * limits.messageBytesMax)
     this.#guard = new JsonGuard(limits.jsonBytesMax, lyre.name)
-    this.#channel = lyre.channel(CALLS_CHANNEL)
+    this.#channel = scope.channel(CALLS_CHANNEL)
     this.#caller = new Caller(
       { uuid: lyre.uuid, firstId: clock.wall() * IDS_PER_MS },
       {
@@ -74,7 +75,7 @@ export class Hub {
         // It goes to nobody, but its size is checked.
         check: (content) => this.#sendChecked(lyre.uuid, content),
         catalogOf: (uuid) => this.#announcements.catalogOf(uuid),
-        isCongested: (uuid) => this.#isCongested(uuid),
+        isCongested: (uuid) => this.#slowPeers.mustWait(uuid),
         isQuiet: (uuid) => lyre.peer(uuid)?.state !== 'entered',
         isNamed: (uuid, name) => isNamed(lyre.peer(uuid), name),
       },
@@ -88,20 +89,19 @@ export class Hub {
       },
       limits.unreadBytesMax,
     )
-    this.runner = new Runner(lyre, this.#callee, this.meter, () => this.#handleEnded())
-    this.#announcements = new Announcements(lyre, this.#channel, this.#callee.roomBytes)
-    lyre.addMetrics(() => this.#samples())
+    this.runner = new Runner(scope, this.#callee, this.meter, () => this.#handleEnded())
+    this.#announcements = new Announcements(scope, this.#channel, this.#callee.roomBytes)
+    scope.addMetrics(() => this.#samples())
     this.#channel.on('message', ({ peer, content }) => this.#receive(peer.uuid, content))
     this.#channel.on('enter', ({ peer }) => this.#announcements.handleEnter(peer.uuid))
     this.#channel.on('exit', ({ peer }) => this.#handleExit(peer))
-    lyre.on('evasive', ({ peer }) => {
+    scope.on(lyre, 'evasive', ({ peer }) => {
       this.#caller.handleEvasive(peer.uuid, clock.now())
       this.#arm()
     })
-    lyre.on('stop', () => {
+    scope.on(lyre, 'stop', () => {
       this.#caller.handleStop()
-      this.#cancelTimer()
-      this.#timerAt = Number.POSITIVE_INFINITY
+      this.#alarm.clear()
     })
   }
 
@@ -141,8 +141,7 @@ export class Hub {
     this.#isMakingRoom = true
     this.lyre.clock.defer(() => {
       this.#isMakingRoom = false
-      this.#caller.handleRoom(this.lyre.clock.now())
-      this.#arm()
+      this.#handleRoom()
     })
   }
 
@@ -294,38 +293,23 @@ export class Hub {
     }
   }
 
-  #isCongested(uuid: Uuid): boolean {
-    if (!this.lyre.congested({ peer: uuid })) return false
-    if (!this.#draining.has(uuid)) {
-      this.#draining.add(uuid)
-      const go = () => {
-        this.#draining.delete(uuid)
-        this.#caller.handleRoom(this.lyre.clock.now())
-        this.#arm()
-      }
-      // It rejects if the node stops, which ends all calls.
-      this.lyre.drained({ peer: uuid }).then(go, go)
-    }
-    return true
+  #handleRoom(): void {
+    this.#caller.handleRoom(this.lyre.clock.now())
+    this.#arm()
+  }
+
+  #handleTimeout(): void {
+    const now = this.lyre.clock.now()
+    this.#caller.handleTimeout(now)
+    this.#callee.handleTimeout(now)
+    this.#announcements.handleLoad(this.#callee.running)
+    this.#arm()
   }
 
   #arm(): void {
     // What a stopped node has yet to forget must not keep its process alive.
-    const isStarted = this.lyre.endpoint !== undefined
-    const forgetAt = isStarted ? this.#callee.pollTimeout() : Number.POSITIVE_INFINITY
-    const at = Math.min(this.#caller.pollTimeout(), forgetAt)
-    if (at >= this.#timerAt) return
-    const { clock } = this.lyre
-    this.#cancelTimer()
-    this.#timerAt = at
-    this.#cancelTimer = clock.schedule(Math.max(0, at - clock.now()), () => {
-      this.#timerAt = Number.POSITIVE_INFINITY
-      const now = clock.now()
-      this.#caller.handleTimeout(now)
-      this.#callee.handleTimeout(now)
-      this.#announcements.handleLoad(this.#callee.running)
-      this.#arm()
-    })
+    const forgetAt = this.lyre.state === 'stopped' ? NEVER : this.#callee.pollTimeout()
+    this.#alarm.by(Math.min(this.#caller.pollTimeout(), forgetAt))
   }
 }
 

@@ -1,8 +1,7 @@
 // Exports of 'lyre/services': typed calls between nodes.
 
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
 import { createAsyncStore } from '../../system/async-store.ts'
+import { type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
 import type { CallContext, ContextStore, ServeOptions } from './handlers.ts'
 import { type Handlers, type Implementation, type Serving, startServing } from './serve.ts'
 import type { AnyService, Service, ServiceDefinition } from './service.ts'
@@ -61,9 +60,10 @@ export function serve(
   lyre: Lyre,
   service: AnyService,
   handlers: object,
-  { onError }: ServeOptions = {},
+  options: ServeOptions = {},
 ): Serving {
-  return startServing(lyre, { service, handlers, onError, contexts })
+  warnOfUnknownOptions(lyre, 'serve()', options, { onError: true })
+  return startServing(lyre, { service, handlers, onError: options.onError, contexts })
 }
 
 /**

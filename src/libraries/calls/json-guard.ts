@@ -9,7 +9,7 @@ import {
   measureCallMessage,
 } from '../../../protocol/calls/calls.ts'
 import type { Frames } from '../../../protocol/zre/zre.ts'
-import { UsageError } from '../../errors.ts'
+import { UsageError } from '../kit.ts'
 import { CallError } from './errors.ts'
 
 const HEAVY_VALUES = 1_024

@@ -1,6 +1,6 @@
 // Counts the calls of one node for its metrics.
 
-import { Histogram, type MetricSample, type Metrics } from '../../observation/metrics.ts'
+import { Histogram, type MetricSample, type Metrics } from '../kit.ts'
 
 /** `out`: this node calls. `in`: it serves. */
 export type Direction = 'in' | 'out'

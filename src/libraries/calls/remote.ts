@@ -3,8 +3,7 @@
 import type { CallRequest } from '../../../protocol/calls/caller.ts'
 import { NAME_BYTES_MAX } from '../../../protocol/calls/calls.ts'
 import { fits } from '../../../protocol/zre/zre.ts'
-import { type CallSite, captureSite } from '../../base/call-site.ts'
-import { UsageError } from '../../errors.ts'
+import { type CallSite, captureSite, checkSignal, UsageError } from '../kit.ts'
 import { type AnyService, type MethodOptions, optionsOf } from './service.ts'
 
 /** What to call. All calls of a method share it. */
@@ -44,9 +43,7 @@ export function createRemote(service: AnyService, options: SharedOptions, start:
     if (typeof ms === 'number' && ms >= 0) continue
     throw new UsageError(`${option} has to be a number from 0, not ${String(ms)}`)
   }
-  if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
-    throw new UsageError('signal has to be an AbortSignal')
-  }
+  checkSignal(signal)
   let probedCount = 0
   const create = (method: string): unknown => {
     if (!fits(method, NAME_BYTES_MAX)) throw new UsageError('the name of a method is too long')

@@ -2,8 +2,7 @@
 
 import type { Callee, IncomingCall, Outcome } from '../../../protocol/calls/callee.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { type Lyre, type Scope, UsageError } from '../kit.ts'
 import { CallError, describeError, noMethod, whyNotSent } from './errors.ts'
 import { HandlerFailures } from './handler-failures.ts'
 import {
@@ -66,12 +65,12 @@ export class Runner {
   readonly #runs = new WeakMap<IncomingCall, Run>()
 
   /** @param ended called after each call. */
-  constructor(lyre: Lyre, callee: Callee, meter: CallMeter, ended: () => void) {
-    this.#lyre = lyre
+  constructor(scope: Scope, callee: Callee, meter: CallMeter, ended: () => void) {
+    this.#lyre = scope.lyre
     this.#callee = callee
     this.#meter = meter
     this.#ended = ended
-    this.#failures = new HandlerFailures(lyre)
+    this.#failures = new HandlerFailures(scope)
   }
 
   abort(call: IncomingCall): void {

@@ -1,8 +1,7 @@
 // Serves a service: peers can call its handlers.
 
 import { SERVICES_MAX } from '../../../protocol/calls/calls.ts'
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
 import { type CallContext, checkServed, methodsOf, type ServedService } from './handlers.ts'
 import { hubOf } from './hub.ts'
 import { optionsOf } from './service.ts'
@@ -57,10 +56,13 @@ export function startServing(lyre: Lyre, served: ServedService): Serving {
   const single = Object.keys(service.methods).filter(
     (method) => optionsOf(service, method).oneAtATime,
   )
-  hub.serve(
-    { name, isExact: service.isExact === true, methods: methodsOf(served) },
-    new Set(single),
-  )
+  const methods = methodsOf(served)
+  if (methods?.length) {
+    // The options of a misspelt method would protect nothing.
+    const names = Object.fromEntries(methods.map((method) => [method, true]))
+    warnOfUnknownOptions(lyre, `the service ${name}`, service.methods, names)
+  }
+  hub.serve({ name, isExact: service.isExact === true, methods }, new Set(single))
   services.set(name, served)
   return {
     stop() {

@@ -3,7 +3,7 @@
 import { formatPath } from '../../../protocol/base/plain-data.ts'
 import { NAME_BYTES_MAX } from '../../../protocol/calls/calls.ts'
 import { fits } from '../../../protocol/zre/zre.ts'
-import { UsageError } from '../../errors.ts'
+import { UsageError, warnOfUnknownOptions } from '../kit.ts'
 import { CallError } from './errors.ts'
 
 /** The result of a validator. */
@@ -88,6 +88,9 @@ export function service<Methods extends object>(
   if (typeof name !== 'string' || name === '' || !fits(name, NAME_BYTES_MAX)) {
     throw new UsageError(`the name of a service is a text of 1 to ${NAME_BYTES_MAX} bytes of UTF-8`)
   }
+  for (const [method, options] of Object.entries<MethodOptions | undefined>(methods ?? {})) {
+    warnOfUnknownOptions(undefined, `the method ${name}.${method}`, options, METHOD_OPTIONS)
+  }
   return { name, methods }
 }
 
@@ -97,6 +100,7 @@ export function optionsOf({ methods }: AnyService, method: string): MethodOption
   return (Object.hasOwn(known, method) && known[method]) || NO_OPTIONS
 }
 
+const METHOD_OPTIONS = { idempotent: true, oneAtATime: true, arguments: true, result: true }
 const NO_OPTIONS: MethodOptions = {}
 /** An error names no more of them. */
 const ISSUES_MAX = 10

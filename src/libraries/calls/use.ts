@@ -2,10 +2,7 @@
 
 import { isUuid, type Uuid } from '../../../protocol/base/bytes.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import type { CallSite } from '../../base/call-site.ts'
-import { onAbort } from '../../base/signals.ts'
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { type CallSite, type Lyre, Scope, UsageError, warnOfUnknownOptions } from '../kit.ts'
 import type { Server } from './announcements.ts'
 import { AnswerFiller } from './answer.ts'
 import { Call } from './call.ts'
@@ -14,6 +11,9 @@ import { type Hub, hubOf } from './hub.ts'
 import { type CallTarget, createRemote } from './remote.ts'
 import type { AnyService } from './service.ts'
 import { ValueStream } from './value-stream.ts'
+
+const ALL_OPTIONS = { timeoutMs: true, findMs: true, signal: true }
+const USE_OPTIONS = { peer: true, ...ALL_OPTIONS }
 
 /** How long calls wait. */
 export interface AllOptions {
@@ -77,6 +77,7 @@ export function use<Methods extends object>(
   options: UseOptions = {},
 ): Remote<Methods> {
   const hub = hubOf(lyre)
+  warnOfUnknownOptions(lyre, 'use()', options, USE_OPTIONS)
   const { peer, timeoutMs, findMs, signal } = options
   const uuid = typeof peer === 'object' ? peer?.uuid : undefined
   const name = typeof peer === 'string' ? peer : undefined
@@ -102,6 +103,7 @@ export function all<Methods extends object>(
   options: AllOptions = {},
 ): RemoteOfAll<Methods> {
   const hub = hubOf(lyre)
+  warnOfUnknownOptions(lyre, 'all()', options, ALL_OPTIONS)
   return createRemote(service, options, (target, args, site) =>
     callAll(hub, target, args, site),
   ) as RemoteOfAll<Methods>
@@ -116,21 +118,19 @@ export function servers(lyre: Lyre): Server[] {
 export function watchServers(lyre: Lyre, callback: (servers: Server[]) => void): () => void {
   if (typeof callback !== 'function') throw new UsageError('watchServers() needs a function')
   const hub = hubOf(lyre)
-  let state: 'idle' | 'due' | 'ended' = 'idle'
-  // One callback tells all changes of a turn. If it throws, the calls of the node go on.
-  const unwatch = hub.watch(() => {
-    if (state !== 'idle') return
-    state = 'due'
-    lyre.clock.defer(() => {
-      if (state !== 'due') return
-      state = 'idle'
+  const scope = Scope.overRestarts(lyre)
+  let isDue = false
+  // One callback tells all changes of a turn.
+  const tellSoon = () => {
+    if (isDue) return
+    isDue = true
+    scope.defer(() => {
+      isDue = false
       callback(hub.servers())
     })
-  })
-  return () => {
-    state = 'ended'
-    unwatch()
   }
+  scope.own(hub.watch(tellSoon))
+  return () => scope.close()
 }
 
 function callAll(
@@ -140,9 +140,9 @@ function callAll(
   site: CallSite,
 ): AsyncIterable<Reply<unknown>> {
   const calls = new Set<Call>()
-  let stopLooking = () => {}
+  let search: Scope | undefined
   const replies = new ValueStream<Reply<unknown>>(() => {
-    stopLooking()
+    search?.close()
     for (const call of calls) call.cancel()
   })
   const begin = (uuids: readonly Uuid[]) => {
@@ -175,29 +175,21 @@ function callAll(
   const look = () => {
     const uuids = hub.serversOf(target.service)
     if (uuids.length === 0) return false
-    stopLooking()
+    search?.close()
     begin(uuids)
     return true
   }
   if (look()) return replies
-  const unwatch = hub.watch(look)
   const { findMs, timeoutMs, signal } = target
-  const abort = () => {
-    stopLooking()
-    replies.fail(signal?.reason)
-  }
-  const cancel = hub.lyre.clock.schedule(Math.min(findMs, timeoutMs), () => {
-    stopLooking()
+  const scope = Scope.overRestarts(hub.lyre, signal)
+  search = scope
+  scope.own(() => signal?.aborted && replies.fail(signal.reason))
+  scope.own(hub.watch(look))
+  scope.after(Math.min(findMs, timeoutMs), () => {
+    scope.close()
     hub.meter.count('out', target, 'unserved')
     const error = errorOf({ type: 'unserved' }, target, undefined)
     replies.fail(withOrigin(error, { request: target, peer: undefined, site }))
   })
-  const stopListening = onAbort(signal, abort)
-  stopLooking = () => {
-    unwatch()
-    cancel()
-    stopListening()
-  }
-  if (signal?.aborted) abort()
   return replies
 }
