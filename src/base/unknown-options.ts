@@ -52,9 +52,9 @@ function mistakesIn(options: unknown, names: object): string[] {
     const given = typeof options === 'object' ? shown(options) : `a ${typeof options}`
     return [`${given}, because it takes an object`]
   }
-  const keys: string[] = []
-  for (const key in options) if (!Object.hasOwn(names, key)) keys.push(`the unknown option ${key}`)
-  return keys
+  // Inherited keys are no mistake: an AbortController, which has `abort`, stands for `{ signal }`.
+  const keys = Object.keys(options as object).filter((key) => !Object.hasOwn(names, key))
+  return keys.map((key) => `the unknown option ${key}`)
 }
 
 function listOf(names: object): string {

@@ -46,7 +46,7 @@ t.test('correct options cause no warning, also as an instance of a class', async
     exclude = []
     describe() {}
   }
-  t.same(await warningsAfter(undefined, null, {}, { signal: undefined }, new Options()), [])
+  t.same(await warningsAfter(undefined, null, {}, new Options(), new AbortController()), [])
 })
 
 t.test('without a node or a handler, the warning is printed', async (t) => {
