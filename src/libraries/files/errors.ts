@@ -1,7 +1,7 @@
 // The errors that only files have.
 
 import type { FailedEntry } from '../../../protocol/files/fleet.ts'
-import { UsageError } from '../../errors.ts'
+import { UsageError } from '../kit.ts'
 
 /** An offer exceeds `bytesMax`. */
 export class TooLargeError extends UsageError {}

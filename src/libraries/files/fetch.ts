@@ -2,6 +2,7 @@
 
 import { isNewer, type OfferId, type OfferValue } from '../../../protocol/files/files.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
+import { pause, Scope } from '../kit.ts'
 import { Destination, type DestinationOptions } from './destination.ts'
 import { OfferEndedError } from './errors.ts'
 import type { Holding } from './holding.ts'
@@ -11,6 +12,8 @@ import { isFull } from './target/failures.ts'
 
 /** How long to wait before a full disk is tried again. */
 const FULL_MS = 5_000
+/** How often a node says at most how many pieces it has. */
+const SAY_MS = 1_000
 
 /** How far a fetch is. */
 export interface FetchProgress {
@@ -41,17 +44,19 @@ export class Fetch implements Holding {
   readonly held: PieceSet
   /** Check it before run(). */
   readonly destination: Destination
+  /** Its end also ends all waiting for the disk. */
+  readonly #scope: Scope
   readonly #disk: FileStore
   readonly #hub: FilesHub
   readonly #version: FetchSubject['version']
   #heldBytes = 0
-  /** The writes that wait for room on the disk. Each function lets one try again. */
-  readonly #stuck = new Set<() => void>()
-  #isOver = false
+  /** How many writes wait for room on the disk. */
+  #stuckCount = 0
   #isOnDisk = false
   #report = () => {}
 
   constructor(disk: FileStore, hub: FilesHub, { key, version, manifest, where }: FetchSubject) {
+    this.#scope = Scope.overRestarts(hub.lyre, where.signal)
     this.#disk = disk
     this.#hub = hub
     this.#version = version
@@ -73,7 +78,7 @@ export class Fetch implements Holding {
     const { size, total: pieces } = this.held
     // Publishers may leave when a node has all pieces.
     const held = this.#isOnDisk ? size : Math.min(size, Math.max(0, pieces - 1))
-    return { ...this.#version, source: false, pieces, held, full: this.#stuck.size > 0 }
+    return { ...this.#version, source: false, pieces, held, full: this.#stuckCount > 0 }
   }
 
   async read(piece: number): Promise<Uint8Array | undefined> {
@@ -91,61 +96,67 @@ export class Fetch implements Holding {
     signal: AbortSignal,
     onProgress: ((progress: FetchProgress) => void) | undefined,
   ): Promise<void> {
-    const { pieces } = this.destination
-    // Each piece is reported, so they are counted only when they change.
-    let holders = 0
-    const countHolders = () => {
-      holders = this.#hub.holders(this.key, this.id).length
-    }
-    this.#report = () => {
-      this.#hub.update(this)
-      onProgress?.({
-        bytes: this.#heldBytes,
-        total: this.#version.bytes,
-        holders,
-        isDiskFull: this.#stuck.size > 0,
-        isChecking: false,
-      })
-    }
-    const cancel = () => this.#giveUp()
-    signal.addEventListener('abort', cancel)
-    const unwatch = this.#hub.watch((key) => {
-      if (key !== this.key) return
-      countHolders()
-      if (this.#ending()) cancel()
-    })
     try {
-      this.#hub.add(this)
-      countHolders()
-      const needless = await this.destination.begin()
-      for (let piece = 0; piece < pieces.count; piece++) {
-        if (this.held.has(piece)) this.#heldBytes += pieces.bytesOf(piece)
-      }
-      this.#report()
-      const write = async (piece: number, bytes: Uint8Array) => {
-        await this.destination.write(piece, bytes)
-        this.#heldBytes += bytes.length
-        this.#report()
-      }
-      const what = { id: this.id, isManifest: false, pieces, held: needless }
-      const version = { version: this.value, signal }
-      await this.#hub.fetch(this.key, version, { ...what, hash: this.#disk.hash, write, cancel })
-      await this.destination.end()
-      this.#isOnDisk = true
-      // The program may stop its node now, and the publisher wants to know.
-      this.#hub.say(this)
-      this.#hub.trim()
+      await this.#scope.run(() => this.#fill(signal, onProgress))
     } catch (error) {
       this.#hub.remove(this)
       // A wait for the disk that is given up ends with the error of the disk.
       if (!isFull(error)) throw error
       throw signal.aborted ? signal.reason : (this.#ending() ?? error)
     } finally {
-      signal.removeEventListener('abort', cancel)
-      unwatch()
-      this.#giveUp()
       await this.destination.close()
     }
+  }
+
+  async #fill(
+    signal: AbortSignal,
+    onProgress: ((progress: FetchProgress) => void) | undefined,
+  ): Promise<void> {
+    const scope = this.#scope
+    const { pieces } = this.destination
+    const saying = scope.alarm(() => this.#hub.say(this))
+    // Each piece is reported, so they are counted only when they change.
+    let holders = 0
+    const countHolders = () => {
+      holders = this.#hub.holders(this.key, this.id).length
+    }
+    this.#report = () => {
+      saying.within(SAY_MS)
+      onProgress?.({
+        bytes: this.#heldBytes,
+        total: this.#version.bytes,
+        holders,
+        isDiskFull: this.#stuckCount > 0,
+        isChecking: false,
+      })
+    }
+    const cancel = () => scope.end()
+    const handleHolders = (key: string) => {
+      if (key !== this.key) return
+      countHolders()
+      if (this.#ending()) cancel()
+    }
+    scope.own(this.#hub.watch(handleHolders))
+    this.#hub.add(this)
+    countHolders()
+    const needless = await this.destination.begin()
+    for (let piece = 0; piece < pieces.count; piece++) {
+      if (this.held.has(piece)) this.#heldBytes += pieces.bytesOf(piece)
+    }
+    this.#report()
+    const write = async (piece: number, bytes: Uint8Array) => {
+      await this.destination.write(piece, bytes)
+      this.#heldBytes += bytes.length
+      this.#report()
+    }
+    const what = { id: this.id, isManifest: false, pieces, held: needless }
+    const version = { version: this.value, signal }
+    await this.#hub.fetch(this.key, version, { ...what, hash: this.#disk.hash, write, cancel })
+    await this.destination.end()
+    this.#isOnDisk = true
+    // The program may stop its node now, and the publisher wants to know.
+    this.#hub.say(this)
+    this.#hub.trim()
   }
 
   /** Repeats an act until the disk has room for it. */
@@ -155,7 +166,7 @@ export class Fetch implements Holding {
         await act()
         return
       } catch (error) {
-        if (!isFull(error) || this.#isOver) throw error
+        if (!isFull(error) || this.#scope.signal.aborted) throw error
         await this.#pause()
       }
     }
@@ -168,22 +179,12 @@ export class Fetch implements Holding {
     return new OfferEndedError(`there is a newer version of ${newest.name}`)
   }
 
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      const wake = () => {
-        cancel()
-        this.#stuck.delete(wake)
-        resolve()
-      }
-      const cancel = this.#hub.lyre.clock.schedule(FULL_MS, wake)
-      this.#stuck.add(wake)
-      if (this.#stuck.size === 1) this.#report()
-    })
-  }
-
-  /** Ends all waiting for the disk. */
-  #giveUp(): void {
-    this.#isOver = true
-    for (const wake of this.#stuck) wake()
+  async #pause(): Promise<void> {
+    try {
+      if (++this.#stuckCount === 1) this.#report()
+      await pause(this.#hub.lyre.clock, FULL_MS, this.#scope.signal)
+    } finally {
+      this.#stuckCount--
+    }
   }
 }

@@ -14,7 +14,7 @@ import {
   statusKey,
 } from '../../../protocol/files/fleet.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import type { ValueEvent } from '../../base/events.ts'
+import type { Scope, ValueEvent } from '../kit.ts'
 import type { FilesHub } from './hub.ts'
 import { samplesOf } from './metrics.ts'
 
@@ -84,7 +84,6 @@ export class FleetView {
   readonly #records = new RecentMap<Uuid, MemberRecord>(MEMBERS_MAX)
   /** The key and the id that the records were last compared with. */
   #seen: Pick<Published, 'key' | 'id'> | undefined
-  #ends: (() => void)[] = []
 
   /** @param published returns undefined while nothing is offered. */
   constructor(hub: FilesHub, published: () => Published | undefined) {
@@ -92,22 +91,13 @@ export class FleetView {
     this.#published = published
   }
 
-  /** Begins to listen. Call it before the files are read, so that statuses have time to arrive. */
-  open(): void {
-    const { lyre, warnings } = this.#hub
-    const handleValue = (event: ValueEvent) => this.#handleValue(event)
-    this.#ends = [
-      lyre.want(FLEET_WISH),
-      warnings.watchFailures((uuid, key, reason) => this.#handleFailure(uuid, key, reason)),
-      lyre.addMetrics(() => ({ lyre_file_fleet: this.#samples() })),
-      () => lyre.off('value', handleValue),
-    ]
-    lyre.on('value', handleValue)
-  }
-
-  /** The members stay as they are now. */
-  close(): void {
-    for (const end of this.#ends.splice(0)) end()
+  /** Listens until the scope closes. Call it before the files are read, so that statuses have time to arrive. */
+  open(scope: Scope): void {
+    const { lyre, problems } = this.#hub
+    scope.own(lyre.want(FLEET_WISH))
+    scope.own(problems.watchFailures((uuid, key, reason) => this.#handleFailure(uuid, key, reason)))
+    scope.addMetrics(() => ({ lyre_file_fleet: this.#samples() }))
+    scope.on(lyre, 'value', (event) => this.#handleValue(event))
   }
 
   /** All machines, sorted by name. */

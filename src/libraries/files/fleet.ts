@@ -4,8 +4,7 @@
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { groupOfOffer } from '../../../protocol/files/files.ts'
 import { type FleetStatus, placeOf, readStatus, statusKey } from '../../../protocol/files/fleet.ts'
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { type Lyre, perNode, UsageError } from '../kit.ts'
 import { samplesOf } from './metrics.ts'
 
 /** Statuses are live values, and leave most of their limits to offers and to the program. */
@@ -17,14 +16,8 @@ export interface OwnStatus extends Omit<FleetStatus, 'place'> {
   readonly to?: string | undefined
 }
 
-const fleets = new WeakMap<Lyre, OwnStatuses>()
-
 /** The statuses of a node. They are created at the first use. */
-export function fleetOf(lyre: Lyre): OwnStatuses {
-  const fleet = fleets.get(lyre) ?? new OwnStatuses(lyre)
-  fleets.set(lyre, fleet)
-  return fleet
-}
+export const fleetOf = perNode((lyre) => new OwnStatuses(lyre))
 
 /** What one node says about the offers that it fetches. */
 export class OwnStatuses {

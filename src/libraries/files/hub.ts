@@ -21,34 +21,24 @@ import {
   writeOffer,
 } from '../../../protocol/files/files.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import type { Channel } from '../../channels/channel.ts'
-import { TimeoutError, UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { type Channel, type Lyre, onAbort, perNode, Scope, Turns, UsageError } from '../kit.ts'
 import { OfferEndedError } from './errors.ts'
 import type { Holding } from './holding.ts'
 import { FileMetrics } from './metrics.ts'
 import { Outbox } from './outbox.ts'
 import { Transfer, type TransferOptions, type TransferPeers } from './transfer.ts'
 import { Uploads } from './uploads.ts'
-import { FileWarnings } from './warnings.ts'
+import { PeerProblems, warnOfOffer } from './warnings.ts'
 
-/** How often a node says at most how many pieces it has. */
-const SAY_MS = 1_000
 /** How many fetched offers a node serves. Each takes one of its live values. */
 const FETCHED_MAX = 64
 /** The key of a live value has at most 255 bytes, and the series is in it. */
 const GROUP_BYTES_MAX = 255 - offerKey('0'.repeat(32), '').length
 
-const hubs = new WeakMap<Lyre, FilesHub>()
-
 /** The files of a node. They are created at the first use. */
-export function filesOf(lyre: Lyre): FilesHub {
-  const known = hubs.get(lyre)
-  if (known !== undefined) return known
-  const hub = new FilesHub(lyre)
-  hubs.set(lyre, hub)
-  return hub
-}
+export const filesOf = perNode((lyre) =>
+  Scope.overRestarts(lyre).setUp((scope) => new FilesHub(scope)),
+)
 
 /** A peer that has a version of an offer, or a part of it. */
 export interface HolderRecord {
@@ -59,7 +49,8 @@ export interface HolderRecord {
 /** All offers that one node makes, fetches or knows. Keys are those of the live values. */
 export class FilesHub {
   readonly lyre: Lyre
-  readonly warnings: FileWarnings
+  readonly problems: PeerProblems
+  readonly #scope: Scope
   readonly #channel: Channel
   readonly #outbox: Outbox
   readonly #metrics: FileMetrics
@@ -69,43 +60,33 @@ export class FilesHub {
   /** The version that each transfer fetches. */
   readonly #transfers = new Map<Transfer, { readonly key: string; readonly version: OfferValue }>()
   readonly #watchers = new Set<(key: string) => void>()
-  /** The last fetch of each key. */
-  readonly #fetches = new Map<string, Promise<unknown>>()
+  /** The fetches of each key that run or wait. */
+  readonly #fetches = new Map<string, Turns>()
   /** Paths that are being written, and the keys of their offers. */
   readonly #claimed = new Map<string, string>()
-  /** Holdings that have changed a moment ago. */
-  readonly #saying = new Set<string>()
-  #stopping = new AbortController()
 
   /** @throws UsageError if the node cannot send pieces. */
-  constructor(lyre: Lyre) {
+  constructor(scope: Scope) {
+    const { lyre } = scope
     this.lyre = lyre
-    this.warnings = new FileWarnings(lyre)
-    this.#channel = lyre.channel(FILES_CHANNEL)
+    this.#scope = scope
+    this.problems = new PeerProblems(scope)
+    this.#channel = scope.channel(FILES_CHANNEL)
     this.#outbox = new Outbox(lyre.clock, this.#channel)
     this.#check()
     this.#metrics = new FileMetrics(lyre, () => this.#holdings.values())
     this.#uploads = new Uploads(lyre, this.#outbox, this.#metrics, (uuid, id) =>
       this.#find(uuid, id),
     )
-    this.#channel.on('enter', ({ peer }) => this.#tellTransfers(peer.uuid))
-    this.#channel.on('exit', ({ peer }) => {
+    scope.on(this.#channel, 'enter', ({ peer }) => this.#tellTransfers(peer.uuid))
+    scope.on(this.#channel, 'exit', ({ peer }) => {
       this.#uploads.handleExit(peer.uuid)
       this.#tellTransfers(peer.uuid)
     })
-    this.#channel.on('message', ({ peer, content }) => this.#read(peer.uuid, content))
-    lyre.want(OFFERS_WISH)
-    lyre.on('value', ({ peer, key, value }) => this.#handleValue(peer, key, value))
-    lyre.on('stop', () => {
-      this.#stopping.abort(new TimeoutError('this node stopped before all files were here'))
-      this.#stopping = new AbortController()
-    })
+    scope.on(this.#channel, 'message', ({ peer, content }) => this.#read(peer.uuid, content))
+    scope.own(lyre.want(OFFERS_WISH))
+    scope.on(lyre, 'value', ({ peer, key, value }) => this.#handleValue(peer, key, value))
     for (const { peer, key, value } of lyre.values()) this.#handleValue(peer, key, value)
-  }
-
-  /** Aborted when the node stops. */
-  get stopping(): AbortSignal {
-    return this.#stopping.signal
   }
 
   /** Joins a group, because only its members learn of its offers. @throws UsageError if its name is wrong. */
@@ -136,18 +117,7 @@ export class FilesHub {
     for (const holding of fetched.slice(0, -FETCHED_MAX)) this.remove(holding)
   }
 
-  /** Says soon that a holding has changed. */
-  update(holding: Holding): void {
-    const { key } = holding
-    if (this.#saying.has(key)) return
-    this.#saying.add(key)
-    this.lyre.clock.schedule(SAY_MS, () => {
-      this.#saying.delete(key)
-      this.say(holding)
-    })
-  }
-
-  /** Says at once what a holding has. */
+  /** Tells peers what a holding has. */
   say(holding: Holding): void {
     if (!this.has(holding)) return
     try {
@@ -220,16 +190,12 @@ export class FilesHub {
 
   /** Runs the fetches of one key one after the other, because they write the same files. */
   async inTurn<Result>(key: string, act: () => Promise<Result>): Promise<Result> {
-    const former = this.#fetches.get(key)
-    const turn = (async () => {
-      await former?.catch(() => undefined)
-      return act()
-    })()
-    this.#fetches.set(key, turn)
+    const turns = this.#fetches.get(key) ?? new Turns()
+    this.#fetches.set(key, turns)
     try {
-      return await turn
+      return await turns.take(act)
     } finally {
-      if (this.#fetches.get(key) === turn) this.#fetches.delete(key)
+      if (turns.isIdle) this.#fetches.delete(key)
     }
   }
 
@@ -270,12 +236,11 @@ export class FilesHub {
         this.#metrics.damagedCount++
         peers.send(uuid, { type: 'problem', id: version.id, problem: 'damaged' })
         const piece = `a piece of ${version.name} from ${this.#nameOf(uuid)}`
-        this.warnings.warn(`${piece} arrived damaged, and is requested again`)
+        warnOfOffer(this.#scope, `${piece} arrived damaged, and is requested again`)
       },
     }
     const transfer = new Transfer(this.lyre, peers, options)
-    const abort = () => transfer.fail(signal.reason)
-    signal.addEventListener('abort', abort)
+    const unlisten = onAbort(signal, () => transfer.fail(signal.reason))
     this.#transfers.set(transfer, { key, version })
     this.#checkVersion(transfer)
     for (const { peer } of this.holders(key, version.id)) this.#tell(transfer, peer.uuid)
@@ -284,7 +249,7 @@ export class FilesHub {
     } finally {
       await transfer.settled()
       this.#transfers.delete(transfer)
-      signal.removeEventListener('abort', abort)
+      unlisten()
     }
   }
 
@@ -372,7 +337,7 @@ export class FilesHub {
     else if (message.type === 'taken') this.#uploads.handleTaken(uuid)
     else if (message.type === 'problem') {
       const holding = this.#find(uuid, id)
-      if (holding !== undefined) this.warnings.handleProblem(uuid, holding, message.problem)
+      if (holding !== undefined) this.problems.handleProblem(uuid, holding, message.problem)
     } else if (message.type === 'ask') {
       const bits = this.#find(uuid, id)?.held.bits
       // It changes while more pieces arrive, and the message may have to wait.

@@ -1,9 +1,8 @@
 // Exports of 'lyre/files': files for a group, on the disk of a node.
 
-import type { Disk, Host } from '../../host.ts'
-import type { Lyre } from '../../node/lyre.ts'
 import { sha256 } from '../../system/hash.ts'
 import { systemHost } from '../../system/index.ts'
+import type { Disk, Host, Lyre } from '../kit.ts'
 import type { Offer } from './offer.ts'
 import { type PublishOptions, Share } from './share.ts'
 import { createStore, type FileStore } from './store.ts'

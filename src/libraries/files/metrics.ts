@@ -1,7 +1,6 @@
 // Counts the traffic of files for the metrics of a node.
 
-import type { Lyre } from '../../node/lyre.ts'
-import type { MetricSample } from '../../observation/metrics.ts'
+import type { Lyre, MetricSample } from '../kit.ts'
 import type { Holding } from './holding.ts'
 
 /** The counts of one node. */

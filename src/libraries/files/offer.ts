@@ -16,9 +16,7 @@ import {
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { manifestPiece } from '../../../protocol/files/piece-table.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { onAbort } from '../../base/signals.ts'
-import { TimeoutError, UsageError } from '../../errors.ts'
-import { checkSignal } from '../kit.ts'
+import { checkInteger, checkSignal, Scope, TimeoutError, UsageError } from '../kit.ts'
 import { IncompleteFetchError, OfferEndedError, TooLargeError } from './errors.ts'
 import { Fetch, type FetchProgress } from './fetch.ts'
 import { fleetOf } from './fleet.ts'
@@ -168,14 +166,11 @@ export class Offer {
     { signal, start = 0 }: ReadFileOptions = {},
   ): AsyncGenerator<Uint8Array, void, undefined> {
     checkSignal(signal)?.throwIfAborted()
-    if (!Number.isSafeInteger(start) || start < 0) {
-      throw new UsageError(`start has to be an integer from 0, not ${String(start)}`)
-    }
+    checkInteger('start', start, { min: 0 })
     const reader = this.#readerOf()
-    const ending = new AbortController()
-    const endListening = onAbort(signal, () => ending.abort(signal?.reason))
+    const scope = Scope.overRestarts(this.#hub.lyre, signal)
     const begin = (piece: number): Promise<Uint8Array[]> => {
-      const batch = this.#untilAborted(ending.signal, (signal) =>
+      const batch = this.#untilAborted(scope.signal, (signal) =>
         reader.readBatch(name, piece, signal),
       )
       // It may fail while the loop is busy with the former batch, or after the loop has ended.
@@ -196,8 +191,7 @@ export class Offer {
         batch = await next
       }
     } finally {
-      ending.abort()
-      endListening()
+      scope.close()
     }
   }
 
@@ -341,20 +335,19 @@ export class Offer {
     return this.#manifest
   }
 
-  /** Gives `act` a signal that the caller or the stop of the node aborts. AbortSignal.any() would leave something in both for each call. */
+  /** Gives `act` a signal that the caller or the stop of the node aborts. */
   async #untilAborted<Result>(
     signal: AbortSignal | undefined,
     act: (ending: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
-    const { lyre, stopping } = this.#hub
-    if (lyre.endpoint === undefined) throw new TimeoutError('this node is not started')
+    const { lyre } = this.#hub
+    if (lyre.state === 'stopped') throw new TimeoutError('this node is not started')
     checkSignal(signal)?.throwIfAborted()
-    const ending = new AbortController()
-    const ends = [signal, stopping].map((one) => onAbort(one, () => ending.abort(one?.reason)))
-    try {
-      return await act(ending.signal)
-    } finally {
-      for (const end of ends) end()
-    }
+    // It goes on during the hooks of beforeStop(), and stop() does not wait for it.
+    const scope = Scope.overRestarts(lyre, signal)
+    scope.on(lyre, 'stop', () => {
+      scope.end(new TimeoutError('this node stopped before all files were here'))
+    })
+    return await scope.run(() => act(scope.signal))
   }
 }

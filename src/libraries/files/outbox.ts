@@ -4,8 +4,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { Bundle, type BundledMessage } from '../../../protocol/files/bundles.ts'
 import { encodeFilesMessage, type FilesMessage } from '../../../protocol/files/files.ts'
-import type { Channel } from '../../channels/channel.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import type { Channel, Lyre } from '../kit.ts'
 
 /** What one node sends in the channel of files. */
 export class Outbox {

@@ -3,7 +3,7 @@
 
 import { WireError } from '../../../protocol/base/errors.ts'
 import type { FilesProblem } from '../../../protocol/files/files.ts'
-import { UsageError } from '../../errors.ts'
+import { UsageError } from '../kit.ts'
 import { IncompleteFetchError, TooLargeError } from './errors.ts'
 
 /** Why a fetch failed, for the publisher. Paths of the receiver stay with the receiver. */

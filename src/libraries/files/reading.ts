@@ -4,8 +4,7 @@ import { isEqual } from '../../../protocol/base/bytes.ts'
 import { isNewer, type Manifest, type OfferValue } from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { PieceTable } from '../../../protocol/files/piece-table.ts'
-import { onAbort } from '../../base/signals.ts'
-import { UsageError } from '../../errors.ts'
+import { Scope, UsageError } from '../kit.ts'
 import { OfferEndedError } from './errors.ts'
 import type { FilesHub } from './hub.ts'
 import type { FileStore } from './store.ts'
@@ -145,18 +144,14 @@ export class FileReader {
     act: (ending: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
     const { hub, key } = this.#subject
-    const ending = new AbortController()
+    signal.throwIfAborted()
+    const scope = Scope.overRestarts(hub.lyre, signal)
     const check = (changed: string): void => {
       if (changed !== key || hub.holding(key, id) || hub.holders(key, id).length > 0) return
-      ending.abort(new OfferEndedError(`no peer has this version of ${name} any more`))
+      scope.end(new OfferEndedError(`no peer has this version of ${name} any more`))
     }
-    signal.throwIfAborted()
+    scope.own(hub.watch(check))
     check(key)
-    const ends = [onAbort(signal, () => ending.abort(signal.reason)), hub.watch(check)]
-    try {
-      return await act(ending.signal)
-    } finally {
-      for (const end of ends) end()
-    }
+    return await scope.run(() => act(scope.signal))
   }
 }

@@ -12,8 +12,9 @@ import {
   type SeriesId,
 } from '../../../protocol/files/files.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import type { Alarm, Scope } from '../kit.ts'
 import type { Holding } from './holding.ts'
-import type { FilesHub } from './hub.ts'
+import { type FilesHub, filesOf } from './hub.ts'
 
 /** Of two clones, the one with the later version takes another series. An earlier Lyre does not, so the other one only waits this long. */
 const PATIENCE_MS = 3_000
@@ -31,19 +32,22 @@ export interface OwnOffer {
 
 /** The series of one offer of this node. */
 export class OwnSeries {
+  readonly #scope: Scope
   readonly #hub: FilesHub
   readonly #hash: (bytes: Uint8Array) => Uint8Array
   readonly #offer: OwnOffer
+  readonly #patience: Alarm
   /** The usual series for the name of the offer, and the one that is used in its place. */
   #chosen: { readonly usual: SeriesId; series: SeriesId } | undefined
   /** While this node waits for a clone to give way: the version of that clone. */
-  #waiting: { readonly theirs: OfferValue; readonly cancel: () => void } | undefined
-  #endWatching = () => {}
+  #awaited: OfferValue | undefined
 
-  constructor(hub: FilesHub, hash: (bytes: Uint8Array) => Uint8Array, offer: OwnOffer) {
-    this.#hub = hub
+  constructor(scope: Scope, hash: (bytes: Uint8Array) => Uint8Array, offer: OwnOffer) {
+    this.#scope = scope
+    this.#hub = filesOf(scope.lyre)
     this.#hash = hash
     this.#offer = offer
+    this.#patience = scope.alarm(() => this.#look(true))
   }
 
   /** Finds out the series for an offer with this name. Call it before key(). */
@@ -63,12 +67,7 @@ export class OwnSeries {
 
   /** Begins to watch for clones. */
   open(): void {
-    this.#endWatching = this.#hub.watch(() => this.#look())
-  }
-
-  close(): void {
-    this.#endWatching()
-    this.#waiting?.cancel()
+    this.#scope.own(this.#hub.watch(() => this.#look()))
   }
 
   /** @param isLate the clone has had its time. */
@@ -76,19 +75,18 @@ export class OwnSeries {
     const own = this.#offer.holding()
     if (own === undefined || !this.#hub.has(own)) return
     const theirs = this.#cloneAt(own.key, own.value.id)
-    const waiting = this.#waiting
+    const awaited = this.#awaited
     if (theirs !== undefined && !isLate && isNewer(theirs, own.value)) {
-      const cancel =
-        waiting?.cancel ?? this.#hub.lyre.clock.schedule(PATIENCE_MS, () => this.#look(true))
-      this.#waiting = { theirs, cancel }
+      this.#patience.within(PATIENCE_MS)
+      this.#awaited = theirs
     } else {
-      waiting?.cancel()
-      this.#waiting = undefined
+      this.#patience.clear()
+      this.#awaited = undefined
       if (theirs !== undefined) {
         this.#offer.replace({ ...own, key: this.#giveWay(groupOfOffer(own.key) ?? '') })
-      } else if (waiting !== undefined) {
+      } else if (awaited !== undefined) {
         // Peers may have begun to fetch the version of the clone in this series.
-        const at = Math.max(own.value.at, waiting.theirs.at + 1)
+        const at = Math.max(own.value.at, awaited.at + 1)
         this.#offer.replace({ ...own, value: { ...own.value, at } })
       }
     }

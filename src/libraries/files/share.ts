@@ -9,8 +9,7 @@ import {
 } from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { UsageError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { type Lyre, Scope, UsageError, type WarningOptions } from '../kit.ts'
 import { type FleetMember, FleetView } from './fleet-view.ts'
 import type { Holding } from './holding.ts'
 import { type FilesHub, filesOf } from './hub.ts'
@@ -20,6 +19,7 @@ import { EmptyShareError, type ReadProgress, type Snapshot } from './sources.ts'
 import type { FileStore } from './store.ts'
 import { listOf } from './title.ts'
 import { Versions } from './versions.ts'
+import { warnOfOffer } from './warnings.ts'
 
 /** How to offer files. */
 export interface PublishOptions {
@@ -54,6 +54,7 @@ export interface Holder {
 /** Files that this node offers. */
 export class Share {
   readonly group: string
+  readonly #scope: Scope
   readonly #disk: FileStore
   readonly #hub: FilesHub
   readonly #fleet: FleetView
@@ -65,8 +66,6 @@ export class Share {
   #snapshot: Snapshot | undefined
   /** The earlier nodes that the user was warned of, for this version. */
   #warned = new Set<string>()
-  #endWatching = () => {}
-  #isClosed = false
 
   /** Use publish(). */
   constructor(
@@ -81,6 +80,9 @@ export class Share {
     if ((options.name?.length ?? 0) > TITLE_LENGTH_MAX) {
       throw new UsageError(`the name of an offer has at most ${TITLE_LENGTH_MAX} characters`)
     }
+    const scope = Scope.overRestarts(lyre)
+    scope.own(() => this.#holding && this.#hub.remove(this.#holding))
+    this.#scope = scope
     this.#disk = disk
     this.#hub = filesOf(lyre)
     this.group = group
@@ -90,14 +92,14 @@ export class Share {
         ? { key: holding.key, id, name, group, holders }
         : undefined
     })
-    this.#series = new OwnSeries(this.#hub, disk.hash, {
+    this.#series = new OwnSeries(scope, disk.hash, {
       holding: () => this.#holding,
       replace: (holding) => this.#replace(holding),
     })
     const tree = new SourceTree(disk, paths, options.exclude)
-    this.#versions = new Versions(disk, lyre, tree, {
+    this.#versions = new Versions(scope, disk, tree, {
       onVersion: (snapshot) => this.#offer(snapshot),
-      onProblem: (error) => this.#warn(error),
+      onProblem: (error, warning) => this.#warn(error, warning),
     })
     this.#options = options
   }
@@ -157,19 +159,13 @@ export class Share {
 
   /** Ends the offer. Peers that have all files still serve them. */
   close(): void {
-    this.#isClosed = true
-    this.#endWatching()
-    this.#versions.stop()
-    this.#fleet.close()
-    this.#series.close()
-    if (this.#holding !== undefined) this.#hub.remove(this.#holding)
+    this.#scope.close()
   }
 
   /** Reads all files and offers them. */
   async open(): Promise<void> {
-    const { lyre } = this.#hub
     this.#hub.join(this.group)
-    this.#fleet.open()
+    this.#fleet.open(this.#scope)
     try {
       const snapshot = await this.#versions.first(this.#options).catch((error: unknown) => {
         if (!(error instanceof EmptyShareError && this.#options.mayBeEmpty)) throw error
@@ -181,22 +177,9 @@ export class Share {
       this.close()
       throw error
     }
-    if (this.#isClosed) return
     this.#series.open()
-    // Without timers, a program can end when its node has stopped.
-    const start = () => this.#versions.start()
-    const stop = () => this.#versions.stop()
-    const endWatching = this.#hub.watch((key) => {
-      if (key !== this.#holding?.key) return
-      this.#outdo()
-      this.#warnOfLacks()
-    })
-    lyre.on('enter', start).on('stop', stop)
-    this.#endWatching = () => {
-      endWatching()
-      lyre.off('enter', start).off('stop', stop)
-    }
-    start()
+    this.#scope.own(this.#hub.watch((key) => this.#handleHolders(key)))
+    this.#versions.follow()
   }
 
   /** What this node says. Undefined also if it has published again under the same name. */
@@ -218,9 +201,15 @@ export class Share {
     return isNewer(newest, own) ? newest : undefined
   }
 
+  #handleHolders(key: string): void {
+    if (key !== this.#holding?.key) return
+    this.#outdo()
+    this.#warnOfLacks()
+  }
+
   #offer(snapshot: Snapshot): void {
     if (this.#isReplaced) this.close()
-    if (this.#isClosed) return
+    if (this.#scope.isClosed) return
     const { manifest, version } = snapshot
     const former = this.#snapshot
     const name = this.#name
@@ -254,7 +243,7 @@ export class Share {
   async #read(piece: number): Promise<Uint8Array | undefined> {
     const content = await this.#snapshot
       ?.read(piece)
-      .catch((error) => void this.#warn(error, `reading ${this.#name}`))
+      .catch((error) => void this.#warn(error, { topic: 'reading' }))
     if (content === undefined) this.#versions.handleStale()
     return content
   }
@@ -283,8 +272,8 @@ export class Share {
     }
   }
 
-  #warn(error: unknown, topic?: string): void {
+  #warn(error: unknown, options?: WarningOptions): void {
     const text = `${this.#name}: ${error instanceof Error ? error.message : String(error)}`
-    this.#hub.warnings.warn(text, topic)
+    warnOfOffer(this.#scope, text, options)
   }
 }

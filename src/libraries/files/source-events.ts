@@ -1,7 +1,7 @@
 // Collects the entries of shared folders for which the system reports a change.
 
 import { parentOf } from '../../../protocol/files/file-names.ts'
-import { codeOf, isMissing } from '../../base/files.ts'
+import { codeOf, isMissing } from '../kit.ts'
 import type { LookHooks, Place, SourceTree } from './source-tree.ts'
 import type { FileStore } from './store.ts'
 

@@ -3,8 +3,7 @@
 import ignore, { type Ignore } from 'ignore'
 import { fits, isSafeName, parentOf } from '../../../protocol/files/file-names.ts'
 import { FILES_MAX, NAME_BYTES_MAX } from '../../../protocol/files/files.ts'
-import { codeOf, forEachAtOnce, isMissing } from '../../base/files.ts'
-import { UsageError } from '../../errors.ts'
+import { codeOf, forEachAtOnce, isMissing, UsageError } from '../kit.ts'
 import type { FileStore, StoreEntry } from './store.ts'
 
 /** The disk gives each byte that is not UTF-8 as half of a pair. */

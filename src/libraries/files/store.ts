@@ -1,7 +1,13 @@
 // Pieces of files on a disk. Each call opens and closes its file, because an offer can have more files than a process may open.
 
-import { closeAfter, forEachAtOnce, isMissing } from '../../base/files.ts'
-import type { Disk, DiskFlags, DiskStats } from '../../host.ts'
+import {
+  closeAfter,
+  type Disk,
+  type DiskFlags,
+  type DiskStats,
+  forEachAtOnce,
+  isMissing,
+} from '../kit.ts'
 
 /** The files of users, which can be large. Errors have the `code` of the system, for example `ENOSPC`. */
 export interface FileStore {

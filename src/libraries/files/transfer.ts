@@ -1,12 +1,11 @@
 // Fetches a manifest or the pieces of an offer: connects the machine that decides to the channel, the clock and the disk.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import { NEVER } from '../../../protocol/base/time.ts'
 import { type FilesMessage, MANIFEST_PIECE, type OfferId } from '../../../protocol/files/files.ts'
 import { PieceFetcher } from '../../../protocol/files/piece-fetcher.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { PieceList } from '../../../protocol/files/piece-table.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { Alarm, type Lyre } from '../kit.ts'
 
 /** What to fetch. */
 export interface TransferOptions {
@@ -38,10 +37,9 @@ export class Transfer {
   readonly #peers: TransferPeers
   readonly #options: TransferOptions
   readonly #fetcher: PieceFetcher
+  readonly #alarm: Alarm
   #resolve = () => {}
   #reject: (reason: unknown) => void = () => {}
-  #cancelTimer = () => {}
-  #timerAt = NEVER
   #isOver = false
   /** Pieces that the disk does not have yet. */
   readonly #writes = new Set<Promise<void>>()
@@ -56,6 +54,10 @@ export class Transfer {
     this.#options = options
     const seed = Number.parseInt(lyre.uuid.slice(0, 8), 16)
     this.#fetcher = new PieceFetcher({ ...options, seed })
+    this.#alarm = new Alarm(lyre.clock, () => {
+      this.#fetcher.handleTimeout(this.#now)
+      this.#drain()
+    })
     this.done = new Promise((resolve, reject) => {
       this.#resolve = resolve
       this.#reject = reject
@@ -135,15 +137,7 @@ export class Transfer {
       }
     }
     // Each message postpones the timeout, and a timer that is early does no harm.
-    const at = this.#fetcher.pollTimeout()
-    if (at >= this.#timerAt || this.#isOver) return
-    this.#cancelTimer()
-    this.#timerAt = at
-    this.#cancelTimer = this.#lyre.clock.schedule(Math.max(0, at - this.#now), () => {
-      this.#timerAt = NEVER
-      this.#fetcher.handleTimeout(this.#now)
-      this.#drain()
-    })
+    this.#alarm.by(this.#fetcher.pollTimeout())
   }
 
   #handleWritten(piece: number): void {
@@ -155,7 +149,7 @@ export class Transfer {
 
   #finish(settle: () => void): void {
     this.#isOver = true
-    this.#cancelTimer()
+    this.#alarm.close()
     settle()
   }
 }

@@ -9,7 +9,7 @@ import {
   plainManifestIn,
 } from '../../../protocol/files/files.ts'
 import { Pace } from '../../../protocol/files/pace.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import type { Lyre } from '../kit.ts'
 import type { Holding } from './holding.ts'
 import type { FileMetrics } from './metrics.ts'
 import type { Outbox } from './outbox.ts'

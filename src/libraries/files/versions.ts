@@ -1,9 +1,16 @@
 // Makes a version of shared files, and another one whenever they have changed and rested.
 // Spec: files.md.
 
+import { NEVER } from '../../../protocol/base/time.ts'
 import { Changes } from '../../../protocol/files/changes.ts'
-import { forEachAtOnce } from '../../base/files.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import {
+  type Alarm,
+  forEachAtOnce,
+  type NodeClock,
+  pause,
+  type Scope,
+  type WarningOptions,
+} from '../kit.ts'
 import { SourceEvents } from './source-events.ts'
 import { type Listing, leaveOut, type SourceEntry, type SourceTree } from './source-tree.ts'
 import { type Reading, type ReadOptions, type Snapshot, Sources } from './sources.ts'
@@ -29,14 +36,15 @@ const GONE = 'gone'
 export interface VersionHandlers {
   onVersion(snapshot: Snapshot): void
   /** The former version stays on offer. */
-  onProblem(error: unknown): void
+  onProblem(error: unknown, warning?: WarningOptions): void
 }
 
 /** The versions of one share. */
 export class Versions {
+  readonly #scope: Scope
   readonly #store: FileStore
-  readonly #lyre: Lyre
-  readonly #clock: Lyre['clock']
+  readonly #clock: NodeClock
+  readonly #alarm: Alarm
   readonly #tree: SourceTree
   readonly #sources: Sources
   readonly #events: SourceEvents
@@ -50,19 +58,18 @@ export class Versions {
   #soonAt = 0
   /** When to look without a reason. */
   #lookAt = 0
-  #timer: { readonly at: number; readonly cancel: () => void } | undefined
   /** Aborted while nothing is watched. */
   #running = new AbortController()
   #isBusy = false
   #isTouched = false
   /** Whether the last look found a file changed for which there was no report. */
   #isSurprised = false
-  #hasWarnedOfWatching = false
 
-  constructor(store: FileStore, lyre: Lyre, tree: SourceTree, handlers: VersionHandlers) {
+  constructor(scope: Scope, store: FileStore, tree: SourceTree, handlers: VersionHandlers) {
+    this.#scope = scope
     this.#store = store
-    this.#lyre = lyre
-    this.#clock = lyre.clock
+    this.#clock = scope.lyre.clock
+    this.#alarm = scope.alarm(() => void this.#step())
     this.#tree = tree
     this.#handlers = handlers
     this.#sources = new Sources(store)
@@ -71,6 +78,7 @@ export class Versions {
       this.#plan()
     })
     this.#running.abort()
+    scope.own(() => this.#stop())
   }
 
   /** The files and folders of the last look, for people. */
@@ -90,26 +98,19 @@ export class Versions {
         this.#changes.handleSizes(name, bytes, bytes)
       }
       if (reading.changed.length > 0 && attempt < ATTEMPTS_MAX) {
-        await new Promise<void>((resolve) => void this.#clock.schedule(ATTEMPT_MS, resolve))
+        await pause(this.#clock, ATTEMPT_MS, options.signal ?? this.#scope.signal)
         continue
       }
       return this.#conclude(reading)
     }
   }
 
-  /** Makes later versions while the node is started. */
-  start(): void {
-    if (this.#running.signal.aborted) this.#running = new AbortController()
-    this.#plan()
-  }
-
-  /** Ends all timers and watching, until start(). */
-  stop(): void {
-    this.#running.abort()
-    this.#timer?.cancel()
-    this.#timer = undefined
-    this.#events.close()
-    this.#lookAt = 0
+  /** Makes later versions whenever the node is started. */
+  follow(): void {
+    const scope = this.#scope
+    scope.on(scope.lyre, 'start', () => this.#start())
+    scope.on(scope.lyre, 'stop', () => this.#stop())
+    if (scope.lyre.state === 'started') this.#start()
   }
 
   /** A file is not what was offered. The system may not have reported that. */
@@ -118,23 +119,31 @@ export class Versions {
     this.#plan()
   }
 
+  #start(): void {
+    if (this.#running.signal.aborted) this.#running = new AbortController()
+    this.#plan()
+  }
+
+  /** Without timers, a program can end when its node has stopped. */
+  #stop(): void {
+    this.#running.abort()
+    this.#alarm.clear()
+    this.#events.close()
+    this.#lookAt = 0
+  }
+
   #lookSoon(): void {
     this.#lookAt = Math.min(this.#lookAt, this.#soonAt)
   }
 
   #plan(): void {
-    if (this.#isBusy || this.#running.signal.aborted || this.#lyre.endpoint === undefined) return
-    const now = this.#clock.now()
+    if (this.#isBusy || this.#running.signal.aborted) return
     const isIdle = this.#changes.isEmpty && !this.#isTouched
-    const at = Math.max(isIdle ? this.#lookAt : 0, now + STEP_MS)
-    if (this.#timer !== undefined && this.#timer.at <= at) return
-    this.#timer?.cancel()
-    this.#timer = { at, cancel: this.#clock.schedule(at - now, () => void this.#step()) }
+    this.#alarm.by(Math.max(isIdle ? this.#lookAt : 0, this.#clock.now() + STEP_MS))
   }
 
   async #step(): Promise<void> {
     const { signal } = this.#running
-    this.#timer = undefined
     this.#isBusy = true
     try {
       await this.#checkReports()
@@ -265,10 +274,10 @@ export class Versions {
 
   #warnOfWatching(): void {
     const { failure } = this.#events
-    if (failure === undefined || this.#hasWarnedOfWatching) return
-    this.#hasWarnedOfWatching = true
+    if (failure === undefined) return
     const remedy = 'on Linux, raise fs.inotify.max_user_watches, or exclude folders'
-    this.#handlers.onProblem(`changes are noticed late (${failure.message}): ${remedy}`)
+    const text = `changes are noticed late (${failure.message}): ${remedy}`
+    this.#handlers.onProblem(text, { topic: 'watching', quietMs: NEVER })
   }
 }
 

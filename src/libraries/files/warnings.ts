@@ -1,15 +1,14 @@
-// The warnings of a node about files, and the problems that peers report.
+// The warnings about files, and the problems that peers report.
 // Spec: files.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { FilesProblem } from '../../../protocol/files/files.ts'
 import { readStatus, statusKey } from '../../../protocol/files/fleet.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import type { Scope, WarningOptions } from '../kit.ts'
 import type { Holding } from './holding.ts'
 
-/** A warning is not repeated within this time, and there are at most so many different ones. */
-const QUIET_MS = 60_000
-const WARNINGS_MAX = 256
+/** Each machine of a large fleet may fail in the same minute. */
+const PER_MINUTE_MAX = 256
 
 const REASONS: Readonly<Record<FilesProblem, string>> = {
   other: 'see the message there',
@@ -23,15 +22,18 @@ const REASONS: Readonly<Record<FilesProblem, string>> = {
 /** A peer has given up the version that this node offers with a key. */
 export type FailureListener = (uuid: Uuid, key: string, reason: string) => void
 
-/** The warnings of one node about files. */
-export class FileWarnings {
-  readonly #lyre: Lyre
-  readonly #recent = new Set<string>()
-  readonly #listeners = new Set<FailureListener>()
-  #forgetAt = 0
+/** Emits the warning `offer-failed`. */
+export function warnOfOffer(scope: Scope, text: string, options?: WarningOptions): void {
+  scope.warn('offer-failed', text, { perMinuteMax: PER_MINUTE_MAX, ...options })
+}
 
-  constructor(lyre: Lyre) {
-    this.#lyre = lyre
+/** The problems that the peers of one node report. */
+export class PeerProblems {
+  readonly #scope: Scope
+  readonly #listeners = new Set<FailureListener>()
+
+  constructor(scope: Scope) {
+    this.#scope = scope
   }
 
   /** Calls back before the warning about a failed fetch of a peer. @returns a function that ends this. */
@@ -42,10 +44,11 @@ export class FileWarnings {
 
   /** A peer reports a problem with something that this node offers. */
   handleProblem(uuid: Uuid, { key, value }: Holding, problem: FilesProblem): void {
+    const { lyre } = this.#scope
     let reason = REASONS[problem]
     if (problem !== 'damaged') {
       for (const listener of this.#listeners) listener(uuid, key, reason)
-      const said = this.#lyre.values(statusKey(key)).find(({ peer }) => peer.uuid === uuid)
+      const said = lyre.values(statusKey(key)).find(({ peer }) => peer.uuid === uuid)
       const { entries = [], more = 0, reason: told } = readStatus(said?.value) ?? {}
       const names = entries.map(({ name }) => name).join(', ')
       if (names !== '') {
@@ -53,18 +56,9 @@ export class FileWarnings {
         reason = `${start} ${names}${more > 0 ? ` and ${more} more` : ''}`
       } else if (problem === 'other' && told) reason = told
     }
-    this.warn(`${this.#lyre.peer(uuid)?.name ?? uuid} has not got ${value.name}: ${reason}`)
-  }
-
-  /** @param topic warnings with the same one count as repetitions. */
-  warn(text: string, topic = text): void {
-    const now = this.#lyre.clock.now()
-    if (now >= this.#forgetAt) {
-      this.#recent.clear()
-      this.#forgetAt = now + QUIET_MS
-    }
-    if (this.#recent.has(topic) || this.#recent.size === WARNINGS_MAX) return
-    this.#recent.add(topic)
-    this.#lyre.emit('warning', { type: 'warning', code: 'offer-failed', text, causes: [] })
+    warnOfOffer(
+      this.#scope,
+      `${lyre.peer(uuid)?.name ?? uuid} has not got ${value.name}: ${reason}`,
+    )
   }
 }

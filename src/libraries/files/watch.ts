@@ -3,8 +3,7 @@
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { groupOfOffer, isNewer, type OfferId } from '../../../protocol/files/files.ts'
 import { FLEET_WISH } from '../../../protocol/files/fleet.ts'
-import { TimeoutError } from '../../errors.ts'
-import type { Lyre } from '../../node/lyre.ts'
+import { type Lyre, perNode, Scope, TimeoutError } from '../kit.ts'
 import { OfferEndedError } from './errors.ts'
 import { filesOf } from './hub.ts'
 import { Offer } from './offer.ts'
@@ -12,13 +11,12 @@ import type { FileStore } from './store.ts'
 
 const KNOWN_MAX = 16_384
 
-const listers = new WeakSet<Lyre>()
+const wantFleet = perNode((lyre) => lyre.want(FLEET_WISH))
 
 /** As listOffers(), with the files on `disk`. */
 export function findOffers(disk: FileStore, lyre: Lyre): Offer[] {
   const hub = filesOf(lyre)
-  if (!listers.has(lyre)) lyre.want(FLEET_WISH)
-  listers.add(lyre)
+  wantFleet(lyre)
   return [...new Set([...hub.keys(), ...hub.ownKeys()])].flatMap((key) => {
     const value = hub.latest(key)
     return value === undefined ? [] : new Offer(disk, hub, { key, value })
@@ -34,6 +32,7 @@ export function watchOffers(
 ): { close(): void } {
   const hub = filesOf(lyre)
   hub.join(group)
+  const scope = Scope.overRestarts(lyre)
   /** The last version of each offer that the handler got. */
   const known = new RecentMap<string, OfferId>(KNOWN_MAX)
   const handle = async (offer: Offer) => {
@@ -58,10 +57,10 @@ export function watchOffers(
     known.set(key, newest.id)
     void handle(new Offer(disk, hub, { key, value: newest }))
   }
-  const close = hub.watch(look)
+  scope.own(hub.watch(look))
   // The caller has the result of offers() before its handler is called.
-  lyre.clock.defer(() => {
+  scope.defer(() => {
     for (const key of hub.keys()) look(key)
   })
-  return { close }
+  return { close: () => scope.close() }
 }

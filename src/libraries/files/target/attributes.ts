@@ -1,7 +1,7 @@
 // Gives entries their modes and dates, as far as the disk keeps them. What it keeps is found out with a file, and only when that matters.
 
 import type { Attributes, SeriesId } from '../../../../protocol/files/files.ts'
-import { codeOf } from '../../../base/files.ts'
+import { codeOf } from '../../kit.ts'
 import type { FileStore, StoreEntry } from '../store.ts'
 import { markOf } from './record.ts'
 

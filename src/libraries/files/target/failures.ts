@@ -1,8 +1,7 @@
 // The entries that one fetch could not write. One of them stops nothing.
 
 import type { FailedEntry } from '../../../../protocol/files/fleet.ts'
-import { codeOf } from '../../../base/files.ts'
-import { UsageError } from '../../../errors.ts'
+import { codeOf, UsageError } from '../../kit.ts'
 import { IncompleteFetchError } from '../errors.ts'
 import { isWithin } from './names.ts'
 

@@ -1,7 +1,6 @@
 // The folders of one fetch. Their owner may write into them while it runs, and they get their modes and dates at its end.
 
-import { forEachAtOnce } from '../../../base/files.ts'
-import { UsageError } from '../../../errors.ts'
+import { forEachAtOnce, UsageError } from '../../kit.ts'
 import { IN_THE_WAY } from './failures.ts'
 import type { EntryState } from './record.ts'
 import { type Site, userModeOf } from './site.ts'

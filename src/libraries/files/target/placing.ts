@@ -2,8 +2,7 @@
 // complete during a sync, or soon after it, share the next one.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
-import { closeAfter, codeOf, forEachAtOnce } from '../../../base/files.ts'
-import { UsageError } from '../../../errors.ts'
+import { closeAfter, codeOf, forEachAtOnce, UsageError } from '../../kit.ts'
 import type { StoreEntry } from '../store.ts'
 import type { Wish } from './attributes.ts'
 import type { Drafts } from './drafts.ts'

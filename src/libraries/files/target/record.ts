@@ -3,8 +3,7 @@
 // The file is JSON lines: `{"version":1}` with the `latest` version of the offer, and then one line for each state.
 
 import { bytesToId, type SeriesId } from '../../../../protocol/files/files.ts'
-import { closeAfter, isMissing } from '../../../base/files.ts'
-import { UsageError } from '../../../errors.ts'
+import { closeAfter, isMissing, UsageError } from '../../kit.ts'
 import type { FileStore } from '../store.ts'
 
 const VERSION = 1

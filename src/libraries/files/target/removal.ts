@@ -1,7 +1,7 @@
 // Removes what earlier versions had and this one lacks.
 
 import type { Manifest } from '../../../../protocol/files/files.ts'
-import { codeOf, forEachAtOnce } from '../../../base/files.ts'
+import { codeOf, forEachAtOnce } from '../../kit.ts'
 import { foldedName, isWithin } from './names.ts'
 import type { Site } from './site.ts'
 

@@ -2,7 +2,7 @@
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { PIECE_BYTES, piecesOf, type SeriesId } from '../../../../protocol/files/files.ts'
-import { codeOf } from '../../../base/files.ts'
+import { codeOf } from '../../kit.ts'
 import type { FileStore, StoreEntry } from '../store.ts'
 import type { AttributeWriter } from './attributes.ts'
 import { foldedName, isDraftName } from './names.ts'

@@ -1,8 +1,7 @@
 // Files that no fetch has written, such as the data of an application. They move to the version that becomes visible, because a
 // rename keeps their owners and what is open. A link at the former place forwards a program that still runs there.
 
-import { isMissing } from '../../../base/files.ts'
-import type { Disk, DiskStats } from '../../../host.ts'
+import { type Disk, type DiskStats, isMissing } from '../../kit.ts'
 import type { Survey } from '../target/survey.ts'
 
 /** The name of the link to the visible version, which lies beside the folders of all versions. */

@@ -2,7 +2,7 @@
 // stored before it is taken, so that it can be repeated after a crash.
 
 import { groupOfOffer } from '../../../../protocol/files/files.ts'
-import { UsageError } from '../../../errors.ts'
+import { UsageError } from '../../kit.ts'
 
 const FORMAT_VERSION = 1
 const FAILED_MAX = 64

@@ -2,9 +2,15 @@
 
 import { UNFINISHED } from '../../../../protocol/files/changes.ts'
 import type { OfferId } from '../../../../protocol/files/files.ts'
-import { codeOf } from '../../../base/files.ts'
-import { onAbort } from '../../../base/signals.ts'
-import { TimeoutError, UsageError } from '../../../errors.ts'
+import {
+  type Alarm,
+  codeOf,
+  onAbort,
+  pause,
+  type Scope,
+  TimeoutError,
+  UsageError,
+} from '../../kit.ts'
 import { IncompleteFetchError, OfferEndedError } from '../errors.ts'
 import { fleetOf } from '../fleet.ts'
 import type { FilesHub } from '../hub.ts'
@@ -42,8 +48,8 @@ export interface UpdaterContext {
   readonly hub: FilesHub
   /** `to` is absolute. */
   readonly options: UpdateOptions
-  /** Ends all work. */
-  readonly signal: AbortSignal
+  /** Its closing ends all work. */
+  readonly scope: Scope
   report(update: Update): void
 }
 
@@ -51,6 +57,8 @@ export interface UpdaterContext {
 export class Updater {
   readonly #context: UpdaterContext
   readonly #versions: Versions
+  readonly #signal: AbortSignal
+  readonly #retry: Alarm
   #state: UpdateState
   #subject: Subject
   /** The latest offer, until it is done or has failed its trial. */
@@ -60,11 +68,12 @@ export class Updater {
   #isDue = false
   #work: Promise<void> | undefined
   #retryMs: number = RETRY_MS[0]
-  #cancelRetry = () => {}
 
   constructor(context: UpdaterContext, versions: Versions, state: UpdateState) {
     this.#context = context
     this.#versions = versions
+    this.#signal = context.scope.signal
+    this.#retry = context.scope.alarm(() => this.start())
     this.#state = state
     const { name, from, pending } = state
     this.#subject = { id: pending?.version.id ?? '', name, from, offer: undefined }
@@ -80,7 +89,7 @@ export class Updater {
     this.#wanted = offer
     this.#isDoubted = false
     this.#isDue = true
-    this.#cancelRetry()
+    this.#retry.clear()
     this.#work ??= this.#run()
   }
 
@@ -91,32 +100,31 @@ export class Updater {
     }
   }
 
-  /** Call it after the signal was aborted. */
+  /** Call it after the scope has closed. */
   async close(): Promise<void> {
     await this.#work
-    this.#cancelRetry()
     this.#versions.unlock()
     // A node is not told about a version that it serves, and the next updater has to finish this one.
     this.#wanted?.close()
   }
 
   async #run(): Promise<void> {
-    const { hub, signal, options } = this.#context
+    const { scope, options } = this.#context
     // Events may call start(), which has to see that this runs.
     await undefined
-    while (this.#isDue && !signal.aborted) {
+    while (this.#isDue && !scope.isClosed) {
       this.#isDue = false
       try {
         await this.#step()
         this.#retryMs = RETRY_MS[0]
       } catch (error) {
-        if (signal.aborted || error instanceof TimeoutError) break
+        if (scope.isClosed || error instanceof TimeoutError) break
         if (error instanceof OfferEndedError) this.#report('outdated', error)
         else {
           const cause = explain(error, { name: this.#subject.name, to: options.to })
           this.#report('failed', cause instanceof Error ? cause : new Error(String(cause)))
           if (this.#isDue) continue
-          this.#cancelRetry = hub.lyre.clock.schedule(this.#retryMs, () => this.start())
+          this.#retry.within(this.#retryMs)
           this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS[1])
         }
       }
@@ -205,9 +213,7 @@ export class Updater {
   /** @returns the names at the top of the offer, and those that it leaves out. */
   async #begin(offer: Offer): Promise<{ names: Set<string>; leftOut: string[] }> {
     this.#report('fetching')
-    const { files, folders, links, leftOut } = await internalsOf(offer).manifest(
-      this.#context.signal,
-    )
+    const { files, folders, links, leftOut } = await internalsOf(offer).manifest(this.#signal)
     const entries = [...files, ...folders, ...links]
     return {
       names: new Set(entries.map(({ name }) => name.split('/', 1)[0] ?? name)),
@@ -222,7 +228,7 @@ export class Updater {
     this.#report('waiting', new Error(lack))
     do {
       await this.#pause(WAIT_MS)
-      this.#context.signal.throwIfAborted()
+      this.#signal.throwIfAborted()
       if (offer !== this.#wanted) {
         throw new OfferEndedError(`there is a newer version of ${offer.name}`)
       }
@@ -245,7 +251,7 @@ export class Updater {
   }
 
   async #fetch(offer: Offer, version: Version, like: string | undefined): Promise<void> {
-    const { signal, options } = this.#context
+    const [{ options }, signal] = [this.#context, this.#signal]
     const { overwrite, bytesMax, onProgress } = options
     await internalsOf(offer).fetch({
       ...{ to: this.#versions.folderOf(version), like, signal, overwrite, bytesMax },
@@ -306,13 +312,15 @@ export class Updater {
 
   /** @throws the reason of the signal, because an interrupted trial has not failed. */
   async #try(version: Version, { kind, attempts }: Pending): Promise<string | undefined> {
-    const { hub, signal, options } = this.#context
+    const { scope, options } = this.#context
     const { trial, trialMs = TRIAL_MS, to: folder } = options
     const { name, from } = this.#state
+    const { signal } = scope
     signal.throwIfAborted()
+    // A scope would also abort the signal of a trial that has passed, and so end a program that was started with it.
     const ending = new AbortController()
     const forget = onAbort(signal, () => ending.abort(signal.reason))
-    const cancel = hub.lyre.clock.schedule(trialMs, () =>
+    const cancel = scope.after(trialMs, () =>
       ending.abort(new TimeoutError(`its trial took longer than ${trialMs / 1_000} s`)),
     )
     const facts = { id: idOf(version), name, from, folder, isReturn: kind === 'return' }
@@ -352,17 +360,8 @@ export class Updater {
 
   /** Ends early if the signal is aborted meanwhile. */
   #pause(ms: number): Promise<void> {
-    const { hub, signal } = this.#context
-    signal.throwIfAborted()
-    return new Promise((resolve) => {
-      const wake = () => {
-        cancel()
-        forget()
-        resolve()
-      }
-      const cancel = hub.lyre.clock.schedule(ms, wake)
-      const forget = onAbort(signal, wake)
-    })
+    this.#signal.throwIfAborted()
+    return pause(this.#context.hub.lyre.clock, ms, this.#signal)
   }
 
   #hasPublisher(offer: Offer): boolean {

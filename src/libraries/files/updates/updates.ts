@@ -1,10 +1,18 @@
 // Keeps a folder at the latest version of the offers in a group, all or nothing.
 
 import { groupOfOffer, seriesOf } from '../../../../protocol/files/files.ts'
-import { TimeoutError, UsageError } from '../../../errors.ts'
-import type { Lyre } from '../../../node/lyre.ts'
+import {
+  checkNumber,
+  checkType,
+  type Lyre,
+  Scope,
+  TimeoutError,
+  Turns,
+  UsageError,
+} from '../../kit.ts'
 import { type FilesHub, filesOf } from '../hub.ts'
 import { internalsOf, type Offer } from '../offer.ts'
+import { warnOfOffer } from '../warnings.ts'
 import { watchOffers } from '../watch.ts'
 import type { Update, UpdateOptions } from './options.ts'
 import type { UpdateState } from './state.ts'
@@ -18,33 +26,36 @@ const TRIAL_MS_MAX = 2 ** 31 - 1
 
 /** The updates from one start of the node until its stop. */
 interface Run {
-  readonly ending: AbortController
+  readonly scope: Scope
   /** By the name of their folder. */
   readonly updaters: Map<string, Updater>
   /** Resolves when the run before has ended, and interrupted trials have begun again. */
-  ready: Promise<void>
-  close(): void
+  readonly ready: Promise<void>
 }
 
 /** The updates of one folder. */
 export class Updates {
+  readonly #scope: Scope
   readonly #tools: VersionsDisk
   readonly #hub: FilesHub
   readonly #group: string
   readonly #options: UpdateOptions
+  /** A run begins when the one before has given up the folder. */
+  readonly #turns = new Turns()
   #run: Run | undefined
-  #ended: Promise<unknown> = Promise.resolve()
 
   /** Use updates(). */
   constructor(tools: VersionsDisk, lyre: Lyre, group: string, options: UpdateOptions) {
     check(lyre, options)
+    this.#scope = Scope.overRestarts(lyre)
     this.#tools = tools
     this.#hub = filesOf(lyre)
     this.#group = group
     this.#options = { ...options, to: tools.store.disk.path.resolve(options.to) }
     this.#begin()
-    // A node that has stopped may start again.
-    lyre.on('enter', this.#begin).on('stop', this.#end)
+    this.#scope.on(lyre, 'start', () => this.#begin())
+    this.#scope.on(lyre, 'stop', () => this.#end())
+    this.#scope.own(() => this.#end())
   }
 
   /** Resolves when all known versions are done or have failed, also those whose trial a crash has interrupted. */
@@ -60,43 +71,38 @@ export class Updates {
 
   /** Ends the updates, and resolves when the folder is free. A trial that is under way is repeated by the next call of updates(). */
   async close(): Promise<void> {
-    this.#hub.lyre.off('enter', this.#begin).off('stop', this.#end)
-    this.#end()
-    await this.#ended
+    this.#scope.close()
+    await this.#turns.idle()
   }
 
-  readonly #begin = (): void => {
+  #begin(): void {
     if (this.#run !== undefined) return
     const { lyre } = this.#hub
+    const scope = Scope.overRestarts(lyre)
     const offers = watchOffers(this.#tools.store, lyre, this.#group, async (offer) => {
       if (this.#options.accept?.(offer) === false) return
       await run.ready
       this.#handleOffer(run, offer)
     })
-    const unwatch = this.#hub.watch(() => {
+    const handleHolders = () => {
       for (const updater of run.updaters.values()) updater.handleHolders()
-    })
+    }
+    scope.own(offers.close)
+    scope.own(this.#hub.watch(handleHolders))
     const run: Run = {
-      ending: new AbortController(),
+      scope,
       updaters: new Map(),
-      ready: this.#ended.then(() => this.#resume(run)),
-      close() {
-        offers.close()
-        unwatch()
-      },
+      ready: this.#turns.take(() => this.#resume(run)),
     }
     this.#run = run
   }
 
-  readonly #end = (): void => {
-    const run = this.#run
-    if (run === undefined) return
+  #end(): void {
+    if (this.#run === undefined) return
+    const { scope, updaters } = this.#run
     this.#run = undefined
-    run.close()
-    run.ending.abort(new TimeoutError('the updates have ended'))
-    this.#ended = run.ready.then(() =>
-      Promise.all([...run.updaters.values()].map((updater) => updater.close())),
-    )
+    void this.#turns.take(() => Promise.all([...updaters.values()].map((one) => one.close())))
+    scope.close(new TimeoutError('the updates have ended'))
   }
 
   async #resume(run: Run): Promise<void> {
@@ -111,7 +117,7 @@ export class Updates {
   }
 
   #handleOffer(run: Run, offer: Offer): void {
-    if (run.ending.signal.aborted) return
+    if (run.scope.isClosed) return
     const { id, name, from } = offer
     const { key } = internalsOf(offer)
     const home = homeOf(seriesOf(key))
@@ -130,7 +136,7 @@ export class Updates {
   #add(run: Run, home: string, state: UpdateState): Updater {
     const options = this.#options
     const report = (update: Update) => this.#report(update)
-    const context = { hub: this.#hub, options, signal: run.ending.signal, report }
+    const context = { hub: this.#hub, options, scope: run.scope, report }
     const updater = new Updater(context, new Versions(this.#tools, options.to, home), state)
     run.updaters.set(home, updater)
     return updater
@@ -140,7 +146,7 @@ export class Updates {
     const { onUpdate } = this.#options
     try {
       if (onUpdate !== undefined) onUpdate(update)
-      else if (update.state === 'failed') this.#hub.warnings.warn(`${update.error?.message}`)
+      else if (update.state === 'failed') warnOfOffer(this.#scope, `${update.error?.message}`)
     } catch (error) {
       // As with other handlers, the error is uncaught, and the work goes on.
       this.#hub.lyre.clock.defer(() => {
@@ -156,14 +162,10 @@ function check(lyre: Lyre, options: UpdateOptions | undefined): void {
     throw new UsageError('updates() needs the option to, a folder')
   }
   for (const name of ['trial', 'accept', 'onUpdate', 'onProgress'] as const) {
-    if (options?.[name] !== undefined && typeof options[name] !== 'function') {
-      throw new UsageError(`${name} has to be a function`)
-    }
+    checkType(name, options?.[name], 'function')
   }
-  if (typeof trialMs !== 'number' || !(trialMs >= 1 && trialMs <= TRIAL_MS_MAX)) {
-    throw new UsageError(`trialMs has to be a number from 1 to ${TRIAL_MS_MAX}, not ${trialMs}`)
-  }
-  if (trial !== undefined && !lyre.diagnostics().security) {
+  checkNumber('trialMs', trialMs, { min: 1, max: TRIAL_MS_MAX })
+  if (trial !== undefined && !lyre.isSealed) {
     throw new UsageError(
       'a trial (--then) needs a sealed network, because anybody can offer files in an open one: run lyre secure, or set networkKey (--key)',
     )

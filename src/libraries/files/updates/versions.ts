@@ -9,9 +9,7 @@
 
 import { utf8 } from '../../../../protocol/base/bytes.ts'
 import { seriesOf } from '../../../../protocol/files/files.ts'
-import { closeAfter, codeOf, isMissing } from '../../../base/files.ts'
-import { UsageError } from '../../../errors.ts'
-import type { Disk, Storage } from '../../../host.ts'
+import { closeAfter, codeOf, type Disk, isMissing, type Storage, UsageError } from '../../kit.ts'
 import type { FileStore } from '../store.ts'
 import { isFull } from '../target/failures.ts'
 import { markOf, recordName } from '../target/record.ts'

@@ -3,7 +3,6 @@
 import { getEventListeners } from 'node:events'
 import t, { type Test } from 'tap'
 import type { Lyre } from '../../../../src/index.ts'
-import { filesOf } from '../../../../src/libraries/files/hub.ts'
 import type { Offer } from '../../../../src/libraries/files/offer.ts'
 import { Share } from '../../../../src/libraries/files/share.ts'
 import { watchOffers } from '../../../../src/libraries/files/watch.ts'
@@ -66,15 +65,15 @@ t.test('files can be listed while they are fetched', async (t) => {
   t.has(listed, [{ name: 'a', bytes: 3 * MIB }])
 })
 
-t.test('a fetch or list with a signal leaves nothing in the signals', async (t) => {
+t.test('a fetch or list with a signal leaves nothing in the signal or the node', async (t) => {
   const { simulation, bob, offer } = await start(t, { '/a': Uint8Array.of(1) })
   const { signal } = new AbortController()
-  const traces = () =>
-    [signal, filesOf(bob).stopping].map((one) => [
-      getEventListeners(one, 'abort').length,
-      // AbortSignal.any() keeps its results in a set of each source.
-      Reflect.ownKeys(one).filter((key) => one[key]?.size > 0 && /Dependant/.test(String(key))),
-    ])
+  const traces = () => [
+    bob.listenerCount('stop'),
+    getEventListeners(signal, 'abort').length,
+    // AbortSignal.any() keeps its results in a set of each source.
+    Reflect.ownKeys(signal).filter((key) => signal[key]?.size > 0 && /Dependant/.test(String(key))),
+  ]
   const before = traces()
   await simulation.runUntil(offer.list({ signal }))
   await simulation.runUntil(offer.fetch({ to: '/in', signal }))

@@ -282,6 +282,16 @@ t.test('a stopped node watches nothing, and finds the changes when it runs again
   t.equal((await next(5_000)).files[0].bytes, 3)
 })
 
+t.test('a share follows its files from the start of its node, also without a peer', async (t) => {
+  const { simulation, ada, bob, run, share } = await start(t, ['/app/a'])
+  await run(Promise.all([ada.stop(), bob.stop()]))
+  const made = await share()
+  await ada.start()
+  simulation.disk(ada).writeFile('/app/b', 'b')
+  await simulation.run(10_000)
+  t.equal(made.files, 2)
+})
+
 t.test('many small files take few messages, and the publisher opens none again', async (t) => {
   const { simulation, ada, bob, disk, seen, run, share, next } = await start(t, MANY)
   await share()

@@ -85,13 +85,13 @@ t.test('an interrupted trial repeats without a peer, but not for ever', async (t
 })
 
 t.test(
-  'a stop of the node is no failure, and the trial repeats after its next start',
+  'a stop of the node is no failure, and the trial repeats after its next start without a peer',
   async (t) => {
     const fleet = await createFleet({ trial: ({ attempt }) => attempt > 1 || never() })
     await fleet.start()
     await fleet.offer({ 'app/main': 'one' })
     await fleet.next('trying')
-    await fleet.simulation.runUntil(fleet.bob.stop())
+    await fleet.simulation.runUntil(Promise.all([fleet.ada.stop(), fleet.bob.stop()]))
     await fleet.bob.start()
     t.has(await fleet.next('done', 'failed'), { state: 'done', offer: undefined })
   },
