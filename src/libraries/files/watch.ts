@@ -49,7 +49,7 @@ export function watchOffers(
     }
   }
   const look = (key: string) => {
-    if (groupOfOffer(key) !== group) return
+    if (scope.isClosed || groupOfOffer(key) !== group) return
     const newest = hub.newest(key)
     const own = hub.own(key)
     if (newest === undefined || known.get(key) === newest.id) return

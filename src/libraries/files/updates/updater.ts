@@ -255,7 +255,7 @@ export class Updater {
     const { overwrite, bytesMax, onProgress } = options
     await internalsOf(offer).fetch({
       ...{ to: this.#versions.folderOf(version), like, signal, overwrite, bytesMax },
-      onProgress: (progress) => onProgress?.(progress, offer),
+      onProgress: (progress) => signal.aborted || onProgress?.(progress, offer),
     })
   }
 

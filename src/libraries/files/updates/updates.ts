@@ -69,7 +69,10 @@ export class Updates {
     }
   }
 
-  /** Ends the updates, and resolves when the folder is free. A trial that is under way is repeated by the next call of updates(). */
+  /**
+   * Ends the updates and all calls of their handlers, and resolves when the folder is free. A trial that is under way is repeated by the
+   * next call of updates().
+   */
   async close(): Promise<void> {
     this.#scope.close()
     await this.#turns.idle()
@@ -110,6 +113,7 @@ export class Updates {
     // The first offer reports an error of the disk.
     for (const home of await homesIn(this.#tools.store.disk, to).catch(() => [])) {
       const state = await new Versions(this.#tools, to, home).load().catch(() => undefined)
+      if (run.scope.isClosed) return
       if (state?.pending === undefined || groupOfOffer(state.key) !== this.#group) continue
       const { name, from } = state
       if (accept?.({ name, from }) !== false) this.#add(run, home, state).start()
@@ -143,7 +147,7 @@ export class Updates {
   }
 
   #report(update: Update): void {
-    const { onUpdate } = this.#options
+    const onUpdate = this.#scope.isClosed ? undefined : this.#options.onUpdate
     try {
       if (onUpdate !== undefined) onUpdate(update)
       else if (update.state === 'failed') warnOfOffer(this.#scope, `${update.error?.message}`)
