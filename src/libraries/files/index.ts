@@ -2,9 +2,9 @@
 
 import { sha256 } from '../../system/hash.ts'
 import { systemHost } from '../../system/index.ts'
-import type { Disk, Host, Lyre } from '../kit.ts'
+import { type Disk, type Host, type Lyre, warnOfUnknownOptions } from '../kit.ts'
 import type { Offer } from './offer.ts'
-import { type PublishOptions, Share } from './share.ts'
+import { PUBLISH_OPTIONS, type PublishOptions, Share } from './share.ts'
 import { createStore, type FileStore } from './store.ts'
 import type { UpdateOptions } from './updates/options.ts'
 import { Updates } from './updates/updates.ts'
@@ -32,6 +32,7 @@ export async function publish(
   paths: readonly string[],
   options: PublishOptions = {},
 ): Promise<Share> {
+  warnOfUnknownOptions(lyre, 'publish()', options, PUBLISH_OPTIONS)
   const share = new Share(storeOf(lyre), lyre, { ...options, group, paths })
   await share.open()
   return share

@@ -16,7 +16,15 @@ import {
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import { manifestPiece } from '../../../protocol/files/piece-table.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { checkInteger, checkSignal, Scope, TimeoutError, UsageError } from '../kit.ts'
+import {
+  checkInteger,
+  checkSignal,
+  type OptionNames,
+  Scope,
+  TimeoutError,
+  UsageError,
+  warnOfUnknownOptions,
+} from '../kit.ts'
 import { IncompleteFetchError, OfferEndedError, TooLargeError } from './errors.ts'
 import { Fetch, type FetchProgress } from './fetch.ts'
 import { fleetOf } from './fleet.ts'
@@ -42,6 +50,15 @@ export interface FetchOptions {
   readonly bytesMax?: number | undefined
   /** Whether entries of earlier versions are removed if this one lacks them and the user has not changed them. Default: false. */
   readonly delete?: boolean | undefined
+}
+
+const FETCH_OPTIONS: OptionNames<FetchOptions> = {
+  to: true,
+  signal: true,
+  onProgress: true,
+  overwrite: true,
+  bytesMax: true,
+  delete: true,
 }
 
 /** How to read a file. */
@@ -146,12 +163,11 @@ export class Offer {
   }
 
   /** The names and sizes of all files. @throws as fetch() does. */
-  async list({
-    signal,
-  }: {
-    readonly signal?: AbortSignal | undefined
-  } = {}): Promise<Manifest['files']> {
-    return (await this.#list(signal)).files
+  async list(
+    input: { readonly signal?: AbortSignal | undefined } = {},
+  ): Promise<Manifest['files']> {
+    warnOfUnknownOptions(this.#hub.lyre, 'list()', input, { signal: true })
+    return (await this.#list(input.signal)).files
   }
 
   /**
@@ -163,8 +179,10 @@ export class Offer {
    */
   async *read(
     name: string,
-    { signal, start = 0 }: ReadFileOptions = {},
+    input: ReadFileOptions = {},
   ): AsyncGenerator<Uint8Array, void, undefined> {
+    warnOfUnknownOptions(this.#hub.lyre, 'read()', input, { signal: true, start: true })
+    const { signal, start = 0 } = input
     checkSignal(signal)?.throwIfAborted()
     checkInteger('start', start, { min: 0 })
     const reader = this.#readerOf()
@@ -201,6 +219,7 @@ export class Offer {
    * reason; TimeoutError if the node stops.
    */
   async fetch(options: FetchOptions): Promise<FetchedFile[]> {
+    warnOfUnknownOptions(this.#hub.lyre, 'fetch()', options, FETCH_OPTIONS)
     if (this.#hub.holding(this.#key, this.id)?.value.source) {
       throw new UsageError(`this node publishes ${this.name} itself, so it cannot fetch it`)
     }

@@ -9,7 +9,7 @@ import {
 } from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { type Lyre, Scope, UsageError, type WarningOptions } from '../kit.ts'
+import { type Lyre, type OptionNames, Scope, UsageError, type WarningOptions } from '../kit.ts'
 import { type FleetMember, FleetView } from './fleet-view.ts'
 import type { Holding } from './holding.ts'
 import { type FilesHub, filesOf } from './hub.ts'
@@ -38,6 +38,15 @@ export interface PublishOptions {
   readonly signal?: AbortSignal | undefined
   /** Called while the files are read for the first time, which takes some seconds for each GiB. */
   readonly onProgress?: ((progress: ReadProgress) => void) | undefined
+}
+
+/** The names of all options. */
+export const PUBLISH_OPTIONS: OptionNames<PublishOptions> = {
+  name: true,
+  exclude: true,
+  mayBeEmpty: true,
+  signal: true,
+  onProgress: true,
 }
 
 /** A peer that has fetched the files, or is doing so. */

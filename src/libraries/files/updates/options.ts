@@ -1,6 +1,7 @@
 // What a program passes to updates(), and what it learns.
 
 import type { OfferId } from '../../../../protocol/files/files.ts'
+import type { OptionNames } from '../../kit.ts'
 import type { FetchProgress } from '../fetch.ts'
 import type { FetchOptions, Offer } from '../offer.ts'
 
@@ -18,6 +19,18 @@ export interface UpdateOptions extends Pick<FetchOptions, 'to' | 'overwrite' | '
   /** Called at each step. Without it, a failure is the `warning` `offer-failed`. */
   readonly onUpdate?: ((update: Update) => void) | undefined
   readonly onProgress?: ((progress: FetchProgress, offer: Offer) => void) | undefined
+}
+
+/** The names of all options. */
+export const UPDATE_OPTIONS: OptionNames<UpdateOptions> = {
+  to: true,
+  overwrite: true,
+  bytesMax: true,
+  accept: true,
+  trial: true,
+  trialMs: true,
+  onUpdate: true,
+  onProgress: true,
 }
 
 /** A version that has become visible. */

@@ -9,12 +9,13 @@ import {
   TimeoutError,
   Turns,
   UsageError,
+  warnOfUnknownOptions,
 } from '../../kit.ts'
 import { type FilesHub, filesOf } from '../hub.ts'
 import { internalsOf, type Offer } from '../offer.ts'
 import { warnOfOffer } from '../warnings.ts'
 import { watchOffers } from '../watch.ts'
-import type { Update, UpdateOptions } from './options.ts'
+import { UPDATE_OPTIONS, type Update, type UpdateOptions } from './options.ts'
 import type { UpdateState } from './state.ts'
 import { Updater } from './updater.ts'
 import { homeOf, homesIn, Versions, type VersionsDisk } from './versions.ts'
@@ -161,6 +162,7 @@ export class Updates {
 }
 
 function check(lyre: Lyre, options: UpdateOptions | undefined): void {
+  warnOfUnknownOptions(lyre, 'updates()', options, UPDATE_OPTIONS)
   const { to, trial, trialMs = 1 } = options ?? {}
   if (typeof to !== 'string' || to === '') {
     throw new UsageError('updates() needs the option to, a folder')
