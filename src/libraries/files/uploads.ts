@@ -140,6 +140,8 @@ export class Uploads {
     for (let offset = 0; offset < content.length; offset += PART_BYTES) {
       // Other messages to this peer come first.
       if (this.#lyre.congested({ peer: uuid })) await this.#lyre.drained({ peer: uuid })
+      // Nothing would remove the traffic of a peer that has exited.
+      if (!isWanted()) return
       const traffic = this.#trafficWith(uuid)
       const part = content.subarray(offset, offset + PART_BYTES)
       while (isWanted() && !traffic.pace.hasRoomFor(part.length)) {
