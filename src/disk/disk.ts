@@ -2,9 +2,17 @@
 
 import { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/files.ts'
 import { UsageError } from '../errors.ts'
-import type { Disk, DiskEncoding, DiskFlags, DiskOpenOptions } from '../host.ts'
-import { bytesOf, checkFlags, checkMode, checkPath, isText, secondsOf } from './arguments.ts'
-import { type FileSystem, UNSYNCABLE } from './file-system.ts'
+import type { Disk, DiskEncoding, DiskFlags, DiskOpenOptions, DiskWriteOptions } from '../host.ts'
+import {
+  bytesOf,
+  checkFlags,
+  checkMode,
+  checkPath,
+  isText,
+  secondsOf,
+  warnOfIgnored,
+} from './arguments.ts'
+import { type FileCalls, type FileSystem, UNSYNCABLE } from './file-system.ts'
 import { OpenFile, writeWhole } from './open-file.ts'
 
 /** From so many paths on, one sync of their file system takes less time than a sync of each. */
@@ -18,13 +26,16 @@ export function createDisk(fs: FileSystem): Disk {
     const opening = { flags: checkFlags(flags), mode: checkMode(mode), followLink }
     return request('open', checkPath(path), opening)
   }
-  const open: Disk['open'] = async (path, flags = 'r', options = {}) =>
-    new OpenFile(fs, path, await descriptorOf(path, flags, options))
+  const open: Disk['open'] = async (path, flags = 'r', options = {}) => {
+    warnOfIgnored('open()', withoutFlag(options, flags))
+    return new OpenFile(fs, path, await descriptorOf(path, flags, options))
+  }
   const writer =
-    (flags: DiskFlags): Disk['writeFile'] =>
+    (call: 'writeFile()' | 'appendFile()', flags: DiskFlags): Disk['writeFile'] =>
     async (path, data, given) => {
       const bytes = bytesOf(data)
       isText(given)
+      warnOfIgnored(call, given)
       const options = typeof given === 'string' ? {} : (given ?? {})
       const file = await descriptorOf(path, options.flag ?? flags, options)
       try {
@@ -34,8 +45,11 @@ export function createDisk(fs: FileSystem): Disk {
         await request('close', file)
       }
     }
-  const readFile = (path: string, encoding: DiskEncoding) =>
-    closeAfter(open(path), (file) => file.readFile(encoding))
+  const readFile = (path: string, encoding: DiskEncoding) => {
+    // The flag `a+` is ignored, so the file may be missing.
+    warnOfIgnored('readFile()', encoding)
+    return closeAfter(open(path), (file) => file.readFile(encoding))
+  }
   const sync: Disk['sync'] = async (path) => {
     try {
       await closeAfter(open(path), (file) => file.sync())
@@ -47,8 +61,8 @@ export function createDisk(fs: FileSystem): Disk {
   return {
     path: fs.path,
     readFile: readFile as Disk['readFile'],
-    writeFile: writer('w'),
-    appendFile: writer('a'),
+    writeFile: writer('writeFile()', 'w'),
+    appendFile: writer('appendFile()', 'a'),
     truncate: (path, bytes) => closeAfter(open(path, 'r+'), (file) => file.truncate(bytes)),
     open,
     sync,
@@ -57,25 +71,30 @@ export function createDisk(fs: FileSystem): Disk {
       if (paths.length >= MANY && (await fs.syncVolumes?.(paths))) return
       await forEachAtOnce(paths, sync)
     },
-    stat: async (path) => await request('stat', checkPath(path)),
-    lstat: async (path) => await request('lstat', checkPath(path)),
+    stat: atPath(fs, 'stat'),
+    lstat: atPath(fs, 'lstat'),
     async readdir(path, options?: unknown) {
       if (typeof options === 'object') throw new UsageError('readdir() has no options: use lstat()')
+      warnOfIgnored('readdir()', options)
       return (await request('readdir', checkPath(path))).sort()
     },
     async mkdir(path, options = {}) {
+      warnOfIgnored('mkdir()', options)
       const { recursive, mode = 0o777 } = typeof options === 'object' ? options : { mode: options }
       if (recursive) await makeFolders(fs, checkPath(path), checkMode(mode))
       else await request('mkdir', checkPath(path), checkMode(mode))
     },
-    rm: async (path, options = {}) => await remove(fs, checkPath(path), options),
+    async rm(path, options = {}) {
+      warnOfIgnored('rm()', options)
+      await remove(fs, checkPath(path), options)
+    },
     unlink: async (path) => await request('unlink', checkPath(path)),
-    rmdir: async (path) => await request('rmdir', checkPath(path)),
+    rmdir: atPath(fs, 'rmdir'),
     rename: async (from, to) => await request('rename', checkPath(from), checkPath(to)),
     link: async (existing, path) => await request('link', checkPath(existing), checkPath(path)),
     symlink: async (target, path) => await request('symlink', checkPath(target), checkPath(path)),
-    readlink: async (path) => await request('readlink', checkPath(path)),
-    realpath: async (path) => await request('realpath', checkPath(path)),
+    readlink: atPath(fs, 'readlink'),
+    realpath: atPath(fs, 'realpath'),
     chmod: async (path, mode) => await request('chmod', checkPath(path), checkMode(mode)),
     utimes: async (path, atime, mtime) =>
       await request('utimes', checkPath(path), secondsOf(atime), secondsOf(mtime)),
@@ -85,6 +104,23 @@ export function createDisk(fs: FileSystem): Disk {
       if (typeof callback !== 'function') throw new UsageError('watch() needs a callback')
       return fs.watch(checkPath(folder), callback)
     },
+  }
+}
+
+/** Programs may give open() the options of writeFile(). Their `flag` changes nothing if it repeats `flags`. */
+function withoutFlag(options: number | DiskWriteOptions, flags: DiskFlags): unknown {
+  const isRepeated = typeof options === 'object' && options?.flag === flags
+  return isRepeated ? { ...options, flag: undefined } : options
+}
+
+/** A function that takes only a path here, and also options in node:fs. */
+function atPath<Name extends 'stat' | 'lstat' | 'rmdir' | 'readlink' | 'realpath'>(
+  fs: FileSystem,
+  name: Name,
+): (path: string) => Promise<ReturnType<FileCalls[Name]>> {
+  return async (path, options?: unknown) => {
+    warnOfIgnored(`${name}()`, options)
+    return await fs.request(name, ...([checkPath(path)] as Parameters<FileCalls[Name]>))
   }
 }
 

@@ -4,7 +4,7 @@ import { codeOf } from '../base/files.ts'
 import { Turns } from '../base/turns.ts'
 import { UsageError } from '../errors.ts'
 import type { DiskData, DiskEncoding, DiskFile, DiskStats, DiskWriteOptions } from '../host.ts'
-import { bytesOf, checkCount, checkMode, isText } from './arguments.ts'
+import { bytesOf, checkCount, checkMode, isText, warnOfIgnored } from './arguments.ts'
 import { type FileSystem, UNSYNCABLE } from './file-system.ts'
 import { checkWritten, extended, textOf } from './steps.ts'
 
@@ -55,6 +55,7 @@ export class OpenFile implements DiskFile {
   readFile(encoding: DiskEncoding): Promise<string>
   async readFile(encoding?: DiskEncoding): Promise<Uint8Array | string> {
     const wantsText = isText(encoding)
+    warnOfIgnored('readFile()', encoding)
     return await this.#inTurn(async (file) => {
       // One more byte shows whether the file ends there: it may grow, and files in /proc have no size.
       let bytes: Uint8Array = new Uint8Array((await this.#fs.request('fstat', file)).size + 1)
@@ -69,6 +70,7 @@ export class OpenFile implements DiskFile {
 
   async writeFile(data: DiskData, options?: DiskWriteOptions | 'utf8'): Promise<void> {
     isText(options)
+    warnOfIgnored('an open file', options)
     const written = this.write(data)
     // The sync takes its turn now, before a close() that the program does not delay.
     await Promise.all([written, typeof options === 'object' && options?.flush && this.sync()])
@@ -90,7 +92,8 @@ export class OpenFile implements DiskFile {
     await this.#inTurn((file) => this.#fs.request('fchmod', file, checked))
   }
 
-  stat(): Promise<DiskStats> {
+  stat(options?: unknown): Promise<DiskStats> {
+    warnOfIgnored('stat()', options)
     return this.#inTurn((file) => this.#fs.request('fstat', file))
   }
 

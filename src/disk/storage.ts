@@ -1,5 +1,6 @@
 // Small files that outlive the process: the synchronous view of a disk.
 
+import { warnOfUnknownOptions } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
 import type { Folder, Storage } from '../host.ts'
 import type { FileSystem } from './file-system.ts'
@@ -35,8 +36,10 @@ function folderOf(fs: FileSystem, given: string): Folder {
         const status = statOf(fs, path)
         return status?.isFile() ? status.mtimeMs : undefined
       }),
-    write: (name, text, { isSecret = false } = {}) =>
-      at('write', name, (path) => replaceFile(fs, path, text, isSecret)),
+    write: (name, text, options = {}) => {
+      warnOfUnknownOptions(undefined, 'write()', options, { isSecret: true })
+      at('write', name, (path) => replaceFile(fs, path, text, options.isSecret ?? false))
+    },
     claim: () => at('write', LOCK, () => claimFolder(fs, folder)),
   }
 }

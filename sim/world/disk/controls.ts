@@ -1,7 +1,7 @@
 // What a test does with the disk of a machine, from outside: it looks at it, prepares it, and causes faults.
 
 import { isMissing } from '../../../src/base/files.ts'
-import { bytesOf, checkPath, isText } from '../../../src/disk/arguments.ts'
+import { bytesOf, checkPath, isText, warnOfIgnored } from '../../../src/disk/arguments.ts'
 import { textOf } from '../../../src/disk/steps.ts'
 import { UsageError } from '../../../src/errors.ts'
 import type { DiskData, DiskEncoding } from '../../../src/host.ts'
@@ -73,6 +73,7 @@ export class SimulatedDisk {
   readFile(path: string): Uint8Array | undefined
   readFile(path: string, encoding: DiskEncoding): string | undefined
   readFile(path: string, encoding?: DiskEncoding): Uint8Array | string | undefined {
+    warnOfIgnored('readFile()', encoding)
     const content = this.#file(path)?.content
     return isText(encoding) ? content && textOf(content) : content?.slice()
   }
