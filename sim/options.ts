@@ -1,5 +1,11 @@
 // The options of a simulation, and their checks.
 
+import { checkType } from '../src/base/checks.ts'
+import {
+  type OptionNames,
+  refuseUnknownOptions,
+  warnOfUnknownOptions,
+} from '../src/base/unknown-options.ts'
 import { UsageError } from '../src/errors.ts'
 import type { LinkSettings } from './world/links.ts'
 import type { WifiOption } from './world/wifi/settings.ts'
@@ -37,7 +43,13 @@ export interface NodePlace {
 
 /** @throws UsageError if an option is wrong. */
 export function checkOptions(options: SimulationOptions): void {
-  checkKeys('Simulation', options, ['seed', 'fidelity', 'links', 'routed', 'wifi'])
+  refuseUnknownOptions('Simulation', options, {
+    seed: true,
+    fidelity: true,
+    links: true,
+    routed: true,
+    wifi: true,
+  })
   const { seed, fidelity = 'wire', links = {}, routed = true } = options
   if (!Number.isSafeInteger(seed) || seed < 0) {
     throw new UsageError(`seed has to be an integer from 0 to 2^53 - 1, not ${String(seed)}`)
@@ -46,20 +58,23 @@ export function checkOptions(options: SimulationOptions): void {
     throw new UsageError(`fidelity has to be wire or message, not ${String(fidelity)}`)
   }
   if (typeof links !== 'object' || links === null) throw new UsageError('links has to be an object')
-  if (typeof routed !== 'boolean') {
-    throw new UsageError(`routed has to be a boolean, not ${String(routed)}`)
-  }
+  checkType('routed', routed, 'boolean')
 }
 
-/** @throws UsageError on an unknown option. */
-export function checkKeys(what: string, given: object, keys: readonly string[]): void {
-  if (typeof given !== 'object' || given === null) {
-    throw new UsageError(`the options of ${what} have to be an object`)
-  }
-  for (const key of Object.keys(given)) {
-    if (keys.includes(key)) continue
-    throw new UsageError(`there is no option ${key} of ${what}; the options are ${keys.join(', ')}`)
-  }
+/** Warns of misspelt callbacks. Other fields are the object's own state, and an instance of a class may also keep functions there. */
+export function warnOfUnknownCallbacks<Callbacks extends object>(
+  call: string,
+  given: Callbacks,
+  names: NoInfer<OptionNames<Callbacks>>,
+): void {
+  if (given?.constructor?.name !== 'Object') return
+  const callbacks = Object.entries(given).filter(([, value]) => typeof value === 'function')
+  warnOfUnknownOptions<object>(undefined, call, Object.fromEntries(callbacks), names)
+}
+
+/** Whether a text is what warnOfUnknownOptions() prints. */
+export function isOptionWarning(text: string): boolean {
+  return /^lyre: .+ ignores .+; the (only option is|options are) /.test(text)
 }
 
 /** @throws UsageError if `ms` is not a duration. */

@@ -1,7 +1,9 @@
 // A simulated network: real nodes on virtual machines, with a virtual clock and random numbers from a seed. Applications use their nodes
 // as on a real network, but time passes only in run() and runUntil().
 
+import { checkInteger } from '../src/base/checks.ts'
 import type { LyreEvent } from '../src/base/events.ts'
+import { refuseUnknownOptions, warnOfUnknownOptions } from '../src/base/unknown-options.ts'
 import type { Collector, CollectorOptions } from '../src/collector/collector.ts'
 import { TimeoutError, UsageError } from '../src/errors.ts'
 import type { CompleteHost } from '../src/host.ts'
@@ -11,11 +13,11 @@ import type { NetworkKey } from '../src/security/network-key.ts'
 import { SimulationLoop } from './loop.ts'
 import { NodeCreator } from './node-creator.ts'
 import {
-  checkKeys,
   checkOptions,
   microseconds,
   type NodePlace,
   type SimulationOptions,
+  warnOfUnknownCallbacks,
 } from './options.ts'
 import { drawSimulatedKey } from './world/ciphers.ts'
 import { VirtualClock } from './world/clock.ts'
@@ -126,7 +128,7 @@ export class Simulation {
    */
   airtime(options: { readonly subnet?: string; readonly reset?: boolean } = {}): Airtime {
     this.#needWifi('airtime()')
-    checkKeys('airtime()', options, ['subnet', 'reset'])
+    refuseUnknownOptions('airtime()', options, { subnet: true, reset: true })
     const { subnet, reset = false } = options
     let busiest: Airtime | undefined
     for (const { name, air } of this.#network.subnets.values()) {
@@ -147,6 +149,16 @@ export class Simulation {
 
   /** Passes the history from now on to an observer. @returns a function that removes the observer. */
   observe(observer: HistoryObserver): () => void {
+    warnOfUnknownCallbacks('observe()', observer, {
+      action: true,
+      connection: true,
+      datagram: true,
+      disk: true,
+      event: true,
+      fault: true,
+      message: true,
+      octets: true,
+    })
     return this.#history.observe(observer)
   }
 
@@ -169,9 +181,7 @@ export class Simulation {
    * @throws UsageError if an option is wrong, if the machine exists on another subnet, or after stop().
    */
   createLyre(options: LyreOptions = {}, place: NodePlace = {}): Lyre {
-    checkKeys('place', place, ['machine', 'subnet'])
-    const machine = this.#network.machine(place.machine, place.subnet)
-    return this.#creator.createLyre(options, machine)
+    return this.#creator.createLyre(options, this.#machineAt(place))
   }
 
   /**
@@ -188,9 +198,7 @@ export class Simulation {
    * @throws UsageError if an option is wrong, if the machine exists on another subnet, or after stop().
    */
   createCollector(options: CollectorOptions = {}, place: NodePlace = {}): Collector {
-    checkKeys('place', place, ['machine', 'subnet'])
-    const machine = this.#network.machine(place.machine, place.subnet)
-    return this.#creator.createCollector(options, machine)
+    return this.#creator.createCollector(options, this.#machineAt(place))
   }
 
   /**
@@ -199,9 +207,7 @@ export class Simulation {
    * @throws UsageError if the machine exists on another subnet, or after stop().
    */
   createHost(place: NodePlace = {}): CompleteHost {
-    checkKeys('place', place, ['machine', 'subnet'])
-    const machine = this.#network.machine(place.machine, place.subnet)
-    return this.#creator.createHost(machine) as CompleteHost
+    return this.#creator.createHost(this.#machineAt(place)) as CompleteHost
   }
 
   /**
@@ -210,7 +216,9 @@ export class Simulation {
    * lose what was not synced. If other nodes run on the machine, it stays on for them; cutPower() ends all. `kill`: only the
    * process ends, the system closes its connections, and the disk keeps all writes.
    */
-  crash(lyre: Lyre, { by = 'power' }: { readonly by?: 'power' | 'kill' } = {}): void {
+  crash(lyre: Lyre, options: { readonly by?: 'power' | 'kill' } = {}): void {
+    warnOfUnknownOptions(undefined, 'crash()', options, { by: true })
+    const { by = 'power' } = options
     if (by !== 'power' && by !== 'kill') {
       throw new UsageError(`by has to be power or kill, not ${String(by)}`)
     }
@@ -256,7 +264,7 @@ export class Simulation {
     lyre: Lyre,
     options: { readonly keepUuid?: boolean; readonly keepPort?: boolean } = {},
   ): Lyre {
-    checkKeys('restart', options, ['keepUuid', 'keepPort'])
+    refuseUnknownOptions('restart()', options, { keepUuid: true, keepPort: true })
     const record = this.#record(lyre)
     if (record.isStarted) {
       throw new UsageError('this node is running: call crash() or stop() before restart()')
@@ -279,7 +287,9 @@ export class Simulation {
    * system. `suspend`: the whole machine sleeps, like a closed laptop. Arriving datagrams are lost, connections wait, and only
    * the wall clock goes on.
    */
-  pause(lyre: Lyre, { by = 'stop' }: { readonly by?: 'stop' | 'suspend' } = {}): void {
+  pause(lyre: Lyre, options: { readonly by?: 'stop' | 'suspend' } = {}): void {
+    warnOfUnknownOptions(undefined, 'pause()', options, { by: true })
+    const { by = 'stop' } = options
     if (by !== 'stop' && by !== 'suspend') {
       throw new UsageError(`by has to be stop or suspend, not ${String(by)}`)
     }
@@ -330,8 +340,10 @@ export class Simulation {
   moveTo(
     lyre: Lyre,
     address?: string,
-    { reset = false, from: which }: { readonly reset?: boolean; readonly from?: string } = {},
+    options: { readonly reset?: boolean; readonly from?: string } = {},
   ): string {
+    warnOfUnknownOptions(undefined, 'moveTo()', options, { reset: true, from: true })
+    const { reset = false, from: which } = options
     const node = this.#record(lyre)
     const { machine } = node.process
     const card = machine.cards.find((one) => which === undefined || one.address === which)
@@ -367,12 +379,8 @@ export class Simulation {
    * @throws UsageError if `bits` is wrong, or if the subnet exists.
    */
   createSubnet(name: string, options: { readonly bits: number }): void {
-    checkKeys('createSubnet()', options, ['bits'])
-    const { bits } = options
-    if (!Number.isInteger(bits) || bits < 16 || bits > 30) {
-      throw new UsageError(`bits has to be an integer from 16 to 30, not ${String(bits)}`)
-    }
-    this.#network.createSubnet(name, bits)
+    refuseUnknownOptions('createSubnet()', options, { bits: true })
+    this.#network.createSubnet(name, checkInteger('bits', options.bits, { min: 16, max: 30 }))
   }
 
   /** Turns the switch of a subnet off or on. While it is off, nothing gets through, but all machines keep their addresses. */
@@ -407,8 +415,10 @@ export class Simulation {
    */
   partition(
     sides: readonly (readonly MachineOrNode[])[],
-    { oneWay = false }: { readonly oneWay?: boolean } = {},
+    options: { readonly oneWay?: boolean } = {},
   ): () => void {
+    warnOfUnknownOptions(undefined, 'partition()', options, { oneWay: true })
+    const { oneWay = false } = options
     if (!Array.isArray(sides) || sides.length === 0) {
       throw new UsageError('pass at least one side, such as partition([[ada, bob], [eve]])')
     }
@@ -449,12 +459,13 @@ export class Simulation {
     from: MachineOrNode,
     to: MachineOrNode,
     settings: Partial<LinkSettings> | undefined,
-    { oneWay = false }: { readonly oneWay?: boolean } = {},
+    options: { readonly oneWay?: boolean } = {},
   ): void {
+    warnOfUnknownOptions(undefined, 'setLink()', options, { oneWay: true })
     const [one, other] = this.#pair(from, to)
     const link = settings && resolveLink(settings, this.#network.link)
     this.#network.setPath(one, other, link)
-    if (!oneWay) this.#network.setPath(other, one, link)
+    if (!options.oneWay) this.#network.setPath(other, one, link)
     this.#fault({ type: 'links', from: one.name, to: other.name, settings: settings ?? {} })
   }
 
@@ -465,8 +476,10 @@ export class Simulation {
   stall(
     from: MachineOrNode,
     to: MachineOrNode,
-    { ms, oneWay = false }: { readonly ms: number; readonly oneWay?: boolean },
+    options: { readonly ms: number; readonly oneWay?: boolean },
   ): void {
+    warnOfUnknownOptions(undefined, 'stall()', options, { ms: true, oneWay: true })
+    const { ms, oneWay = false } = options
     const [one, other] = this.#pair(from, to)
     const untilUs = this.#clock.nowUs + microseconds('ms', ms)
     const ways = oneWay ? [[one, other] as const] : [[one, other] as const, [other, one] as const]
@@ -485,12 +498,12 @@ export class Simulation {
   reset(
     from: MachineOrNode,
     to: MachineOrNode,
-    { afterBytes = 0 }: { readonly afterBytes?: number } = {},
+    options: { readonly afterBytes?: number } = {},
   ): void {
+    warnOfUnknownOptions(undefined, 'reset()', options, { afterBytes: true })
+    const { afterBytes = 0 } = options
     const [one, other] = this.#pair(from, to)
-    if (!Number.isInteger(afterBytes) || afterBytes < 0) {
-      throw new UsageError(`afterBytes has to be an integer from 0, not ${String(afterBytes)}`)
-    }
+    checkInteger('afterBytes', afterBytes, { min: 0 })
     this.#fault({ type: 'reset', from: one.name, to: other.name })
     const ends: OpenConnection[] = []
     for (const { ends: all } of one.processes) {
@@ -533,8 +546,10 @@ export class Simulation {
   ): Promise<Result | undefined>
   async runUntil<Result>(
     condition: (() => boolean) | PromiseLike<Result>,
-    { timeoutMs = 60_000 }: { readonly timeoutMs?: number } = {},
+    options: { readonly timeoutMs?: number } = {},
   ): Promise<Result | undefined> {
+    warnOfUnknownOptions(undefined, 'runUntil()', options, { timeoutMs: true })
+    const { timeoutMs = 60_000 } = options
     const endUs = this.#clock.nowUs + microseconds('timeoutMs', timeoutMs)
     const late = () => new TimeoutError(`runUntil() waited for ${timeoutMs} ms of virtual time`)
     if (typeof condition === 'function') {
@@ -627,6 +642,11 @@ export class Simulation {
     const machine = this.#network.known(place)
     if (machine === undefined) throw new UsageError(`there is no machine ${place}`)
     return machine
+  }
+
+  #machineAt(place: NodePlace): SimulatedMachine {
+    refuseUnknownOptions('place', place, { machine: true, subnet: true })
+    return this.#network.machine(place.machine, place.subnet)
   }
 
   #turnOff(machine: SimulatedMachine): void {

@@ -3,6 +3,8 @@
 // A plan is plain JSON, and the same plan repeats the run.
 
 import { LOG_LEVELS, type LogLevel } from '../../protocol/logging/log.ts'
+import { checkInteger } from '../../src/base/checks.ts'
+import { refuseUnknownOptions, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
 import type { Collector } from '../../src/collector/collector.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { LogLine } from '../../src/log/lines.ts'
@@ -13,7 +15,7 @@ import type { WireEvent } from '../../src/observation/wire.ts'
 import type { Finding } from '../judge/findings.ts'
 import { Judge } from '../judge/judge.ts'
 import type { RunNetwork } from '../judge/nodes.ts'
-import { checkKeys } from '../options.ts'
+import { warnOfUnknownCallbacks } from '../options.ts'
 import { Simulation } from '../simulation.ts'
 import { Random } from '../world/random.ts'
 import type { Airtime } from '../world/wifi/airtime.ts'
@@ -189,13 +191,13 @@ const STOP_MS = 60_000
  * @throws UsageError if an option is wrong.
  */
 export function planRun(options: RunOptions): Plan {
-  checkKeys('a run', options, KEYS)
+  refuseUnknownOptions('a run', options, RUN_OPTIONS)
   const { seed, nodes = 10, workload = 'book', faults = 'swarm', fidelity = 'wire' } = options
   const { ms = 600_000, calmMs = CALM_MS, log } = options
-  integer('seed', seed, { min: 0, max: Number.MAX_SAFE_INTEGER })
-  integer('nodes', nodes, { min: 2, max: NODES_MAX })
-  integer('ms', ms, { min: 1_000, max: 1e12 })
-  integer('calmMs', calmMs, { min: 0, max: 1e12 })
+  checkInteger('seed', seed, { min: 0, max: Number.MAX_SAFE_INTEGER })
+  checkInteger('nodes', nodes, { min: 2, max: NODES_MAX })
+  checkInteger('ms', ms, { min: 1_000, max: 1e12 })
+  checkInteger('calmMs', calmMs, { min: 0, max: 1e12 })
   if (!Object.hasOwn(WORKLOADS, workload)) {
     const names = Object.keys(WORKLOADS).join(', ')
     throw new UsageError(`there is no workload ${workload}; the workloads are ${names}`)
@@ -233,7 +235,19 @@ function hostilesOf(workload: WorkloadName, count: number): number {
   return workload === 'hostile' ? Math.max(1, Math.round(count)) : 0
 }
 
-const KEYS = ['seed', 'nodes', 'workload', 'faults', 'fidelity', 'ms', 'calmMs', 'log', 'wifi']
+const RUN_OPTIONS = {
+  seed: true,
+  nodes: true,
+  workload: true,
+  faults: true,
+  fidelity: true,
+  ms: true,
+  calmMs: true,
+  log: true,
+  wifi: true,
+}
+const PLAN_FIELDS = { ...RUN_OPTIONS, stormMs: true, hostiles: true, schedule: true }
+const CALLBACKS = { progress: true, wallMs: true, trace: true, wire: true, moment: true, log: true }
 
 /** The settings of a plan as lines `key=value`. */
 export function describePlan(plan: Plan): string[] {
@@ -267,9 +281,9 @@ export function readRepro(json: unknown): Plan {
   const { stormMs = sound.stormMs, calmMs = CALM_MS, hostiles = 0 } = plan
   const faults: unknown = plan.faults
   checkFaults(faults)
-  integer('stormMs', stormMs, { min: 1, max: 1e12 })
-  integer('calmMs', calmMs, { min: 0, max: 1e12 })
-  integer('hostiles', hostiles, { min: 0, max: NODES_MAX })
+  checkInteger('stormMs', stormMs, { min: 1, max: 1e12 })
+  checkInteger('calmMs', calmMs, { min: 0, max: 1e12 })
+  checkInteger('hostiles', hostiles, { min: 0, max: NODES_MAX })
   const read = {
     ...sound,
     ...planWifi(plan.wifi),
@@ -291,8 +305,13 @@ export function readRepro(json: unknown): Plan {
 export async function run(
   plan: Plan,
   watch: Watch = {},
-  { untilMs = Number.POSITIVE_INFINITY }: { readonly untilMs?: number } = {},
+  options: { readonly untilMs?: number } = {},
 ): Promise<Verdict> {
+  warnOfUnknownOptions(undefined, 'a plan', plan, PLAN_FIELDS)
+  warnOfUnknownOptions<object>(undefined, 'plan.faults', plan.faults, NO_FAULTS)
+  warnOfUnknownCallbacks('run()', watch, CALLBACKS)
+  warnOfUnknownOptions(undefined, 'run()', options, { untilMs: true })
+  const { untilMs = Number.POSITIVE_INFINITY } = options
   if (plan.schedule !== undefined) checkSchedule(plan.schedule, machinesOf(plan.nodes))
   const beganMs = watch.wallMs?.()
   const play = new RunInProgress(plan, watch, untilMs)
@@ -567,13 +586,4 @@ class RunInProgress {
       nodes: this.#runNodes.slots.filter(({ state }) => state === 'started').length,
     })
   }
-}
-
-function integer(
-  option: string,
-  value: number,
-  { min, max }: { readonly min: number; readonly max: number },
-): void {
-  if (Number.isInteger(value) && value >= min && value <= max) return
-  throw new UsageError(`${option} has to be an integer from ${min} to ${max}, not ${String(value)}`)
 }

@@ -1,7 +1,8 @@
 // Calls the function of a scenario, and collects its programs and checks.
 
+import { checkInteger } from '../../src/base/checks.ts'
+import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
-import { checkKeys } from '../options.ts'
 import type { SparedFault } from '../runs/faults/schedule.ts'
 import { drawSimulatedKey } from '../world/ciphers.ts'
 import { type Broken, Checks } from './checks.ts'
@@ -125,7 +126,7 @@ export class Cast {
         "program() needs a name and a function: program('name', ({ lyre }) => ...)",
       )
     }
-    checkKeys('a program', options, ['count', 'node', 'spare'])
+    refuseUnknownOptions('a program', options, { count: true, node: true, spare: true })
     const spared = sparedOf(options)
     const copies = namesOf(program, program === this.#trial?.program ? this.#trial : options).map(
       (name, index) => {
@@ -157,9 +158,7 @@ export class Cast {
 
 function namesOf(program: string, { count }: ProgramOptions): string[] {
   if (count === undefined) return [program]
-  if (!Number.isInteger(count) || count < 1 || count > COUNT_MAX) {
-    throw new UsageError(`count has to be an integer from 1 to ${COUNT_MAX}, not ${String(count)}`)
-  }
+  checkInteger('count', count, { min: 1, max: COUNT_MAX })
   return Array.from({ length: count }, (_, index) => `${program}-${index + 1}`)
 }
 

@@ -1,7 +1,8 @@
 // One run of one scenario in this thread: its programs live through a schedule of faults and a calm, while its checks watch them.
 
+import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
-import { checkKeys } from '../options.ts'
+import { isOptionWarning } from '../options.ts'
 import { drawSchedule } from '../runs/draw.ts'
 import { readFaults, SCENARIO_FAULTS } from '../runs/faults/faults.ts'
 import { checkSchedule, endOf, type ScheduledFault } from '../runs/faults/schedule.ts'
@@ -58,7 +59,14 @@ export function planScenario(
   scenario: Scenario,
   options: ScenarioOptions & { readonly seed: number; readonly capacity?: CapacityTrial },
 ): ScenarioPlan {
-  checkKeys('a run', options, ['seed', 'faults', 'stormMs', 'calmMs', 'wifi', 'capacity'])
+  refuseUnknownOptions('a run', options, {
+    seed: true,
+    faults: true,
+    stormMs: true,
+    calmMs: true,
+    wifi: true,
+    capacity: true,
+  })
   const { seed, capacity } = options
   const faults = options.faults ?? scenario.options.faults ?? SCENARIO_FAULTS
   const stormMs = options.stormMs ?? scenario.options.stormMs ?? STORM_MS
@@ -312,7 +320,11 @@ class ScenarioRun {
       refuse: (error) => {
         if (!this.#isOver) this.#refusal = error
       },
-      print: ({ name }, text) => this.#reporter.print(name, text),
+      print: ({ name }, text) => {
+        // A sweep shows no output of programs.
+        if (isOptionWarning(text)) this.#warnings.set(text, text.trimEnd())
+        this.#reporter.print(name, text)
+      },
       note: ({ name }, describe) => this.#reporter.record(() => `${name} ${describe()}`),
       leave: ({ name }, what) => {
         const who = this.#cast?.copies.get(name)?.settings.program ?? name

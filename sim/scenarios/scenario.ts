@@ -1,11 +1,11 @@
 // What the author of a scenario writes: programs, and the checks that they have to pass under random faults.
 
+import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { Disk } from '../../src/host.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
 import type { NetworkKey } from '../../src/security/network-key.ts'
-import { checkKeys } from '../options.ts'
 import type { SparedFault } from '../runs/faults/schedule.ts'
 import type { RunWifi } from '../runs/wifi.ts'
 
@@ -123,7 +123,12 @@ export function scenario(
   if (typeof define !== 'function') {
     throw new UsageError('scenario() needs a function: scenario(({ program, always }) => { ... })')
   }
-  checkKeys('a scenario', options, ['faults', 'stormMs', 'calmMs', 'wifi'])
+  refuseUnknownOptions('a scenario', options, {
+    faults: true,
+    stormMs: true,
+    calmMs: true,
+    wifi: true,
+  })
   return Object.assign({ define, options }, { [BRAND]: true })
 }
 

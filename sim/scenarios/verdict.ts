@@ -58,7 +58,7 @@ export interface ScenarioVerdict {
   readonly checks: readonly string[]
   /** For each `sometimes` check, whether it was true in this run. */
   readonly sometimes: Readonly<Record<string, boolean>>
-  /** What the programs did that a simulation cannot repeat, such as real I/O. */
+  /** What the programs did that a simulation cannot repeat, such as real I/O, and their misspelt options. */
   readonly warnings: readonly string[]
   /** The faults that had an effect before the run ended. A plan with only these repeats the run. */
   readonly played: Schedule

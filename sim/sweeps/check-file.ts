@@ -4,8 +4,9 @@ import { existsSync } from 'node:fs'
 import { isAbsolute, join, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { workerData } from 'node:worker_threads'
+import { checkInteger, checkType } from '../../src/base/checks.ts'
+import { refuseUnknownOptions, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
-import { checkKeys } from '../options.ts'
 import { planWifi } from '../runs/wifi.ts'
 import type { ScenarioVerdict } from '../scenarios/verdict.ts'
 import type { CheckOptions, CheckResult } from './check-types.ts'
@@ -19,7 +20,7 @@ import { sweep } from './sweep.ts'
 import { SCENARIO_SEEDS, type Seeds, Totals } from './totals.ts'
 
 const NUMBERS = { budgetMs: 0, jobs: 1, stormMs: 0, calmMs: 0, hangMs: 1 } as const
-const TEXTS = ['faults', 'repro', 'junit'] as const
+const TEXTS = { faults: true, repro: true, junit: true }
 
 /** See check(). */
 export async function checkFile(file: unknown, options: CheckOptions): Promise<CheckResult> {
@@ -77,22 +78,29 @@ export async function checkFile(file: unknown, options: CheckOptions): Promise<C
 }
 
 function checkOptions(options: CheckOptions): void {
-  checkKeys('check()', options, ['seeds', ...Object.keys(NUMBERS), ...TEXTS, 'wifi', 'signal'])
-  const refuse = (key: keyof CheckOptions, right: string) => {
-    throw new UsageError(`${key} has to be ${right}, not ${String(options[key])}`)
-  }
+  refuseUnknownOptions('check()', options, {
+    seeds: true,
+    ...NUMBERS,
+    ...TEXTS,
+    wifi: true,
+    signal: true,
+  })
   for (const [key, min] of Object.entries(NUMBERS) as [keyof typeof NUMBERS, number][]) {
-    const value = options[key] ?? min
-    if (!Number.isSafeInteger(value) || value < min) refuse(key, `an integer from ${min}`)
+    checkInteger(key, options[key] ?? min, { min })
   }
-  for (const key of TEXTS) if (typeof (options[key] ?? '') !== 'string') refuse(key, 'a string')
-  if (options.signal && !('aborted' in Object(options.signal))) refuse('signal', 'an AbortSignal')
+  for (const key of Object.keys(TEXTS) as (keyof typeof TEXTS)[]) {
+    checkType(key, options[key] ?? '', 'string')
+  }
+  if (options.signal && !('aborted' in Object(options.signal))) {
+    throw new UsageError(`signal has to be an AbortSignal, not ${String(options.signal)}`)
+  }
 }
 
 function seedsOf(seeds: CheckOptions['seeds'] = SCENARIO_SEEDS): Seeds {
-  const { first, last }: Seeds =
-    typeof seeds === 'number' ? { first: 1, last: seeds } : Object(seeds)
+  const range: Seeds = typeof seeds === 'number' ? { first: 1, last: seeds } : Object(seeds)
+  const { first, last } = range
   if (Number.isSafeInteger(first) && Number.isSafeInteger(last) && first >= 0 && first <= last) {
+    warnOfUnknownOptions(undefined, 'seeds', range, { first: true, last: true })
     return { first, last }
   }
   throw new UsageError(

@@ -34,7 +34,7 @@ export interface CheckResult {
   readonly ran: number
   /** For each `sometimes` check, the number of runs in which it was true. */
   readonly sometimes: Readonly<Record<string, number>>
-  /** What the programs did that a simulation cannot repeat. */
+  /** What the programs did that a simulation cannot repeat, and their misspelt options. */
   readonly warnings: readonly string[]
   /** A hash of everything that happened in all runs. */
   readonly digest: string

@@ -2,6 +2,7 @@
 // differ.
 
 import { UsageError } from '../../src/errors.ts'
+import { isOptionWarning } from '../options.ts'
 import type { Schedule } from '../runs/faults/schedule.ts'
 import { type Failure, shrink } from '../runs/shrink.ts'
 import { firstDifference } from '../scenarios/records.ts'
@@ -121,7 +122,8 @@ export class Lane {
     }
     const used = await record((audience) => this.#play({ plan }, audience))
     // With real I/O, two fresh runs may be the same by chance.
-    const cause = warnings.length > 0 || isSame(one.verdict, used.verdict) ? 'outside' : 'modules'
+    const hasRealIo = warnings.some((warning) => !isOptionWarning(warning))
+    const cause = hasRealIo || isSame(one.verdict, used.verdict) ? 'outside' : 'modules'
     return { cause, where: firstDifference(one.records, used.records) }
   }
 

@@ -2,6 +2,7 @@
 
 import { Worker } from 'node:worker_threads'
 import { UsageError } from '../../src/errors.ts'
+import { isOptionWarning } from '../options.ts'
 import { stackOf } from './inspector.ts'
 import {
   type AnyProgress,
@@ -85,7 +86,10 @@ export class RunThread {
       stdout: isMuted,
       stderr: isMuted,
     })
-    if (isMuted) for (const stream of [this.#worker.stdout, this.#worker.stderr]) stream.resume()
+    if (isMuted) {
+      this.#worker.stdout.resume()
+      this.#worker.stderr.setEncoding('utf8').on('data', passOnOptionWarnings)
+    }
     this.#worker
       .on('message', (message: ThreadMessage) => this.#receive(message))
       .on('error', (error) => void this.end(this.#reasonOf(error)))
@@ -183,5 +187,16 @@ export class RunThread {
     const { code, stack = String(error) } = Object(error) as NodeJS.ErrnoException
     if (code === 'ERR_WORKER_OUT_OF_MEMORY') return 'it ran out of memory'
     return this.#options.scenario === undefined ? stack : `it threw ${messageWithPlace(stack)}`
+  }
+}
+
+/** All threads print the same warnings. */
+const passedOn = new Set<string>()
+
+/** Shows the misspelt options that a scenario has outside of its programs. */
+function passOnOptionWarnings(text: string): void {
+  for (const line of text.split('\n').filter(isOptionWarning)) {
+    if (!passedOn.has(line)) process.stderr.write(`${line}\n`)
+    passedOn.add(line)
   }
 }

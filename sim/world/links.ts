@@ -1,6 +1,8 @@
 // The paths between machines: latency, bandwidth and faults. Each direction is a separate path, and each kind of fault has its own
 // random numbers, so that removing one fault does not change the others.
 
+import { checkInteger, checkNumber } from '../../src/base/checks.ts'
+import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { Random } from './random.ts'
 
@@ -91,6 +93,7 @@ export function resolveLink(
   base: LinkSettings = DEFAULTS,
 ): PathSettings {
   const settings: LinkSettings = { ...DEFAULTS, ...pick(base), ...given }
+  refuseUnknownOptions('links', settings, DEFAULTS)
   for (const [key, value] of Object.entries(settings)) check(key, value)
   const { latencyMs, jitterMs, loss, burstGapMs, duplicate, reorder, damage, broadcast } = settings
   const packetLoss = loss + damage - loss * damage
@@ -116,16 +119,9 @@ function check(key: string, value: unknown): void {
     }
     return
   }
-  const range = RANGES.get(key)
-  if (range === undefined) {
-    const keys = Object.keys(DEFAULTS).join(', ')
-    throw new UsageError(`there is no setting links.${key}; there are ${keys}`)
-  }
-  const { min, max, whole = false } = range
-  const isNumber = typeof value === 'number' && value >= min && value <= max
-  if (isNumber && (!whole || Number.isInteger(value))) return
-  const kind = whole ? 'an integer' : 'a number'
-  throw new UsageError(`links.${key} has to be ${kind} from ${min} to ${max}, not ${String(value)}`)
+  const range = RANGES.get(key)!
+  const checkRange = range.whole ? checkInteger : checkNumber
+  checkRange(`links.${key}`, value as number, range)
 }
 
 /** One direction between two machines. */

@@ -1,6 +1,7 @@
 // The settings of a simulated machine, and its clocks.
 
-import { UsageError } from '../../src/errors.ts'
+import { checkNumber } from '../../src/base/checks.ts'
+import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 
 /** The settings of a machine. All have defaults. */
 export interface MachineSettings {
@@ -40,18 +41,9 @@ const RANGES: Readonly<Record<keyof MachineSettings, { min: number; max: number 
 
 /** @throws UsageError if a setting is wrong. */
 export function resolveMachine(given: Partial<MachineSettings>): MachineSettings {
-  if (typeof given !== 'object' || given === null) {
-    throw new UsageError('the settings of a machine have to be an object')
-  }
-  for (const [key, value] of Object.entries(given)) {
-    if (!Object.hasOwn(RANGES, key)) {
-      const keys = Object.keys(RANGES).join(', ')
-      throw new UsageError(`there is no setting ${key} of a machine; the settings are ${keys}`)
-    }
-    const { min, max } = RANGES[key as keyof MachineSettings]
-    if (value === MACHINE_DEFAULTS[key as keyof MachineSettings]) continue
-    if (typeof value === 'number' && value >= min && value <= max) continue
-    throw new UsageError(`${key} has to be a number from ${min} to ${max}, not ${String(value)}`)
+  refuseUnknownOptions('a machine', given, RANGES)
+  for (const [key, value] of Object.entries(given) as [keyof MachineSettings, number][]) {
+    if (value !== MACHINE_DEFAULTS[key]) checkNumber(key, value, RANGES[key])
   }
   return { ...MACHINE_DEFAULTS, ...given }
 }

@@ -2,9 +2,9 @@
 // Each kind has its own random numbers, so that removing one does not change the others. draw.ts makes a schedule of them. A swarm
 // omits half of the kinds, because many faults at once can hide problems that a few alone would show.
 
+import { refuseUnknownOptions } from '../../../src/base/unknown-options.ts'
 import { UsageError } from '../../../src/errors.ts'
 import { splitList } from '../../../src/node/text-options.ts'
-import { checkKeys } from '../../options.ts'
 import type { Random } from '../../world/random.ts'
 import { drawEveryday } from './everyday.ts'
 import type { NamedKind } from './kind.ts'
@@ -177,7 +177,7 @@ export function checkFaults(given: unknown): asserts given is Partial<Faults> {
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {
     throw new UsageError('faults has to be an object')
   }
-  checkKeys('faults', given, Object.keys(NO_FAULTS))
+  refuseUnknownOptions('faults', given, NO_FAULTS)
   for (const [key, value] of Object.entries(given)) {
     const right = expectedOf(LIMITS.get(key) as Limit, value)
     if (right === undefined) continue

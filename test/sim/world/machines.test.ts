@@ -128,8 +128,8 @@ t.test('wrong settings of a machine are refused, with a list of the valid ones',
     [{ driftPpm: Number.NaN }, /driftPpm has to be a number from -100000/],
     [{ powerSaveMs: -1 }, /powerSaveMs has to be a number from 0 to 60000/],
     [{ descriptorsMax: 'few' }, /descriptorsMax has to be a number from 0/],
-    [{ fans: 2 }, /there is no setting fans of a machine; the settings are driftPpm/],
-    [null, /the settings of a machine have to be an object/],
+    [{ fans: 2 }, /there is no option fans of a machine; the options are driftPpm/],
+    [null, /the options of a machine has to be an object/],
   ] as const) {
     t.throws(() => simulation.setMachine(ada, settings as never), says)
   }
