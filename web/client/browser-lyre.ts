@@ -12,6 +12,8 @@ import {
   type LyreEvents,
   type OverrunEvent,
 } from '../../src/base/events.ts'
+import { type OptionNames, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
+import type { WarningNode } from '../../src/base/warnings.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
 import { CallError } from '../../src/libraries/calls/errors.ts'
 import type { ValueOptions } from '../../src/values/values.ts'
@@ -45,6 +47,19 @@ export type BrowserEvents = Omit<LyreEvents, 'start'> & {
   }) => void
 }
 
+/** A tab has no public clock, which warnings need. */
+const warningNodes = new WeakMap<BrowserLyre, WarningNode>()
+
+/** Lets a tab warn of unknown options, as a node does. */
+export function warnInTab<Options extends object>(
+  lyre: BrowserLyre,
+  call: string,
+  options: Options,
+  names: NoInfer<OptionNames<Options>>,
+): void {
+  warnOfUnknownOptions(warningNodes.get(lyre), call, options, names)
+}
+
 /** Create it with join(). */
 export class BrowserLyre extends EventEmitter<BrowserEvents> {
   readonly #options: JoinOptions
@@ -66,6 +81,10 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
     this.#options = options
     this.#groups = new Set(options.groups)
     callsOf.set(this, this.#calls)
+    warningNodes.set(this, {
+      clock: { now: () => performance.now(), defer: (callback) => void setTimeout(callback) },
+      emit: (type, warning) => this.emit(type, warning),
+    })
     this.#connection = new Connection({
       line: (line) => this.#early?.push(line) ?? this.#read(line),
       forgotten: (error) => this.#return(error),
@@ -85,6 +104,7 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
       await lyre.stop()
       throw error
     }
+    warnInTab(lyre, 'join()', options, { name: true, headers: true, groups: true })
     setTimeout(() => lyre.#readEarly())
     return lyre
   }
@@ -162,11 +182,11 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
   }
 
   /** All events from now on, for `for await`. The loop ends after `stop`, or when the signal is aborted. */
-  events({
-    signal,
-  }: {
-    readonly signal?: AbortSignal | undefined
-  } = {}): AsyncIterableIterator<LyreEvent | OverrunEvent> {
+  events(
+    options: { readonly signal?: AbortSignal | undefined } = {},
+  ): AsyncIterableIterator<LyreEvent | OverrunEvent> {
+    warnInTab(this, 'events()', options, { signal: true })
+    const { signal } = options
     const stream = new EventStream(STREAM_LIMITS, (ended) => this.#streams.delete(ended))
     this.#streams.add(stream)
     signal?.addEventListener('abort', () => stream.end())

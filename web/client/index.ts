@@ -5,7 +5,7 @@ import type { CallContext, ContextStore, ServeOptions } from '../../src/librarie
 import type { Handlers, Implementation, Serving } from '../../src/libraries/calls/serve.ts'
 import type { AnyService, Service, ServiceDefinition } from '../../src/libraries/calls/service.ts'
 import type { AllOptions, Remote, RemoteOfAll, UseOptions } from '../../src/libraries/calls/use.ts'
-import { BrowserLyre, type JoinOptions } from './browser-lyre.ts'
+import { BrowserLyre, type JoinOptions, warnInTab } from './browser-lyre.ts'
 import { callsOf } from './tab-calls.ts'
 
 export type { Peer } from '../../protocol/peers/peer-record.ts'
@@ -16,6 +16,8 @@ export { CallError } from '../../src/libraries/calls/errors.ts'
 export { methodOf } from '../../src/libraries/calls/remote.ts'
 export { defineService, service } from '../../src/libraries/calls/service.ts'
 export type { BrowserEvents, BrowserLyre, JoinOptions } from './browser-lyre.ts'
+
+const ALL_OPTIONS = { timeoutMs: true, findMs: true, signal: true }
 
 /**
  * Makes this tab a peer of all nodes. Handlers that you add before the next `await` get all events.
@@ -31,7 +33,12 @@ export function use<Methods extends object>(
   service: AnyService<Methods>,
   options: UseOptions = {},
 ): Remote<Methods> {
-  return callsOf.get(lyre)!.remote(service, options, false) as Remote<Methods>
+  warnInTab(lyre, 'use()', options, { peer: true, ...ALL_OPTIONS })
+  // The node on the server would warn of the same options again.
+  const { peer, timeoutMs, findMs, signal } = options
+  return callsOf
+    .get(lyre)!
+    .remote(service, { peer, timeoutMs, findMs, signal }, false) as Remote<Methods>
 }
 
 /** Like use(), with a reply from each peer that serves the service. */
@@ -40,7 +47,11 @@ export function all<Methods extends object>(
   service: AnyService<Methods>,
   options: AllOptions = {},
 ): RemoteOfAll<Methods> {
-  return callsOf.get(lyre)!.remote(service, options, true) as RemoteOfAll<Methods>
+  warnInTab(lyre, 'all()', options, ALL_OPTIONS)
+  const { timeoutMs, findMs, signal } = options
+  return callsOf
+    .get(lyre)!
+    .remote(service, { timeoutMs, findMs, signal }, true) as RemoteOfAll<Methods>
 }
 
 /**
@@ -66,8 +77,10 @@ export function serve(
   lyre: BrowserLyre,
   service: AnyService,
   handlers: object,
-  { onError }: ServeOptions = {},
+  options: ServeOptions = {},
 ): Serving {
+  warnInTab(lyre, 'serve()', options, { onError: true })
+  const { onError } = options
   return callsOf.get(lyre)!.serve({ service, handlers, onError, contexts })
 }
 

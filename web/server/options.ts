@@ -1,6 +1,7 @@
 // The options of a web server, and what a program gets for them.
 
 import { isIPv6 } from 'node:net'
+import { refuseUnknownOptions, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import { rootOf } from './http/addresses.ts'
 
@@ -76,17 +77,20 @@ const RULES: Readonly<Record<keyof WebOptions, readonly [string, (value: unknown
   peersMax: ['an integer from 0 to 500', (value) => isUpTo(500, value)],
 }
 
+/** A run has no node, so these three mean nothing there. */
+const { inTheClear, room, peersMax, ...RUN_RULES } = RULES
+
 /** @throws UsageError if an option is unknown or wrong. */
-export function checkOptions(options: WebOptions): void {
+export function checkOptions(call: 'serveWeb()' | 'serveRun()', options: WebOptions): void {
+  // Programs that pass a port in place of the options have to go on working.
+  if (typeof options === 'number') warnOfUnknownOptions<WebOptions>(undefined, call, options, RULES)
+  else refuseUnknownOptions(call, options, RULES)
   for (const [name, value] of Object.entries(options)) {
-    if (!Object.hasOwn(RULES, name)) {
-      throw new UsageError(
-        `there is no option ${name}; the options are ${Object.keys(RULES).join(', ')}`,
-      )
-    }
     const [what, isRight] = RULES[name as keyof WebOptions]
     if (value !== undefined && !isRight(value)) throw new UsageError(`${name} has to be ${what}`)
   }
+  if (call === 'serveRun()')
+    warnOfUnknownOptions<object>(undefined, call, { ...options }, RUN_RULES)
   if (options.certKey !== undefined && options.cert === undefined)
     throw new UsageError('certKey (--cert-key) needs cert (--cert)')
 }

@@ -29,8 +29,8 @@ export interface PageSubject {
 
 /** @throws UsageError if an option is wrong, NetworkError if the address is not available. */
 export async function openServer(subject: PageSubject, options: WebOptions): Promise<WebServer> {
-  checkOptions(options)
   const { lyre } = subject
+  checkOptions(lyre === undefined ? 'serveRun()' : 'serveWeb()', options)
   const { host = '127.0.0.1', aliases = [], room = 'CHAT', peersMax = 32, cert, certKey } = options
   const certificate = cert === undefined ? undefined : await Certificate.read({ cert, certKey })
   const addresses = new Addresses({ host, aliases, certificate, lyre })

@@ -1,0 +1,48 @@
+/** Each function of /lyre.js that takes options gets a misspelt one. The client runs in Node.js here, beside a real server. */
+
+import { once } from 'node:events'
+import t from 'tap'
+import { all, defineService, join, serve, use } from '../../web/client/index.ts'
+import { ROOT } from '../../web/client/server-link.ts'
+import { start } from '../support/web-requests.ts'
+
+const LAMP = defineService('lamp')
+
+/** Gives the client the little that it needs of a browser. */
+function pretendBrowser(t, server) {
+  const { fetch } = globalThis
+  const added = { location: { hash: '' }, addEventListener() {} }
+  Object.assign(globalThis, added)
+  t.teardown(() => {
+    for (const name of Object.keys(added)) Reflect.deleteProperty(globalThis, name)
+  })
+  t.capture(globalThis, 'fetch', (url, init) =>
+    fetch(url.href.replace(ROOT.href, server.url), init),
+  )
+}
+
+t.test('a tab warns of a misspelt option, or its server refuses it', async (t) => {
+  const { server } = await start(t)
+  pretendBrowser(t, server)
+  const tab = await join({ name: 'tab', typo: 1 })
+  try {
+    const warning = {
+      'join()': () => {},
+      'events()': () => tab.events({ typo: 1 }),
+      'use()': () => use(tab, LAMP, { typo: 1 }),
+      'all()': () => all(tab, LAMP, { typo: 1 }),
+      'serve()': () => serve(tab, LAMP, {}, { typo: 1 }),
+    }
+    for (const [name, call] of Object.entries(warning)) {
+      call()
+      t.match(await once(tab, 'warning'), [
+        { code: 'option-unknown', text: `${name} ignores the unknown option typo;` },
+      ])
+    }
+    const refusal = { name: 'UsageError', message: /the keys of this command are/ }
+    await t.rejects(tab.set('key', 1, { typo: 1 }), refusal)
+    await t.rejects(tab.waitForPeers(0, { typo: 1 }), refusal)
+  } finally {
+    await tab.stop()
+  }
+})
