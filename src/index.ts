@@ -1,5 +1,6 @@
 // The exports of the package `lyre`, on the network of this machine.
 
+import { warnOfUnknownOptions } from './base/unknown-options.ts'
 import { Collector, type CollectorOptions } from './collector/collector.ts'
 import { UsageError } from './errors.ts'
 import type { Disk } from './host.ts'
@@ -206,8 +207,10 @@ export async function createNetworkKey(): Promise<NetworkKey> {
  */
 export async function replaceNetworkKey(
   key: NetworkKey,
-  { acceptFormerMs = FORMER_MAX_MS }: { readonly acceptFormerMs?: number | undefined } = {},
+  options: { readonly acceptFormerMs?: number | undefined } = {},
 ): Promise<NetworkKey> {
+  warnOfUnknownOptions(undefined, 'replaceNetworkKey()', options, { acceptFormerMs: true })
+  const { acceptFormerMs = FORMER_MAX_MS } = options
   if (!(acceptFormerMs >= 0 && acceptFormerMs <= FORMER_MAX_MS)) {
     throw new UsageError(`acceptFormerMs has to be from 0 to 604,800,000, not ${acceptFormerMs}`)
   }

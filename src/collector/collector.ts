@@ -8,7 +8,11 @@ import { NEVER } from '../../protocol/base/time.ts'
 import { LOG_HEADER, LOG_LEVELS, type LogLevel } from '../../protocol/logging/log.ts'
 import { checkInteger, checkSignal } from '../base/checks.ts'
 import { Turns } from '../base/turns.ts'
-import { type OptionNames, refuseUnknownOptions } from '../base/unknown-options.ts'
+import {
+  type OptionNames,
+  refuseUnknownOptions,
+  warnOfUnknownOptions,
+} from '../base/unknown-options.ts'
 import { chooseInterfaces, isOffline, listInterfaces } from '../discovery/interfaces.ts'
 import { UsageError } from '../errors.ts'
 import type { Address, Host, Timer } from '../host.ts'
@@ -123,7 +127,9 @@ export class Collector extends EventEmitter<CollectorEvents> {
    * @param options if `signal` is aborted, the collector stops again and start() rejects with the signal's reason.
    * @throws UsageError if no interface fits the option `interface`, NetworkError if a port is in use.
    */
-  async start({ signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+  async start(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
+    warnOfUnknownOptions(this.lyre, 'start()', options, { signal: true })
+    const { signal } = options
     checkSignal(signal)?.throwIfAborted()
     await this.#turns.take(() => this.#open(signal))
     if (!signal?.aborted) return

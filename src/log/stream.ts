@@ -3,6 +3,8 @@
 import { parseForeignJson } from '../../protocol/base/foreign-json.ts'
 import { JSON_BYTES_MAX } from '../../protocol/base/json-size.ts'
 import type { LogFields, LogLevel } from '../../protocol/logging/log.ts'
+import { warnOfUnknownOptions } from '../base/unknown-options.ts'
+import type { WarningNode } from '../base/warnings.ts'
 
 /** A destination for pino and other loggers that write lines of JSON. */
 export interface LogStream {
@@ -43,8 +45,12 @@ const NAMES: ReadonlyMap<string, LogLevel> = new Map([
  */
 export function logStream(
   lyre: { log(level: LogLevel, text: string, fields?: LogFields): void },
-  { messageKey = 'msg' }: { readonly messageKey?: string } = {},
+  options: { readonly messageKey?: string } = {},
 ): LogStream {
+  warnOfUnknownOptions(isNode(lyre) ? lyre : undefined, 'logStream()', options, {
+    messageKey: true,
+  })
+  const { messageKey = 'msg' } = options
   const decoder = new TextDecoder()
   let begun = ''
   const tell = (line: string) => {
@@ -86,4 +92,9 @@ function levelOf(level: unknown): LogLevel {
   if (level === undefined) return 'info'
   if (typeof level === 'string') return NAMES.get(level.toLowerCase()) ?? 'debug'
   return NUMBERS.find(([from]) => Number(level) >= from)?.[1] ?? 'debug'
+}
+
+/** A program may pass any object with log(). */
+function isNode(lyre: object): lyre is WarningNode {
+  return typeof (lyre as Partial<WarningNode> | undefined)?.clock?.defer === 'function'
 }

@@ -18,7 +18,11 @@ import {
   TEXT_BYTES_MAX,
 } from '../../protocol/zre/zre.ts'
 import { checkInteger, checkObject, checkText, checkType, shown } from '../base/checks.ts'
-import { type OptionNames, refuseUnknownOptions } from '../base/unknown-options.ts'
+import {
+  type OptionNames,
+  refuseUnknownOptions,
+  warnOfUnknownOptions,
+} from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
 import type { Address } from '../host.ts'
 import type { WireEvent } from '../observation/wire.ts'
@@ -104,6 +108,7 @@ export function resolveOptions(options: LyreOptions, stableId?: string): Setting
     typeof mailboxPort === 'object' ? mailboxPort : { from: mailboxPort, to: mailboxPort }
   const portMin = options.mailboxPort === undefined ? 0 : 1
   const from = checkInteger('mailboxPort', ports.from, { min: portMin, max: 65_535 })
+  warnOfUnknownOptions(undefined, 'mailboxPort', ports, { from: true, to: true })
   const timeouts = resolveTimeouts(options)
   return {
     name: options.name === undefined ? undefined : checkText('name', options.name),

@@ -1,6 +1,7 @@
 // Metrics of nodes in a registry of the package `prom-client`. The application passes the registry, so Lyre does not depend on
 // that package. Values are read when the registry asks for them.
 
+import { warnOfUnknownOptions } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
 import type { Lyre } from '../node/lyre.ts'
 import {
@@ -110,8 +111,10 @@ function register(registry: PrometheusRegistry): Registration {
 export function registerMetrics(
   lyre: Lyre,
   registry: PrometheusRegistry,
-  { labels = {} }: { readonly labels?: MetricLabels } = {},
+  options: { readonly labels?: MetricLabels } = {},
 ): () => void {
+  warnOfUnknownOptions(lyre, 'registerMetrics()', options, { labels: true })
+  const { labels = {} } = options
   const registration = registrationOf(registry) ?? register(registry)
   const { nodes, collectors } = registration
   if (nodes.has(lyre)) throw new UsageError('this registry already has the metrics of this node')
