@@ -201,8 +201,10 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
   }
 
   async #stop(): Promise<void> {
-    const ran = this.#connection.settled()
-    await Promise.race([ran, new Promise((resolve) => setTimeout(resolve, LINGER_MS))])
+    await new Promise<void>((resolve) => {
+      const timer = setTimeout(resolve, LINGER_MS)
+      void this.#connection.settled().then(() => resolve(clearTimeout(timer)))
+    })
     this.#calls.bridge.reset(
       new CallError('stop', 'this node stopped before the call was answered'),
     )
