@@ -342,7 +342,7 @@ t.test('round trips are weighted by their number', async (t) => {
 })
 
 t.test('log stats counts causes with names that every object has', async (t) => {
-  const file = join(logFolder(t), 'it.ndjson')
+  const file = join(newFolder(t), 'it.ndjson')
   const lines = ['__proto__', 'constructor'].map((cause, index) =>
     JSON.stringify(recordLine(index + 1, { event: 'exit', fields: { cause } })),
   )
