@@ -107,6 +107,8 @@ function share(
     await lyre.start({ signal })
     const report = new FleetReport(visit, share)
     const { fleet, isLate } = await follow(visit, { share, report, goal })
+    // Warnings come in a later turn, and belong before the result.
+    await new Promise<void>((resolve) => lyre.clock.defer(resolve))
     const standing = standingOf(fleet, goal)
     const { isSuccess, missing } = standing
     report.end(fleet, missing)

@@ -64,6 +64,14 @@ t.test('--expect names the machine that failed and its file, also as JSON', asyn
   t.match(share.errors, 'lyre: 1 machine done; failed: bob')
 })
 
+t.test('the fleet is the last line of JSON, also after a warning', async (t) => {
+  const folder = t.testdir({ app: { main: 'new' }, bob: { app: { main: 'mine' } } })
+  const node = ['--group', 'G', ...(await network())]
+  callCommand(t, ['fetch', '--to', join(folder, 'bob'), '--name', 'bob', '--watch', ...node])
+  const { lines } = await lyre(['share', join(folder, 'app'), '--expect', 'bob', '--json', ...node])
+  t.match(lines.slice(-3), ['bob has not got app', 'failed: bob', '"event":"fleet"'])
+})
+
 t.test('a person reads of a failed fetch once', async (t) => {
   const folder = t.testdir({ app: { main: 'new' }, bob: { app: { main: 'mine' } } })
   const node = ['--group', 'G', ...(await network())]
