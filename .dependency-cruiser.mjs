@@ -127,6 +127,24 @@ export default {
         { path: paths(files) },
       ),
     ),
+    forbid(
+      'a library imports the node through kit.ts',
+      { path: paths('src/libraries/*/') },
+      { path: paths('src/'), pathNot: paths('src/libraries/kit.ts src/libraries/*/ src/system/') },
+    ),
+    forbid(
+      'a library imports only the entry of another one',
+      { path: '^src/libraries/([^/]+)/' },
+      {
+        path: paths('src/libraries/*/'),
+        pathNot: ['^src/libraries/$1/', ...paths(LIBRARY_ENTRIES)],
+      },
+    ),
+    forbid(
+      'the kit imports no library',
+      { path: paths('src/libraries/'), pathNot: paths('src/libraries/*/') },
+      { path: paths('src/libraries/*/') },
+    ),
     ...Object.entries(PACKAGES).flatMap(packageRules),
     forbid('this folder has no PACKAGES', withoutPackages, { path: 'node_modules/' }),
     forbid('this folder has no PACKAGES', withoutPackages, { dependencyTypes: ['core'] }),
