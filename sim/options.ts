@@ -72,11 +72,6 @@ export function warnOfUnknownCallbacks<Callbacks extends object>(
   warnOfUnknownOptions<object>(undefined, call, Object.fromEntries(callbacks), names)
 }
 
-/** Whether a text is what warnOfUnknownOptions() prints. */
-export function isOptionWarning(text: string): boolean {
-  return /^lyre: .+ ignores .+; the (only option is|options are) /.test(text)
-}
-
 /** @throws UsageError if `ms` is not a duration. */
 export function microseconds(option: string, ms: unknown): number {
   if (typeof ms === 'number' && ms >= 0) return Math.round(ms * 1_000)

@@ -1,8 +1,7 @@
 // One run of one scenario in this thread: its programs live through a schedule of faults and a calm, while its checks watch them.
 
-import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
+import { isOptionWarning, refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
-import { isOptionWarning } from '../options.ts'
 import { drawSchedule } from '../runs/draw.ts'
 import { readFaults, SCENARIO_FAULTS } from '../runs/faults/faults.ts'
 import { checkSchedule, endOf, type ScheduledFault } from '../runs/faults/schedule.ts'

@@ -1,8 +1,8 @@
 // Plays one seed after the other, and examines failures: it repeats them in a fresh thread, shrinks them, and finds out why two runs
 // differ.
 
+import { isOptionWarning } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
-import { isOptionWarning } from '../options.ts'
 import type { Schedule } from '../runs/faults/schedule.ts'
 import { type Failure, shrink } from '../runs/shrink.ts'
 import { firstDifference } from '../scenarios/records.ts'

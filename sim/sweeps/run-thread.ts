@@ -1,8 +1,8 @@
 // One thread that plays runs, as the main thread sees it.
 
 import { Worker } from 'node:worker_threads'
+import { isOptionWarning } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
-import { isOptionWarning } from '../options.ts'
 import { stackOf } from './inspector.ts'
 import {
   type AnyProgress,

@@ -20,7 +20,7 @@ export function refuseUnknownOptions<Options extends object>(
   options: Options,
   names: NoInfer<OptionNames<Options>>,
 ): void {
-  const keys = Object.keys(checkObject(`the options of ${call}`, options))
+  const keys = Object.keys(checkObject(`the argument with the options of ${call}`, options))
   const unknown = keys.find((key) => !Object.hasOwn(names, key))
   if (unknown === undefined) return
   throw new UsageError(`there is no option ${unknown} of ${call}; ${listOf(names)}`)
@@ -44,6 +44,11 @@ export function warnOfUnknownOptions<Options extends object | undefined>(
   for (const mistake of mistakesIn(options, names)) {
     tell(node, `${call} ignores ${mistake}; ${listOf(names)}`)
   }
+}
+
+/** Whether a text is what warnOfUnknownOptions() prints. */
+export function isOptionWarning(text: string): boolean {
+  return /^lyre: .+ ignores .+; the (only option is|options are) /.test(text)
 }
 
 function mistakesIn(options: unknown, names: object): string[] {

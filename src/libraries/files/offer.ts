@@ -164,10 +164,10 @@ export class Offer {
 
   /** The names and sizes of all files. @throws as fetch() does. */
   async list(
-    input: { readonly signal?: AbortSignal | undefined } = {},
+    options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<Manifest['files']> {
-    warnOfUnknownOptions(this.#hub.lyre, 'list()', input, { signal: true })
-    return (await this.#list(input.signal)).files
+    warnOfUnknownOptions(this.#hub.lyre, 'list()', options, { signal: true })
+    return (await this.#list(options.signal)).files
   }
 
   /**
@@ -179,10 +179,10 @@ export class Offer {
    */
   async *read(
     name: string,
-    input: ReadFileOptions = {},
+    options: ReadFileOptions = {},
   ): AsyncGenerator<Uint8Array, void, undefined> {
-    warnOfUnknownOptions(this.#hub.lyre, 'read()', input, { signal: true, start: true })
-    const { signal, start = 0 } = input
+    warnOfUnknownOptions(this.#hub.lyre, 'read()', options, { signal: true, start: true })
+    const { signal, start = 0 } = options
     checkSignal(signal)?.throwIfAborted()
     checkInteger('start', start, { min: 0 })
     const reader = this.#readerOf()
