@@ -195,7 +195,7 @@ t.test('a Map or a list in place of an object is refused', async (t) => {
   t.equal(complaint({ limits: [] }), `limits ${wanted} an Array`)
   t.equal(complaint({ log: 'info' }), `log ${wanted} "info"`)
   t.equal(complaint({ headers: 7 }), `headers ${wanted} 7`)
-  t.equal(complaint([]), `the options of a node ${wanted} an Array`)
+  t.equal(complaint([]), `the argument with the options of a node ${wanted} an Array`)
 })
 
 t.test('headers are limited in number, key and value', async (t) => {
