@@ -53,7 +53,7 @@ export class Words {
     this.#lyre = lyre
     this.#coloured = depth > 1
     this.#colours = new Colours(depth)
-    const quote = (name: string) => name.replaceAll(/[\\^$.*+?()[\]{}|/-]/g, '\\$&')
+    const quote = (name: string) => name.replaceAll(/[\\^$.*+?()[\]{}|/]/g, '\\$&')
     // Others call ada@laptop ada.
     const [, user = clean(lyre.name), host = ''] = /^(.+)(@[^@]+)$/.exec(clean(lyre.name)) ?? []
     const pattern = user.trim() === '' ? '[]' : `${quote(user)}(?:${quote(host)})?`

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { headersOf, Words } from '../../../cli/shared/words.ts'
+import { createLyre } from '../../../src/index.ts'
 import { createNodes } from '../../support/nodes.ts'
 
 t.test('each peer has a name of its own, different from ours', async (t) => {
@@ -62,4 +63,10 @@ t.test('headers that Lyre sets are not shown', async (t) => {
     'lyre-visitor': 'yes',
   }
   t.same(headersOf({ headers }), ['room=kitchen'])
+})
+
+t.test('the own name may have any sign of a regular expression', async (t) => {
+  for (const name of ['pi-1', 'ada@my-laptop', '\\^$.*+?()[]{}|/-,#']) {
+    t.doesNotThrow(() => new Words(createLyre({ name }), { depth: 8 }), name)
+  }
 })
