@@ -72,6 +72,18 @@ export function salvageFields(given: Uint8Array, keys: readonly string[]): Recor
   return fields
 }
 
+/** Whether an object that parseJson() or its reader has refused has a key that is not among these. */
+export function hasOtherKey(given: Uint8Array, keys: readonly string[]): boolean {
+  const json = asBuffer(given)
+  let hasOther = false
+  scan(json, (start, end, depth) => {
+    if (hasOther || depth !== 1 || !isKey(json, end)) return
+    hasOther =
+      end - start >= NEAR_BYTES || !keys.includes(json.toString('latin1', start + 1, end - 1))
+  })
+  return hasOther
+}
+
 /** Decodes base64, with or without padding. @returns undefined if it is none. */
 export function fromBase64(text: string): Uint8Array | undefined {
   const end = text.search(/[^A-Za-z0-9+/]|$/)

@@ -118,6 +118,10 @@ export class IncomingCalls {
     const definition = defineService<typeof handlers>(service, options)
     const onError = (error: unknown): void => this.#report(error)
     this.#served.set(service, serve(this.#lyre, definition, handlers, { onError }))
+    const reserved = methods.filter((method) => method in Object.prototype)
+    if (reserved.length === 0) return
+    const text = `the service ${service} ignores ${reserved.join(', ')}: peers cannot call a name that every JavaScript object has, so choose another`
+    this.#lyre.emit('warning', { type: 'warning', code: 'option-unknown', text, causes: [] })
   }
 
   /** Tells of an answer that cannot be sent. The program knows the errors that it has answered with. */

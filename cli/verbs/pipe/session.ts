@@ -4,7 +4,7 @@
 import { type Lyre, TimeoutError, UsageError } from '../../../src/index.ts'
 import { serverToJson } from '../../../src/json/calls.ts'
 import { type CommandReply, NODE_COMMANDS, runCommand } from '../../../src/json/commands.ts'
-import { parseJson, salvageFields } from '../../../src/json/json-reader.ts'
+import { hasOtherKey, parseJson, salvageFields } from '../../../src/json/json-reader.ts'
 import { Room } from '../../../src/json/room.ts'
 import { type Command, checkCommand, TRUE } from '../../../src/json/shapes.ts'
 import { servers, watchServers } from '../../../src/libraries/calls/index.ts'
@@ -67,7 +67,7 @@ export class PipeSession {
     this.#reply({ event: 'error', time: Date.now(), message: error.message, line: cut })
     const { call, id, answer } = salvageFields(line, ['call', 'id', 'answer'])
     if (call !== undefined) this.#outgoing.refuse(id, error)
-    else this.#incoming.refuse(answer, error, !mentionsDone(line))
+    else this.#incoming.refuse(answer, error, !mayGoOn(line))
   }
 
   /** The input has ended. Resolves when the answers are sent and the own calls have ended. */
@@ -139,7 +139,8 @@ export class PipeSession {
   }
 }
 
-/** Only an answer with the key `done` can be followed by more. */
-function mentionsDone({ buffer, byteOffset, length }: Uint8Array): boolean {
-  return Buffer.from(buffer, byteOffset, length).includes('"done"')
+/** Only an answer with the key `done` can be followed by more. An unknown key may be a misspelt `done`. */
+function mayGoOn(line: Uint8Array): boolean {
+  const mentionsDone = Buffer.from(line.buffer, line.byteOffset, line.length).includes('"done"')
+  return mentionsDone || hasOtherKey(line, ['answer', 'value', 'error'])
 }

@@ -314,3 +314,17 @@ t.test('a call behind a cancelled one fails at the end of input', async (t) => {
   await simulation.runUntil(session.finish())
   t.same(await simulation.runUntil(next, { timeoutMs: 1_000 }), ['unserved'])
 })
+
+t.test('an answer with a misspelt key does not free the method', async (t) => {
+  const { send } = await startCancelled(t)
+  const lines = await send({ answer: 1, value: 1, don: false })
+  t.notOk(lines.some(({ event }) => event === 'call'))
+})
+
+t.test('a warning names methods that no peer can call, and the others are served', async (t) => {
+  const { ada, send } = await start(t)
+  t.match(await send({ serve: 'lamp', methods: ['set', 'toString', 'constructor'] }), [
+    { event: 'warning', text: /lamp ignores toString, constructor/ },
+  ])
+  t.ok(servers(ada).some(({ methods }) => methods.lamp?.includes('set')))
+})
