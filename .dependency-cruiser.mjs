@@ -28,7 +28,7 @@ const IMPORTS_ONLY = {
   'src/system/': 'src/host.ts src/errors.ts src/disk/',
   'src/json/': `protocol/base/ src/index.ts ${LIBRARY_ENTRIES}`,
   'sim/world/disk/': 'protocol/ src/host.ts src/errors.ts src/base/ src/disk/ sim/world/',
-  'sim/world/wifi/': 'src/errors.ts sim/world/',
+  'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
   // What the command cannot do through the entries is a gap in the API.
   'cli/': `src/index.ts ${LIBRARY_ENTRIES} ${TEXT_OPTIONS} src/json/ sim/index.ts sim/sweeps/ web/server/index.ts`,
   'cli/shared/': `src/index.ts ${TEXT_OPTIONS} src/json/ cli/terminal/`,

@@ -9,6 +9,7 @@ import { TimeoutError, UsageError } from '../src/errors.ts'
 import type { CompleteHost } from '../src/host.ts'
 import type { Lyre } from '../src/node/lyre.ts'
 import type { LyreOptions } from '../src/node/options.ts'
+import { copyNodeOptions } from '../src/node/settings.ts'
 import type { NetworkKey } from '../src/security/network-key.ts'
 import { SimulationLoop } from './loop.ts'
 import { NodeCreator } from './node-creator.ts'
@@ -278,7 +279,11 @@ export class Simulation {
     this.#creator.nodes.delete(lyre)
     const mailboxPort = options.keepPort && port !== undefined ? { mailboxPort: port } : {}
     const uuid = options.keepUuid ? lyre.uuid : undefined
-    return this.#creator.createLyre({ ...record.options, ...mailboxPort }, machine, uuid)
+    return this.#creator.createLyre(
+      { ...copyNodeOptions(record.options), ...mailboxPort },
+      machine,
+      uuid,
+    )
   }
 
   /**
@@ -553,7 +558,14 @@ export class Simulation {
     const endUs = this.#clock.nowUs + microseconds('timeoutMs', timeoutMs)
     const late = () => new TimeoutError(`runUntil() waited for ${timeoutMs} ms of virtual time`)
     if (typeof condition === 'function') {
-      if (!(await this.#loop.run(endUs, condition))) throw late()
+      const isDone = (): boolean => {
+        const result = condition()
+        if (typeof Object(result).then !== 'function') return result
+        throw new UsageError(
+          'the condition of runUntil() returned a promise, which would always count as true: return a boolean, or pass the promise itself',
+        )
+      }
+      if (!(await this.#loop.run(endUs, isDone))) throw late()
       return undefined
     }
     let isSettled = false

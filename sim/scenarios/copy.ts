@@ -3,6 +3,7 @@
 import { UsageError } from '../../src/errors.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
+import { copyNodeOptions } from '../../src/node/settings.ts'
 import type { CrashKind } from '../runs/faults/faults.ts'
 import type { SparedFault } from '../runs/faults/schedule.ts'
 import type { Comeback, Repair } from '../runs/player.ts'
@@ -137,7 +138,10 @@ export class Copy implements ProgramCopy<unknown> {
     this.#crashed = undefined
     try {
       if (crashed !== undefined) return simulation.restart(crashed, kept)
-      return simulation.createLyre({ ...node, name: node.name ?? name }, { machine: name })
+      return simulation.createLyre(
+        { ...copyNodeOptions(node), name: node.name ?? name },
+        { machine: name },
+      )
     } catch (error) {
       this.#retry(error)
       return undefined

@@ -2,6 +2,7 @@
 // random numbers, so that removing one fault does not change the others.
 
 import { checkInteger, checkNumber } from '../../src/base/checks.ts'
+import { copyOptions } from '../../src/base/copy-options.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { Random } from './random.ts'
@@ -92,7 +93,7 @@ export function resolveLink(
   given: Partial<LinkSettings>,
   base: LinkSettings = DEFAULTS,
 ): PathSettings {
-  const settings: LinkSettings = { ...DEFAULTS, ...pick(base), ...given }
+  const settings: LinkSettings = { ...DEFAULTS, ...pick(base), ...copyOptions(given, DEFAULTS) }
   refuseUnknownOptions('links', settings, DEFAULTS)
   for (const [key, value] of Object.entries(settings)) check(key, value)
   const { latencyMs, jitterMs, loss, burstGapMs, duplicate, reorder, damage, broadcast } = settings

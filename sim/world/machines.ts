@@ -1,6 +1,7 @@
 // The settings of a simulated machine, and its clocks.
 
 import { checkNumber } from '../../src/base/checks.ts'
+import { copyOptions } from '../../src/base/copy-options.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 
 /** The settings of a machine. All have defaults. */
@@ -40,8 +41,9 @@ const RANGES: Readonly<Record<keyof MachineSettings, { min: number; max: number 
 }
 
 /** @throws UsageError if a setting is wrong. */
-export function resolveMachine(given: Partial<MachineSettings>): MachineSettings {
-  refuseUnknownOptions('a machine', given, RANGES)
+export function resolveMachine(settings: Partial<MachineSettings>): MachineSettings {
+  refuseUnknownOptions('a machine', settings, RANGES)
+  const given = copyOptions(settings, RANGES)
   for (const [key, value] of Object.entries(given) as [keyof MachineSettings, number][]) {
     if (value !== MACHINE_DEFAULTS[key]) checkNumber(key, value, RANGES[key])
   }

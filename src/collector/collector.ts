@@ -20,7 +20,7 @@ import { type LogLine, lineOf } from '../log/lines.ts'
 import { LogReceiver, type LogReceiverDiagnostics } from '../log/receiver.ts'
 import type { Lyre } from '../node/lyre.ts'
 import type { LyreOptions } from '../node/options.ts'
-import { bindOf, resolveOptions } from '../node/settings.ts'
+import { bindOf, copyNodeOptions, resolveOptions } from '../node/settings.ts'
 import { Membership } from '../security/membership.ts'
 
 /** The options of a collector. All have defaults. */
@@ -105,7 +105,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
     if (own !== undefined)
       throw new UsageError(`remove ${own} from node.headers: the collector sets it`)
     resolveOptions(node)
-    this.#node = node
+    this.#node = copyNodeOptions(node)
   }
 
   /** The collector's own node, a new one after each start(). Undefined unless started. */

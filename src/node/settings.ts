@@ -18,6 +18,7 @@ import {
   TEXT_BYTES_MAX,
 } from '../../protocol/zre/zre.ts'
 import { checkInteger, checkObject, checkText, checkType, shown } from '../base/checks.ts'
+import { copyOptions } from '../base/copy-options.ts'
 import {
   type OptionNames,
   refuseUnknownOptions,
@@ -95,9 +96,15 @@ export interface Settings {
   readonly limits: LyreLimits
 }
 
-/** @param stableId of a sibling, which has no state folder. @throws UsageError if an option is wrong. */
-export function resolveOptions(options: LyreOptions, stableId?: string): Settings {
+/** As copyOptions(). @throws UsageError if an option is unknown. */
+export function copyNodeOptions(options: LyreOptions): LyreOptions {
   refuseUnknownOptions('a node', options, OPTIONS)
+  return copyOptions(options, OPTIONS)
+}
+
+/** @param stableId of a sibling, which has no state folder. @throws UsageError if an option is wrong. */
+export function resolveOptions(given: LyreOptions, stableId?: string): Settings {
+  const options = copyNodeOptions(given)
   const { mailboxPort = 0 } = options
   if (typeof mailboxPort === 'string') {
     throw new UsageError(
@@ -407,7 +414,7 @@ const MOST: ReadonlyMap<string, number> = new Map([
 function resolveLimits(given: NonNullable<LyreOptions['limits']>): LyreLimits {
   refuseUnknownOptions('limits', given, LIMITS)
   const limits = { ...LIMITS }
-  for (const [key, value] of Object.entries(given)) {
+  for (const [key, value] of Object.entries(copyOptions(given, LIMITS))) {
     if (value === undefined) continue
     const min = key === 'messageFramesMax' ? 2 : 1
     const max = MOST.get(key) ?? Number.MAX_SAFE_INTEGER

@@ -1,6 +1,7 @@
 // The options of a node that a text can set, and how such texts are read. startLyre() and the command both use this file, so a
 // variable means the same for both. The command loads it for --version too, so it must not import the node.
 
+import { copyOptions } from '../base/copy-options.ts'
 import { UsageError } from '../errors.ts'
 import type { LyreOptions } from './options.ts'
 
@@ -147,21 +148,44 @@ export type TextSettings = {
   readonly [Key in keyof typeof TEXT_OPTIONS]?: ValueOf<(typeof TEXT_OPTIONS)[Key]>
 }
 
-/** The options, with the one of this row replaced. */
+/** The options, with the one of this row replaced. @param options a plain object. */
 export function withOption(
   options: LyreOptions,
   { option }: TextOption,
   value: unknown,
 ): LyreOptions {
-  const change: object =
-    option === 'log.level' ? { log: { ...options.log, level: value } } : { [option]: value }
-  return { ...options, ...change }
+  if (option !== 'log.level') return { ...options, [option]: value }
+  const log: object = { ...copyOptions(options.log ?? {}, { publish: true }), level: value }
+  return { ...options, log }
+}
+
+/** Any character can be meant in a secret, and a shell reads the quotes of a command itself. */
+const VERBATIM = /_(PASSWORD|TOKEN|THEN)$/
+/** Names that people guess for LYRE_KEY_FILE. */
+const STRAY_KEY = /^LYRE_(NETWORK_?)?KEY(_?(FILE|PATH))?$/
+
+/** Call it before a node starts without a key. @throws UsageError if a variable shows that the user meant to give one. */
+export function refuseStrayKey(variables: Environment): void {
+  const stray = Object.keys(variables).find(
+    (name) => STRAY_KEY.test(name) && readVariable(variables, name) !== undefined,
+  )
+  if (stray === undefined) return
+  throw new UsageError(
+    `Lyre does not read the variable ${stray}, so the network would be open: rename it to LYRE_KEY_FILE, or set LYRE_OPEN=1`,
+  )
 }
 
 /** The text of a variable. Undefined if it is empty, or not meant for Lyre. */
 export function readVariable(variables: Environment, name: string): string | undefined {
-  const text = withoutReturn(variables[name] ?? '')
+  const given = variables[name] ?? ''
+  const text = VERBATIM.test(name) ? withoutReturn(given) : unquoted(given)
   return text === '' || isAboutService(name, text) ? undefined : text
+}
+
+/** Without the spaces and one pair of quotes around it. Env files of Docker and `set` of cmd.exe pass both on. */
+function unquoted(given: string): string {
+  const text = given.trim()
+  return /^("[^"]*"|'[^']*')$/.test(text) ? text.slice(1, -1) : text
 }
 
 /** Each line of a script or an env file that was saved on Windows ends with a carriage return. */
@@ -179,9 +203,9 @@ function isAboutService(variable: string, value: string): boolean {
   return service !== undefined && variable === `${service.toUpperCase().replaceAll('-', '_')}_NAME`
 }
 
-/** The values between commas, without the spaces around them. `\,` is a comma inside a value. */
+/** The values between commas, without the spaces and quotes around them. `\,` is a comma inside a value. */
 export function splitList(text: string): string[] {
-  return text.split(/(?<!\\),/).map((value) => value.trim().replaceAll('\\,', ','))
+  return text.split(/(?<!\\),/).map((value) => unquoted(value).replaceAll('\\,', ','))
 }
 
 /** Reads the variable of a flag that repeats. An empty value counts as little as an empty variable. @throws UsageError */

@@ -1,13 +1,15 @@
 // Lets variables of the environment replace the options of a node. They are the variables of the command's flags for the network.
 
 import { UsageError } from '../errors.ts'
+import { looksLikeKey } from '../security/key-text.ts'
 import type { LyreOptions } from './options.ts'
-import { resolveOptions } from './settings.ts'
+import { copyNodeOptions, resolveOptions } from './settings.ts'
 import {
   type Environment,
   parseList,
   readSwitch,
   readVariable,
+  refuseStrayKey,
   TEXT_OPTIONS,
   type TextOption,
   withOption,
@@ -25,6 +27,9 @@ export function withVariables(
 ): LyreOptions {
   const take = <Value>(name: string, read: (text: string) => Value): Value | undefined => {
     const text = readVariable(variables, name)
+    if (name !== TEXT_OPTIONS.key.variable && looksLikeKey(text ?? '')) {
+      throw new UsageError(`the variable ${name} looks like a key: put keys into LYRE_KEY_FILE`)
+    }
     try {
       return text === undefined ? undefined : read(text)
     } catch (error) {
@@ -33,7 +38,7 @@ export function withVariables(
     }
   }
   const isOpen = take('LYRE_OPEN', parseSwitch)
-  let options = given
+  let options = copyNodeOptions(given)
   // An option such as `remember` may need a variable, so only an error that a variable brings is its fault.
   let fault = faultOf(options)
   for (const row of Object.values<TextOption>(TEXT_OPTIONS)) {
@@ -46,7 +51,10 @@ export function withVariables(
       if (fault !== undefined && before === undefined) throw fault
     })
   }
-  return isOpen ? options : { ...options, networkKey: options.networkKey ?? userKey() }
+  if (isOpen) return options
+  const networkKey = options.networkKey ?? userKey()
+  if (networkKey === undefined) refuseStrayKey(variables)
+  return { ...options, networkKey }
 }
 
 function faultOf(options: LyreOptions): Error | undefined {

@@ -171,3 +171,8 @@ for (const fidelity of FIDELITIES) {
     t.same(await lonely(), { early, all, codes })
   })
 }
+
+t.test('runUntil() refuses an asynchronous condition', async (t) => {
+  const running = new Simulation({ seed: 1 }).runUntil(async () => false)
+  await t.rejects(running, { name: 'UsageError', message: /returned a promise/ })
+})

@@ -1,5 +1,6 @@
 // Exports of '/lyre.js': a browser tab as a peer.
 
+import { copyOptions } from '../../src/base/copy-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { CallContext, ContextStore, ServeOptions } from '../../src/libraries/calls/handlers.ts'
 import type { Handlers, Implementation, Serving } from '../../src/libraries/calls/serve.ts'
@@ -80,7 +81,7 @@ export function serve(
   options: ServeOptions = {},
 ): Serving {
   warnInTab(lyre, 'serve()', options, { onError: true })
-  const { onError } = options
+  const { onError } = copyOptions(options, { onError: true })
   return callsOf.get(lyre)!.serve({ service, handlers, onError, contexts })
 }
 

@@ -1,6 +1,7 @@
 // The options of a web server, and what a program gets for them.
 
 import { isIPv6 } from 'node:net'
+import { copyOptions } from '../../src/base/copy-options.ts'
 import { refuseUnknownOptions, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import { rootOf } from './http/addresses.ts'
@@ -85,7 +86,7 @@ export function checkOptions(call: 'serveWeb()' | 'serveRun()', options: WebOpti
   // Programs that pass a port in place of the options have to go on working.
   if (typeof options === 'number') warnOfUnknownOptions<WebOptions>(undefined, call, options, RULES)
   else refuseUnknownOptions(call, options, RULES)
-  for (const [name, value] of Object.entries(options)) {
+  for (const [name, value] of Object.entries(copyOptions(options, RULES))) {
     const [what, isRight] = RULES[name as keyof WebOptions]
     if (value !== undefined && !isRight(value)) throw new UsageError(`${name} has to be ${what}`)
   }

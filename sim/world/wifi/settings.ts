@@ -1,5 +1,6 @@
 // The settings of the access points of a simulation, and their checks.
 
+import { copyOptions } from '../../../src/base/copy-options.ts'
 import { UsageError } from '../../../src/errors.ts'
 
 /** The settings of an access point. All have defaults. */
@@ -48,7 +49,9 @@ export function resolveWifi(option: WifiOption): WifiSettings {
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {
     throw new UsageError(`wifi has to be 'g', 'n' or an object of settings, not ${String(given)}`)
   }
-  const entries = Object.entries(given).filter(([, value]) => value !== undefined)
+  const entries = Object.entries(copyOptions(given, ALLOWED)).filter(
+    ([, value]) => value !== undefined,
+  )
   for (const [key, value] of entries) check(key, value)
   return { ...DEFAULTS, ...Object.fromEntries(entries) }
 }

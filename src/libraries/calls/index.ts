@@ -1,7 +1,7 @@
 // Exports of 'lyre/services': typed calls between nodes.
 
 import { createAsyncStore } from '../../system/async-store.ts'
-import { type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
+import { copyOptions, type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
 import type { CallContext, ContextStore, ServeOptions } from './handlers.ts'
 import { type Handlers, type Implementation, type Serving, startServing } from './serve.ts'
 import type { AnyService, Service, ServiceDefinition } from './service.ts'
@@ -63,7 +63,8 @@ export function serve(
   options: ServeOptions = {},
 ): Serving {
   warnOfUnknownOptions(lyre, 'serve()', options, { onError: true })
-  return startServing(lyre, { service, handlers, onError: options.onError, contexts })
+  const { onError } = copyOptions(options, { onError: true })
+  return startServing(lyre, { service, handlers, onError, contexts })
 }
 
 /**

@@ -88,10 +88,25 @@ export function service<Methods extends object>(
   if (typeof name !== 'string' || name === '' || !fits(name, NAME_BYTES_MAX)) {
     throw new UsageError(`the name of a service is a text of 1 to ${NAME_BYTES_MAX} bytes of UTF-8`)
   }
-  for (const [method, options] of Object.entries<MethodOptions | undefined>(methods ?? {})) {
+  const entries = entriesOf(methods)
+  for (const [method, options] of entries) {
     warnOfUnknownOptions(undefined, `the method ${name}.${method}`, options, METHOD_OPTIONS)
   }
-  return { name, methods }
+  return { name, methods: Object.fromEntries(entries) as typeof methods }
+}
+
+/** The options of methods by their names, also those of a Map, of getters and of prototypes. */
+function entriesOf(methods: object): [string, MethodOptions | undefined][] {
+  if (methods instanceof Map) return [...methods]
+  const given = Object(methods)
+  const entries = new Map(Object.entries<MethodOptions | undefined>(given))
+  for (let at = Object.getPrototypeOf(given); at !== null; at = Object.getPrototypeOf(at)) {
+    for (const name of Object.getOwnPropertyNames(at)) {
+      if (name in Object.prototype || typeof given[name] !== 'object') continue
+      entries.set(name, given[name])
+    }
+  }
+  return [...entries]
 }
 
 /** The options of a method by its name, which may come from a peer. */

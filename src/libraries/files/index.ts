@@ -2,7 +2,7 @@
 
 import { sha256 } from '../../system/hash.ts'
 import { systemHost } from '../../system/index.ts'
-import { type Disk, type Host, type Lyre, warnOfUnknownOptions } from '../kit.ts'
+import { copyOptions, type Disk, type Host, type Lyre, warnOfUnknownOptions } from '../kit.ts'
 import type { Offer } from './offer.ts'
 import { PUBLISH_OPTIONS, type PublishOptions, Share } from './share.ts'
 import { createStore, type FileStore } from './store.ts'
@@ -33,7 +33,11 @@ export async function publish(
   options: PublishOptions = {},
 ): Promise<Share> {
   warnOfUnknownOptions(lyre, 'publish()', options, PUBLISH_OPTIONS)
-  const share = new Share(storeOf(lyre), lyre, { ...options, group, paths })
+  const share = new Share(storeOf(lyre), lyre, {
+    ...copyOptions(options, PUBLISH_OPTIONS),
+    group,
+    paths,
+  })
   await share.open()
   return share
 }

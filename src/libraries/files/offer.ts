@@ -19,8 +19,10 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import {
   checkInteger,
   checkSignal,
+  copyOptions,
   type OptionNames,
   Scope,
+  shown,
   TimeoutError,
   UsageError,
   warnOfUnknownOptions,
@@ -59,6 +61,12 @@ const FETCH_OPTIONS: OptionNames<FetchOptions> = {
   overwrite: true,
   bytesMax: true,
   delete: true,
+}
+
+/** Anything that sizes can be compared with passes, such as Infinity or the digits of a variable. @throws UsageError */
+export function checkBytesMax(bytesMax = BYTES_MAX): void {
+  if (bytesMax >= 0) return
+  throw new UsageError(`bytesMax has to be a number from 0, not ${shown(bytesMax, 'number')}`)
 }
 
 /** How to read a file. */
@@ -220,10 +228,11 @@ export class Offer {
    */
   async fetch(options: FetchOptions): Promise<FetchedFile[]> {
     warnOfUnknownOptions(this.#hub.lyre, 'fetch()', options, FETCH_OPTIONS)
+    checkBytesMax(options.bytesMax)
     if (this.#hub.holding(this.#key, this.id)?.value.source) {
       throw new UsageError(`this node publishes ${this.name} itself, so it cannot fetch it`)
     }
-    const fetched = await this.#fetchInTurn(options, options.to)
+    const fetched = await this.#fetchInTurn(copyOptions(options, FETCH_OPTIONS), options.to)
     fleetOf(this.#hub.lyre).say(this.#key, { state: 'done', id: this.id })
     return fetched
   }

@@ -5,6 +5,7 @@ import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
 import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
 import {
   captureSite,
+  copyOptions,
   type Lyre,
   NetworkError,
   Scope,
@@ -42,10 +43,11 @@ export async function bridgeMqtt(lyre: Lyre, options: MqttBridgeOptions): Promis
   if (lyre.state === 'starting') await lyre.start()
   else if (lyre.state !== 'started') throw new UsageError('call start() before bridgeMqtt()')
   checkSeal(lyre, broker, options.inTheClear)
-  const connect = options.connect ?? (await loadConnect())
+  const copy = copyOptions(options, BRIDGE_OPTIONS)
+  const connect = copy.connect ?? (await loadConnect())
   options.signal?.throwIfAborted()
   const bridge = new Scope(lyre, options.signal).setUp(
-    (scope) => new Bridge(scope, { ...broker, connect }, settings, options),
+    (scope) => new Bridge(scope, { ...broker, connect }, settings, copy),
   )
   try {
     await bridge.started

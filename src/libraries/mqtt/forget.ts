@@ -6,6 +6,7 @@ import { EMPTY, isOnline } from '../../../protocol/mqtt/payloads.ts'
 import { ANY, topicOf } from '../../../protocol/mqtt/topics.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import {
+  copyOptions,
   type Lyre,
   NetworkError,
   onAbort,
@@ -36,7 +37,7 @@ export async function forgetMqttNode(
   if (typeof name !== 'string' || name === '' || !fits(name, TEXT_BYTES_MAX)) {
     throw new UsageError(`the name of a node is a text of 1 to ${TEXT_BYTES_MAX} bytes`)
   }
-  const { signal, connect = await loadConnect() } = options
+  const { signal, connect = await loadConnect() } = copyOptions(options, BROKER_OPTIONS)
   const reports = new Reports(Scope.overRestarts(lyre))
   const opened = await openConnection(
     { lyre, broker: { ...broker, connect }, reports },

@@ -68,7 +68,6 @@ t.test('each option has its documented default', async (t) => {
 })
 
 t.test('given options are used', async (t) => {
-  const trace = () => {}
   const given = {
     name: 'Köln',
     headers: { 'X-ROLE': 'sensor', 'X-EMPTY': '' },
@@ -83,7 +82,6 @@ t.test('given options are used', async (t) => {
     expiredTimeoutMs: 86_400_000,
     ipv6: false,
     copy: true,
-    trace,
   }
   t.match(resolveOptions(given), given)
   t.same(resolveOptions({ interface: 'eth0' }).interfaces, ['eth0'])
@@ -297,4 +295,16 @@ t.test('endpoints of hubs need an address and a port', async (t) => {
   const many = Array.from({ length: 17 }, (_, index) => `tcp://a:${index + 1}`)
   t.match(complaint({ gossipConnect: many }), /one hub, or a list of up to 16/)
   t.match(complaint({ beacon: 'no' }), /beacon has to be a boolean, not the text "no"/)
+})
+
+t.test('inherited limits count, and a method keeps its this', async (t) => {
+  class Options {
+    limits = Object.create({ peersMax: 7 })
+    #name = 'ada'
+    trace() {
+      return this.#name
+    }
+  }
+  const { limits, trace } = resolveOptions(new Options())
+  t.same([limits.peersMax, trace()], [7, 'ada'])
 })

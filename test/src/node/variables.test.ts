@@ -108,3 +108,46 @@ t.test('the error for a wrong variable names it', async (t) => {
     })
   }
 })
+
+t.test('getters and methods of the options count beside variables', async (t) => {
+  class Config {
+    #key = 'network.key'
+    get networkKey() {
+      return this.#key
+    }
+    trace() {
+      return this.#key
+    }
+    helper() {}
+  }
+  const options = withVariables(new Config(), { LYRE_NAME: 'a' }, noKey)
+  t.same(Object.keys(options).sort(), ['name', 'networkKey', 'trace'])
+  t.same([options.networkKey, options.trace()], ['network.key', 'network.key'])
+})
+
+t.test('quotes and spaces around a variable are no part of its value', async (t) => {
+  for (const wrap of [(text) => `"${text}" \r`, (text) => ` '${text}'`, (text) => `${text}\t `]) {
+    const wrapped = Object.fromEntries(
+      Object.entries(ALL).map(([name, text]) => [name, wrap(text)]),
+    )
+    t.strictSame(withVariables({}, wrapped, noKey), withVariables({}, ALL, noKey))
+  }
+  const nameOf = (LYRE_NAME) => withVariables({}, { LYRE_NAME }, noKey).name
+  t.same(['""', `"'a' "`, '"a" "b"'].map(nameOf), [undefined, "'a' ", '"a" "b"'])
+})
+
+t.test('a key in a variable that Lyre does not read gives no open node', async (t) => {
+  for (const name of ['LYRE_KEY', 'LYRE_KEYFILE', 'LYRE_NETWORK_KEY']) {
+    t.throws(() => withVariables({}, { [name]: 'k' }, noKey), {
+      message: new RegExp(`${name}\\b.*LYRE_KEY_FILE`),
+    })
+  }
+  t.ok(withVariables({ networkKey: 'k' }, { LYRE_KEY: 'k' }, noKey), 'the program reads it')
+  t.ok(withVariables({}, { LYRE_KEY: 'k', LYRE_OPEN: '1' }, noKey))
+})
+
+t.test('a key does not become the public name', async (t) => {
+  t.throws(() => withVariables({}, { LYRE_NAME: 'curve\n secret-key = "abc"' }, noKey), {
+    message: /^the variable LYRE_NAME looks like a key/,
+  })
+})

@@ -7,8 +7,10 @@ import type { FetchOptions, Offer } from '../offer.ts'
 
 /** Where to keep the versions, and how to try them. */
 export interface UpdateOptions extends Pick<FetchOptions, 'to' | 'overwrite' | 'bytesMax'> {
-  /** Chooses offers by their name and publisher. Default: all. */
-  readonly accept?: ((offer: Pick<Offer, 'name' | 'from'>) => boolean) | undefined
+  /** Chooses offers by their name and publisher. An offer is taken if the awaited result is truthy. Default: all. */
+  readonly accept?:
+    | ((offer: Pick<Offer, 'name' | 'from'>) => boolean | PromiseLike<boolean>)
+    | undefined
   /**
    * Starts and checks the version that has become visible. If it throws, rejects or returns false, the previous version returns, and
    * it is called for that. It needs a sealed network.

@@ -4,7 +4,9 @@ import { groupOfOffer, seriesOf } from '../../../../protocol/files/files.ts'
 import {
   checkNumber,
   checkType,
+  copyOptions,
   type Lyre,
+  onAbort,
   Scope,
   TimeoutError,
   Turns,
@@ -12,7 +14,7 @@ import {
   warnOfUnknownOptions,
 } from '../../kit.ts'
 import { type FilesHub, filesOf } from '../hub.ts'
-import { internalsOf, type Offer } from '../offer.ts'
+import { checkBytesMax, internalsOf, type Offer } from '../offer.ts'
 import { warnOfOffer } from '../warnings.ts'
 import { watchOffers } from '../watch.ts'
 import { UPDATE_OPTIONS, type Update, type UpdateOptions } from './options.ts'
@@ -30,6 +32,8 @@ interface Run {
   readonly scope: Scope
   /** By the name of their folder. */
   readonly updaters: Map<string, Updater>
+  /** The answers of `accept` that are awaited, by the key of their offer. Only that for the latest version counts. */
+  readonly choices: Map<string, Promise<boolean>>
   /** Resolves when the run before has ended, and interrupted trials have begun again. */
   readonly ready: Promise<void>
 }
@@ -52,7 +56,8 @@ export class Updates {
     this.#tools = tools
     this.#hub = filesOf(lyre)
     this.#group = group
-    this.#options = { ...options, to: tools.store.disk.path.resolve(options.to) }
+    const to = tools.store.disk.path.resolve(options.to)
+    this.#options = { ...copyOptions(options, UPDATE_OPTIONS), to }
     this.#begin()
     this.#scope.on(lyre, 'start', () => this.#begin())
     this.#scope.on(lyre, 'stop', () => this.#end())
@@ -65,8 +70,9 @@ export class Updates {
     await run?.ready
     for (;;) {
       const works = [...(run?.updaters.values() ?? [])].flatMap(({ work }) => work ?? [])
-      if (works.length === 0) return
-      await Promise.all(works)
+      const choices = [...(run?.choices.values() ?? [])]
+      if (works.length + choices.length === 0) return
+      await Promise.all([...works, Promise.allSettled(choices)])
     }
   }
 
@@ -83,11 +89,9 @@ export class Updates {
     if (this.#run !== undefined) return
     const { lyre } = this.#hub
     const scope = Scope.overRestarts(lyre)
-    const offers = watchOffers(this.#tools.store, lyre, this.#group, async (offer) => {
-      if (this.#options.accept?.(offer) === false) return
-      await run.ready
-      this.#handleOffer(run, offer)
-    })
+    const offers = watchOffers(this.#tools.store, lyre, this.#group, (offer) =>
+      this.#choose(run, offer),
+    )
     const handleHolders = () => {
       for (const updater of run.updaters.values()) updater.handleHolders()
     }
@@ -96,6 +100,7 @@ export class Updates {
     const run: Run = {
       scope,
       updaters: new Map(),
+      choices: new Map(),
       ready: this.#turns.take(() => this.#resume(run)),
     }
     this.#run = run
@@ -110,15 +115,45 @@ export class Updates {
   }
 
   async #resume(run: Run): Promise<void> {
-    const { to, accept } = this.#options
+    const { to } = this.#options
     // The first offer reports an error of the disk.
     for (const home of await homesIn(this.#tools.store.disk, to).catch(() => [])) {
       const state = await new Versions(this.#tools, to, home).load().catch(() => undefined)
       if (run.scope.isClosed) return
       if (state?.pending === undefined || groupOfOffer(state.key) !== this.#group) continue
       const { name, from } = state
-      if (accept?.({ name, from }) !== false) this.#add(run, home, state).start()
+      const isAccepted = await this.#accepts(run, { name, from }).catch((error: unknown) =>
+        warnOfOffer(this.#scope, `${name}: ${error instanceof Error ? error.message : error}`),
+      )
+      if (isAccepted && !run.scope.isClosed) this.#add(run, home, state).start()
     }
+  }
+
+  async #choose(run: Run, offer: Offer): Promise<void> {
+    const { key } = internalsOf(offer)
+    const choice = Promise.all([this.#accepts(run, offer), run.ready]).then(([answer]) => answer)
+    run.choices.set(key, choice)
+    try {
+      if ((await choice) && run.choices.get(key) === choice) this.#handleOffer(run, offer)
+    } finally {
+      if (run.choices.get(key) === choice) run.choices.delete(key)
+    }
+  }
+
+  /** False once the run has ended, so that close() does not wait for the program. */
+  async #accepts({ scope }: Run, offer: Pick<Offer, 'name' | 'from'>): Promise<boolean> {
+    const { accept } = this.#options
+    if (accept === undefined) return true
+    const given = accept(offer)
+    const answer = await new Promise((resolve, reject) => {
+      const forget = onAbort(scope.signal, () => resolve(false))
+      Promise.resolve(given).then(resolve, reject).finally(forget)
+    })
+    if (answer === undefined) {
+      const text = `${offer.name} is not taken, because accept returned undefined: return true or false`
+      warnOfOffer(this.#scope, text)
+    }
+    return Boolean(answer)
   }
 
   #handleOffer(run: Run, offer: Offer): void {
@@ -170,6 +205,7 @@ function check(lyre: Lyre, options: UpdateOptions | undefined): void {
   for (const name of ['trial', 'accept', 'onUpdate', 'onProgress'] as const) {
     checkType(name, options?.[name], 'function')
   }
+  checkBytesMax(options?.bytesMax)
   checkNumber('trialMs', trialMs, { min: 1, max: TRIAL_MS_MAX })
   if (trial !== undefined && !lyre.isSealed) {
     throw new UsageError(

@@ -28,3 +28,15 @@ t.test('a misspelt option of a method is printed, because a definition has no no
     [/motor\.oneAtATime ignores a boolean/],
   ])
 })
+
+t.test('options of methods count also in a Map, inherited or behind a getter', async (t) => {
+  const move = { oneAtATime: true }
+  class Methods {
+    get move() {
+      return move
+    }
+  }
+  for (const methods of [new Map([['move', move]]), Object.create({ move }), new Methods()]) {
+    t.strictSame(defineService('motor', methods).methods, { move })
+  }
+})

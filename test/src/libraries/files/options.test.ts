@@ -1,4 +1,4 @@
-/** Misspelt options of files. */
+/** Options of files: misspelt ones, wrong ones, and instances of classes. */
 
 import t from 'tap'
 import { offers, publish, updates } from '../../../../src/libraries/files/index.ts'
@@ -29,4 +29,51 @@ t.test('each function warns of an unknown option, and does its work', async (t) 
     const text = `${name}() ignores the unknown option excludes`
     t.same(warnings.splice(0), [{ code: 'option-unknown', text, isOffered: false }], name)
   }
+})
+
+/** ada has the folder /app, and bob knows the offer of it. */
+async function startOffer(t, options) {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
+  const [ada, bob] = nodes
+  for (const name of ['main', '.env']) simulation.disk(ada).writeFile(`/app/${name}`, name)
+  await simulation.runUntil(publish(ada, 'G', ['/app'], options))
+  const offer = await simulation.runUntil(new Promise((found) => offers(bob, 'G', found)))
+  return { simulation, ada, bob, offer }
+}
+
+t.test('publish() and fetch() read getters, and call methods with their this', async (t) => {
+  class Options {
+    #calls = 0
+    get exclude() {
+      return ['.env']
+    }
+    get to() {
+      return '/in'
+    }
+    get calls() {
+      return this.#calls
+    }
+    onProgress() {
+      this.#calls++
+    }
+  }
+  const { simulation, ada, offer } = await startOffer(t, new Options())
+  const options = new Options()
+  t.same(await simulation.runUntil(offer.fetch(options)), [{ path: '/in/app/main', bytes: 4 }])
+  t.ok(options.calls > 0)
+  const controller = new AbortController()
+  controller.abort()
+  await t.rejects(simulation.runUntil(publish(ada, 'H', ['/app'], controller)), {
+    name: 'AbortError',
+  })
+})
+
+t.test('a bytesMax that is no number is refused', async (t) => {
+  const { simulation, bob, offer } = await startOffer(t, {})
+  const error = { name: 'UsageError', message: /^bytesMax has to be a number/ }
+  for (const bytesMax of ['1k', Number.NaN]) {
+    await t.rejects(simulation.runUntil(offer.fetch({ to: '/in', bytesMax })), error)
+    t.throws(() => updates(bob, 'G', { to: '/opt', bytesMax }), error)
+  }
+  t.ok(await simulation.runUntil(offer.fetch({ to: '/in', bytesMax: Number.POSITIVE_INFINITY })))
 })

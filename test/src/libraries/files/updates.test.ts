@@ -275,3 +275,51 @@ t.test('a state of format version 1 is read whole, and a later one is refused', 
   t.throws(() => decodeState('{"version":2}', 'file'), /later version of Lyre has written file/)
   t.equal(decodeState(text.replace(/"id": "\w+"/, '"id": "../.."'), 'file'), undefined)
 })
+
+t.test('updates() calls the method trial of an instance', async (t) => {
+  class Options {
+    to = '/opt'
+    #isGood = false
+    trial() {
+      return this.#isGood
+    }
+  }
+  const fleet = await createFleet()
+  const texts = []
+  fleet.bob.on('warning', ({ text }) => texts.push(text))
+  updates(fleet.bob, 'G', new Options())
+  await fleet.bob.start()
+  await fleet.offer({ 'app/main': 'one' })
+  await fleet.simulation.run(20_000)
+  t.match(texts.join(), /its trial returned false/)
+})
+
+t.test('accept is awaited, and only a truthy result takes the offer', async (t) => {
+  for (const [accept, text, warnings] of [
+    [async () => false, undefined, 0],
+    [({ name }) => name.match(/shop/), undefined, 0],
+    [() => {}, undefined, 1],
+    [async ({ name }) => name.match(/app/), 'one', 0],
+  ]) {
+    const fleet = await createFleet({ accept })
+    let count = 0
+    fleet.bob.on('warning', ({ code }) => code === 'offer-failed' && count++)
+    await fleet.start()
+    await fleet.offer({ 'app/main': 'one' })
+    await fleet.simulation.run(20_000)
+    t.same([fleet.read('app/main'), count], [text, warnings], String(accept))
+  }
+})
+
+t.test('a late accept of an earlier version changes nothing', async (t) => {
+  const answers = []
+  const fleet = await createFleet({ accept: () => new Promise((answer) => answers.push(answer)) })
+  await fleet.start()
+  for (const [index, text] of ['one', 'two'].entries()) {
+    await fleet.offer({ 'app/main': text })
+    await fleet.simulation.runUntil(() => answers.length > index)
+  }
+  for (const answer of answers.toReversed()) answer(true)
+  await fleet.simulation.runUntil(fleet.updates.settled())
+  t.same(fleet.tried, ['two'])
+})
