@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import { looksLikeKey, readNetworkKey, UsageError, userKeyFile } from '../../src/index.ts'
-import { TEXT_OPTIONS } from '../../src/node/text-options.ts'
+import { refuseStrayKey, TEXT_OPTIONS } from '../../src/node/text-options.ts'
 import { NodeFlag, SharedFlag, type Verb } from './verb.ts'
 
 /** The flags of a sealed network. */
@@ -25,7 +25,7 @@ export function withKeyFile(command: Command, what?: string): Command {
 export function withKey(command: Command): Command {
   withKeyFile(command)
   command.addOption(new SharedFlag('--open', 'talk in the clear, even if there is a key'))
-  return beforeAction(command, findKey)
+  return beforeAction(beforeAction(command, refuseKeysAsNames), findKey)
 }
 
 function beforeAction(command: Command, act: (verb: Verb) => void): Command {
@@ -53,6 +53,15 @@ function refuseKeysAsPaths(verb: Verb): void {
   }
 }
 
+/** Peers get names and groups as they are. */
+function refuseKeysAsNames(verb: Verb): void {
+  for (const option of verb.options.filter(({ flags }) => /<(name|group)>$/.test(flags))) {
+    if (!looksLikeKey(String(verb.getOptionValue(option.attributeName()) ?? ''))) continue
+    const source = `${option.long} or ${verb.variableFor(option)}`
+    verb.error(`error: ${source} looks like a key. Put keys into LYRE_KEY_FILE.`)
+  }
+}
+
 function findKey(verb: Verb): void {
   const { key, open } = verb.opts<KeySettings>()
   const isTyped = (flag: string): boolean => verb.getOptionValueSource(flag) === 'cli'
@@ -61,12 +70,23 @@ function findKey(verb: Verb): void {
   if (open || key !== undefined) return
   const { variables, errors } = verb.surroundings
   const file = userKeyFile(variables)
+  if (file === undefined || !hasKey(file)) {
+    try {
+      refuseStrayKey(variables)
+    } catch (error) {
+      verb.error(`error: ${(error as Error).message}.`)
+    }
+    return
+  }
+  verb.setOptionValue('key', file)
+  errors.write(`lyre: this network is sealed, with the key in ${file}; --open leaves it\n`)
+}
+
+function hasKey(file: string): boolean {
   try {
-    if (file === undefined || readNetworkKey(file) === undefined) return
+    return readNetworkKey(file) !== undefined
   } catch (error) {
     const { message } = error as Error
     throw new UsageError(`${message}. Repair this key file, or talk in the clear with --open`)
   }
-  verb.setOptionValue('key', file)
-  errors.write(`lyre: this network is sealed, with the key in ${file}; --open leaves it\n`)
 }

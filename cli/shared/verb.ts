@@ -23,6 +23,8 @@ import type { Surroundings } from './surroundings.ts'
 const HELP_WIDTH = 80
 /** Matches flags. Anything else that begins with a dash is an argument, such as the text `- two eggs`. */
 const FLAG = /^--?[a-z][\w-]*(=|$)/i
+/** Matches flags that name a peer or a group. A later value must not replace an earlier one, which would then be left out. */
+const TARGET = /<(peer|node|group)>$/
 
 /** A flag whose variable does not contain the verb. */
 export class SharedFlag extends Option {
@@ -113,7 +115,9 @@ export class Verb extends Command {
     if (parseVariable !== undefined) this.#lists.set(option, parseVariable)
     option.argParser((text, previous) => {
       try {
-        return parse(withoutReturn(text), previous)
+        const value = parse(withoutReturn(text), previous)
+        if (this.isList(option) || !isOtherTarget(option, previous, value)) return value
+        throw new Error(`${this.#path} takes one ${option.long}, and has '${previous}' already.`)
       } catch (error) {
         throw new InvalidArgumentError((error as Error).message)
       }
@@ -181,8 +185,13 @@ export class Verb extends Command {
       if (!this.options.some((own) => own.attributeName() === key)) {
         this.error(`error: ${this.#path} has no ${option.long}.`)
       }
-      if (this.getOptionValueSource(key) === 'cli') continue
-      this.setOptionValueWithSource(key, parent.getOptionValue(key), 'cli')
+      if (this.getOptionValueSource(key) !== 'cli') {
+        this.setOptionValueWithSource(key, parent.getOptionValue(key), 'cli')
+      } else if (isOtherTarget(option, parent.getOptionValue(key), this.getOptionValue(key))) {
+        this.error(
+          `error: ${option.long} is before and after '${this.name()}'. Give it in one place.`,
+        )
+      }
     }
   }
 
@@ -243,6 +252,10 @@ export class Verb extends Command {
       return this.error(`error: the variable ${variable} has the value '${text}'. ${message}`)
     }
   }
+}
+
+function isOtherTarget({ flags }: Option, earlier: unknown, later: unknown): boolean {
+  return TARGET.test(flags) && earlier !== undefined && String(earlier) !== String(later)
 }
 
 /** Stands for the arguments of a verb in the sets of withChoice(). */

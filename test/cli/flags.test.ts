@@ -141,3 +141,27 @@ t.test('a variable that is 0 turns no switch on', async (t) => {
   t.equal(await set(flagOf('LYRE_IPV6'), 'false'), false, 'the default would use IPv6')
   t.equal(await set(flagOf('LYRE_SIM_TRACE'), '1'), true, 'it is not the name of a file')
 })
+
+t.test(
+  'no flag drops a peer or a group, but a later setting replaces an earlier one',
+  async (t) => {
+    for (const path of ['send', 'set', 'peers', 'share', 'fetch', 'call', 'pair', 'feed append']) {
+      const { options } = await verbAt(path.split(' '))
+      for (const option of options.filter(({ flags }) => /<(peer|group)>/.test(flags))) {
+        const flag = { path: path.split(' '), option }
+        t.notSame(await typed(flag, 'a', 'b'), await typed(flag, 'b'), `${path} ${option.long}`)
+        t.ok(await typed(flag, 'a', 'a'))
+      }
+    }
+    t.equal(await typed(flagOf('LYRE_NAME'), 'a', 'b'), 'b')
+  },
+)
+
+t.test('quotes around a variable are left out, except for secrets and commands', async (t) => {
+  for (const text of ['".env, *.log" ', `'.env', "*.log"`]) {
+    t.same(await set(flagOf('LYRE_SHARE_EXCLUDE'), text), ['.env', '*.log'])
+  }
+  for (const variable of ['LYRE_MQTT_PASSWORD', 'LYRE_FETCH_THEN']) {
+    t.equal(await set(flagOf(variable), '"a b" '), '"a b" ', variable)
+  }
+})

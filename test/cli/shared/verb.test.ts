@@ -96,3 +96,11 @@ t.test('a flag before an inner verb counts for that, too', async (t) => {
   t.same(look('--name', 'ada', 'again', '--name', 'eve'), { name: 'eve' })
   t.throws(() => look('--port', '5999', 'again'), { message: /lyre look again has no --port/ })
 })
+
+t.test('a key in the wrong place is refused', async (t) => {
+  t.throws(() => parse([], { LYRE_KEY: 'k' }), { message: /LYRE_KEY\b.*LYRE_KEY_FILE/ })
+  t.ok(parse(['--open'], { LYRE_KEY: 'k' }))
+  t.throws(() => parse([], { LYRE_NAME: 'curve\n secret-key = "abc"' }), {
+    message: /--name .*looks like a key/,
+  })
+})
