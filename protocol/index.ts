@@ -137,7 +137,9 @@ export {
   type MdnsEffect,
   type MdnsInstance,
   type MdnsKind,
+  type MdnsObstacle,
   type MdnsSource,
+  type MdnsSurroundings,
   MdnsTable,
   type MdnsTableDiagnostics,
 } from './discovery/mdns-table.ts'

@@ -4,6 +4,7 @@
 import type { Uuid } from '../base/bytes.ts'
 import type { Queue } from '../base/queue.ts'
 import { NEVER } from '../base/time.ts'
+import { createJitter, type Jitter } from './jitter.ts'
 import {
   instanceOf,
   isAsked,
@@ -13,8 +14,10 @@ import {
   type MdnsQuestion,
   type MdnsRecord,
   type MdnsRecords,
+  pulseOf,
   recordsOf,
 } from './mdns.ts'
+import type { MdnsObstacle } from './mdns-repeaters.ts'
 
 /** The address of a packet's sender or receiver. */
 export interface MdnsSource {
@@ -35,9 +38,21 @@ export type MdnsEffect =
     }
   /** A node said goodbye. */
   | { readonly type: 'goodbye'; readonly uuid: Uuid }
+  /** A repeater reports a node that must not be dialled (mdns.md 9.4). Only a table with surroundings says this. */
+  | {
+      readonly type: 'withheld'
+      readonly uuid: Uuid
+      readonly address: string
+      readonly port: number
+      readonly repeater: string
+      readonly obstacle: MdnsObstacle
+    }
 
-type RecordKind = keyof MdnsRecords
+type AllRecords = MdnsRecords & { readonly pulse: MdnsRecord }
+type RecordKind = keyof AllRecords
+/** The records that each node announces. */
 const KINDS: readonly RecordKind[] = ['services', 'pointer', 'srv', 'txt', 'address']
+const KEEPER_KINDS: readonly RecordKind[] = [...KINDS, 'pulse']
 
 /** Records that are added to an answer, because the receiver would ask for them next (mdns.md 4.2). */
 const FOLLOWERS: Readonly<Record<RecordKind, readonly RecordKind[]>> = {
@@ -46,6 +61,7 @@ const FOLLOWERS: Readonly<Record<RecordKind, readonly RecordKind[]>> = {
   srv: ['address'],
   txt: [],
   address: [],
+  pulse: ['srv', 'txt', 'address'],
 }
 /** How many digits of the uuid are in our instance name. Each conflict adds some; with all of them the name is unique. */
 const DIGITS = [8, 16, 32]
@@ -70,33 +86,49 @@ export class MdnsResponder {
   readonly #planned = new Map<RecordKind, Planned>()
   /** When each record was last sent to everybody. */
   readonly #saidAt = new Map<RecordKind, number>()
-  #records: MdnsRecords
+  readonly #isKeeper: () => boolean
+  #records: AllRecords
   #renameCount = 0
   #announceCount = 0
   #announceAt = NEVER
+  #announcedAt = -NEVER
   /** How many announcements and answers were sent. */
   readonly sent = { announcements: 0, answers: 0 }
 
-  /** @param port the UDP port of multicast DNS. */
+  /** @param options `port`: the UDP port of multicast DNS. `isKeeper`: whether this node keeps the pulse now. */
   constructor(
     node: MdnsNode,
-    { port, effects }: { readonly port: number; readonly effects: Queue<MdnsEffect> },
+    {
+      port,
+      effects,
+      isKeeper,
+    }: {
+      readonly port: number
+      readonly effects: Queue<MdnsEffect>
+      readonly isKeeper: () => boolean
+    },
   ) {
     this.#node = node
     this.#port = port
     this.#effects = effects
     this.#jitter = createJitter(node.uuid)
-    this.#records = recordsOf(node, instanceOf(node, DIGITS[0] as number))
+    this.#isKeeper = isKeeper
+    this.#records = allRecordsOf(node, DIGITS[0] as number)
   }
 
   get records(): MdnsRecords {
     return this.#records
   }
 
-  /** Sends all records at the next timeout, and two more times (mdns.md 4.1). */
-  announce(now: number): void {
+  /** Sends all records at this time, and two more times (mdns.md 4.1). */
+  announce(at: number): void {
     this.#announceCount = 0
-    this.#announceAt = now
+    this.#announceAt = at
+  }
+
+  /** Whether an announcement has left since this time, or is about to. */
+  hasAnnouncedSince(at: number): boolean {
+    return this.#announceAt !== NEVER || this.#announcedAt >= at
   }
 
   /** Another node has our instance name, so we choose a longer one, if there is one (mdns.md 2.7). */
@@ -104,7 +136,7 @@ export class MdnsResponder {
     const digits = DIGITS[this.#renameCount + 1]
     if (digits === undefined) return
     this.#renameCount++
-    this.#records = recordsOf(this.#node, instanceOf(this.#node, digits))
+    this.#records = allRecordsOf(this.#node, digits)
     for (const kind of ['pointer', 'srv', 'txt'] as const) this.#saidAt.delete(kind)
     this.announce(now)
   }
@@ -114,7 +146,7 @@ export class MdnsResponder {
     const { questions, answers, truncated = false } = query
     const isKnown = (kind: RecordKind) => isKnownIn(answers, this.#records[kind])
     if (questions.length === 0) this.#withdraw(from, isKnown)
-    const asked = KINDS.filter(
+    const asked = this.#kinds.filter(
       (kind) =>
         !isKnown(kind) && questions.some((question) => isAsked(question, this.#records[kind])),
     )
@@ -148,10 +180,19 @@ export class MdnsResponder {
     this.#say([pointer, srv, txt, address].map((record) => ({ ...record, ttl: 0 })))
   }
 
+  get #kinds(): readonly RecordKind[] {
+    return this.#isKeeper() ? KEEPER_KINDS : KINDS
+  }
+
   /** Sends an announcement. The pause before the next one doubles each time. */
   #sayAll(now: number): void {
+    if (now < this.#quietUntil('srv')) {
+      this.#announceAt = this.#quietUntil('srv')
+      return
+    }
     const afterMs = SECOND_MS * 2 ** this.#announceCount++
     this.#announceAt = this.#announceCount < ANNOUNCE_COUNT ? now + afterMs : NEVER
+    this.#announcedAt = now
     const kinds = KINDS.filter((kind) => now >= this.#quietUntil(kind))
     if (kinds.length === 0) return
     this.sent.announcements++
@@ -162,8 +203,10 @@ export class MdnsResponder {
   #plan(kind: RecordKind, { at, askedBy }: Planned): void {
     const before = this.#planned.get(kind)
     const isSameAsker = before === undefined || before.askedBy === askedBy
+    // A pointer without its SRV would make all nodes ask for that (mdns.md 4.3).
+    const wholeAt = kind === 'pointer' ? this.#quietUntil('srv') : -NEVER
     this.#planned.set(kind, {
-      at: Math.max(Math.min(at, before?.at ?? at), this.#quietUntil(kind)),
+      at: Math.max(Math.min(at, before?.at ?? at), this.#quietUntil(kind), wholeAt),
       askedBy: isSameAsker ? askedBy : undefined,
     })
   }
@@ -177,7 +220,8 @@ export class MdnsResponder {
 
   /** Sends the answers that are due, with the records that would be asked for next. */
   #answer(now: number): void {
-    const asked = KINDS.filter((kind) => now >= (this.#planned.get(kind)?.at ?? NEVER))
+    if (!this.#isKeeper()) this.#planned.delete('pulse')
+    const asked = this.#kinds.filter((kind) => now >= (this.#planned.get(kind)?.at ?? NEVER))
     if (asked.length === 0) return
     const others = followersOf(asked).filter((kind) => now >= this.#quietUntil(kind))
     this.sent.answers++
@@ -229,24 +273,17 @@ export class MdnsResponder {
   }
 }
 
-/** Returns a random number from `min` to `max`. */
-export type Jitter = (min: number, max: number) => number
-
-/** Creates random numbers from the uuid, so that nodes that start together send at different times. */
-export function createJitter(uuid: Uuid): Jitter {
-  let seed = Number.parseInt(uuid.slice(-8), 16)
-  return (min, max) => {
-    seed = (Math.imul(seed, 1_664_525) + 1_013_904_223) >>> 0
-    return min + ((max - min) * seed) / 2 ** 32
-  }
-}
-
 /**
  * Whether the sender of a question still has this record for at least half of its time to live, so that we need not send it
  * (mdns.md 4.4).
  */
 function isKnownIn(answers: readonly MdnsRecord[], record: MdnsRecord): boolean {
   return answers.some((known) => known.ttl >= record.ttl / 2 && isSame(known, record))
+}
+
+function allRecordsOf(node: MdnsNode, digits: number): AllRecords {
+  const instance = instanceOf(node, digits)
+  return { ...recordsOf(node, instance), pulse: pulseOf(node.network, instance) }
 }
 
 function followersOf(asked: readonly RecordKind[]): RecordKind[] {

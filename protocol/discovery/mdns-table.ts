@@ -5,12 +5,16 @@
 import { type Uuid, utf8 } from '../base/bytes.ts'
 import { Queue } from '../base/queue.ts'
 import { NEVER } from '../base/time.ts'
+import { createJitter, type Jitter } from './jitter.ts'
 import {
+  addressesOf,
   hostOf,
   isAskable,
   isAt,
   isInstance,
+  isLocalHost,
   isName,
+  isPort,
   labelOf,
   MDNS_PORT,
   MDNS_SERVICE,
@@ -19,16 +23,19 @@ import {
   type MdnsQuestion,
   type MdnsRecord,
   type MdnsText,
+  pulseNameOf,
   readTexts,
 } from './mdns.ts'
+import { MdnsPulse } from './mdns-pulse.ts'
 import {
-  createJitter,
-  type Jitter,
-  type MdnsEffect,
-  MdnsResponder,
-  type MdnsSource,
-} from './mdns-responder.ts'
+  type MdnsObstacle,
+  MdnsRepeaters,
+  type MdnsSurroundings,
+  type Repeated,
+} from './mdns-repeaters.ts'
+import { type MdnsEffect, MdnsResponder, type MdnsSource } from './mdns-responder.ts'
 
+export type { MdnsObstacle, MdnsSurroundings } from './mdns-repeaters.ts'
 export type { MdnsEffect, MdnsSource } from './mdns-responder.ts'
 
 /** The meaning of a multicast DNS packet. A packet counts once for each node in it. */
@@ -55,8 +62,10 @@ export interface MdnsInstance {
   /** Its name, without `_zre._tcp`. */
   readonly instance: string
   readonly uuid: Uuid | null
-  /** The address from which its packets come. */
+  /** Its address. While that is unknown, the address from which its packets come. */
   readonly address: string
+  /** The address from which its packets come, if that is not its own: a router that repeats multicast DNS. */
+  readonly repeater?: string
   /** Its TCP port; null while unknown. */
   readonly port: number | null
   /** Whether it has the same beacon port as this node; null while unknown. */
@@ -83,10 +92,16 @@ type Pointer = Extract<MdnsRecord, { type: 'PTR' }>
 interface Instance {
   readonly name: string
   /** The address that sent its records. */
-  address: string
+  source: string
+  /** The target of its SRV. Empty until that is known. */
+  host: string
+  /** The address of its host. */
+  address: string | undefined
   /** 0 until it is known. */
   port: number
   text: MdnsText | undefined
+  /** When it became complete, moved, or answered after it was lost. */
+  foundAt: number
   /** When its port was last received. */
   heardAt: number
   /** When its port expires. */
@@ -101,7 +116,12 @@ interface Instance {
   askCount: number
   /** Whether the connection to its node broke and it has not answered since. */
   isLost: boolean
+  /** Whether the effect `withheld` has reported it. */
+  isReported: boolean
 }
+
+/** An instance whose records are all known. */
+type Complete = Instance & { readonly text: MdnsText; readonly address: string }
 
 /** The records of one instance in a packet. */
 interface Told {
@@ -109,6 +129,12 @@ interface Told {
   pointer: MdnsRecord | undefined
   srv: Extract<MdnsRecord, { type: 'SRV' }> | undefined
   txt: Extract<MdnsRecord, { type: 'TXT' }> | undefined
+}
+
+/** The sender of a response, and all records in it. */
+interface Origin {
+  readonly from: string
+  readonly records: readonly MdnsRecord[]
 }
 
 /** The most instances that are remembered (mdns.md 6.1). */
@@ -132,6 +158,16 @@ const LOOKUP_MS = 10_000
 const LOOKUPS_MAX = 4
 /** When records are asked for again, as parts of their time to live. */
 const REFRESHES = [0.8, 0.85, 0.9, 0.95]
+/** How many questions for all instances a node asks after its start without being the keeper (mdns.md 5.1). */
+const FIRST_QUESTIONS = 3
+/** A node that has lost more instances than this asks for none of them (mdns.md 5.5). */
+const LOST_MAX = 12
+/** The announcements of all nodes are spread over this time when two networks join (mdns.md 8.4). */
+const JOIN_SPREAD_MS = 1_500
+/** For how long after its SRV a node that has not entered is reported again (mdns.md 3.7). */
+const REPORT_MS = 120_000
+/** How long a node behind a repeater has to dial us before the owner is told that we do not dial it (mdns.md 9.4). */
+const WITHHELD_MS = 15_000
 
 /** The DNS-SD of one node on one interface, from start() to stop(). */
 export class MdnsTable {
@@ -141,6 +177,9 @@ export class MdnsTable {
   readonly #effects = new Queue<MdnsEffect>()
   readonly #responder: MdnsResponder
   readonly #jitter: Jitter
+  readonly #pulse: MdnsPulse
+  readonly #surroundings: MdnsSurroundings | undefined
+  readonly #repeaters: MdnsRepeaters | undefined
   readonly #instances = new Map<string, Instance>()
   readonly #heard: Record<MdnsKind, number> = {
     asked: 0,
@@ -157,22 +196,30 @@ export class MdnsTable {
   #askAt = NEVER
   #askedAt = Number.NEGATIVE_INFINITY
   #askIntervalMs = SECOND_MS
+  #firstQuestionsLeft = 0
+  #reviewAt = NEVER
   #wakeAt = NEVER
 
   /**
    * @param port the UDP port of multicast DNS. Tests use another port, so that other programs do not hear them.
    * @param accepts whether a node with this public key is in our network. Default: only nodes that do not encrypt.
+   * @param surroundings without them, records from a repeater count as malformed, and no node is reported again (mdns.md 3.7, 9).
    */
   constructor(
     node: MdnsNode,
     port = MDNS_PORT,
     accepts = (publicKey: string | undefined): boolean => publicKey === undefined,
+    surroundings?: MdnsSurroundings,
   ) {
     this.#node = node
     this.#port = port
     this.#accepts = accepts
-    this.#responder = new MdnsResponder(node, { port, effects: this.#effects })
     this.#jitter = createJitter(node.uuid)
+    this.#pulse = new MdnsPulse(node.uuid)
+    const isKeeper = () => this.#pulse.isKeeper
+    this.#responder = new MdnsResponder(node, { port, effects: this.#effects, isKeeper })
+    this.#surroundings = surroundings
+    this.#repeaters = surroundings && new MdnsRepeaters(node.address, surroundings)
   }
 
   // Inputs.
@@ -182,6 +229,9 @@ export class MdnsTable {
     this.#running = true
     this.#responder.announce(now)
     this.#askSoon(now)
+    this.#firstQuestionsLeft = FIRST_QUESTIONS
+    this.#pulse.start(now)
+    if (this.#surroundings !== undefined) this.#reviewAt = now + SECOND_MS
     this.handleTimeout(now)
   }
 
@@ -199,16 +249,31 @@ export class MdnsTable {
     }
   }
 
+  /** A peer entered. If multicast DNS has not found it, it may have missed others too (mdns.md 8.5). */
+  handleEnter(uuid: Uuid, now: number): void {
+    if (!this.#running || !this.#pulse.isKeeper) return
+    if (this.#instancesOf(uuid).every(({ isLost }) => isLost)) this.#askSoon(now)
+  }
+
+  /** A peer said GOODBYE over its connection. */
+  handleGoodbye(uuid: Uuid, now: number): void {
+    for (const instance of this.#instancesOf(uuid)) this.#dismiss(instance, now)
+  }
+
   /** The connection to a peer ended. Asks whether it is still there, and where (mdns.md 5.5). */
   handleExit(uuid: Uuid, now: number): void {
     if (!this.#running) return
-    for (const instance of this.#instances.values()) {
-      if (instance.text?.uuid !== uuid) continue
+    for (const instance of this.#instancesOf(uuid)) {
       instance.isLost = true
       instance.expiresAt = Math.min(instance.expiresAt, now + LOOKUP_MS)
       this.#lookUp(instance, now)
     }
-    this.#askSoon(now)
+    if (this.#hasLostMany()) {
+      this.#askIntervalMs = QUESTION_INTERVAL_MAX_MS
+      this.#askAt = now + QUESTION_INTERVAL_MAX_MS
+    } else if (this.#pulse.isKeeper) {
+      this.#askSoon(now)
+    }
   }
 
   handleTimeout(now: number): void {
@@ -216,8 +281,11 @@ export class MdnsTable {
     this.#wakeAt = NEVER
     this.#responder.handleTimeout(now)
     if (now >= this.#askAt) this.#askForAll(now)
+    if (this.#pulse.take(now)) this.#askForPulse(now)
     this.#sweep(now)
-    this.#wake(Math.min(this.#askAt, this.#responder.pollTimeout()))
+    if (now >= this.#reviewAt) this.#review(now)
+    this.#wake(Math.min(this.#askAt, this.#reviewAt))
+    this.#wake(Math.min(this.#pulse.pollTimeout(), this.#responder.pollTimeout()))
   }
 
   /** Says goodbye. Nothing is sent afterwards (mdns.md 4.7). */
@@ -244,7 +312,8 @@ export class MdnsTable {
     const instances = [...this.#instances.values()].map((instance) => ({
       instance: labelOf(instance.name),
       uuid: instance.text?.uuid ?? null,
-      address: instance.address,
+      address: instance.address ?? instance.source,
+      ...(isRepeated(instance) && { repeater: instance.source }),
       port: instance.port || null,
       ours: instance.text === undefined ? null : this.#isOurs(instance.text),
       secondsLeft: Math.max(0, Math.round((instance.expiresAt - now) / SECOND_MS)),
@@ -267,9 +336,11 @@ export class MdnsTable {
   }
 
   #askForAll(now: number): void {
-    this.#askedAt = now
     this.#askAt = now + this.#askIntervalMs
     this.#askIntervalMs = Math.min(2 * this.#askIntervalMs, QUESTION_INTERVAL_MAX_MS)
+    if (this.#firstQuestionsLeft > 0) this.#firstQuestionsLeft--
+    else if (!this.#pulse.isKeeper) return
+    this.#askedAt = now
     // Our question also reaches ourselves. It names our own pointer as known, so that we do not answer it.
     const packets: MdnsRecord[][] = [[this.#responder.records.pointer]]
     let bytes = sizeOf(this.#responder.records.srv.name)
@@ -287,6 +358,13 @@ export class MdnsTable {
     }
   }
 
+  /** The responder gets the question directly, because a firewall may drop the copy that comes back (mdns.md 8.2). */
+  #askForPulse(now: number): void {
+    const { network, address } = this.#node
+    const query = this.#ask([{ name: pulseNameOf(network), type: 'PTR' }])
+    this.#responder.handleQuery(query, { address, port: this.#port }, now)
+  }
+
   /**
    * Pointers with more than half of their time left. Questions name them, so that others need not send them again (mdns.md 5.2).
    */
@@ -302,11 +380,12 @@ export class MdnsTable {
     return known
   }
 
-  #ask(questions: readonly MdnsQuestion[], more: Partial<MdnsPacket> = {}): void {
+  #ask(questions: readonly MdnsQuestion[], more: Partial<MdnsPacket> = {}): MdnsPacket {
     if (questions.length > 0) this.#questionCount++
     const nothing = { answers: [], additionals: [] }
     const packet: MdnsPacket = { type: 'query', id: 0, questions, ...nothing, ...more }
     this.#effects.push({ type: 'send', packet, to: undefined })
+    return packet
   }
 
   /** Asks for the records of one instance soon, and then a few more times (mdns.md 5.3). */
@@ -316,11 +395,20 @@ export class MdnsTable {
     this.#wake(instance.askAt)
   }
 
+  /** Whether the network has failed, and not some peers (mdns.md 5.5). */
+  #hasLostMany(): boolean {
+    let count = 0
+    for (const { isLost } of this.#instances.values()) if (isLost) count++
+    return count > LOST_MAX
+  }
+
   /** Forgets expired instances, and asks for those that expire soon. */
   #sweep(now: number): void {
     let questions: MdnsQuestion[] = []
+    const hasLostMany = this.#hasLostMany()
     for (const [key, instance] of this.#instances) {
-      const { name, text } = instance
+      const { name, text, host, address } = instance
+      if (instance.isLost && hasLostMany) instance.askAt = NEVER
       if (now >= instance.expiresAt) {
         this.#instances.delete(key)
         continue
@@ -328,6 +416,7 @@ export class MdnsTable {
       if (now >= instance.askAt) {
         questions.push({ name, type: 'SRV' })
         if (text === undefined) questions.push({ name, type: 'TXT' })
+        if (address === undefined && isLocalHost(host)) questions.push({ name: host, type: 'A' })
         this.#planQuestion(instance, now)
       }
       if (questions.length >= QUESTIONS_MAX) {
@@ -357,6 +446,47 @@ export class MdnsTable {
     } while (instance.askAt <= now)
   }
 
+  // Reports.
+
+  /** Reports the nodes that have not entered (mdns.md 3.7, 9.3 and 9.4). */
+  #review(now: number): void {
+    this.#reviewAt = now + SECOND_MS
+    const nodes = [...this.#instances.values()].filter((instance) => this.#isNode(instance))
+    this.#repeaters?.review(nodes.filter(isRepeated).map(repeatedOf), now)
+    const isKeeper = this.#pulse.isSoleKeeper(now)
+    for (const node of nodes) {
+      const hasEntered = this.#surroundings?.addressOf(node.text.uuid) !== undefined
+      if (hasEntered || now - node.heardAt >= REPORT_MS) continue
+      const obstacle = this.#report(node, { isKeeper, now })
+      if (obstacle === undefined || node.isReported || now - node.foundAt < WITHHELD_MS) continue
+      node.isReported = true
+      this.#effects.push({ type: 'withheld', ...repeatedOf(node), port: node.port, obstacle })
+    }
+  }
+
+  /** Reports a node as alive. @returns why it must not be dialled, in place of that. */
+  #report(
+    node: Complete,
+    moment: { readonly isKeeper: boolean; readonly now: number },
+  ): MdnsObstacle | undefined {
+    const { text, address, port } = node
+    const obstacle = isRepeated(node)
+      ? this.#repeaters?.obstacleTo(repeatedOf(node), moment)
+      : undefined
+    if (obstacle === undefined)
+      this.#effects.push({ type: 'alive', uuid: text.uuid, address, port })
+    return obstacle
+  }
+
+  /** Whether an instance is a node of our network that is believed to be there. */
+  #isNode(instance: Instance): instance is Complete {
+    return isComplete(instance) && !instance.isLost && this.#isOurs(instance.text)
+  }
+
+  #instancesOf(uuid: Uuid): Instance[] {
+    return [...this.#instances.values()].filter(({ text }) => text?.uuid === uuid)
+  }
+
   // Packets that arrive.
 
   #handleResponse(records: readonly MdnsRecord[], from: string, now: number): void {
@@ -376,9 +506,39 @@ export class MdnsTable {
       const { name, pointer, srv, txt } = about
       if (isName(name, this.#responder.records.srv.name)) this.#handleOwn(srv, now)
       else if ((srv ?? pointer ?? txt)?.ttl === 0) this.#handleGone(key, from, now)
-      else if (srv !== undefined && !isAt(from, srv, records)) this.#heard.malformed++
-      else this.#learn(key, { about, from }, now)
+      else if (srv === undefined || this.#admits(key, { srv, from, records })) {
+        this.#learn(key, { about, from, records }, now)
+      }
     }
+    const pulseName = pulseNameOf(this.#node.network)
+    for (const record of records) {
+      if (record.type === 'PTR' && isName(record.name, pulseName))
+        this.#handlePulse(record, from, now)
+    }
+  }
+
+  /** Whether a SRV is believed (mdns.md 3.3, 9.2). */
+  #admits(
+    key: string,
+    { srv, from, records }: { readonly srv: NonNullable<Told['srv']> } & Origin,
+  ): boolean {
+    if (isAt(from, srv, records)) return true
+    if (!isPort(srv.port) || this.#repeaters === undefined) {
+      this.#heard.malformed++
+      return false
+    }
+    const known = this.#instances.get(key)
+    return known === undefined || known.isLost || known.address !== known.source
+  }
+
+  /** Another node keeps the pulse (mdns.md 8.1, 8.3 and 8.4). */
+  #handlePulse({ target, ttl }: Pointer, from: string, now: number): void {
+    const keeper = this.#instances.get(target.toLowerCase())
+    if (ttl === 0 || keeper === undefined || !this.#isNode(keeper)) return
+    if (keeper.address === from) this.#pulse.handlePulse(keeper.text.uuid, now)
+    if (this.#responder.hasAnnouncedSince(keeper.foundAt)) return
+    this.#responder.announce(now + this.#jitter(0, JOIN_SPREAD_MS))
+    this.#wake(this.#responder.pollTimeout())
   }
 
   /** A record of our instance name arrived: our own, or a conflict with another node (mdns.md 2.7). */
@@ -399,19 +559,23 @@ export class MdnsTable {
   /** An instance withdraws its records. Only their sender can do that (mdns.md 3.5). */
   #handleGone(key: string, from: string, now: number): void {
     const instance = this.#instances.get(key)
-    if (instance === undefined || instance.address !== from) return
-    instance.expiresAt = Math.min(instance.expiresAt, now + GOODBYE_MS)
-    instance.askAt = NEVER
-    instance.isLost = true
-    this.#wake(instance.expiresAt)
+    if (instance === undefined || instance.source !== from) return
+    this.#dismiss(instance, now)
     if (instance.text === undefined || !this.#isOurs(instance.text)) return
     this.#heard.goodbye++
     this.#effects.push({ type: 'goodbye', uuid: instance.text.uuid })
   }
 
+  #dismiss(instance: Instance, now: number): void {
+    instance.expiresAt = Math.min(instance.expiresAt, now + GOODBYE_MS)
+    instance.askAt = NEVER
+    instance.isLost = true
+    this.#wake(instance.expiresAt)
+  }
+
   #learn(
     key: string,
-    { about, from }: { readonly about: Told; readonly from: string },
+    { about, from, records }: { readonly about: Told } & Origin,
     now: number,
   ): void {
     const { pointer, srv, txt } = about
@@ -423,21 +587,40 @@ export class MdnsTable {
     }
     const instance = this.#instances.get(key) ?? this.#create(key, { name: about.name, from, now })
     const wasComplete = isComplete(instance)
+    const { address, isLost } = instance
     if (pointer !== undefined) {
       instance.pointerAt = now
       instance.pointerUntil = now + lifeOf(pointer)
     }
     if (srv !== undefined) {
       // A node that moved sends all records again, so records from its former address are dropped.
-      if (instance.address !== from) instance.text = undefined
-      instance.address = from
+      if (instance.source !== from) instance.text = undefined
+      if (instance.source !== from || !isName(instance.host, srv.target))
+        instance.address = undefined
+      instance.source = from
+      instance.host = srv.target
       instance.port = srv.port
       instance.heardAt = now
       instance.expiresAt = now + lifeOf(srv)
       instance.isLost = false
     }
-    if (text !== undefined && instance.address === from) instance.text = text
+    if (instance.source === from) {
+      if (text !== undefined) instance.text = text
+      instance.address = this.#chooseAddress(instance, records)
+    }
+    if (!wasComplete || isLost || instance.address !== address) instance.foundAt = now
     this.#conclude(instance, { isNews: srv !== undefined || !wasComplete, now })
+  }
+
+  /** The address of an instance: that of its sender if it has it, otherwise the one that is known, or any (mdns.md 3.3). */
+  #chooseAddress(
+    { host, source, address }: Instance,
+    records: readonly MdnsRecord[],
+  ): string | undefined {
+    const told = host === '' ? [] : addressesOf(host, records)
+    if (told.includes(source)) return source
+    if (this.#repeaters === undefined || told.length === 0) return address
+    return told.find((one) => one === address) ?? told[0]
   }
 
   /** Reports a complete instance. Asks for the missing records of others. */
@@ -445,10 +628,9 @@ export class MdnsTable {
     instance: Instance,
     { isNews, now }: { readonly isNews: boolean; readonly now: number },
   ): void {
-    const { text, port, address } = instance
-    if (text === undefined || port === 0) {
+    if (!isComplete(instance)) {
       if (instance.askAt === NEVER && instance.askCount === 0) this.#lookUp(instance, now)
-    } else if (!this.#isOurs(text)) {
+    } else if (!this.#isOurs(instance.text)) {
       this.#heard.otherNetwork++
       instance.askAt = NEVER
     } else if (isNews) {
@@ -456,7 +638,8 @@ export class MdnsTable {
       instance.askCount = 0
       this.#planQuestion(instance, now)
       if (!isAskable(instance.name)) instance.askAt = NEVER
-      this.#effects.push({ type: 'alive', uuid: text.uuid, address, port })
+      // Right after an outage all nodes are keepers, so a keeper dials only at a review.
+      this.#report(instance, { isKeeper: false, now })
     }
     this.#wake(Math.min(instance.askAt, instance.expiresAt))
   }
@@ -478,9 +661,12 @@ export class MdnsTable {
     if (this.#instances.size === INSTANCES_MAX) this.#makePlace()
     const instance: Instance = {
       name,
-      address: from,
+      source: from,
+      host: '',
+      address: undefined,
       port: 0,
       text: undefined,
+      foundAt: now,
       heardAt: now,
       expiresAt: now + LOOKUP_MS,
       pointerAt: now,
@@ -488,6 +674,7 @@ export class MdnsTable {
       askAt: NEVER,
       askCount: 0,
       isLost: false,
+      isReported: false,
     }
     this.#instances.set(key, instance)
     return instance
@@ -496,13 +683,13 @@ export class MdnsTable {
   /** Removes an instance of the address that has the most: the one that expires first (mdns.md 6.1). */
   #makePlace(): void {
     const counts = new Map<string, number>()
-    for (const { address } of this.#instances.values()) {
-      counts.set(address, (counts.get(address) ?? 0) + 1)
+    for (const { source } of this.#instances.values()) {
+      counts.set(source, (counts.get(source) ?? 0) + 1)
     }
     const most = Math.max(...counts.values())
     let first: [string, Instance] | undefined
     for (const entry of this.#instances) {
-      if (counts.get(entry[1].address) !== most) continue
+      if (counts.get(entry[1].source) !== most) continue
       if (first === undefined || entry[1].expiresAt < first[1].expiresAt) first = entry
     }
     if (first !== undefined) this.#instances.delete(first[0])
@@ -514,8 +701,16 @@ export class MdnsTable {
   }
 }
 
-function isComplete({ text, port }: Instance): boolean {
-  return text !== undefined && port !== 0
+function isComplete(instance: Instance): instance is Complete {
+  return instance.text !== undefined && instance.address !== undefined
+}
+
+function isRepeated({ address, source }: Instance): boolean {
+  return address !== undefined && address !== source
+}
+
+function repeatedOf({ text, address, source }: Complete): Repeated {
+  return { uuid: text.uuid, address, repeater: source }
 }
 
 /** How long a record is valid, in milliseconds. */

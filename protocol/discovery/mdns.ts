@@ -21,6 +21,8 @@ const TXT_BYTES_MAX = 255
 /** How many seconds others may cache a record: records with a host's address or port, and all other records (mdns.md 2.6). */
 const HOST_TTL = 120
 const OTHER_TTL = 4_500
+/** How many seconds others may cache a pulse (mdns.md 8.2). */
+export const PULSE_TTL = 5
 
 /** Asks for all records of one type and name. */
 export interface MdnsQuestion {
@@ -121,6 +123,16 @@ export function recordsOf(node: MdnsNode, instance: string): MdnsRecords {
   }
 }
 
+/** The name of the pulse of a network (mdns.md 8). */
+export function pulseNameOf(network: number): string {
+  return `_zre-pulse-${network}.local`
+}
+
+/** The record with which an instance keeps the pulse of its network. */
+export function pulseOf(network: number, instance: string): MdnsRecord {
+  return { name: pulseNameOf(network), type: 'PTR', target: instance, ttl: PULSE_TTL, flush: false }
+}
+
 /**
  * Reads the TXT record of a node (mdns.md 2.4, 2.5).
  * @throws WireError if the uuid or the network is missing or invalid.
@@ -180,12 +192,26 @@ export function isAt(
   { target, port }: Extract<MdnsRecord, { type: 'SRV' }>,
   records: readonly MdnsRecord[],
 ): boolean {
-  if (!(Number.isInteger(port) && port >= 1 && port <= 65_535)) return false
-  const addresses = records.filter((record) => record.type === 'A' && isName(record.name, target))
-  return (
-    addresses.length === 0 ||
-    addresses.some((record) => record.type === 'A' && record.address === from)
+  if (!isPort(port)) return false
+  const addresses = addressesOf(target, records)
+  return addresses.length === 0 || addresses.includes(from)
+}
+
+/** Whether an inbox can be at this port. */
+export function isPort(port: number): boolean {
+  return Number.isInteger(port) && port >= 1 && port <= 65_535
+}
+
+/** The addresses of a host among these records, except those that are withdrawn. */
+export function addressesOf(host: string, records: readonly MdnsRecord[]): string[] {
+  return records.flatMap((record) =>
+    record.type === 'A' && record.ttl > 0 && isName(record.name, host) ? [record.address] : [],
   )
+}
+
+/** Whether this is the name of a host on the link, and a question for it can be encoded. */
+export function isLocalHost(name: string): boolean {
+  return /^[\w-]{1,63}\.local$/i.test(name)
 }
 
 /** The name of an instance, without the name of the service. */

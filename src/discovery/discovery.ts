@@ -16,6 +16,7 @@ export interface Discovery {
   stop(): Promise<void>
   handleTimeout(now: number): void
   pollTimeout(): number
+  handleEnter?(uuid: Uuid, now: number): void
   handleExit?(peer: { readonly uuid: Uuid; readonly cause: ExitCause }, now: number): void
 }
 

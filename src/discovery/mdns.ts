@@ -4,7 +4,12 @@
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { formatEndpoint } from '../../protocol/base/endpoints.ts'
 import { hostOf, MDNS_PORT, type MdnsPacket } from '../../protocol/discovery/mdns.ts'
-import { MdnsTable, type MdnsTableDiagnostics } from '../../protocol/discovery/mdns-table.ts'
+import {
+  type MdnsEffect,
+  type MdnsObstacle,
+  MdnsTable,
+  type MdnsTableDiagnostics,
+} from '../../protocol/discovery/mdns-table.ts'
 import type { ExitCause } from '../../protocol/peers/peer-record.ts'
 import type { Place, Whereabouts } from '../base/whereabouts.ts'
 import type {
@@ -16,7 +21,7 @@ import type {
 } from '../host.ts'
 import type { Membership } from '../security/membership.ts'
 import type { Discovery, DiscoveryHandlers } from './discovery.ts'
-import { hasAddress, isSame, onNetwork } from './interfaces.ts'
+import { hasAddress, isSame, onNetwork, prefixOf } from './interfaces.ts'
 
 /** The settings of multicast DNS. */
 export interface MdnsOptions {
@@ -27,6 +32,14 @@ export interface MdnsOptions {
   readonly membership: Membership
   /** The UDP port of multicast DNS. Default: 5353. Tests use another. */
   readonly port?: number
+}
+
+/** The callbacks of multicast DNS. */
+export interface MdnsHandlers extends DiscoveryHandlers {
+  /** The address of a peer. Undefined unless it has entered. */
+  addressOf(uuid: Uuid): string | undefined
+  /** A node was found that must not be dialled. */
+  withheld(text: string): void
 }
 
 /** Multicast DNS on one interface. */
@@ -50,14 +63,20 @@ const CHECK_MS = 5_000
 const RETRY_MIN_MS = 1_000
 const RETRY_MAX_MS = 60_000
 
+const OBSTACLES: Readonly<Record<MdnsObstacle, string>> = {
+  'own-subnet': 'a node on this subnet has to announce itself',
+  'not-private': 'its address is not a private one',
+  unproven: 'anybody can name an address in this way, and that node has not dialled this one',
+}
+
 /** The multicast DNS of one node. */
 export class MdnsDiscovery implements Discovery {
   readonly #host: Host
   readonly #options: MdnsOptions
-  readonly #handlers: DiscoveryHandlers
+  readonly #handlers: MdnsHandlers
   #interfaces: readonly MdnsInterface[] = []
 
-  constructor(host: Host, options: MdnsOptions, handlers: DiscoveryHandlers) {
+  constructor(host: Host, options: MdnsOptions, handlers: MdnsHandlers) {
     this.#host = host
     this.#options = options
     this.#handlers = handlers
@@ -90,13 +109,21 @@ export class MdnsDiscovery implements Discovery {
     await Promise.all(all.map((one) => one.stop()))
   }
 
+  handleEnter(uuid: Uuid, now: number): void {
+    for (const one of this.#interfaces) one.tell((table) => table.handleEnter(uuid, now))
+  }
+
   /** Asks for a peer again if it exited without a goodbye. */
   handleExit(
     { uuid, cause }: { readonly uuid: Uuid; readonly cause: ExitCause },
     now: number,
   ): void {
-    if (cause === 'stop' || cause === 'goodbye') return
-    for (const one of this.#interfaces) one.handleExit(uuid, now)
+    if (cause === 'stop') return
+    for (const one of this.#interfaces) {
+      one.tell((table) =>
+        cause === 'goodbye' ? table.handleGoodbye(uuid, now) : table.handleExit(uuid, now),
+      )
+    }
   }
 
   handleTimeout(now: number): void {
@@ -116,7 +143,7 @@ export class MdnsDiscovery implements Discovery {
 class MdnsInterface {
   readonly #host: Host
   readonly #options: MdnsOptions & { readonly place: Place }
-  readonly #handlers: DiscoveryHandlers
+  readonly #handlers: MdnsHandlers
   readonly #port: number
   readonly #table: MdnsTable
   #socket: MulticastDnsSocket | undefined
@@ -136,7 +163,7 @@ class MdnsInterface {
   constructor(
     host: Host,
     options: MdnsOptions & { readonly place: Place },
-    handlers: DiscoveryHandlers,
+    handlers: MdnsHandlers,
   ) {
     this.#host = host
     this.#options = options
@@ -148,7 +175,10 @@ class MdnsInterface {
     // Everybody receives these records, and a sealed network tells nobody else its names.
     const name = membership.isSealed ? '' : options.name
     const node = { uuid, name, network, publicKey, address, port: place.inboxPort }
-    this.#table = new MdnsTable(node, this.#port, (key) => membership.accepts(key))
+    this.#table = new MdnsTable(node, this.#port, (key) => membership.accepts(key), {
+      bits: prefixOf(place.chosen),
+      addressOf: (uuid) => handlers.addressOf(uuid),
+    })
   }
 
   isAt({ chosen, inboxPort }: Place): boolean {
@@ -178,9 +208,10 @@ class MdnsInterface {
     await socket?.close()
   }
 
-  handleExit(uuid: Uuid, now: number): void {
+  /** Gives the table an input, if the socket is open. */
+  tell(input: (table: MdnsTable) => void): void {
     if (this.#socket === undefined) return
-    this.#table.handleExit(uuid, now)
+    input(this.#table)
     this.#perform()
   }
 
@@ -311,6 +342,7 @@ class MdnsInterface {
       if (effect === undefined) return
       if (effect.type === 'send') this.#socket?.send(effect.packet, effect.to)
       else if (effect.type === 'goodbye') this.#handlers.goodbye(effect.uuid)
+      else if (effect.type === 'withheld') this.#handlers.withheld(textOf(effect))
       else this.#handlers.alive(effect.uuid, formatEndpoint(effect.address, effect.port))
     }
   }
@@ -319,4 +351,14 @@ class MdnsInterface {
     this.#errorCount++
     this.#lastError = error instanceof Error ? error.message : String(error)
   }
+}
+
+function textOf({
+  address,
+  port,
+  repeater,
+  obstacle,
+}: MdnsEffect & { readonly type: 'withheld' }): string {
+  const endpoint = formatEndpoint(address, port)
+  return `${repeater} repeats the multicast DNS of a node at ${endpoint}, which is not dialled because ${OBSTACLES[obstacle]}; if you know that node, name it (seeds, --connect) or use a gossip hub (gossipConnect, --gossip-connect)`
 }

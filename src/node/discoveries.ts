@@ -1,10 +1,12 @@
 // All ways in which a node finds others. Creates those that the settings ask for, and connects them to Harmony.
 
+import { parseEndpoint } from '../../protocol/base/endpoints.ts'
 import type { Seed, SeedDiagnostics } from '../../protocol/discovery/seeds.ts'
 import type { SeedOutcome } from '../../protocol/peers/effects.ts'
 import type { Source } from '../../protocol/peers/peer-record.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { AddressChange, NodePart, PartHandlers, PeerChange } from '../base/part.ts'
+import { Warnings } from '../base/warnings.ts'
 import type { Whereabouts } from '../base/whereabouts.ts'
 import { BeaconDiscovery } from '../discovery/beacon.ts'
 import type { BeaconDiagnostics } from '../discovery/beacon-diagnostics.ts'
@@ -34,10 +36,15 @@ export interface DiscoveriesDiagnostics {
   readonly seeds: readonly SeedDiagnostics[]
 }
 
+/** The warning `not-dialled` comes once an hour for each node, and for this many nodes a minute. */
+const WITHHELD_QUIET_MS = 3_600_000
+const WITHHELD_MAX = 4
+
 /** The discovery of one node. */
 export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
   readonly #node: NodeContext
   readonly #handlers: DiscoveriesHandlers
+  readonly #warnings: Warnings
   // Created by each start, so that diagnostics count from there.
   #beacon: BeaconDiscovery | undefined
   #scan: ScanDiscovery | undefined
@@ -49,6 +56,13 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
   constructor(node: NodeContext, handlers: DiscoveriesHandlers) {
     this.#node = node
     this.#handlers = handlers
+    this.#warnings = new Warnings({
+      clock: node.host.clock,
+      emit: (_, warning) => {
+        handlers.warn(warning)
+        return true
+      },
+    })
   }
 
   async start(at: Whereabouts): Promise<void> {
@@ -114,9 +128,10 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
   handlePeer(event: PeerChange, now: number): void {
     const { uuid } = event.peer
     this.#scan?.handlePeer(event, now)
-    if (event.type === 'enter') this.#seeds?.handleEnter(uuid)
-    if (event.type !== 'exit') return
-    for (const discovery of this.#used) discovery.handleExit?.({ uuid, cause: event.cause }, now)
+    for (const discovery of this.#used) {
+      if (event.type === 'enter') discovery.handleEnter?.(uuid, now)
+      else if (event.type === 'exit') discovery.handleExit?.({ uuid, cause: event.cause }, now)
+    }
   }
 
   diagnostics(): DiscoveriesDiagnostics {
@@ -150,9 +165,13 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
   }
 
   #createMdns(): MdnsDiscovery {
-    const { host, settings, uuid, name, membership } = this.#node
+    const { host, settings, uuid, name, harmony, membership } = this.#node
     const options = { uuid, name, network: settings.beaconPort, membership }
-    return new MdnsDiscovery(host, options, this.#handlersOf('mdns'))
+    return new MdnsDiscovery(host, options, {
+      ...this.#handlersOf('mdns'),
+      addressOf: (uuid) => parseEndpoint(harmony.peer(uuid)?.endpoint ?? '')?.host,
+      withheld: (text) => this.#warnWithheld(text),
+    })
   }
 
   #createGossip(): GossipDiscovery | undefined {
@@ -194,6 +213,14 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
         sooner,
       },
     )
+  }
+
+  /** Anybody can invent nodes, so only a few of them are reported. */
+  #warnWithheld(text: string): void {
+    this.#warnings.warn('not-dialled', text, {
+      quietMs: WITHHELD_QUIET_MS,
+      perMinuteMax: WITHHELD_MAX,
+    })
   }
 
   #handlersOf(source: Source): DiscoveryHandlers {

@@ -7,9 +7,16 @@ import {
   type MdnsPacket,
   type MdnsRecord,
   type MdnsRecords,
+  pulseNameOf,
+  pulseOf,
   recordsOf,
 } from '../../protocol/discovery/mdns.ts'
-import { type MdnsEffect, type MdnsSource, MdnsTable } from '../../protocol/discovery/mdns-table.ts'
+import {
+  type MdnsEffect,
+  type MdnsSource,
+  type MdnsSurroundings,
+  MdnsTable,
+} from '../../protocol/discovery/mdns-table.ts'
 
 /** The defaults of a packet. */
 export const NOTHING = { id: 0, questions: [], answers: [], additionals: [] } as const
@@ -46,11 +53,13 @@ export class Tested {
   readonly table: MdnsTable
   now = 0
   sent: { at: number; packet: MdnsPacket; to: MdnsSource | undefined }[] = []
+  /** The questions for the pulse, and the answers. They are not in `sent`. */
+  pulses: { at: number; packet: MdnsPacket }[] = []
   told: string[] = []
 
-  constructor(node = nodeOf(1)) {
+  constructor(node = nodeOf(1), surroundings?: MdnsSurroundings) {
     this.node = node
-    this.table = new MdnsTable(node)
+    this.table = new MdnsTable(node, MDNS_PORT, undefined, surroundings)
   }
 
   start(): this {
@@ -68,7 +77,13 @@ export class Tested {
 
   #note(effect: MdnsEffect): void {
     if (effect.type === 'send') {
-      this.sent.push({ at: this.now, packet: effect.packet, to: effect.to })
+      const { packet, to } = effect
+      const names = [...packet.questions, ...packet.answers].map(({ name }) => name)
+      const isPulse = names.every((name) => name === pulseNameOf(this.node.network))
+      if (isPulse) this.pulses.push({ at: this.now, packet })
+      else this.sent.push({ at: this.now, packet, to })
+    } else if (effect.type === 'withheld') {
+      this.told.push(`${effect.uuid.slice(0, 2)} behind ${effect.repeater}: ${effect.obstacle}`)
     } else if (effect.type === 'goodbye') this.told.push(`goodbye ${effect.uuid.slice(0, 2)}`)
     else this.told.push(`${effect.uuid.slice(0, 2)} at ${effect.address}:${effect.port}`)
   }
@@ -93,6 +108,13 @@ export class Tested {
   /** Receives all records of another node. */
   meet(node: MdnsNode, records: Partial<MdnsRecords> = recordsFrom(node)): this {
     return this.hear({ answers: Object.values(records) }, { address: node.address })
+  }
+
+  /** Receives the pulse of another node, from its own address or from that of a repeater. */
+  hearPulse(node: MdnsNode, address = node.address): this {
+    const { srv, txt, address: host } = recordsFrom(node)
+    const answers = [pulseOf(node.network, srv.name)]
+    return this.hear({ answers, additionals: [srv, txt, host] }, { address })
   }
 
   ask(type: string, name: string, known: readonly MdnsRecord[] = [], from = {}): this {

@@ -35,7 +35,7 @@ t.test('a node announces all its records three times (mdns.md 4.1)', async (t) =
   }
   t.match(tested.table.diagnostics(HOUR), {
     instance: 'n1 (01010101)',
-    sent: { announcements: 3, answers: 0 },
+    sent: { announcements: 3, answers: tested.pulses.length / 2 },
     instances: [],
   })
 })
@@ -108,7 +108,7 @@ t.test('a pointer past half of its time to live is asked for (mdns.md 5.2)', asy
   )
 })
 
-t.test('a node is reported when its SRV and TXT are known (mdns.md 3.4)', async (t) => {
+t.test('a node is reported when its SRV, TXT and A are known (mdns.md 3.4)', async (t) => {
   const { pointer, srv, txt, address } = recordsFrom(nodeOf(2))
   const tested = settled()
   tested.hear({ answers: [pointer], additionals: [srv, txt, address] })
@@ -118,21 +118,21 @@ t.test('a node is reported when its SRV and TXT are known (mdns.md 3.4)', async 
   tested.hear({ answers: [srv] })
   t.same(tested.told.length, 2, 'it is still there')
   for (const order of [
-    [pointer, srv, txt],
-    [txt, srv],
-    [srv, pointer, txt],
+    [[pointer], [srv, address], [txt]],
+    [[txt], [srv, address]],
+    [[srv], [pointer], [txt], [srv, address]],
   ]) {
     const other = settled()
-    for (const record of order) {
+    for (const answers of order) {
       t.same(other.told, [])
-      other.hear({ answers: [record] })
+      other.hear({ answers })
     }
     t.same(other.told, ['02 at 10.1.0.2:1002'])
   }
 })
 
 t.test('missing records are asked for four times, then forgotten (mdns.md 5.3)', async (t) => {
-  const { pointer, srv, txt } = recordsFrom(nodeOf(2))
+  const { pointer, srv, txt, address } = recordsFrom(nodeOf(2))
   const tested = settled().hear({ answers: [pointer] })
   const nothing = { instance: 'n2 (02020202)', uuid: null, port: null, ours: null }
   t.match(tested.table.diagnostics(10_000).instances, [nothing])
@@ -153,7 +153,7 @@ t.test('missing records are asked for four times, then forgotten (mdns.md 5.3)',
   tested
     .hear({ answers: [pointer, txt] })
     .until(60_200)
-    .hear({ answers: [srv] })
+    .hear({ answers: [srv, address] })
   t.same(
     tested.questions().map(({ asked }) => asked),
     ['SRV n2'],
@@ -196,8 +196,8 @@ t.test('no record is believed for longer than 4,500 s (mdns.md 3.6)', async (t) 
 t.test('questions are sent together, 12 in a packet', async (t) => {
   const tested = settled()
   for (let index = 2; index < 42; index++) {
-    const { pointer, srv } = recordsFrom(nodeOf(index))
-    tested.hear({ answers: [pointer, srv] }, { address: nodeOf(index).address })
+    const { pointer, srv, address } = recordsFrom(nodeOf(index))
+    tested.hear({ answers: [pointer, srv, address] }, { address: nodeOf(index).address })
   }
   tested.now += 1_000
   tested.table.handleTimeout(tested.now)
@@ -312,9 +312,10 @@ t.test('an answer brings the records that are asked for next (mdns.md 4.2)', asy
 
 t.test('a shared answer is delayed, a unique one is not (mdns.md 4.3, 4.5)', async (t) => {
   const delays = Array.from({ length: 20 }, (_, index) => {
-    const tested = new Tested(nodeOf(index + 1)).start().until(10_000)
+    const tested = new Tested(nodeOf(index + 1)).start().until(12_000)
     tested.take()
-    return (tested.ask('PTR', MDNS_SERVICE).until(11_000).take()[0]?.at as number) - 10_000
+    // No pulse has said its records in the last second.
+    return (tested.ask('PTR', MDNS_SERVICE).until(12_400).take()[0]?.at as number) - 12_000
   })
   t.ok(Math.min(...delays) >= 20 && Math.max(...delays) <= 120, String(delays))
   t.ok(new Set(delays).size > 10, 'not all at once')
@@ -431,9 +432,9 @@ t.test('a node whose name is taken uses more digits of its uuid (mdns.md 2.7)', 
     tested.until(tested.now + 10_000)
   }
   t.equal(tested.heard.conflict, 3)
-  const announced = tested.take().filter(({ packet }) => packet.answers.length === 5)
+  const announced = tested.take().filter(({ packet }) => packet.type === 'response')
   t.equal(announced.length, 6, 'both new ones three times')
-  t.same(announced[5]?.packet.answers, Object.values(recordsFrom(nodeOf(1), 32)))
+  t.same(announced[3]?.packet.answers, Object.values(recordsFrom(nodeOf(1), 32)))
 })
 
 t.test('our own packets, and our uuid under another name, are ignored', async (t) => {
@@ -470,7 +471,7 @@ t.test('malformed records are counted and ignored (mdns.md 3.2, 3.3)', async (t)
 t.test('the new records of a node that moved replace the old ones (mdns.md 3.4)', async (t) => {
   const moved = { ...nodeOf(2), address: '10.1.0.77', port: 7 }
   const tested = settled().meet(nodeOf(2))
-  const { txt, srv } = recordsFrom(moved)
+  const { txt, srv, address } = recordsFrom(moved)
   const forged = {
     ...txt,
     texts: [utf8(`uuid=${nodeOf(3).uuid}`), utf8('network=5670')],
@@ -478,7 +479,7 @@ t.test('the new records of a node that moved replace the old ones (mdns.md 3.4)'
   tested.hear({ answers: [forged] }, { address: '10.1.0.66' })
   tested.hear({ answers: [recordsFrom(nodeOf(2)).srv] })
   t.same(tested.told, Array(2).fill('02 at 10.1.0.2:1002'), "another's text is not its own")
-  tested.hear({ answers: [srv] }, { address: '10.1.0.77' })
+  tested.hear({ answers: [srv, address] }, { address: '10.1.0.77' })
   t.equal(tested.told.length, 2, 'its port alone will not do')
   tested.hear({ answers: [txt] }, { address: '10.1.0.77' })
   t.equal(tested.told[2], '02 at 10.1.0.77:7')
@@ -486,10 +487,13 @@ t.test('the new records of a node that moved replace the old ones (mdns.md 3.4)'
 
 t.test('a name that cannot be written is never asked for', async (t) => {
   const name = 'a.b._zre._tcp.local'
-  const { pointer, srv, txt } = recordsFrom(nodeOf(2))
+  const { pointer, srv, txt, address } = recordsFrom(nodeOf(2))
   const tested = settled().hear({ answers: [{ ...pointer, target: name } as MdnsRecord] })
   tested.until(tested.now + 15_000)
-  tested.hear({ answers: [srv, txt].map((record) => ({ ...record, name })) })
+  tested.hear({
+    answers: [srv, txt].map((record) => ({ ...record, name })),
+    additionals: [address],
+  })
   t.same(tested.told, ['02 at 10.1.0.2:1002'], 'and found all the same')
   tested.until(tested.now + 150_000)
   t.notOk(tested.questions().some(({ asked }) => asked.includes('a.b')))

@@ -24,6 +24,8 @@ class Tested {
     this.discovery = new MdnsDiscovery(host, options, {
       alive: (uuid, endpoint) => this.told.push(`${uuid.slice(0, 1)} at ${endpoint}`),
       goodbye: (uuid) => this.told.push(`goodbye ${uuid.slice(0, 1)}`),
+      addressOf: (uuid) => (uuid === ALICE || uuid === BOB ? '127.0.0.1' : undefined),
+      withheld: (text) => this.told.push(text),
       sooner: () => {
         this.sooner++
         arm()
@@ -156,8 +158,8 @@ t.test('a neighbour on the same cable may have another subnet (mdns.md 7)', asyn
   const packet = world.packets.at(-1) as MdnsPacket
   await world.settle()
   alice.told.length = 0
-  const answers = packet.answers.filter(({ type }) => type !== 'A')
   for (const address of ['10.88.0.7', '192.168.7.1']) {
+    const answers = packet.answers.map((one) => (one.type === 'A' ? { ...one, address } : one))
     world.multicast({ ...packet, answers }, { address, port: 5_353 })
   }
   t.same(alice.told, ['b at tcp://192.168.7.1:1001'], 'but not the one of another interface')
