@@ -2,7 +2,7 @@
 // so that crashed nodes are forgotten. The owner of the table has the connections.
 // Spec: gossip.md 3 to 6.
 
-import { isLinkLocal, isLoopback } from '../base/addresses.ts'
+import { isAddress, isLinkLocal, isLoopback } from '../base/addresses.ts'
 import { isUuid, type Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint, publicEndpoint, reachable } from '../base/endpoints.ts'
 import { FairSlots } from '../base/fair-slots.ts'
@@ -114,6 +114,8 @@ export type GossipEffect =
       readonly uuid: Uuid
       readonly endpoint: string
       readonly isNews: boolean
+      /** Set once, if the entry is not dialled because of its host name, and its node has had time to dial us (gossip.md 3.14). */
+      readonly isOverdue?: true
     }
 
 /** This node, and the limits of the table. */
@@ -135,10 +137,20 @@ interface Tuple extends Location {
   /** Whether this node can dial its endpoint. */
   readonly dialable: boolean
   state: TupleState
+  /** When to report that its host name is not dialled. Infinity if it has none, and afterwards. */
+  overdueAt: number
   /** When the entry ends. If its node is gone: when it is tried again, and since when it is gone. */
   until: number
   goneAt: number
   retryMs: number
+}
+
+/** The endpoints of this node. */
+interface Published {
+  readonly endpoint: string
+  readonly homes: readonly OwnEndpoint[]
+  /** The endpoint for sides without leases, if they get another one. */
+  readonly named: string | undefined
 }
 
 /** A tuple in a message. */
@@ -180,6 +192,8 @@ const HELLOS_MAX = 16
 /** Nodes that are gone are tried again at the latest after this time, and then forgotten (gossip.md 4.7). */
 const RETRY_MAX_MS = 600_000
 const GONE_MAX_MS = 3_600_000
+/** How long a node with a host name has to dial us (gossip.md 3.14). */
+const OVERDUE_MS = 15_000
 
 const NOTHING_TOLD: Readonly<Record<GossipKind, number>> = {
   told: 0,
@@ -203,9 +217,7 @@ export class GossipTable {
   readonly #last = new Map<GossipKind, Omit<HeardTuple, 'msAgo'> & { readonly at: number }>()
   readonly #effects = new Queue<GossipEffect>()
   /** Our own endpoints, and when our lease is renewed. Undefined before publish(). */
-  #own:
-    | { readonly endpoint: string; readonly homes: readonly OwnEndpoint[]; renewAt: number }
-    | undefined
+  #own: (Published & { renewAt: number }) | undefined
   #sweepAt = NEVER
 
   constructor(options: GossipTableOptions) {
@@ -215,10 +227,17 @@ export class GossipTable {
 
   // Inputs and commands.
 
-  /** Tells others the endpoint of our inbox: the one of `homes` that their connection uses, or `endpoint`. */
-  publish(endpoint: string, now: number, homes: readonly OwnEndpoint[] = []): void {
-    this.#own = { endpoint, homes, renewAt: now }
+  /**
+   * Tells others the endpoint of our inbox: the one of `homes` that their connection uses, or `endpoint`.
+   * @param named an endpoint with a host name, which sides without leases get in place of these (gossip.md 3.13).
+   */
+  publish(endpoint: string, now: number, homes: readonly OwnEndpoint[] = [], named?: string): void {
+    const isNews = endpoint !== this.#own?.endpoint || named !== this.#own.named
+    this.#own = { endpoint, homes, named, renewAt: now }
     this.#renewOwn(this.#own, now)
+    for (const line of this.#lines.values()) {
+      if (isNews && line.greeted && !line.leases) this.#tellOwn(line)
+    }
     this.#sweepAt = now + SWEEP_MS
   }
 
@@ -397,7 +416,9 @@ export class GossipTable {
     tuple.until = now + leaseMs
     // A smaller extension is an echo, and would circulate for ever (gossip.md 4.4).
     if (leaseMs - leftMs >= leaseMs / 4) this.#tell(tuple, { now, toAll: wasGone, except: line })
-    if (wasGone) this.#announce(tuple, true)
+    if (!wasGone) return
+    if (tuple.overdueAt !== NEVER) tuple.overdueAt = now + OVERDUE_MS
+    this.#announce(tuple, true)
   }
 
   #learn(
@@ -418,6 +439,7 @@ export class GossipTable {
       publicKey,
       dialable: isReachable && isOurs,
       state: isLeased ? 'leased' : 'hearsay',
+      overdueAt: isOurs && hasName(endpoint) ? now + OVERDUE_MS : NEVER,
       until: now + (isLeased ? leaseMs : ttlMs),
       goneAt: NEVER,
       retryMs: ttlMs,
@@ -467,6 +489,7 @@ export class GossipTable {
   #sweep(tuple: Tuple, now: number): void {
     if (tuple.state !== 'gone') {
       if (now >= tuple.until) this.#bury(tuple, now)
+      else if (tuple.state === 'leased' && now >= tuple.overdueAt) this.#reportOverdue(tuple)
       else this.#announce(tuple, false)
     } else if (now - tuple.goneAt >= GONE_MAX_MS) {
       this.#tuples.delete(tuple.uuid)
@@ -479,6 +502,12 @@ export class GossipTable {
       const { uuid, endpoint } = tuple
       this.#effects.push({ type: 'ask', uuid, endpoint, isNews: false })
     }
+  }
+
+  #reportOverdue(tuple: Tuple): void {
+    const { uuid, endpoint } = tuple
+    tuple.overdueAt = NEVER
+    this.#effects.push({ type: 'ask', uuid, endpoint, isNews: false, isOverdue: true })
   }
 
   #bury(tuple: Tuple, now: number): void {
@@ -561,8 +590,9 @@ export class GossipTable {
   #isOwn(value: string): boolean {
     if (this.#own === undefined) return true
     const { publicKey } = this.#options
+    const { endpoint, named = endpoint } = this.#own
     const homes = this.#own.homes.map((home) => publicEndpoint(home.endpoint))
-    return [this.#own.endpoint, ...homes].some((own) => formatLocation(own, publicKey) === value)
+    return [endpoint, named, ...homes].some((own) => formatLocation(own, publicKey) === value)
   }
 
   #publish(
@@ -596,14 +626,19 @@ export class GossipTable {
  * An address that works only on this machine or link is not published, because hubs pass it on.
  */
 function ownEndpointFor(
-  { address, localAddress = '' }: Contact,
-  { endpoint, homes }: { readonly endpoint: string; readonly homes: readonly OwnEndpoint[] },
+  { address, localAddress = '', leases }: Contact,
+  { endpoint, homes, named }: Published,
 ): string {
+  if (named !== undefined && !leases) return named
   if (address === localAddress || isLoopback(localAddress) || isLinkLocal(localAddress)) {
     return endpoint
   }
   const home = homes.find((home) => parseEndpoint(home.endpoint)?.host === localAddress)
   return home?.endpoint ?? endpoint
+}
+
+function hasName(endpoint: string): boolean {
+  return !isAddress(parseEndpoint(endpoint)?.host ?? '')
 }
 
 function pingMs({ leases }: Contact): number {

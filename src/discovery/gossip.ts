@@ -4,7 +4,7 @@
 
 import { isAddress } from '../../protocol/base/addresses.ts'
 import type { Uuid } from '../../protocol/base/bytes.ts'
-import { formatEndpoint, parseEndpoint } from '../../protocol/base/endpoints.ts'
+import { formatEndpoint, parseEndpoint, publicEndpoint } from '../../protocol/base/endpoints.ts'
 import { WireError } from '../../protocol/base/errors.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import {
@@ -13,6 +13,7 @@ import {
   GOSSIP_VALUE_BYTES_MAX,
   LEASE_PROPERTY,
 } from '../../protocol/discovery/gossip.ts'
+import { chooseAddresses } from '../../protocol/discovery/gossip-address.ts'
 import type { GossipKind } from '../../protocol/discovery/gossip-table.ts'
 import {
   type Contact,
@@ -52,6 +53,8 @@ export interface GossipOptions {
 export interface GossipHandlers extends Omit<DiscoveryHandlers, 'goodbye'> {
   /** Looks up a peer that has entered. `quietMs`: the time since its last data. */
   peer(uuid: Uuid, now: number): { readonly endpoint: string; readonly quietMs: number } | undefined
+  /** A node was found that must not be dialled. */
+  withheld(text: string): void
 }
 
 /** A hub of the option `gossipConnect`. If it is a host name, the state is that of its best address. */
@@ -114,8 +117,10 @@ export class GossipDiscovery implements Discovery {
   #bound: string | null = null
   /** Closes our hub. */
   #unlisten: (() => void) | undefined
-  /** Announces the last endpoint again. */
-  #publish: (now: number) => void = () => {}
+  /** Where this node was when it last had an interface. */
+  #at: Whereabouts | undefined
+  /** What was last published for an advertised host name. */
+  #published = ''
   #isStopped = true
   #wakeAt = NEVER
   #draining = false
@@ -157,14 +162,16 @@ export class GossipDiscovery implements Discovery {
    * Opens our hub, and begins to connect to the others.
    * @throws NetworkError if the port of our hub is not available.
    */
-  async start({ endpoint, homes }: Whereabouts): Promise<void> {
+  async start(at: Whereabouts): Promise<void> {
     const { bind } = this.#options
     const isNew = this.#isStopped
     if (isNew && bind !== undefined) await this.#listen(bind)
     this.#isStopped = false
     // A node without an interface has no endpoint to tell.
-    if (homes?.length !== 0) this.#publish = (now) => this.#table.publish(endpoint, now, homes)
+    if (at.homes?.length !== 0) this.#at = at
     const now = this.#host.clock.now()
+    const { host: advertised } = placeOf(at.endpoint)
+    if (advertised !== undefined) this.#names.add(advertised, now)
     this.#publish(now)
     if (isNew) {
       for (const { host } of this.#options.connect.map(placeOf)) {
@@ -228,6 +235,31 @@ export class GossipDiscovery implements Discovery {
     }
   }
 
+  /** Tells hubs and clients where this node is. @param ifChanged whether to leave out what they know. */
+  #publish(now: number, { ifChanged = false } = {}): void {
+    if (this.#at === undefined) return
+    const { endpoint, homes, places } = this.#at
+    const { host, port } = placeOf(endpoint)
+    if (host === undefined) {
+      if (!ifChanged) this.#table.publish(endpoint, now, homes)
+      return
+    }
+    // Other nodes look up no names, so they get addresses (gossip.md 3.13).
+    const found = this.#names.addresses(host)
+    const isFirstLookup = found.length === 0 && !this.#names.status(host)?.reason
+    const addresses = chooseAddresses(
+      found,
+      places.map(({ chosen }) => chosen.address),
+    )
+    const all = addresses.map((address) => ({ endpoint: formatEndpoint(address, port), bits: 0 }))
+    const named = found.length === 0 ? endpoint : undefined
+    const published = [named, ...addresses].join()
+    if (isFirstLookup || all[0] === undefined || (ifChanged && published === this.#published))
+      return
+    this.#published = published
+    this.#table.publish(publicEndpoint(all[0].endpoint), now, all, named)
+  }
+
   #diagnose(hub: string): HubDiagnostics {
     const endpoints = this.#endpointsOf(hub)
     const addresses = this.#connections.targets
@@ -267,6 +299,7 @@ export class GossipDiscovery implements Discovery {
     const lookup = await lookUp(this.#host, name)
     const now = this.#host.clock.now()
     if (this.#isStopped || !this.#names.handleResolved(name, lookup, now)) return
+    this.#publish(now, { ifChanged: true })
     this.#connectAll()
     this.#settle(now)
   }
@@ -351,6 +384,8 @@ export class GossipDiscovery implements Discovery {
           this.#table.handleSeen({ uuid, quietMs: peer.quietMs }, now)
         } else if (effect.type === 'alive' && (isNews || peer === undefined)) {
           this.#handlers.alive(uuid, endpoint)
+        } else if (effect.isOverdue && peer === undefined) {
+          this.#handlers.withheld(withheldText(endpoint))
         }
         break
       }
@@ -373,11 +408,15 @@ export class GossipDiscovery implements Discovery {
   }
 }
 
-/** The port of a hub, and its host name if that has to be looked up. */
+/** The port of an endpoint, and its host name if that has to be looked up. */
 function placeOf(hub: string): { readonly host: string | undefined; readonly port: number } {
   const place = parseEndpoint(hub)
   if (place === undefined || isAddress(place.host)) return { host: undefined, port: 0 }
   return place
+}
+
+function withheldText(endpoint: string): string {
+  return `gossip reports a node at ${JSON.stringify(endpoint.slice(0, 300))}, which is not dialled because a node looks up no host name that others tell it, and that node has not dialled this one; let that node advertise an address (advertise, --advertise), or name it here (seeds, --connect)`
 }
 
 /** Whether a peer that entered at `place` has the endpoint that gossip reports. For a host name, the same port is enough. */

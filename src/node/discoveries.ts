@@ -184,6 +184,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
       { uuid, bind, connect, ttlMs, tuplesMax, clientsMax, membership },
       {
         ...this.#handlersOf('gossip'),
+        withheld: (text) => this.#warnWithheld(text),
         peer: (uuid, now) => {
           const endpoint = harmony.peer(uuid)?.endpoint
           if (endpoint === undefined) return undefined

@@ -1,0 +1,22 @@
+// Chooses the addresses that a node publishes by gossip in place of the host name that it advertises. Other nodes look up no name
+// that they are told.
+// Spec: gossip.md 3.13.
+
+import { isIpv4, isLinkLocal, isLoopback } from '../base/addresses.ts'
+
+/**
+ * @param found the addresses of the name.
+ * @param own the addresses at which the node has an inbox, the default one first.
+ */
+export function chooseAddresses(
+  found: readonly string[],
+  own: readonly string[],
+): readonly string[] {
+  const usable = found.filter((address) => !isLoopback(address) && !isLinkLocal(address))
+  const here = own.filter((address) => usable.includes(address))
+  if (here.length > 0) return here
+  // The name is that of a router or of a host that forwards the port. DNS may list its addresses in another order each time.
+  const isAlike = (address: string) => own.some((one) => isIpv4(one) === isIpv4(address))
+  const [forwarder] = usable.filter(isAlike).sort()
+  return forwarder === undefined ? own : [forwarder]
+}
