@@ -1,6 +1,6 @@
 // Decides when host names are looked up, and keeps their addresses. A name can stand for several machines that come and go, as in Kubernetes, so
 // each name is looked up again while it is in use.
-// Spec: harmony.md 8.6.
+// Spec: harmony.md 8.6; seeds.md 3.
 
 import { canonicalIpv6 } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
@@ -14,7 +14,10 @@ export interface Lookup {
 }
 
 const RETRY_MIN_MS = 250
-const RETRY_MAX_MS = 30_000
+/** The longest pause. */
+export const RETRY_MAX_MS = 30_000
+/** The longest pause while something is missing. */
+export const RETRY_SOON_MS = 4_000
 /** After this many failures, the pause no longer grows. */
 export const FAILURES_MAX = 7
 /** The most addresses that are used of one name. */
@@ -118,7 +121,8 @@ export class Names {
   #wait(name: Name, now: number): void {
     const { recentCount, lookupCount } = name
     const counts = { failureCount: recentCount, attemptCount: lookupCount }
-    name.lookupAt = now + retryMs(this.#uuid, counts)
+    const maxMs = name.reason === null ? RETRY_MAX_MS : RETRY_SOON_MS
+    name.lookupAt = now + retryMs(this.#uuid, counts, maxMs)
   }
 }
 
@@ -129,8 +133,9 @@ export class Names {
 export function retryMs(
   uuid: Uuid,
   { failureCount, attemptCount }: { readonly failureCount: number; readonly attemptCount: number },
+  maxMs: number,
 ): number {
-  const longestMs = Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** Math.min(failureCount, FAILURES_MAX))
+  const longestMs = Math.min(maxMs, RETRY_MIN_MS * 2 ** Math.min(failureCount, FAILURES_MAX))
   const at = (4 * attemptCount) % 32
   const share = Number.parseInt(uuid.slice(at, at + 4), 16) / 0x10000
   return Math.round(longestMs * (0.5 + share / 2))

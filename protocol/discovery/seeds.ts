@@ -1,6 +1,6 @@
 // Decides when to dial the addresses that the application names. harmony.ts finds out which node is there, and reports the outcome of
 // each dial.
-// Spec: harmony.md 8.
+// Spec: seeds.md; harmony.md 8.
 
 import { isAddress } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
@@ -9,7 +9,15 @@ import { Queue } from '../base/queue.ts'
 import { NEVER } from '../base/time.ts'
 import type { SeedOutcome } from '../peers/effects.ts'
 import type { ExitCause } from '../peers/peer-record.ts'
-import { FAILURES_MAX, type Lookup, type NameStatus, Names, retryMs } from './host-lookups.ts'
+import {
+  FAILURES_MAX,
+  type Lookup,
+  type NameStatus,
+  Names,
+  RETRY_MAX_MS,
+  RETRY_SOON_MS,
+  retryMs,
+} from './host-lookups.ts'
 
 /** An address or host name at which a node may be. */
 export interface Seed {
@@ -62,6 +70,12 @@ interface SeedAddress {
   uuid: Uuid | null
   attemptCount: number
   failureCount: number
+  /** When its last dial began. */
+  dialledAt: number
+  /** Whether its peer has exited without a goodbye. */
+  isLost: boolean
+  /** Whether it waits longer than usual, because a HELLO may disturb its node. */
+  isResting: boolean
   lastReason: string | null
 }
 
@@ -74,6 +88,8 @@ interface SeedRecord extends Seed {
 const ENTER_TIMEOUT_MS = 10_000
 /** How long to wait before dialling a seed again that is this node itself or that does not answer our HELLO. */
 const REST_MS = 300_000
+/** Each absent seed adds this to the longest pause (seeds.md 2.2). */
+const PAUSE_MS_PER_SEED = 1_000
 /** Attempts for a seed that was saved by an earlier run. */
 const REMEMBERED_ATTEMPTS = 3
 /** The states that may change when this node gets another address. */
@@ -95,6 +111,7 @@ export class Seeds {
   readonly #effects = new Queue<SeedEffect>()
   readonly #addresses = new Map<string, SeedAddress>()
   #seeds: readonly SeedRecord[] = []
+  #hurriedAt = -NEVER
   #wakeAt = NEVER
 
   constructor(uuid: Uuid) {
@@ -152,20 +169,21 @@ export class Seeds {
       address.stage = { type: 'self', until: now + REST_MS }
     } else if (uuid !== undefined) {
       address.uuid = uuid
-      if (present) this.#enter(address)
+      if (present) this.#enter(address, now)
       else address.stage = { type: 'found', until: now + ENTER_TIMEOUT_MS }
     } else {
       address.lastReason = reason
       // A Zyre that knows us at another address may start again with us after each HELLO, so wait longer.
-      this.#fail(address, now, greeted ? REST_MS : 0)
+      address.isResting = greeted
+      this.#fail(address, now)
     }
     this.#settle()
   }
 
-  /** A peer entered, no matter how it was found. */
-  handleEnter(uuid: Uuid): void {
+  /** A peer entered, no matter how it was found. @param now without it, the other seeds are not dialled sooner (seeds.md 2.3). */
+  handleEnter(uuid: Uuid, now = -NEVER): void {
     for (const address of this.#addresses.values()) {
-      if (address.uuid === uuid && address.stage.type !== 'dialling') this.#enter(address)
+      if (address.uuid === uuid && address.stage.type !== 'dialling') this.#enter(address, now)
     }
     this.#settle()
   }
@@ -175,6 +193,7 @@ export class Seeds {
     for (const address of this.#addresses.values()) {
       if (address.uuid !== uuid || address.stage.type !== 'entered') continue
       address.lastReason = `its peer left: ${cause}`
+      address.isLost = cause !== 'goodbye'
       if (cause === 'goodbye') address.failureCount = FAILURES_MAX
       // Its machine may come back with another address.
       else this.#names.hurry(now)
@@ -197,6 +216,8 @@ export class Seeds {
         continue
       }
       address.attemptCount++
+      address.dialledAt = now
+      address.isResting = false
       address.stage = { type: 'dialling' }
       this.#effects.push({ type: 'dial', endpoint: address.endpoint })
     }
@@ -260,22 +281,55 @@ export class Seeds {
     }
   }
 
-  #enter(address: SeedAddress): void {
+  #enter(address: SeedAddress, now: number): void {
+    const isBack = address.failureCount > 0
     address.stage = { type: 'entered' }
     address.failureCount = 0
+    if (isBack && now > this.#hurriedAt + RETRY_SOON_MS) this.#hurry(now)
   }
 
-  #fail(address: SeedAddress, now: number, restMs = 0): void {
+  /** The network may be back, so the seeds that wait are dialled soon (seeds.md 2.3). */
+  #hurry(now: number): void {
+    this.#hurriedAt = now
+    for (const address of this.#addresses.values()) {
+      if (address.stage.type !== 'waiting' || address.isResting) continue
+      const until = Math.min(address.stage.until, now + this.#shortestPauseMs(address))
+      address.stage = { type: 'waiting', until }
+    }
+  }
+
+  #fail(address: SeedAddress, now: number): void {
     address.failureCount++
     if (address.remembered && address.failureCount >= REMEMBERED_ATTEMPTS) {
       address.stage = { type: 'given-up' }
+    } else if (address.isResting) {
+      this.#wait(address, now + REST_MS)
     } else {
-      this.#wait(address, now + restMs)
+      const dueAt = address.dialledAt + this.#pauseMs(address)
+      address.stage = {
+        type: 'waiting',
+        until: Math.max(dueAt, now + this.#shortestPauseMs(address)),
+      }
     }
   }
 
   #wait(address: SeedAddress, now: number): void {
-    address.stage = { type: 'waiting', until: now + retryMs(this.#uuid, address) }
+    address.stage = { type: 'waiting', until: now + this.#pauseMs(address) }
+  }
+
+  /** The more seeds are absent, the more seldom each is dialled (seeds.md 2.2). */
+  #pauseMs(address: SeedAddress): number {
+    let absentCount = 0
+    for (const { stage, isLost } of this.#addresses.values()) {
+      const isAbsent = stage.type === 'waiting' || stage.type === 'dialling'
+      if (isAbsent && isLost === address.isLost) absentCount++
+    }
+    const maxMs = Math.max(RETRY_SOON_MS, absentCount * PAUSE_MS_PER_SEED)
+    return retryMs(this.#uuid, address, Math.min(RETRY_MAX_MS, maxMs))
+  }
+
+  #shortestPauseMs({ attemptCount }: SeedAddress): number {
+    return retryMs(this.#uuid, { failureCount: 0, attemptCount }, RETRY_MAX_MS)
   }
 
   #settle(): void {
@@ -288,7 +342,8 @@ export class Seeds {
 
 function createAddress(endpoint: string, { remembered }: Seed, now: number): SeedAddress {
   const nothing = { uuid: null, attemptCount: 0, failureCount: 0, lastReason: null }
-  return { endpoint, remembered, ...nothing, stage: { type: 'waiting', until: now } }
+  const fresh = { dialledAt: now, isLost: false, isResting: false }
+  return { endpoint, remembered, ...nothing, ...fresh, stage: { type: 'waiting', until: now } }
 }
 
 function diagnose(address: SeedAddress, now: number): SeedAddressDiagnostics {

@@ -69,8 +69,8 @@ export class SeedDiscovery implements Discovery {
     this.#drain()
   }
 
-  handleEnter(uuid: Uuid): void {
-    this.#seeds.handleEnter(uuid)
+  handleEnter(uuid: Uuid, now: number): void {
+    this.#seeds.handleEnter(uuid, now)
   }
 
   handleExit(

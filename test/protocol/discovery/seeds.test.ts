@@ -62,7 +62,7 @@ class Garden {
   }
 }
 
-t.test('a seed is tried until it answers (harmony.md 8.5)', async (t) => {
+t.test('a seed is tried until it answers (harmony.md 8.5, seeds.md 2.1)', async (t) => {
   const garden = new Garden()
   t.same(garden.start(endpointOf(1)), [`dial ${endpointOf(1)}`])
   t.equal(garden.seeds.pollTimeout(), Number.POSITIVE_INFINITY, 'one dial at a time')
@@ -73,7 +73,7 @@ t.test('a seed is tried until it answers (harmony.md 8.5)', async (t) => {
     t.same(garden.lines(), [`dial ${endpointOf(1)}`])
   }
   for (const [index, wait] of waits.entries()) {
-    const longest = Math.min(30_000, 250 * 2 ** (index + 1))
+    const longest = Math.min(4_000, 250 * 2 ** (index + 1))
     t.ok(wait >= longest / 2 && wait <= longest, `${wait} of ${longest} ms`)
   }
   t.ok(new Set(waits.slice(-8)).size > 3, 'each wait has a length of its own')
@@ -88,7 +88,65 @@ t.test('a seed is tried until it answers (harmony.md 8.5)', async (t) => {
   ])
 })
 
-t.test('a seed is not dialled while its peer is here (harmony.md 8.5)', async (t) => {
+t.test('the time of a dial without an answer counts as pause (seeds.md 2.1)', async (t) => {
+  const garden = new Garden()
+  garden.start(endpointOf(1))
+  for (let attempt = 0; attempt < 10; attempt++) {
+    garden.now += 15_000
+    garden.outcome(endpointOf(1), {})
+    const waitMs = garden.next()
+    t.ok(waitMs >= 125 && waitMs <= 250, `${waitMs} ms`)
+  }
+})
+
+/** Twenty seeds, of which the first has a peer. The others have refused all dials for a while. */
+function withDeadSeeds(): { readonly garden: Garden; fail(ms: number): string[] } {
+  const garden = new Garden()
+  const [, ...dials] = garden.start(
+    ...Array.from({ length: 20 }, (_, index) => endpointOf(index + 1)),
+  )
+  garden.outcome(endpointOf(1), { uuid: uuidOf(1), present: true })
+  const refuse = (lines: readonly string[]) => {
+    for (const line of lines) garden.outcome(line.replace('dial ', ''), {})
+    return lines
+  }
+  const fail = (ms: number) => {
+    const lines: string[] = []
+    for (const end = garden.now + ms; garden.seeds.pollTimeout() <= end; ) {
+      garden.next()
+      lines.push(...refuse(garden.lines()))
+    }
+    return lines
+  }
+  refuse(dials)
+  fail(100_000)
+  return { garden, fail }
+}
+
+t.test(
+  'many dead seeds get about one dial a second, and delay no lost one (seeds.md 2.2)',
+  async (t) => {
+    const { garden, fail } = withDeadSeeds()
+    const { length } = fail(100_000)
+    t.ok(length >= 90 && length <= 200, `${length} dials`)
+    garden.exit('expired')
+    t.ok(fail(100_000).filter((line) => line === `dial ${endpointOf(1)}`).length >= 25)
+  },
+)
+
+t.test('a seed that returns makes the others due, once in 4 s (seeds.md 2.3)', async (t) => {
+  const { garden, fail } = withDeadSeeds()
+  const comeBack = () => {
+    garden.exit('expired')
+    fail(250)
+    garden.seeds.handleEnter(uuidOf(1), garden.now)
+    return fail(250).length
+  }
+  t.equal(comeBack(), 19)
+  t.equal(comeBack(), 0)
+})
+
+t.test('a seed is not dialled while its peer is here (harmony.md 8.5, seeds.md 2.4)', async (t) => {
   const garden = new Garden()
   garden.start(endpointOf(1))
   garden.outcome(endpointOf(1), { uuid: uuidOf(1) })
@@ -108,7 +166,7 @@ t.test('a seed is not dialled while its peer is here (harmony.md 8.5)', async (t
   garden.outcome(endpointOf(1), { uuid: uuidOf(1), present: true })
   t.equal(garden.state, 'entered')
   garden.exit('goodbye')
-  t.ok(garden.seeds.pollTimeout() >= garden.now + 15_000, 'who said goodbye need not be back soon')
+  t.ok(garden.seeds.pollTimeout() >= garden.now + 2_000, 'the longest pause after a goodbye')
   garden.seeds.handleEnter(uuidOf(1))
   t.equal(garden.state, 'entered', 'however it came')
 })
@@ -161,15 +219,14 @@ t.test('each address of a name is a seed (harmony.md 8.6)', async (t) => {
   ])
 })
 
-t.test('a name is looked up repeatedly (harmony.md 8.6)', async (t) => {
+t.test('a name is looked up repeatedly (harmony.md 8.6, seeds.md 3.1)', async (t) => {
   const garden = new Garden()
   garden.start(NAME)
   t.same(garden.resolved(), [])
   t.match(garden.seeds.diagnostics(0), [{ state: 'waiting', lastReason: 'no such name' }])
   t.same(garden.resolved('10.0.0.1'), [], 'an answer that nobody waits for')
-  for (let waitMs = 0; waitMs < 15_000; ) {
-    waitMs = garden.next()
-    t.ok(waitMs <= 30_000)
+  for (let count = 0; count < 10; count++) {
+    t.ok(garden.next() <= 4_000)
     t.same(garden.lines(), ['resolve kitchen.example'])
     garden.resolved()
   }
