@@ -2,6 +2,8 @@
 // Spec: scan.md.
 
 import { isIpv4, isNear } from '../base/addresses.ts'
+import { NEVER } from '../base/time.ts'
+import { createJitter, type Jitter } from './jitter.ts'
 
 /** The shortest prefix of a subnet that is scanned. */
 export const SCAN_BITS_MIN = 22
@@ -17,6 +19,26 @@ const PAUSE_MS = 100
 const PAUSE_MIN_MS = 10_000
 const RETRY_MIN_MS = 2_000
 const RETRY_MAX_MS = 256_000
+/** The shortest time between the beginnings of two rounds of a node without peers. */
+const LONE_ROUND_MS = 4_000
+/** The mean time between two probes of lost addresses, for each node that shares that work. */
+const PROBE_MS = 1_000
+/** A peer that returns sooner shows no outage. */
+const OUTAGE_MS = 4_000
+/** An address is not hurried again within this time. A crowd on WiFi may need that long to meet. */
+const HURRY_REST_MS = 60_000
+/** The time between two hurried beacons, for each lost address. Nodes that have lost each other send 500 a second together. */
+const HURRY_GAP_MS = 2
+const LOST_MAX_MS = 86_400_000
+
+/** The address of a peer that has exited. */
+interface Lost {
+  readonly sinceAt: number
+  /** When its next beacon is due (scan.md 2.6). Infinity after the last. */
+  retryAt: number
+  waitMs: number
+  hurriedAt: number
+}
 
 /** Whether the subnet of an address is small enough for a scan (scan.md 2.2). @param bits the length of its prefix. */
 export function isScannable(address: string, bits: number): boolean {
@@ -55,19 +77,31 @@ export interface ScanProgress {
 export class Scan {
   readonly #options: ScanOptions
   readonly #addresses: readonly string[]
-  /** The addresses of peers that have exited. */
-  readonly #retries = new Map<string, { readonly at: number; readonly waitMs: number }>()
+  /** The one whose last beacon is oldest comes first. */
+  readonly #lost = new Map<string, Lost>()
+  /** Lost addresses that get a beacon at once. */
+  readonly #hurried = new Set<string>()
+  readonly #jitter: Jitter
+  /** The index of the next address. */
+  #next = 0
+  /** How many addresses have got no beacon since the first peer entered (scan.md 2.11). */
+  #owedCount = 0
   #reached = 0
   #rounds = 0
   /** When the last round ended. Undefined during a round. */
   #endedAt: number | undefined
-  /** No datagram leaves before this time. */
+  #sentAt = -NEVER
+  /** Other scans delay the round until this time. */
   #freeAt: number
+  #probedAt = -NEVER
+  /** Spreads the probes of nodes that have lost a peer together. */
+  #probeShare = 1
 
   constructor(options: ScanOptions, now: number) {
     this.#options = options
     this.#addresses = addressesOf(options)
     this.#freeAt = now
+    this.#jitter = createJitter(options.seed.toString(16))
   }
 
   get progress(): ScanProgress {
@@ -77,33 +111,22 @@ export class Scan {
   /** When the next datagram is due. Infinity: never. @param peerCount how many peers the node has. */
   pollTimeout(peerCount: number): number {
     let dueAt = this.#roundAt(peerCount)
-    for (const { at } of this.#retries.values()) dueAt = Math.min(dueAt, at)
-    return Math.max(dueAt, this.#freeAt)
+    for (const { retryAt } of this.#lost.values()) dueAt = Math.min(dueAt, retryAt)
+    const at = Math.min(Math.max(dueAt, this.#freeAt), this.#probeAt(peerCount))
+    return Math.max(at, this.#sentAt + GAP_MS)
   }
 
   /** The address that gets a beacon now, if any. */
   take(now: number, peerCount: number): string | undefined {
     if (now < this.pollTimeout(peerCount)) return undefined
-    this.#freeAt = now + GAP_MS
-    for (const [address, { at, waitMs }] of this.#retries) {
-      if (at > now) continue
-      // To the end of the map, so that all addresses get their turn.
-      this.#retries.delete(address)
-      if (waitMs < RETRY_MAX_MS) this.#retry(address, 2 * waitMs, now)
-      return address
-    }
-    const address = this.#addresses[this.#reached++]
-    this.#endedAt = undefined
-    if (this.#reached === this.#addresses.length) {
-      this.#reached = 0
-      this.#rounds++
-      this.#endedAt = now
-    }
-    return address
+    this.#sentAt = now
+    if (now >= this.#probeAt(peerCount)) return this.#takeProbe(now)
+    return this.#takeRetry(now) ?? this.#takeNext(now)
   }
 
   /** Begins a new round, because datagrams of the last one may have been lost. */
   restart(): void {
+    this.#owedCount = 0
     this.#reached = 0
     this.#endedAt = undefined
   }
@@ -111,22 +134,92 @@ export class Scan {
   /** A datagram of a scan arrived from this address. */
   handleOtherScan(address: string, now: number): void {
     if (!this.#has(address)) return
-    const freeAt = Math.max(this.#freeAt, now) + YIELD_MS * this.#addresses.length
+    const freeAt =
+      Math.max(this.#freeAt, this.#sentAt + GAP_MS, now) + YIELD_MS * this.#addresses.length
     this.#freeAt = Math.min(freeAt, now + YIELD_MAX_MS)
   }
 
-  /** A peer at this address has entered. */
-  handleEnter(address: string): void {
-    this.#retries.delete(address)
+  /** A peer at this address has entered. @param peerCount how many peers the node has with it. */
+  handleEnter(address: string, now: number, peerCount: number): void {
+    const lost = this.#lost.get(address)
+    this.#forget(address)
+    if (lost === undefined && peerCount === 1) this.#owedCount = this.#addresses.length
+    if (lost !== undefined && now - lost.sinceAt > OUTAGE_MS) this.hurry(now)
+  }
+
+  /** The network is back, so the lost addresses may be too (scan.md 2.9). */
+  hurry(now: number): void {
+    // One beacon is enough for two nodes. If each begins above its own address, all have met after half of the time.
+    const own = numberOf(this.#options.address)
+    const rankOf = (address: string) => (numberOf(address) - own) >>> 0
+    const all = [...this.#lost].sort(([one], [other]) => rankOf(one) - rankOf(other))
+    for (const [other, record] of all) {
+      if (now - record.hurriedAt < HURRY_REST_MS) continue
+      this.#hurried.add(other)
+      Object.assign(record, { hurriedAt: now, retryAt: now + RETRY_MIN_MS, waitMs: RETRY_MIN_MS })
+    }
   }
 
   /** A peer at this address has exited. */
   handleExit(address: string, now: number): void {
-    if (this.#has(address)) this.#retry(address, RETRY_MIN_MS, now)
+    if (!this.#has(address)) return
+    if (this.#lost.size === 0) this.#planProbe(now)
+    const retry = { retryAt: now + RETRY_MIN_MS, waitMs: RETRY_MIN_MS }
+    this.#lost.set(address, { sinceAt: now, hurriedAt: -NEVER, ...retry })
   }
 
-  #retry(address: string, waitMs: number, now: number): void {
-    this.#retries.set(address, { at: now + waitMs, waitMs })
+  #forget(address: string): void {
+    this.#lost.delete(address)
+    this.#hurried.delete(address)
+  }
+
+  /** When a lost address gets a beacon that other scans do not delay (scan.md 2.8 to 2.10). */
+  #probeAt(peerCount: number): number {
+    if (this.#hurried.size > 0) return this.#probedAt + HURRY_GAP_MS * this.#lost.size
+    if (this.#lost.size === 0) return NEVER
+    return this.#probedAt + PROBE_MS * (1 + peerCount) * this.#probeShare
+  }
+
+  #planProbe(now: number): void {
+    this.#probedAt = now
+    this.#probeShare = this.#jitter(0, 2)
+  }
+
+  #takeProbe(now: number): string {
+    const [address] = (this.#hurried.size > 0 ? this.#hurried : this.#lost).keys()
+    const lost = this.#lost.get(address as string) as Lost
+    this.#planProbe(now)
+    this.#forget(address as string)
+    if (now - lost.sinceAt < LOST_MAX_MS) this.#lost.set(address as string, lost)
+    return address as string
+  }
+
+  #takeRetry(now: number): string | undefined {
+    for (const [address, lost] of this.#lost) {
+      if (lost.retryAt > now) continue
+      lost.retryAt = lost.waitMs < RETRY_MAX_MS ? now + 2 * lost.waitMs : NEVER
+      lost.waitMs *= 2
+      // To the end of the map, so that all addresses get their turn.
+      this.#lost.delete(address)
+      this.#lost.set(address, lost)
+      return address
+    }
+    return undefined
+  }
+
+  #takeNext(now: number): string | undefined {
+    const address = this.#addresses[this.#next]
+    this.#next = (this.#next + 1) % this.#addresses.length
+    const isOwed = this.#owedCount > 0
+    if (isOwed) this.#owedCount--
+    if (isOwed && this.#endedAt !== undefined) return address
+    this.#endedAt = undefined
+    if (++this.#reached === this.#addresses.length) {
+      this.#reached = 0
+      this.#rounds++
+      this.#endedAt = now
+    }
+    return address
   }
 
   #has(address: string): boolean {
@@ -138,15 +231,20 @@ export class Scan {
   #roundAt(peerCount: number): number {
     const { length } = this.#addresses
     if (length === 0) return Number.POSITIVE_INFINITY
-    if (this.#endedAt === undefined) return Number.NEGATIVE_INFINITY
+    if (this.#endedAt === undefined || this.#owedCount > 0) return Number.NEGATIVE_INFINITY
+    if (peerCount + this.#lost.size === 0) return this.#endedAt + LONE_ROUND_MS - GAP_MS * length
     return this.#endedAt + (1 + peerCount) * Math.max(PAUSE_MIN_MS, PAUSE_MS * length)
   }
+}
+
+function numberOf(address: string): number {
+  return address.split('.').reduce((sum, byte) => 256 * sum + Number(byte), 0)
 }
 
 /** The addresses of a round. An odd step reaches each once, because their number is a power of two. */
 function addressesOf({ address, bits, seed }: ScanOptions): string[] {
   const size = 2 ** (32 - bits)
-  const own = address.split('.').reduce((sum, byte) => 256 * sum + Number(byte), 0)
+  const own = numberOf(address)
   const first = own - (own % size)
   const step = (seed >>> 12) | 1
   const addresses: string[] = []

@@ -2,6 +2,7 @@
 // Spec: scan.md.
 
 import { parseEndpoint } from '../../protocol/base/endpoints.ts'
+import { RecentMap } from '../../protocol/base/recent-map.ts'
 import {
   isScannable,
   SCAN_BITS_MIN,
@@ -50,11 +51,16 @@ interface Line extends Place {
   lastError: string | null
 }
 
+/** As many as the largest subnet has addresses. */
+const EXITS_MAX = 1_024
+
 /** The scans of one node. */
 export class ScanDiscovery implements Discovery {
   readonly #host: Host
   readonly #beaconPort: number
   readonly #handlers: ScanHandlers
+  /** When the last peer at each address exited. A line is new when its cable returns, and begins with these. */
+  readonly #exits = new RecentMap<string, number>(EXITS_MAX)
   #lines: readonly Line[] = []
   #isNew = true
 
@@ -92,7 +98,10 @@ export class ScanDiscovery implements Discovery {
   }
 
   async renew(): Promise<void> {
-    for (const { scan } of this.#lines) scan?.restart()
+    for (const { scan } of this.#lines) {
+      scan?.restart()
+      scan?.hurry(this.#host.clock.now())
+    }
   }
 
   async stop(): Promise<void> {
@@ -127,8 +136,10 @@ export class ScanDiscovery implements Discovery {
   handlePeer({ type, peer }: PeerChange, now: number): void {
     if (type !== 'enter' && type !== 'exit') return
     const address = parseEndpoint(peer.endpoint)?.host ?? ''
+    if (type === 'enter') this.#exits.delete(address)
+    else this.#exits.set(address, now)
     for (const { scan } of this.#lines) {
-      if (type === 'enter') scan?.handleEnter(address)
+      if (type === 'enter') scan?.handleEnter(address, now, this.#handlers.peerCount())
       else scan?.handleExit(address, now)
     }
   }
@@ -148,7 +159,10 @@ export class ScanDiscovery implements Discovery {
     const { chosen } = place
     const seed = this.#host.random(3).reduce((sum, byte) => 256 * sum + byte, 0)
     const options = { address: chosen.address, bits: prefixOf(chosen), seed }
-    const scan = isTooLarge(chosen) ? undefined : new Scan(options, this.#host.clock.now())
+    const now = this.#host.clock.now()
+    const scan = isTooLarge(chosen) ? undefined : new Scan(options, now)
+    for (const [address, at] of this.#exits) scan?.handleExit(address, at)
+    scan?.hurry(now)
     return { ...place, scan, socket: undefined, sentCount: 0, lastError: null }
   }
 
