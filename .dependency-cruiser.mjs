@@ -52,7 +52,7 @@ const IMPORTED_ONLY_BY = {
 /** The packages that a folder may import. Other folders of the source import none. docs/adr/0001 has the reasons. */
 const PACKAGES = {
   'src/system/': 'node:* multicast-dns tweetnacl',
-  'src/channels/ src/log/ src/collector/ src/pairing/': 'eventemitter3',
+  'src/base/ src/channels/ src/log/ src/collector/ src/pairing/': 'eventemitter3',
   'src/node/': 'eventemitter3 uuid',
   'src/libraries/': 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
   'src/json/': 'node:*',

@@ -1,5 +1,6 @@
 // The exports of the package `lyre`, on the network of this machine.
 
+import { listen } from './base/library-listeners.ts'
 import { warnOfUnknownOptions } from './base/unknown-options.ts'
 import { Collector, type CollectorOptions } from './collector/collector.ts'
 import { UsageError } from './errors.ts'
@@ -182,7 +183,7 @@ export function createLyre(options: LyreOptions = {}): Lyre {
  * - SIGINT, SIGTERM and SIGHUP stop the node. The process then ends, after two more seconds at the latest. If the stop takes
  *   more than a second, another signal ends the process at once.
  *
- * Add handlers before the next `await`, so that they get all events.
+ * Add handlers before the next `await`, so that they get all events after the first `start`.
  * @throws UsageError if an option or a variable is wrong; the errors of start().
  */
 export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
@@ -191,7 +192,7 @@ export async function startLyre(options: LyreOptions = {}): Promise<Lyre> {
     return file === undefined ? undefined : readNetworkKey(file)
   }
   const lyre = createLyre(withVariables(options, userVariables, userKey))
-  await startAsProgram(lyre)
+  await startAsProgram(lyre, (type, listener) => listen(lyre, type, listener))
   return lyre
 }
 

@@ -28,7 +28,7 @@ export interface WarningEvent {
    *
    * Of `lyre/leaders`: `no-majority`: too many voters of a role are missing. `no-failover`: a role has two voters, and needs both.
    * `voters-differ`: nodes have different voters or leases for a role, or two voters have one name. `vote-unsaved`: the disk of a
-   * voter fails. `work-failed`: the work of a leader threw after its signal was aborted.
+   * voter fails. `work-failed`: the work of a leader threw after its signal was aborted, or still runs after a restart.
    *
    * Of `lyre/mqtt`: `mqtt-disconnected`: the bridge has no connection to its broker. `mqtt-evicted`: another bridge has taken over
    * the site. `mqtt-refused`: the broker refuses a topic. `mqtt-dropped`: a message is too large, broken or a retained command, or the

@@ -8,6 +8,7 @@ export { checkInteger, checkNumber, checkSignal, checkType, shown } from '../bas
 export { copyOptions } from '../base/copy-options.ts'
 export { text, type ValueEvent, type WarningEvent } from '../base/events.ts'
 export { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/files.ts'
+export { listen } from '../base/library-listeners.ts'
 export type { NodeClock } from '../base/node-clock.ts'
 export { hideSecrets } from '../base/secrets.ts'
 export { onAbort, pause } from '../base/signals.ts'

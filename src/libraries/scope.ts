@@ -4,6 +4,8 @@ import type { EventEmitter } from 'eventemitter3'
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { Alarm, type TimeBase } from '../base/alarm.ts'
 import { captureSite, withSite } from '../base/call-site.ts'
+import { listen } from '../base/library-listeners.ts'
+import { watchRunEnd } from '../base/run-end.ts'
 import { onAbort } from '../base/signals.ts'
 import { SlowPeers } from '../base/slow-peers.ts'
 import { type WarningCode, type WarningOptions, Warnings } from '../base/warnings.ts'
@@ -44,10 +46,11 @@ export class Scope {
     this.#warnings = new Warnings(lyre)
     if (!outlivesStops) {
       this.#stopHooks = []
-      const unhook = lyre.beforeStop((context) => this.#handleStop(context))
-      this.own(() => (this.#undoing.length === 0 ? unhook() : this.undone().then(unhook)))
       // The hook may run out of time, and a scope that opens during stop() has missed it.
-      this.on(lyre, 'stop', () => this.close())
+      const runEnd = watchRunEnd(lyre, () => this.close())
+      const unhook = lyre.beforeStop((context) => runEnd.isDue() && this.#handleStop(context))
+      this.own(() => (this.#undoing.length === 0 ? unhook() : this.undone().then(unhook)))
+      this.own(runEnd.close)
     }
     this.own(onAbort(signal, () => this.end(signal?.reason)))
     if (signal?.aborted) this.end(signal.reason)
@@ -106,7 +109,7 @@ export class Scope {
       })
       alarm.within(START_CHECK_MS)
       wait.own(resolve)
-      wait.on(lyre, 'start', () => wait.close())
+      wait.on(lyre, 'start', () => lyre.state === 'starting' || wait.close())
       if (lyre.state === 'started') wait.close()
     })
   }
@@ -122,14 +125,13 @@ export class Scope {
     return () => this.#undo(entry)
   }
 
-  /** Listens to a node or a channel. @returns a function that ends this earlier. */
+  /** Listens to a node, before the handlers of the program, or to a channel. @returns a function that ends this earlier. */
   on<Events extends EventEmitter.ValidEventTypes, Type extends EventEmitter.EventNames<Events>>(
     emitter: EventEmitter<Events>,
     type: Type,
     handler: EventEmitter.EventListener<Events, Type>,
   ): () => void {
-    emitter.on(type, handler)
-    return this.own(() => emitter.off(type, handler))
+    return this.own(listen(emitter, type, handler))
   }
 
   /** Opens a channel of the node. @throws UsageError if the name is wrong, or if the node is in too many groups. */

@@ -32,6 +32,7 @@ import {
   type WarningEvent,
 } from '../base/events.ts'
 import { codeOf } from '../base/files.ts'
+import { LibraryListeners } from '../base/library-listeners.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
 import { warnOfUnknownOptions } from '../base/unknown-options.ts'
 import { Waiters, type WaitLimits } from '../base/waiters.ts'
@@ -87,6 +88,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /** Set if this node is a sibling: those of its parent, and its own entry among them. */
   #family: { readonly siblings: Siblings; readonly node: SiblingNode } | undefined
   readonly #streams = new Set<EventStream>()
+  readonly #libraries: LibraryListeners
   readonly #waiters: Waiters
   readonly #metricSources = new Set<MetricSource>()
   /** Undefined until the first channel is opened. */
@@ -109,6 +111,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#hooks = hooks
     const woke = () => hooks?.handleWake()
     this.#waiters = new Waiters(host.clock, woke)
+    this.#libraries = new LibraryListeners(this, {
+      added: (type) => type === 'value' && this.#openValues(),
+      surface: (error) => host.surface(error),
+    })
     this.clock = lendClock(clockOf(host), woke)
     const settings = resolveOptions(options, stableId)
     this.#settings = settings
@@ -240,7 +246,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return this.#host
   }
 
-  /** Whether the node runs. It is still `started` during the hooks of beforeStop(), and `stopping` from its goodbye on. */
+  /** Whether the node runs. It follows the last call of start() or stop() at once: after `stop(); start()` it is `starting`. */
   get state(): 'stopped' | 'starting' | 'started' | 'stopping' {
     return this.#pump.state
   }
@@ -286,9 +292,11 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /**
    * Sends what is queued, says goodbye, leaves the network and emits `stop`. The node no longer keeps the process alive. You
-   * can start it again; it is then in the same groups. Its siblings stop with it.
+   * can start it again; it is then in the same groups. Its siblings stop with it. It also ends a start() that waits for an
+   * interface.
    * @param options `lingerMs`: how long to wait for peers that read slowly and for the hooks of beforeStop(), in milliseconds.
    * Default: 1,000. An aborted `signal` ends this wait at once.
+   * @throws UsageError if an option is wrong. The node then runs on.
    */
   async stop(
     options: {
@@ -297,7 +305,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
     } = {},
   ): Promise<void> {
     warnOfUnknownOptions(this, 'stop()', options, { lingerMs: true, signal: true })
-    const { lingerMs = 1_000, signal } = options
+    const { lingerMs = 1_000 } = options
+    const signal = checkSignal(options.signal ?? undefined)
     if (!(lingerMs >= 0))
       throw new UsageError(`lingerMs has to be a number from 0, not ${lingerMs}`)
     const startCount = this.#startCount
@@ -324,7 +333,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       stableIdOf(options),
     )
     this.#siblings ??= new Siblings({
-      isStarted: () => this.#pump.state === 'started',
+      isStarted: () => this.#pump.phase === 'started',
       addresses: () => [this, ...this.peers()],
     })
     const node: SiblingNode = {
@@ -332,7 +341,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       clock: sibling.#host.clock,
       isLightweight: options.lightweight === true,
       meet: (uuid, endpoint) => {
-        if (sibling.#pump.state !== 'started' || sibling.peer(uuid) !== undefined) return
+        if (sibling.#pump.phase !== 'started' || sibling.peer(uuid) !== undefined) return
         const canonical = canonicalEndpoint(endpoint)
         if (canonical !== undefined) sibling.#dial(uuid, canonical)
       },
@@ -343,7 +352,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /**
-   * Lets a library send what it has queued. Each stop() of the started node calls all hooks while the peers are still here, and
+   * Lets a library send what it has queued. Each stop() of a started or starting node calls all hooks while the peers are still here, and
    * waits for their promises before it says goodbye. If a hook throws or takes nine tenths of `lingerMs`, the node emits the warning
    * `stop-hook-failed` and stops all the same.
    * @returns a function that removes the hook.
@@ -539,7 +548,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
       this.#hooks?.handleWake()
       this.#hooks?.handleTold(warning)
     }
-    return super.emit(type, ...args)
+    const isHeard = this.#libraries.tell(type, args[0])
+    return super.emit(type, ...args) || isHeard
   }
 
   override on<Type extends keyof LyreEvents>(
@@ -605,7 +615,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     if (endpoint === undefined) {
       throw new UsageError(`endpoint has to be tcp://HOST:PORT, not ${given}`)
     }
-    if (this.#pump.state !== 'started') throw new UsageError('call start() before requirePeer()')
+    if (this.#pump.phase !== 'started') throw new UsageError('call start() before requirePeer()')
     this.#dial(uuid, endpoint)
   }
 
@@ -831,14 +841,18 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const beganAt = clock.now()
     let leftMs = timeoutMs
     while (leftMs > START_WAIT_MS) {
-      const { state } = this.#pump
+      const state = this.#pump.phase
       const startCount = this.#startCount
       const isStopped = state === 'stopped'
       if (!isStopped && state !== 'starting') break
       await this.#waiters.wait(
         { signal, timeoutMs: isStopped ? START_WAIT_MS : leftMs, site },
         {
-          poll: () => this.#pump.state !== state || this.#startCount !== startCount || undefined,
+          poll: () => {
+            // The stop is about to reject this wait.
+            if (this.state === 'stopping') return undefined
+            return this.#pump.phase !== state || this.#startCount !== startCount || undefined
+          },
           late: () =>
             isStopped
               ? new UsageError('this node has no peers: call start() first')

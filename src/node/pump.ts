@@ -31,6 +31,11 @@ interface Session {
   readonly timer: NodeTimer
 }
 
+/** One call of start(). */
+interface StartCall {
+  readonly signal: AbortSignal | undefined
+}
+
 /** How long stop() waits for peers that read slowly. */
 export interface Linger {
   readonly lingerMs: number
@@ -62,7 +67,11 @@ export class Pump {
   readonly #checked: () => void
   readonly #parts: NodeParts
   #session: Session | undefined
-  #state: Diagnostics['state'] = 'stopped'
+  #phase: Diagnostics['state'] = 'stopped'
+  /** The last call of start(), unless it has failed or stop() has followed. */
+  #wish: StartCall | undefined
+  /** The calls of stop() that have a start to end, and have not done so yet. */
+  readonly #endings = new Set<Linger>()
   /** Calls of start() and stop(), and moves to other addresses. */
   readonly #turns = new Turns()
   /** How many calls of stop() wait for their turn. */
@@ -101,8 +110,16 @@ export class Pump {
     })
   }
 
+  /** What the node does on the network. It is `started` until the goodbye, also during the hooks of beforeStop(). */
+  get phase(): Diagnostics['state'] {
+    return this.#phase
+  }
+
+  /** Where the last call of start() or stop() takes the node, and whether it is there. */
   get state(): Diagnostics['state'] {
-    return this.#state
+    const isEnding = this.#endings.size > 0
+    if (this.#wish === undefined) return isEnding ? 'stopping' : 'stopped'
+    return !isEnding && this.#phase === 'started' ? 'started' : 'starting'
   }
 
   get log(): Observer {
@@ -148,7 +165,7 @@ export class Pump {
     return {
       uuid,
       name,
-      state: this.#state,
+      state: this.#phase,
       endpoint: watcher?.situation.endpoint ?? null,
       groups: harmony.ownGroups(),
       interface: watcher?.diagnostics() ?? null,
@@ -173,22 +190,31 @@ export class Pump {
 
   /** Joins the network, after earlier calls are done. @throws UsageError or NetworkError if an address or port is unavailable. */
   start(signal?: AbortSignal): Promise<void> {
-    return this.#turns.take(() => this.#open(signal))
+    const call = { signal }
+    this.#wish = call
+    return this.#turns.take(() => this.#open(call))
   }
 
   /** Says goodbye and closes everything, after earlier calls are done. An aborted `signal` ends `lingerMs` at once. */
   stop(linger: Linger): Promise<void> {
+    if (this.#wish !== undefined) this.#endings.add(linger)
+    this.#wish = undefined
     this.#stopCount++
     this.#opening?.abandon(stopped())
     return this.#turns.take(async () => {
       this.#stopCount--
-      if (this.#session !== undefined) await this.#close(this.#session, linger)
+      try {
+        if (this.#session !== undefined) await this.#close(this.#session, linger)
+        else if (this.#endings.has(linger)) await this.#closeUnstarted(linger)
+      } finally {
+        this.#endings.delete(linger)
+      }
     })
   }
 
-  async #open(signal: AbortSignal | undefined): Promise<void> {
+  async #open(call: StartCall): Promise<void> {
     if (this.#session !== undefined) return
-    this.#state = 'starting'
+    this.#phase = 'starting'
     const { host, harmony, settings } = this.#node
     const { list } = this.#parts
     let mesh: Links | undefined
@@ -198,13 +224,13 @@ export class Pump {
       const watcher = new AddressWatcher(host, settings, mesh)
       this.#opening = watcher
       if (this.#stopCount > 0) watcher.abandon(stopped())
-      const situation = await watcher.open(signal, (warning) => this.#warn(warning))
+      const situation = await watcher.open(call.signal, (warning) => this.#warn(warning))
       this.#opening = undefined
       const timer = new NodeTimer(host.clock, (lateMs) => this.#handleTimeout(lateMs))
       this.#startHarmony(situation)
       this.#session = { mesh, watcher, timer }
       for (const part of list) await part.start?.(situation)
-      this.#state = 'started'
+      this.#phase = 'started'
       this.#hooks?.handleAction({ type: 'start' })
       this.#partsAt = this.#parts.pollTimeout()
       this.run()
@@ -213,7 +239,8 @@ export class Pump {
       this.#session = undefined
       harmony.stop()
       this.run()
-      this.#state = 'stopped'
+      this.#phase = 'stopped'
+      if (this.#wish === call) this.#wish = undefined
       await Promise.all([mesh?.stop(0), ...list.map((part) => part.leave?.())])
       harmony.finish()
       await this.#stopParts(0)
@@ -228,7 +255,8 @@ export class Pump {
     if (homes.length > 0) this.#node.harmony.start(endpoint, homes, this.headers)
   }
 
-  async #close({ mesh, timer }: Session, { lingerMs, signal }: Linger): Promise<void> {
+  async #close({ mesh, timer }: Session, linger: Linger): Promise<void> {
+    const { lingerMs, signal } = linger
     const { harmony } = this.#node
     const { list } = this.#parts
     const beganAt = this.now()
@@ -243,7 +271,7 @@ export class Pump {
       timeoutMs = Math.max(0, timeoutMs - (this.now() - beganAt))
     }
     await this.#letRead({ signal, timeoutMs })
-    this.#state = 'stopping'
+    this.#phase = 'stopping'
     this.#hooks?.handleAction({ type: 'stop' })
     const goodbyes = list.map((part) => part.leave?.())
     harmony.stop()
@@ -262,7 +290,18 @@ export class Pump {
     await this.#stopParts(signal?.aborted ? 0 : restMs)
     signal?.removeEventListener('abort', abort)
     this.#session = undefined
-    this.#state = 'stopped'
+    this.#phase = 'stopped'
+    this.#tellStop(linger)
+  }
+
+  /** The start has not succeeded, but loops, streams and libraries may wait for it. */
+  async #closeUnstarted(linger: Linger): Promise<void> {
+    await this.stopHooks.run({ signal: linger.signal, timeoutMs: linger.lingerMs * READ_SHARE })
+    this.#tellStop(linger)
+  }
+
+  #tellStop(linger: Linger): void {
+    this.#endings.delete(linger)
     this.#waiters.reject('the node stopped during this wait')
     this.#emit({ type: 'stop' })
   }
@@ -426,7 +465,7 @@ export class Pump {
 
   #arm(): void {
     const session = this.#session
-    if (session === undefined || this.#state === 'stopping') return
+    if (session === undefined || this.#phase === 'stopping') return
     const { mesh, watcher, timer } = session
     const machinesAt = Math.min(this.#node.harmony.pollTimeout(), mesh.pollTimeout())
     const at = Math.min(machinesAt, watcher.pollTimeout(), this.#partsAt)
@@ -481,7 +520,7 @@ export class Pump {
 
   /** Moves the node to the current addresses of the machine. */
   async #follow(session: Session, sleptMs: number): Promise<void> {
-    if (this.#session !== session || this.#state !== 'started') return
+    if (this.#session !== session || this.#phase !== 'started') return
     const { watcher } = session
     const wasNowhere = watcher.situation.homes.length === 0
     const { isElsewhere, isBack, failure } = await watcher.follow()

@@ -2,6 +2,7 @@
 
 import { checkSignal } from '../base/checks.ts'
 import type { NodeClock } from '../base/node-clock.ts'
+import { type RunningNode, watchRunEnd } from '../base/run-end.ts'
 import { hideSecrets } from '../base/secrets.ts'
 import { onAbort, pause } from '../base/signals.ts'
 import { type WarningNode, Warnings } from '../base/warnings.ts'
@@ -12,11 +13,7 @@ import type { StopHooks } from './stop-hooks.ts'
 export type Round = (context: { readonly signal: AbortSignal }) => unknown
 
 /** What the loop needs of its node. */
-interface LoopNode extends WarningNode {
-  readonly clock: NodeClock
-  on(type: 'stop', handler: () => void): unknown
-  off(type: 'stop', handler: () => void): unknown
-}
+type LoopNode = RunningNode & WarningNode & { readonly clock: NodeClock }
 
 /** See `Lyre.every()`. */
 export function repeat(
@@ -44,16 +41,17 @@ export function repeat(
       isInRound = false
     }
   }
+  // A loop that begins during stop() has missed the hooks.
+  const runEnd = watchRunEnd(node, end)
   const unhook = hooks.addLoop(() => {
+    if (!runEnd.isDue()) return undefined
     end()
     return isInRound ? running : undefined
   })
-  // A loop that begins during stop() has missed the hooks.
-  node.on('stop', end)
   const running: Promise<void> = run(node, ms, watched, ending.signal).finally(() => {
     unlisten()
     unhook()
-    node.off('stop', end)
+    runEnd.close()
   })
   return running
 }

@@ -6,7 +6,6 @@ export interface ProgramNode {
   start(): Promise<void>
   stop(): Promise<void>
   on(type: 'warning', handler: (warning: { readonly text: string }) => void): unknown
-  once(type: 'stop', handler: () => void): unknown
   listenerCount(type: 'warning'): number
 }
 
@@ -16,15 +15,20 @@ const EXIT_MS = 2_000
 /** npm passes on a Ctrl-C that the program also gets itself. So only a signal after this time, which stop() may take, is a second one. */
 const REPEAT_MS = 1_000
 
-/** Starts the node. Until it stops, a signal stops it and ends the process. @throws the errors of start(). */
-export async function startAsProgram(node: ProgramNode): Promise<void> {
+/**
+ * Starts the node. Whenever it runs, a signal stops it and ends the process.
+ * @param listen adds a listener that the handlers of the program cannot disturb.
+ * @throws the errors of start().
+ */
+export async function startAsProgram(
+  node: ProgramNode,
+  listen: (type: 'start' | 'stop', listener: () => void) => unknown,
+): Promise<void> {
   node.on('warning', ({ text }) => {
     // Peers choose parts of the text, which must not control the terminal.
     const line = `${node.name}: ${text}`.replaceAll(/\p{Cc}/gu, ' ')
     if (node.listenerCount('warning') === 1) console.error(line)
   })
-  // Before this, a signal ends the process at once, also while start() waits for an interface.
-  await node.start()
   const unlisten = () => {
     for (const signal of SIGNALS) process.off(signal, stop)
   }
@@ -34,6 +38,10 @@ export async function startAsProgram(node: ProgramNode): Promise<void> {
     // The timer fires only if something else keeps the process alive, such as an interval of the program.
     void node.stop().finally(() => setTimeout(process.exit, EXIT_MS).unref())
   }
-  for (const signal of SIGNALS) process.on(signal, stop)
-  node.once('stop', unlisten)
+  // Before this, a signal ends the process at once, also while start() waits for an interface.
+  listen('start', () => {
+    for (const signal of SIGNALS) process.on(signal, stop)
+  })
+  listen('stop', unlisten)
+  await node.start()
 }

@@ -63,3 +63,20 @@ t.test(
     t.same(await ended, [null, 'SIGINT'])
   },
 )
+
+t.test('a signal also stops a node that was started again', NEEDS_SIGNALS, async (t) => {
+  const source = `
+    import { startLyre } from 'lyre'
+    const lyre = await startLyre({ interface: '127.0.0.1', beacon: false })
+    lyre.removeAllListeners()
+    await lyre.stop()
+    await lyre.start()
+    lyre.on('stop', () => console.log('stopped'))
+    process.kill(process.pid, 'SIGTERM')
+  `
+  const args = ['--input-type=module', '--eval', source]
+  const program = new Command(spawn(process.execPath, args, { env: { LYRE_OPEN: '1' } }))
+  t.teardown(() => program.process.kill('SIGKILL'))
+  await program.next('stopped')
+  t.equal(await program.exited, 0)
+})

@@ -1,5 +1,6 @@
 // Exports of 'lyre/web': a page that shows a network or a simulated run, and browsers as peers.
 
+import { listen } from '../../src/base/library-listeners.ts'
 import { UsageError } from '../../src/errors.ts'
 import { Lyre } from '../../src/node/lyre.ts'
 import type { Moment } from '../../src/observation/moments.ts'
@@ -30,14 +31,14 @@ export async function serveWeb(lyre: Lyre, options: WebOptions = {}): Promise<We
   const view = new LiveView(lyre)
   const close = (): void => {
     view.close()
-    lyre.off('stop', stop)
+    unlisten()
   }
   const opened = openServer(
     { lyre, scene: (query) => view.scene(query), dismiss: (id) => view.dismiss(id), close },
     options,
   )
   const stop = (): void => void opened.then((server) => server.close(), close)
-  lyre.on('stop', stop)
+  const unlisten = listen(lyre, 'stop', stop)
   opened.catch(close)
   return opened
 }

@@ -12,7 +12,7 @@ import {
 } from '../../../protocol/calls/calls.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { type Frames, fits } from '../../../protocol/zre/zre.ts'
-import type { Alarm, Channel, Scope } from '../kit.ts'
+import type { Alarm, Channel, Lyre, Scope } from '../kit.ts'
 
 /** How often a node says at most how busy it is. Answers say it as well. */
 const LOAD_MS = 1_000
@@ -27,6 +27,7 @@ export interface Server {
 
 /** The announcements of one node and of its peers. */
 export class Announcements {
+  readonly #lyre: Lyre
   readonly #look: Alarm
   readonly #channel: Channel
   readonly #roomBytes: number
@@ -43,6 +44,8 @@ export class Announcements {
     this.#roomBytes = roomBytes
     this.#look = scope.alarm(() => this.#sayLoad())
     this.#channel = channel
+    this.#lyre = scope.lyre
+    scope.on(scope.lyre, 'stop', () => this.#rest())
   }
 
   /** The last catalog of a peer. */
@@ -110,10 +113,17 @@ export class Announcements {
   /** The number of running calls has changed. */
   handleLoad(running: number): void {
     this.#running = running
+    if (this.#lyre.state === 'stopped') this.#rest()
     if (running < this.#lowest) this.#lowest = running
     if (this.#look.isSet || running === this.#said) return
     this.#lowest = running
     this.#look.within(LOAD_MS)
+  }
+
+  /** A stopped node has no peers to tell, and its timer would keep the process alive. */
+  #rest(): void {
+    this.#look.clear()
+    this.#said = this.#running
   }
 
   #sayLoad(): void {

@@ -5,7 +5,7 @@ import { Queue } from '../../../protocol/base/queue.ts'
 import type { CallFailure, CallReceiver, OutgoingCall } from '../../../protocol/calls/caller.ts'
 import { type CalleeMessage, CREDIT_BYTES, CREDIT_VALUES } from '../../../protocol/calls/calls.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { type CallSite, onAbort, UsageError } from '../kit.ts'
+import { type CallSite, listen, onAbort, UsageError } from '../kit.ts'
 import type { AnswerSink } from './answer.ts'
 import { CallError, errorOf, slowValidator, whyNotSent, withOrigin } from './errors.ts'
 import type { Hub } from './hub.ts'
@@ -176,11 +176,10 @@ export class Call implements CallReceiver {
     const cancel = lyre.clock.schedule(leftMs, () =>
       this.#fail(slowValidator('result', this.#target), 'timeout'),
     )
-    const stop = (): void => this.handleFailure({ type: 'stop' })
-    lyre.on('stop', stop)
+    const unlisten = listen(lyre, 'stop', () => this.handleFailure({ type: 'stop' }))
     this.#stopWatching = () => {
       cancel()
-      lyre.off('stop', stop)
+      unlisten()
     }
   }
 

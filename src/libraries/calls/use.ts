@@ -185,11 +185,13 @@ function callAll(
   search = scope
   scope.own(() => signal?.aborted && replies.fail(signal.reason))
   scope.own(hub.watch(look))
-  scope.after(Math.min(findMs, timeoutMs), () => {
+  const fail = (type: 'unserved' | 'stop') => {
     scope.close()
-    hub.meter.count('out', target, 'unserved')
-    const error = errorOf({ type: 'unserved' }, target, undefined)
+    hub.meter.count('out', target, type)
+    const error = errorOf({ type }, target, undefined)
     replies.fail(withOrigin(error, { request: target, peer: undefined, site }))
-  })
+  }
+  scope.after(Math.min(findMs, timeoutMs), () => fail('unserved'))
+  scope.on(hub.lyre, 'stop', () => fail('stop'))
   return replies
 }

@@ -136,7 +136,7 @@ export class YjsSession {
   #exit(uuid: Uuid): void {
     if (!this.#members.delete(uuid)) return
     this.#awareness.handleExit(uuid)
-    if (!this.#isClosed && this.#lyre.state !== 'stopping') this.#compare()
+    if (!this.#isClosed && this.#lyre.state === 'started') this.#compare()
     this.#ask()
     this.#changed()
   }

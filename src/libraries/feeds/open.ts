@@ -16,7 +16,8 @@ const openNamesOf = perNode(() => new Set<string>())
  * because only a started node has its state folder for itself. The feed closes when the node stops.
  * @param name 1 to 128 bytes of UTF-8 without control characters. Nodes with the same name share the feed.
  * @typeParam Value what the entries are. It is not checked.
- * @throws UsageError if an argument is wrong, the node has no `state`, or the feed is open; the errors of start() and of the disk.
+ * @throws UsageError if an argument is wrong, the node has no `state` or is stopping, or the feed is open; the errors of start() and
+ * of the disk.
  */
 export async function openFeed<Value = unknown>(
   lyre: Lyre,
@@ -28,10 +29,15 @@ export async function openFeed<Value = unknown>(
   if (names.has(name)) {
     throw new UsageError(`the feed ${name} is open on this node: share it, or close() it first`)
   }
+  if (lyre.state === 'stopping') {
+    throw new UsageError(`the feed ${name} cannot be opened, because the node is stopping`)
+  }
   names.add(name)
   const release = () => void names.delete(name)
   try {
-    await lyre.start()
+    // The program may restart the node meanwhile.
+    do await lyre.start()
+    while (lyre.state === 'starting')
     const scope = new Scope(lyre)
     const opening = open(scope, name, settings, release)
     // A node that stops meanwhile has to wait, or the store would outlive the lock of its folder.

@@ -6,7 +6,7 @@ import type { Contender, Sender } from '../../../protocol/leaders/contender.ts'
 import { LEASE_SHARE, type LeaderMessage } from '../../../protocol/leaders/leaders.ts'
 import { MajorityContender } from '../../../protocol/leaders/majority-contender.ts'
 import { VoterlessContender } from '../../../protocol/leaders/voterless-contender.ts'
-import { type Alarm, type NodeClock, onAbort, type Scope } from '../kit.ts'
+import { type Alarm, type NodeClock, onAbort, perNode, type Scope } from '../kit.ts'
 import type { Role, RoleContender } from './role.ts'
 import type { Leadership, Lease } from './types.ts'
 
@@ -20,6 +20,9 @@ interface Reign {
   readonly listeners: Set<(lease: Lease) => void>
   endsAt: number
 }
+
+/** The roles whose work has outlasted the stop of its node, each with the calls that wait for its end. */
+const overdueOf = perNode(() => new Map<string, Set<() => void>>())
 
 /** One call of whileLeader(). */
 export class Campaign implements RoleContender {
@@ -64,8 +67,14 @@ export class Campaign implements RoleContender {
 
   /** Runs the work in each term, until it ends by itself or the signal of the scope is aborted. */
   async run<Result>(work: Work<Result>): Promise<Result | undefined> {
-    const { signal } = this.#scope
+    const { signal, lyre } = this.#scope
+    const [overdue, { name }] = [overdueOf(lyre), this.#role]
+    const earlier = overdue.get(name)
+    if (earlier !== undefined) await this.#waitForWork(earlier)
+    if (signal.aborted) return undefined
+    const successors = new Set<() => void>()
     this.#scope.own(this.#role.attach(this))
+    this.#scope.own(() => this.#reign && overdue.set(name, successors))
     onAbort(signal, () => {
       this.#wake?.()
       this.#reign?.ending.abort(signal.reason)
@@ -81,7 +90,19 @@ export class Campaign implements RoleContender {
       return undefined
     } finally {
       this.#resign()
+      if (overdue.get(name) === successors) overdue.delete(name)
+      for (const proceed of successors) proceed()
     }
+  }
+
+  #waitForWork(successors: Set<() => void>): Promise<void> {
+    const text = `the work of ${this.#role.name} from before stop() still runs, and this node contends only after it: end the work when its signal is aborted`
+    this.#scope.warn('work-failed', text)
+    return new Promise((resolve) => {
+      successors.add(resolve)
+      onAbort(this.#scope.signal, resolve)
+      this.#scope.own(() => successors.delete(resolve))
+    })
   }
 
   #nextTerm(): Promise<void> {

@@ -84,7 +84,8 @@ class Fence {
 
   /** A stopped node has given up its state folder, and its program has switched off what the command would switch on. */
   #checkStarted(): void {
-    if (this.#lyre.state === 'started') return
+    // Until the goodbye, the last commands of a leader still pass.
+    if (this.#lyre.state === 'started' || this.#lyre.diagnostics().state === 'started') return
     throw new UsageError(
       `no term of ${this.#role} passes, because the node has stopped or is not started`,
     )

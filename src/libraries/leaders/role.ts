@@ -144,7 +144,7 @@ export class Role {
 
   /** A voter goes on voting after its own work, because the others may need it: until `signal` is aborted or the node stops. */
   linger(signal: AbortSignal | undefined): void {
-    if (this.#voting === undefined) return
+    if (this.#voting === undefined || this.#scope.lyre.state !== 'started') return
     this.#lingering?.close()
     this.#lingering = new Scope(this.#scope.lyre, signal)
     this.#addUser(this.#lingering)

@@ -3,7 +3,7 @@
 
 import { ROLE_PREFIX } from '../../../protocol/leaders/leaders.ts'
 import { type Member, readStanding, type Standing } from '../../../protocol/leaders/members.ts'
-import { type Lyre, perNode, type ValueEvent } from '../kit.ts'
+import { type Lyre, listen, perNode, type ValueEvent } from '../kit.ts'
 
 /** The roster of a node. From the first call on, the node wants the values of all roles. */
 export const rosterOf = perNode((lyre) => new Roster(lyre))
@@ -17,10 +17,10 @@ export class Roster {
   constructor(lyre: Lyre) {
     this.#lyre = lyre
     lyre.want(`${ROLE_PREFIX}*`)
-    lyre.on('value', ({ key }: ValueEvent) => {
+    listen(lyre, 'value', ({ key }: ValueEvent) => {
       if (key.startsWith(ROLE_PREFIX)) this.#tell(key.slice(ROLE_PREFIX.length))
     })
-    for (const type of ['silent', 'heard', 'stop'] as const) lyre.on(type, () => this.#tell())
+    for (const type of ['silent', 'heard', 'stop'] as const) listen(lyre, type, () => this.#tell())
   }
 
   /** Sets the standing of this node, or takes it back. @throws UsageError if the node has too many values. */

@@ -1,5 +1,6 @@
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
+import { LibraryListeners } from '../../../src/base/library-listeners.ts'
 import { Scope } from '../../../src/libraries/scope.ts'
 import { startNodes } from '../../support/simulation.ts'
 
@@ -39,7 +40,7 @@ t.test('a closed scope leaves no handler, timer, channel or metric in its node',
   await simulation.run(100)
   t.same([lyre.metrics().lyre_leading.samples, lyre.diagnostics().groups], [[], []])
   await simulation.runUntil(lyre.stop())
-  t.same([story, lyre.eventNames()], [[], []])
+  t.same([story, LibraryListeners.of(lyre)?.count], [[], 0])
 })
 
 t.test('an undo that throws does not stop the others, and its error surfaces', async (t) => {

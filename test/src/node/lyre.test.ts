@@ -430,12 +430,12 @@ t.test('a program may wait for peers before it starts its node', async (t) => {
 t.test('waitForPeers() waits for a slow start, and fails if that does', async (t) => {
   const world = new World()
   const lyre = new Lyre({ interface: 'wlan0', awaitInterface: true }, world.host())
-  const started = lyre.start()
+  const controller = new AbortController()
+  const started = lyre.start({ signal: controller.signal })
   const waiting = lyre.waitForPeers(1)
   await world.advance(60_000)
-  const stopped = lyre.stop()
-  await t.rejects(started, { message: /stopped while it waited/ })
-  await stopped
+  controller.abort(new Error('enough'))
+  await t.rejects(started, { message: 'enough' })
   const ended = t.rejects(waiting, { name: 'UsageError', message: /call start\(\) first$/ })
   await world.advance(10_000)
   await ended

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
+import { LibraryListeners } from '../../../src/base/library-listeners.ts'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
 
 async function startNode() {
@@ -77,14 +78,14 @@ t.test('a round that hangs is named, and leaves libraries time to stop', async (
 
 t.test('a signal ends a loop, also before it begins, and leaves nothing', async (t) => {
   const { simulation, lyre } = await startNode()
-  const [ending, listeners] = [new AbortController(), lyre.listenerCount('stop')]
+  const [ending, listeners] = [new AbortController(), LibraryListeners.of(lyre)?.count]
   let count = 0
   const loop = lyre.every(60_000, () => count++, ending)
   await simulation.run(10)
   ending.abort()
   await loop
   await lyre.every(1, () => count++, ending)
-  t.same([count, lyre.listenerCount('stop')], [1, listeners])
+  t.same([count, LibraryListeners.of(lyre)?.count], [1, listeners])
 })
 
 t.test('wrong arguments of every() are refused at once', async (t) => {

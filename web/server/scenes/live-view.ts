@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { listen } from '../../../src/base/library-listeners.ts'
 import {
   type ExitCause,
   type Lyre,
@@ -64,6 +65,7 @@ type WatchedEvent = Extract<LyreEvent, { type: (typeof TYPES)[number] }>
 /** Follows the events of a node, until close(). */
 export class LiveView {
   readonly #lyre: Lyre
+  readonly #unlistens: readonly (() => void)[]
   readonly #changes: SceneEvent[] = []
   readonly #messages: SceneEvent[] = []
   readonly #values: SceneEvent[] = []
@@ -89,7 +91,7 @@ export class LiveView {
     }
     this.#unwatchServers = watchServers(lyre, noteServers)
     this.#withdrawWish = lyre.want('*')
-    for (const type of TYPES) lyre.on(type, this.#handle, this)
+    this.#unlistens = TYPES.map((type) => listen(lyre, type, this.#handle.bind(this)))
     for (const peer of lyre.peers()) this.#roster.handleEnter(peer, now)
     for (const value of lyre.values()) this.#takeValue(value)
     noteServers()
@@ -100,7 +102,7 @@ export class LiveView {
     this.#cancelLook()
     this.#unwatchServers()
     this.#withdrawWish()
-    for (const type of TYPES) this.#lyre.off(type, this.#handle, this)
+    for (const unlisten of this.#unlistens) unlisten()
   }
 
   /** Forgets a dead node, or all of them for `*`. */

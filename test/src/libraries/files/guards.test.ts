@@ -2,12 +2,14 @@
 
 import { getEventListeners } from 'node:events'
 import t, { type Test } from 'tap'
-import type { Lyre } from '../../../../src/index.ts'
+import { LibraryListeners } from '../../../../src/base/library-listeners.ts'
 import type { Offer } from '../../../../src/libraries/files/offer.ts'
 import { Share } from '../../../../src/libraries/files/share.ts'
 import { watchOffers } from '../../../../src/libraries/files/watch.ts'
+import { Lyre } from '../../../../src/node/lyre.ts'
 import { failure } from '../../../support/files.ts'
 import { startNodes } from '../../../support/simulation.ts'
+import { World } from '../../../support/world.ts'
 import { MemoryDisk } from './memory-disk.ts'
 
 const MIB = 1_048_576
@@ -69,7 +71,7 @@ t.test('a fetch or list with a signal leaves nothing in the signal or the node',
   const { simulation, bob, offer } = await start(t, { '/a': Uint8Array.of(1) })
   const { signal } = new AbortController()
   const traces = () => [
-    bob.listenerCount('stop'),
+    LibraryListeners.of(bob)?.count,
     getEventListeners(signal, 'abort').length,
     // AbortSignal.any() keeps its results in a set of each source.
     Reflect.ownKeys(signal).filter((key) => signal[key]?.size > 0 && /Dependant/.test(String(key))),
@@ -79,6 +81,22 @@ t.test('a fetch or list with a signal leaves nothing in the signal or the node',
   await simulation.runUntil(offer.fetch({ to: '/in', signal }))
   await t.rejects(offer.fetch({ to: '/in', signal, bytesMax: 0 }))
   t.same(traces(), before)
+})
+
+t.test('nodes that stop during a fetch leave no timer', async (t) => {
+  const world = new World()
+  const [ada, bob] = [new Lyre({}, world.host()), new Lyre({}, world.host())]
+  await Promise.all([ada.start(), bob.start()])
+  const theirs = new MemoryDisk({ '/a': new Uint8Array(3 * MIB) })
+  void new Share(theirs, ada, { group: 'G', paths: ['/a'] }).open()
+  let stopped: Promise<unknown> | undefined
+  const onProgress = ({ bytes }: { readonly bytes: number }) => {
+    if (bytes > 0) stopped ??= Promise.all([ada.stop({ lingerMs: 0 }), bob.stop({ lingerMs: 0 })])
+  }
+  watchOffers(new MemoryDisk(), bob, 'G', (offer) => offer.fetch({ to: '/in', onProgress }))
+  while (stopped === undefined && world.now < 10_000) await world.advance(10)
+  await world.settle()
+  t.same([ada.state, bob.state, world.nextAt], ['stopped', 'stopped', Number.POSITIVE_INFINITY])
 })
 
 t.test('a failed handler becomes a warning', async (t) => {

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { LibraryListeners } from '../../../../../src/base/library-listeners.ts'
 import { defineService, serve, use } from '../../../../../src/libraries/calls/index.ts'
 import { memory } from '../../../../support/memory.ts'
 import { proxiesAt, Region } from './region.ts'
@@ -19,8 +20,7 @@ t.test('nothing remains of proxies that have left', async (t) => {
     created.push(new WeakRef(sibling))
     return sibling
   }
-  const listenerCount = () =>
-    lyre.eventNames().reduce((sum, type) => sum + lyre.listenerCount(type), 0)
+  const listenerCount = () => LibraryListeners.of(lyre)?.count
   const [listeners, filters] = [listenerCount(), broker.filters.length]
   for (let round = 0; round < 10; round++) {
     for (let index = 0; index < 5; index++)

@@ -1,0 +1,79 @@
+// Lyre's own listeners to a node. They are kept apart from the handlers of the program, which may throw or be removed all at once.
+
+import type { EventEmitter } from 'eventemitter3'
+
+type Listener = (event: never) => void
+
+/** What the listeners need of their node. */
+interface ListenerHandlers {
+  readonly added: (type: unknown) => void
+  /** Reports an error that a listener threw. */
+  readonly surface: (error: unknown) => void
+}
+
+const listenersOf = new WeakMap<object, LibraryListeners>()
+
+/** The listeners that libraries have on one node. */
+export class LibraryListeners {
+  readonly #handlers: ListenerHandlers
+  /** A list is replaced at each change, so that an event goes to those that listened when it began. */
+  readonly #byType = new Map<unknown, readonly { readonly listener: Listener }[]>()
+
+  /** Undefined unless `emitter` is a node. */
+  static of(emitter: object): LibraryListeners | undefined {
+    return listenersOf.get(emitter)
+  }
+
+  constructor(node: object, handlers: ListenerHandlers) {
+    this.#handlers = handlers
+    listenersOf.set(node, this)
+  }
+
+  get count(): number {
+    return [...this.#byType.values()].flat().length
+  }
+
+  /** @returns a function that removes the listener. */
+  add(type: unknown, listener: Listener): () => void {
+    const entry = { listener }
+    const entries = () => this.#byType.get(type) ?? []
+    this.#handlers.added(type)
+    this.#byType.set(type, [...entries(), entry])
+    return () => {
+      const others = entries().filter((other) => other !== entry)
+      this.#byType.set(type, others)
+    }
+  }
+
+  /** @returns whether the event has a listener. */
+  tell(type: unknown, event: unknown): boolean {
+    const entries = this.#byType.get(type)
+    if (entries === undefined) return false
+    for (const { listener } of entries) {
+      try {
+        listener(event as never)
+      } catch (error) {
+        this.#handlers.surface(error)
+      }
+    }
+    return entries.length > 0
+  }
+}
+
+/**
+ * Listens to a node or a channel. On a node, the listener gets each event before the handlers of the program.
+ * @returns a function that ends this.
+ */
+export function listen<
+  Events extends EventEmitter.ValidEventTypes,
+  Type extends EventEmitter.EventNames<Events>,
+>(
+  emitter: EventEmitter<Events>,
+  type: Type,
+  listener: EventEmitter.EventListener<Events, Type>,
+): () => void {
+  const listeners = LibraryListeners.of(emitter)
+  if (listeners !== undefined) return listeners.add(type, listener as Listener)
+  emitter.on(type, listener)
+  return () => void emitter.off(type, listener)
+}
