@@ -17,6 +17,7 @@ export interface Visitor {
   /** Proves later that another connection comes from the same node. Only nodes that can continue a contact have one. */
   readonly token: ContactToken | undefined
   readonly reportsProgress: boolean
+  readonly keepsRoll: boolean
 }
 
 /** An accepted connection without a HELLO, or one that waits until its peer has been asked. */

@@ -8,6 +8,7 @@ import type { Confirmations } from './confirmations.ts'
 import type { Dials } from './dials.ts'
 import type { Effect, Up } from './effects.ts'
 import type { ConnectionId, PeerRecord } from './peer-record.ts'
+import type { Suspects } from './suspects.ts'
 
 /** The way from this node to a peer. `downAt`: since when there is none. */
 export type Link =
@@ -31,6 +32,7 @@ interface Listeners {
   readonly confirmations: Confirmations
   readonly dials: Dials
   readonly effects: Queue<Effect>
+  readonly suspects: Suspects
 }
 
 /** Whether the other side dialled a connection. */
@@ -155,11 +157,12 @@ export class Connections {
   }
 
   #detach(peer: PeerRecord): void {
-    const { clock, confirmations, dials } = this.#listeners
+    const { clock, confirmations, dials, suspects } = this.#listeners
     const { link, endpoint } = peer
     if (link.state === 'dialling') dials.end(peer, { isAnswered: false })
     if (this.#owners.get(endpoint) === peer) this.#owners.delete(endpoint)
     confirmations.remove(peer)
+    suspects.remove(peer)
     peer.link = { state: 'down', downAt: 'downAt' in link ? link.downAt : clock.now }
     peer.mailbox.detach()
   }

@@ -19,7 +19,9 @@ import { Outbox } from './outbox.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
 import { Probes } from './probes.ts'
 import { Refusals } from './refusals.ts'
+import { Rolls } from './rolls.ts'
 import { Strangers } from './strangers.ts'
+import { FEW_PEERS, Suspects } from './suspects.ts'
 
 /** Why a contact ends. */
 export interface Ending {
@@ -46,7 +48,9 @@ export class Core {
   readonly outbox: Outbox
   readonly probes = new Probes()
   readonly refusals: Refusals
+  readonly rolls = new Rolls()
   readonly strangers = new Strangers()
+  readonly suspects: Suspects
   readonly effects = new Queue<Effect>()
   readonly counters = new Map<string, number>()
   /** Contacts that end after the present input. */
@@ -61,13 +65,18 @@ export class Core {
   headers: Headers
   /** How many peers are present. */
   presentCount = 0
+  /** How many peers were found as seeds. */
+  seedCount = 0
+  /** The last round trip to any peer. */
+  roundTripMs: number | undefined
 
   constructor(options: HarmonyOptions) {
     const { uuid, limits, overflow } = options
     this.options = options
     this.headers = options.headers
     this.arrivals = new Arrivals(limits.arrivalsMax)
-    this.dials = new Dials(this.clock, { uuid, dialsMax: limits.dialsMax })
+    this.dials = new Dials(this.clock, { uuid, dialsMax: limits.dialsMax }, this)
+    this.suspects = new Suspects(this)
     this.connections = new Connections(this)
     this.groups = new Groups(limits)
     this.outbox = new Outbox(limits, overflow)
@@ -77,6 +86,16 @@ export class Core {
   /** The time of the present input. */
   get now(): number {
     return this.clock.now
+  }
+
+  /** How many nodes may dial and ping when this one does. Seeds do not know of this node. */
+  get crowdCount(): number {
+    return this.peers.size - this.seedCount
+  }
+
+  /** Whether many nodes meet on a slow network, where each packet counts (harmony.md 7.14). */
+  get isCrowded(): boolean {
+    return this.crowdCount > FEW_PEERS && this.dials.isSlow
   }
 
   /** The contact with a peer is over. The first reason in an input counts. */
@@ -93,8 +112,9 @@ export class Core {
 
   /** When something is due. Each part knows its own next deadline. */
   get wakeAt(): number {
-    const { sweepAt, confirmations, dials, probes } = this
-    return Math.min(sweepAt, confirmations.pollTimeout(), dials.pollTimeout(), probes.pollTimeout())
+    const { sweepAt, confirmations, dials, probes, suspects } = this
+    const askAt = Math.min(confirmations.pollTimeout(), Math.max(suspects.pollTimeout(), this.now))
+    return Math.min(sweepAt, askAt, dials.pollTimeout(), probes.pollTimeout())
   }
 
   count(reason: string): void {
@@ -115,6 +135,10 @@ export class Core {
     this.entering.clear()
     this.probes.clear()
     this.refusals.clear()
+    this.rolls.clear()
+    this.suspects.clear()
+    this.seedCount = 0
+    this.roundTripMs = undefined
     this.sweepAt = NEVER
   }
 }

@@ -3,6 +3,7 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import { parseEndpoint } from '../base/endpoints.ts'
+import { NEVER } from '../base/time.ts'
 import type { Outcome } from './address-book.ts'
 import type { Core } from './core.ts'
 import { shareOf } from './dials.ts'
@@ -10,6 +11,7 @@ import { forget } from './disconnecting.ts'
 import { isQuiet, sweepIntervalMs } from './liveness.ts'
 import { PeerRecord, type Source } from './peer-record.ts'
 import { startProbe } from './probing.ts'
+import { closeForRenewal } from './suspecting.ts'
 
 /** Why a dial failed. */
 export interface DialFailure {
@@ -45,6 +47,7 @@ export function know(
   const { uuid, endpoint, source } = node
   const peer = new PeerRecord(node, core.outbox.create(), now)
   peers.set(uuid, peer)
+  if (source === 'seed') core.seedCount++
   core.strangers.handleDiscovered(peer)
   sweepLater(core)
   dials.waitFirst(peer)
@@ -62,6 +65,10 @@ export function sweepLater(core: Core): void {
 /** Dials a peer whose turn has come. */
 export function dial(core: Core, peer: PeerRecord): void {
   const { connections, dials, refusals, now } = core
+  if (peer.isUp && !closeForRenewal(core, peer)) {
+    dials.remove(peer)
+    return
+  }
   const owner = connections.ownerOf(peer.endpoint)
   if (inherit(core, peer)) return
   if (owner !== undefined && !givesWay(core, owner, peer)) {
@@ -164,22 +171,19 @@ export function endIfGone(core: Core, peer: PeerRecord): boolean {
   const { missingSince } = peer.addressBook
   if (missingSince === undefined || peer.inbound !== undefined) return false
   const ms = core.now - Math.max(missingSince, peer.liveness.lastAt)
-  if (ms < MISSING_MS_MAX && !isQuiet(ms, core.options)) return false
+  if (ms < MISSING_MS_MAX && !isQuiet(ms, core.options) && !hasSuccessor(core, peer)) return false
   core.end(peer, { cause: 'link', reason: 'it no longer listens at its endpoint' })
   return true
 }
 
-/**
- * Closes the connections of a resumable peer that does not answer. The contact continues at its endpoint or, if no beacons come from
- * there, at the endpoint that was reported last.
- */
-export function reconnect(core: Core, peer: PeerRecord, reason: string): void {
-  core.trace({ type: 'link-lost', uuid: peer.uuid, reason })
-  core.probes.withdraw(peer)
-  core.connections.closeOutbound(peer, reason)
-  core.connections.closeInbound(peer, reason)
-  peer.addressBook.handleSilence(core.now)
-  core.dials.retrySoon(peer)
+/** Whether a new node has entered from the machine of a peer since that was lost. So no firewall is in the way. */
+function hasSuccessor({ peers }: Core, { link, liveness, addressBook }: PeerRecord): boolean {
+  const lostAt = Math.max('downAt' in link ? link.downAt : NEVER, liveness.lastAt)
+  for (const other of peers.values()) {
+    const isNew = other.present && other.sinceAt > lostAt
+    if (isNew && other.addressBook.reportedBy === addressBook.reportedBy) return true
+  }
+  return false
 }
 
 /** Dials a peer at the endpoint that was reported last. */

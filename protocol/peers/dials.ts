@@ -1,25 +1,31 @@
 // Decides when peers are dialled: it has the queue of waiting peers and the dials in progress, and keeps
 // a single source from using all dials.
-// Spec: harmony.md 2.8, 2.14, 7.3, 7.11 and 7.12.
+// Spec: harmony.md 2.8, 2.14, 7.3, 7.11, 7.12 and 7.14.
 
 import { isLoopback } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { Heap, type Heaped } from '../base/heap.ts'
 import { NEVER } from '../base/time.ts'
 import type { AwakeClock } from './awake-clock.ts'
-import { DialPace } from './dial-pace.ts'
+import { Pace, type Surroundings } from './pace.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 
 /** The first dials are spread over this time when a hundred or more nodes appear at once. */
 const CROWD_SPREAD_MS = 200
 /** How long a dial may take while other peers wait. */
 const PATIENCE_MS = 5_000
+/** Peers that wait for their first dial are not given up for this time after another one has answered. */
+const SLOW_MS = 15_000
 /** One address may cause a quarter of the dials in progress to nodes that never entered. */
 const REPORTER_SHARE = 4
 /** Each dial without an answer delays other peers of the same source by this time, which allows 20 a second. */
 const VAIN_DIAL_MS = 50
 /** How many unanswered dials one source may cause before its rate is limited, for each dial that may be in progress. */
 const VAIN_DIALS_SHARE = 4
+/** TCP and ZMTP take one round trip each. */
+const DIAL = { roundTripCount: 2, patienceMs: 150 }
+/** Puts a waiting peer before or behind all that have the usual place. */
+const PLACES_APART = 2 ** 40
 /** The order of waiting peers, by what is known about them and their source. */
 const TRUSTED = 0
 const UNTRIED = 1
@@ -56,7 +62,7 @@ interface DialPool {
   readonly later: Heap<Turn>
   /** Peers that can be dialled now, the one that has waited longest first. */
   readonly ripe: Heap<Turn>
-  readonly pace: DialPace
+  readonly pace: Pace
 }
 
 /** An endpoint at which a peer was not found. */
@@ -75,9 +81,9 @@ export class Dials {
   readonly #waiting = new Map<PeerRecord, Turn>()
   #turnCount = 0
   /** For peers that have sent a HELLO before. */
-  readonly #proven = createLine()
+  readonly #proven: DialPool
   /** For all other peers. */
-  readonly #strange = createLine()
+  readonly #strange: DialPool
   /** Dials in progress to nodes that never entered, by the holder of the address that reported them. */
   readonly #byReporter = new Map<string, number>()
   readonly #deserted = new Map<string, Deserted>()
@@ -88,11 +94,19 @@ export class Dials {
   constructor(
     clock: AwakeClock,
     { uuid, dialsMax }: { readonly uuid: Uuid; readonly dialsMax: number },
+    surroundings: Surroundings,
   ) {
     this.#clock = clock
     this.#uuid = uuid
     this.#dialsMax = dialsMax
+    this.#proven = createLine(surroundings)
+    this.#strange = createLine(surroundings)
     this.#vainMs = VAIN_DIAL_MS * VAIN_DIALS_SHARE * dialsMax
+  }
+
+  /** Whether the last dial took so long that a crowd needs seconds to connect. */
+  get isSlow(): boolean {
+    return this.#strange.pace.isSlow || this.#proven.pace.isSlow
   }
 
   /** Dials in progress. */
@@ -114,9 +128,13 @@ export class Dials {
     const line = this.#lineOf(peer)
     let turn = this.#waiting.get(peer)
     if (turn === undefined) {
-      if (this.#waiting.size + this.count === 0)
-        for (const { pace } of [this.#proven, this.#strange]) pace.reset()
-      turn = { peer, number: ++this.#turnCount, dialAt, line, place: -1 }
+      turn = {
+        peer,
+        number: ++this.#turnCount + PLACES_APART * this.#placeOf(peer),
+        dialAt,
+        line,
+        place: -1,
+      }
       this.#waiting.set(peer, turn)
     } else {
       takeOut(turn)
@@ -209,7 +227,7 @@ export class Dials {
     const source = sourceOf(peer)
     dials.set(peer, { beganAt: now, isLocal, reporter, source })
     peer.backoff.handleDial(now)
-    if (!isLocal) pace.handleDial(this.#waiting.size, now)
+    if (!isLocal) pace.handleBegin(now)
     if (reporter) this.#byReporter.set(reporter, (this.#byReporter.get(reporter) ?? 0) + 1)
     if (source !== undefined) {
       this.#vainUntil.set(source, Math.max(now, this.#vainUntilOf(source)) + VAIN_DIAL_MS)
@@ -222,7 +240,8 @@ export class Dials {
     const { now } = this.#clock
     const { dials, pace } = this.#proven.dials.has(peer) ? this.#proven : this.#strange
     const { beganAt, isLocal, source, reporter = '' } = dials.get(peer) as Dial
-    if (isAnswered && !isLocal) pace.handleAnswer(now - beganAt, now)
+    if (!isLocal && isAnswered) pace.handleAnswer(beganAt, now)
+    else if (!isLocal) pace.handleEnd(beganAt)
     if (source !== undefined && isAnswered) {
       this.#vainUntil.set(source, this.#vainUntilOf(source) - VAIN_DIAL_MS)
     }
@@ -237,7 +256,7 @@ export class Dials {
   isHeldBack(peer: PeerRecord): boolean {
     const { dialledAt, failureCount } = peer.backoff
     const isUntried = dialledAt === -NEVER && failureCount === 0 && this.#waiting.has(peer)
-    return isUntried && this.#lineOf(peer).pace.isSlow(this.#clock.now)
+    return isUntried && this.#clock.now < this.#lineOf(peer).pace.answeredAt + SLOW_MS
   }
 
   /** Whether most peers of a source do not answer where it reports them. */
@@ -255,8 +274,10 @@ export class Dials {
 
   clear(): void {
     for (const peer of this.#waiting.keys()) this.remove(peer)
-    this.#proven.dials.clear()
-    this.#strange.dials.clear()
+    for (const { dials, pace } of [this.#proven, this.#strange]) {
+      dials.clear()
+      pace.clear()
+    }
     this.#byReporter.clear()
     this.#deserted.clear()
     this.#wakeAt = NEVER
@@ -294,7 +315,7 @@ export class Dials {
 
   /** When another dial can begin: at the pace of the pool if there is room, otherwise when the oldest dial has had its time. */
   #placeAt({ dials, pace }: DialPool): number {
-    if (dials.size < this.#dialsMax) return pace.nextAt(dials.size)
+    if (dials.size < this.#dialsMax) return pace.nextAt
     const [oldest] = dials.values()
     return (oldest as Dial).beganAt + PATIENCE_MS
   }
@@ -343,6 +364,15 @@ export class Dials {
     return met ? 0 : (this.#byReporter.get(addressBook.reporterHolder) ?? 0)
   }
 
+  /**
+   * A peer that has our HELLO would soon give us up. Of two strangers, one dials first and the other one last, so that their dials
+   * rarely cross. Each node is the first for half of its peers.
+   */
+  #placeOf(peer: PeerRecord): -1 | 0 | 1 {
+    if (peer.mailbox.kept !== undefined) return -1
+    return this.#uuid < peer.uuid === this.#share(peer) < 0.5 || peer.isSeed ? 0 : 1
+  }
+
   #lineOf({ proven }: PeerRecord): DialPool {
     return proven ? this.#proven : this.#strange
   }
@@ -359,7 +389,7 @@ function sourceOf({ met, proven, source }: PeerRecord): Source | undefined {
   return proven ? 'hello' : source
 }
 
-function createLine(): DialPool {
+function createLine(surroundings: Surroundings): DialPool {
   const isFirst = (one: Turn, other: Turn) => one.number < other.number
   const isSooner = (one: Turn, other: Turn) => {
     const gapMs = one.dialAt - other.dialAt
@@ -369,7 +399,7 @@ function createLine(): DialPool {
     dials: new Map(),
     later: new Heap(isSooner),
     ripe: new Heap(isFirst),
-    pace: new DialPace(),
+    pace: new Pace(DIAL, surroundings),
   }
 }
 

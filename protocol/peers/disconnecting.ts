@@ -13,13 +13,6 @@ export function closeArrival(core: Core, arrival: Arrival, reason: string): void
   core.connections.close(arrival.connection, reason)
 }
 
-/** Connects to a resumable peer again. Its contact goes on. */
-export function renewOutbound(core: Core, peer: PeerRecord, reason: string): void {
-  core.trace({ type: 'link-lost', uuid: peer.uuid, reason })
-  core.connections.closeOutbound(peer, reason)
-  core.dials.retrySoon(peer)
-}
-
 /** The messages for a peer are lost. The application only sees this in its counters. */
 export function abandon(core: Core, peer: PeerRecord): void {
   const lost = peer.mailbox.forsake() + peer.mailbox.clear()
@@ -36,7 +29,7 @@ export function forget(core: Core, peer: PeerRecord, reason: string, uuid?: Uuid
   core.dials.remove(peer)
   core.strangers.forget(peer)
   abandon(core, peer)
-  core.peers.delete(peer.uuid)
+  if (core.peers.delete(peer.uuid) && peer.source === 'seed') core.seedCount--
   core.trace({ type: 'forgotten', uuid: peer.uuid, endpoint, reason })
   const greeted = contact === 'greeted'
   if (isSeed) core.effects.push({ type: 'seed', endpoint, uuid, greeted, reason })

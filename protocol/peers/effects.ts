@@ -2,6 +2,7 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
+import type { Roll, RollCall } from '../zmtp/rolls.ts'
 import type { Frames } from '../zre/zre.ts'
 import type { KeptMessages, Mark } from './mailbox.ts'
 import type { ConnectionId, ExitCause, Peer } from './peer-record.ts'
@@ -16,6 +17,8 @@ export interface ContactOffer {
   readonly read: number
   /** Whether the peer reports progress while it reads (zmtp.md 8.7). */
   readonly reportsProgress?: boolean
+  /** Whether the peer answers a call for its roll (zmtp.md 9.1). */
+  readonly keepsRoll?: boolean
   /** For a connection that the peer dialled: proves later that another connection comes from the same peer. */
   readonly token?: ContactToken | undefined
 }
@@ -135,6 +138,8 @@ export type Effect =
       readonly connection: ConnectionId
     }
   | { readonly type: 'close'; readonly connection: ConnectionId; readonly reason: string }
+  /** Send this command of ZMTP. It comes only for peers with `keepsRoll`. */
+  | { readonly type: 'roll'; readonly connection: ConnectionId; readonly command: RollCall | Roll }
   | PeerEvent
   | ({ readonly type: 'seed' } & SeedOutcome)
   | { readonly type: 'trace'; readonly trace: Trace }

@@ -7,7 +7,7 @@ import { HELLO_TIMEOUT_MS } from './arrivals.ts'
 import type { Core } from './core.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { expectAnswer } from './probing.ts'
-import { write } from './speaking.ts'
+import { measure, write } from './speaking.ts'
 
 /** Sends our HELLO, always as the first message (harmony.md 2.1). */
 export function greet(core: Core, peer: PeerRecord): void {
@@ -21,6 +21,7 @@ export function greet(core: Core, peer: PeerRecord): void {
     headers: core.headers,
   })
   write(core, peer)
+  if (peer.resumable && core.isCrowded) measure(core, peer)
   core.change(peer, 'greet')
   if (peer.isSeed) expectAnswer(core, peer, { cause: 'link', ms: HELLO_TIMEOUT_MS })
 }

@@ -1,14 +1,16 @@
 // The peer machine: one node's view of its peers and groups. Its inputs are events of connections and the messages on them; its
 // outputs are effects. It has no clock, no randomness and no socket: the same inputs give the same effects. This file has the
 // inputs, the commands of the application and the outputs. The rules are in the files beside it: dialling, meeting, greeting,
-// sharing, hearing, speaking, watching, probing, parting.
+// sharing, hearing, speaking, watching, suspecting, calling, probing, parting.
 // Spec: harmony.md, after 36/ZRE and the Harmony pattern of the ZeroMQ guide, chapter 8.
 
 import { isAddress } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
+import type { Roll, RollCall } from '../zmtp/rolls.ts'
 import type { Frames, ZreMessage } from '../zre/zre.ts'
+import { handleRollCommand } from './calling.ts'
 import { isAccepted } from './connections.ts'
 import { Core } from './core.ts'
 import { dial, takeBack } from './dialling.ts'
@@ -16,6 +18,7 @@ import { abandon, forget } from './disconnecting.ts'
 import type { Effect, LinkChange } from './effects.ts'
 import { toldEndpoint } from './greeting.ts'
 import { handleCommand } from './hearing.ts'
+import { sweepIntervalMs } from './liveness.ts'
 import type { Mailbox, MessageCounts, Withdrawal } from './mailbox.ts'
 import {
   accept,
@@ -38,6 +41,7 @@ import {
 import { handleAnswer, startProbe } from './probing.ts'
 import { hearOverOurs } from './sharing.ts'
 import { askRead, measure, ping, shout, tellStatus, whisper, write } from './speaking.ts'
+import { pingSuspects } from './suspecting.ts'
 import { handleNoAnswer, handleReport, sweep } from './watching.ts'
 
 /** One node's view of its peers and groups. */
@@ -239,6 +243,8 @@ export class Harmony {
     const core = this.#core
     peer.liveness.handleAnswer(roundTripMs, core.now)
     core.confirmations.handleAnswer(peer, mark)
+    core.roundTripMs = roundTripMs
+    core.suspects.handleAnswer(peer, roundTripMs >= sweepIntervalMs(core.options), core.now)
     if (!peer.mailbox.settled) core.confirmations.add(peer, core.now)
     if (peer.resumable || core.probes.about(peer)?.cause === 'link') handleAnswer(core, peer)
   }
@@ -250,6 +256,14 @@ export class Harmony {
     if (peer === undefined) return
     if (connection === peer.link.connection) core.confirmations.handleProgress(peer, core.now)
     if (connection === peer.inbound || peer.isWatchful) peer.liveness.handleData(core.now)
+  }
+
+  /** A call for our roll arrived over a connection, or the roll of a peer. */
+  handleRoll(connection: ConnectionId, command: RollCall | Roll, now: number): void {
+    const core = this.#begin(now)
+    const peer = core.connections.peerAt(connection)
+    if (peer === undefined || core.endpoint === undefined) return
+    handleRollCommand(core, peer, connection, command)
   }
 
   /** A whole message arrived over a connection. */
@@ -306,6 +320,7 @@ export class Harmony {
       dial(core, peer)
       this.#finish()
     }
+    pingSuspects(core)
     for (const peer of core.confirmations.take(core.now)) {
       if (peer.answers) measure(core, peer)
       else askRead(core, peer)

@@ -3,10 +3,10 @@
 
 import type { ZreMessage } from '../zre/zre.ts'
 import type { Core } from './core.ts'
-import { renewOutbound } from './disconnecting.ts'
 import { answerTo, candidateOf, type ElectionMessage } from './elections.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { post } from './speaking.ts'
+import { renew } from './suspecting.ts'
 
 /** How late a confirmation may be when a peer asks whether this node is still there. */
 const UNHEARD_MS = 1_000
@@ -33,7 +33,7 @@ export function handleCommand(core: Core, peer: PeerRecord, message: ZreMessage)
       break
     case 'ping':
       if (isUnheard(core, peer))
-        renewOutbound(core, peer, 'the peer does not receive what we write')
+        renew(core, peer, 'link', 'the peer does not receive what we write')
       if (peer.mailbox.answered) core.count('ping-unanswered')
       else post(core, peer, { type: 'ping-ok', bytes: 0, holders: 0 })
       break

@@ -25,9 +25,14 @@ export function sweepIntervalMs({ evasiveTimeoutMs }: SilenceTimeouts): number {
   return Math.min(SWEEP_INTERVAL_MS, evasiveTimeoutMs * (1 - QUIET_SHARE))
 }
 
+/** The silence after which a peer is asked. */
+export function quietMs({ evasiveTimeoutMs }: SilenceTimeouts): number {
+  return evasiveTimeoutMs * QUIET_SHARE
+}
+
 /** Whether to ask a peer after this much silence. */
-export function isQuiet(ms: number, { evasiveTimeoutMs }: SilenceTimeouts): boolean {
-  return ms >= evasiveTimeoutMs * QUIET_SHARE
+export function isQuiet(ms: number, timeouts: SilenceTimeouts): boolean {
+  return ms >= quietMs(timeouts)
 }
 
 /** Judges a silence of this length. */
@@ -42,6 +47,10 @@ export function judgeSilence(ms: number, timeouts: SilenceTimeouts): Silence {
 export class Liveness {
   #heardAt: number
   #beaconAt: number
+  /** When a beacon last arrived, or a watcher last heard the peer. */
+  #reportedAt: number
+  /** When such signs came again after a pause. */
+  #resumedAt = -NEVER
   /** When a whole message last arrived, or when we last sent the peer a sign of life. */
   #wholeAt: number
   #answeredAt = -NEVER
@@ -55,6 +64,7 @@ export class Liveness {
   constructor(now: number) {
     this.#heardAt = now
     this.#beaconAt = now
+    this.#reportedAt = now
     this.#wholeAt = now
   }
 
@@ -68,9 +78,9 @@ export class Liveness {
     return this.#beaconAt
   }
 
-  /** When data or a beacon last arrived. */
+  /** The last sign of life of any kind. */
   get lastAt(): number {
-    return Math.max(this.#heardAt, this.#beaconAt)
+    return Math.max(this.#heardAt, this.#reportedAt)
   }
 
   /** When a whole message or an answer last arrived. */
@@ -119,7 +129,22 @@ export class Liveness {
 
   handleBeacon(timeouts: SilenceTimeouts, now: number): void {
     this.#beaconAt = now
+    this.handleReport(now, timeouts, now)
+  }
+
+  /** A beacon or a roll says that the peer was running at an instant. */
+  handleReport(at: number, timeouts: SilenceTimeouts, now: number): void {
+    if (at <= this.#reportedAt) return
+    // The network was away, so TCP needs time. Once is enough, because beacons that come and go must not keep a dead peer.
+    const wasSound = this.#resumedAt < Math.max(this.#heardAt, this.#trustedUntil)
+    if (wasSound && isQuiet(at - this.lastAt, timeouts)) this.#resumedAt = now
+    this.#reportedAt = at
     if (this.silenceMs(timeouts, now) < timeouts.evasiveTimeoutMs) this.#state = 'entered'
+  }
+
+  /** Whether the peer is back from a pause that came after this instant, and TCP may still repeat what was lost in it. */
+  isBackSince(at: number, timeouts: SilenceTimeouts, now: number): boolean {
+    return this.#resumedAt > at && now - this.#resumedAt < timeouts.expiredTimeoutMs / 2
   }
 
   /** The peer is watchful and owes no answer, so its beacons count until the next check. */
@@ -130,8 +155,11 @@ export class Liveness {
   /** How long the peer has been silent. Unless they are trusted, beacons keep it alive only for half of the expired timeout. */
   silenceMs({ expiredTimeoutMs }: SilenceTimeouts, now: number): number {
     const heardAt = this.#heardAt
-    const countUntil = Math.max(heardAt + expiredTimeoutMs / 2, this.#trustedUntil)
-    return now - Math.max(heardAt, Math.min(this.#beaconAt, countUntil))
+    const countUntil = Math.max(
+      Math.max(heardAt, this.#resumedAt) + expiredTimeoutMs / 2,
+      this.#trustedUntil,
+    )
+    return now - Math.max(heardAt, Math.min(this.#reportedAt, countUntil))
   }
 
   /** Whether an idle peer has not been asked for so long that it may have its turn. */
@@ -140,15 +168,17 @@ export class Liveness {
   }
 
   /**
-   * Whether to give up our connection now, because the peer runs and our data does not arrive there.
+   * Whether the peer runs, and our data does not arrive there.
    * @param progressAt since when we have been waiting for an answer without any data over that connection.
    */
-  takeStall(progressAt: number, timeouts: SilenceTimeouts, now: number): boolean {
+  isStalled(progressAt: number, timeouts: SilenceTimeouts, now: number): boolean {
     const waitedMs = (now - progressAt - this.travelMs) / 2 ** this.#doublings
-    if (this.lastAt <= progressAt || waitedMs < timeouts.evasiveTimeoutMs * STALL_SHARE)
-      return false
+    return this.lastAt > progressAt && waitedMs >= timeouts.evasiveTimeoutMs * STALL_SHARE
+  }
+
+  /** Our connection is renewed because it has stalled. The next one gets more time. */
+  handleStall(): void {
     this.#doublings++
-    return true
   }
 
   /** The peer has given up a connection that looked sound, so ours is probably dead as well. */

@@ -17,6 +17,7 @@ import { isAccepted } from './connections.ts'
 import type { Core } from './core.ts'
 import {
   type DialFailure,
+  endIfGone,
   goElsewhere,
   handleDialFailure,
   inherit,
@@ -35,8 +36,9 @@ import type { ConnectionId, PeerRecord } from './peer-record.ts'
 import { ANSWER_TIMEOUT_MS } from './probes.ts'
 import { expectAnswer, startProbe } from './probing.ts'
 import { canHaveRead } from './resumption.ts'
-import { shareResumed } from './sharing.ts'
+import { shareIfCrowded, shareResumed } from './sharing.ts'
 import { measure, write } from './speaking.ts'
+import { isLate, reconnectSilent } from './suspecting.ts'
 
 type HelloMessage = ZreMessage & { readonly type: 'hello' }
 
@@ -76,8 +78,11 @@ export function handleReached(
     greet(core, peer)
     return
   }
+  const wasSilent = isLate(core, peer)
   // Its proof of the contact is a sign of life.
   if (isContinued) peer.liveness.handleData(core.now)
+  // New connections work where old ones do not, so the next silent peer gets one.
+  if (wasSilent) reconnectSilent(core)
   core.count('continued')
   core.trace({ type: 'returned', uuid: peer.uuid, endpoint: peer.endpoint })
   peer.backoff.handleResumed()
@@ -118,7 +123,8 @@ export function handleArrival(core: Core, connection: ConnectionId, up: Up): voi
   const token = contact?.token
   const former = contact?.continues ? core.arrivals.withToken(token) : undefined
   if (former !== undefined) closeArrival(core, former, 'its node continues over a new connection')
-  const visitor = { uuid, address, token, reportsProgress: contact?.reportsProgress === true }
+  const { reportsProgress = false, keepsRoll = false } = contact ?? {}
+  const visitor = { uuid, address, token, reportsProgress, keepsRoll }
   const { arrival, evicted } = core.arrivals.add(connection, visitor, core.now)
   if (arrival === undefined || evicted !== undefined) {
     const reason = 'too many connections without a HELLO, and most come from its address'
@@ -239,6 +245,7 @@ export function accept(core: Core, arrival: Arrival, hello: Hello): void {
   if (peer.link.state !== 'down') return
   // The peer is there, so its dial can be soon. A minimum pause remains, so that a peer cannot keep us busy.
   core.dials.waitAtMost(peer, waitMs)
+  shareIfCrowded(core, peer)
 }
 
 /**
@@ -290,10 +297,16 @@ export function enter(core: Core, peer: PeerRecord): void {
   if (connection !== undefined && isAccepted(connection))
     core.effects.push({ type: 'resume', connection })
   if (core.probes.about(peer)?.newcomer !== undefined) startProbe(core, peer, 'restart')
-  // We greeted the peer some time ago, so it may have forgotten that. Ask it.
-  if (peer.resumable && core.now - peer.greetedAt >= ANSWER_TIMEOUT_MS)
+  // We greeted the peer some time ago, so it may have forgotten that, unless its HELLO came over our connection. Ask it.
+  if (
+    peer.resumable &&
+    isAccepted(connection ?? -1) &&
+    core.now - peer.greetedAt >= ANSWER_TIMEOUT_MS
+  )
     startProbe(core, peer, 'link')
   limitGroups(core, peer)
+  // A program in a crash loop would be listed many times.
+  for (const other of core.peers.values()) if (other.present && !other.isUp) endIfGone(core, other)
 }
 
 /** Another HELLO over the same connection means that the peer started again (harmony.md 5.1). */

@@ -11,6 +11,7 @@ import type { Mailbox } from './mailbox.ts'
 export class Resumption {
   #isAgreed = false
   #reportsProgress = false
+  #keepsRoll = false
   #token: ContactToken | undefined = undefined
   #received = 0
   /** How many of the next messages arrived before. */
@@ -30,6 +31,11 @@ export class Resumption {
     return this.#reportsProgress
   }
 
+  /** Whether the peer answers a call for its roll. */
+  get keepsRoll(): boolean {
+    return this.#keepsRoll
+  }
+
   /** Proves that a connection comes from the peer. Undefined unless its HELLO came over a connection that it dialled. */
   get token(): ContactToken | undefined {
     return this.#token
@@ -44,12 +50,14 @@ export class Resumption {
   handleReached(offer: ContactOffer | undefined): void {
     this.#isAgreed = offer !== undefined
     this.#reportsProgress = offer?.reportsProgress === true
+    this.#keepsRoll = offer?.keepsRoll === true
     this.#told = offer?.continues ? offer.told : undefined
   }
 
   /** A connection of the peer begins a contact. */
-  handleAccepted({ token, reportsProgress }: Visitor): void {
+  handleAccepted({ token, reportsProgress, keepsRoll }: Visitor): void {
     this.#reportsProgress = reportsProgress
+    this.#keepsRoll = keepsRoll
     this.#isAgreed = token !== undefined
     this.#token = token
     this.#read = undefined

@@ -1,5 +1,5 @@
 // One connection in both directions, for Lyre nodes of which only one can connect to the other.
-// Spec: harmony.md 5.11 and 5.13.
+// Spec: harmony.md 5.11, 5.13 and 7.14.
 
 import type { ZreMessage } from '../zre/zre.ts'
 import { refusalOf } from './arrivals.ts'
@@ -24,6 +24,11 @@ function mayShare(peer: PeerRecord): boolean {
 /** Uses the connection of a peer if we have had none of our own for too long. */
 export function shareIfOneWay(core: Core, peer: PeerRecord): void {
   if (isOneWay(peer, core.now)) share(core, peer, { isNew: false })
+}
+
+/** A peer has sent its HELLO. In a crowd on a slow network, a second connection would double the time in which all meet. */
+export function shareIfCrowded(core: Core, peer: PeerRecord): void {
+  if (core.isCrowded) share(core, peer, { isNew: false })
 }
 
 /** A peer has continued its contact over a new connection. Uses it if the last one was used, or if we cannot dial the peer. */

@@ -40,7 +40,7 @@ function hasDialled({ inbound }: PeerRecord): boolean {
 }
 
 /** @returns a function that says whether a peer is on another machine. A firewall does not stop the programs of its own one. */
-function remoteTest({ endpoint, ownEndpoints }: Core): (peer: PeerRecord) => boolean {
+export function remoteTest({ endpoint, ownEndpoints }: Core): (peer: PeerRecord) => boolean {
   const endpoints = [endpoint as string, ...ownEndpoints.map((own) => own.endpoint)]
   const hosts = new Set(endpoints.map((own) => parseEndpoint(own)?.host))
   return ({ addressBook: { reportedBy } }) => !hosts.has(reportedBy) && !isLoopback(reportedBy)

@@ -4,6 +4,7 @@
 import type { Uuid } from '../base/bytes.ts'
 import { NEVER } from '../base/time.ts'
 import { HELLO_TIMEOUT_MS } from './arrivals.ts'
+import { callRolls } from './calling.ts'
 import type { Core } from './core.ts'
 import {
   endIfGone,
@@ -12,15 +13,15 @@ import {
   isUnanswered,
   know,
   markUnreachable,
-  reconnect,
   takeBack,
 } from './dialling.ts'
-import { closeArrival, forget, renewOutbound } from './disconnecting.ts'
+import { closeArrival, forget } from './disconnecting.ts'
 import { judgeSilence, sweepIntervalMs } from './liveness.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 import { handleAnswer, startProbe } from './probing.ts'
 import { checkGreeted, shareIfOneWay } from './sharing.ts'
-import { measure, ping } from './speaking.ts'
+import { ping } from './speaking.ts'
+import { isLate, planPings, reconnectSilent, renew, renewStalled } from './suspecting.ts'
 import { pingInTurn } from './turns.ts'
 
 /** How long a dial may take on a busy machine before the peer is forgotten (harmony.md 6.3). */
@@ -118,55 +119,68 @@ export function sweep(core: Core): void {
     arrivals.interrupt(arrival, now + options.expiredTimeoutMs)
   }
   dials.sweep()
+  const quiet: PeerRecord[] = []
+  const stalled: PeerRecord[] = []
   for (const peer of peers.values()) {
-    if (peer.present) watch(core, peer)
-    else watchAbsent(core, peer)
+    if (peer.present && peer.isUp && watchLink(core, peer) === 'stalled') stalled.push(peer)
+    if (!peer.present) watchAbsent(core, peer)
+    else if (watch(core, peer) === 'quiet') quiet.push(peer)
     shareIfOneWay(core, peer)
   }
-  pingInTurn(core)
+  renewStalled(core, stalled)
+  planPings(core, quiet)
+  if (quiet.some((peer) => isLate(core, peer))) reconnectSilent(core)
+  callRolls(core)
+  if (!core.suspects.isDeaf) pingInTurn(core)
   core.sweepAt = peers.size === 0 && arrivals.idle ? NEVER : now + sweepIntervalMs(options)
 }
 
 /** Beacons say that a peer runs, but only its answers say that our connection works (harmony.md 4.12 and 5.16). */
-function watchLink(core: Core, peer: PeerRecord): void {
+function watchLink(core: Core, peer: PeerRecord): 'stalled' | undefined {
   const { now, options } = core
+  const { liveness, mailbox } = peer
   if (peer.backoff.handleConnected(now)) core.refusals.forget(peer.endpoint)
-  if (!peer.resumption.reportsProgress) return
+  if (!peer.resumption.reportsProgress) return undefined
   const request = core.confirmations.requestTo(peer)
   if (request === undefined) {
-    if (peer.isWatchful) peer.liveness.trustBeacons(options, now)
-    return
+    if (peer.isWatchful) liveness.trustBeacons(options, now)
+    return undefined
   }
+  const isIdle = mailbox.waiting.messages + mailbox.unconfirmed === 0
+  if (isIdle && liveness.isBackSince(request.at, options, now)) return undefined
   // A new connection begins a large message again, so one that has come far gets more time.
   const graceMs = Math.min(request.progressAt - request.at, options.evasiveTimeoutMs * 2)
-  if (peer.liveness.takeStall(request.progressAt, options, now - graceMs)) {
-    core.count('stalled')
-    renewOutbound(core, peer, 'the peer does not confirm what we write')
-  }
+  return liveness.isStalled(request.progressAt, options, now - graceMs) ? 'stalled' : undefined
 }
 
-function watch(core: Core, peer: PeerRecord): void {
+/** @returns `quiet` if the peer stays, and has to be asked. */
+function watch(core: Core, peer: PeerRecord): 'quiet' | undefined {
   const { now, options } = core
-  if (peer.isUp) watchLink(core, peer)
-  else if (endIfGone(core, peer)) return
+  if (!peer.isUp && endIfGone(core, peer)) return undefined
   const ms = peer.liveness.silenceMs(options, now)
   const silence = judgeSilence(ms, options)
   if (silence === 'none') {
     if (!peer.isWatchful) assure(core, peer)
-    return
+    return undefined
   }
-  if (silence === 'expired') {
+  // A crowd whose network has just come back needs time to be heard.
+  if (silence === 'expired' && now - core.suspects.backAt >= options.expiredTimeoutMs / 2) {
     core.end(peer, { cause: 'expired', reason: `nothing came for ${Math.round(ms)} ms` })
-    return
+    return undefined
   }
-  if (peer.isWatchful) measure(core, peer)
-  else ping(core, peer)
-  for (let type = peer.liveness.fall(silence); type; type = peer.liveness.fall(silence)) {
+  if (!peer.isWatchful) ping(core, peer)
+  const fallen = isUnasked(core, peer)
+    ? judgeSilence(ms - sweepIntervalMs(options), options)
+    : silence
+  for (let type = peer.liveness.fall(fallen); type; type = peer.liveness.fall(fallen)) {
     core.effects.push({ type, peer: peer.view() })
   }
-  // Its connections may be dead without an error.
-  const isLate = ms >= options.silentTimeoutMs + peer.liveness.travelMs
-  if (isLate && peer.resumable && peer.isUp) reconnect(core, peer, 'it does not answer')
+  return 'quiet'
+}
+
+/** Whether a peer has had no chance to answer, although the own link works. It gets one more step (harmony.md 4.14). */
+function isUnasked({ confirmations, suspects }: Core, peer: PeerRecord): boolean {
+  return peer.isWatchful && !suspects.isDeaf && confirmations.requestTo(peer) === undefined
 }
 
 /**
@@ -209,9 +223,9 @@ export function handleNoAnswer(core: Core, peer: PeerRecord): void {
     core.probes.withdraw(peer)
     // The probe went over our connection. The peer's own connection may still work.
     if (isActive && cause === 'link') {
-      renewOutbound(core, peer, 'it did not answer in time')
+      renew(core, peer, 'link', 'it did not answer in time')
       peer.addressBook.handleOutcome('unanswered', core.now)
-    } else if (!isActive && peer.isUp) reconnect(core, peer, 'it did not answer in time')
+    } else if (!isActive && peer.isUp) renew(core, peer, 'both', 'it did not answer in time')
   } else if (isActive) {
     handleAnswer(core, peer)
   } else {

@@ -18,6 +18,8 @@ import {
 export const CONTACT_PROPERTY = 'X-Lyre-Contact'
 /** The property by which a side promises to report progress (zmtp.md 8.7). */
 const PROGRESS_PROPERTY = 'X-Lyre-Progress'
+/** The property by which a side promises to answer a call for its roll (zmtp.md 9.1). */
+const ROLL_PROPERTY = 'X-Lyre-Roll'
 /** The size of a token. */
 export const TOKEN_BYTES = 32
 const NONCE_BYTES = 16
@@ -194,10 +196,16 @@ export function promisesProgress(metadata: Metadata): boolean {
   return metadata.has(PROGRESS_PROPERTY.toLowerCase())
 }
 
+/** Whether the other side of a handshake promises to keep a roll. */
+export function promisesRoll(metadata: Metadata): boolean {
+  return metadata.has(ROLL_PROPERTY.toLowerCase())
+}
+
 function propertiesOf(contact: Uint8Array): Map<string, Uint8Array> {
   return new Map([
     [CONTACT_PROPERTY, contact],
     [PROGRESS_PROPERTY, NO_BYTES],
+    [ROLL_PROPERTY, NO_BYTES],
   ])
 }
 

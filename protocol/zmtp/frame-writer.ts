@@ -2,7 +2,7 @@
 // Spec: zmtp.md 3, after 37/ZMTP "Framing".
 
 import type { Writer } from '../base/bytes.ts'
-import { NO_BYTES } from '../base/bytes.ts'
+import { concatenate, NO_BYTES } from '../base/bytes.ts'
 import { COMMAND, LONG, LONG_HEADER_BYTES, MORE, SHORT_HEADER_BYTES } from './frames.ts'
 import { KeptFrames } from './kept-frames.ts'
 
@@ -166,14 +166,17 @@ export class FrameWriter {
     this.#put(bytes, size)
   }
 
-  /** Queues a command of at most 255 bytes. @param head the name of the command, and the part of its data that never changes. */
+  /** Queues a command. @param head the name of the command, and the part of its data that never changes. */
   command(head: Uint8Array, data: Uint8Array): void {
     const size = head.length + data.length
-    const commandBytes = this.#commandBytes + SHORT_HEADER_BYTES + size
-    this.#open(COMMAND, size)
-    this.#put(head, head.length)
-    this.#put(data, data.length)
-    this.#commandBytes = commandBytes
+    const [commandBytes, position] = [this.#commandBytes, this.position]
+    if (size > 0xff) this.frame(COMMAND, concatenate([head, data]))
+    else {
+      this.#open(COMMAND, size)
+      this.#put(head, head.length)
+      this.#put(data, data.length)
+    }
+    this.#commandBytes = commandBytes + this.position - position
   }
 
   /** The next bytes to write, or undefined. They must not change until release(). */

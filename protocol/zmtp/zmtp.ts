@@ -20,6 +20,7 @@ import {
   printable,
   type SocketType,
 } from './mechanism.ts'
+import { decodeRollCommand, encodeRollCommand, type Roll, type RollCall } from './rolls.ts'
 import { SealedTraffic } from './sealed-traffic.ts'
 import {
   encodeSubscription,
@@ -73,6 +74,8 @@ export type ZmtpEvent =
   | ZmtpMessage
   | { readonly type: 'pong'; readonly context: Uint8Array }
   | Subscription
+  | RollCall
+  | Roll
   /** Several frames were read without an event. There may be more to read, but let other connections read first. */
   | { readonly type: 'passed' }
   | { readonly type: 'closed'; readonly error: WireError }
@@ -93,6 +96,8 @@ const PING = commandName('PING')
 /** A PING with a TTL of 0 (zmtp.md 5.1). */
 const OUR_PING = new Writer().bytes(PING).u16(0).finish()
 const PONG = commandName('PONG')
+const ROLL_CALL = commandName('ROLLCALL')
+const ROLL = commandName('ROLL')
 
 /**
  * One whole message. Each connection reuses one object, so its content is valid only until the next pollEvent(). The first frame is
@@ -295,6 +300,11 @@ export class ZmtpConnection {
   /** Queues a PONG that answers no PING, which tells the other side that its data arrives (zmtp.md 8.7). */
   reportProgress(): void {
     this.#pong(NO_BYTES)
+  }
+
+  /** Queues a call for the roll of the other side, or our roll (zmtp.md 9). The connection has to be ready. */
+  sendRoll(command: RollCall | Roll): void {
+    this.#writer().command(command.type === 'roll' ? ROLL : ROLL_CALL, encodeRollCommand(command))
   }
 
   /** Keeps everything that is written from now on until confirm(), so that it can be written again over another connection. */
@@ -540,6 +550,10 @@ export class ZmtpConnection {
       throw refusal(body.subarray(ERROR.length))
     } else if (this.#socketType === 'PUB') {
       return subscriptionInCommand(body)
+    } else if (this.#socketType !== 'SUB') {
+      if (begins(body, ROLL)) return decodeRollCommand('roll', body.subarray(ROLL.length))
+      if (begins(body, ROLL_CALL))
+        return decodeRollCommand('roll-call', body.subarray(ROLL_CALL.length))
     }
     return undefined
   }

@@ -6,6 +6,7 @@ import { WireError } from '../../protocol/base/errors.ts'
 import type { Continuation } from '../../protocol/peers/effects.ts'
 import type { KeptMessages } from '../../protocol/peers/mailbox.ts'
 import { type ContactToken, TOKEN_BYTES, tokenOf } from '../../protocol/zmtp/contact-mechanism.ts'
+import type { Roll, RollCall } from '../../protocol/zmtp/rolls.ts'
 import type { ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
 import type { Host } from '../../src/host.ts'
 import type { Membership } from '../../src/security/membership.ts'
@@ -45,9 +46,10 @@ interface Parcel {
   readonly bytes: number
 }
 
-/** Approximate sizes as ZMTP: of a greeting with READY, a PING, the header of a message, and the header of a frame. */
+/** Approximate sizes as ZMTP: of a greeting with READY, a PING, a roll without ids, the header of a message, and the header of a frame. */
 const READY_BYTES = 130
 const PING_BYTES = 11
+const ROLL_BYTES = 15
 const HEADER_BYTES = 8
 const FRAME_BYTES = 2
 
@@ -131,7 +133,9 @@ class MessageLink extends Link {
     const dialled = this.connection > 0 ? ours : theirs
     const token = continues ? dialled.token : dialled.newToken
     const agreement =
-      token === undefined ? undefined : { continues, token, told, read, reportsProgress: true }
+      token === undefined
+        ? undefined
+        : { continues, token, told, read, reportsProgress: true, keepsRoll: true }
     return { type: 'ready', uuid, sequence: undefined, agreement }
   }
 
@@ -207,6 +211,10 @@ class MessageLink extends Link {
 
   protected reportProgress(): void {
     this.#tell({ type: 'pong', number: undefined }, PING_BYTES)
+  }
+
+  sendRoll(command: RollCall | Roll): void {
+    this.#tell(command, ROLL_BYTES + ('ids' in command ? 4 * command.ids.length : 0))
   }
 
   protected get position(): number {

@@ -359,6 +359,9 @@ export class Pump {
       case 'share':
         mesh?.[effect.type](effect.connection)
         break
+      case 'roll':
+        mesh?.roll(effect.connection, effect.command)
+        break
       case 'dial': {
         const { connection, endpoint, continues } = effect
         this.#tellLink(connection, { type: 'dial', endpoint })
@@ -440,6 +443,10 @@ export class Pump {
           wire?.handleAnswer(connection)
           this.#waiters.settle()
         }
+        this.#drain()
+      },
+      roll: (connection, command, readAt) => {
+        harmony.handleRoll(connection, command, this.#since(readAt))
         this.#drain()
       },
       heard: () => this.#arm(),

@@ -12,6 +12,7 @@ import type {
   ContactToken,
   KnownContact,
 } from '../../protocol/zmtp/contact-mechanism.ts'
+import type { Roll, RollCall } from '../../protocol/zmtp/rolls.ts'
 import type { ZmtpLimits } from '../../protocol/zmtp/zmtp.ts'
 import { HELLO_BYTES_MAX, type ZreCommand, type ZreMessage } from '../../protocol/zre/zre.ts'
 import type { Stream, StreamHandlers } from '../host.ts'
@@ -52,6 +53,8 @@ export type LinkEvent =
     }
   /** The answer to the ping() with this number. */
   | { readonly type: 'pong'; readonly number: number | undefined }
+  | RollCall
+  | Roll
   /** Several frames were read, but no whole message. There may be more to read. */
   | { readonly type: 'passed' }
   /** The other side broke the protocol. Nothing follows. */
@@ -190,6 +193,8 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
   protected abstract ping(number: number): void
   /** Queues a PONG that answers no PING. */
   protected abstract reportProgress(): void
+  /** Queues a call for the roll of the other side, or our roll. */
+  abstract sendRoll(command: RollCall | Roll): void
   /** How many bytes were queued since keep(). */
   protected abstract get position(): number
   /** Memory of everything that is kept until the other side confirms it. */

@@ -8,6 +8,7 @@ import { FairSlots } from '../../protocol/base/fair-slots.ts'
 import type { Continuation, LinkChange } from '../../protocol/peers/effects.ts'
 import type { Mailbox } from '../../protocol/peers/mailbox.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
+import type { Roll, RollCall } from '../../protocol/zmtp/rolls.ts'
 import type { ZreMessage } from '../../protocol/zre/zre.ts'
 import type { Host, Stream, StreamHandlers, StreamServer } from '../host.ts'
 import { ConfirmationRequests } from './confirmation-requests.ts'
@@ -43,6 +44,7 @@ export interface MeshHandlers {
   /** Bytes arrived. The calls for the messages in them follow with the same `now`, and then heard(). */
   activity(connection: ConnectionId, now: number): void
   message(connection: ConnectionId, message: ZreMessage, now: number): void
+  roll(connection: ConnectionId, command: RollCall | Roll, now: number): void
   /** All messages that arrived have been reported. */
   heard(): void
   /** @returns the messages to write over a connection. */
@@ -175,6 +177,18 @@ export class Mesh {
     const link = this.#links.get(connection)
     if (link === undefined) return
     link.asks = true
+    this.#schedule(link)
+  }
+
+  /** Sends a call for a roll, or a roll. It is left out if the other side does not read, because a later one replaces it. */
+  roll(connection: ConnectionId, command: RollCall | Roll): void {
+    const link = this.#links.get(connection)
+    if (
+      link === undefined ||
+      link.stream.backlogBytes + link.outputBytes > this.#options.backlogBytesMax
+    )
+      return
+    link.sendRoll(command)
     this.#schedule(link)
   }
 
@@ -435,6 +449,8 @@ export class Mesh {
       switch (event.type) {
         case 'ready':
         case 'pong':
+        case 'roll-call':
+        case 'roll':
         case 'passed':
         case 'closed':
           this.#handleEvent(link, event, now)
@@ -495,6 +511,10 @@ export class Mesh {
         if (link.live) this.#schedule(link)
         break
       }
+      case 'roll-call':
+      case 'roll':
+        this.#handlers.roll(connection, event, now)
+        break
       case 'passed':
         this.#count('frames-passed-over')
         break

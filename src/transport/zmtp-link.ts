@@ -8,7 +8,9 @@ import {
   AcceptingMechanism,
   DiallingMechanism,
   promisesProgress,
+  promisesRoll,
 } from '../../protocol/zmtp/contact-mechanism.ts'
+import type { Roll, RollCall } from '../../protocol/zmtp/rolls.ts'
 import { ZmtpConnection, type ZmtpMessage } from '../../protocol/zmtp/zmtp.ts'
 import {
   contentOf,
@@ -139,12 +141,18 @@ class ZmtpLink extends Link {
         const uuid = decodeIdentity(event.identity)
         const sequence = decodeSequence(event.metadata.get(SEQUENCE_PROPERTY.toLowerCase()))
         const agreed = this.#contact?.agreement
-        const agreement = agreed && { ...agreed, reportsProgress: promisesProgress(event.metadata) }
+        const agreement = agreed && {
+          ...agreed,
+          reportsProgress: promisesProgress(event.metadata),
+          keepsRoll: promisesRoll(event.metadata),
+        }
         this.#contact = undefined
         return { type: 'ready', uuid, sequence, agreement }
       }
       case 'pong':
         return { type: 'pong', number: decodeNumber(event.context) }
+      case 'roll-call':
+      case 'roll':
       case 'closed':
         return event
       default:
@@ -183,6 +191,10 @@ class ZmtpLink extends Link {
 
   protected reportProgress(): void {
     this.zmtp.reportProgress()
+  }
+
+  sendRoll(command: RollCall | Roll): void {
+    this.zmtp.sendRoll(command)
   }
 
   protected get position(): number {

@@ -271,9 +271,13 @@ export class Machine {
   }
 
   /** Peer `n` enters in the same way, and is a Lyre node that can continue its contact. By default, it is an earlier version. */
-  enterLyre(peer: number, hello: Partial<Hello> = {}, { reportsProgress = false } = {}): string[] {
+  enterLyre(
+    peer: number,
+    hello: Partial<Hello> = {},
+    { reportsProgress = false, keepsRoll = false } = {},
+  ): string[] {
     const token = `token ${peer}`
-    const contact = { continues: false, told: 0, read: 0, token, reportsProgress }
+    const contact = { continues: false, told: 0, read: 0, token, reportsProgress, keepsRoll }
     const lines = this.discover(peer)
     this.tokens.set(peer, token)
     lines.push(...this.up(peer, uuidOf(peer), { contact }))

@@ -3,14 +3,16 @@
 import type { SimulatedNode } from '../history.ts'
 import type { Load } from '../parcels.ts'
 
-/** The beginnings of the frames of heartbeats, without their lengths: PING and PONG of ZMTP, and PING and PING-OK of ZRE. */
+/** The beginnings of the frames of heartbeats, without their lengths: PING, PONG, ROLLCALL and ROLL of ZMTP, and PING and PING-OK of ZRE. */
 const HEARTBEATS = [
   [0x04, 0x04, 0x50, 0x49, 0x4e, 0x47],
   [0x04, 0x04, 0x50, 0x4f, 0x4e, 0x47],
+  [0x04, 0x08, 0x52, 0x4f, 0x4c, 0x4c],
+  [0x04, 0x04, 0x52, 0x4f, 0x4c, 0x4c],
   [0x00, 0xaa, 0xa1, 0x06],
   [0x00, 0xaa, 0xa1, 0x07],
 ]
-const HEARTBEAT_TYPES: readonly unknown[] = ['ping', 'pong', 'ping-ok']
+const HEARTBEAT_TYPES: readonly unknown[] = ['ping', 'pong', 'ping-ok', 'roll-call', 'roll']
 
 /** The name under which the airtime of a node is reported. */
 export function payerOf(node: SimulatedNode): string {

@@ -48,7 +48,7 @@ class Target {
       if (deed !== 'dial') continue
       if (endpoint === endpointOf(99)) {
         this.reachedAt.push(this.machine.now)
-        this.machine.up(Number(connection), uuidOf(HONEST))
+        this.#follow(this.machine.up(Number(connection), uuidOf(HONEST)))
       } else {
         this.vainAt.push(this.machine.now)
         this.#refused.push(Number(connection))
@@ -106,26 +106,35 @@ t.test('the address with fewer dials in flight goes first (harmony.md 7.3)', asy
   t.match(machine.lost(12), [/^dial 13 tcp:..10.0.0.21:21$/], 'though it was told of later')
 })
 
-/** A node that has just heard of a hundred others, and dials the first two. */
-function inCrowd(): Machine {
+t.test('a peer is not forgotten while slow answers hold it back (harmony.md 7.12)', async (t) => {
   const machine = new Machine()
-  for (let peer = 1; peer <= 100; peer++) machine.discover(peer)
-  return machine
-}
-
-const dialsIn = (lines: readonly string[]) => lines.filter((line) => /^dial/.test(line)).length
-
-t.test('quick answers speed dials up, and dead peers cost little (harmony.md 7.12)', async (t) => {
-  const machine = inCrowd()
-  t.equal(machine.diagnostics().dials, 2)
-  t.equal(dialsIn(machine.at(90)), 0)
-  t.equal(dialsIn(machine.up(1, uuidOf(1))), 2)
-  t.equal(dialsIn(machine.at(90 + 3 * 150)), 3)
+  for (let peer = 1; peer <= 250; peer++) machine.discover(peer)
+  for (const at of [3_000, 20_000, 29_000]) {
+    const dialled = machine.at(at).findLast((line) => line.startsWith('dial')) as string
+    machine.up(Number(dialled.split(' ')[1]))
+  }
+  machine.at(35_000)
+  t.ok(machine.diagnostics().peers.some(({ state }) => state === 'discovered'))
+  machine.at(70_000)
+  t.same(machine.diagnostics().peers, [], 'without further answers, all are forgotten')
 })
 
-t.test('a slow answer makes dials pause (harmony.md 7.12)', async (t) => {
-  const machine = inCrowd()
-  machine.at(600)
-  t.equal(dialsIn([...machine.up(1, uuidOf(1)), ...machine.at(2_000)]), 0)
-  t.equal(dialsIn(machine.at(15_000)), 3)
+t.test('of two nodes, one dials early and the other one late (harmony.md 7.14)', async (t) => {
+  const nodes = Array.from({ length: 20 }, (_, index) => 3_001 * (index + 1))
+  const dialledFirst = nodes.map((node) => {
+    const machine = new Machine({ node, limits: { dialsMax: 100 } })
+    const others = nodes.filter((other) => other !== node)
+    for (const other of others) {
+      const endpoint = endpointOf(nodes.indexOf(other) + 1)
+      machine.harmony.handleDiscovered({ uuid: uuidOf(other), endpoint, source: 'beacon' }, 0)
+    }
+    machine.now = 200
+    machine.settle()
+    return machine.traces.filter(({ type }) => type === 'dial').map(({ uuid }) => uuid)
+  })
+  const pairs = dialledFirst.flatMap((uuids, index) =>
+    uuids.map((uuid) => [uuid, uuidOf(nodes[index])].sort().join()),
+  )
+  t.equal(pairs.length, 4 * nodes.length)
+  t.equal(new Set(pairs).size, pairs.length, 'no two dials cross')
 })

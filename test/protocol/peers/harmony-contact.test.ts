@@ -198,7 +198,7 @@ t.test('a dead connection is renewed when the peer asks for us (harmony.md 5.7)'
   t.same(machine.say(-1, { type: 'ping' }), ['send 1 ping-ok 3'], 'it was asked a moment ago')
   machine.at(2_500)
   const lines = machine.say(-1, { type: 'ping' })
-  t.same(lines, ['close 1', AGAIN])
+  t.same(lines, ['send 1 ping-ok 4', 'close 1', AGAIN])
 })
 
 t.test(
@@ -342,12 +342,7 @@ t.test(
     machine.lost(-1)
     machine.discover(2, endpointOf(1))
     const lines = machine.at(2_600)
-    t.same(lines, [
-      'close 1',
-      `dial 2 ${endpointOf(1)}`,
-      'close 2',
-      `dial 3 ${endpointOf(1)} again`,
-    ])
+    t.same(lines, ['close 1', AGAIN])
   },
 )
 
@@ -387,6 +382,28 @@ t.test('a peer ends if another node took its port (harmony.md 5.7)', async (t) =
   t.same(exitsOf(machine.at(4_000)), [], 'the two may have swapped addresses')
   t.same(exitsOf(machine.at(4_500)), ['exit p1 link'])
 })
+
+t.test(
+  'a missing peer ends when a new node enters from its machine (harmony.md 5.7)',
+  async (t) => {
+    const afterEntryFrom = (address: string) => {
+      const machine = met()
+      const endpoint = `tcp://${address}:50000`
+      machine.lost(-1)
+      machine.lost(1)
+      machine.link(2, REFUSED)
+      machine.at(1_250)
+      machine.link(3, REFUSED)
+      machine.at(1_300)
+      machine.discover(2, endpoint)
+      machine.up(4, uuidOf(2))
+      machine.up(-2, uuidOf(2), { address })
+      return exitsOf(machine.say(-2, helloOf(2, { endpoint })))
+    }
+    t.same(afterEntryFrom('10.0.0.1'), ['enter p2', 'exit p1 link'])
+    t.same(afterEntryFrom('10.0.0.2'), ['enter p2'])
+  },
+)
 
 t.test('a peer behind a forwarded port ends once it is evasive (harmony.md 5.7)', async (t) => {
   const machine = met()

@@ -359,8 +359,10 @@ t.test('a sign of life ends the silence, without an event (harmony.md 4.5)', asy
   }
   const late = new Machine()
   late.enter(1)
-  late.at(21_000)
-  late.discover(1)
+  for (let now = 1_000; now <= 21_000; now += 1_000) {
+    late.at(now)
+    late.discover(1)
+  }
   t.equal(state(late), 'silent', 'a beacon counts for so long only')
 })
 

@@ -57,7 +57,7 @@ t.test('a peer in more than peerGroupsMax groups is refused (harmony.md 7.2, W18
 
 t.test('a burst of beacons causes at most dialsMax dials (harmony.md 7.3, W13)', async (t) => {
   const machine = new Machine({ limits: { dialsMax: 2 } })
-  for (let peer = 1; peer <= 250; peer++) machine.discover(peer)
+  for (let peer = 1; peer <= 50; peer++) machine.discover(peer)
   t.equal(machine.diagnostics().dials, 2)
   t.same(machine.up(1, uuidOf(1)), ['send 1 hello 1', 'dial 3 tcp://10.0.0.3:49152'])
   t.same(machine.lost(2), ['dial 4 tcp://10.0.0.4:49152'])

@@ -1,60 +1,8 @@
 // Lyre nodes that watch their own connections need few pings, and replace dead connections soon. Rules 4.12, 4.13 and 5.16.
 
 import t from 'tap'
-import { endpointOf, harmonyOf, helloOf, line, Machine, uuidOf } from '../../support/harmony.ts'
-
-const NEW = { reportsProgress: true }
-
-/** A node whose peers 1, 2, ... send a beacon each second, and answer PINGs of ZMTP except over `dead` connections. */
-class Village {
-  readonly machine = new Machine()
-  readonly dead = new Set<number>()
-  /** The peers that send beacons. */
-  readonly running = new Set<number>()
-
-  constructor(count: number, options = NEW) {
-    for (let peer = 1; peer <= count; peer++) {
-      this.machine.enterLyre(peer, {}, options)
-      this.running.add(peer)
-    }
-    this.machine.at(100)
-    for (const peer of this.running) this.machine.pong(peer)
-  }
-
-  /** A peer enters that does not dial this node. */
-  enterOverOurs(peer: number): void {
-    const { machine } = this
-    machine.discover(peer)
-    machine.up(peer, uuidOf(peer), { contact: { continues: false, told: 0, read: 0, ...NEW } })
-    machine.say(peer, helloOf(peer))
-    machine.pong(peer)
-    this.running.add(peer)
-  }
-
-  /** @returns everything that the node did, each line with its time. */
-  until(end: number): string[] {
-    const { machine } = this
-    const { harmony } = machine
-    const lines: string[] = []
-    while (machine.now < end) {
-      machine.now += 100
-      if (machine.now % 1_000 === 500) for (const peer of this.running) this.#beacon(peer)
-      harmony.handleTimeout(machine.now)
-      for (const deed of machine.effects()) {
-        if (deed.type !== 'trace') lines.push(`${machine.now} ${line(deed)}`)
-        if (deed.type !== 'measure' || this.dead.has(deed.connection)) continue
-        harmony.handleActivity(deed.connection, machine.now)
-        harmony.handleLink(deed.connection, { type: 'measured', roundTripMs: 0 }, machine.now)
-      }
-    }
-    return lines
-  }
-
-  #beacon(peer: number): void {
-    const node = { uuid: uuidOf(peer), endpoint: endpointOf(peer), source: 'beacon' } as const
-    this.machine.harmony.handleDiscovered(node, this.machine.now)
-  }
-}
+import { endpointOf, harmonyOf, helloOf, line, uuidOf } from '../../support/harmony.ts'
+import { NEW, Village } from '../../support/village.ts'
 
 t.test('idle peers are pinged in turn, one in each step (harmony.md 4.13)', async (t) => {
   const turns = Array.from(

@@ -23,8 +23,12 @@ t.test('beacons keep a peer alive for half of the expired timeout', async (t) =>
     liveness.handleBeacon(TIMEOUTS, now)
     return liveness.silenceMs(TIMEOUTS, now)
   }
-  t.equal(silenceAt(15_000), 0)
-  t.equal(silenceAt(20_000), 5_000)
+  const seconds = (from: number, to: number) =>
+    Array.from({ length: to - from + 1 }, (_, index) => silenceAt(1_000 * (from + index))).at(-1)
+  t.equal(seconds(1, 15), 0)
+  t.equal(seconds(16, 20), 5_000)
+  t.equal(seconds(25, 40), 0, 'after a pause, that time begins again (harmony.md 4.4)')
+  t.equal(seconds(45, 45), 5_000, 'but only once')
 })
 
 t.test('short timeouts cause frequent sweeps', async (t) => {

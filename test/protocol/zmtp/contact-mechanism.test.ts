@@ -8,6 +8,7 @@ import {
   DiallingMechanism,
   type KnownContact,
   promisesProgress,
+  promisesRoll,
   TOKEN_BYTES,
 } from '../../../protocol/zmtp/contact-mechanism.ts'
 import { type Command, type Mechanism, NullMechanism } from '../../../protocol/zmtp/mechanism.ts'
@@ -135,6 +136,7 @@ t.test('both sides promise to report progress, but only to Lyre nodes (zmtp.md 8
     const alice = accepting()
     pass(bob, alice)
     pass(alice, bob)
-    t.same([alice.peer, bob.peer].map(promisesProgress), [bob === lyre, bob === lyre])
+    for (const promises of [promisesProgress, promisesRoll])
+      t.same([alice.peer, bob.peer].map(promises), [bob === lyre, bob === lyre])
   }
 })

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import t from 'tap'
+import { ROLL_IDS_MAX } from '../../../protocol/zmtp/rolls.ts'
 import { NullMechanism, ZMTP_LIMITS, type ZmtpConnection } from '../../../protocol/zmtp/zmtp.ts'
 import { feedThree } from '../../support/feed.ts'
 import { memory } from '../../support/memory.ts'
@@ -512,6 +513,34 @@ t.test('progress is reported by a PONG without a context (zmtp.md 8.7)', async (
   const connection = readyConnection()
   connection.reportProgress()
   t.same(outputOf(connection), vector('pong-empty-context'))
+})
+
+t.test('calls and rolls arrive as they were sent (zmtp.md 9.1)', async (t) => {
+  const call = { type: 'roll-call', digest: 0xfffefdfc } as const
+  const rollOf = (length: number) =>
+    ({
+      type: 'roll',
+      freshMs: 3_000,
+      digest: 7,
+      ids: Array.from({ length }, (_, id) => id + 1),
+    }) as const
+  const [sender, receiver] = [readyConnection(), readyConnection()]
+  sender.sendRoll(call)
+  sender.sendRoll(rollOf(1))
+  const octets = outputOf(sender)
+  t.equal(
+    toHex(octets),
+    '040d08524f4c4c43414c4cfffefdfc' + '041104524f4c4c0000000700000bb800000001',
+  )
+  sender.sendRoll(rollOf(ROLL_IDS_MAX))
+  receiver.handleBytes(concat(octets, outputOf(sender)), 0)
+  t.same(eventsOf(receiver), [call, rollOf(1), rollOf(ROLL_IDS_MAX)])
+})
+
+t.test('a call or a roll that is too short is ignored (zmtp.md 9.2)', async (t) => {
+  const connection = readyConnection()
+  t.same(feed(connection, fromHex('040c08524f4c4c43414c4c000000040c04524f4c4c00000000000000')), [])
+  t.ok(connection.ready)
 })
 
 t.test('a peer that is quiet for longer than its TTL is closed (zmtp.md 5.4)', async (t) => {

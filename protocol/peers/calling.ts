@@ -1,0 +1,93 @@
+// Chooses the watchers of this node, asks them for their rolls, and takes their word for other peers.
+// Spec: harmony.md 10.
+
+import type { Roll, RollCall } from '../zmtp/rolls.ts'
+import type { Core } from './core.ts'
+import { quietMs, sweepIntervalMs } from './liveness.ts'
+import type { ConnectionId, PeerRecord } from './peer-record.ts'
+import { idOf } from './rolls.ts'
+import { measure } from './speaking.ts'
+import { FEW_PEERS } from './suspects.ts'
+
+/** One may fail without a gap. */
+const WATCHER_COUNT = 2
+/** A watcher is asked again after this share of the time for which it lists a caller. A roll counts as this old, too. */
+const INTERVAL_SHARE = 2 / 3
+
+/** Asks the watchers whose turn it is, if the beacons of many peers do not arrive. */
+export function callRolls(core: Core): void {
+  const { now, options, rolls, suspects } = core
+  rolls.sweep(now - options.expiredTimeoutMs)
+  if (core.presentCount <= FEW_PEERS || suspects.isCutOff) return
+  const freshMs = quietMs(options)
+  const peers = [...core.peers.values()].filter((peer) => peer.present && peer.resumption.keepsRoll)
+  if (peers.filter(({ liveness }) => now - liveness.beaconAt >= freshMs).length <= FEW_PEERS) return
+  const [intervalMs, stepMs] = [freshMs * INTERVAL_SHARE, sweepIntervalMs(options)]
+  const due = watchersAmong(core, peers)
+    .filter((peer) => now - rolls.askedAt(peer) + 0.9 * stepMs > intervalMs)
+    .sort((one, other) => (rolls.askedAt(one) <= rolls.askedAt(other) ? -1 : 1))
+  // If there is time, the watchers take turns, so that a late answer leaves no gap.
+  for (const peer of due.slice(0, Math.ceil((WATCHER_COUNT * stepMs) / intervalMs))) {
+    const connection = peer.outbound as ConnectionId
+    core.effects.push({ type: 'roll', connection, command: rolls.call(peer, now) })
+    measure(core, peer)
+  }
+}
+
+/** The first by their uuids that answer, so that all nodes choose the same. A newcomer may be a command that ends in a moment. */
+function watchersAmong(core: Core, peers: readonly PeerRecord[]): PeerRecord[] {
+  const { now, options, confirmations } = core
+  const isLate = (peer: PeerRecord) =>
+    now - (confirmations.requestTo(peer)?.progressAt ?? now) >=
+    sweepIntervalMs(options) + peer.liveness.travelMs
+  const firstAt = Math.min(...peers.map(({ sinceAt }) => sinceAt))
+  const isNew = ({ sinceAt }: PeerRecord) =>
+    Number(
+      sinceAt - firstAt >= options.evasiveTimeoutMs && now - sinceAt < options.evasiveTimeoutMs,
+    )
+  const watchers: PeerRecord[] = []
+  for (const peer of peers) {
+    if (!peer.isWatchful || isLate(peer)) continue
+    watchers.push(peer)
+    watchers.sort((one, other) => isNew(one) - isNew(other) || (one.uuid < other.uuid ? -1 : 1))
+    if (watchers.length > WATCHER_COUNT) watchers.pop()
+  }
+  return watchers
+}
+
+/** A peer asks for our roll, or has sent its own. */
+export function handleRollCommand(
+  core: Core,
+  peer: PeerRecord,
+  connection: ConnectionId,
+  command: RollCall | Roll,
+): void {
+  if (!peer.present) return
+  if (command.type === 'roll') {
+    handleRoll(core, peer, command)
+    return
+  }
+  const roll = core.rolls.handleCall(peer.uuid, command, Math.ceil(quietMs(core.options)), core.now)
+  core.effects.push({ type: 'roll', connection, command: roll })
+}
+
+function handleRoll(core: Core, watcher: PeerRecord, roll: Roll): void {
+  const { options, rolls, now } = core
+  // A watcher with longer timeouts lists dead nodes for too long.
+  if (roll.freshMs > Math.ceil(quietMs(options))) return
+  const { ids, before } = rolls.handleRoll(watcher, roll) ?? {}
+  if (ids === undefined) return
+  const heardAt = rolls.askedAt(watcher) - roll.freshMs * INTERVAL_SHARE
+  for (const peer of core.peers.values()) {
+    if (!peer.present) continue
+    const id = idOf(peer.uuid)
+    if (ids.has(id)) peer.liveness.handleReport(heardAt, options, now)
+    // It is asked at once, so that it can answer before it would be evasive.
+    else if (before?.has(id)) core.suspects.add(peer)
+  }
+}
+
+/** Whether a watcher still answers for a peer, so that it needs no PING. */
+export function isListed({ rolls, options, now }: Core, peer: PeerRecord): boolean {
+  return rolls.lists(peer, now - quietMs(options))
+}

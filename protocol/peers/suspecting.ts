@@ -1,0 +1,121 @@
+// Pings quiet peers and replaces dead connections, no faster than the network answers.
+// Spec: harmony.md 4.14, 4.15 and 5.17.
+
+import { isListed } from './calling.ts'
+import type { Core } from './core.ts'
+import { isQuiet, quietMs, sweepIntervalMs } from './liveness.ts'
+import type { PeerRecord } from './peer-record.ts'
+import { measure } from './speaking.ts'
+import { FEW_PEERS, type Renewal } from './suspects.ts'
+import { remoteTest } from './turns.ts'
+
+/** If more than a few peers are silent, only so many of them are dialled at a time. */
+const SCOUT_COUNT = 2
+/** After an outage, beacons and rolls get this many steps before quiet peers are pinged. */
+const HOLD_STEPS = 2
+
+/** Plans the PINGs until the next check. @param quiet the watchful peers that have been quiet for a while. */
+export function planPings(core: Core, quiet: readonly PeerRecord[]): void {
+  const { now, options, suspects } = core
+  const holdMs = HOLD_STEPS * sweepIntervalMs(options)
+  if (quiet.length === 0) {
+    suspects.handleSweep([], 'works', { now, holdMs })
+    return
+  }
+  const isRemote = remoteTest(core)
+  const silenceMs = ({ liveness }: PeerRecord) => liveness.silenceMs(options, now)
+  const waiting = quiet.filter((peer) => needsPing(core, peer))
+  for (const peer of waiting) if (!isRemote(peer)) measure(core, peer)
+  const remote = [...core.peers.values()].filter((peer) => peer.present && isRemote(peer))
+  const lastAt = Math.max(...remote.map(({ liveness }) => liveness.lastAt))
+  const deafMs = remote.length > FEW_PEERS ? now - lastAt : 0
+  const link =
+    deafMs >= options.evasiveTimeoutMs ? 'cut' : deafMs >= quietMs(options) / 2 ? 'deaf' : 'works'
+  // A peer that has just become quiet may still answer before it is evasive.
+  const queue = waiting.filter(isRemote).sort((one, other) => silenceMs(other) - silenceMs(one))
+  suspects.handleSweep(queue, link, { now, holdMs })
+}
+
+/** Pings the quiet peers whose time has come. */
+export function pingSuspects(core: Core): void {
+  const { suspects, now } = core
+  for (let peer = suspects.due(now); peer !== undefined; peer = suspects.due(now)) {
+    if (!needsPing(core, peer)) continue
+    suspects.handlePing(peer, now)
+    measure(core, peer)
+  }
+}
+
+function needsPing(core: Core, peer: PeerRecord): boolean {
+  const { options, now, confirmations } = core
+  if (!peer.present || !peer.isWatchful || confirmations.requestTo(peer) !== undefined) return false
+  return isQuiet(peer.liveness.silenceMs(options, now), options) && !isListed(core, peer)
+}
+
+/** Plans new connections to the silent peers that have had their time to answer. */
+export function reconnectSilent(core: Core): void {
+  const { now, options, suspects, confirmations } = core
+  const silent = [...core.peers.values()].filter(
+    (peer) => peer.present && peer.resumable && isLate(core, peer),
+  )
+  const isMany = silent.length > FEW_PEERS
+  const isBusy = (peer: PeerRecord) => !peer.isUp || suspects.renewalOf(peer) !== undefined
+  let count = isMany ? SCOUT_COUNT - silent.filter(isBusy).length : silent.length
+  const hasWaited = (peer: PeerRecord) =>
+    !peer.isWatchful ||
+    now - (confirmations.requestTo(peer)?.at ?? now) >= sweepIntervalMs(options) / 2
+  const candidates = silent.filter((peer) => !isBusy(peer) && hasWaited(peer))
+  const waitedMs = (peer: PeerRecord) => now - (confirmations.requestTo(peer)?.at ?? now)
+  for (const peer of candidates.sort((one, other) => waitedMs(other) - waitedMs(one))) {
+    if (count-- > 0) renew(core, peer, 'both', 'it does not answer')
+  }
+}
+
+/** Plans new connections to the peers that run, and do not confirm what we write. */
+export function renewStalled(core: Core, stalled: readonly PeerRecord[]): void {
+  const { now, options, suspects } = core
+  // Many connections are behind, and are catching up. New ones would wait in the same queue, and repeat their messages there.
+  const isCatchingUp =
+    stalled.length > FEW_PEERS &&
+    now - suspects.slowAnswerAt < HOLD_STEPS * sweepIntervalMs(options)
+  for (const peer of stalled) {
+    const planned = suspects.renewalOf(peer)
+    if (planned === undefined && !isCatchingUp)
+      renew(core, peer, 'stall', 'the peer does not confirm what we write')
+    else if (planned?.of === 'stall' && isCatchingUp) suspects.dropRenewal(peer)
+  }
+}
+
+/** Whether a peer has been silent for so long that its connections may be dead without an error. */
+export function isLate({ options, now }: Core, { liveness }: PeerRecord): boolean {
+  return liveness.silenceMs(options, now) >= options.silentTimeoutMs + liveness.travelMs
+}
+
+/** Plans a new connection to a resumable peer. The old one stays until the dial has its turn, because it may answer meanwhile. */
+export function renew(core: Core, peer: PeerRecord, of: Renewal['of'], reason: string): void {
+  if (core.suspects.renewalOf(peer)?.of === 'both') return
+  core.suspects.planRenewal(peer, { of, reason, at: core.now })
+  core.dials.retrySoon(peer)
+}
+
+/** The dial to a peer that still has a connection has its turn. @returns false if it is no longer needed. */
+export function closeForRenewal(core: Core, peer: PeerRecord): boolean {
+  const renewal = core.suspects.renewalOf(peer)
+  core.suspects.dropRenewal(peer)
+  if (renewal === undefined) return false
+  const { of, reason, at } = renewal
+  const progressAt = core.confirmations.requestTo(peer)?.progressAt ?? at
+  if ((of === 'both' ? peer.liveness.lastAt : progressAt) > at) return false
+  if (of === 'stall') {
+    core.count('stalled')
+    peer.liveness.handleStall()
+  }
+  core.trace({ type: 'link-lost', uuid: peer.uuid, reason })
+  core.connections.closeOutbound(peer, reason)
+  if (of === 'both') {
+    core.probes.withdraw(peer)
+    core.connections.closeInbound(peer, reason)
+    peer.addressBook.handleSilence(core.now)
+  }
+  return true
+}

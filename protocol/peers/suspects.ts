@@ -1,0 +1,144 @@
+// The quiet peers that wait to be pinged, and the connections that wait to be replaced. If many peers fall silent together, the
+// cause is in the network, and a node that pinged and dialled them all would fill that network as soon as it is back.
+// Spec: harmony.md 4.14, 4.15 and 5.17.
+
+import { NEVER } from '../base/time.ts'
+import { Pace, type Surroundings } from './pace.ts'
+import type { PeerRecord } from './peer-record.ts'
+
+/** So many peers cannot jam a network, and may be silent for reasons of their own. */
+export const FEW_PEERS = 12
+
+/** Why the connection to a peer is to be replaced. */
+export interface Renewal {
+  readonly reason: string
+  readonly at: number
+  /** `link`: only ours seems dead. `stall`: the same, because it makes no progress. `both`: so does that of the peer. */
+  readonly of: 'link' | 'stall' | 'both'
+}
+
+/** The peers of which a node doubts that it can reach them. */
+export class Suspects {
+  readonly #pace: Pace
+  /** The last one is pinged next. */
+  #waiting: PeerRecord[] = []
+  /** When each peer was pinged that has not answered. */
+  readonly #pinged = new Map<PeerRecord, number>()
+  readonly #renewals = new Map<PeerRecord, Renewal>()
+  /** How many may be pinged before the next check or the next answer. */
+  #allowance = NEVER
+  #isDeaf = false
+  /** When this node heard a peer again after it had heard none for long. */
+  #backAt = -NEVER
+  #holdUntil = -NEVER
+  #isCutOff = false
+  #slowAnswerAt = -NEVER
+
+  constructor(surroundings: Surroundings) {
+    this.#pace = new Pace({ roundTripCount: 1, patienceMs: 50 }, surroundings)
+  }
+
+  /** When a connection last brought an answer that was overdue. */
+  get slowAnswerAt(): number {
+    return this.#slowAnswerAt
+  }
+
+  /** Whether this node hears none of many peers, and so suspects its own link. */
+  get isDeaf(): boolean {
+    return this.#isDeaf
+  }
+
+  /** Whether it has been deaf for so long that its peers are evasive. */
+  get isCutOff(): boolean {
+    return this.#isCutOff
+  }
+
+  /** When the own link of this node last came back. */
+  get backAt(): number {
+    return this.#backAt
+  }
+
+  /**
+   * The result of a check of all peers.
+   * @param waiting the peers to ping, the most urgent one last.
+   * @param link `deaf`: none of many peers was heard lately. `cut`: that has lasted so long that they are evasive.
+   * @param holdMs how long peers take to show themselves unasked when the link is back.
+   */
+  handleSweep(
+    waiting: PeerRecord[],
+    link: 'works' | 'deaf' | 'cut',
+    { now, holdMs }: { readonly now: number; readonly holdMs: number },
+  ): void {
+    if (this.#isCutOff && link === 'works') {
+      this.#backAt = now
+      this.#holdUntil = now + holdMs
+    }
+    this.#isCutOff = link === 'cut'
+    this.#isDeaf = link !== 'works'
+    this.#waiting = waiting
+    this.#allowance = this.#isDeaf || now < this.#holdUntil ? 1 : NEVER
+  }
+
+  /** A peer has to be pinged before all others. */
+  add(peer: PeerRecord): void {
+    this.#waiting.push(peer)
+  }
+
+  /** The next peer to ping now. Call handlePing() if it still needs that. */
+  due(now: number): PeerRecord | undefined {
+    return now < this.pollTimeout() ? undefined : this.#waiting.pop()
+  }
+
+  handlePing(peer: PeerRecord, now: number): void {
+    this.#pinged.set(peer, now)
+    this.#allowance--
+    this.#pace.handleBegin(now)
+  }
+
+  /** A peer has answered a PING, so our connection to it works. */
+  handleAnswer(peer: PeerRecord, isSlow: boolean, now: number): void {
+    const pingedAt = this.#pinged.get(peer)
+    this.#renewals.delete(peer)
+    if (isSlow) this.#slowAnswerAt = now
+    if (pingedAt === undefined) return
+    this.#pinged.delete(peer)
+    this.#pace.handleAnswer(pingedAt, now)
+    if (!this.#isCutOff && now >= this.#holdUntil) this.#allowance = NEVER
+  }
+
+  /** The planned replacement of the connection to a peer. */
+  renewalOf(peer: PeerRecord): Renewal | undefined {
+    return this.#renewals.get(peer)
+  }
+
+  planRenewal(peer: PeerRecord, renewal: Renewal): void {
+    this.#renewals.set(peer, renewal)
+  }
+
+  dropRenewal(peer: PeerRecord): void {
+    this.#renewals.delete(peer)
+  }
+
+  /** The link of a peer is gone. */
+  remove(peer: PeerRecord): void {
+    const pingedAt = this.#pinged.get(peer)
+    if (pingedAt !== undefined) this.#pace.handleEnd(pingedAt)
+    this.#pinged.delete(peer)
+    this.#renewals.delete(peer)
+  }
+
+  /** When due() has the next peer. */
+  pollTimeout(): number {
+    if (this.#waiting.length === 0 || this.#allowance <= 0) return NEVER
+    return this.#pace.nextAt
+  }
+
+  clear(): void {
+    this.#waiting = []
+    this.#pace.clear()
+    this.#pinged.clear()
+    this.#renewals.clear()
+    this.#isCutOff = false
+    this.#isDeaf = false
+  }
+}

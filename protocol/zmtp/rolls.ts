@@ -1,0 +1,48 @@
+// The commands with which a Lyre node asks another one which nodes are alive.
+// Spec: zmtp.md 9.
+
+import { Reader, Writer } from '../base/bytes.ts'
+
+/** Asks for the roll, and puts the sender on it. */
+export interface RollCall {
+  readonly type: 'roll-call'
+  /** That of the last roll from the receiver, or 0. */
+  readonly digest: number
+}
+
+/** The nodes that have lately asked the sender for its roll. */
+export interface Roll {
+  readonly type: 'roll'
+  /** Each of them has asked within this time. */
+  readonly freshMs: number
+  /** The sum of all ids, modulo 2^32. */
+  readonly digest: number
+  /** The last four bytes of each uuid. Empty if the call had the same digest. */
+  readonly ids: readonly number[]
+}
+
+/** So many fit into a command (zmtp.md 3.3). */
+export const ROLL_IDS_MAX = 4_000
+
+/** The data of the command, without its name. */
+export function encodeRollCommand(command: RollCall | Roll): Uint8Array {
+  const writer = new Writer().u32(command.digest)
+  if (command.type === 'roll-call') return writer.finish()
+  writer.u32(command.freshMs)
+  for (const id of command.ids) writer.u32(id)
+  return writer.finish()
+}
+
+/** @returns undefined if the data is too short. */
+export function decodeRollCommand(
+  type: 'roll-call' | 'roll',
+  data: Uint8Array,
+): RollCall | Roll | undefined {
+  if (data.length < (type === 'roll' ? 8 : 4)) return undefined
+  const reader = new Reader(data, 'zmtp.md 9.2')
+  const digest = reader.u32()
+  if (type === 'roll-call') return { type, digest }
+  const freshMs = reader.u32()
+  const length = Math.floor(reader.left / 4)
+  return { type, freshMs, digest, ids: Array.from({ length }, () => reader.u32()) }
+}

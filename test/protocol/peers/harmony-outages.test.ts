@@ -1,0 +1,131 @@
+// What a node does when many peers fall silent together, and in a crowd on a slow network. Rules 4.14, 4.15, 5.16, 5.17 and 7.14.
+
+import t from 'tap'
+import { helloOf, line, Machine, uuidOf } from '../../support/harmony.ts'
+import { NEW, Village } from '../../support/village.ts'
+
+const ALL = Array.from({ length: 40 }, (_, index) => index + 1)
+
+function countOf(lines: readonly string[], deed: string): number {
+  return lines.filter((line) => line.split(' ')[1] === deed).length
+}
+
+/** Forty peers, of which these have been cut off at 2 s. */
+function cutOff(peers = ALL): Village {
+  const village = new Village(ALL.length)
+  village.until(2_000)
+  for (const peer of peers) {
+    village.running.delete(peer)
+    village.dead.add(peer)
+  }
+  return village
+}
+
+t.test('a node that hears nobody pings one peer in each step (harmony.md 4.15)', async (t) => {
+  const lines = cutOff().until(22_000)
+  t.equal(countOf(lines, 'measure'), 18)
+  t.equal(countOf(lines, 'evasive'), 40, 'the application is told as ever')
+})
+
+t.test('of many silent peers, only two are dialled (harmony.md 5.17)', async (t) => {
+  const village = cutOff()
+  t.equal(countOf(village.until(20_000), 'dial'), 2)
+  const { uuid } = village.machine.traces.findLast(({ type }) => type === 'dial')
+  const lines = village.machine.continue(42, Number.parseInt(uuid.slice(-4), 16), NEW)
+  t.equal(
+    lines.filter((line) => line.startsWith('dial')).length,
+    1,
+    'an answer lets the next one go',
+  )
+})
+
+t.test('a few silent peers are all dialled (harmony.md 5.17)', async (t) => {
+  t.equal(countOf(cutOff(ALL.slice(0, 10)).until(10_000), 'dial'), 10)
+})
+
+t.test('after an outage, nobody expires before it could be heard (harmony.md 4.15)', async (t) => {
+  const village = cutOff()
+  village.until(29_000)
+  village.running.add(1)
+  village.dead.delete(1)
+  t.equal(countOf(village.until(44_000), 'exit'), 0)
+  t.equal(village.until(46_000).filter((line) => /exit p(?!1 )/.test(line)).length, 39)
+})
+
+t.test(
+  'quiet peers are pinged at a pace, and not called evasive unasked (harmony.md 4.14)',
+  async (t) => {
+    const village = cutOff(ALL.slice(1))
+    village.machine.link(1, { type: 'measured', roundTripMs: 200 })
+    village.until(4_900)
+    t.equal(countOf(village.until(5_000), 'measure'), 4)
+    const lines = village.until(7_000)
+    t.equal(
+      countOf(lines, 'evasive'),
+      4 +
+        countOf(
+          lines.filter((line) => !line.startsWith('7000')),
+          'measure',
+        ),
+    )
+    t.ok(countOf(lines, 'evasive') < 39)
+  },
+)
+
+t.test(
+  'many stalled connections are not renewed while they catch up (harmony.md 5.16)',
+  async (t) => {
+    const dialsWith = (roundTripMs: number) => {
+      const village = new Village(ALL.length)
+      for (const peer of ALL) {
+        village.dead.add(peer)
+        village.machine.whisper(peer, 'behind')
+      }
+      const lines: string[] = []
+      for (let peer = 1; peer <= 6; peer++) {
+        lines.push(...village.until(1_000 * peer + 500))
+        village.machine.link(peer, { type: 'measured', roundTripMs })
+      }
+      return countOf(lines, 'dial')
+    }
+    t.equal(dialsWith(2_000), 0)
+    t.ok(dialsWith(10) > 0)
+  },
+)
+
+t.test(
+  'a connection stays if it answers before its dial has its turn (harmony.md 5.17)',
+  async (t) => {
+    const village = new Village(10)
+    const peers = ALL.slice(0, 10)
+    for (const peer of peers) {
+      village.dead.add(peer)
+      village.machine.whisper(peer, 'behind')
+    }
+    const closed = countOf(village.until(5_000), 'close')
+    t.equal(closed, 4)
+    for (const peer of peers) village.machine.harmony.handleActivity(peer, 5_001)
+    t.same(village.until(5_900), [])
+  },
+)
+
+t.test(
+  'in a slow crowd, a HELLO is answered over its own connection (harmony.md 7.14)',
+  async (t) => {
+    const answerAfter = (dialMs: number) => {
+      const machine = new Machine()
+      const contact = { continues: false, told: 0, read: 0, token: 'token', ...NEW }
+      for (const peer of ALL) machine.discover(peer)
+      machine.at(dialMs)
+      machine.up(1, uuidOf(1), { contact })
+      machine.up(-50, uuidOf(50), { address: '10.0.0.50', contact })
+      machine.harmony.handleMessage(-50, { ...helloOf(50), sequence: 1 }, machine.now)
+      return machine
+        .effects()
+        .map(line)
+        .filter((line) => /^(send|measure) -50/.test(line))
+    }
+    t.same(answerAfter(120), ['send -50 hello 1', 'measure -50'])
+    t.same(answerAfter(20), [])
+  },
+)
