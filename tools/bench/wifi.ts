@@ -1,6 +1,6 @@
 /**
  * Many nodes on one simulated access point: `npm run bench -- wifi`. `figures` prints the load of idle nodes and of sensors,
- * `start` how soon nodes meet that start at once, and `table` the table of docs/guide/wifi.md.
+ * `start` how soon nodes meet that start at once, and `table` and `recovery` the tables of docs/guide/wifi.md.
  * Everything runs in virtual time, so the results are the same on each machine.
  */
 
@@ -11,6 +11,7 @@ import type { Lyre, LyreOptions } from 'lyre'
 import { Simulation, type WifiOption } from 'lyre/sim'
 import { programPath, ROOT } from './paths.ts'
 import { DISPLAYS, READING_GAP_MS, SENSOR_OPTIONS } from './wifi.scenario.ts'
+import { printRecovery } from './wifi-recovery.ts'
 
 const NODES = 100
 const SETTLE_MS = 30_000
@@ -23,7 +24,12 @@ const PROGRAMS = {
   sensor: 'sensors: one value each 10 s, and two displays',
   chat: 'chat: each shouts 100 bytes to all, every 30 s',
 }
-const PARTS = { figures: printFigures, start: printStart, table: printTable }
+const PARTS = {
+  figures: printFigures,
+  start: printStart,
+  table: printTable,
+  recovery: printRecovery,
+}
 
 /** Starts nodes one after the other, and lets them settle. @param connectMs the time for each new pair, so that the air is not jammed. */
 async function startAll(
