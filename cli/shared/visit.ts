@@ -60,6 +60,7 @@ export const OWN_WARNINGS: readonly string[] = [
   'state-copied',
   'no-interface',
   'scan-refused',
+  'not-dialled',
   'stop-hook-failed',
 ]
 /** All peers have been found if no new one came for this time. */
