@@ -169,18 +169,17 @@ function watch(core: Core, peer: PeerRecord): 'quiet' | undefined {
     return undefined
   }
   if (!peer.isWatchful) ping(core, peer)
-  const fallen = isUnasked(core, peer)
-    ? judgeSilence(ms - sweepIntervalMs(options), options)
-    : silence
-  for (let type = peer.liveness.fall(fallen); type; type = peer.liveness.fall(fallen)) {
+  if (isUnasked(core, peer)) return 'quiet'
+  for (let type = peer.liveness.fall(silence); type; type = peer.liveness.fall(silence)) {
     core.effects.push({ type, peer: peer.view() })
   }
   return 'quiet'
 }
 
-/** Whether a peer has had no chance to answer, although the own link works. It gets one more step (harmony.md 4.14). */
-function isUnasked({ confirmations, suspects }: Core, peer: PeerRecord): boolean {
-  return peer.isWatchful && !suspects.isDeaf && confirmations.requestTo(peer) === undefined
+/** Whether a peer has had no chance to answer, although the own link may work (harmony.md 4.14). */
+function isUnasked({ confirmations, suspects, options, now }: Core, peer: PeerRecord): boolean {
+  if (!peer.isWatchful || suspects.isCutOff) return false
+  return now - (confirmations.requestTo(peer)?.at ?? now) < sweepIntervalMs(options) / 2
 }
 
 /**

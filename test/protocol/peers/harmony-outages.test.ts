@@ -55,20 +55,14 @@ t.test('after an outage, nobody expires before it could be heard (harmony.md 4.1
 t.test(
   'quiet peers are pinged at a pace, and not called evasive unasked (harmony.md 4.14)',
   async (t) => {
-    const village = cutOff(ALL.slice(1))
-    village.machine.link(1, { type: 'measured', roundTripMs: 200 })
-    village.until(4_900)
-    t.equal(countOf(village.until(5_000), 'measure'), 4)
-    const lines = village.until(7_000)
-    t.equal(
-      countOf(lines, 'evasive'),
-      4 +
-        countOf(
-          lines.filter((line) => !line.startsWith('7000')),
-          'measure',
-        ),
-    )
-    t.ok(countOf(lines, 'evasive') < 39)
+    const village = cutOff(ALL.slice(2))
+    village.running.delete(2)
+    village.until(2_500)
+    village.machine.link(1, { type: 'measured', roundTripMs: 1_500 })
+    t.equal(countOf(village.until(6_000), 'measure'), 4)
+    const lines = village.until(12_000)
+    t.equal(countOf(lines, 'evasive'), 12, 'four in each 3 s')
+    t.notMatch(lines.join(), /evasive p2\b/, 'the one that would answer is among the others')
   },
 )
 
