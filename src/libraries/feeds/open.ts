@@ -9,7 +9,8 @@ import { Reports } from './reports.ts'
 import { openStore } from './store/store.ts'
 import type { Feed, FeedOptions } from './types.ts'
 
-const openNamesOf = perNode(() => new Set<string>())
+/** Each has a scope as soon as its node is started. */
+const openNamesOf = perNode(() => new Map<string, Scope | undefined>())
 
 /**
  * Opens a feed: a log on the disk of each writer, which readers fetch whenever they meet the writer or a keeper. It starts the node,
@@ -26,19 +27,23 @@ export async function openFeed<Value = unknown>(
 ): Promise<Feed<Value>> {
   const settings = settingsOf(lyre, name, options)
   const names = openNamesOf(lyre)
+  // A stop with little time does not wait until the store is closed.
+  const former = names.get(name)
+  if (former?.isClosed) await former.undone()
   if (names.has(name)) {
     throw new UsageError(`the feed ${name} is open on this node: share it, or close() it first`)
   }
   if (lyre.state === 'stopping') {
     throw new UsageError(`the feed ${name} cannot be opened, because the node is stopping`)
   }
-  names.add(name)
+  names.set(name, undefined)
   const release = () => void names.delete(name)
   try {
     // The program may restart the node meanwhile.
     do await lyre.start()
     while (lyre.state === 'starting')
     const scope = new Scope(lyre)
+    names.set(name, scope)
     const opening = open(scope, name, settings, release)
     // A node that stops meanwhile has to wait, or the store would outlive the lock of its folder.
     scope.beforeStop(({ signal }) => opening.then((feed) => feed.handleStop(signal), release))

@@ -35,12 +35,20 @@ export function watchOffers(
   const scope = Scope.overRestarts(lyre)
   /** The last version of each offer that the handler got. */
   const known = new RecentMap<string, OfferId>(KNOWN_MAX)
-  const handle = async (offer: Offer) => {
+  let stopCount = 0
+  const handle = async (key: string, offer: Offer) => {
+    const stopsBefore = stopCount
     try {
       await handler(offer)
     } catch (error) {
-      // A newer version is another offer, and the program has stopped the node itself.
-      if (error instanceof OfferEndedError || error instanceof TimeoutError) return
+      // A newer version is another offer.
+      if (error instanceof OfferEndedError) return
+      const hasStopped = stopCount > stopsBefore || lyre.state !== 'started'
+      if (hasStopped && error instanceof TimeoutError) {
+        if (known.get(key) === offer.id) known.delete(key)
+        look(key)
+        return
+      }
       const text = `${offer.name}: ${error instanceof Error ? error.message : String(error)}`
       // Without a handler of warnings, the program ends, as with any error that nobody handles.
       if (!lyre.emit('warning', { type: 'warning', code: 'offer-failed', text, causes: [] })) {
@@ -49,18 +57,22 @@ export function watchOffers(
     }
   }
   const look = (key: string) => {
-    if (scope.isClosed || groupOfOffer(key) !== group) return
+    if (scope.isClosed || lyre.state !== 'started' || groupOfOffer(key) !== group) return
     const newest = hub.newest(key)
     const own = hub.own(key)
     if (newest === undefined || known.get(key) === newest.id) return
     if (own !== undefined && !isNewer(newest, own)) return
     known.set(key, newest.id)
-    void handle(new Offer(disk, hub, { key, value: newest }))
+    void handle(key, new Offer(disk, hub, { key, value: newest }))
   }
   scope.own(hub.watch(look))
-  // The caller has the result of offers() before its handler is called.
-  scope.defer(() => {
-    for (const key of hub.keys()) look(key)
-  })
+  // The caller has the result of offers() or start() before its handler is called.
+  const lookAtAll = () =>
+    scope.defer(() => {
+      for (const key of hub.keys()) look(key)
+    })
+  scope.on(lyre, 'stop', () => stopCount++)
+  scope.on(lyre, 'start', lookAtAll)
+  lookAtAll()
   return { close: () => scope.close() }
 }

@@ -7,6 +7,7 @@ import { whileLeader } from '../../../src/libraries/leaders/index.ts'
 import { Scope } from '../../../src/libraries/scope.ts'
 import { Lyre } from '../../../src/node/lyre.ts'
 import type { LyreOptions } from '../../../src/node/options.ts'
+import { startNodes } from '../../support/simulation.ts'
 import { World } from '../../support/world.ts'
 
 const ALONE = { voters: 'none', leaseMs: 1_000 } as const
@@ -164,6 +165,17 @@ t.test('openFeed() during stop() throws, and does not start the node again', asy
   const outcomes = follow({ openFeed: openFeed(lyre, 'farm', { memory: true }) })
   await world.advance(2_000)
   t.same([outcomes, lyre.state], [{ openFeed: 'ERR_LYRE_USAGE' }, 'stopped'])
+})
+
+t.test('a feed opens again at once after a stop that did not wait for it', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { state: '/state' })
+  const [lyre] = nodes
+  const reopened = (async () => {
+    await (await openFeed(lyre, 'farm', { syncMs: 30_000 })).append('rain')
+    await lyre.stop({ lingerMs: 0 })
+    return openFeed(lyre, 'farm')
+  })()
+  t.equal((await simulation.runUntil(reopened)).name, 'farm')
 })
 
 t.test('all() that waits for a server fails at the stop, as use() does', async (t) => {

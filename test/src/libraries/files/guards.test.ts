@@ -3,6 +3,7 @@
 import { getEventListeners } from 'node:events'
 import t, { type Test } from 'tap'
 import { LibraryListeners } from '../../../../src/base/library-listeners.ts'
+import { TimeoutError } from '../../../../src/errors.ts'
 import type { Offer } from '../../../../src/libraries/files/offer.ts'
 import { Share } from '../../../../src/libraries/files/share.ts'
 import { watchOffers } from '../../../../src/libraries/files/watch.ts'
@@ -99,15 +100,31 @@ t.test('nodes that stop during a fetch leave no timer', async (t) => {
   t.same([ada.state, bob.state, world.nextAt], ['stopped', 'stopped', Number.POSITIVE_INFINITY])
 })
 
-t.test('a failed handler becomes a warning', async (t) => {
+t.test('a failed handler becomes a warning, also after a timeout of its own', async (t) => {
   const { simulation, bob } = await start(t, { '/a': Uint8Array.of(1) })
   const warnings: string[] = []
   bob.on('warning', ({ code, text }) => warnings.push(`${code} ${text}`))
-  watchOffers(new MemoryDisk(), bob, 'G', async () => {
-    throw new Error('no')
+  for (const error of [new Error('no'), new TimeoutError('late')])
+    watchOffers(new MemoryDisk(), bob, 'G', () => Promise.reject(error))
+  await simulation.run(1_000)
+  t.same(warnings, ['offer-failed a: no', 'offer-failed a: late'])
+})
+
+t.test('a handler whose fetch a stop has ended is called again after the start', async (t) => {
+  const { simulation, bob } = await start(t, { '/a': new Uint8Array(4 * MIB).fill(1) })
+  const disk = new MemoryDisk()
+  const steps: string[] = []
+  let restart: Promise<unknown> | undefined
+  const onProgress = () => {
+    restart ??= bob.stop().then(() => bob.start())
+  }
+  watchOffers(disk, bob, 'G', async (offer) => {
+    steps.push('begun')
+    await offer.fetch({ to: '/in', onProgress })
+    steps.push('done')
   })
-  await simulation.runUntil(() => warnings.length > 0)
-  t.same(warnings, ['offer-failed a: no'])
+  await simulation.run(20_000)
+  t.same(steps, ['begun', 'begun', 'done'])
 })
 
 t.test('a node that cannot send pieces says so at once', async (t) => {
