@@ -114,9 +114,8 @@ t.test('a handler whose fetch a stop has ended is called again after the start',
   const { simulation, bob } = await start(t, { '/a': new Uint8Array(4 * MIB).fill(1) })
   const disk = new MemoryDisk()
   const steps: string[] = []
-  let restart: Promise<unknown> | undefined
   const onProgress = () => {
-    restart ??= bob.stop().then(() => bob.start())
+    if (steps.length === 1 && bob.state === 'started') void bob.stop().then(() => bob.start())
   }
   watchOffers(disk, bob, 'G', async (offer) => {
     steps.push('begun')
