@@ -48,6 +48,12 @@ export class IncomingCall {
   credit = CREDIT_VALUES
   /** Whether it is the one call of a method that takes one at a time. */
   hasTurn = false
+  /** Whether it has passed on its turn before its answer was sent. */
+  hasLeftTurn = false
+  /** The answer that holdAnswer() has encoded. */
+  heldAnswer: Frames | undefined
+  /** Whether it has ended, or was forgotten. */
+  isRemoved = false
   /** Of an exact stream: the sizes of the values that the caller has not taken, oldest first. */
   untaken: number[] | undefined
   untakenBytes = 0
@@ -82,8 +88,8 @@ export interface CalleeHandlers {
   abort(call: IncomingCall): void
   /** The caller of a stream takes more values. */
   resume(call: IncomingCall): void
-  /** No caller waits for the call, but it runs, so that later calls of its method wait. It is repeated while they do. */
-  blocked?(call: IncomingCall): void
+  /** Later calls of its method wait for a call that has no caller, or whose stream is unread. It is repeated while they do. */
+  blocked?(call: IncomingCall, isUnread: boolean): void
 }
 
 interface CallerRecord {
@@ -189,6 +195,17 @@ export class Callee {
     }
   }
 
+  /** The node has stopped, and all callers have exited. After the next start, a call that is sent again runs again. */
+  handleStop(): void {
+    for (const { calls } of this.#callers.values()) {
+      for (const call of calls.values()) {
+        if (call.isAborted) continue
+        this.#leaveCaller(call)
+        this.#abort(call)
+      }
+    }
+  }
+
   /**
    * The next call to start. Ask for it only after everything that has arrived was handled, because a cancellation may be behind its
    * call.
@@ -225,18 +242,35 @@ export class Callee {
     call.untakenBytes += bytes
   }
 
+  /** The stream of a call that has a turn begins or ceases to wait for its caller. */
+  setUnread(call: IncomingCall, isUnread: boolean): void {
+    this.#turns.setUnread(call, isUnread)
+  }
+
+  /**
+   * The handler of a call that has a turn has ended, but finish() has to wait for its caller. Calls of other callers may start. The
+   * answer is encoded now, because their handlers may change the result.
+   * @throws TypeError if the result cannot travel; the call keeps its turn then.
+   */
+  holdAnswer(call: IncomingCall, outcome: Outcome): void {
+    call.heldAnswer = encodeCallMessage(messageOf(outcome, call, this.#running - 1))
+    call.hasLeftTurn = true
+    this.#queue(this.#turns.passOverCaller(call))
+  }
+
   /**
    * A call has ended. Then ask for the next one.
    * @throws TypeError if the result cannot travel, and what send() throws; the call has not ended then.
    */
   finish(call: IncomingCall, outcome: Outcome, now: number): void {
     const { uuid, id } = call
-    // It was forgotten.
-    if (this.#callers.get(uuid)?.calls.get(id) !== call) return
-    const answer = encodeCallMessage(messageOf(outcome, call, this.#running - 1))
+    if (call.isRemoved) return
+    const answer = call.heldAnswer ?? encodeCallMessage(messageOf(outcome, call, this.#running - 1))
+    call.heldAnswer = undefined
+    const isKnown = this.#callers.get(uuid)?.calls.get(id) === call
     this.#send(call, answer)
     // An aborted stream of a caller that exited may be asked for again, and must not run again.
-    if (call.isIdempotent && (!call.isAborted || call.isStream)) {
+    if (isKnown && call.isIdempotent && (!call.isAborted || call.isStream)) {
       this.#remember(uuid, id, { answer: call.isStream ? lostAnswer(id) : answer, now })
     }
     this.#remove(call)
@@ -251,9 +285,9 @@ export class Callee {
   /** Forgets calls that ended long ago, and calls without a caller whose handlers do not return. Reports blocked methods. */
   handleTimeout(now: number): void {
     if (now >= this.#orphansDueAt) this.#forgetOrphans(now)
-    for (const { holder, blockedMs } of this.#turns.handleTimeout(now)) {
-      if (!holder.isAborted && blockedMs >= REMEMBERED_MS) this.#abort(holder)
-      else this.#handlers.blocked?.(holder)
+    for (const { holder, blockedMs, isUnread } of this.#turns.handleTimeout(now)) {
+      if (!isUnread && !holder.isAborted && blockedMs >= REMEMBERED_MS) this.#abort(holder)
+      else this.#handlers.blocked?.(holder, isUnread)
     }
     if (now < this.#dueAt) return
     this.#dueAt = Number.POSITIVE_INFINITY
@@ -362,7 +396,12 @@ export class Callee {
     this.#orphans.delete(call)
     this.#memoryBytes -= call.memoryBytes
     this.#running--
-    const next = call.hasTurn ? this.#turns.pass(call) : undefined
+    call.isRemoved = true
+    if (call.hasTurn) this.#queue(this.#turns.pass(call))
+    else if (call.hasLeftTurn) this.#queue(this.#turns.resumeCaller(call))
+  }
+
+  #queue(next: IncomingCall | undefined): void {
     if (next !== undefined) this.#arrived.push(next)
   }
 }

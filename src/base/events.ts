@@ -20,7 +20,8 @@ export interface WarningEvent {
    * `round-failed`: a round of every() has thrown; it is emitted at most once a minute for each loop. `value-unwanted`: values() was
    * called with a key that the node does not want; it is emitted once. `option-unknown`: a function has ignored an option that it
    * does not have; it is emitted once for each mistake. `method-blocked`: calls of a method with `oneAtATime` wait for the handler
-   * of a cancelled call. `not-dialled`: multicast DNS or gossip reports a node that is not safe to dial, and that has not entered.
+   * of a cancelled call, or for a stream that its caller does not read.
+   * `not-dialled`: multicast DNS or gossip reports a node that is not safe to dial, and that has not entered.
    *
    * Of `lyre/feeds`: `feed-waiting`: a reader waits for entries that no present node has. `feed-damaged`: entries or a position on
    * this node's disk are damaged. `feed-unwritten`: the disk refuses a copy, a position or a sync. `feed-refused`: a peer sent

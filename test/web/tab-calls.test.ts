@@ -1,5 +1,6 @@
 /** A tab that serves a method with oneAtATime. Its node is a bare bridge. */
 
+import { Readable } from 'node:stream'
 import { mock } from 'node:test'
 import { setImmediate as settle } from 'node:timers/promises'
 import t from 'tap'
@@ -100,4 +101,17 @@ t.test('the console names a handler that blocks its method', async (t) => {
   await call('second').finally(() => schedule.mock.restore())
   t.match(warn.mock.calls, [{ arguments: [/^lyre: motor\.move .* of ada/] }])
   await end()
+})
+
+t.test('a call waits until the silent Readable of a cancelled one is destroyed', async (t) => {
+  const { story, call, end } = start((work) => (name) => {
+    story.push(name)
+    return new Readable({ read() {}, destroy: (_, done) => work('clean up').then(done) })
+  })
+  const cancel = await call('first')
+  cancel()
+  await call('second')
+  t.same(story, ['first', 'clean up'])
+  await end()
+  t.same(story, ['first', 'clean up', 'second'])
 })

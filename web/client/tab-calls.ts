@@ -4,6 +4,7 @@ import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { CallSite } from '../../src/base/call-site.ts'
 import { NetworkError, TimeoutError, UsageError } from '../../src/errors.ts'
 import { CallError, slowValidator, withOrigin } from '../../src/libraries/calls/errors.ts'
+import { HandlerStream } from '../../src/libraries/calls/handler-stream.ts'
 import {
   type CallContext,
   checkServed,
@@ -156,11 +157,11 @@ function inContext(
   served: ServedService,
   context: CallContext,
 ): AsyncIterable<unknown> {
-  const iterator = values[Symbol.asyncIterator]()
+  const iterator = new HandlerStream(values)
   return {
     [Symbol.asyncIterator]: () => ({
       next: () => within(served, context, () => iterator.next()),
-      return: async () => (await iterator.return?.()) ?? { done: true, value: undefined },
+      return: () => iterator.return(),
     }),
   }
 }

@@ -3,6 +3,7 @@
 import { onAbort } from '../../src/base/signals.ts'
 import { type Answer, AnswerFiller } from '../../src/libraries/calls/answer.ts'
 import { CallError } from '../../src/libraries/calls/errors.ts'
+import { HandlerStream } from '../../src/libraries/calls/handler-stream.ts'
 import { isStream, leaveStream } from '../../src/libraries/calls/handlers.ts'
 import { type ErrorData, errorFromData, errorToData, pack, unpack } from './data.ts'
 
@@ -160,7 +161,7 @@ export class CallBridge {
       call = unpack(data, frames) as BridgedCall
       const result = await this.#handlers.run(call, signal, ended)
       if (!isStream(result)) return send('result', result)
-      const values = result[Symbol.asyncIterator]()
+      const values = new HandlerStream(result)
       const leave = (): void => {
         left = leaveStream(values)
       }

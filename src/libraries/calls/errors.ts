@@ -91,6 +91,12 @@ export function whyBlocked(what: string, callerName: string): string {
   return `${problem}. Let its handler end when the signal of its call is aborted`
 }
 
+/** Like whyBlocked(), for a stream that waits for its caller. */
+export function whyUnread(what: string, callerName: string): string {
+  const problem = `${what} takes one call at a time, and later calls wait for a stream that ${callerName} does not read, or reads slowly`
+  return `${problem}. Let ${callerName} read it to its end, or cancel it`
+}
+
 /** A validator has not ended in time. */
 export function slowValidator(
   part: 'arguments' | 'result',

@@ -2,7 +2,7 @@
 
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { Scope } from '../kit.ts'
-import { describeError, whyBlocked } from './errors.ts'
+import { describeError } from './errors.ts'
 import type { ServedService } from './handlers.ts'
 
 const TEXT_LENGTH_MAX = 2_000
@@ -30,8 +30,7 @@ export class HandlerFailures {
   }
 
   /** The handler has not thrown, so `onError` does not get this. */
-  reportBlocked({ service }: ServedService, method: string, peer: Peer): void {
-    const topic = `${service.name}.${method}`
-    this.#scope.warn('method-blocked', whyBlocked(topic, peer.name), { topic })
+  reportBlocked(topic: string, text: string): void {
+    this.#scope.warn('method-blocked', text, { topic })
   }
 }

@@ -9,7 +9,7 @@ import type { AnyService } from './service.ts'
 export interface CallContext {
   /** The peer that calls. */
   readonly peer: Peer
-  /** Aborted if nobody waits for the answer any more: the caller cancelled the call, gave up on it or exited. */
+  /** Aborted if nobody waits for the answer any more: the caller cancelled the call, gave up on it or exited, or the node has stopped. */
   readonly signal: AbortSignal
 }
 

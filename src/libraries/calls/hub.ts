@@ -85,11 +85,11 @@ export class Hub {
         send: (uuid, content) => this.#sendChecked(uuid, content),
         abort: (call) => this.runner.abort(call),
         resume: (call) => this.runner.resume(call),
-        blocked: (call) => this.runner.reportBlocked(call),
+        blocked: (call, isUnread) => this.runner.reportBlocked(call, isUnread),
       },
       limits.unreadBytesMax,
     )
-    this.runner = new Runner(scope, this.#callee, this.meter, () => this.#handleEnded())
+    this.runner = new Runner(scope, this.#callee, this.meter, () => this.#handleCalleeChange())
     this.#announcements = new Announcements(scope, this.#channel, this.#callee.roomBytes)
     scope.addMetrics(() => this.#samples())
     this.#channel.on('message', ({ peer, content }) => this.#receive(peer.uuid, content))
@@ -101,6 +101,7 @@ export class Hub {
     })
     scope.on(lyre, 'stop', () => {
       this.#caller.handleStop()
+      this.#callee.handleStop()
       this.#alarm.clear()
     })
   }
@@ -240,7 +241,7 @@ export class Hub {
     this.#arm()
   }
 
-  #handleEnded(): void {
+  #handleCalleeChange(): void {
     this.#announcements.handleLoad(this.#callee.running)
     // The next call of a method that takes one at a time.
     if (this.#callee.isReady) this.#startSoon()

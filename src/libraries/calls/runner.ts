@@ -3,14 +3,14 @@
 import type { Callee, IncomingCall, Outcome } from '../../../protocol/calls/callee.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { type Lyre, type Scope, UsageError } from '../kit.ts'
-import { CallError, describeError, noMethod, whyNotSent } from './errors.ts'
+import { CallError, describeError, noMethod, whyBlocked, whyNotSent, whyUnread } from './errors.ts'
 import { HandlerFailures } from './handler-failures.ts'
+import { HandlerStream } from './handler-stream.ts'
 import {
   type CallContext,
   handlerOf,
   invoke,
   isStream,
-  leaveStream,
   type ServedService,
   within,
 } from './handlers.ts'
@@ -58,18 +58,18 @@ export class Runner {
   readonly #lyre: Lyre
   readonly #callee: Callee
   readonly #meter: CallMeter
-  readonly #ended: () => void
+  readonly #changed: () => void
   readonly #failures: HandlerFailures
   readonly #order = new ValidationOrder()
   /** The callee forgets a call whose handler never returns. */
   readonly #runs = new WeakMap<IncomingCall, Run>()
 
-  /** @param ended called after each call. */
-  constructor(scope: Scope, callee: Callee, meter: CallMeter, ended: () => void) {
+  /** @param changed called when the callee may have a call to start, or a new timeout. */
+  constructor(scope: Scope, callee: Callee, meter: CallMeter, changed: () => void) {
     this.#lyre = scope.lyre
     this.#callee = callee
     this.#meter = meter
-    this.#ended = ended
+    this.#changed = changed
     this.#failures = new HandlerFailures(scope)
   }
 
@@ -88,9 +88,12 @@ export class Runner {
     this.#runs.get(call)?.wake?.()
   }
 
-  reportBlocked(call: IncomingCall): void {
+  reportBlocked(call: IncomingCall, isUnread: boolean): void {
     const run = this.#runs.get(call)
-    if (run !== undefined) this.#failures.reportBlocked(run.served, call.method, run.context.peer)
+    if (run === undefined) return
+    const what = `${call.service}.${call.method}`
+    const why = isUnread ? whyUnread : whyBlocked
+    this.#failures.reportBlocked(what, why(what, run.context.peer.name))
   }
 
   /** Runs a call. It ends before this function returns if its validator and its handler are synchronous. */
@@ -152,22 +155,14 @@ export class Runner {
   async #stream(run: Run, values: AsyncIterable<unknown>): Promise<Outcome> {
     const { call, served, context } = run
     this.#callee.openStream(call)
-    const iterator = within(served, context, () => values[Symbol.asyncIterator]())
+    const iterator = within(served, context, () => new HandlerStream(values))
     const next = (): Promise<IteratorResult<unknown>> => iterator.next()
-    let left: Promise<void> | undefined
-    const leave = (): Promise<void> => {
-      left ??= within(served, context, () => leaveStream(iterator))
-      return left
-    }
+    const leave = (): Promise<unknown> => within(served, context, () => iterator.return())
     // Iterators that wait for something, such as lyre.events(), have to end at once.
     context.signal.addEventListener('abort', leave)
     let outcome: Outcome | undefined
     while (!call.isAborted && outcome === undefined) {
-      if (!call.hasCredit) {
-        await new Promise<void>((resolve) => {
-          run.wake = resolve
-        })
-      } else if (this.#isCongested(call)) await this.#drain(run)
+      if (!call.hasCredit || this.#isCongested(call)) await this.#waitForReader(run)
       else {
         const { done, value } = await within(served, context, next)
         if (done) return { type: 'end' }
@@ -177,6 +172,21 @@ export class Runner {
     // A generator that still runs ends before the next call of a method that takes one at a time.
     await leave()
     return outcome ?? { type: 'end' }
+  }
+
+  async #waitForReader(run: Run): Promise<void> {
+    const { call } = run
+    if (call.hasTurn) {
+      this.#callee.setUnread(call, true)
+      this.#changed()
+    }
+    if (call.hasCredit) await this.#drain(run)
+    else {
+      await new Promise<void>((resolve) => {
+        run.wake = resolve
+      })
+    }
+    if (call.hasTurn) this.#callee.setUnread(call, false)
   }
 
   /** Sends what a handler has returned. @returns the outcome of the call if that is not possible. */
@@ -208,13 +218,14 @@ export class Runner {
   #turnAway(call: IncomingCall, error: CallError): void {
     this.#meter.count('in', NAMELESS, 'failed')
     this.#callee.finish(call, { type: 'error', ...describeError(error) }, this.#lyre.clock.now())
-    this.#ended()
+    this.#changed()
   }
 
   #finish(run: Run, given: Outcome): void {
     const { call, beganAt } = run
     if (!call.isAborted && this.#isCongested(call)) {
-      void this.#drain(run).then(() => this.#finish(run, given))
+      const held = call.hasTurn ? this.#holdAnswer(run, given) : given
+      void this.#drain(run).then(() => this.#finish(run, held))
       return
     }
     this.#runs.delete(call)
@@ -226,7 +237,15 @@ export class Runner {
       this.#meter.count('in', call, (failure ?? outcome).type === 'error' ? 'failed' : 'ok')
     }
     if (!call.isStream) this.#meter.time('in', now - beganAt)
-    this.#ended()
+    this.#changed()
+  }
+
+  /** Passes on the turn of a call whose answer has to wait. @returns the outcome that its caller will get. */
+  #holdAnswer(run: Run, outcome: Outcome): Outcome {
+    const failure = this.#send(run, () => this.#callee.holdAnswer(run.call, outcome))
+    if (failure !== undefined) this.#callee.holdAnswer(run.call, failure)
+    this.#changed()
+    return failure ?? outcome
   }
 
   /** Whether the caller reads slowly. Results that it cannot take yet would exceed the limits of its queue. */

@@ -542,6 +542,53 @@ t.test('an idempotent call without a caller blocks for a minute (calls.md 3.10)'
   }
 })
 
+t.test('an answer that waits holds up only the calls of its caller (calls.md 3.11)', async (t) => {
+  const bob = new TestCallee('turn')
+  for (const id of [1, 2]) bob.hear(id, 'turn')
+  const [first] = bob.start()
+  bob.callee.holdAnswer(first, { type: 'result', value: 1 })
+  bob.hear(3, 'turn')
+  t.same(bob.start(), [])
+  const call = { type: 'call', id: 9, service: 'lamp', method: 'turn', value: [] }
+  bob.callee.handleMessage(EVE, call)
+  const [other] = bob.start()
+  bob.end(first)
+  t.same([other.id, bob.start()], [9, []])
+  bob.end(other)
+  const [second] = bob.start()
+  bob.callee.holdAnswer(second, { type: 'end' })
+  bob.end(second)
+  t.match([second, ...bob.start()], [{ id: 2 }, { id: 3 }])
+})
+
+t.test('a stream that is not read is reported, and goes on (calls.md 3.12)', async (t) => {
+  const bob = new TestCallee('turn')
+  for (const id of [1, 2]) bob.hear(id, 'turn')
+  const [first] = bob.start()
+  bob.callee.setUnread(first, true)
+  t.same(bob.pass(0, 9_999), [])
+  t.same(new Set(bob.pass(10_000, 100_000)), new Set(['blocked by 1']))
+  bob.callee.setUnread(first, false)
+  t.same(bob.pass(100_000, 200_000), [])
+  bob.callee.setUnread(first, true)
+  bob.pass(200_000, 200_000)
+  bob.cancel(1)
+  bob.callee.setUnread(first, false)
+  t.same(bob.pass(200_000, 201_000), ['abort 1', 'blocked by 1'])
+})
+
+t.test('a callee that stops cancels idempotent calls too (calls.md 3.13)', async (t) => {
+  const bob = new TestCallee('turn')
+  bob.hear(1, 'turn', true)
+  const [first] = bob.start()
+  bob.callee.handleExit(BOB)
+  bob.callee.handleStop()
+  bob.hear(1, 'turn', true)
+  t.same([bob.take(), bob.start()], [['abort 1'], []])
+  bob.end(first)
+  t.match(bob.start(), [{ id: 1, isAborted: false }])
+})
+
 t.test('an exact stream waits until its bytes are taken (calls.md 4.2)', async (t) => {
   const bob = new TestCallee()
   const message = { type: 'call', id: 1, service: 'lamp', method: 'film', value: [], isExact: true }

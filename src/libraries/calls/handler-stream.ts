@@ -1,0 +1,74 @@
+// Iterates over the stream that a handler has returned, and knows when it has cleaned up.
+
+import { leaveStream } from './handlers.ts'
+
+/** A stream of Node.js. Its iterator does not destroy it before the first next() or during one, and does not wait until it is closed. */
+interface NodeStream {
+  readonly closed?: boolean
+  readonly destroyed?: boolean
+  readonly _readableState?: { readonly emitClose?: boolean }
+  destroy(): void
+  on(type: 'close' | 'error', listener: () => void): void
+}
+
+const DONE: IteratorResult<unknown> = { done: true, value: undefined }
+
+/** The last next() and return() both settle when the stream has cleaned up. return() never rejects, and is idempotent. */
+export class HandlerStream implements AsyncIterator<unknown> {
+  readonly #iterator: AsyncIterator<unknown>
+  readonly #nodeStream: NodeStream | undefined
+  #left: Promise<unknown> | undefined
+  #pending: Promise<unknown> | undefined
+  #endPending: ((result: IteratorResult<unknown>) => void) | undefined
+
+  constructor(values: AsyncIterable<unknown>) {
+    this.#iterator = values[Symbol.asyncIterator]()
+    this.#nodeStream = isNodeStream(values) ? values : undefined
+  }
+
+  async next(): Promise<IteratorResult<unknown>> {
+    let result = DONE
+    try {
+      const pending = new Promise<IteratorResult<unknown>>((resolve, reject) => {
+        this.#endPending = resolve
+        Promise.resolve(this.#iterator.next()).then(resolve, reject)
+      })
+      this.#pending = pending
+      result = await pending
+    } catch (error) {
+      // A stream that we destroy reports a premature close.
+      if (this.#left === undefined || this.#nodeStream === undefined) throw error
+    } finally {
+      if (result.done) await (this.#left ?? untilClosed(this.#nodeStream))
+    }
+    return result
+  }
+
+  async return(): Promise<IteratorResult<unknown>> {
+    this.#left ??= this.#leave()
+    await this.#left
+    return DONE
+  }
+
+  async #leave(): Promise<void> {
+    const left = leaveStream(this.#iterator)
+    this.#nodeStream?.on('error', () => {})
+    this.#nodeStream?.destroy()
+    await Promise.all([left, untilClosed(this.#nodeStream)])
+    // An iterator without return() works until its next() settles.
+    if (this.#iterator.return === undefined) await this.#pending?.catch(() => {})
+    this.#endPending?.(DONE)
+  }
+}
+
+function isNodeStream(values: object): values is NodeStream {
+  const { destroy, on, _readableState } = values as Partial<NodeStream>
+  return typeof destroy === 'function' && typeof on === 'function' && _readableState !== undefined
+}
+
+/** Waits only for a stream that is being destroyed, and that will report the end of that. */
+function untilClosed(stream: NodeStream | undefined): Promise<void> | undefined {
+  const isClosing = stream?.destroyed === true && stream.closed === false
+  if (!isClosing || stream._readableState?.emitClose === false) return undefined
+  return new Promise((resolve) => stream.on('close', resolve))
+}
