@@ -196,11 +196,29 @@ export class Verb extends Command {
   }
 
   override parseOptions(args: string[]): ParseOptionsResult {
+    this.#refuseMissingValues(args)
     const { operands, unknown } = super.parseOptions(args)
     if (!this.#takesText) return { operands, unknown }
     const isFlag = (word: string) => FLAG.test(word)
     const words = unknown.filter((word) => !isFlag(word))
     return { operands: [...operands, ...words], unknown: unknown.filter(isFlag) }
+  }
+
+  /** In `--name $NAME --key=FILE` with an empty variable, Commander would take the second flag as the name. */
+  #refuseMissingValues(args: readonly string[]): void {
+    const find = (word: string): Option | undefined =>
+      this.options.find(({ long, short }) => word === long || word === short)
+    const words = args.values()
+    for (const word of words) {
+      if (word === '--' || this.commands.some((verb) => verb.name() === word)) return
+      if (!find(word)?.required) continue
+      const { value = '' } = words.next()
+      const [next = ''] = value.split('=')
+      if (find(next) === undefined && value !== '--help' && value !== '--') continue
+      this.error(
+        `error: ${word} has no value, because ${next} follows it. Give it one, or write ${word}=${next} if that is the value.`,
+      )
+    }
   }
 
   /** Adds advice to an error message. */

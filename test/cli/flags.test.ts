@@ -165,3 +165,21 @@ t.test('quotes around a variable are left out, except for secrets and commands',
     t.equal(await set(flagOf(variable), '"a b" '), '"a b" ', variable)
   }
 })
+
+t.test('no flag takes another flag of its verb as its value, except after =', async (t) => {
+  for (const flag of FLAGS.filter(({ option }) => option.required)) {
+    const { long } = flag.option
+    const verb = await verbAt(flag.path)
+    const error = new RegExp(`${long} has no value`)
+    for (const next of [long, `${long}=2`, '--help', '--']) {
+      t.throws(() => verb.parseOptions([long, next]), error, `${flag.variable} ${next}`)
+    }
+  }
+  const verb = await verbAt(['set'])
+  verb.parseOptions(['--name=--json', '--state', '--other', '--', '--name', '--json'])
+  t.strictSame(verb.opts(), { ...verb.opts(), name: '--json', state: '--other' })
+})
+
+t.test('a time of zero to keep entries is refused with the name of its variable', async (t) => {
+  await t.rejects(set(flagOf('LYRE_FEED_KEEP'), '0s'), /LYRE_FEED_KEEP .* at least 1ms/)
+})

@@ -44,10 +44,16 @@ const BYTES_MIN = 65_536
 
 const STORE_FLAGS: readonly FeedFlag[] = [
   ['--max <size>', 'delete the oldest entries beyond this size (default 64M)', parseSize],
-  ['--keep <duration>', 'delete entries after this time', parseDuration],
+  ['--keep <duration>', 'delete entries after this time', parseKeep],
   ['--sync <duration>', 'spare an SD card: a crash may lose so much time', parsePatience],
   ['--memory', 'keep everything in memory, without --state'],
 ]
+
+function parseKeep(text: string): number {
+  const ms = parseDuration(text)
+  if (ms >= 1) return ms
+  throw new UsageError('It has to be at least 1ms.')
+}
 
 /** Adds flags whose variables are the same for all verbs of `lyre feed`, such as LYRE_FEED_MAX. */
 function withFeedFlags(command: Command, flags: readonly FeedFlag[]): Command {
