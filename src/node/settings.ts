@@ -310,8 +310,9 @@ function resolveInterfaces(given: string | readonly string[]): readonly string[]
     // Users write localhost, but no interface has that name.
     return wanted.map((pattern) => pattern.replace(/(?<=^!?)localhost$/i, '127.0.0.1'))
   }
+  const wrong: unknown = Array.isArray(wanted) ? wanted.find((one) => !isPattern(one)) : given
   throw new UsageError(
-    `interface has to be a name, an address, a network, or a list of these, not ${shown(given)}`,
+    `interface has to be a name, an address, a network, or a list of these, not ${shown(wrong)}`,
   )
 }
 

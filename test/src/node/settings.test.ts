@@ -163,6 +163,7 @@ t.test('an option of a wrong type is refused by name', async (t) => {
   for (const wrong of [7, '', '!', [''], ['eth0', 7], '10.0.0.0/33', 'fd00::/129']) {
     t.ok(complaint({ interface: wrong }).startsWith(`${list}, not `))
   }
+  t.equal(complaint({ interface: ['eth0', ''] }), `${list}, not ""`)
   t.equal(complaint({ trace: true }), 'trace has to be a function, not true')
 })
 
