@@ -22,7 +22,8 @@ export function refuseUnknownOptions<Options extends object>(
 ): void {
   const keys = Object.keys(checkObject(`the argument with the options of ${call}`, options))
   const unknown = keys.find((key) => !Object.hasOwn(names, key))
-  if (unknown === undefined) return
+  // A class may have getters for other purposes, so they only cause a warning.
+  if (unknown === undefined) return void warnOfUnknownOptions(undefined, call, options, names)
   throw new UsageError(`there is no option ${unknown} of ${call}; ${listOf(names)}`)
 }
 
@@ -38,7 +39,7 @@ export function warnOfUnknownOptions<Options extends object | undefined>(
 ): void {
   if (options === undefined || options === null) return
   // Programs call some functions for each message, so correct options cost no allocation.
-  let isRight = typeof options === 'object'
+  let isRight = Object.getPrototypeOf(options) === Object.prototype
   for (const key in options) isRight &&= Object.hasOwn(names, key)
   if (isRight) return
   for (const mistake of mistakesIn(options, names)) {
@@ -57,9 +58,19 @@ function mistakesIn(options: unknown, names: object): string[] {
     const given = typeof options === 'object' ? shown(options) : `a ${typeof options}`
     return [`${given}, because it takes an object`]
   }
-  // Inherited keys are no mistake: an AbortController, which has `abort`, stands for `{ signal }`.
-  const keys = Object.keys(options as object).filter((key) => !Object.hasOwn(names, key))
-  return keys.map((key) => `the unknown option ${key}`)
+  // Methods are no mistake: an AbortController, which has `abort`, stands for `{ signal }`.
+  const keys = [...Object.keys(options as object), ...gettersOf(options as object)]
+  return keys.filter((key) => !Object.hasOwn(names, key)).map((key) => `the unknown option ${key}`)
+}
+
+/** The names of the getters that an object has from its classes. */
+function gettersOf(options: object): string[] {
+  const parent: object | null = Object.getPrototypeOf(options)
+  if (parent === null) return []
+  const getters = Object.entries(Object.getOwnPropertyDescriptors(parent))
+    .filter(([name, { get }]) => get !== undefined && name !== '__proto__')
+    .map(([name]) => name)
+  return [...getters, ...gettersOf(parent)]
 }
 
 function listOf(names: object): string {

@@ -57,3 +57,16 @@ t.test('without a node or a handler, the warning is printed', async (t) => {
   await simulation.run(1)
   t.match(printed(), [[/^lyre: first\(\) ignores the unknown option a;/], [/^lyre: second\(\)/]])
 })
+
+t.test('a misspelt getter of a class causes a warning', async (t) => {
+  class Base {
+    get excludes() {
+      return []
+    }
+  }
+  class Options extends Base {}
+  t.match(await warningsAfter(new Options()), [/ignores the unknown option excludes;/])
+  const printed = t.capture(console, 'warn', () => {}).args
+  refuseUnknownOptions('third()', new Options(), NAMES)
+  t.match(printed(), [[/^lyre: third\(\) ignores the unknown option excludes;/]])
+})
