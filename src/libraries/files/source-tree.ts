@@ -4,6 +4,7 @@ import ignore, { type Ignore } from 'ignore'
 import { fits, isSafeName, parentOf } from '../../../protocol/files/file-names.ts'
 import { FILES_MAX, NAME_BYTES_MAX } from '../../../protocol/files/files.ts'
 import { codeOf, forEachAtOnce, isMissing, UsageError } from '../kit.ts'
+import { anchored, relativeTo, type Top } from './exclusions.ts'
 import type { FileStore, StoreEntry } from './store.ts'
 
 /** The disk gives each byte that is not UTF-8 as half of a pair. */
@@ -59,7 +60,12 @@ export class SourceTree {
   readonly #store: FileStore
   readonly #paths: readonly string[]
   readonly #patterns: readonly string[]
+  /** The patterns as each shared path reads them, by its name. They are settled once, so that no new entry ends an exclusion. */
+  readonly #relative = new Map<string, (string | undefined)[]>()
+  readonly #settled = new Set<string>()
   #rules: Ignore | undefined
+  /** Replace `#rules` for the shared paths that a pattern begins with. */
+  #rulesByTop = new Map<string, Ignore>()
 
   /** @throws UsageError if `exclude` is no list of texts. */
   constructor(store: FileStore, paths: readonly string[], exclude: readonly string[] = []) {
@@ -73,12 +79,10 @@ export class SourceTree {
 
   /** Finds all entries. @throws UsageError if a path is missing, or two have the same name; the signal's reason. */
   async look(hooks: LookHooks): Promise<Listing> {
-    // The library remembers each name that it has tested.
-    const hasRules = this.#patterns.length > 0
-    this.#rules = hasRules ? ignore({ ignoreCase: false }).add(this.#patterns) : undefined
     const listing = new Map<string, SourceEntry>()
     const counts = { file: 0, folder: 0, link: 0, other: 0 }
     let places: (Place | SourceEntry)[] = await this.#tops(hooks)
+    this.#renewRules()
     while (places.length > 0) {
       const inner: typeof places = []
       await forEachAtOnce(places, async (place) => {
@@ -105,7 +109,32 @@ export class SourceTree {
   isExcluded(name: string, isFolder: boolean): boolean {
     if (this.#rules === undefined) return false
     if (parentOf(name) === '' && this.#paths.length === 1) return false
-    return this.#rules.ignores(name.slice(name.indexOf('/') + 1) + (isFolder ? '/' : ''))
+    const [top = ''] = name.split('/', 1)
+    const rules = this.#rulesByTop.get(top) ?? this.#rules
+    return rules.ignores(name.slice(name.indexOf('/') + 1) + (isFolder ? '/' : ''))
+  }
+
+  /** The library remembers each name that it has tested, so each look has new rules. */
+  #renewRules(): void {
+    if (this.#patterns.length === 0) return
+    const create = (relative: readonly (string | undefined)[]): Ignore =>
+      ignore({ ignoreCase: false }).add(
+        this.#patterns.flatMap((pattern, index) => [anchored(pattern), relative[index] ?? '']),
+      )
+    this.#rules = create([])
+    this.#rulesByTop = new Map([...this.#relative].map(([name, one]) => [name, create(one)]))
+  }
+
+  async #settlePatterns(top: Top): Promise<void> {
+    if (this.#settled.has(top.typed)) return
+    for (const [index, pattern] of this.#patterns.entries()) {
+      const relative = await relativeTo(this.#store, top, pattern)
+      if (relative === undefined) continue
+      const patterns = this.#relative.get(top.name) ?? []
+      patterns[index] = relative
+      this.#relative.set(top.name, patterns)
+    }
+    this.#settled.add(top.typed)
   }
 
   async #tops({ onTop }: LookHooks): Promise<Place[]> {
@@ -119,6 +148,7 @@ export class SourceTree {
         throw new UsageError(`cannot share ${typed}: ${error.message}`)
       })
       if (path !== typed) await onTop({ name, path })
+      await this.#settlePatterns({ name, typed, path })
       tops.set(`${name}\0${path}`, { name, path })
     }
     return [...tops.values()]

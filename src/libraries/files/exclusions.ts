@@ -1,0 +1,48 @@
+// Users name an entry to exclude by its path, as a shell completes it. In a .gitignore, such a pattern would match nothing.
+
+import type { FileStore } from './store.ts'
+
+const NEGATION = /^!/
+
+/** `./x.key` as `/x.key`. */
+export function anchored(pattern: string): string {
+  return pattern.replace(/^(!?)(\.\/)+/, '$1/')
+}
+
+/** A shared file or folder. */
+export interface Top {
+  readonly name: string
+  /** As the user gave it. */
+  readonly typed: string
+  /** Absolute, and without links. */
+  readonly path: string
+}
+
+/**
+ * The pattern for the rules of a shared file or folder: in `app`, `app/x.key` becomes `/x.key`.
+ * @returns undefined if it does not begin with the path, or if it can match as it is, because there is an `app/app`.
+ */
+export async function relativeTo(
+  store: FileStore,
+  { name, typed, path }: Top,
+  pattern: string,
+): Promise<string | undefined> {
+  const negation = NEGATION.test(pattern) ? '!' : ''
+  const body = pattern.slice(negation.length)
+  const steps = stepsOf(body)
+  const start = [typed, path, name]
+    .map((one) => stepsOf(one.replaceAll(store.disk.path.sep, '/')))
+    .find((one) => one.length > 0 && one.every((step, index) => step === steps[index]))
+  if (start === undefined || steps.length === 1) return undefined
+  const [first = ''] = start
+  const isPath = body.startsWith('./') || first === '..'
+  if (!isPath && (await store.look(store.join(path, first)).catch(() => undefined))) {
+    return undefined
+  }
+  const rest = steps.slice(start.length).join('/')
+  return `${negation}/${rest || name}${body.endsWith('/') ? '/' : ''}`
+}
+
+function stepsOf(path: string): string[] {
+  return path.split('/').filter((step) => step !== '' && step !== '.')
+}
