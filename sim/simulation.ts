@@ -3,6 +3,7 @@
 
 import { checkInteger } from '../src/base/checks.ts'
 import type { LyreEvent } from '../src/base/events.ts'
+import { isOn } from '../src/base/switches.ts'
 import { refuseUnknownOptions, warnOfUnknownOptions } from '../src/base/unknown-options.ts'
 import type { Collector, CollectorOptions } from '../src/collector/collector.ts'
 import { TimeoutError, UsageError } from '../src/errors.ts'
@@ -134,7 +135,7 @@ export class Simulation {
     let busiest: Airtime | undefined
     for (const { name, air } of this.#network.subnets.values()) {
       if (air === undefined || name !== (subnet ?? name)) continue
-      const airtime = { subnet: name, ...air.measure(reset) }
+      const airtime = { subnet: name, ...air.measure(isOn(reset)) }
       if (busiest === undefined || airtime.mean > busiest.mean) busiest = airtime
     }
     if (busiest !== undefined) return busiest
@@ -277,8 +278,8 @@ export class Simulation {
     const { port } = record
     if (state !== 'crashed') record.process.vanish()
     this.#creator.nodes.delete(lyre)
-    const mailboxPort = options.keepPort && port !== undefined ? { mailboxPort: port } : {}
-    const uuid = options.keepUuid ? lyre.uuid : undefined
+    const mailboxPort = isOn(options.keepPort) && port !== undefined ? { mailboxPort: port } : {}
+    const uuid = isOn(options.keepUuid) ? lyre.uuid : undefined
     return this.#creator.createLyre(
       { ...copyNodeOptions(record.options), ...mailboxPort },
       machine,
@@ -360,7 +361,7 @@ export class Simulation {
     })
     this.#network.move(machine, card, to)
     this.#fault({ type: 'move', node, from, to })
-    if (reset) for (const end of ends) end.reset()
+    if (isOn(reset)) for (const end of ends) end.reset()
     return to
   }
 
@@ -423,7 +424,7 @@ export class Simulation {
     options: { readonly oneWay?: boolean } = {},
   ): () => void {
     warnOfUnknownOptions(undefined, 'partition()', options, { oneWay: true })
-    const { oneWay = false } = options
+    const oneWay = isOn(options.oneWay)
     if (!Array.isArray(sides) || sides.length === 0) {
       throw new UsageError('pass at least one side, such as partition([[ada, bob], [eve]])')
     }
@@ -470,7 +471,7 @@ export class Simulation {
     const [one, other] = this.#pair(from, to)
     const link = settings && resolveLink(settings, this.#network.link)
     this.#network.setPath(one, other, link)
-    if (!options.oneWay) this.#network.setPath(other, one, link)
+    if (!isOn(options.oneWay)) this.#network.setPath(other, one, link)
     this.#fault({ type: 'links', from: one.name, to: other.name, settings: settings ?? {} })
   }
 
@@ -484,7 +485,8 @@ export class Simulation {
     options: { readonly ms: number; readonly oneWay?: boolean },
   ): void {
     warnOfUnknownOptions(undefined, 'stall()', options, { ms: true, oneWay: true })
-    const { ms, oneWay = false } = options
+    const { ms } = options
+    const oneWay = isOn(options.oneWay)
     const [one, other] = this.#pair(from, to)
     const untilUs = this.#clock.nowUs + microseconds('ms', ms)
     const ways = oneWay ? [[one, other] as const] : [[one, other] as const, [other, one] as const]

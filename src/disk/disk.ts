@@ -1,6 +1,7 @@
 // The disk that programs use, made from the calls of a file system.
 
 import { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/files.ts'
+import { isOn } from '../base/switches.ts'
 import { UsageError } from '../errors.ts'
 import type { Disk, DiskEncoding, DiskFlags, DiskOpenOptions, DiskWriteOptions } from '../host.ts'
 import {
@@ -21,14 +22,9 @@ const MANY = 64
 /** Its functions do not need `this`, so programs can import them by name as from node:fs/promises. */
 export function createDisk(fs: FileSystem): Disk {
   const { request } = fs
-  const descriptorOf = (path: string, flags: DiskFlags, options: number | DiskOpenOptions) => {
-    const { mode = 0o666, followLink } = typeof options === 'object' ? options : { mode: options }
-    const opening = { flags: checkFlags(flags), mode: checkMode(mode), followLink }
-    return request('open', checkPath(path), opening)
-  }
   const open: Disk['open'] = async (path, flags = 'r', options = {}) => {
     warnOfIgnored('open()', withoutFlag(options, flags))
-    return new OpenFile(fs, path, await descriptorOf(path, flags, options))
+    return new OpenFile(fs, path, await descriptorOf(fs, path, flags, options))
   }
   const writer =
     (call: 'writeFile()' | 'appendFile()', flags: DiskFlags): Disk['writeFile'] =>
@@ -37,10 +33,10 @@ export function createDisk(fs: FileSystem): Disk {
       isText(given)
       warnOfIgnored(call, given)
       const options = typeof given === 'string' ? {} : (given ?? {})
-      const file = await descriptorOf(path, options.flag ?? flags, options)
+      const file = await descriptorOf(fs, path, options.flag ?? flags, options)
       try {
         await writeWhole(fs, file, bytes, null)
-        if (options.flush) await new OpenFile(fs, path, file).sync()
+        if (isOn(options.flush)) await new OpenFile(fs, path, file).sync()
       } finally {
         await request('close', file)
       }
@@ -81,7 +77,7 @@ export function createDisk(fs: FileSystem): Disk {
     async mkdir(path, options = {}) {
       warnOfIgnored('mkdir()', options)
       const { recursive, mode = 0o777 } = typeof options === 'object' ? options : { mode: options }
-      if (recursive) await makeFolders(fs, checkPath(path), checkMode(mode))
+      if (isOn(recursive)) await makeFolders(fs, checkPath(path), checkMode(mode))
       else await request('mkdir', checkPath(path), checkMode(mode))
     },
     async rm(path, options = {}) {
@@ -105,6 +101,18 @@ export function createDisk(fs: FileSystem): Disk {
       return fs.watch(checkPath(folder), callback)
     },
   }
+}
+
+function descriptorOf(
+  fs: FileSystem,
+  path: string,
+  flags: DiskFlags,
+  options: number | DiskOpenOptions,
+): number | Promise<number> {
+  const { mode = 0o666, followLink = true } =
+    typeof options === 'object' ? options : { mode: options }
+  const opening = { flags: checkFlags(flags), mode: checkMode(mode), followLink: isOn(followLink) }
+  return fs.request('open', checkPath(path), opening)
 }
 
 /** Programs may give open() the options of writeFile(). Their `flag` changes nothing if it repeats `flags`. */
@@ -153,7 +161,7 @@ async function remove(
     // With a separator at its end, the path of a link would lead into its target.
     const own = path.replace(fs.path.sep === '/' ? /(?<=[^/])\/+$/ : /(?<=[^/\\:])[/\\]+$/, '')
     if (!(await fs.request('lstat', own)).isDirectory()) return await fs.request('unlink', own)
-    if (!recursive) {
+    if (!isOn(recursive)) {
       const message = `EISDIR: ${path} is a folder: set recursive to remove it`
       throw Object.assign(new Error(message), { code: 'EISDIR', path })
     }
@@ -162,6 +170,6 @@ async function remove(
     }
     await fs.request('rmdir', own)
   } catch (error) {
-    if (!force || !isMissing(error)) throw error
+    if (!isOn(force) || !isMissing(error)) throw error
   }
 }

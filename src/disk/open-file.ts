@@ -1,6 +1,7 @@
 // An open file of a disk.
 
 import { codeOf } from '../base/files.ts'
+import { isOn } from '../base/switches.ts'
 import { Turns } from '../base/turns.ts'
 import { UsageError } from '../errors.ts'
 import type { DiskData, DiskEncoding, DiskFile, DiskStats, DiskWriteOptions } from '../host.ts'
@@ -73,7 +74,7 @@ export class OpenFile implements DiskFile {
     warnOfIgnored('an open file', options)
     const written = this.write(data)
     // The sync takes its turn now, before a close() that the program does not delay.
-    await Promise.all([written, typeof options === 'object' && options?.flush && this.sync()])
+    await Promise.all([written, typeof options === 'object' && isOn(options?.flush) && this.sync()])
   }
 
   appendFile(data: DiskData, options?: DiskWriteOptions | 'utf8'): Promise<void> {

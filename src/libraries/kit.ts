@@ -13,6 +13,7 @@ export type { NodeClock } from '../base/node-clock.ts'
 export { hideSecrets } from '../base/secrets.ts'
 export { onAbort, pause } from '../base/signals.ts'
 export type { SlowPeers } from '../base/slow-peers.ts'
+export { isOn } from '../base/switches.ts'
 export { Turns } from '../base/turns.ts'
 export {
   type OptionNames,

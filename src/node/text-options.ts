@@ -2,8 +2,11 @@
 // variable means the same for both. The command loads it for --version too, so it must not import the node.
 
 import { copyOptions } from '../base/copy-options.ts'
+import { unquoted } from '../base/switches.ts'
 import { UsageError } from '../errors.ts'
 import type { LyreOptions } from './options.ts'
+
+export { readSwitch } from '../base/switches.ts'
 
 /** The variables of an environment. */
 export type Environment = Readonly<Record<string, string | undefined>>
@@ -182,12 +185,6 @@ export function readVariable(variables: Environment, name: string): string | und
   return text === '' || isAboutService(name, text) ? undefined : text
 }
 
-/** Without the spaces and one pair of quotes around it. Env files of Docker and `set` of cmd.exe pass both on. */
-function unquoted(given: string): string {
-  const text = given.trim()
-  return /^("[^"]*"|'[^']*')$/.test(text) ? text.slice(1, -1) : text
-}
-
 /** Each line of a script or an env file that was saved on Windows ends with a carriage return. */
 export function withoutReturn(text: string): string {
   return text.replace(/\r+$/, '')
@@ -213,12 +210,6 @@ export function parseList<Value>(text: string, parse: (text: string) => Value): 
   const values = splitList(text).filter((value) => value !== '')
   if (values.length === 0) throw new UsageError('A list needs at least one value.')
   return values.map((value) => parse(value))
-}
-
-/** Whether the variable of a switch turns it on. Undefined if the text is no word for on or off. */
-export function readSwitch(text: string): boolean | undefined {
-  if (/^(1|true|yes|on)$/i.test(text)) return true
-  return /^(0|false|no|off)$/i.test(text) ? false : undefined
 }
 
 /** An endpoint. `tcp://` can be left out. */

@@ -3,7 +3,7 @@
 import { formatPath } from '../../../protocol/base/plain-data.ts'
 import { NAME_BYTES_MAX } from '../../../protocol/calls/calls.ts'
 import { fits } from '../../../protocol/zre/zre.ts'
-import { UsageError, warnOfUnknownOptions } from '../kit.ts'
+import { isOn, UsageError, warnOfUnknownOptions } from '../kit.ts'
 import { CallError } from './errors.ts'
 
 /** The result of a validator. */
@@ -112,7 +112,11 @@ function entriesOf(methods: object): [string, MethodOptions | undefined][] {
 /** The options of a method by its name, which may come from a peer. */
 export function optionsOf({ methods }: AnyService, method: string): MethodOptions {
   const known = methods as Readonly<Record<string, MethodOptions | undefined>>
-  return (Object.hasOwn(known, method) && known[method]) || NO_OPTIONS
+  const options = (Object.hasOwn(known, method) && known[method]) || NO_OPTIONS
+  const { idempotent, oneAtATime } = options
+  if (typeof idempotent !== 'string' && typeof oneAtATime !== 'string') return options
+  const { arguments: args, result } = options
+  return { idempotent: isOn(idempotent), oneAtATime: isOn(oneAtATime), arguments: args, result }
 }
 
 const METHOD_OPTIONS = { idempotent: true, oneAtATime: true, arguments: true, result: true }

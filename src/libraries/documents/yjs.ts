@@ -4,7 +4,7 @@
 import { EventEmitter } from 'eventemitter3'
 import { Awareness } from 'y-protocols/awareness'
 import type { Doc } from 'yjs'
-import { type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
+import { isOn, type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
 import { YjsSession } from './yjs-session.ts'
 
 /** The options of shareYjs(). */
@@ -59,7 +59,7 @@ export class YjsProvider extends EventEmitter<YjsProviderEvents> {
     this.awareness = awareness ?? createAwareness(doc)
     doc.on('destroy', this.#handleDestroy)
     try {
-      if (connect) this.connect()
+      if (isOn(connect)) this.connect()
     } catch (error) {
       this.close()
       throw error

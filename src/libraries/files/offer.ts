@@ -20,6 +20,7 @@ import {
   checkInteger,
   checkSignal,
   copyOptions,
+  isOn,
   type OptionNames,
   Scope,
   shown,
@@ -282,7 +283,7 @@ export class Offer {
     options: VersionOptions & { readonly signal: AbortSignal },
     isInPlace: boolean,
   ): Promise<FetchedFile[]> {
-    const { to: folder, signal, onProgress, overwrite = false, bytesMax = BYTES_MAX } = options
+    const { to: folder, signal, onProgress, bytesMax = BYTES_MAX } = options
     const total = this.bytes
     if (total > bytesMax) {
       throw new TooLargeError(
@@ -300,7 +301,7 @@ export class Offer {
       at: this.#version.at,
       checkGoingBack: () => this.#checkGoingBack(options),
       manifest: decoded,
-      overwrite,
+      overwrite: isOn(options.overwrite),
       delete: options.delete === true,
       signal,
       onCheck: (bytes: number) =>
@@ -332,7 +333,7 @@ export class Offer {
 
   /** A peer that was switched off may come back with an old version. */
   #checkGoingBack({ to, overwrite }: FetchOptions): void {
-    if (overwrite || this.#hub.hasPublisher(this.#key, this.id)) return
+    if (isOn(overwrite) || this.#hub.hasPublisher(this.#key, this.id)) return
     if (isNewer(this.#hub.newest(this.#key) ?? this.#version, this.#version)) {
       throw new OfferEndedError(`there is a newer version of ${this.name}`)
     }

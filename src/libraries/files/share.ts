@@ -9,7 +9,15 @@ import {
 } from '../../../protocol/files/files.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { type Lyre, type OptionNames, Scope, UsageError, type WarningOptions } from '../kit.ts'
+import {
+  checkType,
+  isOn,
+  type Lyre,
+  type OptionNames,
+  Scope,
+  UsageError,
+  type WarningOptions,
+} from '../kit.ts'
 import { type FleetMember, FleetView } from './fleet-view.ts'
 import type { Holding } from './holding.ts'
 import { type FilesHub, filesOf } from './hub.ts'
@@ -86,6 +94,7 @@ export class Share {
       ...options
     }: PublishOptions & { readonly group: string; readonly paths: readonly string[] },
   ) {
+    checkType('name', options.name ?? undefined, 'string')
     if ((options.name?.length ?? 0) > TITLE_LENGTH_MAX) {
       throw new UsageError(`the name of an offer has at most ${TITLE_LENGTH_MAX} characters`)
     }
@@ -177,7 +186,7 @@ export class Share {
     this.#fleet.open(this.#scope)
     try {
       const snapshot = await this.#versions.first(this.#options).catch((error: unknown) => {
-        if (!(error instanceof EmptyShareError && this.#options.mayBeEmpty)) throw error
+        if (!(error instanceof EmptyShareError && isOn(this.#options.mayBeEmpty))) throw error
       })
       this.#name = this.#options.name ?? this.#versions.title
       await this.#series.load(this.#name)

@@ -5,6 +5,7 @@ import type { OfferId } from '../../../../protocol/files/files.ts'
 import {
   type Alarm,
   codeOf,
+  isOn,
   onAbort,
   pause,
   type Scope,
@@ -194,7 +195,7 @@ export class Updater {
     const found = await versions.inTheWay(names)
     // Before the first update, the fetch judges what is there, as it would without versions.
     const isJudged = current === undefined && found.every(({ isLink }) => !isLink)
-    if (!isJudged && !overwrite) this.#refuse(found)
+    if (!isJudged && !isOn(overwrite)) this.#refuse(found)
     await versions.revive(version)
     const like = current === undefined ? (isJudged ? to : undefined) : versions.folderOf(current)
     await this.#fetch(offer, version, like)

@@ -42,6 +42,8 @@ async function startOffer(t, options) {
 }
 
 t.test('publish() and fetch() read getters, and call methods with their this', async (t) => {
+  // Each function warns of the getters for the other one.
+  t.capture(console, 'warn', () => {})
   class Options {
     #calls = 0
     get exclude() {
@@ -76,4 +78,37 @@ t.test('a bytesMax that is no number is refused', async (t) => {
     t.throws(() => updates(bob, 'G', { to: '/opt', bytesMax }), error)
   }
   t.ok(await simulation.runUntil(offer.fetch({ to: '/in', bytesMax: Number.POSITIVE_INFINITY })))
+})
+
+t.test('a text that means off does not turn on overwrite or mayBeEmpty', async (t) => {
+  const { simulation, ada, bob, offer } = await startOffer(t, {})
+  const disk = simulation.disk(bob)
+  for (const to of ['/in', '/opt']) disk.writeFile(`${to}/app/main`, 'mine')
+  await t.rejects(simulation.runUntil(offer.fetch({ to: '/in', overwrite: 'false' })))
+  const states = []
+  updates(bob, 'G', { to: '/opt', overwrite: '0', onUpdate: ({ state }) => states.push(state) })
+  await simulation.run(5_000)
+  t.equal(states.at(-1), 'failed')
+  for (const to of ['/in', '/opt']) t.equal(disk.readFile(`${to}/app/main`, 'utf8'), 'mine')
+  const empty = publish(ada, 'H', ['/app'], { exclude: ['*'], mayBeEmpty: 'no' })
+  await t.rejects(simulation.runUntil(empty), /no files/)
+})
+
+t.test('publish() refuses a name that is no string', async (t) => {
+  await t.rejects(startOffer(t, { name: 5 }), /name has to be a string, not 5/)
+})
+
+t.test('publish() excludes an entry that a pattern names by its path', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' })
+  const [ada] = nodes
+  const files = ['app/x.key', 'app/lib/x.key', 'web/x.key', 'web/web/x.key', 'web/web/main']
+  for (const name of files) simulation.disk(ada).writeFile(`/srv/${name}`, name)
+  const count = async (paths, pattern) =>
+    (await simulation.runUntil(publish(ada, 'G', paths, { exclude: [pattern] }))).files
+  for (const pattern of ['./x.key', 'app/x.key', './app/*.key', '/srv/app/x.key']) {
+    t.equal(await count(['/srv/app/'], pattern), 1, pattern)
+  }
+  t.equal(await count(['/srv/app', '/srv/web'], 'app/x.key'), 4, 'only in that folder')
+  t.equal(await count(['/srv/app/x.key', '/srv/web'], '/srv/app/x.key'), 3, 'a shared file')
+  t.equal(await count(['/srv/web'], 'web/x.key'), 2, 'an inner folder of that name wins')
 })
