@@ -2,6 +2,8 @@
 // about its peers. All instants in this folder are on this clock, so no rule has to know about sleep.
 // Spec: harmony.md 4.7.
 
+import { NEVER } from '../base/time.ts'
+
 /** A node that is later than this for its regular check has slept. */
 const LATE_MS = 1_000
 /** More than the error of adding two times, and less than anybody notices. */
@@ -11,10 +13,16 @@ const ROUNDING_MS = 0.001
 export class AwakeClock {
   #now = 0
   #sleptMs = 0
+  #wokeAt = -NEVER
 
   /** The time of the present input. */
   get now(): number {
     return this.#now
+  }
+
+  /** For how long the node has run since it last slept. */
+  get awakeMs(): number {
+    return this.#now - this.#wokeAt
   }
 
   /**
@@ -27,6 +35,7 @@ export class AwakeClock {
     if (this.#now - dueAt <= LATE_MS) return false
     this.#sleptMs = callerNow - dueAt
     this.#now = dueAt
+    this.#wokeAt = dueAt
     return true
   }
 

@@ -238,9 +238,10 @@ export class Harmony {
   /** A peer answered a PING, so it has read everything that was written before it. */
   #handleMeasured(
     peer: PeerRecord,
-    { roundTripMs, mark }: LinkChange & { readonly type: 'measured' },
+    { roundTripMs: measuredMs, mark }: LinkChange & { readonly type: 'measured' },
   ): void {
     const core = this.#core
+    const roundTripMs = Math.min(measuredMs, core.clock.awakeMs)
     peer.liveness.handleAnswer(roundTripMs, core.now)
     core.confirmations.handleAnswer(peer, mark)
     core.roundTripMs = roundTripMs

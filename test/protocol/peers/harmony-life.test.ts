@@ -425,6 +425,16 @@ t.test('a node that slept does not count that time as silence (harmony.md 4.7)',
   t.ok(machine.at(104_000).includes('close -4'), 'its time goes on from there')
 })
 
+t.test('our sleep is no part of a round trip (harmony.md 4.7)', async (t) => {
+  const machine = new Machine()
+  machine.enterLyre(1)
+  machine.at(900)
+  machine.now = 100_000
+  machine.link(1, { type: 'measured', roundTripMs: 99_900 })
+  machine.greet(-2, 1)
+  t.match(machine.at(102_000).join(), 'exit p1 restart')
+})
+
 t.test('a dial does not time out because we slept (harmony.md 4.7)', async (t) => {
   const machine = new Machine({ limits: { dialsMax: 1 } })
   machine.discover(1)
