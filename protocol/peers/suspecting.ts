@@ -112,6 +112,7 @@ export function closeForRenewal(core: Core, peer: PeerRecord): boolean {
   }
   core.trace({ type: 'link-lost', uuid: peer.uuid, reason })
   core.connections.closeOutbound(peer, reason)
+  if (of === 'probe') peer.addressBook.handleOutcome('unanswered', core.now)
   if (of === 'both') {
     core.probes.withdraw(peer)
     core.connections.closeInbound(peer, reason)

@@ -13,8 +13,11 @@ export const FEW_PEERS = 12
 export interface Renewal {
   readonly reason: string
   readonly at: number
-  /** `link`: only ours seems dead. `stall`: the same, because it makes no progress. `both`: so does that of the peer. */
-  readonly of: 'link' | 'stall' | 'both'
+  /**
+   * `link`: only ours seems dead. `stall`: the same, because it makes no progress. `probe`: the same, and the peer may be at another
+   * endpoint. `both`: that of the peer seems dead too.
+   */
+  readonly of: 'link' | 'stall' | 'probe' | 'both'
 }
 
 /** The peers of which a node doubts that it can reach them. */

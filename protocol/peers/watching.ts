@@ -221,10 +221,8 @@ export function handleNoAnswer(core: Core, peer: PeerRecord): void {
   } else if (peer.resumable && newcomer === undefined && !isReplaced) {
     core.probes.withdraw(peer)
     // The probe went over our connection. The peer's own connection may still work.
-    if (isActive && cause === 'link') {
-      renew(core, peer, 'link', 'it did not answer in time')
-      peer.addressBook.handleOutcome('unanswered', core.now)
-    } else if (!isActive && peer.isUp) renew(core, peer, 'both', 'it did not answer in time')
+    if (peer.isUp && (!isActive || cause === 'link'))
+      renew(core, peer, isActive ? 'probe' : 'both', 'it did not answer in time')
   } else if (isActive) {
     handleAnswer(core, peer)
   } else {

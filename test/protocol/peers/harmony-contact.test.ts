@@ -405,6 +405,15 @@ t.test(
   },
 )
 
+t.test('a peer that is followed elsewhere frees its endpoint (harmony.md 5.5)', async (t) => {
+  const machine = met()
+  machine.discover(1, 'tcp://10.0.9.1:1')
+  machine.at(2_000)
+  machine.say(-1, PING_OK)
+  t.same(machine.at(2_500), ['close 1', 'dial 2 tcp://10.0.9.1:1 again'])
+  t.same(machine.discover(2, endpointOf(1)), [`dial 3 ${endpointOf(1)}`])
+})
+
 t.test('a peer behind a forwarded port ends once it is evasive (harmony.md 5.7)', async (t) => {
   const machine = met()
   const lines = [...machine.lost(-1), ...machine.lost(1)]
