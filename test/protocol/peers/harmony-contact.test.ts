@@ -409,7 +409,7 @@ t.test('a peer that is followed elsewhere frees its endpoint (harmony.md 5.5)', 
   const machine = met()
   machine.discover(1, 'tcp://10.0.9.1:1')
   machine.at(2_000)
-  machine.say(-1, PING_OK)
+  machine.say(-1, WHISPER)
   t.same(machine.at(2_500), ['close 1', 'dial 2 tcp://10.0.9.1:1 again'])
   t.same(machine.discover(2, endpointOf(1)), [`dial 3 ${endpointOf(1)}`])
 })
