@@ -6,6 +6,8 @@ import { Simulation } from 'lyre/sim'
 const COUNTS = [120, 100, 80, 60, 40, 20]
 const BOOT_MS = 20_000
 const MEETING_MS = 45_000
+/** A scan is slow on purpose. */
+const SCANNING_MS = 300_000
 const OUTAGES_MS = [8_000, 20_000]
 const RECOVERY_MS = 30_000
 const MEASURING_MS = 5_000
@@ -45,7 +47,8 @@ async function largestCount(way: Way, standard: 'g' | 'n'): Promise<number> {
 }
 
 async function recovers(way: Way, standard: 'g' | 'n', count: number): Promise<boolean> {
-  const wifi = { standard, broadcastLoss: way([]).scan ? 1 : 0 }
+  const { scan = false } = way([])
+  const wifi = { standard, broadcastLoss: scan ? 1 : 0 }
   const simulation = new Simulation({ seed: 1, fidelity: 'message', wifi })
   simulation.createSubnet('lan', { bits: 24 })
   const told = { enter: 0, exit: 0, shout: 0 }
@@ -62,7 +65,7 @@ async function recovers(way: Way, standard: 'g' | 'n', count: number): Promise<b
     lyre.join('ALL')
     await lyre.start()
   }
-  await simulation.run(MEETING_MS)
+  await simulation.run(scan ? SCANNING_MS : MEETING_MS)
   if (told.exit > 0 || told.enter < count * (count - 1)) return false
   for (const ms of OUTAGES_MS) {
     told.shout = 0
