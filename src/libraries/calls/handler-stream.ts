@@ -11,6 +11,11 @@ interface NodeStream {
   on(type: 'close' | 'error', listener: () => void): void
 }
 
+/** A web stream. The return() of its iterator waits behind a pending read. */
+interface WebStream {
+  getReader(): { read(): Promise<IteratorResult<unknown>>; cancel(): Promise<void> }
+}
+
 const DONE: IteratorResult<unknown> = { done: true, value: undefined }
 
 /** The last next() and return() both settle when the stream has cleaned up. return() never rejects, and is idempotent. */
@@ -22,8 +27,10 @@ export class HandlerStream implements AsyncIterator<unknown> {
   #endPending: ((result: IteratorResult<unknown>) => void) | undefined
 
   constructor(values: AsyncIterable<unknown>) {
-    this.#iterator = values[Symbol.asyncIterator]()
+    this.#iterator = isWebStream(values) ? readerOf(values) : values[Symbol.asyncIterator]()
     this.#nodeStream = isNodeStream(values) ? values : undefined
+    // Its iterator reports an error, but listens only from the first next() on.
+    this.#nodeStream?.on('error', () => {})
   }
 
   async next(): Promise<IteratorResult<unknown>> {
@@ -52,13 +59,21 @@ export class HandlerStream implements AsyncIterator<unknown> {
 
   async #leave(): Promise<void> {
     const left = leaveStream(this.#iterator)
-    this.#nodeStream?.on('error', () => {})
     this.#nodeStream?.destroy()
     await Promise.all([left, untilClosed(this.#nodeStream)])
     // An iterator without return() works until its next() settles.
     if (this.#iterator.return === undefined) await this.#pending?.catch(() => {})
     this.#endPending?.(DONE)
   }
+}
+
+function isWebStream(values: object): values is WebStream {
+  return typeof (values as Partial<WebStream>).getReader === 'function'
+}
+
+function readerOf(stream: WebStream): AsyncIterator<unknown> {
+  const reader = stream.getReader()
+  return { next: () => reader.read(), return: () => reader.cancel().then(() => DONE) }
 }
 
 function isNodeStream(values: object): values is NodeStream {

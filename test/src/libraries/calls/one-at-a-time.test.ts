@@ -3,6 +3,7 @@
 import { EventEmitter, on } from 'node:events'
 import { Readable } from 'node:stream'
 import t from 'tap'
+import { HandlerStream } from '../../../../src/libraries/calls/handler-stream.ts'
 import { callContext, defineService, serve, use } from '../../../../src/libraries/calls/index.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
@@ -149,6 +150,23 @@ for (const moment of ['before it is returned', 'while it has no data', 'while it
     t.same([story, warnings], [['open', 'close', 'open'], []])
   })
 }
+
+t.test('a web stream that waits is cancelled when its caller leaves', async (t) => {
+  let cancelCount = 0
+  const source = { start: (stream) => stream.enqueue('closed'), cancel: () => void cancelCount++ }
+  const { simulation, ada, bob, first } = await start(t, () => new ReadableStream(source))
+  await simulation.runUntil(first(ada))
+  t.equal(await simulation.runUntil(first(bob), { timeoutMs: 5_000 }), 'closed')
+  t.ok(cancelCount > 0)
+})
+
+t.test('a Readable that fails before it is read fails its call, not the server', async (t) => {
+  const failing = new Readable()
+  const stream = new HandlerStream(failing)
+  failing.destroy(new Error('no such file'))
+  await new Promise((resolve) => failing.on('close', resolve))
+  await t.rejects(stream.next(), /no such file/)
+})
 
 t.test('an iterator has ended when return() resolves, also if next() is pending', async (t) => {
   for (const hasReturn of [true, false]) {
