@@ -8,8 +8,7 @@ export function readSwitch(text: string): boolean | undefined {
 
 /** For a boolean option of a released function that accepts any value, and so must not throw. */
 export function isOn(value: unknown): boolean {
-  const word = typeof value === 'string' ? readSwitch(unquoted(value)) : undefined
-  return word ?? Boolean(value)
+  return typeof value === 'string' ? readSwitch(unquoted(value)) === true : Boolean(value)
 }
 
 /** Without the spaces and one pair of quotes around it. Env files of Docker and `set` of cmd.exe pass both on. */

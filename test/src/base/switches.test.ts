@@ -7,10 +7,24 @@ import { optionsOf } from '../../../src/libraries/calls/service.ts'
 t.test(
   'isOn() reads a string as a variable is read, and other values by their truth',
   async (t) => {
-    for (const off of [false, 0, null, undefined, '', 'false', '0', 'No', 'OFF', ' "false"\r']) {
+    for (const off of [
+      false,
+      0,
+      null,
+      undefined,
+      '',
+      'false',
+      '0',
+      'No',
+      'OFF',
+      ' "false"\r',
+      '\r',
+      'n',
+      'undefined',
+    ]) {
       t.equal(isOn(off), false, String(off))
     }
-    for (const on of [true, 1, '1', 'true', 'yes', 'always']) t.equal(isOn(on), true, String(on))
+    for (const on of [true, 1, '1', 'true', 'yes']) t.equal(isOn(on), true, String(on))
   },
 )
 
