@@ -3,6 +3,14 @@
 import type { FileStore } from './store.ts'
 
 const NEGATION = /^!/
+/** What a shell or a list would have taken away. */
+const LITERAL = /^[\s'"]|(?<!\\),/
+
+/** Why a pattern may not match what its user meant. */
+export function doubtAbout(pattern: string): string | undefined {
+  if (pattern.trim() === '' || pattern.startsWith('#') || !LITERAL.test(pattern)) return undefined
+  return `exclude reads the quotes, commas and spaces in ${JSON.stringify(pattern)} as part of a name: give each pattern alone`
+}
 
 /** `./x.key` as `/x.key`. */
 export function anchored(pattern: string): string {
@@ -30,9 +38,11 @@ export async function relativeTo(
   const negation = NEGATION.test(pattern) ? '!' : ''
   const body = pattern.slice(negation.length)
   const steps = stepsOf(body)
-  const start = [typed, path, name]
-    .map((one) => stepsOf(one.replaceAll(store.disk.path.sep, '/')))
-    .find((one) => one.length > 0 && one.every((step, index) => step === steps[index]))
+  const start =
+    [typed, path, name]
+      .map((one) => stepsOf(one.replaceAll(store.disk.path.sep, '/')))
+      .find((one) => one.length > 0 && one.every((step, index) => step === steps[index])) ??
+    (await stepsTo(store, path, body))
   if (start === undefined || steps.length === 1) return undefined
   const [first = ''] = start
   const isPath = body.startsWith('./') || first === '..'
@@ -41,6 +51,22 @@ export async function relativeTo(
   }
   const rest = steps.slice(start.length).join('/')
   return `${negation}/${rest || name}${body.endsWith('/') ? '/' : ''}`
+}
+
+/** The first steps of a pattern, if they lead to a folder by another way, such as through a link. */
+async function stepsTo(
+  store: FileStore,
+  folder: string,
+  pattern: string,
+): Promise<string[] | undefined> {
+  const [root, steps] = [pattern.startsWith('/') ? '/' : '', stepsOf(pattern)]
+  for (let count = 1; count < steps.length; count++) {
+    const start = steps.slice(0, count)
+    const path = await store.resolve(root + start.join('/')).catch(() => undefined)
+    if (path === undefined) break
+    if (path === folder) return start
+  }
+  return undefined
 }
 
 function stepsOf(path: string): string[] {

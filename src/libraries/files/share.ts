@@ -18,6 +18,7 @@ import {
   UsageError,
   type WarningOptions,
 } from '../kit.ts'
+import { doubtAbout } from './exclusions.ts'
 import { type FleetMember, FleetView } from './fleet-view.ts'
 import type { Holding } from './holding.ts'
 import { type FilesHub, filesOf } from './hub.ts'
@@ -189,6 +190,7 @@ export class Share {
         if (!(error instanceof EmptyShareError && isOn(this.#options.mayBeEmpty))) throw error
       })
       this.#name = this.#options.name ?? this.#versions.title
+      this.#warnOfPatterns()
       await this.#series.load(this.#name)
       if (snapshot !== undefined) this.#offer(snapshot)
     } catch (error) {
@@ -272,6 +274,13 @@ export class Share {
     if (own === undefined || newer === undefined || this.rival !== undefined) return
     this.#holding = { ...own, value: { ...own.value, at: newer.at + 1 } }
     this.#hub.add(this.#holding)
+  }
+
+  #warnOfPatterns(): void {
+    for (const pattern of this.#options.exclude?.flatMap((lines) => lines.split(/\r?\n/)) ?? []) {
+      const doubt = doubtAbout(pattern)
+      if (doubt !== undefined) this.#warn(doubt)
+    }
   }
 
   #warnOfOmissions(former: Snapshot): void {

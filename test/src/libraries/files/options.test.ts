@@ -111,4 +111,18 @@ t.test('publish() excludes an entry that a pattern names by its path', async (t)
   t.equal(await count(['/srv/app', '/srv/web'], 'app/x.key'), 4, 'only in that folder')
   t.equal(await count(['/srv/app/x.key', '/srv/web'], '/srv/app/x.key'), 3, 'a shared file')
   t.equal(await count(['/srv/web'], 'web/x.key'), 2, 'an inner folder of that name wins')
+  await simulation.runUntil(ada.disk.symlink('/srv/app', '/shop'))
+  t.equal(await count(['/srv/app'], '/shop/x.key'), 1, 'through a link')
+})
+
+t.test('publish() warns of a pattern that is quoted, or a list', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' })
+  const [ada] = nodes
+  const texts = []
+  ada.on('warning', ({ text }) => texts.push(text))
+  simulation.disk(ada).writeFile('/app/x.key', 'secret')
+  const exclude = ["'*.key'", '*.{key,pem}', 'a\\,b', '*.log', '# one, two']
+  await simulation.runUntil(publish(ada, 'G', ['/app'], { exclude }))
+  await simulation.run(100)
+  t.match(texts, { length: 2, 0: /"'\*\.key'" as part of a name/, 1: /key,pem/ })
 })
