@@ -4,7 +4,9 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { EventEmitter, once } from 'node:events'
-import { constants } from 'node:os'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { constants, tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { PassThrough } from 'node:stream'
 import { finished } from 'node:stream/promises'
@@ -17,8 +19,10 @@ import { Child } from './child.ts'
 import { Heard } from './heard.ts'
 import { freePort } from './nodes.ts'
 
-// The person who runs the tests may have a network key, which commands would use.
-Object.assign(process.env, { XDG_CONFIG_HOME: '/nowhere' })
+// The person who runs the tests may have a network key, which commands would use. Shells and browsers write to this folder.
+const CONFIG = mkdtempSync(join(tmpdir(), 'lyre-config-'))
+Object.assign(process.env, { XDG_CONFIG_HOME: CONFIG })
+process.on('exit', () => rmSync(CONFIG, { recursive: true, force: true, maxRetries: 3 }))
 
 /** The command that `npm test` has built. */
 export const MAIN = fileURLToPath(new URL('../../dist/src/cli/main.js', import.meta.url))
