@@ -28,7 +28,9 @@ export function planPings(core: Core, quiet: readonly PeerRecord[]): void {
   for (const peer of waiting) if (!isRemote(peer)) measure(core, peer)
   const remote = [...core.peers.values()].filter((peer) => peer.present && isRemote(peer))
   const lastAt = Math.max(...remote.map(({ liveness }) => liveness.lastAt))
-  const deafMs = remote.length > FEW_PEERS ? now - lastAt : 0
+  // Peers that expire do not bring the link back.
+  const isCrowd = remote.length > (suspects.isDeaf ? 0 : FEW_PEERS)
+  const deafMs = isCrowd ? now - lastAt : 0
   const link =
     deafMs >= options.evasiveTimeoutMs ? 'cut' : deafMs >= quietMs(options) / 2 ? 'deaf' : 'works'
   // A peer that has just become quiet may still answer before it is evasive.

@@ -39,6 +39,14 @@ t.test('of many silent peers, only two are dialled (harmony.md 5.17)', async (t)
   )
 })
 
+t.test('the last peers of a crowd expire as soon as the first (harmony.md 4.15)', async (t) => {
+  const village = cutOff(ALL.slice(5))
+  village.until(6_000)
+  village.running.clear()
+  for (const peer of ALL) village.dead.add(peer)
+  t.equal(countOf(village.until(36_000), 'exit'), 40)
+})
+
 t.test('a few silent peers are all dialled (harmony.md 5.17)', async (t) => {
   t.equal(countOf(cutOff(ALL.slice(0, 10)).until(10_000), 'dial'), 10)
 })
