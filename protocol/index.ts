@@ -285,6 +285,7 @@ export {
   tokenOf,
 } from './zmtp/contact-mechanism.ts'
 export type { Allocate } from './zmtp/frames.ts'
+export type { Roll, RollCall } from './zmtp/rolls.ts'
 export {
   type Command,
   IDENTITY_BYTES_MAX,

@@ -96,7 +96,9 @@ export function plain(event: KeptEvent | ZmtpEvent): string {
     case 'cancel':
       return `${event.type} ${toHex(event.topic) || '-'}`
     case 'passed':
-      return 'passed'
+    case 'roll-call':
+    case 'roll':
+      return event.type
     case 'closed':
       return `closed ${event.error.rule}`
   }

@@ -112,7 +112,7 @@ class MdnsTrial implements Trial {
         const { uuid, address, port } = effect
         expect(isUuid(uuid) && uuid !== NODE.uuid, 'another uuid')
         expect(ADDRESSES.includes(address) && port > 0 && port < 65_536, 'where a packet came from')
-      } else if (effect.type === 'goodbye') {
+      } else if (effect.type === 'goodbye' || effect.type === 'withheld') {
         expect(isUuid(effect.uuid), 'a uuid')
       } else {
         const { questions, answers, additionals } = effect.packet
