@@ -2,7 +2,7 @@
 
 import { checkType } from '../src/base/checks.ts'
 import {
-  type OptionNames,
+  type NamesFor,
   refuseUnknownOptions,
   warnOfUnknownOptions,
 } from '../src/base/unknown-options.ts'
@@ -65,7 +65,7 @@ export function checkOptions(options: SimulationOptions): void {
 export function warnOfUnknownCallbacks<Callbacks extends object>(
   call: string,
   given: Callbacks,
-  names: NoInfer<OptionNames<Callbacks>>,
+  names: NamesFor<Callbacks>,
 ): void {
   if (given?.constructor?.name !== 'Object') return
   const callbacks = Object.entries(given).filter(([, value]) => typeof value === 'function')

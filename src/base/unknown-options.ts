@@ -9,6 +9,9 @@ import type { WarningNode } from './warnings.ts'
 /** An object with a key for each option of a type. The compiler notices if one is missing. */
 export type OptionNames<Options> = Readonly<Record<keyof NonNullable<Options>, unknown>>
 
+/** The same as an argument, from which `Options` is not inferred. TypeScript 5.3 has no NoInfer. */
+export type NamesFor<Options> = [OptionNames<Options>][Options extends unknown ? 0 : never]
+
 const TOLD_MAX = 256
 /** Stands for the calls that have no node. */
 const NO_NODE = {}
@@ -18,7 +21,7 @@ const toldOf = new WeakMap<object, RecentMap<string, true>>()
 export function refuseUnknownOptions<Options extends object>(
   call: string,
   options: Options,
-  names: NoInfer<OptionNames<Options>>,
+  names: NamesFor<Options>,
 ): void {
   const keys = Object.keys(checkObject(`the argument with the options of ${call}`, options))
   const unknown = keys.find((key) => !Object.hasOwn(names, key))
@@ -35,7 +38,7 @@ export function warnOfUnknownOptions<Options extends object | undefined>(
   node: WarningNode | undefined,
   call: string,
   options: Options,
-  names: NoInfer<OptionNames<Options>>,
+  names: NamesFor<Options>,
 ): void {
   if (options === undefined || options === null) return
   // Programs call some functions for each message, so correct options cost no allocation.

@@ -12,7 +12,7 @@ import {
   type LyreEvents,
   type OverrunEvent,
 } from '../../src/base/events.ts'
-import { type OptionNames, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
+import { type NamesFor, warnOfUnknownOptions } from '../../src/base/unknown-options.ts'
 import type { WarningNode } from '../../src/base/warnings.ts'
 import { NetworkError, UsageError } from '../../src/errors.ts'
 import { CallError } from '../../src/libraries/calls/errors.ts'
@@ -55,7 +55,7 @@ export function warnInTab<Options extends object>(
   lyre: BrowserLyre,
   call: string,
   options: Options,
-  names: NoInfer<OptionNames<Options>>,
+  names: NamesFor<Options>,
 ): void {
   warnOfUnknownOptions(warningNodes.get(lyre), call, options, names)
 }
