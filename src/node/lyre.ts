@@ -733,8 +733,11 @@ export class Lyre extends EventEmitter<LyreEvents> {
   congested(
     options: { readonly peer?: Uuid | Peer | undefined; readonly group?: string | undefined } = {},
   ): boolean {
-    warnOfUnknownOptions(this, 'congested()', options, QUEUE_OPTIONS)
-    return this.#isCongested(options.peer, options.group)
+    const { peer, group } = options
+    // Loops call this for each message. A misspelt option can only matter if it leaves both unset.
+    if (peer === undefined && group === undefined)
+      warnOfUnknownOptions(this, 'congested()', options, QUEUE_OPTIONS)
+    return this.#isCongested(peer, group)
   }
 
   #isCongested(peer: Uuid | Peer | undefined, group: string | undefined): boolean {
