@@ -124,6 +124,8 @@ export interface GossipTableOptions {
   /** Duration of our leases: 1,000 to LEASE_MAX_MS. */
   readonly ttlMs: number
   readonly tuplesMax: number
+  /** How long a hub may take to answer. Default: 5 s. */
+  readonly answerMs?: number | undefined
   /** The key that a sealed network tells, in Z85. Undefined in an open one. */
   readonly publicKey?: string | undefined
   /** Whether a node with this key is in our network. Default: only nodes without a key. */
@@ -533,7 +535,7 @@ export class GossipTable {
   }
 
   #ask(line: GossipLink, now: number): void {
-    if (now - line.askedAt >= ANSWER_MS) {
+    if (now - line.askedAt >= (this.#options.answerMs ?? ANSWER_MS)) {
       this.#close(line, 'the hub does not answer')
     } else if (line.invalid) {
       this.#greet(line, now)

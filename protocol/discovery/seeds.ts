@@ -23,7 +23,7 @@ import {
 export interface Seed {
   /** `tcp://host:port`. A host name can stand for several nodes, one at each of its addresses, and is looked up repeatedly. */
   readonly endpoint: string
-  /** Whether the seed was saved by an earlier run. Such a seed is given up after some attempts. */
+  /** Whether the seed was saved by an earlier run. After some attempts, such a seed is dialled more and more seldom. */
   readonly remembered: boolean
 }
 
@@ -38,7 +38,7 @@ export interface SeedAddressDiagnostics {
   readonly endpoint: string
   /**
    * `waiting`: for the next attempt. `resolving`: looking up its name. `found`: connected, but the peer has not entered yet.
-   * `entered`: the peer is here. `self`: the address is that of this node. `given-up`: no more attempts.
+   * `entered`: the peer is here. `self`: the address is that of this node. `given-up`: a remembered seed that has failed, and is dialled seldom.
    */
   readonly state: SeedStage['type'] | 'resolving'
   /** The node that answered there last, or null. */
@@ -58,8 +58,8 @@ export interface SeedDiagnostics extends Seed, SeedAddressDiagnostics {
 }
 
 type SeedStage =
-  | { readonly type: 'waiting' | 'found' | 'self'; readonly until: number }
-  | { readonly type: 'entered' | 'given-up' | 'dialling' }
+  | { readonly type: 'waiting' | 'found' | 'self' | 'given-up'; readonly until: number }
+  | { readonly type: 'entered' | 'dialling' }
 
 /** One address at which a node may be. */
 interface SeedAddress {
@@ -92,6 +92,8 @@ const REST_MS = 300_000
 const PAUSE_MS_PER_SEED = 1_000
 /** Attempts for a seed that was saved by an earlier run. */
 const REMEMBERED_ATTEMPTS = 3
+/** Each further failure makes its pause longer by this factor, so the pause is about a quarter of the time that it has failed. */
+const SELDOM_FACTOR = 1.25
 /** The states that may change when this node gets another address. */
 const MOVABLE: ReadonlySet<SeedStage['type']> = new Set(['waiting', 'self', 'given-up'])
 /** The states of the addresses of one name, the best first. */
@@ -292,16 +294,20 @@ export class Seeds {
   #hurry(now: number): void {
     this.#hurriedAt = now
     for (const address of this.#addresses.values()) {
-      if (address.stage.type !== 'waiting' || address.isResting) continue
-      const until = Math.min(address.stage.until, now + this.#shortestPauseMs(address))
-      address.stage = { type: 'waiting', until }
+      const { stage, isResting } = address
+      if ((stage.type !== 'waiting' && stage.type !== 'given-up') || isResting) continue
+      const until = Math.min(stage.until, now + this.#shortestPauseMs(address))
+      address.stage = { type: stage.type, until }
     }
   }
 
   #fail(address: SeedAddress, now: number): void {
     address.failureCount++
     if (address.remembered && address.failureCount >= REMEMBERED_ATTEMPTS) {
-      address.stage = { type: 'given-up' }
+      const pauseMs = address.isResting
+        ? REST_MS
+        : RETRY_SOON_MS * SELDOM_FACTOR ** (address.failureCount - REMEMBERED_ATTEMPTS)
+      address.stage = { type: 'given-up', until: now + Math.min(REST_MS, Math.round(pauseMs)) }
     } else if (address.isResting) {
       this.#wait(address, now + REST_MS)
     } else {

@@ -19,10 +19,17 @@ const SWEEP_INTERVAL_MS = 1_000
 const QUIET_SHARE = 0.6
 /** The part of the evasive timeout for which a connection may make no progress. */
 const STALL_SHARE = 0.8
+/** Within the shorter time, the system tries to connect three times. After the longer one, it hardly tries. */
+const [HANDSHAKE_MS_MIN, HANDSHAKE_MS_MAX] = [5_000, 15_000]
 
 /** How often to check all peers: often enough to ask each one before it becomes evasive. */
 export function sweepIntervalMs({ evasiveTimeoutMs }: SilenceTimeouts): number {
   return Math.min(SWEEP_INTERVAL_MS, evasiveTimeoutMs * (1 - QUIET_SHARE))
+}
+
+/** How long each step of a new connection may take. A network with long round trips needs a long evasive timeout anyway. */
+export function handshakeMs({ evasiveTimeoutMs }: SilenceTimeouts): number {
+  return Math.min(HANDSHAKE_MS_MAX, Math.max(HANDSHAKE_MS_MIN, evasiveTimeoutMs))
 }
 
 /** The silence after which a peer is asked. */

@@ -10,7 +10,8 @@ export interface WarningEvent {
   readonly type: 'warning'
   /**
    * `nobody-heard`: the node has had no peer for `lonelyAfterMs`. It is emitted again only after a peer has entered.
-   * `interface-awaited`: start() waits for an interface (option `awaitInterface`). `outsider`: a node was found that cannot talk
+   * `interface-awaited`: start() waits for an interface (option `awaitInterface`), or a hub for the address of `gossipBind`.
+   * `outsider`: a node was found that cannot talk
    * with this one because of the network key; it is emitted once for each address, for at most 16. `offer-failed`: this node or a peer has
    * a problem with an offer of `lyre/files`. `no-interface`: the machine has no usable interface; the node joins when one comes.
    * `state-unwritten`: the folder of the option `state` cannot be written. `stop-hook-failed`: a hook of beforeStop() threw or ran

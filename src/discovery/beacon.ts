@@ -111,6 +111,8 @@ const HEARD_MS = 30_000
 const MISSED_MAX = 5
 /** The shortest time between two answers, because many neighbours can appear at once. */
 const ANSWER_INTERVAL_MS = 100
+/** After so many own beacons that did not come back, the sockets are opened again. The second number applies if that did not help. */
+const [ECHOES_MISSED_MAX, ECHOES_MISSED_AGAIN_MAX] = [3, 60]
 /** How many beacons are recognized without decoding them again. */
 const VERDICTS_MAX = 4_096
 
@@ -141,6 +143,11 @@ export class BeaconDiscovery implements Discovery {
   #lastError: string | null = null
   /** Failures to send, by the address of this node. */
   readonly #failures = new Map<string, Omit<SendFailure, 'msAgo'> & { readonly at: number }>()
+  /**
+   * How many more beacons from each own address may get lost. An interface that is created again with the same address leaves the
+   * sockets deaf, without an error.
+   */
+  readonly #echoCredits = new Map<string, number>()
   /** The last error when opening a sender. */
   #failure: NetworkError | undefined
 
@@ -159,7 +166,8 @@ export class BeaconDiscovery implements Discovery {
     this.#places = places.filter(({ chosen }) => chosen.quiet === undefined)
     for (const { chosen } of this.#places) this.#networkFor(networkOf(chosen))
     await this.overhear(unused)
-    await this.#openSenders(this.#senders)
+    if (this.#missesEchoes) await this.renew()
+    else await this.#openSenders(this.#senders)
     const isDeaf = this.#listener === undefined && this.#senders.length === 0
     if (isFirst && isDeaf && this.#failure !== undefined) throw this.#failure
   }
@@ -174,12 +182,18 @@ export class BeaconDiscovery implements Discovery {
 
   get isPartial(): boolean {
     const isDeaf = this.#listener === undefined && this.#places.some(isIpv4)
-    return isDeaf || this.#senders.length < this.#places.length
+    return isDeaf || this.#senders.length < this.#places.length || this.#missesEchoes
+  }
+
+  get #missesEchoes(): boolean {
+    return this.#places.some(({ chosen }) => (this.#echoCredits.get(chosen.address) ?? 1) <= 0)
   }
 
   /** Opens new sockets, because the old ones may have lost their multicast groups. */
   async renew(): Promise<void> {
     if (this.#places.length === 0) return
+    for (const address of this.#echoCredits.keys())
+      this.#echoCredits.set(address, ECHOES_MISSED_AGAIN_MAX)
     if (this.#listener !== undefined) await this.#listen(this.#listener.multicast)
     await this.#openSenders([])
   }
@@ -251,8 +265,10 @@ export class BeaconDiscovery implements Discovery {
     const old = this.#senders.filter((sender) => !opened.includes(sender))
     this.#senders = opened.filter((sender) => sender !== undefined)
     const addresses = this.#places.map(({ chosen }) => chosen.address)
-    for (const address of this.#failures.keys()) {
-      if (!addresses.includes(address)) this.#failures.delete(address)
+    for (const byAddress of [this.#failures, this.#echoCredits]) {
+      for (const address of byAddress.keys()) {
+        if (!addresses.includes(address)) byAddress.delete(address)
+      }
     }
     this.#send()
     await Promise.all(old.flatMap(({ socket, listener }) => [socket.close(), listener?.close()]))
@@ -371,6 +387,8 @@ export class BeaconDiscovery implements Discovery {
 
   #transmit({ socket, beacon, chosen }: BeaconSender): void {
     this.#sentCount++
+    const credit = this.#echoCredits.get(chosen.address)
+    if (credit !== undefined) this.#echoCredits.set(chosen.address, credit - 1)
     socket.send(beacon, { address: chosen.beaconsTo, port: this.#options.port })
   }
 
@@ -387,7 +405,8 @@ export class BeaconDiscovery implements Discovery {
     if (kind === 'alive') {
       this.#estimateLoss(verdict, counts.at)
       this.#handlers.alive(uuid, verdict.endpoint)
-    } else if (kind === 'goodbye') this.#handlers.goodbye(uuid)
+    } else if (kind === 'own') this.#echoCredits.set(address, ECHOES_MISSED_MAX + 1)
+    else if (kind === 'goodbye') this.#handlers.goodbye(uuid)
     else if (kind === 'open') this.#handlers.outsider?.('open', address)
     else if (kind === 'secure') {
       const { isSealed } = this.#options.membership

@@ -29,11 +29,14 @@ import type { ExitCause } from '../../protocol/peers/peer-record.ts'
 import { NullMechanism, ZMTP_LIMITS, type ZmtpEvent } from '../../protocol/zmtp/zmtp.ts'
 import { decodeIdentity, encodeIdentity } from '../../protocol/zre/zre.ts'
 import type { Whereabouts } from '../base/whereabouts.ts'
+import { NetworkError } from '../errors.ts'
 import type { Address, Host, Stream, StreamHandlers } from '../host.ts'
 import type { Membership } from '../security/membership.ts'
 import { type ServiceConnection, ServiceConnections } from '../transport/service-connections.ts'
 import type { Discovery, DiscoveryHandlers } from './discovery.ts'
+import { failureCodeOf } from './failure-codes.ts'
 import { connectInproc, listenInproc } from './inproc.ts'
+import { isMakeshift } from './interfaces.ts'
 import { lookUp } from './names.ts'
 
 /** The settings of gossip. */
@@ -46,6 +49,8 @@ export interface GossipOptions {
   readonly ttlMs: number
   readonly tuplesMax: number
   readonly clientsMax: number
+  /** How long a hub may take for each answer. */
+  readonly answerMs: number
   readonly membership: Membership
 }
 
@@ -55,6 +60,8 @@ export interface GossipHandlers extends Omit<DiscoveryHandlers, 'goodbye'> {
   peer(uuid: Uuid, now: number): { readonly endpoint: string; readonly quietMs: number } | undefined
   /** A node was found that must not be dialled. */
   withheld(text: string): void
+  /** Our hub waits for its address. */
+  awaited(text: string): void
 }
 
 /** A hub of the option `gossipConnect`. If it is a host name, the state is that of its best address. */
@@ -138,7 +145,7 @@ export class GossipDiscovery implements Discovery {
     this.#connections = new ServiceConnections(
       host,
       {
-        limits: LIMITS,
+        limits: { ...LIMITS, handshakeTimeoutMs: options.answerMs },
         membership,
         acceptedMax: options.clientsMax,
         crowded: 'clients-limit',
@@ -165,11 +172,14 @@ export class GossipDiscovery implements Discovery {
   async start(at: Whereabouts): Promise<void> {
     const { bind } = this.#options
     const isNew = this.#isStopped
-    if (isNew && bind !== undefined) await this.#listen(bind)
+    if (bind !== undefined && this.#bound === null) await this.#openHub(bind, at)
     this.#isStopped = false
     // A node without an interface has no endpoint to tell.
     if (at.homes?.length !== 0) this.#at = at
     const now = this.#host.clock.now()
+    const addresses = [...at.places.map(({ chosen }) => chosen), ...(at.unused ?? [])]
+    // The hubs have to learn the new address before peers take this node for crashed.
+    if (!isNew) this.#connections.leaveOthers(addresses.map(({ address }) => address))
     const { host: advertised } = placeOf(at.endpoint)
     if (advertised !== undefined) this.#names.add(advertised, now)
     this.#publish(now)
@@ -181,6 +191,10 @@ export class GossipDiscovery implements Discovery {
       this.#connectAll()
     }
     this.#settle(now)
+  }
+
+  get isPartial(): boolean {
+    return this.#options.bind !== undefined && this.#bound === null
   }
 
   /** Announces the node again, which reveals broken connections, and dials all other hubs at once. */
@@ -310,6 +324,18 @@ export class GossipDiscovery implements Discovery {
       return connectInproc(this.#host, { name: endpoint.slice(INPROC.length), handlers })
     }
     return this.#host.streams.connect({ address: to.host, port: to.port }, handlers)
+  }
+
+  /** A machine that has not got its lease yet opens the hub later. */
+  async #openHub(bind: NonNullable<GossipOptions['bind']>, { places }: Whereabouts): Promise<void> {
+    try {
+      await this.#listen(bind)
+    } catch (error) {
+      if (!(error instanceof NetworkError)) throw error
+      const isEarly = places.every(({ chosen }) => isMakeshift(chosen))
+      if (this.#isStopped && !(isEarly && failureCodeOf(error) === 'address-missing')) throw error
+      this.#handlers.awaited(`${error.message}; the hub opens as soon as that works`)
+    }
   }
 
   async #listen(at: Address | { readonly name: string }): Promise<void> {

@@ -184,6 +184,12 @@ export function isOffline(
   return interfaces.length === 0 || wanted.every((pattern) => pattern.startsWith('!'))
 }
 
+/** Whether a node only makes do with an address until its network is up: a link-local one, loopback, or the bridge of containers. */
+export function isMakeshift(chosen: ChosenInterface): boolean {
+  const isSelfAssigned = isLinkLocal(chosen.address) || chosen.address.startsWith('169.254.')
+  return isSelfAssigned || !(chosen.named || kindOf(chosen) === 'network')
+}
+
 /** Why an interface is used. */
 type Reason = Pick<ChosenInterface, 'reason' | 'named'>
 

@@ -15,7 +15,7 @@ import type { ChosenInterface, Place, Whereabouts } from '../base/whereabouts.ts
 import { NetworkError, UsageError } from '../errors.ts'
 import type { Address, DatagramSocket, Host } from '../host.ts'
 import type { Discovery } from './discovery.ts'
-import { isSame, kindOf, networkOf, prefixOf } from './interfaces.ts'
+import { isMakeshift, isSame, networkOf, prefixOf } from './interfaces.ts'
 
 /** The scan of one subnet. */
 export interface ScanDiagnostics extends ScanProgress {
@@ -74,8 +74,7 @@ export class ScanDiscovery implements Discovery {
   async start({ places: all }: Whereabouts): Promise<void> {
     const hasIpv4 = all.some(({ chosen }) => chosen.family === 'IPv4')
     const places = all.filter(({ chosen }) => (hasIpv4 ? chosen.family === 'IPv4' : !chosen.quiet))
-    // Until its network is up, a node makes do with loopback or the bridge of a container. That must not end the start.
-    const meant = places.find(({ chosen }) => chosen.named || kindOf(chosen) === 'network')
+    const meant = places.find(({ chosen }) => !isMakeshift(chosen))
     if (this.#isNew && meant !== undefined && places.every(({ chosen }) => isTooLarge(chosen))) {
       throw new UsageError(`${refusalOf(meant.chosen)}: ${SCAN_REMEDY}`)
     }

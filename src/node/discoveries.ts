@@ -1,8 +1,10 @@
 // All ways in which a node finds others. Creates those that the settings ask for, and connects them to Harmony.
 
 import { parseEndpoint } from '../../protocol/base/endpoints.ts'
+import { NEVER } from '../../protocol/base/time.ts'
 import type { Seed, SeedDiagnostics } from '../../protocol/discovery/seeds.ts'
 import type { SeedOutcome } from '../../protocol/peers/effects.ts'
+import { handshakeMs } from '../../protocol/peers/liveness.ts'
 import type { Source } from '../../protocol/peers/peer-record.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { AddressChange, NodePart, PartHandlers, PeerChange } from '../base/part.ts'
@@ -179,12 +181,14 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
     const { gossipBind: bind, gossipConnect: connect, gossipTtlMs: ttlMs, limits } = settings
     if (bind === undefined && connect.length === 0) return undefined
     const { gossipTuplesMax: tuplesMax, gossipClientsMax: clientsMax } = limits
+    const answerMs = handshakeMs(settings)
     return new GossipDiscovery(
       host,
-      { uuid, bind, connect, ttlMs, tuplesMax, clientsMax, membership },
+      { uuid, bind, connect, ttlMs, tuplesMax, clientsMax, answerMs, membership },
       {
         ...this.#handlersOf('gossip'),
         withheld: (text) => this.#warnWithheld(text),
+        awaited: (text) => this.#warnings.warn('interface-awaited', text, { quietMs: NEVER }),
         peer: (uuid, now) => {
           const endpoint = harmony.peer(uuid)?.endpoint
           if (endpoint === undefined) return undefined

@@ -3,6 +3,7 @@
 // the messages.
 // Spec: zmtp.md.
 
+import { isAddress } from '../../protocol/base/addresses.ts'
 import type { WireError } from '../../protocol/base/errors.ts'
 import { FairSlots } from '../../protocol/base/fair-slots.ts'
 import { NEVER } from '../../protocol/base/time.ts'
@@ -256,6 +257,17 @@ export class ServiceConnections {
       target.failureCount = 0
       if (line?.zmtp.ready) continue
       if (line !== undefined) this.#close(line, 'this node slept while it was dialling')
+      this.#dial(target)
+    }
+  }
+
+  /** The machine has only these addresses now. Dials again at once where a connection has another one. */
+  leaveOthers(addresses: readonly string[]): void {
+    for (const target of this.#targets.values()) {
+      const { line } = target
+      const address = line?.stream.localAddress ?? ''
+      if (line === undefined || !isAddress(address) || addresses.includes(address)) continue
+      this.#close(line, 'this machine has lost its address')
       this.#dial(target)
     }
   }

@@ -296,7 +296,7 @@ t.test('a remembered seed that a name also has is not given up (harmony.md 8.7)'
   t.equal(garden.state, 'waiting')
 })
 
-t.test('a remembered seed is given up after three failures (harmony.md 8.7)', async (t) => {
+t.test('a remembered seed is dialled more and more seldom (harmony.md 8.7)', async (t) => {
   const garden = new Garden()
   garden.seeds.start([{ endpoint: endpointOf(1), remembered: true }], 0)
   for (const state of ['waiting', 'waiting', 'given-up']) {
@@ -305,7 +305,13 @@ t.test('a remembered seed is given up after three failures (harmony.md 8.7)', as
     t.equal(garden.state, state)
     if (state === 'waiting') garden.next()
   }
-  t.equal(garden.seeds.pollTimeout(), Number.POSITIVE_INFINITY)
+  const pausesMs = []
+  while (garden.now < 3_600_000) {
+    pausesMs.push(garden.seeds.pollTimeout() - garden.now)
+    garden.next()
+    garden.outcome(endpointOf(1), {})
+  }
+  t.same([...pausesMs.slice(0, 3), pausesMs.at(-1)], [4_000, 5_000, 6_250, 300_000])
 })
 
 t.test('a remembered seed is tried again after this node has moved', async (t) => {

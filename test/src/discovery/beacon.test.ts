@@ -461,3 +461,33 @@ t.test('a loopback without multicast does no harm if it is not used', async (t) 
   t.notOk(beacon.isPartial)
   await beacon.stop()
 })
+
+t.test('sockets that no longer receive the own beacons are opened again', async (t) => {
+  const world = new World()
+  const host = world.host()
+  let generation = 0
+  const datagrams: Datagrams = {
+    open(options, handlers) {
+      const opened = generation
+      const receive = (bytes, from) => opened === generation && handlers.receive(bytes, from)
+      return host.datagrams.open(options, { ...handlers, receive })
+    },
+  }
+  const options = { uuid: ALICE, port: PORT, intervalMs: 1_000, ...OPEN }
+  const beacon = new BeaconDiscovery({ ...host, datagrams }, options, { alive() {}, goodbye() {} })
+  const isPartialAfter = async (count: number) => {
+    for (let left = count; left > 0; left--) {
+      await world.advance(1_000)
+      beacon.handleTimeout(world.now)
+    }
+    await world.settle()
+    return beacon.isPartial
+  }
+  await beacon.start(whereabouts(world, 49_152))
+  t.equal(await isPartialAfter(10), false)
+  generation++
+  t.equal(await isPartialAfter(4), true)
+  await beacon.start(whereabouts(world, 49_152))
+  t.equal(await isPartialAfter(100), false)
+  await beacon.stop()
+})

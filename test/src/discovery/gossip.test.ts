@@ -27,7 +27,14 @@ class Gossiper {
     host = world.host(),
   ) {
     const timer = host.clock.timer(() => this.gossip.handleTimeout(world.now))
-    const rest = { bind: undefined, connect: [], ttlMs: TTL_MS, tuplesMax: 100, clientsMax: 10 }
+    const rest = {
+      bind: undefined,
+      connect: [],
+      ttlMs: TTL_MS,
+      tuplesMax: 100,
+      clientsMax: 10,
+      answerMs: 5_000,
+    }
     this.gossip = new GossipDiscovery(
       host,
       { uuid: uuidOf(index), ...OPEN, ...rest, ...options },

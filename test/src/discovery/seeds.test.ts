@@ -55,6 +55,26 @@ t.test('names are looked up at each attempt (harmony.md 8.6)', async (t) => {
   t.equal(bob.diagnostics().connections, 2)
 })
 
+t.test('names that get no answer are looked up one at a time', async (t) => {
+  const world = new World()
+  const host = world.host()
+  const open = new Set<string>()
+  const resolve = async (name: string) => {
+    open.add(name)
+    await new Promise<void>((done) => host.clock.timer(done).set(world.now + 10_000))
+    open.delete(name)
+    throw new Error('the name server is silent')
+  }
+  const seeds = ['a', 'b', 'c'].map((name) => `tcp://${name}:4000`)
+  await new Lyre({ beacon: false, seeds }, { ...host, resolve }).start()
+  const counts = []
+  for (const _ of [1, 2, 3]) {
+    await world.advance(8_000)
+    counts.push(open.size)
+  }
+  t.same(counts, [3, 1, 1])
+})
+
 t.test('a lookup that ends after stop() is ignored', async (t) => {
   const world = new World()
   await target(world)

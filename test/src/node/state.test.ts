@@ -178,7 +178,7 @@ t.test('a damaged file is reported and replaced', async (t) => {
   }
 })
 
-t.test('known peers are dialled at the next start, and given up (harmony.md 8.7)', async (t) => {
+t.test('known peers are dialled at the next start, and then seldom (harmony.md 8.7)', async (t) => {
   const world = new World()
   const options = { beacon: false, remember: true }
   const bob = new Lyre({ name: 'bob', beacon: false, mailboxPort: 4_000 }, world.host())
@@ -204,7 +204,7 @@ t.test('known peers are dialled at the next start, and given up (harmony.md 8.7)
   const last = node(world, options)
   await last.start()
   await world.advance(60_000)
-  t.match(last.diagnostics().seeds, [{ state: 'given-up', attemptCount: 3 }])
+  t.match(last.diagnostics().seeds, [{ state: 'given-up', nextInMs: Number }])
   await stopped(world, last)
   t.equal(node(world, { seeds: [] }).diagnostics().identity?.remembered, null)
 })
