@@ -32,7 +32,7 @@ export class AddressBook {
   #hereAt: number
   /** When the peer was last doubted because its beacons come from another endpoint. */
   #doubtedAt = -NEVER
-  /** Where our last successful dial reached the peer. */
+  /** Where our last successful dial reached the peer. Empty if it has moved since. */
   #reached: string | undefined = undefined
   /** How many dials did not find the peer since the last success. */
   #absentCount = 0
@@ -40,6 +40,7 @@ export class AddressBook {
   #absentAt = -NEVER
   /** What happened to our dials while the peer could connect to us. `refused`: a firewall may say that nobody listens. */
   #barrier: 'none' | 'unanswered' | 'refused' = 'none'
+  #hasShared = false
 
   constructor(endpoint: string, now: number) {
     this.#endpoint = endpoint
@@ -66,6 +67,11 @@ export class AddressBook {
   /** Whether our dials have failed although the peer could connect to us. */
   get isBarred(): boolean {
     return this.#barrier !== 'none'
+  }
+
+  /** Whether our last link was the connection of the peer. */
+  get hasShared(): boolean {
+    return this.#hasShared
   }
 
   /** Since when the peer has not been at its endpoint, if several dials have found that. */
@@ -108,8 +114,12 @@ export class AddressBook {
     return isQuiet && isRested
   }
 
-  /** The peer has connected to us from an address. */
-  handleAccepted(address: string): void {
+  /** The peer has connected to us from an address. @param isResumed whether it continues its contact. */
+  handleAccepted(address: string, { isResumed = false } = {}): void {
+    // Another machine may get its former address, and refuse our dials.
+    const hasMoved =
+      address !== this.#reportedBy && this.isReporters(this.#reached ?? this.#endpoint)
+    if (isResumed && hasMoved) this.#reached = ''
     this.#reportedBy = address
     this.#reporterHolder = holderOf(address)
   }
@@ -121,6 +131,7 @@ export class AddressBook {
     this.#reached = this.#endpoint
     this.#absentCount = 0
     this.#barrier = 'none'
+    this.#hasShared = false
   }
 
   /**
@@ -149,6 +160,7 @@ export class AddressBook {
   /** We send over the connection of the peer from now on. @param isNew whether that connection has just come. */
   handleShared(now: number, { isNew }: { readonly isNew: boolean }): void {
     this.follow(now)
+    this.#hasShared = true
     if (this.#absentCount > 0 && this.#reached === undefined) this.#barrier = 'refused'
     // Not after a new connection: if both nodes did this each time, they would close all their connections.
     else if (this.#barrier !== 'refused') this.#barrier = isNew ? 'none' : 'unanswered'

@@ -37,8 +37,6 @@ interface Unheard {
   readonly until: number
 }
 
-/** How long a connection may take to send its HELLO. */
-export const HELLO_TIMEOUT_MS = 5_000
 /** How many messages may arrive before the HELLO. */
 const IGNORED_MAX = 64
 
@@ -46,10 +44,13 @@ const IGNORED_MAX = 64
 export class Arrivals {
   readonly #arrivals = new Map<ConnectionId, Arrival>()
   readonly #places: FairSlots<ConnectionId>
+  readonly #helloMs: number
   /** By uuid, the oldest first (harmony.md 5.14). */
   readonly #unheard: RecentMap<Uuid, Unheard>
 
-  constructor(arrivalsMax: number) {
+  /** @param helloMs how long a connection may take to send its HELLO. */
+  constructor(arrivalsMax: number, helloMs: number) {
+    this.#helloMs = helloMs
     this.#unheard = new RecentMap(arrivalsMax)
     this.#places = new FairSlots(arrivalsMax)
   }
@@ -78,7 +79,7 @@ export class Arrivals {
     const loser = this.#places.take(connection, visitor.address)
     if (loser === connection) return { arrival: undefined, evicted: undefined }
     const evicted = loser === undefined ? undefined : this.#arrivals.get(loser)
-    const deadline = now + HELLO_TIMEOUT_MS
+    const deadline = now + this.#helloMs
     const arrival = { ...visitor, connection, deadline, ignoredCount: 0, hello: undefined }
     this.#arrivals.set(connection, arrival)
     this.#remember(arrival, Number.POSITIVE_INFINITY)

@@ -10,6 +10,8 @@ const STABLE_MS = 10_000
 
 /** When a peer was last dialled, and how often that failed. */
 export class Backoff {
+  /** Whether the last dial has waited for long in vain, and the peer has not connected or moved since. */
+  hasTimedOut = false
   #failureCount = 0
   #failedAt = -NEVER
   #dialledAt = -NEVER
@@ -46,6 +48,7 @@ export class Backoff {
 
   /** The connection is still there. @returns whether that has just ended a row of failures. */
   handleConnected(now: number): boolean {
+    this.hasTimedOut = false
     if (this.#failureCount === 0 || now - this.#dialledAt < STABLE_MS) return false
     this.#failureCount = 0
     return true

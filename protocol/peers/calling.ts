@@ -4,10 +4,10 @@
 import type { Roll, RollCall } from '../zmtp/rolls.ts'
 import type { Core } from './core.ts'
 import { quietMs, sweepIntervalMs } from './liveness.ts'
+import { FEW_PEERS } from './pace.ts'
 import type { ConnectionId, PeerRecord } from './peer-record.ts'
 import { idOf } from './rolls.ts'
 import { measure } from './speaking.ts'
-import { FEW_PEERS } from './suspects.ts'
 
 /** One may fail without a gap. */
 const WATCHER_COUNT = 2
@@ -36,10 +36,10 @@ export function callRolls(core: Core): void {
 
 /** The first by their uuids that answer, so that all nodes choose the same. A newcomer may be a command that ends in a moment. */
 function watchersAmong(core: Core, peers: readonly PeerRecord[]): PeerRecord[] {
-  const { now, options, confirmations } = core
+  const { now, options, confirmations, roundTrips } = core
   const isLate = (peer: PeerRecord) =>
     now - (confirmations.requestTo(peer)?.progressAt ?? now) >=
-    sweepIntervalMs(options) + peer.liveness.travelMs
+    sweepIntervalMs(options) + roundTrips.longestMs
   const firstAt = Math.min(...peers.map(({ sinceAt }) => sinceAt))
   const isNew = ({ sinceAt }: PeerRecord) =>
     Number(
@@ -88,6 +88,6 @@ function handleRoll(core: Core, watcher: PeerRecord, roll: Roll): void {
 }
 
 /** Whether a watcher still answers for a peer, so that it needs no PING. */
-export function isListed({ rolls, options, now }: Core, peer: PeerRecord): boolean {
-  return rolls.lists(peer, now - quietMs(options))
+export function isListed({ rolls, roundTrips, options, now }: Core, peer: PeerRecord): boolean {
+  return rolls.lists(peer, now - quietMs(options) - roundTrips.longestMs)
 }

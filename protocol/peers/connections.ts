@@ -162,7 +162,7 @@ export class Connections {
     if (link.state === 'dialling') dials.end(peer, { isAnswered: false })
     if (this.#owners.get(endpoint) === peer) this.#owners.delete(endpoint)
     confirmations.remove(peer)
-    suspects.remove(peer)
+    suspects.remove(peer, this.#listeners.clock.now)
     peer.link = { state: 'down', downAt: 'downAt' in link ? link.downAt : clock.now }
     peer.mailbox.detach()
   }

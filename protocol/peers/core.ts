@@ -14,14 +14,17 @@ import type { ContactEvent } from './contact.ts'
 import { Dials } from './dials.ts'
 import type { Effect, Trace } from './effects.ts'
 import { Groups } from './groups.ts'
+import { handshakeMs } from './liveness.ts'
 import type { HarmonyOptions } from './options.ts'
 import { Outbox } from './outbox.ts'
+import { FEW_PEERS } from './pace.ts'
 import type { ExitCause, PeerRecord } from './peer-record.ts'
 import { Probes } from './probes.ts'
 import { Refusals } from './refusals.ts'
 import { Rolls } from './rolls.ts'
+import { RoundTrips } from './round-trips.ts'
 import { Strangers } from './strangers.ts'
-import { FEW_PEERS, Suspects } from './suspects.ts'
+import { Suspects } from './suspects.ts'
 
 /** Why a contact ends. */
 export interface Ending {
@@ -49,6 +52,7 @@ export class Core {
   readonly probes = new Probes()
   readonly refusals: Refusals
   readonly rolls = new Rolls()
+  readonly roundTrips = new RoundTrips()
   readonly strangers = new Strangers()
   readonly suspects: Suspects
   readonly effects = new Queue<Effect>()
@@ -67,14 +71,12 @@ export class Core {
   presentCount = 0
   /** How many peers were found as seeds. */
   seedCount = 0
-  /** The last round trip to any peer. */
-  roundTripMs: number | undefined
 
   constructor(options: HarmonyOptions) {
     const { uuid, limits, overflow } = options
     this.options = options
     this.headers = options.headers
-    this.arrivals = new Arrivals(limits.arrivalsMax)
+    this.arrivals = new Arrivals(limits.arrivalsMax, handshakeMs(options))
     this.dials = new Dials(this.clock, { uuid, dialsMax: limits.dialsMax }, this)
     this.suspects = new Suspects(this)
     this.connections = new Connections(this)
@@ -95,7 +97,7 @@ export class Core {
 
   /** Whether many nodes meet on a slow network, where each packet counts (harmony.md 7.14). */
   get isCrowded(): boolean {
-    return this.crowdCount > FEW_PEERS && this.dials.isSlow
+    return this.crowdCount > FEW_PEERS && this.roundTrips.isSlow
   }
 
   /** The contact with a peer is over. The first reason in an input counts. */
@@ -138,7 +140,7 @@ export class Core {
     this.rolls.clear()
     this.suspects.clear()
     this.seedCount = 0
-    this.roundTripMs = undefined
+    this.roundTrips.clear()
     this.sweepAt = NEVER
   }
 }

@@ -146,7 +146,7 @@ function outcomeOf(
  * continues it (harmony.md 5.7).
  */
 function mayLackHello({ addressBook, mailbox }: PeerRecord): boolean {
-  return addressBook.isBarred && mailbox.kept?.confirmed === 0
+  return addressBook.hasShared && mailbox.kept?.confirmed === 0
 }
 
 /** A present peer is not at its endpoint. If something else says that it is gone, its contact ends without the wait of endIfGone(). */
@@ -189,6 +189,7 @@ function hasSuccessor({ peers }: Core, { link, liveness, addressBook }: PeerReco
 /** Dials a peer at the endpoint that was reported last. */
 export function goElsewhere(core: Core, peer: PeerRecord): void {
   peer.addressBook.handleOutcome('moved', core.now)
+  peer.backoff.hasTimedOut = false
   core.dials.retrySoon(peer)
 }
 

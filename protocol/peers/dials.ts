@@ -1,13 +1,13 @@
 // Decides when peers are dialled: it has the queue of waiting peers and the dials in progress, and keeps
 // a single source from using all dials.
-// Spec: harmony.md 2.8, 2.14, 7.3, 7.11, 7.12 and 7.14.
+// Spec: harmony.md 2.8, 2.14, 7.3, 7.11, 7.12, 7.14 and 7.15.
 
 import { isLoopback } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { Heap, type Heaped } from '../base/heap.ts'
 import { NEVER } from '../base/time.ts'
 import type { AwakeClock } from './awake-clock.ts'
-import { Pace, type Surroundings } from './pace.ts'
+import { type Attempt, FEW_PEERS, Pace, type Surroundings, TIMED_OUT_MS } from './pace.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 
 /** The first dials are spread over this time when a hundred or more nodes appear at once. */
@@ -36,7 +36,7 @@ interface Turn extends Heaped {
   readonly peer: PeerRecord
   readonly number: number
   dialAt: number
-  line: DialPool
+  line: Line
 }
 
 /** A dial in progress. */
@@ -48,21 +48,30 @@ interface Dial {
   readonly reporter: string | undefined
   /** The source that it delays if it gets no answer. */
   readonly source: Source | undefined
+  readonly pace: Pace
 }
 
 /**
- * Peers that share a limit for dials in progress. The waiting ones are in two heaps, so that a node with a thousand peers does
+ * Peers that share a pace. The waiting ones are in two heaps, so that a node with a thousand peers does
  * not search all of them for each dial. Searching took a quarter of the time of a simulated cold start of 500 nodes, and a larger
  * part with more nodes.
  */
-interface DialPool {
-  /** Dials in progress, the oldest first. */
+interface Line {
+  /** The dials in progress of its pool, the oldest first. */
   readonly dials: Map<PeerRecord, Dial>
   /** Peers whose time has not come, the next one first. */
   readonly later: Heap<Turn>
   /** Peers that can be dialled now, the one that has waited longest first. */
   readonly ripe: Heap<Turn>
   readonly pace: Pace
+}
+
+/** Peers that share a limit for dials in progress. */
+interface DialPool {
+  readonly dials: Map<PeerRecord, Dial>
+  readonly usual: Line
+  /** For peers whose last dial has timed out, so that they neither delay others nor keep a queue full. */
+  readonly retries: Line
 }
 
 /** An endpoint at which a peer was not found. */
@@ -74,6 +83,7 @@ interface Deserted {
 /** The dials of one node. */
 export class Dials {
   readonly #clock: AwakeClock
+  readonly #surroundings: Surroundings
   readonly #uuid: Uuid
   readonly #dialsMax: number
   /** How much delay the unanswered dials of one source may add up to before its next dial has to wait. */
@@ -84,6 +94,7 @@ export class Dials {
   readonly #proven: DialPool
   /** For all other peers. */
   readonly #strange: DialPool
+  readonly #lines: readonly Line[]
   /** Dials in progress to nodes that never entered, by the holder of the address that reported them. */
   readonly #byReporter = new Map<string, number>()
   readonly #deserted = new Map<string, Deserted>()
@@ -99,14 +110,11 @@ export class Dials {
     this.#clock = clock
     this.#uuid = uuid
     this.#dialsMax = dialsMax
-    this.#proven = createLine(surroundings)
-    this.#strange = createLine(surroundings)
+    this.#surroundings = surroundings
+    this.#proven = createPool('usual', surroundings)
+    this.#strange = createPool('first', surroundings)
+    this.#lines = [this.#proven, this.#strange].flatMap(({ usual, retries }) => [usual, retries])
     this.#vainMs = VAIN_DIAL_MS * VAIN_DIALS_SHARE * dialsMax
-  }
-
-  /** Whether the last dial took so long that a crowd needs seconds to connect. */
-  get isSlow(): boolean {
-    return this.#strange.pace.isSlow || this.#proven.pace.isSlow
   }
 
   /** Dials in progress. */
@@ -201,11 +209,13 @@ export class Dials {
    */
   due(): PeerRecord | undefined {
     const { now } = this.#clock
-    const one = this.#dueIn(this.#proven, now)
-    const other = this.#dueIn(this.#strange, now)
-    const next = one && other && this.#isBefore(other, one) ? other : (one ?? other)
+    let next: Turn | undefined
+    for (const line of this.#lines) {
+      const turn = this.#dueIn(line, now)
+      if (turn !== undefined && (next === undefined || this.#isBefore(turn, next))) next = turn
+    }
     if (next !== undefined) return next.peer
-    this.#wakeAt = Math.min(this.#nextAt(this.#proven), this.#nextAt(this.#strange))
+    this.#wakeAt = Math.min(...this.#lines.map((line) => this.#nextAt(line)))
     return undefined
   }
 
@@ -217,15 +227,15 @@ export class Dials {
   /** A dial begins. @returns an older dial that has to end for it, if any. */
   begin(peer: PeerRecord): PeerRecord | undefined {
     const { now } = this.#clock
+    const { dials, pace } = this.#waiting.get(peer)?.line ?? this.#lineOf(peer)
     this.remove(peer)
-    const { dials, pace } = this.#lineOf(peer)
     const [oldest] = dials.keys()
     const isFull = dials.size >= this.#dialsMax
     const { reportedBy, reporterHolder } = peer.addressBook
     const isLocal = isLoopback(reportedBy)
     const reporter = peer.met || isLocal ? undefined : reporterHolder
     const source = sourceOf(peer)
-    dials.set(peer, { beganAt: now, isLocal, reporter, source })
+    dials.set(peer, { beganAt: now, isLocal, reporter, source, pace })
     peer.backoff.handleDial(now)
     if (!isLocal) pace.handleBegin(now)
     if (reporter) this.#byReporter.set(reporter, (this.#byReporter.get(reporter) ?? 0) + 1)
@@ -238,10 +248,13 @@ export class Dials {
   /** A dial ended. Another peer may be waiting for its place. @param isAnswered whether the peer answered. */
   end(peer: PeerRecord, { isAnswered }: { readonly isAnswered: boolean }): void {
     const { now } = this.#clock
-    const { dials, pace } = this.#proven.dials.has(peer) ? this.#proven : this.#strange
-    const { beganAt, isLocal, source, reporter = '' } = dials.get(peer) as Dial
-    if (!isLocal && isAnswered) pace.handleAnswer(beganAt, now)
-    else if (!isLocal) pace.handleEnd(beganAt)
+    const { dials } = this.#proven.dials.has(peer) ? this.#proven : this.#strange
+    const { beganAt, isLocal, source, reporter = '', pace } = dials.get(peer) as Dial
+    if (!isLocal && isAnswered) {
+      this.#surroundings.roundTrips.add((now - beganAt) / DIAL.roundTripCount, now)
+      pace.handleAnswer(beganAt, now)
+    } else if (!isLocal) pace.handleEnd(beganAt, now)
+    peer.backoff.hasTimedOut = !isLocal && !isAnswered && now - beganAt >= TIMED_OUT_MS
     if (source !== undefined && isAnswered) {
       this.#vainUntil.set(source, this.#vainUntilOf(source) - VAIN_DIAL_MS)
     }
@@ -252,11 +265,12 @@ export class Dials {
     if (this.#waiting.size > 0) this.#wakeAt = now
   }
 
-  /** Whether a peer still waits for its first dial because the network is slow. */
+  /** Whether a peer still waits for its first dial, or for that after a timeout, because the network is slow. */
   isHeldBack(peer: PeerRecord): boolean {
-    const { dialledAt, failureCount } = peer.backoff
-    const isUntried = dialledAt === -NEVER && failureCount === 0 && this.#waiting.has(peer)
-    return isUntried && this.#clock.now < this.#lineOf(peer).pace.answeredAt + SLOW_MS
+    const { dialledAt, failureCount, hasTimedOut } = peer.backoff
+    const isUntried = hasTimedOut || (dialledAt === -NEVER && failureCount === 0)
+    const answeredAt = this.#waiting.get(peer)?.line.pace.answeredAt ?? -NEVER
+    return isUntried && this.#clock.now < answeredAt + SLOW_MS
   }
 
   /** Whether most peers of a source do not answer where it reports them. */
@@ -274,7 +288,7 @@ export class Dials {
 
   clear(): void {
     for (const peer of this.#waiting.keys()) this.remove(peer)
-    for (const { dials, pace } of [this.#proven, this.#strange]) {
+    for (const { dials, pace } of this.#lines) {
       dials.clear()
       pace.clear()
     }
@@ -284,8 +298,8 @@ export class Dials {
     this.#vainUntil.clear()
   }
 
-  /** The next peer of a pool that can be dialled now, if there is one. */
-  #dueIn(line: DialPool, now: number): Turn | undefined {
+  /** The next peer of a line that can be dialled now, if there is one. */
+  #dueIn(line: Line, now: number): Turn | undefined {
     const { later, ripe } = line
     for (let turn = later.first; turn && now >= turn.dialAt; turn = later.first) {
       later.remove(turn)
@@ -303,7 +317,7 @@ export class Dials {
     return next
   }
 
-  #nextAt(line: DialPool): number {
+  #nextAt(line: Line): number {
     const { later, ripe } = line
     let at = later.first?.dialAt ?? NEVER
     for (const turn of ripe.items) {
@@ -313,8 +327,8 @@ export class Dials {
     return Math.max(at, this.#placeAt(line))
   }
 
-  /** When another dial can begin: at the pace of the pool if there is room, otherwise when the oldest dial has had its time. */
-  #placeAt({ dials, pace }: DialPool): number {
+  /** When another dial can begin: at the pace of the line if there is room, otherwise when the oldest dial has had its time. */
+  #placeAt({ dials, pace }: Line): number {
     if (dials.size < this.#dialsMax) return pace.nextAt
     const [oldest] = dials.values()
     return (oldest as Dial).beganAt + PATIENCE_MS
@@ -373,8 +387,9 @@ export class Dials {
     return this.#uuid < peer.uuid === this.#share(peer) < 0.5 || peer.isSeed ? 0 : 1
   }
 
-  #lineOf({ proven }: PeerRecord): DialPool {
-    return proven ? this.#proven : this.#strange
+  #lineOf({ proven, backoff }: PeerRecord): Line {
+    const { usual, retries } = proven ? this.#proven : this.#strange
+    return backoff.hasTimedOut && this.#surroundings.crowdCount > FEW_PEERS ? retries : usual
   }
 
   /** The share of this node and a peer. */
@@ -389,18 +404,20 @@ function sourceOf({ met, proven, source }: PeerRecord): Source | undefined {
   return proven ? 'hello' : source
 }
 
-function createLine(surroundings: Surroundings): DialPool {
+function createPool(kind: Attempt['kind'], surroundings: Surroundings): DialPool {
+  const dials = new Map<PeerRecord, Dial>()
   const isFirst = (one: Turn, other: Turn) => one.number < other.number
   const isSooner = (one: Turn, other: Turn) => {
     const gapMs = one.dialAt - other.dialAt
     return gapMs < 0 || (gapMs === 0 && isFirst(one, other))
   }
-  return {
-    dials: new Map(),
+  const lineOf = (kind: Attempt['kind']): Line => ({
+    dials,
     later: new Heap(isSooner),
     ripe: new Heap(isFirst),
-    pace: new Pace(DIAL, surroundings),
-  }
+    pace: new Pace({ ...DIAL, kind }, surroundings),
+  })
+  return { dials, usual: lineOf(kind), retries: lineOf('retry') }
 }
 
 function takeOut(turn: Turn): void {

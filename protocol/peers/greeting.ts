@@ -3,8 +3,8 @@
 
 import { helloEndpoint, ownEndpointFor, parseEndpoint } from '../base/endpoints.ts'
 import type { Hello } from '../zre/zre.ts'
-import { HELLO_TIMEOUT_MS } from './arrivals.ts'
 import type { Core } from './core.ts'
+import { handshakeMs } from './liveness.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { expectAnswer } from './probing.ts'
 import { measure, write } from './speaking.ts'
@@ -23,7 +23,7 @@ export function greet(core: Core, peer: PeerRecord): void {
   write(core, peer)
   if (peer.resumable && core.isCrowded) measure(core, peer)
   core.change(peer, 'greet')
-  if (peer.isSeed) expectAnswer(core, peer, { cause: 'link', ms: HELLO_TIMEOUT_MS })
+  if (peer.isSeed) expectAnswer(core, peer, { cause: 'link', ms: handshakeMs(core.options) })
 }
 
 /** The endpoint of this node that a peer gets in our HELLO (harmony.md 2.11 and 2.12). */

@@ -244,7 +244,7 @@ export class Harmony {
     const roundTripMs = Math.min(measuredMs, core.clock.awakeMs)
     peer.liveness.handleAnswer(roundTripMs, core.now)
     core.confirmations.handleAnswer(peer, mark)
-    core.roundTripMs = roundTripMs
+    core.roundTrips.add(roundTripMs, core.now)
     core.suspects.handleAnswer(peer, roundTripMs >= sweepIntervalMs(core.options), core.now)
     if (!peer.mailbox.settled) core.confirmations.add(peer, core.now)
     if (peer.resumable || core.probes.about(peer)?.cause === 'link') handleAnswer(core, peer)

@@ -156,7 +156,7 @@ function handleContinued(
   core.count('went-on')
   core.trace({ type: 'went-on', uuid: peer.uuid, endpoint: peer.endpoint })
   peer.liveness.handleData(core.now)
-  peer.addressBook.handleAccepted(address)
+  peer.addressBook.handleAccepted(address, { isResumed: true })
   peer.resumption.handleResumed(offer)
   core.effects.push({ type: 'hold', connection })
   shareResumed(core, peer, { wasShared })
@@ -232,6 +232,7 @@ export function accept(core: Core, arrival: Arrival, hello: Hello): void {
     return
   }
   core.connections.accept(peer, connection)
+  peer.backoff.hasTimedOut = false
   peer.liveness.handleData(core.now)
   peer.addressBook.handleAccepted(address)
   const waitMs = goWhereItSays(core, peer, { endpoint, address })

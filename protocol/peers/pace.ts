@@ -1,29 +1,48 @@
 // How fast a node dials or pings a crowd. A hundred nodes that start together on one access point need half a minute of air to
 // connect. If each dials as fast as it can, handshakes time out in full queues and begin again, and the air never clears.
-// Spec: harmony.md 7.12 and 7.13.
+// Spec: harmony.md 7.12, 7.13 and 7.15.
 
 import { NEVER } from '../base/time.ts'
+import type { RoundTrips } from './round-trips.ts'
+
+/** So many peers cannot jam a network, and may be silent for reasons of their own. */
+export const FEW_PEERS = 12
+/** An attempt that ends without an answer after this time has timed out. */
+export const TIMED_OUT_MS = 2_000
 
 /** How many attempts may be in progress before one is answered. */
-const ROOM_FIRST = 4
+const ROOM_FIRST = 2
 /** The attempts of a whole crowd. Its nodes may all begin in a full queue, and then none of them ever measures the least delay. */
 const CROWD_ROOM = 250
+/** The room grows only until attempts follow each other at this interval. */
+const SPACING_MS = 25
 /** The share of the room that a late answer leaves. */
 const ROOM_SHARE = 0.7
 /** A round trip is late if it exceeds the least one by this time, and also the second time. */
 const [GROWTH_MS, HARMLESS_MS] = [50, 125]
+/** TCP repeats its first packet after this time, so a longer round trip is never that of the way. */
+const WAY_MS_MAX = 1_000
+/** An answer that takes this much longer than the last ones has lost a packet. */
+const LOSS_MS = 400
+/** After a loss, a longer round trip than this is taken for that of a full queue. */
+const LOSSY_WAY_MS_MAX = 250
 /** If there is room for only one attempt, a late answer causes a pause of this multiple of its excess. */
 const PAUSE_FACTOR = 4
 const PAUSE_MS_MAX = 4_000
-/** After so many late answers in a row, holding back has not helped, so their delay is that of the way. */
+/** After so many late answers in a row without a loss, holding back has not helped, so their delay is that of the way. */
 const LATE_COUNT_MAX = 6
 /** After this time without an attempt, the least delay is forgotten, because the network may be another one. */
 const MEMORY_MS = 5_000
-/** Before the first answer of any peer, an attempt keeps its place for this time for each node of the crowd. */
-const [PATIENCE_MS_PER_NODE, PATIENCE_MS_FIRST_MAX] = [8, 1_000]
+/** The time for each node of the crowd for which a first dial keeps its place. */
+const [UNSURE_MS_PER_NODE, UNSURE_MS_MAX] = [170, 5_000]
 
 /** What one attempt is. */
 export interface Attempt {
+  /**
+   * `first`: to a stranger, whose way is unknown. `usual`: to a peer that was heard. `retry`: to a peer for which the last one has
+   * timed out.
+   */
+  readonly kind: 'first' | 'usual' | 'retry'
   readonly roundTripCount: number
   /** The least time for which it keeps its place without an answer. It is short, so that dead peers cost little. */
   readonly patienceMs: number
@@ -33,8 +52,7 @@ export interface Attempt {
 export interface Surroundings {
   /** How many nodes may be doing the same. */
   readonly crowdCount: number
-  /** The last round trip to any peer. */
-  readonly roundTripMs: number | undefined
+  readonly roundTrips: RoundTrips
 }
 
 /** The pace of one kind of attempt. A delay counts as a full queue only as far as it exceeds the least one. */
@@ -43,11 +61,14 @@ export class Pace {
   readonly #surroundings: Surroundings
   /** When each attempt in progress began, the oldest first. */
   #beganAts: number[] = []
-  #room = ROOM_FIRST
+  #room = 1
+  /** The room that timely answers have earned. It waits for older attempts, because near peers say nothing about far ones. */
+  #earnedRoom = 0
   #leastMs = NEVER
   /** The delays of the last three answers. */
   #lastMs: number[] = []
   #lateCount = 0
+  #hasTimedOut = false
   #lateAt = -NEVER
   #activeAt = -NEVER
   #answeredAt = -NEVER
@@ -62,50 +83,56 @@ export class Pace {
     return this.#answeredAt
   }
 
-  /** Whether the last answer took so long that a crowd needs seconds. */
-  get isSlow(): boolean {
-    return (this.#lastMs.at(-1) ?? 0) > this.#attempt.roundTripCount * GROWTH_MS
-  }
-
   /** When the next attempt may begin. */
   get nextAt(): number {
-    const beganAt = this.#beganAts.at(-this.#roomNow) ?? -NEVER
-    return Math.max(this.#pausedUntil, beganAt + this.#patienceMs)
+    const beganAt = this.#beganAts.at(-this.#roomNow)
+    return Math.max(this.#pausedUntil, beganAt === undefined ? -NEVER : beganAt + this.#patienceMs)
   }
 
   handleBegin(now: number): void {
     if (now - this.#activeAt > MEMORY_MS) {
-      this.#room = ROOM_FIRST
+      this.#room = this.#attempt.kind === 'retry' ? 1 : ROOM_FIRST
+      this.#earnedRoom = 0
       this.#leastMs = NEVER
       this.#lastMs = []
+      this.#hasTimedOut = false
     }
     this.#activeAt = now
     this.#beganAts.push(now)
   }
 
   /** An attempt has ended without an answer. */
-  handleEnd(beganAt: number): void {
-    this.#beganAts.splice(this.#beganAts.indexOf(beganAt), 1)
+  handleEnd(beganAt: number, now: number): void {
+    this.#remove(beganAt, now)
+    if (now - beganAt < TIMED_OUT_MS) return
+    this.#hasTimedOut = true
+    if (this.#attempt.kind !== 'retry') return
+    this.#room = 1
+    this.#pausedUntil = now + PAUSE_MS_MAX
   }
 
   handleAnswer(beganAt: number, now: number): void {
     const [ms, room] = [now - beganAt, this.#roomNow]
     const wasFull = this.#beganAts.length >= room
-    this.handleEnd(beganAt)
-    this.#activeAt = now
+    const isOldest = !this.#beganAts.some((at) => at < beganAt && now - at < this.#patienceMs)
+    this.#remove(beganAt, now)
     this.#answeredAt = now
-    const excessMs = this.#excessOf(ms)
-    this.#lateCount = excessMs > 0 ? this.#lateCount + 1 : 0
-    if (excessMs <= 0) {
+    const { isLate, excessMs } = this.#judge(ms)
+    if (!isLate) {
       // Room that was not used says nothing about the network.
-      if (wasFull) this.#room = room + 1
-    } else if (room === 1) {
+      if (wasFull) this.#earnedRoom++
+      if (!isOldest) return
+      const usefulRoom = Math.floor(ms / SPACING_MS)
+      this.#room = Math.max(room, Math.min(room + this.#earnedRoom, usefulRoom))
+    } else if (room === 1 || excessMs > WAY_MS_MAX) {
+      this.#room = 1
       this.#pausedUntil = now + Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * excessMs)
     } else if (beganAt >= this.#lateAt) {
       // Attempts that began before the room last shrank have met the same queue.
       this.#lateAt = now
       this.#room = Math.floor(room * ROOM_SHARE)
     }
+    this.#earnedRoom = 0
   }
 
   clear(): void {
@@ -114,27 +141,40 @@ export class Pace {
     this.#pausedUntil = -NEVER
   }
 
+  #remove(beganAt: number, now: number): void {
+    this.#beganAts.splice(this.#beganAts.indexOf(beganAt), 1)
+    this.#activeAt = now
+  }
+
   get #roomNow(): number {
     return Math.max(1, Math.min(this.#room, Math.floor(CROWD_ROOM / this.#surroundings.crowdCount)))
   }
 
   get #patienceMs(): number {
-    const { roundTripCount, patienceMs } = this.#attempt
-    const { crowdCount, roundTripMs } = this.#surroundings
-    const usualMs = Math.max(this.#lastMs.at(-1) ?? 0, roundTripCount * (roundTripMs ?? 0))
-    const isUnknown = roundTripMs === undefined && this.#lastMs.length === 0
-    const firstMs = Math.min(PATIENCE_MS_FIRST_MAX, PATIENCE_MS_PER_NODE * crowdCount)
-    return Math.max(patienceMs, isUnknown ? firstMs : Math.min(PAUSE_MS_MAX, 2 * usualMs))
+    const { kind, roundTripCount, patienceMs } = this.#attempt
+    if (kind === 'retry') return NEVER
+    const { crowdCount, roundTrips } = this.#surroundings
+    const slowMs = roundTripCount * Math.min(PAUSE_MS_MAX, 2 * roundTrips.longestMs)
+    // Only a timeout tells dead peers from those whose answers wait in a queue.
+    const isUnsure = kind === 'first' && !this.#hasTimedOut && crowdCount > FEW_PEERS
+    const unsureMs = isUnsure ? Math.min(UNSURE_MS_MAX, UNSURE_MS_PER_NODE * crowdCount) : 0
+    return Math.max(patienceMs, slowMs, unsureMs)
   }
 
-  /** Takes in a delay. @returns by how much it is late. */
-  #excessOf(ms: number): number {
+  /** Takes in a delay. @returns `excessMs`: by how much the last answers are late. One lost packet hardly changes that. */
+  #judge(ms: number): { readonly isLate: boolean; readonly excessMs: number } {
     this.#lastMs = [...this.#lastMs.slice(-2), ms]
     const sorted = this.#lastMs.toSorted((one, other) => one - other)
-    if (this.#lateCount >= LATE_COUNT_MAX) this.#leastMs = sorted[0] as number
-    // The median, so that one near peer does not make all far ones late.
-    this.#leastMs = Math.min(this.#leastMs, sorted[sorted.length >> 1] as number)
     const { roundTripCount } = this.#attempt
-    return ms - Math.max(this.#leastMs + roundTripCount * GROWTH_MS, roundTripCount * HARMLESS_MS)
+    const [shortestMs = ms, medianMs = ms] = [sorted[0], sorted[sorted.length >> 1]]
+    const isLoss = ms - shortestMs >= LOSS_MS
+    if (this.#lateCount >= LATE_COUNT_MAX) this.#leastMs = shortestMs
+    // The median, so that one near peer does not make all far ones late.
+    const wayMsMax = roundTripCount * (isLoss ? LOSSY_WAY_MS_MAX : WAY_MS_MAX)
+    const leastMs = Math.min(this.#leastMs, medianMs, wayMsMax)
+    const timelyMs = Math.max(leastMs + roundTripCount * GROWTH_MS, roundTripCount * HARMLESS_MS)
+    this.#leastMs = leastMs
+    this.#lateCount = ms > timelyMs && !isLoss ? this.#lateCount + 1 : 0
+    return { isLate: ms > timelyMs, excessMs: Math.min(ms, medianMs) - timelyMs }
   }
 }

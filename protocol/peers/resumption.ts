@@ -102,11 +102,14 @@ export class Resumption {
    * Whether the last handshake of the peer's connection said how many messages it has since our last HELLO. If the peer has confirmed
    * nothing since, it may not know that HELLO, and mean those since an earlier one.
    * @param epoch how many HELLO messages we have sent.
+   * @param isNew whether that handshake has just ended.
    */
-  hasSaidRead(mailbox: Mailbox, epoch: number): boolean {
+  hasSaidRead(mailbox: Mailbox, epoch: number, { isNew }: { readonly isNew: boolean }): boolean {
     const read = this.#read
     if (read === undefined) return false
-    const isAboutLast = read === 0 || epoch <= 1 || (mailbox.kept?.confirmed ?? 0) > 0
+    // A peer without a token of its own has proved that it has the one of our last HELLO.
+    const isProved = isNew && this.#token === undefined
+    const isAboutLast = isProved || read === 0 || epoch <= 1 || (mailbox.kept?.confirmed ?? 0) > 0
     return isAboutLast && canHaveRead(mailbox, read)
   }
 

@@ -51,7 +51,7 @@ function share(core: Core, peer: PeerRecord, { isNew }: { readonly isNew: boolea
   if (inbound === undefined || !mayShare(peer)) return
   core.connections.closeOutbound(peer, 'its own connection is used in both directions')
   const { kept } = peer.mailbox
-  if (kept !== undefined && !peer.resumption.hasSaidRead(peer.mailbox, peer.epoch)) {
+  if (kept !== undefined && !peer.resumption.hasSaidRead(peer.mailbox, peer.epoch, { isNew })) {
     const reason = 'it has to say what it has read'
     if (isNew) {
       core.end(peer, { cause: 'link', reason: 'it does not know this contact' })

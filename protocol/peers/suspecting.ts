@@ -4,9 +4,10 @@
 import { isListed } from './calling.ts'
 import type { Core } from './core.ts'
 import { isQuiet, quietMs, sweepIntervalMs } from './liveness.ts'
+import { FEW_PEERS } from './pace.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { measure } from './speaking.ts'
-import { FEW_PEERS, type Renewal } from './suspects.ts'
+import type { Renewal } from './suspects.ts'
 import { remoteTest } from './turns.ts'
 
 /** If more than a few peers are silent, only so many of them are dialled at a time. */
@@ -18,12 +19,13 @@ const HOLD_STEPS = 2
 export function planPings(core: Core, quiet: readonly PeerRecord[]): void {
   const { now, options, suspects } = core
   const holdMs = HOLD_STEPS * sweepIntervalMs(options)
+  const silenceMs = ({ liveness }: PeerRecord) => liveness.silenceMs(options, now)
+  suspects.handleAbsence(quiet, (peer) => silenceMs(peer) >= options.evasiveTimeoutMs, now)
   if (quiet.length === 0) {
     suspects.handleSweep([], 'works', { now, holdMs })
     return
   }
   const isRemote = remoteTest(core)
-  const silenceMs = ({ liveness }: PeerRecord) => liveness.silenceMs(options, now)
   const waiting = quiet.filter((peer) => needsPing(core, peer))
   for (const peer of waiting) if (!isRemote(peer)) measure(core, peer)
   const remote = [...core.peers.values()].filter((peer) => peer.present && isRemote(peer))

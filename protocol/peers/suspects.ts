@@ -3,11 +3,8 @@
 // Spec: harmony.md 4.14, 4.15 and 5.17.
 
 import { NEVER } from '../base/time.ts'
-import { Pace, type Surroundings } from './pace.ts'
+import { FEW_PEERS, Pace, type Surroundings } from './pace.ts'
 import type { PeerRecord } from './peer-record.ts'
-
-/** So many peers cannot jam a network, and may be silent for reasons of their own. */
-export const FEW_PEERS = 12
 
 /** Why the connection to a peer is to be replaced. */
 export interface Renewal {
@@ -31,14 +28,15 @@ export class Suspects {
   /** How many may be pinged before the next check or the next answer. */
   #allowance = NEVER
   #isDeaf = false
-  /** When this node heard a peer again after it had heard none for long. */
+  /** The peers that became evasive together with many others, and have not been heard since. */
+  readonly #absent = new Set<PeerRecord>()
   #backAt = -NEVER
   #holdUntil = -NEVER
   #isCutOff = false
   #slowAnswerAt = -NEVER
 
   constructor(surroundings: Surroundings) {
-    this.#pace = new Pace({ roundTripCount: 1, patienceMs: 50 }, surroundings)
+    this.#pace = new Pace({ kind: 'usual', roundTripCount: 1, patienceMs: 50 }, surroundings)
   }
 
   /** When a connection last brought an answer that was overdue. */
@@ -56,7 +54,7 @@ export class Suspects {
     return this.#isCutOff
   }
 
-  /** When the own link of this node last came back. */
+  /** When a peer was last heard again that had become evasive together with many others. */
   get backAt(): number {
     return this.#backAt
   }
@@ -72,14 +70,26 @@ export class Suspects {
     link: 'works' | 'deaf' | 'cut',
     { now, holdMs }: { readonly now: number; readonly holdMs: number },
   ): void {
-    if (this.#isCutOff && link === 'works') {
-      this.#backAt = now
-      this.#holdUntil = now + holdMs
-    }
+    if (this.#isCutOff && link === 'works') this.#holdUntil = now + holdMs
     this.#isCutOff = link === 'cut'
     this.#isDeaf = link !== 'works'
     this.#waiting = waiting
     this.#allowance = this.#isDeaf || now < this.#holdUntil ? 1 : NEVER
+  }
+
+  /** Notes which of many absent peers are back. @param isAway whether a peer has been silent for the evasive timeout. */
+  handleAbsence(
+    quiet: readonly PeerRecord[],
+    isAway: (peer: PeerRecord) => boolean,
+    now: number,
+  ): void {
+    const away = quiet.filter(isAway)
+    if (away.length > FEW_PEERS) for (const peer of away) this.#absent.add(peer)
+    for (const peer of this.#absent) {
+      if (peer.present && isAway(peer)) continue
+      this.#absent.delete(peer)
+      if (peer.present) this.#backAt = now
+    }
   }
 
   /** A peer has to be pinged before all others. */
@@ -123,9 +133,9 @@ export class Suspects {
   }
 
   /** The link of a peer is gone. */
-  remove(peer: PeerRecord): void {
+  remove(peer: PeerRecord, now: number): void {
     const pingedAt = this.#pinged.get(peer)
-    if (pingedAt !== undefined) this.#pace.handleEnd(pingedAt)
+    if (pingedAt !== undefined) this.#pace.handleEnd(pingedAt, now)
     this.#pinged.delete(peer)
     this.#renewals.delete(peer)
   }
@@ -141,6 +151,7 @@ export class Suspects {
     this.#pace.clear()
     this.#pinged.clear()
     this.#renewals.clear()
+    this.#absent.clear()
     this.#isCutOff = false
     this.#isDeaf = false
   }

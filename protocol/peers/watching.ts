@@ -3,7 +3,6 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import { NEVER } from '../base/time.ts'
-import { HELLO_TIMEOUT_MS } from './arrivals.ts'
 import { callRolls } from './calling.ts'
 import type { Core } from './core.ts'
 import {
@@ -16,7 +15,7 @@ import {
   takeBack,
 } from './dialling.ts'
 import { closeArrival, forget } from './disconnecting.ts'
-import { judgeSilence, sweepIntervalMs } from './liveness.ts'
+import { handshakeMs, judgeSilence, sweepIntervalMs } from './liveness.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 import { handleAnswer, startProbe } from './probing.ts'
 import { checkGreeted, shareIfOneWay } from './sharing.ts'
@@ -115,7 +114,7 @@ export function sweep(core: Core): void {
   const { now, options, arrivals, dials, peers } = core
   for (const arrival of arrivals.late(now)) {
     core.count('hello-timeout')
-    closeArrival(core, arrival, `no HELLO within ${HELLO_TIMEOUT_MS} ms`)
+    closeArrival(core, arrival, `no HELLO within ${handshakeMs(options)} ms`)
     arrivals.interrupt(arrival, now + options.expiredTimeoutMs)
   }
   dials.sweep()

@@ -13,7 +13,7 @@ import type { Membership } from '../../src/security/membership.ts'
 import {
   type ContactWith,
   type CreateLink,
-  DIAL_TIMEOUT_MS,
+  dialTimeoutMs,
   Link,
   type LinkEvent,
   type LinkOptions,
@@ -282,8 +282,8 @@ class MessageLink extends Link {
 
   excuse(now: number): void {
     if (this.#isReady) return
-    const { handshakeTimeoutMs } = this.#options.zmtp
-    this.#deadline = now + (this.connection > 0 ? DIAL_TIMEOUT_MS : handshakeTimeoutMs)
+    const { zmtp } = this.#options
+    this.#deadline = now + (this.connection > 0 ? dialTimeoutMs(zmtp) : zmtp.handshakeTimeoutMs)
   }
 }
 

@@ -4,6 +4,7 @@
 import { NEVER } from '../../protocol/base/time.ts'
 import { channelOfGroup } from '../../protocol/channels/channels.ts'
 import type { Effect, PeerEvent, Trace } from '../../protocol/peers/effects.ts'
+import { handshakeMs } from '../../protocol/peers/liveness.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
 import { ZMTP_LIMITS } from '../../protocol/zmtp/zmtp.ts'
 import type { Headers } from '../../protocol/zre/zre.ts'
@@ -575,10 +576,11 @@ function copied(event: PeerEvent & { readonly type: 'whisper' | 'shout' }): Lyre
 function meshOptionsOf({ uuid, settings, membership }: NodeContext, parts: NodeParts): MeshOptions {
   const { limits } = settings
   const { messageBytesMax, messageFramesMax, arrivalsMax, queueBytesMax, unreadBytesMax } = limits
+  const handshakeTimeoutMs = handshakeMs(settings)
   return {
     uuid,
     membership,
-    zmtp: { ...ZMTP_LIMITS, messageBytesMax, messageFramesMax },
+    zmtp: { ...ZMTP_LIMITS, messageBytesMax, messageFramesMax, handshakeTimeoutMs },
     handshakesMax: arrivalsMax,
     backlogBytesMax: Math.min(BACKLOG_BYTES_MAX, queueBytesMax / 4),
     unreadBytesMax,

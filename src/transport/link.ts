@@ -35,7 +35,10 @@ export interface LinkOptions {
  * Deadline for the handshake of a connection that we dial. It is longer than for accepted connections, because a process with
  * many nodes accepts only one connection per node and turn, and dialling again would add to its work.
  */
-export const DIAL_TIMEOUT_MS = 15_000
+export function dialTimeoutMs({ handshakeTimeoutMs }: ZmtpLimits): number {
+  return 3 * handshakeTimeoutMs
+}
+
 /** The largest HELLO, and the largest message before it, so that strangers cannot make us allocate more. */
 export const STRANGER_BYTES_MAX = HELLO_BYTES_MAX + 64
 

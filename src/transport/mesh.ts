@@ -74,7 +74,7 @@ export class Mesh {
   readonly #links = new Map<ConnectionId, Link>()
   /** Links with a deadline: for the handshake, or for the next bytes that the peer promised. */
   readonly #timed = new Set<Link>()
-  readonly #pendingDials = new PendingDials<Link>()
+  readonly #pendingDials: PendingDials<Link>
   readonly #counters = new Map<string, number>()
   readonly #handshakes: FairSlots<ConnectionId>
   readonly #failures = new HandshakeFailures()
@@ -105,6 +105,7 @@ export class Mesh {
     this.#options = options
     this.#handlers = handlers
     this.#createLink = createLink
+    this.#pendingDials = new PendingDials(options.zmtp.handshakeTimeoutMs)
     this.#handshakes = new FairSlots(options.handshakesMax)
     this.#unread = new UnreadMemory(options.unreadBytesMax)
     this.#confirmationRequests = new ConfirmationRequests(host, options.keptBytesMax)

@@ -1,15 +1,18 @@
 // Dials whose TCP connection does not exist yet. After an outage, the system waits longer and longer before it tries again, and a
 // new dial tries at once.
 
-/** How long a connection may take. Within this time, the system tries three times. */
-const CONNECT_TIMEOUT_MS = 5_000
-
 /** Links that are being connected, the oldest first. */
 export class PendingDials<Link> {
   readonly #deadlines = new Map<Link, number>()
+  readonly #timeoutMs: number
+
+  /** @param timeoutMs how long a connection may take. */
+  constructor(timeoutMs: number) {
+    this.#timeoutMs = timeoutMs
+  }
 
   add(link: Link, now: number): void {
-    this.#deadlines.set(link, now + CONNECT_TIMEOUT_MS)
+    this.#deadlines.set(link, now + this.#timeoutMs)
   }
 
   /** The link is connected or closed. */

@@ -27,8 +27,8 @@ import type { Host, Stream } from '../host.ts'
 import {
   type ContactWith,
   type CreateLink,
-  DIAL_TIMEOUT_MS,
   type Dial,
+  dialTimeoutMs,
   Link,
   type LinkEvent,
   type LinkOptions,
@@ -51,7 +51,7 @@ export function zmtpLinks(
   const identity = encodeIdentity(uuid)
   const messageBytesMax = Math.min(STRANGER_BYTES_MAX, zmtp.messageBytesMax)
   const accepted = { ...zmtp, messageBytesMax }
-  const dialled = { ...accepted, handshakeTimeoutMs: DIAL_TIMEOUT_MS }
+  const dialled = { ...accepted, handshakeTimeoutMs: dialTimeoutMs(zmtp) }
   const handshake = { identity, prove, random, contactWith }
   const begin = (dial: Dial | undefined) => {
     if (dial === undefined) {

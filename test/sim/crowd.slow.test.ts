@@ -39,6 +39,12 @@ t.test('100 nodes on 802.11g survive their boot and an outage (harmony.md 4.15)'
   t.ok(simulation.airtime().mean < 0.5)
 })
 
+t.test('nodes that boot into full air do not take it for the way (harmony.md 7.13)', async (t) => {
+  const { told, metMs } = await crowd(100, { wifi: 'g' }, { spreadMs: 10_000 })
+  t.ok(metMs <= 25_000, `they have met ${metMs} ms after the last start`)
+  t.equal(told.exit, 0)
+})
+
 t.test('50 nodes with 60 ms of latency meet within 5 s (harmony.md 7.13)', async (t) => {
   const { metMs, told } = await crowd(50, { links: { latencyMs: 60 } })
   t.ok(metMs <= 5_000, `${metMs} ms`)

@@ -292,9 +292,10 @@ export class Machine {
   continue(
     connection: ConnectionId,
     peer: number,
-    { told = 1, read = 1, reportsProgress = false } = {},
+    { told = 1, read = 1, reportsProgress = false, address = `10.0.0.${peer}` } = {},
   ): string[] {
     return this.up(connection, uuidOf(peer), {
+      address,
       contact: { continues: true, told, read, reportsProgress },
     })
   }

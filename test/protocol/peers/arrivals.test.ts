@@ -9,7 +9,7 @@ function open(arrivals: Arrivals, connection: number, address = '10.0.0.1') {
 }
 
 t.test('without a free place, the busiest address loses its oldest connection', async (t) => {
-  const arrivals = new Arrivals(2)
+  const arrivals = new Arrivals(2, 5_000)
   for (const connection of [-1, -2]) open(arrivals, connection)
   const { arrival, evicted } = open(arrivals, -3, '10.0.0.2')
   t.equal(arrival, arrivals.at(-3))
@@ -20,21 +20,21 @@ t.test('without a free place, the busiest address loses its oldest connection', 
 })
 
 t.test('a HELLO has five seconds', async (t) => {
-  const arrivals = new Arrivals(2)
+  const arrivals = new Arrivals(2, 5_000)
   const { arrival } = open(arrivals, -1)
   t.same(arrivals.late(4_999), [])
   t.same(arrivals.late(5_000), [arrival])
 })
 
 t.test('a connection that waits for its peer to fail has no deadline', async (t) => {
-  const arrivals = new Arrivals(1)
+  const arrivals = new Arrivals(1, 5_000)
   const { arrival } = open(arrivals, -1)
   if (arrival !== undefined) arrival.hello = helloOf(1)
   t.same(arrivals.late(5_000), [])
 })
 
 t.test('64 messages may come before the HELLO', async (t) => {
-  const arrivals = new Arrivals(1)
+  const arrivals = new Arrivals(1, 5_000)
   const { arrival } = open(arrivals, -1)
   if (arrival === undefined) throw new Error('there was a place')
   t.notOk(Array.from({ length: 64 }, () => arrivals.ignore(arrival)).includes(true))

@@ -109,7 +109,8 @@ t.test('the address with fewer dials in flight goes first (harmony.md 7.3)', asy
 t.test('a peer is not forgotten while slow answers hold it back (harmony.md 7.12)', async (t) => {
   const machine = new Machine()
   for (let peer = 1; peer <= 250; peer++) machine.discover(peer)
-  for (const at of [3_000, 20_000, 29_000]) {
+  machine.at(100)
+  for (const at of [5_300, 20_000, 29_000]) {
     const dialled = machine.at(at).findLast((line) => line.startsWith('dial')) as string
     machine.up(Number(dialled.split(' ')[1]))
   }
@@ -118,6 +119,30 @@ t.test('a peer is not forgotten while slow answers hold it back (harmony.md 7.12
   machine.at(70_000)
   t.same(machine.diagnostics().peers, [], 'without further answers, all are forgotten')
 })
+
+t.test(
+  'in a crowd, peers whose dial timed out wait in a line of their own (harmony.md 7.15)',
+  async (t) => {
+    const machine = new Machine({ expiredTimeoutMs: 300_000 })
+    const dials: { at: number; connection: number }[] = []
+    const note = (lines: string[]) => {
+      for (const line of lines.filter((line) => line.startsWith('dial')))
+        dials.push({ at: machine.now, connection: Number(line.split(' ')[1]) })
+    }
+    for (let peer = 1; peer <= 20; peer++) note(machine.discover(peer))
+    while (machine.now < 60_000) {
+      note(machine.at(machine.now + 50))
+      for (const { at, connection } of dials)
+        if (machine.now === at + 5_000) note(machine.lost(connection))
+    }
+    t.equal(dials.filter(({ at }) => at > 15_000).length, 5, 'one in 9 s')
+    t.match(
+      [...machine.discover(21), ...machine.at(60_100)].join(),
+      endpointOf(21),
+      'a new peer does not wait for them',
+    )
+  },
+)
 
 t.test('of two nodes, one dials early and the other one late (harmony.md 7.14)', async (t) => {
   const nodes = Array.from({ length: 20 }, (_, index) => 3_001 * (index + 1))
@@ -135,6 +160,6 @@ t.test('of two nodes, one dials early and the other one late (harmony.md 7.14)',
   const pairs = dialledFirst.flatMap((uuids, index) =>
     uuids.map((uuid) => [uuid, uuidOf(nodes[index])].sort().join()),
   )
-  t.equal(pairs.length, 4 * nodes.length)
+  t.equal(pairs.length, 2 * nodes.length)
   t.equal(new Set(pairs).size, pairs.length, 'no two dials cross')
 })

@@ -346,6 +346,51 @@ t.test(
   },
 )
 
+t.test(
+  'the former address of a peer that has moved ends no contact (harmony.md 5.7)',
+  async (t) => {
+    const machine = met()
+    machine.lost(1)
+    machine.continue(-2, 1, { address: '10.0.0.20' })
+    t.match(machine.at(2_000).join(), 'share -2')
+    t.same(refuse(machine, machine.lost(-2), 20_000), ['6000 evasive p1'])
+  },
+)
+
+t.test('a peer that may lack our HELLO cannot know the contact (harmony.md 5.7)', async (t) => {
+  const machine = new Machine()
+  const contact = { continues: false, told: 0, read: 0, token: 'token' }
+  machine.tokens.set(-1, 'token')
+  machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
+  machine.say(-1, helloOf(1))
+  t.same(exitsOf(machine.at(1_000)), ['enter p1'])
+  t.match(machine.continue(-2, 1, { read: 0 }).join(), 'share -2')
+  machine.lost(-2)
+  const lines = [2, 3, 4].flatMap((dial) => [
+    ...machine.at(500 * dial + 500),
+    ...machine.up(dial, uuidOf(1), { contact }),
+  ])
+  t.same(
+    lines.filter((line) => /^(close|exit)/.test(line)),
+    ['close 2', 'close 3', 'close 4'],
+  )
+})
+
+t.test('a peer that proves our token has our last HELLO (harmony.md 5.11)', async (t) => {
+  const machine = new Machine()
+  const contact = { continues: false, told: 0, read: 0 }
+  machine.discover(1)
+  machine.up(1, uuidOf(1), { contact })
+  machine.lost(1)
+  machine.at(200)
+  machine.tokens.set(2, 'second')
+  t.same(machine.up(2, uuidOf(1), { contact }), ['send 2 hello 1'])
+  t.same(machine.say(2, helloOf(1)), ['enter p1'])
+  machine.lost(2)
+  machine.at(1_300)
+  t.same(machine.continue(-1, 1), ['hold -1', 'close 3', 'share -1', 'resume -1'])
+})
+
 t.test('a HELLO that is repeated over our connection is no restart (harmony.md 5.7)', async (t) => {
   const machine = new Machine()
   const contact = { continues: false, told: 0, read: 0, token: 'token' }

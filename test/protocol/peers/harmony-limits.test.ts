@@ -35,7 +35,7 @@ t.test(
     t.equal(full.count('peers-limit'), 12)
     t.match(tell(full, 21, 21), /^close 1,.*tcp:..10.0.0.21:21$/)
     const busy = new Machine({ limits: { dialsMax: 4 } })
-    for (let peer = 1; peer <= 20; peer++) tell(busy, peer, 66 + (peer % 4))
+    for (let peer = 1; peer <= 10; peer++) tell(busy, peer, 66 + (peer % 4))
     busy.at(1_000)
     t.equal(busy.diagnostics().dials, 4)
     t.equal(tell(busy, 21, 21), '', 'all places are taken')
@@ -330,3 +330,13 @@ t.test('peers at an endpoint that failed are not dialled sooner (harmony.md 2.14
   const greeted = machine.greet(-12, 12, { endpoint: endpointOf(1) })
   t.match(greeted, ['hold -12', /^dial /], 'and so is who says HELLO')
 })
+
+t.test(
+  'a HELLO may take as long as the evasive timeout, up to 15 s (harmony.md 2.17)',
+  async (t) => {
+    const machine = new Machine({ evasiveTimeoutMs: 20_000, silentTimeoutMs: 25_000 })
+    machine.up(-1, uuidOf(1))
+    t.same(machine.at(14_900), [])
+    t.same(machine.at(16_000), ['close -1'])
+  },
+)

@@ -1,4 +1,4 @@
-// What a node does when many peers fall silent together, and in a crowd on a slow network. Rules 4.14, 4.15, 5.16, 5.17 and 7.14.
+// What a node does when many peers fall silent together, and in a crowd on a slow network. Rules 4.14 to 4.16, 5.16, 5.17 and 7.14.
 
 import t from 'tap'
 import { helloOf, line, Machine, uuidOf } from '../../support/harmony.ts'
@@ -31,15 +31,11 @@ t.test('of many silent peers, only two are dialled (harmony.md 5.17)', async (t)
   const village = cutOff()
   t.equal(countOf(village.until(20_000), 'dial'), 2)
   const { uuid } = village.machine.traces.findLast(({ type }) => type === 'dial')
-  const lines = village.machine.continue(42, Number.parseInt(uuid.slice(-4), 16), NEW)
-  t.equal(
-    lines.filter((line) => line.startsWith('dial')).length,
-    1,
-    'an answer lets the next one go',
-  )
+  village.machine.continue(42, Number.parseInt(uuid.slice(-4), 16), NEW)
+  t.equal(countOf(village.until(25_000), 'dial'), 1, 'an answer lets the next one go')
 })
 
-t.test('the last peers of a crowd expire as soon as the first (harmony.md 4.15)', async (t) => {
+t.test('the last peers of a crowd expire as soon as the first (harmony.md 4.16)', async (t) => {
   const village = cutOff(ALL.slice(5))
   village.until(6_000)
   village.running.clear()
@@ -51,7 +47,7 @@ t.test('a few silent peers are all dialled (harmony.md 5.17)', async (t) => {
   t.equal(countOf(cutOff(ALL.slice(0, 10)).until(10_000), 'dial'), 10)
 })
 
-t.test('after an outage, nobody expires before it could be heard (harmony.md 4.15)', async (t) => {
+t.test('after an outage, nobody expires before it could be heard (harmony.md 4.16)', async (t) => {
   const village = cutOff()
   village.until(29_000)
   village.running.add(1)
@@ -61,15 +57,29 @@ t.test('after an outage, nobody expires before it could be heard (harmony.md 4.1
 })
 
 t.test(
+  'while the peers behind a slow link return, none of them expires (harmony.md 4.16)',
+  async (t) => {
+    const village = cutOff(ALL.slice(0, 15))
+    for (const peer of [1, 2, 3, 4]) {
+      t.equal(countOf(village.until(10_000 + 12_000 * peer), 'exit'), 0)
+      village.running.add(peer)
+      village.dead.delete(peer)
+      village.machine.harmony.handleActivity(-peer, village.machine.now)
+    }
+    t.equal(village.until(75_000).filter((line) => /exit p([5-9]|1[0-5]) /.test(line)).length, 11)
+  },
+)
+
+t.test(
   'quiet peers are pinged at a pace, and not called evasive unasked (harmony.md 4.14)',
   async (t) => {
     const village = cutOff(ALL.slice(2))
     village.running.delete(2)
     village.until(2_500)
     village.machine.link(1, { type: 'measured', roundTripMs: 1_500 })
-    t.equal(countOf(village.until(6_000), 'measure'), 4)
+    t.equal(countOf(village.until(6_000), 'measure'), 2)
     const lines = village.until(12_000)
-    t.equal(countOf(lines, 'evasive'), 12, 'four in each 3 s')
+    t.equal(countOf(lines, 'evasive'), 6, 'two in each 3 s')
     t.notMatch(lines.join(), /evasive p2\b/, 'the one that would answer is among the others')
   },
 )
@@ -105,7 +115,7 @@ t.test(
       village.machine.whisper(peer, 'behind')
     }
     const closed = countOf(village.until(5_000), 'close')
-    t.equal(closed, 4)
+    t.equal(closed, 2)
     for (const peer of peers) village.machine.harmony.handleActivity(peer, 5_001)
     t.same(village.until(5_900), [])
   },

@@ -2,14 +2,17 @@
 
 import t from 'tap'
 import { Pace } from '../../../protocol/peers/pace.ts'
+import { RoundTrips } from '../../../protocol/peers/round-trips.ts'
 
 /** Begins as many dials as the pace allows, and answers them together. */
 class Rounds {
   now = 0
   readonly pace: Pace
 
-  constructor({ crowdCount = 10, roundTripMs = undefined } = {}) {
-    this.pace = new Pace({ roundTripCount: 2, patienceMs: 150 }, { crowdCount, roundTripMs })
+  constructor({ crowdCount = 10, roundTripMs = 0, kind = 'usual' } = {}) {
+    const roundTrips = new RoundTrips()
+    roundTrips.add(roundTripMs, 0)
+    this.pace = new Pace({ kind, roundTripCount: 2, patienceMs: 150 }, { crowdCount, roundTrips })
   }
 
   /** @returns how many dials began. */
@@ -33,42 +36,74 @@ class Rounds {
 }
 
 t.test('a delay that stays the same slows nothing down (harmony.md 7.13)', async (t) => {
-  for (const ms of [2, 120, 1_500])
-    t.same(new Rounds().of(ms, ms, ms, ms), [4, 5, 6, 7], `${ms} ms`)
+  for (const ms of [130, 1_500]) t.same(new Rounds().of(ms, ms, ms, ms), [2, 3, 4, 5], `${ms} ms`)
+})
+
+t.test('quick answers need no more room (harmony.md 7.12)', async (t) => {
+  t.same(new Rounds().of(2, 60, 60), [2, 2, 2])
+})
+
+t.test('the room does not grow while an older dial waits (harmony.md 7.12)', async (t) => {
+  const { pace } = new Rounds({ roundTripMs: 200 })
+  pace.handleBegin(0)
+  pace.handleBegin(1)
+  pace.handleAnswer(1, 101)
+  pace.handleBegin(101)
+  t.equal(pace.nextAt, 800)
+  pace.handleAnswer(0, 120)
+  for (const _ of [1, 2]) pace.handleBegin(120)
+  t.ok(pace.nextAt <= 120, 'both answers count now')
 })
 
 t.test('a delay that grows shrinks the room, once in a round (harmony.md 7.12)', async (t) => {
-  t.same(new Rounds().of(300, 300, 500, 300), [4, 5, 6, 4])
+  t.same(new Rounds().of(300, 300, 300, 500, 300), [2, 3, 4, 5, 3])
 })
 
 t.test('a short delay is harmless, however much it has grown (harmony.md 7.13)', async (t) => {
-  t.same(new Rounds().of(2, 240, 240), [4, 5, 6])
+  t.same(new Rounds().of(100, 240, 240), [2, 3, 4])
 })
 
-t.test('with room for one dial, a late answer causes a pause (harmony.md 7.12)', async (t) => {
+t.test('with room for one dial, late answers cause a pause (harmony.md 7.12)', async (t) => {
   const rounds = new Rounds({ crowdCount: 300 })
-  t.same(rounds.of(100, 100, 350), [1, 1, 1])
-  t.equal(rounds.pace.nextAt - rounds.now, 400)
-  rounds.of(9_000)
-  t.equal(rounds.pace.nextAt - rounds.now, 4_000)
+  const pauseAfter = (ms: number) => {
+    rounds.of(ms)
+    return Math.max(0, rounds.pace.nextAt - rounds.now)
+  }
+  t.same([100, 100, 1_100, 350, 9_000].map(pauseAfter), [0, 0, 0, 400, 3_400])
 })
+
+t.test(
+  'answers that are more than a second late leave room for one (harmony.md 7.12)',
+  async (t) => {
+    t.same(new Rounds().of(200, 200, 200, 200, 1_500, 200), [2, 3, 4, 5, 6, 1])
+  },
+)
 
 t.test(
   'a delay that holding back does not shorten is that of the way (harmony.md 7.13)',
   async (t) => {
-    t.same(new Rounds().of(10, 600, 600, 600, 600, 600), [4, 5, 3, 3, 4, 5])
+    const rooms = new Rounds().of(200, 200, ...Array(8).fill(500))
+    t.same(rooms, [2, 3, 4, 2, 1, 2, 3, 4, 5, 6])
   },
 )
+
+t.test('after a loss, a long delay is that of a full queue (harmony.md 7.13)', async (t) => {
+  t.same(new Rounds().of(700, 700, 700, 1_700, 700, 700).slice(-2), [1, 1])
+})
+
+t.test('a round trip of more than a second is always late (harmony.md 7.13)', async (t) => {
+  t.same(new Rounds().of(3_000, 3_000, 3_000), [2, 1, 1])
+})
 
 t.test('after a rest, the network may be another one (harmony.md 7.13)', async (t) => {
   const rounds = new Rounds()
   rounds.of(10, 10)
   rounds.now += 6_000
-  t.same(rounds.of(600, 600), [4, 5])
+  t.same(rounds.of(600, 600), [2, 3])
 })
 
 t.test('a crowd shares the room (harmony.md 7.12)', async (t) => {
-  t.same(new Rounds({ crowdCount: 100 }).of(2, 2, 2), [2, 2, 2])
+  t.same(new Rounds({ crowdCount: 100 }).of(200, 200, 200), [2, 2, 2])
 })
 
 t.test('a dead peer holds the next one back for a short time (harmony.md 7.12)', async (t) => {
@@ -79,5 +114,35 @@ t.test('a dead peer holds the next one back for a short time (harmony.md 7.12)',
   }
   t.equal(waitMs({ roundTripMs: 1 }), 150)
   t.equal(waitMs({ roundTripMs: 100 }), 400)
-  t.equal(waitMs({ crowdCount: 100 }), 800, 'while the delay of the network is unknown')
+  t.equal(waitMs({ kind: 'first' }), 150)
+  t.equal(waitMs({ kind: 'first', crowdCount: 20 }), 3_400, 'in a crowd, it may wait in a queue')
+})
+
+t.test(
+  'after a timeout, strangers that do not answer count as dead (harmony.md 7.12)',
+  async (t) => {
+    const rounds = new Rounds({ kind: 'first', crowdCount: 100 })
+    rounds.begin()
+    rounds.now = 3_000
+    rounds.pace.handleEnd(0, 3_000)
+    t.equal(rounds.begin(), 2)
+    t.equal(rounds.pace.nextAt, 3_150)
+  },
+)
+
+t.test('the longest round trip counts for 5 s (harmony.md 7.12)', async (t) => {
+  const roundTrips = new RoundTrips()
+  const after = ([ms, at]: number[]) => {
+    roundTrips.add(ms, at)
+    return roundTrips.longestMs
+  }
+  t.same(
+    [
+      [900, 0],
+      [1, 5_000],
+      [1, 5_001],
+      [20_000, 6_000],
+    ].map(after),
+    [900, 900, 1, 4_000],
+  )
 })

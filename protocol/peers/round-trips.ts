@@ -1,0 +1,36 @@
+// How long answers take now. The longest time counts, because near peers answer quickly while the way to far ones is full.
+// Spec: harmony.md 7.12.
+
+import { NEVER } from '../base/time.ts'
+
+/** How long a round trip is remembered. */
+const MEMORY_MS = 5_000
+/** A longer one has waited for the end of an outage. */
+const LONGEST_MS_MAX = 4_000
+/** With longer round trips, a crowd needs seconds to connect. */
+const SLOW_MS = 50
+
+/** The recent round trips of all dials and PINGs of a node. */
+export class RoundTrips {
+  #longestMs = 0
+  #longestAt = -NEVER
+
+  /** 0 before the first answer. */
+  get longestMs(): number {
+    return this.#longestMs
+  }
+
+  get isSlow(): boolean {
+    return this.#longestMs > SLOW_MS
+  }
+
+  add(ms: number, now: number): void {
+    if (ms < this.#longestMs && now - this.#longestAt <= MEMORY_MS) return
+    this.#longestMs = Math.min(ms, LONGEST_MS_MAX)
+    this.#longestAt = now
+  }
+
+  clear(): void {
+    this.#longestMs = 0
+  }
+}
