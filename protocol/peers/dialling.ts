@@ -108,7 +108,7 @@ function begin(core: Core, peer: PeerRecord): void {
 /** A dial to a peer failed, or the connection broke before the peer entered. */
 export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFailure): void {
   const { reason } = failure
-  const outcome = outcomeOf(peer, failure)
+  const outcome = outcomeOf(core, peer, failure)
   core.count('dial-failed')
   core.trace({ type: 'dial-failed', uuid: peer.uuid, endpoint: peer.endpoint, reason })
   if (peer.present) {
@@ -134,19 +134,21 @@ export function handleDialFailure(core: Core, peer: PeerRecord, failure: DialFai
 }
 
 function outcomeOf(
+  core: Core,
   peer: PeerRecord,
   { nobodyListens, isEarly, isForgotten }: DialFailure,
 ): Outcome {
-  if (isForgotten) return mayLackHello(peer) ? 'failed' : 'forgotten'
+  if (isForgotten) return mayLackHello(core, peer) ? 'failed' : 'forgotten'
   return nobodyListens || (isEarly && peer.liveness.state !== 'entered') ? 'absent' : 'failed'
 }
 
 /**
  * Whether our HELLO went over the connection of the peer, and may be unread. Then its inbox cannot know the contact, but its next dial
- * continues it (harmony.md 5.7).
+ * continues it. If that does not come, the peer has forgotten this node (harmony.md 5.7).
  */
-function mayLackHello({ addressBook, mailbox }: PeerRecord): boolean {
-  return addressBook.hasShared && mailbox.kept?.confirmed === 0
+function mayLackHello({ now, options }: Core, { addressBook, mailbox, link }: PeerRecord): boolean {
+  const isRecent = 'downAt' in link && now - link.downAt < options.expiredTimeoutMs / 2
+  return isRecent && addressBook.hasShared && mailbox.kept?.confirmed === 0
 }
 
 /** A present peer is not at its endpoint. If something else says that it is gone, its contact ends without the wait of endIfGone(). */

@@ -374,6 +374,10 @@ t.test('a peer that may lack our HELLO cannot know the contact (harmony.md 5.7)'
     lines.filter((line) => /^(close|exit)/.test(line)),
     ['close 2', 'close 3', 'close 4'],
   )
+  machine.at(16_000)
+  machine.up(5, uuidOf(1), { contact })
+  machine.at(17_000)
+  t.same(exitsOf(machine.up(6, uuidOf(1), { contact })), ['exit p1 link'], 'unless it stays away')
 })
 
 t.test('a peer that proves our token has our last HELLO (harmony.md 5.11)', async (t) => {
