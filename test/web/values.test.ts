@@ -6,8 +6,10 @@ import { listFeeds } from '../../src/libraries/feeds/index.ts'
 import { Plots } from '../../web/page/values/plots.ts'
 import { Table } from '../../web/page/values/table.ts'
 import { ticksFor } from '../../web/page/values/ticks.ts'
+import { label, rounded } from '../../web/page/words.ts'
 import { History, sample } from '../../web/server/scenes/history.ts'
 import { LiveView } from '../../web/server/scenes/live-view.ts'
+import { readingsOf } from '../../web/server/scenes/readings.ts'
 import { SCENE_QUERY } from '../../web/server/scenes/scene-query.ts'
 import { ValueTable } from '../../web/server/scenes/value-table.ts'
 import { BROWSER_HEADER } from '../../web/shared/headers.ts'
@@ -267,4 +269,20 @@ t.test('an axis has round ticks around numbers of any size', async (t) => {
     const isInside = heightOf(least) >= 0 && heightOf(most) <= labels.length - 1
     t.ok(isInside && labels.length <= 6 && new Set(labels).size === labels.length, `${labels}`)
   }
+})
+
+t.test('no two fields share a row, however long or dotted their names are', async (t) => {
+  const long = 'x'.repeat(5_000)
+  const names = [`${long}a`, `${long}b`, `${long}a${long}`, `${long}b${long}`, 'a.b', 'c[0]']
+  const value = { ...Object.fromEntries(names.map((name) => [name, 1])), a: { b: 2 }, c: [3] }
+  const paths = [...readingsOf(value).keys()]
+  t.same(paths.slice(4), ['["a.b"]', '["c[0]"]', '.a.b', '.c[0]'])
+  t.ok(paths.every(({ length }) => length < 200))
+  t.equal(label('greenhouse-north-sensor-12', 20), 'greenhouse-n…nsor-12')
+})
+
+t.test('a number loses only the noise of floating point', async (t) => {
+  const kept = ['52.52040012', '52.520000001', '0.000012345678', '52.5200000000000000', '1e+21']
+  t.same(kept.map(rounded), kept)
+  t.same([0.1 + 0.2, 1.1e-20 * 3].map(String).map(rounded), ['0.3', '3.3e-20'])
 })

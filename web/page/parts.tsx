@@ -61,6 +61,18 @@ export function Dot({
   return <span class={`dot ${kind} ${condition}`} />
 }
 
+/** One line that loses its middle if there is no room, because long keys often differ only at their end. */
+export function Clipped({ text }: { readonly text: string }): VNode {
+  const [, start, end] = /^(.{12,}?)(.{10})$/su.exec(text) ?? []
+  if (start === undefined) return <bdi>{text}</bdi>
+  return (
+    <bdi class="clipped">
+      <span>{start}</span>
+      <span>{end}</span>
+    </bdi>
+  )
+}
+
 /** A part that scrolls, also by keyboard. */
 export function Scroller(props: {
   readonly name: string

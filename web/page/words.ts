@@ -12,6 +12,9 @@ export const CONDITIONS: Readonly<Record<NodeCondition, string>> = {
   gone: 'gone',
 }
 
+/** No sensor measures more digits. A position to the millimetre has 11. */
+const DIGITS_MAX = 12
+
 const collator = new Intl.Collator('en', { numeric: true })
 export const inOrder: (one: string, other: string) => number = collator.compare
 
@@ -24,9 +27,12 @@ export function plain(text: string, lengthMax = 4_000): string {
     .replace(/(\p{M}{4})\p{M}+/gu, '$1')
 }
 
-/** The name of a node or a group in one line. */
+/** The name of a node or a group in one line. A long one loses its middle, because names often differ only at their end. */
 export function label(name: string, lengthMax = 60): string {
-  return plain(name, lengthMax).replace(/\s+/g, ' ').trim() || '(no name)'
+  const line = plain(name).replace(/\s+/g, ' ').trim() || '(no name)'
+  if (line.length <= lengthMax) return line
+  const end = line.slice(-Math.ceil(lengthMax / 3)).replace(/^\p{Cs}/u, '')
+  return plain(line, lengthMax - end.length) + end
 }
 
 export function counted(count: number, noun: string): string {
@@ -38,12 +44,11 @@ export function clockTime(at: number): string {
   return new Date(at).toTimeString().slice(0, 8)
 }
 
-/** Shortens a long fraction, such as 0.30000000000000004. Other texts stay as they are. */
+/** Removes the noise of floating point, as in 0.30000000000000004. Other texts stay as they are. */
 export function rounded(text: string): string {
-  const [, whole] = /^-?(?=[\d.]{13}|\d+\.\d{8})(\d+)\.\d{4,}$/.exec(text) ?? []
-  return whole === undefined
-    ? text
-    : String(Number(Number(text).toPrecision(Math.min(21, whole.length + 3))))
+  const [, whole] = /^-?(\d+)\.\d{4,}(e.*)?$/.exec(text) ?? []
+  if (whole === undefined || String(Number(text)) !== text) return text
+  return String(Number(Number(text).toPrecision(Math.max(DIGITS_MAX, whole.length + 3))))
 }
 
 /** A time that has passed, roughly. */

@@ -3,9 +3,9 @@
 import type { VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { ValueRow } from '../../shared/values.ts'
-import { IconButton, type PaneProps } from '../parts.tsx'
+import { Clipped, IconButton, type PaneProps } from '../parts.tsx'
 import { load } from '../scripts.ts'
-import { counted, dayTime, label, rounded } from '../words.ts'
+import { counted, dayTime, label, plain, rounded } from '../words.ts'
 import type { Chart } from './chart.ts'
 import type { Plot } from './plots.ts'
 
@@ -61,7 +61,7 @@ export function PlotCard({ viewer, scene, plot }: PaneProps & { readonly plot: P
     <section class="plot" aria-label={`Plot of ${label(key)}`}>
       <div class="title">
         <h3>
-          <bdi>{label(key, 255)}</bdi>
+          <Clipped text={label(key, 700)} />
         </h3>
         <small>
           {pointedAt === undefined
@@ -141,7 +141,7 @@ function Legend({ viewer, plot, texts }: LegendProps): VNode {
           aria-pressed={shown[index]}
           onClick={() => toggle(table.nameOf(row))}
         >
-          <bdi>{label(table.nameOf(row), 20)}</bdi> <b>{label(rounded(texts[index] ?? ''), 16)}</b>
+          <bdi>{label(table.nameOf(row), 20)}</bdi> <b>{plain(rounded(texts[index] ?? ''), 32)}</b>
         </button>
       ))}
     </div>

@@ -3,7 +3,7 @@
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { ValueRow } from '../../shared/values.ts'
-import { Dot, Icon, type PaneProps } from '../parts.tsx'
+import { Clipped, Dot, Icon, type PaneProps } from '../parts.tsx'
 import { age, CONDITIONS, dayTime, label, plain, rounded } from '../words.ts'
 import { COLUMNS, type Column } from './table.ts'
 
@@ -107,7 +107,7 @@ function Cells({
 }: PaneProps & { readonly row: ValueRow; readonly tabIndex: number }): VNode {
   const { table, plots } = viewer
   const node = table.nodes.get(row.node)
-  const [name, key, text] = [label(table.nameOf(row), 255), label(row.key, 400), plain(row.text)]
+  const [name, key, text] = [label(table.nameOf(row), 255), label(row.key, 700), plain(row.text)]
   const plot = (): void => {
     plots.toggle(row.key)
     viewer.change({})
@@ -122,13 +122,13 @@ function Cells({
           onClick={() => viewer.choose(row.node)}
         >
           <Dot {...node} />
-          <bdi>{name}</bdi>{' '}
+          <Clipped text={name} />{' '}
           {node && node.condition !== 'here' && <small>{CONDITIONS[node.condition]}</small>}
         </button>
       </td>
       <td title={key}>
         {row.number === undefined ? (
-          <bdi>{key}</bdi>
+          <Clipped text={key} />
         ) : (
           <button
             type="button"
@@ -137,7 +137,7 @@ function Cells({
             aria-pressed={plots.has(row.key)}
             onClick={plot}
           >
-            <bdi>{key}</bdi>
+            <Clipped text={key} />
             <Icon name="values" />
           </button>
         )}

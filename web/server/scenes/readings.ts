@@ -1,11 +1,13 @@
 // Turns a value into texts and numbers for people.
 
+import { createHash } from 'node:crypto'
+
 /** An object with more fields also gets a row for the whole. */
 const FIELDS_MAX = 32
 const DEPTH_MAX = 3
 /** A longer list is one text. */
 const ITEMS_MAX = 8
-const FIELD_LENGTH_MAX = 40
+const FIELD_LENGTH_MAX = 100
 const TEXT_LENGTH_MAX = 120
 const DECIMAL = /^-?(0|[1-9]\d*)(\.\d+)?$/
 const SWITCHES = new Map(Object.entries({ false: 0, true: 1, off: 0, on: 1 }))
@@ -40,9 +42,18 @@ function* fieldsOf(value: unknown, path: string, depth: number): Generator<[stri
   const fields = hasFields && depth > 0 ? Object.entries(value as object) : []
   if (fields.length === 0) yield [path, value]
   for (const [name, field] of fields) {
-    const step = isList ? `[${name}]` : `.${cut(name, FIELD_LENGTH_MAX)}`
+    const step = isList ? `[${name}]` : stepOf(name)
     yield* fieldsOf(field, path + step, depth - 1)
   }
+}
+
+/** No two names give the same step, because each field needs a row of its own. */
+function stepOf(name: string): string {
+  if (name.length <= FIELD_LENGTH_MAX)
+    return /[.[]/.test(name) ? `[${JSON.stringify(name)}]` : `.${name}`
+  const hash = createHash('sha256').update(name).digest('hex').slice(0, 8)
+  const half = FIELD_LENGTH_MAX / 2
+  return `[${JSON.stringify(`${cut(name, half)}${hash}…${name.slice(-half)}`)}]`
 }
 
 /** Devices behind a bridge often send numbers and switches as texts. */
