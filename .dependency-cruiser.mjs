@@ -58,7 +58,7 @@ const PACKAGES = {
   'src/json/': 'node:*',
   'sim/world/digest.ts': 'node:*',
   'sim/scenarios/ sim/sweeps/': 'node:*',
-  'web/server/': 'node:* mrmime range-parser uqr',
+  'web/server/': 'node:* mrmime uqr',
   'web/shared/ web/client/ web/page/': 'eventemitter3 preact d3-force uplot',
   'cli/terminal/': 'node:* get-east-asian-width',
   'cli/shared/': 'node:* commander prom-client',

@@ -70,7 +70,7 @@ t.test('each source of a map is in the package or in the map', async (t) => {
 })
 
 t.test('inlined packages have their licences', async (t) => {
-  for (const name of ['uuid', 'tweetnacl', 'uqr', 'ignore', 'mrmime', 'range-parser'])
+  for (const name of ['uuid', 'tweetnacl', 'uqr', 'ignore', 'mrmime'])
     t.match(read('dist/licences.txt'), `${name}\n`)
 })
 

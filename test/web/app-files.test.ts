@@ -73,14 +73,47 @@ t.test('a browser gets a range of a file, and no mix of two versions', async (t)
   t.same(await read({ range: 'bytes=0-1' }), [206, 'bytes 0-1/10', '01'])
   t.same(await read({ range: 'bytes=8-99' }), [206, 'bytes 8-9/10', '89'])
   t.same(await read({ range: 'bytes=-3' }), [206, 'bytes 7-9/10', '789'])
-  t.same(await read({ range: 'bytes=10-' }), [416, 'bytes */10', ''])
-  for (const range of ['bytes=0-1,5-6', 'bytes=x', 'lines=1-2'])
+  for (const range of ['bytes=-65536', 'Bytes=0-', `bytes=0-${'9'.repeat(400)}, `])
+    t.same(await read({ range }), [206, 'bytes 0-9/10', '0123456789'], range.slice(0, 20))
+  for (const range of ['bytes=10-', 'bytes=-0'])
+    t.same(await read({ range }), [416, 'bytes */10', ''])
+  for (const range of ['bytes=0-1,5-6', 'bytes=x', 'bytes=5-2', 'bytes=-', 'lines=1-2'])
     t.same(await read({ range }), whole)
   const { etag } = (await ask(server, '/app/a.mp4')).headers
   t.same(await read({ 'if-none-match': etag }), [304, undefined, ''])
   writeFileSync(join(app, 'a.mp4'), 'new')
   for (const given of [{ range: 'bytes=1-', 'if-range': etag }, { 'if-none-match': etag }])
     t.same(await read(given), [200, undefined, 'new'])
+  t.same(await read({ range: 'bytes=1-', 'if-match': etag }), [412, undefined, ''])
+  writeFileSync(join(app, 'a.mp4'), '')
+  t.same(await read({ range: 'bytes=-5' }), [200, undefined, ''])
+})
+
+t.test('pages, scripts and styles in the encodings of Windows arrive as UTF-8', async (t) => {
+  const text = '<meta charset="utf-8"><script>price = "5 € für 20 °C"</script>'
+  const wide = Buffer.from(`\ufeff${text}`, 'utf16le')
+  const encodings = {
+    'UTF-16': wide,
+    'UTF-16 without a mark': wide.subarray(2),
+    'UTF-16BE': Buffer.from(wide).swap16(),
+    'Windows-1252': Buffer.from(text.replace('€', '\x80'), 'latin1'),
+  }
+  const app = t.testdir({ 'index.html': text })
+  const { server } = await start(t, { app })
+  const { policy } = await ask(server, '/app/')
+  const serve = (name, bytes) => {
+    writeFileSync(join(app, name), bytes)
+    return ask(server, `/app/${name}`)
+  }
+  for (const [encoding, bytes] of Object.entries(encodings)) {
+    t.has(await serve('a.html', bytes), { body: text, policy }, encoding)
+    for (const name of ['a.js', 'a.css', 'a.json']) t.equal((await serve(name, bytes)).body, text)
+  }
+  const polish = Buffer.from('<meta charset=windows-1250>\xb3', 'latin1')
+  t.match((await serve('a.html', polish)).body, /ł$/, 'another declared encoding')
+  const damaged = Buffer.concat([Buffer.from('Grüße'), Buffer.of(0xff)])
+  t.match((await serve('a.html', damaged)).body, /^Grüße/, 'UTF-8 with one wrong byte')
+  t.equal((await serve('a.csv', wide)).headers['content-length'], `${wide.length}`, 'data stays')
 })
 
 // Only there is a sparse file sure to take no room.

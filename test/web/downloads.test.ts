@@ -2,9 +2,11 @@
 
 import { once } from 'node:events'
 import { createServer } from 'node:http'
+import { inflateRawSync } from 'node:zlib'
 import t from 'tap'
 import { lendClock } from '../../src/base/node-clock.ts'
 import { systemHost } from '../../src/system/index.ts'
+import { archiveOf, bytesOfArchive } from '../../web/server/operations/archive.ts'
 import { Downloads } from '../../web/server/operations/downloads.ts'
 
 /** @param contents a text, or a generator of pieces for a file of 1 GB. */
@@ -137,5 +139,42 @@ t.test('the directory of an archive leads to each file, and has its checksum', a
     [entry.readUInt32LE(16), entry.readUInt16LE(40), entry.toString('utf8', 46)],
     [0xcbf43926, 0o100755, 'app/.._ü'],
   )
-  t.match(zip.toString('utf8', entry.readUInt32LE(42) + 30), /^app\/\.\._ü123456789PK/)
+  t.match(zip.toString('utf8', entry.readUInt32LE(42) + 30), /^app\/\.\._ü.{5}123456789PK/s)
+})
+
+/** The archive of one file, whose pieces have 50,000 bytes. */
+async function zipOf(content: Buffer, { modifiedAt, timeZone } = {}) {
+  const files = [{ name: 'a', bytes: content.length, modifiedAt }]
+  async function* read() {
+    for (let at = 0; at < content.length; at += 50_000) yield content.subarray(at, at + 50_000)
+  }
+  const parts = []
+  for await (const part of archiveOf(files, read, timeZone)) parts.push(part)
+  return { zip: Buffer.concat(parts), announcedBytes: bytesOfArchive(files) }
+}
+
+t.test('a reader of streams finds the end of each entry without the directory', async (t) => {
+  for (const bytes of [0, 1, 65_535, 65_536, 131_070, 200_000]) {
+    const content = Buffer.alloc(bytes, 'PK\x07\x08.')
+    const { zip, announcedBytes } = await zipOf(content, { modifiedAt: 1e12 })
+    t.same([zip.length, zip.readUInt16LE(8)], [announcedBytes, 8], `${bytes} bytes`)
+    const rest = zip.subarray(30 + zip.readUInt16LE(26) + zip.readUInt16LE(28))
+    const { buffer, engine } = inflateRawSync(rest, { info: true })
+    t.ok(buffer.equals(content))
+    t.same(
+      [0, 8, 12].map((at) => rest.readUInt32LE(engine.bytesWritten + at)),
+      [0x08074b50, engine.bytesWritten, bytes],
+    )
+  }
+})
+
+t.test('an entry has its moment, and the time of day in the zone of the browser', async (t) => {
+  const modifiedAt = Date.parse('2024-06-05T10:00:00Z')
+  const { zip } = await zipOf(Buffer.of(1), { modifiedAt, timeZone: 'Europe/Berlin' })
+  t.equal(zip.readUInt16LE(10) >> 11, 12)
+  t.same([zip.toString('latin1', 31, 33), zip.readUInt32LE(36)], ['UT', modifiedAt / 1_000])
+  for (const modifiedAt of [-1, 0, 9e15]) {
+    const { zip, announcedBytes } = await zipOf(Buffer.of(1), { modifiedAt, timeZone: 'Nowhere' })
+    t.same([zip.length, zip.readUInt16LE(12)], [announcedBytes, 33], 'the format lacks this date')
+  }
 })

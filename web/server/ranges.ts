@@ -1,10 +1,6 @@
 // Answers requests for a part of a file (RFC 9110, section 14).
 
-import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerResponse } from 'node:http'
-import parseRange from 'range-parser'
-
-/** The result of range-parser if all ranges are beyond the end. */
-const UNSATISFIABLE = -1
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 
 /** A file, or other bytes of a known length. */
 export interface Content {
@@ -22,26 +18,40 @@ export interface Part {
 
 /** Writes the head for the range that a request asks for, or for the whole content. */
 export function writeRangeHead(
-  asked: IncomingHttpHeaders,
+  { method, headers: asked }: IncomingMessage,
   response: ServerResponse,
   { bytes, etag, headers }: Content,
 ): Part {
-  const { range: text = '', 'if-range': wanted = etag } = asked
-  const isRanged = etag !== undefined && wanted === etag && text.startsWith('bytes=')
-  const ranges = isRanged ? parseRange(bytes, text, { combine: true }) : []
-  if (ranges === UNSATISFIABLE) {
-    response.writeHead(416, { 'content-range': `bytes */${bytes}`, 'content-length': 0 })
+  const { range: text = '', 'if-range': wanted = etag, 'if-match': needed = '*' } = asked
+  const refuse = (status: number, more: OutgoingHttpHeaders = {}): Part => {
+    response.writeHead(status, { ...more, 'content-length': 0 })
     return { start: 0, length: 0 }
   }
-  // A server may answer several ranges, or an unreadable one, with the whole file.
-  const range = Array.isArray(ranges) && ranges.length === 1 ? ranges[0] : undefined
-  const { start, end } = range ?? { start: 0, end: bytes - 1 }
-  const length = end + 1 - start
+  // Some download managers continue with If-Match, and must not join two versions.
+  if (!needed.split(',').some((tag) => ['*', etag].includes(tag.trim()))) return refuse(412)
+  const isRanged = method === 'GET' && etag !== undefined && wanted === etag
+  const range = isRanged ? readRange(text, bytes) : undefined
+  if (range !== undefined && range.length <= 0)
+    return refuse(416, { 'content-range': `bytes */${bytes}` })
+  const { start, length } = range ?? { start: 0, length: bytes }
   response.writeHead(range ? 206 : 200, {
     ...headers,
     'content-length': length,
     ...(etag && { etag, 'accept-ranges': 'bytes' }),
-    ...(range && { 'content-range': `bytes ${start}-${end}/${bytes}` }),
+    ...(range && { 'content-range': `bytes ${start}-${start + length - 1}/${bytes}` }),
   })
   return { start, length }
+}
+
+/** @returns undefined for several ranges or an invalid one, which a server may answer with the whole content. */
+function readRange(text: string, bytes: number): Part | undefined {
+  const [, first, last] = /^bytes=[\s,]*(\d*)-(\d*)[\s,]*$/i.exec(text) ?? []
+  if (first) {
+    const [start, end] = [Number(first), last ? Number(last) : Number.POSITIVE_INFINITY]
+    return end < start ? undefined : { start, length: Math.min(end + 1, bytes) - start }
+  }
+  // The end of an empty file is the whole of it, but Content-Range cannot say that.
+  if (!last || (bytes === 0 && Number(last) > 0)) return undefined
+  const length = Math.min(Number(last), bytes)
+  return { start: bytes - length, length }
 }

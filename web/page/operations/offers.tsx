@@ -124,7 +124,8 @@ function Files({ viewer, scene, row }: OfferProps): VNode {
     begun.add(file)
     setProblem('')
     try {
-      const ticket = await viewer.request<string>({ download: offer, file })
+      const { timeZone } = Intl.DateTimeFormat().resolvedOptions()
+      const ticket = await viewer.request<string>({ download: offer, file, timeZone })
       // With `download`, the page stays also if the server refuses.
       Object.assign(document.createElement('a'), {
         href: DOWNLOAD_PATH + ticket,

@@ -8,10 +8,13 @@ import { pipeline } from 'node:stream/promises'
 import { UsageError } from '../../../src/index.ts'
 import { writeRangeHead } from '../ranges.ts'
 import { Refusal } from '../refusal.ts'
-import { headersOf, isHtml } from './pages.ts'
+import { toUtf8 } from './encodings.ts'
+import { headersOf, isHtml, isSource } from './pages.ts'
 
 /** Where the pages of the user are. */
 export const APP_PATH = '/app/'
+/** A larger script or JSON file comes from a tool that writes UTF-8, and is not held in memory. */
+const SOURCE_BYTES_MAX = 4_194_304
 
 /** Finds the page or the folder of the user. @returns its absolute path. @throws UsageError if there is no page. */
 export async function findApp(path: string): Promise<string> {
@@ -49,7 +52,7 @@ export async function serveAppFile(
   }
   try {
     if (!isHtml(found.name)) return await streamFile(found, request, response)
-    const html = await found.handle.readFile()
+    const html = toUtf8(await found.handle.readFile())
     response.writeHead(200, headersOf('app', found.name, String(html))).end(html)
   } finally {
     await found.handle.close()
@@ -85,14 +88,19 @@ async function fileOf(given: string, name: string): Promise<string> {
 /** Browsers may keep such a file, but have to ask each time whether it has changed. */
 async function streamFile(
   { name, handle, stats: { size, mtimeMs, ctimeMs } }: OpenFile,
-  { method, headers }: IncomingMessage,
+  request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   const etag = `"${size}-${mtimeMs}-${ctimeMs}"`
   const own = { ...headersOf('app', name), etag, 'cache-control': 'no-cache' }
+  const known = request.headers['if-none-match']
   // A proxy that compresses puts W/ before the tag.
-  if (headers['if-none-match']?.includes(etag)) return void response.writeHead(304, own).end()
-  const { start, length } = writeRangeHead(headers, response, { bytes: size, etag, headers: own })
-  if (method === 'HEAD' || length === 0) response.end()
+  if (known === '*' || known?.includes(etag)) return void response.writeHead(304, own).end()
+  const isHeld = isSource(name) && size <= SOURCE_BYTES_MAX
+  const source = isHeld ? toUtf8(await handle.readFile()) : undefined
+  const content = { bytes: source?.length ?? size, etag, headers: own }
+  const { start, length } = writeRangeHead(request, response, content)
+  if (request.method === 'HEAD' || length === 0) response.end()
+  else if (source !== undefined) response.end(source.subarray(start, start + length))
   else await pipeline(handle.createReadStream({ start, end: start + length - 1 }), response)
 }

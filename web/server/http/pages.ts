@@ -48,6 +48,11 @@ export function isHtml(name: string): boolean {
   return typeOf(name).startsWith('text/html')
 }
 
+/** Whether a file is a script, a style sheet or JSON, which only work in the right encoding. */
+export function isSource(name: string): boolean {
+  return /^text\/(javascript|css)|[/+]json$/.test(typeOf(name))
+}
+
 /** The type and the policy of a file. @param html the text of the file if it is HTML. */
 export function headersOf(owner: keyof typeof POLICIES, name: string, html = ''): Headers {
   const blocks = html

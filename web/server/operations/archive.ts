@@ -1,5 +1,6 @@
 // Writes the files of an offer as a ZIP archive, without compression, so that its size is known before it begins.
 // The format is that of APPNOTE.TXT by PKWARE, section 4.3, without ZIP64.
+// Readers of streams find the end of an entry only if it has the method Deflate, so the content stands in its uncompressed blocks (RFC 1951, 3.2.4).
 
 import { crc32 } from 'node:zlib'
 import type { FileEntry, Offer } from '../../../src/libraries/files/index.ts'
@@ -13,12 +14,16 @@ const AHEAD = { filesMax: 32, fileBytesMax: 131_072 }
 const [HEADER_BYTES, DESCRIPTOR_BYTES, ENTRY_BYTES, END_BYTES] = [30, 16, 46, 22]
 /** The checksum follows the content, and the name is UTF-8. */
 const FLAGS = 0x0808
+const DEFLATE = 8
+const BLOCK = { headBytes: 5, bytesMax: 65_535 }
 const VERSION = 20
 const MADE_ON_UNIX = 0x0300 | VERSION
 const REGULAR_FILE = 0o100000
+/** 1 January 1980. */
+const EARLIEST_DOS_TIME = (1 << 21) | (1 << 16)
 
 /** A number, and how many bytes it takes. */
-type Slot = readonly [value: number, bytes: 2 | 4]
+type Slot = readonly [value: number, bytes: 1 | 2 | 4]
 
 /** Whether an archive can hold all files of an offer. */
 export function fitsArchive({ files, bytes }: Pick<Offer, 'files' | 'bytes'>): boolean {
@@ -28,14 +33,22 @@ export function fitsArchive({ files, bytes }: Pick<Offer, 'files' | 'bytes'>): b
 /** The size of the result of archiveOf(). */
 export function bytesOfArchive(files: readonly FileEntry[]): number {
   const around = HEADER_BYTES + DESCRIPTOR_BYTES + ENTRY_BYTES
-  return files.reduce((sum, file) => sum + around + 2 * nameOf(file).length + file.bytes, END_BYTES)
+  const bytesOf = (file: FileEntry): number =>
+    around + 2 * (nameOf(file).length + timestampOf(file).length) + bytesInBlocks(file.bytes)
+  return files.reduce((sum, file) => sum + bytesOf(file), END_BYTES)
 }
 
-/** The bytes of the archive. @throws what `read` throws. */
+/**
+ * The bytes of the archive.
+ * @param timeZone that of the person who unpacks it. Default: that of this machine.
+ * @throws what `read` throws.
+ */
 export async function* archiveOf(
   files: readonly FileEntry[],
   read: (name: string) => AsyncIterable<Uint8Array>,
+  timeZone?: string,
 ): AsyncGenerator<Uint8Array> {
+  const calendar = calendarOf(timeZone)
   const directory: Uint8Array[] = []
   let offset = 0
   const early = new Map<FileEntry, Promise<Uint8Array[]>>()
@@ -47,27 +60,28 @@ export async function* archiveOf(
       pieces.catch(() => {})
       early.set(next, pieces)
     }
-    const name = nameOf(file)
+    const [name, timestamp] = [nameOf(file), timestampOf(file)]
     const kind: Slot[] = [
       [VERSION, 2],
       [FLAGS, 2],
-      [0, 2],
-      [dosTimeOf(file), 4],
+      [DEFLATE, 2],
+      [dosTimeOf(file, calendar), 4],
     ]
     const sizes: Slot[] = [
-      [file.bytes, 4],
+      [bytesInBlocks(file.bytes), 4],
       [file.bytes, 4],
     ]
     const lengths: Slot[] = [
       [name.length, 2],
-      [0, 2],
+      [timestamp.length, 2],
     ]
-    yield record([[0x04034b50, 4], ...kind, [0, 4], ...sizes, ...lengths], name)
-    let sum = 0
-    for await (const bytes of (await early.get(file)) ?? read(file.name)) {
-      sum = crc32(bytes, sum)
-      yield bytes
-    }
+    const header = record(
+      [[0x04034b50, 4], ...kind, [0, 4], [0, 4], [0, 4], ...lengths],
+      name,
+      timestamp,
+    )
+    yield header
+    const sum = yield* inBlocks((await early.get(file)) ?? read(file.name), file.bytes)
     early.delete(file)
     const content: Slot[] = [[sum, 4], ...sizes]
     yield record([[0x08074b50, 4], ...content])
@@ -80,14 +94,54 @@ export async function* archiveOf(
       [offset, 4],
     ]
     directory.push(
-      record([[0x02014b50, 4], [MADE_ON_UNIX, 2], ...kind, ...content, ...lengths, ...place], name),
+      record(
+        [[0x02014b50, 4], [MADE_ON_UNIX, 2], ...kind, ...content, ...lengths, ...place],
+        name,
+        timestamp,
+      ),
     )
-    offset += HEADER_BYTES + name.length + file.bytes + DESCRIPTOR_BYTES
+    offset += header.length + bytesInBlocks(file.bytes) + DESCRIPTOR_BYTES
   }
   const entries = Buffer.concat(directory)
   yield entries
   const count: Slot = [files.length, 2]
   yield record([[0x06054b50, 4], [0, 4], count, count, [entries.length, 4], [offset, 4], [0, 2]])
+}
+
+/** An empty file also has a block. */
+function bytesInBlocks(bytes: number): number {
+  return bytes + BLOCK.headBytes * Math.max(1, Math.ceil(bytes / BLOCK.bytesMax))
+}
+
+/** @returns the checksum of the content. */
+async function* inBlocks(
+  pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  total: number,
+): AsyncGenerator<Uint8Array, number> {
+  let [done, sum] = [0, 0]
+  if (total === 0) yield blockHead(0)
+  for await (const piece of pieces) {
+    sum = crc32(piece, sum)
+    for (let at = 0; at < piece.length; ) {
+      const used = done % BLOCK.bytesMax
+      if (used === 0) yield blockHead(total - done)
+      const part = piece.subarray(at, at + BLOCK.bytesMax - used)
+      yield part
+      at += part.length
+      done += part.length
+    }
+  }
+  return sum
+}
+
+function blockHead(leftBytes: number): Buffer {
+  const length = Math.min(leftBytes, BLOCK.bytesMax)
+  const isLast = length === leftBytes
+  return record([
+    [Number(isLast), 1],
+    [length, 2],
+    [length ^ 0xffff, 2],
+  ])
 }
 
 async function collect(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
@@ -101,18 +155,42 @@ function nameOf({ name }: FileEntry): Buffer {
   return Buffer.from(name.replace(/[\\:]/g, '_'))
 }
 
-/** The format has local times from 1980 to 2107, in steps of two seconds. */
-function dosTimeOf({ modifiedAt = 0 }: FileEntry): number {
-  const date = new Date(modifiedAt)
-  const year = date.getFullYear() - 1980
-  if (!(year >= 0 && year < 128)) return (1 << 21) | (1 << 16)
-  const day = (year << 9) | ((date.getMonth() + 1) << 5) | date.getDate()
-  const time = (date.getHours() << 11) | (date.getMinutes() << 5) | (date.getSeconds() >> 1)
+/** The extra field "extended timestamp" of Info-ZIP, which has no time zone. */
+function timestampOf({ modifiedAt = -1 }: FileEntry): Uint8Array {
+  const seconds = Math.floor(modifiedAt / 1_000)
+  if (!(seconds >= 0 && seconds < 2 ** 32)) return new Uint8Array()
+  return record([
+    [0x5455, 2],
+    [5, 2],
+    [1, 1],
+    [seconds, 4],
+  ])
+}
+
+function calendarOf(timeZone: string | undefined): Intl.DateTimeFormat {
+  const date = { year: 'numeric', month: 'numeric', day: 'numeric' } as const
+  const time = { hour: 'numeric', minute: 'numeric', second: 'numeric', hourCycle: 'h23' } as const
+  try {
+    return new Intl.DateTimeFormat('en-US', { ...date, ...time, timeZone })
+  } catch {
+    // A new browser may know a zone that this Node.js does not.
+    return calendarOf(undefined)
+  }
+}
+
+/** Some readers know only this time. It is local, from 1980 to 2107, in steps of two seconds. */
+function dosTimeOf({ modifiedAt = 0 }: FileEntry, calendar: Intl.DateTimeFormat): number {
+  if (!(modifiedAt > 0 && modifiedAt < Date.UTC(2107, 0))) return EARLIEST_DOS_TIME
+  const parts = calendar.formatToParts(modifiedAt)
+  const get = (wanted: string): number => Number(parts.find(({ type }) => type === wanted)?.value)
+  if (get('year') < 1980) return EARLIEST_DOS_TIME
+  const day = ((get('year') - 1980) << 9) | (get('month') << 5) | get('day')
+  const time = (get('hour') << 11) | (get('minute') << 5) | (get('second') >> 1)
   return day * 0x10000 + time
 }
 
-function record(slots: readonly Slot[], name: Uint8Array = new Uint8Array()): Buffer {
+function record(slots: readonly Slot[], ...tail: readonly Uint8Array[]): Buffer {
   const head = Buffer.alloc(slots.reduce((sum, [, bytes]) => sum + bytes, 0))
   slots.reduce((at, [value, bytes]) => head.writeUIntLE(value, at, bytes), 0)
-  return Buffer.concat([head, name])
+  return Buffer.concat([head, ...tail])
 }

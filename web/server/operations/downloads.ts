@@ -42,12 +42,13 @@ export class Downloads {
 
   /**
    * @param file its name in the offer. Default: all files, as an archive.
+   * @param timeZone that of the browser, for the dates in an archive.
    * @returns a ticket. @throws UsageError if there is no such file, or too many downloads are running.
    */
-  allow(listed: ListedOffer, file: string | undefined): string {
+  allow(listed: ListedOffer, file: string | undefined, timeZone?: string): string {
     if (this.#running.size >= RUNNING_MAX) throw new UsageError(BUSY)
     const ticket = randomBytes(16).toString('hex')
-    const download = file === undefined ? allFiles(listed) : oneFile(listed, file)
+    const download = file === undefined ? allFiles(listed, timeZone) : oneFile(listed, file)
     this.#renew(ticket, download)
     return ticket
   }
@@ -66,7 +67,7 @@ export class Downloads {
     if (this.#running.size >= RUNNING_MAX && 'range' in request.headers) this.#endOldest(ticket)
     if (this.#running.size >= RUNNING_MAX) throw new Refusal(503, BUSY)
     const content = { ...download, headers: headersOf(download) }
-    const part = writeRangeHead(request.headers, response, content)
+    const part = writeRangeHead(request, response, content)
     response.flushHeaders()
     this.#running.set(response, ticket)
     try {
@@ -130,7 +131,7 @@ function oneFile({ offer, files }: ListedOffer, name: string): Download {
   }
 }
 
-function allFiles({ offer, files }: ListedOffer): Download {
+function allFiles({ offer, files }: ListedOffer, timeZone: string | undefined): Download {
   if (!fitsArchive(offer)) {
     throw new UsageError('this offer is too large for an archive: get it with lyre fetch')
   }
@@ -139,7 +140,7 @@ function allFiles({ offer, files }: ListedOffer): Download {
     bytes: bytesOfArchive(files),
     // Its directory has the checksums of all files, so all have to be read.
     etag: undefined,
-    read: (signal) => archiveOf(files, (name) => offer.read(name, { signal })),
+    read: (signal) => archiveOf(files, (name) => offer.read(name, { signal }), timeZone),
   }
 }
 

@@ -49,7 +49,7 @@ export const OPERATION_COMMANDS: Readonly<Record<string, Shape>> = {
   },
   nextOf: { needed: { nextOf: COUNT } },
   cancelCall: { needed: { cancelCall: COUNT } },
-  download: { needed: { download: OFFER }, optional: { file: TEXT } },
+  download: { needed: { download: OFFER }, optional: { file: TEXT, timeZone: TEXT } },
   dismiss: { needed: { dismiss: TEXT } },
 }
 
@@ -83,7 +83,7 @@ export function createOperations(options: OperationsOptions): () => TabOperation
       if (!canAct && !Object.hasOwn(QUESTIONS, verb)) {
         throw new UsageError('this page only shows, because peersMax (--peers-max) is 0')
       }
-      const { [verb]: value, search, file } = fields
+      const { [verb]: value, search, file, timeZone } = fields
       switch (verb) {
         case 'overview':
           return changes.of(overviews.get())
@@ -100,7 +100,9 @@ export function createOperations(options: OperationsOptions): () => TabOperation
         case 'download':
           return offers
             .list(value as OfferKey)
-            .then((listed) => downloads.allow(listed, file as string | undefined))
+            .then((listed) =>
+              downloads.allow(listed, file as string | undefined, timeZone as string | undefined),
+            )
         default:
           return dismiss?.(value as string)
       }
