@@ -33,6 +33,7 @@ interface WebSettings extends NodeSettings, JsonLimitSettings {
   readonly cert?: string
   readonly certKey?: string
   readonly peersMax?: number
+  readonly readOnly?: true
 }
 
 /** Adds the flags of `lyre web`, and what it does. */
@@ -57,6 +58,7 @@ export function declare(verb: Verb): void {
       'how many tabs can join; 0 also forbids calls and downloads (default 32)',
       integer(0, 500),
     )
+    .option('--read-only', 'tabs can read, but cannot send, set, call, serve or download')
     .option('--in-the-clear', 'let other machines open the page of a sealed network without HTTPS')
   withJsonLimit(verb, 'the arguments or the result of a call')
   withNetwork(withJson(withGroups(withName(verb, 'public name (default web@host)')))).addHelpText(
@@ -64,12 +66,13 @@ export function declare(verb: Verb): void {
     `
 The page shows what is shouted in each --group, by default in all groups. Its
 chat begins in the first one, by default in CHAT. Everybody who has the link can
-do what a node can do.
+do what a node can do, except with --read-only.
 
 Examples:
   lyre web
   lyre web --lan
   lyre web --lan --app page.html
+  lyre web --lan --app wall.html --read-only
   lyre web --lan --cert cert.pem --cert-key key.pem
   lyre web --alias https://home.example/lyre/`,
   )
@@ -78,12 +81,12 @@ Examples:
 
 function web(settings: WebSettings, surroundings: Surroundings): Promise<number> {
   const { name = defaultName('web'), lan, listen, group, alias: aliases } = settings
-  const { app, token, peersMax, inTheClear, cert, certKey } = settings
+  const { app, token, peersMax, readOnly, inTheClear, cert, certKey } = settings
   const host = listen?.host ?? (lan && '0.0.0.0')
   const own = { ...settings, name, options: limitsOf(settings) }
   return visit(own, surroundings, async ({ lyre, signal, output, say, tell }) => {
     const place = { host, port: listen?.port, aliases, token, inTheClear, cert, certKey }
-    const server = await serveWeb(lyre, { ...place, app, peersMax, room: group?.[0] })
+    const server = await serveWeb(lyre, { ...place, app, peersMax, readOnly, room: group?.[0] })
     try {
       if (group === undefined)
         lyre.on('join', (event) => followOrMakeRoom(lyre, event.peer, event.group))

@@ -59,7 +59,7 @@ async function start(t, options = {}) {
   const invoke = (method, fields) => ({
     invoke: { id: 1, service: 'pump', method, args: [], ...fields },
   })
-  return { simulation, host, ada, story, tab, post, ask, invoke }
+  return { simulation, tabs, host, ada, story, tab, post, ask, invoke }
 }
 
 t.test('a call has a result, no result, or an error', async (t) => {
@@ -155,6 +155,16 @@ t.test('a page that only shows lists everything, and refuses each action', async
     t.match(await ask(command), { text: /only shows.*--peers-max/ })
   }
   t.same(story, [])
+})
+
+t.test('a server with readOnly refuses a tab that sends its own commands', async (t) => {
+  const { simulation, tabs, story, ask, invoke } = await start(t, { isReadOnly: true })
+  await ask({ start: { name: 'wall' } })
+  const served = { serve: { name: 'pump', methods: {} } }
+  for (const command of [invoke('echo'), { download: { id: 'a', group: 'G' } }, served])
+    t.match(await ask(command), { text: /--read-only/ })
+  t.same(story, [])
+  await simulation.runUntil(tabs.close())
 })
 
 t.test('a tab that is a version behind gets the files of the latest one', async (t) => {

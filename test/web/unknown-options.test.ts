@@ -3,23 +3,10 @@
 import { once } from 'node:events'
 import t from 'tap'
 import { all, defineService, join, serve, use } from '../../web/client/index.ts'
-import { ROOT } from '../../web/client/server-link.ts'
+import { pretendBrowser } from '../support/pretended-browser.ts'
 import { start } from '../support/web-requests.ts'
 
 const LAMP = defineService('lamp')
-
-/** Gives the client the little that it needs of a browser. */
-function pretendBrowser(t, server) {
-  const { fetch } = globalThis
-  const added = { location: { hash: '' }, addEventListener() {} }
-  Object.assign(globalThis, added)
-  t.teardown(() => {
-    for (const name of Object.keys(added)) Reflect.deleteProperty(globalThis, name)
-  })
-  t.capture(globalThis, 'fetch', (url, init) =>
-    fetch(url.href.replace(ROOT.href, server.url), init),
-  )
-}
 
 t.test('a tab warns of a misspelt option, or its server refuses it', async (t) => {
   const { server } = await start(t)

@@ -70,7 +70,7 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
   /** The groups and values, to say them again after a long sleep. */
   readonly #groups: Set<string>
   readonly #values = new Map<string, TabLine>()
-  #self = { uuid: '', name: '' }
+  #self = { uuid: '', name: '', isReadOnly: false }
   /** Lines that wait until the caller of join() has added its handlers. */
   #early: TabLine[] | undefined = []
   #isConnected = true
@@ -116,6 +116,11 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
 
   get name(): string {
     return this.#self.name
+  }
+
+  /** Whether the server refuses to send, set, call and serve for this tab. */
+  get isReadOnly(): boolean {
+    return this.#self.isReadOnly
   }
 
   async join(group: string): Promise<void> {
@@ -216,7 +221,9 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
 
   async #start(): Promise<void> {
     const { name = this.name || undefined, headers } = this.#options
-    const started = this.#connection.request<Peer>({ start: { name, headers } })
+    const started = this.#connection.request<Peer & { isReadOnly: boolean }>({
+      start: { name, headers },
+    })
     const commands = [...this.ownGroups().map((join) => ({ join })), ...this.#values.values()]
     const said = commands.map((command) => this.#connection.request(command))
     this.#calls.announceAll()

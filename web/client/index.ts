@@ -6,6 +6,7 @@ import type { CallContext, ContextStore, ServeOptions } from '../../src/librarie
 import type { Handlers, Implementation, Serving } from '../../src/libraries/calls/serve.ts'
 import type { AnyService, Service, ServiceDefinition } from '../../src/libraries/calls/service.ts'
 import type { AllOptions, Remote, RemoteOfAll, UseOptions } from '../../src/libraries/calls/use.ts'
+import { READ_ONLY } from '../shared/exchange.ts'
 import { BrowserLyre, type JoinOptions, warnInTab } from './browser-lyre.ts'
 import { callsOf } from './tab-calls.ts'
 
@@ -57,7 +58,7 @@ export function all<Methods extends object>(
 
 /**
  * Lets peers call the methods of `handlers` in this tab. Without `onError`, their errors go to the console.
- * @throws UsageError if it serves the service already.
+ * @throws UsageError if it serves the service already, or can only read.
  */
 export function serve<Methods extends object>(
   lyre: BrowserLyre,
@@ -80,6 +81,7 @@ export function serve(
   handlers: object,
   options: ServeOptions = {},
 ): Serving {
+  if (lyre.isReadOnly) throw new UsageError(READ_ONLY)
   warnInTab(lyre, 'serve()', options, { onError: true })
   const { onError } = copyOptions(options, { onError: true })
   return callsOf.get(lyre)!.serve({ service, handlers, onError, contexts })

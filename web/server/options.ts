@@ -38,6 +38,8 @@ export interface WebOptions extends ListenOptions {
   readonly room?: string | undefined
   /** How many tabs can be peers at a time. Default: 32. */
   readonly peersMax?: number | undefined
+  /** Tabs can join and read, but cannot send, set, call, serve or download. Default: false. */
+  readonly readOnly?: boolean | undefined
 }
 
 /** A running server. */
@@ -76,10 +78,11 @@ const RULES: Readonly<Record<keyof WebOptions, readonly [string, (value: unknown
   app: ['the path of a page or a folder', isText],
   room: ['the name of a group', isText],
   peersMax: ['an integer from 0 to 500', (value) => isUpTo(500, value)],
+  readOnly: ['true or false', (value) => typeof value === 'boolean'],
 }
 
-/** A run has no node, so these three mean nothing there. */
-const { inTheClear, room, peersMax, ...RUN_RULES } = RULES
+/** A run has no node, so these mean nothing there. */
+const { inTheClear, room, peersMax, readOnly, ...RUN_RULES } = RULES
 
 /** @throws UsageError if an option is unknown or wrong. */
 export function checkOptions(call: 'serveWeb()' | 'serveRun()', options: WebOptions): void {

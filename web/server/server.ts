@@ -51,12 +51,14 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
     if (addresses.isPublic && invitation?.url !== url) invitation = { url, code: codeOf(url) }
     return invitation
   }
-  const canAct = lyre !== undefined && peersMax > 0
+  const { readOnly: isReadOnly = false } = options
+  const canAct = lyre !== undefined && peersMax > 0 && !isReadOnly
   const clock = lendClock(systemHost.clock, () => {})
   const tabs = new Tabs({
     clock,
     lyre,
     peersMax,
+    isReadOnly,
     dismiss: subject.dismiss,
     scene: (query) => ({
       ...subject.scene(query),

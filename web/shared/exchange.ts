@@ -16,6 +16,8 @@ export const BEAT_MS = 1_000
 export const POST_LENGTH_MAX = 4_194_304
 /** The most bytes of a post: three for each character, and its head. */
 export const POST_BYTES_MAX = 3 * POST_LENGTH_MAX + 1_024
+/** Why a tab of a server with `readOnly` cannot act. */
+export const READ_ONLY = 'this page can only read, because its server has readOnly (--read-only)'
 
 /** A command, a reply or an event. */
 export type TabLine = Readonly<Record<string, unknown>>

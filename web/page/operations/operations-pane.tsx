@@ -74,11 +74,7 @@ export function OperationsPane(props: PaneProps): VNode {
         ))}
       </div>
       <div class="scroll">
-        {!canAct && (
-          <p class="hint">
-            This page only shows (<code>--peers-max 0</code>): it allows no calls and no downloads.
-          </p>
-        )}
+        {!canAct && <p class="hint">This page only shows: it allows no calls and no downloads.</p>}
         {TOPICS.map((topic) => (
           <section
             key={topic}

@@ -81,7 +81,9 @@ export function createOperations(options: OperationsOptions): () => TabOperation
     const changes = new Changes()
     const run = ({ verb, fields }: Command): unknown => {
       if (!canAct && !Object.hasOwn(QUESTIONS, verb)) {
-        throw new UsageError('this page only shows, because peersMax (--peers-max) is 0')
+        throw new UsageError(
+          'this page only shows, because its server has readOnly (--read-only), or peersMax (--peers-max) is 0',
+        )
       }
       const { [verb]: value, search, file, timeZone } = fields
       switch (verb) {

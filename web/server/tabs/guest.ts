@@ -16,7 +16,7 @@ import { bytesOfContent, eventToJson } from '../../../src/json/json.ts'
 import { longText } from '../../../src/json/json-writer.ts'
 import type { Command } from '../../../src/json/shapes.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
-import type { TabLine } from '../../shared/exchange.ts'
+import { READ_ONLY, type TabLine } from '../../shared/exchange.ts'
 import { BROWSER_HEADER } from '../../shared/headers.ts'
 import { GuestCalls } from './guest-calls.ts'
 import { SleepingHost } from './sleeping-host.ts'
@@ -27,6 +27,21 @@ const MESSAGE_BYTES_MAX = 16_777_216
 const TEXT_BYTES_MAX = 1_048_576
 /** Each waitForPeers() costs time at each event. */
 const WAITS_MAX = 256
+/** The commands of a tab that can only read. It joins groups to get their shouts and values. */
+const READING: readonly string[] = [
+  'join',
+  'leave',
+  'values',
+  'peers',
+  'waitForPeers',
+  'diagnostics',
+  'withdraw',
+]
+
+/** Who a tab is, and what it may do. */
+export interface GuestOptions extends Pick<LyreOptions, 'name' | 'headers'> {
+  readonly isReadOnly: boolean
+}
 
 /** The way to a tab. */
 export interface GuestLines {
@@ -42,11 +57,13 @@ export class Guest {
   readonly #host: SleepingHost
   readonly #calls: GuestCalls
   readonly #lines: GuestLines
+  readonly #isReadOnly: boolean
   readonly #leaving = new AbortController()
   #waitCount = 0
 
   /** @throws UsageError if the name or a header is wrong. */
-  constructor(parent: Lyre, { name, headers }: LyreOptions, lines: GuestLines) {
+  constructor(parent: Lyre, { name, headers, isReadOnly }: GuestOptions, lines: GuestLines) {
+    this.#isReadOnly = isReadOnly
     this.#parent = parent
     this.#lines = lines
     setMaxListeners(WAITS_MAX + 1, this.#leaving.signal)
@@ -64,11 +81,12 @@ export class Guest {
     }
     await this.#lyre.start({ signal: this.#leaving.signal })
     const { uuid, name, endpoint, headers } = this.#lyre
-    return { uuid, name, endpoint, headers }
+    return { uuid, name, endpoint, headers, isReadOnly: this.#isReadOnly }
   }
 
   /** Commands take effect in their order. The reply to a message waits while the queues for it are long. */
   run(command: Command): unknown {
+    if (this.#isReadOnly && !READING.includes(command.verb)) throw new UsageError(READ_ONLY)
     if (this.#calls.run(command.fields)) return undefined
     if (command.verb === 'stop') throw new UsageError('a tab leaves with its last post')
     if (command.verb === 'waitForPeers') return this.#waitForPeers(command)

@@ -23,6 +23,8 @@ export interface TabsOptions extends Pick<TabServices, 'scene'> {
   readonly lyre: Lyre | undefined
   /** With 0, the page only shows. */
   readonly peersMax: number
+  /** Tabs can join, but only to read. */
+  readonly isReadOnly?: boolean
   readonly dismiss?: OperationsOptions['dismiss']
 }
 
@@ -36,7 +38,7 @@ export class Tabs {
   readonly #streams = new Map<string, BrowserStream>()
   #cancelBeat = (): void => {}
 
-  constructor({ clock, scene, lyre, peersMax, dismiss }: TabsOptions) {
+  constructor({ clock, scene, lyre, peersMax, isReadOnly = false, dismiss }: TabsOptions) {
     const downloads = new Downloads(clock)
     this.downloads = downloads
     this.#clock = clock
@@ -46,15 +48,20 @@ export class Tabs {
       total: { bytes: 0 },
       now: () => clock.now(),
       createOperations:
-        lyre && createOperations({ lyre, canAct: peersMax > 0, downloads, dismiss }),
+        lyre && createOperations({ lyre, canAct: peersMax > 0 && !isReadOnly, downloads, dismiss }),
       createGuest: (options, lines) => {
         if (lyre === undefined) throw new UsageError('a browser cannot join a simulation')
+        if (peersMax === 0) {
+          throw new UsageError(
+            'no tab can join, because peersMax (--peers-max) is 0. For a page that reads and cannot act, use readOnly (--read-only) instead',
+          )
+        }
         if ([...this.#tabs.values()].filter(({ hasNode }) => hasNode).length >= peersMax) {
           throw new UsageError(
             `only ${peersMax} tabs can join: close one, or raise peersMax (--peers-max)`,
           )
         }
-        return new Guest(lyre, options, lines)
+        return new Guest(lyre, { ...options, isReadOnly }, lines)
       },
     }
     this.#beat()
