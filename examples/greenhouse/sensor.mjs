@@ -3,6 +3,7 @@ import { openFeed } from 'lyre/feeds'
 
 /** @type {import('./shared.mjs').Program} */
 export default function sensor(lyre, { readMoisture }) {
+  lyre.set('homeassistant/moisture', { unit_of_measurement: '%' }) // also for the page
   lyre.every(1_000, async () => lyre.set('moisture', await readMoisture()))
 
   /** @type {import('lyre/feeds').Feed} */

@@ -2,25 +2,25 @@
 
 import t from 'tap'
 import { serveWeb } from '../../web/server/index.ts'
-import { openSite, shows, type } from '../support/browser.ts'
+import { openSite, shows, type, unfolded } from '../support/browser.ts'
 
 t.test('a tab stays in the chat if it is loaded again while it joins', async (t) => {
   const { server, open } = await openSite(t)
-  const page = await open(server.url)
+  const page = await open(unfolded(server.url))
   await type(page, 'Your name', 'bob')
   await shows(page, 'Chat', 'as bob')
   await page.route('**/lyre/post', (route) => route.abort())
   await page.reload()
   await page.goto(`${server.url}lyre.js`)
   await page.unrouteAll()
-  await page.goto(server.url)
+  await page.goto(unfolded(server.url))
   await t.resolves(shows(page, 'Chat', 'as bob'))
 })
 
 t.test('a tab that was away says so, and not that the others left', async (t) => {
   const { host, ada, server, open } = await openSite(t)
   ada.lyre.join('CHAT')
-  const page = await open(server.url)
+  const page = await open(unfolded(server.url))
   await type(page, 'Your name', 'bob')
   await ada.next('join', 'bob')
   await page.clock.setSystemTime(Date.now() + 60_000)
@@ -36,7 +36,7 @@ t.test('a tab that was away says so, and not that the others left', async (t) =>
 
 t.test('a line to a node that has left is marked as not sent', async (t) => {
   const { ada, server, open } = await openSite(t)
-  const page = await open(server.url)
+  const page = await open(unfolded(server.url))
   await type(page, 'Your name', 'bob')
   await ada.next('enter', 'bob')
   await page.getByRole('button', { name: /^ada/ }).click()
@@ -50,11 +50,12 @@ t.test('a line to a node that has left is marked as not sent', async (t) => {
 t.test('a page that takes no peers offers no chat', async (t) => {
   const { server, open } = await openSite(t, { peersMax: 0 })
   const page = await open(`${server.url}?chat`)
-  await shows(page, 'Nodes', 'ada')
+  await shows(page, 'Overview', 'ada')
   t.equal(await page.getByRole('textbox').count(), 0)
   await page.setViewportSize({ width: 390, height: 780 })
-  await shows(page, 'Map', 'All groups')
+  await page.locator('.bar [aria-current=true]', { hasText: 'Overview' }).waitFor()
   t.same(await page.locator('nav button:visible').allTextContents(), [
+    'Overview',
     'Map',
     'Values',
     'Operate',

@@ -1,13 +1,13 @@
 /** The events on the page, when a person chooses a node. */
 
 import t from 'tap'
-import { openSite, shows } from '../support/browser.ts'
+import { openSite, shows, unfolded } from '../support/browser.ts'
 
 t.test(
   'a held list follows the choice of a node, and only a chosen node has its values there',
   async (t) => {
     const { host, ada, server, open } = await openSite(t)
-    const page = await open(server.url)
+    const page = await open(unfolded(server.url))
     ada.lyre.set('light', 1)
     await host.next('value', 'ada')
     ada.lyre.join('HALL')
@@ -29,7 +29,7 @@ t.test('the map does not show an old message again when a choice ends', async (t
   ada.lyre.whisper(host.lyre.uuid, 'older')
   ada.lyre.shout('HALL', 'old')
   await host.next('shout', 'ada')
-  const page = await open(server.url)
+  const page = await open(unfolded(server.url))
   await page.locator('.events q').waitFor()
   await page.evaluate(
     'drawn = new Set(); void (CanvasRenderingContext2D.prototype.fillText = (text) => drawn.add(text))',

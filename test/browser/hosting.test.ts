@@ -68,7 +68,7 @@ t.test('behind nginx', async (t) => {
 
   t.test('the link of a server leads to its page, which has the same link', async (t) => {
     const page = await visit(t, one.url)
-    await shows(page, 'Nodes', 'ada')
+    await shows(page, 'Overview', 'ada')
     await page.getByRole('button', { name: 'Add a phone' }).click()
     t.equal(await page.locator('dialog code').textContent(), one.joinUrl)
   })

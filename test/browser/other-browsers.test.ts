@@ -32,6 +32,9 @@ for (const [name, browser] of Object.entries(OTHER_BROWSERS)) {
 
     await t.test('the page shows the network', async (t) => {
       await t.resolves(page.find('h1', '2 nodes on this network'))
+      await t.resolves(page.find('[aria-label=Cards] li', 'lamp.dim'))
+      await page.click('nav button', 'Map')
+      for (const side of ['Nodes', 'Chat']) await page.click('.folds button', side)
       await t.resolves(page.find('[aria-label=Nodes]', 'ada CHAT'))
       await t.resolves(page.drawn('[aria-label=Map] canvas'))
     })
@@ -66,7 +69,7 @@ for (const [name, browser] of Object.entries(OTHER_BROWSERS)) {
 
     await t.test('a closed tab exits at once', async (t) => {
       for (let count = 0; count < CLOSINGS; count++) {
-        const tab = await open(server.url)
+        const tab = await open(`${server.url}?chat`)
         await tab.type('[aria-label="Your name"]', `tab${count}${ENTER}`)
         await ada.next('join', `tab${count}`)
         await tab.close()

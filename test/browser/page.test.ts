@@ -6,7 +6,7 @@ import t from 'tap'
 import { text } from '../../src/index.ts'
 import { serve, service } from '../../src/libraries/calls/index.ts'
 import { barriersOf } from '../support/barriers.ts'
-import { openBrowser, openSite, shows, type } from '../support/browser.ts'
+import { openBrowser, openSite, shows, type, unfolded } from '../support/browser.ts'
 import { run, startCommand } from '../support/command.ts'
 import { eventually } from '../support/heard.ts'
 import { createNode } from '../support/nodes.ts'
@@ -15,7 +15,7 @@ const PHONE = { width: 320, height: 640 }
 
 t.test('a node appears, stops answering, recovers and vanishes', async (t) => {
   const { server, flags, open } = await openSite(t)
-  const page = await open(server.url)
+  const page = await open(unfolded(server.url))
   const lamp = startCommand(t, ['pipe', '--name', 'lamp', '--group', 'HALL', ...flags])
   await shows(page, 'Nodes', 'lamp HALL')
   lamp.process.kill('SIGSTOP')
@@ -33,9 +33,9 @@ t.test('a keyboard reaches the details of a node, and a group filters the list',
   ada.lyre.join('HALL')
   ada.lyre.set('temperature', 21.5)
   serve(ada.lyre, service('lamp'), {})
-  const page = await open(server.url)
+  const page = await open(unfolded(server.url))
   await shows(page, 'Nodes', 'ada HALL')
-  for (const key of [...Array(7).fill('Tab'), 'ArrowDown', 'ArrowUp', 'Enter'])
+  for (const key of [...Array(11).fill('Tab'), 'ArrowDown', 'ArrowUp', 'Enter'])
     await page.keyboard.press(key)
   await shows(page, 'Details', /temperature21.5.*lamp.*HALL.*tcp:.*Round trip.*Queueempty/)
   t.same(await barriersOf(page), [])
@@ -48,7 +48,7 @@ t.test('a keyboard reaches the details of a node, and a group filters the list',
 t.test('two tabs chat with a terminal, and a closed tab leaves', async (t) => {
   const { ada, server, flags, open } = await openSite(t)
   const terminal = startCommand(t, ['chat', '--name', 'carol', ...flags])
-  const [bob, eve] = [await open(server.url), await open(server.url)]
+  const [bob, eve] = [await open(unfolded(server.url)), await open(unfolded(server.url))]
   for (const [name, page] of Object.entries({ bob, eve })) {
     await type(page, 'Your name', name)
     await terminal.next(`${name} joins CHAT`)
@@ -69,7 +69,7 @@ t.test('markup of a peer stays text, and each view is accessible', async (t) => 
   const { host, server, beaconPort, open } = await openSite(t)
   const markup = `<img src=x onerror=alert(1)></script>"'${'W'.repeat(150)}\u202e`
   host.lyre.join('CHAT')
-  const page = await open(server.url)
+  const page = await open(unfolded(server.url))
   await type(page, 'Your name', 'bob')
   const { lyre } = createNode(t, { beaconPort, name: markup, headers: { [markup]: markup } })
   lyre.join(markup)
@@ -99,7 +99,7 @@ t.test(
     const { ada, server, open } = await openSite(t, { host: '127.1' })
     const stranger = await open(server.url.replace(/#.*/, ''))
     await stranger.getByText('this link is incomplete').waitFor()
-    const page = await open(server.url)
+    const page = await open(unfolded(server.url))
     await page.getByRole('button', { name: 'Add a phone' }).click()
     const path = join(t.testdir(), 'code.png')
     await page.getByRole('img', { name: 'QR code' }).screenshot({ path })

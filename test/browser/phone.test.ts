@@ -90,8 +90,8 @@ t.test('a person uses the page on a phone', async (t) => {
 
 t.test('an address with nonsense opens the page, whose head has room for a warning', async (t) => {
   const { server, open } = await openSite(t)
-  const page = await open(`${server.url}#view=x&topic=x&span=-1&sort=x&node=x&plot=a&plot=a`)
-  await shows(page, 'Nodes', 'Who is here')
+  const page = await open(`${server.url}#view=x&open=x&topic=x&span=-1&sort=x&node=x&plot=a&plot=a`)
+  await shows(page, 'Overview', 'ada')
   t.equal(page.url(), `${server.url}#plot=a`)
   await page.setViewportSize({ width: 320, height: 700 })
   await server.close()

@@ -52,6 +52,11 @@ export async function openSite(t: Test, options: WebOptions = {}) {
   return { host, ada, server, beaconPort, flags, ...(await openBrowser(t)) }
 }
 
+/** The link to the map with all side panes unfolded. */
+export function unfolded(url: string): string {
+  return `${url}${url.includes('#') ? '&' : '#'}view=map&open=nodes+events+chat`
+}
+
 /** Waits until a region of the page shows a text. */
 export function shows(page: Page, name: string, text: string | RegExp): Promise<void> {
   return page.getByRole('region', { name, exact: true }).filter({ hasText: text }).waitFor()

@@ -3,10 +3,11 @@
 import t from 'tap'
 import { serve, service } from '../../src/libraries/calls/index.ts'
 import { listFeeds } from '../../src/libraries/feeds/index.ts'
+import { csvOf } from '../../web/page/values/csv.ts'
 import { Plots } from '../../web/page/values/plots.ts'
 import { Table } from '../../web/page/values/table.ts'
 import { ticksFor } from '../../web/page/values/ticks.ts'
-import { label, rounded } from '../../web/page/words.ts'
+import { formatted, label, rounded } from '../../web/page/words.ts'
 import { History, sample } from '../../web/server/scenes/history.ts'
 import { LiveView } from '../../web/server/scenes/live-view.ts'
 import { readingsOf } from '../../web/server/scenes/readings.ts'
@@ -285,4 +286,54 @@ t.test('a number loses only the noise of floating point', async (t) => {
   const kept = ['52.52040012', '52.520000001', '0.000012345678', '52.5200000000000000', '1e+21']
   t.same(kept.map(rounded), kept)
   t.same([0.1 + 0.2, 1.1e-20 * 3].map(String).map(rounded), ['0.3', '3.3e-20'])
+})
+
+t.test('a hint gives a unit to a value or a field, and has no row itself', async (t) => {
+  const { simulation, start, look, table } = await watch(t)
+  const ada = await start('ada', {
+    level: 3,
+    air: { warmth: 21.44, note: 'dry' },
+    'homeassistant/air/warmth': { unit_of_measurement: '°C', suggested_display_precision: 1 },
+    'homeassistant/air/note': { unit_of_measurement: '%' },
+    'homeassistant/level': { unit_of_measurement: {}, suggested_display_precision: 500 },
+  })
+  const shown = () => table.list(look().now, false).map((row) => formatted(row.text, row).join(''))
+  t.same(shown(), ['dry', '21.4°C', '3'])
+  ada.set('homeassistant/level', { unit_of_measurement: 'm' })
+  ada.set('homeassistant/air/warmth', undefined)
+  await simulation.run(1_000)
+  t.same(shown(), ['dry', '21.44', '3m'])
+})
+
+t.test('a zoomed plot shows a past time in finer steps, and stays there', async (t) => {
+  const { simulation, view, start, look, plots, lines } = await watch(t)
+  const ada = await start('ada', { level: 0 })
+  const { now } = look()
+  for (const level of [1, 5, 3, 4, 2]) {
+    await simulation.run(100)
+    ada.set('level', level)
+  }
+  await simulation.run(HOUR_MS)
+  t.same(lines('level'), [[2]])
+  const period = { fromAt: now - 1_000, toAt: now + 2_000 }
+  plots.zoomTo(period, look().now)
+  t.same(lines('level'), [[0, 1, 5, 3, 4, 2]])
+  await simulation.run(5_000)
+  t.equal(plots.query(look().now), undefined)
+  const points = view.points({ row: plots.all[0].rows[0].id, fromAt: now + 250, toAt: now + 450 })
+  t.same(
+    points.map(([, number]) => number),
+    [5, 3, 4],
+  )
+  plots.zoomTo(undefined, look().now)
+  t.same(lines('level'), [[2]])
+})
+
+t.test('no text in a CSV file becomes a formula, and a negative number stays one', async (t) => {
+  const lineOf = (node) =>
+    csvOf([{ node, key: 'k', unit: '', points: [[0, -1]] }], 1_000).split('unit\r\n')[1]
+  t.equal(lineOf('say "a,b"'), '1970-01-01T00:00:01.000Z,"say ""a,b""","k",-1,""\r\n')
+  for (const node of ['=1', '+1', '-1', '@a', ' =1', '\t=1', '\r=1', '"=1', '＝1'])
+    t.match(lineOf(node), /Z,"'/, JSON.stringify(node))
+  t.match(lineOf('a;=1'), `"a;'=1"`, 'for a spreadsheet that splits at semicolons')
 })

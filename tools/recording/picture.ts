@@ -8,16 +8,17 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { homedir, hostname, tmpdir } from 'node:os'
 import { createInterface } from 'node:readline'
-import type { Readable } from 'node:stream'
+import type { Readable, Writable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
 import { chromium, type Page } from 'playwright-core'
 
 const DEMO = fileURLToPath(new URL('../../examples/greenhouse/demo.mjs', import.meta.url))
 const FILE = fileURLToPath(new URL('../../docs/page.png', import.meta.url))
-const VIEWPORT = { width: 1_200, height: 780 }
-const KEYS = ['moisture', 'watering']
-/** The time that the plots show. */
-const SPAN = { label: '1 minute', ms: 60_000 }
+const VIEWPORT = { width: 1_360, height: 760 }
+/** The time that the lines on the cards show. */
+const SPAN_MS = 60_000
+/** It is killed, so that the page has something to report. */
+const VICTIM = 'sensor-2'
 
 async function readUrl(output: Readable): Promise<string> {
   for await (const line of createInterface({ input: output })) {
@@ -27,16 +28,13 @@ async function readUrl(output: Readable): Promise<string> {
   throw new Error('the greenhouse ended before it named its page')
 }
 
-async function showPlots(page: Page): Promise<void> {
-  await page.getByRole('button', { name: 'Values' }).click()
-  for (const key of KEYS) {
-    const button = page.getByRole('button', { name: `Plot ${key}` }).first()
-    if ((await button.getAttribute('aria-pressed')) !== 'true') await button.click()
-  }
-  await page.getByLabel('Time that the plots show').selectOption({ label: SPAN.label })
+async function showOverview(page: Page, demo: Writable): Promise<void> {
+  await page.getByRole('button', { name: 'Events' }).click()
   // A click on the background takes the focus and the pointer away.
   await page.mouse.click(0, 0)
-  await page.waitForTimeout(SPAN.ms)
+  await page.waitForTimeout(SPAN_MS)
+  demo.write(`${VICTIM}\n`)
+  await page.getByText(/lost 1\d s ago/).waitFor()
 }
 
 /** @throws Error if the page shows the name or a folder of this machine. */
@@ -65,7 +63,7 @@ try {
   demo.stdout.resume()
   const page = await browser.newPage({ viewport: VIEWPORT, locale: 'en-GB', timezoneId: 'UTC' })
   await page.goto(url)
-  await showPlots(page)
+  await showOverview(page, demo.stdin)
   await checkAnonymous(page)
   const png = await page.screenshot()
   writeFileSync(FILE, png)

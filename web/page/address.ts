@@ -4,16 +4,19 @@
 import { operatorOf, TOPICS } from './operations/operator.ts'
 import { SPANS } from './values/plots.ts'
 import { COLUMNS, type Column } from './values/table.ts'
-import { PANES, VIEWS, type Viewer } from './viewer.ts'
+import { SIDES, VIEWS, type Viewer } from './viewer.ts'
 
 /** The address leaves out what is as in a new tab. */
 const START = {
-  view: location.search === '?chat' ? 'chat' : 'map',
-  middle: 'map',
+  view: location.search === '?chat' ? 'chat' : 'overview',
+  middle: 'overview',
+  open: '',
   topic: 'services',
   span: '5 minutes',
   sort: 'node',
 } as const
+/** A run has no overview, and its map says little without its nodes and events. */
+const RUN_START = { ...START, view: 'map', middle: 'map', open: 'nodes events' } as const
 
 export class Address {
   readonly #viewer: Viewer
@@ -36,6 +39,7 @@ export class Address {
     this.#unread = undefined
     if (unread) this.#readPlace(had)
     if (unread === 'all') this.#readValues(had)
+    if (unread === 'all') this.#readSides(had)
     const fields = this.#fields(had.get('token'))
     if (history.state && `${fields}` === `${had}`) return
     const isStep = !unread && placeOf(fields) !== placeOf(had)
@@ -47,15 +51,28 @@ export class Address {
     }
   }
 
+  get #start(): typeof START | typeof RUN_START {
+    return this.#viewer.scene?.run ? RUN_START : START
+  }
+
   #readPlace(fields: URLSearchParams): void {
     const viewer = this.#viewer
     operatorOf(viewer).topic = oneOf(TOPICS, fields.get('topic')) ?? START.topic
+    const views = viewer.scene?.run ? (['map'] as const) : VIEWS
     viewer.change({
-      pane: oneOf(PANES, fields.get('view')) ?? START.view,
-      middle: oneOf(VIEWS, fields.get('middle')) ?? START.middle,
+      pane: oneOf([...views, ...SIDES], fields.get('view')) ?? this.#start.view,
+      middle: oneOf(views, fields.get('middle')) ?? this.#start.middle,
       node: viewer.scene?.nodes.find(({ id }) => id === fields.get('node'))?.id,
       group: fields.get('group') ?? undefined,
     })
+  }
+
+  /** A link to a side pane, such as that of the QR code, also shows it on a large screen. */
+  #readSides(fields: URLSearchParams): void {
+    const { pane, node } = this.#viewer
+    const open = (fields.get('open') ?? this.#start.open).split(' ')
+    const sides = SIDES.filter((side) => open.includes(side) || (side === pane && !node))
+    this.#viewer.change({ sides })
   }
 
   #readValues(fields: URLSearchParams): void {
@@ -68,12 +85,13 @@ export class Address {
   }
 
   #fields(token: string | null): URLSearchParams {
-    const { pane, middle, node, group, table, plots } = this.#viewer
+    const { pane, middle, sides, node, group, table, plots } = this.#viewer
     const fields = new URLSearchParams()
     for (const [name, value] of Object.entries({
       token,
       view: pane,
       middle: middle !== pane && middle,
+      open: sides.join(' ') || (this.#start.open && 'none'),
       node,
       group,
       topic: operatorOf(this.#viewer).topic,
@@ -82,7 +100,7 @@ export class Address {
       descending: table.isDescending && '1',
       span: [...SPANS].find(([, ms]) => ms === plots.spanMs)?.[0],
     })) {
-      if (value && value !== START[name as keyof typeof START]) fields.set(name, value)
+      if (value && value !== this.#start[name as keyof typeof START]) fields.set(name, value)
     }
     for (const { key } of plots.all) fields.append('plot', key)
     return fields

@@ -106,15 +106,11 @@ function Details(props: PaneProps): VNode {
   const { id = '', kind = 'program', condition = 'gone' } = node ?? {}
   const whisper = (): void => {
     chat.whisperTo({ uuid: id, name: name.current })
-    viewer.change({ pane: 'chat' })
+    viewer.unfold('chat')
     requestAnimationFrame(() => document.querySelector<HTMLElement>('.chat input')?.focus())
   }
-  const operate = (service: string): void => {
-    const operator = operatorOf(viewer)
-    operator.form.chooseService(service, { uuid: id, name: name.current })
-    operator.goTo('services')
-    viewer.change({ pane: 'operate' })
-  }
+  const operate = (service: string): void =>
+    operatorOf(viewer).prepareCall(service, { uuid: id, name: name.current })
   const canCall = scene.canAct && condition !== 'gone'
   return (
     <>

@@ -7,13 +7,16 @@ import { Invite } from './invite.tsx'
 import { MapPane } from './map-pane.tsx'
 import { NodesPane } from './nodes-pane.tsx'
 import { OperationsPane } from './operations/operations-pane.tsx'
+import { OverviewPane } from './overview/overview-pane.tsx'
+import { reportedTroubles } from './overview/troubles.ts'
 import { Icon, type PaneProps } from './parts.tsx'
 import { TimePane } from './time-pane.tsx'
 import { ValuesPane } from './values/values-pane.tsx'
-import { type Pane, VIEWS } from './viewer.ts'
+import { type Pane, SIDES, type Side, VIEWS } from './viewer.ts'
 import { CONDITIONS, counted, label } from './words.ts'
 
 const TITLES: Readonly<Record<Pane, string>> = {
+  overview: 'Overview',
   map: 'Map',
   values: 'Values',
   operate: 'Operate',
@@ -37,17 +40,19 @@ export function Page({ viewer, chat }: Omit<PaneProps, 'scene'>): VNode {
   }
   const props = { viewer, chat, scene }
   const { room } = scene
-  const panes: Pane[] = scene.run ? ['map'] : [...VIEWS]
-  panes.push('nodes', 'events')
-  if (room !== null) panes.push('chat')
-  const pane = panes.includes(viewer.pane) ? viewer.pane : 'map'
-  if (pane === 'chat') chat.unread = 0
+  if (room === null && viewer.pane === 'chat') viewer.pane = viewer.middle
+  const sides = SIDES.filter((side) => side !== 'chat' || room !== null)
+  const panes: Pane[] = [...(scene.run ? (['map'] as const) : VIEWS), ...sides]
+  const { pane } = viewer
+  const shown = sides.filter((side) => viewer.shows(side))
+  if (shown.includes('chat')) chat.unread = 0
   return (
     <>
-      <Head {...props} />
+      <Head {...props} sides={sides} />
       <main
-        class={`panes show-${pane} view-${viewer.view} ${scene.run ? 'run' : 'live'} ${isConnected ? '' : 'stale'}`}
+        class={`panes show-${pane} view-${viewer.view} ${shown.map((side) => `with-${side}`).join(' ')} ${scene.run ? 'run' : 'live'} ${isConnected ? '' : 'stale'}`}
       >
+        {viewer.view === 'overview' && <OverviewPane {...props} />}
         <MapPane {...props} />
         <TimePane {...props} />
         {viewer.view === 'values' && <ValuesPane {...props} />}
@@ -80,16 +85,41 @@ function Switch({ viewer, chat, panes, current, place }: SwitchProps): VNode {
         >
           <Icon name={each} />
           {TITLES[each]}
-          {each === 'chat' && chat.unread > 0 && (
-            <span class="badge">{Math.min(99, chat.unread)}</span>
-          )}
+          {each === 'chat' && <Unread chat={chat} />}
         </button>
       ))}
     </nav>
   )
 }
 
-function Head(props: PaneProps): VNode {
+function Unread({ chat }: Pick<PaneProps, 'chat'>): VNode | null {
+  return chat.unread > 0 ? <span class="badge">{Math.min(99, chat.unread)}</span> : null
+}
+
+type SidesProps = PaneProps & { readonly sides: readonly Side[] }
+
+/** The buttons that fold and unfold the side panes of a large screen. */
+function Folds({ viewer, chat, sides }: SidesProps): VNode {
+  return (
+    <fieldset class="folds" aria-label="Side panes">
+      {sides.map((side) => (
+        <button
+          key={side}
+          type="button"
+          title={TITLES[side]}
+          aria-pressed={viewer.shows(side)}
+          onClick={() => viewer.toggle(side)}
+        >
+          <Icon name={side} />
+          <span class="word">{TITLES[side]}</span>
+          {side === 'chat' && <Unread chat={chat} />}
+        </button>
+      ))}
+    </fieldset>
+  )
+}
+
+function Head(props: SidesProps): VNode {
   const { viewer } = props
   const { nodes, run, invitation, isSealed, canAct } = props.scene
   const count = (wanted: string): number =>
@@ -99,6 +129,8 @@ function Head(props: PaneProps): VNode {
     .map((condition) => `${count(condition)} ${CONDITIONS[condition]}`)
   const dead = nodes.filter(({ death }) => death !== undefined)
   if (dead.length > 0) problems.unshift(goneText(dead.map(({ name }) => label(name, 20))))
+  const reportedCount = reportedTroubles(props.scene).length
+  if (reportedCount > 0) problems.push(counted(reportedCount, 'problem'))
   const status = viewer.isConnected
     ? problems.join(', ')
     : 'No connection to the server. Trying again…'
@@ -128,6 +160,7 @@ function Head(props: PaneProps): VNode {
         </div>
       </div>
       {!run && <Switch {...props} place="switch" panes={VIEWS} current={viewer.view} />}
+      <Folds {...props} />
       {!run && <Seal isSealed={isSealed} />}
       {!run && <Invite invitation={invitation} />}
     </header>

@@ -2,8 +2,10 @@
 
 import type { ComponentChildren, VNode } from 'preact'
 import type { SceneNode } from '../shared/scene.ts'
+import type { Format } from '../shared/values.ts'
 import type { ChatSession } from './chat-session.ts'
 import type { PageScene, Viewer } from './viewer.ts'
+import { formatted } from './words.ts'
 
 export interface PaneProps {
   readonly viewer: Viewer
@@ -12,6 +14,14 @@ export interface PaneProps {
 }
 
 const ICONS = {
+  overview: 'M4 4h7v7H4zM13 4h7v7h-7zM4 13h7v7H4zM13 13h7v7h-7z',
+  good: 'M12 3a9 9 0 1 0 .01 0M8 12.5l3 3 5-6',
+  alert: 'M12 4l9 16H3zM12 10v4M12 17v.01',
+  download: 'M12 4v11M7 10l5 5 5-5M5 20h14',
+  closer: 'M10.5 4a6.5 6.5 0 1 0 .01 0M15.5 15.5L20 20M8 10.5h5M10.5 8v5',
+  wider: 'M10.5 4a6.5 6.5 0 1 0 .01 0M15.5 15.5L20 20M8 10.5h5',
+  earlier: 'M15 6l-6 6 6 6',
+  later: 'M9 6l6 6-6 6',
   map: 'M12 3a2.5 2.5 0 1 0 .01 0M5 16a2.5 2.5 0 1 0 .01 0M19 16a2.5 2.5 0 1 0 .01 0M10.5 8l-4 8M13.5 8l4 8M8 18.5h8',
   values: 'M4 4v16h16M8 15l4-5 3 3 5-6',
   operate: 'M4 7h8M17 7h3M4 17h3M12 17h8M14.5 4.5a2.5 2.5 0 1 0 .01 0M9.5 14.5a2.5 2.5 0 1 0 .01 0',
@@ -69,6 +79,17 @@ export function Clipped({ text }: { readonly text: string }): VNode {
     <bdi class="clipped">
       <span>{start}</span>
       <span>{end}</span>
+    </bdi>
+  )
+}
+
+/** A value with its unit. */
+export function Quantity(props: { readonly text: string; readonly format: Format }): VNode {
+  const [value, unit] = formatted(props.text, props.format)
+  return (
+    <bdi>
+      {value}
+      {unit && <span class="unit"> {unit}</span>}
     </bdi>
   )
 }

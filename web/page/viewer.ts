@@ -3,14 +3,18 @@
 import { Connection } from '../client/connection.ts'
 import type { TabLine } from '../shared/exchange.ts'
 import type { PageFacts, Scene, SceneQuery } from '../shared/scene.ts'
+import { Trends } from './overview/trends.ts'
 import { Plots } from './values/plots.ts'
 import { Table } from './values/table.ts'
 
 /** A large screen has one of these in its middle. */
-export const VIEWS = ['map', 'values', 'operate'] as const
+export const VIEWS = ['overview', 'map', 'values', 'operate'] as const
 export type View = (typeof VIEWS)[number]
+/** A large screen can unfold these beside its view. */
+export const SIDES = ['nodes', 'events', 'chat'] as const
+export type Side = (typeof SIDES)[number]
 /** A small screen shows one pane at a time. */
-export const PANES = [...VIEWS, 'nodes', 'events', 'chat'] as const
+export const PANES = [...VIEWS, ...SIDES] as const
 export type Pane = (typeof PANES)[number]
 export type PageScene = Scene & PageFacts
 type RunPlace = Pick<SceneQuery, 'at' | 'step' | 'move'>
@@ -23,20 +27,25 @@ export class Viewer {
   clockOffsetMs = 0
   isConnected = true
   refusal: string | undefined
-  pane: Pane = 'map'
+  pane: Pane = 'overview'
   /** The last view, which stays in the middle of a large screen. */
-  middle: View = 'map'
+  middle: View = 'overview'
+  /** The side panes that the person has unfolded. */
+  sides: readonly Side[] = []
   node: string | undefined
   group: string | undefined
   withMessages = true
   readonly table: Table = new Table()
   readonly plots: Plots = new Plots(this.table)
+  readonly trends: Trends = new Trends()
   /** In a run: whether its time passes, and how much faster than real time. */
   isPlaying = true
   speed = 5
   /** Where the person wants to go in the run. */
   #wanted: RunPlace[] = []
   #place: RunPlace = { at: 0 }
+  /** Whether the details of the chosen node lead back to the overview, instead of the list. */
+  #isFromCard = false
   #hurry = (): void => {}
   readonly #update: () => void
   readonly #connection: Connection
@@ -50,6 +59,7 @@ export class Viewer {
       forgotten: () => {
         this.table.clear()
         this.plots.clear()
+        this.trends.clear()
       },
     })
     this.#large.onchange = () => this.change({})
@@ -59,6 +69,28 @@ export class Viewer {
   /** The view that is on the screen. */
   get view(): View | undefined {
     return this.#large.matches || this.pane === this.middle ? this.middle : undefined
+  }
+
+  /** Whether a side pane is on the screen. The details of a node unfold theirs. */
+  shows(side: Side): boolean {
+    if (!this.#large.matches) return this.pane === side
+    return this.sides.includes(side) || (side === 'nodes' && this.node !== undefined)
+  }
+
+  /** Folds or unfolds a side pane of a large screen. */
+  toggle(side: Side): void {
+    const wasShown = this.shows(side)
+    const sides = SIDES.filter((each) => (each === side ? !wasShown : this.sides.includes(each)))
+    const node = wasShown && side === 'nodes' ? undefined : this.node
+    this.change({ sides, node, pane: this.middle })
+  }
+
+  /** Brings a side pane on the screen, whatever its size. */
+  unfold(side: Side): void {
+    this.change({
+      pane: side,
+      sides: SIDES.filter((each) => each === side || this.sides.includes(each)),
+    })
   }
 
   /** Sends a command of a tab to the server. */
@@ -74,7 +106,9 @@ export class Viewer {
   }
 
   choose(node: string | undefined): void {
-    this.change({ node, ...(node !== undefined && { pane: 'nodes' }) })
+    if (this.node === undefined) this.#isFromCard = this.pane === 'overview'
+    const isBack = this.pane === 'nodes' && (this.#isFromCard || this.#large.matches)
+    this.change({ node, pane: node !== undefined ? 'nodes' : isBack ? this.middle : this.pane })
   }
 
   /** Takes a dead node off all pages, or all dead nodes for `*`. */
@@ -104,19 +138,29 @@ export class Viewer {
       const { node, group, withMessages } = this
       const place = this.#nextPlace(Math.min(performance.now() - askedAt, 5 * REFRESH_MS))
       askedAt = performance.now()
-      const scene: SceneQuery = { node, group, withMessages, ...place, ...this.#valuesQuery() }
+      const plotter = this.view === 'overview' ? this.trends : this.plots
+      const scene: SceneQuery = {
+        node,
+        group,
+        withMessages,
+        ...place,
+        ...this.#valuesQuery(plotter),
+      }
       // The server sends the parts that have changed.
       const changes = await this.request<PageScene>({ scene }).catch(() => undefined)
-      if (changes !== undefined) this.#show({ ...this.scene, ...changes }, scene, place)
+      if (changes !== undefined) {
+        this.#show({ ...this.scene, ...changes }, scene, place)
+        if (scene.lines) plotter.take(this.scene?.lines ?? [])
+      }
       if (this.#wanted.length === 0) await rested
       // A hidden tab gets no frames, and so asks for nothing.
       await new Promise(requestAnimationFrame)
     }
   }
 
-  #valuesQuery(): Pick<SceneQuery, 'table' | 'lines'> {
-    if (this.view !== 'values' || this.scene === undefined) return {}
-    return { table: this.table.cursor, lines: this.plots.query(this.scene.now) }
+  #valuesQuery(plotter: Plots | Trends): Pick<SceneQuery, 'table' | 'lines'> {
+    if (this.scene?.run !== null || (this.view !== 'values' && this.view !== 'overview')) return {}
+    return { table: this.table.cursor, lines: plotter.query(this.scene.now) }
   }
 
   #nextPlace(passedMs: number): RunPlace {
@@ -134,9 +178,8 @@ export class Viewer {
   }
 
   #show(scene: PageScene, query: SceneQuery, place: RunPlace): void {
-    const { run, timeline, table, lines } = scene
+    const { run, timeline, table } = scene
     if (query.table && table) this.table.take(table, scene.nodes)
-    if (query.lines && lines) this.plots.take(lines)
     // Most moments of a run are messages.
     if (run && this.scene === undefined) this.withMessages = false
     if (run?.result && run.at >= timeline.toAt && this.#wanted.length === 0) this.isPlaying = false

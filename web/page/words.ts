@@ -2,6 +2,7 @@
 
 import type { NodeCondition } from '../../src/observation/moments.ts'
 import type { SceneNode } from '../shared/scene.ts'
+import type { Format } from '../shared/values.ts'
 
 export const CONDITIONS: Readonly<Record<NodeCondition, string>> = {
   here: 'online',
@@ -49,6 +50,16 @@ export function rounded(text: string): string {
   const [, whole] = /^-?(\d+)\.\d{4,}(e.*)?$/.exec(text) ?? []
   if (whole === undefined || String(Number(text)) !== text) return text
   return String(Number(Number(text).toPrecision(Math.max(DIGITS_MAX, whole.length + 3))))
+}
+
+/** A value as its node wants it to be shown. Only numbers have a unit. */
+export function formatted(
+  text: string,
+  { unit = '', decimals }: Format,
+): [value: string, unit: string] {
+  if (!/^-?\d+(\.\d+)?(e[+-]\d+)?$/.test(text)) return [plain(text), '']
+  const isFixed = decimals !== undefined && Math.abs(Number(text)) <= Number.MAX_SAFE_INTEGER
+  return [isFixed ? Number(text).toFixed(decimals) : rounded(text), plain(unit)]
 }
 
 /** A time that has passed, roughly. */

@@ -34,7 +34,13 @@ export async function serveWeb(lyre: Lyre, options: WebOptions = {}): Promise<We
     unlisten()
   }
   const opened = openServer(
-    { lyre, scene: (query) => view.scene(query), dismiss: (id) => view.dismiss(id), close },
+    {
+      lyre,
+      scene: (query) => view.scene(query),
+      dismiss: (id) => view.dismiss(id),
+      points: (query) => view.points(query),
+      close,
+    },
     options,
   )
   const stop = (): void => void opened.then((server) => server.close(), close)

@@ -7,6 +7,7 @@ import { lendClock } from '../../src/base/node-clock.ts'
 import { hideSecrets, type Lyre, UsageError } from '../../src/index.ts'
 import { systemHost } from '../../src/system/index.ts'
 import type { Invitation, Scene, SceneQuery } from '../shared/scene.ts'
+import type { Point, PointsQuery } from '../shared/values.ts'
 import { Addresses, isLoopback } from './http/addresses.ts'
 import { APP_PATH, findApp } from './http/app-files.ts'
 import { Certificate } from './http/certificate.ts'
@@ -23,6 +24,8 @@ export interface PageSubject {
   scene(query: SceneQuery): Scene
   /** Removes a node that is gone from the page. */
   dismiss?(id: string): void
+  /** The history of a row of values. */
+  points?(query: PointsQuery): Point[]
   /** Called when the server closes. */
   close(): void
 }
@@ -60,6 +63,7 @@ export async function openServer(subject: PageSubject, options: WebOptions): Pro
     peersMax,
     isReadOnly,
     dismiss: subject.dismiss,
+    points: subject.points,
     scene: (query) => ({
       ...subject.scene(query),
       invitation: invite(),

@@ -38,6 +38,40 @@ export interface SceneNode {
   readonly death?: { readonly at: number; readonly hasLeft: boolean }
 }
 
+/** Something that a node reports as wrong. */
+export interface SceneProblem {
+  readonly code: string
+  readonly subject: string
+  readonly text: string
+  readonly severity: 'problem' | 'warning'
+  readonly beganAt: number
+}
+
+/** What a node says about itself. */
+export interface NodeStatus {
+  /** The id of the node. */
+  readonly node: string
+  /** `pending`: its answer is on its way. `unknown`: it runs an earlier Lyre, or Zyre. */
+  readonly state: 'known' | 'pending' | 'unknown'
+  readonly startedAt: number | null
+  readonly version: string | null
+  readonly problems: readonly SceneProblem[]
+  /** How many further problems it has. */
+  readonly omittedCount: number
+}
+
+/** A running node has failed with the latest version of an offer. */
+export interface FailedUpdate {
+  /** The id of the node. */
+  readonly node: string
+  /** The id of the version. */
+  readonly id: string
+  /** The name of the offer, or else that of its group. */
+  readonly name: string
+  readonly reason: string
+  readonly at: number
+}
+
 /** The contact between two nodes. `weak`: one does not hear the other. `cut`: a fault separates them. */
 export type SceneLink = readonly [one: string, other: string, state: 'up' | 'weak' | 'cut']
 
@@ -49,6 +83,9 @@ export interface SceneEvent
   /** The beginning of a message. */
   readonly quote?: string
 }
+
+/** An event that has just happened. */
+export type SceneNews = Omit<SceneEvent, 'id' | 'at'>
 
 /** The details of a node: tables of names and texts, by heading. */
 export type SceneDetails = Readonly<Record<string, readonly (readonly [string, string])[]>>
@@ -101,10 +138,14 @@ export interface RunPosition {
 
 /** Everything on the page, except the chat. */
 export interface Scene {
-  /** The time of values and deaths. It never jumps back, and has nothing to do with the time of day. */
+  /** The time of values, problems and deaths. It never jumps back, and has nothing to do with the time of day. */
   readonly now: number
   readonly table?: TableChanges
   readonly lines?: readonly LinePart[]
+  /** A run has none. */
+  readonly statuses?: readonly NodeStatus[]
+  /** A run has none. */
+  readonly failedUpdates?: readonly FailedUpdate[]
   readonly nodes: readonly SceneNode[]
   readonly links: readonly SceneLink[]
   /** The latest first. */

@@ -1,7 +1,14 @@
 // How the table of values and their history travel to a tab. Times are on the clock of `Scene.now`.
 
+/** How a node wants a number to be shown. */
+export interface Format {
+  readonly unit?: string | undefined
+  /** How many digits follow the point. */
+  readonly decimals?: number | undefined
+}
+
 /** A value, or one field of an object. */
-export interface ValueRow {
+export interface ValueRow extends Format {
   readonly id: number
   /** The id of its node in the scene. */
   readonly node: string
@@ -44,8 +51,23 @@ export const STEPS_MAX = 400
 /** The most lines in one query. */
 export const LINES_MAX = 1_024
 
-/** Asks for the history of a row, from step `first` until now. Step n begins at n times `stepMs`. */
-export type LineQuery = readonly [row: number, stepMs: number, first: number]
+/** Asks for the history of a row, from step `first` until step `last` or now. Step n begins at n times `stepMs`. */
+export type LineQuery = readonly [row: number, stepMs: number, first: number, last?: number]
 
 /** Two numbers for each step: its lowest and its highest, in the order of time. Null: there was no value. */
-export type LinePart = readonly [...LineQuery, numbers: readonly (number | null)[]]
+export type LinePart = readonly [
+  row: number,
+  stepMs: number,
+  first: number,
+  numbers: readonly (number | null)[],
+]
+
+/** The value of the command `points`, which asks for the history of a row as the server has it. */
+export interface PointsQuery {
+  readonly row: number
+  readonly fromAt: number
+  readonly toAt: number
+}
+
+/** A number holds until the next point. Null begins a gap. */
+export type Point = readonly [at: number, number: number | null]

@@ -12,7 +12,9 @@ import {
   type OfferMembers,
   type OfferRow,
 } from '../../shared/operations.ts'
-import type { PaneProps } from '../parts.tsx'
+import type { FailedUpdate, Scene } from '../../shared/scene.ts'
+import { groupBy } from '../group-by.ts'
+import { Icon, type PaneProps } from '../parts.tsx'
 import type { Viewer } from '../viewer.ts'
 import { counted, label, plain } from '../words.ts'
 import { operatorOf } from './operator.ts'
@@ -51,6 +53,40 @@ export function Offers({
     <Rows rows={rows} find="Find an offer" textOf={textOf} troubleOf={troubleOfOffer}>
       {(row) => <Offer key={textOf(row)} {...props} row={row} />}
     </Rows>
+  )
+}
+
+/** The failures of each version that no node offers any more. */
+export function withdrawnOf(
+  { failedUpdates = [] }: Scene,
+  offers: readonly OfferRow[],
+): FailedUpdate[][] {
+  const versions = groupBy(failedUpdates, ({ id }) => id)
+  for (const { id } of offers) versions.delete(id)
+  return [...versions.values()]
+}
+
+/** A version that has failed, and whose publisher has left. */
+export function WithdrawnOffer(
+  props: Pick<PaneProps, 'scene'> & { readonly failures: readonly FailedUpdate[] },
+): VNode {
+  const { scene, failures } = props
+  const { name, id } = failures[0]!
+  const members = failures.map(({ node, reason }) => {
+    const name = scene.nodes.find(({ id }) => id === node)?.name ?? ''
+    return { name, state: 'failed', percent: 0, reason } as const
+  })
+  return (
+    <li class="bad">
+      <div class="spread">
+        <b>
+          <Name of={name} />
+        </b>
+        <Tag kind="bad">{failures.length} failed</Tag>
+      </div>
+      <p>Version {id.slice(0, 8)} is not offered any more.</p>
+      <MemberList members={members} />
+    </li>
   )
 }
 
@@ -183,9 +219,7 @@ function Files({ viewer, scene, row }: OfferProps): VNode {
                 disabled={!viewer.isConnected}
                 onClick={() => download(name)}
               >
-                <svg class="icon" viewBox="0 0 24 24" aria-hidden="true">
-                  <path d="M12 4v11M7 10l5 5 5-5M5 20h14" />
-                </svg>
+                <Icon name="download" />
               </button>
             )}
           </li>
@@ -201,6 +235,10 @@ function Members({ viewer, row }: OfferProps): VNode | null {
   const { answerCount } = operatorOf(viewer)
   const members = useReply<OfferMembers>(viewer, { offerMembers: keyOf(row) }, answerCount)
   if (members === undefined || members instanceof Error) return null
+  return <MemberList members={members} />
+}
+
+function MemberList({ members }: { readonly members: OfferMembers }): VNode {
   const rows = members.map((member, index) => ({ ...member, index }))
   return (
     <>

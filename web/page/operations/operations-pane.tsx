@@ -1,13 +1,13 @@
 // The view in which a person operates the network: services, files, leaders and feeds.
 
 import type { ComponentChildren, VNode } from 'preact'
-import { useLayoutEffect, useState } from 'preact/hooks'
+import { useLayoutEffect } from 'preact/hooks'
 import type { Overview } from '../../shared/operations.ts'
 import type { PaneProps } from '../parts.tsx'
 import { plain } from '../words.ts'
 import { Feeds, troubleOfFeed } from './feeds.tsx'
-import { Offers, troubleOfOffer } from './offers.tsx'
-import { operatorOf, TOPICS, type Topic } from './operator.ts'
+import { Offers, troubleOfOffer, WithdrawnOffer, withdrawnOf } from './offers.tsx'
+import { rowsOf, TOPICS, type Topic, useOperator } from './operator.ts'
 import { Roles, troubleOfRole } from './roles.tsx'
 import type { Trouble } from './rows.tsx'
 import { Caller, ServiceList } from './services.tsx'
@@ -27,9 +27,7 @@ const EMPTY: Readonly<Record<Topic, readonly [text: string, code: string]>> = {
 }
 
 export function OperationsPane(props: PaneProps): VNode {
-  const operator = operatorOf(props.viewer)
-  const [, setCount] = useState(0)
-  useLayoutEffect(() => operator.show(() => setCount((count) => count + 1)), [operator])
+  const operator = useOperator(props.viewer)
   useLayoutEffect(() => {
     if (!operator.isTopicNew) return
     operator.isTopicNew = false
@@ -41,11 +39,12 @@ export function OperationsPane(props: PaneProps): VNode {
   const { canAct } = props.scene
   const [services, offers] = [rowsOf(overview?.services), rowsOf(overview?.offers)]
   const [roles, feeds] = [rowsOf(overview?.roles), rowsOf(overview?.feeds)]
+  const withdrawn = overview ? withdrawnOf(props.scene, offers) : []
   const troubles: Readonly<Record<Topic, readonly Trouble[]>> = {
     services: services.map(() => undefined),
     roles: roles.map(troubleOfRole),
     feeds: feeds.map(troubleOfFeed),
-    offers: offers.map(troubleOfOffer),
+    offers: [...withdrawn.map((): Trouble => 'bad'), ...offers.map(troubleOfOffer)],
   }
   // The form and the results stay when the last service has gone.
   const hasForm = canAct && overview && (services.length > 0 || form.service !== undefined)
@@ -57,7 +56,16 @@ export function OperationsPane(props: PaneProps): VNode {
     ),
     roles: roles.length > 0 && <Roles rows={roles} />,
     feeds: feeds.length > 0 && <Feeds rows={feeds} />,
-    offers: offers.length > 0 && <Offers {...props} rows={offers} />,
+    offers: troubles.offers.length > 0 && (
+      <>
+        <ul class="cards">
+          {withdrawn.map((failures) => (
+            <WithdrawnOffer key={failures[0]?.id} {...props} failures={failures} />
+          ))}
+        </ul>
+        {offers.length > 0 && <Offers {...props} rows={offers} />}
+      </>
+    ),
   }
   return (
     <section class="operations" aria-label="Operate">
@@ -91,10 +99,6 @@ export function OperationsPane(props: PaneProps): VNode {
       </div>
     </section>
   )
-}
-
-function rowsOf<Row>(list: readonly Row[] | string | undefined): readonly Row[] {
-  return typeof list === 'object' ? list : []
 }
 
 /** How many rows have trouble, or else how many there are. */

@@ -1,8 +1,9 @@
 // The state of the view Operate. It outlasts the view, so that a look at the map loses no call.
 
+import { useLayoutEffect, useState } from 'preact/hooks'
 import type { Overview } from '../../shared/operations.ts'
 import type { Viewer } from '../viewer.ts'
-import { CallForm } from './call-form.ts'
+import { CallForm, type ChosenNode } from './call-form.ts'
 import { CallLog } from './call-log.ts'
 
 /** A small screen shows one topic at a time. */
@@ -18,6 +19,19 @@ export function operatorOf(viewer: Viewer): Operator {
   const operator = operators.get(viewer) ?? new Operator(viewer)
   operators.set(viewer, operator)
   return operator
+}
+
+/** Keeps the overview fresh while a component is there, and draws that again at each change. */
+export function useOperator(viewer: Viewer): Operator {
+  const operator = operatorOf(viewer)
+  const [, setCount] = useState(0)
+  useLayoutEffect(() => operator.show(() => setCount((count) => count + 1)), [operator])
+  return operator
+}
+
+/** The rows of a part of the overview, or none if the server cannot know them. */
+export function rowsOf<Row>(list: readonly Row[] | string | undefined): readonly Row[] {
+  return typeof list === 'object' ? list : []
 }
 
 export class Operator {
@@ -44,7 +58,7 @@ export class Operator {
     this.#draw = draw
     if (!this.#isFollowing) void this.#follow()
     return () => {
-      this.#draw = undefined
+      if (this.#draw === draw) this.#draw = undefined
     }
   }
 
@@ -56,6 +70,19 @@ export class Operator {
     this.topic = topic
     this.isTopicNew = true
     this.update()
+  }
+
+  /** Opens the view with the form for a service of a node. */
+  prepareCall(service: string, node: ChosenNode, method?: string): void {
+    this.form.chooseService(service, node)
+    if (method !== undefined) this.form.chooseMethod(method)
+    this.open('services')
+  }
+
+  /** Opens the view at a topic. */
+  open(topic: Topic): void {
+    this.goTo(topic)
+    this.#viewer.change({ pane: 'operate' })
   }
 
   async #follow(): Promise<void> {

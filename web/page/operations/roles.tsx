@@ -57,7 +57,7 @@ function Role({ row }: { readonly row: RoleStatus }): VNode {
   )
 }
 
-function whyNoLeader({ contenders, voters, missing }: RoleStatus): string {
+export function whyNoLeader({ contenders, voters, missing }: RoleStatus): string {
   if (contenders.length === 0) return 'No node wants to lead. Start a contender.'
   const needed = Math.floor(voters.length / 2) + 1
   if (voters === 'none' || voters.length - missing.length >= needed) return 'An election is due.'

@@ -7,6 +7,8 @@ const DAY_MS = 86_400_000
 const FONT = '11px Inter, system-ui, sans-serif'
 /** More lines than these are thin, and get no marks at the cursor. */
 const FEW = 12
+/** A shorter drag is a click. */
+const DRAG_PIXELS_MIN = 8
 
 export interface ChartLine {
   /** The name of a variable in the style sheet. */
@@ -22,18 +24,25 @@ export interface ChartData {
   readonly states: readonly string[] | undefined
 }
 
+/** What a person does with a chart. */
+export interface ChartHandlers {
+  /** Gets the index of the time under the pointer. */
+  point(index: number | undefined): void
+  /** Gets the times of day between which the mouse was dragged. */
+  select(fromAt: number, toAt: number): void
+}
+
 export class Chart {
   readonly #element: HTMLElement
-  readonly #point: (index: number | undefined) => void
+  readonly #handlers: ChartHandlers
   readonly #observer = new ResizeObserver(() => this.#plot?.setSize(this.#size()))
   #plot: UPlot | undefined
   #colours = ''
   #labels: readonly string[] = []
 
-  /** @param point gets the index of the time under the pointer. */
-  constructor(element: HTMLElement, point: (index: number | undefined) => void) {
+  constructor(element: HTMLElement, handlers: ChartHandlers) {
     this.#element = element
-    this.#point = point
+    this.#handlers = handlers
     this.#observer.observe(element)
     // uPlot follows only a mouse.
     element.onpointermove = element.onpointerdown = ({ pointerType, clientX }) => {
@@ -93,7 +102,11 @@ export class Chart {
       ms: 1,
       padding: [6, 18, 0, 0],
       legend: { show: false },
-      cursor: { y: false, drag: { x: false }, ...(!isFew && { points: { show: false } }) },
+      cursor: {
+        y: false,
+        drag: { setScale: false, dist: DRAG_PIXELS_MIN },
+        ...(!isFew && { points: { show: false } }),
+      },
       scales: { y: { range: () => [-0.06, this.#labels.length - 0.94] } },
       series: [
         {},
@@ -117,8 +130,18 @@ export class Chart {
           values: () => [...this.#labels],
         },
       ],
-      hooks: { setCursor: [({ cursor }) => this.#point(cursor.idx ?? undefined)] },
+      hooks: {
+        setCursor: [({ cursor }) => this.#handlers.point(cursor.idx ?? undefined)],
+        setSelect: [(plot) => this.#handleSelect(plot)],
+      },
     }
+  }
+
+  #handleSelect(plot: UPlot): void {
+    const { left, width } = plot.select
+    if (width === 0) return
+    this.#handlers.select(plot.posToVal(left, 'x'), plot.posToVal(left + width, 'x'))
+    plot.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false)
   }
 }
 
@@ -143,5 +166,6 @@ function stepsOf(plot: UPlot, series: number): UPlot.Series.Paths {
 function timeLabel(at: number, stepMs: number): string {
   const date = new Date(at)
   const time = date.toTimeString().slice(0, stepMs < 60_000 ? 8 : 5)
+  if (stepMs < 1_000) return `${time.slice(3)}.${Math.floor(date.getMilliseconds() / 100)}`
   return stepMs >= DAY_MS || time === '00:00' ? date.toDateString().slice(4, 10) : time
 }

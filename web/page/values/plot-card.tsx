@@ -3,11 +3,12 @@
 import type { VNode } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { ValueRow } from '../../shared/values.ts'
-import { Clipped, IconButton, type PaneProps } from '../parts.tsx'
+import { Clipped, IconButton, type PaneProps, Quantity } from '../parts.tsx'
 import { load } from '../scripts.ts'
-import { counted, dayTime, label, plain, rounded } from '../words.ts'
+import { counted, dayTime, label, plain } from '../words.ts'
 import type { Chart } from './chart.ts'
 import type { Plot } from './plots.ts'
+import { savePoints } from './save-points.ts'
 
 /** How many colours the style sheet has for lines. */
 const COLOURS = 8
@@ -23,10 +24,17 @@ export function PlotCard({ viewer, scene, plot }: PaneProps & { readonly plot: P
   const element = useRef<HTMLDivElement>(null)
   const [chart, setChart] = useState<Chart | 'failed'>()
   const [pointed, setPointed] = useState<number>()
+  const select = (fromAt: number, toAt: number): void => {
+    const offsetMs = viewer.clockOffsetMs
+    plots.zoomTo({ fromAt: fromAt - offsetMs, toAt: toAt - offsetMs }, viewer.scene!.now)
+    viewer.change({})
+  }
   useEffect(() => {
     if (chart !== undefined) return () => chart !== 'failed' && chart.close()
     load('lyre/plot.js').then(
-      (module) => element.current && setChart(new module.Chart(element.current, setPointed)),
+      (module) =>
+        element.current &&
+        setChart(new module.Chart(element.current, { point: setPointed, select })),
       () => setChart('failed'),
     )
     return undefined
@@ -56,32 +64,9 @@ export function PlotCard({ viewer, scene, plot }: PaneProps & { readonly plot: P
     const number = lines[index]?.[pointed] ?? null
     return number === null ? '–' : (states?.[number] ?? String(number))
   }
-  const pointedAt = times[pointed ?? -1]
   return (
     <section class="plot" aria-label={`Plot of ${label(key)}`}>
-      <div class="title">
-        <h3>
-          <Clipped text={label(key, 700)} />
-        </h3>
-        <small>
-          {pointedAt === undefined
-            ? counted(rows.length, 'node') +
-              (plot.restCount > 0 ? ` of ${rows.length + plot.restCount}` : '')
-            : dayTime(pointedAt + viewer.clockOffsetMs)}
-        </small>
-        {rows.length > SHORT_LEGEND && (
-          <AllLines viewer={viewer} plot={plot} isWhole={shown.every(Boolean)} />
-        )}
-        <IconButton
-          name="close"
-          title="Close the plot"
-          onClick={() => {
-            plots.toggle(key)
-            viewer.change({})
-            document.querySelector<HTMLElement>('.rows')?.focus({ preventScroll: true })
-          }}
-        />
-      </div>
+      <Title viewer={viewer} scene={scene} plot={plot} pointedAt={times[pointed ?? -1]} />
       {chart === 'failed' ? (
         <p class="empty" role="alert">
           The plot could not be loaded.{' '}
@@ -103,6 +88,67 @@ export function PlotCard({ viewer, scene, plot }: PaneProps & { readonly plot: P
 }
 
 type PlotProps = Pick<PaneProps, 'viewer'> & { readonly plot: Plot }
+
+interface TitleProps extends PlotProps, Pick<PaneProps, 'scene'> {
+  /** The time under the pointer. */
+  readonly pointedAt: number | undefined
+}
+
+function Title({ viewer, scene, plot, pointedAt }: TitleProps): VNode {
+  const { table, plots } = viewer
+  const { key, rows } = plot
+  const [failure, setFailure] = useState('')
+  const zoomIn = (): void => {
+    // The latest points stay in sight at the first step.
+    plots.move(plots.zoom ? [0.25, -0.25] : [0.5, 0], scene.now)
+    viewer.change({})
+  }
+  const save = (): void => {
+    setFailure('')
+    savePoints(viewer, plot, plots.period(scene.now)).catch(({ message }) => setFailure(message))
+  }
+  const units = new Set(rows.map(({ unit }) => unit))
+  const [unit] = units.size === 1 ? units : []
+  return (
+    <>
+      <div class="title">
+        <h3>
+          <Clipped text={label(key, 700)} />
+          {unit && <span class="unit">{plain(unit)}</span>}
+        </h3>
+        <small>
+          {pointedAt === undefined
+            ? counted(rows.length, 'node') +
+              (plot.restCount > 0 ? ` of ${rows.length + plot.restCount}` : '')
+            : dayTime(pointedAt + viewer.clockOffsetMs)}
+        </small>
+        {rows.length > SHORT_LEGEND && (
+          <AllLines
+            viewer={viewer}
+            plot={plot}
+            isWhole={rows.every((row) => plot.shows(table.nameOf(row)))}
+          />
+        )}
+        <IconButton name="closer" title="Zoom in" onClick={zoomIn} />
+        <IconButton name="download" title="Save as CSV" onClick={save} />
+        <IconButton
+          name="close"
+          title="Close the plot"
+          onClick={() => {
+            plots.toggle(key)
+            viewer.change({})
+            document.querySelector<HTMLElement>('.rows')?.focus({ preventScroll: true })
+          }}
+        />
+      </div>
+      {failure && (
+        <p class="empty warn" role="alert">
+          Nothing was saved: {plain(failure)}
+        </p>
+      )}
+    </>
+  )
+}
 
 function AllLines({ viewer, plot, isWhole }: PlotProps & { readonly isWhole: boolean }): VNode {
   const toggle = (): void => {
@@ -141,7 +187,10 @@ function Legend({ viewer, plot, texts }: LegendProps): VNode {
           aria-pressed={shown[index]}
           onClick={() => toggle(table.nameOf(row))}
         >
-          <bdi>{label(table.nameOf(row), 20)}</bdi> <b>{plain(rounded(texts[index] ?? ''), 32)}</b>
+          <bdi>{label(table.nameOf(row), 20)}</bdi>{' '}
+          <b>
+            <Quantity text={plain(texts[index] ?? '', 32)} format={row} />
+          </b>
         </button>
       ))}
     </div>

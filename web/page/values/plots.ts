@@ -1,6 +1,12 @@
 // The keys that a person has chosen to plot, and the copy that the tab has of their history.
 
-import { LINES_MAX, type LinePart, type LineQuery, type ValueRow } from '../../shared/values.ts'
+import {
+  LINES_MAX,
+  type LinePart,
+  type LineQuery,
+  type PointsQuery,
+  type ValueRow,
+} from '../../shared/values.ts'
 import { inOrder } from '../words.ts'
 import type { Table } from './table.ts'
 
@@ -20,6 +26,10 @@ const REFRESH_MS = 1_000
 const FINE_LINES_MAX = 24
 const FINE_STEPS = 300
 const COARSE_STEPS = 60
+const ZOOM_MS = { min: 3_000, max: 604_800_000 }
+
+/** A span of time, on the clock of the scene. */
+export type Period = Pick<PointsQuery, 'fromAt' | 'toAt'>
 
 /** One key of all nodes. */
 export class Plot {
@@ -49,6 +59,8 @@ export class Plots {
   /** The latest first. */
   all: Plot[] = []
   spanMs = 300_000
+  /** The time that all plots show. Without it, they show the last `spanMs`, and move on. */
+  zoom: Period | undefined
   /** Grows whenever there is something new to draw. */
   version = 0
   readonly #table: Table
@@ -77,8 +89,30 @@ export class Plots {
 
   /** The ids of rows mean nothing to another server. */
   clear(): void {
+    this.zoom = undefined
     this.#lines.clear()
     this.#findRows()
+  }
+
+  period(now: number): Period {
+    return this.zoom ?? { fromAt: now - this.spanMs, toAt: now }
+  }
+
+  /** Shows a fixed time, which ends now at the latest. Undefined follows the present again. */
+  zoomTo(period: Period | undefined, now: number): void {
+    this.version++
+    this.zoom = undefined
+    if (period === undefined) return
+    const spanMs = Math.max(ZOOM_MS.min, Math.min(ZOOM_MS.max, period.toAt - period.fromAt))
+    const toAt = Math.min(now, (period.fromAt + period.toAt + spanMs) / 2)
+    this.zoom = { fromAt: toAt - spanMs, toAt }
+  }
+
+  /** Moves both ends of the time, each by a part of its length. */
+  move([from, to]: readonly [number, number], now: number): void {
+    const { fromAt, toAt } = this.period(now)
+    const spanMs = toAt - fromAt
+    this.zoomTo({ fromAt: fromAt + from * spanMs, toAt: toAt + to * spanMs }, now)
   }
 
   /** Asks for what is new, and for the whole of new lines. */
@@ -87,10 +121,14 @@ export class Plots {
     if (isDue) this.#askedAt = now
     if (isDue || this.all.some(({ rows }) => rows.length === 0)) this.#findRows()
     const queries = this.all.flatMap(({ rows, stepCount }) => {
-      const stepMs = this.spanMs / stepCount
-      const first = Math.floor(now / stepMs) - stepCount
+      const { stepMs, last } = this.#stepsOf(stepCount, now)
+      const first = last - stepCount
       return rows.flatMap(({ id }): LineQuery[] => {
         const [, hadMs, begin = 0, numbers = []] = this.#lines.get(id) ?? []
+        if (this.zoom) {
+          const isWhole = hadMs === stepMs && begin <= first && begin + numbers.length / 2 > last
+          return isWhole ? [] : [[id, stepMs, first, last]]
+        }
         if (hadMs !== stepMs) return [[id, stepMs, first]]
         // The last step was not over.
         return isDue ? [[id, stepMs, Math.max(first, begin + numbers.length / 2 - 1)]] : []
@@ -112,10 +150,10 @@ export class Plots {
 
   /** The times of a plot, and the numbers of each of its rows at these times. */
   dataOf({ rows, stepCount }: Plot, now: number): { times: number[]; lines: (number | null)[][] } {
-    const stepMs = this.spanMs / stepCount
+    const { stepMs, last } = this.#stepsOf(stepCount, now)
     const parts = rows.map(({ id }) => this.#lines.get(id))
     const ends = parts.flatMap((part) => (part?.[1] === stepMs ? part[2] + part[3].length / 2 : []))
-    const first = (ends.length === 0 ? Math.floor(now / stepMs) : Math.max(...ends)) - stepCount
+    const first = (this.zoom || ends.length === 0 ? last + 1 : Math.max(...ends)) - stepCount
     const times = Array.from({ length: 2 * stepCount }, (_, index) => (first + index / 2) * stepMs)
     const lines = parts.map((part) =>
       times.map((_, index) =>
@@ -123,6 +161,12 @@ export class Plots {
       ),
     )
     return { times, lines }
+  }
+
+  #stepsOf(stepCount: number, now: number): Record<'stepMs' | 'last', number> {
+    const { fromAt, toAt } = this.period(now)
+    const stepMs = Math.round((toAt - fromAt) / stepCount)
+    return { stepMs, last: Math.floor(toAt / stepMs) }
   }
 
   /** A row that has a line keeps it while its value is no number. */

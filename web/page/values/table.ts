@@ -43,7 +43,8 @@ export class Table {
     for (const id of removed) if (this.rows.delete(id)) this.shape++
     for (const row of rows) {
       const known = this.rows.get(row.id)
-      if (known !== undefined) Object.assign(known, { number: undefined }, row)
+      if (known !== undefined)
+        Object.assign(known, { number: undefined, unit: undefined, decimals: undefined }, row)
       else {
         this.rows.set(row.id, row)
         this.#added.push(row)

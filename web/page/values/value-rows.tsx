@@ -3,8 +3,8 @@
 import type { VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { ValueRow } from '../../shared/values.ts'
-import { Clipped, Dot, Icon, type PaneProps } from '../parts.tsx'
-import { age, CONDITIONS, dayTime, label, plain, rounded } from '../words.ts'
+import { Clipped, Dot, Icon, type PaneProps, Quantity } from '../parts.tsx'
+import { age, CONDITIONS, dayTime, label, plain } from '../words.ts'
 import { COLUMNS, type Column } from './table.ts'
 
 /** How many rows are ready above and below those in sight. */
@@ -143,7 +143,7 @@ function Cells({
         )}
       </td>
       <td title={text}>
-        <bdi>{rounded(text)}</bdi>
+        <Quantity text={row.text} format={row} />
       </td>
       <td title={dayTime(row.setAt + viewer.clockOffsetMs)}>{age(scene.now - row.setAt)}</td>
     </>

@@ -7,6 +7,7 @@ import { counted } from '../words.ts'
 import { PlotCard } from './plot-card.tsx'
 import { SPANS } from './plots.ts'
 import { ValueRows } from './value-rows.tsx'
+import { ZoomBar } from './zoom-bar.tsx'
 
 export function ValuesPane(props: PaneProps): VNode {
   const { viewer, scene } = props
@@ -35,6 +36,7 @@ export function ValuesPane(props: PaneProps): VNode {
             value={plots.spanMs}
             onChange={({ currentTarget }) => {
               plots.spanMs = Number(currentTarget.value)
+              plots.zoomTo(undefined, scene.now)
               viewer.change({})
             }}
           >
@@ -46,6 +48,7 @@ export function ValuesPane(props: PaneProps): VNode {
           </select>
         )}
       </div>
+      <ZoomBar {...props} />
       {plots.all.length > 0 && (
         <div class="plots">
           {plots.all.map((plot) => (

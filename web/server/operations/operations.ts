@@ -13,7 +13,9 @@ import {
   TRUE,
 } from '../../../src/json/shapes.ts'
 import type { Invocation, OfferKey } from '../../shared/operations.ts'
+import type { Point, PointsQuery } from '../../shared/values.ts'
 import { Changes } from '../changes.ts'
+import { POINTS_QUERY } from '../scenes/scene-query.ts'
 import type { Downloads } from './downloads.ts'
 import { OfferedFiles } from './offered-files.ts'
 import { membersOf, Overviews } from './overview.ts'
@@ -34,6 +36,7 @@ const QUESTIONS: Readonly<Record<string, Shape>> = {
   overview: { needed: { overview: TRUE } },
   offerFiles: { needed: { offerFiles: OFFER }, optional: { search: TEXT } },
   offerMembers: { needed: { offerMembers: OFFER } },
+  points: { needed: { points: POINTS_QUERY } },
 }
 
 /** For checkCommand(). web/shared/operations.ts has their replies. */
@@ -60,6 +63,8 @@ export interface OperationsOptions {
   readonly downloads: Downloads
   /** Removes a node that is gone from the page. `*` removes all of them. */
   readonly dismiss: ((id: string) => void) | undefined
+  /** The history of a row of values. */
+  readonly points: ((query: PointsQuery) => Point[]) | undefined
 }
 
 /** What one tab does in the view Operate. */
@@ -72,7 +77,7 @@ export interface TabOperations {
 
 /** @returns a function that gives a new tab its operations. */
 export function createOperations(options: OperationsOptions): () => TabOperations {
-  const { lyre, canAct, downloads, dismiss } = options
+  const { lyre, canAct, downloads, dismiss, points } = options
   const overviews = new Overviews(lyre)
   const offers = new OfferedFiles(lyre)
   const ownCaller = new OwnCaller(lyre)
@@ -93,6 +98,8 @@ export function createOperations(options: OperationsOptions): () => TabOperation
           return offers.search(value as OfferKey, search as string | undefined)
         case 'offerMembers':
           return membersOf(offers.find(value as OfferKey))
+        case 'points':
+          return points?.(value as PointsQuery)
         case 'invoke':
           return calls.invoke(value as Invocation)
         case 'nextOf':

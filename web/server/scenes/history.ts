@@ -1,5 +1,7 @@
 // The history of numbers, in bounded memory. The older a part is, the fewer of its points are kept, but peaks and gaps stay.
 
+import type { Point, PointsQuery } from '../../shared/values.ts'
+
 /** For all series together. A point has 16 bytes. */
 const POINTS_MAX = 1_000_000
 const SERIES_POINTS_MAX = 8_000
@@ -119,4 +121,15 @@ export function sample(
     index = end
   }
   return numbers
+}
+
+/** The points of a span of time, beginning with the one that holds at its start. */
+export function pointsIn({ points }: Series, { fromAt, toAt }: PointsQuery): Point[] {
+  const found: Point[] = []
+  for (let index = 0; points[index]! <= toAt; index += 2) {
+    if (points[index + 2]! <= fromAt) continue
+    const number = points[index + 1]!
+    found.push([points[index]!, Number.isNaN(number) ? null : number])
+  }
+  return found
 }

@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
 import { listen } from '../../../src/base/library-listeners.ts'
 import {
   type ExitCause,
@@ -20,10 +21,14 @@ import {
   type Scene,
   type SceneDetails,
   type SceneEvent,
+  type SceneNews,
   type SceneQuery,
 } from '../../shared/scene.ts'
+import type { Point, PointsQuery } from '../../shared/values.ts'
+import { Elections } from './elections.ts'
 import { cut, isInternal, show } from './readings.ts'
 import { groupsShown, Roster } from './roster.ts'
+import { UpdateLog } from './update-log.ts'
 import { type ValueNews, ValueTable } from './value-table.ts'
 
 /** How many messages, values and other events are kept. They are apart, so that a flood of one kind hides no other. */
@@ -72,6 +77,8 @@ export class LiveView {
   readonly #bars = new RecentMap<number, [number, number]>(BARS)
   readonly #table = new ValueTable()
   readonly #roster: Roster
+  readonly #elections: Elections
+  readonly #updates = new UpdateLog((news) => this.#add(news))
   readonly #withdrawWish: () => void
   readonly #unwatchServers: () => void
   #cancelLook = (): void => {}
@@ -86,6 +93,7 @@ export class LiveView {
     const now = lyre.clock.uptime()
     this.#lyre = lyre
     this.#roster = new Roster(lyre, this.#table)
+    this.#elections = new Elections(lyre, (news) => this.#add(news))
     const noteServers = (): void => {
       for (const { peer } of servers(lyre)) this.#roster.handleWork(peer.uuid, 'work', now)
     }
@@ -100,6 +108,7 @@ export class LiveView {
 
   close(): void {
     this.#cancelLook()
+    this.#elections.close()
     this.#unwatchServers()
     this.#withdrawWish()
     for (const unlisten of this.#unlistens) unlisten()
@@ -108,6 +117,10 @@ export class LiveView {
   /** Forgets a dead node, or all of them for `*`. */
   dismiss(id: string): void {
     this.#roster.dismiss(id)
+  }
+
+  points(query: PointsQuery): Point[] {
+    return this.#table.points(query)
   }
 
   scene(query: SceneQuery): Scene {
@@ -123,6 +136,7 @@ export class LiveView {
       now,
       ...(query.table && { table: this.#table.changes(query.table) }),
       ...(query.lines && { lines: this.#table.lines(query.lines, now) }),
+      failedUpdates: this.#updates.failures(),
       nodes,
       links: peers.map(({ id, condition }) => [uuid, id, condition === 'here' ? 'up' : 'weak']),
       events: [this.#changes, this.#messages, this.#values]
@@ -158,19 +172,29 @@ export class LiveView {
       event.type === 'value'
         ? this.#takeValue(event) && !isDeepStrictEqual(event.value, event.previous)
         : !('group' in event && isInternal(event.group))
-    if (isShown) this.#add(event)
+    if (!isShown) return
+    const news = { node: event.peer.uuid, who: event.peer.name, ...describe(event, this.#lyre) }
+    if (event.type === 'value') this.#add(news, this.#values)
+    else this.#add(news, news.kind === 'message' ? this.#messages : this.#changes)
   }
 
   /** @returns whether the page shows it. */
   #takeValue(news: ValueNews & Pick<ValueEvent, 'peer'>): boolean {
     const { uuid } = news.peer
+    const now = this.#lyre.clock.uptime()
+    this.#handleLibraryValue(news)
+    this.#updates.handleStatus(news, Math.round(now - news.ageMs))
     // The node drops the values of a peer that has exited, but they are its last ones.
     if (this.#lyre.peer(uuid) === undefined) return false
-    const now = this.#lyre.clock.uptime()
     const isShown = !isInternal(news.key)
     this.#roster.handleWork(uuid, isShown ? 'values' : 'work', now)
     if (isShown) this.#table.set(uuid, news, now)
-    return isShown
+    return isShown && isReading(news.key)
+  }
+
+  #handleLibraryValue({ key, value }: ValueNews): void {
+    this.#elections.handleKey(key)
+    this.#updates.handleOffer(key, value)
   }
 
   #lookAtOwnValues(): void {
@@ -184,7 +208,9 @@ export class LiveView {
     this.#ownUuid = uuid
     this.#ownTimes = new Map()
     const [lookedAt, now] = [clock.now(), clock.uptime()]
-    for (const own of this.#lyre.ownValues().filter(({ key }) => !isInternal(key))) {
+    for (const own of this.#lyre.ownValues()) {
+      this.#handleLibraryValue(own)
+      if (isInternal(own.key)) continue
       const setAt = lookedAt - own.ageMs
       // Ages are rounded.
       const isSame = Math.abs(setAt - (former.get(own.key) ?? Number.NaN)) < 2
@@ -195,12 +221,9 @@ export class LiveView {
     for (const key of former.keys()) this.#table.set(uuid, { key, value: undefined, ageMs: 0 }, now)
   }
 
-  #add(given: WatchedEvent): void {
-    const { uuid: node, name: who } = given.peer
+  #add(news: SceneNews, events: SceneEvent[] = this.#changes): void {
     const at = Math.floor(this.#lyre.clock.uptime())
-    const event = { id: ++this.#count, at, node, who, ...describe(given, this.#lyre) }
-    const messages = given.type === 'value' ? this.#values : this.#messages
-    const events = event.kind === 'message' ? messages : this.#changes
+    const event = { id: ++this.#count, at, ...news }
     if (events.push(event) > KEPT_MAX) events.shift()
     const bar = Math.floor(at / BAR_MS)
     const [all, problems] = this.#bars.get(bar) ?? [0, 0]
@@ -208,7 +231,12 @@ export class LiveView {
   }
 }
 
-function describe(event: WatchedEvent, host: Lyre): Omit<SceneEvent, 'id' | 'at'> {
+/** A hint only says how to show another value. */
+function isReading(key: string): boolean {
+  return !isInternal(key) && !key.startsWith(HINT_PREFIX)
+}
+
+function describe(event: WatchedEvent, host: Lyre): SceneNews {
   switch (event.type) {
     case 'enter':
       return { kind: 'change', text: 'is here' }
@@ -263,7 +291,7 @@ function detailsOf(lyre: Lyre, uuid: string): SceneDetails | null {
     : servers(lyre).find((each) => each.peer.uuid === uuid)?.services
   return {
     Values: values
-      .filter(({ key }) => !isInternal(key))
+      .filter(({ key }) => isReading(key))
       .map(({ key, value }) => [key, show(value, VALUE_LENGTH_MAX)]),
     Services: (services ?? []).map((name) => [name, '']),
     Groups: groupsShown('groups' in node ? node.groups : node.ownGroups()).map((name) => [

@@ -1,6 +1,7 @@
 // Turns a value into texts and numbers for people.
 
 import { createHash } from 'node:crypto'
+import type { Format } from '../../shared/values.ts'
 
 /** An object with more fields also gets a row for the whole. */
 const FIELDS_MAX = 32
@@ -9,6 +10,8 @@ const DEPTH_MAX = 3
 const ITEMS_MAX = 8
 const FIELD_LENGTH_MAX = 100
 const TEXT_LENGTH_MAX = 120
+const UNIT_LENGTH_MAX = 20
+const DECIMALS_MAX = 12
 const DECIMAL = /^-?(0|[1-9]\d*)(\.\d+)?$/
 const SWITCHES = new Map(Object.entries({ false: 0, true: 1, off: 0, on: 1 }))
 
@@ -16,6 +19,18 @@ const SWITCHES = new Map(Object.entries({ false: 0, true: 1, off: 0, on: 1 }))
 export interface Reading {
   readonly text: string
   readonly number: number | undefined
+  /** What follows the key of the value in that of its hint, such as `/humidity`. */
+  readonly hintPath: string
+}
+
+/** Reads what the page needs of a hint for Home Assistant. A peer can set anything there. */
+export function formatOf(hint: unknown): Format {
+  const { unit_of_measurement: unit, suggested_display_precision: decimals } = Object(hint)
+  const isCount = Number.isInteger(decimals) && decimals >= 0 && decimals <= DECIMALS_MAX
+  return {
+    ...(typeof unit === 'string' && { unit: cut(unit, UNIT_LENGTH_MAX) }),
+    ...(isCount && { decimals }),
+  }
 }
 
 /** Whether a key or a group belongs to a library of Lyre. */
@@ -27,23 +42,35 @@ export function isInternal(name: string): boolean {
 export function readingsOf(value: unknown): Map<string, Reading> {
   const readings = new Map<string, Reading>()
   if (value === undefined) return readings
-  for (const [path, field] of fieldsOf(value, '', DEPTH_MAX)) {
-    if (readings.size === FIELDS_MAX) return readings.set('', readingOf(value))
-    readings.set(path, readingOf(field))
+  for (const { path, hintPath, value: field } of fieldsOf(
+    { path: '', hintPath: '', value },
+    DEPTH_MAX,
+  )) {
+    if (readings.size === FIELDS_MAX) return readings.set('', readingOf(value, ''))
+    readings.set(path, readingOf(field, hintPath))
   }
   return readings
 }
 
-function* fieldsOf(value: unknown, path: string, depth: number): Generator<[string, unknown]> {
+interface Field {
+  readonly path: string
+  readonly hintPath: string
+  readonly value: unknown
+}
+
+function* fieldsOf(whole: Field, depth: number): Generator<Field> {
+  const { path, hintPath, value } = whole
   const isList = Array.isArray(value)
   const hasFields = isList
     ? value.length <= ITEMS_MAX && value.every((item) => typeof item !== 'string')
     : typeof value === 'object' && value !== null && !(value instanceof Uint8Array)
   const fields = hasFields && depth > 0 ? Object.entries(value as object) : []
-  if (fields.length === 0) yield [path, value]
+  if (fields.length === 0) yield whole
   for (const [name, field] of fields) {
     const step = isList ? `[${name}]` : stepOf(name)
-    yield* fieldsOf(field, path + step, depth - 1)
+    // The items of a list share its hint.
+    const hintStep = isList ? '' : `/${cut(name, FIELD_LENGTH_MAX)}`
+    yield* fieldsOf({ path: path + step, hintPath: hintPath + hintStep, value: field }, depth - 1)
   }
 }
 
@@ -57,11 +84,11 @@ function stepOf(name: string): string {
 }
 
 /** Devices behind a bridge often send numbers and switches as texts. */
-function readingOf(value: unknown): Reading {
+function readingOf(value: unknown, hintPath: string): Reading {
   const text =
     typeof value === 'string' ? cut(value, TEXT_LENGTH_MAX) : show(value, TEXT_LENGTH_MAX)
   const isNumber = Number.isFinite(value) || DECIMAL.test(text)
-  return { text, number: isNumber ? Number(text) : SWITCHES.get(text.toLowerCase()) }
+  return { text, hintPath, number: isNumber ? Number(text) : SWITCHES.get(text.toLowerCase()) }
 }
 
 /** A value as one text. */

@@ -9,7 +9,7 @@ const CURSOR = objectOf({
   needed: { version: COUNT, passVersion: COUNT, nextId: COUNT, removals: COUNT },
 })
 const LINES = field(
-  `a list of up to ${LINES_MAX} lists of a row, the milliseconds of a step, and the first step`,
+  `a list of up to ${LINES_MAX} lists of a row, the milliseconds of a step, the first step, and optionally the last one`,
   (value) => Array.isArray(value) && value.length <= LINES_MAX && value.every(isLine),
 )
 
@@ -21,6 +21,14 @@ export const SCENE_QUERY: Field = objectOf({
   },
 })
 
+/** Checks a `PointsQuery`. */
+export const POINTS_QUERY: Field = objectOf({ needed: { row: COUNT, fromAt: TIME, toAt: TIME } })
+
 function isLine(line: unknown): boolean {
-  return Array.isArray(line) && line.length === 3 && line.every(Number.isSafeInteger) && line[1] > 0
+  return (
+    Array.isArray(line) &&
+    [3, 4].includes(line.length) &&
+    line.every(Number.isSafeInteger) &&
+    line[1] > 0
+  )
 }

@@ -1,16 +1,20 @@
 // The last values of all nodes with their history, and what a tab lacks of them.
 
+import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
 import {
+  type Format,
   type LinePart,
   type LineQuery,
+  type Point,
+  type PointsQuery,
   STEPS_MAX,
   TABLE_START,
   type TableChanges,
   type TableCursor,
   type ValueRow,
 } from '../../shared/values.ts'
-import { History, type Series, sample } from './history.ts'
-import { type Reading, readingsOf } from './readings.ts'
+import { History, pointsIn, type Series, sample } from './history.ts'
+import { formatOf, type Reading, readingsOf } from './readings.ts'
 
 const ROWS_MAX = 20_000
 /** One node cannot fill the table. */
@@ -39,6 +43,8 @@ interface Owner {
   readonly node: string
   /** By key and path. */
   readonly entries: Map<string, Map<string, Entry>>
+  /** By the keys of their hints, without the prefix. The limits of values bound their number. */
+  readonly formats: Map<string, Format>
   rowCount: number
 }
 
@@ -67,6 +73,10 @@ export class ValueTable {
 
   set(node: string, { key, value, ageMs }: ValueNews, now: number): void {
     const owner = this.#ownerOf(node)
+    if (key.startsWith(HINT_PREFIX)) {
+      this.#setFormat(owner, key.slice(HINT_PREFIX.length), value)
+      return
+    }
     const readings = readingsOf(value)
     for (const entry of owner.entries.get(key)?.values() ?? []) {
       if (readings.has(entry.path)) continue
@@ -167,10 +177,10 @@ export class ValueTable {
   lines(queries: readonly LineQuery[], now: number): LinePart[] {
     const parts: LinePart[] = []
     let count = 0
-    for (const [id, stepMs, wanted] of queries) {
+    for (const [id, stepMs, wanted, until = Number.POSITIVE_INFINITY] of queries) {
       const entry = this.#rows.get(id)
       if (entry === undefined || count > REPLY_NUMBERS_MAX) continue
-      const last = Math.floor(now / stepMs)
+      const last = Math.min(until, Math.floor(now / stepMs))
       const first = Math.max(wanted, last - STEPS_MAX)
       const numbers = sample(entry, { stepMs, first, last })
       count += numbers.length
@@ -179,8 +189,26 @@ export class ValueTable {
     return parts
   }
 
+  points(query: PointsQuery): Point[] {
+    return pointsIn(this.#rows.get(query.row) ?? { points: [] }, query)
+  }
+
+  #setFormat({ formats, entries }: Owner, name: string, hint: unknown): void {
+    if (hint === undefined) formats.delete(name)
+    else formats.set(name, formatOf(hint))
+    for (const [key, paths] of entries) {
+      if (!name.startsWith(key)) continue
+      for (const entry of paths.values()) if (entry.id !== 0) this.#show(entry)
+    }
+  }
+
   #ownerOf(node: string): Owner {
-    const owner = this.#owners.get(node) ?? { node, entries: new Map(), rowCount: 0 }
+    const owner = this.#owners.get(node) ?? {
+      node,
+      entries: new Map(),
+      formats: new Map(),
+      rowCount: 0,
+    }
     this.#owners.set(node, owner)
     return owner
   }
@@ -230,5 +258,7 @@ function adopt(entry: Entry): Entry {
 }
 
 function rowOf({ id, owner, key, path, reading, setAt }: Entry): ValueRow {
-  return { id, node: owner.node, key: key + path, ...reading, setAt }
+  const { text, number, hintPath } = reading
+  const format = owner.formats.get(key + hintPath)
+  return { id, node: owner.node, key: key + path, text, number, ...format, setAt }
 }

@@ -26,6 +26,7 @@ export interface TabsOptions extends Pick<TabServices, 'scene'> {
   /** Tabs can join, but only to read. */
   readonly isReadOnly?: boolean
   readonly dismiss?: OperationsOptions['dismiss']
+  readonly points?: OperationsOptions['points']
 }
 
 /** Finds the tab of each post, and notices tabs that sleep. */
@@ -38,7 +39,7 @@ export class Tabs {
   readonly #streams = new Map<string, BrowserStream>()
   #cancelBeat = (): void => {}
 
-  constructor({ clock, scene, lyre, peersMax, isReadOnly = false, dismiss }: TabsOptions) {
+  constructor({ clock, scene, lyre, peersMax, isReadOnly = false, dismiss, points }: TabsOptions) {
     const downloads = new Downloads(clock)
     this.downloads = downloads
     this.#clock = clock
@@ -48,7 +49,8 @@ export class Tabs {
       total: { bytes: 0 },
       now: () => clock.now(),
       createOperations:
-        lyre && createOperations({ lyre, canAct: peersMax > 0 && !isReadOnly, downloads, dismiss }),
+        lyre &&
+        createOperations({ lyre, canAct: peersMax > 0 && !isReadOnly, downloads, dismiss, points }),
       createGuest: (options, lines) => {
         if (lyre === undefined) throw new UsageError('a browser cannot join a simulation')
         if (peersMax === 0) {

@@ -1,0 +1,88 @@
+/** The overview, the side panes, and the zoom and the CSV of a plot, in a real browser. */
+
+import { readFile } from 'node:fs/promises'
+import t from 'tap'
+import { defineService, serve } from '../../src/libraries/calls/index.ts'
+import { whileLeader } from '../../src/libraries/leaders/index.ts'
+import { barriersOf } from '../support/barriers.ts'
+import { openSite, shows } from '../support/browser.ts'
+
+const MARKUP = '<img src=x onerror=alert(1)>'
+
+t.test('a person looks after a network', async (t) => {
+  const { ada, server, open } = await openSite(t)
+  ada.lyre.set('moisture', 41.5, { ageMs: 200_000 })
+  ada.lyre.set('homeassistant/moisture', { unit_of_measurement: '%' })
+  ada.lyre.set(MARKUP, MARKUP)
+  serve(ada.lyre, defineService('pump'), { drain() {}, water: () => 'watered' })
+  const work = ({ signal }) => new Promise((resolve) => signal.addEventListener('abort', resolve))
+  void whileLeader(ada.lyre, 'gardener', work, { voters: 'none', leaseMs: 1_000 })
+  const page = await open(server.url)
+  const button = (name) => page.getByRole('button', { name, exact: true })
+  const region = (name) => page.getByRole('region', { name, exact: true })
+
+  await t.test('the page opens on cards, and its side panes are folded', async (t) => {
+    await shows(
+      page,
+      'Overview',
+      /Nothing is wrong.*ada.*moisture.*41\.5 %.*leads gardener.*pump\.water/,
+    )
+    for (const side of ['Nodes', 'Events', 'Chat']) t.equal(await region(side).count(), 0, side)
+    t.same(await barriersOf(page), [])
+  })
+
+  await t.test('a side pane stays unfolded after a reload, and details fold again', async (t) => {
+    await button('Events').click()
+    await page.waitForURL(/open=events/)
+    await page.reload()
+    await shows(page, 'Events', 'ada was elected to lead gardener')
+    await button('Events').click()
+    await button('ada').click()
+    await shows(page, 'Details', 'moisture')
+    await page.keyboard.press('Escape')
+    for (const side of ['Nodes', 'Events'])
+      await t.resolves(region(side).waitFor({ state: 'hidden' }))
+  })
+
+  await t.test('a method on a card leads to its call', async (t) => {
+    await button('pump.water').click()
+    await button('Call').click()
+    await t.resolves(shows(page, 'Services', 'watered'))
+  })
+
+  await t.test('a reading leads to its plot, which can be zoomed and saved', async (t) => {
+    await button('Overview').click()
+    await button(/^Plot moisture/).click()
+    const { x, y, width } = await page.locator('.u-over').boundingBox()
+    await page.mouse.move(x + 0.5 * width, y + 20)
+    await page.mouse.down()
+    await page.mouse.move(x + 0.7 * width, y + 20, { steps: 3 })
+    await page.mouse.up()
+    await button('Zoom out').waitFor()
+    t.same(await barriersOf(page), [])
+    const [download] = await Promise.all([
+      page.waitForEvent('download'),
+      button('Save as CSV').click(),
+    ])
+    t.match(
+      await readFile(await download.path(), 'utf8'),
+      /unit\r\n\S+Z,"ada","moisture",41\.5,"%"\r\n$/,
+    )
+    await button('Now').click()
+    await button('Zoom out').waitFor({ state: 'detached' })
+  })
+
+  await t.test('a phone shows what is wrong, until the person dismisses it', async (t) => {
+    await page.setViewportSize({ width: 320, height: 640 })
+    await page.emulateMedia({ colorScheme: 'dark' })
+    await button('Overview').click()
+    await ada.lyre.stop()
+    await shows(page, 'What is wrong', 'ada has stopped')
+    t.same(await barriersOf(page), [])
+    t.equal(await page.locator('main img').count(), 0)
+    await button('Dismiss ada').click()
+    await shows(page, 'What is wrong', 'No other node')
+    await server.close()
+    await shows(page, 'What is wrong', 'No connection')
+  })
+})

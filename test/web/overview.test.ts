@@ -1,0 +1,66 @@
+/** What is wrong in a simulated network, and the events of its roles and updates. */
+
+import t from 'tap'
+import { statusKey } from '../../protocol/files/fleet.ts'
+import { publish } from '../../src/libraries/files/index.ts'
+import { whileLeader } from '../../src/libraries/leaders/index.ts'
+import { troublesOf } from '../../web/page/overview/troubles.ts'
+import { LiveView } from '../../web/server/scenes/live-view.ts'
+import { startNodes } from '../support/simulation.ts'
+
+/** The view of the node `host`, whose peers are ada and bob. */
+async function watch(t) {
+  const members = ['host', 'ada', 'bob'].map((name) => ({ name, group: 'G' }))
+  const { simulation, nodes } = await startNodes(t, ...members)
+  const [host, ada, bob] = nodes
+  const view = new LiveView(host)
+  t.teardown(() => view.close())
+  const told = (pattern) =>
+    view
+      .scene({})
+      .events.map(({ who, text }) => `${who} ${text}`)
+      .filter((line) => pattern.test(line))
+      .reverse()
+  const wrong = () => troublesOf(view.scene({}), undefined).map(({ who, text }) => `${who} ${text}`)
+  return { simulation, view, host, ada, bob, told, wrong }
+}
+
+t.test('elections are events, and a node that has died is wrong', async (t) => {
+  const { simulation, ada, bob, told, wrong } = await watch(t)
+  const work = ({ signal }) => new Promise((resolve) => signal.addEventListener('abort', resolve))
+  bob.set('lyre/leaders/', 'no role has this name')
+  void whileLeader(ada, 'gardener', work, { voters: 'none' })
+  await simulation.run(30_000)
+  t.same(wrong(), [])
+  simulation.crash(ada, { by: 'power' })
+  await simulation.run(60_000)
+  void whileLeader(bob, 'gardener', work, { voters: 'none' })
+  await simulation.run(30_000)
+  t.same(told(/gardener/), [
+    'ada was elected to lead gardener',
+    'ada no longer leads gardener',
+    'bob was elected to lead gardener',
+  ])
+  t.same(wrong(), ['ada is gone, and did not say goodbye'])
+})
+
+t.test('a failed update stays wrong without its offer, until another version comes', async (t) => {
+  const { simulation, ada, bob, told, wrong } = await watch(t)
+  const offer = (text) => {
+    simulation.disk(ada).writeFile('/app', text)
+    return simulation.runUntil(publish(ada, 'G', ['/app']))
+  }
+  const share = await offer('broken')
+  const { id } = share
+  const { key } = ada.ownValues().find(({ key }) => key.startsWith('lyre/files/'))
+  await simulation.run(2_000)
+  bob.set(statusKey(key), { state: 'failed', id, reason: 'it crashed' })
+  await simulation.run(2_000)
+  share.close()
+  await simulation.run(2_000)
+  const failure = [`bob failed to update app to version ${id.slice(0, 8)}: it crashed`]
+  t.same([told(/update/), wrong()], [failure, failure])
+  await offer('mended')
+  await simulation.run(2_000)
+  t.same(wrong(), [])
+})

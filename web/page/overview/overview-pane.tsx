@@ -1,0 +1,58 @@
+// The view Overview: what is wrong, and below it a card for each node.
+
+import type { VNode } from 'preact'
+import { useMemo, useState } from 'preact/hooks'
+import { useOperator } from '../operations/operator.ts'
+import { Search } from '../operations/rows.tsx'
+import type { PaneProps } from '../parts.tsx'
+import { cardsOf, READINGS_MAX, readingsByNode } from './cards.ts'
+import { NodeCard } from './node-card.tsx'
+import { TroubleList } from './trouble-list.tsx'
+import { troublesOf } from './troubles.ts'
+
+/** More nodes than these get a search field. */
+const FEW_NODES = 12
+/** So many cards are drawn at first, and are added at each click. */
+const CARDS_MAX = 60
+
+export function OverviewPane(props: PaneProps): VNode {
+  const { viewer, scene } = props
+  const { table, trends } = viewer
+  const { overview } = useOperator(viewer)
+  const [search, setSearch] = useState('')
+  const [countMax, setCountMax] = useState(CARDS_MAX)
+  const readings = useMemo(() => readingsByNode(table.rows.values()), [table.shape])
+  const troubles = troublesOf(scene, overview)
+  const wanted = search.trim().toLowerCase()
+  const found = cardsOf(scene, { overview, troubles, readings }).filter(({ node }) =>
+    node.name.toLowerCase().includes(wanted),
+  )
+  const cards = found.slice(0, countMax)
+  trends.wanted = cards
+    .flatMap((card) => card.readings.slice(0, READINGS_MAX))
+    .flatMap(({ id, number }) => (number === undefined ? [] : id))
+  return (
+    <section class="overview" aria-label="Overview">
+      <TroubleList {...props} troubles={troubles} />
+      {(scene.nodes.length > FEW_NODES || search !== '') && (
+        <Search name="Find a card" value={search} onInput={setSearch} />
+      )}
+      <ul class="node-cards" aria-label="Cards">
+        {cards.map((card) => (
+          <NodeCard key={card.node.id} {...props} card={card} />
+        ))}
+      </ul>
+      {found.length === 0 && <p class="empty">No node has such a name.</p>}
+      {found.length > countMax && (
+        <button type="button" onClick={() => setCountMax(countMax + CARDS_MAX)}>
+          Show more ({found.length - countMax})
+        </button>
+      )}
+      {scene.nodes.length === 1 && (
+        <p class="empty">
+          Start a program on any machine nearby, or try <code>lyre set temperature 21.5</code>.
+        </p>
+      )}
+    </section>
+  )
+}

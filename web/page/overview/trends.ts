@@ -1,0 +1,52 @@
+// The last minutes of the readings on the cards.
+
+import type { LinePart, LineQuery } from '../../shared/values.ts'
+
+/** Five minutes. */
+const STEPS = 50
+const STEP_MS = 6_000
+const REFRESH_MS = 2_000
+/** The server sends so many in one reply. Further readings have no line. */
+const LINES_MAX = 256
+
+export class Trends {
+  /** The rows that cards show. */
+  wanted: readonly number[] = []
+  #lines = new Map<number, LinePart[3]>()
+  #askedAt = Number.NEGATIVE_INFINITY
+
+  query(now: number): LineQuery[] | undefined {
+    if (this.wanted.length === 0 || Math.abs(now - this.#askedAt) < REFRESH_MS) return undefined
+    this.#askedAt = now
+    const first = Math.floor(now / STEP_MS) - STEPS + 1
+    return this.wanted.slice(0, LINES_MAX).map((id) => [id, STEP_MS, first])
+  }
+
+  take(parts: readonly LinePart[]): void {
+    this.#lines = new Map(parts.map(([id, , , numbers]) => [id, numbers]))
+  }
+
+  /** The ids of rows mean nothing to another server. */
+  clear(): void {
+    this.#lines.clear()
+  }
+
+  /** SVG paths in a square of size 1. They begin with the first number, and have gaps where the row had none. */
+  pathsOf(row: number): Record<'line' | 'area', string> {
+    const all = this.#lines.get(row) ?? []
+    const numbers = all.slice(all.findIndex((number) => number !== null))
+    const known = numbers.filter((number) => number !== null)
+    // The whole difference could be infinite.
+    const [least, most] = [Math.min(...known) / 2, Math.max(...known) / 2]
+    let [line, area] = ['', '']
+    for (const [index, number] of numbers.entries()) {
+      if (number === null) continue
+      const x = (index / (numbers.length - 1)).toFixed(3)
+      const y = (most > least ? (0.9 * (most - number / 2)) / (most - least) : 0.5).toFixed(3)
+      const isJoined = typeof numbers[index - 1] === 'number'
+      line += `${isJoined ? 'L' : 'M'}${x} ${y}`
+      area += `${isJoined ? '' : `M${x} 1`}L${x} ${y}${typeof numbers[index + 1] === 'number' ? '' : 'V1Z'}`
+    }
+    return { line, area }
+  }
+}

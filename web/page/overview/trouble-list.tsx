@@ -1,0 +1,96 @@
+// The head of the overview: what is wrong, or that nothing is.
+
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import { operatorOf } from '../operations/operator.ts'
+import { Icon, type PaneProps } from '../parts.tsx'
+import { age, counted, dayTime, label, plain } from '../words.ts'
+import type { Trouble } from './troubles.ts'
+
+/** More lines would push the cards out of sight. */
+const SHORT_LIST = 6
+const MORE_LINES = 100
+
+export function TroubleList(props: PaneProps & { readonly troubles: readonly Trouble[] }): VNode {
+  const { troubles } = props
+  const [countMax, setCountMax] = useState(SHORT_LIST)
+  const [kind, heading] = verdictOf(props)
+  const unknownCount = props.scene.statuses?.filter(({ state }) => state === 'unknown').length ?? 0
+  return (
+    <section class={`verdict is-${kind}`} aria-label="What is wrong">
+      <div class="heading">
+        <Icon name={kind === 'good' ? 'good' : kind === 'open' ? 'events' : 'alert'} />
+        <h2>{heading}</h2>
+        {unknownCount > 0 && (
+          <small>
+            {counted(unknownCount, 'node')} with an earlier Lyre or Zyre cannot report problems
+          </small>
+        )}
+      </div>
+      {troubles.length > 0 && (
+        <ul>
+          {troubles.slice(0, countMax).map((trouble, index) => (
+            <Line key={`${trouble.who} ${index}`} {...props} trouble={trouble} />
+          ))}
+        </ul>
+      )}
+      {troubles.length > countMax && (
+        <button type="button" class="more" onClick={() => setCountMax(countMax + MORE_LINES)}>
+          Show more ({troubles.length - countMax})
+        </button>
+      )}
+    </section>
+  )
+}
+
+/** The page says that all is well only if it knows. */
+function verdictOf({
+  viewer,
+  scene,
+  troubles,
+}: Parameters<typeof TroubleList>[0]): [kind: Trouble['kind'] | 'good' | 'open', heading: string] {
+  if (!viewer.isConnected) return ['warn', 'No connection: this is the last known state']
+  const [worst] = troubles
+  if (worst)
+    return [
+      worst.kind,
+      `${counted(troubles.length, 'thing')} ${troubles.length === 1 ? 'needs' : 'need'} attention`,
+    ]
+  const isPending = scene.statuses?.some(({ state }) => state === 'pending')
+  if (isPending || operatorOf(viewer).overview?.isEarly !== false)
+    return ['open', 'Asking the nodes…']
+  return scene.nodes.length === 1
+    ? ['open', 'No other node is here yet']
+    : ['good', 'Nothing is wrong']
+}
+
+function Line({ viewer, scene, trouble }: PaneProps & { readonly trouble: Trouble }): VNode {
+  const { kind, who, text, node, beganAt, topic } = trouble
+  const open = (): void => (topic ? operatorOf(viewer).open(topic) : viewer.choose(node?.id))
+  return (
+    <li class={`is-${kind}`}>
+      <span class="severity">{kind === 'bad' ? 'Problem' : 'Warning'}</span>
+      <p>
+        <button type="button" class="link" onClick={open}>
+          <bdi>{label(who)}</bdi>
+        </button>{' '}
+        <bdi>{plain(text, 1_000)}</bdi>
+      </p>
+      {beganAt !== undefined && (
+        <small title={`Since ${dayTime(beganAt + viewer.clockOffsetMs)}`}>
+          {age(scene.now - beganAt)}
+        </small>
+      )}
+      {node?.death && scene.canAct && (
+        <button
+          type="button"
+          class="dismiss"
+          aria-label={`Dismiss ${label(who)}`}
+          onClick={() => viewer.dismiss(node.id)}
+        >
+          Dismiss
+        </button>
+      )}
+    </li>
+  )
+}

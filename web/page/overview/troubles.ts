@@ -1,0 +1,104 @@
+// Collects what is wrong in a network.
+
+import type { Overview } from '../../shared/operations.ts'
+import type { Scene, SceneNode } from '../../shared/scene.ts'
+import { troubleOfFeed } from '../operations/feeds.tsx'
+import { rowsOf, type Topic } from '../operations/operator.ts'
+import { troubleOfRole, whyNoLeader } from '../operations/roles.tsx'
+import { counted, inOrder } from '../words.ts'
+
+/** One line of the list. */
+export interface Trouble {
+  readonly kind: 'bad' | 'warn'
+  /** The name of its node or its role. */
+  readonly who: string
+  readonly text: string
+  readonly node?: SceneNode | undefined
+  readonly beganAt?: number
+  /** The part of the view Operate that says more. */
+  readonly topic?: Topic
+}
+
+/** The worst come first. */
+export function troublesOf(scene: Scene, overview: Overview | undefined): Trouble[] {
+  const rank = ({ kind }: Trouble): number => Number(kind === 'warn')
+  return [
+    ...scene.nodes.flatMap(absenceOf),
+    ...reportedTroubles(scene),
+    ...seenTroubles(scene, overview),
+  ].sort((one, other) => rank(one) - rank(other) || inOrder(one.who, other.who))
+}
+
+function absenceOf(node: SceneNode): Trouble | [] {
+  const { name: who, kind, condition, death } = node
+  if (death !== undefined) {
+    const text = death.hasLeft ? 'has stopped' : 'is gone, and did not say goodbye'
+    return { kind: 'bad', who, node, text, beganAt: death.at }
+  }
+  // Phones sleep all the time.
+  if (kind === 'browser' || condition !== 'silent') return []
+  return { kind: 'warn', who, node, text: 'does not answer' }
+}
+
+/** The problems and the failed updates that the nodes report. */
+export function reportedTroubles({ nodes, statuses = [], failedUpdates = [] }: Scene): Trouble[] {
+  const byId = new Map(nodes.map((node) => [node.id, node]))
+  const about = (id: string): Pick<Trouble, 'node' | 'who'> => {
+    const node = byId.get(id)
+    return { node, who: node?.name ?? '' }
+  }
+  const troubles: Trouble[] = []
+  for (const { node, problems, omittedCount } of statuses) {
+    for (const { severity, text, beganAt } of problems)
+      troubles.push({
+        ...about(node),
+        kind: severity === 'problem' ? 'bad' : 'warn',
+        text,
+        beganAt,
+      })
+    if (omittedCount > 0)
+      troubles.push({
+        ...about(node),
+        kind: 'warn',
+        text: `has ${counted(omittedCount, 'more problem')}`,
+      })
+  }
+  for (const { node, id, name, reason, at } of failedUpdates) {
+    const version = id.slice(0, 8)
+    if (troubles.some((each) => each.node?.id === node && each.text.includes(version))) continue
+    const text = `failed to update ${name} to version ${version}${reason && `: ${reason}`}`
+    troubles.push({ ...about(node), kind: 'bad', text, beganAt: at, topic: 'offers' })
+  }
+  return troubles
+}
+
+/** What the server sees of roles and feeds. Nodes with an earlier Lyre do not report it themselves. */
+function seenTroubles({ nodes, statuses = [] }: Scene, overview: Overview | undefined): Trouble[] {
+  if (overview?.isEarly !== false) return []
+  const subjects = new Set(
+    statuses.flatMap(({ problems }) => problems.map(({ subject }) => subject)),
+  )
+  const troubles: Trouble[] = []
+  for (const row of rowsOf(overview.roles)) {
+    const { role: who, leader, missing } = row
+    const kind = troubleOfRole(row)
+    if (kind === undefined || subjects.has(who)) continue
+    const weakness =
+      missing.length > 0
+        ? `lacks the vote of ${missing.join(', ')}`
+        : 'has nodes with different voters or leases'
+    troubles.push({
+      kind,
+      who,
+      topic: 'roles',
+      text: leader ? weakness : `has no leader. ${whyNoLeader(row)}`,
+    })
+  }
+  for (const row of rowsOf(overview.feeds)) {
+    if (troubleOfFeed(row) !== 'bad' || subjects.has(row.name)) continue
+    const node = nodes.find(({ id }) => id === row.uuid)
+    const text = `will soon delete unread entries of the feed ${row.name}, which is nearly full`
+    troubles.push({ kind: 'bad', who: row.node, node, text, topic: 'feeds' })
+  }
+  return troubles
+}

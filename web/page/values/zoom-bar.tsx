@@ -1,0 +1,33 @@
+// The time that zoomed plots show, and the buttons that change it.
+
+import type { VNode } from 'preact'
+import { IconButton, type PaneProps } from '../parts.tsx'
+import { dayTime } from '../words.ts'
+
+/** Nothing while the plots follow the present. */
+export function ZoomBar({ viewer, scene }: PaneProps): VNode | null {
+  const { plots, clockOffsetMs } = viewer
+  if (plots.zoom === undefined || plots.all.length === 0) return null
+  const { fromAt, toAt } = plots.zoom
+  const move = (from: number, to: number) => (): void => {
+    plots.move([from, to], scene.now)
+    viewer.change({})
+  }
+  const follow = (): void => {
+    plots.zoomTo(undefined, scene.now)
+    viewer.change({})
+  }
+  return (
+    <fieldset class="zoom" aria-label="Zoom">
+      <IconButton name="earlier" title="Earlier" onClick={move(-0.5, -0.5)} />
+      <span>
+        {dayTime(fromAt + clockOffsetMs)} – {dayTime(toAt + clockOffsetMs)}
+      </span>
+      <IconButton name="later" title="Later" onClick={move(0.5, 0.5)} />
+      <IconButton name="wider" title="Zoom out" onClick={move(-0.5, 0.5)} />
+      <button type="button" onClick={follow}>
+        Now
+      </button>
+    </fieldset>
+  )
+}
