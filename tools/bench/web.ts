@@ -30,7 +30,7 @@ const browser = await chromium.launch({
   args: ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1', '--no-proxy-server'],
 })
 const page = await browser.newPage({ viewport: { width: 1440, height: 900 } })
-await page.goto(url)
+await page.goto(`${url}#view=map&open=nodes+events+chat`)
 const nodes = Array.from({ length: NODES }, (_, index) =>
   createLyre({ ...network, name: `node-${index}`, want: [], seeds: host.endpoint }),
 )
