@@ -91,7 +91,7 @@ export class Address {
       token,
       view: pane,
       middle: middle !== pane && middle,
-      open: sides.join(' ') || (this.#start.open && 'none'),
+      open: sides.filter((side) => side !== pane || node).join(' ') || (this.#start.open && 'none'),
       node,
       group,
       topic: operatorOf(this.#viewer).topic,
