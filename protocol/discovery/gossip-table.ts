@@ -144,7 +144,6 @@ interface Tuple extends Location {
   /** When the entry ends. If its node is gone: when it is tried again, and since when it is gone. */
   until: number
   goneAt: number
-  retryMs: number
 }
 
 /** The endpoints of this node. */
@@ -175,6 +174,7 @@ interface GossipLink extends Contact {
   askedAt: number
   /** How many new entries it may still send. */
   credit: number
+  readonly openedAt: number
   /** When `credit` was last updated. */
   creditAt: number
   /** When it was last corrected. */
@@ -193,6 +193,8 @@ const CORRECT_MS = 1_000
 const HELLOS_MAX = 16
 /** Nodes that are gone are tried again at the latest after this time, and then forgotten (gossip.md 4.7). */
 const RETRY_MAX_MS = 600_000
+/** Before that, the pause is this share of the time for which they have been gone. */
+const RETRY_SHARE = 1 / 4
 const GONE_MAX_MS = 3_600_000
 /** How long a node with a host name has to dial us (gossip.md 3.14). */
 const OVERDUE_MS = 15_000
@@ -256,6 +258,7 @@ export class GossipTable {
     const line: GossipLink = {
       ...contact,
       connection,
+      openedAt: now,
       greeted: false,
       invalid: false,
       pingAt: NEVER,
@@ -388,6 +391,9 @@ export class GossipTable {
     const leaseMs = line.leases ? Math.min(told.ttlMs, LEASE_MAX_MS) : 0
     const known = this.#tuples.get(uuid)
     if (known?.value === value) {
+      // The connection was down, so perhaps it was this node that was away (gossip.md 4.7).
+      const isFresh = now - line.openedAt < ANSWER_MS
+      if (known.state === 'gone' && isFresh) known.until = Math.min(known.until, now)
       if (leaseMs === 0) return known.state === 'gone' ? 'gone' : 'known'
       this.#prolong(known, { line, leaseMs, now })
       return 'known'
@@ -444,7 +450,6 @@ export class GossipTable {
       overdueAt: isOurs && hasName(endpoint) ? now + OVERDUE_MS : NEVER,
       until: now + (isLeased ? leaseMs : ttlMs),
       goneAt: NEVER,
-      retryMs: ttlMs,
     }
     const isRemembered = this.#takePlace(uuid, line.address)
     // Only pass on remembered entries. Others would circulate for ever.
@@ -497,8 +502,8 @@ export class GossipTable {
       this.#tuples.delete(tuple.uuid)
       this.#places.free(tuple.uuid)
     } else if (now >= tuple.until) {
-      tuple.retryMs = Math.min(RETRY_MAX_MS, 2 * tuple.retryMs)
-      tuple.until = now + tuple.retryMs
+      const retryMs = Math.max(this.#options.ttlMs, RETRY_SHARE * (now - tuple.goneAt))
+      tuple.until = now + Math.min(RETRY_MAX_MS, retryMs)
       this.#announce(tuple, true)
     } else {
       const { uuid, endpoint } = tuple
@@ -515,8 +520,7 @@ export class GossipTable {
   #bury(tuple: Tuple, now: number): void {
     tuple.state = 'gone'
     tuple.goneAt = now
-    tuple.retryMs = this.#options.ttlMs
-    tuple.until = now + tuple.retryMs
+    tuple.until = now + this.#options.ttlMs
   }
 
   #announce({ uuid, endpoint, dialable }: Tuple, isNews: boolean): void {

@@ -76,6 +76,8 @@ interface SeedAddress {
   isLost: boolean
   /** Whether it waits longer than usual, because a HELLO may disturb its node. */
   isResting: boolean
+  /** How often it has done so since its peer last entered. */
+  restCount: number
   lastReason: string | null
 }
 
@@ -86,7 +88,7 @@ interface SeedRecord extends Seed {
 
 /** How long a node may take to enter after it was found. */
 const ENTER_TIMEOUT_MS = 10_000
-/** How long to wait before dialling a seed again that is this node itself or that does not answer our HELLO. */
+/** The pause for a seed that is this node itself, and the longest one for a seed that does not answer our HELLO. */
 const REST_MS = 300_000
 /** Each absent seed adds this to the longest pause (seeds.md 2.2). */
 const PAUSE_MS_PER_SEED = 1_000
@@ -204,6 +206,17 @@ export class Seeds {
     this.#settle()
   }
 
+  /** A peer has moved to another address, so another node may come to that of its seed (seeds.md 2.5). */
+  handleMove(uuid: Uuid, now: number): void {
+    for (const address of this.#addresses.values()) {
+      if (address.uuid !== uuid || address.stage.type !== 'entered') continue
+      address.uuid = null
+      address.lastReason = 'its peer has moved away'
+      this.#wait(address, now)
+    }
+    this.#settle()
+  }
+
   handleTimeout(now: number): void {
     if (now < this.#wakeAt) return
     this.#names.handleTimeout(now)
@@ -286,6 +299,7 @@ export class Seeds {
   #enter(address: SeedAddress, now: number): void {
     const isBack = address.failureCount > 0
     address.stage = { type: 'entered' }
+    address.restCount = 0
     address.failureCount = 0
     if (isBack && now > this.#hurriedAt + RETRY_SOON_MS) this.#hurry(now)
   }
@@ -309,7 +323,8 @@ export class Seeds {
         : RETRY_SOON_MS * SELDOM_FACTOR ** (address.failureCount - REMEMBERED_ATTEMPTS)
       address.stage = { type: 'given-up', until: now + Math.min(REST_MS, Math.round(pauseMs)) }
     } else if (address.isResting) {
-      this.#wait(address, now + REST_MS)
+      const restMs = ENTER_TIMEOUT_MS * 2 ** address.restCount++
+      this.#wait(address, now + Math.min(REST_MS, restMs))
     } else {
       const dueAt = address.dialledAt + this.#pauseMs(address)
       address.stage = {
@@ -348,7 +363,7 @@ export class Seeds {
 
 function createAddress(endpoint: string, { remembered }: Seed, now: number): SeedAddress {
   const nothing = { uuid: null, attemptCount: 0, failureCount: 0, lastReason: null }
-  const fresh = { dialledAt: now, isLost: false, isResting: false }
+  const fresh = { dialledAt: now, isLost: false, isResting: false, restCount: 0 }
   return { endpoint, remembered, ...nothing, ...fresh, stage: { type: 'waiting', until: now } }
 }
 

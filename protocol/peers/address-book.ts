@@ -2,7 +2,7 @@
 // Spec: harmony.md 2.6, 5.5, 5.7, 5.12 and 5.15.
 
 import { holderOf } from '../base/addresses.ts'
-import { parseEndpoint } from '../base/endpoints.ts'
+import { formatEndpoint, parseEndpoint } from '../base/endpoints.ts'
 import { NEVER } from '../base/time.ts'
 
 /** The limit for other endpoints of a peer: enough for a node on four networks with IPv4 and IPv6. */
@@ -116,10 +116,12 @@ export class AddressBook {
 
   /** The peer has connected to us from an address. @param isResumed whether it continues its contact. */
   handleAccepted(address: string, { isResumed = false } = {}): void {
-    // Another machine may get its former address, and refuse our dials.
-    const hasMoved =
-      address !== this.#reportedBy && this.isReporters(this.#reached ?? this.#endpoint)
-    if (isResumed && hasMoved) this.#reached = ''
+    const former = this.#reached || this.#endpoint
+    if (isResumed && address !== this.#reportedBy && this.isReporters(former)) {
+      // A node keeps its port when it moves. Another machine may get its former address, and refuse our dials.
+      this.handleReport(formatEndpoint(address, parseEndpoint(former)?.port ?? 0))
+      this.#reached = ''
+    }
     this.#reportedBy = address
     this.#reporterHolder = holderOf(address)
   }

@@ -176,9 +176,12 @@ function watch(core: Core, peer: PeerRecord): 'quiet' | undefined {
 }
 
 /** Whether a peer has had no chance to answer, although the own link may work (harmony.md 4.14). */
-function isUnasked({ confirmations, suspects, options, now }: Core, peer: PeerRecord): boolean {
+function isUnasked(core: Core, peer: PeerRecord): boolean {
+  const { confirmations, suspects, roundTrips, options, now } = core
   if (!peer.isWatchful || suspects.isCutOff) return false
-  return now - (confirmations.requestTo(peer)?.at ?? now) < sweepIntervalMs(options) / 2
+  // The last round trip to the peer may have included an outage.
+  const travelMs = Math.min(peer.liveness.travelMs, roundTrips.longestMs)
+  return now - (confirmations.requestTo(peer)?.at ?? now) < sweepIntervalMs(options) / 2 + travelMs
 }
 
 /**

@@ -3,6 +3,7 @@
 // Spec: harmony.md 8.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
+import { RecentMap } from '../../protocol/base/recent-map.ts'
 import { type Seed, type SeedDiagnostics, Seeds } from '../../protocol/discovery/seeds.ts'
 import type { SeedOutcome } from '../../protocol/peers/effects.ts'
 import type { ExitCause } from '../../protocol/peers/peer-record.ts'
@@ -15,11 +16,15 @@ import { lookUp } from './names.ts'
 export interface SeedHandlers {
   /** Dials the node at an endpoint, whatever its uuid. */
   dial(endpoint: string): void
-  /** Whether the peer has entered. */
-  isPresent(uuid: Uuid): boolean
+  /** The endpoint of a peer that has entered. */
+  endpointOf(uuid: Uuid): string | undefined
   /** pollTimeout() may be sooner than before. */
   sooner(): void
 }
+
+const FOUND_MAX = 1_024
+/** No event says that a peer has moved. The node is awake each second anyway while it has peers. */
+const LOOK_MS = 2_000
 
 /** The seeds of one node. */
 export class SeedDiscovery implements Discovery {
@@ -27,6 +32,9 @@ export class SeedDiscovery implements Discovery {
   readonly #handlers: SeedHandlers
   readonly #list: readonly Seed[]
   readonly #seeds: Seeds
+  /** Where the nodes were that answered at a seed. Undefined until they have entered. */
+  readonly #endpoints = new RecentMap<Uuid, string | undefined>(FOUND_MAX)
+  #lookAt = 0
   #isStopped = true
   #draining = false
 
@@ -64,12 +72,14 @@ export class SeedDiscovery implements Discovery {
   /** The result of dialling a seed. */
   handleOutcome(outcome: SeedOutcome): void {
     const { uuid } = outcome
-    const present = uuid !== undefined && this.#handlers.isPresent(uuid)
+    const present = uuid !== undefined && this.#handlers.endpointOf(uuid) !== undefined
+    if (uuid !== undefined) this.#endpoints.set(uuid, this.#handlers.endpointOf(uuid))
     this.#seeds.handleOutcome({ ...outcome, present }, this.#host.clock.now())
     this.#drain()
   }
 
   handleEnter(uuid: Uuid, now: number): void {
+    if (this.#endpoints.has(uuid)) this.#endpoints.set(uuid, this.#handlers.endpointOf(uuid))
     this.#seeds.handleEnter(uuid, now)
   }
 
@@ -81,6 +91,7 @@ export class SeedDiscovery implements Discovery {
   }
 
   handleTimeout(now: number): void {
+    if (now >= this.#lookAt) this.#lookForMoves(now)
     this.#seeds.handleTimeout(now)
     this.#drain()
   }
@@ -91,6 +102,16 @@ export class SeedDiscovery implements Discovery {
 
   diagnostics(): SeedDiagnostics[] {
     return this.#seeds.diagnostics(this.#host.clock.now())
+  }
+
+  #lookForMoves(now: number): void {
+    this.#lookAt = now + LOOK_MS
+    for (const [uuid, before] of this.#endpoints) {
+      const endpoint = this.#handlers.endpointOf(uuid)
+      if (before === undefined || endpoint === undefined || endpoint === before) continue
+      this.#endpoints.delete(uuid)
+      this.#seeds.handleMove(uuid, now)
+    }
   }
 
   #drain(): void {

@@ -214,7 +214,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
           harmony.handleSeed(endpoint, now())
           run()
         },
-        isPresent: (uuid) => harmony.peer(uuid) !== undefined,
+        endpointOf: (uuid) => harmony.peer(uuid)?.endpoint,
         sooner,
       },
     )

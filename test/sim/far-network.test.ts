@@ -51,3 +51,38 @@ t.test('gossip tells a new address before the old one looks like a crash', async
   await simulation.run(20_000)
   t.same(exits, [])
 })
+
+t.test('a seed address whose node has moved away finds the next one (seeds.md 2.5)', async (t) => {
+  const simulation = createSimulation(t)
+  const server = { beacon: false, mailboxPort: 5_681 }
+  const lyres = await startAll(simulation, [
+    server,
+    { beacon: false, seeds: 'tcp://10.0.0.1:5681' },
+  ])
+  const [old, client] = lyres
+  await meet(simulation, lyres, 5_000)
+  simulation.moveTo(old, '10.0.0.9')
+  await simulation.run(15_000)
+  t.equal(client.peer(old.uuid).endpoint, 'tcp://10.0.0.9:5681')
+  const next = simulation.createLyre(server)
+  simulation.moveTo(next, '10.0.0.1')
+  await next.start()
+  await t.resolves(simulation.runUntil(() => client.peers().length === 2, { timeoutMs: 15_000 }))
+})
+
+t.test(
+  'without beacons, a round trip of 1.9 s makes no peer evasive (harmony.md 4.14)',
+  async (t) => {
+    const simulation = createSimulation(t, { links: { latencyMs: 950 } })
+    const lyres = await startAll(simulation, [
+      { beacon: false, mailboxPort: 5_681 },
+      { beacon: false, seeds: 'tcp://10.0.0.1:5681' },
+    ])
+    await meet(simulation, lyres, 20_000)
+    await simulation.run(10_000)
+    let count = 0
+    for (const lyre of lyres) lyre.on('evasive', () => count++)
+    await simulation.run(200_000)
+    t.equal(count, 0)
+  },
+)

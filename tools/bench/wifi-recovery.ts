@@ -10,7 +10,8 @@ const MEETING_MS = 45_000
 const SCANNING_MS = 300_000
 const OUTAGES_MS = [8_000, 20_000]
 const RECOVERY_MS = 30_000
-const MEASURING_MS = 5_000
+/** Gossip renews each lease once in this time. */
+const MEASURING_MS = 10_000
 const AIRTIME_MAX = 0.5
 /** A node takes no more seed addresses. */
 const SEEDS_MAX = 64

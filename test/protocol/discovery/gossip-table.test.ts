@@ -394,15 +394,22 @@ t.test(
     circle.advance(TTL_MS + 1_000)
     t.equal(lyre.stateOf(9), 'gone')
     lyre.told.length = 0
-    for (let minute = 0; minute < 50; minute++) {
-      circle.cut(connection)
-      connection = circle.connect(lyre, zyre)
-      circle.advance(60_000)
-      t.equal(lyre.stateOf(9), 'gone')
-    }
-    // These dials follow after 30 s, then after 1, 2, 4, 8, 10, 10 and 10 minutes.
-    t.same(lyre.told, Array(8).fill('9 news'))
-    t.equal(lyre.table.diagnostics(0).told.gone, 50)
+    circle.advance(300_000)
+    t.same(
+      lyre.told.splice(0),
+      Array(8).fill('9 news'),
+      'it is tried after 30 s, and then less often',
+    )
+    circle.cut(connection)
+    connection = circle.connect(lyre, zyre)
+    circle.advance(1_000)
+    t.same(
+      [lyre.told.splice(0), lyre.stateOf(9)],
+      [['9 news'], 'gone'],
+      'and after a new connection',
+    )
+    circle.advance(45 * 60_000)
+    t.equal(lyre.told.length, 10)
     circle.cut(connection)
     circle.advance(11 * 60_000)
     t.equal(lyre.stateOf(9), undefined, 'forgotten after an hour')

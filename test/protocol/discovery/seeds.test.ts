@@ -181,16 +181,34 @@ t.test('a seed that was found and does not enter is tried again (harmony.md 8.5)
   ])
 })
 
-t.test('this node, and a seed that ignores HELLO, wait longer (harmony.md 8.5)', async (t) => {
+t.test('a seed that is this node waits for five minutes (harmony.md 8.5)', async (t) => {
   const garden = new Garden()
-  garden.start(endpointOf(1), endpointOf(2))
+  garden.start(endpointOf(1))
   garden.outcome(endpointOf(1), { uuid: OWN })
   t.match(garden.seeds.diagnostics(0)[0], { state: 'self', lastReason: /itself/, uuid: null })
-  garden.outcome(endpointOf(2), { greeted: true })
   t.equal(garden.next(), 300_000)
   t.same(garden.lines(), [`dial ${endpointOf(1)}`])
+})
+
+t.test('a seed that ignores HELLO rests longer and longer (seeds.md 2.6)', async (t) => {
+  const garden = new Garden()
+  garden.start(endpointOf(1))
+  const rests = Array.from({ length: 7 }, () => {
+    garden.outcome(endpointOf(1), { greeted: true })
+    return 10 * Math.floor(garden.next() / 10_000)
+  })
+  t.same(rests, [10, 20, 40, 80, 160, 300, 300])
+})
+
+t.test('the seed of a peer that has moved is dialled again (seeds.md 2.5)', async (t) => {
+  const garden = new Garden()
+  garden.start(endpointOf(1))
+  garden.outcome(endpointOf(1), { uuid: uuidOf(1), present: true })
+  garden.seeds.handleMove(uuidOf(2), 0)
+  t.equal(garden.state, 'entered')
+  garden.seeds.handleMove(uuidOf(1), 0)
   garden.next()
-  t.same(garden.lines(), [`dial ${endpointOf(2)}`])
+  t.same(garden.lines(), [`dial ${endpointOf(1)}`])
 })
 
 t.test('each address of a name is a seed (harmony.md 8.6)', async (t) => {
