@@ -7,9 +7,9 @@
 const ORDER = {
   '': 'protocol < src < sim < web < cli < test < tools',
   'protocol/':
-    'base < zre < zmtp, channels, calls, feeds, files, leaders, logging, mqtt < security, peers < discovery, values < former-names.ts < index.ts',
+    'base < zre < zmtp, channels, calls, feeds, files, leaders, logging, mqtt, status < security, peers < discovery, values < former-names.ts < index.ts',
   'src/':
-    'host.ts + errors.ts + base < disk < system, security < transport < discovery < channels, log < values < observation < node < collector, pairing, prometheus, libraries < index.ts < json',
+    'host.ts + errors.ts + base < disk < system, security < transport < discovery < channels, log < values < observation < problems < node < collector, pairing, prometheus, libraries < index.ts < json',
   'sim/':
     'world < loop.ts + node-creator.ts + options.ts + simulation.ts < judge < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',
@@ -52,7 +52,7 @@ const IMPORTED_ONLY_BY = {
 /** The packages that a folder may import. Other folders of the source import none. docs/adr/0001 has the reasons. */
 const PACKAGES = {
   'src/system/': 'node:* multicast-dns tweetnacl',
-  'src/base/ src/channels/ src/log/ src/collector/ src/pairing/': 'eventemitter3',
+  'src/base/ src/channels/ src/log/ src/problems/ src/collector/ src/pairing/': 'eventemitter3',
   'src/node/': 'eventemitter3 uuid',
   'src/libraries/': 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
   'src/json/': 'node:*',

@@ -47,6 +47,10 @@ const TASKS: Readonly<Record<string, Readonly<Record<string, VerbEntry>>>> = {
     },
   },
   'See the network:': {
+    status: {
+      what: 'show what is wrong on all nodes',
+      load: () => import('./verbs/status/status.ts'),
+    },
     peers: { what: 'list the peers', load: () => import('./verbs/peers.ts') },
     watch: { what: 'show events as they happen', load: () => import('./verbs/watch.ts') },
     web: {

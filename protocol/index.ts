@@ -206,6 +206,7 @@ export type {
   Trace,
 } from './peers/effects.ts'
 export { Harmony } from './peers/harmony.ts'
+export type { Jam } from './peers/jams.ts'
 export type {
   KeptMessages,
   Mailbox,
@@ -285,6 +286,7 @@ export {
   tokenOf,
 } from './zmtp/contact-mechanism.ts'
 export type { Allocate } from './zmtp/frames.ts'
+export type { JamCause, JamClaim } from './zmtp/jam-claim.ts'
 export type { Roll, RollCall } from './zmtp/rolls.ts'
 export {
   type Command,

@@ -50,11 +50,13 @@ export type {
 } from '../protocol/logging/log-collector.ts'
 export type { PeerEvent, Trace } from '../protocol/peers/effects.ts'
 export type { ExitCause, Peer, PeerDiagnostics, PeerState } from '../protocol/peers/peer-record.ts'
+export type { Problem } from '../protocol/status/status.ts'
 export type { PeerValue } from '../protocol/values/peer-values.ts'
 export type { Headers, ZreCommand, ZreMessage } from '../protocol/zre/zre.ts'
 export type { Content } from './base/content.ts'
 export {
   type EventOf,
+  type HandlerEvent,
   type HeardEvent,
   type LyreEvent,
   type LyreEvents,
@@ -65,6 +67,7 @@ export {
   type WarningEvent,
 } from './base/events.ts'
 export type { NodeClock } from './base/node-clock.ts'
+export type { ProblemEvent } from './base/problems.ts'
 export { saveFile } from './base/save-file.ts'
 export { hideSecrets } from './base/secrets.ts'
 export type { ChosenInterface } from './base/whereabouts.ts'
@@ -155,6 +158,8 @@ export type {
   PairingOptions,
   PairWithOptions,
 } from './pairing/pairing.ts'
+export type { ReportOptions } from './problems/own-problems.ts'
+export type { PeerStatus, StatusWatch, StatusWatchEvents } from './problems/status-watch.ts'
 export { type PrometheusRegistry, registerMetrics } from './prometheus/prometheus.ts'
 export { looksLikeKey } from './security/key-text.ts'
 export type { SecurityDiagnostics } from './security/membership.ts'

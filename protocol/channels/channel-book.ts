@@ -72,6 +72,11 @@ export class ChannelBook {
     return this.#open.has(name) && this.#lines.get(uuid)?.theirs.has(name) === true
   }
 
+  /** Opens a channel to one peer in its group, without joining that (channels.md 2.6). */
+  openTo(uuid: Uuid, name: string): void {
+    this.#greet(uuid, name)
+  }
+
   /** @returns the frames for a whisper of the application itself. */
   wrap(uuid: Uuid, content: Frames): Frames {
     const isPlain = this.#lines.size === 0 || !isMarked(content)

@@ -141,6 +141,14 @@ export class Puller {
     return soonest
   }
 
+  /** The writers whose entries were reported as missing, and still are. */
+  get missingWriters(): string[] {
+    const origins = [...this.#warnAt].filter(([, at]) => at === NEVER)
+    return origins.flatMap(([origin]) =>
+      this.#sources.of(origin).map(({ remote }) => remote.log.writer),
+    )
+  }
+
   /** The time on the way counts as age. If it was long, as for a process that was paused, asking again is exact (feeds.md 5.4). */
   #accept(source: Source, question: Question, { batches, heldMs }: Answer, now: number): void {
     const measuredAt = Math.min(now, question.askedAt + heldMs)

@@ -18,6 +18,7 @@ export interface Visitor {
   readonly token: ContactToken | undefined
   readonly reportsProgress: boolean
   readonly keepsRoll: boolean
+  readonly tellsStatus: boolean
 }
 
 /** An accepted connection without a HELLO, or one that waits until its peer has been asked. */

@@ -14,6 +14,7 @@ import type { ContactEvent } from './contact.ts'
 import { Dials } from './dials.ts'
 import type { Effect, Trace } from './effects.ts'
 import { Groups } from './groups.ts'
+import { Jams } from './jams.ts'
 import { handshakeMs } from './liveness.ts'
 import type { HarmonyOptions } from './options.ts'
 import { Outbox } from './outbox.ts'
@@ -48,6 +49,7 @@ export class Core {
   readonly confirmations = new Confirmations()
   readonly dials: Dials
   readonly groups: Groups
+  readonly jams = new Jams()
   readonly outbox: Outbox
   readonly probes = new Probes()
   readonly refusals: Refusals
@@ -135,6 +137,7 @@ export class Core {
     this.peers.clear()
     this.endings.clear()
     this.entering.clear()
+    this.jams.clear()
     this.probes.clear()
     this.refusals.clear()
     this.rolls.clear()

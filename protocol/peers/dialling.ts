@@ -100,7 +100,8 @@ function begin(core: Core, peer: PeerRecord): void {
   const connection = core.connections.dial(peer)
   const { endpoint, uuid, resumption, mailbox } = peer
   const { kept } = mailbox
-  const continues = kept && { kept, received: resumption.received }
+  const jam = core.jams.claimFor(peer, core.now)
+  const continues = kept && { kept, received: resumption.received, ...(jam && { jam }) }
   core.effects.push({ type: 'dial', connection, endpoint, sequence: undefined, continues })
   core.trace({ type: 'dial', uuid, endpoint })
 }

@@ -13,10 +13,11 @@ export function closeArrival(core: Core, arrival: Arrival, reason: string): void
   core.connections.close(arrival.connection, reason)
 }
 
-/** The messages for a peer are lost. The application only sees this in its counters. */
+/** The messages for a peer are lost. No event says so. */
 export function abandon(core: Core, peer: PeerRecord): void {
+  const count = peer.mailbox.plainCount
   const lost = peer.mailbox.forsake() + peer.mailbox.clear()
-  if (lost > 0) core.trace({ type: 'lost', uuid: peer.uuid, reason: `${lost} messages` })
+  if (lost > 0) core.trace({ type: 'lost', uuid: peer.uuid, reason: `${lost} messages`, count })
 }
 
 /** Removes all data of a peer. @param uuid if the peer was a seed, the node that was found there. */
@@ -27,6 +28,7 @@ export function forget(core: Core, peer: PeerRecord, reason: string, uuid?: Uuid
   const newcomer = core.probes.close(peer)?.newcomer
   if (newcomer !== undefined) closeArrival(core, newcomer, reason)
   core.dials.remove(peer)
+  core.jams.remove(peer)
   core.strangers.forget(peer)
   abandon(core, peer)
   if (core.peers.delete(peer.uuid) && peer.source === 'seed') core.seedCount--

@@ -2,6 +2,7 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
+import type { JamClaim } from '../zmtp/jam-claim.ts'
 import type { Roll, RollCall } from '../zmtp/rolls.ts'
 import type { Frames } from '../zre/zre.ts'
 import type { KeptMessages, Mark } from './mailbox.ts'
@@ -19,6 +20,10 @@ export interface ContactOffer {
   readonly reportsProgress?: boolean
   /** Whether the peer answers a call for its roll (zmtp.md 9.1). */
   readonly keepsRoll?: boolean
+  /** Whether the peer tells its status when it is asked (zmtp.md 10.1). */
+  readonly tellsStatus?: boolean
+  /** Set if the messages of the peer do not get through (zmtp.md 10.2). */
+  readonly jam?: JamClaim | undefined
   /** For a connection that the peer dialled: proves later that another connection comes from the same peer. */
   readonly token?: ContactToken | undefined
 }
@@ -109,6 +114,8 @@ export interface Trace {
   readonly uuid?: Uuid
   readonly endpoint?: string
   readonly reason?: string
+  /** With `lost`: how many of the messages came from the application itself, and not from a channel. */
+  readonly count?: number
 }
 
 /** The data that a new connection needs to continue the contact of an earlier one. */
@@ -117,6 +124,8 @@ export interface Continuation {
   readonly kept: KeptMessages
   /** How many messages of the peer this node has. */
   readonly received: number
+  /** Set if these messages did not get through over earlier connections. */
+  readonly jam?: JamClaim | undefined
 }
 
 /** A task for the caller, or an event for the application. Handle all effects in order. */

@@ -7,7 +7,7 @@
 import { isAddress } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
-import type { ContactToken } from '../zmtp/contact-mechanism.ts'
+import type { KnownContact } from '../zmtp/contact-mechanism.ts'
 import type { Roll, RollCall } from '../zmtp/rolls.ts'
 import type { Frames, ZreMessage } from '../zre/zre.ts'
 import { handleRollCommand } from './calling.ts'
@@ -18,6 +18,7 @@ import { abandon, forget } from './disconnecting.ts'
 import type { Effect, LinkChange } from './effects.ts'
 import { toldEndpoint } from './greeting.ts'
 import { handleCommand } from './hearing.ts'
+import type { Jam } from './jams.ts'
 import { sweepIntervalMs } from './liveness.ts'
 import type { Mailbox, MessageCounts, Withdrawal } from './mailbox.ts'
 import {
@@ -471,6 +472,28 @@ export class Harmony {
     return count
   }
 
+  /** The peers that are not evasive, and entered at least this long ago. */
+  settledPeers(ms: number, now: number): Uuid[] {
+    const { peers, clock, sweepAt } = this.#core
+    const at = clock.peek(now, sweepAt) - ms
+    return [...peers.values()]
+      .filter(
+        ({ present, liveness, sinceAt }) =>
+          present && liveness.state === 'entered' && sinceAt <= at,
+      )
+      .map(({ uuid }) => uuid)
+  }
+
+  /** Whether a peer tells its status when it is asked. */
+  tellsStatus(uuid: Uuid): boolean {
+    return this.#core.peers.get(uuid)?.resumption.tellsStatus === true
+  }
+
+  /** The contacts whose messages do not get through (harmony.md 5.18). */
+  jams(): Jam[] {
+    return this.#core.jams.list(this.#core.now)
+  }
+
   /** All messages so far, by outcome. */
   messages(): MessageCounts {
     return this.#core.outbox.counts()
@@ -531,13 +554,15 @@ export class Harmony {
   }
 
   /** The token that a node has to know in order to continue its contact, and how many of its messages arrived here. */
-  contactWith(uuid: Uuid): { readonly token: ContactToken; readonly received: number } | undefined {
-    const { peers, arrivals } = this.#core
+  contactWith(uuid: Uuid): KnownContact | undefined {
+    const { peers, arrivals, jams, now } = this.#core
     const peer = peers.get(uuid)
     // A peer that never connected to this node knows the token of our own connection.
     const token = peer?.resumption.token ?? (peer?.heard ? peer.mailbox.kept?.token : undefined)
-    if (peer !== undefined && token !== undefined)
-      return { token, received: peer.resumption.received }
+    if (peer !== undefined && token !== undefined) {
+      const jam = jams.claimFor(peer, now)
+      return { token, received: peer.resumption.received, ...(jam && { jam }) }
+    }
     const unheard = arrivals.tokenOf(uuid)
     return unheard === undefined ? undefined : { token: unheard, received: 0 }
   }

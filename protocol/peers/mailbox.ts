@@ -2,6 +2,7 @@
 // the application exactly once.
 // Spec: harmony.md 4.1, 5.7 to 5.10, 7.6 to 7.8.
 
+import { channelOfGroup } from '../channels/channels.ts'
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import { COPY_BYTES_MAX } from '../zmtp/frame-writer.ts'
 import type { ZreCommand } from '../zre/zre.ts'
@@ -356,6 +357,16 @@ export class Mailbox {
     return this.#writtenMessages - this.#epochStart
   }
 
+  /** How many of them the peer is known to have. */
+  get confirmedCount(): number {
+    return this.#known.messages - this.#epochStart
+  }
+
+  /** How many waiting messages came from the application itself. Channels repair their own losses. */
+  get plainCount(): number {
+    return this.#messages.filter((message) => message !== undefined && isPlain(message)).length
+  }
+
   /** The peer has the first `count` messages of this epoch. After them, `contents` messages of the application were written. */
   confirmCount(count: number, contents: number): void {
     const messages = this.#epochStart + count
@@ -496,4 +507,9 @@ function isAnswer({ type }: ZreCommand): boolean {
 
 function isContent({ type }: ZreCommand): boolean {
   return type === 'whisper' || type === 'shout'
+}
+
+function isPlain(message: QueuedMessage): boolean {
+  if (message.type === 'shout') return channelOfGroup(message.group) === undefined
+  return message.type === 'whisper' && message.signal === undefined
 }

@@ -71,6 +71,7 @@ export function handleReached(
     leaveEndpoint(core, peer, { reason: 'it does not know this contact', isForgotten: true })
     return
   }
+  if (isContinued) core.jams.handleContinued(peer, contact, core.now)
   core.connections.handleReached(peer, connection, up)
   peer.resumption.handleReached(contact)
   peer.addressBook.handleReached()
@@ -123,8 +124,8 @@ export function handleArrival(core: Core, connection: ConnectionId, up: Up): voi
   const token = contact?.token
   const former = contact?.continues ? core.arrivals.withToken(token) : undefined
   if (former !== undefined) closeArrival(core, former, 'its node continues over a new connection')
-  const { reportsProgress = false, keepsRoll = false } = contact ?? {}
-  const visitor = { uuid, address, token, reportsProgress, keepsRoll }
+  const { reportsProgress = false, keepsRoll = false, tellsStatus = false } = contact ?? {}
+  const visitor = { uuid, address, token, reportsProgress, keepsRoll, tellsStatus }
   const { arrival, evicted } = core.arrivals.add(connection, visitor, core.now)
   if (arrival === undefined || evicted !== undefined) {
     const reason = 'too many connections without a HELLO, and most come from its address'
@@ -152,6 +153,7 @@ function handleContinued(
     core.connections.close(connection, 'its handshake was delayed')
     return
   }
+  core.jams.handleContinued(peer, offer, core.now)
   core.connections.replaceInbound(peer, connection, 'the peer continues over a new connection')
   core.count('went-on')
   core.trace({ type: 'went-on', uuid: peer.uuid, endpoint: peer.endpoint })

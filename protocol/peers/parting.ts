@@ -124,6 +124,7 @@ export function leave(
   { isReplaced = false, isRead = false } = {},
 ): void {
   core.groups.exit(peer)
+  core.jams.remove(peer)
   core.presentCount--
   let lost = cause === 'stop' || isRead ? 0 : peer.mailbox.forsake()
   if (!KEEPING.has(cause) || isReplaced) lost += peer.mailbox.clear()

@@ -12,6 +12,7 @@ export class Resumption {
   #isAgreed = false
   #reportsProgress = false
   #keepsRoll = false
+  #tellsStatus = false
   #token: ContactToken | undefined = undefined
   #received = 0
   /** How many of the next messages arrived before. */
@@ -36,6 +37,11 @@ export class Resumption {
     return this.#keepsRoll
   }
 
+  /** Whether the peer tells its status when it is asked. */
+  get tellsStatus(): boolean {
+    return this.#tellsStatus
+  }
+
   /** Proves that a connection comes from the peer. Undefined unless its HELLO came over a connection that it dialled. */
   get token(): ContactToken | undefined {
     return this.#token
@@ -51,13 +57,15 @@ export class Resumption {
     this.#isAgreed = offer !== undefined
     this.#reportsProgress = offer?.reportsProgress === true
     this.#keepsRoll = offer?.keepsRoll === true
+    this.#tellsStatus = offer?.tellsStatus === true
     this.#told = offer?.continues ? offer.told : undefined
   }
 
   /** A connection of the peer begins a contact. */
-  handleAccepted({ token, reportsProgress, keepsRoll }: Visitor): void {
+  handleAccepted({ token, reportsProgress, keepsRoll, tellsStatus }: Visitor): void {
     this.#reportsProgress = reportsProgress
     this.#keepsRoll = keepsRoll
+    this.#tellsStatus = tellsStatus
     this.#isAgreed = token !== undefined
     this.#token = token
     this.#read = undefined

@@ -114,6 +114,7 @@ export function closeForRenewal(core: Core, peer: PeerRecord): boolean {
     core.count('stalled')
     peer.liveness.handleStall()
   }
+  core.jams.handleStall(peer)
   core.trace({ type: 'link-lost', uuid: peer.uuid, reason })
   core.connections.closeOutbound(peer, reason)
   if (of === 'probe') peer.addressBook.handleOutcome('unanswered', core.now)

@@ -118,6 +118,7 @@ export function sweep(core: Core): void {
     arrivals.interrupt(arrival, now + options.expiredTimeoutMs)
   }
   dials.sweep()
+  core.jams.sweep()
   const quiet: PeerRecord[] = []
   const stalled: PeerRecord[] = []
   for (const peer of peers.values()) {

@@ -6,6 +6,7 @@ import { assert } from '../base/assert.ts'
 import { isEqual, NO_BYTES, type Uuid, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { decodeIdentity } from '../zre/zre.ts'
+import { decodeJamClaim, encodeJamClaim, type JamClaim } from './jam-claim.ts'
 import {
   type Command,
   commandName,
@@ -20,6 +21,8 @@ export const CONTACT_PROPERTY = 'X-Lyre-Contact'
 const PROGRESS_PROPERTY = 'X-Lyre-Progress'
 /** The property by which a side promises to answer a call for its roll (zmtp.md 9.1). */
 const ROLL_PROPERTY = 'X-Lyre-Roll'
+/** The property by which a side promises to tell its status, and says that its messages are jammed (zmtp.md 10). */
+const STATUS_PROPERTY = 'X-Lyre-Status'
 /** The size of a token. */
 export const TOKEN_BYTES = 32
 const NONCE_BYTES = 16
@@ -35,6 +38,8 @@ export interface KnownContact {
   readonly token: ContactToken
   /** How many messages of the other side arrived. */
   readonly received: number
+  /** Set if the messages of this side do not get through. */
+  readonly jam?: JamClaim | undefined
 }
 
 /** The result of the handshake. */
@@ -80,7 +85,7 @@ export class DiallingMechanism implements Mechanism {
     this.#contact = contact
     this.#token = random(TOKEN_BYTES)
     this.#offer = contact && offerOf(random(NONCE_BYTES), contact.received)
-    const others = propertiesOf(this.#offer ?? this.#token)
+    const others = propertiesOf(this.#offer ?? this.#token, contact?.jam)
     this.#null = new NullMechanism({ socketType: 'DEALER', identity, others })
   }
 
@@ -130,6 +135,7 @@ export class AcceptingMechanism implements Mechanism {
   /** Whether the other side still has to send something: the proof, or the token of a new contact. */
   #isWaiting = false
   #expected: Uint8Array | undefined
+  #jam: JamClaim | undefined
   agreement: Agreement | undefined
 
   constructor(options: AcceptingOptions) {
@@ -150,7 +156,7 @@ export class AcceptingMechanism implements Mechanism {
     const theirs = new NullMechanism({ socketType: 'ROUTER', identity })
     theirs.handleCommand(command)
     const answer = this.#answer(theirs.peer as Metadata)
-    const others = answer && propertiesOf(answer)
+    const others = answer && propertiesOf(answer, this.#jam)
     this.#null = new NullMechanism({ socketType: 'ROUTER', identity, ...(others && { others }) })
     this.#null.handleCommand(command)
   }
@@ -182,6 +188,7 @@ export class AcceptingMechanism implements Mechanism {
     const contact = uuid === undefined ? undefined : contactWith(uuid)
     if (contact === undefined) return NO_BYTES
     const { token, received } = contact
+    this.#jam = contact.jam
     const ours = offerOf(random(NONCE_BYTES), received)
     const key = octetsOf(token)
     this.#expected = prove(key, proofText('mailbox', offer, ours))
@@ -191,21 +198,28 @@ export class AcceptingMechanism implements Mechanism {
   }
 }
 
-/** Whether the other side of a handshake promises to report progress. */
-export function promisesProgress(metadata: Metadata): boolean {
-  return metadata.has(PROGRESS_PROPERTY.toLowerCase())
+/** What the other side of a handshake promises and claims beside the contact. */
+export function promisesOf(metadata: Metadata): {
+  readonly reportsProgress: boolean
+  readonly keepsRoll: boolean
+  readonly tellsStatus: boolean
+  readonly jam: JamClaim | undefined
+} {
+  const status = metadata.get(STATUS_PROPERTY.toLowerCase())
+  return {
+    reportsProgress: metadata.has(PROGRESS_PROPERTY.toLowerCase()),
+    keepsRoll: metadata.has(ROLL_PROPERTY.toLowerCase()),
+    tellsStatus: status !== undefined,
+    jam: status && decodeJamClaim(status),
+  }
 }
 
-/** Whether the other side of a handshake promises to keep a roll. */
-export function promisesRoll(metadata: Metadata): boolean {
-  return metadata.has(ROLL_PROPERTY.toLowerCase())
-}
-
-function propertiesOf(contact: Uint8Array): Map<string, Uint8Array> {
+function propertiesOf(contact: Uint8Array, jam: JamClaim | undefined): Map<string, Uint8Array> {
   return new Map([
     [CONTACT_PROPERTY, contact],
     [PROGRESS_PROPERTY, NO_BYTES],
     [ROLL_PROPERTY, NO_BYTES],
+    [STATUS_PROPERTY, encodeJamClaim(jam)],
   ])
 }
 

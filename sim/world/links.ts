@@ -19,6 +19,10 @@ export interface LinkSettings {
   readonly windowBytes: number
   /** Most bytes that arrive in one piece, 1 to 2^30. With 1, every byte arrives alone. Default: 65,536. */
   readonly chunkBytes: number
+  /** Larger pieces of a connection vanish without an error, as in a tunnel with a wrong MTU. From 256. Default: Infinity. */
+  readonly packetBytesMax: number
+  /** Each new connection breaks after this many bytes in one direction. From 1. Default: Infinity. */
+  readonly connectionBytesMax: number
   /** Probability that a datagram is lost, 0 to 1. Default: 0. */
   readonly loss: number
   /** Mean time between bursts in which all datagrams are lost, in milliseconds, from 1. Default: Infinity, no bursts. */
@@ -55,6 +59,8 @@ const DEFAULTS: LinkSettings = {
   bandwidthBytes: Number.POSITIVE_INFINITY,
   windowBytes: 262_144,
   chunkBytes: 65_536,
+  packetBytesMax: Number.POSITIVE_INFINITY,
+  connectionBytesMax: Number.POSITIVE_INFINITY,
   loss: 0,
   burstGapMs: Number.POSITIVE_INFINITY,
   burstMs: 1_000,
@@ -73,6 +79,8 @@ const RANGES: ReadonlyMap<string, { min: number; max: number; whole?: boolean }>
   ['bandwidthBytes', { min: 1, max: INFINITY }],
   ['windowBytes', { min: 1, max: 2 ** 30, whole: true }],
   ['chunkBytes', { min: 1, max: 2 ** 30, whole: true }],
+  ['packetBytesMax', { min: 256, max: INFINITY }],
+  ['connectionBytesMax', { min: 1, max: INFINITY }],
   ['loss', { min: 0, max: 1 }],
   ['burstGapMs', { min: 1, max: INFINITY }],
   ['burstMs', { min: 1, max: 86_400_000 }],

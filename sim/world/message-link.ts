@@ -6,6 +6,7 @@ import { WireError } from '../../protocol/base/errors.ts'
 import type { Continuation } from '../../protocol/peers/effects.ts'
 import type { KeptMessages } from '../../protocol/peers/mailbox.ts'
 import { type ContactToken, TOKEN_BYTES, tokenOf } from '../../protocol/zmtp/contact-mechanism.ts'
+import type { JamClaim } from '../../protocol/zmtp/jam-claim.ts'
 import type { Roll, RollCall } from '../../protocol/zmtp/rolls.ts'
 import type { ZreCommand, ZreMessage } from '../../protocol/zre/zre.ts'
 import type { Host } from '../../src/host.ts'
@@ -31,6 +32,7 @@ interface Greeting {
   readonly newToken: ContactToken | undefined
   readonly continues: boolean
   readonly received: number
+  readonly jam: JamClaim | undefined
   /** Stands for the handshake in which both sides of a sealed network prove that they have its key. */
   readonly membership: Membership
 }
@@ -75,9 +77,17 @@ function greetingOf(
   const newToken = tokenOf(random(TOKEN_BYTES))
   const token = continues?.kept.token ?? newToken
   const received = continues?.received ?? 0
-  const contact = { token, newToken, continues: continues !== undefined, received }
+  const contact = {
+    token,
+    newToken,
+    continues: continues !== undefined,
+    received,
+    jam: continues?.jam,
+  }
   return { type: 'greeting', uuid, ...contact, membership }
 }
+
+const PROMISES = { reportsProgress: true, keepsRoll: true, tellsStatus: true }
 
 interface MessageLinkOptions extends LinkOptions {
   readonly contactWith: ContactWith
@@ -135,7 +145,7 @@ class MessageLink extends Link {
     const agreement =
       token === undefined
         ? undefined
-        : { continues, token, told, read, reportsProgress: true, keepsRoll: true }
+        : { continues, token, told, read, ...PROMISES, jam: theirs.jam }
     return { type: 'ready', uuid, sequence: undefined, agreement }
   }
 
@@ -144,7 +154,7 @@ class MessageLink extends Link {
     const isKnown = known !== undefined && known.token === token
     const received = isKnown ? known.received : 0
     const { uuid: own, membership } = this.#options
-    const contact = { token, newToken: undefined, continues: isKnown, received }
+    const contact = { token, newToken: undefined, continues: isKnown, received, jam: known?.jam }
     this.greet({ type: 'greeting', uuid: own, ...contact, membership })
     this.writeOutput()
   }

@@ -82,6 +82,8 @@ export class End implements ClockEntry, Stream {
     this.#far = route.far
     this.#flow = process.network.wifi && this.#createFlow(route)
     this.#isStranded = route.isDead || this.#flow?.isIsolated === true
+    const { connectionBytesMax } = route.path.link
+    if (connectionBytesMax !== Number.POSITIVE_INFINITY) this.#resetBytes = connectionBytesMax
     process.ends.add(this)
   }
 
@@ -266,7 +268,8 @@ export class End implements ClockEntry, Stream {
   /** Whether a parcel has arrived completely. Lost packets are sent again later. */
   #getsThrough(parcel: Parcel): boolean {
     const { type } = parcel
-    const { lossy } = this.#path.link
+    const { lossy, packetBytesMax } = this.#path.link
+    if (parcel.bytes > packetBytesMax) return this.#lose(type)
     if (this.#isBlocked() || (type === 'dial' && this.#isCrowded())) return this.#fail(type)
     if (type === 'dial' && this.#isAnswerLost()) return this.#lose(type)
     if (!lossy) this.#failedUs = NONE

@@ -4,6 +4,7 @@
 import type { PeerEvent } from '../../protocol/peers/effects.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import type { Finding } from './finding.ts'
+import type { ProblemEvent } from './problems.ts'
 
 /** A problem that the node cannot solve by itself. Later versions may add codes. */
 export interface WarningEvent {
@@ -23,6 +24,7 @@ export interface WarningEvent {
    * does not have; it is emitted once for each mistake. `method-blocked`: calls of a method with `oneAtATime` wait for the handler
    * of a cancelled call, or for a stream that its caller does not read.
    * `not-dialled`: multicast DNS or gossip reports a node that is not safe to dial, and that has not entered.
+   * `round-stuck`: a round of every() does not end. `contact-stuck`: messages to or from a peer do not get through.
    *
    * Of `lyre/feeds`: `feed-waiting`: a reader waits for entries that no present node has. `feed-damaged`: entries or a position on
    * this node's disk are damaged. `feed-unwritten`: the disk refuses a copy, a position or a sync. `feed-refused`: a peer sent
@@ -51,6 +53,8 @@ export interface WarningEvent {
     | 'not-dialled'
     | 'state-copied'
     | 'round-failed'
+    | 'round-stuck'
+    | 'contact-stuck'
     | 'value-unwanted'
     | 'option-unknown'
     | 'feed-waiting'
@@ -107,6 +111,9 @@ export interface StartEvent {
   readonly type: 'start'
 }
 
+/** The events that stay out of events(). */
+export type HandlerEvent = HeardEvent | StartEvent | ProblemEvent
+
 /** Any event in the stream of a node: about a peer, a live value, a warning, or `stop`, after which the node is stopped. */
 export type LyreEvent = PeerEvent | ValueEvent | WarningEvent | { readonly type: 'stop' }
 
@@ -134,11 +141,11 @@ export interface OverrunEvent {
 
 /** The handler of each event, for `lyre.on(type, handler)`. */
 export type LyreEvents = {
-  [Type in (LyreEvent | HeardEvent | StartEvent)['type']]: (event: EventOf<Type>) => void
+  [Type in (LyreEvent | HandlerEvent)['type']]: (event: EventOf<Type>) => void
 }
 
 /** The event of one type: `EventOf<'shout'>`. */
-export type EventOf<Type, Event = LyreEvent | HeardEvent | StartEvent> = Event extends {
+export type EventOf<Type, Event = LyreEvent | HandlerEvent> = Event extends {
   readonly type: infer Types
 }
   ? Type extends Types

@@ -110,6 +110,13 @@ export class Channels {
     return channel
   }
 
+  /** Sends a message to a peer that has opened a channel, whether or not this node has. */
+  answer(uuid: Uuid, name: string, message: Uint8Array): void {
+    this.#book.openTo(uuid, name)
+    const mark = encodeMark({ type: 'message', name })
+    this.#node.whisper(uuid, [mark, message], this.#contactWith(uuid))
+  }
+
   /** The frames for a whisper of the application itself. */
   wrap(uuid: Uuid, frames: Frames): Frames {
     return this.#book.wrap(uuid, frames)

@@ -5,6 +5,8 @@ import type { Uuid } from '../../protocol/base/bytes.ts'
 import { Alarm, type TimeBase } from '../base/alarm.ts'
 import { captureSite, withSite } from '../base/call-site.ts'
 import { listen } from '../base/library-listeners.ts'
+import { type ProblemOptions, Problems } from '../base/problems.ts'
+import { Progress, type Standstill } from '../base/progress.ts'
 import { watchRunEnd } from '../base/run-end.ts'
 import { onAbort } from '../base/signals.ts'
 import { SlowPeers } from '../base/slow-peers.ts'
@@ -44,6 +46,10 @@ export class Scope {
   constructor(lyre: Lyre, signal?: AbortSignal, outlivesStops = false) {
     this.lyre = lyre
     this.#warnings = new Warnings(lyre)
+    this.own(() => {
+      this.#warnings.close()
+      this.setVersion(undefined)
+    })
     if (!outlivesStops) {
       this.#stopHooks = []
       // The hook may run out of time, and a scope that opens during stop() has missed it.
@@ -179,14 +185,52 @@ export class Scope {
     else this.#stopHooks.push(hook)
   }
 
-  /** Emits a warning of the node, unless it is a repetition. This also works after the closing, because the last work may fail. */
+  /** Something has failed: emits a warning unless it is a repetition, also after the closing. It is a problem for most of a minute. */
   warn(code: WarningCode, text: string, options?: WarningOptions): void {
     this.#warnings.warn(code, text, options)
   }
 
-  /** The cause of a warning is gone, so the next one is no repetition. */
-  clearWarning(code: WarningCode, topic?: string): void {
+  /** A bad state has begun, or goes on: emits a warning unless it is a repetition. It is a problem until clear() or the closing. */
+  raise(code: WarningCode, text: string, options?: WarningOptions): void {
+    this.#warnings.raise(code, text, options)
+  }
+
+  /** The same without a warning, for states that the program learns of in another way. */
+  note(code: string, text: string, options?: ProblemOptions): void {
+    this.#warnings.note(code, text, options)
+  }
+
+  /** Only the warning, for a thing that has a problem of another kind, or is none. */
+  tell(code: WarningCode, text: string, options?: WarningOptions): void {
+    this.#warnings.tell(code, text, options)
+  }
+
+  /** The cause of a problem is gone, and the next warning about it is no repetition. */
+  clear(code: string, topic?: string): void {
     this.#warnings.clear(code, topic)
+  }
+
+  /** Ends a problem that may come and go. Its warnings still count as repetitions. */
+  settle(code: string, topic?: string): void {
+    this.#warnings.end(code, topic)
+  }
+
+  /** Watches one kind of work, which is a problem while some of it waits and none finishes. Close it if it ends before the scope. */
+  progress(standstill: Standstill): Progress {
+    const progress = new Progress(this.lyre.clock, this.#warnings, standstill)
+    const forget = this.own(() => progress.close())
+    progress.onClose = forget
+    return progress
+  }
+
+  /** Things were lost for good. That is a problem for a day, also after the closing. */
+  lose(...loss: Parameters<Problems['lose']>): void {
+    Problems.of(this.lyre)?.lose(...loss)
+  }
+
+  /** The version that the status of the node shows. */
+  setVersion(version: string | undefined): void {
+    Problems.of(this.lyre)?.setVersion(this, this.#isClosed ? undefined : version)
   }
 
   /** Aborts the signal. The scope closes at once, unless run() or a stop is under way. */

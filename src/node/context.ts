@@ -2,6 +2,7 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
+import type { Problems } from '../base/problems.ts'
 import type { Host } from '../host.ts'
 import type { Membership } from '../security/membership.ts'
 import type { Settings } from './settings.ts'
@@ -19,4 +20,6 @@ export interface NodeContext {
   readonly membership: Membership
   /** Decides about peers and connections. */
   readonly harmony: Harmony
+  /** What is wrong right now. */
+  readonly problems: Problems
 }

@@ -58,13 +58,16 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
   constructor(node: NodeContext, handlers: DiscoveriesHandlers) {
     this.#node = node
     this.#handlers = handlers
-    this.#warnings = new Warnings({
-      clock: node.host.clock,
-      emit: (_, warning) => {
-        handlers.warn(warning)
-        return true
+    this.#warnings = new Warnings(
+      {
+        clock: node.host.clock,
+        emit: (_, warning) => {
+          handlers.warn(warning)
+          return true
+        },
       },
-    })
+      node.problems,
+    )
   }
 
   async start(at: Whereabouts): Promise<void> {
@@ -223,6 +226,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
   /** Anybody can invent nodes, so only a few of them are reported. */
   #warnWithheld(text: string): void {
     this.#warnings.warn('not-dialled', text, {
+      severity: 'warning',
       quietMs: WITHHELD_QUIET_MS,
       perMinuteMax: WITHHELD_MAX,
     })

@@ -8,6 +8,7 @@ import { channelOfGroup, publicGroups } from '../../protocol/channels/channels.t
 import type { LogFields, LogLevel } from '../../protocol/logging/log.ts'
 import { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
+import { type Problem, STATUS_CHANNEL } from '../../protocol/status/status.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
 import { EVERY_KEY } from '../../protocol/values/wishes.ts'
 import {
@@ -25,15 +26,15 @@ import { type Content, type ContentLimits, framesOf } from '../base/content.ts'
 import type { LyreEvents } from '../base/events.ts'
 import {
   EventStream,
-  type HeardEvent,
+  type HandlerEvent,
   type LyreEvent,
   type OverrunEvent,
-  type StartEvent,
   type WarningEvent,
 } from '../base/events.ts'
 import { codeOf } from '../base/files.ts'
 import { LibraryListeners } from '../base/library-listeners.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
+import { Problems } from '../base/problems.ts'
 import { warnOfUnknownOptions } from '../base/unknown-options.ts'
 import { Waiters, type WaitLimits } from '../base/waiters.ts'
 import type { Channel, Withdrawal } from '../channels/channel.ts'
@@ -43,6 +44,9 @@ import type { Disk, Host } from '../host.ts'
 import type { Diagnostics } from '../observation/diagnostics.ts'
 import { type MetricSource, withSources } from '../observation/library-metrics.ts'
 import type { Metrics } from '../observation/metrics.ts'
+import { type ReportOptions, reportOwn } from '../problems/own-problems.ts'
+import { StatusTeller } from '../problems/status-teller.ts'
+import { type StatusWatch, StatusWatches } from '../problems/status-watch.ts'
 import { Membership } from '../security/membership.ts'
 import { checkWishes } from '../values/own-wishes.ts'
 import type { OwnValue, ValueOptions } from '../values/values.ts'
@@ -95,6 +99,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
   #channels: Channels | undefined
   /** Undefined until the application uses live values. */
   #values: Values | undefined
+  readonly #problems: Problems
+  readonly #teller: StatusTeller
+  /** Undefined until the first call of watchStatus(). */
+  #watches: StatusWatches | undefined
   /** The mark of a channel is one more frame of its messages. */
   readonly #channelLimits: ContentLimits
   /** How often start() was called. */
@@ -136,7 +144,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#harmony = harmony
     const waiters = this.#waiters
     const membership = new Membership(host, settings.networkKey, identity)
-    const node = { host, settings, uuid, name, identity, membership, harmony }
+    const problems = new Problems(this, () => host.clock.now())
+    const node = { host, settings, uuid, name, identity, membership, harmony, problems }
+    this.#problems = problems
     this.#membership = membership
     this.#quietPeers = new QuietPeers(
       (uuid) => harmony.peer(uuid),
@@ -148,6 +158,21 @@ export class Lyre extends EventEmitter<LyreEvents> {
       emit: (event) => this.#emit(event),
       started: () => this.#tellHandlers({ type: 'start' }),
       checked: () => this.#quietPeers.look(),
+      clock: this.clock,
+      problemsChanged: (events) => {
+        this.#teller.handleChange()
+        for (const event of events) this.#tellHandlers(event)
+      },
+    })
+    this.#metricSources.add(this.#pump.status.samples)
+    this.#teller = new StatusTeller({
+      clock: this.clock,
+      messageBytesMax,
+      statusFor: (uuid) => this.#pump.status.of(uuid),
+      tellsStatus: (uuid) => harmony.tellsStatus(uuid),
+      send: (uuid, message) => this.#openChannels().answer(uuid, STATUS_CHANNEL, message),
+      congested: (options) => this.congested(options),
+      drained: (options) => this.drained(options),
     })
   }
 
@@ -485,6 +510,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * @throws UsageError if the name is wrong, or if the node is in too many groups.
    */
   channel(name: string): Channel {
+    return this.#openChannels().open(name)
+  }
+
+  #openChannels(): Channels {
     this.#channels ??= new Channels({
       uuid: this.#uuid,
       frames: (content) => framesOf(content, this.#channelLimits),
@@ -496,7 +525,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       members: (group) => this.#harmony.peers(group),
       surface: (error) => this.#host.surface(error),
     })
-    return this.#channels.open(name)
+    return this.#channels
   }
 
   /**
@@ -815,6 +844,39 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#pump.log.level = checkLogLevel(level)
   }
 
+  /** What is wrong with this node right now, the worst first. The event `problem` reports each change. */
+  problems(): Problem[] {
+    return this.#problems.list()
+  }
+
+  /**
+   * Begins a problem of your program, which `lyre status`, the page and the metrics show. Another call with the same code and subject
+   * only changes its text.
+   * @param code 1 to 100 lower-case letters, digits and `-`, such as `probe-unplugged`.
+   * @param text the cause and the remedy.
+   * @returns a function that ends the problem.
+   * @throws UsageError if an argument is wrong.
+   */
+  report(code: string, text: string, options: ReportOptions = {}): () => void {
+    return reportOwn(this.#problems, this, { code, text, options })
+  }
+
+  /**
+   * Asks all peers, also later ones, what is wrong with them, until the watch is closed. This also works before start().
+   * @throws UsageError if the node is in too many groups.
+   */
+  watchStatus(): StatusWatch {
+    this.#watches ??= new StatusWatches({
+      now: () => this.clock.now(),
+      peers: () => this.peers(),
+      tellsStatus: (uuid) => this.#harmony.tellsStatus(uuid),
+      openChannel: () => this.channel(STATUS_CHANNEL),
+      count: (reason) => this.#harmony.count(reason),
+      surface: (error) => this.#host.surface(error),
+    })
+    return this.#watches.open()
+  }
+
   /** The current state of this node and of its peers, as plain JSON. */
   diagnostics(): Diagnostics {
     return this.#pump.diagnostics()
@@ -873,6 +935,10 @@ export class Lyre extends EventEmitter<LyreEvents> {
     this.#hooks?.handleEvent(given)
     const event = this.#channels === undefined ? given : this.#channels.take(given)
     this.#values?.handleEvent(given)
+    if (given.type !== 'whisper' && given.type !== 'shout') {
+      this.#teller.handleEvent(given)
+      this.#watches?.handleEvent(given)
+    }
     if (event === undefined || isOfChannel(event)) {
       this.#hooks?.handleWake()
       this.#waiters.settle()
@@ -882,7 +948,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   }
 
   /** For the events that stay out of events(). */
-  #tellHandlers(event: HeardEvent | StartEvent): void {
+  #tellHandlers(event: HandlerEvent): void {
     try {
       if (this.emit(event.type, event as never)) this.#hooks?.handleWake()
     } catch (error) {

@@ -4,11 +4,15 @@ import { NEVER } from '../../protocol/base/time.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { ConnectionChange, NodePart } from '../base/part.ts'
+import type { Problems } from '../base/problems.ts'
 import { ofOutsider } from '../observation/findings/outsiders.ts'
 import type { Membership, OutsiderKind } from '../security/membership.ts'
+import type { NodeContext } from './context.ts'
 
 /** Anybody can forge beacons from many addresses. */
 const OUTSIDERS_MAX = 16
+/** A command with the wrong key ends before it is a problem. */
+const LASTING = { afterMs: 15_000, lastsMs: 10_000 }
 const WORDS: Readonly<Record<OutsiderKind, string>> = {
   open: 'does not encrypt, and this node does',
   sealed: 'is in a sealed network, and this node is not',
@@ -18,6 +22,7 @@ const WORDS: Readonly<Record<OutsiderKind, string>> = {
 /** Warns once for each address. */
 export class OutsiderWarning implements NodePart {
   readonly #membership: Membership
+  readonly #problems: Problems
   readonly #handlers: {
     readonly sooner: () => void
     readonly warn: (warning: WarningEvent) => void
@@ -27,10 +32,11 @@ export class OutsiderWarning implements NodePart {
   #waiting: WarningEvent[] = []
 
   constructor(
-    membership: Membership,
+    { membership, problems }: NodeContext,
     handlers: { readonly sooner: () => void; readonly warn: (warning: WarningEvent) => void },
   ) {
     this.#membership = membership
+    this.#problems = problems
     this.#handlers = handlers
   }
 
@@ -41,10 +47,14 @@ export class OutsiderWarning implements NodePart {
   /** A node at this address cannot talk with this one. */
   handleOutsider(kind: OutsiderKind, address: string): void {
     const key = `${kind} ${address}`
-    if (this.#known.has(key) || this.#known.size >= OUTSIDERS_MAX) return
+    const isNew = !this.#known.has(key)
+    if (isNew && this.#known.size >= OUTSIDERS_MAX) return
     this.#known.add(key)
     const text = `the node at ${address} ${WORDS[kind]}`
     const cause = ofOutsider(kind, { seen: text, severity: 'warning' })
+    const options = { subject: address, severity: 'warning', ...LASTING } as const
+    this.#problems.raise(this, 'outsider', `${text}; ${cause.remedy}`, options)
+    if (!isNew) return
     this.#waiting.push({ type: 'warning', code: 'outsider', text, causes: [cause] })
     this.#handlers.sooner()
   }

@@ -1,6 +1,7 @@
 // The list of the parts of a node. A new feature gets one line here.
 
 import { LOG_HEADER } from '../../protocol/logging/log.ts'
+import type { NodeClock } from '../base/node-clock.ts'
 import type { NodePart } from '../base/part.ts'
 import { Traces } from '../base/traces.ts'
 import type { Host } from '../host.ts'
@@ -8,15 +9,21 @@ import { Observer, type ObserverHandlers } from '../log/observer.ts'
 import type { Diagnostics } from '../observation/diagnostics.ts'
 import { Meter } from '../observation/metrics.ts'
 import { WireReporter } from '../observation/wire.ts'
+import { ContactProblems } from '../problems/contact-problems.ts'
+import { FindingProblems } from '../problems/finding-problems.ts'
+import { MissingPeers } from '../problems/missing-peers.ts'
 import { CloneWarning } from './clone-warning.ts'
 import type { NodeContext } from './context.ts'
 import { Discoveries, type DiscoveriesHandlers } from './discoveries.ts'
 import { LonelyWarning } from './lonely-warning.ts'
 import { OutsiderWarning } from './outsider-warning.ts'
+import { Status, type StatusHandlers } from './status.ts'
 
 /** The callbacks from the parts to the pump. */
 export interface NodePartsHandlers extends Omit<DiscoveriesHandlers, 'outsider'> {
   readonly diagnostics: () => Diagnostics
+  readonly clock: NodeClock
+  readonly changed: StatusHandlers['changed']
 }
 
 /** The fields of diagnostics() that come from parts. */
@@ -31,20 +38,22 @@ export class NodeParts {
   readonly discoveries: Discoveries
   readonly log: Observer
   readonly meter = new Meter()
+  readonly status: Status
   /** Undefined without the option `wire`. */
   readonly wire: WireReporter | undefined
 
   constructor(node: NodeContext, handlers: NodePartsHandlers) {
-    const { host, uuid, identity, membership, harmony, settings } = node
+    const { host, uuid, identity, membership, harmony, settings, problems } = node
     const { trace, wire } = settings
-    const outsiders = new OutsiderWarning(membership, handlers)
+    const outsiders = new OutsiderWarning(node, handlers)
     this.discoveries = new Discoveries(node, {
       ...handlers,
       outsider: (kind, address) => outsiders.handleOutsider(kind, address),
     })
     this.log = createLog(node, { sooner: handlers.sooner, meter: this.meter })
     this.wire = wire && new WireReporter(host.clock, { uuid, harmony }, guarded(host, wire))
-    identity?.reportTo(handlers.warn)
+    identity?.reportTo(handlers.warn, problems)
+    this.status = new Status(node, handlers.clock, handlers)
     const list = [
       // First, because the others use it.
       membership,
@@ -56,6 +65,11 @@ export class NodeParts {
       new LonelyWarning(node, handlers),
       outsiders,
       identity && new CloneWarning(identity, handlers),
+      new FindingProblems(problems, handlers),
+      new ContactProblems(problems, () => harmony.jams(), handlers.warn),
+      new MissingPeers(problems, () => harmony.peers()),
+      // After the state folder, which it needs from its start to its stop.
+      this.status,
       // Starts after discovery, because its record `start` says that others can find the node.
       this.log,
     ]

@@ -9,6 +9,7 @@ import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
 import { ZMTP_LIMITS } from '../../protocol/zmtp/zmtp.ts'
 import type { Headers } from '../../protocol/zre/zre.ts'
 import type { LyreEvent, WarningEvent } from '../base/events.ts'
+import type { NodeClock } from '../base/node-clock.ts'
 import type { ConnectionChange, PeerChange } from '../base/part.ts'
 import { Turns } from '../base/turns.ts'
 import type { Waiters, WaitLimits } from '../base/waiters.ts'
@@ -23,6 +24,7 @@ import type { NodeContext } from './context.ts'
 import { NodeTimer } from './node-timer.ts'
 import { NodeParts } from './parts.ts'
 import type { Links, SimulationHooks } from './simulation-hooks.ts'
+import type { Status, StatusHandlers } from './status.ts'
 import { StopHooks } from './stop-hooks.ts'
 
 /** The objects that exist between start() and stop(). */
@@ -50,6 +52,8 @@ export interface PumpHandlers {
   /** Gives an event to the application, which may call the node. */
   readonly emit: (event: LyreEvent) => void
   readonly started: () => void
+  readonly clock: NodeClock
+  readonly problemsChanged: StatusHandlers['changed']
   /** The node has checked its timeouts. It does so at least once a second while it has peers. */
   readonly checked: () => void
 }
@@ -86,7 +90,8 @@ export class Pump {
   #toldAt = Number.NEGATIVE_INFINITY
   #commandCount = 0
 
-  constructor(node: NodeContext, { hooks, waiters, emit, started, checked }: PumpHandlers) {
+  constructor(node: NodeContext, handlers: PumpHandlers) {
+    const { hooks, waiters, emit, started, checked } = handlers
     this.#node = node
     this.#hooks = hooks
     this.#waiters = waiters
@@ -108,6 +113,8 @@ export class Pump {
       },
       diagnostics: () => this.diagnostics(),
       warn: (warning) => this.#warn(warning),
+      clock: handlers.clock,
+      changed: handlers.problemsChanged,
     })
   }
 
@@ -121,6 +128,10 @@ export class Pump {
     const isEnding = this.#endings.size > 0
     if (this.#wish === undefined) return isEnding ? 'stopping' : 'stopped'
     return !isEnding && this.#phase === 'started' ? 'started' : 'starting'
+  }
+
+  get status(): Status {
+    return this.#parts.status
   }
 
   get log(): Observer {

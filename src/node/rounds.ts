@@ -1,5 +1,6 @@
 // The loop of every(): periodic work of a program, which outlives its errors and ends with the node.
 
+import { Alarm } from '../base/alarm.ts'
 import { checkSignal } from '../base/checks.ts'
 import type { NodeClock } from '../base/node-clock.ts'
 import { type RunningNode, watchRunEnd } from '../base/run-end.ts'
@@ -14,6 +15,11 @@ export type Round = (context: { readonly signal: AbortSignal }) => unknown
 
 /** What the loop needs of its node. */
 type LoopNode = RunningNode & WarningNode & { readonly clock: NodeClock }
+
+/** A round is stuck after this time, and after this multiple of the interval and of the longest round before it. */
+const [STUCK_MS_MIN, STUCK_FACTOR] = [30_000, 3]
+/** One round that fails is no problem if the next one succeeds within this time. */
+const FAILING_MS = 5_000
 
 /** See `Lyre.every()`. */
 export function repeat(
@@ -59,15 +65,33 @@ export function repeat(
 async function run(node: LoopNode, ms: number, round: Round, signal: AbortSignal): Promise<void> {
   const { clock } = node
   const warnings = new Warnings(node)
+  const subject = `every(${ms})`
+  let longestMs = ms
+  const stuck = new Alarm(clock, () => {
+    const text = `a round of ${subject} has not ended, so its loop stands still: give each wait in it a time limit`
+    warnings.raise('round-stuck', text, { subject })
+  })
+  const unlisten = onAbort(signal, () => {
+    stuck.close()
+    warnings.close()
+  })
   while (!signal.aborted) {
     const beganAt = clock.now()
+    stuck.set(beganAt + Math.max(STUCK_MS_MIN, STUCK_FACTOR * longestMs))
     try {
       await round({ signal })
+      warnings.clear('round-stuck')
+      warnings.end('round-failed')
     } catch (error) {
-      if (!signal.aborted) warnings.warn('round-failed', textOf(error, ms), { topic: '', error })
+      warnings.clear('round-stuck')
+      const options = { subject, topic: '', error, afterMs: FAILING_MS }
+      if (!signal.aborted) warnings.raise('round-failed', textOf(error, ms), options)
     }
+    stuck.clear()
+    longestMs = Math.max(longestMs, clock.now() - beganAt)
     if (!signal.aborted) await pause(clock, Math.max(0, beganAt + ms - clock.now()), signal)
   }
+  unlisten()
 }
 
 function textOf(error: unknown, ms: number): string {

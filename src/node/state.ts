@@ -7,9 +7,11 @@ import { parseEndpoint } from '../../protocol/base/endpoints.ts'
 import { RecentMap } from '../../protocol/base/recent-map.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import type { Seed } from '../../protocol/discovery/seeds.ts'
+import { readProblem } from '../../protocol/status/status.ts'
 import { ID_HEADER, INCARNATION_HEADER } from '../../protocol/zre/zre.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { NodePart, PeerChange } from '../base/part.ts'
+import type { Loss, Problems } from '../base/problems.ts'
 import { UsageError } from '../errors.ts'
 import type { Folder, Storage } from '../host.ts'
 import type { RememberedPeer, StateDiagnostics } from '../observation/diagnostics.ts'
@@ -19,6 +21,7 @@ const IDENTITY = 'lyre-identity.json'
 const STARTS = 'lyre-starts.json'
 const PEERS = 'lyre-peers.json'
 const FORMER_KEY = 'lyre-former-key.json'
+const LOSSES = 'lyre-losses.json'
 const PEERS_MAX = 64
 /** Many peers often enter at once, so the file is written once for all of them. */
 const WRITE_AFTER_MS = 5_000
@@ -34,6 +37,13 @@ const REFUSALS: readonly unknown[] = [
   'EPERM',
 ]
 
+/** The losses of a node, and when they had these ages. */
+export interface SavedLosses {
+  readonly bootId: string
+  readonly uptimeMs: number
+  readonly losses: readonly Loss[]
+}
+
 /** The state folder of one node. */
 export class State implements NodePart<{ readonly identity: StateDiagnostics }> {
   readonly id: string
@@ -48,6 +58,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   #incarnation: number
   /** The number of starts that the folder has. */
   #savedCount: number
+  #book: Problems | undefined
   #warn: ((warning: WarningEvent) => void) | undefined
   /** The first failure to write after a start, until it is reported; null from then on. */
   #failure: string | null | undefined
@@ -99,9 +110,20 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     return peers.map(({ endpoint }) => ({ endpoint, remembered: true }))
   }
 
-  /** Sets who gets the warning `state-unwritten`. */
-  reportTo(warn: (warning: WarningEvent) => void): void {
+  /** Sets who gets the warning and the problem `state-unwritten`. */
+  reportTo(warn: (warning: WarningEvent) => void, book: Problems): void {
     this.#warn = warn
+    this.#book = book
+  }
+
+  /** The losses that an earlier start has saved. */
+  get losses(): SavedLosses | undefined {
+    const saved = this.#readOptional(LOSSES, asLosses)
+    return saved?.losses.length ? saved : undefined
+  }
+
+  saveLosses(saved: SavedLosses): void {
+    this.#save(LOSSES, fileOf('losses', saved))
   }
 
   /** The public half of the last former network key that has ended on this node. */
@@ -134,6 +156,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   stop(): void {
     this.#write()
     this.#failure = undefined
+    this.#book?.clear(this)
     const release = this.#release
     this.#release = undefined
     try {
@@ -167,6 +190,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     const text = `${this.#failure}; the node continues with ${identity}`
     const causes = [ofState(this.#path, this.#failure)]
     this.#failure = null
+    this.#book?.raise(this, 'state-unwritten', `${text}: ${causes[0]?.remedy}`)
     this.#warn?.({ type: 'warning', code: 'state-unwritten', text, causes })
   }
 
@@ -238,6 +262,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   #save(name: string, text: string): boolean {
     try {
       this.#folder.write(name, text)
+      if (this.#unsaved === undefined) this.#book?.clear(this)
       return true
     } catch (error) {
       this.#fail(error)
@@ -290,6 +315,17 @@ function asCount(content: unknown): number | undefined {
 function asPublicKey(content: unknown): string | undefined {
   const { lyre, publicKey } = content as Record<string, unknown>
   return lyre === 'former-key' && typeof publicKey === 'string' ? publicKey : undefined
+}
+
+function asLosses(content: unknown): SavedLosses | undefined {
+  const { lyre, bootId, uptimeMs, losses } = content as Record<string, unknown>
+  const hasTime = typeof bootId === 'string' && typeof uptimeMs === 'number'
+  if (lyre !== 'losses' || !hasTime || !Array.isArray(losses)) return undefined
+  const read = (loss: Loss): Loss[] => {
+    const problem = readProblem(loss)
+    return typeof problem?.count === 'number' ? [{ ...problem, topic: String(loss.topic) }] : []
+  }
+  return { bootId, uptimeMs, losses: losses.flatMap(read) }
 }
 
 function asPeers(content: unknown): RememberedPeer[] | undefined {

@@ -69,6 +69,7 @@ const PEER = ['peer', 'name'] as const
 
 /** Metrics that have samples only once a program uses that part of Lyre. See library-metrics.ts. */
 const LIBRARY_METRICS = {
+  lyre_problems: gauge('Problems that the node has now.', ['code', 'subject', 'severity']),
   lyre_calls_total: counter('Calls that ended, by outcome. Direction `out`: this node called.', [
     'direction',
     'service',

@@ -7,8 +7,7 @@ import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
 import {
   AcceptingMechanism,
   DiallingMechanism,
-  promisesProgress,
-  promisesRoll,
+  promisesOf,
 } from '../../protocol/zmtp/contact-mechanism.ts'
 import type { Roll, RollCall } from '../../protocol/zmtp/rolls.ts'
 import { ZmtpConnection, type ZmtpMessage } from '../../protocol/zmtp/zmtp.ts'
@@ -60,7 +59,7 @@ export function zmtpLinks(
       return { contact, options: { socketType: 'ROUTER', mechanism, limits: accepted } } as const
     }
     const { continues, endpoint } = dial
-    const known = continues && { token: continues.kept.token, received: continues.received }
+    const known = continues && { ...continues, token: continues.kept.token }
     const contact = new DiallingMechanism(handshake, known)
     const mechanism = membership.dial(contact, endpoint)
     return { contact, options: { socketType: 'DEALER', mechanism, limits: dialled } } as const
@@ -141,11 +140,7 @@ class ZmtpLink extends Link {
         const uuid = decodeIdentity(event.identity)
         const sequence = decodeSequence(event.metadata.get(SEQUENCE_PROPERTY.toLowerCase()))
         const agreed = this.#contact?.agreement
-        const agreement = agreed && {
-          ...agreed,
-          reportsProgress: promisesProgress(event.metadata),
-          keepsRoll: promisesRoll(event.metadata),
-        }
+        const agreement = agreed && { ...agreed, ...promisesOf(event.metadata) }
         this.#contact = undefined
         return { type: 'ready', uuid, sequence, agreement }
       }

@@ -183,15 +183,27 @@ t.test('the page about the API has each method, option, event and error', async 
   )
 })
 
-t.test('the page about troubleshooting has each finding', async (t) => {
+t.test('the page about troubleshooting has each code', async (t) => {
   const page = read('docs/guide/troubleshooting.md')
   const [, union = ''] = /type FindingCode =(.*?)\n\n/s.exec(read('src/base/finding.ts')) ?? []
   const lines = read('cli/verbs/doctor/examination.ts').match(/\bcode: .*'/g) ?? []
+  const [, warnings = ''] = /readonly code:(.*?)\/\*\*/s.exec(read('src/base/events.ts')) ?? []
+  const raised = readdirSync(`${ROOT}/src`, { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.ts'))
+    .flatMap(
+      (path) =>
+        read(`src/${path}`).match(
+          /(\.(note|lose|raise)\((this, )?|progress\(\{ code: |progressOf\()\s*'[a-z-]+'/g,
+        ) ?? [],
+    )
   // A finding in one line also contains its severity.
   const severities = ['problem', 'warning', 'note', 'ok']
-  const codes = Array.from(`${union}${lines}`.matchAll(/'([a-z-]+)'/g), ([, code = '']) => code)
+  const codes = Array.from(
+    `${union}${lines}${warnings}${raised}`.matchAll(/'([a-z-]+)'/g),
+    ([, code = '']) => code,
+  )
   t.ok(codes.length > 40, 'there is something to look for')
-  const rows = page.slice(page.indexOf('## All findings'))
+  const rows = page.slice(page.indexOf('## All codes'))
   t.same(
     codes.filter(
       (code) =>

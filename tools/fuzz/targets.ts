@@ -15,6 +15,7 @@ import { mdnsTarget } from './mdns.ts'
 import { mqttTarget } from './mqtt.ts'
 import { nodeTarget } from './node.ts'
 import { Random } from './random.ts'
+import { statusTarget } from './status.ts'
 import { newTally, type Tally, type Target } from './trial.ts'
 import { zmtpTarget } from './zmtp.ts'
 
@@ -40,6 +41,7 @@ export const TARGETS: readonly Target[] = [
   feedFilesTarget,
   leadersTarget,
   mqttTarget,
+  statusTarget,
 ]
 
 /** The most runs for reducing one failure. */

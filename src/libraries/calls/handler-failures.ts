@@ -1,5 +1,6 @@
 // Tells a serving program that a handler has failed, or blocks its method.
 
+import type { IncomingCall } from '../../../protocol/calls/callee.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { Scope } from '../kit.ts'
 import { describeError } from './errors.ts'
@@ -10,6 +11,7 @@ const TEXT_LENGTH_MAX = 2_000
 /** The reports of one node. Any peer can make a handler throw, so each method has one warning a minute. */
 export class HandlerFailures {
   readonly #scope: Scope
+  readonly #blocking = new Set<IncomingCall>()
 
   constructor(scope: Scope) {
     this.#scope = scope
@@ -25,12 +27,20 @@ export class HandlerFailures {
     this.#scope.warn(
       'handler-failed',
       `the handler of ${topic} failed for ${peer.name}: ${reason}`,
-      { topic },
+      { subject: topic, topic, severity: 'warning' },
     )
   }
 
   /** The handler has not thrown, so `onError` does not get this. */
-  reportBlocked(topic: string, text: string): void {
-    this.#scope.warn('method-blocked', text, { topic })
+  reportBlocked(call: IncomingCall, text: string): void {
+    const topic = `${call.service}.${call.method}`
+    this.#blocking.add(call)
+    this.#scope.raise('method-blocked', text, { subject: topic, topic })
+  }
+
+  /** A call has ended, or its caller reads again. */
+  handleProgress(call: IncomingCall): void {
+    if (this.#blocking.delete(call))
+      this.#scope.settle('method-blocked', `${call.service}.${call.method}`)
   }
 }

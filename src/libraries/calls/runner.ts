@@ -93,7 +93,7 @@ export class Runner {
     if (run === undefined) return
     const what = `${call.service}.${call.method}`
     const why = isUnread ? whyUnread : whyBlocked
-    this.#failures.reportBlocked(what, why(what, run.context.peer.name))
+    this.#failures.reportBlocked(call, why(what, run.context.peer.name))
   }
 
   /** Runs a call. It ends before this function returns if its validator and its handler are synchronous. */
@@ -187,6 +187,7 @@ export class Runner {
       })
     }
     if (call.hasTurn) this.#callee.setUnread(call, false)
+    this.#failures.handleProgress(call)
   }
 
   /** Sends what a handler has returned. @returns the outcome of the call if that is not possible. */
@@ -229,6 +230,7 @@ export class Runner {
       return
     }
     this.#runs.delete(call)
+    this.#failures.handleProgress(call)
     const now = this.#lyre.clock.now()
     const outcome: Outcome = call.isAborted ? { type: 'end' } : given
     const failure = this.#send(run, () => this.#callee.finish(call, outcome, now))

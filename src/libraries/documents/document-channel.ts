@@ -189,7 +189,7 @@ export class DocumentChannel {
     traffic.isCut = true
     traffic.outbox = new Queue()
     this.#takeParts(traffic)
-    this.#scope.clearWarning('document-refused', uuid)
+    this.#scope.clear('document-refused', uuid)
     this.#warn(uuid, 'reads too slowly, and gets no changes until it connects again')
     this.#handlers?.exit(uuid)
   }
@@ -238,7 +238,7 @@ export class DocumentChannel {
 
   #warn(uuid: Uuid, problem: string): void {
     const text = `${this.#channel.name}: the peer ${uuid} ${problem}`
-    this.#scope.warn('document-refused', text, { topic: uuid })
+    this.#scope.warn('document-refused', text, { subject: this.#channel.name, topic: uuid })
   }
 
   #trafficWith(uuid: Uuid): Traffic {

@@ -79,7 +79,7 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
     const entry = entryOf(value, options)
     const appending = this.#context.store.append(entry)
     this.#lastAppend = appending
-    const { epoch, number } = await appending
+    const { epoch, number } = await this.#context.reports.watchAppend(appending)
     const id = { epoch, number, to: entry.to }
     this.#context.reports.entries.appended++
     this.#confirmations.handleAppend(id)

@@ -130,7 +130,8 @@ export class Holder {
       return { mark: undefined, batches: withinCredit(batches, credit) }
     } catch (error) {
       const text = `the feed ${reports.feed} cannot read its entries: ${(error as Error).message}`
-      if (!scope.isClosed) scope.warn('feed-damaged', text, { topic: 'read' })
+      if (!scope.isClosed)
+        scope.warn('feed-damaged', text, { subject: this.#context.reports.feed, topic: 'read' })
       return { mark: undefined, batches: [] }
     }
   }

@@ -49,6 +49,7 @@ export class Keeper {
     try {
       await Promise.all(fresh.map((batch) => store.keep(origin, writer, batch)))
       for (const { entries } of fresh) reports.entries.kept += entries.length
+      reports.handleSuccess('store a copy')
       return true
     } catch (error) {
       if (!this.pulling.hasEnded) reports.handleFailure('store a copy', error)

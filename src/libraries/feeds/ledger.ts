@@ -112,6 +112,7 @@ export class Ledger {
       const journal = this.#store.journal('peers')
       if (this.#settings.syncMs === 0) await journal.save(state)
       else journal.saveLater(state)
+      this.#reports.handleSuccess('save how far its readers are')
     } catch (error) {
       this.#isChanged = true
       this.#reports.handleFailure('save how far its readers are', error)

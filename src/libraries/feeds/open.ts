@@ -66,9 +66,7 @@ async function open(
   const store = await openStore(scope.lyre, name, {
     ...settings,
     onChange: () => feed?.handleChange(),
-    onProblem: ({ kind, text }) => {
-      scope.warn(kind === 'damage' ? 'feed-damaged' : 'feed-unwritten', text, { topic: '' })
-    },
+    onProblem: (problem) => reports.handleStoreProblem(problem),
   })
   try {
     const [peers, position] = [await Ledger.load(store, name), await PositionFile.load(store, name)]

@@ -68,6 +68,7 @@ export class PositionFile {
     try {
       if (isUrgent || settings.syncMs === 0) await store.journal('position').save(state)
       else store.journal('position').saveLater(state)
+      reports.handleSuccess('save its position')
     } catch (error) {
       this.#isUnsaved = true
       reports.handleFailure('save its position', error)

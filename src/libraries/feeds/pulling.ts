@@ -15,6 +15,8 @@ export class Pulling {
   readonly puller: Puller
   readonly #context: FeedContext
   readonly #alarm: Alarm
+  /** The writers for which there is the problem `feed-waiting`. */
+  readonly #awaited = new Set<string>()
   #wake: (() => void) | undefined
   #hasEnded = false
 
@@ -46,9 +48,11 @@ export class Pulling {
       if (effect.type === 'send') links.send(effect.peer, effect.want)
       else {
         const text = `the feed ${reports.feed} waits for ${effect.count} entries of ${effect.writer} that no present node has: start ${effect.writer} or a keeper`
-        scope.warn('feed-waiting', text, { topic: effect.writer })
+        scope.raise('feed-waiting', text, { subject: reports.feed, topic: effect.writer })
+        this.#awaited.add(effect.writer)
       }
     }
+    if (this.#awaited.size > 0) this.#settle(this.puller.missingWriters)
     this.#alarm.set(this.puller.pollTimeout())
     this.#wake?.()
   }
@@ -79,7 +83,16 @@ export class Pulling {
   end(): void {
     this.#hasEnded = true
     this.#alarm.clear()
+    this.#settle([])
     this.#wake?.()
+  }
+
+  #settle(missingWriters: readonly string[]): void {
+    for (const writer of this.#awaited) {
+      if (missingWriters.includes(writer)) continue
+      this.#awaited.delete(writer)
+      this.#context.scope.settle('feed-waiting', writer)
+    }
   }
 
   #woken(): Promise<void> {

@@ -44,7 +44,7 @@ export class Reading {
   /** Resolves after `pulling.end()`, when the handler has finished. @throws what a handler throws. */
   run(): Promise<void> {
     return this.pulling.run(async (delivery) => {
-      if (delivery.gap === undefined) await this.#read(delivery)
+      if (delivery.gap === undefined) await this.#context.reports.reads.watch(this.#read(delivery))
       else this.#miss(delivery, delivery.gap)
       return true
     })
@@ -57,7 +57,7 @@ export class Reading {
     const mark = remote.marks.find(({ last }) => last >= gap.last) ?? (remote.marks.at(-1) as Mark)
     const last = Math.max(mark.first, Math.min(mark.last, gap.last))
     this.#file.position.open(origin, remote.marks, { ...mark, last })(gap, true)
-    this.#context.reports.entries.missed += count
+    if (count > 0) this.#context.reports.handleGap({ writer, count, cause })
     this.#file.saveSoon()
   }
 
@@ -96,6 +96,7 @@ export class Reading {
     const { clock } = this.#context
     await new Promise<void>((resolve) => clock.defer(resolve))
     this.#turnEndsAt = clock.now() + TURN_MS
+    this.#context.reports.reads.advance()
   }
 
   /** Undefined if the entry has expired or is unreadable. */

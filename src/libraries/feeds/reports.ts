@@ -1,31 +1,91 @@
-// The warnings and counters of one feed.
+// The problems and counters of one feed.
 
-import type { MetricSource, Scope } from '../kit.ts'
-import type { FeedStatus } from './types.ts'
+import { type MetricSource, type Progress, type Scope, UsageError } from '../kit.ts'
+import type { StoreProblem } from './store/types.ts'
+import type { FeedGap, FeedStatus } from './types.ts'
 
 /** What a feed tells its node. */
 export class Reports {
   readonly entries = { appended: 0, read: 0, kept: 0, expired: 0, missed: 0 }
   readonly feed: string
+  readonly reads: Progress
+  readonly #appends: Progress
   readonly #scope: Scope
   #refusedCount = 0
 
   constructor(scope: Scope, feed: string) {
     this.#scope = scope
     this.feed = feed
+    const progressOf = (code: string, text: string) => scope.progress({ code, subject: feed, text })
+    this.#appends = progressOf(
+      'append-stuck',
+      `the disk does not store the entries of the feed ${feed}: check the disk`,
+    )
+    this.reads = progressOf(
+      'reader-stuck',
+      `the reader of the feed ${feed} does not finish its entry: give each wait in its handler a time limit`,
+    )
   }
 
   /** The disk has refused something for which no caller waits. */
   handleFailure(action: string, error: unknown): void {
     const text = `the feed ${this.feed} cannot ${action}, and will try again: ${(error as Error).message}`
-    this.#scope.warn('feed-unwritten', text, { topic: action })
+    this.#scope.raise('feed-unwritten', text, { subject: this.feed, topic: action })
+  }
+
+  /** The disk has done what it may have refused before. */
+  handleSuccess(action: string): void {
+    this.#scope.settle('feed-unwritten', action)
+  }
+
+  /** The caller of append() gets its error, but may only log it. */
+  async watchAppend<Result>(appending: Promise<Result>): Promise<Result> {
+    this.#appends.begin()
+    try {
+      const result = await appending
+      this.handleSuccess('append')
+      return result
+    } catch (error) {
+      const text = `the feed ${this.feed} cannot store new entries: ${(error as Error).message}`
+      if (!(error instanceof UsageError))
+        this.#scope.note('feed-unwritten', text, { subject: this.feed, topic: 'append' })
+      throw error
+    } finally {
+      this.#appends.end()
+    }
+  }
+
+  handleStoreProblem(problem: StoreProblem): void {
+    const [subject, scope] = [this.feed, this.#scope]
+    if (problem.kind === 'damage') this.handleDamage(problem.text, '')
+    else if (problem.kind === 'disk') {
+      scope.tell('feed-unwritten', problem.text, { topic: '' })
+      scope.note('feed-unwritten', problem.text, { subject, topic: problem.action })
+    } else this.handleSuccess(problem.action)
+  }
+
+  handleDamage(text: string, topic: string): void {
+    this.#scope.tell('feed-damaged', text, { topic })
+    this.#scope.lose('feed-damaged', 1, () => text, { subject: this.feed })
+  }
+
+  /** The reader will never get some entries. */
+  handleGap({ writer, count, cause }: FeedGap): void {
+    const fate =
+      cause === 'damage'
+        ? 'were lost on its disk'
+        : 'were deleted before this node read them: raise bytesMax or keepMs there, or add a keeper'
+    const textOf = (sum: number) => `${sum} entries of ${writer} in the feed ${this.feed} ${fate}`
+    const topic = `${this.feed} ${writer} ${cause}`
+    this.entries.missed += count
+    this.#scope.lose('feed-gap', count, textOf, { subject: this.feed, topic })
   }
 
   /** A peer has sent something unreadable, or too much. */
   refuse(peer: string, reason: string): void {
     this.#refusedCount++
     const text = `the feed ${this.feed} ignores a message of ${peer}: ${reason}`
-    this.#scope.warn('feed-refused', text, { topic: '' })
+    this.#scope.warn('feed-refused', text, { subject: this.feed, topic: '' })
   }
 
   samples({ bytes, readers }: FeedStatus): ReturnType<MetricSource> {

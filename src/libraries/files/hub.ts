@@ -239,14 +239,17 @@ export class FilesHub {
         warnOfOffer(this.#scope, `${piece} arrived damaged, and is requested again`)
       },
     }
-    const transfer = new Transfer(this.lyre, peers, options)
+    const text = `no piece of ${version.name} arrives: start its publisher, or a peer that has it`
+    const progress = this.#scope.progress({ code: 'fetch-stuck', subject: version.name, text })
+    const transfer = new Transfer(this.lyre, peers, options, progress)
     const unlisten = onAbort(signal, () => transfer.fail(signal.reason))
     this.#transfers.set(transfer, { key, version })
     this.#checkVersion(transfer)
     for (const { peer } of this.holders(key, version.id)) this.#tell(transfer, peer.uuid)
     try {
-      await transfer.done
+      await progress.watch(transfer.done)
     } finally {
+      progress.close()
       await transfer.settled()
       this.#transfers.delete(transfer)
       unlisten()

@@ -301,6 +301,6 @@ export class Share {
 
   #warn(error: unknown, options?: WarningOptions): void {
     const text = `${this.#name}: ${error instanceof Error ? error.message : String(error)}`
-    warnOfOffer(this.#scope, text, options)
+    warnOfOffer(this.#scope, text, { subject: this.#name, ...options })
   }
 }

@@ -5,7 +5,7 @@ import { type FilesMessage, MANIFEST_PIECE, type OfferId } from '../../../protoc
 import { PieceFetcher } from '../../../protocol/files/piece-fetcher.ts'
 import type { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { PieceList } from '../../../protocol/files/piece-table.ts'
-import { Alarm, type Lyre } from '../kit.ts'
+import { Alarm, type Lyre, type Progress } from '../kit.ts'
 
 /** What to fetch. */
 export interface TransferOptions {
@@ -38,6 +38,7 @@ export class Transfer {
   readonly #options: TransferOptions
   readonly #fetcher: PieceFetcher
   readonly #alarm: Alarm
+  readonly #progress: Progress
   #resolve = () => {}
   #reject: (reason: unknown) => void = () => {}
   #isOver = false
@@ -46,7 +47,8 @@ export class Transfer {
   /** The holder of each piece that was requested and has not arrived. */
   readonly #awaited = new Map<number, Uuid>()
 
-  constructor(lyre: Lyre, peers: TransferPeers, options: TransferOptions) {
+  constructor(lyre: Lyre, peers: TransferPeers, options: TransferOptions, progress: Progress) {
+    this.#progress = progress
     this.id = options.id
     this.isManifest = options.isManifest
     this.#lyre = lyre
@@ -81,6 +83,7 @@ export class Transfer {
       if (message.type === 'refusal') this.#fetcher.handleRefusal(uuid, piece, this.#now)
       else if (message.type === 'part') {
         const { offset, size, content } = message
+        this.#progress.advance()
         this.#fetcher.handlePart(uuid, { piece, offset, size, content }, this.#now)
       }
     }
@@ -142,6 +145,7 @@ export class Transfer {
 
   #handleWritten(piece: number): void {
     if (this.#isOver) return
+    this.#progress.advance()
     this.#fetcher.handleWritten(piece, this.#now)
     this.#drain()
     if (this.#options.held.isComplete && this.#writes.size === 0) this.#finish(this.#resolve)

@@ -24,7 +24,16 @@ export type FailureListener = (uuid: Uuid, key: string, reason: string) => void
 
 /** Emits the warning `offer-failed`. */
 export function warnOfOffer(scope: Scope, text: string, options?: WarningOptions): void {
-  scope.warn('offer-failed', text, { perMinuteMax: PER_MINUTE_MAX, ...options })
+  scope.warn('offer-failed', text, {
+    perMinuteMax: PER_MINUTE_MAX,
+    severity: 'warning',
+    ...options,
+  })
+}
+
+/** The same for a failure that has a problem of its own. */
+export function tellOfOffer(scope: Scope, text: string): void {
+  scope.tell('offer-failed', text, { perMinuteMax: PER_MINUTE_MAX })
 }
 
 /** The problems that the peers of one node report. */
@@ -59,6 +68,7 @@ export class PeerProblems {
     warnOfOffer(
       this.#scope,
       `${lyre.peer(uuid)?.name ?? uuid} has not got ${value.name}: ${reason}`,
+      { subject: value.name },
     )
   }
 }

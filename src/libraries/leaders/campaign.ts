@@ -97,12 +97,12 @@ export class Campaign implements RoleContender {
 
   #waitForWork(successors: Set<() => void>): Promise<void> {
     const text = `the work of ${this.#role.name} from before stop() still runs, and this node contends only after it: end the work when its signal is aborted`
-    this.#scope.warn('work-failed', text)
-    return new Promise((resolve) => {
+    this.#scope.raise('work-failed', text, { subject: this.#role.name })
+    return new Promise<void>((resolve) => {
       successors.add(resolve)
       onAbort(this.#scope.signal, resolve)
       this.#scope.own(() => successors.delete(resolve))
-    })
+    }).then(() => this.#scope.settle('work-failed', this.#role.name))
   }
 
   #nextTerm(): Promise<void> {
@@ -132,7 +132,7 @@ export class Campaign implements RoleContender {
       const { name, message = String(error) } = Object(error)
       if (error !== signal.reason && name !== 'AbortError') {
         const text = `the work of ${this.#role.name} failed at the end of its term: ${message}`
-        this.#scope.warn('work-failed', text, { quietMs: 0 })
+        this.#scope.warn('work-failed', text, { subject: this.#role.name, quietMs: 0 })
       }
       return undefined
     } finally {

@@ -104,11 +104,15 @@ class Fence {
   async #raise(term: number, mayWarn: boolean): Promise<void> {
     try {
       await this.#save(Math.max(term, this.#highest))
-      this.#scope.clearWarning('vote-unsaved')
+      this.#scope.clear('vote-unsaved')
     } catch (error) {
       if (!mayWarn || error instanceof UsageError) throw error
       const text = `${this.#lyre.name} cannot save term ${term} of ${this.#role}, and forgets it at a restart: ${(error as Error).message}`
-      this.#scope.warn('vote-unsaved', text, { topic: 'disk', quietMs: NEVER })
+      this.#scope.raise('vote-unsaved', text, {
+        subject: this.#role,
+        topic: 'disk',
+        quietMs: NEVER,
+      })
     }
     if (term < this.#highest) {
       throw new TermError(

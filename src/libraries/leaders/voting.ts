@@ -6,7 +6,7 @@ import { NEVER } from '../../../protocol/base/time.ts'
 import type { LeaderMessage } from '../../../protocol/leaders/leaders.ts'
 import { Voter } from '../../../protocol/leaders/voter.ts'
 import type { Vote } from '../../../protocol/leaders/votes.ts'
-import type { Alarm, Scope } from '../kit.ts'
+import type { Alarm, Progress, Scope } from '../kit.ts'
 import { VoteFiles } from './vote-files.ts'
 
 const RETRY_MS = 5_000
@@ -25,6 +25,7 @@ export class Voting {
   readonly #scope: Scope
   readonly #role: VotingRole
   readonly #retry: Alarm
+  readonly #saves: Progress
   #open: { readonly voter: Voter; readonly files: VoteFiles } | undefined
   /** The last work of the disk. It never rejects. */
   #writing: Promise<void>
@@ -34,6 +35,8 @@ export class Voting {
   constructor(scope: Scope, role: VotingRole, after: Promise<void> | undefined) {
     this.#scope = scope
     this.#role = role
+    const text = `the disk does not save the vote for ${role.name}, so this node does not vote: check the disk`
+    this.#saves = scope.progress({ code: 'vote-stuck', subject: role.name, text })
     this.#retry = scope.alarm(() => {
       this.#writing = this.#start()
     })
@@ -67,11 +70,12 @@ export class Voting {
       const { files, vote, isLost } = await VoteFiles.open(lyre, name, leaseMs)
       if (this.#scope.isClosed) return
       this.#open = { files, voter: new Voter(leaseMs, vote, lyre.clock.uptime()) }
-      this.#scope.clearWarning('vote-unsaved')
+      this.#scope.clear('vote-unsaved', 'disk')
       this.#role.changed()
       if (!isLost) return
       const text = `the saved votes of ${lyre.name} for ${name} were damaged, so a term may repeat: check its disk`
-      this.#scope.warn('vote-unsaved', text)
+      this.#scope.tell('vote-unsaved', text, { quietMs: 0 })
+      this.#scope.lose('votes-damaged', 1, () => text, { subject: name, severity: 'warning' })
     } catch (error) {
       this.#fail(error)
     }
@@ -88,7 +92,7 @@ export class Voting {
 
   async #save(files: VoteFiles, vote: Vote): Promise<void> {
     try {
-      await files.save(vote)
+      await this.#saves.watch(files.save(vote))
     } catch (error) {
       this.#fail(error)
     }
@@ -103,6 +107,10 @@ export class Voting {
     this.#retry.within(RETRY_MS)
     this.#role.changed()
     const text = `${this.#scope.lyre.name} does not vote for ${this.#role.name} until it can save its votes: ${(error as Error).message}`
-    this.#scope.warn('vote-unsaved', text, { topic: 'disk', quietMs: NEVER })
+    this.#scope.raise('vote-unsaved', text, {
+      subject: this.#role.name,
+      topic: 'disk',
+      quietMs: NEVER,
+    })
   }
 }

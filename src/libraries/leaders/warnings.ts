@@ -1,16 +1,16 @@
-// The warnings of a node about its roles.
+// The problems of a node about its roles.
 
 import { type Charter, majorityOf } from '../../../protocol/leaders/leaders.ts'
 import type { Census } from '../../../protocol/leaders/members.ts'
 import type { Scope, WarningCode } from '../kit.ts'
 
-/** Warns once of each problem that two checks in a row find, because nodes never start at the same moment. */
+/** Raises each problem that two checks in a row find, because nodes never start at the same moment. */
 export class RoleWarnings {
   readonly #scope: Scope
   readonly #role: string
   readonly #charter: Charter
-  /** By text: whether it has been reported. */
-  #found = new Map<string, boolean>()
+  /** By their text. */
+  #found = new Map<string, { readonly code: WarningCode; readonly isReported: boolean }>()
 
   constructor(scope: Scope, role: string, charter: Charter) {
     this.#scope = scope
@@ -18,17 +18,21 @@ export class RoleWarnings {
     this.#charter = charter
     if (charter.voters.length !== 2) return
     const text = `${role} has two voters and needs both, so it has no leader when one fails: add a third voter`
-    scope.warn('no-failover', text)
+    scope.raise('no-failover', text, { subject: role, severity: 'warning' })
   }
 
   /** Call it at a steady pace. @param isStarting whether the voter of this node still waits for its disk. */
   check(census: Census, isStarting: boolean): void {
     const before = this.#found
     this.#found = new Map()
+    const subject = this.#role
     for (const [code, text] of this.#problems(census, isStarting)) {
-      if (before.get(text) === false) this.#scope.warn(code, text, { quietMs: 0 })
-      this.#found.set(text, before.has(text))
+      if (before.get(text)?.isReported === false) {
+        this.#scope.raise(code, text, { subject, topic: text, quietMs: 0 })
+      }
+      this.#found.set(text, { code, isReported: before.has(text) })
     }
+    for (const [text, { code }] of before) if (!this.#found.has(text)) this.#scope.clear(code, text)
   }
 
   *#problems(

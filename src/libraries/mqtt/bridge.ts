@@ -78,7 +78,7 @@ class Bridge implements MqttBridge {
   constructor(scope: Scope, broker: Broker, settings: Crossing, { onState }: MqttBridgeOptions) {
     const { lyre } = scope
     const { site, values, homeAssistant } = settings
-    const reports = new Reports(scope)
+    const reports = new Reports(scope, site)
     const listener = lyre.createSibling({
       name: `${cut(lyre.name, 200)}/bridge`,
       headers: { [BRIDGED_HEADER]: site },
@@ -194,6 +194,7 @@ class Bridge implements MqttBridge {
   #enter(state: MqttBridgeState): void {
     if (state === this.#state) return
     this.#state = state
+    if (state === 'standby') this.#context.reports.handleStandby()
     // If the start fails, the caller gets its error and no bridge.
     const isUnstarted = state === 'stopped' && this.#start !== undefined
     // scope.defer() would leave out `stopped` if the node has not waited for the bridge.

@@ -38,7 +38,7 @@ export async function forgetMqttNode(
     throw new UsageError(`the name of a node is a text of 1 to ${TEXT_BYTES_MAX} bytes`)
   }
   const { signal, connect = await loadConnect() } = copyOptions(options, BROKER_OPTIONS)
-  const reports = new Reports(Scope.overRestarts(lyre))
+  const reports = new Reports(Scope.overRestarts(lyre), '')
   const opened = await openConnection(
     { lyre, broker: { ...broker, connect }, reports },
     'visitor',

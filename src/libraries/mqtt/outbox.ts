@@ -4,7 +4,7 @@
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { type Body, EMPTY, PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
-import type { NodeClock } from '../kit.ts'
+import type { NodeClock, Progress } from '../kit.ts'
 import { BATCHED_BYTES_MAX, Batch } from './batch.ts'
 import { asBuffer, type BrokerLimits, type Client } from './client.ts'
 import type { Reports } from './reports.ts'
@@ -19,6 +19,7 @@ export class Outbox {
   readonly #client: Client
   readonly #reports: Reports
   readonly #clock: NodeClock
+  readonly #publications: Progress
   readonly #packetBytesMax: number
   /** State by topic, and between it the callbacks of afterState(). */
   readonly #waiting = new Map<string | (() => void), Body[]>()
@@ -37,6 +38,7 @@ export class Outbox {
       stream?.write && new Batch(clock, (bytes) => this.#isClosed || stream.write?.(bytes))
     this.#client = client
     this.#reports = reports
+    this.#publications = reports.publications()
     this.#clock = clock
     this.#packetBytesMax = limits.maximumPacketSize ?? Number.POSITIVE_INFINITY
     this.#room = Math.min(limits.receiveMaximum ?? UNCONFIRMED_MAX, UNCONFIRMED_MAX)
@@ -96,6 +98,7 @@ export class Outbox {
   close(): void {
     this.#isClosed = true
     this.#waiting.clear()
+    this.#publications.close()
   }
 
   #isBehind(): boolean {
@@ -126,10 +129,12 @@ export class Outbox {
   #sendConfirmed(topic: string, body: Body, retain: boolean): void {
     this.#batch?.flush()
     this.#room--
+    this.#publications.begin()
     const options = { qos: 1, retain, ...propertiesOf(body) }
     this.#client.publish(topic, asBuffer(body.payload), options, (error) => {
       this.#reports.out[error ? 'dropped' : 'passed']++
       if (this.#isClosed) return
+      this.#publications.end()
       if (error && error.message !== 'Connection closed') {
         const text = `the broker refuses messages to ${topic} (${error.message}): check its access rules and limits`
         this.#reports.warn('mqtt-refused', text, topic)

@@ -1,12 +1,13 @@
-// The warnings and the counters of one bridge.
+// The problems and the counters of one bridge.
 
 import { cut } from '../../../protocol/base/bytes.ts'
-import type { MetricSource, Scope } from '../kit.ts'
+import type { MetricSource, Progress, Scope } from '../kit.ts'
 import type { MqttWarning } from './session.ts'
 
-const REPEAT_MS = 600_000
-/** Of each code, so that a flood of one kind does not hide the others. */
-const WARNINGS_PER_MINUTE = 20
+/** The limit is for each code, so that a flood of one kind does not hide the others. */
+const THROTTLE = { quietMs: 600_000, perMinuteMax: 20 }
+/** A broker that is started again is back after this time. */
+const RECONNECT_MS = 10_000
 const TEXT_BYTES_MAX = 600
 
 /** Outlives the connections of a bridge, so that a new one does not repeat each warning. */
@@ -15,15 +16,30 @@ export class Reports {
   readonly out = { passed: 0, dropped: 0 }
   connectionCount = 0
   readonly #scope: Scope
+  readonly #site: string
 
-  constructor(scope: Scope) {
+  constructor(scope: Scope, site: string) {
     this.#scope = scope
+    this.#site = site
   }
 
   /** See Session.warn(). */
-  warn(code: MqttWarning, text: string, subject = text): void {
-    const options = { topic: subject, quietMs: REPEAT_MS, perMinuteMax: WARNINGS_PER_MINUTE }
-    this.#scope.warn(code, cut(text, TEXT_BYTES_MAX), options)
+  warn(code: MqttWarning, text: string, topic = text): void {
+    const options = { subject: this.#site, topic, ...THROTTLE }
+    const short = cut(text, TEXT_BYTES_MAX)
+    if (code === 'mqtt-disconnected') {
+      this.#scope.tell(code, short, options)
+      this.#scope.note(code, short, { subject: this.#site, afterMs: RECONNECT_MS })
+    } else if (code === 'mqtt-skipped' || code === 'mqtt-limit') {
+      // It stays outside until somebody changes it, and the next connection looks again.
+      this.#scope.raise(code, short, { ...options, severity: 'warning' })
+    } else this.#scope.warn(code, short, options)
+  }
+
+  /** Watches the messages of one connection that the broker has to confirm. */
+  publications(): Progress {
+    const text = `the broker does not confirm the messages of the site ${this.#site}: check its load and its limits`
+    return this.#scope.progress({ code: 'mqtt-stuck', subject: this.#site, text })
   }
 
   /** Resolves when the program has got the warnings and states so far, which come in later turns. */
@@ -34,7 +50,14 @@ export class Reports {
   /** Counts a connection. The next outage gets its warning, however soon it comes. */
   handleConnection(): void {
     this.connectionCount++
-    this.#scope.clearWarning('mqtt-disconnected')
+    this.#scope.clear('mqtt-disconnected')
+    this.#scope.settle('mqtt-skipped')
+    this.#scope.settle('mqtt-limit')
+  }
+
+  /** Another bridge has the site, so this one needs no connection of its own. */
+  handleStandby(): void {
+    this.#scope.settle('mqtt-disconnected')
   }
 
   /** The samples of the metrics. */

@@ -92,7 +92,7 @@ function ofUnreachable(peers: readonly CodedPeer[]): Finding {
   return {
     code: 'peer-unreachable',
     severity: 'problem',
-    seen: `${countOf(peers, 'node sends', 'nodes send')} beacons, but cannot be reached over TCP: ${listOf(reasons)}`,
+    seen: `${countOf(peers, 'node was', 'nodes were')} found, but cannot be reached over TCP: ${listOf(reasons)}`,
     why: 'nodes send messages over TCP, so both have to connect to each other',
     remedy,
   }

@@ -222,3 +222,16 @@ t.test('a name has 1 to 200 bytes without control characters', async (t) => {
   for (const name of ['a', 'acme/scores', 'ü'.repeat(100)]) t.ok(isChannelName(name))
   for (const name of ['', 'a\nb', 'ü'.repeat(101), 7, undefined]) t.notOk(isChannelName(name))
 })
+
+t.test('a node answers in a channel without joining its group (channels.md 2.6)', async (t) => {
+  const heard: string[] = []
+  const event = ({ type, name }: ChannelEvent) => heard.push(`${type} ${name}`)
+  const asker = new ChannelBook(uuidOf(1), { whisper() {}, event })
+  const whisper = (_: string, content: Frames) => asker.handleWhisper(uuidOf(2), content)
+  const teller = new ChannelBook(uuidOf(2), { whisper, event })
+  asker.open('status', [])
+  teller.openTo(uuidOf(1), 'status')
+  teller.openTo(uuidOf(1), 'status')
+  whisper(uuidOf(1), [utf8(groupOfChannel('status')), utf8('ok')])
+  t.same(heard, ['enter status', 'message status'])
+})

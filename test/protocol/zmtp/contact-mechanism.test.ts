@@ -7,8 +7,7 @@ import {
   AcceptingMechanism,
   DiallingMechanism,
   type KnownContact,
-  promisesProgress,
-  promisesRoll,
+  promisesOf,
   TOKEN_BYTES,
 } from '../../../protocol/zmtp/contact-mechanism.ts'
 import { type Command, type Mechanism, NullMechanism } from '../../../protocol/zmtp/mechanism.ts'
@@ -129,14 +128,39 @@ t.test('other nodes ignore our contact, and get none from us (zmtp.md 8.1)', asy
   t.ok(other.peer)
 })
 
-t.test('both sides promise to report progress, but only to Lyre nodes (zmtp.md 8.7)', async (t) => {
-  const lyre = new DiallingMechanism(options(BOB), undefined)
-  const foreign = new NullMechanism({ socketType: 'DEALER', identity: encodeIdentity(BOB) })
-  for (const bob of [lyre, foreign]) {
-    const alice = accepting()
-    pass(bob, alice)
-    pass(alice, bob)
-    for (const promises of [promisesProgress, promisesRoll])
-      t.same([alice.peer, bob.peer].map(promises), [bob === lyre, bob === lyre])
-  }
+t.test(
+  'both sides make promises, but only to Lyre nodes (zmtp.md 8.7, 9.1 and 10.1)',
+  async (t) => {
+    const lyre = new DiallingMechanism(options(BOB), undefined)
+    const foreign = new NullMechanism({ socketType: 'DEALER', identity: encodeIdentity(BOB) })
+    for (const bob of [lyre, foreign]) {
+      const alice = accepting()
+      pass(bob, alice)
+      pass(alice, bob)
+      const is = bob === lyre
+      const promises = { reportsProgress: is, keepsRoll: is, tellsStatus: is, jam: undefined }
+      t.same([alice.peer, bob.peer].map(promisesOf), [promises, promises])
+    }
+  },
+)
+
+t.test('each side can say that its messages are jammed (zmtp.md 10.2)', async (t) => {
+  const contact = { token: 't'.repeat(TOKEN_BYTES), received: 1 }
+  const jams = [
+    { count: 7, cause: 'stalls' },
+    { count: 2 ** 40, cause: 'breaks' },
+  ] as const
+  const bob = new DiallingMechanism(options(BOB), { ...contact, jam: jams[0] })
+  const alice = accepting({ ...contact, jam: jams[1] })
+  for (const [from, to] of [
+    [bob, alice],
+    [alice, bob],
+    [bob, alice],
+  ])
+    pass(from, to)
+  t.same(
+    [alice.peer, bob.peer].map((metadata) => promisesOf(metadata).jam),
+    jams,
+  )
+  t.equal(promisesOf(new Map([['x-lyre-status', new Uint8Array(9).fill(2)]])).jam, undefined)
 })

@@ -99,6 +99,7 @@ t.test('each sample has the labels of its metric, and no duplicate', async (t) =
   ada.metrics()
   ada.whisper(bob.uuid, 'hello')
   ada.set('door', 'open')
+  ada.report('door-jammed', 'oil it')
   serve(bob, defineService('lamp'), { on() {} })
   use(ada, defineService('lamp')).on()
   for (const lyre of [ada, bob]) {

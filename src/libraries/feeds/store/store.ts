@@ -242,13 +242,13 @@ class FileStore implements Store {
   async #attempt(what: string, job: () => Promise<void>): Promise<void> {
     try {
       await job()
-      this.#failures.delete(what)
+      if (this.#failures.delete(what)) this.#context.onProblem({ kind: 'mended', action: what })
     } catch (error) {
       const { code, message } = error as Error & { readonly code?: unknown }
       const isKnown = this.#failures.has(what) && this.#failures.get(what) === code
       this.#failures.set(what, code)
       const text = `the feed ${this.#name} cannot ${what}, and will try again: ${message}`
-      if (!isKnown) this.#context.onProblem({ kind: 'disk', text })
+      if (!isKnown) this.#context.onProblem({ kind: 'disk', text, action: what })
     }
   }
 }

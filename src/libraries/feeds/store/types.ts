@@ -5,11 +5,13 @@ import type { Mark } from '../../../../protocol/feeds/marks.ts'
 import type { Range } from '../../../../protocol/feeds/ranges.ts'
 
 /** Something that the store got over, and that the user should hear of. */
-export interface StoreProblem {
-  /** `damage`: bytes of a file are wrong. `disk`: a call failed for which no caller waits, such as a later sync. */
-  readonly kind: 'damage' | 'disk'
-  readonly text: string
-}
+export type StoreProblem =
+  /** Bytes of a file are wrong. */
+  | { readonly kind: 'damage'; readonly text: string }
+  /** A call has failed for which no caller waits, such as a later sync. */
+  | { readonly kind: 'disk'; readonly text: string; readonly action: string }
+  /** It has worked again. */
+  | { readonly kind: 'mended'; readonly action: string }
 
 /** The options of a store. The caller has checked them. */
 export interface StoreOptions {

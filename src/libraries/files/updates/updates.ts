@@ -15,10 +15,11 @@ import {
 } from '../../kit.ts'
 import { type FilesHub, filesOf } from '../hub.ts'
 import { checkBytesMax, internalsOf, type Offer } from '../offer.ts'
-import { warnOfOffer } from '../warnings.ts'
+import { tellOfOffer, warnOfOffer } from '../warnings.ts'
 import { watchOffers } from '../watch.ts'
 import { UPDATE_OPTIONS, type Update, type UpdateOptions } from './options.ts'
 import type { UpdateState } from './state.ts'
+import { UpdatesStatus } from './status.ts'
 import { Updater } from './updater.ts'
 import { homeOf, homesIn, Versions, type VersionsDisk } from './versions.ts'
 
@@ -30,6 +31,7 @@ const TRIAL_MS_MAX = 2 ** 31 - 1
 /** The updates from one start of the node until its stop. */
 interface Run {
   readonly scope: Scope
+  readonly status: UpdatesStatus
   /** By the name of their folder. */
   readonly updaters: Map<string, Updater>
   /** The answers of `accept` that are awaited, by the key of their offer. Only that for the latest version counts. */
@@ -99,6 +101,7 @@ export class Updates {
     scope.own(this.#hub.watch(handleHolders))
     const run: Run = {
       scope,
+      status: new UpdatesStatus(scope),
       updaters: new Map(),
       choices: new Map(),
       ready: this.#turns.take(() => this.#resume(run)),
@@ -120,7 +123,9 @@ export class Updates {
     for (const home of await homesIn(this.#tools.store.disk, to).catch(() => [])) {
       const state = await new Versions(this.#tools, to, home).load().catch(() => undefined)
       if (run.scope.isClosed) return
-      if (state?.pending === undefined || groupOfOffer(state.key) !== this.#group) continue
+      if (state === undefined || groupOfOffer(state.key) !== this.#group) continue
+      run.status.handleState(home, state)
+      if (state.pending === undefined) continue
       const { name, from } = state
       const isAccepted = await this.#accepts(run, { name, from }).catch((error: unknown) =>
         warnOfOffer(this.#scope, `${name}: ${error instanceof Error ? error.message : error}`),
@@ -175,7 +180,10 @@ export class Updates {
 
   #add(run: Run, home: string, state: UpdateState): Updater {
     const options = this.#options
-    const report = (update: Update) => this.#report(update)
+    const report = (update: Update) => {
+      run.status.handleUpdate(home, update)
+      this.#report(update)
+    }
     const context = { hub: this.#hub, options, scope: run.scope, report }
     const updater = new Updater(context, new Versions(this.#tools, options.to, home), state)
     run.updaters.set(home, updater)
@@ -186,7 +194,7 @@ export class Updates {
     const onUpdate = this.#scope.isClosed ? undefined : this.#options.onUpdate
     try {
       if (onUpdate !== undefined) onUpdate(update)
-      else if (update.state === 'failed') warnOfOffer(this.#scope, `${update.error?.message}`)
+      else if (update.state === 'failed') tellOfOffer(this.#scope, `${update.error?.message}`)
     } catch (error) {
       // As with other handlers, the error is uncaught, and the work goes on.
       this.#hub.lyre.clock.defer(() => {

@@ -31,6 +31,9 @@ t.test('a keeper carries entries, gaps and receipts between nodes that never mee
   const logger = await farm.reader()
   await logger.has(41)
   t.has(logger.gaps, [{ writer: 'sensor', count: 41 - logger.values.length, cause: 'retention' }])
+  t.has(logger.lyre.problems(), [
+    { code: 'feed-gap', subject: 'farm', count: logger.gaps[0].count },
+  ])
   await logger.stop()
   await farm.until((await farm.open('sensor')).feed.delivered(id))
 })
@@ -49,6 +52,7 @@ t.test('a damaged batch comes from a keeper, or is a gap', async (t) => {
   const logger = await farm.reader()
   await farm.run(20_000)
   t.same([logger.values, logger.codes()], [['first'], ['feed-waiting']])
+  t.has(logger.lyre.problems(), [{ code: 'feed-waiting', subject: 'farm' }])
   await farm.open('barn', { keeper: true })
   await logger.has(5)
   t.same(logger.values, ['first', 'second', 'third', 'fifth'])
@@ -163,4 +167,23 @@ t.test('nonsense and floods of a peer are counted, and the feed goes on', async 
   await logger.has(1)
   t.ok(metric(logger.lyre, 'lyre_feed_refused_total') > 1)
   t.same(logger.codes(), ['feed-refused'])
+})
+
+t.test('a reader that hangs and a disk that refuses are problems while they last', async (t) => {
+  const farm = new Farm()
+  const [sensor, logger] = [await farm.open('sensor'), await farm.open('logger')]
+  const codes = () =>
+    [sensor, logger].flatMap(({ lyre }) => lyre.problems().map(({ code }) => code))
+  let finish: ((value?: unknown) => void) | undefined
+  void logger.feed.read(() => finish ?? new Promise((resolve) => (finish = resolve)))
+  await sensor.append(1)
+  farm.disk('sensor').isFull = true
+  await t.rejects(sensor.append('x'.repeat(100_000)))
+  await farm.run(35_000)
+  t.same([...new Set(codes())], ['feed-unwritten', 'reader-stuck'])
+  finish()
+  farm.disk('sensor').isFull = false
+  await sensor.append(2)
+  await farm.run(60_000)
+  t.same(codes(), [])
 })

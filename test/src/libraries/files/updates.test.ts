@@ -47,6 +47,22 @@ t.test('a failed version gives way, and is not tried again after a restart', asy
   t.equal((await fleet.versions()).length, 1)
 })
 
+t.test('the status has the version, and a failed update until the next one passes', async (t) => {
+  const fleet = await withFirst()
+  const watch = fleet.ada.watchStatus()
+  const statusAfter = async (text) => {
+    const { has } = await fleet.update({ 'app/main': text })
+    await fleet.simulation.run(2_000)
+    const [{ version, problems }] = watch.list()
+    t.equal(version, has.slice(0, 8))
+    return problems
+  }
+  t.match(await statusAfter('broken'), [
+    { code: 'update-failed', subject: 'app', text: /does not start/ },
+  ])
+  t.same(await statusAfter('two'), [])
+})
+
 t.test('a first version that fails leaves nothing visible', async (t) => {
   const fleet = await createFleet()
   await fleet.start()

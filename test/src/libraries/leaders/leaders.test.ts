@@ -110,6 +110,10 @@ t.test('a leader that is cut off ends before the majority has a new one', async 
   const missing = others.map(({ name }) => name).join(', ')
   const text = `pump can have no leader, because it needs 2 of 3 voters. Missing: ${missing}`
   t.same(textsOf('no-majority'), [text, text])
+  t.has(leader.problems(), [{ code: 'no-majority', subject: 'pump', text }])
+  simulation.heal()
+  await simulation.run(30_000)
+  t.same(leader.problems(), [])
 })
 
 t.test('without voters each side has a leader, and one stays when they meet', async (t) => {

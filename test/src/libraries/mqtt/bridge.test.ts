@@ -299,9 +299,11 @@ t.test(
     kitchen.shout('CHAT', 'lost')
     await simulation.runUntil(cellar.stop())
     await run(20_000)
+    t.has(pi.problems(), [{ code: 'mqtt-disconnected', subject: 'house' }])
     broker.log.length = 0
     broker.start()
     await run(5_000)
+    t.same(pi.problems(), [])
     t.same(broker.retained('lyre/house/node/+/value/+'), { [`${KITCHEN}/value/t`]: '2' })
     t.same(broker.texts('lyre/house/node/cellar/status'), ['offline'])
     t.match(broker.log.at(-1), { topic: STATUS, text: 'online' })

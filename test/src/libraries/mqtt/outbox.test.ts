@@ -10,7 +10,7 @@ function createOutbox() {
   const outbox = new Outbox(
     client,
     {},
-    { out: { passed: 0 } },
+    { out: { passed: 0 }, publications: () => ({ begin() {}, end() {}, close() {} }) },
     { defer: (act) => deferred.push(act) },
   )
   const publish = (length) => outbox.publish('a/b', { payload: new Uint8Array(length).fill(0x78) })

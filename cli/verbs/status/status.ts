@@ -1,0 +1,143 @@
+// `lyre status`: what is wrong in the whole installation, in one table and in the exit code.
+
+import type { Problem } from '../../../src/index.ts'
+import {
+  type NodeSettings,
+  parseText,
+  type WaitSettings,
+  withJson,
+  withName,
+  withNetwork,
+  withWait,
+} from '../../shared/flags.ts'
+import { hintsOfSearch } from '../../shared/peer-flags.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import type { Verb } from '../../shared/verb.ts'
+import { commaSeparated } from '../../shared/verb.ts'
+import { type Visit, visit } from '../../shared/visit.ts'
+import { clean } from '../../terminal/controls.ts'
+import { tableOf } from '../../terminal/table.ts'
+import { type Row, type Survey, surveyOf } from './survey.ts'
+
+/** The flags of `lyre status`. */
+interface StatusSettings extends NodeSettings, WaitSettings {
+  readonly expect?: readonly string[]
+  /** Show each change until a signal arrives. */
+  readonly watch?: true
+}
+
+const WAIT_MS = 4_000
+/** Each node has sent a beacon by then. */
+const LISTEN_MS = 1_200
+const POLL_MS = 100
+const WATCH_MS = 1_000
+const NAME_LENGTH_MAX = 40
+const HEADS = ['NODE', 'UP', 'VERSION', 'STATE']
+const WORDS: Readonly<Partial<Record<Row['state'], string>>> = {
+  ok: 'ok',
+  missing: 'missing',
+  pending: 'no answer',
+  unknown: 'unknown: a Zyre node or an earlier Lyre',
+}
+const UNITS = [
+  ['d', 86_400_000],
+  ['h', 3_600_000],
+  ['min', 60_000],
+] as const
+
+/** Adds the flags of `lyre status`, and what it does. */
+export function declare(verb: Verb): void {
+  verb
+    .option(
+      '--expect <peers>',
+      'fail if one of these names or uuids is not here: pi1,pi2',
+      commaSeparated(parseText),
+    )
+    .option('--watch', 'show the table again after each change, until Ctrl-C')
+  withWait(verb, 'how long to wait for missing nodes and answers', { ms: WAIT_MS })
+  withNetwork(withJson(withName(verb))).addHelpText(
+    'after',
+    `
+The exit code is 0 if all is well. It is 1 if a node has a problem or is
+missing, or if the answer may be incomplete. Warnings and unknown nodes fail
+nothing.
+
+Examples:
+  lyre status
+  lyre status --expect bed-1,bed-2,pump
+  lyre status --json | jq ".nodes[].problems[]"`,
+  )
+  verb.performs(showStatus)
+}
+
+function showStatus(settings: StatusSettings, surroundings: Surroundings): Promise<number> {
+  return visit(settings, surroundings, async (visit) => {
+    const { lyre, network, pause } = visit
+    const { expect = [], wait } = settings
+    const watch = lyre.watchStatus()
+    const look = () => surveyOf(lyre, watch.list(), expect)
+    const isFinal = ({ doubts, nodes }: Survey) =>
+      doubts.length === 0 && !nodes.some(({ uuid, name }) => uuid === null && expect.includes(name))
+    await lyre.start({ signal: visit.signal })
+    const endAt = network.now + wait
+    await pause(Math.min(LISTEN_MS, wait))
+    while (!isFinal(look()) && network.now < endAt) await pause(POLL_MS)
+    let survey = look()
+    show(visit, survey)
+    while (settings.watch) {
+      await pause(WATCH_MS).catch(() => {})
+      if (visit.signal.aborted) return 0
+      const before = survey
+      survey = look()
+      if (essenceOf(survey) === essenceOf(before)) continue
+      visit.say('')
+      show(visit, survey)
+      await visit.output.ready()
+    }
+    return survey.isWell ? 0 : 1
+  })
+}
+
+function show({ lyre, say, tell, warn }: Visit, survey: Survey): void {
+  const { nodes, doubts } = survey
+  tell({ reply: 'status', ...survey })
+  // The table is not divided: the terminal breaks the long texts of its last column.
+  const layout = { widthMax: Number.POSITIVE_INFINITY }
+  if (nodes.length > 0) say(tableOf(HEADS, nodes.flatMap(linesOf), layout))
+  if (doubts.length === 0) return
+  const hints = lyre.peers().length === 0 ? hintsOfSearch(lyre) : ['give it more time: --wait 30s']
+  warn([`this may be incomplete: ${clean(doubts.join('; '))}`, ...hints].join('\n  '))
+}
+
+/** What has to change for a new table. Times and the counters in texts do not. */
+function essenceOf({ nodes }: Survey): string {
+  return JSON.stringify(
+    nodes.map(({ name, uuid, state, version, problems }) => [
+      ...[name, uuid, state, version],
+      problems.map(({ code, subject, count }) => [code, subject, count]),
+    ]),
+  )
+}
+
+function linesOf({ name, state, uptimeMs, version, problems, omittedCount }: Row): string[][] {
+  const [word, told] = [WORDS[state], problems.map(describe)]
+  const states = [
+    ...(word === undefined || (state === 'missing' && told.length > 0) ? [] : [word]),
+    ...told.map((line) => (state === 'missing' ? `missing: ${line}` : line)),
+    ...(omittedCount > 0 ? [`and ${omittedCount} more`] : []),
+  ]
+  const up = uptimeMs === null ? '-' : durationOf(uptimeMs)
+  const node = [clean(name, NAME_LENGTH_MAX), up, clean(version ?? '-', NAME_LENGTH_MAX)]
+  return states.map((line, index) => [...(index === 0 ? node : ['', '', '']), line])
+}
+
+function describe({ code, text, severity, ageMs, count }: Problem): string {
+  const age = count === null ? `for ${durationOf(ageMs)}` : `${durationOf(ageMs)} ago`
+  const line = clean(`${text} (${age}) [${code}]`.replaceAll('\n', ' '))
+  return severity === 'warning' ? `warning: ${line}` : line
+}
+
+function durationOf(ms: number): string {
+  const [unit, unitMs] = UNITS.find(([, unitMs]) => ms >= 2 * unitMs) ?? ['s', 1_000]
+  return `${Math.floor(ms / unitMs)} ${unit}`
+}

@@ -1,0 +1,106 @@
+// Puts the answers of all peers together: a row for each node, also for those that are missing, and whether somebody was left out.
+
+import type { Lyre, PeerStatus, Problem } from '../../../src/index.ts'
+import { compareTexts, sorted } from '../../shared/order.ts'
+import { isCalled } from '../../shared/peer-flags.ts'
+import { isVisitor } from '../../shared/visitors.ts'
+
+/** One node. */
+export interface Row {
+  readonly name: string
+  /** Null if it is missing. */
+  readonly uuid: string | null
+  /** `unknown`: it cannot tell. `pending`: it has not answered. */
+  readonly state: 'ok' | 'warning' | 'problem' | 'missing' | 'pending' | 'unknown'
+  readonly uptimeMs: number | null
+  readonly version: string | null
+  readonly problems: readonly Problem[]
+  readonly omittedCount: number
+}
+
+/** The whole installation. */
+export interface Survey {
+  readonly isWell: boolean
+  /** Why nodes or their problems may be missing. Empty if the answer is complete. */
+  readonly doubts: readonly string[]
+  readonly nodes: readonly Row[]
+}
+
+const ABSENT = { uuid: null, uptimeMs: null, version: null, omittedCount: 0 }
+/** States of a node that was heard, and has not entered yet. */
+const APPROACHING: readonly string[] = ['discovered', 'dialling', 'greeted']
+const NAMES_MAX = 5
+
+/** @param expected the names or uuids that have to be here. */
+export function surveyOf(
+  lyre: Lyre,
+  all: readonly PeerStatus[],
+  expected: readonly string[],
+): Survey {
+  const here = new Set(all.map(({ peer }) => peer.name))
+  // All peers report the same missing node, which gets one row.
+  const isAboutAbsent = ({ code, subject }: Problem) =>
+    code === 'peer-missing' && !here.has(subject)
+  const reports = [...all.flatMap(({ problems }) => problems), ...lyre.problems()].filter(
+    isAboutAbsent,
+  )
+  const unseen = expected.filter((word) => !all.some(({ peer }) => isCalled(peer, word)))
+  const absent = [...new Set([...unseen, ...reports.map(({ subject }) => subject)])].map(
+    (name): Row => {
+      const problems = reports.filter(({ subject }) => subject === name).slice(0, 1)
+      const isNeeded = unseen.includes(name) || problems[0]?.severity === 'problem'
+      return { name, ...ABSENT, state: isNeeded ? 'missing' : 'warning', problems }
+    },
+  )
+  const present = all
+    .map((status) => ({
+      ...status,
+      problems: status.problems.filter((one) => !isAboutAbsent(one)),
+    }))
+    .filter(
+      ({ peer, problems }) =>
+        !isVisitor(peer) || !peer.uuid.startsWith(peer.name) || problems.length > 0,
+    )
+    .map(rowOf)
+  const nodes = [...present, ...absent].sort(
+    (one, other) =>
+      compareTexts(one.name, other.name) || compareTexts(one.uuid ?? '', other.uuid ?? ''),
+  )
+  const doubts = doubtsOf(lyre, all)
+  const isBad = ({ state }: Row) => state === 'problem' || state === 'missing'
+  return { isWell: doubts.length === 0 && !nodes.some(isBad), doubts, nodes }
+}
+
+function rowOf({ peer, state, uptimeMs, version, problems, omittedCount }: PeerStatus): Row {
+  const worst = problems.some(({ severity }) => severity === 'problem') ? 'problem' : 'warning'
+  const known = problems.length + omittedCount === 0 ? 'ok' : worst
+  const { name, uuid } = peer
+  const isSilent = peer.state !== 'entered'
+  const shown = isSilent ? 'pending' : state === 'known' ? known : state
+  return { name, uuid, state: shown, uptimeMs, version, problems, omittedCount }
+}
+
+function doubtsOf(lyre: Lyre, all: readonly PeerStatus[]): string[] {
+  if (all.length === 0) return ['no peer has answered']
+  const doubts: string[] = []
+  const pending = all.filter(({ peer, state }) => state === 'pending' || peer.state !== 'entered')
+  if (pending.length > 0)
+    doubts.push(`no answer from ${listOf(pending.map(({ peer }) => peer.name))}`)
+  const unmet = lyre
+    .diagnostics()
+    .peers.filter(({ state, source }) => APPROACHING.includes(state) && source !== 'gossip')
+  if (unmet.length > 0)
+    doubts.push(`no contact yet with ${listOf(unmet.map(({ endpoint }) => endpoint))}`)
+  const widest = all.reduce((one, other) => (other.peerCount > one.peerCount ? other : one))
+  const moreCount = widest.peerCount + 1 - all.length
+  if (moreCount > unmet.length)
+    doubts.push(`${widest.peer.name} sees ${moreCount} more ${moreCount === 1 ? 'node' : 'nodes'}`)
+  return doubts
+}
+
+function listOf(names: readonly string[]): string {
+  const moreCount = names.length - NAMES_MAX
+  return (
+    sorted(names).slice(0, NAMES_MAX).join(', ') + (moreCount > 0 ? ` and ${moreCount} more` : '')
+  )
+}

@@ -1,0 +1,108 @@
+// The message in which a node tells a peer what is wrong with it.
+// Spec: status.md.
+
+import { cut, fromUtf8, utf8 } from '../base/bytes.ts'
+import { WireError } from '../base/errors.ts'
+import { jsonExcess, measureJson } from '../base/json-size.ts'
+
+/** The channel that a node opens in order to ask. */
+export const STATUS_CHANNEL = 'lyre/status'
+/** The largest message. */
+export const STATUS_BYTES_MAX = 16_384
+/** The longest code, subject or version, in bytes. */
+export const PROBLEM_WORD_BYTES_MAX = 255
+/** The longest text, in bytes. */
+export const PROBLEM_TEXT_BYTES_MAX = 1_000
+
+/** Something that is wrong right now. It begins, lasts and ends. */
+export interface Problem {
+  /** Its kind, such as `no-majority`. Later versions and programs add codes. */
+  readonly code: string
+  /** The feed, role, peer, offer, method or site that it is about. Empty if it is about the node. */
+  readonly subject: string
+  /** The cause and the remedy. It can contain words of peers: remove control characters before you print it. */
+  readonly text: string
+  /** `problem`: somebody has to act. `warning`: it may be meant, or do no harm. */
+  readonly severity: 'problem' | 'warning'
+  /** For how long it has lasted. For a loss, the time since the last thing was lost. */
+  readonly ageMs: number
+  /** How many things were lost. Null unless it is a loss. */
+  readonly count: number | null
+}
+
+/** What a node says about itself. */
+export interface NodeStatus {
+  /** The time since its start(). */
+  readonly uptimeMs: number
+  /** The version of the files that its updates keep. Null if it takes none. */
+  readonly version: string | null
+  /** How many of its peers answer, and have been there for a while. */
+  readonly peerCount: number
+  /** The worst first. */
+  readonly problems: readonly Problem[]
+  /** How many more problems it has. */
+  readonly omittedCount: number
+}
+
+/** Encodes as many of the problems as fit, and counts the others. */
+export function encodeStatus(status: NodeStatus, bytesMax = STATUS_BYTES_MAX): Uint8Array {
+  const { problems, omittedCount } = status
+  const encode = (count: number): Uint8Array => {
+    const fitting = { problems: problems.slice(0, count) }
+    const omitted = { omittedCount: omittedCount + problems.length - count }
+    return utf8(JSON.stringify({ ...status, ...fitting, ...omitted }))
+  }
+  let leftBytes = Math.min(bytesMax, STATUS_BYTES_MAX) - encode(0).length
+  const count = problems.findIndex((problem) => {
+    leftBytes -= utf8(JSON.stringify(problem)).length + 1
+    return leftBytes < 0
+  })
+  return encode(count < 0 ? problems.length : count)
+}
+
+/** @throws WireError if it is no status. */
+export function decodeStatus(bytes: Uint8Array): NodeStatus {
+  const excess = jsonExcess(measureJson(bytes), 4 * STATUS_BYTES_MAX)
+  if (excess !== undefined || bytes.length > STATUS_BYTES_MAX) {
+    throw new WireError('status.md 3.1', `a status has ${excess ?? `${bytes.length} bytes`}`)
+  }
+  const { uptimeMs, version, peerCount, problems, omittedCount } = Object(parse(bytes))
+  if (![uptimeMs, peerCount, omittedCount].every(isCount) || !Array.isArray(problems)) {
+    throw new WireError('status.md 3.2', 'a status lacks a field')
+  }
+  const known = problems.map(readProblem).filter((problem) => problem !== undefined)
+  return {
+    uptimeMs,
+    version: typeof version === 'string' ? cut(version, PROBLEM_WORD_BYTES_MAX) : null,
+    peerCount,
+    problems: known,
+    omittedCount: omittedCount + problems.length - known.length,
+  }
+}
+
+/** Reads a problem from parsed JSON, and cuts its texts. @returns undefined if it is none. */
+export function readProblem(json: unknown): Problem | undefined {
+  const { code, subject, text, severity, ageMs, count } = Object(json)
+  const hasTexts = [code, subject, text].every((field) => typeof field === 'string')
+  if (!hasTexts || !isCount(ageMs)) return undefined
+  return {
+    code: cut(code, PROBLEM_WORD_BYTES_MAX),
+    subject: cut(subject, PROBLEM_WORD_BYTES_MAX),
+    text: cut(text, PROBLEM_TEXT_BYTES_MAX),
+    severity: severity === 'warning' ? severity : 'problem',
+    ageMs,
+    count: isCount(count) ? count : null,
+  }
+}
+
+function parse(bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(fromUtf8(bytes))
+  } catch {
+    return undefined
+  }
+}
+
+function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0
+}

@@ -1,0 +1,33 @@
+// How a side says in its handshake that its messages do not get through. A handshake is small, so it passes where they do not.
+// Spec: zmtp.md 10.
+
+import { NO_BYTES } from '../base/bytes.ts'
+
+/** `stalls`: connections stay up and move nothing. `breaks`: they end before a message does. */
+export type JamCause = 'stalls' | 'breaks'
+
+/** A side has tried several connections for the same message. */
+export interface JamClaim {
+  /** How many of its messages have arrived before that one. */
+  readonly count: number
+  readonly cause: JamCause
+}
+
+const COUNT_BYTES = 8
+const CAUSES: readonly JamCause[] = ['stalls', 'breaks']
+
+/** The value of the property `X-Lyre-Status`. */
+export function encodeJamClaim(claim: JamClaim | undefined): Uint8Array {
+  if (claim === undefined) return NO_BYTES
+  const bytes = new Uint8Array(COUNT_BYTES + 1)
+  new DataView(bytes.buffer).setBigUint64(0, BigInt(claim.count))
+  bytes[COUNT_BYTES] = CAUSES.indexOf(claim.cause)
+  return bytes
+}
+
+/** @returns undefined if the value has no claim that this version knows. */
+export function decodeJamClaim(bytes: Uint8Array): JamClaim | undefined {
+  const cause = CAUSES[bytes[COUNT_BYTES] ?? -1]
+  if (cause === undefined) return undefined
+  return { count: Number(new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(0)), cause }
+}

@@ -1,0 +1,67 @@
+// Tells the status of this node to the peers that ask for it.
+// Spec: status.md.
+
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import { groupOfChannel } from '../../protocol/channels/channels.ts'
+import { encodeStatus, type NodeStatus, STATUS_CHANNEL } from '../../protocol/status/status.ts'
+import { Alarm } from '../base/alarm.ts'
+import type { LyreEvent } from '../base/events.ts'
+import type { NodeClock } from '../base/node-clock.ts'
+import { type Queues, SlowPeers } from '../base/slow-peers.ts'
+
+/** What the teller needs of its node. */
+export interface TellerNode extends Queues {
+  readonly clock: NodeClock
+  readonly messageBytesMax: number
+  statusFor(uuid: Uuid): NodeStatus
+  /** Whether a peer has promised to understand a status. Some programs join every group. */
+  tellsStatus(uuid: Uuid): boolean
+  send(uuid: Uuid, message: Uint8Array): void
+}
+
+const GROUP = groupOfChannel(STATUS_CHANNEL)
+const INTERVAL_MS = 1_000
+/** What a message has beside its content: the header of a WHISPER and the mark of the channel. */
+const HEADER_BYTES = 64
+
+/** The peers that ask one node. */
+export class StatusTeller {
+  readonly #node: TellerNode
+  readonly #askers = new Set<Uuid>()
+  readonly #slowPeers: SlowPeers
+  readonly #alarm: Alarm
+  #toldAt = Number.NEGATIVE_INFINITY
+
+  constructor(node: TellerNode) {
+    this.#node = node
+    this.#slowPeers = new SlowPeers(node, (uuid) => this.#tell(uuid))
+    this.#alarm = new Alarm(node.clock, () => {
+      this.#toldAt = node.clock.now()
+      for (const uuid of this.#askers) this.#tell(uuid)
+    })
+  }
+
+  /** The node has this event, which may be about a group that the application does not see. */
+  handleEvent(event: LyreEvent): void {
+    if (event.type === 'join' && event.group === GROUP) {
+      const { uuid } = event.peer
+      if (this.#node.tellsStatus(uuid)) this.#askers.add(uuid)
+      this.#tell(uuid)
+    } else if (event.type === 'exit' || (event.type === 'leave' && event.group === GROUP)) {
+      this.#askers.delete(event.peer.uuid)
+      if (this.#askers.size === 0) this.#alarm.clear()
+    }
+  }
+
+  /** The problems or the version have changed. */
+  handleChange(): void {
+    if (this.#askers.size > 0)
+      this.#alarm.by(Math.max(this.#node.clock.now(), this.#toldAt + INTERVAL_MS))
+  }
+
+  #tell(uuid: Uuid): void {
+    if (!this.#askers.has(uuid) || this.#slowPeers.mustWait(uuid)) return
+    const node = this.#node
+    node.send(uuid, encodeStatus(node.statusFor(uuid), node.messageBytesMax - HEADER_BYTES))
+  }
+}

@@ -1,0 +1,96 @@
+/** `lyre status`. */
+
+import t from 'tap'
+import { surveyOf } from '../../../cli/verbs/status/survey.ts'
+import { callCommand, lyre } from '../../support/command.ts'
+import { startNodes } from '../../support/simulation.ts'
+
+async function house(t) {
+  const names = ['pump', 'bed-2', 'bed-1']
+  const { simulation, nodes } = await startNodes(
+    t,
+    ...names.map((name) => ({ name, state: '/state' })),
+  )
+  await simulation.run(200_000)
+  return { simulation, nodes, status: (...args) => lyre(['status', ...args], { simulation }) }
+}
+
+t.test('a healthy installation is a table of ok, and exit code 0', async (t) => {
+  const { simulation, status } = await house(t)
+  const beganAt = simulation.now
+  const { code, errors, lines } = await status()
+  t.same([code, errors], [0, ''])
+  t.same(lines, [
+    'NODE   UP     VERSION  STATE',
+    ...['bed-1', 'bed-2', 'pump '].map((name) => `${name}  3 min  -        ok`),
+  ])
+  t.ok(simulation.now - beganAt < 2_000, 'it does not wait longer than it has to')
+})
+
+t.test('a problem fails, and a warning does not', async (t) => {
+  const { nodes, status } = await house(t)
+  nodes[0].report('filter-old', 'change\x1b[2J it\nsoon', { severity: 'warning' })
+  t.match(await status(), {
+    code: 0,
+    text: /pump .* warning: change\S+ it soon \(for 1 s\) \[filter-old\]/,
+  })
+  nodes[0].report('dry', 'no water')
+  const { code, text } = await status()
+  t.match([code, text], [1, /pump .* no water \(for 1 s\) \[dry\]\n +warning: change/])
+  t.notMatch(text, '\x1b')
+  t.has(JSON.parse((await status('--json')).text), {
+    reply: 'status',
+    isWell: false,
+    doubts: [],
+    nodes: { 2: { name: 'pump', state: 'problem', problems: [{ code: 'dry' }] } },
+  })
+})
+
+t.test('a node is missing if it is expected, or if its peers have lost it', async (t) => {
+  const { simulation, nodes, status } = await house(t)
+  t.match(await status('--expect', 'pump,bed-3'), { code: 1, text: /\nbed-3 +- +- +missing\n/ })
+  simulation.crash(nodes[1])
+  await simulation.run(60_000)
+  const { code, lines } = await status()
+  t.match([code, lines.length], [1, 4])
+  t.match(lines.slice(1), [/ok$/, /^bed-2 .* missing: bed-2 has fallen silent/, /ok$/])
+})
+
+t.test('it says if a peer sees nodes that it does not', async (t) => {
+  const { simulation, nodes, status } = await house(t)
+  const far = simulation.createLyre({ name: 'far', beacon: false, seeds: nodes[0].endpoint })
+  await far.start()
+  await simulation.run(20_000)
+  t.match(await status(), { code: 1, errors: /may be incomplete: pump sees 1 more node\n/ })
+})
+
+t.test('without any peer, it fails with hints', async (t) => {
+  const { simulation } = await startNodes(t)
+  t.match(await lyre(['status'], { simulation }), {
+    code: 1,
+    text: '',
+    errors: /no peer has answered/,
+  })
+})
+
+t.test('a node that cannot tell fails nothing, and one that does not answer does', async (t) => {
+  const own = { problems: () => [], diagnostics: () => ({ peers: [] }) }
+  const peer = { name: 'zyre', uuid: 'a'.repeat(32), state: 'entered', headers: {} }
+  const surveyWith = (state) =>
+    surveyOf(own, [{ peer, state, problems: [], omittedCount: 0, peerCount: 0 }], [])
+  t.has(surveyWith('unknown'), { isWell: true, nodes: [{ state: 'unknown' }] })
+  t.has(surveyWith('pending'), { isWell: false, doubts: ['no answer from zyre'] })
+})
+
+t.test('with --watch, each change brings a new table', async (t) => {
+  const { simulation, nodes } = await house(t)
+  const watch = callCommand(t, ['status', '--watch', '--json'], { simulation })
+  simulation.schedule(() => simulation.schedule(nodes[0].report('dry', 'no water'), 5_000), 5_000)
+  simulation.schedule(() => watch.process.kill('SIGINT'), 30_000)
+  t.equal(await watch.exited, 0)
+  const lines = watch.lines.items
+  t.same(
+    lines.map((line) => JSON.parse(line).isWell),
+    [true, false, true],
+  )
+})

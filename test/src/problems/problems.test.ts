@@ -1,0 +1,232 @@
+/** The problems of a node itself, and how peers learn of them. */
+
+import t from 'tap'
+import { Simulation } from '../../../sim/index.ts'
+import { Problems } from '../../../src/base/problems.ts'
+import { FIDELITIES, startNodes } from '../../support/simulation.ts'
+
+const codesOf = (lyre) => lyre.problems().map(({ code, subject }) => `${code} ${subject}`.trim())
+
+async function pair(t, options = {}) {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob', ...options })
+  await simulation.run(2_000)
+  return { simulation, ada: nodes[0], bob: nodes[1] }
+}
+
+t.test('a program reports a problem, which handlers and metrics show', async (t) => {
+  const { simulation, ada } = await pair(t)
+  const events = []
+  ada.on('problem', ({ problem, isOver }) => events.push([problem.code, isOver]))
+  const end = ada.report('probe-unplugged', 'check the cable', { subject: 'i2c', afterMs: 5_000 })
+  await simulation.run(6_000)
+  const labels = { code: 'probe-unplugged', subject: 'i2c', severity: 'problem' }
+  t.same(ada.metrics().lyre_problems.samples, [{ labels, value: 1 }])
+  end()
+  await simulation.run(1)
+  t.same(events, [
+    ['probe-unplugged', false],
+    ['probe-unplugged', true],
+  ])
+  for (const args of [
+    ['Probe', 'x'],
+    ['a'],
+    ['a', 'x', { severity: 'bad' }],
+    ['a', 'x', { subjekt: 'b' }],
+  ]) {
+    t.throws(() => ada.report(...args), { name: 'UsageError' })
+  }
+})
+
+t.test('a peer tells its status and each change, but only while it is asked', async (t) => {
+  const { simulation, ada, bob } = await pair(t)
+  const whispers = () => bob.diagnostics().messages.sent
+  const seen = []
+  ada.on('whisper', () => seen.push('whisper')).on('value', () => seen.push('value'))
+  bob.report('first', 'one')
+  await simulation.run(5_000)
+  t.equal(whispers(), 0)
+  const watch = ada.watchStatus()
+  t.has(watch.list(), [{ peer: { name: 'bob' }, state: 'pending' }])
+  await simulation.run(1_000)
+  t.has(watch.list(), [{ state: 'known', version: null, problems: [{ code: 'first' }] }])
+  t.ok(watch.list()[0].problems[0].ageMs >= 5_990, 'ages go on')
+  const before = whispers()
+  for (let index = 0; index < 100; index++) {
+    bob.report('second', `${index}`)
+    await simulation.run(20)
+  }
+  await simulation.run(60_000)
+  t.same([watch.list()[0].problems[1].text, whispers() - before], ['99', 3])
+  watch.close()
+  await simulation.run(1_000)
+  bob.report('third', 'unasked')
+  await simulation.run(5_000)
+  t.same([whispers() - before, seen, watch.list()], [3, [], []])
+})
+
+t.test('two nodes can ask each other, and end that apart', async (t) => {
+  const { simulation, ada, bob } = await pair(t)
+  const [watch, second, back] = [ada.watchStatus(), ada.watchStatus(), bob.watchStatus()]
+  await simulation.run(1_000)
+  for (const one of [second, back]) one.close()
+  bob.report('late', 'still told')
+  await simulation.run(2_000)
+  t.has(watch.list(), [{ problems: [{ code: 'late' }] }])
+})
+
+for (const fidelity of FIDELITIES) {
+  for (const [links, cause] of [
+    [{ packetBytesMax: 1_400 }, /large packets probably vanish/],
+    [
+      { connectionBytesMax: 30_000, bandwidthBytes: 10_000, chunkBytes: 1_000 },
+      /breaks before the message ends/,
+    ],
+  ]) {
+    t.test(`both ends of a contact that does not move say ${cause} (${fidelity})`, async (t) => {
+      await using simulation = new Simulation({ seed: 1, fidelity, links })
+      const [ada, bob] = ['ada', 'bob'].map((name) => simulation.createLyre({ name }))
+      const told = []
+      for (const lyre of [ada, bob]) await lyre.on('warning', ({ code }) => told.push(code)).start()
+      bob.on('whisper', () => told.push('whisper'))
+      await simulation.run(2_000)
+      ada.whisper(bob.uuid, new Uint8Array(35_000))
+      await simulation.run(30_000)
+      t.match(ada.problems(), [{ code: 'contact-stuck', subject: 'bob', text: cause }])
+      t.match(bob.problems(), [{ code: 'contact-stuck', subject: 'ada', text: cause }])
+      simulation.setLinks({ packetBytesMax: Infinity, connectionBytesMax: Infinity })
+      await simulation.run(40_000)
+      t.same(
+        [ada.problems(), bob.problems(), told],
+        [[], [], ['contact-stuck', 'contact-stuck', 'whisper']],
+      )
+    })
+  }
+}
+
+t.test('a slow link that makes progress is left alone', async (t) => {
+  const { simulation, ada, bob } = await pair(t)
+  const codes = []
+  for (const lyre of [ada, bob]) lyre.on('problem', ({ problem }) => codes.push(problem.code))
+  simulation.setLinks({ bandwidthBytes: 2_000, chunkBytes: 1_000 })
+  ada.whisper(bob.uuid, new Uint8Array(300_000))
+  await simulation.runUntil(new Promise((done) => bob.once('whisper', done)), {
+    timeoutMs: 200_000,
+  })
+  t.same(codes, [])
+})
+
+t.test('peers report a node that has crashed, until it is back', async (t) => {
+  const { simulation, ada, bob } = await pair(t, { state: '/state' })
+  simulation.crash(bob, { by: 'kill' })
+  ada.whisper(bob.uuid, 'confirmed by nobody')
+  await simulation.run(1_000)
+  ada.whisper(bob.uuid, 'never leaves')
+  await simulation.run(15_000)
+  t.has(
+    ada.problems().filter(({ code }) => code === 'peer-missing'),
+    [{ subject: 'bob', severity: 'problem' }],
+  )
+  await simulation.run(30_000)
+  const again = simulation.restart(bob)
+  await again.start()
+  await simulation.run(2_000)
+  t.has(ada.problems(), { length: 1, 0: { code: 'messages-lost', severity: 'warning', count: 1 } })
+})
+
+t.test('a goodbye is no problem, and neither is the end of a node without a name', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' }, {}, {})
+  await simulation.run(2_000)
+  await simulation.runUntil(nodes[1].stop())
+  simulation.crash(nodes[2])
+  await simulation.run(60_000)
+  t.same(codesOf(nodes[0]), [])
+})
+
+t.test('peers report a program that crashes again and again', async (t) => {
+  const { simulation, ada, bob } = await pair(t, { state: '/state' })
+  let current = bob
+  for (const _ of [1, 2, 3]) {
+    t.same(codesOf(ada), [])
+    simulation.crash(current, { by: 'kill' })
+    current = simulation.restart(current)
+    await current.start()
+    await simulation.run(20_000)
+  }
+  t.same(codesOf(ada), ['peer-restarting bob'])
+  await simulation.run(60_000)
+  t.same(codesOf(ada), [])
+})
+
+t.test('a peer that is dropped for reading too slowly is a loss', async (t) => {
+  const { simulation, nodes } = await startNodes(
+    t,
+    { limits: { queueMessagesMax: 20 } },
+    { name: 'bob' },
+  )
+  await simulation.run(2_000)
+  simulation.pause(nodes[1])
+  for (let index = 0; index < 2_000; index++)
+    nodes[0].whisper(nodes[1].uuid, new Uint8Array(10_000))
+  simulation.resume(nodes[1])
+  await simulation.run(60_000)
+  t.match(nodes[0].problems(), [{ code: 'peer-too-slow', subject: 'bob', count: Number }])
+})
+
+t.test('a finding of the doctor is a problem once it has lasted', async (t) => {
+  const { simulation } = await pair(t)
+  const hub = simulation.createLyre({ gossipBind: 'tcp://*:5671' })
+  const client = simulation.createLyre({ gossipConnect: 'tcp://10.0.0.3:5671' })
+  await client.start()
+  await simulation.run(20_000)
+  t.same(codesOf(client), [])
+  await simulation.run(10_000)
+  t.match(client.problems(), [{ code: 'hub-unreachable', text: /check that the hub runs/ }])
+  await hub.start()
+  await simulation.run(20_000)
+  t.same(codesOf(client), [])
+})
+
+t.test('a loss outlasts a power cut, and no clock ends it early', async (t) => {
+  const { simulation, bob } = await pair(t, { state: '/state' })
+  Problems.of(bob).lose('feed-gap', 147, (sum) => `${sum} entries`, { subject: 'readings' })
+  await simulation.run(1_000)
+  simulation.crash(bob)
+  const again = simulation.restart(bob)
+  simulation.setWallClock(again, Date.UTC(2040, 0))
+  await again.start()
+  t.has(again.problems(), [
+    { code: 'feed-gap', subject: 'readings', text: '147 entries', count: 147 },
+  ])
+  await simulation.runUntil(again.stop())
+  await simulation.run(86_400_000)
+  const last = simulation.restart(again)
+  await last.start()
+  t.same(codesOf(last), [])
+})
+
+t.test('a state folder that cannot be written is a problem', async (t) => {
+  await using simulation = new Simulation({ seed: 1 })
+  const lyre = simulation.createLyre({ state: '/state' })
+  simulation.disk(lyre).isReadOnly = true
+  await lyre.start()
+  await simulation.run(1_000)
+  t.same(codesOf(lyre), ['state-unwritten'])
+})
+
+t.test('a round that hangs or keeps failing is a problem, and a slow one is none', async (t) => {
+  const { simulation, ada } = await pair(t)
+  const ending = new AbortController()
+  let round = () => simulation.sleep(25_000)
+  const codesAfter = (ms) => simulation.run(ms).then(() => codesOf(ada))
+  void ada.every(100, () => round(), { signal: ending.signal })
+  t.same(await codesAfter(100_000), [])
+  round = () => Promise.reject(new Error('no sensor'))
+  t.same(await codesAfter(35_000), ['round-failed every(100)'])
+  round = () => {}
+  t.same(await codesAfter(200), [])
+  round = () => new Promise(() => {})
+  t.same(await codesAfter(70_000), [])
+  t.same(await codesAfter(10_000), ['round-stuck every(100)'])
+  ending.abort()
+  t.same(codesOf(ada), [])
+})
