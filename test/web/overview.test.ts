@@ -15,6 +15,7 @@ async function watch(t) {
   const [host, ada, bob] = nodes
   const view = new LiveView(host)
   t.teardown(() => view.close())
+  await simulation.run(2_000)
   const told = (pattern) =>
     view
       .scene({})
@@ -63,4 +64,47 @@ t.test('a failed update stays wrong without its offer, until another version com
   await offer('mended')
   await simulation.run(2_000)
   t.same(wrong(), [])
+})
+
+t.test('the problems of all nodes are listed, the worst first, until they end', async (t) => {
+  const { simulation, view, host, ada, wrong } = await watch(t)
+  host.report('fan-slow', 'clean the fan', { severity: 'warning' })
+  const end = ada.report('probe-unplugged', 'check the cable', { subject: 'probe 2' })
+  wrong()
+  await simulation.run(3_000)
+  t.same(wrong(), ['ada probe 2: check the cable', 'host clean the fan'])
+  const { statuses } = view.scene({})
+  await simulation.run(1_234.5)
+  t.same(view.scene({}).statuses, statuses, 'time alone changes nothing that a tab has to get')
+  end()
+  await simulation.run(3_000)
+  t.same(wrong(), ['host clean the fan'])
+})
+
+t.test('peers are asked only while a page is open', async (t) => {
+  const { simulation, host, wrong } = await watch(t)
+  const watches = t.capture(host, 'watchStatus', host.watchStatus)
+  const isAsking = () => watches.calls.some(({ returned }) => returned.list().length > 0)
+  t.notOk(isAsking())
+  wrong()
+  t.ok(isAsking())
+  await simulation.run(11_000)
+  t.notOk(isAsking())
+})
+
+t.test('a crash that all peers report is one line, which a person can dismiss', async (t) => {
+  const { simulation, view, ada, wrong } = await watch(t)
+  simulation.crash(ada, { by: 'power' })
+  await simulation.run(60_000)
+  const later = simulation.createLyre({ name: 'later' })
+  await simulation.runUntil(later.start())
+  const laterView = new LiveView(later)
+  t.teardown(() => laterView.close())
+  const both = () => [wrong(), troublesOf(laterView.scene({}), undefined).map(({ who }) => who)]
+  both()
+  await simulation.run(5_000)
+  t.same(both(), [['ada is gone, and did not say goodbye'], ['ada']])
+  for (const each of [view, laterView])
+    each.dismiss(troublesOf(each.scene({}), undefined)[0].dismissal)
+  t.same(both(), [[], []])
 })

@@ -44,7 +44,10 @@ export interface SceneProblem {
   readonly subject: string
   readonly text: string
   readonly severity: 'problem' | 'warning'
+  /** For a loss, when the last thing was lost. */
   readonly beganAt: number
+  /** How many things were lost. Null unless it is a loss. */
+  readonly count: number | null
 }
 
 /** What a node says about itself. */
@@ -144,6 +147,8 @@ export interface Scene {
   readonly lines?: readonly LinePart[]
   /** A run has none. */
   readonly statuses?: readonly NodeStatus[]
+  /** What peers say about nodes that have crashed, once for each. The subject is the name of the node. A run has none. */
+  readonly crashes?: readonly SceneProblem[]
   /** A run has none. */
   readonly failedUpdates?: readonly FailedUpdate[]
   readonly nodes: readonly SceneNode[]

@@ -65,28 +65,34 @@ function verdictOf({
 }
 
 function Line({ viewer, scene, trouble }: PaneProps & { readonly trouble: Trouble }): VNode {
-  const { kind, who, text, node, beganAt, topic } = trouble
+  const { kind, who, text, node, beganAt, topic, dismissal } = trouble
+  const name = <bdi>{label(who)}</bdi>
   const open = (): void => (topic ? operatorOf(viewer).open(topic) : viewer.choose(node?.id))
   return (
     <li class={`is-${kind}`}>
       <span class="severity">{kind === 'bad' ? 'Problem' : 'Warning'}</span>
       <p>
-        <button type="button" class="link" onClick={open}>
-          <bdi>{label(who)}</bdi>
-        </button>{' '}
+        {topic || node ? (
+          <button type="button" class="link" onClick={open}>
+            {name}
+          </button>
+        ) : (
+          <b>{name}</b>
+        )}
+        {trouble.isQuote ? ': ' : ' '}
         <bdi>{plain(text, 1_000)}</bdi>
       </p>
       {beganAt !== undefined && (
-        <small title={`Since ${dayTime(beganAt + viewer.clockOffsetMs)}`}>
-          {age(scene.now - beganAt)}
+        <small title={dayTime(beganAt + viewer.clockOffsetMs)}>
+          {trouble.isPast ? `${age(scene.now - beganAt)} ago` : `for ${age(scene.now - beganAt)}`}
         </small>
       )}
-      {node?.death && scene.canAct && (
+      {dismissal !== undefined && scene.canAct && (
         <button
           type="button"
           class="dismiss"
           aria-label={`Dismiss ${label(who)}`}
-          onClick={() => viewer.dismiss(node.id)}
+          onClick={() => viewer.dismiss(dismissal)}
         >
           Dismiss
         </button>

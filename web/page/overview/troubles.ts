@@ -1,7 +1,7 @@
 // Collects what is wrong in a network.
 
 import type { Overview } from '../../shared/operations.ts'
-import type { Scene, SceneNode } from '../../shared/scene.ts'
+import type { Scene, SceneNode, SceneProblem } from '../../shared/scene.ts'
 import { troubleOfFeed } from '../operations/feeds.tsx'
 import { rowsOf, type Topic } from '../operations/operator.ts'
 import { troubleOfRole, whyNoLeader } from '../operations/roles.tsx'
@@ -15,6 +15,12 @@ export interface Trouble {
   readonly text: string
   readonly node?: SceneNode | undefined
   readonly beganAt?: number
+  /** The text is in the words of the node, and does not continue its name. */
+  readonly isQuote?: boolean
+  /** A loss happened at `beganAt`, and does not last. */
+  readonly isPast?: boolean
+  /** The id with which a person can take it off the page. */
+  readonly dismissal?: string | undefined
   /** The part of the view Operate that says more. */
   readonly topic?: Topic
 }
@@ -33,15 +39,16 @@ function absenceOf(node: SceneNode): Trouble | [] {
   const { name: who, kind, condition, death } = node
   if (death !== undefined) {
     const text = death.hasLeft ? 'has stopped' : 'is gone, and did not say goodbye'
-    return { kind: 'bad', who, node, text, beganAt: death.at }
+    return { kind: 'bad', who, node, text, beganAt: death.at, dismissal: node.id }
   }
   // Phones sleep all the time.
   if (kind === 'browser' || condition !== 'silent') return []
   return { kind: 'warn', who, node, text: 'does not answer' }
 }
 
-/** The problems and the failed updates that the nodes report. */
-export function reportedTroubles({ nodes, statuses = [], failedUpdates = [] }: Scene): Trouble[] {
+/** The problems, crashes and failed updates that the nodes report. */
+export function reportedTroubles(scene: Scene): Trouble[] {
+  const { nodes, statuses = [], crashes = [], failedUpdates = [] } = scene
   const byId = new Map(nodes.map((node) => [node.id, node]))
   const about = (id: string): Pick<Trouble, 'node' | 'who'> => {
     const node = byId.get(id)
@@ -49,40 +56,53 @@ export function reportedTroubles({ nodes, statuses = [], failedUpdates = [] }: S
   }
   const troubles: Trouble[] = []
   for (const { node, problems, omittedCount } of statuses) {
-    for (const { severity, text, beganAt } of problems)
-      troubles.push({
-        ...about(node),
-        kind: severity === 'problem' ? 'bad' : 'warn',
-        text,
-        beganAt,
-      })
-    if (omittedCount > 0)
-      troubles.push({
-        ...about(node),
-        kind: 'warn',
-        text: `has ${counted(omittedCount, 'more problem')}`,
-      })
+    for (const problem of problems)
+      troubles.push({ ...about(node), ...lineOf(problem), isQuote: true })
+    const text = `has ${counted(omittedCount, 'more problem')}`
+    if (omittedCount > 0) troubles.push({ ...about(node), kind: 'warn', text })
   }
+  for (const crash of crashes) {
+    const { code, subject: who, text } = crash
+    const node = nodes.findLast(({ name }) => name === who)
+    const dismissal = code === 'peer-missing' ? who : undefined
+    const rest = text.startsWith(`${who} `) ? text.slice(who.length + 1) : text
+    troubles.push({ ...lineOf(crash), who, node, dismissal, text: rest })
+  }
+  const problemsOf = new Map(statuses.map(({ node, problems }) => [node, problems]))
   for (const { node, id, name, reason, at } of failedUpdates) {
     const version = id.slice(0, 8)
-    if (troubles.some((each) => each.node?.id === node && each.text.includes(version))) continue
+    if (problemsOf.get(node)?.some(({ text }) => text.includes(version))) continue
     const text = `failed to update ${name} to version ${version}${reason && `: ${reason}`}`
     troubles.push({ ...about(node), kind: 'bad', text, beganAt: at, topic: 'offers' })
   }
   return troubles
 }
 
+function lineOf({
+  severity,
+  subject,
+  text,
+  count,
+  beganAt,
+}: SceneProblem): Pick<Trouble, 'kind' | 'text' | 'beganAt' | 'isPast'> {
+  const whole = text.includes(subject) ? text : `${subject}: ${text}`
+  const kind = severity === 'problem' ? 'bad' : 'warn'
+  return { kind, beganAt, text: whole, isPast: count !== null }
+}
+
 /** What the server sees of roles and feeds. Nodes with an earlier Lyre do not report it themselves. */
 function seenTroubles({ nodes, statuses = [] }: Scene, overview: Overview | undefined): Trouble[] {
   if (overview?.isEarly !== false) return []
-  const subjects = new Set(
-    statuses.flatMap(({ problems }) => problems.map(({ subject }) => subject)),
-  )
+  const problems = statuses.flatMap(({ problems }) => problems)
+  const isReported = (name: string, kind: Trouble['kind']): boolean =>
+    problems.some(
+      ({ subject, severity }) => subject === name && (severity === 'problem' || kind === 'warn'),
+    )
   const troubles: Trouble[] = []
   for (const row of rowsOf(overview.roles)) {
     const { role: who, leader, missing } = row
     const kind = troubleOfRole(row)
-    if (kind === undefined || subjects.has(who)) continue
+    if (kind === undefined || isReported(who, kind)) continue
     const weakness =
       missing.length > 0
         ? `lacks the vote of ${missing.join(', ')}`
@@ -95,7 +115,7 @@ function seenTroubles({ nodes, statuses = [] }: Scene, overview: Overview | unde
     })
   }
   for (const row of rowsOf(overview.feeds)) {
-    if (troubleOfFeed(row) !== 'bad' || subjects.has(row.name)) continue
+    if (troubleOfFeed(row) !== 'bad' || isReported(row.name, 'bad')) continue
     const node = nodes.find(({ id }) => id === row.uuid)
     const text = `will soon delete unread entries of the feed ${row.name}, which is nearly full`
     troubles.push({ kind: 'bad', who: row.node, node, text, topic: 'feeds' })

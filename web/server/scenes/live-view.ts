@@ -8,6 +8,7 @@ import {
   type ExitCause,
   type Lyre,
   type LyreEvent,
+  type Peer,
   text,
   type ValueEvent,
 } from '../../../src/index.ts'
@@ -28,6 +29,7 @@ import type { Point, PointsQuery } from '../../shared/values.ts'
 import { Elections } from './elections.ts'
 import { cut, isInternal, show } from './readings.ts'
 import { groupsShown, Roster } from './roster.ts'
+import { Statuses } from './statuses.ts'
 import { UpdateLog } from './update-log.ts'
 import { type ValueNews, ValueTable } from './value-table.ts'
 
@@ -40,6 +42,7 @@ const CLOCK_JUMP_MS = 1_000
 /** The own values of a node have no events. */
 const OWN_VALUES_MS = 500
 const QUOTE_LENGTH_MAX = 200
+const NAME_LENGTH_MAX = 255
 const VALUE_LENGTH_MAX = 2_000
 
 const EXITS: Readonly<Record<ExitCause, string>> = {
@@ -78,6 +81,7 @@ export class LiveView {
   readonly #table = new ValueTable()
   readonly #roster: Roster
   readonly #elections: Elections
+  readonly #statuses: Statuses
   readonly #updates = new UpdateLog((news) => this.#add(news))
   readonly #withdrawWish: () => void
   readonly #unwatchServers: () => void
@@ -93,6 +97,7 @@ export class LiveView {
     const now = lyre.clock.uptime()
     this.#lyre = lyre
     this.#roster = new Roster(lyre, this.#table)
+    this.#statuses = new Statuses(lyre)
     this.#elections = new Elections(lyre, (news) => this.#add(news))
     const noteServers = (): void => {
       for (const { peer } of servers(lyre)) this.#roster.handleWork(peer.uuid, 'work', now)
@@ -100,7 +105,7 @@ export class LiveView {
     this.#unwatchServers = watchServers(lyre, noteServers)
     this.#withdrawWish = lyre.want('*')
     this.#unlistens = TYPES.map((type) => listen(lyre, type, this.#handle.bind(this)))
-    for (const peer of lyre.peers()) this.#roster.handleEnter(peer, now)
+    for (const peer of lyre.peers()) this.#handleEnter(peer)
     for (const value of lyre.values()) this.#takeValue(value)
     noteServers()
     this.#lookAtOwnValues()
@@ -109,14 +114,16 @@ export class LiveView {
   close(): void {
     this.#cancelLook()
     this.#elections.close()
+    this.#statuses.close()
     this.#unwatchServers()
     this.#withdrawWish()
     for (const unlisten of this.#unlistens) unlisten()
   }
 
-  /** Forgets a dead node, or all of them for `*`. */
+  /** Forgets a dead node, or all of them for `*`. A node that died before this view began has its name as its id. */
   dismiss(id: string): void {
     this.#roster.dismiss(id)
+    this.#statuses.ignoreAbsence(id.slice(0, NAME_LENGTH_MAX))
   }
 
   points(query: PointsQuery): Point[] {
@@ -136,6 +143,7 @@ export class LiveView {
       now,
       ...(query.table && { table: this.#table.changes(query.table) }),
       ...(query.lines && { lines: this.#table.lines(query.lines, now) }),
+      ...this.#statuses.get(now),
       failedUpdates: this.#updates.failures(),
       nodes,
       links: peers.map(({ id, condition }) => [uuid, id, condition === 'here' ? 'up' : 'weak']),
@@ -166,7 +174,7 @@ export class LiveView {
 
   #handle(event: WatchedEvent): void {
     const { clock } = this.#lyre
-    if (event.type === 'enter') this.#roster.handleEnter(event.peer, clock.uptime())
+    if (event.type === 'enter') this.#handleEnter(event.peer)
     if (event.type === 'exit') this.#roster.handleExit(event.peer, event.cause, clock.uptime())
     const isShown =
       event.type === 'value'
@@ -176,6 +184,11 @@ export class LiveView {
     const news = { node: event.peer.uuid, who: event.peer.name, ...describe(event, this.#lyre) }
     if (event.type === 'value') this.#add(news, this.#values)
     else this.#add(news, news.kind === 'message' ? this.#messages : this.#changes)
+  }
+
+  #handleEnter(peer: Peer): void {
+    this.#roster.handleEnter(peer, this.#lyre.clock.uptime())
+    this.#statuses.ignoreAbsence(peer.name)
   }
 
   /** @returns whether the page shows it. */
