@@ -18,7 +18,7 @@ const VIEWPORT = { width: 1_360, height: 760 }
 /** The time that the lines on the cards show. */
 const SPAN_MS = 60_000
 /** It is killed, so that the page has something to report. */
-const VICTIM = 'sensor-2'
+const VICTIM = 'logger'
 
 async function readUrl(output: Readable): Promise<string> {
   for await (const line of createInterface({ input: output })) {
