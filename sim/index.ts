@@ -78,6 +78,7 @@ export {
   type ProgramContext,
   type ProgramCopy,
   type ProgramOptions,
+  type ProgramProblem,
   type Programs,
   type Scenario,
   type ScenarioOptions,

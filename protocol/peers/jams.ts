@@ -24,6 +24,8 @@ interface Blockage {
   readonly count: number
   readonly since: number
   cause: JamCause
+  /** Whether a second connection has begun with that message. */
+  isRepeated?: boolean
   /** From when it is a jam. */
   jamAt: number
 }
@@ -50,9 +52,17 @@ export class Jams {
     const blockage = this.#out.get(peer)
     if (blockage?.count !== read) {
       this.#out.set(peer, { count: read, since: now, cause: 'breaks', jamAt: NEVER })
-    } else if (this.claimFor(peer, now) !== undefined) {
+      return
+    }
+    blockage.isRepeated = true
+    if (this.claimFor(peer, now) !== undefined) {
       blockage.jamAt = Math.min(blockage.jamAt, now + GRACE_MS)
     }
+  }
+
+  /** Whether the last connection to a peer got no further than the one before. */
+  repeats(peer: PeerRecord): boolean {
+    return this.#out.get(peer)?.isRepeated === true
   }
 
   /** This node replaces its connection to a peer, because nothing comes back. */

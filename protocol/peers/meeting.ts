@@ -86,7 +86,7 @@ export function handleReached(
   if (wasSilent) reconnectSilent(core)
   core.count('continued')
   core.trace({ type: 'returned', uuid: peer.uuid, endpoint: peer.endpoint })
-  peer.backoff.handleResumed()
+  if (!core.jams.repeats(peer)) peer.backoff.handleResumed()
   core.change(peer, 'greet')
   write(core, peer)
 }

@@ -34,6 +34,9 @@ export interface Conditions {
   readonly nodeCount: number
 }
 
+/** The other warnings are true only for a node without peers. */
+const WARNINGS_WITH_PEERS: readonly string[] = ['outsider', 'contact-stuck']
+
 type EventAboutPeer = Exclude<LyreEvent, { readonly type: 'stop' | 'warning' }>
 
 /** Checks the events of all nodes. */
@@ -64,9 +67,8 @@ export class ContactChecks {
   event(node: JudgedNode, event: LyreEvent): void {
     const { size } = node.contacts
     if (event.type === 'warning' || event.type === 'stop') {
-      // Nodes without our key are there whether or not there are peers.
-      const isAboutOthers = event.type === 'warning' && event.code === 'outsider'
-      if (size === 0 || isAboutOthers) return
+      const fitsPeers = event.type === 'warning' && WARNINGS_WITH_PEERS.includes(event.code)
+      if (size === 0 || fitsPeers) return
       const expected = event.type === 'stop' ? 'an exit of each peer before stop' : 'no peers'
       this.#report('I3', { node, expected, seen: `${event.type} with ${size} peers` })
       return

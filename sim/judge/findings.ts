@@ -26,6 +26,8 @@ export type Invariant =
   | 'I19'
   | 'I20'
   | 'I21'
+  | 'I22'
+  | 'I23'
 
 /** A record of the history as text. `cause` is the id of the record that caused it, or 0 if unknown. */
 export interface ChainRecord {

@@ -11,6 +11,7 @@ import { MessageTracer } from './message-tracer.ts'
 import { MessageChecks } from './messages.ts'
 import type { RunNetwork } from './nodes.ts'
 import { JudgedNodes } from './nodes.ts'
+import { ProblemChecks } from './problems.ts'
 import { SealChecks } from './seals.ts'
 import { Troubles } from './troubles.ts'
 
@@ -48,6 +49,7 @@ export class Judge {
   readonly #contacts: ContactChecks
   readonly #messages: MessageChecks
   readonly #limits: LimitChecks
+  readonly #problems: ProblemChecks
   #endQuiet: (() => void) | undefined
 
   constructor(simulation: Simulation, { trace, ...options }: JudgeOptions) {
@@ -59,6 +61,7 @@ export class Judge {
     const contacts = new ContactChecks(run, conditions, report)
     const messages = new MessageChecks(run, conditions, report)
     const limits = new LimitChecks(run, options.faults, report)
+    const problems = new ProblemChecks(run, conditions, report)
     const seals = new SealChecks(nodes, report)
     this.#simulation = simulation
     this.#nodes = nodes
@@ -66,6 +69,7 @@ export class Judge {
     this.#contacts = contacts
     this.#messages = messages
     this.#limits = limits
+    this.#problems = problems
     simulation.observe(this.#journal)
     if (trace !== undefined) simulation.observe(new MessageTracer(this.#journal))
     // Other runs save the time to look at each byte.
@@ -93,6 +97,7 @@ export class Judge {
         seals.event(node, event)
         contacts.event(node, event)
         messages.event(node, event)
+        problems.event(node, event)
         if (event.type === 'stop') limits.stop(node)
         nodes.event(node, event, event.type === 'enter' && contacts.isForged(node, event.peer))
       },
@@ -114,6 +119,11 @@ export class Judge {
     return this.#nodes.pairCount
   }
 
+  /** Call this at the end of a storm, before its faults are repaired. */
+  judgeStorm(): void {
+    this.#problems.judgeStorm(this.#messages)
+  }
+
   /** Call this after a calm that is long enough for all nodes to agree. */
   judgeCalm(): void {
     this.#contacts.judgeCalm()
@@ -125,6 +135,7 @@ export class Judge {
   judgeSettled(): void {
     this.#endQuiet?.()
     this.#limits.judgeQuiet()
+    this.#problems.judgeSettled()
     this.#nodes.forget(this.#simulation.now)
   }
 

@@ -1,5 +1,5 @@
 // Checks each message from the call of the sender to the event of the receiver: it arrives once and in order, or the sender counts it
-// as lost. (I4 to I6, I15, I19)
+// as lost. (I4 to I6, I15, I19, I22)
 // Spec: docs/guide/guarantees.md.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
@@ -30,8 +30,10 @@ class SentMessages {
   missingCount = 0
   /** The sum of `lost` in the exits of the receiver. */
   lostCount = 0
-  /** Whether the sender may have dropped messages without an exit, because it stopped or the receiver was away for too long. */
+  /** Whether the sender may have dropped messages without an exit, because the receiver was away for too long. */
   mayDrop = false
+  /** Whether the sender has stopped, which drops what waits. */
+  hasStopped = false
   lostAt = Number.POSITIVE_INFINITY
   /** When the receiver became evasive, if it did in this contact. */
   quietAt: number | undefined
@@ -99,7 +101,7 @@ export class MessageChecks {
     } else if (action.type === 'shout') this.#shout(node, action)
     else if (action.type === 'stop') {
       const conversations = this.#conversations.get(node.uuid)?.values() ?? []
-      for (const conversation of conversations) conversation.mayDrop = true
+      for (const conversation of conversations) conversation.hasStopped = true
     }
   }
 
@@ -232,6 +234,21 @@ export class MessageChecks {
     this.#report('I15', { node, peer: sender, expected, seen })
   }
 
+  /** The senders and receivers between which a whisper has waited since `since`, while their contact went on and nothing arrived. */
+  *standing(since: number): Iterable<readonly [JudgedNode, JudgedNode]> {
+    for (const [from, conversations] of this.#conversations) {
+      for (const [to, { messages, next, arrivedAt }] of conversations) {
+        const receiver = this.#nodes.withUuid(to)
+        const enteredAt = receiver?.contacts.get(from)?.at ?? Number.POSITIVE_INFINITY
+        if (!receiver?.isAwake || arrivedAt > since) continue
+        const waits = ({ at, group, sender, contact }: SentMessage) =>
+          at >= enteredAt && at <= since && group === '' && contact === sender.contacts.get(to)
+        const { sender, contact } = messages.slice(next).find(waits) ?? {}
+        if (sender?.isAwake && contact !== undefined) yield [sender, receiver]
+      }
+    }
+  }
+
   // After the calm.
 
   /** Checks that all messages have arrived or count as lost. Counting then starts again. */
@@ -261,13 +278,26 @@ export class MessageChecks {
         }
       }
     }
-    const { messages, missingCount, lostCount, mayDrop } = conversation
+    const { messages, missingCount, lostCount, mayDrop, hasStopped } = conversation
     // An earlier node with the same uuid crashed without reporting its losses.
     if (messages.some((message) => message.sender !== sender)) return
-    if (mayDrop || this.#conditions.hasShortQueues || missingCount <= lostCount) return
+    if (hasStopped || this.#conditions.hasShortQueues || missingCount <= lostCount) return
     if (sender === undefined || receiver === undefined || !sender.contacts.has(to)) return
+    if (mayDrop) {
+      this.#checkLoss(sender, receiver, missingCount - lostCount)
+      return
+    }
     const expected = `${missingCount} missing messages in the field lost of its exits`
     this.#report('I19', { node: sender, peer: receiver, expected, seen: `${lostCount}` })
+  }
+
+  /** Checks that a problem counts the messages that no exit has counted. */
+  #checkLoss(node: JudgedNode, peer: JudgedNode, missingCount: number): void {
+    const losses = node.simulated.lyre?.problems() ?? []
+    const sum = losses.reduce((total, { count }) => total + (count ?? 0), 0)
+    if (sum >= missingCount) return
+    const expected = `${missingCount} missing messages in the count of a problem`
+    this.#report('I22', { node, peer, expected, seen: `${sum}` })
   }
 
   #checkAccount(node: JudgedNode): void {

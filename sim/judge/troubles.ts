@@ -2,6 +2,7 @@
 // two nodes.
 
 import type { ConnectionRecord, Fault, SimulatedNode } from '../world/history.ts'
+import type { LinkSettings } from '../world/links.ts'
 import type { MachineSettings } from '../world/machines.ts'
 
 /** Events that can separate two nodes. */
@@ -15,6 +16,7 @@ export type TroubleKind =
   | 'unplugged'
   | 'partition'
   | 'stall'
+  | 'jam'
   | 'loss'
   | 'reset'
   | 'no sockets'
@@ -106,8 +108,14 @@ export class Troubles {
         else this.#add('power save', fault.machine, Number.POSITIVE_INFINITY)
         break
       }
+      case 'links': {
+        const { packetBytesMax, connectionBytesMax } = fault.settings as Partial<LinkSettings>
+        if (fault.from !== EVERYWHERE) break
+        if ((packetBytesMax ?? connectionBytesMax) === undefined) this.#end('jam', EVERYWHERE)
+        else this.#add('jam', EVERYWHERE, Number.POSITIVE_INFINITY)
+        break
+      }
       case 'create':
-      case 'links':
       case 'wall':
         break
     }
@@ -143,6 +151,12 @@ export class Troubles {
         this.#byPlace.get(place)?.some(counts),
       ) || this.#partitions.some((partition) => isSplit(partition, one, two) && counts(partition))
     )
+  }
+
+  /** Whether one of some nodes was paused since `since`. */
+  wasPaused(nodes: readonly SimulatedNode[], since: number): boolean {
+    const counts = ({ kind, until }: Trouble) => kind === 'pause' && until >= since
+    return nodes.some(({ machine }) => this.#byPlace.get(machine)?.some(counts))
   }
 
   #add(kind: TroubleKind, place: string, until = this.#clock.now): void {

@@ -480,6 +480,7 @@ class RunInProgress {
   #beginStorm({ schedule, calmAt }: Round): void {
     const { portReuse: keepPort, sameUuid: keepUuid } = this.#plan.faults
     this.#player.at(calmAt, () => {
+      this.#judge.judgeStorm()
       this.#workload.end()
       this.#applicationFaults.end()
       for (const hostile of this.#hostiles) hostile.end()

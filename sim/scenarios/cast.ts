@@ -8,7 +8,13 @@ import { drawSimulatedKey } from '../world/ciphers.ts'
 import { type Broken, Checks } from './checks.ts'
 import { Copy, type CopySettings, type Surroundings } from './copy.ts'
 import type { Realm } from './realm.ts'
-import type { ProgramOptions, Programs, Scenario, ScenarioTools } from './scenario.ts'
+import type {
+  ProgramOptions,
+  ProgramProblem,
+  Programs,
+  Scenario,
+  ScenarioTools,
+} from './scenario.ts'
 import { SPARED_FAULTS } from './spare.ts'
 import { describeError, userSite } from './stacks.ts'
 import type { CapacityTrial } from './verdict.ts'
@@ -92,6 +98,13 @@ export class Cast {
     return broken
   }
 
+  /** The problems of all copies that are not down. */
+  problems(): ProgramProblem[] {
+    return [...this.copies.values()].flatMap(({ name, lyre }) =>
+      (lyre?.problems() ?? []).map((problem) => ({ name, ...problem })),
+    )
+  }
+
   #tools(): ScenarioTools {
     const { simulation } = this.#surroundings
     const early =
@@ -109,6 +122,7 @@ export class Cast {
       always: check('always'),
       eventually: check('eventually'),
       sometimes: check('sometimes'),
+      problems: () => this.problems(),
       now: () => simulation.now,
       get networkKey() {
         return drawSimulatedKey(simulation.random.fork('network key'))

@@ -300,7 +300,14 @@ class ScenarioRun {
   }
 
   #fail(broken: Broken | undefined): void {
-    if (broken !== undefined) this.#failure ??= { ...broken, at: this.#simulation.now }
+    if (broken === undefined || this.#failure !== undefined) return
+    // The function of the scenario can fail before there is a cast.
+    const problems = this.#cast?.problems() ?? []
+    this.#failure = {
+      ...broken,
+      at: this.#simulation.now,
+      ...(problems.length > 0 && { problems }),
+    }
   }
 
   #handlers(): RealmHandlers {

@@ -1,5 +1,6 @@
 // What the author of a scenario writes: programs, and the checks that they have to pass under random faults.
 
+import type { Problem } from '../../protocol/status/status.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { Disk } from '../../src/host.ts'
@@ -78,6 +79,12 @@ export interface Programs<State> {
   readonly copies: readonly ProgramCopy<State>[]
 }
 
+/** A problem of the node of a program, as in `lyre.problems()`. */
+export interface ProgramProblem extends Problem {
+  /** The name of the copy, such as `till-2`. */
+  readonly name: string
+}
+
 /** What the function of a scenario gets. A check is synchronous, and returns a boolean or throws. */
 export interface ScenarioTools {
   /**
@@ -95,6 +102,8 @@ export interface ScenarioTools {
   eventually(name: string, check: () => boolean): void
   /** Adds a check that has to be true at some time in at least one of all runs. It shows that the runs reach a situation. */
   sometimes(name: string, check: () => boolean): void
+  /** What is wrong with the nodes of all programs right now, for checks. */
+  problems(): ProgramProblem[]
   /** The virtual milliseconds since the run began. No fault changes this clock. */
   now(): number
   /** A key for the option `networkKey` of nodes, to seal their network. */

@@ -4,6 +4,7 @@ import type { Moment } from '../../src/observation/moments.ts'
 import type { Schedule } from '../runs/faults/schedule.ts'
 import type { Airtime } from '../world/wifi/airtime.ts'
 import type { WifiSettings } from '../world/wifi/settings.ts'
+import type { ProgramProblem } from './scenario.ts'
 
 /** A run that measures the air with `count` copies of one program. It has no faults and no checks. */
 export interface CapacityTrial {
@@ -39,6 +40,8 @@ export interface ScenarioFailure {
   readonly program?: string
   /** The lines of the stack that are outside of Node.js and the simulator, if something was thrown. */
   readonly stack?: string
+  /** The problems that nodes had at that time, if there were any. */
+  readonly problems?: readonly ProgramProblem[]
 }
 
 /** The result of one run. */

@@ -2,6 +2,7 @@
 
 import { describeFault, type Schedule } from '../runs/faults/schedule.ts'
 import { describeInstant } from '../runs/faults/words.ts'
+import type { ProgramProblem } from '../scenarios/scenario.ts'
 import type { ScenarioVerdict } from '../scenarios/verdict.ts'
 import type { AnyVerdict } from './messages.ts'
 import {
@@ -29,6 +30,7 @@ export const WORDS: Readonly<Record<Ending, string>> = {
 }
 
 const FAULTS_SHOWN_MAX = 10
+const PROBLEMS_SHOWN_MAX = 10
 const SEEDS_SHOWN_MAX = 12
 const TEXT_LENGTH_MAX = 2_000
 
@@ -160,11 +162,20 @@ function playedOf(verdict: AnyVerdict): Schedule {
 }
 
 function failureLines(verdict: ScenarioVerdict): string[] {
-  const { at = 0, text = '', stack = '' } = verdict.failure ?? {}
+  const { at = 0, text = '', stack = '', problems = [] } = verdict.failure ?? {}
   const frames = stack.split('\n').flatMap((line) => (line.trim() === '' ? [] : line.trim()))
   return [
     ...faultLines(verdict),
     `at ${describeInstant(at)} ${text.slice(0, TEXT_LENGTH_MAX)}`,
     ...indent(frames),
+    ...problemLines(problems),
   ]
+}
+
+function problemLines(problems: readonly ProgramProblem[]): string[] {
+  const hidden = problems.length - PROBLEMS_SHOWN_MAX
+  const lines = problems
+    .slice(0, PROBLEMS_SHOWN_MAX)
+    .map(({ name, code, text }) => `${name} had the problem ${code}: ${text}`)
+  return hidden > 0 ? [...lines, `and ${counted(hidden, 'more problem')}`] : lines
 }

@@ -23,6 +23,8 @@ export interface MachineSettings {
    * `EMFILE`, and incoming ones are closed without an error. Default: Infinity.
    */
   readonly descriptorsMax: number
+  /** How much longer each sync of its disk takes, as on a worn card, in milliseconds, 0 to 3,600,000. Default: 0. */
+  readonly syncMs: number
 }
 
 /** The default settings. */
@@ -31,6 +33,7 @@ export const MACHINE_DEFAULTS: MachineSettings = {
   powerSaveMs: 0,
   wifiRateMbps: 0,
   descriptorsMax: Number.POSITIVE_INFINITY,
+  syncMs: 0,
 }
 
 const RANGES: Readonly<Record<keyof MachineSettings, { min: number; max: number }>> = {
@@ -38,6 +41,7 @@ const RANGES: Readonly<Record<keyof MachineSettings, { min: number; max: number 
   powerSaveMs: { min: 0, max: 60_000 },
   wifiRateMbps: { min: 1, max: 600 },
   descriptorsMax: { min: 0, max: Number.POSITIVE_INFINITY },
+  syncMs: { min: 0, max: 3_600_000 },
 }
 
 /** @throws UsageError if a setting is wrong. */

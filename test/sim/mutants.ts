@@ -4,8 +4,10 @@
  */
 
 import { Harmony } from '../../protocol/peers/harmony.ts'
+import { Jams } from '../../protocol/peers/jams.ts'
 import { Mailbox } from '../../protocol/peers/mailbox.ts'
 import type { Invariant } from '../../sim/index.ts'
+import { Problems } from '../../src/base/problems.ts'
 import { BeaconDiscovery } from '../../src/discovery/beacon.ts'
 import { Lyre } from '../../src/node/lyre.ts'
 import { Membership } from '../../src/security/membership.ts'
@@ -495,5 +497,17 @@ export const MUTANTS: readonly Mutant[] = [
         mailbox.confirm(mailbox.mark())
         return original()
       }),
+  },
+  {
+    name: 'does not say that a contact stands still',
+    breaks: ['I22'],
+    faults: 'mtu',
+    make: () => wrap(Jams.prototype, 'list', () => []),
+  },
+  {
+    name: 'keeps a problem whose cause is gone',
+    breaks: ['I23'],
+    faults: 'mtu',
+    make: () => wrap(Problems.prototype, 'keep', () => {}),
   },
 ]

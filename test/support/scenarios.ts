@@ -28,3 +28,9 @@ export function fault(kind, at, ms, more = {}) {
   const how = kind === 'power' || kind === 'kill' ? { kind: 'crash', by: kind } : { kind }
   return { ...how, at, ms, machines: ['ada'], ...more }
 }
+
+/** Adds the check that each problem ends with its cause. Losses stay, and so does the report of a crash loop. */
+export function checkProblemsEnd({ eventually, problems }) {
+  const stays = ({ count, code }) => count !== null || code === 'peer-restarting'
+  eventually('no problem is left', () => problems().every(stays))
+}

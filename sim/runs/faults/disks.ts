@@ -2,8 +2,9 @@
 
 import type { DiskSnapshot, SimulatedDisk } from '../../world/disk/controls.ts'
 import type { Repair, Scene } from '../player.ts'
-import type { Kind } from './kind.ts'
+import type { Kind, NamedKind } from './kind.ts'
 import { addLayer, drawOne, drawPair, lasting, NO_REPAIR, PAIR, recurring } from './kind.ts'
+import { onMachines } from './processes.ts'
 import { CHECKS, MINUTE_MS, USUAL_GAP } from './values.ts'
 import { describeInstant } from './words.ts'
 
@@ -77,6 +78,16 @@ export const corrupt: Kind<'corrupt'> = {
   describe: (_, { who }) => `a file on the disk of ${who} was damaged`,
   ofDisks: ({ machines }) => machines.map((machine) => [machine, 'is damaged']),
   sparedBy: () => ['disk', 'crash', 'power'],
+}
+
+/** Half of the machines have a worn card. */
+export const slowsync: NamedKind = {
+  limits: { syncMs: { min: 1, max: MINUTE_MS, usual: 3_000 } },
+  storm(span) {
+    const random = span.random.fork(`slow sync from ${span.at}`)
+    const worn = span.machines.filter(() => random.chance(0.5))
+    return onMachines(span, worn, span.own)
+  },
 }
 
 /** Changes a disk while its machine is off, so that the program finds the change when it starts. */

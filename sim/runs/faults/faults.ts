@@ -107,6 +107,12 @@ export interface Faults {
   readonly cloneGapMs?: number
   /** Time until the next file on a disk is damaged. */
   readonly corruptGapMs?: number
+  /** Larger packets of connections vanish. */
+  readonly packetBytesMax?: number
+  /** Each new connection breaks after this many bytes. */
+  readonly connectionBytesMax?: number
+  /** How much longer a sync takes on half of the machines. */
+  readonly syncMs?: number
 }
 
 const KINDS = [...NAMED_KINDS.values()]

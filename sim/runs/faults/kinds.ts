@@ -13,7 +13,7 @@ const ALL = { ...network, ...processes, ...clocks, ...disks }
 const NAMED = [
   'loss', 'burst', 'duplicate', 'reorder', 'damage', 'deaf', 'latency', 'bandwidth', 'window', 'split', 'stall', 'reset', 'partition',
   'swizzle', 'pause', 'crash', 'portreuse', 'sameuuid', 'move', 'drift', 'descriptors', 'powersave', 'stutter', 'throws', 'reader',
-  'brownout', 'blackout', 'sleep', 'clock', 'full', 'readonly', 'restore', 'clone', 'corrupt',
+  'brownout', 'blackout', 'sleep', 'clock', 'full', 'readonly', 'restore', 'clone', 'corrupt', 'mtu', 'breaks', 'slowsync',
 ] as const
 
 // biome-ignore format: as above.

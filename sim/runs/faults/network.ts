@@ -20,7 +20,7 @@ export const links: ScheduledKind<'links'> = {
   cause: addLayer,
   describe({ settings }, { lasts }) {
     const { loss, burstGapMs, duplicate, reorder, damage, latencyMs } = settings
-    const { bandwidthBytes, windowBytes, chunkBytes } = settings
+    const { bandwidthBytes, windowBytes, chunkBytes, packetBytesMax, connectionBytesMax } = settings
     const packets = (verb: string, part = 0): string | false =>
       part > 0 && `${verb} ${Number((100 * part).toPrecision(2))} % of packets`
     const what = describeSettings(settings, [
@@ -33,6 +33,8 @@ export const links: ScheduledKind<'links'> = {
       bandwidthBytes !== undefined && `carried ${bandwidthBytes} bytes a second`,
       windowBytes !== undefined && `had a window of ${windowBytes} bytes`,
       chunkBytes !== undefined && `split data into pieces of size ${chunkBytes}`,
+      packetBytesMax !== undefined && `lost packets above ${packetBytesMax} bytes`,
+      connectionBytesMax !== undefined && `broke each connection after ${connectionBytesMax} bytes`,
     ])
     return `the network ${what} ${lasts}`
   },
@@ -74,6 +76,16 @@ export const reorder: NamedKind = {
 export const damage: NamedKind = {
   limits: { damage: { ...SHARE, usual: 0.01 } },
   swarm: (random) => ({ damage: random.between(1, 10) / 1_000 }),
+  storm: onLinks,
+}
+
+export const mtu: NamedKind = {
+  limits: { packetBytesMax: { ...BYTES, min: 256, usual: 1_400 } },
+  storm: onLinks,
+}
+
+export const breaks: NamedKind = {
+  limits: { connectionBytesMax: { ...BYTES, usual: 4_096 } },
   storm: onLinks,
 }
 

@@ -153,15 +153,19 @@ export const machine: ScheduledKind<'machine'> = {
   fields: { settings: checkSettings(resolveMachine) },
   cause: addLayer,
   describe({ settings }, { who, lasts }) {
-    const { driftPpm: ppm, powerSaveMs: ms, descriptorsMax } = settings
+    const { driftPpm: ppm, powerSaveMs: ms, descriptorsMax, syncMs } = settings
     const what = describeSettings(settings, [
       ppm !== undefined && `had a clock that ran ${Math.abs(ppm)} ppm ${ppm < 0 ? 'slow' : 'fast'}`,
       ms !== undefined && `got datagrams only every ${describeLength(ms)} to save power`,
       descriptorsMax !== undefined && `could open only ${descriptorsMax} sockets`,
+      syncMs !== undefined && `needed ${describeLength(syncMs)} for each sync of the disk`,
     ])
     return `${who} ${what} ${lasts}`
   },
-  sparedBy: ({ settings }) => ['driftPpm' in settings ? 'clock' : 'network'],
+  sparedBy({ settings }) {
+    if ('syncMs' in settings) return ['disk']
+    return ['driftPpm' in settings ? 'clock' : 'network']
+  },
 }
 
 /** Gives some machines these settings for a whole span. */

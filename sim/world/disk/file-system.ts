@@ -49,6 +49,10 @@ export function createFileSystem(process: Process): FileSystem {
       }),
     )
   }
+  const syncUs = (): [number, number] => {
+    const lateUs = Math.round(1_000 * machine.settings.syncMs)
+    return [SYNC_US[0] + lateUs, SYNC_US[1] + lateUs]
+  }
   return {
     call,
     async request(name, ...args): Promise<never> {
@@ -56,7 +60,7 @@ export function createFileSystem(process: Process): FileSystem {
       const all = isSync ? [...args, network.clock.nowUs] : args
       try {
         return await new Promise<never>((done, failed) => {
-          after(isSync ? SYNC_US : CALL_US, () => {
+          after(isSync ? syncUs() : CALL_US, () => {
             const written = name === 'write' ? (args[1] as Uint8Array) : undefined
             network.history.disk(machine, name, pathsIn(args).join(' '), written)
             try {

@@ -71,6 +71,31 @@ t.test('checks do not pass because a program never gets into running', async (t)
   t.match(failure, { check: 'ada starts', text: /^ada had still not returned/ })
 })
 
+t.test(
+  'checks see the problems of all nodes, and a failure has those that were open',
+  async (t) => {
+    const { failure } = await play(({ program, always, problems }) => {
+      program('ada', ({ lyre }) => setTimeout(() => lyre.report('dry', 'no water'), 500))
+      always('all is well', () => problems().length === 0)
+    })
+    t.match(failure, { at: 500, problems: [{ name: 'ada', code: 'dry', text: 'no water' }] })
+  },
+)
+
+t.test('a sync is as slow as its machine says', async (t) => {
+  const ats = []
+  await play(
+    ({ program, eventually, now }) => {
+      program('ada', ({ disk }) => {
+        setTimeout(() => disk.sync('/').then(() => ats.push(Math.floor(now() / 1_000))), 1_000)
+      })
+      eventually('it has synced', () => ats.length > 0)
+    },
+    [fault('machine', 0, 2_000, { settings: { syncMs: 3_000 } })],
+  )
+  t.same(ats, [4])
+})
+
 t.test('a wrong scenario gets an error that says what to do', async (t) => {
   const idle = () => {}
   const whole = (add) => (tools) => {

@@ -17,3 +17,9 @@ t.test('the whole story of a shrunk failure is about the smaller run', async (t)
     '  at 0.0 s job 2 is lost',
   ])
 })
+
+t.test('the story of a failure names the problems that were open', async (t) => {
+  const verdict = failedBy('job 1 is lost')
+  verdict.failure.problems = [{ name: 'till-1', code: 'dry', text: 'no water' }]
+  t.equal(storyOf({ type: 'ended', verdict }).at(-1), '  till-1 had the problem dry: no water')
+})

@@ -2,12 +2,13 @@
 
 import { vote, watchLeader, whileLeader } from 'lyre/leaders'
 import { scenario } from 'lyre/sim'
+import { checkProblemsEnd } from '../../../support/scenarios.ts'
 
 const voters = ['pi-1', 'pi-2', 'nas']
 const node = { state: 'state' }
 
 export default scenario(
-  ({ program, always, eventually, sometimes }) => {
+  ({ program, always, eventually, sometimes, problems }) => {
     const terms = []
     /** The last term of each process that lives. Paused ones count too, because they may go on at any moment. */
     const leaderships = new Map()
@@ -42,7 +43,8 @@ export default scenario(
     always('terms rise', () => terms.every((term, index) => term > (terms[index - 1] ?? 0)))
     eventually('one leads', () => leaderCount() === 1)
     eventually('all know the leader', () => pis.running.every(({ seen }) => seen === terms.at(-1)))
+    checkProblemsEnd({ eventually, problems })
     sometimes('the leader changes', () => terms.length > 2)
   },
-  { faults: 'everyday,drift,full,readonly,sameuuid', stormMs: 40_000, calmMs: 60_000 },
+  { faults: 'everyday,drift,full,readonly,sameuuid,slowsync', stormMs: 40_000, calmMs: 60_000 },
 )
