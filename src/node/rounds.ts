@@ -67,7 +67,21 @@ async function run(node: LoopNode, ms: number, round: Round, signal: AbortSignal
   const warnings = new Warnings(node)
   const subject = `every(${ms})`
   let longestMs = ms
+  let hasSucceeded = false
+  let hasTakenSignal = false
+  const context = {
+    get signal(): AbortSignal {
+      hasTakenSignal = true
+      return signal
+    },
+  }
+  // Work such as saveFeed() runs until its signal is aborted, and the loop only starts it again after an error.
+  const runsOn = (): boolean => hasTakenSignal && !hasSucceeded
   const stuck = new Alarm(clock, () => {
+    if (runsOn()) {
+      warnings.end('round-failed')
+      return
+    }
     const text = `a round of ${subject} has not ended, so its loop stands still: give each wait in it a time limit`
     warnings.raise('round-stuck', text, { subject })
   })
@@ -79,7 +93,8 @@ async function run(node: LoopNode, ms: number, round: Round, signal: AbortSignal
     const beganAt = clock.now()
     stuck.set(beganAt + Math.max(STUCK_MS_MIN, STUCK_FACTOR * longestMs))
     try {
-      await round({ signal })
+      await round(context)
+      hasSucceeded = true
       warnings.clear('round-stuck')
       warnings.end('round-failed')
     } catch (error) {
@@ -88,7 +103,7 @@ async function run(node: LoopNode, ms: number, round: Round, signal: AbortSignal
       if (!signal.aborted) warnings.raise('round-failed', textOf(error, ms), options)
     }
     stuck.clear()
-    longestMs = Math.max(longestMs, clock.now() - beganAt)
+    if (!runsOn()) longestMs = Math.max(longestMs, clock.now() - beganAt)
     if (!signal.aborted) await pause(clock, Math.max(0, beganAt + ms - clock.now()), signal)
   }
   unlisten()

@@ -1,5 +1,5 @@
 // The state folder of a node: its identity, the number of its starts and, with the option `remember`, its last peers. A damaged file
-// is replaced and reported in diagnostics(). A folder that cannot be written is a warning. Only a wrong path, or a folder of
+// is replaced and reported in diagnostics(). A folder that cannot be written is a problem, and is tried again. Only a wrong path, or a folder of
 // a running node, is an error.
 
 import { isUuid, type Uuid } from '../../protocol/base/bytes.ts'
@@ -25,6 +25,7 @@ const LOSSES = 'lyre-losses.json'
 const PEERS_MAX = 64
 /** Many peers often enter at once, so the file is written once for all of them. */
 const WRITE_AFTER_MS = 5_000
+const RETRY_MS = 30_000
 const PROBLEMS_MAX = 16
 /** The path is right, but the disk is read-only, full or worn out, or the folder belongs to another user. */
 const REFUSALS: readonly unknown[] = [
@@ -60,8 +61,12 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   #savedCount: number
   #book: Problems | undefined
   #warn: ((warning: WarningEvent) => void) | undefined
-  /** The first failure to write after a start, until it is reported; null from then on. */
+  /** The first failure to write since all was well, until it is reported; null from then on. */
   #failure: string | null | undefined
+  #hasWarned = false
+  /** The texts of the files that could not be written, by their names. */
+  readonly #unwritten = new Map<string, string>()
+  #retryAt = NEVER
   /** Why the identity lasts only as long as this object, if it does. */
   #unsaved: string | undefined
   #release: (() => void) | undefined
@@ -155,8 +160,8 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   /** Writes what has changed, and releases the folder. */
   stop(): void {
     this.#write()
-    this.#failure = undefined
-    this.#book?.clear(this)
+    this.#recover()
+    this.#hasWarned = false
     const release = this.#release
     this.#release = undefined
     try {
@@ -177,20 +182,24 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
 
   handleTimeout(now: number): void {
     if (now >= this.#writeAt) this.#write()
+    if (now >= this.#retryAt) this.#retry(now)
   }
 
   pollTimeout(): number {
-    return this.#failure ? 0 : this.#writeAt
+    return this.#failure ? 0 : Math.min(this.#writeAt, this.#retryAt)
   }
 
   /** Warns once after each start. */
-  report(): void {
+  report(now: number): void {
     if (!this.#failure) return
     const identity = this.#unsaved ? 'an identity that is not saved' : 'the identity that it has'
     const text = `${this.#failure}; the node continues with ${identity}`
     const causes = [ofState(this.#path, this.#failure)]
     this.#failure = null
+    this.#retryAt = now + RETRY_MS
     this.#book?.raise(this, 'state-unwritten', `${text}: ${causes[0]?.remedy}`)
+    if (this.#hasWarned) return
+    this.#hasWarned = true
     this.#warn?.({ type: 'warning', code: 'state-unwritten', text, causes })
   }
 
@@ -262,12 +271,38 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   #save(name: string, text: string): boolean {
     try {
       this.#folder.write(name, text)
-      if (this.#unsaved === undefined) this.#book?.clear(this)
+      this.#unwritten.delete(name)
       return true
     } catch (error) {
+      this.#unwritten.set(name, text)
       this.#fail(error)
       return false
     }
+  }
+
+  /** Makes up for all that has failed. What another node has written meanwhile stays. */
+  #retry(now: number): void {
+    this.#retryAt = now + RETRY_MS
+    try {
+      this.#release ??= this.#folder.claim()
+      if (this.#unsaved !== undefined) {
+        if (this.#folder.read(IDENTITY) !== undefined) return
+        this.#folder.write(IDENTITY, fileOf('identity', { id: this.id, uuid: this.uuid }))
+        this.#unsaved = undefined
+      }
+      if ((this.#read(STARTS, asCount) ?? 0) >= this.#incarnation) this.#unwritten.delete(STARTS)
+    } catch (error) {
+      this.#fail(error)
+      return
+    }
+    if ([...this.#unwritten].every(([name, text]) => this.#save(name, text))) this.#recover()
+  }
+
+  /** Ends the problem. */
+  #recover(): void {
+    this.#failure = undefined
+    this.#retryAt = NEVER
+    this.#book?.clear(this)
   }
 
   #fail(error: unknown): void {

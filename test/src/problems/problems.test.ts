@@ -74,6 +74,47 @@ t.test('two nodes can ask each other, and end that apart', async (t) => {
   t.has(watch.list(), [{ problems: [{ code: 'late' }] }])
 })
 
+t.test('a node that has started on a full disk saves its state when there is room', async (t) => {
+  await using simulation = new Simulation({ seed: 1 })
+  simulation.createLyre({}, { machine: 'pi' })
+  simulation.disk('pi').isFull = true
+  const ada = simulation.createLyre({ state: 'state', lonelyAfterMs: 600_000 }, { machine: 'pi' })
+  await ada.start()
+  await simulation.run(40_000)
+  t.match(ada.problems(), [{ code: 'state-unwritten' }])
+  simulation.disk('pi').isFull = false
+  await simulation.run(30_000)
+  t.same(ada.problems(), [])
+  await simulation.runUntil(ada.stop())
+  const next = simulation.createLyre({ state: 'state' }, { machine: 'pi' })
+  t.match(next.diagnostics().identity, { id: ada.stableId, incarnation: 1 })
+})
+
+t.test('a round that runs until its signal is aborted is neither stuck nor failed', async (t) => {
+  await using simulation = new Simulation({ seed: 1 })
+  const ada = simulation.createLyre({ lonelyAfterMs: 600_000 }).on('warning', () => {})
+  await ada.start()
+  void ada.every(1_000, ({ signal }) => {
+    if (simulation.now < 10_000) throw new Error('the disk is full')
+    return new Promise((resolve) => signal.addEventListener('abort', resolve))
+  })
+  await simulation.run(60_000)
+  t.same(ada.problems(), [])
+})
+
+t.test(
+  'a link that breaks at once, each time at the same message, is dialled less and less',
+  async (t) => {
+    await using simulation = new Simulation({ seed: 1, links: { connectionBytesMax: 4_096 } })
+    const [ada, bob] = ['ada', 'bob'].map((name) => simulation.createLyre({ name }))
+    for (const lyre of [ada, bob]) await lyre.start()
+    await simulation.run(2_000)
+    ada.whisper(bob.uuid, new Uint8Array(5_000))
+    await simulation.run(30_000)
+    t.ok(ada.diagnostics().counters.continued < 45, `${ada.diagnostics().counters.continued} dials`)
+  },
+)
+
 for (const fidelity of FIDELITIES) {
   for (const [links, cause] of [
     [{ packetBytesMax: 1_400 }, /large packets probably vanish/],
