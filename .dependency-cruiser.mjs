@@ -7,7 +7,7 @@
 const ORDER = {
   '': 'protocol < src < sim < web < cli < test < tools',
   'protocol/':
-    'base < zre < zmtp, channels, calls, feeds, files, leaders, logging, mqtt, status < security, peers < discovery, values < former-names.ts < index.ts',
+    'base < zre < zmtp, channels, calls, feeds, files, leaders, logging, status < mqtt, security, peers < discovery, values < former-names.ts < index.ts',
   'src/':
     'host.ts + errors.ts + base < disk < system, security < transport < discovery < channels, log < values < observation < problems < node < collector, pairing, prometheus, libraries < index.ts < json',
   'sim/':

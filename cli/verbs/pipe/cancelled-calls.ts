@@ -21,6 +21,7 @@ interface CancelledCall {
   endAt: number
   /** The node runs one handler of the method at a time, so at most one waits. */
   wake: (() => void) | undefined
+  endProblem?: () => void
 }
 
 /** The cancelled calls that have no last answer. A method has at most one. */
@@ -70,7 +71,8 @@ export class CancelledCalls {
         this.#warn(call, `within ${ms} ms (cancelTimeoutMs), so the next call may overlap it`)
       } else if (now >= call.warnAt) {
         call.warnAt = Number.POSITIVE_INFINITY
-        this.#warn(call, 'yet, so the next call waits')
+        const text = this.#warn(call, 'yet, so the next call waits')
+        call.endProblem = this.#lyre.report('method-blocked', text, { subject: name })
       } else await this.#pause(call, Math.min(call.warnAt, call.endAt) - now, signal)
     }
   }
@@ -92,12 +94,15 @@ export class CancelledCalls {
   #end(call: CancelledCall): void {
     this.#byId.delete(call.id)
     this.#byMethod.delete(call.method.name)
+    call.endProblem?.()
     call.wake?.()
   }
 
-  #warn({ id, method }: CancelledCall, consequence: string): void {
+  /** @returns the text of the warning. */
+  #warn({ id, method }: CancelledCall, consequence: string): string {
     const problem = `the cancelled call ${id} of ${method.name} has no answer ${consequence}`
     const text = `${problem}. Send {"answer":${id}} when its work has ended`
     this.#lyre.emit('warning', { type: 'warning', code: 'method-blocked', text, causes: [] })
+    return text
   }
 }

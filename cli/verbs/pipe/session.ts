@@ -10,12 +10,14 @@ import { type Command, checkCommand, TRUE } from '../../../src/json/shapes.ts'
 import { servers, watchServers } from '../../../src/libraries/calls/index.ts'
 import { IncomingCalls, SERVER_COMMANDS } from './incoming-calls.ts'
 import { CALLER_COMMANDS, OutgoingCalls, type ProgramOutput } from './outgoing-calls.ts'
+import { PROBLEM_COMMANDS, report } from './reports.ts'
 
 const COMMANDS = {
   ...NODE_COMMANDS,
   services: { needed: { services: TRUE } },
   ...CALLER_COMMANDS,
   ...SERVER_COMMANDS,
+  ...PROBLEM_COMMANDS,
 }
 const SPACE = 0x20
 /** Longer bad lines are cut in error messages. */
@@ -107,6 +109,10 @@ export class PipeSession {
         return void this.#incoming.withdraw(fields[verb] as string)
       case 'answer':
         return this.#incoming.answer(fields)
+      case 'report':
+        return void report(this.#lyre, fields)
+      case 'problems':
+        return { reply: verb, problems: this.#lyre.problems() }
       default:
         return runCommand(this.#lyre, command, this.#signal)
     }

@@ -12,8 +12,11 @@ import {
   type Presence,
 } from '../../../protocol/mqtt/mqtt.ts'
 import type { BridgedValue, NodeInfo } from '../../../protocol/mqtt/payloads.ts'
+import { PROBLEM_HINTS, PROBLEMS_KEY, valueOfProblems } from '../../../protocol/mqtt/problems.ts'
 import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
+import type { Problem } from '../../../protocol/status/status.ts'
+import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import { type Server, watchServers } from '../calls/index.ts'
 import type { Lyre, Scope, ValueEvent } from '../kit.ts'
 import type { Reports } from './reports.ts'
@@ -26,6 +29,8 @@ interface Member {
   readonly values: Map<string, BridgedValue>
   readonly hints: Map<string, unknown>
   methods: NodeInfo['methods']
+  /** Undefined until it has told them. */
+  problems?: BridgedValue
 }
 
 /** Follows the peers of the node by which a bridge listens. */
@@ -54,6 +59,11 @@ export class SiteNodes implements ExportedNodes {
     }
     listener.on('value', (event) => this.#handleValue(event))
     if (settings.calls.length > 0) watchServers(listener, (servers) => this.#handleServers(servers))
+    if (!isListedValue(settings, PROBLEMS_KEY, undefined)) return
+    const watch = listener.watchStatus().on('change', ({ peer: { uuid } }) => {
+      const status = watch.list().find(({ peer }) => peer.uuid === uuid)
+      if (status?.state === 'known') this.#handleProblems(uuid, status.problems)
+    })
   }
 
   names(): string[] {
@@ -63,8 +73,9 @@ export class SiteNodes implements ExportedNodes {
   get(name: string): ExportedNode | undefined {
     const member = this.#ownerOf(name)
     if (member === undefined) return undefined
-    const { uuid, values, hints, methods } = member
+    const { uuid, methods } = member
     const peer = this.#listener.peer(uuid)
+    const { values, hints } = withProblems(member, peer)
     const isOnline = isNodeOnline(this.#presenceOf(member), values.values())
     const groups = this.#settings.groups.filter((group) => peer?.groups.includes(group))
     return { name, uuid, isOnline, isHere: peer !== undefined, groups, methods, values, hints }
@@ -155,6 +166,15 @@ export class SiteNodes implements ExportedNodes {
     this.#touch(member)
   }
 
+  #handleProblems(uuid: Uuid, problems: readonly Problem[]): void {
+    const member = this.#byUuid.get(uuid)
+    const value = valueOfProblems(problems)
+    if (member === undefined || JSON.stringify(value) === JSON.stringify(member.problems?.value))
+      return
+    member.problems = { value, group: undefined, keepMs: 0, ageMs: 0 }
+    this.#touch(member)
+  }
+
   #handleServers(servers: readonly Server[]): void {
     const byUuid = new Map(servers.map((server) => [server.peer.uuid, server]))
     for (const member of this.#byUuid.values()) {
@@ -199,5 +219,19 @@ export class SiteNodes implements ExportedNodes {
     this.#byUuid.delete(member.uuid)
     if (rest.length > 0) this.#byName.set(member.name, rest)
     else this.#byName.delete(member.name)
+  }
+}
+
+/** Adds the problems of a node that is here, unless it only visits: it has neither a state folder nor a listed value. */
+function withProblems(
+  member: Member,
+  peer: Peer | undefined,
+): Pick<ExportedNode, 'values' | 'hints'> {
+  const { values, hints, problems } = member
+  if (peer === undefined || problems === undefined) return member
+  if (values.size === 0 && !Object.hasOwn(peer.headers, ID_HEADER)) return member
+  return {
+    values: new Map(values).set(PROBLEMS_KEY, problems),
+    hints: new Map([...PROBLEM_HINTS, ...hints]),
   }
 }

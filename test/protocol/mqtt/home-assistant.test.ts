@@ -10,6 +10,7 @@ import {
   readAnnounced,
 } from '../../../protocol/mqtt/home-assistant.ts'
 import { PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
+import { valueOfProblems } from '../../../protocol/mqtt/problems.ts'
 
 const NAMES = { site: 'house', name: 'kitchen' }
 const SWITCH = { platform: 'switch', call: 'lamp.set' }
@@ -208,3 +209,16 @@ t.test('messages stay within the limit of a payload (home-assistant.md 1.3)', as
   t.equal(bodies.length, 2)
   for (const { payload } of bodies) t.ok(payload.length < PAYLOAD_BYTES_MAX)
 })
+
+t.test(
+  'warnings are in the text of problems, and fail nothing (home-assistant.md 2.4)',
+  async (t) => {
+    const warning = { code: 'dry', subject: '', text: 'no rain', severity: 'warning', count: null }
+    t.same(valueOfProblems([{ ...warning, ageMs: 1 }]), {
+      isFailing: false,
+      text: 'no rain',
+      list: [warning],
+    })
+    t.same(valueOfProblems([]), { isFailing: false, text: 'ok', list: [] })
+  },
+)

@@ -267,9 +267,11 @@ t.test('the next call of oneAtATime waits for the answer to a cancelled one', as
 })
 
 t.test('a program that never answers a cancelled call gets warnings, and goes on', async (t) => {
-  const { pass } = await startCancelled(t)
-  t.same(await pass(9_000), ['method-blocked'])
+  const { pass, send } = await startCancelled(t)
+  t.same(await pass(8_500), ['method-blocked'])
+  t.match(await send({ problems: true }), [{ problems: [{ code: 'method-blocked' }] }])
   t.same(await pass(1_000), ['method-blocked', 'call'])
+  t.same(await send({ problems: true }), [{ reply: 'problems', problems: [] }])
 })
 
 t.test('cancelTimeoutMs says how long a cancelled call can take', async (t) => {
@@ -327,4 +329,16 @@ t.test('a warning names methods that no peer can call, and the others are served
     { event: 'warning', text: /lamp ignores toString, constructor/ },
   ])
   t.ok(servers(ada).some(({ methods }) => methods.lamp?.includes('set')))
+})
+
+t.test('a program begins and ends a problem of its own', async (t) => {
+  const { send } = await start(t)
+  const probe = { report: 'unplugged', subject: 'probe' }
+  t.match(await send({ ...probe, text: 'check the cable', severity: null }, { problems: true }), [
+    { problems: [{ code: 'unplugged', subject: 'probe', text: 'check the cable' }] },
+  ])
+  t.match(await send({ ...probe, severity: 'fatal' }), [{ event: 'error', message: /severity/ }])
+  t.same(await send({ ...probe, text: null }, { problems: true }), [
+    { reply: 'problems', problems: [] },
+  ])
 })

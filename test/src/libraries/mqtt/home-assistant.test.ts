@@ -59,6 +59,22 @@ t.test('the topics in a discovery message switch a lamp and show its state', asy
   t.same(warnings, [])
 })
 
+t.test('a device shows the problems of its node, if they are listed', async (t) => {
+  const { broker, lamp, run, take } = await startHouse(t, { values: ['*', 'lyre/problems'] })
+  lamp.set('watts', 1)
+  await lamp.start()
+  await run()
+  const [flag, texts] = take().at(-1)
+  t.has([flag, texts], [{ name: 'Problem', device_class: 'problem' }, { name: 'Problems' }])
+  const state = () => JSON.parse(broker.retained()[flag.state_topic])
+  const end = lamp.report('bulb', 'the bulb is broken')
+  await run()
+  t.has(state(), { isFailing: true, text: 'the bulb is broken', list: [{ code: 'bulb' }] })
+  end()
+  await run()
+  t.same(state(), { isFailing: false, text: 'ok', list: [] })
+})
+
 t.test('without the option, Home Assistant gets nothing', async (t) => {
   const { broker, lamp, run } = await startHouse(t, { homeAssistant: false })
   lamp.set('watts', 1)

@@ -1,0 +1,22 @@
+// The problems that a program behind `lyre pipe` reports.
+// The format is documented in docs/guide/pipe.md.
+
+import type { Lyre, ReportOptions } from '../../../src/index.ts'
+import type { JsonLine } from '../../../src/json/json.ts'
+import { DURATION, TEXT, TRUE } from '../../../src/json/shapes.ts'
+
+/** The commands about problems. */
+export const PROBLEM_COMMANDS = {
+  report: {
+    needed: { report: TEXT },
+    optional: { text: TEXT, subject: TEXT, severity: TEXT, afterMs: DURATION },
+  },
+  problems: { needed: { problems: TRUE } },
+}
+
+/** Begins or changes a problem. Without a text, it ends. @throws UsageError if a field is wrong. */
+export function report(lyre: Lyre, { report: code, text, ...options }: JsonLine): void {
+  // A report with the same code and subject takes over the earlier one, so its end is the end of both.
+  const end = lyre.report(code as string, (text ?? '') as string, options as ReportOptions)
+  if (text === undefined) end()
+}

@@ -1,0 +1,32 @@
+// The problems of a node as a value, and how Home Assistant shows it.
+// Spec: home-assistant.md 2.4.
+
+import type { Problem } from '../status/status.ts'
+
+/** The key of the value. */
+export const PROBLEMS_KEY = 'lyre/problems'
+
+/** The hints of its fields, by the rest of their keys. */
+export const PROBLEM_HINTS: readonly (readonly [string, object])[] = [
+  [
+    `${PROBLEMS_KEY}/isFailing`,
+    { name: 'Problem', device_class: 'problem', entity_category: 'diagnostic' },
+  ],
+  [`${PROBLEMS_KEY}/text`, { name: 'Problems', entity_category: 'diagnostic' }],
+]
+
+/** What the broker gets. It has no ages, so that it changes only with the problems. */
+export interface ProblemsValue {
+  readonly isFailing: boolean
+  readonly text: string
+  readonly list: readonly Omit<Problem, 'ageMs'>[]
+}
+
+/** @param problems the worst first. */
+export function valueOfProblems(problems: readonly Problem[]): ProblemsValue {
+  return {
+    isFailing: problems.some(({ severity }) => severity === 'problem'),
+    text: problems.map(({ text }) => text).join(' | ') || 'ok',
+    list: problems.map(({ ageMs: _, ...problem }) => problem),
+  }
+}
