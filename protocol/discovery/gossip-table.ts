@@ -216,6 +216,8 @@ export class GossipTable {
   readonly #options: GossipTableOptions
   readonly #lines = new Map<number, GossipLink>()
   readonly #tuples = new Map<Uuid, Tuple>()
+  /** The renewals that are passed on together at the next sweep, and where each came from. */
+  readonly #renewed = new Map<Tuple, GossipLink>()
   readonly #places: FairSlots<Uuid>
   readonly #told = { ...NOTHING_TOLD }
   readonly #last = new Map<GossipKind, Omit<HeardTuple, 'msAgo'> & { readonly at: number }>()
@@ -328,6 +330,11 @@ export class GossipTable {
     if (now < this.#sweepAt) return
     this.#sweepAt = now + SWEEP_MS
     if (this.#own !== undefined && now >= this.#own.renewAt) this.#renewOwn(this.#own, now)
+    for (const [tuple, except] of this.#renewed) {
+      const holds = tuple.state === 'leased' && this.#tuples.get(tuple.uuid) === tuple
+      if (holds) this.#tell(tuple, { now, toAll: false, except })
+    }
+    this.#renewed.clear()
     for (const tuple of this.#tuples.values()) this.#sweep(tuple, now)
   }
 
@@ -423,7 +430,11 @@ export class GossipTable {
     tuple.state = 'leased'
     tuple.until = now + leaseMs
     // A smaller extension is an echo, and would circulate for ever (gossip.md 4.4).
-    if (leaseMs - leftMs >= leaseMs / 4) this.#tell(tuple, { now, toAll: wasGone, except: line })
+    if (leaseMs - leftMs >= leaseMs / 4) {
+      const canWait = leftMs - (this.#sweepAt - now) >= leaseMs / 2
+      if (canWait && !wasGone) this.#renewed.set(tuple, line)
+      else this.#tell(tuple, { now, toAll: wasGone, except: line })
+    }
     if (!wasGone) return
     if (tuple.overdueAt !== NEVER) tuple.overdueAt = now + OVERDUE_MS
     this.#announce(tuple, true)

@@ -44,6 +44,27 @@ t.test(
   },
 )
 
+t.test('a hub passes the renewals of a second on in one write (gossip.md 4.4)', async (t) => {
+  await using simulation = new Simulation({ seed: 3, fidelity: 'wire' })
+  const hub = simulation.createLyre({ beacon: false, gossipBind: 'tcp://*:5671' })
+  await hub.start()
+  const gossipConnect = [hub.endpoint.replace(/\d+$/, '5671')]
+  for (let count = 0; count < 30; count++) {
+    await simulation.createLyre({ beacon: false, gossipConnect }).start()
+    await simulation.run(330)
+  }
+  await simulation.run(10_000)
+  let count = 0
+  simulation.observe({
+    octets({ type, sender }) {
+      if (type === 'written' && sender.lyre === hub) count++
+    },
+  })
+  await simulation.run(20_000)
+  // Each client also gets a PONG every 2 s, and the hub's own lease. Single renewals would be 3 more.
+  t.ok(count / 20 / 30 < 2.5, `${count / 20 / 30} a second for each client`)
+})
+
 t.test('an occasional message and its confirmation take two writes (harmony.md 5.8)', async (t) => {
   const { lyres, writes } = await village(2)
   const [ada, bob] = lyres
