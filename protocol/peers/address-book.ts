@@ -41,6 +41,8 @@ export class AddressBook {
   /** What happened to our dials while the peer could connect to us. `refused`: a firewall may say that nobody listens. */
   #barrier: 'none' | 'unanswered' | 'refused' = 'none'
   #hasShared = false
+  /** Where the peer probably is after a move. A report on the same host counts more. */
+  #guessed: string | undefined = undefined
 
   constructor(endpoint: string, now: number) {
     this.#endpoint = endpoint
@@ -119,7 +121,8 @@ export class AddressBook {
     const former = this.#reached || this.#endpoint
     if (isResumed && address !== this.#reportedBy && this.isReporters(former)) {
       // A node keeps its port when it moves. Another machine may get its former address, and refuse our dials.
-      this.handleReport(formatEndpoint(address, parseEndpoint(former)?.port ?? 0))
+      this.#guessed = formatEndpoint(address, parseEndpoint(former)?.port ?? 0)
+      this.handleReport(this.#guessed)
       this.#reached = ''
     }
     this.#reportedBy = address
@@ -171,10 +174,11 @@ export class AddressBook {
 
   /** While we send over the connection of the peer, its endpoint is one on the host that this comes from (harmony.md 5.15). */
   follow(now: number): void {
-    if (this.isReporters(this.#endpoint)) return
+    const isHome = this.isReporters(this.#endpoint)
+    if (isHome && this.#endpoint !== this.#guessed) return
     const home = this.#others?.find((endpoint) => this.isReporters(endpoint))
     if (home === undefined) {
-      this.#leaveIfQuiet(now)
+      if (!isHome) this.#leaveIfQuiet(now)
       return
     }
     this.handleReport(home)

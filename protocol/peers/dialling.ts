@@ -214,9 +214,9 @@ export function isAtHome({ inbound, addressBook, endpoint }: PeerRecord): boolea
   return inbound !== undefined && addressBook.isReporters(endpoint)
 }
 
-/** Says why a peer cannot be reached. */
+/** Says why a peer cannot enter. */
 export function markUnreachable(core: Core, peer: PeerRecord, reason: string): void {
-  if (!peer.handleUnreachable(reason)) return
+  if (peer.present || !peer.handleUnreachable(reason)) return
   const { uuid, endpoint } = peer
   core.trace({ type: 'unreachable', uuid, endpoint, reason })
   core.strangers.handleUnreachable(peer)

@@ -32,6 +32,11 @@ export function handshakeMs({ evasiveTimeoutMs }: SilenceTimeouts): number {
   return Math.min(HANDSHAKE_MS_MAX, Math.max(HANDSHAKE_MS_MIN, evasiveTimeoutMs))
 }
 
+/** A new connection begins a large message again, so one that has come far gets this much more time to go on. */
+export function graceMs(progressMs: number, { expiredTimeoutMs }: SilenceTimeouts): number {
+  return Math.min(progressMs, expiredTimeoutMs / 2)
+}
+
 /** The silence after which a peer is asked. */
 export function quietMs({ evasiveTimeoutMs }: SilenceTimeouts): number {
   return evasiveTimeoutMs * QUIET_SHARE
@@ -60,6 +65,8 @@ export class Liveness {
   #resumedAt = -NEVER
   /** When a whole message last arrived, or when we last sent the peer a sign of life. */
   #wholeAt: number
+  /** Since when a long message of the peer has been arriving. */
+  #partAt = NEVER
   #answeredAt = -NEVER
   /** Until when beacons count even without data. */
   #trustedUntil = -NEVER
@@ -110,6 +117,11 @@ export class Liveness {
     return this.#roundTripMs
   }
 
+  /** For how long parts of a message have arrived that is not whole yet. */
+  get partMs(): number {
+    return Math.max(0, this.#heardAt - this.#partAt)
+  }
+
   /** The time to allow for a round trip. */
   get travelMs(): number {
     return this.#roundTripMs ?? 0
@@ -124,6 +136,7 @@ export class Liveness {
   handleMessage(now: number): void {
     this.handleData(now)
     this.#wholeAt = now
+    this.#partAt = NEVER
   }
 
   /** The peer has answered a PING of ZMTP. */
@@ -209,6 +222,7 @@ export class Liveness {
   takeAssurance(timeouts: SilenceTimeouts, now: number): boolean {
     if (!isQuiet(this.#heardAt - this.#wholeAt, timeouts)) return false
     this.#wholeAt = now
+    this.#partAt = Math.min(this.#partAt, now)
     return true
   }
 
@@ -216,6 +230,7 @@ export class Liveness {
   reset(): void {
     this.#state = 'entered'
     this.#doublings = 0
+    this.#partAt = NEVER
     this.#roundTripMs = undefined
   }
 }

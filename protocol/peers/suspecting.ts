@@ -3,7 +3,7 @@
 
 import { isListed } from './calling.ts'
 import type { Core } from './core.ts'
-import { isQuiet, quietMs, sweepIntervalMs } from './liveness.ts'
+import { graceMs, isQuiet, quietMs, sweepIntervalMs } from './liveness.ts'
 import { FEW_PEERS } from './pace.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { measure } from './speaking.ts'
@@ -68,11 +68,21 @@ export function reconnectSilent(core: Core): void {
   const hasWaited = (peer: PeerRecord) =>
     !peer.isWatchful ||
     now - (confirmations.requestTo(peer)?.at ?? now) >= sweepIntervalMs(options) / 2
-  const candidates = silent.filter((peer) => !isBusy(peer) && hasWaited(peer))
+  const candidates = silent.filter(
+    (peer) => !isBusy(peer) && hasWaited(peer) && !hasGrace(core, peer),
+  )
   const waitedMs = (peer: PeerRecord) => now - (confirmations.requestTo(peer)?.at ?? now)
   for (const peer of candidates.sort((one, other) => waitedMs(other) - waitedMs(one))) {
     if (count-- > 0) renew(core, peer, 'both', 'it does not answer')
   }
+}
+
+/** Whether a large message to or from a silent peer is on its way, and TCP may still go on with it. */
+function hasGrace({ options, now, confirmations }: Core, peer: PeerRecord): boolean {
+  const { liveness } = peer
+  const { at = 0, progressAt = 0 } = confirmations.requestTo(peer) ?? {}
+  const moreMs = graceMs(Math.max(progressAt - at, liveness.partMs), options)
+  return liveness.silenceMs(options, now) < options.silentTimeoutMs + moreMs
 }
 
 /** Plans new connections to the peers that run, and do not confirm what we write. */

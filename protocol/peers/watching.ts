@@ -15,7 +15,7 @@ import {
   takeBack,
 } from './dialling.ts'
 import { closeArrival, forget } from './disconnecting.ts'
-import { handshakeMs, judgeSilence, sweepIntervalMs } from './liveness.ts'
+import { graceMs, handshakeMs, judgeSilence, sweepIntervalMs } from './liveness.ts'
 import type { PeerRecord, Source } from './peer-record.ts'
 import { handleAnswer, startProbe } from './probing.ts'
 import { checkGreeted, shareIfOneWay } from './sharing.ts'
@@ -148,9 +148,8 @@ function watchLink(core: Core, peer: PeerRecord): 'stalled' | undefined {
   }
   const isIdle = mailbox.waiting.messages + mailbox.unconfirmed === 0
   if (isIdle && liveness.isBackSince(request.at, options, now)) return undefined
-  // A new connection begins a large message again, so one that has come far gets more time.
-  const graceMs = Math.min(request.progressAt - request.at, options.evasiveTimeoutMs * 2)
-  return liveness.isStalled(request.progressAt, options, now - graceMs) ? 'stalled' : undefined
+  const moreMs = graceMs(request.progressAt - request.at, options)
+  return liveness.isStalled(request.progressAt, options, now - moreMs) ? 'stalled' : undefined
 }
 
 /** @returns `quiet` if the peer stays, and has to be asked. */

@@ -12,7 +12,7 @@ const NAMES_MAX = 1_024
 
 const CAUSES: Readonly<Record<Jam['cause'], string>> = {
   stalls:
-    'new connections succeed and then stall, so large packets probably vanish: check the MTU of tunnels and switches on the way, unless the network is overloaded',
+    'new connections succeed and then stall, so large packets probably vanish: check the MTU of tunnels and switches on the way. If the link is overloaded or often pauses, raise evasiveTimeoutMs and the other timeouts',
   breaks:
     'each connection breaks before the message ends: send smaller messages, or share a file, which goes on after a break',
 }

@@ -135,3 +135,18 @@ t.test(
     t.same(told.take('n0', 'n1'), ['exit link'])
   },
 )
+
+t.test('a large message goes on after each short outage (harmony.md 5.17)', async (t) => {
+  const { simulation, lyres } = await village(2, { bandwidthBytes: 10_000, chunkBytes: 1_448 })
+  const [ada, bob] = lyres
+  let count = 0
+  bob.on('whisper', () => count++)
+  ada.whisper(bob.uuid, new Uint8Array(400_000))
+  for (let round = 0; round < 4; round++) {
+    await simulation.run(18_000)
+    simulation.partition([[ada], [bob]])
+    await simulation.run(8_000)
+    simulation.heal()
+  }
+  t.equal(count, 1)
+})

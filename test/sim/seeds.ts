@@ -184,4 +184,12 @@ export const SEEDS: readonly KeptSeed[] = [
     wifi: { standard: 'n', basicRateMbps: 24, broadcastLoss: 0.05 },
     found: 'judge: on WiFi, a radio that sleeps for seconds also delays a goodbye',
   },
+  {
+    seed: 30_035,
+    workload: 'roam',
+    fidelity: 'message',
+    nodes: 5,
+    ms: 120_000,
+    found: 'node: a peer that was here counted as unreachable for good',
+  },
 ]
