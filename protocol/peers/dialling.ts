@@ -6,7 +6,7 @@ import { parseEndpoint } from '../base/endpoints.ts'
 import { NEVER } from '../base/time.ts'
 import type { Outcome } from './address-book.ts'
 import type { Core } from './core.ts'
-import { shareOf } from './dials.ts'
+import { DIAL, shareOf } from './dials.ts'
 import { forget } from './disconnecting.ts'
 import { isQuiet, sweepIntervalMs } from './liveness.ts'
 import { PeerRecord, type Source } from './peer-record.ts'
@@ -24,7 +24,7 @@ export interface DialFailure {
   readonly isForgotten?: boolean
 }
 
-/** A dial that takes this long is started again when the HELLO of the peer arrives. */
+/** A dial that takes this much longer than others is started again when the HELLO of the peer arrives. */
 const UNANSWERED_MS = 1_000
 /** Time between two dials to a present peer if nobody listens at its endpoint. */
 const ABSENT_WAIT_MS = 250
@@ -205,8 +205,9 @@ export function takeBack(core: Core, peer: PeerRecord, reason: string): void {
 }
 
 /** Whether a dial has had no answer for so long that the peer is probably not there. */
-export function isUnanswered({ link, backoff }: PeerRecord, now: number): boolean {
-  return link.state === 'dialling' && now - backoff.dialledAt >= UNANSWERED_MS
+export function isUnanswered({ now, roundTrips }: Core, { link, backoff }: PeerRecord): boolean {
+  const travelMs = DIAL.roundTripCount * roundTrips.longestMs
+  return link.state === 'dialling' && now - backoff.dialledAt >= UNANSWERED_MS + travelMs
 }
 
 /** Whether the HELLO of a peer came from the host that it names. */
@@ -249,7 +250,7 @@ function isUnclaimed({ contact, link, named, isSeed }: PeerRecord): boolean {
  * present peer (harmony.md 2.10).
  */
 function givesWay(core: Core, owner: PeerRecord, peer: PeerRecord): boolean {
-  const isAbsent = owner.inbound === undefined || isUnanswered(owner, core.now)
+  const isAbsent = owner.inbound === undefined || isUnanswered(core, owner)
   const isAtItsPlace = isAtHome(peer) || (peer.present && !owner.proven && !owner.isUp)
   if (!isAtItsPlace || owner.present || !isAbsent) return false
   const reason = 'another peer sent a HELLO from its endpoint'

@@ -275,7 +275,7 @@ function goWhereItSays(
       if (isElsewhere && core.options.uuid < peer.uuid) waitMs *= CROSSED_WAITS
     }
   }
-  if (isUnanswered(peer, core.now)) {
+  if (isUnanswered(core, peer)) {
     // The peer was probably not there when that dial began. TCP repeats its packets less and less often, so a new dial is faster.
     takeBack(core, peer, 'its HELLO arrived, but the dial had no answer')
   }

@@ -123,7 +123,7 @@ export function checkGreeted(core: Core, peer: PeerRecord): void {
   if (request === undefined) {
     // If the peer sends over a dead connection, this PING makes it open another one.
     ping(core, peer)
-  } else if (isQuiet(now - request.at, options)) {
+  } else if (isQuiet(now - request.at - core.roundTrips.longestMs, options)) {
     takeBack(core, peer, 'it does not answer')
     core.dials.retrySoon(peer)
   }

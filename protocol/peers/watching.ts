@@ -93,7 +93,7 @@ function handleNewPlace(core: Core, peer: PeerRecord, endpoint: string): void {
  * succeed.
  */
 function follow(core: Core, peer: PeerRecord): void {
-  if (peer.link.state === 'dialling' && !isUnanswered(peer, core.now)) return
+  if (peer.link.state === 'dialling' && !isUnanswered(core, peer)) return
   core.connections.closeOutbound(peer, 'it was reported at another endpoint')
   goElsewhere(core, peer)
 }
@@ -104,7 +104,7 @@ function follow(core: Core, peer: PeerRecord): void {
  */
 function comeAfter(core: Core, peer: PeerRecord, endpoint: string): void {
   const isNews = peer.heard && endpoint !== peer.endpoint && peer.addressBook.isReporters(endpoint)
-  if (!isNews || !isUnanswered(peer, core.now)) return
+  if (!isNews || !isUnanswered(core, peer)) return
   takeBack(core, peer, 'no answer from the endpoint in its HELLO')
   goElsewhere(core, peer)
 }
