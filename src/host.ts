@@ -102,6 +102,8 @@ export interface NetworkInterface {
   readonly broadcasts: boolean
   /** The text behind the `%` of an IPv6 address: the name or number of the interface. Default: its name. */
   readonly zone?: string
+  /** For a link-local address: the number of its interface. An adapter that is plugged in again gets another one. */
+  readonly index?: number
 }
 
 /**

@@ -223,6 +223,13 @@ export class AddressWatcher {
       isBack = true
       this.#gone.delete(address)
     }
+    for (const { chosen } of before.places) {
+      // A socket at a link-local address belongs to the number of its interface.
+      const now = interfaces.find(({ address }) => address === chosen.address)
+      if (now === undefined || now.index === chosen.index) continue
+      isBack = true
+      this.#inboxes.leave(chosen.address)
+    }
     let failure = ''
     try {
       this.#situation = await this.#listen(this.#choose(interfaces, before.places), interfaces)
@@ -261,7 +268,7 @@ export class AddressWatcher {
     this.#isHurried = false
     this.#wallAt = clock.wall()
     this.#seen = interfaces
-      .map(({ name, address, netmask }) => `${name} ${address} ${netmask}`)
+      .map(({ name, address, netmask, index }) => `${name} ${address} ${netmask} ${index}`)
       .join()
   }
 

@@ -79,13 +79,14 @@ function listInterfaces(): NetworkInterface[] {
   const list: NetworkInterface[] = []
   for (const [name, found = []] of Object.entries(networkInterfaces())) {
     // Windows uses numbers as zones, and reports them only with link-local addresses.
-    const scopes = found.map((one) => (one.family === 'IPv6' ? one.scopeid : 0))
-    const zone = platform === 'win32' ? String(Math.max(...scopes)) : name
+    const index = Math.max(...found.map((one) => (one.family === 'IPv6' ? one.scopeid : 0)))
+    const zone = platform === 'win32' ? String(index) : name
     const listed = found.map(({ family, address, netmask, internal: loopback }) => {
       const broadcasts = !loopback || loopbackHas[family]
       const one = { name, family, address, netmask, loopback, broadcasts }
       if (family === 'IPv4') return one
-      return { ...one, address: address.startsWith('fe80:') ? `${address}%${zone}` : address, zone }
+      if (!address.startsWith('fe80:')) return { ...one, zone }
+      return { ...one, address: `${address}%${zone}`, zone, index }
     })
     const ipv6 = listed.filter(({ family }) => family === 'IPv6')
     // Put the oldest address first, because newer ones of the same kind may be temporary (RFC 8981).

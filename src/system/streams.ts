@@ -72,7 +72,7 @@ class SystemStream implements Stream {
 
   attach(socket: Socket): void {
     this.#socket = socket
-    this.#remoteAddress = socket.remoteAddress ?? ''
+    this.#remoteAddress = addressOf(socket, 'remoteAddress')
     if (socket instanceof Tcp) return
     for (const event of ['connect', 'drain', 'data', 'error', 'close'] as const) {
       socket.on(event, (about?: unknown) => this.handleEvent(event, about))
@@ -90,7 +90,7 @@ class SystemStream implements Stream {
     switch (event) {
       case 'connect':
         this.#remoteAddress =
-          isIP(this.#dialled) > 0 ? this.#dialled : (this.#socket.remoteAddress ?? '')
+          isIP(this.#dialled) > 0 ? this.#dialled : addressOf(this.#socket, 'remoteAddress')
         this.#handlers?.open()
         break
       case 'drain':
@@ -128,7 +128,7 @@ class SystemStream implements Stream {
   }
 
   get localAddress(): string {
-    return this.#socket.localAddress ?? ''
+    return addressOf(this.#socket, 'localAddress')
   }
 
   get remoteAddress(): string {
@@ -232,4 +232,13 @@ function takeOver(socket: Socket, stream: SystemStream): Tcp | undefined {
   if (typeof handle?.useUserBuffer !== 'function') return undefined
   owner._handle = null
   return new Tcp(stream, { handle } as SocketConstructorOpts)
+}
+
+/** Empty if it is not known. Node.js throws for a link-local address whose interface is gone. */
+function addressOf(socket: Socket, side: 'localAddress' | 'remoteAddress'): string {
+  try {
+    return socket[side] ?? ''
+  } catch {
+    return ''
+  }
 }

@@ -38,6 +38,29 @@ t.test('nodes without beacons find each other by an IPv6 seed', { buffered: true
   t.same([alice.story(bob), bob.story(alice)], [['enter'], ['enter']])
 })
 
+t.test(
+  'link-local nodes go on after their adapters were replugged',
+  { buffered: true },
+  async (t) => {
+    const network = new Network(t)
+    const one = network.segment('one')
+    const [a, b] = [network.machine('a'), network.machine('b')]
+    const plugBoth = () => [
+      a.plug(one, { name: 'eth0', address: 'fe80::1/64' }),
+      b.plug(one, { name: 'eth0', address: 'fe80::2/64' }),
+    ]
+    const links = plugBoth()
+    const alice = await a.node({ name: 'alice', interface: 'eth0' })
+    const bob = await b.node({ name: 'bob', interface: 'eth0' })
+    await meet(alice, bob)
+    await talk(alice, bob)
+    for (const link of links) link.eject()
+    plugBoth()
+    await hearEachOther(alice, bob)
+    t.equal(await settle(t, alice, bob), 0, 'nothing is lost')
+  },
+)
+
 t.test('nodes that lose IPv4 continue with IPv6', { buffered: true }, async (t) => {
   const network = new Network(t)
   const one = network.segment('one')

@@ -226,6 +226,18 @@ export class Link {
     ip('-n', namespace, 'addr', 'add', address, ...how, 'dev', name)
   }
 
+  /** Removes this address. */
+  remove(address: string): void {
+    const { namespace, name } = this.#interface
+    ip('-n', namespace, 'addr', 'del', address, 'dev', name)
+  }
+
+  /** Takes the adapter out of the machine. */
+  eject(): void {
+    const { namespace, name } = this.#interface
+    ip('-n', namespace, 'link', 'del', name)
+  }
+
   /** Removes all addresses of that family. */
   withdraw(family: 'IPv4' | 'IPv6'): void {
     const { namespace, name } = this.#interface
