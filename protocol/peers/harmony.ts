@@ -182,6 +182,15 @@ export class Harmony {
     this.#finish()
   }
 
+  /** Where a present peer is known to be: at its endpoint, or at the address of its connection if that is all we have. */
+  placeOf(uuid: Uuid): string | undefined {
+    const peer = this.#core.peers.get(uuid)
+    if (!peer?.present) return undefined
+    const { link, endpoint, addressBook } = peer
+    const isAway = link.state === 'shared' && !addressBook.isReporters(endpoint)
+    return isAway ? addressBook.reportedBy : endpoint
+  }
+
   /** A beacon says that a node stops. Anybody can send one, so it is only a hint (harmony.md 5.3). */
   handleGoodbyeHint(uuid: Uuid, now: number): void {
     const core = this.#begin(now)

@@ -16,8 +16,8 @@ import { lookUp } from './names.ts'
 export interface SeedHandlers {
   /** Dials the node at an endpoint, whatever its uuid. */
   dial(endpoint: string): void
-  /** The endpoint of a peer that has entered. */
-  endpointOf(uuid: Uuid): string | undefined
+  /** Where a peer is that has entered. */
+  placeOf(uuid: Uuid): string | undefined
   /** pollTimeout() may be sooner than before. */
   sooner(): void
 }
@@ -33,7 +33,7 @@ export class SeedDiscovery implements Discovery {
   readonly #list: readonly Seed[]
   readonly #seeds: Seeds
   /** Where the nodes were that answered at a seed. Undefined until they have entered. */
-  readonly #endpoints = new RecentMap<Uuid, string | undefined>(FOUND_MAX)
+  readonly #places = new RecentMap<Uuid, string | undefined>(FOUND_MAX)
   #lookAt = 0
   #isStopped = true
   #draining = false
@@ -72,14 +72,14 @@ export class SeedDiscovery implements Discovery {
   /** The result of dialling a seed. */
   handleOutcome(outcome: SeedOutcome): void {
     const { uuid } = outcome
-    const present = uuid !== undefined && this.#handlers.endpointOf(uuid) !== undefined
-    if (uuid !== undefined) this.#endpoints.set(uuid, this.#handlers.endpointOf(uuid))
+    const present = uuid !== undefined && this.#handlers.placeOf(uuid) !== undefined
+    if (uuid !== undefined) this.#places.set(uuid, this.#handlers.placeOf(uuid))
     this.#seeds.handleOutcome({ ...outcome, present }, this.#host.clock.now())
     this.#drain()
   }
 
   handleEnter(uuid: Uuid, now: number): void {
-    if (this.#endpoints.has(uuid)) this.#endpoints.set(uuid, this.#handlers.endpointOf(uuid))
+    if (this.#places.has(uuid)) this.#places.set(uuid, this.#handlers.placeOf(uuid))
     this.#seeds.handleEnter(uuid, now)
   }
 
@@ -106,10 +106,10 @@ export class SeedDiscovery implements Discovery {
 
   #lookForMoves(now: number): void {
     this.#lookAt = now + LOOK_MS
-    for (const [uuid, before] of this.#endpoints) {
-      const endpoint = this.#handlers.endpointOf(uuid)
-      if (before === undefined || endpoint === undefined || endpoint === before) continue
-      this.#endpoints.delete(uuid)
+    for (const [uuid, before] of this.#places) {
+      const place = this.#handlers.placeOf(uuid)
+      if (before === undefined || place === undefined || place === before) continue
+      this.#places.delete(uuid)
       this.#seeds.handleMove(uuid, now)
     }
   }

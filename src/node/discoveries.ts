@@ -217,7 +217,7 @@ export class Discoveries implements NodePart<DiscoveriesDiagnostics> {
           harmony.handleSeed(endpoint, now())
           run()
         },
-        endpointOf: (uuid) => harmony.peer(uuid)?.endpoint,
+        placeOf: (uuid) => harmony.placeOf(uuid),
         sooner,
       },
     )

@@ -184,3 +184,32 @@ t.test('two nodes on one machine stay connected offline', { buffered: true }, as
   t.equal(await settle(t, alice, carol), 0, 'nothing is lost')
   t.same([alice.story(carol), carol.story(alice)], [['enter'], ['enter']])
 })
+
+t.test(
+  'a floating seed address leads to its next holder (seeds.md 2.5)',
+  { buffered: true },
+  async (t) => {
+    const network = new Network(t)
+    const one = network.segment('one')
+    const machines = ['a', 'b', 'c'].map((name) => network.machine(name))
+    const [first, second] = machines.map((machine, index) =>
+      machine.plug(one, { name: 'eth0', address: `10.1.0.${index + 1}/24` }),
+    )
+    const server = { beacon: false, interface: '10.1.0.100', mailboxPort: 5_681 }
+    first.add('10.1.0.100/24')
+    const active = await machines[0].node({ ...server, name: 'active' })
+    const seeds = 'tcp://10.1.0.100:5681'
+    const client = await machines[2].node({
+      name: 'client',
+      interface: 'eth0',
+      beacon: false,
+      seeds,
+    })
+    await meet(client, active)
+    first.remove('10.1.0.100/24')
+    second.add('10.1.0.100/24')
+    await machines[2].start('ip', 'neigh', 'flush', 'all').exited
+    await meet(client, await machines[1].node({ ...server, name: 'standby' }))
+    t.same(client.story(active), ['enter'], 'and the former holder stays')
+  },
+)
