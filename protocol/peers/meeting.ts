@@ -93,8 +93,10 @@ export function handleReached(
 
 /** Another node is at the endpoint of a peer. Nothing is sent to it. */
 function leaveEndpoint(core: Core, peer: PeerRecord, failure: DialFailure): void {
+  const { endpoint } = peer
   core.connections.closeOutbound(peer, failure.reason)
   handleDialFailure(core, peer, failure)
+  core.dials.desert(endpoint, peer)
 }
 
 // Connections that we accepted.

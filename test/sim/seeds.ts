@@ -192,4 +192,12 @@ export const SEEDS: readonly KeptSeed[] = [
     ms: 120_000,
     found: 'node: a peer that was here counted as unreachable for good',
   },
+  {
+    seed: 100_144,
+    workload: 'sleepers',
+    fidelity: 'message',
+    nodes: 5,
+    ms: 120_000,
+    found: 'node: after a sleep, it dialled one endpoint for each earlier run of the peer there',
+  },
 ]
