@@ -4,6 +4,7 @@
 import type { LyreOptions, Peer } from '../../src/index.ts'
 
 const HEADER = 'lyre-visitor'
+const TAB_HEADER = 'lyre-browser'
 const PUBLISHER_HEADER = 'lyre-publisher'
 
 /** Options for a node that is a visitor. */
@@ -22,4 +23,9 @@ export function isOnlooker(peer: Pick<Peer, 'headers'>): boolean {
 /** Whether a peer is a visitor. */
 export function isVisitor({ headers }: Pick<Peer, 'headers'>): boolean {
   return headers[HEADER] === 'yes'
+}
+
+/** Whether a peer is neither a visitor nor the tab of a browser. These can have the name of a program. */
+export function isProgram(peer: Pick<Peer, 'headers'>): boolean {
+  return !isVisitor(peer) && !Object.hasOwn(peer.headers, TAB_HEADER)
 }

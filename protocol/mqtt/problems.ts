@@ -1,7 +1,7 @@
 // The problems of a node as a value, and how Home Assistant shows it.
 // Spec: home-assistant.md 2.4.
 
-import type { Problem } from '../status/status.ts'
+import { type Problem, wholeTextOf } from '../status/status.ts'
 
 /** The key of the value. */
 export const PROBLEMS_KEY = 'lyre/problems'
@@ -23,10 +23,11 @@ export interface ProblemsValue {
 }
 
 /** @param problems the worst first. */
-export function valueOfProblems(problems: readonly Problem[]): ProblemsValue {
+export function valueOfProblems(problems: readonly Problem[], omittedCount = 0): ProblemsValue {
+  const more = omittedCount > 0 ? [`and ${omittedCount} more`] : []
   return {
     isFailing: problems.some(({ severity }) => severity === 'problem'),
-    text: problems.map(({ text }) => text).join(' | ') || 'ok',
+    text: [...problems.map(wholeTextOf), ...more].join(' | ') || 'ok',
     list: problems.map(({ ageMs: _, ...problem }) => problem),
   }
 }

@@ -44,6 +44,16 @@ export interface NodeStatus {
   readonly omittedCount: number
 }
 
+/** The text of a problem, with its subject if the text does not name that. */
+export function wholeTextOf({ subject, text }: Pick<Problem, 'subject' | 'text'>): string {
+  return text.includes(subject) ? text : `${subject}: ${text}`
+}
+
+/** The subject for a node whose name other nodes have too. @param id its stable id, or else its uuid. */
+export function taggedName(name: string, id: string): string {
+  return `${name} (${id.slice(0, 6)})`
+}
+
 /** Encodes as many of the problems as fit, and counts the others. */
 export function encodeStatus(status: NodeStatus, bytesMax = STATUS_BYTES_MAX): Uint8Array {
   const { problems, omittedCount } = status

@@ -22,6 +22,22 @@ export interface NodeClock {
   defer(callback: () => void): void
 }
 
+/** An instant that a later process can compare with its own time. */
+export interface Stamp {
+  readonly bootId: string
+  readonly uptimeMs: number
+}
+
+/** The present instant. */
+export function stampOf(clock: NodeClock): Stamp {
+  return { bootId: clock.bootId(), uptimeMs: Math.round(clock.uptime()) }
+}
+
+/** The time that has surely passed since an instant. The clock may be wrong after a boot, so only the time since then counts. */
+export function msSince({ bootId, uptimeMs }: Stamp, clock: NodeClock): number {
+  return Math.max(0, clock.uptime() - (bootId === clock.bootId() ? uptimeMs : 0))
+}
+
 type LentClock = Omit<Required<Clock>, 'gather'>
 
 /** The clock of a host, with the defaults for a host that does not know its boot. */

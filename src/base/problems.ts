@@ -27,6 +27,8 @@ export interface ProblemOptions {
   readonly afterMs?: number | undefined
   /** It ends after this time unless it is raised again, because its owner cannot see its end. */
   readonly lastsMs?: number | undefined
+  /** For how long it has lasted already. */
+  readonly ageMs?: number | undefined
 }
 
 /** A loss, as the state folder keeps it. */
@@ -36,25 +38,24 @@ export interface Loss extends Problem {
 
 /** For how long a loss is a problem. */
 export const LOSS_MS = 86_400_000
-/** Peers can cause problems at will. */
-const ENTRIES_MAX = 1_024
-/** Of one owner and code, so that one kind does not hide the others. */
-const KIND_ENTRIES_MAX = 128
+/** Of one owner and code. Peers can cause problems at will. */
+export const KIND_ENTRIES_MAX = 1_024
+const ENTRIES_MAX = 8_192
+/** The problem that stands for all that have found no room. */
+const OMITTED = 'problems-omitted'
+/** In a list, the others of a kind come last, so that they do not push other kinds out of a status. */
+const PROMINENT_MAX = 16
 
 interface Entry {
   readonly topic: string
-  readonly shownAt: number
+  shownAt: number
   beganAt: number
   endsAt: number
   fields: Omit<Problem, 'ageMs'>
 }
 
 /** The entries of one owner and code, by their topic. */
-interface Kind {
-  readonly entries: Map<string, Entry>
-  /** How many were left out since there was last room. */
-  omittedCount: number
-}
+type Kind = Map<string, Entry>
 
 const problemsOf = new WeakMap<object, Problems>()
 
@@ -83,12 +84,16 @@ export class Problems {
   /** Begins a problem, or changes its text. @returns a function that ends it, but no later one with the same topic. */
   raise(owner: object, code: string, text: string, options: ProblemOptions = {}): () => void {
     const entry = this.#put(owner, { code, text, count: null }, options)
-    return () => this.#remove((other) => other === entry, owner, code)
+    return () => {
+      const isThere = entry && this.#owners.get(owner)?.get(code)?.get(entry.topic) === entry
+      if (isThere) this.clear(owner, code, entry.topic)
+    }
   }
 
   /** Ends the problems of an owner: all, those with a code, or the one with a topic. */
   clear(owner: object, code?: string, topic?: string): void {
-    this.#remove((entry) => topic === undefined || entry.topic === keyOf(topic), owner, code)
+    const key = topic === undefined ? undefined : keyOf(topic)
+    this.#remove((entry) => key === undefined || entry.topic === key, owner, code)
   }
 
   /** Ends the problems of an owner with a code, except those with these topics. */
@@ -106,7 +111,7 @@ export class Problems {
   ): void {
     const now = this.#now()
     const topic = keyOf(options.topic ?? options.subject ?? '')
-    const before = this.#owners.get(this)?.get(code)?.entries.get(topic)
+    const before = this.#owners.get(this)?.get(code)?.get(topic)
     const sum =
       count + (before !== undefined && now < before.endsAt ? (before.fields.count ?? 0) : 0)
     const entry = this.#put(
@@ -118,18 +123,25 @@ export class Problems {
   }
 
   /** Takes over a loss of an earlier process. */
-  restore({ code, text, count, ageMs, ...options }: Loss): void {
-    const entry = this.#put(this, { code, text, count }, { ...options, lastsMs: LOSS_MS - ageMs })
-    if (entry !== undefined) entry.beganAt = this.#now() - ageMs
+  restore({ code, text, count, ...options }: Loss): void {
+    this.#put(this, { code, text, count }, { ...options, lastsMs: LOSS_MS - options.ageMs })
   }
 
   /** The worst first, and of equal ones the oldest. */
   list(): Problem[] {
     const now = this.#now()
-    const rankOf = ({ severity }: Problem): number => Number(severity === 'warning')
-    return this.#shown(now)
-      .map((entry) => problemOf(entry, now))
-      .sort((one, other) => rankOf(one) - rankOf(other) || other.ageMs - one.ageMs)
+    const ranked = [...this.#kinds()].flatMap((kind) =>
+      shownOf(kind, now)
+        .map((entry) => problemOf(entry, now))
+        .sort((one, other) => mildnessOf(one) - mildnessOf(other) || other.ageMs - one.ageMs)
+        .map((problem, index) => ({
+          problem,
+          rank: 2 * mildnessOf(problem) + Number(index >= PROMINENT_MAX),
+        })),
+    )
+    return ranked
+      .sort((one, other) => one.rank - other.rank || other.problem.ageMs - one.problem.ageMs)
+      .map(({ problem }) => problem)
   }
 
   losses(): Loss[] {
@@ -152,11 +164,6 @@ export class Problems {
     this.onChange()
   }
 
-  /** How often a problem found no room. */
-  get omittedCount(): number {
-    return [...this.#kinds()].reduce((sum, { omittedCount }) => sum + omittedCount, 0)
-  }
-
   /** The changes since the last call. */
   takeEvents(): ProblemEvent[] {
     const now = this.#now()
@@ -174,8 +181,8 @@ export class Problems {
   /** When time alone changes the list. */
   pollTimeout(): number {
     let at = NEVER
-    for (const { entries } of this.#kinds()) {
-      for (const entry of entries.values()) {
+    for (const kind of this.#kinds()) {
+      for (const entry of kind.values()) {
         at = Math.min(at, this.#told.has(entry) ? NEVER : entry.shownAt, entry.endsAt)
       }
     }
@@ -191,31 +198,39 @@ export class Problems {
       severity = 'problem',
       afterMs = 0,
       lastsMs = NEVER,
+      ageMs = 0,
     }: ProblemOptions,
   ): Entry | undefined {
     const now = this.#now()
     const kinds = this.#owners.get(owner) ?? new Map<string, Kind>()
-    const kind = kinds.get(code) ?? { entries: new Map<string, Entry>(), omittedCount: 0 }
+    const kind: Kind = kinds.get(code) ?? new Map()
+    const key = keyOf(topic)
+    const known = kind.get(key)
+    const isFull = this.#entryCount >= ENTRIES_MAX || kind.size >= KIND_ENTRIES_MAX
+    if (known === undefined && isFull && !(owner === this && code === OMITTED)) {
+      const text = `there were too many problems, and some are not listed, such as one with the code ${code}: mend the others`
+      this.#put(
+        this,
+        { code: OMITTED, text, count: null },
+        { severity, topic: severity, lastsMs: LOSS_MS },
+      )
+      return undefined
+    }
     this.#owners.set(owner, kinds.set(code, kind))
     const shown = {
       subject: cut(hideSecrets(subject), PROBLEM_WORD_BYTES_MAX),
       text: cut(hideSecrets(text), PROBLEM_TEXT_BYTES_MAX),
     }
     const fields = { code, ...shown, severity, count }
-    const key = keyOf(topic)
-    const known = kind.entries.get(key)
-    const isFull = this.#entryCount >= ENTRIES_MAX || kind.entries.size >= KIND_ENTRIES_MAX
-    if (known === undefined && isFull) {
-      kind.omittedCount++
-      return undefined
-    }
-    const entry = known ?? { topic: key, beganAt: now, shownAt: now + afterMs, endsAt: now, fields }
-    const isNews = known === undefined || !isSame(known.fields, fields)
+    const shownAt = now + afterMs
+    const entry = known ?? { topic: key, beganAt: now - ageMs, shownAt, endsAt: now, fields }
+    const isNews = known === undefined || shownAt < known.shownAt || !isSame(known.fields, fields)
+    entry.shownAt = Math.min(entry.shownAt, shownAt)
     entry.endsAt = now + lastsMs
     if (!isNews) return entry
     if (known === undefined) this.#entryCount++
     entry.fields = fields
-    kind.entries.set(key, entry)
+    kind.set(key, entry)
     this.onChange()
     return entry
   }
@@ -226,27 +241,32 @@ export class Problems {
     const before = this.#entryCount
     for (const [name, kind] of kinds) {
       if (code !== undefined && name !== code) continue
-      for (const entry of kind.entries.values()) {
+      for (const entry of kind.values()) {
         if (!isMeant(entry)) continue
-        kind.entries.delete(entry.topic)
-        kind.omittedCount = 0
+        kind.delete(entry.topic)
         this.#entryCount--
       }
-      if (kind.entries.size === 0) kinds.delete(name)
+      if (kind.size === 0) kinds.delete(name)
     }
     if (kinds.size === 0) this.#owners.delete(owner)
     if (this.#entryCount < before) this.onChange()
   }
 
   #shown(now: number): Entry[] {
-    return [...this.#kinds()]
-      .flatMap(({ entries }) => [...entries.values()])
-      .filter(({ shownAt, endsAt }) => now >= shownAt && now < endsAt)
+    return [...this.#kinds()].flatMap((kind) => shownOf(kind, now))
   }
 
   *#kinds(): Iterable<Kind> {
     for (const kinds of this.#owners.values()) yield* kinds.values()
   }
+}
+
+function shownOf(kind: Kind, now: number): Entry[] {
+  return [...kind.values()].filter(({ shownAt, endsAt }) => now >= shownAt && now < endsAt)
+}
+
+function mildnessOf({ severity }: Problem): number {
+  return Number(severity === 'warning')
 }
 
 function keyOf(topic: string): string {

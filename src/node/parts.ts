@@ -15,6 +15,7 @@ import { MissingPeers } from '../problems/missing-peers.ts'
 import { CloneWarning } from './clone-warning.ts'
 import type { NodeContext } from './context.ts'
 import { Discoveries, type DiscoveriesHandlers } from './discoveries.ts'
+import { ExpectedPeers } from './expected-peers.ts'
 import { LonelyWarning } from './lonely-warning.ts'
 import { OutsiderWarning } from './outsider-warning.ts'
 import { Status, type StatusHandlers } from './status.ts'
@@ -54,6 +55,7 @@ export class NodeParts {
     this.wire = wire && new WireReporter(host.clock, { uuid, harmony }, guarded(host, wire))
     identity?.reportTo(handlers.warn, problems)
     this.status = new Status(node, handlers.clock, handlers)
+    const missing = new MissingPeers(problems, harmony, settings)
     const list = [
       // First, because the others use it.
       membership,
@@ -67,8 +69,9 @@ export class NodeParts {
       identity && new CloneWarning(identity, handlers),
       new FindingProblems(problems, handlers),
       new ContactProblems(problems, () => harmony.jams(), handlers.warn),
-      new MissingPeers(problems, () => harmony.peers()),
-      // After the state folder, which it needs from its start to its stop.
+      missing,
+      // After the state folder, which they need from their start to their stop.
+      identity && new ExpectedPeers(identity, missing, handlers.clock),
       this.status,
       // Starts after discovery, because its record `start` says that others can find the node.
       this.log,

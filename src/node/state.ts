@@ -10,18 +10,21 @@ import type { Seed } from '../../protocol/discovery/seeds.ts'
 import { readProblem } from '../../protocol/status/status.ts'
 import { ID_HEADER, INCARNATION_HEADER } from '../../protocol/zre/zre.ts'
 import type { WarningEvent } from '../base/events.ts'
+import type { Stamp } from '../base/node-clock.ts'
 import type { NodePart, PeerChange } from '../base/part.ts'
 import type { Loss, Problems } from '../base/problems.ts'
 import { UsageError } from '../errors.ts'
 import type { Folder, Storage } from '../host.ts'
 import type { RememberedPeer, StateDiagnostics } from '../observation/diagnostics.ts'
 import { ofState } from '../observation/findings.ts'
+import type { Expected } from '../problems/missing-peers.ts'
 
 const IDENTITY = 'lyre-identity.json'
 const STARTS = 'lyre-starts.json'
 const PEERS = 'lyre-peers.json'
 const FORMER_KEY = 'lyre-former-key.json'
 const LOSSES = 'lyre-losses.json'
+const EXPECTED = 'lyre-expected.json'
 const PEERS_MAX = 64
 /** Many peers often enter at once, so the file is written once for all of them. */
 const WRITE_AFTER_MS = 5_000
@@ -39,10 +42,13 @@ const REFUSALS: readonly unknown[] = [
 ]
 
 /** The losses of a node, and when they had these ages. */
-export interface SavedLosses {
-  readonly bootId: string
-  readonly uptimeMs: number
+export interface SavedLosses extends Stamp {
   readonly losses: readonly Loss[]
+}
+
+/** The nodes that a node expects, and when they had been missing for these times. */
+export interface SavedExpected extends Stamp {
+  readonly nodes: readonly Expected[]
 }
 
 /** The state folder of one node. */
@@ -129,6 +135,15 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
 
   saveLosses(saved: SavedLosses): void {
     this.#save(LOSSES, fileOf('losses', saved))
+  }
+
+  /** The nodes that an earlier start has expected. */
+  get expected(): SavedExpected | undefined {
+    return this.#readOptional(EXPECTED, asExpected)
+  }
+
+  saveExpected(saved: SavedExpected): void {
+    this.#save(EXPECTED, fileOf('expected', saved))
   }
 
   /** The public half of the last former network key that has ended on this node. */
@@ -353,14 +368,29 @@ function asPublicKey(content: unknown): string | undefined {
 }
 
 function asLosses(content: unknown): SavedLosses | undefined {
-  const { lyre, bootId, uptimeMs, losses } = content as Record<string, unknown>
-  const hasTime = typeof bootId === 'string' && typeof uptimeMs === 'number'
-  if (lyre !== 'losses' || !hasTime || !Array.isArray(losses)) return undefined
+  const { lyre, losses } = content as Record<string, unknown>
+  const stamp = asStamp(content)
+  if (lyre !== 'losses' || stamp === undefined || !Array.isArray(losses)) return undefined
   const read = (loss: Loss): Loss[] => {
     const problem = readProblem(loss)
     return typeof problem?.count === 'number' ? [{ ...problem, topic: String(loss.topic) }] : []
   }
-  return { bootId, uptimeMs, losses: losses.flatMap(read) }
+  return { ...stamp, losses: losses.flatMap(read) }
+}
+
+function asExpected(content: unknown): SavedExpected | undefined {
+  const { lyre, nodes } = content as Record<string, unknown>
+  const stamp = asStamp(content)
+  if (lyre !== 'expected' || stamp === undefined || !Array.isArray(nodes)) return undefined
+  const isNode = ({ name, id, missingMs }: Expected) =>
+    typeof name === 'string' && typeof id === 'string' && Number.isFinite(missingMs ?? 0)
+  return nodes.every(isNode) ? { ...stamp, nodes } : undefined
+}
+
+function asStamp(content: unknown): Stamp | undefined {
+  const { bootId, uptimeMs } = content as Record<string, unknown>
+  const isStamp = typeof bootId === 'string' && typeof uptimeMs === 'number'
+  return isStamp ? { bootId, uptimeMs } : undefined
 }
 
 function asPeers(content: unknown): RememberedPeer[] | undefined {

@@ -3,7 +3,7 @@
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import type { NodeStatus } from '../../protocol/status/status.ts'
-import type { NodeClock } from '../base/node-clock.ts'
+import { msSince, type NodeClock, stampOf } from '../base/node-clock.ts'
 import type { NodePart } from '../base/part.ts'
 import type { Loss, ProblemEvent } from '../base/problems.ts'
 import type { MetricSource } from '../observation/library-metrics.ts'
@@ -52,7 +52,7 @@ export class Status implements NodePart {
       version: problems.version,
       peerCount: harmony.settledPeers(SETTLED_MS, now).filter((uuid) => uuid !== asker).length,
       problems: problems.list(),
-      omittedCount: problems.omittedCount,
+      omittedCount: 0,
     }
   }
 
@@ -73,9 +73,7 @@ export class Status implements NodePart {
     const { identity, problems } = this.#node
     const saved = identity?.losses
     if (saved === undefined) return
-    // The clock may be wrong after a boot, so only the time since then counts.
-    const isSameBoot = saved.bootId === this.#clock.bootId()
-    const ms = Math.max(0, this.#clock.uptime() - (isSameBoot ? saved.uptimeMs : 0))
+    const ms = msSince(saved, this.#clock)
     for (const loss of saved.losses) problems.restore({ ...loss, ageMs: loss.ageMs + ms })
     this.#saveAt = this.#clock.now() + SAVE_INTERVAL_MS
   }
@@ -129,10 +127,6 @@ export class Status implements NodePart {
     const clock = this.#clock
     this.#saveAt = NEVER
     this.#savedAt = clock.now()
-    this.#node.identity?.saveLosses({
-      bootId: clock.bootId(),
-      uptimeMs: Math.round(clock.uptime()),
-      losses,
-    })
+    this.#node.identity?.saveLosses({ ...stampOf(clock), losses })
   }
 }

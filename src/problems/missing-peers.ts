@@ -1,99 +1,226 @@
-// The problems `peer-missing` and `peer-restarting`. A node that has crashed cannot say so, and its peers do that for it.
+// The problem `peer-missing`. A node that has crashed cannot say so, and its peers do that for it.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
-import { RecentMap } from '../../protocol/base/recent-map.ts'
-import type { ExitCause, Peer } from '../../protocol/peers/peer-record.ts'
-import { ID_HEADER } from '../../protocol/zre/zre.ts'
+import { NEVER } from '../../protocol/base/time.ts'
+import type { SilenceTimeouts } from '../../protocol/peers/liveness.ts'
+import type { Peer } from '../../protocol/peers/peer-record.ts'
+import { taggedName } from '../../protocol/status/status.ts'
+import { BROWSER_HEADER, ID_HEADER, VISITOR_HEADER } from '../../protocol/zre/zre.ts'
 import type { NodePart, PeerChange } from '../base/part.ts'
-import { LOSS_MS, type Problems } from '../base/problems.ts'
+import { KIND_ENTRIES_MAX, LOSS_MS, type Problems } from '../base/problems.ts'
+import { CrashLoops } from './crash-loops.ts'
 
 /** A service manager starts a program again within this time. */
 const MISSING_AFTER_MS = 10_000
-/** So many new starts after a crash within this time are a loop. */
-const [RESTARTS_MAX, RESTARTS_MS] = [3, 600_000]
-/** A loop is over if its program has run for this multiple of its last life, and at least a minute. */
-const [LIVES_FACTOR, RUNNING_MS_MIN] = [2, 60_000]
-const NAMES_MAX = 256
+/** After a power cut, all machines have booted and met within this time. */
+const BOOTED_MS = 120_000
 
-const CAUSES: Partial<Readonly<Record<ExitCause, string>>> = {
-  expired: 'has fallen silent without a goodbye: check its power and its network',
-  link: 'has ended without a goodbye: check whether its program has crashed',
+const REASONS = {
+  silence: 'has fallen silent without a goodbye: check its power and its network',
+  crash: 'has ended without a goodbye: check whether its program has crashed',
+  start: 'has not been seen since this node started: check its power, its card and its program',
+} as const
+
+/** A node that others expect. */
+export interface Expected {
+  readonly name: string
+  /** Its stable id. A node that has one is installed, and others may be laptops. */
+  readonly id: string | undefined
+  readonly isVisitor: boolean
+  /** Whether other nodes have its name. */
+  readonly isTwin: boolean
+  /** For how long it has been missing. Null if it is here. */
+  readonly missingMs: number | null
 }
 
-/** What is known of the crashes of the nodes with one name. */
-interface Crashes {
-  /** The node that has last exited without a goodbye. Undefined once it or another one has entered. */
-  uuid: Uuid | undefined
-  /** When it was started again, the last time last. */
-  restartAts: readonly number[]
+type Identity = Pick<Expected, 'name' | 'id' | 'isVisitor'>
+
+interface Absence extends Omit<Expected, 'missingMs'> {
+  /** Undefined if only an earlier start has seen the node. */
+  readonly uuid: Uuid | undefined
+  readonly beganAt: number
 }
 
-/** Watches the peers that have a name of their own. */
+/** What the part needs of its node. */
+export interface Witness {
+  peers(): Peer[]
+  peer(uuid: Uuid): Peer | undefined
+}
+
+/** Watches the peers that have a name or a stable id. */
 export class MissingPeers implements NodePart {
   readonly #problems: Problems
-  readonly #peers: () => Peer[]
-  readonly #crashes = new RecentMap<string, Crashes>(NAMES_MAX)
+  readonly #node: Witness
+  readonly #timeouts: SilenceTimeouts
+  readonly #loops: CrashLoops
+  /** By stable id, or else by uuid. */
+  readonly #absences = new Map<string, Absence>()
+  /** When each peer entered, unless it has taken the place of another one. */
+  readonly #newcomers = new Map<Uuid, number>()
+  /** The present peers that are silent, with the keys of their absences. Those whose place was taken have none. */
+  readonly #silent = new Map<Uuid, string>()
+  #overAt = NEVER
 
-  constructor(problems: Problems, peers: () => Peer[]) {
+  constructor(problems: Problems, node: Witness, timeouts: SilenceTimeouts) {
     this.#problems = problems
-    this.#peers = peers
+    this.#node = node
+    this.#timeouts = timeouts
+    this.#loops = new CrashLoops(problems)
+  }
+
+  /** The installed nodes that are here or missing. */
+  expected(now: number): Expected[] {
+    const here = this.#node.peers().filter(isWatched)
+    const present = here
+      .filter((peer) => !this.#absences.has(keyOf(peer)))
+      .map((peer) => ({ ...identityOf(peer), isTwin: hasTwin(peer, here), missingMs: null }))
+    const absent = Array.from(this.#absences.values(), ({ uuid: _, beganAt, ...node }) => ({
+      ...node,
+      missingMs: Math.round(now - beganAt),
+    }))
+    return [...present, ...absent].filter(({ id }) => id !== undefined)
+  }
+
+  /** Takes over the nodes that an earlier start has expected. */
+  restore(nodes: readonly Expected[], now: number): void {
+    for (const { missingMs, ...node } of nodes) {
+      const absence = { ...node, uuid: undefined, beganAt: now - (missingMs ?? 0) }
+      const afterMs = missingMs === null ? BOOTED_MS : MISSING_AFTER_MS
+      this.#begin(absence, REASONS.start, { afterMs, now })
+    }
   }
 
   stop(): void {
-    this.#crashes.clear()
+    for (const map of [this.#absences, this.#newcomers, this.#silent]) map.clear()
+    this.#overAt = NEVER
+    this.#loops.clear()
     this.#problems.clear(this)
   }
 
   handlePeer(event: PeerChange, now: number): void {
-    const { name, uuid } = event.peer
-    // A node without a name has another one after each start.
-    if (uuid.startsWith(name.toLowerCase())) return
-    if (event.type === 'enter') this.#handleEnter(event.peer, now)
-    else if (event.type === 'exit') this.#handleExit(event.peer, event.cause, now)
+    const { peer } = event
+    if (!isWatched(peer)) return
+    if (event.type === 'enter') this.#handleEnter(peer, now)
+    else if (event.type === 'silent') this.#handleLoss(peer, 'silence', now)
+    else if (event.type === 'exit') {
+      const { cause } = event
+      if (cause === 'expired') this.#handleLoss(peer, 'silence', now)
+      else if (cause === 'link' || cause === 'restart') this.#handleLoss(peer, 'crash', now)
+      else if (cause !== 'stop' && this.#silent.has(peer.uuid)) this.#end(keyOf(peer))
+      this.#silent.delete(peer.uuid)
+      this.#newcomers.delete(peer.uuid)
+    }
   }
 
-  #handleExit(peer: Peer, cause: ExitCause, now: number): void {
-    const { name, uuid, headers } = peer
-    const reason = CAUSES[cause]
-    if (reason === undefined && cause !== 'restart') return
-    this.#crashes.set(name, { uuid, restartAts: this.#crashes.get(name)?.restartAts ?? [] })
-    const id = headers[ID_HEADER]
-    const successor = this.#peers().find((other) => other.name === name)
-    if (successor !== undefined) {
-      if (id !== undefined && successor.headers[ID_HEADER] === id) this.#handleEnter(successor, now)
-      return
+  pollTimeout(): number {
+    return this.#overAt
+  }
+
+  /** The node calls this at least once a second while it has peers. */
+  report(now: number): void {
+    for (const [uuid, key] of this.#silent) {
+      if (this.#node.peer(uuid)?.state !== 'entered') continue
+      this.#silent.delete(uuid)
+      this.#end(key)
     }
-    if (reason === undefined) return
-    this.#problems.raise(this, 'peer-missing', `${name} ${reason}`, {
-      subject: name,
-      severity: severityOf(peer),
-      afterMs: MISSING_AFTER_MS,
-      lastsMs: LOSS_MS,
-    })
+    if (now < this.#overAt) return
+    this.#overAt = NEVER
+    for (const [key, { beganAt }] of this.#absences) {
+      if (now >= beganAt + LOSS_MS) this.#end(key)
+      else this.#overAt = Math.min(this.#overAt, beganAt + LOSS_MS)
+    }
   }
 
   #handleEnter(peer: Peer, now: number): void {
-    const { name } = peer
-    this.#problems.clear(this, 'peer-missing', name)
-    const crashes = this.#crashes.get(name)
-    if (crashes?.uuid === undefined) return
-    const isRestart = crashes.uuid !== peer.uuid
-    crashes.uuid = undefined
-    if (!isRestart) return
-    const ats = [...crashes.restartAts.filter((at) => now - at < RESTARTS_MS), now]
-    crashes.restartAts = ats.slice(-RESTARTS_MAX)
-    if (ats.length < RESTARTS_MAX) return
-    const lifeMs = now - (ats.at(-2) as number)
-    const text = `${name} crashes and starts again and again: look at its log`
-    this.#problems.raise(this, 'peer-restarting', text, {
-      subject: name,
-      severity: severityOf(peer),
-      lastsMs: Math.max(RUNNING_MS_MIN, LIVES_FACTOR * lifeMs),
+    const identity = identityOf(peer)
+    const own = this.#absences.get(keyOf(peer))
+    const absence = own ?? [...this.#absences.values()].find((one) => canReplace(identity, one))
+    if (absence?.isVisitor !== identity.isVisitor) {
+      this.#newcomers.set(peer.uuid, now)
+      return
+    }
+    this.#end(absence.id ?? (absence.uuid as Uuid))
+    if (absence.uuid !== undefined) this.#loops.handleReturn(absence.uuid, peer, now)
+  }
+
+  #handleLoss(peer: Peer, reason: 'silence' | 'crash', now: number): void {
+    const { uuid } = peer
+    const others = this.#node.peers().filter((other) => other.uuid !== uuid && isWatched(other))
+    const heir = this.#silent.has(uuid) ? undefined : this.#heirOf(peer, others, now)
+    const known = this.#absences.get(keyOf(peer))
+    if (heir !== undefined) this.#loops.handleReturn(uuid, heir, now)
+    // Its place was taken, now or while it was silent.
+    if (heir !== undefined || (this.#silent.has(uuid) && known === undefined)) {
+      this.#silent.set(uuid, uuid)
+      return
+    }
+    const silentMs = reason === 'silence' ? this.#timeouts.silentTimeoutMs : 0
+    const isAlike = ({ name }: Absence) => name === peer.name
+    const isTwin = hasTwin(peer, others) || [...this.#absences.values()].some(isAlike)
+    const absence = known ?? { ...identityOf(peer), isTwin, uuid, beganAt: now - silentMs }
+    this.#silent.set(uuid, keyOf(peer))
+    const afterMs = Math.max(0, absence.beganAt + MISSING_AFTER_MS - now)
+    this.#begin(absence, REASONS[reason], { afterMs, now })
+  }
+
+  /** A program that has crashed may be back before its earlier run is missed. */
+  #heirOf(peer: Peer, others: readonly Peer[], now: number): Peer | undefined {
+    const { name, id, isVisitor } = identityOf(peer)
+    const since = Math.max(
+      this.#newcomers.get(peer.uuid) ?? -NEVER,
+      now - this.#timeouts.expiredTimeoutMs,
+    )
+    const heir = others.findLast((other) => {
+      const its = identityOf(other)
+      if (its.isVisitor !== isVisitor) return false
+      if (id !== undefined) return its.id === id
+      return its.name === name && (this.#newcomers.get(other.uuid) ?? -NEVER) > since
     })
+    if (heir !== undefined) this.#newcomers.delete(heir.uuid)
+    return heir
+  }
+
+  #begin(
+    absence: Absence,
+    reason: string,
+    { afterMs, now }: { readonly afterMs: number; readonly now: number },
+  ): void {
+    const { name, id, uuid, isTwin, beganAt } = absence
+    const topic = id ?? (uuid as Uuid)
+    const subject = isTwin ? taggedName(name, topic) : name
+    const ageMs = now - beganAt
+    const severity = id === undefined ? 'warning' : 'problem'
+    const options = { subject, topic, severity, afterMs, ageMs } as const
+    this.#problems.raise(this, 'peer-missing', `${subject} ${reason}`, options)
+    if (this.#absences.size < KIND_ENTRIES_MAX) this.#absences.set(topic, absence)
+    this.#overAt = Math.min(this.#overAt, beganAt + LOSS_MS)
+  }
+
+  #end(key: string): void {
+    if (this.#absences.delete(key)) this.#problems.clear(this, 'peer-missing', key)
   }
 }
 
-/** A node with a state folder is installed. Others may be laptops. */
-function severityOf({ headers }: Peer): 'problem' | 'warning' {
-  return Object.hasOwn(headers, ID_HEADER) ? 'problem' : 'warning'
+/** Tabs come and go with their server, and a node with neither a name nor an id is another one after each start. */
+function isWatched({ uuid, name, headers }: Peer): boolean {
+  if (Object.hasOwn(headers, BROWSER_HEADER)) return false
+  return name !== uuid.slice(0, 6) || Object.hasOwn(headers, ID_HEADER)
+}
+
+function identityOf({ name, headers }: Peer): Identity {
+  return { name, id: headers[ID_HEADER], isVisitor: Object.hasOwn(headers, VISITOR_HEADER) }
+}
+
+function keyOf({ uuid, headers }: Peer): string {
+  return headers[ID_HEADER] ?? uuid
+}
+
+function hasTwin(peer: Peer, others: readonly Peer[]): boolean {
+  return others.some((other) => other.name === peer.name && keyOf(other) !== keyOf(peer))
+}
+
+/** An installed node with a new card has another id. Among twins, that cannot be told from the restart of another one. */
+function canReplace({ name, id, isVisitor }: Identity, absence: Absence): boolean {
+  if (name !== absence.name || isVisitor !== absence.isVisitor) return false
+  return absence.id === undefined || (id !== undefined && !absence.isTwin)
 }

@@ -137,9 +137,9 @@ t.test('the directory of an archive leads to each file, and has its checksum', a
   // This is the check value of CRC-32.
   t.same(
     [entry.readUInt32LE(16), entry.readUInt16LE(40), entry.toString('utf8', 46)],
-    [0xcbf43926, 0o100755, 'app/.._ü'],
+    [0xcbf43926, 0o100755, 'app/..%5Cü'],
   )
-  t.match(zip.toString('utf8', entry.readUInt32LE(42) + 30), /^app\/\.\._ü.{5}123456789PK/s)
+  t.match(zip.toString('utf8', entry.readUInt32LE(42) + 30), /^app\/\.\.%5Cü.{5}123456789PK/s)
 })
 
 /** The archive of one file, whose pieces have 50,000 bytes. */
@@ -152,6 +152,16 @@ async function zipOf(content: Buffer, { modifiedAt, timeZone } = {}) {
   for await (const part of archiveOf(files, read, timeZone)) parts.push(part)
   return { zip: Buffer.concat(parts), announcedBytes: bytesOfArchive(files) }
 }
+
+t.test('files whose names Windows forbids do not overwrite each other', async (t) => {
+  const files = ['12:00', '12_00', '12%3A00'].map((name) => ({ name, bytes: 0 }))
+  const parts = []
+  for await (const part of archiveOf(files, async function* () {})) parts.push(part)
+  const names = Buffer.concat(parts)
+    .toString('latin1')
+    .match(/12[\w%]+00/g)
+  t.same(names.slice(0, 3), ['12%3A00', '12_00', '12%253A00'])
+})
 
 t.test('a reader of streams finds the end of each entry without the directory', async (t) => {
   for (const bytes of [0, 1, 65_535, 65_536, 131_070, 200_000]) {

@@ -1,6 +1,7 @@
 /** Values, their history and dead nodes, from a simulated network to the copy of a tab. */
 
 import t from 'tap'
+import { BROWSER_HEADER } from '../../protocol/zre/zre.ts'
 import { serve, service } from '../../src/libraries/calls/index.ts'
 import { listFeeds } from '../../src/libraries/feeds/index.ts'
 import { csvOf } from '../../web/page/values/csv.ts'
@@ -13,7 +14,6 @@ import { LiveView } from '../../web/server/scenes/live-view.ts'
 import { readingsOf } from '../../web/server/scenes/readings.ts'
 import { SCENE_QUERY } from '../../web/server/scenes/scene-query.ts'
 import { ValueTable } from '../../web/server/scenes/value-table.ts'
-import { BROWSER_HEADER } from '../../web/shared/headers.ts'
 import { memory } from '../support/memory.ts'
 import { startNodes } from '../support/simulation.ts'
 
@@ -138,6 +138,24 @@ t.test('a node that is back before its exit leaves nothing dead, but a twin does
   await simulation.run(60_000)
   t.same(dead(), ['bed'])
 })
+
+t.test(
+  'a command with the name of a dead node leaves it dead, and a new name does not',
+  async (t) => {
+    const { simulation, start, dead } = await watch(t)
+    const create = (name) => simulation.createLyre({ name, state: '/state' }, { machine: 'pi' })
+    const bed = create('bed')
+    await bed.start()
+    await simulation.run(2_000)
+    simulation.crash(bed, { by: 'power' })
+    await simulation.run(60_000)
+    await start('bed', {}, { headers: { 'lyre-visitor': 'yes' } })
+    t.same(dead(), ['bed'])
+    await create('north').start()
+    await simulation.run(2_000)
+    t.same(dead(), [])
+  },
+)
 
 t.test('a node that dies again before it sets a value keeps the last ones', async (t) => {
   const { start, stop, rows, dead } = await watch(t)

@@ -1,9 +1,9 @@
 // The chat of this tab: its node, whom it writes to, and what was said.
 
+import { VISITOR_HEADER } from '../../protocol/zre/zre.ts'
 import { text } from '../../src/base/events.ts'
 import type { BrowserLyre, Peer } from '../client/index.ts'
 import { storageKey } from '../client/server-link.ts'
-import { VISITOR_HEADER } from '../shared/headers.ts'
 import { load } from './scripts.ts'
 import { label, plain } from './words.ts'
 

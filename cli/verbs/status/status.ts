@@ -114,7 +114,10 @@ function essenceOf({ nodes }: Survey): string {
   return JSON.stringify(
     nodes.map(({ name, uuid, state, version, problems }) => [
       ...[name, uuid, state, version],
-      problems.map(({ code, subject, count }) => [code, subject, count]),
+      problems.map(({ code, subject, severity, count, text }) => [
+        ...[code, subject, severity, count],
+        text.replace(/\d+/g, ''),
+      ]),
     ]),
   )
 }
@@ -131,9 +134,10 @@ function linesOf({ name, state, uptimeMs, version, problems, omittedCount }: Row
   return states.map((line, index) => [...(index === 0 ? node : ['', '', '']), line])
 }
 
-function describe({ code, text, severity, ageMs, count }: Problem): string {
+function describe({ code, subject, text, severity, ageMs, count }: Problem): string {
+  const about = text.includes(subject) ? '' : `${subject}: `
   const age = count === null ? `for ${durationOf(ageMs)}` : `${durationOf(ageMs)} ago`
-  const line = clean(`${text} (${age}) [${code}]`.replaceAll('\n', ' '))
+  const line = clean(`${about}${text} (${age}) [${code}]`.replaceAll('\n', ' '))
   return severity === 'warning' ? `warning: ${line}` : line
 }
 

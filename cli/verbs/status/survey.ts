@@ -1,9 +1,9 @@
 // Puts the answers of all peers together: a row for each node, also for those that are missing, and whether somebody was left out.
 
-import type { Lyre, PeerStatus, Problem } from '../../../src/index.ts'
+import type { Lyre, Peer, PeerStatus, Problem } from '../../../src/index.ts'
 import { compareTexts, sorted } from '../../shared/order.ts'
 import { isCalled } from '../../shared/peer-flags.ts'
-import { isVisitor } from '../../shared/visitors.ts'
+import { isProgram, isVisitor } from '../../shared/visitors.ts'
 
 /** One node. */
 export interface Row {
@@ -37,7 +37,8 @@ export function surveyOf(
   all: readonly PeerStatus[],
   expected: readonly string[],
 ): Survey {
-  const here = new Set(all.map(({ peer }) => peer.name))
+  const programs = all.filter(({ peer }) => peer.state === 'entered' && isProgram(peer))
+  const here = new Set(programs.map(({ peer }) => peer.name))
   // All peers report the same missing node, which gets one row.
   const isAboutAbsent = ({ code, subject }: Problem) =>
     code === 'peer-missing' && !here.has(subject)
@@ -52,14 +53,17 @@ export function surveyOf(
       return { name, ...ABSENT, state: isNeeded ? 'missing' : 'warning', problems }
     },
   )
+  const isMissed = (peer: Peer) =>
+    peer.state !== 'entered' && reports.some(({ subject }) => subject === peer.name)
   const present = all
+    .filter(({ peer }) => !isMissed(peer))
     .map((status) => ({
       ...status,
       problems: status.problems.filter((one) => !isAboutAbsent(one)),
     }))
     .filter(
       ({ peer, problems }) =>
-        !isVisitor(peer) || !peer.uuid.startsWith(peer.name) || problems.length > 0,
+        !isVisitor(peer) || peer.name !== peer.uuid.slice(0, 6) || problems.length > 0,
     )
     .map(rowOf)
   const nodes = [...present, ...absent].sort(
@@ -72,7 +76,7 @@ export function surveyOf(
 }
 
 function rowOf({ peer, state, uptimeMs, version, problems, omittedCount }: PeerStatus): Row {
-  const worst = problems.some(({ severity }) => severity === 'problem') ? 'problem' : 'warning'
+  const worst = problems[0]?.severity ?? 'problem'
   const known = problems.length + omittedCount === 0 ? 'ok' : worst
   const { name, uuid } = peer
   const isSilent = peer.state !== 'entered'

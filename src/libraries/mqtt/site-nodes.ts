@@ -15,7 +15,7 @@ import type { BridgedValue, NodeInfo } from '../../../protocol/mqtt/payloads.ts'
 import { PROBLEM_HINTS, PROBLEMS_KEY, valueOfProblems } from '../../../protocol/mqtt/problems.ts'
 import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import type { Problem } from '../../../protocol/status/status.ts'
+import type { NodeStatus } from '../../../protocol/status/status.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import { type Server, watchServers } from '../calls/index.ts'
 import type { Lyre, Scope, ValueEvent } from '../kit.ts'
@@ -62,7 +62,7 @@ export class SiteNodes implements ExportedNodes {
     if (!isListedValue(settings, PROBLEMS_KEY, undefined)) return
     const watch = listener.watchStatus().on('change', ({ peer: { uuid } }) => {
       const status = watch.list().find(({ peer }) => peer.uuid === uuid)
-      if (status?.state === 'known') this.#handleProblems(uuid, status.problems)
+      if (status?.state === 'known') this.#handleProblems(uuid, status)
     })
   }
 
@@ -166,9 +166,12 @@ export class SiteNodes implements ExportedNodes {
     this.#touch(member)
   }
 
-  #handleProblems(uuid: Uuid, problems: readonly Problem[]): void {
+  #handleProblems(
+    uuid: Uuid,
+    { problems, omittedCount }: Pick<NodeStatus, 'problems' | 'omittedCount'>,
+  ): void {
     const member = this.#byUuid.get(uuid)
-    const value = valueOfProblems(problems)
+    const value = valueOfProblems(problems, omittedCount)
     if (member === undefined || JSON.stringify(value) === JSON.stringify(member.problems?.value))
       return
     member.problems = { value, group: undefined, keepMs: 0, ageMs: 0 }

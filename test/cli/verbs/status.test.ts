@@ -34,9 +34,9 @@ t.test('a problem fails, and a warning does not', async (t) => {
     code: 0,
     text: /pump .* warning: change\S+ it soon \(for 1 s\) \[filter-old\]/,
   })
-  nodes[0].report('dry', 'no water')
+  nodes[0].report('dry', 'no water', { subject: 'tank' })
   const { code, text } = await status()
-  t.match([code, text], [1, /pump .* no water \(for 1 s\) \[dry\]\n +warning: change/])
+  t.match([code, text], [1, /pump .* tank: no water \(for 1 s\) \[dry\]\n +warning: change/])
   t.notMatch(text, '\x1b')
   t.has(JSON.parse((await status('--json')).text), {
     reply: 'status',
@@ -54,6 +54,14 @@ t.test('a node is missing if it is expected, or if its peers have lost it', asyn
   const { code, lines } = await status()
   t.match([code, lines.length], [1, 4])
   t.match(lines.slice(1), [/ok$/, /^bed-2 .* missing: bed-2 has fallen silent/, /ok$/])
+})
+
+t.test('a command with the name of a missing node does not hide it', async (t) => {
+  const { simulation, nodes, status } = await house(t)
+  simulation.crash(nodes[1])
+  await simulation.run(12_000)
+  for (const args of [['--name', 'bed-2'], []])
+    t.match(await status(...args), { code: 1, text: /\nbed-2 +- +- +missing: / })
 })
 
 t.test('it says if a peer sees nodes that it does not', async (t) => {
@@ -82,15 +90,21 @@ t.test('a node that cannot tell fails nothing, and one that does not answer does
   t.has(surveyWith('pending'), { isWell: false, doubts: ['no answer from zyre'] })
 })
 
-t.test('with --watch, each change brings a new table', async (t) => {
+t.test('with --watch, each change brings a new table, except that of a number', async (t) => {
   const { simulation, nodes } = await house(t)
   const watch = callCommand(t, ['status', '--watch', '--json'], { simulation })
   simulation.schedule(() => simulation.schedule(nodes[0].report('dry', 'no water'), 5_000), 5_000)
+  for (const [text, ms] of [
+    ['1 litre', 15_000],
+    ['2 litre', 18_000],
+    ['empty', 21_000],
+  ])
+    simulation.schedule(() => nodes[0].report('dry', text), ms)
   simulation.schedule(() => watch.process.kill('SIGINT'), 30_000)
   t.equal(await watch.exited, 0)
   const lines = watch.lines.items
   t.same(
     lines.map((line) => JSON.parse(line).isWell),
-    [true, false, true],
+    [true, false, true, false, false],
   )
 })

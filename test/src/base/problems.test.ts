@@ -77,9 +77,37 @@ t.test('a loss adds up, and lasts for a day after the last one', async (t) => {
   t.same(texts(), ['1 lost'])
 })
 
-t.test('a flood of one kind is counted, and hides no other kind', async (t) => {
+t.test(
+  'a flood of one kind hides no other kind, and each of its problems has its own end',
+  async (t) => {
+    const { problems, texts } = create()
+    const ends = Array.from({ length: 200 }, (_, n) =>
+      problems.raise(t, 'a', `${n}`, { subject: `${n}` }),
+    )
+    problems.raise(t, 'b', 'other')
+    t.equal(texts().indexOf('other'), 16)
+    for (const end of ends.slice(0, 199)) end()
+    t.same(texts(), ['199', 'other'])
+  },
+)
+
+t.test('problems that find no room are a problem for a day, as bad as the worst', async (t) => {
+  const { time, problems } = create()
+  for (let n = 0; n < 1_100; n++)
+    problems.raise(t, 'a', 'low', { subject: `${n}`, severity: 'warning' })
+  problems.raise(t, 'a', 'empty')
+  problems.clear(t)
+  t.has(problems.list(), [
+    { code: 'problems-omitted', severity: 'problem' },
+    { code: 'problems-omitted', severity: 'warning' },
+  ])
+  time.now = LOSS_MS
+  t.same(problems.list(), [])
+})
+
+t.test('a second report can shorten the wait of the first', async (t) => {
   const { problems, texts } = create()
-  for (let index = 0; index < 200; index++) problems.raise(t, 'a', 'flood', { subject: `${index}` })
-  problems.raise(t, 'b', 'other')
-  t.same([texts().length, texts().at(-1), problems.omittedCount], [129, 'other', 72])
+  problems.raise(t, 'door', 'open', { afterMs: 600_000 })
+  problems.raise(t, 'door', 'open, and it freezes')
+  t.same(texts(), ['open, and it freezes'])
 })

@@ -156,48 +156,6 @@ t.test('a slow link that makes progress is left alone', async (t) => {
   t.same(codes, [])
 })
 
-t.test('peers report a node that has crashed, until it is back', async (t) => {
-  const { simulation, ada, bob } = await pair(t, { state: '/state' })
-  simulation.crash(bob, { by: 'kill' })
-  ada.whisper(bob.uuid, 'confirmed by nobody')
-  await simulation.run(1_000)
-  ada.whisper(bob.uuid, 'never leaves')
-  await simulation.run(15_000)
-  t.has(
-    ada.problems().filter(({ code }) => code === 'peer-missing'),
-    [{ subject: 'bob', severity: 'problem' }],
-  )
-  await simulation.run(30_000)
-  const again = simulation.restart(bob)
-  await again.start()
-  await simulation.run(2_000)
-  t.has(ada.problems(), { length: 1, 0: { code: 'messages-lost', severity: 'warning', count: 1 } })
-})
-
-t.test('a goodbye is no problem, and neither is the end of a node without a name', async (t) => {
-  const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' }, {}, {})
-  await simulation.run(2_000)
-  await simulation.runUntil(nodes[1].stop())
-  simulation.crash(nodes[2])
-  await simulation.run(60_000)
-  t.same(codesOf(nodes[0]), [])
-})
-
-t.test('peers report a program that crashes again and again', async (t) => {
-  const { simulation, ada, bob } = await pair(t, { state: '/state' })
-  let current = bob
-  for (const _ of [1, 2, 3]) {
-    t.same(codesOf(ada), [])
-    simulation.crash(current, { by: 'kill' })
-    current = simulation.restart(current)
-    await current.start()
-    await simulation.run(20_000)
-  }
-  t.same(codesOf(ada), ['peer-restarting bob'])
-  await simulation.run(60_000)
-  t.same(codesOf(ada), [])
-})
-
 t.test('a peer that is dropped for reading too slowly is a loss', async (t) => {
   const { simulation, nodes } = await startNodes(
     t,

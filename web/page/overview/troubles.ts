@@ -1,5 +1,6 @@
 // Collects what is wrong in a network.
 
+import { wholeTextOf } from '../../../protocol/status/status.ts'
 import type { Overview } from '../../shared/operations.ts'
 import type { Scene, SceneNode, SceneProblem } from '../../shared/scene.ts'
 import { troubleOfFeed } from '../operations/feeds.tsx'
@@ -85,9 +86,8 @@ function lineOf({
   count,
   beganAt,
 }: SceneProblem): Pick<Trouble, 'kind' | 'text' | 'beganAt' | 'isPast'> {
-  const whole = text.includes(subject) ? text : `${subject}: ${text}`
   const kind = severity === 'problem' ? 'bad' : 'warn'
-  return { kind, beganAt, text: whole, isPast: count !== null }
+  return { kind, beganAt, text: wholeTextOf({ subject, text }), isPast: count !== null }
 }
 
 /** What the server sees of roles and feeds. Nodes with an earlier Lyre do not report it themselves. */

@@ -150,9 +150,9 @@ async function collect(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Array[]>
   return all
 }
 
-/** Windows would take a backslash for the end of a folder, and a colon for that of a drive. */
+/** Windows would take a backslash for the end of a folder, and a colon for that of a drive. Different names stay different. */
 function nameOf({ name }: FileEntry): Buffer {
-  return Buffer.from(name.replace(/[\\:]/g, '_'))
+  return Buffer.from(name.replace(/[\\:]|%(?=3A|5C|25)/g, encodeURIComponent))
 }
 
 /** The extra field "extended timestamp" of Info-ZIP, which has no time zone. */

@@ -1,9 +1,9 @@
 // Makes the calls that a person begins in the view Operate.
 
+import { BROWSER_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import { isStream, leaveStream } from '../../../src/libraries/calls/handlers.ts'
 import { CallError, defineService, methodOf, use } from '../../../src/libraries/calls/index.ts'
-import { BROWSER_HEADER, VISITOR_HEADER } from '../../shared/headers.ts'
 import type { CallNews, Invocation } from '../../shared/operations.ts'
 import { readArguments, show } from './call-texts.ts'
 

@@ -3,6 +3,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
+import { taggedName } from '../../../protocol/status/status.ts'
+import { BROWSER_HEADER, ID_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import { listen } from '../../../src/base/library-listeners.ts'
 import {
   type ExitCause,
@@ -188,7 +190,9 @@ export class LiveView {
 
   #handleEnter(peer: Peer): void {
     this.#roster.handleEnter(peer, this.#lyre.clock.uptime())
+    if ([BROWSER_HEADER, VISITOR_HEADER].some((key) => key in peer.headers)) return
     this.#statuses.ignoreAbsence(peer.name)
+    this.#statuses.ignoreAbsence(taggedName(peer.name, peer.headers[ID_HEADER] ?? peer.uuid))
   }
 
   /** @returns whether the page shows it. */

@@ -1,8 +1,7 @@
 // The nodes of a real network: those that are here, those that have died, and which one takes the place of which.
 
-import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import { BROWSER_HEADER, ID_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import type { ExitCause, Lyre, Peer } from '../../../src/index.ts'
-import { BROWSER_HEADER, VISITOR_HEADER } from '../../shared/headers.ts'
 import type { SceneDetails, SceneNode } from '../../shared/scene.ts'
 import { cut, isInternal } from './readings.ts'
 import type { ValueTable } from './value-table.ts'
@@ -31,6 +30,7 @@ interface Dead extends Pick<Life, 'formerMs' | 'has'> {
   readonly node: SceneNode
   readonly details: SceneDetails
   readonly identity: string | undefined
+  readonly isVisitor: boolean
 }
 
 /** Keeps the table of values in step with its nodes. Times are on `clock.uptime()`. */
@@ -67,7 +67,7 @@ export class Roster {
   handleEnter(peer: Peer, now: number): void {
     const life: Life = { enteredAt: now, activeAt: now, formerMs: 0, has: 'nothing' }
     this.#lives.set(peer.uuid, life)
-    const namesakes = [...this.#dead.values()].filter(({ node }) => canReplace(peer, node))
+    const namesakes = [...this.#dead.values()].filter((dead) => canReplace(peer, dead))
     const former =
       this.#dead.get(peer.uuid) ??
       namesakes.findLast(({ identity }) => identity === peer.headers[ID_HEADER]) ??
@@ -98,6 +98,7 @@ export class Roster {
       node: { ...node, death: { at, hasLeft: cause === 'goodbye' } },
       details: lastDetailsOf(peer),
       identity: peer.headers[ID_HEADER],
+      isVisitor: peer.headers[VISITOR_HEADER] !== undefined,
       formerMs,
       has: life.has,
     }
@@ -120,10 +121,11 @@ export class Roster {
   }
 
   /** A program that crashes and restarts is back before its earlier run has exited. */
-  #heirOf({ node, identity }: Dead, { activeAt }: Life): Peer | undefined {
+  #heirOf(dead: Dead, { activeAt }: Life): Peer | undefined {
+    const { node, identity } = dead
     return this.#lyre.peers().findLast((peer) => {
       const life = this.#lives.get(peer.uuid)
-      if (life === undefined || !canReplace(peer, node)) return false
+      if (life === undefined || !canReplace(peer, dead)) return false
       const itsIdentity = peer.headers[ID_HEADER]
       if (identity !== undefined && itsIdentity !== undefined) return identity === itsIdentity
       const isNew = life.enteredAt > Math.max(activeAt, (node.death?.at ?? 0) - LINGER_MS)
@@ -147,16 +149,21 @@ export class Roster {
 }
 
 /** Whether people want to know that a node is gone. */
-function isMissed({ uuid, name, headers }: Peer, { node, has, formerMs }: Dead): boolean {
+function isMissed({ uuid, name }: Peer, { node, has, formerMs, isVisitor }: Dead): boolean {
   if (node.kind === 'browser') return false
-  if (headers[VISITOR_HEADER] !== undefined && has !== 'values') return false
+  if (isVisitor && has !== 'values') return false
   if (!node.death?.hasLeft) return true
   const isNameless = name === uuid.slice(0, 6)
   return has !== 'nothing' && !(isNameless && formerMs < TRIAL_MS)
 }
 
-function canReplace({ name, headers }: Peer, dead: SceneNode): boolean {
-  return name === dead.name && dead.kind === 'program' && headers[BROWSER_HEADER] === undefined
+/** A command or a tab that has the name of a dead program does not bring it back. */
+function canReplace({ name, headers }: Peer, { node, identity, isVisitor }: Dead): boolean {
+  if (node.kind !== 'program' || headers[BROWSER_HEADER] !== undefined) return false
+  if (isVisitor !== (headers[VISITOR_HEADER] !== undefined)) return false
+  const id = headers[ID_HEADER]
+  if (identity === undefined) return name === node.name
+  return id === identity || (id !== undefined && name === node.name)
 }
 
 /** The groups of applications. */

@@ -1,6 +1,7 @@
 // The node of a tab. It is a whole ZRE node in the network of the node that serves the page.
 
 import { setMaxListeners } from 'node:events'
+import { BROWSER_HEADER } from '../../../protocol/zre/zre.ts'
 import { EVENT_TYPES } from '../../../src/base/events.ts'
 import {
   type HeardEvent,
@@ -17,7 +18,6 @@ import { longText } from '../../../src/json/json-writer.ts'
 import type { Command } from '../../../src/json/shapes.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
 import { READ_ONLY, type TabLine } from '../../shared/exchange.ts'
-import { BROWSER_HEADER } from '../../shared/headers.ts'
 import { GuestCalls } from './guest-calls.ts'
 import { SleepingHost } from './sleeping-host.ts'
 

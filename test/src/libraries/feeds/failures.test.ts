@@ -180,7 +180,7 @@ t.test('a reader that hangs and a disk that refuses are problems while they last
   farm.disk('sensor').isFull = true
   await t.rejects(sensor.append('x'.repeat(100_000)))
   await farm.run(35_000)
-  t.same([...new Set(codes())], ['feed-unwritten', 'reader-stuck'])
+  t.same([...new Set(codes())], ['feed-unwritten', 'state-unwritten', 'reader-stuck'])
   finish()
   farm.disk('sensor').isFull = false
   await sensor.append(2)

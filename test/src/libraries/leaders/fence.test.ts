@@ -64,7 +64,7 @@ t.test('if it may warn, a fence on a read-only card goes on refusing former term
   const { simulation, pump, elect, pass } = await createPlant()
   const options = { ifUnsaved: 'warn' }
   const warnings = []
-  pump.on('warning', (warning) => warnings.push(warning))
+  pump.on('warning', (warning) => warning.code === 'state-unwritten' || warnings.push(warning))
   const first = await elect()
   await pass(first)
   simulation.disk(pump).isReadOnly = true

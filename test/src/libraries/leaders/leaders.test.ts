@@ -110,7 +110,7 @@ t.test('a leader that is cut off ends before the majority has a new one', async 
   const missing = others.map(({ name }) => name).join(', ')
   const text = `pump can have no leader, because it needs 2 of 3 voters. Missing: ${missing}`
   t.same(textsOf('no-majority'), [text, text])
-  t.has(leader.problems(), [{ code: 'no-majority', subject: 'pump', text }])
+  t.has(leader.problems().at(-1), { code: 'no-majority', subject: 'pump', text })
   simulation.heal()
   await simulation.run(30_000)
   t.same(leader.problems(), [])

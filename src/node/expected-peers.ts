@@ -1,0 +1,91 @@
+// Keeps in the state folder which installed nodes this one expects. Otherwise nobody would miss a node that does not come up
+// after a power cut.
+
+import { NEVER } from '../../protocol/base/time.ts'
+import { msSince, type NodeClock, stampOf } from '../base/node-clock.ts'
+import type { NodePart, PeerChange } from '../base/part.ts'
+import { LOSS_MS } from '../base/problems.ts'
+import type { Expected, MissingPeers } from '../problems/missing-peers.ts'
+import type { State } from './state.ts'
+
+/** Commands have left after this time. */
+const SETTLED_MS = 10_000
+/** The pause between two writes grows with the uptime, up to this time, so that peers that come and go do not wear out the card. */
+const PAUSE_MS_MAX = 600_000
+
+/** The expected peers of one node that has a state folder. */
+export class ExpectedPeers implements NodePart {
+  readonly #state: State
+  readonly #missing: MissingPeers
+  readonly #clock: NodeClock
+  /** Undefined unless the state folder is ours. */
+  #startedAt: number | undefined
+  /** The nodes in the file, without their times. */
+  #saved = ''
+  #saveAt = NEVER
+  #pausedUntil = -NEVER
+
+  constructor(state: State, missing: MissingPeers, clock: NodeClock) {
+    this.#state = state
+    this.#missing = missing
+    this.#clock = clock
+  }
+
+  prepare(): void {
+    const now = this.#clock.now()
+    this.#startedAt = now
+    const saved = this.#state.expected
+    this.#saved = essenceOf(saved?.nodes ?? [])
+    if (saved === undefined || saved.nodes.length === 0) return
+    const ms = msSince(saved, this.#clock)
+    const nodes = saved.nodes.map((node) =>
+      node.missingMs === null ? node : { ...node, missingMs: node.missingMs + ms },
+    )
+    this.#missing.restore(
+      nodes.filter(({ missingMs }) => (missingMs ?? 0) < LOSS_MS),
+      now,
+    )
+    this.#saveAt = now + PAUSE_MS_MAX
+  }
+
+  /** All peers have exited by now. They may be switched off for good while this node is away, so only the missing ones stay. */
+  stop(): void {
+    if (this.#startedAt === undefined) return
+    const nodes = this.#missing.expected(this.#clock.now())
+    if (nodes.length > 0 || this.#saved !== '') this.#save(nodes)
+    this.#startedAt = undefined
+    this.#saveAt = NEVER
+    this.#pausedUntil = -NEVER
+  }
+
+  handlePeer({ type }: PeerChange, now: number): void {
+    if (type !== 'enter' && type !== 'exit') return
+    this.#saveAt = Math.min(this.#saveAt, Math.max(now + SETTLED_MS, this.#pausedUntil))
+  }
+
+  pollTimeout(): number {
+    return this.#saveAt
+  }
+
+  report(now: number): void {
+    if (now < this.#saveAt || this.#startedAt === undefined) return
+    const nodes = this.#missing.expected(now)
+    // No event says that an absence is over.
+    this.#saveAt = nodes.some(({ missingMs }) => missingMs !== null) ? now + PAUSE_MS_MAX : NEVER
+    if (essenceOf(nodes) === this.#saved) return
+    this.#pausedUntil = now + Math.min(PAUSE_MS_MAX, now - this.#startedAt)
+    this.#save(nodes)
+  }
+
+  #save(nodes: readonly Expected[]): void {
+    this.#saved = essenceOf(nodes)
+    this.#state.saveExpected({ ...stampOf(this.#clock), nodes })
+  }
+}
+
+function essenceOf(nodes: readonly Expected[]): string {
+  return nodes
+    .map(({ id, name }) => `${id} ${name}`)
+    .sort()
+    .join('\n')
+}

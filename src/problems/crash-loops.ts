@@ -1,0 +1,47 @@
+// The problem `peer-restarting`: a program that a service manager starts again and again looks healthy most of the time.
+
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import { RecentMap } from '../../protocol/base/recent-map.ts'
+import type { Peer } from '../../protocol/peers/peer-record.ts'
+import { ID_HEADER } from '../../protocol/zre/zre.ts'
+import type { Problems } from '../base/problems.ts'
+
+/** So many new starts after a crash within this time are a loop. */
+const [RESTARTS_MAX, RESTARTS_MS] = [3, 600_000]
+/** A loop is over if its program has run for this multiple of its last life, and at least a minute. */
+const [LIVES_FACTOR, RUNNING_MS_MIN] = [2, 60_000]
+const NODES_MAX = 256
+
+/** Counts the restarts of the peers of one node. */
+export class CrashLoops {
+  readonly #problems: Problems
+  /** By stable id, or else by name. The last time is last. */
+  readonly #restartAts = new RecentMap<string, readonly number[]>(NODES_MAX)
+
+  constructor(problems: Problems) {
+    this.#problems = problems
+  }
+
+  /** A peer has taken the place of one that has gone without a goodbye. */
+  handleReturn(former: Uuid, { uuid, name, headers }: Peer, now: number): void {
+    if (uuid === former) return
+    const id = headers[ID_HEADER]
+    const topic = id ?? name
+    const ats = [...(this.#restartAts.get(topic) ?? []).filter((at) => now - at < RESTARTS_MS), now]
+    this.#restartAts.set(topic, ats.slice(-RESTARTS_MAX))
+    if (ats.length < RESTARTS_MAX) return
+    const lifeMs = now - (ats.at(-2) as number)
+    const text = `${name} crashes and starts again and again: look at its log`
+    this.#problems.raise(this, 'peer-restarting', text, {
+      subject: name,
+      topic,
+      severity: id === undefined ? 'warning' : 'problem',
+      lastsMs: Math.max(RUNNING_MS_MIN, LIVES_FACTOR * lifeMs),
+    })
+  }
+
+  clear(): void {
+    this.#restartAts.clear()
+    this.#problems.clear(this)
+  }
+}
