@@ -36,6 +36,7 @@ export const LOG_EVENTS = {
   warning: 26,
   status: 27,
   late: 28,
+  crash: 29,
 } as const
 /** The name of an event. */
 export type LogEventName = keyof typeof LOG_EVENTS

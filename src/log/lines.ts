@@ -18,6 +18,8 @@ export interface LogLineNode {
   readonly uuid?: Uuid
   /** A hash of the endpoint, only in version 1. */
   readonly hash?: number
+  /** The stable id of a node with a state folder, which is the same after each start. */
+  readonly stableId?: string
   /** Empty if unknown. */
   readonly name: string
   /** The address from which the node connected. */
@@ -60,6 +62,8 @@ export type LogLine =
       readonly time: number
       readonly node: LogLineNode
       readonly level: string
+      /** The run of the node whose records are missing. Gaps that an earlier Lyre has saved have none. */
+      readonly epoch?: number
       readonly sequence: number
       readonly count: number
     }
