@@ -51,7 +51,14 @@ export interface Host {
    * work.
    */
   surface(error: unknown): void
+  /** Calls back at each uncaught exception, and when the process ends. It does not keep the callback alive. */
+  watchEnd?(callback: (end: ProcessEnd) => void): void
 }
+
+/** An exception that nobody has caught, which usually ends the process, or the last moment of the process. */
+export type ProcessEnd =
+  | { readonly type: 'exception'; readonly error: unknown }
+  | { readonly type: 'exit'; readonly code: number }
 
 /** A host that also has the optional members, as those of Lyre do. */
 export interface CompleteHost extends Host {

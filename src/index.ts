@@ -78,6 +78,7 @@ export type {
   Withdrawal,
 } from './channels/channel.ts'
 export type { CollectorEvents, CollectorOptions } from './collector/collector.ts'
+export { LogWatch, type LogWatchEvents, watchLogs } from './collector/log-watch.ts'
 export type {
   BeaconCounts,
   BeaconDiagnostics,

@@ -3,7 +3,7 @@
 
 sim=(node dist/src/cli/main.js sim --repro "$temporary")
 kinds=()
-for workload in book flap flashcrowd rolling sleepers roam soak hostile sealed; do
+for workload in book flap flashcrowd rolling sleepers roam soak hostile sealed logs; do
   for fidelity in wire message; do
     kinds+=("$workload $fidelity")
   done

@@ -119,7 +119,10 @@ export class ChannelBook {
       if (mark.uuid !== this.#uuid) return content
       if (theirs !== undefined && theirs.size >= CHANNELS_MAX) return undefined
       this.#lineOf(uuid).theirs.add(name)
-      if (this.#open.has(name)) this.#tell('enter', name, uuid)
+      if (!this.#open.has(name)) return undefined
+      // The peer may not be in the group (channels.md 2.7).
+      this.#greet(uuid, name)
+      this.#tell('enter', name, uuid)
       return undefined
     }
     if (!theirs?.has(name)) return content

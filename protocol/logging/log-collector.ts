@@ -2,13 +2,16 @@
 // clock.
 // Spec: log.md 6.
 
-import type { Uuid } from '../base/bytes.ts'
+import { isUuid, type Uuid } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { heapBytesOf } from '../base/foreign-json.ts'
 import { Heap, type Heaped } from '../base/heap.ts'
 import { Queue } from '../base/queue.ts'
+import { RecentMap } from '../base/recent-map.ts'
+import { ClockOffset } from './clock-offset.ts'
 import {
   decodeLog,
+  LOG_EVENTS,
   LOG_LEVELS,
   type LogLevel,
   type LogRecord,
@@ -18,6 +21,7 @@ import {
   timeMsOf,
   topicOf,
 } from './log.ts'
+import type { BatchEntry, LogBatch } from './log-batches.ts'
 
 /** The options of a collector. */
 export interface LogCollectorOptions {
@@ -41,6 +45,8 @@ export interface LoggingNode {
   readonly name: string
   /** The address from which the node connected. */
   readonly address: string
+  /** Missing unless the node is known to have a state folder. */
+  readonly stableId?: string
 }
 
 /** An event of a collector, in the order of `timeMs`: milliseconds since 1970, by the clock of the collector. */
@@ -61,8 +67,9 @@ export type CollectedEvent =
       readonly level: number
       readonly sequence: number
       readonly count: number
+      readonly epoch: number
     }
-  /** The node counts from the beginning again. Records after its last one may be missing. */
+  /** The node, or one with its stable id, counts from the beginning again. Records after its last one may be missing. */
   | {
       readonly type: 'restart'
       readonly node: LoggingNode
@@ -99,8 +106,8 @@ export interface LoggingNodeDiagnostics extends LoggingNode {
  */
 export type LogRefusal = 'malformed' | 'later' | 'doubled' | 'foreign' | 'duplicate'
 
-/** The error of a clock is its lowest sample within one to two of these (log.md 6.7). */
-const WINDOW_MS = 60_000
+/** If a clock differs by more from what was expected, it was set. */
+const JUMP_MS = 1_000
 /** How many gaps of one level are remembered, so that late records are not taken for duplicates. */
 const GAPS_MAX = 64
 /** How many runs of a node are known at a time, because records of the former run may still arrive. */
@@ -141,6 +148,8 @@ interface Track {
   last: number
   /** The time of the last record. Records of one node are never put in another order than it made them. */
   timeMs: number
+  /** The same by the clock of the node. */
+  sentMs: number
   gaps: Gap[]
 }
 
@@ -163,11 +172,25 @@ interface NodeRecord {
   lost: number
   restarts: number
   heardAt: number
-  /** The lowest sample in the current window of time. */
-  lowestMs: number
-  /** The lowest sample in the window before. */
-  formerMs: number
-  windowAt: number
+  /** For a node that sends batches, the offset of its uptime. */
+  clock: ClockOffset
+  /** For such a node, when its machine booted by its own clock. Otherwise 0. */
+  bootMs: number
+  contact: number
+}
+
+/** Where records come from. */
+interface Origin {
+  readonly address: string
+  readonly name: string | undefined
+}
+
+/** Where a record belongs, and its time by our clock. */
+interface Destination {
+  readonly node: NodeRecord
+  readonly life: Life
+  readonly timeMs: number
+  readonly now: number
 }
 
 interface Held extends Heaped {
@@ -189,12 +212,27 @@ export interface Instant {
   readonly timeMs: number
 }
 
+/** The peer that has sent a batch. */
+export interface LoggingPeer {
+  readonly uuid: Uuid
+  readonly address: string
+  readonly stableId: string | undefined
+  /** Another number, from 1, each time that a peer enters. */
+  readonly contact: number
+}
+
 /** Collects the records of many nodes. */
 export class LogCollector {
   readonly #options: LogCollectorOptions
   #level: number
   readonly #connections = new Map<number, Connection>()
   readonly #nodes = new Map<string, NodeRecord>()
+  /** The last uuid of each stable id. */
+  readonly #uuids: RecentMap<string, Uuid>
+  /** Our wall clock minus our monotonic one. */
+  #skewMs: number | undefined
+  /** How far our clock was set in all. Held events keep their order over that. */
+  #jumpedMs = 0
   readonly #held = new Heap<Held>(isBefore)
   /** The same records in order of arrival. Some of them may have been returned already. */
   #arrivals = new Queue<Held>()
@@ -216,6 +254,7 @@ export class LogCollector {
 
   constructor(options: LogCollectorOptions) {
     this.#options = options
+    this.#uuids = new RecentMap(options.nodesMax)
     this.#level = LOG_LEVELS[options.level]
   }
 
@@ -233,16 +272,18 @@ export class LogCollector {
       readonly address: string
       readonly answers: boolean
     },
-    { now, timeMs }: Instant,
+    instant: Instant,
   ): void {
+    const { now, timeMs } = instant
+    this.#followClock(instant)
     const quiet = { answers, heardAt: now, askedAt: undefined }
     const to = { connection, address, source, isV2: source !== undefined, ...quiet }
     this.#connections.set(connection, to)
     if (answers) this.#sweepAt = Math.min(this.#sweepAt, now + SWEEP_MS)
     if (source !== undefined) {
-      const node = this.#node(source.node, to, now)
+      const node = this.#node(source.node, originOf(to), now)
       // The time in the handshake is current. Records from the ring of a publisher are old and say little about its clock.
-      sample(node, { now, offsetMs: timeMs - source.timeMs })
+      node.clock.sample(timeMs - source.timeMs, now)
     }
     for (let level = 1; level <= this.#level; level++) this.#want('subscribe', to, level)
   }
@@ -293,9 +334,36 @@ export class LogCollector {
     const from = this.#connections.get(connection)
     if (from === undefined) return undefined
     hear(from, instant.now)
+    this.#followClock(instant)
     const refusal = this.#take(from, frames, instant)
     if (refusal !== undefined) this.#refused[refusal]++
     return refusal
+  }
+
+  /** A batch arrived over the contact with a peer (log.md 7). @internal */
+  handleBatch(peer: LoggingPeer, batch: LogBatch, instant: Instant): void {
+    const { now } = instant
+    const { uuid, address, stableId } = peer
+    const known = this.#nodes.get(batch.node)
+    const isItsOwn = stableId !== undefined && (known?.view.stableId ?? stableId) === stableId
+    if (batch.node !== uuid && !isItsOwn) {
+      this.#refused.foreign++
+      return
+    }
+    this.#followClock(instant)
+    const node = this.#node(batch.node, { address, name: batch.name }, now)
+    // The machine may have booted since the last contact, which begins another uptime.
+    if (node.contact !== peer.contact) node.clock = new ClockOffset(now)
+    node.contact = peer.contact
+    node.clock.sample(instant.timeMs - batch.sentAt, now)
+    node.bootMs = batch.timeMs - batch.sentAt
+    const sentMs = batch.sentAt + node.clock.ms
+    const begun = { epoch: batch.epoch, timeMs: sentMs - batch.ageMs, stableId }
+    const life = this.#lifeOf(node, begun, now)
+    for (const entry of batch.entries) {
+      const refusal = this.#takeEntry({ node, life, timeMs: sentMs - entry.ageMs, now }, entry)
+      if (refusal !== undefined) this.#refused[refusal]++
+    }
   }
 
   // Outputs.
@@ -325,7 +393,7 @@ export class LogCollector {
   } {
     const nodes = [...this.#nodes.values()].map((node) => {
       const { view, records, lost, restarts, heardAt } = node
-      const rest = { offsetMs: offsetOf(node), msAgo: Math.round(now - heardAt) }
+      const rest = { offsetMs: node.clock.ms - node.bootMs, msAgo: Math.round(now - heardAt) }
       return { ...view, records, lost, restarts, ...rest }
     })
     return { nodes, held: this.#held.items.length, refused: { ...this.#refused } }
@@ -338,82 +406,147 @@ export class LogCollector {
     this.#effects.push({ type, connection, topic: topicOf(2, level) })
   }
 
-  #take(from: Connection, frames: readonly Uint8Array[], instant: Instant): LogRefusal | undefined {
-    let record: LogRecord | undefined
-    try {
-      record = decodeLog(frames)
-    } catch (error) {
-      if (!(error instanceof WireError)) throw error
-      return 'malformed'
+  /** Our own clock may be set at any time. What we know of other clocks moves with it (log.md 6.11). */
+  #followClock({ now, timeMs }: Instant): void {
+    const jumpMs = Math.round(timeMs - now - (this.#skewMs ?? timeMs - now))
+    this.#skewMs = timeMs - now
+    if (Math.abs(jumpMs) < JUMP_MS) return
+    this.#jumpedMs += jumpMs
+    for (const { clock, lives } of this.#nodes.values()) {
+      clock.shift(jumpMs)
+      for (const { levels } of lives) for (const track of levels.values()) track.timeMs += jumpMs
     }
-    if (record === undefined) return 'later'
+  }
+
+  #take(from: Connection, frames: readonly Uint8Array[], instant: Instant): LogRefusal | undefined {
+    const record = read(frames)
+    if (typeof record === 'string') return record
     if (record.version === 2) return this.#takeV2(from, record, instant)
     return from.isV2 ? 'doubled' : this.#takeV1(from, record, instant)
   }
 
   #takeV1(from: Connection, record: LogRecordV1, instant: Instant): undefined {
-    const node = this.#node(record.node, from, instant.now)
+    const node = this.#node(record.node, originOf(from), instant.now)
     const life = node.lives[0] ?? { epoch: NO_EPOCH, levels: new Map() }
     node.lives[0] = life
     const track = trackOf(life, record.level)
-    const timeMs = place(node, record, instant)
-    track.timeMs = Math.max(track.timeMs, timeMs)
-    this.#record(node, { record, timeMs: track.timeMs }, instant.now)
+    track.timeMs = Math.max(track.timeMs, place(node, record, instant))
+    this.#record(node, { record, timeMs: track.timeMs, offsetMs: node.clock.ms }, instant.now)
   }
 
   #takeV2(from: Connection, record: LogRecordV2, instant: Instant): LogRefusal | undefined {
     if (from.source !== undefined && from.source.node !== record.node) return 'foreign'
     from.isV2 = true
     const { now } = instant
-    const { epoch, level, sequence } = record
-    const node = this.#node(record.node, from, now)
-    const known = node.lives.find((life) => life.epoch === epoch)
-    const isRestart = known === undefined && isNew(node.epochs, epoch) && node.lives.length > 0
-    const life = known ?? { epoch, levels: new Map() }
-    if (known === undefined && node.lives.push(life) > LIVES_MAX) node.lives.shift()
-    const track = trackOf(life, level)
-    const missing = track.last === 0 ? 0 : sequence - track.last - 1
-    if (missing < 0) {
-      if (!fill(track, sequence)) return 'duplicate'
-      node.lost--
-      this.#record(node, { record, timeMs: place(node, record, instant) }, now)
+    const { epoch, level, sequence, event, fields } = record
+    const node = this.#node(record.node, originOf(from), now)
+    const track = node.lives.find(isOf(epoch))?.levels.get(level)
+    if (track !== undefined && sequence > track.last && record.timeMs < track.sentMs - JUMP_MS) {
+      // Its clock was set back.
+      node.clock = new ClockOffset(now)
+    }
+    const timeMs = place(node, record, instant)
+    const { stableId: told } = event === LOG_EVENTS.start ? (fields ?? {}) : {}
+    const stableId = typeof told === 'string' ? told : undefined
+    const life = this.#lifeOf(node, { epoch, timeMs, stableId }, now)
+    return this.#count({ node, life, timeMs, now }, record, node.clock.ms)
+  }
+
+  #takeEntry(to: Destination, entry: BatchEntry): LogRefusal | undefined {
+    if (entry.type === 'gap') {
+      const { level, sequence, count } = entry
+      const track = trackOf(to.life, level)
+      if (track.last === 0) track.last = sequence - 1
+      this.#miss(to, level, sequence + count - 1)
       return undefined
     }
-    track.timeMs = Math.max(track.timeMs, place(node, record, instant))
-    const { timeMs } = track
+    const record = read([entry.octets])
+    if (typeof record === 'string') return record
+    if (record.version === 1) return 'malformed'
+    if (record.node !== to.node.view.uuid || record.epoch !== to.life.epoch) return 'foreign'
+    return this.#count(to, record, undefined)
+  }
+
+  /** Finds or begins a run of a node, and tells if that is a restart (log.md 6.6). */
+  #lifeOf(
+    node: NodeRecord,
+    {
+      epoch,
+      timeMs,
+      stableId,
+    }: { readonly epoch: number; readonly timeMs: number; readonly stableId: string | undefined },
+    now: number,
+  ): Life {
+    const known = node.lives.find(isOf(epoch))
+    let isRestart = known === undefined && isNew(node.epochs, epoch) && node.lives.length > 0
+    if (isUuid(stableId) && node.view.stableId === undefined) {
+      node.view = { ...node.view, stableId }
+      const uuid = node.view.uuid as Uuid
+      isRestart ||= (this.#uuids.get(stableId) ?? uuid) !== uuid
+      this.#uuids.set(stableId, uuid)
+    }
     if (isRestart) {
       node.restarts++
       this.#hold({ type: 'restart', node: node.view, timeMs, epoch }, now)
     }
-    if (missing > 0) {
-      node.lost += missing
-      const gap = { sequence: track.last + 1, count: missing }
-      open(track, { from: gap.sequence, to: sequence - 1 })
-      this.#hold({ type: 'gap', node: node.view, timeMs, level, ...gap }, now)
+    const life = known ?? { epoch, levels: new Map() }
+    if (known === undefined && node.lives.push(life) > LIVES_MAX) node.lives.shift()
+    return life
+  }
+
+  /** @param offsetMs that of the node's clock, if the record was placed by it. */
+  #count(
+    to: Destination,
+    record: LogRecordV2,
+    offsetMs: number | undefined,
+  ): LogRefusal | undefined {
+    const { node, life, now } = to
+    const { level, sequence } = record
+    const track = trackOf(life, level)
+    const isLate = sequence <= track.last
+    if (isLate && !fill(track, sequence)) return 'duplicate'
+    if (isLate) node.lost--
+    else {
+      if (track.last > 0) this.#miss(to, level, sequence - 1)
+      track.last = sequence
+      track.sentMs = record.timeMs
+      track.timeMs = Math.max(track.timeMs, to.timeMs)
     }
-    track.last = sequence
-    this.#record(node, { record, timeMs }, now)
+    const timeMs = isLate ? to.timeMs : track.timeMs
+    this.#record(node, { record, timeMs, offsetMs: offsetMs ?? timeMs - record.timeMs }, now)
     return undefined
+  }
+
+  /** The records behind the last one are missing, up to a sequence (log.md 6.4). */
+  #miss({ node, life, timeMs, now }: Destination, level: number, last: number): void {
+    const track = trackOf(life, level)
+    const gap = { level, sequence: track.last + 1, count: last - track.last, epoch: life.epoch }
+    if (gap.count <= 0) return
+    node.lost += gap.count
+    open(track, { from: gap.sequence, to: last })
+    track.last = last
+    track.timeMs = Math.max(track.timeMs, timeMs)
+    this.#hold({ type: 'gap', node: node.view, timeMs: track.timeMs, ...gap }, now)
   }
 
   #record(
     node: NodeRecord,
-    { record, timeMs }: { readonly record: LogRecord; readonly timeMs: number },
+    placed: { readonly record: LogRecord; readonly timeMs: number; readonly offsetMs: number },
     now: number,
   ): void {
     node.records++
-    this.#hold({ type: 'record', node: node.view, timeMs, record, offsetMs: offsetOf(node) }, now)
+    this.#hold({ type: 'record', node: node.view, ...placed }, now)
   }
 
   /**
    * Finds or creates the record of a node. Version 1 identifies a node by its hash and address; its name is remembered if it was
    * sent.
    */
-  #node(who: Uuid | number, { address, source }: Connection, now: number): NodeRecord {
+  #node(who: Uuid | number, { address, name: told }: Origin, now: number): NodeRecord {
     const isV2 = typeof who === 'string'
     const key = isV2 ? who : `${who} ${address}`
     const known = this.#nodes.get(key)
-    const name = source?.name ?? known?.view.name ?? ''
+    const name = told ?? known?.view.name ?? ''
     if (known !== undefined) {
       known.heardAt = now
       const { view } = known
@@ -430,9 +563,9 @@ export class LogCollector {
       lost: 0,
       restarts: 0,
       heardAt: now,
-      lowestMs: Number.POSITIVE_INFINITY,
-      formerMs: Number.POSITIVE_INFINITY,
-      windowAt: now,
+      clock: new ClockOffset(now),
+      bootMs: 0,
+      contact: 0,
     }
     this.#nodes.set(key, node)
     return node
@@ -452,7 +585,8 @@ export class LogCollector {
   #hold(event: CollectedEvent, now: number): void {
     const dueAt = now + this.#options.holdMs
     const weight = event.type === 'record' ? Math.ceil(heapBytesOf(event.record) / RECORD_BYTES) : 1
-    const held = { event, timeMs: event.timeMs, order: this.#order++, dueAt, weight, place: -1 }
+    const timeMs = event.timeMs - this.#jumpedMs
+    const held = { event, timeMs, order: this.#order++, dueAt, weight, place: -1 }
     this.#heldWeight += weight
     this.#held.push(held)
     this.#arrivals.push(held)
@@ -485,6 +619,23 @@ export class LogCollector {
   }
 }
 
+function read(frames: readonly Uint8Array[]): LogRecord | 'malformed' | 'later' {
+  try {
+    return decodeLog(frames) ?? 'later'
+  } catch (error) {
+    if (!(error instanceof WireError)) throw error
+    return 'malformed'
+  }
+}
+
+function originOf({ address, source }: Connection): Origin {
+  return { address, name: source?.name }
+}
+
+function isOf(epoch: number): (life: Life) => boolean {
+  return (life) => life.epoch === epoch
+}
+
 function hear(from: Connection, now: number): void {
   from.heardAt = now
   from.askedAt = undefined
@@ -508,7 +659,7 @@ function isNew(epochs: Epochs, epoch: number): boolean {
 function trackOf({ levels }: Life, level: number): Track {
   let track = levels.get(level)
   if (track === undefined) {
-    track = { last: 0, timeMs: Number.NEGATIVE_INFINITY, gaps: [] }
+    track = { last: 0, timeMs: Number.NEGATIVE_INFINITY, sentMs: 0, gaps: [] }
     levels.set(level, track)
   }
   return track
@@ -535,23 +686,6 @@ function fill({ gaps }: Track, sequence: number): boolean {
 /** Converts the time of a record to our clock, and learns from it about the other clock (log.md 6.7). */
 function place(node: NodeRecord, record: LogRecord, { now, timeMs }: Instant): number {
   const sentMs = timeMsOf(record)
-  sample(node, { now, offsetMs: timeMs - sentMs })
-  return sentMs + offsetOf(node)
-}
-
-/** Samples are too high by the time that the message travelled, so the lowest one is the best. */
-function sample(
-  node: NodeRecord,
-  { now, offsetMs }: { readonly now: number; readonly offsetMs: number },
-): void {
-  if (now - node.windowAt >= WINDOW_MS) {
-    node.formerMs = node.lowestMs
-    node.lowestMs = Number.POSITIVE_INFINITY
-    node.windowAt = now
-  }
-  node.lowestMs = Math.min(node.lowestMs, offsetMs)
-}
-
-function offsetOf({ lowestMs, formerMs }: NodeRecord): number {
-  return Math.min(lowestMs, formerMs)
+  node.clock.sample(timeMs - sentMs, now)
+  return sentMs + node.clock.ms
 }

@@ -1,37 +1,14 @@
-// The log of one node: numbers its records, keeps the latest ones in a ring, and gives each collector those that it has
-// subscribed to. Records are encoded once for all collectors, and all records of one turn together, which halves the cost of a
-// few records among thousands of messages. For each collector, only a position in the ring is stored. A collector that does not
-// read loses the oldest records and costs no memory.
+// The log of one node as a PUB has it: gives each collector the records that it has subscribed to. For each collector, only a place
+// among the records is stored. A collector that does not read loses the oldest records and costs no memory.
 // Spec: log.md 4 and 5, zmtp.md 7.
 
-import { cut, type Uuid } from '../base/bytes.ts'
+import type { Uuid } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { Queue } from '../base/queue.ts'
-import { TEXT_BYTES_MAX } from '../zre/zre.ts'
-import {
-  collectorOf,
-  encodeLog,
-  encodeSource,
-  hashOf,
-  jsonFor,
-  type LogFields,
-  textFor,
-} from './log.ts'
+import { collectorOf, encodeLog, encodeSource, hashOf } from './log.ts'
+import { type LogEntry, type OwnRecord, OwnRun } from './log-run.ts'
 
-/** A record to publish. Everything except the level and the event is optional. */
-export interface LogEntry {
-  /** 1 to 255. LOG_LEVELS has the names. */
-  readonly level: number
-  /** 1 to 255. LOG_EVENTS has the names. */
-  readonly event: number
-  readonly peer?: { readonly uuid: Uuid; readonly endpoint: string } | undefined
-  /** At most 255 bytes of UTF-8. */
-  readonly group?: string | undefined
-  /** Shortened if it is too long. */
-  readonly text?: string | undefined
-  /** Encoded at once, so the object may change afterwards. Left out if it is too large. */
-  readonly fields?: LogFields | undefined
-}
+export type { LogEntry } from './log-run.ts'
 
 /** The node, and the limits of its log. */
 export interface LogPublisherOptions {
@@ -39,11 +16,13 @@ export interface LogPublisherOptions {
   readonly name: string
   /** When the node began to count, in milliseconds since 1970. It must differ at each start. */
   readonly epoch: number
+  /** The same instant by the uptime of the machine. Default: 0. */
+  readonly beganAt?: number
   /** The least severe level that is recorded. 0 records nothing. */
   readonly level: number
-  /** How many records are kept. One is always kept, however large. */
+  /** How many records of each level are kept. One is always kept, however large. */
   readonly recordsMax: number
-  /** The size of all kept records. */
+  /** The size of the kept records of each level. */
   readonly bytesMax: number
   /** The most collectors that the node connects to at a time. */
   readonly collectorsMax: number
@@ -62,7 +41,7 @@ export type LogPublisherEffect =
 export interface LogPublisherDiagnostics {
   /** Records since the node started. */
   readonly records: number
-  /** Records in the ring. */
+  /** Records that are kept. */
   readonly kept: number
   readonly keptBytes: number
   readonly connections: readonly {
@@ -70,33 +49,13 @@ export interface LogPublisherDiagnostics {
     readonly topics: number
     /** Sent messages. A collector of both versions gets two for each record. */
     readonly sent: number
-    /** Messages that were not sent because the record had left the ring. */
+    /** Messages that were not sent because the record was no longer kept. */
     readonly dropped: number
   }[]
 }
 
 /** The most topics of one connection (zmtp.md 7.6). */
 export const TOPICS_MAX = 64
-
-/** A record that has its number and is encoded later, together with others. */
-interface Fresh {
-  readonly entry: LogEntry
-  readonly sequence: number
-  readonly timeMs: number
-  readonly text: string
-  /** Its fields, encoded when the record was made. */
-  readonly json: string
-}
-
-/** A record in the ring, encoded in version 2, and the data to encode it in version 1 on request. */
-interface Kept {
-  readonly octets: Uint8Array
-  readonly entry: { readonly level: number; readonly event: number }
-  readonly peer: number
-  readonly time: number
-  readonly text: string
-  octetsV1: Uint8Array | undefined
-}
 
 interface Subscription {
   readonly topic: Uint8Array
@@ -116,28 +75,17 @@ interface Connection {
   dropped: number
 }
 
-/** Records are encoded into shared memory of this size. It is freed when the last of them leaves the ring. */
-const MEMORY_BYTES = 16_384
-const FRESH_MAX = 64
 const V1 = 1
 const V2 = 2
 
 /** The log of one node, from one start to the next. */
 export class LogPublisher {
+  /** @internal */
+  readonly run: OwnRun
   #level: number
   readonly #options: LogPublisherOptions
   /** The hash of our endpoint, which identifies us in version 1. */
   #hash = 0
-  readonly #sequences = new Map<number, number>()
-  #fresh: Fresh[] = []
-  /** The record at position n is at n modulo the length. */
-  readonly #ring: (Kept | undefined)[]
-  #first = 0
-  #end = 0
-  #bytes = 0
-  /** Memory for the next records. Allocating memory for each record took longer than everything else. */
-  #memory = new Uint8Array(0)
-  #memoryBytes = 0
   readonly #connections = new Map<number, Connection>()
   /** Peers that want records, and their endpoints. The first ones are served. */
   readonly #announced = new Map<Uuid, string>()
@@ -147,7 +95,7 @@ export class LogPublisher {
   constructor(options: LogPublisherOptions) {
     this.#options = options
     this.#level = options.level
-    this.#ring = new Array(options.recordsMax).fill(undefined)
+    this.run = new OwnRun({ beganAt: 0, ...options }, (record) => this.#handleDrop(record))
   }
 
   /**
@@ -173,14 +121,10 @@ export class LogPublisher {
     this.#hash = hashOf(endpoint)
   }
 
-  /** Records an event. @param timeMs when it happened, in milliseconds since 1970. */
-  log(entry: LogEntry, timeMs: number): void {
-    const { level, text = '', fields } = entry
-    if (level > this.#level) return
-    const sequence = (this.#sequences.get(level) ?? 0) + 1
-    this.#sequences.set(level, sequence)
-    this.#fresh.push({ entry, sequence, timeMs, text: textFor(text), json: jsonFor(fields) })
-    if (this.#fresh.length === FRESH_MAX) this.#keepFresh()
+  /** Records an event. @param timeMs when it happened, in milliseconds since 1970. @param at the same by the uptime. */
+  log(entry: LogEntry, timeMs: number, at = 0): void {
+    if (entry.level > this.#level) return
+    this.run.add(entry, timeMs, at)
     for (const connection of this.#connections.values()) this.#tell(connection)
   }
 
@@ -245,8 +189,8 @@ export class LogPublisher {
       this.#effects.push({ type: 'close', connection, error })
       return
     }
-    this.#keepFresh()
-    to.subscriptions.set(key, { topic: topic.slice(), count: 1, next: this.#first })
+    this.run.settle()
+    to.subscriptions.set(key, { topic: topic.slice(), count: 1, next: 0 })
     this.#tell(to)
   }
 
@@ -267,7 +211,6 @@ export class LogPublisher {
   poll(connection: number): Uint8Array | undefined {
     const to = this.#connections.get(connection)
     if (to === undefined) return undefined
-    this.#keepFresh()
     const { second } = to
     to.second = undefined
     const octets = second ?? this.#next(to)
@@ -283,71 +226,29 @@ export class LogPublisher {
   }
 
   diagnostics(): LogPublisherDiagnostics {
-    this.#keepFresh()
-    let records = 0
-    for (const sequence of this.#sequences.values()) records += sequence
+    const shelves = [...this.run.shelves.values()]
+    const kept = shelves.reduce((sum, { size }) => sum + size, 0)
+    const keptBytes = shelves.reduce((sum, { bytes }) => sum + bytes, 0)
     const connections = [...this.#connections.values()].map(
       ({ connection, subscriptions, sent, dropped }) => {
         return { connection, topics: subscriptions.size, sent, dropped }
       },
     )
-    return { records, kept: this.#end - this.#first, keptBytes: this.#bytes, connections }
+    return { records: this.run.count, kept, keptBytes, connections }
   }
 
-  #keepFresh(): void {
-    if (this.#fresh.length === 0) return
-    const fresh = this.#fresh
-    this.#fresh = []
-    const { node, epoch } = this.#options
-    for (const { entry, sequence, timeMs, text, json } of fresh) {
-      const { level, event, peer, group = '' } = entry
-      const who = { node, peer: peer?.uuid, group, text, fields: undefined }
-      const record = { version: V2, level, event, epoch, sequence, timeMs, ...who } as const
-      this.#keep({
-        octets: this.#place(encodeLog(record, json)),
-        entry: { level, event },
-        peer: peer === undefined ? 0 : hashOf(peer.endpoint),
-        time: Math.floor(timeMs / 1_000),
-        text: cut(text === '' ? group : text, TEXT_BYTES_MAX),
-        octetsV1: undefined,
-      })
-    }
-  }
-
-  #place(octets: Uint8Array): Uint8Array {
-    const start = this.#memoryBytes
-    if (start + octets.length > this.#memory.length) {
-      this.#memory = new Uint8Array(Math.max(MEMORY_BYTES, octets.length))
-      this.#memoryBytes = 0
-      return this.#place(octets)
-    }
-    this.#memory.set(octets, start)
-    this.#memoryBytes += octets.length
-    return this.#memory.subarray(start, this.#memoryBytes)
-  }
-
-  #keep(kept: Kept): void {
-    const { recordsMax, bytesMax } = this.#options
-    if (this.#end - this.#first === recordsMax) this.#drop()
-    this.#ring[this.#end++ % recordsMax] = kept
-    this.#bytes += kept.octets.length
-    while (this.#bytes > bytesMax && this.#end - this.#first > 1) this.#drop()
-  }
-
-  /** Removes the oldest record. Collectors that have not read it miss it. */
-  #drop(): void {
-    const place = this.#first++
-    const kept = this.#at(place)
-    this.#ring[place % this.#ring.length] = undefined
-    this.#bytes -= kept.octets.length
+  /** Collectors that have not read a record miss it. */
+  #handleDrop(record: OwnRecord): void {
     for (const to of this.#connections.values()) {
-      const wanted = this.#wanted(to, place, kept)
+      const wanted = this.#wanted(to, record)
       if (wanted !== 0) to.dropped += wanted === (V1 | V2) ? 2 : 1
     }
   }
 
-  #at(place: number): Kept {
-    return this.#ring[place % this.#ring.length] as Kept
+  /** The collectors that are not served, because there are too many. */
+  get unserved(): string[] {
+    if (this.#level === 0) return []
+    return [...new Set(this.#announced.values())].filter((endpoint) => !this.#served.has(endpoint))
   }
 
   #tell(to: Connection): void {
@@ -358,11 +259,12 @@ export class LogPublisher {
 
   #next(to: Connection): Uint8Array | undefined {
     for (;;) {
-      let place = this.#end
+      let place = this.run.count
       for (const { next } of to.subscriptions.values()) place = Math.min(place, next)
-      if (place === this.#end) return undefined
-      const kept = this.#at(place)
-      const wanted = this.#wanted(to, place, kept)
+      const kept = this.run.from(place)
+      if (kept === undefined) return undefined
+      const wanted = this.#wanted(to, kept)
+      for (const each of to.subscriptions.values()) each.next = Math.max(each.next, kept.place + 1)
       if (wanted === V1) return this.#octetsV1(kept)
       if (wanted === 0) continue
       if (wanted !== V2) to.second = this.#octetsV1(kept)
@@ -370,32 +272,28 @@ export class LogPublisher {
     }
   }
 
-  /**
-   * Which versions of a record a connection still has to get. Advances the subscriptions that were at this position (log.md 5.3).
-   */
-  #wanted({ subscriptions }: Connection, place: number, kept: Kept): number {
+  /** Which versions of a record a connection still has to get (log.md 5.3). */
+  #wanted({ subscriptions }: Connection, kept: OwnRecord): number {
     let wanted = 0
     let had = 0
     for (const subscription of subscriptions.values()) {
-      const isNew = subscription.next === place
-      if (isNew) subscription.next++
       const forms = this.#formsOf(kept, subscription.topic)
-      if (isNew) wanted |= forms
+      if (subscription.next <= kept.place) wanted |= forms
       else had |= forms
     }
     return wanted & ~had
   }
 
-  #formsOf(kept: Kept, topic: Uint8Array): number {
+  #formsOf(kept: OwnRecord, topic: Uint8Array): number {
     const form = topic[2]
     const isV2 = form !== V1 && begins(kept.octets, topic)
     const isV1 = form !== V2 && begins(this.#octetsV1(kept), topic)
     return (isV2 ? V2 : 0) | (isV1 ? V1 : 0)
   }
 
-  #octetsV1(kept: Kept): Uint8Array {
-    const { entry, peer, time, text } = kept
-    kept.octetsV1 ??= encodeLog({ version: V1, ...entry, node: this.#hash, peer, time, text })
+  #octetsV1(kept: OwnRecord): Uint8Array {
+    const { level, event, peer, time, text } = kept
+    kept.octetsV1 ??= encodeLog({ version: V1, level, event, node: this.#hash, peer, time, text })
     return kept.octetsV1
   }
 

@@ -3,7 +3,9 @@
 // test/protocol.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
+import { channelOfGroup } from '../../protocol/channels/channels.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
+import { INCARNATION_HEADER } from '../../protocol/zre/zre.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
 import { orderBrokenBy } from './event-order.ts'
 import type { Report } from './findings.ts'
@@ -92,7 +94,11 @@ export class ContactChecks {
     const peer = this.#nodes.withUuid(uuid)
     const lyre = peer?.simulated.lyre
     if (peer === undefined || lyre === undefined) return false
-    if (name === lyre.name && isSame(headers, lyre.headers)) return false
+    // The node may have started again since it sent this HELLO.
+    const { [INCARNATION_HEADER]: count } = lyre.headers
+    const isEarlier = count !== undefined && Number(headers[INCARNATION_HEADER]) < Number(count)
+    const told = isEarlier ? { ...headers, [INCARNATION_HEADER]: count } : headers
+    if (name === lyre.name && isSame(told, lyre.headers)) return false
     if (this.#nodes.isExposed(node)) {
       this.#troubles.add('impostor', node.simulated, peer.simulated)
       return true
@@ -235,7 +241,8 @@ export class ContactChecks {
     }
     const uuidsOf = (peers: readonly Peer[]) => peers.map(({ uuid }) => uuid)
     compare('peers()', node.contacts.keys(), uuidsOf(lyre.peers()))
-    compare('peerGroups()', members.keys(), lyre.peerGroups())
+    const shown = [...members.keys()].filter((group) => channelOfGroup(group) === undefined)
+    compare('peerGroups()', shown, lyre.peerGroups())
     for (const [group, uuids] of members) {
       compare(`peersInGroup(${group})`, uuids, uuidsOf(lyre.peersInGroup(group)))
     }

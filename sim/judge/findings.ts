@@ -28,6 +28,7 @@ export type Invariant =
   | 'I21'
   | 'I22'
   | 'I23'
+  | 'I24'
 
 /** A record of the history as text. `cause` is the id of the record that caused it, or 0 if unknown. */
 export interface ChainRecord {

@@ -1,12 +1,14 @@
 // Checks a run from outside, by comparing what the nodes tell their applications with the history. During faults, it checks what
 // must always be true. After the calm, it also checks that all nodes agree.
 
+import type { LogLine } from '../../src/log/lines.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNode } from '../world/history.ts'
 import { type Conditions, ContactChecks } from './contacts.ts'
 import type { Finding, Report } from './findings.ts'
 import { Journal, nameOf } from './journal.ts'
 import { LimitChecks } from './limits.ts'
+import { LogChecks } from './logs.ts'
 import { MessageTracer } from './message-tracer.ts'
 import { MessageChecks } from './messages.ts'
 import type { RunNetwork } from './nodes.ts'
@@ -50,6 +52,7 @@ export class Judge {
   readonly #messages: MessageChecks
   readonly #limits: LimitChecks
   readonly #problems: ProblemChecks
+  readonly #logs: LogChecks
   #endQuiet: (() => void) | undefined
 
   constructor(simulation: Simulation, { trace, ...options }: JudgeOptions) {
@@ -70,6 +73,7 @@ export class Judge {
     this.#messages = messages
     this.#limits = limits
     this.#problems = problems
+    this.#logs = new LogChecks(simulation, nodes, report)
     simulation.observe(this.#journal)
     if (trace !== undefined) simulation.observe(new MessageTracer(this.#journal))
     // Other runs save the time to look at each byte.
@@ -128,6 +132,7 @@ export class Judge {
   judgeCalm(): void {
     this.#contacts.judgeCalm()
     this.#messages.judgeCalm()
+    this.#logs.judgeCalm()
     this.#endQuiet = this.#simulation.observe(this.#limits.beginQuiet())
   }
 
@@ -136,7 +141,13 @@ export class Judge {
     this.#endQuiet?.()
     this.#limits.judgeQuiet()
     this.#problems.judgeSettled()
+    this.#logs.judgeSettled()
     this.#nodes.forget(this.#simulation.now)
+  }
+
+  /** Checks an event of the collector. */
+  handleLine(line: LogLine): void {
+    this.#logs.line(line)
   }
 
   /** Reports that an application did not get the events that it should. */

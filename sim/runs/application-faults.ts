@@ -1,6 +1,7 @@
 // Applications that misbehave: handlers that throw, and readers of lyre.events() that are slow or never read. Errors that are
 // thrown on purpose are remembered, so that a run can distinguish them from real ones.
 
+import { channelOfGroup, isMarked } from '../../protocol/channels/channels.ts'
 import { EVENT_TYPES, type LyreEvent, type OverrunEvent } from '../../src/base/events.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
@@ -153,7 +154,7 @@ export class ApplicationFaults {
   }
 
   #count({ lyre }: SimulatedNode, event: LyreEvent): void {
-    if (lyre === undefined) return
+    if (lyre === undefined || isOfChannel(event)) return
     const number = (this.#counts.get(lyre) ?? 0) + 1
     this.#counts.set(lyre, number)
     this.#numbers.set(event, number)
@@ -176,4 +177,10 @@ export class ApplicationFaults {
       this.#blame(node, { expected, seen: `event ${number}` })
     }
   }
+}
+
+/** Applications do not get these events. */
+function isOfChannel(event: LyreEvent): boolean {
+  if (event.type === 'whisper') return isMarked(event.content)
+  return 'group' in event && channelOfGroup(event.group ?? '') !== undefined
 }

@@ -55,7 +55,7 @@ export interface RunOptions {
   readonly calmMs?: number
   /**
    * The level at which all nodes log to a collector, which has no faults. The collector is one more node, so the same seed gives
-   * another run with `log` than without. Default: no logs and no collector.
+   * another run with `log` than without. Default: no logs and no collector, except in the workload `logs`.
    */
   readonly log?: LogLevel
   /** The WiFi, as in SimulationOptions, or `none`. Default: none, but `swarm` draws one for a quarter of the runs of up to 20 nodes. */
@@ -193,7 +193,7 @@ const STOP_MS = 60_000
 export function planRun(options: RunOptions): Plan {
   refuseUnknownOptions('a run', options, RUN_OPTIONS)
   const { seed, nodes = 10, workload = 'book', faults = 'swarm', fidelity = 'wire' } = options
-  const { ms = 600_000, calmMs = CALM_MS, log } = options
+  const { ms = 600_000, calmMs = CALM_MS, log = workload === 'logs' ? 'info' : undefined } = options
   checkInteger('seed', seed, { min: 0, max: Number.MAX_SAFE_INTEGER })
   checkInteger('nodes', nodes, { min: 2, max: NODES_MAX })
   checkInteger('ms', ms, { min: 1_000, max: 1e12 })
@@ -542,7 +542,10 @@ class RunInProgress {
       },
       { machine: COLLECTOR, subnet: this.#workload.subnets },
     )
-    const tell = (line: LogLine) => this.#watch.log?.(line)
+    const tell = (line: LogLine) => {
+      this.#judge.handleLine(line)
+      this.#watch.log?.(line)
+    }
     return collector.on('record', tell).on('gap', tell).on('restart', tell)
   }
 

@@ -5,6 +5,7 @@ import { utf8 } from '../../protocol/base/bytes.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
 import type { Lyre } from '../../src/node/lyre.ts'
 import type { LyreOptions } from '../../src/node/options.ts'
+import { LOGGED_AT } from '../judge/logs.ts'
 import { OPEN_NETWORK, type RunNetwork } from '../judge/nodes.ts'
 import { SLOT_HEADER } from '../judge/seals.ts'
 import type { Random } from '../world/random.ts'
@@ -24,6 +25,7 @@ export type WorkloadName =
   | 'flood'
   | 'hostile'
   | 'sealed'
+  | 'logs'
 
 /** A description of each workload. */
 export const WORKLOADS: Readonly<Record<WorkloadName, string>> = {
@@ -41,6 +43,7 @@ export const WORKLOADS: Readonly<Record<WorkloadName, string>> = {
   hostile: 'like book, but among nodes that break the protocol',
   sealed:
     'like book, but in sealed networks beside an open one, among programs that have no key and repeat what they record',
+  logs: 'like roam, but nodes log in bursts, stop and start again, and the collector moves and has its clock set too',
 }
 
 /** Controls the applications of a run. */
@@ -67,6 +70,8 @@ const HOUR_MS = 3_600_000
 const NODES_MAX = 10_000
 /** The queue limit of nodes that are flooded. */
 const FLOOD_MESSAGES_MAX = 20
+/** Nodes keep few log records, so that some are lost. */
+const LOG_RECORDS_MAX = 40
 const GROUPS = Array.from({ length: 10 }, (_, index) => `GROUP00${index}`)
 
 /** Creates a workload. */
@@ -93,6 +98,8 @@ export function createWorkload(name: WorkloadName, random: Random): Workload {
       return new Flood(random)
     case 'sealed':
       return new Sealed(random)
+    case 'logs':
+      return new Logs(random)
   }
 }
 
@@ -511,6 +518,41 @@ class Roam extends TalkingWorkload {
       for (const subnet of this.subnets) runNodes?.plug(slot, subnet)
       runNodes?.wake(slot)
     }
+  }
+}
+
+class Logs extends Roam {
+  override options(_index: number): LyreOptions {
+    return { state: 'state', limits: { logRecordsMax: LOG_RECORDS_MAX } }
+  }
+
+  protected override act(runNodes: RunNodes): void {
+    const { simulation } = runNodes
+    super.act(runNodes)
+    this.again('records', 500, (random) => {
+      const slot = runNodes.pick(random)
+      const count = random.below(20) === 0 ? random.below(3 * LOG_RECORDS_MAX) : 1
+      for (let index = 0; index < count; index++) {
+        const level = random.pick(['error', 'warning', 'info', 'info', 'info'] as const)
+        slot?.lyre.log(level, 'x'.repeat(sizeOf(random)), { [LOGGED_AT]: simulation.now })
+      }
+    })
+    this.again('job', 10_000, (random) => {
+      const slot = runNodes.pick(random)
+      if (slot === undefined) return
+      slot.lyre.log('error', 'its last words')
+      runNodes.stop(slot, random.chance(0.3) ? 0 : 1_000)
+      this.later(runNodes, random.between(2_000, 10_000), () => {
+        if (slot.state === 'stopped') runNodes.start(slot, { anew: true })
+      })
+    })
+    this.again('collector', 30_000, (random) => {
+      const collector = simulation.nodes.find(({ logPort }) => logPort !== undefined)
+      if (collector?.lyre === undefined) return
+      const from = random.pick(collector.addresses)
+      if (random.chance(0.5)) simulation.moveTo(collector.lyre, undefined, { from })
+      else simulation.setWallClock(collector.lyre, random.between(-24 * HOUR_MS, 24 * HOUR_MS))
+    })
   }
 }
 

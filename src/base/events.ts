@@ -55,6 +55,7 @@ export interface WarningEvent {
     | 'round-failed'
     | 'round-stuck'
     | 'contact-stuck'
+    | 'log-unsent'
     | 'value-unwanted'
     | 'option-unknown'
     | 'feed-waiting'

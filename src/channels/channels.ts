@@ -69,9 +69,14 @@ export class Channels {
     })
   }
 
-  /** Opens a channel, or returns it if it is open. @throws UsageError if the name is wrong. */
-  open(name: string): Channel {
+  /**
+   * Opens a channel, or returns it if it is open.
+   * @param joins if false, the node is in the channel only with peers that have joined its group (channels.md 2.7).
+   * @throws UsageError if the name is wrong.
+   */
+  open(name: string, { joins = true } = {}): Channel {
     const there = this.#channels.get(name)
+    if (there !== undefined && joins) this.#node.join(groupOfChannel(name))
     if (there !== undefined) return there
     if (!isChannelName(name)) {
       throw new UsageError(
@@ -102,7 +107,7 @@ export class Channels {
       },
     })
     this.#channels.set(name, channel)
-    this.#node.join(group)
+    if (joins) this.#node.join(group)
     this.#book.open(
       name,
       this.#node.members(group).map(({ uuid }) => uuid),

@@ -1,12 +1,14 @@
-// A node that collects the logs of others. Its header names an endpoint, to which the other nodes connect and send their
-// records. The collector emits them in the order of their times.
-// Spec: log.md 5.7 and 6.
+// A node that collects the logs of others, and emits them in the order of their times. Its peers send them over their contacts. For
+// foreign and earlier nodes, its header names an endpoint to which they connect.
+// Spec: log.md 5.7, 6 and 7.
 
 import { EventEmitter } from 'eventemitter3'
 import { parseEndpoint } from '../../protocol/base/endpoints.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import { LOG_HEADER, LOG_LEVELS, type LogLevel } from '../../protocol/logging/log.ts'
-import { checkInteger, checkSignal } from '../base/checks.ts'
+import { LOG_CHANNEL_HEADER } from '../../protocol/logging/log-batches.ts'
+import { checkInteger, checkSignal, checkType } from '../base/checks.ts'
+import { Problems } from '../base/problems.ts'
 import { Turns } from '../base/turns.ts'
 import {
   type OptionNames,
@@ -16,6 +18,7 @@ import {
 import { chooseInterfaces, isOffline, listInterfaces } from '../discovery/interfaces.ts'
 import { UsageError } from '../errors.ts'
 import type { Address, Host, Timer } from '../host.ts'
+import { LogExchange } from '../log/exchange.ts'
 import { type LogLine, lineOf } from '../log/lines.ts'
 import { LogReceiver, type LogReceiverDiagnostics } from '../log/receiver.ts'
 import type { Lyre } from '../node/lyre.ts'
@@ -28,7 +31,7 @@ export interface CollectorOptions {
   /** The least severe level to collect: `error`, `warning`, `info` or `debug`. Default: `info`. */
   readonly level?: LogLevel | undefined
   /**
-   * The address at which to listen, `tcp://ADDRESS:PORT`: an IPv4 address of this machine or `*` for all, and a port or `*` for any free one.
+   * Where Zyre nodes and earlier Lyres connect, `tcp://ADDRESS:PORT`: an IPv4 address of this machine or `*` for all, and a port or `*` for any free one.
    * Nodes that do not run Lyre need an address. Default: `tcp://*:*`, or a loopback address if the node uses only loopback.
    */
   readonly listen?: string | undefined
@@ -37,8 +40,13 @@ export interface CollectorOptions {
    * Default: 200.
    */
   readonly holdMs?: number | undefined
-  /** How many nodes can be connected at a time, 1 to 65,535. Default: 1,024. */
+  /** How many such nodes can be connected at a time, 1 to 65,535. Default: 1,024. */
   readonly connectionsMax?: number | undefined
+  /**
+   * False if the program only looks at the records. Nodes then go on keeping their last words for a collector that saves them.
+   * Default: true.
+   */
+  readonly keeps?: boolean | undefined
   /** Options of the collector's own node. With `log`, its records are collected too. */
   readonly node?: LyreOptions | undefined
 }
@@ -65,8 +73,11 @@ const OPTIONS: OptionNames<CollectorOptions> = {
   listen: true,
   holdMs: true,
   connectionsMax: true,
+  keeps: true,
   node: true,
 }
+/** The default of `holdMs`. */
+export const HOLD_MS = 200
 
 /**
  * Collects the logs of other nodes. Create it with createCollector(). It emits each log record as `record`. `gap` and `restart`
@@ -79,6 +90,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
   readonly #listen: string | undefined
   readonly #holdMs: number
   readonly #connectionsMax: number
+  readonly #keeps: boolean
   #level: LogLevel
   #session: Session | undefined
   /** The last call of start() or stop(). The next one waits for it. */
@@ -92,13 +104,14 @@ export class Collector extends EventEmitter<CollectorEvents> {
    */
   constructor(options: CollectorOptions, host: Host, createLyre: (options: LyreOptions) => Lyre) {
     super()
-    const { level = 'info', listen, holdMs = 200, connectionsMax = 1_024, node = {} } = options
+    const { level = 'info', listen, holdMs = HOLD_MS, connectionsMax = 1_024, node = {} } = options
     refuseUnknownOptions('a collector', options, OPTIONS)
     this.#host = host
     this.#createLyre = createLyre
     this.#level = checkLevel(level)
     this.#holdMs = checkInteger('holdMs', holdMs, { min: 0, max: 60_000 })
     this.#connectionsMax = checkInteger('connectionsMax', connectionsMax, { min: 1, max: 65_535 })
+    this.#keeps = checkType('keeps', options.keeps, 'boolean') ?? true
     this.#listen = listen
     if (listen !== undefined) addressOf(listen)
     const own = Object.keys(node.headers ?? {}).find((key) => key.toUpperCase() === LOG_HEADER)
@@ -189,10 +202,11 @@ export class Collector extends EventEmitter<CollectorEvents> {
     const bound = parseEndpoint(await receiver.listen(at))
     const endpoint = `tcp://${at.address === ANY ? '*' : at.address}:${bound?.port}`
     // The headers of a node cannot change, so the node is created only now that the port is known.
-    const headers = { ...this.#node.headers, [LOG_HEADER]: endpoint }
+    const headers = { ...this.#node.headers, [LOG_HEADER]: endpoint, [LOG_CHANNEL_HEADER]: '1' }
     try {
       const lyre = this.#createLyre({ ...this.#node, headers })
       this.#session = { lyre, receiver, timer }
+      receiver.attach(LogExchange.of(lyre) as LogExchange, { keeps: this.#keeps })
       this.emit('starting', lyre)
       const started = lyre.start({ signal })
       if (this.#stopCount > 0) this.#hurry()
@@ -222,7 +236,20 @@ export class Collector extends EventEmitter<CollectorEvents> {
     }
   }
 
+  #noteLoss({ node, level, count }: Extract<LogLine, { event: 'gap' }>): void {
+    const subject = node.name || (node.uuid?.slice(0, 6) ?? '')
+    const isError = level === 'error'
+    const textOf = (sum: number) =>
+      `${sum} ${isError ? 'errors' : 'records'} in the log of ${subject} were lost before this collector got them: keep it running, let the node log less, or raise its limit logRecordsMax`
+    Problems.of(this.lyre ?? this)?.lose('log-gap', count, textOf, {
+      subject,
+      topic: `${isError} ${subject}`,
+      severity: isError ? 'problem' : 'warning',
+    })
+  }
+
   #emit(line: LogLine): void {
+    if (line.event === 'gap' && this.#keeps) this.#noteLoss(line)
     try {
       // The types of emit() pair each name with its own line, which a union cannot show.
       this.emit(line.event, line as never)
@@ -237,7 +264,8 @@ async function close({ receiver, timer }: Pick<Session, 'receiver' | 'timer'>): 
   timer.set(NEVER)
 }
 
-function checkLevel(level: LogLevel): LogLevel {
+/** @throws UsageError unless it is a level. */
+export function checkLevel(level: LogLevel): LogLevel {
   if (Object.hasOwn(LOG_LEVELS, level)) return level
   throw new UsageError(`level has to be one of ${Object.keys(LOG_LEVELS).join(', ')}, not ${level}`)
 }

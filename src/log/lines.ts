@@ -85,16 +85,22 @@ export function lineOf(collected: CollectedEvent): LogLine {
       return { event: 'record', time: head.time, offsetMs, node, record: recordOf(record) }
     }
     case 'gap': {
-      const { level, sequence, count } = collected
-      return { event: 'gap', ...head, level: nameOfLevel(level), sequence, count }
+      const { level, epoch, sequence, count } = collected
+      return { event: 'gap', ...head, level: nameOfLevel(level), epoch, sequence, count }
     }
     case 'restart':
       return { event: 'restart', ...head, epoch: collected.epoch }
   }
 }
 
-function nodeOf({ uuid, hash, name, address }: LoggingNode): LogLineNode {
-  return { ...(uuid !== undefined && { uuid }), ...(hash !== undefined && { hash }), name, address }
+function nodeOf({ uuid, hash, stableId, name, address }: LoggingNode): LogLineNode {
+  return {
+    ...(uuid !== undefined && { uuid }),
+    ...(hash !== undefined && { hash }),
+    ...(stableId !== undefined && { stableId }),
+    name,
+    address,
+  }
 }
 
 function recordOf(record: LogRecord): LogLineRecord {

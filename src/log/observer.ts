@@ -1,5 +1,5 @@
 // The log of a node: turns its events and the texts of the application into records, for collectors on the network and for channels
-// of `node:diagnostics_channel`. Creates no record that nobody wants. sender.ts has the connections to collectors.
+// of `node:diagnostics_channel`. Creates no record that nobody wants. outlets.ts sends them.
 // Spec: log.md.
 
 import { isUuid, type Uuid } from '../../protocol/base/bytes.ts'
@@ -12,15 +12,17 @@ import {
   type LogFields,
   type LogLevel,
 } from '../../protocol/logging/log.ts'
+import { LOG_CHANNEL_HEADER } from '../../protocol/logging/log-batches.ts'
 import type { PeerEvent, Trace } from '../../protocol/peers/effects.ts'
 import type { WarningEvent } from '../base/events.ts'
 import type { AddressChange, Delay, NodePart, PeerChange } from '../base/part.ts'
 import { Traces } from '../base/traces.ts'
 import type { Whereabouts } from '../base/whereabouts.ts'
 import { UsageError } from '../errors.ts'
-import type { Host } from '../host.ts'
+import type { Host, ProcessEnd } from '../host.ts'
 import type { Membership } from '../security/membership.ts'
-import { LogSender, type LogSenderDiagnostics } from './sender.ts'
+import { LogOutlets, type OutletsNode } from './outlets.ts'
+import type { LogSenderDiagnostics } from './sender.ts'
 
 /** The node and the settings of its log. */
 export interface ObserverOptions {
@@ -28,7 +30,7 @@ export interface ObserverOptions {
   readonly name: string
   /** Undefined without the option `state`. */
   readonly stableId?: string | undefined
-  /** The header X-ZRELOG of this node, if it collects logs itself. */
+  /** The header X-ZRELOG of this node, if it has a collector that takes records only at its own port. */
   readonly header: string | undefined
   readonly level: LogLevel | 'off'
   /** Whether collectors get the records. */
@@ -41,9 +43,10 @@ export interface ObserverOptions {
 }
 
 /** The callbacks from the log to its node. */
-export interface ObserverHandlers {
-  /** pollTimeout() may be sooner than before. */
-  sooner(): void
+export interface ObserverHandlers extends OutletsNode {
+  warn(warning: WarningEvent): void
+  /** Writes all that is queued for peers now, because the process ends. */
+  write(): void
   /** The current peers, and counts since the last call. */
   status(): Status
   /** The addresses from which a peer is known to have connected. */
@@ -113,9 +116,14 @@ const TRACES: ReadonlyMap<string, readonly [LogLevel, LogEventName]> = new Map([
   ['traces-left-out', ['warning', 'trace']],
 ])
 
+/** No event says that a collector has moved. */
+const CHECK_MS = 2_000
 const STATUS_INTERVAL_MS = 30_000
 /** After a longer delay, peers may have noticed the silence. */
 const LATE_MIN_MS = 1_000
+
+const UNSENT =
+  'the node stops, and errors or warnings in its log have reached no collector: run lyre log --save, or set the option state (--state), which keeps them for the next start'
 
 const NOTHING: LogSenderDiagnostics = {
   records: 0,
@@ -125,10 +133,9 @@ const NOTHING: LogSenderDiagnostics = {
   counters: {},
 }
 
-/** A peer that collects logs. */
+/** A peer that collects logs at a port of its own. */
 interface Collecting {
   readonly header: string
-  readonly addresses: readonly string[]
   /** The header was refused, and that has been counted. */
   isRefused: boolean
 }
@@ -140,7 +147,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   readonly #handlers: ObserverHandlers
   #level: LogLevel | 'off'
   /** Created when the level is first above `off`. Undefined without `publish`. */
-  #sender: LogSender | undefined
+  #outlets: LogOutlets | undefined
   /** Undefined unless the node is started. */
   #endpoint: string | undefined
   /** Peers that collect logs, and this node if it does. */
@@ -151,13 +158,20 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   #refusedCount = 0
   /** The time of the next record `status`. Infinity while nobody wants it. */
   #statusAt = NEVER
+  #checkedAt = -NEVER
+  /** The addresses of this node. */
+  #addresses: readonly string[] = []
+  #hasCrashed = false
+  #hasUnsent = false
+  /** The host does not keep it alive. */
+  readonly #endHandler = (end: ProcessEnd): void => this.#handleEnd(end)
 
   constructor(host: Host, options: ObserverOptions, handlers: ObserverHandlers) {
     this.#host = host
     this.#options = options
     this.#handlers = handlers
     this.#level = options.level
-    this.#createSender()
+    this.#createOutlets()
   }
 
   /** The least severe level that is recorded. It can be changed at any time. */
@@ -166,8 +180,8 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   }
   set level(level: LogLevel | 'off') {
     this.#level = level
-    if (this.#sender !== undefined) this.#sender.setLevel(level)
-    else this.#createSender()
+    if (this.#outlets !== undefined) this.#outlets.setLevel(level)
+    else this.#createOutlets()
   }
 
   start(at: Whereabouts): void {
@@ -185,28 +199,46 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   handleFailure(error: unknown): void {
     if (!this.#isWanted('error', 'start')) return
     this.#record('error', 'start', { text: `cannot start: ${String(error)}` })
+    this.#outlets?.save()
   }
 
   follow(at: Whereabouts, { isElsewhere }: Pick<AddressChange, 'isElsewhere'>): void {
     if (!isElsewhere) return
     this.#endpoint = at.endpoint
-    this.#sender?.move(at.endpoint)
+    this.#outlets?.sender.move(at.endpoint)
     this.#handleOwn(at)
+  }
+
+  /** The node is about to say goodbye. @returns whether collectors among its peers have all records, or undefined if there are none to send. */
+  finish(): (() => boolean) | undefined {
+    if (this.#isWanted('info', 'stop')) this.#record('info', 'stop', {})
+    const outlets = this.#outlets
+    outlets?.finish()
+    return outlets === undefined || outlets.isFlushed ? undefined : () => outlets.isFlushed
+  }
+
+  leave(): void {
+    this.#hasUnsent = this.#outlets?.hasUnsent === true
+    this.#outlets?.flush()
   }
 
   /** Closes the connections when collectors have read the last records, or after `lingerMs`. */
   async stop(lingerMs: number): Promise<void> {
     this.#collectors.clear()
     if (this.#endpoint === undefined) return
-    if (this.#isWanted('info', 'stop')) this.#record('info', 'stop', {})
     this.#endpoint = undefined
     this.#statusAt = NEVER
-    await this.#sender?.stop(lingerMs)
+    const stopped = this.#outlets?.stop(lingerMs)
+    const isSaved = this.#outlets?.save()
+    if (this.#hasUnsent && !isSaved) {
+      this.#handlers.warn({ type: 'warning', code: 'log-unsent', text: UNSENT, causes: [] })
+    }
+    await stopped
   }
 
   /** Ends the wait of stop(). */
   abort(): void {
-    this.#sender?.abort()
+    this.#outlets?.sender.abort()
   }
 
   /** Records a text of the application. @throws UsageError if an argument has the wrong type. */
@@ -234,8 +266,8 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     switch (type) {
       case 'enter': {
         const header = peer.headers[LOG_HEADER]
-        if (header !== undefined) {
-          this.#handleCollector(peer.uuid, header, this.#handlers.addresses(peer.uuid))
+        if (header !== undefined && !Object.hasOwn(peer.headers, LOG_CHANNEL_HEADER)) {
+          this.#handleCollector(peer.uuid, header)
         }
         if (!this.#isWanted('info', type)) return
         const { name, endpoint } = peer
@@ -266,7 +298,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   }
 
   handleWake(now: number): void {
-    this.#sender?.handleWake(now)
+    this.#outlets?.sender.handleWake(now)
   }
 
   /** A sleep is also a delay. There is one record for both. */
@@ -287,7 +319,12 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
 
   /** Also finds out here whether somebody wants the record `status`, because channels do not report new subscribers. */
   handleTimeout(now: number): void {
-    this.#sender?.handleTimeout(now)
+    this.#outlets?.handleTimeout(now)
+    if (this.#endpoint !== undefined && now - this.#checkedAt >= CHECK_MS) {
+      this.#checkedAt = now
+      for (const [uuid, collecting] of this.#collectors) this.#announce(uuid, collecting)
+      this.#outlets?.check()
+    }
     if (this.#endpoint === undefined || !this.#isWanted('info', 'status')) {
       this.#statusAt = NEVER
     } else if (this.#statusAt === NEVER) {
@@ -302,30 +339,35 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   }
 
   pollTimeout(): number {
-    return Math.min(this.#statusAt, this.#sender?.pollTimeout() ?? NEVER)
+    return Math.min(this.#statusAt, this.#outlets?.pollTimeout() ?? NEVER)
   }
 
   diagnostics(): { readonly log: LogDiagnostics } {
     const { publish } = this.#options
-    const { counters, ...rest } = this.#sender?.diagnostics() ?? NOTHING
+    const { counters, ...rest } = this.#outlets?.diagnostics() ?? NOTHING
     const refused = this.#refusedCount > 0 ? { 'header-refused': this.#refusedCount } : {}
     const log = { level: this.#level, publish, ...rest, counters: { ...counters, ...refused } }
     return { log }
   }
 
-  #createSender(): void {
+  #createOutlets(): void {
     const { uuid, name, publish, recordsMax, bytesMax, membership } = this.#options
     const level = this.#level
     if (level === 'off' || !publish) return
     const options = { uuid, name, level, recordsMax, bytesMax, membership }
-    this.#sender = new LogSender(this.#host, options, this.#handlers)
+    this.#outlets = new LogOutlets(this.#host, options, this.#handlers)
+    this.#host.watchEnd?.(this.#endHandler)
     this.#connect()
   }
 
   /** Also connects to collectors that entered while the node was starting, or while its level was `off`. */
   #connect(): void {
     if (this.#endpoint === undefined) return
-    this.#sender?.start(this.#endpoint)
+    const lost = this.#outlets?.start(this.#endpoint) ?? 0
+    if (lost > 0) {
+      const text = `${lost} records of earlier starts have found no room in the state folder`
+      this.#record('warning', 'dropped', { text, fields: { records: lost } })
+    }
     for (const [peer, collecting] of this.#collectors) this.#announce(peer, collecting)
   }
 
@@ -333,22 +375,23 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   #handleOwn({ places }: Whereabouts): void {
     const { uuid, header } = this.#options
     if (header === undefined) return
-    const addresses = places.map(({ chosen }) => chosen.address)
-    this.#handleCollector(uuid, header, addresses)
+    this.#addresses = places.map(({ chosen }) => chosen.address)
+    this.#handleCollector(uuid, header)
   }
 
-  #handleCollector(uuid: Uuid, header: string, addresses: readonly string[]): void {
+  #handleCollector(uuid: Uuid, header: string): void {
     if (!this.#options.publish) return
     const before = this.#collectors.get(uuid)
     const isRefused = before?.header === header && before.isRefused
-    const collecting = { header, addresses, isRefused }
+    const collecting = { header, isRefused }
     this.#collectors.set(uuid, collecting)
     if (this.#endpoint !== undefined) this.#announce(uuid, collecting)
   }
 
   #announce(uuid: Uuid, collecting: Collecting): void {
-    const { header, addresses, isRefused } = collecting
-    if (this.#sender?.announce(uuid, header, addresses) !== false || isRefused) return
+    const { header, isRefused } = collecting
+    const addresses = uuid === this.#options.uuid ? this.#addresses : this.#handlers.addresses(uuid)
+    if (this.#outlets?.sender.announce(uuid, header, addresses) !== false || isRefused) return
     collecting.isRefused = true
     this.#refusedCount++
   }
@@ -378,7 +421,31 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
       this.#record('warning', 'dropped', { peer, text, fields: { name, cause, lost } })
     }
     // Last, so that a collector gets the records about its own exit.
-    if (this.#collectors.delete(uuid)) this.#sender?.forget(uuid)
+    if (this.#collectors.delete(uuid)) this.#outlets?.sender.forget(uuid)
+  }
+
+  /** Without a record, nobody could tell later why the program has died. */
+  #handleEnd(end: ProcessEnd): void {
+    if (end.type === 'exception') {
+      this.#hasCrashed = true
+      const { error } = end
+      this.#record('error', 'crash', {
+        text: `uncaught exception: ${messageOf(error)}`,
+        fields: { error },
+      })
+      return
+    }
+    const { code } = end
+    if (this.#endpoint !== undefined && !(this.#hasCrashed && code !== 0)) {
+      const text = `the process has ended with exit code ${code}, without stop()`
+      this.#record(code === 0 ? 'info' : 'error', code === 0 ? 'stop' : 'crash', {
+        text,
+        fields: { code },
+      })
+    }
+    this.#outlets?.flush()
+    this.#outlets?.save()
+    this.#handlers.write()
   }
 
   #recordTrace(trace: Trace): void {
@@ -396,7 +463,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   }
 
   #isRecorded(level: LogLevel): boolean {
-    if (this.#sender === undefined || this.#level === 'off') return false
+    if (this.#outlets === undefined || this.#level === 'off') return false
     return LOG_LEVELS[level] <= LOG_LEVELS[this.#level]
   }
 
@@ -405,7 +472,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     const { peer, group = '', text = '', fields } = rest
     if (this.#isRecorded(level)) {
       const [number, what] = [LOG_LEVELS[level], LOG_EVENTS[event]]
-      this.#sender?.log({ level: number, event: what, peer, group, text, fields })
+      this.#outlets?.log({ level: number, event: what, peer, group, text, fields })
     }
     const channel = CHANNELS[event]
     if (!this.#host.channels.hasSubscribers(channel)) return
@@ -413,6 +480,15 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     const whom = peer && { uuid: peer.uuid, endpoint: peer.endpoint }
     const observation: Observation = { node, name, level, event, peer: whom, group, text, fields }
     this.#host.channels.publish(channel, observation)
+  }
+}
+
+/** A program can throw anything. */
+function messageOf(error: unknown): string {
+  try {
+    return String(error)
+  } catch {
+    return 'a value that has no text'
   }
 }
 

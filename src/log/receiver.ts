@@ -1,11 +1,12 @@
-// Receives the logs of nodes: a SUB socket to which they connect. log-collector.ts orders the records.
-// Spec: log.md 6.
+// Receives the logs of nodes: over the contacts of a node, and at a SUB socket to which foreign and earlier nodes connect. log-collector.ts orders the records.
+// Spec: log.md 6 and 7.
 
 import { NO_BYTES } from '../../protocol/base/bytes.ts'
 import { formatEndpoint } from '../../protocol/base/endpoints.ts'
 import {
   decodeSource,
   LOG_HEADER,
+  LOG_LEVELS,
   LOG_RECORD_BYTES_MAX,
   type LogLevel,
 } from '../../protocol/logging/log.ts'
@@ -19,6 +20,7 @@ import { NullMechanism, ZMTP_LIMITS } from '../../protocol/zmtp/zmtp.ts'
 import type { Address, Host, Stream, StreamServer } from '../host.ts'
 import type { Membership } from '../security/membership.ts'
 import { ServiceConnections } from '../transport/service-connections.ts'
+import type { LogExchange, Reading } from './exchange.ts'
 
 /** The settings of a receiver. */
 export interface LogReceiverOptions {
@@ -43,6 +45,7 @@ export interface LogReceiverHandlers {
 export interface LogReceiverDiagnostics {
   /** The endpoints at which it listens. */
   readonly endpoints: readonly string[]
+  /** The nodes that send their logs now. */
   readonly connections: number
   readonly nodes: readonly LoggingNodeDiagnostics[]
   /** Records that it holds for `holdMs`. */
@@ -67,12 +70,17 @@ export class LogReceiver {
   readonly #collector: LogCollector
   readonly #connections: ServiceConnections
   readonly #servers = new Map<string, StreamServer>()
+  #level: LogLevel
+  #exchange: LogExchange | undefined
+  #reading: Reading | undefined
+  #unreadableCount = 0
   #isStopped = false
 
   constructor(host: Host, options: LogReceiverOptions, handlers: LogReceiverHandlers) {
     const { level, holdMs, connectionsMax, membership } = options
     this.#host = host
     this.#handlers = handlers
+    this.#level = level
     const limits = { heldMax: HELD_MAX, nodesMax: NODES_MAX }
     this.#collector = new LogCollector({ level, holdMs, ...limits })
     this.#connections = new ServiceConnections(
@@ -126,8 +134,26 @@ export class LogReceiver {
     return endpoint
   }
 
+  /** Asks the peers of a node for their logs. @param keeps whether the records are saved. @internal */
+  attach(exchange: LogExchange, { keeps }: { readonly keeps: boolean }): void {
+    const { clock } = this.#host
+    this.#exchange = exchange
+    this.#reading = exchange.collect({
+      keeps,
+      level: () => LOG_LEVELS[this.#level],
+      take: (peer, batch) => {
+        const now = clock.now()
+        this.#collector.handleBatch(peer, batch, { now, timeMs: clock.wall() })
+        this.#settle(now)
+      },
+      refuse: () => this.#unreadableCount++,
+    })
+  }
+
   /** Changes the least severe level to collect. */
   setLevel(level: LogLevel): void {
+    this.#level = level
+    this.#reading?.renew()
     this.#collector.setLevel(level)
     this.#drain()
   }
@@ -152,6 +178,7 @@ export class LogReceiver {
   /** Closes everything, and reports the records that it still holds. */
   async stop(): Promise<void> {
     this.#isStopped = true
+    this.#reading?.close()
     for (const server of this.#servers.values()) server.close()
     this.#servers.clear()
     this.#report(Number.POSITIVE_INFINITY)
@@ -162,8 +189,10 @@ export class LogReceiver {
   diagnostics(): LogReceiverDiagnostics {
     const { nodes, held, refused } = this.#collector.diagnostics(this.#host.clock.now())
     const endpoints = [...this.#servers.keys()]
-    const { acceptedCount: connections, counters } = this.#connections
-    return { endpoints, connections, nodes, held, refused, counters }
+    const { acceptedCount, counters } = this.#connections
+    const connections = acceptedCount + (this.#exchange?.senderCount ?? 0)
+    const malformed = refused.malformed + this.#unreadableCount
+    return { endpoints, connections, nodes, held, refused: { ...refused, malformed }, counters }
   }
 
   #drain(): void {

@@ -1,4 +1,4 @@
-// Sends the log of a node to collectors: a PUB socket that connects to each of them. log-publisher.ts decides which records are kept
+// Sends the log of a node to foreign and earlier collectors: a PUB socket that connects to each of them. log-publisher.ts decides which records are kept
 // and sent.
 // Spec: log.md 5.
 
@@ -7,10 +7,12 @@ import { parseEndpoint } from '../../protocol/base/endpoints.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import { LOG_HEADER, LOG_LEVELS, type LogLevel } from '../../protocol/logging/log.ts'
 import { type LogEntry, LogPublisher } from '../../protocol/logging/log-publisher.ts'
+import type { OwnRun } from '../../protocol/logging/log-run.ts'
 import { NullMechanism, TOPIC_BYTES_MAX, ZMTP_LIMITS } from '../../protocol/zmtp/zmtp.ts'
 import type { Host } from '../host.ts'
 import type { Membership } from '../security/membership.ts'
 import { type ServiceConnection, ServiceConnections } from '../transport/service-connections.ts'
+import { LogClock } from './log-clock.ts'
 
 /** The node and the limits of its log. */
 export interface LogSenderOptions {
@@ -18,7 +20,7 @@ export interface LogSenderOptions {
   readonly name: string
   /** The least severe level that is sent. */
   readonly level: LogLevel | 'off'
-  /** Records that are kept for collectors that come later. */
+  /** Records of each level that are kept for collectors that come later. */
   readonly recordsMax: number
   /** Bytes of these records. */
   readonly bytesMax: number
@@ -62,6 +64,7 @@ const LINGER_MS = 1_000
 
 /** Sends the log of one node. Records between stop() and start() are kept and sent later. */
 export class LogSender {
+  readonly clock: LogClock
   readonly #host: Host
   readonly #publisher: LogPublisher
   readonly #connections: ServiceConnections
@@ -74,8 +77,10 @@ export class LogSender {
     const { uuid: node, name, level, recordsMax, bytesMax, membership } = options
     this.#host = host
     this.#handlers = handlers
+    this.clock = new LogClock(host.clock)
+    const { timeMs: epoch, at: beganAt } = this.clock.read()
     this.#publisher = new LogPublisher({
-      ...{ node, name, level: numberOf(level), epoch: host.clock.wall() },
+      ...{ node, name, level: numberOf(level), epoch, beganAt },
       ...{ recordsMax, bytesMax, collectorsMax: COLLECTORS_MAX },
     })
     this.#connections = new ServiceConnections(
@@ -112,6 +117,34 @@ export class LogSender {
     )
   }
 
+  /** @internal */
+  get run(): OwnRun {
+    return this.#publisher.run
+  }
+
+  get hasCollector(): boolean {
+    return this.#connections.targets.some(({ state }) => state === 'connected')
+  }
+
+  /** The endpoints of the collectors that get nothing, with cause and remedy. */
+  unreached(): Map<string, string> {
+    const causes = new Map<string, string>()
+    for (const { endpoint, state, lastError } of this.#connections.targets) {
+      if (state === 'connected') continue
+      causes.set(
+        endpoint,
+        `${lastError ?? 'it does not answer'}; let its firewall accept that port, or update its Lyre`,
+      )
+    }
+    for (const endpoint of this.#publisher.unserved) {
+      causes.set(
+        endpoint,
+        `a node serves at most ${COLLECTORS_MAX} collectors of this kind; stop one, or update its Lyre`,
+      )
+    }
+    return causes
+  }
+
   /** Changes the least severe level that is sent. */
   setLevel(level: LogLevel | 'off'): void {
     // Earlier records are sent first, because the level `off` would hold them back.
@@ -134,8 +167,9 @@ export class LogSender {
   /** Adds a record. All records of a turn are written together. */
   log(entry: LogEntry): void {
     if (entry.level > this.#publisher.level) return
-    this.#publisher.log(entry, this.#host.clock.wall())
-    this.#drainSoon()
+    const { timeMs, at } = this.clock.read()
+    this.#publisher.log(entry, timeMs, at)
+    if (this.#connections.targets.length > 0) this.#drainSoon()
   }
 
   /**

@@ -6,6 +6,7 @@ import { bytesToUuid, isUuid, type Uuid, utf8 } from '../../protocol/base/bytes.
 import { canonicalEndpoint } from '../../protocol/base/endpoints.ts'
 import { channelOfGroup, publicGroups } from '../../protocol/channels/channels.ts'
 import type { LogFields, LogLevel } from '../../protocol/logging/log.ts'
+import { LOG_CHANNEL } from '../../protocol/logging/log-batches.ts'
 import { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import { type Problem, STATUS_CHANNEL } from '../../protocol/status/status.ts'
@@ -41,6 +42,7 @@ import type { Channel, Withdrawal } from '../channels/channel.ts'
 import { Channels } from '../channels/channels.ts'
 import { UsageError } from '../errors.ts'
 import type { Disk, Host } from '../host.ts'
+import { LogExchange } from '../log/exchange.ts'
 import type { Diagnostics } from '../observation/diagnostics.ts'
 import { type MetricSource, withSources } from '../observation/library-metrics.ts'
 import type { Metrics } from '../observation/metrics.ts'
@@ -159,6 +161,14 @@ export class Lyre extends EventEmitter<LyreEvents> {
       started: () => this.#tellHandlers({ type: 'start' }),
       checked: () => this.#quietPeers.look(),
       clock: this.clock,
+      logExchange: new LogExchange(this, {
+        clock: this.clock,
+        messageBytesMax,
+        self: () => ({ uuid, endpoint: this.endpoint ?? '', headers: this.headers }),
+        random: (count) => host.random(count),
+        channel: (how) => this.#openChannels().open(LOG_CHANNEL, how),
+        send: (to, message) => this.#openChannels().answer(to, LOG_CHANNEL, message),
+      }),
       problemsChanged: (events) => {
         this.#teller.handleChange()
         for (const event of events) this.#tellHandlers(event)
@@ -829,7 +839,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   /**
    * Logs a text for the collectors on the network, if {@link Lyre.logLevel} includes `level`. Before start() and after stop(),
    * records are kept and sent after the next start().
-   * @param fields an object that JSON can hold. Above 16,384 bytes of JSON, it is left out.
+   * @param fields an object, which may hold errors. Above 16,384 bytes of JSON, the largest fields are shortened.
    * @throws UsageError if an argument has the wrong type.
    */
   log(level: LogLevel, text: string, fields?: LogFields): void {

@@ -1,6 +1,7 @@
 // The list of the parts of a node. A new feature gets one line here.
 
 import { LOG_HEADER } from '../../protocol/logging/log.ts'
+import { LOG_CHANNEL_HEADER } from '../../protocol/logging/log-batches.ts'
 import type { NodeClock } from '../base/node-clock.ts'
 import type { NodePart } from '../base/part.ts'
 import { Traces } from '../base/traces.ts'
@@ -21,7 +22,9 @@ import { OutsiderWarning } from './outsider-warning.ts'
 import { Status, type StatusHandlers } from './status.ts'
 
 /** The callbacks from the parts to the pump. */
-export interface NodePartsHandlers extends Omit<DiscoveriesHandlers, 'outsider'> {
+export interface NodePartsHandlers
+  extends Omit<DiscoveriesHandlers, 'outsider'>,
+    Pick<ObserverHandlers, 'exchange' | 'settle' | 'write'> {
   readonly diagnostics: () => Diagnostics
   readonly clock: NodeClock
   readonly changed: StatusHandlers['changed']
@@ -51,7 +54,7 @@ export class NodeParts {
       ...handlers,
       outsider: (kind, address) => outsiders.handleOutsider(kind, address),
     })
-    this.log = createLog(node, { sooner: handlers.sooner, meter: this.meter })
+    this.log = createLog(node, handlers, this.meter)
     this.wire = wire && new WireReporter(host.clock, { uuid, harmony }, guarded(host, wire))
     identity?.reportTo(handlers.warn, problems)
     this.status = new Status(node, handlers.clock, handlers)
@@ -95,16 +98,25 @@ export class NodeParts {
 }
 
 function createLog(
-  { host, uuid, name, settings, harmony, identity, membership }: NodeContext,
-  { sooner, meter }: Pick<ObserverHandlers, 'sooner'> & { readonly meter: Meter },
+  { host, uuid, name, settings, harmony, identity, membership, problems }: NodeContext,
+  { sooner, warn, exchange, settle, write, clock }: NodePartsHandlers,
+  meter: Meter,
 ): Observer {
   const { logRecordsMax: recordsMax, logBytesMax: bytesMax } = settings.limits
-  const node = { uuid, name, stableId: identity?.id, header: settings.headers[LOG_HEADER] }
+  const { [LOG_HEADER]: header, [LOG_CHANNEL_HEADER]: mark } = settings.headers
+  const node = {
+    uuid,
+    name,
+    stableId: identity?.id,
+    header: mark === undefined ? header : undefined,
+  }
   return new Observer(
     host,
     { ...settings.log, ...node, recordsMax, bytesMax, membership },
     {
-      sooner,
+      ...{ sooner, warn, exchange, settle, write, problems, file: identity },
+      bootId: () => clock.bootId(),
+      endpointOf: (other) => harmony.peer(other)?.endpoint,
       addresses: (uuid) => harmony.addresses(uuid),
       status: () => {
         const { lost, dropped } = harmony.messages()

@@ -14,6 +14,7 @@ import type { ConnectionChange, PeerChange } from '../base/part.ts'
 import { Turns } from '../base/turns.ts'
 import type { Waiters, WaitLimits } from '../base/waiters.ts'
 import { UsageError } from '../errors.ts'
+import type { LogExchange } from '../log/exchange.ts'
 import type { Observer } from '../log/observer.ts'
 import type { Diagnostics } from '../observation/diagnostics.ts'
 import type { Metrics } from '../observation/metrics.ts'
@@ -53,6 +54,7 @@ export interface PumpHandlers {
   readonly emit: (event: LyreEvent) => void
   readonly started: () => void
   readonly clock: NodeClock
+  readonly logExchange: LogExchange
   readonly problemsChanged: StatusHandlers['changed']
   /** The node has checked its timeouts. It does so at least once a second while it has peers. */
   readonly checked: () => void
@@ -115,6 +117,9 @@ export class Pump {
       warn: (warning) => this.#warn(warning),
       clock: handlers.clock,
       changed: handlers.problemsChanged,
+      exchange: handlers.logExchange,
+      settle: () => waiters.settle(),
+      write: () => this.#session?.mesh.flush(),
     })
   }
 
@@ -273,6 +278,7 @@ export class Pump {
     const { list } = this.#parts
     const beganAt = this.now()
     const leftMs = () => lingerMs - (this.now() - beganAt)
+    const partMs = (ms: number) => Math.max(ms, Math.min(lingerMs / 10, PART_LINGER_MS))
     let timeoutMs = lingerMs * READ_SHARE
     const sending = this.stopHooks.run({ signal, timeoutMs })
     if (sending !== undefined) {
@@ -283,6 +289,12 @@ export class Pump {
       timeoutMs = Math.max(0, timeoutMs - (this.now() - beganAt))
     }
     await this.#letRead({ signal, timeoutMs })
+    // Collectors get the last records even if a peer used up all the time.
+    const logging = this.#letLog({
+      signal,
+      timeoutMs: partMs(leftMs() - lingerMs * (1 - READ_SHARE)),
+    })
+    if (logging !== undefined) await logging
     this.#phase = 'stopping'
     this.#hooks?.handleAction({ type: 'stop' })
     const goodbyes = list.map((part) => part.leave?.())
@@ -297,8 +309,7 @@ export class Pump {
     await Promise.all([...goodbyes, mesh.stop(signal?.aborted ? 0 : Math.max(0, leftMs()))])
     harmony.finish()
     this.run()
-    // Collectors get the last records even if a peer used up all the time.
-    const restMs = Math.min(Math.max(leftMs(), lingerMs / 10), PART_LINGER_MS)
+    const restMs = Math.min(partMs(leftMs()), PART_LINGER_MS)
     await this.#stopParts(signal?.aborted ? 0 : restMs)
     signal?.removeEventListener('abort', abort)
     this.#session = undefined
@@ -328,6 +339,15 @@ export class Pump {
     const late = () => 'a peer did not confirm that it has read everything'
     // The goodbye follows in any case.
     await this.#waiters.wait(limits, { poll, late }).catch(() => {})
+  }
+
+  #letLog(limits: WaitLimits): Promise<unknown> | undefined {
+    const isFlushed = this.#parts.log.finish()
+    if (isFlushed === undefined || limits.signal?.aborted) return undefined
+    const late = () => 'a collector did not confirm the last records'
+    const timeoutMs = Math.min(limits.timeoutMs, LOG_LINGER_MS)
+    const poll = () => isFlushed() || undefined
+    return this.#waiters.wait({ ...limits, timeoutMs }, { poll, late }).catch(() => {})
   }
 
   async #stopParts(lingerMs: number): Promise<void> {
@@ -565,6 +585,9 @@ const COMMANDS_AT_ONCE = 32
 
 /** The share of `lingerMs` in which hooks may send, and peers may read what was sent to them. The goodbye needs the rest. */
 const READ_SHARE = 0.9
+
+/** How long a collector that does not read may delay stop(), whatever `lingerMs` is. */
+const LOG_LINGER_MS = 5_000
 
 /** How long a part may delay stop(). */
 const PART_LINGER_MS = 1_000

@@ -7,6 +7,7 @@ import { parseEndpoint } from '../../protocol/base/endpoints.ts'
 import { RecentMap } from '../../protocol/base/recent-map.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import type { Seed } from '../../protocol/discovery/seeds.ts'
+import type { SavedRuns } from '../../protocol/logging/saved-runs.ts'
 import { readProblem } from '../../protocol/status/status.ts'
 import { ID_HEADER, INCARNATION_HEADER } from '../../protocol/zre/zre.ts'
 import type { WarningEvent } from '../base/events.ts'
@@ -25,6 +26,7 @@ const PEERS = 'lyre-peers.json'
 const FORMER_KEY = 'lyre-former-key.json'
 const LOSSES = 'lyre-losses.json'
 const EXPECTED = 'lyre-expected.json'
+const LOG = 'lyre-log.json'
 const PEERS_MAX = 64
 /** Many peers often enter at once, so the file is written once for all of them. */
 const WRITE_AFTER_MS = 5_000
@@ -144,6 +146,30 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
 
   saveExpected(saved: SavedExpected): void {
     this.#save(EXPECTED, fileOf('expected', saved))
+  }
+
+  readLog<Content>(as: (saved: SavedRuns) => Content): Content | undefined {
+    return this.#readOptional(LOG, (content) =>
+      Object(content).lyre === 'log' ? as(content as SavedRuns) : undefined,
+    )
+  }
+
+  saveLog(saved: SavedRuns): boolean {
+    // Indented fields could make the file too large to read.
+    return this.#save(LOG, `${JSON.stringify({ lyre: 'log', ...saved })}\n`)
+  }
+
+  /** Calls back while this node has the folder, also if it is not started. Does nothing if another node has it. */
+  borrow(use: () => void): void {
+    let release = (): void => {}
+    try {
+      if (this.#release === undefined) release = this.#folder.claim()
+      use()
+    } catch (error) {
+      if (!(error instanceof UsageError)) throw error
+    } finally {
+      release()
+    }
   }
 
   /** The public half of the last former network key that has ended on this node. */

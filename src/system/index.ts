@@ -12,6 +12,7 @@ import { systemClock } from './clock.ts'
 import { systemDatagrams } from './datagrams.ts'
 import { systemDisk, systemStorage } from './disk.ts'
 import { systemMulticastDns } from './mdns.ts'
+import { watchEnd } from './process-end.ts'
 import { systemStreams } from './streams.ts'
 
 /** The machine on which this process runs. */
@@ -36,6 +37,7 @@ export const systemHost: CompleteHost = {
   random: (count) => randomFillSync(new Uint8Array(count)),
   prove: (key, data) => new Uint8Array(createHmac('sha256', key).update(data).digest()),
   ciphers: loadCiphers,
+  watchEnd,
   surface(error) {
     systemClock.defer(() => {
       throw error

@@ -173,6 +173,11 @@ export class Mesh {
     }
   }
 
+  /** Writes all mailboxes now, because the process ends. */
+  flush(): void {
+    for (const link of [...this.#links.values()]) this.#flush(link)
+  }
+
   /** Asks the other side by a PING of ZMTP what it has read, if it knows PING. That leaves together with the messages of this turn. */
   measure(connection: ConnectionId): void {
     const link = this.#links.get(connection)

@@ -187,11 +187,13 @@ t.test('a plan has a log only if the options have one', async (t) => {
 })
 
 t.test('an error while a collector passes on its last records is found', async (t) => {
-  const plan = planRun({ seed: 7, nodes: 4, ms: 30_000, fidelity: 'message', log: 'info' })
-  const untilMs = 20_000
+  const options = { seed: 7, nodes: 4, ms: 30_000, faults: 'none', log: 'info' }
+  const plan = planRun({ ...options, fidelity: 'message' })
+  // The collector still holds the first records then.
+  const untilMs = 150
   const stopped = await run(plan, {}, { untilMs })
-  const log = ({ time }: LogLine) => {
-    if (time >= EPOCH + untilMs) throw new Error('the disk is full')
+  const log = () => {
+    throw new Error('the disk is full')
   }
   const { finding, ...failed } = await run(plan, { log }, { untilMs })
   t.match(finding, { invariant: 'I14', seen: /the disk is full/ })

@@ -132,22 +132,22 @@ t.test('a connection with more than 64 topics is closed (zmtp.md 7.6)', async (t
   t.same(effectsOf(publisher), ['close 1 zmtp.md 7.6'])
 })
 
-t.test('a new subscriber gets the latest records, each once (log.md 5.3)', async (t) => {
+t.test('a new subscriber gets the latest records of each level, once (log.md 5.3)', async (t) => {
   const publisher = publisherOf({ recordsMax: 3 })
   for (const text of ['a', 'b', 'c', 'd']) publisher.log(entryOf(text), EPOCH)
   publisher.log(entryOf('e', { level: 2 }), EPOCH)
   subscribed(publisher, topicOf(2, 3))
-  t.same(textsOf(publisher), ['2 c', '2 d'])
+  t.same(textsOf(publisher), ['2 b', '2 c', '2 d'])
   publisher.handleSubscribe(1, topicOf(2, 2))
   t.same(textsOf(publisher), ['2 e'])
   publisher.handleSubscribe(1, Uint8Array.of(0xaa))
-  t.same(textsOf(publisher), ['1 c', '1 d', '1 e'], 'what it had is not told again')
+  t.same(textsOf(publisher), ['1 b', '1 c', '1 d', '1 e'], 'what it had is not told again')
   publisher.log(entryOf('f'), EPOCH)
   t.same(textsOf(publisher), ['2 f', '1 f'])
   t.match(publisher.diagnostics(), {
     records: 6,
-    kept: 3,
-    connections: [{ connection: 1, topics: 3, sent: 8, dropped: 0 }],
+    kept: 4,
+    connections: [{ connection: 1, topics: 3, sent: 10, dropped: 0 }],
   })
 })
 
@@ -163,7 +163,7 @@ t.test('the ring is limited in bytes, and keeps at least one record (log.md 5.3)
 })
 
 t.test('a slow collector loses the oldest records, which are counted (log.md 5.4)', async (t) => {
-  const publisher = subscribed(publisherOf({ recordsMax: 10 }), topicOf(2, 3))
+  const publisher = subscribed(publisherOf({ recordsMax: 5 }), topicOf(2, 3))
   t.same(effectsOf(publisher), ['write 1'])
   for (let count = 1; count <= 25; count++) {
     publisher.log(entryOf(String(count)), EPOCH)
@@ -339,7 +339,7 @@ holds(t, 'limits hold for any subscriptions, and a replay gives the same', steps
   const publisher = publisherOf({ recordsMax: 7, bytesMax: 700 })
   const got = play(publisher, steps)
   const { kept, keptBytes } = publisher.diagnostics()
-  t.ok(kept <= 7 && keptBytes <= 700)
+  t.ok(kept <= 4 * 7 && keptBytes <= 4 * 700)
   t.same(play(publisherOf({ recordsMax: 7, bytesMax: 700 }), steps), got)
 })
 

@@ -150,7 +150,7 @@ t.test('collected lines are plain data without empty fields', async (t) => {
     node: who,
     epoch: 2,
   })
-  const gap = { level: 200, sequence: 3, count: 2 }
+  const gap = { level: 200, epoch: 2, sequence: 3, count: 2 }
   t.strictSame(lineOf({ type: 'gap', node, timeMs: 1, ...gap }), {
     event: 'gap',
     time: 1,

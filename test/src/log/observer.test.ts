@@ -2,6 +2,7 @@ import t from 'tap'
 import type { CollectedEvent, Peer } from '../../../protocol/index.ts'
 import { nameOfEvent } from '../../../protocol/logging/log.ts'
 import { type Place, Simulation } from '../../../sim/index.ts'
+import { Problems } from '../../../src/base/problems.ts'
 import { UsageError } from '../../../src/errors.ts'
 import type { Status } from '../../../src/log/observer.ts'
 import { type Observation, Observer, type ObserverOptions } from '../../../src/log/observer.ts'
@@ -429,6 +430,10 @@ function observed(world: World, options: Partial<ObserverOptions> = {}) {
       ...{ recordsMax: 1_000, bytesMax: 100_000, ...OPEN, ...options },
     },
     {
+      exchange: { serve: () => {} },
+      problems: new Problems({}, () => world.now),
+      settle: () => {},
+      warn: () => {},
       sooner: () => timer.set(observer.pollTimeout()),
       status: statusOf,
       addresses: () => ['127.0.0.1'],

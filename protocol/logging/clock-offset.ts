@@ -1,0 +1,41 @@
+// Estimates the difference between the clock of a collector and that of a node.
+// Spec: log.md 6.7.
+
+import { NEVER } from '../base/time.ts'
+
+/** The estimate is the lowest sample within one to two of these. */
+const WINDOW_MS = 60_000
+
+/** What to add to a time of a node, to get that of the collector. */
+export class ClockOffset {
+  /** The lowest sample in the current window of time. */
+  #lowestMs = NEVER
+  /** The lowest sample in the window before. */
+  #formerMs = NEVER
+  #windowAt: number
+
+  constructor(now: number) {
+    this.#windowAt = now
+  }
+
+  /** Infinity before the first sample. */
+  get ms(): number {
+    return Math.min(this.#lowestMs, this.#formerMs)
+  }
+
+  /** Samples are too high by the time that the message travelled, so the lowest one is the best. */
+  sample(offsetMs: number, now: number): void {
+    if (now - this.#windowAt >= WINDOW_MS) {
+      this.#formerMs = this.#lowestMs
+      this.#lowestMs = NEVER
+      this.#windowAt = now
+    }
+    this.#lowestMs = Math.min(this.#lowestMs, offsetMs)
+  }
+
+  /** One of the clocks was set. */
+  shift(ms: number): void {
+    this.#lowestMs += ms
+    this.#formerMs += ms
+  }
+}

@@ -1,0 +1,258 @@
+// The records of one run of a node. Each level keeps its own latest ones, so chatter never pushes out an error. Records are encoded
+// once for all collectors, and all records of one turn together, which halves the cost of a few records among thousands of messages.
+// Spec: log.md 4.1 and 5.3.
+
+import { cut, type Uuid } from '../base/bytes.ts'
+import { TEXT_BYTES_MAX } from '../zre/zre.ts'
+import { encodeLog, hashOf, jsonFor, LOG_EVENTS, type LogFields, textFor } from './log.ts'
+
+/** A record to publish. Everything except the level and the event is optional. */
+export interface LogEntry {
+  /** 1 to 255. LOG_LEVELS has the names. */
+  readonly level: number
+  /** 1 to 255. LOG_EVENTS has the names. */
+  readonly event: number
+  readonly peer?: { readonly uuid: Uuid; readonly endpoint: string } | undefined
+  /** At most 255 bytes of UTF-8. */
+  readonly group?: string | undefined
+  /** Shortened if it is too long. */
+  readonly text?: string | undefined
+  /** Encoded at once, so the object may change afterwards. Shortened if it is too large. */
+  readonly fields?: LogFields | undefined
+}
+
+/** A record that is encoded in version 2. */
+export interface KeptRecord {
+  readonly octets: Uint8Array
+  readonly event: number
+  /** When it was made, by the uptime of its machine. */
+  readonly at: number
+  /** Counts the records of all levels, from 0. */
+  readonly place: number
+}
+
+/** A record of the present run, with the data to encode it in version 1 on request. */
+export interface OwnRecord extends KeptRecord {
+  readonly level: number
+  readonly peer: number
+  readonly time: number
+  readonly text: string
+  octetsV1: Uint8Array | undefined
+}
+
+/** The limits of one level. One record is always kept, however large. */
+export interface ShelfLimits {
+  readonly recordsMax: number
+  readonly bytesMax: number
+}
+
+/** The latest records of one level, without a hole. */
+export class Shelf<Kept extends KeptRecord = KeptRecord> {
+  /** The sequence up to which a collector that keeps records has confirmed them. */
+  safe: number
+  /** When the last record was made that is no longer here. */
+  droppedAt: number
+  readonly #records = new Map<number, Kept>()
+  #last: number
+  #lastText = 0
+  #bytes = 0
+
+  /** @param before what was counted before the first record that is added. */
+  constructor({ count = 0, safe = 0, droppedAt = 0 } = {}) {
+    this.#last = count
+    this.safe = safe
+    this.droppedAt = droppedAt
+  }
+
+  /** The sequence of the oldest record that is here. Above `last` if there is none. */
+  get first(): number {
+    return this.#last - this.#records.size + 1
+  }
+
+  get last(): number {
+    return this.#last
+  }
+
+  /** The sequence of the last record of the application. */
+  get lastText(): number {
+    return this.#lastText
+  }
+
+  get size(): number {
+    return this.#records.size
+  }
+
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  get(sequence: number): Kept | undefined {
+    return this.#records.get(sequence)
+  }
+
+  add(record: Kept): void {
+    this.#records.set(++this.#last, record)
+    this.#bytes += record.octets.length
+    if (record.event === LOG_EVENTS.text) this.#lastText = this.#last
+  }
+
+  /** Removes the oldest record if there are too many. */
+  shed({ recordsMax, bytesMax }: ShelfLimits): Kept | undefined {
+    const { size, first } = this
+    if (size <= 1 || (size <= recordsMax && this.#bytes <= bytesMax)) return undefined
+    const record = this.#records.get(first) as Kept
+    this.#records.delete(first)
+    this.#bytes -= record.octets.length
+    this.droppedAt = record.at
+    return record
+  }
+}
+
+/** The present run of a node, or an earlier one. */
+export interface LogRun {
+  readonly node: Uuid
+  readonly name: string
+  /** When the node began to count, in milliseconds since 1970. */
+  readonly epoch: number
+  /** The same instant by the uptime of its machine. */
+  readonly beganAt: number
+  /** By level. */
+  readonly shelves: ReadonlyMap<number, Shelf>
+  /** Set if the machine has booted since, so that the uptimes are those of another boot. */
+  readonly boot?: {
+    /** The last uptime that is known of that boot. */
+    readonly endedAt: number
+    /** When that boot began, in milliseconds since 1970. Undefined if no clock knew it. */
+    readonly timeMs: number | undefined
+  }
+}
+
+/** A record that is encoded later, together with others. */
+interface Fresh {
+  readonly entry: LogEntry
+  readonly timeMs: number
+  readonly at: number
+  readonly text: string
+  /** Its fields, encoded when the record was made. */
+  readonly json: string
+}
+
+/** Memory for the next records of a level. Allocating memory for each record took longer than everything else. */
+interface Memory {
+  readonly octets: Uint8Array
+  bytes: number
+}
+
+/** Records are encoded into shared memory of this size. It is freed when the last of them is gone. */
+const MEMORY_BYTES = 16_384
+const FRESH_MAX = 64
+
+/** The run in which a node logs now. */
+export class OwnRun implements LogRun {
+  readonly node: Uuid
+  readonly name: string
+  readonly epoch: number
+  readonly beganAt: number
+  readonly #limits: ShelfLimits
+  readonly #dropped: (record: OwnRecord) => void
+  readonly #shelves = new Map<number, Shelf<OwnRecord>>()
+  readonly #memories = new Map<number, Memory>()
+  #fresh: Fresh[] = []
+  #keptCount = 0
+
+  /** @param dropped called for each record that has to make room. */
+  constructor(
+    options: Pick<LogRun, 'node' | 'name' | 'epoch' | 'beganAt'> & ShelfLimits,
+    dropped: (record: OwnRecord) => void,
+  ) {
+    this.node = options.node
+    this.name = options.name
+    this.epoch = options.epoch
+    this.beganAt = options.beganAt
+    this.#limits = options
+    this.#dropped = dropped
+  }
+
+  /** All records so far. */
+  get count(): number {
+    return this.#keptCount + this.#fresh.length
+  }
+
+  get shelves(): ReadonlyMap<number, Shelf<OwnRecord>> {
+    this.settle()
+    return this.#shelves
+  }
+
+  /** @param timeMs when it happened, in milliseconds since 1970. @param at the same by the uptime. */
+  add(entry: LogEntry, timeMs: number, at: number): void {
+    const { text = '', fields } = entry
+    this.#fresh.push({ entry, timeMs, at, text: textFor(text), json: jsonFor(fields) })
+    if (this.#fresh.length === FRESH_MAX) this.settle()
+  }
+
+  /** The oldest record of any level that is at a place or behind it. */
+  from(place: number): OwnRecord | undefined {
+    let oldest: OwnRecord | undefined
+    for (const shelf of this.shelves.values()) {
+      const record = search(shelf, place)
+      if (record !== undefined && record.place < (oldest?.place ?? this.#keptCount)) oldest = record
+    }
+    return oldest
+  }
+
+  /** Encodes the latest records, which may push out others. */
+  settle(): void {
+    if (this.#fresh.length === 0) return
+    const fresh = this.#fresh
+    this.#fresh = []
+    for (const one of fresh) this.#keep(one)
+  }
+
+  #keep({ entry, timeMs, at, text, json }: Fresh): void {
+    const { level, event, peer, group = '' } = entry
+    const shelf = this.#shelves.get(level) ?? new Shelf<OwnRecord>()
+    this.#shelves.set(level, shelf)
+    const number = { epoch: this.epoch, sequence: shelf.last + 1 }
+    const who = { node: this.node, peer: peer?.uuid, group, text, fields: undefined }
+    shelf.add({
+      octets: this.#place(
+        encodeLog({ version: 2, level, event, ...number, timeMs, ...who }, json),
+        level,
+      ),
+      event,
+      at,
+      place: this.#keptCount++,
+      level,
+      peer: peer === undefined ? 0 : hashOf(peer.endpoint),
+      time: Math.floor(timeMs / 1_000),
+      text: cut(text === '' ? group : text, TEXT_BYTES_MAX),
+      octetsV1: undefined,
+    })
+    for (let old = shelf.shed(this.#limits); old; old = shelf.shed(this.#limits)) this.#dropped(old)
+  }
+
+  #place(octets: Uint8Array, level: number): Uint8Array {
+    let memory = this.#memories.get(level)
+    if (memory === undefined || memory.bytes + octets.length > memory.octets.length) {
+      memory = { octets: new Uint8Array(Math.max(MEMORY_BYTES, octets.length)), bytes: 0 }
+      this.#memories.set(level, memory)
+    }
+    const start = memory.bytes
+    memory.octets.set(octets, start)
+    memory.bytes += octets.length
+    return memory.octets.subarray(start, memory.bytes)
+  }
+}
+
+/** The oldest record of a shelf that is at a place or behind it. */
+function search(shelf: Shelf<OwnRecord>, place: number): OwnRecord | undefined {
+  const newest = shelf.get(shelf.last)
+  if (newest === undefined || newest.place < place) return undefined
+  let [low, high] = [Math.max(shelf.first, shelf.last - (newest.place - place)), shelf.last]
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2)
+    if ((shelf.get(middle) as OwnRecord).place < place) low = middle + 1
+    else high = middle
+  }
+  return shelf.get(low)
+}

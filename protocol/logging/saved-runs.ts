@@ -1,0 +1,139 @@
+// The records that no collector has kept, as a node saves them for its next start.
+// Spec: log.md 8.
+
+import { isUuid, type Uuid } from '../base/bytes.ts'
+import { decodeLog, encodeLog, type LogRecordV2 } from './log.ts'
+import { type KeptRecord, type LogRun, Shelf } from './log-run.ts'
+
+/** A run, and the boot of its machine. */
+export interface DatedRun extends LogRun {
+  readonly bootId: string
+  /** Its `boot`, also if the machine still runs. */
+  readonly dates: NonNullable<LogRun['boot']>
+}
+
+/** The content of the file. */
+export interface SavedRuns {
+  /** Records of further runs that have found no room. */
+  readonly droppedCount: number
+  readonly runs: readonly SavedRun[]
+}
+
+interface SavedRun
+  extends Pick<DatedRun, 'node' | 'name' | 'epoch' | 'beganAt' | 'bootId' | 'dates'> {
+  readonly levels: readonly SavedLevel[]
+}
+
+interface SavedLevel {
+  readonly level: number
+  readonly safe: number
+  /** The sequence before that of the first record. */
+  readonly count: number
+  readonly droppedAt: number
+  readonly records: readonly SavedRecord[]
+}
+
+interface SavedRecord extends Pick<LogRecordV2, 'event' | 'timeMs' | 'group' | 'text' | 'fields'> {
+  readonly peer: Uuid | undefined
+  readonly at: number
+  readonly place: number
+}
+
+/** The file stays small, because a program in a crash loop writes it at each start. */
+const [RECORDS_MAX, BYTES_MAX] = [512, 131_072]
+/** The first crash of a loop often has another cause than the later ones. */
+const [FIRST_RUNS_MAX, LAST_RUNS_MAX] = [8, 24]
+
+/** Chooses the most severe of the records that are not safe, and of these the latest of each run. @param runs the oldest first. */
+export function saveRuns(runs: readonly DatedRun[], droppedBefore: number): SavedRuns {
+  const isChosen = (_: unknown, index: number) =>
+    index < FIRST_RUNS_MAX || index >= runs.length - LAST_RUNS_MAX
+  const chosen = runs.filter(isChosen)
+  const dropped = runs.filter((run) => !chosen.includes(run))
+  const firsts = chooseFirsts(chosen)
+  return {
+    droppedCount: dropped
+      .flatMap(({ shelves }) => [...shelves.values()])
+      .reduce((sum, { last, safe }) => sum + last - safe, droppedBefore),
+    runs: chosen.map(({ node, name, epoch, beganAt, bootId, dates, shelves }) => ({
+      ...{ node, name, epoch, beganAt, bootId, dates },
+      levels: [...shelves].map(([level, shelf]) => saveShelf(level, shelf, firsts.get(shelf))),
+    })),
+  }
+}
+
+/** The sequence of the first record to save, for each shelf that has one. */
+function chooseFirsts(runs: readonly LogRun[]): Map<Shelf, number> {
+  const firsts = new Map<Shelf, number>()
+  const levels = new Set(runs.flatMap(({ shelves }) => [...shelves.keys()]))
+  let bytes = 0
+  let count = 0
+  for (const level of [...levels].sort((one, other) => one - other)) {
+    let shelves = runs.flatMap(({ shelves }) => shelves.get(level) ?? []).reverse()
+    while (shelves.length > 0) {
+      shelves = shelves.filter((shelf) => {
+        const sequence = (firsts.get(shelf) ?? shelf.last + 1) - 1
+        const size = sequence > shelf.safe ? shelf.get(sequence)?.octets.length : undefined
+        if (size === undefined || count >= RECORDS_MAX || bytes + size > BYTES_MAX) return false
+        bytes += size
+        count++
+        firsts.set(shelf, sequence)
+        return true
+      })
+    }
+  }
+  return firsts
+}
+
+function saveShelf(level: number, shelf: Shelf, first = shelf.last + 1): SavedLevel {
+  const records = Array.from({ length: shelf.last + 1 - first }, (_, index): SavedRecord => {
+    const { octets, at, place } = shelf.get(first + index) as KeptRecord
+    const { event, timeMs, peer, group, text, fields } = decodeLog([octets]) as LogRecordV2
+    return { event, timeMs, at, place, peer, group, text, fields }
+  })
+  const droppedAt = shelf.get(first - 1)?.at ?? shelf.droppedAt
+  return { level, safe: shelf.safe, count: first - 1, droppedAt, records }
+}
+
+/** @param bootId that of this machine now. @throws an error of any kind if the content is damaged. */
+export function restoreRuns(
+  saved: SavedRuns,
+  bootId: string,
+): { readonly droppedCount: number; readonly runs: DatedRun[] } {
+  const runs = saved.runs.map(({ levels, ...run }): DatedRun => {
+    const { node, name, epoch, beganAt, dates } = run
+    if (!isUuid(node) || typeof name !== 'string') throw new TypeError('a run without its node')
+    checkCounts(epoch)
+    checkTimes(beganAt, dates.endedAt, dates.timeMs ?? 0)
+    const shelves = new Map(levels.map((one) => [one.level, restoreShelf(run, one)]))
+    return { ...run, shelves, ...(run.bootId !== bootId && { boot: dates }) }
+  })
+  checkCounts(saved.droppedCount)
+  return { droppedCount: saved.droppedCount, runs }
+}
+
+function restoreShelf(
+  { node, epoch }: Pick<LogRun, 'node' | 'epoch'>,
+  { level, records, ...before }: SavedLevel,
+): Shelf {
+  checkCounts(level - 1, 255 - level, before.safe, before.count)
+  checkTimes(before.droppedAt)
+  const shelf = new Shelf(before)
+  for (const { at, place, ...record } of records) {
+    checkTimes(at, place)
+    const number = { level, epoch, sequence: shelf.last + 1 }
+    const octets = encodeLog({ ...record, version: 2, node, ...number })
+    decodeLog([octets])
+    shelf.add({ octets, event: record.event, at, place })
+  }
+  return shelf
+}
+
+function checkCounts(...counts: readonly number[]): void {
+  if (!counts.every((count) => Number.isSafeInteger(count) && count >= 0))
+    throw new TypeError('no count')
+}
+
+function checkTimes(...times: readonly number[]): void {
+  if (!times.every(Number.isFinite)) throw new TypeError('no time')
+}

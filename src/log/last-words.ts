@@ -1,0 +1,158 @@
+// Saves the records that matter and have reached no collector, so that the next start sends them. A healthy node writes nothing.
+// Spec: log.md 8.
+
+import { NEVER } from '../../protocol/base/time.ts'
+import { LOG_LEVELS } from '../../protocol/logging/log.ts'
+import type { LogCourier, LogInstant } from '../../protocol/logging/log-courier.ts'
+import type { LogRun, Shelf } from '../../protocol/logging/log-run.ts'
+import {
+  type DatedRun,
+  restoreRuns,
+  type SavedRuns,
+  saveRuns,
+} from '../../protocol/logging/saved-runs.ts'
+
+/** The file in the state folder. */
+export interface LastWordsFile {
+  /** @param as throws if the content is damaged. @returns undefined if the file is absent or damaged. */
+  readLog<Content>(as: (saved: SavedRuns) => Content): Content | undefined
+  /** @returns whether it was written. */
+  saveLog(saved: SavedRuns): boolean
+  /** Calls back while no other node uses the folder. */
+  borrow(use: () => void): void
+}
+
+/** A collector that is there has confirmed a record after this time. */
+const UNCONFIRMED_MS = 2_000
+/** The pause between two writes doubles up to this time, so that a flood of errors does not wear out the card. */
+const PAUSE_MS_MAX = 600_000
+/** A clock that is before this time has never been set. */
+const SET_MS_MIN = 1_577_836_800_000
+
+/** The last words of one node. */
+export class LastWords {
+  readonly #file: LastWordsFile
+  readonly #own: LogRun
+  readonly #courier: LogCourier
+  readonly #bootId: () => string
+  #earlier: DatedRun[] = []
+  #droppedCount = 0
+  /** What matters about the content of the file. */
+  #saved = ''
+  #lookAt = NEVER
+  #savedAt = -NEVER
+  #pauseMs = 0
+
+  constructor(
+    file: LastWordsFile,
+    { own, courier }: { readonly own: LogRun; readonly courier: LogCourier },
+    bootId: () => string,
+  ) {
+    this.#file = file
+    this.#own = own
+    this.#courier = courier
+    this.#bootId = bootId
+  }
+
+  /** Takes over the runs in the file. @returns how many records of further runs have found no room there. */
+  restore(): number {
+    const { runs = [], droppedCount = 0 } =
+      this.#file.readLog((saved) => restoreRuns(saved, this.#bootId())) ?? {}
+    const known = [...this.#earlier, this.#own].map(keyOf)
+    const fresh = runs.filter((run) => !known.includes(keyOf(run)))
+    if (fresh.length === 0) return 0
+    this.#earlier = [...this.#earlier, ...fresh]
+    this.#droppedCount = droppedCount
+    this.#saved = essenceOf(runs)
+    this.#courier.carry(this.#earlier)
+    return droppedCount
+  }
+
+  /** Something severe was logged, or a collector has confirmed records. */
+  handleChange(now: number, { isSevere }: { readonly isSevere: boolean }): void {
+    if (!isSevere && this.#saved === '') return
+    const at = Math.max(now + UNCONFIRMED_MS, this.#savedAt + this.#pauseMs)
+    this.#lookAt = Math.min(this.#lookAt, at)
+  }
+
+  pollTimeout(): number {
+    return this.#lookAt
+  }
+
+  handleTimeout(instant: LogInstant): void {
+    const { now, at } = instant
+    if (now < this.#lookAt) return
+    this.#lookAt = NEVER
+    const urgent = urgentOf(this.#own)
+    const isLate = (shelf: Shelf) =>
+      at - (shelf.get(shelf.safe + 1)?.at ?? -NEVER) >= UNCONFIRMED_MS / 2
+    const isDue = urgent.some(isLate)
+    if (urgent.length > 0 && !isDue) this.handleChange(now, { isSevere: true })
+    if (this.#save(instant, isDue) !== 'written') return
+    const isCalm = now - this.#savedAt > 2 * PAUSE_MS_MAX
+    this.#pauseMs = isCalm ? UNCONFIRMED_MS : Math.min(PAUSE_MS_MAX, 2 * this.#pauseMs)
+    this.#savedAt = now
+  }
+
+  /** The node stops, or its process ends. @returns whether the records that matter are safe now. */
+  end(instant: LogInstant): boolean {
+    this.#lookAt = NEVER
+    const level = this.#courier.keptLevel ?? 0
+    const hasTexts = [...this.#own.shelves].some(
+      ([its, { lastText, safe }]) => its <= level && lastText > safe,
+    )
+    const withOwn = hasTexts || urgentOf(this.#own).length > 0
+    if (essenceOf(this.#unsafe(instant, withOwn)) === this.#saved) return true
+    let isSafe = false
+    this.#file.borrow(() => {
+      // Another process may have used the folder meanwhile.
+      this.restore()
+      isSafe = this.#save(instant, withOwn) !== 'failed'
+    })
+    return isSafe
+  }
+
+  #save(instant: LogInstant, withOwn: boolean): 'same' | 'written' | 'failed' {
+    const runs = this.#unsafe(instant, withOwn)
+    const essence = essenceOf(runs)
+    if (essence === this.#saved) return 'same'
+    this.#saved = essence
+    const hasEarlier = runs.length > Number(withOwn)
+    return this.#file.saveLog(saveRuns(runs, hasEarlier ? this.#droppedCount : 0))
+      ? 'written'
+      : 'failed'
+  }
+
+  #unsafe({ at, timeMs }: LogInstant, withOwn: boolean): DatedRun[] {
+    const level = this.#courier.keptLevel ?? NEVER
+    const earlier = this.#earlier.filter(({ shelves }) =>
+      [...shelves].some(([its, { last, safe }]) => its <= level && last > safe),
+    )
+    if (!withOwn) return earlier
+    const bootMs = [this.#courier.bootMs, timeMs - at].find((ms = 0) => ms > SET_MS_MIN)
+    const { node, name, epoch, beganAt, shelves } = this.#own
+    const boot = { bootId: this.#bootId(), dates: { endedAt: at, timeMs: bootMs } }
+    return [...earlier, { node, name, epoch, beganAt, shelves, ...boot }]
+  }
+}
+
+/** The shelves that have an error, or a warning of the application, that is not safe. */
+export function urgentOf({ shelves }: LogRun): Shelf[] {
+  return [...shelves].flatMap(([level, shelf]) => {
+    const last = level === LOG_LEVELS.error ? shelf.last : shelf.lastText
+    return level <= LOG_LEVELS.warning && last > shelf.safe ? [shelf] : []
+  })
+}
+
+function keyOf({ node, epoch }: LogRun): string {
+  return `${node} ${epoch}`
+}
+
+/** Changes with each error and each record of the application, but not with what the node logs about its own end. */
+function essenceOf(runs: readonly LogRun[]): string {
+  const lastsOf = ({ shelves }: LogRun) =>
+    Array.from(shelves, ([level, { last, lastText }]) =>
+      level === LOG_LEVELS.error ? last : lastText,
+    )
+  return runs.map((run) => `${keyOf(run)} ${lastsOf(run).filter(Boolean)}`).join('\n')
+}

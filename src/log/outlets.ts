@@ -1,0 +1,215 @@
+// The ways on which the records of a node leave it: over its contacts, over a connection to each foreign or earlier collector, and
+// into the state folder.
+// Spec: log.md 5, 7 and 8.
+
+import type { Uuid } from '../../protocol/base/bytes.ts'
+import { NEVER } from '../../protocol/base/time.ts'
+import { LOG_EVENTS, LOG_LEVELS, type LogLevel } from '../../protocol/logging/log.ts'
+import { LogCourier, type Parcel } from '../../protocol/logging/log-courier.ts'
+import type { LogEntry } from '../../protocol/logging/log-run.ts'
+import type { Problems } from '../base/problems.ts'
+import type { Host } from '../host.ts'
+import type { LogExchange } from './exchange.ts'
+import { LastWords, type LastWordsFile, urgentOf } from './last-words.ts'
+import {
+  LogSender,
+  type LogSenderDiagnostics,
+  type LogSenderOptions,
+  type LogTargetDiagnostics,
+} from './sender.ts'
+
+/** What the outlets need of their node. */
+export interface OutletsNode {
+  readonly exchange: LogExchange
+  readonly problems: Problems
+  /** Undefined without a state folder. */
+  readonly file: LastWordsFile | undefined
+  bootId(): string
+  endpointOf(uuid: Uuid): string | undefined
+  /** pollTimeout() may be sooner than before. */
+  sooner(): void
+  /** `isFlushed` may have changed. */
+  settle(): void
+}
+
+/** Collectors answer the first beacon of a node within the shorter time. If that is lost, they answer the second one. */
+const [MET_MS, SOUGHT_MS] = [300, 1_500]
+/** A collector that is a peer, and has no connection after this time, is a problem. */
+const UNREACHED_MS = 15_000
+
+/** The log of one node, once it has a level. */
+export class LogOutlets {
+  readonly sender: LogSender
+  readonly #host: Host
+  readonly #node: OutletsNode
+  readonly #courier: LogCourier
+  readonly #lastWords: LastWords | undefined
+  #isOff = false
+  /** Undefined unless the node is started. */
+  #startedAt: number | undefined
+  #isServing = false
+  #isFinishing = false
+  #isDeferred = false
+
+  constructor(host: Host, options: LogSenderOptions, node: OutletsNode) {
+    this.#host = host
+    this.#node = node
+    this.sender = new LogSender(host, options, node)
+    const own = this.sender.run
+    const courier = new LogCourier(own)
+    this.#courier = courier
+    this.#lastWords = node.file && new LastWords(node.file, { own, courier }, () => node.bootId())
+  }
+
+  /** Whether stop() need not wait any longer. */
+  get isFlushed(): boolean {
+    return this.#isOff || (this.#courier.isDone && this.#host.clock.now() >= this.#metAt)
+  }
+
+  /** Whether errors, or warnings of the application, have reached no collector at all. */
+  get hasUnsent(): boolean {
+    if (this.#isOff || this.sender.hasCollector) return false
+    const isSeen = this.#courier.readerCount > 0 && this.#courier.isDone
+    return !isSeen && urgentOf(this.sender.run).length > 0
+  }
+
+  setLevel(level: LogLevel | 'off'): void {
+    if (level === 'off') this.flush()
+    this.#isOff = level === 'off'
+    this.sender.setLevel(level)
+    this.#send()
+  }
+
+  /** @returns how many records of earlier runs have found no room in the state folder. */
+  start(endpoint: string): number {
+    this.#startedAt = this.#host.clock.now()
+    this.sender.start(endpoint)
+    const droppedCount = this.#lastWords?.restore() ?? 0
+    if (!this.#isServing) this.#serve()
+    this.#sendSoon()
+    return droppedCount
+  }
+
+  log(entry: LogEntry): void {
+    this.sender.log(entry)
+    const { level, event } = entry
+    if (level === LOG_LEVELS.error) this.#courier.hurry()
+    if (level === LOG_LEVELS.error || (level === LOG_LEVELS.warning && event === LOG_EVENTS.text)) {
+      this.#lastWords?.handleChange(this.#host.clock.now(), { isSevere: true })
+    }
+    this.#sendSoon()
+  }
+
+  handleTimeout(now: number): void {
+    this.sender.handleTimeout(now)
+    if (this.#startedAt === undefined) return
+    if (now >= this.#courier.pollTimeout() || this.#isFinishing) this.#send()
+    if (now >= (this.#lastWords?.pollTimeout() ?? NEVER))
+      this.#lastWords?.handleTimeout(this.sender.clock.read())
+  }
+
+  pollTimeout(): number {
+    if (this.#startedAt === undefined) return NEVER
+    const metAt = this.#isFinishing && this.#metAt > this.#host.clock.now() ? this.#metAt : NEVER
+    return Math.min(
+      this.sender.pollTimeout(),
+      this.#isOff ? NEVER : this.#courier.pollTimeout(),
+      this.#lastWords?.pollTimeout() ?? NEVER,
+      metAt,
+    )
+  }
+
+  /** Raises a problem for each collector with a port of its own that gets nothing. */
+  check(): void {
+    const { problems } = this.#node
+    const unreached = this.sender.unreached()
+    problems.keep(this, 'log-unsent', [...unreached.keys()])
+    for (const [subject, why] of unreached) {
+      const text = `the collector at ${subject} gets no logs of this node: ${why}`
+      problems.raise(this, 'log-unsent', text, {
+        subject,
+        severity: 'warning',
+        afterMs: UNREACHED_MS,
+      })
+    }
+  }
+
+  /** The node is about to stop, and waits for `isFlushed`. */
+  finish(): void {
+    this.#isFinishing = true
+    this.#courier.setStopping(true)
+    this.#send()
+  }
+
+  /** Sends more than collectors have confirmed, because there is no time to wait for that. */
+  flush(): void {
+    if (this.#startedAt === undefined || this.#isOff) return
+    this.#post(this.#courier.flush(this.sender.clock.read()))
+  }
+
+  /** @returns whether the records that matter have reached a collector that keeps them, or the state folder. */
+  save(): boolean {
+    return this.#isOff || (this.#lastWords?.end(this.sender.clock.read()) ?? false)
+  }
+
+  async stop(lingerMs: number): Promise<void> {
+    this.#startedAt = undefined
+    this.#isFinishing = false
+    this.#courier.setStopping(false)
+    this.#node.problems.clear(this)
+    await this.sender.stop(lingerMs)
+  }
+
+  diagnostics(): LogSenderDiagnostics {
+    const all = this.sender.diagnostics()
+    const readers = this.#isOff || this.#startedAt === undefined ? [] : this.#courier.diagnostics()
+    const peers = readers.map(({ uuid, sent, dropped }): LogTargetDiagnostics => {
+      const endpoint = this.#node.endpointOf(uuid) ?? ''
+      return { endpoint, state: 'connected', lastError: null, sent, dropped }
+    })
+    return { ...all, collectors: [...peers, ...all.collectors] }
+  }
+
+  /** Until when a node that has only just started waits for collectors that it has not met. Only its own records are not worth that. */
+  get #metAt(): number {
+    const hasNews = this.#courier.runs.some(({ shelves }) =>
+      [...shelves].some(([level, { lastText }]) => lastText > 0 || level === LOG_LEVELS.error),
+    )
+    if (this.#startedAt === undefined || !hasNews) return -NEVER
+    const hasMet = this.#courier.readerCount > 0 || this.sender.hasCollector
+    return this.#startedAt + (hasMet ? MET_MS : SOUGHT_MS)
+  }
+
+  #serve(): void {
+    this.#isServing = true
+    this.#node.exchange.serve({
+      handleWish: (uuid, wish) => {
+        const instant = this.sender.clock.read()
+        this.#courier.handleWish(uuid, wish, instant)
+        this.#lastWords?.handleChange(instant.now, { isSevere: false })
+        this.#send()
+      },
+      handleExit: (uuid) => this.#courier.handleExit(uuid),
+    })
+  }
+
+  #sendSoon(): void {
+    if (this.#isDeferred || this.#startedAt === undefined) return
+    this.#isDeferred = true
+    this.#host.clock.defer(() => {
+      this.#isDeferred = false
+      this.#send()
+    })
+  }
+
+  #send(): void {
+    if (this.#startedAt === undefined) return
+    if (!this.#isOff) this.#post(this.#courier.poll(this.sender.clock.read()))
+    this.#node.sooner()
+    if (this.#isFinishing) this.#node.settle()
+  }
+
+  #post(parcels: readonly Parcel[]): void {
+    for (const parcel of parcels) this.#node.exchange.send(parcel.uuid, parcel.message)
+  }
+}

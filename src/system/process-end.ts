@@ -1,0 +1,30 @@
+// Tells nodes of uncaught exceptions and of the end of the process, without changing what Node.js does about them.
+
+import type { ProcessEnd } from '../host.ts'
+
+type Callback = (end: ProcessEnd) => void
+
+const callbacks = new Set<WeakRef<Callback>>()
+const collected = new FinalizationRegistry<WeakRef<Callback>>((gone) => callbacks.delete(gone))
+let isListening = false
+
+/** See `Host.watchEnd()`. */
+export function watchEnd(callback: Callback): void {
+  const reference = new WeakRef(callback)
+  callbacks.add(reference)
+  collected.register(callback, reference)
+  if (isListening) return
+  isListening = true
+  process.on('uncaughtExceptionMonitor', (error) => tell({ type: 'exception', error }))
+  process.on('exit', (code) => tell({ type: 'exit', code }))
+}
+
+function tell(end: ProcessEnd): void {
+  for (const reference of [...callbacks]) {
+    try {
+      reference.deref()?.(end)
+    } catch {
+      // An error here would hide the one by which the process ends.
+    }
+  }
+}
