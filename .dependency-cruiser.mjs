@@ -9,7 +9,7 @@ const ORDER = {
   'protocol/':
     'base < zre < zmtp, channels, calls, feeds, files, leaders, logging, status < mqtt, security, peers < discovery, values < former-names.ts < index.ts',
   'src/':
-    'host.ts + errors.ts + base < disk < system, security < transport < discovery < channels, log < values < observation < problems < node < collector, pairing, prometheus, libraries < index.ts < json',
+    'host.ts + errors.ts + base < disk < system, security < transport < discovery < channels < log, values < observation < problems < node < collector, pairing, prometheus, libraries < index.ts < json',
   'sim/':
     'world < loop.ts + node-creator.ts + options.ts + simulation.ts < judge < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',
