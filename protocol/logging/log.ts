@@ -9,6 +9,16 @@ import { WireError } from '../base/errors.ts'
 import { parseForeignJson } from '../base/foreign-json.ts'
 import { JSON_BYTES_MAX } from '../base/json-size.ts'
 import { TEXT_BYTES_MAX } from '../zre/zre.ts'
+import {
+  ELLIPSIS,
+  FIELDS_DEPTH_MAX,
+  FIELDS_VALUES_MAX,
+  LOG_FIELDS_BYTES_MAX,
+} from './field-parts.ts'
+import type { LogFields } from './fields.ts'
+
+export { LOG_FIELDS_BYTES_MAX } from './field-parts.ts'
+export { jsonFor, type LogFields } from './fields.ts'
 
 /** The levels and their numbers on the wire. A collector of one level also gets the more severe ones. */
 export const LOG_LEVELS = { error: 1, warning: 2, info: 3, debug: 4 } as const
@@ -40,9 +50,6 @@ export const LOG_EVENTS = {
 } as const
 /** The name of an event. */
 export type LogEventName = keyof typeof LOG_EVENTS
-
-/** Data that an application adds to a log text: an object that JSON can hold. */
-export type LogFields = Readonly<Record<string, unknown>>
 
 /** A log record in version 1 of the format, which names nodes by hashes of their endpoints. */
 export interface LogRecordV1 {
@@ -101,10 +108,6 @@ export interface LogSource {
 export const LOG_HEADER = 'X-ZRELOG'
 /** The longest text in version 2, in bytes of UTF-8 (log.md 4.3). */
 export const LOG_TEXT_BYTES_MAX = 16_384
-/** Limits for fields: bytes of JSON, number of values, and depth (log.md 4.3). */
-export const LOG_FIELDS_BYTES_MAX = 16_384
-const FIELDS_VALUES_MAX = 256
-const FIELDS_DEPTH_MAX = 8
 /** Bytes of the longest record. */
 export const LOG_RECORD_BYTES_MAX =
   5 + 3 * 8 + 2 * 16 + 1 + TEXT_BYTES_MAX + 4 + LOG_TEXT_BYTES_MAX + 4 + LOG_FIELDS_BYTES_MAX
@@ -117,7 +120,6 @@ const TIME_MAX = 253_402_300_799_999
 const NOBODY = new Uint8Array(16)
 const TEXT_LIMIT = { bytesMax: LOG_TEXT_BYTES_MAX, rule: 'log.md 4.3' }
 const FIELDS_LIMIT = { bytesMax: LOG_FIELDS_BYTES_MAX, rule: 'log.md 4.3' }
-const ELLIPSIS = '…'
 const LEVEL_NAMES = namesOf(LOG_LEVELS)
 const EVENT_NAMES = namesOf(LOG_EVENTS)
 
@@ -216,7 +218,7 @@ function decodeFields(json: string): LogFields | undefined {
   return fields as LogFields
 }
 
-/** Says why fields cannot be sent. Undefined if they can. */
+/** Says why received fields are refused. Undefined if they are valid. */
 function faultOf(fields: unknown): string | undefined {
   if (typeof fields !== 'object' || fields === null || Array.isArray(fields)) {
     return 'a value that is not an object'
@@ -259,45 +261,9 @@ export function encodeLog(
 
 /** Shortens a text so that it fits into a record of version 2 (log.md 4.4). */
 export function textFor(text: string): string {
-  const whole = cut(text, LOG_TEXT_BYTES_MAX)
-  return whole === text ? text : cut(text, LOG_TEXT_BYTES_MAX - 3) + ELLIPSIS
-}
-
-/** Converts fields to JSON. If they cannot be sent, the result says why (log.md 4.4). */
-export function jsonFor(fields: LogFields | undefined): string {
-  if (fields === undefined) return ''
-  let json = ''
-  let fault: string | undefined
-  try {
-    // An object with its own toJSON() may convert to undefined.
-    json = stringify(fields) ?? 'null'
-    const isLong = cut(json, LOG_FIELDS_BYTES_MAX) !== json
-    if (!isLong && isPlain(fields)) return json
-    // Check the converted value: JSON turns NaN into null and dates into text.
-    fault = isLong ? `more than ${LOG_FIELDS_BYTES_MAX} bytes` : faultOf(JSON.parse(json))
-  } catch (error) {
-    fault = String(error)
-  }
-  return fault === undefined ? json : JSON.stringify({ omitted: cut(fault, TEXT_BYTES_MAX) })
-}
-
-/** Like JSON.stringify(), but a bigint becomes a text. The replacer is slow, so it is only the second try. */
-function stringify(fields: LogFields): string | undefined {
-  try {
-    return JSON.stringify(fields)
-  } catch {
-    return JSON.stringify(fields, (_, value) => (typeof value === 'bigint' ? String(value) : value))
-  }
-}
-
-/** Whether the fields are so few and simple that JSON cannot turn them into anything invalid. Nearly all fields are. */
-function isPlain(fields: LogFields): boolean {
-  const values = Object.values(fields)
-  return (
-    values.length <= FIELDS_VALUES_MAX &&
-    !('toJSON' in fields) &&
-    values.every((value) => value === null || !['object', 'function'].includes(typeof value))
-  )
+  const beginning = text.slice(0, LOG_TEXT_BYTES_MAX + 1)
+  const whole = cut(beginning, LOG_TEXT_BYTES_MAX)
+  return whole === text ? text : cut(beginning, LOG_TEXT_BYTES_MAX - 3) + ELLIPSIS
 }
 
 /** The value of the property with which a PUB identifies its node in READY (log.md 5.2). */

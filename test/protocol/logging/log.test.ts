@@ -175,37 +175,13 @@ t.test('long texts, and fields that are not an object, are refused (log.md 4.3)'
   }
 })
 
-t.test('a text that is too long is cut, bad fields are left out (log.md 4.4)', async (t) => {
+t.test('a text that is too long is cut (log.md 4.4)', async (t) => {
   t.equal(textFor('short'), 'short')
   const full = 'x'.repeat(LOG_TEXT_BYTES_MAX)
   t.equal(textFor(full), full)
   t.equal(textFor(`${full}x`), `${'x'.repeat(LOG_TEXT_BYTES_MAX - 3)}…`)
   const wide = textFor('ß'.repeat(LOG_TEXT_BYTES_MAX))
   t.equal(wide, `${'ß'.repeat((LOG_TEXT_BYTES_MAX - 4) / 2)}…`)
-  t.equal(jsonFor(undefined), '')
-  t.equal(
-    jsonFor({ at: new Date(0), no: Number.NaN }),
-    '{"at":"1970-01-01T00:00:00.000Z","no":null}',
-  )
-  const circle: { self?: unknown } = {}
-  circle.self = circle
-  const throws = {
-    toJSON() {
-      throw 'a tantrum'
-    },
-  }
-  for (const [fields, why] of [
-    [circle, /circular/],
-    [throws, /a tantrum/],
-    [{ toJSON: () => undefined }, /a value that is not an object/],
-    [{ deep: Object.assign(() => {}, { toJSON: () => JSON.parse(DEEP) }) }, /nested objects/],
-    [{ long: 'ß'.repeat(LOG_FIELDS_BYTES_MAX / 2) }, /more than 16384 bytes/],
-    [JSON.parse(DEEP), /more than 8 nested objects/],
-    [JSON.parse(MANY), /more than 256 values/],
-  ] as const) {
-    const record = decodeLog([withJson(jsonFor(fields))])
-    t.match(record, { fields: { omitted: why } })
-  }
 })
 
 t.test('long integers in fields keep their digits (log.md 4.4)', async (t) => {

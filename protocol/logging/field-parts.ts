@@ -1,0 +1,197 @@
+// Reads any value of a program as parts that JSON can hold: literals, strings, and branches with more parts. It reads only what is
+// asked for, so a huge value costs little. It never throws, whatever the getters and proxies of the program do.
+// Spec: log.md 4.4.
+
+/** Limits for fields: bytes of JSON, number of values, and depth (log.md 4.3). */
+export const LOG_FIELDS_BYTES_MAX = 16_384
+export const FIELDS_VALUES_MAX = 256
+export const FIELDS_DEPTH_MAX = 8
+/** Marks the place where something was left out. */
+export const ELLIPSIS = '…'
+
+const KEY_LENGTH_MAX = 255
+/** Bytes that are shown of a buffer. */
+const HEX_BYTES_MAX = 256
+const ERROR_KEYS = ['name', 'message', 'stack', 'code', 'cause', 'errors']
+
+/** A value of the fields. */
+export type Part = string | number | boolean | null | Branch
+
+type Entry = readonly [key: string, value: unknown]
+
+/** The first entries of an object or a list. The keys of a list are empty. */
+interface Contents {
+  readonly isList: boolean
+  readonly entries: readonly Entry[]
+  /** The number of all entries. */
+  readonly count: number
+  /** Stands for the contents where there is no room for them. */
+  readonly summary: string
+}
+
+/** The way from the fields to a value. */
+interface Path {
+  readonly parents: readonly object[]
+  /** Each object is read once, however many others refer to it. */
+  readonly known: Map<object, Contents | string>
+}
+
+/** An object or a list. */
+export class Branch {
+  readonly contents: Contents
+  readonly #path: Path
+  readonly #parts: Part[] = []
+
+  constructor(contents: Contents, path: Path) {
+    this.contents = contents
+    this.#path = path
+  }
+
+  /** The value of one of its entries. */
+  at(index: number): Part {
+    this.#parts[index] ??= partOf(this.contents.entries[index]?.[1], this.#path)
+    return this.#parts[index]
+  }
+}
+
+/** Reads a value. */
+export function partOf(value: unknown, path: Path = { parents: [], known: new Map() }): Part {
+  try {
+    return convert(hasOwnJson(value) ? value.toJSON() : value, value, path)
+  } catch (error) {
+    return describeThrown(error)
+  }
+}
+
+/** @param source the value before its toJSON(). */
+function convert(value: unknown, source: unknown, { parents, known }: Path): Part {
+  if (value === undefined || value === null) return tagOf(source) === 'Date' ? String(source) : null
+  if (typeof value === 'string' || typeof value === 'boolean') return value
+  if (typeof value === 'number') return Number.isFinite(value) ? value : String(value)
+  if (typeof value === 'function') return `[function ${value.name}]`
+  if (typeof value !== 'object') return String(value)
+  if (parents.includes(source as object)) return '[circular]'
+  const contents = known.get(value) ?? contentsOf(value)
+  known.set(value, contents)
+  if (typeof contents === 'string') return contents
+  if (parents.length >= FIELDS_DEPTH_MAX) return contents.summary
+  return new Branch(contents, { parents: [...parents, source as object], known })
+}
+
+/** The toJSON() of a Buffer copies all its bytes, and that of an error may leave out the stack. */
+function hasOwnJson(value: unknown): value is { toJSON(): unknown } {
+  return hasToJson(value) && !ArrayBuffer.isView(value) && !isError(value)
+}
+
+function hasToJson(value: unknown): value is { toJSON(): unknown } {
+  return typeof (value as { toJSON?: unknown } | null | undefined)?.toJSON === 'function'
+}
+
+function isError(value: unknown): value is Error {
+  return value instanceof Error || tagOf(value) === 'Error'
+}
+
+/** Unlike instanceof, the tag also fits objects of another realm, such as the sandbox of a test runner. */
+function tagOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1)
+}
+
+function contentsOf(value: object): Contents | string {
+  if (isError(value)) return contentsOfError(value)
+  if (Array.isArray(value)) return listOf(value, value.length)
+  switch (tagOf(value)) {
+    case 'Map':
+      return contentsOfMap(value as Map<unknown, unknown>)
+    case 'Set':
+      return listOf(firstOf(value as Set<unknown>), (value as Set<unknown>).size)
+    case 'ArrayBuffer':
+    case 'SharedArrayBuffer':
+      return describeBytes(new Uint8Array(value as ArrayBuffer))
+    case 'Uint8Array':
+    case 'DataView': {
+      const { buffer, byteOffset, byteLength } = value as DataView
+      return describeBytes(new Uint8Array(buffer, byteOffset, byteLength))
+    }
+    case 'String':
+    case 'Number':
+    case 'Boolean':
+      return String(value)
+  }
+  if (ArrayBuffer.isView(value)) return listOf(value, (value as Float64Array).length)
+  const keys = Object.keys(value)
+  const { name = 'Object' } = Object.getPrototypeOf(value)?.constructor ?? {}
+  if (keys.length > 0 || name === 'Object') {
+    return objectOf(entriesOf(value, keys), keys.length, `[${name} ${ELLIPSIS}]`)
+  }
+  // An instance without public fields, such as a RegExp, may describe itself.
+  const text = String(value)
+  return text.startsWith('[object ') ? `[${name}]` : text
+}
+
+/** An error with a toJSON() chooses its own fields, perhaps to hide a secret. */
+function contentsOfError(error: Error): Contents {
+  const own: object = Object(hasToJson(error) ? attempt(() => error.toJSON()) : error)
+  const isList = Array.isArray(own) || own instanceof String
+  const keys = isList ? [] : Object.keys(own).filter((key) => !ERROR_KEYS.includes(key))
+  const entries = [...entriesOf(error, ERROR_KEYS), ...entriesOf(own, keys)]
+  const summary = attempt(() => `${error.name}: ${error.message} ${ELLIPSIS}`) as string
+  return objectOf(entries, ERROR_KEYS.length + keys.length, summary)
+}
+
+/** An object if all keys are strings, or else a list of pairs. */
+function contentsOfMap(map: ReadonlyMap<unknown, unknown>): Contents {
+  const pairs = firstOf(map)
+  if (pairs.some(([key]) => typeof key !== 'string')) return listOf(pairs, map.size)
+  return objectOf(pairs as Entry[], map.size, `[Map ${ELLIPSIS}]`)
+}
+
+/** Leaves out what is undefined, as JSON does. */
+function objectOf(all: readonly Entry[], count: number, summary: string): Contents {
+  const entries = all
+    .filter(([, value]) => value !== undefined)
+    .map(([key, value]): Entry => {
+      return [key.length > KEY_LENGTH_MAX ? key.slice(0, KEY_LENGTH_MAX) + ELLIPSIS : key, value]
+    })
+  return { isList: false, entries, count: count - all.length + entries.length, summary }
+}
+
+function listOf(list: object, count: number): Contents {
+  const entries = Array.from({ length: Math.min(count, FIELDS_VALUES_MAX) }, (_, index): Entry => {
+    return ['', attempt(() => Reflect.get(list, index))]
+  })
+  return { isList: true, entries, count, summary: `[${count} items ${ELLIPSIS}]` }
+}
+
+function entriesOf(object: object, keys: readonly string[]): Entry[] {
+  return keys
+    .slice(0, FIELDS_VALUES_MAX)
+    .map((key) => [key, attempt(() => Reflect.get(object, key))])
+}
+
+function firstOf<Item>(items: Iterable<Item>): Item[] {
+  const first: Item[] = []
+  for (const item of items) if (first.push(item) === FIELDS_VALUES_MAX) break
+  return first
+}
+
+function describeBytes(bytes: Uint8Array): string {
+  const shown = [...bytes.subarray(0, HEX_BYTES_MAX)]
+  const hex = shown.map((byte) => byte.toString(16).padStart(2, '0')).join('')
+  return `[${bytes.length} bytes: ${hex}${bytes.length > HEX_BYTES_MAX ? ELLIPSIS : ''}]`
+}
+
+function attempt(read: () => unknown): unknown {
+  try {
+    return read()
+  } catch (error) {
+    return describeThrown(error)
+  }
+}
+
+function describeThrown(error: unknown): string {
+  try {
+    return `[unreadable: ${String(error)}]`
+  } catch {
+    return '[unreadable]'
+  }
+}

@@ -1,0 +1,185 @@
+// Writes the fields of a record as JSON within the limits that collectors enforce. If they are too large, they share the room
+// equally: the small ones stay whole, and the large ones are shortened and marked.
+// Spec: log.md 4.3 and 4.4.
+
+import { utf8 } from '../base/bytes.ts'
+import {
+  Branch,
+  ELLIPSIS,
+  FIELDS_VALUES_MAX,
+  LOG_FIELDS_BYTES_MAX,
+  type Part,
+  partOf,
+} from './field-parts.ts'
+
+/** Data that an application adds to a log text. It may also have errors, maps, sets and bytes. */
+export type LogFields = Readonly<Record<string, unknown>>
+
+/** What a part takes, or may take. */
+interface Size {
+  values: number
+  bytes: number
+}
+
+/** The object around the fields is not one of their values. */
+const ROOM: Size = { values: FIELDS_VALUES_MAX + 1, bytes: LOG_FIELDS_BYTES_MAX }
+/** Room for any number, and for the mark of what is left out. */
+const MARK_BYTES = 32
+/** A list rather shortens so many items than leaves them out. */
+const ITEMS_MIN = 8
+
+/** Converts fields to JSON. It never throws, and shortens only what is too large (log.md 4.4). */
+export function jsonFor(fields: LogFields | undefined): string {
+  if (fields === undefined) return ''
+  const plain = plainJsonOf(fields)
+  if (plain !== undefined) return plain
+  const part = partOf(fields)
+  const isObject = part instanceof Branch && !part.contents.isList
+  return fit(isObject ? part : partOf({ value: fields }), ROOM)
+}
+
+/** The JSON of fields that are few, short and flat. Nearly all fields are. */
+function plainJsonOf(fields: LogFields): string | undefined {
+  try {
+    if (Object.getPrototypeOf(fields) !== Object.prototype) return undefined
+    const keys = Object.keys(fields)
+    if (keys.length > FIELDS_VALUES_MAX) return undefined
+    // A getter could return something else the second time.
+    const copy = { ...fields }
+    let length = 0
+    for (const key of keys) {
+      const value = copy[key]
+      length += key.length
+      if (typeof value === 'string') length += value.length
+      else if (!Number.isFinite(value) && typeof value !== 'boolean' && value !== null) {
+        return undefined
+      }
+    }
+    if (length > ROOM.bytes) return undefined
+    const json = JSON.stringify(copy)
+    return 3 * json.length <= ROOM.bytes || utf8(json).length <= ROOM.bytes ? json : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** @param room at least one value, and MARK_BYTES unless the part needs fewer. */
+function fit(part: Part, room: Size): string {
+  const { values, bytes } = measure(part)
+  if (values <= room.values && bytes <= room.bytes) return write(part)
+  return part instanceof Branch ? fitBranch(part, room) : fitString(String(part), room.bytes)
+}
+
+function write(part: Part): string {
+  if (!(part instanceof Branch)) return JSON.stringify(part)
+  return join(
+    part,
+    part.contents.entries.map((_, index) => write(part.at(index))),
+  )
+}
+
+/** Puts the JSON of the first entries together, and marks the rest. */
+function join({ contents }: Branch, jsons: readonly string[]): string {
+  const { isList, entries, count } = contents
+  const restCount = count - jsons.length
+  if (isList) {
+    return `[${restCount > 0 ? [...jsons, `"${ELLIPSIS} ${restCount} more"`] : jsons}]`
+  }
+  const pairs = jsons.map((json, index) => `${JSON.stringify(entries[index]?.[0])}:${json}`)
+  return `{${restCount > 0 ? [...pairs, `"${ELLIPSIS}":"${restCount} more"`] : pairs}}`
+}
+
+/** The size of a part. It stops counting beyond the limits of a record. */
+function measure(part: Part, size: Size = { values: 0, bytes: 0 }): Size {
+  size.values++
+  if (!(part instanceof Branch)) {
+    if (size.bytes <= ROOM.bytes) size.bytes += bytesOf(part)
+    return size
+  }
+  const { entries, count } = part.contents
+  size.bytes += count === 0 ? 2 : 1
+  for (let index = 0; index < entries.length && size.values <= ROOM.values; index++) {
+    size.bytes += frameBytesOf(part, index)
+    measure(part.at(index), size)
+  }
+  if (count > entries.length) size.values += ROOM.values
+  return size
+}
+
+function bytesOf(value: Exclude<Part, Branch>): number {
+  if (typeof value !== 'string') return String(value).length
+  if (value.length > ROOM.bytes) return value.length
+  const json = JSON.stringify(value)
+  return /^[ -~]*$/.test(json) ? json.length : utf8(json).length
+}
+
+/** The bytes of an entry beside its value: the key, and a comma or the closing bracket. */
+function frameBytesOf({ contents }: Branch, index: number): number {
+  return contents.isList ? 1 : bytesOf(contents.entries[index]?.[0] ?? '') + 2
+}
+
+function fitString(text: string, bytesMax: number): string {
+  // A slice must not end in the first half of a character.
+  const cutAt = (length: number) => text.slice(0, length).replace(/[\ud800-\udbff]$/, '') + ELLIPSIS
+  let [low, high] = [0, Math.min(text.length, bytesMax)]
+  while (low < high) {
+    const middle = (low + high + 1) >> 1
+    if (bytesOf(cutAt(middle)) <= bytesMax) low = middle
+    else high = middle - 1
+  }
+  return JSON.stringify(cutAt(low))
+}
+
+function fitBranch(branch: Branch, room: Size): string {
+  const { count, summary } = branch.contents
+  const sizes = chooseEntries(branch, room)
+  if (sizes.length === 0) return fit(summary, room)
+  const marks = sizes.length < count ? 1 : 0
+  const frameBytes = sizes.reduce((sum, _, index) => sum + frameBytesOf(branch, index), 1)
+  const values = share(
+    sizes.map((size) => size.values),
+    room.values - 1 - marks,
+  )
+  const bytes = share(
+    sizes.map((size, index) => size.bytes + (values[index] === size.values ? 0 : MARK_BYTES)),
+    room.bytes - frameBytes - marks * MARK_BYTES,
+  )
+  const jsons = sizes.map((_, index) => {
+    return fit(branch.at(index), { values: values[index] as number, bytes: bytes[index] as number })
+  })
+  return join(branch, jsons)
+}
+
+/** The sizes of the entries that stay. An object keeps as many keys as it can, and a list prefers whole items. */
+function chooseEntries(branch: Branch, room: Size): Size[] {
+  const { isList, entries, count } = branch.contents
+  const sizes: Size[] = []
+  const whole = { values: 1, bytes: 1 }
+  let leastBytes = 1
+  for (let index = 0; index < entries.length; index++) {
+    const part = branch.at(index)
+    const size = measure(part)
+    const frameBytes = frameBytesOf(branch, index)
+    const marks = index + 1 < count ? 1 : 0
+    const [valuesMax, bytesMax] = [room.values - marks, room.bytes - marks * MARK_BYTES]
+    leastBytes += frameBytes + (size.values > 1 ? MARK_BYTES : Math.min(size.bytes, MARK_BYTES))
+    whole.values += size.values
+    whole.bytes += frameBytes + size.bytes
+    if (index + 2 > valuesMax || leastBytes > bytesMax) break
+    if (isList && index >= ITEMS_MIN && (whole.values > valuesMax || whole.bytes > bytesMax)) break
+    sizes.push(size)
+  }
+  return sizes
+}
+
+/** Divides a total equally. What a small need leaves goes to the larger ones. */
+function share(needs: readonly number[], total: number): number[] {
+  const shares: number[] = []
+  let rest = total
+  const ascending = [...needs.entries()].sort(([, one], [, other]) => one - other)
+  for (const [rank, [index, need]] of ascending.entries()) {
+    shares[index] = Math.min(need, Math.floor(rest / (needs.length - rank)))
+    rest -= shares[index]
+  }
+  return shares
+}
