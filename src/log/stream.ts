@@ -5,6 +5,7 @@ import { JSON_BYTES_MAX } from '../../protocol/base/json-size.ts'
 import type { LogFields, LogLevel } from '../../protocol/logging/log.ts'
 import { warnOfUnknownOptions } from '../base/unknown-options.ts'
 import type { WarningNode } from '../base/warnings.ts'
+import { isNameKey, levelKeysOf, levelOf } from './foreign-levels.ts'
 
 /** A destination for pino and other loggers that write lines of JSON. */
 export interface LogStream {
@@ -22,26 +23,14 @@ export interface LogStream {
 /** The longest part of a line that is kept until its end arrives, in characters. The rest is cut off. */
 const LINE_CHARS_MAX = 262_144
 
-/** The lowest number of each level in pino. Custom levels count as the next one below. */
-const NUMBERS: readonly (readonly [from: number, level: LogLevel])[] = [
-  [50, 'error'],
-  [40, 'warning'],
-  [30, 'info'],
-]
-
-/** Levels by name, as winston writes them, and pino with `formatters.level`. */
-const NAMES: ReadonlyMap<string, LogLevel> = new Map([
-  ['fatal', 'error'],
-  ['error', 'error'],
-  ['warning', 'warning'],
-  ['warn', 'warning'],
-  ['info', 'info'],
-])
+/** pino begins each line with its level. A field with the same key may follow, which would replace the level in JSON.parse(). */
+const LEADING_LEVEL = /^\{"level":(\d{1,9}|"\w{1,32}"),(?=")/
 
 /**
- * Sends the lines of a JSON logger to `lyre.log()`: `pino(logStream(lyre))`. `level` and `msg` become the level and the text;
- * all other keys except `time` become fields. A line that is not a JSON object becomes a text of level `info`. It never throws.
- * @param options `messageKey`: the key of the text. Default: `msg`.
+ * Sends the lines of a JSON logger to `lyre.log()`: `pino(logStream(lyre))`. The level, under a key such as `level` or `severity`,
+ * and `msg` or `message` become the level and the text; all other keys except `time` become fields. A line with an unknown level
+ * keeps it as a field. A line that is not a JSON object becomes a text. It never throws.
+ * @param options `messageKey`: the key of the text. Default: `msg`, or else `message`.
  */
 export function logStream(
   lyre: { log(level: LogLevel, text: string, fields?: LogFields): void },
@@ -50,15 +39,14 @@ export function logStream(
   warnOfUnknownOptions(isNode(lyre) ? lyre : undefined, 'logStream()', options, {
     messageKey: true,
   })
-  const { messageKey = 'msg' } = options
+  const { messageKey } = options
   const decoder = new TextDecoder()
   let begun = ''
   const tell = (line: string) => {
     if (line.trim() === '') return
-    const { level, time, [messageKey]: message, ...fields } = parse(line, messageKey)
-    const text = typeof message === 'string' ? message : (JSON.stringify(message) ?? '')
+    const { level, text, fields } = recordOf(line, messageKey)
     const has = Object.keys(fields).length > 0
-    lyre.log(levelOf(level), text, has ? fields : undefined)
+    lyre.log(level ?? recordedLevelOf(lyre), text, has ? fields : undefined)
   }
   return {
     writable: true,
@@ -79,19 +67,41 @@ export function logStream(
   }
 }
 
-function parse(line: string, messageKey: string): Record<string, unknown> {
+/** The level is undefined if the line has an unknown one. */
+function recordOf(
+  line: string,
+  messageKey: string | undefined,
+): { readonly level: LogLevel | undefined; readonly text: string; readonly fields: LogFields } {
+  const [head = '', word = ''] = LEADING_LEVEL.exec(line) ?? []
+  const leading = levelOf(word.replaceAll('"', ''))
+  const parsed = parse(leading === undefined ? line : `{${line.slice(head.length)}`)
+  if (parsed === undefined) return { level: leading ?? 'info', text: line, fields: {} }
+  const { msg, message: other } = parsed
+  const textKey = messageKey ?? (msg === undefined && typeof other === 'string' ? 'message' : 'msg')
+  const { time, [textKey]: message, ...fields } = parsed
+  const text = typeof message === 'string' ? message : (JSON.stringify(message) ?? '')
+  const keys = levelKeysOf(fields)
+  const key = keys.find((key) => levelOf(fields[key]) !== undefined)
+  if (key === undefined || (leading !== undefined && !isNameKey(key))) {
+    return { level: leading ?? (keys.length === 0 ? 'info' : undefined), text, fields }
+  }
+  const { [key]: level, ...rest } = fields
+  return { level: levelOf(level), text, fields: rest }
+}
+
+function parse(line: string): Record<string, unknown> | undefined {
   try {
     const value: unknown = parseForeignJson(line, JSON_BYTES_MAX)
     const isObject = typeof value === 'object' && value !== null && !Array.isArray(value)
     if (isObject) return value as Record<string, unknown>
   } catch {}
-  return { level: 'info', [messageKey]: line }
+  return undefined
 }
 
-function levelOf(level: unknown): LogLevel {
-  if (level === undefined) return 'info'
-  if (typeof level === 'string') return NAMES.get(level.toLowerCase()) ?? 'debug'
-  return NUMBERS.find(([from]) => Number(level) >= from)?.[1] ?? 'debug'
+/** `info`, unless the node would leave that out. */
+function recordedLevelOf(lyre: object): LogLevel {
+  const { logLevel } = lyre as { readonly logLevel?: unknown }
+  return logLevel === 'error' || logLevel === 'warning' ? logLevel : 'info'
 }
 
 /** A program may pass any object with log(). */

@@ -99,3 +99,52 @@ t.test('a line that is nested too deeply becomes a text', async (t) => {
   logStream(log).write(`${line}\n`)
   t.same(log.said, [['info', line, undefined]])
 })
+
+/** What a node with this level is told for some lines. */
+function saidOf(lines: readonly object[], logLevel = 'info'): Said[] {
+  const log = Object.assign(new Log(), { logLevel })
+  logStream(log).write(lines.map((line) => `${JSON.stringify(line)}\n`).join(''))
+  return log.said
+}
+
+t.test('the levels of syslog, Python, Java and Go keep their severity', async (t) => {
+  for (const [wanted, levels] of [
+    ['error', ['emerg', 'alert', 'crit', 'CRITICAL', 'err', 'SEVERE', 'panic', '50', 0, 3]],
+    ['warning', ['WARN', '40', 4]],
+    ['info', ['notice', 'Information', '30', 6]],
+    ['debug', ['FINE', 'silly', '20', 7]],
+  ] as const) {
+    for (const key of ['level', 'severity', 'levelname', 'log.level']) {
+      const lines = levels.map((level) => ({ [key]: level, message: 'hot' }))
+      t.same(
+        saidOf(lines),
+        lines.map(() => [wanted, 'hot', undefined]),
+      )
+    }
+  }
+  t.match(saidOf([{ level: 20, levelname: 'INFO' }]), [['info']], 'the name wins over the number')
+})
+
+t.test('a field called level does not replace the level of pino', async (t) => {
+  const log = new Log()
+  const logger = pino({ base: null }, logStream(log))
+  logger.error({ level: 3.5, message: 'mine' }, 'the tank is low')
+  logger.warn({ level: 'debug', severity: 'critical' }, 'two')
+  t.same(log.said, [
+    ['error', 'the tank is low', { level: 3.5, message: 'mine' }],
+    ['warning', 'two', { level: 'debug', severity: 'critical' }],
+  ])
+})
+
+t.test('an unknown level stays a field, and the node records the line', async (t) => {
+  for (const level of ['LOUD', -1, null, { of: 3 }]) {
+    t.same(saidOf([{ level, msg: 'one' }]), [['info', 'one', { level }]])
+    t.same(saidOf([{ level, msg: 'one' }], 'error'), [['error', 'one', { level }]])
+  }
+})
+
+t.test('a line that is cut off keeps its level', async (t) => {
+  const log = new Log()
+  logStream(log).write('{"level":50,"msg":"the pu\n')
+  t.match(log.said, [['error', /the pu$/]])
+})
