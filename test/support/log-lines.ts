@@ -17,3 +17,9 @@ export function recordLine(
   const whole = { ...head, text: String(sequence), ...record }
   return { event: 'record', time, offsetMs: 0, node, ...rest, record: whole }
 }
+
+/** A gap of the node and level of recordLine(), at the time of its first number. */
+export function gapLine(sequence: number, count: number): LogLine {
+  const { time, node } = recordLine(sequence)
+  return { event: 'gap', time, node, level: 'info', epoch: EPOCH, sequence, count }
+}

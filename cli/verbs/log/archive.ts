@@ -3,13 +3,12 @@
 
 import {
   closeSync,
-  createReadStream,
   existsSync,
-  fstatSync,
   mkdirSync,
   openSync,
   readdirSync,
   rmSync,
+  type Stats,
   statSync,
   truncateSync,
   writeSync,
@@ -17,7 +16,7 @@ import {
 import { dirname, join } from 'node:path'
 import { type LogLine, UsageError } from '../../../src/index.ts'
 import { parseSavedObject } from '../../../src/json/saved-json.ts'
-import { type Damage, type LineFormat, readEntries } from '../../shared/saved-lines.ts'
+import { Outages, type StoreCounts, type StoreHandlers } from './outages.ts'
 
 /** When a new file begins. */
 export interface Rotation {
@@ -28,54 +27,30 @@ export interface Rotation {
 /** The default for new files. */
 export const ROTATION: Rotation = { bytesMax: 64 * 1_048_576, ageMaxMs: 86_400_000 }
 
-/** Called when saving fails, and when it works again. */
-export interface ArchiveHandlers {
-  /** Lines could not be written and are lost. It is called once until saving works again. */
-  failed(error: Error): void
-  /** Saving works again. `count` lines were lost since failed(). */
-  recovered(count: number): void
-}
-
 /**
- * The name of a file has its number and the time of its first line. The number gives the order even if the clock was wrong. Files
- * may be compressed later.
+ * The name of a file has its number and the time of its first line. The number gives the order even if the clock was wrong. Programs
+ * that compress or rotate files add to the name.
  */
-const NAME = /^(\d{8,})-\d{8}T\d{6}Z\.ndjson(\.gz)?$/
-/**
- * Time between two checks whether the file still exists. After an error, saving has to work for this long before recovered() is
- * called.
- */
-const LOOK_MS = 1_000
+const NAME = /(?<!\d)(\d{8,})-\d{8}T\d{6}Z.*\.ndjson/
 /** Records are always shorter. */
 export const LINE_BYTES_MAX = 1_048_576
 /** Names, addresses, levels and events are always shorter. Readers keep many of them. */
 const NAME_LENGTH_MAX = 255
-const FORMAT: LineFormat<LogLine> = {
-  lineBytesMax: LINE_BYTES_MAX,
-  beginning: '{"event":',
-  parse: parseLine,
-}
 
 /** Adds lines to a folder. */
 export class Archive {
   readonly #folder: string
   readonly #rotation: Rotation
-  readonly #handlers: ArchiveHandlers
+  readonly #handlers: StoreHandlers
+  readonly #outages: Outages
   #file: File
-  #lookedAt = performance.now()
-  #isGone = false
-  #isFailing = false
-  #failedAt = 0
-  #lostCount = 0
-  /** Lost lines since saving began to fail. */
-  #failedCount = 0
-  #lineCount = 0
 
   /** @throws UsageError if the folder cannot be created or written. */
-  constructor(folder: string, rotation: Rotation, handlers: ArchiveHandlers) {
+  constructor(folder: string, rotation: Rotation, handlers: StoreHandlers) {
     this.#folder = folder
     this.#rotation = rotation
     this.#handlers = handlers
+    this.#outages = new Outages(handlers)
     try {
       makeFolder(folder)
       this.#file = begin(folder)
@@ -85,8 +60,8 @@ export class Archive {
   }
 
   /** How many lines were written and lost. */
-  get counts(): { readonly saved: number; readonly lost: number } {
-    return { saved: this.#lineCount, lost: this.#lostCount }
+  get counts(): StoreCounts {
+    return this.#outages.counts
   }
 
   /** Writes lines. They are in the file when this returns, even if the process is killed then. */
@@ -96,52 +71,35 @@ export class Archive {
 
   /** Like add(), for lines that are already JSON, without a line feed. */
   addTexts(texts: readonly string[]): void {
-    try {
+    this.#outages.attempt(texts.length, () => {
       this.#rotate()
       this.#write(Buffer.from(texts.map((text) => `${text}\n`).join('')))
-      this.#lineCount += texts.length
-      // A full disk may still have room for a short line after a long one failed.
-      if (!this.#isFailing || performance.now() - this.#failedAt < LOOK_MS) return
-      this.#isFailing = false
-      const failedCount = this.#failedCount
-      this.#failedCount = 0
-      this.#handlers.recovered(failedCount)
-    } catch (error) {
-      this.#lostCount += texts.length
-      this.#failedCount += texts.length
-      this.#failedAt = performance.now()
-      if (this.#isFailing) return
-      this.#isFailing = true
-      this.#handlers.failed(error as Error)
-    }
+    })
   }
 
   /** Closes the file, and deletes it if it is empty. */
   close(): void {
-    closeSync(this.#file.descriptor)
-    if (this.#file.bytes === 0) rmSync(this.#file.path, { force: true })
+    const { descriptor, path, bytes } = this.#file
+    const isEmpty = bytes === 0 && isInPlace(this.#file)
+    closeSync(descriptor)
+    if (isEmpty) rmSync(path, { force: true })
   }
 
-  /** Begins a new file if this one is large, old or deleted. If that fails, it keeps the old one. */
+  /** Begins a new file if this one is large, old or no longer in its place. If that fails, it keeps a file that is in its place. */
   #rotate(): void {
-    const { bytes, begunAt, descriptor } = this.#file
+    const { bytes, begunAt, descriptor, path } = this.#file
     const { bytesMax, ageMaxMs } = this.#rotation
-    const now = performance.now()
-    const isDone = bytes > 0 && (bytes >= bytesMax || now - begunAt >= ageMaxMs)
-    if (now - this.#lookedAt >= LOOK_MS) {
-      this.#lookedAt = now
-      this.#isGone ||= fstatSync(descriptor).nlink === 0
-    }
-    if (!isDone && !this.#isGone) return
+    const isDone = bytes > 0 && (bytes >= bytesMax || performance.now() - begunAt >= ageMaxMs)
+    const isGone = !isInPlace(this.#file)
+    if (!isDone && !isGone) return
     try {
-      if (this.#isGone) makeFolder(this.#folder)
-      const next = begin(this.#folder)
+      if (isGone) makeFolder(this.#folder)
+      this.#file = begin(this.#folder)
       closeSync(descriptor)
-      this.#file = next
-      this.#isGone = false
     } catch (error) {
-      if (this.#isGone) throw error
+      if (isGone) throw error
     }
+    if (isGone) this.#handlers.replaced?.(path, this.#file.path)
   }
 
   /** Writes the whole text or nothing: if the disk is full, the incomplete part is removed. */
@@ -163,12 +121,28 @@ export class Archive {
 interface File {
   readonly path: string
   readonly descriptor: number
+  readonly inode: number | undefined
   readonly begunAt: number
   bytes: number
 }
 
+/** Whether the path still leads to the file, with all that was written. */
+function isInPlace({ path, inode, bytes }: File): boolean {
+  const found = findFile(path)
+  return found !== undefined && found.ino === inode && found.size >= bytes
+}
+
+/** What is at a path. Undefined if there is nothing, or if the way to it is blocked. */
+export function findFile(path: string): Stats | undefined {
+  try {
+    return statSync(path, { throwIfNoEntry: false })
+  } catch {
+    return undefined
+  }
+}
+
 /** Creates a folder and its parents, one by one, because a recursive mkdirSync() never returns in places such as /proc. */
-function makeFolder(folder: string): void {
+export function makeFolder(folder: string): void {
   const parent = dirname(folder)
   if (!existsSync(folder) && parent !== folder && !existsSync(parent)) makeFolder(parent)
   try {
@@ -181,84 +155,29 @@ function makeFolder(folder: string): void {
 
 /** Creates the next file. Another process may do so at the same time. */
 function begin(folder: string): File {
-  const last = Number.parseInt(namesIn(folder).at(-1) ?? '0', 10)
+  const last = readdirSync(folder).reduce((last, name) => Math.max(last, numberOf(name) ?? 0), 0)
   for (let number = last + 1; ; number++) {
     const time = new Date().toISOString().replaceAll(/[-:]|\.\d+/g, '')
     const path = join(folder, `${String(number).padStart(8, '0')}-${time}.ndjson`)
     try {
       const descriptor = openSync(path, 'ax', 0o640)
-      return { path, descriptor, begunAt: performance.now(), bytes: 0 }
+      return { path, descriptor, inode: findFile(path)?.ino, begunAt: performance.now(), bytes: 0 }
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
     }
   }
 }
 
-function namesIn(folder: string): string[] {
-  const names = readdirSync(folder).filter((name) => NAME.test(name))
-  const lead = (one: string, other: string) => Number.parseInt(one, 10) - Number.parseInt(other, 10)
-  return names.sort().sort(lead)
-}
-
-/** The progress of reading, and the lines that could not be read. */
-export interface Reading {
-  bytes: number
-  readonly bytesTotal: number
-  /** Lines that are not log records. An incomplete last line of a file does not count. */
-  unreadable: number
-  /** Why the first of these lines is not text, if that is the reason. */
-  reason?: string
-  /** The first damaged line, and the number of all. Incomplete last lines count here. */
-  damage?: { readonly first: Damage; count: number }
-}
-
-/** The files of a folder in order, or the given file. @throws UsageError if there is none. */
-export function filesOf(path: string): string[] {
-  const found = statSync(path, { throwIfNoEntry: false })
-  if (found === undefined) throw new UsageError(`there is no ${path}`)
-  if (!found.isDirectory()) return [path]
-  const names = namesIn(path)
-  if (names.length === 0) throw new UsageError(`there are no logs in ${path}`)
-  return names.map((name) => join(path, name))
+/** The number in the name of a file of logs. Undefined for other names. */
+export function numberOf(name: string): number | undefined {
+  const number = Number(NAME.exec(name)?.[1])
+  return Number.isSafeInteger(number + 1) ? number : undefined
 }
 
 /** Whether a folder has logs. */
 export function hasLogs(folder: string): boolean {
-  const found = statSync(folder, { throwIfNoEntry: false })
-  return found?.isDirectory() === true && namesIn(folder).length > 0
-}
-
-/** The state at the beginning of reading. */
-export function readingOf(files: readonly string[]): Reading {
-  const bytesTotal = files.reduce((sum, file) => sum + statSync(file).size, 0)
-  return { bytes: 0, bytesTotal, unreadable: 0 }
-}
-
-/** Reads the lines of files in batches, in the order in which they were written. */
-export async function* readFiles(
-  files: readonly string[],
-  reading: Reading,
-): AsyncGenerator<LogLine[], void> {
-  const damaged = (damage: Damage) => {
-    reading.damage ??= { first: damage, count: 0 }
-    reading.damage.count++
-    if (!damage.isLast) reading.unreadable++
-    if (damage.reason !== undefined) reading.reason ??= damage.reason
-  }
-  for (const file of files) {
-    const input = createReadStream(file, { highWaterMark: 262_144 })
-    yield* readEntries(counted(input, reading), FORMAT, { file, damaged })
-  }
-}
-
-async function* counted(
-  input: AsyncIterable<Uint8Array>,
-  reading: Reading,
-): AsyncGenerator<Uint8Array, void> {
-  for await (const chunk of input) {
-    reading.bytes += chunk.length
-    yield chunk
-  }
+  const isFolder = findFile(folder)?.isDirectory() === true
+  return isFolder && readdirSync(folder).some((name) => numberOf(name) !== undefined)
 }
 
 /** Parses a line. @returns undefined if it is not a log record. */
@@ -275,15 +194,18 @@ export function isLine(line: unknown): line is LogLine {
   const { event, time, node, record, offsetMs, level, sequence, count, epoch } = line
   if (!isTime(time) || !isNode(node)) return false
   if (event === 'restart') return isCount(epoch)
-  if (event === 'gap') return isName(level) && isCount(sequence) && isCount(count)
+  if (event === 'gap') {
+    const isEpoch = epoch === undefined || isCount(epoch)
+    return isEpoch && isName(level) && isCount(sequence) && isCount(count)
+  }
   return event === 'record' && isCount(offsetMs) && isRecord(record)
 }
 
 function isNode(node: unknown): boolean {
   if (!isObject(node)) return false
-  const { uuid, hash, name, address } = node
+  const { uuid, hash, stableId = '', name, address } = node
   const isKnown = isText(uuid) ? /^[0-9a-f]{32}$/.test(uuid) : isCount(hash)
-  return isKnown && isName(name) && isName(address)
+  return isKnown && isName(stableId) && isName(name) && isName(address)
 }
 
 function isRecord(record: unknown): boolean {

@@ -1,5 +1,5 @@
 // A database of logs, with the SQLite of Node.js. Nodes number their records, so a record that is added twice is stored once.
-// Gaps are missing numbers, so they are a view.
+// schema.ts has the tables.
 
 import {
   closeSync,
@@ -19,6 +19,7 @@ import { type LogLine, UsageError } from '../../../src/index.ts'
 import { parseSavedObject } from '../../../src/json/saved-json.ts'
 import { Recent } from '../../shared/recent.ts'
 import { isLine, LINE_BYTES_MAX } from './archive.ts'
+import { COLUMNS, SCHEMA, UPGRADE } from './schema.ts'
 
 /** The part of node:sqlite that is used here. The types for Node.js 20 do not have it. */
 interface Database {
@@ -29,10 +30,12 @@ interface Database {
 
 interface Statement {
   run(...values: readonly Value[]): { readonly changes: number | bigint }
-  all(...values: readonly Value[]): Readonly<Record<string, Value>>[]
+  all(...values: readonly Value[]): Row[]
 }
 
 type Value = string | number | null
+type Row = Readonly<Record<string, Value>>
+type Table = keyof typeof COLUMNS
 
 type Sqlite = {
   readonly DatabaseSync: new (
@@ -50,41 +53,7 @@ const ALIKE_MAX = 16_384
 /** SQLITE_READONLY and SQLITE_CANTOPEN. */
 const UNWRITABLE = [8, 14]
 const PATIENCE = 'PRAGMA busy_timeout = 5000;'
-const SCHEMA = `
-PRAGMA journal_mode = WAL;
-PRAGMA synchronous = NORMAL;
-CREATE TABLE IF NOT EXISTS records (
-  id INTEGER PRIMARY KEY,
-  time INTEGER NOT NULL,       -- by the clock of the collector, in milliseconds since 1970
-  node TEXT NOT NULL,          -- uuid; of version 1, hash@address
-  name TEXT NOT NULL,
-  address TEXT NOT NULL,
-  version INTEGER NOT NULL,
-  level TEXT NOT NULL,
-  event TEXT NOT NULL,
-  epoch INTEGER NOT NULL,      -- of version 1, its time
-  sequence INTEGER NOT NULL,   -- of version 1, which one of that time
-  sent INTEGER NOT NULL,       -- by the clock of the node
-  offset_ms INTEGER NOT NULL,
-  peer,
-  group_name TEXT,
-  text TEXT NOT NULL,
-  fields TEXT,
-  UNIQUE (node, epoch, level, sequence)
-);
-CREATE INDEX IF NOT EXISTS records_by_time ON records (time, id);
-CREATE VIEW IF NOT EXISTS gaps AS
-SELECT node, name, level, epoch, before + 1 AS sequence, sequence - before - 1 AS count, time
-FROM (
-  SELECT *, lag(sequence) OVER (PARTITION BY node, epoch, level ORDER BY sequence) AS before
-  FROM records WHERE version = 2
-)
-WHERE sequence - before > 1;`
-const FIND_TABLE = "SELECT name FROM sqlite_master WHERE type = 'table' AND name = 'records'"
-const COLUMNS = [
-  ...['time', 'node', 'name', 'address', 'version', 'level', 'event', 'epoch', 'sequence', 'sent'],
-  ...['offset_ms', 'peer', 'group_name', 'text', 'fields'],
-]
+const FIND_TABLE = "SELECT name FROM sqlite_master WHERE type = 'table' AND name = ?"
 
 /** Whether a file is a database. */
 export function isDatabase(path: string): boolean {
@@ -116,7 +85,7 @@ function needsFiles(error: unknown): boolean {
 /** A database in a file. */
 export class LogDatabase {
   readonly #database: Database
-  readonly #insert: Statement
+  readonly #inserts: Partial<Record<Table, Statement>> = {}
   /** For version 1, the number of records of a node and level with the same time. */
   readonly #alike = new Recent<string, { time: number; count: number }>(ALIKE_MAX)
   #closed: (() => void) | undefined
@@ -124,24 +93,20 @@ export class LogDatabase {
 
   private constructor(database: Database) {
     this.#database = database
-    const marks = COLUMNS.map(() => '?').join(', ')
-    this.#insert = database.prepare(
-      `INSERT OR IGNORE INTO records (${COLUMNS.join(', ')}) VALUES (${marks})`,
-    )
   }
 
   /**
    * Opens a database to add records, and creates it if it does not exist.
    * @throws UsageError if this Node.js has no SQLite, or the file is not a database of logs.
    */
-  static open(path: string): Promise<LogDatabase> {
+  static open(path: string): LogDatabase {
     return LogDatabase.#open(path, SCHEMA)
   }
 
   /** Opens a database to read it without changing it. @throws UsageError as open() does. */
-  static async read(path: string): Promise<LogDatabase> {
+  static read(path: string): LogDatabase {
     try {
-      return await LogDatabase.#open(path, undefined)
+      return LogDatabase.#open(path, undefined)
     } catch (error) {
       if (!needsFiles(error)) throw error
     }
@@ -151,10 +116,14 @@ export class LogDatabase {
     if (hasChanges(real)) return LogDatabase.#readCopy(real)
     const url = pathToFileURL(real)
     url.searchParams.set('immutable', '1')
-    return LogDatabase.#open(url, undefined).catch(() => LogDatabase.#readCopy(real))
+    try {
+      return LogDatabase.#open(url, undefined)
+    } catch {
+      return LogDatabase.#readCopy(real)
+    }
   }
 
-  static async #readCopy(path: string): Promise<LogDatabase> {
+  static #readCopy(path: string): LogDatabase {
     let folder: string | undefined
     const remove = () => folder !== undefined && rmSync(folder, { recursive: true, force: true })
     try {
@@ -162,7 +131,7 @@ export class LogDatabase {
       const copy = join(folder, 'logs.db')
       copyFileSync(path, copy)
       if (hasChanges(path)) copyFileSync(`${path}-wal`, `${copy}-wal`)
-      const database = await LogDatabase.#open(copy, undefined, path)
+      const database = LogDatabase.#open(copy, undefined, path)
       // Only Windows cannot delete open files. Elsewhere nothing remains even if the process is killed.
       if (process.platform === 'win32') database.#closed = remove
       else remove()
@@ -177,19 +146,15 @@ export class LogDatabase {
     }
   }
 
-  static async #open(
-    path: string | URL,
-    schema: string | undefined,
-    name = String(path),
-  ): Promise<LogDatabase> {
+  static #open(path: string | URL, schema: string | undefined, name = String(path)): LogDatabase {
     const { DatabaseSync } = sqlite()
     let database: Database | undefined
     try {
       database = new DatabaseSync(path, { readOnly: schema === undefined })
       database.exec(PATIENCE)
       if (schema !== undefined) database.exec(schema)
-      const [table] = database.prepare(FIND_TABLE).all()
-      if (table === undefined) throw new Error('it has no table named records')
+      if (!hasTable(database, 'records')) throw new Error('it has no table named records')
+      if (schema !== undefined) upgrade(database)
       return new LogDatabase(database)
     } catch (cause) {
       database?.close()
@@ -199,18 +164,19 @@ export class LogDatabase {
     }
   }
 
-  /** Adds records, and ignores lines about gaps. @returns the number of new records. */
+  /** Adds lines, except gaps without an epoch. @returns the number of new records. */
   add(lines: readonly LogLine[]): number {
     let added = 0
     this.#database.exec('BEGIN IMMEDIATE')
     try {
       for (const line of lines) {
-        if (line.event !== 'record') continue
-        added += Number(this.#insert.run(...this.#valuesOf(line)).changes)
+        if (line.event === 'record') added += this.#insert('records', line, this.#valuesOf(line))
+        else if (line.epoch !== undefined) this.#insert('notices', line, valuesOfNotice(line))
       }
       this.#database.exec('COMMIT')
     } catch (error) {
-      this.#undo()
+      // On a full disk, SQLite has undone the transaction already.
+      this.#attempt('ROLLBACK')
       throw error
     }
     return added
@@ -228,25 +194,39 @@ export class LogDatabase {
     return this.#unreadableCount
   }
 
-  /** All records in the order of their time, in batches. */
+  /** All lines in the order of their time, in batches. Gaps and restarts come before the records of the same time. */
   *lines(): Generator<LogLine[], void> {
-    // Another program may have written a row. A value that is too long is not even read.
-    const columns = COLUMNS.map(
-      (name) => `iif(length(${name}) > ${LINE_BYTES_MAX}, x'', ${name}) AS ${name}`,
-    )
-    const page = this.#database.prepare(
-      `SELECT id, ${columns.join(', ')} FROM records WHERE (records.time, id) > (?, ?)
-       ORDER BY records.time, id LIMIT ${PAGE_COUNT}`,
-    )
-    let place: readonly [Value, Value] = [Number.MIN_SAFE_INTEGER, 0]
-    for (;;) {
-      const rows = page.all(...place)
-      const { time, id } = rows.at(-1) ?? {}
-      if (time === undefined || id === undefined) return
-      place = [time, id]
-      const lines = rows.map(lineOf).filter(isLine)
-      this.#unreadableCount += rows.length - lines.length
-      yield lines
+    this.#unreadableCount = 0
+    const isUpgraded = hasTable(this.#database, 'notices')
+    const notices = isUpgraded ? this.#pages('notices', true) : undefined
+    let next = notices?.next().value
+    for (const records of this.#pages('records', isUpgraded)) {
+      const lastMs = records.at(-1)?.time ?? Number.NEGATIVE_INFINITY
+      for (
+        ;
+        next !== undefined && (next[0]?.time ?? lastMs) <= lastMs;
+        next = notices?.next().value
+      ) {
+        yield next
+      }
+      yield records
+    }
+    for (; next !== undefined; next = notices?.next().value) yield next
+  }
+
+  /** Copies the write-ahead log into the file, wherever the file is now. A failure is ignored, because the caller leaves the file. */
+  checkpoint(): void {
+    this.#attempt('PRAGMA wal_checkpoint(TRUNCATE)')
+  }
+
+  /** Whether SQLite finds no damage. It reads the whole file. */
+  isSound(): boolean {
+    try {
+      this.#database.exec('PRAGMA shrink_memory')
+      const [row = {}] = this.#database.prepare('PRAGMA quick_check(1)').all()
+      return Object.values(row)[0] === 'ok'
+    } catch {
+      return false
     }
   }
 
@@ -255,20 +235,49 @@ export class LogDatabase {
     this.#closed?.()
   }
 
-  /** On a full disk, SQLite has undone the transaction already. */
-  #undo(): void {
+  #attempt(sql: string): void {
     try {
-      this.#database.exec('ROLLBACK')
+      this.#database.exec(sql)
     } catch {}
   }
 
-  #valuesOf({ time, offsetMs, node, record }: RecordLine): Value[] {
-    const { version, level, event, peer = null, group = null, text, fields } = record
-    const id = node.uuid ?? `${node.hash}@${node.address}`
-    const { epoch, sequence } = version === 2 ? record : this.#count(`${id} ${level}`, record.time)
+  *#pages(table: Table, hasStableIds: boolean): Generator<LogLine[], undefined> {
+    // Another program may have written a row. A value that is too long is not even read.
+    const columns = [...COLUMNS[table], ...(hasStableIds ? ['stable_id'] : [])].map(
+      (name) => `iif(length(${name}) > ${LINE_BYTES_MAX}, x'', ${name}) AS ${name}`,
+    )
+    const page = this.#database.prepare(
+      `SELECT id, ${columns.join(', ')} FROM ${table} WHERE (${table}.time, id) > (?, ?)
+       ORDER BY ${table}.time, id LIMIT ${PAGE_COUNT}`,
+    )
+    let place: readonly [Value, Value] = [Number.MIN_SAFE_INTEGER, 0]
+    for (;;) {
+      const rows = page.all(...place)
+      const { time, id } = rows.at(-1) ?? {}
+      if (time === undefined || id === undefined) return undefined
+      place = [time, id]
+      const lines = rows.map(table === 'records' ? lineOf : noticeOf).filter(isLine)
+      this.#unreadableCount += rows.length - lines.length
+      yield lines
+    }
+  }
+
+  /** @param values those of the columns from `event` on. @returns 1 if the row is new. */
+  #insert(table: Table, { time, node }: LogLine, values: readonly Value[]): number {
+    const columns = ['stable_id', ...COLUMNS[table]]
+    this.#inserts[table] ??= this.#database.prepare(
+      `INSERT OR IGNORE INTO ${table} (${columns}) VALUES (${columns.map(() => '?')})`,
+    )
+    const head = [node.stableId ?? null, time, keyOf(node), node.name, node.address]
+    return Number(this.#inserts[table].run(...head, ...values).changes)
+  }
+
+  #valuesOf({ offsetMs, node, record }: RecordLine): Value[] {
+    const { version, level, event, time, peer = null, group = null, text, fields } = record
+    const { epoch, sequence } =
+      version === 2 ? record : this.#count(`${keyOf(node)} ${level}`, time)
     return [
-      ...[time, id, node.name, node.address, version, level, event, epoch ?? 0, sequence ?? 0],
-      ...[record.time, offsetMs, peer, group, text],
+      ...[event, level, epoch ?? 0, sequence ?? 0, version, time, offsetMs, peer, group, text],
       fields === undefined ? null : JSON.stringify(fields),
     ]
   }
@@ -300,16 +309,56 @@ function sqlite(): Sqlite {
   }
 }
 
-function lineOf(row: Readonly<Record<string, Value>>): unknown {
-  const { time, node, name, address, version, level, event, epoch, sequence, sent } = row
-  const { offset_ms: offsetMs, peer, group_name: group, text, fields } = row
+function hasTable(database: Database, table: Table): boolean {
+  return database.prepare(FIND_TABLE).all(table).length > 0
+}
+
+/** Another process may open the database at the same time, so the transaction looks again. */
+function upgrade(database: Database): void {
+  if (hasTable(database, 'notices')) return
+  database.exec('BEGIN IMMEDIATE')
+  if (!hasTable(database, 'notices')) database.exec(UPGRADE)
+  database.exec('COMMIT')
+}
+
+function keyOf({ uuid, hash, address }: LogLine['node']): string {
+  return uuid ?? `${hash}@${address}`
+}
+
+function valuesOfNotice(line: Exclude<LogLine, RecordLine>): Value[] {
+  const { level = '', sequence = 0, count = 0 } = line.event === 'gap' ? line : {}
+  return [line.event, level, line.epoch ?? 0, sequence, count]
+}
+
+function nodeOf({ node, name, address, version, stable_id: stableId }: Row): unknown {
   const [hash = ''] = String(node).split('@')
-  const who = version === 2 ? { uuid: String(node) } : { hash: Number(hash) }
+  return {
+    ...(version === undefined || version === 2 ? { uuid: String(node) } : { hash: Number(hash) }),
+    ...(typeof stableId === 'string' && { stableId }),
+    name: String(name),
+    address: String(address),
+  }
+}
+
+function noticeOf(row: Row): unknown {
+  const { event, time, epoch, level, sequence, count } = row
+  return {
+    event,
+    time,
+    node: nodeOf(row),
+    epoch,
+    ...(event === 'gap' && { level, sequence, count }),
+  }
+}
+
+function lineOf(row: Row): unknown {
+  const { time, version, level, event, epoch, sequence, sent } = row
+  const { offset_ms: offsetMs, peer, group_name: group, text, fields } = row
   return {
     event: 'record',
     time: Number(time),
     offsetMs: Number(offsetMs),
-    node: { ...who, name: String(name), address: String(address) },
+    node: nodeOf(row),
     record: {
       version: version === 2 ? 2 : 1,
       level: String(level),

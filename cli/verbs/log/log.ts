@@ -1,6 +1,6 @@
 // `lyre log`: collects the logs of all nodes that send theirs, and shows and saves them. Records are saved before they are shown.
 
-import type { Collector, LoggingNodeDiagnostics, LogLine } from '../../../src/index.ts'
+import type { LoggingNodeDiagnostics, LogLine } from '../../../src/index.ts'
 import { heapBytesOf } from '../../../src/json/saved-json.ts'
 import {
   formatDuration,
@@ -12,7 +12,7 @@ import {
   withNetwork,
 } from '../../shared/flags.ts'
 import { compareTexts, sorted } from '../../shared/order.ts'
-import type { Network, Surroundings } from '../../shared/surroundings.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import {
   OWN_WARNINGS,
@@ -24,8 +24,7 @@ import {
 import { warningLines } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
-import { Archive, ROTATION } from './archive.ts'
-import { LogDatabase } from './database.ts'
+import { ROTATION } from './archive.ts'
 import { importLogs, query } from './query.ts'
 import {
   filterOf,
@@ -37,26 +36,18 @@ import {
   withTimes,
   withTopics,
 } from './settings.ts'
+import { ALONE_MS, explainSilence } from './silence.ts'
 import { stats } from './stats.ts'
+import { type StoreSettings, Stores } from './stores.ts'
 import { clockOf, LogWords } from './words.ts'
 
 /** The flags of `lyre log`. */
-interface LogSettings extends NodeSettings, LogWishes {
+interface LogSettings extends NodeSettings, LogWishes, StoreSettings {
   readonly listen?: string
   /** Milliseconds. */
   readonly hold?: number
-  /** A folder. */
-  readonly save?: string
-  /** Bytes. */
-  readonly rotateSize?: number
-  /** Milliseconds. */
-  readonly rotateTime?: number
-  /** A file. */
-  readonly sqlite?: string
 }
 
-/** After this time without a peer or without a record, it shows what may be the reason. */
-const ALONE_MS = 5_000
 /** Lines that wait for a slow reader. More are only counted, but still saved. */
 const WAITING_MAX = 10_000
 const WAITING_BYTES_MAX = 33_554_432
@@ -111,7 +102,7 @@ function declareReaders(log: Verb): void {
       .description(`${what}; <path> is a folder of logs, a file in it, or a database`) as Verb
   const lookUp = verb('query', 'show saved logs').alias('show')
   withTimes(withTopics(withNodes(lookUp)))
-  logOption(lookUp, '--text <text>', 'only records with this text, in upper or lower case')
+  logOption(lookUp, '--text <text>', 'only records with this in their text or fields, in any case')
   withJson(lookUp, 'write lines of JSON, as they are saved').addHelpText(
     'after',
     `
@@ -144,8 +135,8 @@ function collect(settings: LogSettings, surroundings: Surroundings): Promise<num
     node: { lonelyAfterMs: ALONE_MS, ...nodeOptions(settings) },
   })
   return perform(settings, surroundings, async (stage) => {
-    const { say, tell, signal, complain } = stage
-    const stores = await openStores(settings, complain)
+    const { say, tell, signal } = stage
+    const stores = new Stores(settings, collector, stage)
     const board = new Board(stage, filterOf(settings))
     let batch: LogLine[] = []
     let known: ReturnType<typeof collector.diagnostics> = null
@@ -155,7 +146,7 @@ function collect(settings: LogSettings, surroundings: Surroundings): Promise<num
     const flush = () => {
       const lines = batch
       batch = []
-      for (const store of stores) store.add(lines)
+      stores.add(lines)
       for (const line of lines) board.show(line)
       // Records that arrive while it stops count, too. After that, the collector has no diagnostics.
       if (signal.aborted) count()
@@ -178,9 +169,9 @@ function collect(settings: LogSettings, surroundings: Surroundings): Promise<num
       })
       tell({ event: 'start', time: Date.now(), uuid, name, headers, endpoints })
       say(board.notice(`collecting as ${clean(name)} at ${endpoints.join(', ')}`))
-      const endWait = explainSilence(collector, network, () => {
-        tell({ event: 'notice', time: Date.now(), text: NOBODY_LOGS })
-        say(board.notice(NOBODY_LOGS))
+      const endWait = explainSilence(collector, network, (text) => {
+        tell({ event: 'notice', time: Date.now(), text })
+        say(board.notice(text))
       })
       await aborted(signal)
       endWait()
@@ -198,35 +189,10 @@ function collect(settings: LogSettings, surroundings: Surroundings): Promise<num
       if (closed !== '') say(`refused or closed connections: ${closed}`)
     } finally {
       await collector.stop()
-      for (const store of stores) store.close()
+      stores.close()
     }
-    return stores.some((store) => store.isIncomplete) ? 1 : 0
+    return stores.isIncomplete ? 1 : 0
   })
-}
-
-const NOBODY_LOGS =
-  "no node sends logs yet; start nodes with --log-level info, or createLyre({ log: { level: 'info' } })"
-
-/**
- * Calls back if no records come for a while after the first peer. Without peers, the node itself warns.
- * @returns a function that ends the wait, whose timer would keep the process alive.
- */
-function explainSilence(collector: Collector, network: Network, explain: () => void): () => void {
-  const { lyre } = collector
-  const check = () => {
-    const { nodes } = collector.diagnostics() ?? {}
-    if (nodes?.length === 0) explain()
-  }
-  let cancel = () => {}
-  const wait = () => {
-    cancel = network.schedule(ALONE_MS, check)
-  }
-  if (lyre?.peers().length === 0) lyre.once('enter', wait)
-  else wait()
-  return () => {
-    lyre?.off('enter', wait)
-    cancel()
-  }
 }
 
 const HEADS = ['NAME', 'UUID', 'ADDRESS', 'RECORDS', 'LOST', 'RESTARTS', 'CLOCK']
@@ -247,65 +213,6 @@ function cellsOf(node: LoggingNodeDiagnostics): string[] {
   const id = uuid ?? hash?.toString(16).padStart(4, '0') ?? ''
   const clock = Number.isFinite(offsetMs) ? clockOf(offsetMs) : ''
   return [clean(name, NAME_LENGTH_MAX), id, address, ...counts, clock]
-}
-
-/** A place where records are saved. It never throws, because collecting continues after an error. */
-interface Store {
-  add(lines: readonly LogLine[]): void
-  /** Whether records were lost. */
-  readonly isIncomplete: boolean
-  close(): void
-}
-
-/** Opens the stores that the flags ask for. @throws UsageError if one cannot be opened. */
-async function openStores(
-  settings: LogSettings,
-  complain: (why: string) => void,
-): Promise<Store[]> {
-  const { save, sqlite, rotateSize = ROTATION.bytesMax, rotateTime = ROTATION.ageMaxMs } = settings
-  const stores: Store[] = []
-  // Open the database before creating the folder, because this Node.js may have no SQLite.
-  if (sqlite !== undefined) stores.push(databaseOf(await LogDatabase.open(sqlite), complain))
-  if (save === undefined) return stores
-  const rotation = { bytesMax: rotateSize, ageMaxMs: rotateTime }
-  const archive = new Archive(save, rotation, {
-    failed: ({ message }) => {
-      complain(
-        `cannot save to ${save}: ${message}; collecting continues, and saving is tried again`,
-      )
-    },
-    recovered: (count) => complain(`saving to ${save} works again; ${count} lines were lost`),
-  })
-  // The folder comes first, because the database can be filled from it later.
-  stores.unshift({
-    add: (lines) => archive.add(lines),
-    get isIncomplete() {
-      return archive.counts.lost > 0
-    },
-    close: () => archive.close(),
-  })
-  return stores
-}
-
-function databaseOf(database: LogDatabase, complain: (why: string) => void): Store {
-  let isIncomplete = false
-  let isFailing = false
-  return {
-    add(lines) {
-      try {
-        database.add(lines)
-        isFailing = false
-      } catch (error) {
-        if (!isFailing) complain(`the database cannot be written: ${(error as Error).message}`)
-        isFailing = true
-        isIncomplete = true
-      }
-    },
-    get isIncomplete() {
-      return isIncomplete
-    },
-    close: () => database.close(),
-  }
 }
 
 /** Shows lines as fast as the reader takes them. */

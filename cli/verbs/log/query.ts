@@ -5,7 +5,7 @@ import type { Surroundings } from '../../shared/surroundings.ts'
 import { perform } from '../../shared/visit.ts'
 import { Bar } from '../../terminal/bar.ts'
 import { LogDatabase } from './database.ts'
-import { recall } from './history.ts'
+import { judged, recall } from './history.ts'
 import { filterOf, type LogWishes } from './settings.ts'
 import { LogWords } from './words.ts'
 
@@ -20,7 +20,7 @@ interface ImportSettings {
   readonly json?: true
 }
 
-/** Shows the saved records that the flags choose. It ends with 0 also if there are none. */
+/** Shows the saved records that the flags choose. It ends with 0 also if there are none, and with 1 if some cannot be read. */
 export function query(
   settings: QuerySettings,
   surroundings: Surroundings,
@@ -30,8 +30,9 @@ export function query(
     // On a terminal, the records themselves show the progress.
     const bar = new Bar({ shown: process.stdout.isTTY !== true })
     const words = new LogWords({ dated: true })
+    const verdict = judged(complain)
     const isWanted = filterOf(settings)
-    for await (const lines of recall(path, { bar, complain, warn, signal })) {
+    for await (const lines of recall(path, { bar, complain: verdict.complain, warn, signal })) {
       for (const line of lines) {
         // Other records may name this node as a peer.
         words.nameOf(line.node)
@@ -43,7 +44,7 @@ export function query(
         signal.throwIfAborted()
       }
     }
-    return 0
+    return verdict.code()
   })
 }
 
@@ -56,11 +57,12 @@ export function importLogs(
   const { sqlite } = settings
   if (sqlite === undefined) throw new UsageError('name the database: --sqlite FILE')
   return perform(settings, surroundings, async ({ say, tell, complain, warn, signal }) => {
-    const database = await LogDatabase.open(sqlite)
+    const database = LogDatabase.open(sqlite)
+    const verdict = judged(complain)
     let [records, added] = [0, 0]
     try {
       const bar = new Bar({ shown: true })
-      for await (const lines of recall(path, { bar, complain, warn, signal })) {
+      for await (const lines of recall(path, { bar, complain: verdict.complain, warn, signal })) {
         records += lines.filter(({ event }) => event === 'record').length
         added += database.add(lines)
       }
@@ -69,6 +71,6 @@ export function importLogs(
     }
     tell({ reply: 'import', records, added })
     say(`${added} of ${records} records are new in ${sqlite}`)
-    return 0
+    return verdict.code()
   })
 }

@@ -26,6 +26,7 @@ export interface LogWishes {
 }
 
 const LEVELS = Object.keys(LOG_LEVELS)
+const DAY_MS = 86_400_000
 const SIZE_UNITS: ReadonlyMap<string, number> = new Map([
   ['', 1],
   ['k', 2 ** 10],
@@ -59,9 +60,10 @@ export function withNodes(command: Command, usual = 'all'): Command {
 
 /** Adds --since and --until. */
 export function withTimes(command: Command): Command {
-  const since = 'only records after a time: 2026-11-27T16:00, or 10m for 10 minutes ago'
+  const since = 'only records after a time: 2026-11-27T16:00, or 10m or 2d ago'
   logOption(command, '--since <time>', since, parseTime)
-  return logOption(command, '--until <time>', 'only records before a time', parseTime)
+  const until = 'only records before a time; a date alone is the start of that day'
+  return logOption(command, '--until <time>', until, parseTime)
 }
 
 /** Adds --event and --group. */
@@ -86,6 +88,9 @@ export function filterOf(wishes: LogWishes): (line: LogLine) => boolean {
   if (since !== undefined && until !== undefined && since > until) {
     throw new UsageError('--since is after --until, so no record matches')
   }
+  if (since !== undefined && since === until && since === new Date(since).setHours(0, 0, 0, 0)) {
+    throw new UsageError('--since and --until are the same midnight: give --until the next day')
+  }
   const wanted = text?.toLowerCase()
   const levelMax = level === undefined ? Number.POSITIVE_INFINITY : LOG_LEVELS[level]
   return (line) => {
@@ -99,8 +104,16 @@ export function filterOf(wishes: LogWishes): (line: LogLine) => boolean {
     if (levelOf(record.level) > levelMax) return false
     if (events?.includes(record.event) === false) return false
     if (groups !== undefined && !groups.includes(record.group ?? '')) return false
-    return wanted === undefined || record.text.toLowerCase().includes(wanted)
+    return wanted === undefined || contains([record.text, record.fields ?? ''], wanted)
   }
+}
+
+/** Whether a value has a text in lower case, in any key or value at any depth. */
+function contains(value: unknown, wanted: string): boolean {
+  if (typeof value !== 'object' || value === null)
+    return String(value).toLowerCase().includes(wanted)
+  const parts: unknown[] = Array.isArray(value) ? value : Object.entries(value)
+  return parts.some((part) => contains(part, wanted))
 }
 
 /** A level without a name is a number. */
@@ -111,7 +124,7 @@ function levelOf(level: string): number {
 /** A node without a uuid is shown with its hash. */
 function isNodeCalled(node: LogLine['node'], called: string): boolean {
   const hash = node.uuid === undefined ? node.hash?.toString(16).padStart(4, '0') : undefined
-  return hash === called || isCalled(node, called)
+  return hash === called || node.stableId === called || isCalled(node, called)
 }
 
 /** A size in bytes. */
@@ -133,10 +146,13 @@ export function parseAge(text: string): number {
 
 function parseTime(text: string): number {
   if (/^[\d.]+(ms|s|m|h)$/.test(text)) return Date.now() - parseDuration(text)
-  const time = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : Number.NaN
-  if (!Number.isNaN(time)) return time
+  if (/^\d+(\.\d+)?d$/.test(text)) return Date.now() - Math.round(Number.parseFloat(text) * DAY_MS)
+  const [day = ''] = /^\d{4}-\d\d-\d\d/.exec(text) ?? []
+  // Date.parse() takes a date without a time as UTC, and February 30 as a day in March.
+  const time = Date.parse(text === day ? `${day}T00:00` : text)
+  if (!Number.isNaN(time) && new Date(day).getUTCDate() === Number(day.slice(-2))) return time
   throw new InvalidArgumentError(
-    'A time is a date, such as 2026-11-27T16:00, or 10m for 10 minutes ago.',
+    'A time is a date, such as 2026-11-27T16:00, or how long ago, such as 10m or 2d.',
   )
 }
 

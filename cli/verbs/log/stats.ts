@@ -10,14 +10,15 @@ import { formatTime } from '../../shared/words.ts'
 import { Bar } from '../../terminal/bar.ts'
 import { clean } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
-import { recall } from './history.ts'
+import { judged, recall } from './history.ts'
+import { stableIdOf } from './runs.ts'
 import { filterOf, type LogWishes } from './settings.ts'
 import { clockOf, durationOf, idOf } from './words.ts'
 
 type RecordLine = Extract<LogLine, { event: 'record' }>
 
 const NAME_LENGTH_MAX = 40
-/** Stable ids and causes are shorter, unless a node invents them. */
+/** Causes are shorter, unless a node invents them. */
 const KEY_LENGTH_MAX = 64
 /** Further events or causes of a node are counted as `other`. */
 const KEYS_MAX = 256
@@ -39,10 +40,11 @@ export function stats(
 ): Promise<number> {
   return perform(settings, surroundings, async ({ say, tell, complain, warn, signal }) => {
     const bar = new Bar({ shown: true })
+    const verdict = judged(complain)
     const isWanted = filterOf(settings)
     const nodes = new Map<string, NodeStats>()
     const stableIds = new Recent<string, string>(NODES_MAX)
-    for await (const lines of recall(path, { bar, complain, warn, signal })) {
+    for await (const lines of recall(path, { bar, complain: verdict.complain, warn, signal })) {
       for (const line of lines) {
         const id = idOf(line.node)
         // A record may contain the stable id of its node even if the flags exclude it.
@@ -62,21 +64,22 @@ export function stats(
     // Programs can rely on the order of the first records.
     tell({ reply: 'stats', nodes: all.map((node) => node.toJson()) })
     say(reportOf(all.toSorted((one, other) => compareTexts(one.name, other.name))))
-    return 0
+    return verdict.code()
   })
 }
 
 /**
- * Joins the figures of a node that was started again with the same stable id. If two nodes with that id ran at the same time, they stay
- * separate, because one is a copy of the other.
+ * Joins the figures of a node that was started again with the same stable id. If two nodes with that id ran at the same time, and
+ * the later one is no restart, they stay separate, because one is a copy of the other.
  */
 function joinLives(nodes: Iterable<NodeStats>, stableIds: Recent<string, string>): NodeStats[] {
   const latest = new Map<string, NodeStats>()
   const joined: NodeStats[] = []
-  for (const node of nodes) {
+  // The last records of a run may be saved long after those of the next run.
+  for (const node of [...nodes].sort((one, other) => one.fromMs - other.fromMs || 0)) {
     const stableId = stableIds.get(node.id)
     const former = stableId === undefined ? undefined : latest.get(stableId)
-    if (former !== undefined && former.toMs <= node.fromMs) {
+    if (former !== undefined && (former.toMs <= node.fromMs || node.isRestart)) {
       former.absorb(node)
     } else {
       joined.push(node)
@@ -94,13 +97,6 @@ interface Durations {
   maxMs: number
 }
 
-/** The record numbers of a level, between a start of a node and the next. */
-interface Span {
-  readonly first: number
-  readonly last: number
-  readonly count: number
-}
-
 /** The figures of one node. */
 class NodeStats {
   readonly id: string
@@ -109,7 +105,11 @@ class NodeStats {
   readonly levels = new Map<string, number>()
   readonly causes = new Map<string, number>()
   records = 0
+  /** The number of missing records. */
+  lost = 0
   restarts = 0
+  /** Whether its first line is a restart. */
+  isRestart = false
   flaps = 0
   fromMs = Number.POSITIVE_INFINITY
   toMs = Number.NEGATIVE_INFINITY
@@ -123,7 +123,6 @@ class NodeStats {
   }
   /** The largest delay of its event loop, if it was recorded. */
   lagMaxMs: number | undefined
-  readonly #spans = new Map<string, Span>()
   /** Whether each peer is here. */
   readonly #peers = new Map<string | number, boolean>()
   #second = 0
@@ -137,9 +136,11 @@ class NodeStats {
     if (line.node.name !== '') this.name = line.node.name
     if (line.event === 'restart') {
       this.restarts++
+      this.isRestart ||= this.records === 0
       // After a restart, the node finds all peers again. That does not count as flapping.
       this.#peers.clear()
     }
+    if (line.event === 'gap') this.lost += line.count
     if (line.event === 'record') this.#add(line)
   }
 
@@ -147,29 +148,22 @@ class NodeStats {
   absorb(next: NodeStats): void {
     if (next.name !== '') this.name = next.name
     this.records += next.records
-    this.restarts += 1 + next.restarts
+    this.lost += next.lost
+    this.restarts += next.restarts
     this.flaps += next.flaps
     this.fromMs = Math.min(this.fromMs, next.fromMs)
     this.toMs = Math.max(this.toMs, next.toMs)
     this.peak = Math.max(this.peak, next.peak)
-    this.offsetMs = next.offsetMs
+    if (next.records > 0) this.offsetMs = next.offsetMs
     if (next.lagMaxMs !== undefined) this.lagMaxMs = Math.max(this.lagMaxMs ?? 0, next.lagMaxMs)
     for (const kind of ['events', 'levels', 'causes'] as const) {
       for (const [key, count] of next[kind]) add(this[kind], key, count)
     }
-    for (const [key, span] of next.#spans) this.#spans.set(`${next.id} ${key}`, span)
     const { roundTrips } = this
     roundTrips.count += next.roundTrips.count
     roundTrips.sumMs += next.roundTrips.sumMs
     roundTrips.minMs = Math.min(roundTrips.minMs, next.roundTrips.minMs)
     roundTrips.maxMs = Math.max(roundTrips.maxMs, next.roundTrips.maxMs)
-  }
-
-  /** The number of missing records. */
-  get lost(): number {
-    let lost = 0
-    for (const { first, last, count } of this.#spans.values()) lost += last - first + 1 - count
-    return lost
   }
 
   /** Records per second. */
@@ -193,7 +187,7 @@ class NodeStats {
   }
 
   #add({ time, offsetMs, record }: RecordLine): void {
-    const { level, event, epoch, sequence, peer, fields = {} } = record
+    const { level, event, peer, fields = {} } = record
     this.records++
     this.offsetMs = offsetMs
     this.fromMs = Math.min(this.fromMs, time)
@@ -201,7 +195,6 @@ class NodeStats {
     this.#beat(time)
     add(this.levels, level)
     add(this.events, event)
-    if (epoch !== undefined && sequence !== undefined) this.#count(`${epoch} ${level}`, sequence)
     const { cause } = fields
     if (event === 'exit') add(this.causes, typeof cause === 'string' ? shortened(cause) : 'unknown')
     this.#measure(fields, event)
@@ -213,19 +206,6 @@ class NodeStats {
     if (second !== this.#second) this.#secondCount = 0
     this.#second = second
     this.peak = Math.max(this.peak, ++this.#secondCount)
-  }
-
-  #count(key: string, sequence: number): void {
-    const { first, last, count } = this.#spans.get(key) ?? {
-      first: sequence,
-      last: sequence,
-      count: 0,
-    }
-    this.#spans.set(key, {
-      first: Math.min(first, sequence),
-      last: Math.max(last, sequence),
-      count: count + 1,
-    })
   }
 
   /** A `status` has the figures of all round trips since the last one. Other records have one round trip. */
@@ -253,13 +233,6 @@ class NodeStats {
     this.#peers.set(peer, event === 'enter')
     dropOldest(this.#peers, PEERS_MAX)
   }
-}
-
-/** The stable id of a node, if the record has it. */
-function stableIdOf(line: LogLine): string | undefined {
-  if (line.event !== 'record' || line.record.event !== 'start') return undefined
-  const { stableId } = line.record.fields ?? {}
-  return typeof stableId === 'string' ? shortened(stableId) : undefined
 }
 
 /** A copy of the beginning of a text, which does not keep the rest in memory. */
@@ -291,7 +264,7 @@ function reportOf(nodes: readonly NodeStats[]): string {
   })
   const details = nodes.flatMap((node) => {
     const { name, id, events, causes, roundTrips, lagMaxMs, offsetMs } = node
-    const lines = [`events: ${countsOf(events)}`]
+    const lines = [`events: ${countsOf(events) || 'none'}`]
     if (causes.size > 0) lines.push(`exits: ${countsOf(causes)}`)
     const { count, sumMs, minMs, maxMs } = roundTrips
     if (count > 0) {
@@ -300,7 +273,7 @@ function reportOf(nodes: readonly NodeStats[]): string {
     }
     if (lagMaxMs !== undefined)
       lines.push(`longest delay of its event loop: ${durationOf(lagMaxMs)}`)
-    lines.push(clockOf(offsetMs))
+    if (node.records > 0) lines.push(clockOf(offsetMs))
     return [`${labelOf(name) || shortOf(id)}:`, ...lines.map((line) => `  ${line}`)]
   })
   return [tableOf(HEADS, rows, { right: RIGHT }), '', ...details].join('\n')

@@ -5,10 +5,13 @@ import { Recent } from '../../shared/recent.ts'
 import { clean } from '../../terminal/controls.ts'
 import { Sheet } from '../../terminal/sheet.ts'
 import { fill } from '../../terminal/table.ts'
+import { splitStacks } from './stacks.ts'
 
 /** Smaller errors of a clock are not shown, because the estimate includes the delay of the network and the whole seconds of version 1. */
 const OFFSET_MIN_MS = 50
 const OFFSET_V1_MIN_MS = 2_000
+const DAY_MS = 86_400_000
+const YEAR_MS = 365.25 * DAY_MS
 const LEVEL_WIDTH = 7
 const EVENT_WIDTH = 7
 const NAME_LENGTH_MAX = 40
@@ -39,7 +42,9 @@ export class LogWords {
     switch (line.event) {
       case 'record': {
         const clock = this.#clockOf(id, line)
-        const row = this.#sheet.row({ id, name }, this.#whatOf(line.record), time)
+        const { record, stacks } = splitStacks(line.record)
+        const first = this.#sheet.row({ id, name }, this.#whatOf(record), time)
+        const row = [first, ...stacks].join('\n')
         return clock === undefined
           ? row
           : `${this.notice(`${clean(name)}: ${clock}`, time)}\n${row}`
@@ -99,7 +104,7 @@ export class LogWords {
     const minMs = record.version === 1 ? OFFSET_V1_MIN_MS : OFFSET_MIN_MS
     if (Math.abs(offsetMs - told) < minMs) return undefined
     this.#offsets.set(id, offsetMs)
-    return clockOf(offsetMs)
+    return clockOf(offsetMs) === clockOf(told) ? undefined : clockOf(offsetMs)
   }
 }
 
@@ -121,7 +126,9 @@ export function durationOf(ms: number): string {
   if (ms < 1_000) return `${ms < 10 ? Number(ms.toFixed(2)) : Math.round(ms)} ms`
   if (ms < 120_000) return `${(ms / 1_000).toFixed(1)} s`
   if (ms < 7_200_000) return `${(ms / 60_000).toFixed(1)} min`
-  return `${(ms / 3_600_000).toFixed(1)} h`
+  if (ms < 2 * DAY_MS) return `${(ms / 3_600_000).toFixed(1)} h`
+  if (ms < 2 * YEAR_MS) return `${(ms / DAY_MS).toFixed(1)} days`
+  return `${(ms / YEAR_MS).toFixed(1)} years`
 }
 
 function plain(value: unknown): string {

@@ -5,6 +5,7 @@ import fs, {
   mkdirSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   truncateSync,
   writeFileSync,
@@ -13,13 +14,8 @@ import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import fc from 'fast-check'
 import t, { type Test } from 'tap'
-import {
-  Archive,
-  filesOf,
-  parseLine,
-  readFiles,
-  readingOf,
-} from '../../../../cli/verbs/log/archive.ts'
+import { Archive, parseLine } from '../../../../cli/verbs/log/archive.ts'
+import { filesOf, readFiles, readingOf } from '../../../../cli/verbs/log/files.ts'
 import { appendAsWindows, failure, replaceFiles } from '../../../support/files.ts'
 import { newFolder } from '../../../support/folders.ts'
 import { eventually } from '../../../support/heard.ts'
@@ -188,6 +184,31 @@ t.test('lines that are no log records are counted', async (t) => {
   appendFileSync(file, `${JSON.stringify(recordLine(2))}\n`)
   t.same(await textsOf(file), { texts: ['2'], unreadable: bad.length })
 })
+
+t.test(
+  'the next line after a file has left its place goes into a new one',
+  NEEDS_UNLINK,
+  async (t) => {
+    const harms: ((file: string, folder: string) => void)[] = [
+      (file) => rmSync(file),
+      (file) => truncateSync(file),
+      (file, folder) => renameSync(file, `${folder}.ndjson`),
+      (_, folder) => renameSync(folder, `${folder}.old`),
+    ]
+    for (const harm of harms) {
+      const folder = join(newFolder(t), 'logs')
+      const replaced: string[] = []
+      const handlers = { failed: t.threw, recovered() {}, replaced: (file) => replaced.push(file) }
+      const archive = new Archive(folder, NEVER, handlers)
+      archive.add([recordLine(1)])
+      const [file = ''] = filesOf(folder)
+      harm(file, folder)
+      archive.add([recordLine(2)])
+      archive.close()
+      t.same([(await textsOf(folder)).texts, replaced], [['2'], [file]])
+    }
+  },
+)
 
 t.test('a failure to save is reported once, and so is its end', NEEDS_UNLINK, async (t) => {
   const folder = join(newFolder(t), 'logs')

@@ -1,7 +1,7 @@
 /** Databases of logs, with each version of Node.js that has SQLite. */
 
 import { spawnSync } from 'node:child_process'
-import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
@@ -9,7 +9,7 @@ import { lineOf } from '../../../../src/log/lines.ts'
 import { lyre, MAIN } from '../../../support/command.ts'
 import { newFolder } from '../../../support/folders.ts'
 import { EPOCH } from '../../../support/log.ts'
-import { recordLine } from '../../../support/log-lines.ts'
+import { gapLine, recordLine } from '../../../support/log-lines.ts'
 import { NEEDS_MODES } from '../../../support/platform.ts'
 
 const SAMPLES = fileURLToPath(new URL('../../../fixtures/samples/', import.meta.url))
@@ -98,6 +98,25 @@ for (const node of commands) {
     t.same(JSON.parse(stdout), [{ level: 'info', sequence: 2, count: 2 }])
   })
 
+  t.test(`with Node.js ${version.trim()}, an old database takes gaps and restarts`, async (t) => {
+    const stable = { ...recordLine(1).node, stableId: 'pi' }
+    const restart = { event: 'restart', time: EPOCH + 50, node: stable, epoch: EPOCH + 50 }
+    const gaps = [gapLine(1, 9), gapLine(5, 7), gapLine(21, 2), gapLine(23, 1)]
+    const first = saved(t, [...gaps, recordLine(15), recordLine(20, {}, { node: stable }), restart])
+    const { file } = first
+    copyFileSync(join(SAMPLES, 'log.db'), file)
+    for (const { folder } of [first, first, saved(t, [recordLine(3)])]) {
+      log(node, 'import', folder, '--sqlite', file)
+    }
+    const { nodes } = JSON.parse(log(node, 'stats', file, '--json').text)
+    t.match(nodes, [{ records: 3, lost: 20, restarts: 1 }, { records: 9 }, { records: 8 }])
+    t.match(log(node, 'show', file, '--peer', 'pi').text, /text +20\n.*it restarted\n$/)
+    const script = `console.log(new (require('node:sqlite').DatabaseSync)(${JSON.stringify(file)})
+      .prepare('SELECT * FROM gaps').all().map((gap) => [gap.name, gap.sequence, gap.count]).join(' '))`
+    const { stdout } = spawnSync(node, ['-e', script], { encoding: 'utf8' })
+    t.equal(stdout, 'kitchen,1,2 kitchen,4,11 kitchen,16,4 kitchen,21,3\n')
+  })
+
   t.test(`with Node.js ${version.trim()}, queries do not change a database`, async (t) => {
     const { folder, file } = saved(t, LINES)
     t.equal(log(node, 'import', folder, '--sqlite', file).code, 0)
@@ -164,7 +183,7 @@ for (const node of commands) {
     const script = `new (require('node:sqlite').DatabaseSync)(${JSON.stringify(file)}).exec(
       "UPDATE records SET fields = '{' WHERE id = 2; UPDATE records SET text = hex(zeroblob(1000000)) WHERE id = 3")`
     t.equal(spawnSync(node, ['-e', script]).status, 0)
-    t.match(log(node, 'query', file), { code: 0, text: "it's ä", errors: /not log records: 2\n$/ })
+    t.match(log(node, 'query', file), { code: 1, text: "it's ä", errors: /not log records: 2\n$/ })
   })
 
   t.test(`with Node.js ${version.trim()}, a file that is no database is refused`, async (t) => {

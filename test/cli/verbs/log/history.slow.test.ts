@@ -8,7 +8,7 @@ import { recall } from '../../../../cli/verbs/log/history.ts'
 import type { LogLine } from '../../../../src/index.ts'
 import { ended, startCommand } from '../../../support/command.ts'
 import { newFolder } from '../../../support/folders.ts'
-import { recordLine } from '../../../support/log-lines.ts'
+import { gapLine, recordLine } from '../../../support/log-lines.ts'
 import { recalled } from '../../../support/recall.ts'
 
 const bar = new Bar({ shown: false })
@@ -36,19 +36,18 @@ t.test('a long history is read in small parts', async (t) => {
   t.ok(most < count / 2, `${most} at a time`)
 })
 
-t.test('a late record is shown even if its gap was forgotten', async (t) => {
-  const count = 65_540
-  const odd = Array.from({ length: count }, (_, index) => recordLine(2 * index + 1))
-  const forwards = await recalled(t, [...odd, recordLine(2), recordLine(2 * count - 2)])
-  const seen = (lines: readonly LogLine[], sequence: number) =>
-    lines.filter((line) => plain(line) === String(sequence)).length
-  t.equal(seen(forwards, 2), 1)
-  t.equal(seen(forwards, 2 * count - 2), 1)
-  odd.reverse()
-  const late = [2, 2, 2 * count - 2, 2 * count - 2].map((sequence) => recordLine(sequence))
-  const backwards = await recalled(t, [...odd, ...late])
-  t.equal(seen(backwards, 2), 2, 'nobody knows that it came before')
-  t.equal(seen(backwards, 2 * count - 2), 1)
+t.test('records that were saved hours late are not lost, and are no restart', async (t) => {
+  const next = Array.from({ length: 70_000 }, (_, index) => recordLine(index + 10, { epoch: 9 }))
+  const late = [recordLine(2), recordLine(4)]
+  const all = await recalled(t, [recordLine(1), recordLine(3), gapLine(4, 2), ...next, ...late])
+  t.match(
+    all.filter(({ event }) => event !== 'record'),
+    [
+      { event: 'gap', sequence: 5, count: 1 },
+      { event: 'restart', epoch: 9 },
+    ],
+  )
+  t.equal(all.length, next.length + 6)
 })
 
 t.test('large records and long captures are read with a small heap', async (t) => {

@@ -9,7 +9,7 @@ import { recall } from '../../../../cli/verbs/log/history.ts'
 import type { LogLine } from '../../../../src/index.ts'
 import { newFolder } from '../../../support/folders.ts'
 import { EPOCH, PEER } from '../../../support/log.ts'
-import { recordLine } from '../../../support/log-lines.ts'
+import { gapLine, recordLine } from '../../../support/log-lines.ts'
 import { recalled } from '../../../support/recall.ts'
 
 const bar = new Bar({ shown: false })
@@ -56,13 +56,13 @@ t.test('each level and each start of a node has its own sequence', async (t) => 
   t.same((await recalled(t, lines)).map(plain), wanted)
 })
 
-t.test('a changed clock estimate keeps the order within a node', async (t) => {
+t.test('a changed clock estimate keeps the order within a node, and the saved times', async (t) => {
   const lines = [recordLine(1), recordLine(2, {}, { time: EPOCH - 50 }), recordLine(3)]
   const all = await recalled(t, lines)
   t.same(all.map(plain), ['1', '2', '3'])
   t.same(
     all.map(({ time }) => time - EPOCH),
-    [1, 1, 3],
+    [1, -50, 3],
   )
 })
 
@@ -72,6 +72,67 @@ t.test('saved gaps are replaced by gaps in what was saved', async (t) => {
   t.same((await recalled(t, [recordLine(1), gap, recordLine(3), recordLine(2)])).map(plain), [
     ...['1', '2', '3'],
   ])
+})
+
+t.test('a clock that was set back changes no time, and makes no gap', async (t) => {
+  const lines = [1, 2, 3, 4].map((sequence) =>
+    recordLine(sequence, {}, { time: EPOCH + sequence - (sequence > 2 ? 86_400_000 : 0) }),
+  )
+  t.strictSame(await recalled(t, lines), [...lines.slice(2), ...lines.slice(0, 2)])
+})
+
+t.test('gaps before the first record and after the last one are shown once', async (t) => {
+  const lines = [gapLine(1, 30), recordLine(31), gapLine(32, 2)]
+  const again = [gapLine(1, 31), recordLine(5), ...lines]
+  const wanted = ['gap 1+4', 'gap 6+25', '5', '31', 'gap 32+2']
+  t.same((await recalled(t, [...lines, ...again])).map(plain), wanted)
+})
+
+t.test('exactly the numbers that are known to exist and have no record are lost', async (t) => {
+  const number = fc.integer({ min: 1, max: 40 })
+  const line = fc.oneof(
+    fc.tuple(number, number).map(([sequence, at]) => recordLine(sequence, {}, { time: at * 700 })),
+    fc.tuple(number, fc.integer({ min: 1, max: 9 })).map(([from, count]) => gapLine(from, count)),
+  )
+  const named = (lines: readonly LogLine[]) =>
+    lines.flatMap((gap) =>
+      gap.event === 'gap' ? Array.from({ length: gap.count }, (_, at) => gap.sequence + at) : [],
+    )
+  await fc.assert(
+    fc.asyncProperty(fc.array(line, { minLength: 1, maxLength: 20 }), async (lines) => {
+      const saved = lines.flatMap((each) => (each.event === 'record' ? [each.record.sequence] : []))
+      const isBetween = (at: number) => at > Math.min(...saved) && at < Math.max(...saved)
+      const wanted = named([gapLine(1, 50)]).filter(
+        (at) => !saved.includes(at) && (isBetween(at) || named(lines).includes(at)),
+      )
+      const lost = named(await recalled(t, lines)).sort((one, other) => one - other)
+      t.same(lost, wanted)
+    }),
+    { numRuns: 50 },
+  )
+})
+
+t.test('a restart between two uuids with one stable id is shown once', async (t) => {
+  const [old, next] = ['1', '2'].map((digit) => ({ ...recordLine(1).node, uuid: digit.repeat(32) }))
+  const [one, other] = [old, next].map((node) => ({ ...node, stableId: 'pi' }))
+  const restart = { event: 'restart', time: EPOCH + 9, node: other, epoch: EPOCH + 9 } as const
+  const start = { event: 'start', fields: { stableId: 'pi' } }
+  const last = recordLine(1, { text: 'last' }, { node: one })
+  const first = recordLine(10, { epoch: EPOCH + 9 }, { node: other })
+  const released = [
+    recordLine(1, { ...start, text: 'last' }, { node: old }),
+    recordLine(10, { ...start, epoch: EPOCH + 9 }, { node: next }),
+  ]
+  for (const [lines, wanted] of [
+    [[last, first], 'last,restart 9,10'],
+    [released, 'last,restart 9,10'],
+    [[restart, first, last, restart, first], 'last,restart 9,10'],
+    [[last, restart], 'last,restart 9'],
+    [[restart, first], 'restart 9,10'],
+    [[{ ...last, time: EPOCH + 86_400_000 }, restart, first], 'restart 9,10,last'],
+  ] as const) {
+    t.equal((await recalled(t, lines)).map(plain).join(), wanted)
+  }
 })
 
 t.test('records of version 1 are shown as they are', async (t) => {

@@ -1,5 +1,6 @@
 /** `lyre log` between processes on loopback: records are shown, saved and found again. */
 
+import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
@@ -9,13 +10,14 @@ import {
   callCommand,
   ended,
   lyre,
+  MAIN,
   network,
   startPipe,
 } from '../../../support/command.ts'
 import { newFolder } from '../../../support/folders.ts'
 import { eventually } from '../../../support/heard.ts'
 import { EPOCH, entryOf, PEER } from '../../../support/log.ts'
-import { recordLine } from '../../../support/log-lines.ts'
+import { gapLine, recordLine } from '../../../support/log-lines.ts'
 import { savedIn, village } from '../../../support/log-village.ts'
 import { createNode, freePort } from '../../../support/nodes.ts'
 import { startNodes } from '../../../support/simulation.ts'
@@ -170,7 +172,12 @@ t.test('if no node sends logs, log says how to change that', async (t) => {
   const { simulation } = await startNodes(t, { name: 'ada' })
   const silent = callCommand(t, ['log'], { simulation })
   simulation.schedule(20_000, () => silent.process.kill('SIGINT'))
-  t.match((await ended(silent)).text, /no node sends logs yet; start nodes with --log-level info/)
+  const { text: advice } = await ended(silent)
+  t.match(advice, /no node sends logs yet\. If logging is off at ada, start them with --log-level/)
+  t.match(
+    advice,
+    /connect to tcp:.*, which a firewall may block; choose an open port with --listen/,
+  )
 
   const logging = simulation.createLyre({ name: 'bob', log: { level: 'info' } })
   await logging.start()
@@ -179,6 +186,13 @@ t.test('if no node sends logs, log says how to change that', async (t) => {
   const { text } = await ended(log)
   t.match(text, /bob +info +start/)
   t.notMatch(text, 'no node sends logs')
+
+  await simulation.createCollector({}).start()
+  const strict = callCommand(t, ['log', '--level', 'error'], { simulation })
+  simulation.schedule(20_000, () => strict.process.kill('SIGINT'))
+  const { text: known } = await ended(strict)
+  t.match(known, 'Logging is on at bob, but no record of level error or above has come')
+  t.match(known, 'at most four collectors; other collectors here: 1')
 })
 
 t.test('a failure to save is reported, and collecting continues', async (t) => {
@@ -238,6 +252,8 @@ t.test('log query finds saved records', async (t) => {
       ['exit', 'enter'],
     ],
     [['--since', '1h'], []],
+    [['--since', '2d'], []],
+    [['--text', 'EXPIRED', '--until', time(3)], ['exit']],
   ] as const) {
     const { code, lines, errors } = await lyre(['log', 'query', ...args, '--json', folder])
     const told = lines.filter((line) => line !== '').map((line) => JSON.parse(line) as LogLine)
@@ -314,7 +330,45 @@ t.test('a node with a new uuid and the same id counts as restarted', async (t) =
     { id: '5'.repeat(32), records: 1, restarts: 0 },
   ])
   const few = await lyre(['log', 'stats', folder, '--json', '--level', 'warning'])
-  t.match(JSON.parse(few.text).nodes, [{ id: '2'.repeat(32), records: 2, restarts: 1 }])
+  t.match(JSON.parse(few.text).nodes, [{ id: '2'.repeat(32), records: 2, restarts: 2 }])
+})
+
+/** A file with these lines. */
+function fileOf(t: Test, lines: readonly LogLine[]): string {
+  const file = join(newFolder(t), 'it.ndjson')
+  writeFileSync(file, lines.map((line) => `${JSON.stringify(line)}\n`).join(''))
+  return file
+}
+
+t.test('log stats counts saved gaps as lost, and each number once', async (t) => {
+  const lines = [gapLine(1, 30), recordLine(31), recordLine(33), gapLine(34, 2)]
+  const { text } = await lyre(['log', 'stats', fileOf(t, [...lines, ...lines]), '--json'])
+  t.match(JSON.parse(text).nodes, [{ records: 2, lost: 33 }])
+})
+
+t.test('a date alone is midnight in the local zone', async (t) => {
+  const file = fileOf(t, [recordLine(1, {}, { time: Date.parse('2026-06-02T01:00+02:00') })])
+  const env = { ...process.env, TZ: 'Europe/Berlin' }
+  const args = [MAIN, 'log', 'show', file, '--since', '2026-06-02']
+  t.match(execFileSync(process.execPath, args, { env, encoding: 'utf8' }), /^2026-06-02 01:00/)
+})
+
+t.test('stacks are shown whole, in lines below their record', async (t) => {
+  const frames = Array.from({ length: 50 }, (_, index) => `    at step${index} (/pump.js:1:1)`)
+  const [stack, why] = ['stuck', 'why'].map((text) => [`Error: ${text}`, ...frames].join('\n'))
+  const fields = { error: { code: 'EIO', stack, cause: { stack: why } } }
+  const file = fileOf(t, [
+    recordLine(1, { text: 'it died', fields }, { offsetMs: 56 * 365.25 * 86_400_000 }),
+    recordLine(2, { text: stack }),
+  ])
+  const { lines } = await lyre(['log', 'show', file])
+  const below = frames.map((frame) => `    ${frame}`)
+  t.match(lines, [
+    /its clock is 56\.0 years behind$/,
+    /it died {2}error=\{"code":"EIO","cause":\{\}\}$/,
+    ...['    error: Error: stuck', ...below, '    error.cause: Error: why', ...below],
+    ...[/its clock is right$/, /text {5}Error: stuck$/, ...below],
+  ])
 })
 
 t.test('round trips are weighted by their number', async (t) => {
@@ -370,6 +424,8 @@ t.test('wrong usage causes an error with advice', async (t) => {
     [['query', join(folder, 'no')], 2, /there is no /],
     [['stats'], 2, /missing required argument 'path'/],
     [['query', folder, '--since', 'soon'], 2, /A time is a date, such as/],
+    [['query', folder, '--since', '2026-02-30'], 2, /A time is a date, such as/],
+    [['query', folder, '--since', '2026-06-02', '--until', '2026-06-02T00:00'], 2, /same midnight/],
     [['query', folder, '--event', 'party'], 2, /Events are join, leave/],
     [['query', folder, '--level', 'loud'], 2, /Allowed choices are error/],
     [['query', folder, '--since', '10m', '--until', '20m'], 2, /--since is after --until/],

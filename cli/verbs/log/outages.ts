@@ -1,0 +1,54 @@
+// Counts the lines that a store has saved and lost, and says when saving fails and when it works again.
+
+/** Called when something happens to a store. */
+export interface StoreHandlers {
+  /** Lines could not be written and are lost. It is called once until saving works again. */
+  failed(error: Error): void
+  /** Saving works again. `count` lines were lost since failed(). */
+  recovered(count: number): void
+  /** Somebody has deleted, moved, replaced or truncated the file `former`. Later lines go into `next`. */
+  replaced?(former: string, next: string): void
+}
+
+/** How many lines were written and lost. */
+export interface StoreCounts {
+  readonly saved: number
+  readonly lost: number
+}
+
+/** After an error, saving has to work for this long: a full disk may still have room for a short line after a long one failed. */
+const RECOVERY_MS = 1_000
+
+/** Watches the writes of one store. */
+export class Outages {
+  readonly #handlers: StoreHandlers
+  #savedCount = 0
+  #lostCount = 0
+  /** Undefined while saving works. */
+  #outage: { failedAt: number; lostCount: number } | undefined
+
+  constructor(handlers: StoreHandlers) {
+    this.#handlers = handlers
+  }
+
+  get counts(): StoreCounts {
+    return { saved: this.#savedCount, lost: this.#lostCount }
+  }
+
+  /** @param write writes `count` lines, or throws and writes none. */
+  attempt(count: number, write: () => void): void {
+    const outage = this.#outage
+    try {
+      write()
+    } catch (error) {
+      this.#lostCount += count
+      this.#outage = { failedAt: performance.now(), lostCount: (outage?.lostCount ?? 0) + count }
+      if (outage === undefined) this.#handlers.failed(error as Error)
+      return
+    }
+    this.#savedCount += count
+    if (outage === undefined || performance.now() - outage.failedAt < RECOVERY_MS) return
+    this.#outage = undefined
+    this.#handlers.recovered(outage.lostCount)
+  }
+}

@@ -1,0 +1,134 @@
+// Puts saved lines in the order of their time, each once. It decides itself what is missing and what is a restart, because it has
+// more records than any collector had.
+
+import { type LogLine, UsageError } from '../../../src/index.ts'
+import { heapBytesOf } from '../../../src/json/saved-json.ts'
+import { Recent } from '../../shared/recent.ts'
+import { type Range, Ranges } from './ranges.ts'
+import { type Run, Runs } from './runs.ts'
+
+/** How many lines are sorted together. A record may be half as many lines away from its place. */
+const SORTED_COUNT = 32_768
+/** Fewer lines are sorted together if they take more of the heap than this. */
+const SORTED_BYTES_MAX = 50_331_648
+/** How many levels of runs are remembered. */
+const TRACKS_MAX = 32_768
+/** More gaps of one level would not fit into a small heap. */
+const GAPS_MAX = 1_000_000
+/** A collector corrects its estimate of a clock by less than this. The records of a level keep their order then. */
+const CORRECTION_MAX_MS = 1_000
+
+/** The sequences of one level of one run. */
+interface Track {
+  readonly level: string
+  /** All records that are known to be saved. */
+  readonly saved: Ranges
+  /** The records that are in the history so far. */
+  readonly taken: Ranges
+  /** The numbers that a gap in the history has named. */
+  readonly lost: Ranges
+  /** The highest number that was taken, and the time by which it is sorted. */
+  last: number
+  lastMs: number
+}
+
+interface Entry {
+  readonly line: LogLine
+  readonly bytes: number
+  readonly run: Run | undefined
+  readonly track: Track | undefined
+  /** The time by which it is sorted. */
+  readonly timeMs: number
+}
+
+/** Sorts lines, and finds their gaps and restarts. */
+export class Past {
+  readonly #tracks = new Recent<string, Track>(TRACKS_MAX)
+  readonly #runs = new Runs()
+  #entries: Entry[] = []
+  #bytes = 0
+
+  /** Looks at lines that take() gets later, so that a record that was saved hours late does not count as lost. */
+  survey(lines: readonly LogLine[]): void {
+    for (const line of lines) this.#learn(line)
+  }
+
+  /** Adds lines. @returns the lines whose place is certain. */
+  take(lines: readonly LogLine[]): LogLine[] {
+    for (const line of lines) this.#add(line)
+    if (this.#entries.length < SORTED_COUNT && this.#bytes < SORTED_BYTES_MAX) return []
+    return this.#give(Math.ceil(this.#entries.length / 2))
+  }
+
+  /** @returns the remaining lines. */
+  end(): LogLine[] {
+    return this.#give(this.#entries.length)
+  }
+
+  #learn(line: LogLine): Pick<Entry, 'run' | 'track'> {
+    const run = this.#runs.learn(line)
+    if (run === undefined || line.event === 'restart') return { run, track: undefined }
+    const { level, sequence } = line.event === 'record' ? line.record : line
+    if (sequence === undefined) return { run, track: undefined }
+    const key = `${run.uuid} ${run.epoch} ${level}`
+    const track = this.#tracks.get(key) ?? {
+      ...{ level, saved: new Ranges(), taken: new Ranges(), lost: new Ranges() },
+      ...{ last: 0, lastMs: Number.NEGATIVE_INFINITY },
+    }
+    this.#tracks.set(key, track)
+    if (line.event === 'record') track.saved.add([sequence, sequence + 1])
+    if (Math.max(track.saved.count, track.lost.count) > GAPS_MAX) {
+      throw new UsageError(`a node has more than ${GAPS_MAX} gaps: read fewer files at a time`)
+    }
+    return { run, track }
+  }
+
+  #add(line: LogLine): void {
+    const { run, track } = this.#learn(line)
+    // A gap without an epoch is found again between its records.
+    if (run === undefined && line.event !== 'record') return
+    const isNumbered = track !== undefined && line.event === 'record'
+    const timeMs = isNumbered ? place(track, line.record.sequence as number, line.time) : line.time
+    if (timeMs === undefined) return
+    const bytes = heapBytesOf(line)
+    this.#entries.push({ line, bytes, run, track, timeMs })
+    this.#bytes += bytes
+  }
+
+  /** Returns the earliest entries. Those with the same time keep their order. */
+  #give(count: number): LogLine[] {
+    this.#entries.sort((one, other) => one.timeMs - other.timeMs)
+    const lines: LogLine[] = []
+    for (const { line, bytes, run, track } of this.#entries.splice(0, count)) {
+      this.#bytes -= bytes
+      if (run !== undefined) {
+        const { time, node } = line
+        const { epoch } = run
+        if (this.#runs.begin(run)) lines.push({ event: 'restart', time, node, epoch })
+        for (const [sequence, end] of track === undefined ? [] : lossesOf(track, line)) {
+          const { level } = track as Track
+          lines.push({ event: 'gap', time, node, level, epoch, sequence, count: end - sequence })
+        }
+      }
+      if (line.event === 'record') lines.push(line)
+    }
+    return lines
+  }
+}
+
+/** The time by which a record is sorted. Undefined if the record was already there. */
+function place(track: Track, sequence: number, time: number): number | undefined {
+  if (track.taken.add([sequence, sequence + 1]).length === 0) return undefined
+  if (sequence < track.last) return time
+  track.last = sequence
+  if (time > track.lastMs || track.lastMs - time > CORRECTION_MAX_MS) track.lastMs = time
+  return track.lastMs
+}
+
+/** The lost numbers that a line is the first to show: those of a saved gap, or those between a record and the one before. */
+function lossesOf({ saved, lost }: Track, line: LogLine): Range[] {
+  let range: Range | undefined
+  if (line.event === 'gap') range = [line.sequence, line.sequence + line.count]
+  if (line.event === 'record') range = saved.holeBefore(line.record.sequence as number)
+  return range === undefined ? [] : saved.lacking(range).flatMap((part) => lost.add(part))
+}

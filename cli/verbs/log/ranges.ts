@@ -1,0 +1,55 @@
+// A set of whole numbers that mostly follow each other, such as the sequences of records.
+
+/** The numbers from `from` up to `end`, without `end`. */
+export type Range = readonly [from: number, end: number]
+
+/** A set of numbers, kept as ranges. */
+export class Ranges {
+  /** The beginning and the end of each range, in ascending order. */
+  readonly #edges: number[] = []
+
+  /** The number of separate ranges. */
+  get count(): number {
+    return this.#edges.length / 2
+  }
+
+  /** Adds numbers. @returns those that are new. */
+  add(range: Range): Range[] {
+    const added = this.lacking(range)
+    if (added.length === 0) return added
+    const [from, end] = range
+    const [low, high] = [this.#countUpTo(from - 1), this.#countUpTo(end)]
+    const edges = [...(low % 2 === 0 ? [from] : []), ...(high % 2 === 0 ? [end] : [])]
+    this.#edges.splice(low, high - low, ...edges)
+    return added
+  }
+
+  /** The parts of a range that are not in the set. */
+  lacking([from, end]: Range): Range[] {
+    const parts: Range[] = []
+    for (let [index, at] = [this.#countUpTo(from), from]; at < end; index++) {
+      const next = Math.min(end, this.#edges[index] ?? end)
+      if (index % 2 === 0) parts.push([at, next])
+      at = next
+    }
+    return parts
+  }
+
+  /** The numbers between one of the set and the next lower one of the set, if there are any. */
+  holeBefore(number: number): Range | undefined {
+    const count = this.#countUpTo(number)
+    const from = this.#edges[count - 2]
+    return from !== undefined && this.#edges[count - 1] === number ? [from, number] : undefined
+  }
+
+  /** How many edges are at most this number. The count is odd if the number is in the set. */
+  #countUpTo(number: number): number {
+    let [low, high] = [0, this.#edges.length]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if ((this.#edges[middle] as number) <= number) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+}

@@ -1,0 +1,63 @@
+/** The files of a folder are read under any name, or else they are named. */
+
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import zlib from 'node:zlib'
+import t, { type Test } from 'tap'
+import { lyre } from '../../../support/command.ts'
+import { newFolder } from '../../../support/folders.ts'
+import { recordLine } from '../../../support/log-lines.ts'
+
+const NAME = '00000001-20231114T221320Z'
+const lineOf = (sequence: number) => `${JSON.stringify(recordLine(sequence))}\n`
+
+/** A folder with these files, and a later one with record 9. */
+function folderOf(t: Test, files: Readonly<Record<string, string | Uint8Array>>): string {
+  const folder = newFolder(t)
+  const all = { ...files, '00000002-20231114T221320Z.ndjson': lineOf(9) }
+  for (const [name, content] of Object.entries(all)) writeFileSync(join(folder, name), content)
+  return folder
+}
+
+t.test('renamed and compressed files are read, and files of other kinds are ignored', async (t) => {
+  const folder = folderOf(t, {
+    [`${NAME}.ndjson.1`]: lineOf(1),
+    [`${NAME}.ndjson.2.gz`]: zlib.gzipSync(lineOf(2)),
+    [`${NAME}.ndjson-20260101`]: lineOf(3),
+    [`${NAME}-20260101.ndjson.br`]: zlib.brotliCompressSync(lineOf(4)),
+    [`${NAME}.ndjson.zst`]: zlib.zstdCompressSync?.(lineOf(5)) ?? lineOf(5),
+    monday: lineOf(6),
+    'tuesday.gz': zlib.gzipSync(lineOf(7)),
+    'notes.txt': 'one\ntwo\n',
+    'notes.txt.gz': zlib.gzipSync('one\ntwo\n'),
+  })
+  const { code, errors, text } = await lyre(['log', 'stats', folder, '--json'])
+  t.same([code, errors, JSON.parse(text).nodes[0].records], [0, '', 8])
+})
+
+t.test('what cannot be read is named, the rest is shown, and the exit code is 1', async (t) => {
+  const xz = Buffer.from('\xfd7zXZ\0\0\0', 'latin1')
+  const zstd = zlib.zstdCompressSync?.(lineOf(1)) ?? Buffer.from('28b52ffd0000000000', 'hex')
+  for (const [name, content, message] of [
+    [`${NAME}.ndjson.xz`, xz, /\.xz is compressed by xz: unpack it first/],
+    ['old.xz', xz, /old\.xz is compressed by xz/],
+    [`${NAME}.ndjson.bz2`, 'BZh91AY&SY', /\.bz2 is compressed by bzip2/],
+    [`${NAME}.ndjson.lz4`, '\x04"M\x18', /\.lz4 is packed in an unknown format/],
+    [`${NAME}.ndjson.gz`, zlib.gzipSync(lineOf(1)).subarray(0, -8), /the end of .*\.gz is missing/],
+    [`${NAME}.ndjson.zst`, zstd.subarray(0, -4), /\.zst/],
+    [`${NAME}.ndjson`, `no record\n${lineOf(1)}`, /lines that are not log records: 1/],
+  ] as const) {
+    const folder = folderOf(t, { [name]: content })
+    for (const verb of ['show', 'stats']) {
+      t.match(
+        await lyre(['log', verb, folder]),
+        { code: 1, text: 'kitchen', errors: message },
+        name,
+      )
+    }
+  }
+  const folder = folderOf(t, {})
+  mkdirSync(join(folder, 'old'))
+  writeFileSync(join(folder, 'old', `${NAME}.ndjson`), lineOf(1))
+  t.match(await lyre(['log', 'show', folder]), { code: 1, errors: /old is a folder: read it/ })
+})
