@@ -98,7 +98,7 @@ async function* readFile(
   }
   const packed = counted(createReadStream(file, { highWaterMark: 262_144 }), reading)
   const unpacker = unpackerOf(file, beginning)
-  const input = unpacker ? pipeline(Readable.from(packed), unpacker, () => {}) : packed
+  const input = unpacker === undefined ? packed : unpack(packed, unpacker, file)
   const parse = (text: string) => {
     const line = parseLine(text)
     hasLines ||= line !== undefined
@@ -116,6 +116,18 @@ async function* readFile(
 function unpackerOf(file: string, beginning: string): Transform | undefined {
   if (beginning.startsWith(ZSTANDARD)) return createZstdDecompress?.()
   return file.endsWith('.br') ? zlib.createBrotliDecompress() : undefined
+}
+
+async function* unpack(
+  packed: AsyncIterable<Uint8Array>,
+  unpacker: Transform,
+  file: string,
+): AsyncGenerator<Uint8Array, void> {
+  try {
+    yield* pipeline(Readable.from(packed), unpacker, () => {})
+  } catch (error) {
+    throw new UsageError(`cannot unpack ${file}: ${(error as Error).message}; copy it again`)
+  }
 }
 
 /** readEntries() reads as much of a truncated file as it can, and does not say that the rest is missing. */
