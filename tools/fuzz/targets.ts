@@ -11,6 +11,7 @@ import { harmonyTarget } from './harmony.ts'
 import { jsonTarget, wordsTarget } from './json.ts'
 import { leadersTarget } from './leaders.ts'
 import { logTarget } from './log.ts'
+import { logBatchesTarget } from './log-batches.ts'
 import { mdnsTarget } from './mdns.ts'
 import { mqttTarget } from './mqtt.ts'
 import { nodeTarget } from './node.ts'
@@ -42,6 +43,7 @@ export const TARGETS: readonly Target[] = [
   leadersTarget,
   mqttTarget,
   statusTarget,
+  logBatchesTarget,
 ]
 
 /** The most runs for reducing one failure. */

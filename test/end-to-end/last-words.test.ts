@@ -1,0 +1,61 @@
+/** What a collector learns when a process ends without stop(). */
+
+import { fileURLToPath } from 'node:url'
+import t from 'tap'
+import { createCollector } from '../../src/index.ts'
+import { startProgram } from '../support/child.ts'
+import { eventually } from '../support/heard.ts'
+import { freePort } from '../support/nodes.ts'
+
+const LIBRARY = fileURLToPath(new URL('../../dist/src/index.js', import.meta.url))
+
+async function create(t) {
+  const network = { interface: '127.0.0.1', beaconPort: await freePort() }
+  const collector = createCollector({ level: 'error', node: network })
+  t.teardown(() => collector.stop())
+  const lines = []
+  collector
+    .on('record', ({ record }) => lines.push(record))
+    .on('restart', () => lines.push('restart'))
+  const run = (body, options = {}) => {
+    const all = JSON.stringify({ ...network, log: { level: 'info' }, ...options })
+    const program = `const lyre = require(${JSON.stringify(LIBRARY)}).createLyre(${all}); ${body}`
+    return startProgram(t, process.execPath, ['-e', program])
+  }
+  return { collector, lines, run }
+}
+
+t.test('an uncaught exception reaches a collector after the restart (log.md 8.1)', async (t) => {
+  const { collector, lines, run } = await create(t)
+  const options = { state: t.testdir() }
+  const error = "new Error('the bus is stuck', { cause: new Error('EIO') })"
+  const dying = run(`lyre.start().then(() => { throw ${error} })`, options)
+  t.equal(await dying.exited, 1)
+  t.match(dying.errors, 'the bus is stuck', 'Node.js still prints it')
+  await collector.start()
+  run('lyre.start()', options)
+  await eventually('the restart', () => lines.includes('restart'))
+  t.match(lines, [
+    {
+      event: 'crash',
+      text: /the bus is stuck/,
+      fields: { error: { stack: /at /, cause: { message: 'EIO' } } },
+    },
+    'restart',
+  ])
+})
+
+t.test(
+  'an error before process.exit() reaches a collector that is there (log.md 7.8)',
+  async (t) => {
+    const { collector, lines, run } = await create(t)
+    await collector.start()
+    run(`lyre.start(); setInterval(() => {
+    if (lyre.diagnostics().log.collectors.length === 0) return
+    lyre.log('error', 'no sensor')
+    process.exit(3)
+  }, 10)`)
+    await eventually('both records', () => lines.length === 2)
+    t.match(lines, [{ text: 'no sensor' }, { event: 'crash', fields: { code: 3 } }])
+  },
+)

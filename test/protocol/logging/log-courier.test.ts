@@ -1,0 +1,294 @@
+/** Logs over a contact: from the records of a run, through batches, to the events of a collector. */
+
+import t from 'tap'
+import { WireError } from '../../../protocol/base/errors.ts'
+import { encodeLog, LOG_EVENTS } from '../../../protocol/logging/log.ts'
+import { decodeLogMessage, encodeLogMessage } from '../../../protocol/logging/log-batches.ts'
+import { LogCollector } from '../../../protocol/logging/log-collector.ts'
+import { LogCourier } from '../../../protocol/logging/log-courier.ts'
+import { OwnRun } from '../../../protocol/logging/log-run.ts'
+import { restoreRuns, saveRuns } from '../../../protocol/logging/saved-runs.ts'
+
+const [NODE, FORMER, DESK, ID] = ['1', '2', '3', '4'].map((digit) => digit.repeat(32))
+const TODAY = Date.UTC(2026, 0)
+const HOUR_MS = 3_600_000
+const [ERROR, WARNING, INFO, DEBUG] = [1, 2, 3, 4]
+const WISH = { type: 'wish', reader: 7, level: INFO, keeps: true, bytesMax: 1e6, confirmed: 0 }
+
+function runOf(node = NODE, recordsMax = 100) {
+  const options = { node, name: 'pi', epoch: 5, beganAt: 0, recordsMax, bytesMax: 1e6 }
+  return new OwnRun(options, () => {})
+}
+
+/** A node whose clock is in 1970, and a collector whose clock is right. Both count their uptime from 0. */
+function create(recordsMax = 100) {
+  const run = runOf(NODE, recordsMax)
+  const courier = new LogCourier(run)
+  const collector = new LogCollector({ level: 'info', holdMs: 0, heldMax: 1e4, nodesMax: 10 })
+  const world = {
+    ...{ run, courier, collector, now: 0, todayMs: TODAY },
+    peer: { uuid: NODE, address: '10.0.0.1', stableId: ID, contact: 1 },
+    instant: () => ({ now: world.now, at: world.now, timeMs: world.now }),
+    log(level, text, to = run) {
+      to.add({ level, event: LOG_EVENTS.text, text }, world.now, world.now)
+    },
+    wish(more = {}) {
+      const timeMs = world.todayMs + world.now
+      courier.handleWish(DESK, { ...WISH, timeMs, ...more }, world.instant())
+    },
+    poll: () => courier.poll(world.instant()).map(({ message }) => decodeLogMessage(message)),
+    take(batch) {
+      const { now, todayMs, peer } = world
+      collector.handleBatch(peer, batch, { now, timeMs: todayMs + now })
+    },
+    events() {
+      const events = []
+      for (let next = collector.pollEvent(Infinity); next; next = collector.pollEvent(Infinity))
+        events.push(next)
+      return events
+    },
+    /** Passes and confirms batches until there are none. */
+    deliver(more = {}) {
+      world.wish(more)
+      while (!courier.isDone) {
+        world.now = Math.max(world.now, courier.pollTimeout() % Infinity || 0)
+        for (const batch of world.poll()) {
+          world.take(batch)
+          world.wish({ ...more, confirmed: batch.number })
+        }
+      }
+      return world.events()
+    },
+  }
+  return world
+}
+
+const wordsOf = (events) =>
+  events.map(({ type, record, level, sequence, count }) =>
+    type === 'gap' ? `${count} of level ${level} from ${sequence}` : (record?.text ?? type),
+  )
+
+/** Saves runs, and reads them as a later start does. */
+function carry(runs, { bootId = 'same', dates = { endedAt: 0, timeMs: undefined } } = {}) {
+  const dated = runs.map((run) => ({ ...run, shelves: run.shelves, bootId: 'same', dates }))
+  return restoreRuns(JSON.parse(JSON.stringify(saveRuns(dated, 0))), bootId)
+}
+
+t.test('messages are read as they were written, and damage is refused (log.md 7.1)', async (t) => {
+  const entries = [
+    { type: 'record', ageMs: 9, octets: Uint8Array.of(1, 2) },
+    { type: 'gap', ageMs: 8, level: 1, sequence: 2, count: 3 },
+  ]
+  const head = { reader: 1, number: 2, sentAt: 3, timeMs: 4, node: NODE, epoch: 5, ageMs: 6 }
+  const batch = { type: 'batch', ...head, name: 'pi', entries }
+  for (const message of [batch, { ...WISH, timeMs: TODAY }, { type: 'offer' }])
+    t.same(decodeLogMessage(encodeLogMessage(message)), message)
+  t.equal(decodeLogMessage(Uint8Array.of(200)), undefined)
+  const bytes = encodeLogMessage(batch)
+  for (const damaged of [
+    bytes.subarray(0, -1),
+    bytes.with(-1, 0),
+    bytes.with(-26, 9),
+    bytes.with(11, 255),
+  ])
+    t.throws(() => decodeLogMessage(damaged), WireError)
+})
+
+t.test('a collector gets the levels that it wants, in their order (log.md 7.2)', async (t) => {
+  const world = create()
+  for (const level of [INFO, DEBUG, ERROR, INFO]) world.log(level, `level ${level}`)
+  t.same(world.poll(), [])
+  t.same(wordsOf(world.deliver()), ['level 3', 'level 1', 'level 3'])
+  t.same(wordsOf(world.deliver({ level: DEBUG })), ['level 4'])
+  t.same(world.courier.diagnostics(), [{ uuid: DESK, sent: 4, dropped: 0 }])
+  world.wish({ level: 0 })
+  t.equal(world.courier.readerCount, 0)
+  for (let reader = 0; reader < 20; reader++) world.wish({ reader })
+  t.equal(world.courier.readerCount, 8)
+})
+
+t.test('a collector that does not read has one small batch waiting (log.md 7.3)', async (t) => {
+  const world = create()
+  for (let count = 0; count < 100; count++) world.log(INFO, 'x'.repeat(1_000))
+  world.wish()
+  const [first, ...others] = world.poll()
+  t.same([first.entries.length, others], [14, []])
+  const ats = []
+  while (world.now < 100_000) {
+    world.now = world.courier.pollTimeout()
+    t.same(world.poll(), [first])
+    ats.push(world.now)
+  }
+  t.same(ats, [10_000, 20_000, 40_000, 80_000, 160_000])
+})
+
+t.test('records wait a moment for others, and errors do not (log.md 7.3)', async (t) => {
+  const world = create()
+  world.wish()
+  world.wish({ confirmed: world.poll()[0].number })
+  world.log(INFO, 'soon')
+  t.same([world.poll(), world.courier.pollTimeout()], [[], 50])
+  world.courier.hurry()
+  t.equal(world.poll().length, 1)
+})
+
+t.test(
+  'chatter pushes out no error, and each lost record is counted (log.md 5.3, 7.4)',
+  async (t) => {
+    const world = create(2)
+    world.log(ERROR, 'the pump has stalled')
+    for (let count = 1; count <= 1_000; count++) world.log(INFO, `${count}`)
+    t.same(wordsOf(world.deliver()), [
+      '998 of level 3 from 1',
+      'the pump has stalled',
+      '999',
+      '1000',
+    ])
+    world.log(WARNING, 'x'.repeat(2_000))
+    t.same(wordsOf(world.deliver({ bytesMax: 1_000 })), ['1 of level 2 from 1'], 'too large for it')
+  },
+)
+
+t.test(
+  'what a collector has kept is no loss for the next, and looking keeps nothing (log.md 7.5)',
+  async (t) => {
+    for (const [keeps, lost] of [
+      [true, []],
+      [false, ['1 of level 3 from 1']],
+    ]) {
+      const world = create(1)
+      world.log(INFO, 'first')
+      world.deliver({ keeps })
+      world.log(INFO, 'second')
+      world.wish({ level: 0 })
+      world.wish({ reader: 8 })
+      const next = create()
+      next.take(world.poll()[0])
+      t.same(wordsOf(next.events()), [...lost, 'second'])
+    }
+  },
+)
+
+t.test(
+  'a collector that comes back goes on behind what it has confirmed (log.md 7.4)',
+  async (t) => {
+    const world = create()
+    world.log(INFO, 'confirmed')
+    world.deliver()
+    world.log(INFO, 'lost on the way')
+    t.equal(world.courier.flush(world.instant()).length, 1)
+    world.courier.handleExit(NODE)
+    world.courier.handleExit(DESK)
+    t.same(wordsOf(world.deliver()), ['lost on the way'])
+    t.equal(world.collector.diagnostics(0).refused.duplicate, 0)
+  },
+)
+
+t.test('at the end, errors go first and wait for no confirmation (log.md 7.8)', async (t) => {
+  const world = create(1_000)
+  world.wish()
+  world.poll()
+  for (let count = 0; count < 1_000; count++) world.log(INFO, 'x'.repeat(1_000))
+  world.log(ERROR, 'the last words')
+  const parcels = world.courier.flush(world.instant())
+  world.take(decodeLogMessage(parcels[0].message))
+  t.same([parcels.length, wordsOf(world.events())[0]], [8, 'the last words'])
+})
+
+t.test('a record has its true time, whichever clock is set (log.md 6.11, 7.6)', async (t) => {
+  const world = create()
+  world.now = 1_000
+  world.log(ERROR, 'at the boot')
+  world.now = HOUR_MS
+  t.has(world.deliver(), [{ timeMs: TODAY + 1_000, offsetMs: TODAY }])
+  t.has(world.collector.diagnostics(0).nodes, [{ offsetMs: TODAY, stableId: ID }])
+  world.todayMs -= 24 * HOUR_MS
+  for (const _ of [1, 2]) {
+    world.now += 1_000
+    const timeMs = world.todayMs + world.now
+    world.log(ERROR, 'later')
+    t.has(world.deliver(), [{ timeMs }])
+  }
+})
+
+t.test('the last words of a run come before the restart (log.md 6.6, 7.7, 8.2)', async (t) => {
+  const endedAt = 10 * HOUR_MS
+  for (const [what, boot, diedMs] of [
+    ['in this boot', {}, TODAY + endedAt],
+    [
+      'by a clock',
+      { bootId: 'next', dates: { endedAt, timeMs: TODAY - 15 * HOUR_MS } },
+      TODAY - 5 * HOUR_MS,
+    ],
+    ['without a clock', { bootId: 'next', dates: { endedAt } }, TODAY],
+    ['by a clock that was ahead', { bootId: 'next', dates: { endedAt, timeMs: TODAY } }, TODAY],
+  ]) {
+    const world = create()
+    const former = runOf(FORMER)
+    world.now = endedAt
+    world.log(ERROR, 'out of memory', former)
+    world.now += HOUR_MS
+    world.courier.carry(carry([former], boot).runs)
+    const events = world.deliver()
+    t.has(
+      events.find(({ record }) => record),
+      { timeMs: diedMs, node: { uuid: FORMER } },
+      what,
+    )
+    t.has(
+      events.find(({ record }) => !record),
+      { type: 'restart', node: { uuid: NODE, stableId: ID } },
+    )
+  }
+})
+
+t.test('a peer cannot send the records of another node (log.md 6.3)', async (t) => {
+  const world = create()
+  world.log(INFO, 'its own')
+  world.wish()
+  const [batch] = world.poll()
+  world.take(batch)
+  const v1 = encodeLog({ version: 1, level: 1, event: 1, node: 1, peer: 0, time: 1, text: '' })
+  const entries = [v1, Uint8Array.of(1)].map((octets) => ({ type: 'record', ageMs: 0, octets }))
+  world.take({ ...batch, entries })
+  world.take({ ...batch, epoch: 6 })
+  for (const stableId of [undefined, FORMER]) {
+    world.peer = { ...world.peer, uuid: DESK, stableId }
+    world.take(batch)
+  }
+  t.has(world.collector.diagnostics(0).refused, { foreign: 3, malformed: 2 })
+})
+
+t.test('the saved file has the errors of each run before any chatter (log.md 8.2)', async (t) => {
+  const world = create()
+  const runs = Array.from({ length: 40 }, (_, index) => {
+    const run = runOf(index.toString(16).padStart(32, 'a'))
+    world.log(ERROR, `crash ${index}`, run)
+    for (let count = 0; count < 50; count++) world.log(INFO, 'chatter', run)
+    return run
+  })
+  const saved = carry(runs)
+  world.courier.carry(saved.runs)
+  const events = world.deliver()
+  const crashes = wordsOf(events).filter((text) => text.startsWith('crash'))
+  t.same([crashes.length, crashes[7], crashes[8]], [32, 'crash 7', 'crash 16'])
+  const counts = events.map(({ type, count = 1 }) => (type === 'restart' ? 0 : count))
+  t.equal(
+    counts.reduce((sum, count) => sum + count, saved.droppedCount),
+    40 * 51,
+  )
+})
+
+t.test('a damaged file of runs is refused (log.md 8.3)', async (t) => {
+  const run = runOf()
+  create().log(ERROR, 'text', run)
+  const dated = { ...run, shelves: run.shelves, bootId: 'a', dates: { endedAt: 1 } }
+  const text = JSON.stringify(saveRuns([dated], 0))
+  for (const [from, to] of [
+    [NODE, 'nobody'],
+    ['"level":1', '"level":0'],
+    ['"at":0', '"at":"0"'],
+    ['"event":16', '"event":0'],
+  ])
+    t.throws(() => restoreRuns(JSON.parse(text.replace(from, to)), 'a'), undefined, to)
+})

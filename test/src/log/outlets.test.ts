@@ -1,0 +1,179 @@
+/** Logs between Lyre nodes: over their contact, and through the state folder. */
+
+import t from 'tap'
+import { Simulation } from '../../../sim/index.ts'
+import { watchLogs } from '../../../src/index.ts'
+
+const LOGGING = { name: 'pi', log: { level: 'info' }, lonelyAfterMs: 86_400_000 }
+const FILE = 'state/lyre-log.json'
+
+function create(t) {
+  const simulation = new Simulation({ seed: 1 })
+  t.teardown(() => simulation.stop())
+  const lines = []
+  const warnings = []
+  return {
+    ...{ simulation, lines, warnings },
+    texts: () =>
+      lines.flatMap(({ event, record }) =>
+        event === 'record' ? (record.event === 'text' ? record.text : []) : event,
+      ),
+    async collect(options = {}) {
+      const collector = simulation.createCollector(options)
+      for (const type of ['record', 'gap', 'restart'])
+        collector.on(type, (line) => lines.push(line))
+      await collector.start()
+      await simulation.run(3_000)
+      return collector
+    },
+    async start(options = {}) {
+      const lyre = simulation.createLyre({ ...LOGGING, ...options }, { machine: 'pi' })
+      await lyre.on('warning', ({ code }) => warnings.push(code)).start()
+      return lyre
+    },
+    isSaved() {
+      try {
+        return simulation.disk('pi').readFile(FILE).length > 0
+      } catch {
+        return false
+      }
+    },
+  }
+}
+
+t.test('logs follow a collector that gets a new address (log.md 7.2)', async (t) => {
+  const { simulation, collect, start, texts } = create(t)
+  const pi = await start()
+  const collector = await collect()
+  simulation.moveTo(collector.lyre, '10.0.0.99')
+  pi.log('info', 'after the move')
+  await simulation.run(8_000)
+  t.same(texts(), ['after the move'])
+  t.match(pi.diagnostics().log.collectors, [{ endpoint: '10.0.0.99', state: 'connected' }])
+})
+
+t.test('any number of collectors get the log, also of a node that begins later', async (t) => {
+  const { simulation, collect, start, texts } = create(t)
+  const pi = await start({ log: {} })
+  watchLogs(pi)
+  for (let count = 0; count < 6; count++) await collect()
+  pi.logLevel = 'info'
+  pi.log('info', 'x')
+  await simulation.run(1_000)
+  t.equal(texts().length, 6)
+})
+
+t.test('a job that stops at once delivers its records (log.md 7.8)', async (t) => {
+  const { simulation, collect, start, texts, warnings, isSaved } = create(t)
+  await collect()
+  const job = await start({ state: 'state' })
+  job.log('error', 'the backup has failed')
+  await simulation.runUntil(job.stop())
+  await simulation.run(1_000)
+  t.same([texts(), warnings, isSaved()], [['the backup has failed'], [], false])
+})
+
+t.test('a job whose errors reach nobody is warned, and one with only chatter is not', async (t) => {
+  const { simulation, start, warnings } = create(t)
+  for (const [level, expected] of [
+    ['info', []],
+    ['error', ['log-unsent']],
+  ]) {
+    const job = await start()
+    job.log(level, 'x')
+    await simulation.runUntil(job.stop())
+    t.same(warnings, expected)
+  }
+})
+
+for (const [how, end] of [
+  ['stop()', (simulation, pi) => simulation.runUntil(pi.stop())],
+  ['a power cut', (simulation, pi) => simulation.run(3_000).then(() => simulation.crash(pi))],
+]) {
+  t.test(
+    `with a state folder, an error outlasts ${how}, and has its time (log.md 8.1)`,
+    async (t) => {
+      const { simulation, collect, start, texts, lines, warnings } = create(t)
+      const pi = await start({ state: 'state' })
+      const time = pi.clock.wall()
+      pi.log('error', 'the pump has stalled')
+      await end(simulation, pi)
+      await simulation.run(3_600_000)
+      const again = await start({ state: 'state' })
+      simulation.setWallClock(again, -86_400_000)
+      await collect()
+      t.same([texts(), warnings], [['the pump has stalled', 'restart'], []])
+      const line = lines.find(({ record }) => record?.level === 'error')
+      t.ok(Math.abs(line.time - time) < 100, `${line.time - time} ms off`)
+    },
+  )
+}
+
+t.test('last words stay until a collector keeps them (log.md 7.5, 8.1)', async (t) => {
+  const { simulation, collect, start, texts } = create(t)
+  let pi = await start({ state: 'state' })
+  pi.log('error', 'once')
+  for (const keeps of [false, true, true]) {
+    await simulation.runUntil(pi.stop())
+    pi = await start({ state: 'state' })
+    await simulation.runUntil((await collect({ keeps })).stop())
+  }
+  t.same(texts(), ['once', 'restart', 'once', 'restart'])
+})
+
+t.test('a healthy node writes no logs, and one without a collector few (log.md 8.1)', async (t) => {
+  const { simulation, collect, start, isSaved } = create(t)
+  const collector = await collect()
+  const pi = await start({ state: 'state' })
+  void pi.every(1_000, () => pi.log('error', 'again'))
+  await simulation.run(60_000)
+  t.notOk(isSaved())
+  await simulation.runUntil(collector.stop())
+  const texts = new Set()
+  for (let second = 0; second < 3_600; second += 10) {
+    await simulation.run(10_000)
+    texts.add(simulation.disk('pi').readFile(FILE, 'utf8'))
+  }
+  t.ok(texts.size > 5 && texts.size < 15, `${texts.size} writes in an hour`)
+})
+
+t.test('a collector has a problem for a day after records were lost', async (t) => {
+  const { collect, start } = create(t)
+  const pi = await start({ limits: { logRecordsMax: 1 } })
+  for (let count = 0; count < 31; count++) pi.log('error', 'x')
+  const { lyre } = await collect()
+  t.has(lyre.problems()[0], { code: 'log-gap', subject: 'pi', severity: 'problem', count: 30 })
+})
+
+t.test(
+  'a foreign collector that cannot be reached is a problem, and is followed (log.md 5.7)',
+  async (t) => {
+    const { simulation, start } = create(t)
+    const pi = await start()
+    const foreign = simulation.createLyre({ headers: { 'X-ZRELOG': 'tcp://*:5680' } })
+    await foreign.start()
+    await simulation.run(3_000)
+    simulation.moveTo(foreign, '10.0.0.99')
+    await simulation.run(30_000)
+    t.match(pi.problems(), [
+      { code: 'log-unsent', subject: 'tcp://10.0.0.99:5680', text: /firewall/ },
+    ])
+  },
+)
+
+t.test('a watch gets the logs of its own node and of peers, until it is closed', async (t) => {
+  const { simulation, start } = create(t)
+  const [pi, own] = [await start(), await start({ name: 'own' })]
+  await simulation.run(3_000)
+  for (const lyre of [pi, own]) lyre.log('warning', lyre.name)
+  const texts = []
+  const watch = watchLogs(own, { level: 'warning' })
+  watch.on('line', ({ record }) => texts.push(record.text))
+  await simulation.run(1_000)
+  t.same([texts.sort(), watch.nodeCount], [['own', 'pi'], 2])
+  watch.close()
+  await simulation.run(1_000)
+  t.same(pi.diagnostics().log.collectors, [])
+  t.throws(() => watchLogs({}), /takes a node/)
+  t.throws(() => watchLogs(own, { level: 'all' }), /level has to be/)
+})
