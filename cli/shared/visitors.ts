@@ -25,7 +25,7 @@ export function isVisitor({ headers }: Pick<Peer, 'headers'>): boolean {
   return headers[HEADER] === 'yes'
 }
 
-/** Whether a peer is neither a visitor nor the tab of a browser. These can have the name of a program. */
-export function isProgram(peer: Pick<Peer, 'headers'>): boolean {
-  return !isVisitor(peer) && !Object.hasOwn(peer.headers, TAB_HEADER)
+/** Whether a peer is the tab of a browser, which can take any name. */
+export function isTab({ headers }: Pick<Peer, 'headers'>): boolean {
+  return Object.hasOwn(headers, TAB_HEADER)
 }

@@ -22,6 +22,8 @@ export class ExpectedPeers implements NodePart {
   #startedAt: number | undefined
   /** The nodes in the file, without their times. */
   #saved = ''
+  /** The nodes at the goodbye. They are written after it, because a card can be slow. */
+  #last: readonly Expected[] | undefined
   #saveAt = NEVER
   #pausedUntil = -NEVER
 
@@ -48,11 +50,16 @@ export class ExpectedPeers implements NodePart {
     this.#saveAt = now + PAUSE_MS_MAX
   }
 
-  /** All peers have exited by now. They may be switched off for good while this node is away, so only the missing ones stay. */
+  /** A peer may have died a moment ago, or not come back from a common reboot. */
+  leave(): void {
+    if (this.#startedAt !== undefined) this.#last = this.#missing.expected(this.#clock.now())
+  }
+
   stop(): void {
-    if (this.#startedAt === undefined) return
-    const nodes = this.#missing.expected(this.#clock.now())
-    if (nodes.length > 0 || this.#saved !== '') this.#save(nodes)
+    const nodes = this.#last
+    const hasTimes = nodes?.some(({ missingMs }) => missingMs !== null)
+    if (nodes !== undefined && (hasTimes || essenceOf(nodes) !== this.#saved)) this.#save(nodes)
+    this.#last = undefined
     this.#startedAt = undefined
     this.#saveAt = NEVER
     this.#pausedUntil = -NEVER
@@ -85,7 +92,7 @@ export class ExpectedPeers implements NodePart {
 
 function essenceOf(nodes: readonly Expected[]): string {
   return nodes
-    .map(({ id, name }) => `${id} ${name}`)
+    .map(({ id, name, missingMs }) => `${id} ${name} ${missingMs === null}`)
     .sort()
     .join('\n')
 }

@@ -23,18 +23,23 @@ export class CrashLoops {
   }
 
   /** A peer has taken the place of one that has gone without a goodbye. */
-  handleReturn(former: Uuid, { uuid, name, headers }: Peer, now: number): void {
-    if (uuid === former) return
+  handleReturn(
+    former: { readonly uuid: Uuid | undefined; readonly id: string | undefined },
+    { uuid, name, headers }: Peer,
+    now: number,
+  ): void {
+    if (uuid === former.uuid) return
     const id = headers[ID_HEADER]
     const topic = id ?? name
-    const ats = [...(this.#restartAts.get(topic) ?? []).filter((at) => now - at < RESTARTS_MS), now]
+    // A container may have a new state folder after each start.
+    const before = this.#restartAts.get(former.id ?? name) ?? []
+    const ats = [...before.filter((at) => now - at < RESTARTS_MS), now]
     this.#restartAts.set(topic, ats.slice(-RESTARTS_MAX))
     if (ats.length < RESTARTS_MAX) return
     const lifeMs = now - (ats.at(-2) as number)
     const text = `${name} crashes and starts again and again: look at its log`
     this.#problems.raise(this, 'peer-restarting', text, {
       subject: name,
-      topic,
       severity: id === undefined ? 'warning' : 'problem',
       lastsMs: Math.max(RUNNING_MS_MIN, LIVES_FACTOR * lifeMs),
     })

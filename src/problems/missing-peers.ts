@@ -1,8 +1,8 @@
 // The problem `peer-missing`. A node that has crashed cannot say so, and its peers do that for it.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
+import { RecentMap } from '../../protocol/base/recent-map.ts'
 import { NEVER } from '../../protocol/base/time.ts'
-import type { SilenceTimeouts } from '../../protocol/peers/liveness.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import { taggedName } from '../../protocol/status/status.ts'
 import { BROWSER_HEADER, ID_HEADER, VISITOR_HEADER } from '../../protocol/zre/zre.ts'
@@ -29,7 +29,7 @@ export interface Expected {
   readonly isVisitor: boolean
   /** Whether other nodes have its name. */
   readonly isTwin: boolean
-  /** For how long it has been missing. Null if it is here. */
+  /** For how long it has been missing. Null if it is here, or may still be booting. */
   readonly missingMs: number | null
 }
 
@@ -39,6 +39,8 @@ interface Absence extends Omit<Expected, 'missingMs'> {
   /** Undefined if only an earlier start has seen the node. */
   readonly uuid: Uuid | undefined
   readonly beganAt: number
+  /** Until then it may still be booting. */
+  readonly awaitedUntil?: number
 }
 
 /** What the part needs of its node. */
@@ -47,24 +49,31 @@ export interface Witness {
   peer(uuid: Uuid): Peer | undefined
 }
 
+/** The settings of the node. */
+interface Own {
+  readonly name: string
+  readonly silentTimeoutMs: number
+}
+
 /** Watches the peers that have a name or a stable id. */
 export class MissingPeers implements NodePart {
   readonly #problems: Problems
   readonly #node: Witness
-  readonly #timeouts: SilenceTimeouts
+  readonly #own: Own
   readonly #loops: CrashLoops
   /** By stable id, or else by uuid. */
   readonly #absences = new Map<string, Absence>()
-  /** When each peer entered, unless it has taken the place of another one. */
+  /** When each peer entered, unless its id was known or it has taken the place of another one. */
   readonly #newcomers = new Map<Uuid, number>()
+  readonly #ids = new RecentMap<string, true>(KIND_ENTRIES_MAX)
   /** The present peers that are silent, with the keys of their absences. Those whose place was taken have none. */
   readonly #silent = new Map<Uuid, string>()
   #overAt = NEVER
 
-  constructor(problems: Problems, node: Witness, timeouts: SilenceTimeouts) {
+  constructor(problems: Problems, node: Witness, own: Own) {
     this.#problems = problems
     this.#node = node
-    this.#timeouts = timeouts
+    this.#own = own
     this.#loops = new CrashLoops(problems)
   }
 
@@ -73,25 +82,29 @@ export class MissingPeers implements NodePart {
     const here = this.#node.peers().filter(isWatched)
     const present = here
       .filter((peer) => !this.#absences.has(keyOf(peer)))
-      .map((peer) => ({ ...identityOf(peer), isTwin: hasTwin(peer, here), missingMs: null }))
-    const absent = Array.from(this.#absences.values(), ({ uuid: _, beganAt, ...node }) => ({
-      ...node,
-      missingMs: Math.round(now - beganAt),
-    }))
+      .map((peer) => ({ ...identityOf(peer), isTwin: this.#hasTwin(peer, here), missingMs: null }))
+    const absent = Array.from(
+      this.#absences.values(),
+      ({ uuid: _, beganAt, awaitedUntil = now, ...node }) => ({
+        ...node,
+        missingMs: now < awaitedUntil ? null : Math.round(now - beganAt),
+      }),
+    )
     return [...present, ...absent].filter(({ id }) => id !== undefined)
   }
 
   /** Takes over the nodes that an earlier start has expected. */
   restore(nodes: readonly Expected[], now: number): void {
     for (const { missingMs, ...node } of nodes) {
-      const absence = { ...node, uuid: undefined, beganAt: now - (missingMs ?? 0) }
-      const afterMs = missingMs === null ? BOOTED_MS : MISSING_AFTER_MS
+      const awaitedUntil = missingMs === null ? now + BOOTED_MS : now
+      const absence = { ...node, uuid: undefined, beganAt: now - (missingMs ?? 0), awaitedUntil }
+      const afterMs = Math.max(MISSING_AFTER_MS, awaitedUntil - now)
       this.#begin(absence, REASONS.start, { afterMs, now })
     }
   }
 
   stop(): void {
-    for (const map of [this.#absences, this.#newcomers, this.#silent]) map.clear()
+    for (const map of [this.#absences, this.#newcomers, this.#ids, this.#silent]) map.clear()
     this.#overAt = NEVER
     this.#loops.clear()
     this.#problems.clear(this)
@@ -134,13 +147,16 @@ export class MissingPeers implements NodePart {
   #handleEnter(peer: Peer, now: number): void {
     const identity = identityOf(peer)
     const own = this.#absences.get(keyOf(peer))
-    const absence = own ?? [...this.#absences.values()].find((one) => canReplace(identity, one))
+    const isKnown = identity.id !== undefined && this.#ids.has(identity.id)
+    if (identity.id !== undefined) this.#ids.set(identity.id, true)
+    const others = isKnown ? [] : [...this.#absences.values()]
+    const absence = own ?? others.find((one) => canReplace(identity, one))
     if (absence?.isVisitor !== identity.isVisitor) {
-      this.#newcomers.set(peer.uuid, now)
+      if (!isKnown) this.#newcomers.set(peer.uuid, now)
       return
     }
     this.#end(absence.id ?? (absence.uuid as Uuid))
-    if (absence.uuid !== undefined) this.#loops.handleReturn(absence.uuid, peer, now)
+    if (absence.uuid !== undefined) this.#loops.handleReturn(absence, peer, now)
   }
 
   #handleLoss(peer: Peer, reason: 'silence' | 'crash', now: number): void {
@@ -148,19 +164,25 @@ export class MissingPeers implements NodePart {
     const others = this.#node.peers().filter((other) => other.uuid !== uuid && isWatched(other))
     const heir = this.#silent.has(uuid) ? undefined : this.#heirOf(peer, others, now)
     const known = this.#absences.get(keyOf(peer))
-    if (heir !== undefined) this.#loops.handleReturn(uuid, heir, now)
+    if (heir !== undefined)
+      this.#loops.handleReturn({ uuid, id: peer.headers[ID_HEADER] }, heir, now)
     // Its place was taken, now or while it was silent.
     if (heir !== undefined || (this.#silent.has(uuid) && known === undefined)) {
       this.#silent.set(uuid, uuid)
       return
     }
-    const silentMs = reason === 'silence' ? this.#timeouts.silentTimeoutMs : 0
+    const silentMs = reason === 'silence' ? this.#own.silentTimeoutMs : 0
     const isAlike = ({ name }: Absence) => name === peer.name
-    const isTwin = hasTwin(peer, others) || [...this.#absences.values()].some(isAlike)
+    const isTwin = this.#hasTwin(peer, others) || [...this.#absences.values()].some(isAlike)
     const absence = known ?? { ...identityOf(peer), isTwin, uuid, beganAt: now - silentMs }
     this.#silent.set(uuid, keyOf(peer))
     const afterMs = Math.max(0, absence.beganAt + MISSING_AFTER_MS - now)
     this.#begin(absence, REASONS[reason], { afterMs, now })
+  }
+
+  #hasTwin(peer: Peer, others: readonly Peer[]): boolean {
+    if (peer.name === this.#own.name) return true
+    return others.some((other) => other.name === peer.name && keyOf(other) !== keyOf(peer))
   }
 
   /** A program that has crashed may be back before its earlier run is missed. */
@@ -168,13 +190,14 @@ export class MissingPeers implements NodePart {
     const { name, id, isVisitor } = identityOf(peer)
     const since = Math.max(
       this.#newcomers.get(peer.uuid) ?? -NEVER,
-      now - this.#timeouts.expiredTimeoutMs,
+      now - this.#own.silentTimeoutMs,
     )
     const heir = others.findLast((other) => {
       const its = identityOf(other)
       if (its.isVisitor !== isVisitor) return false
-      if (id !== undefined) return its.id === id
-      return its.name === name && (this.#newcomers.get(other.uuid) ?? -NEVER) > since
+      if (id !== undefined && its.id === id) return true
+      const isNew = (this.#newcomers.get(other.uuid) ?? -NEVER) > since
+      return isNew && canReplace(its, { name, id, isVisitor, isTwin: false })
     })
     if (heir !== undefined) this.#newcomers.delete(heir.uuid)
     return heir
@@ -215,12 +238,11 @@ function keyOf({ uuid, headers }: Peer): string {
   return headers[ID_HEADER] ?? uuid
 }
 
-function hasTwin(peer: Peer, others: readonly Peer[]): boolean {
-  return others.some((other) => other.name === peer.name && keyOf(other) !== keyOf(peer))
-}
-
 /** An installed node with a new card has another id. Among twins, that cannot be told from the restart of another one. */
-function canReplace({ name, id, isVisitor }: Identity, absence: Absence): boolean {
+function canReplace(
+  { name, id, isVisitor }: Identity,
+  absence: Omit<Expected, 'missingMs'>,
+): boolean {
   if (name !== absence.name || isVisitor !== absence.isVisitor) return false
   return absence.id === undefined || (id !== undefined && !absence.isTwin)
 }

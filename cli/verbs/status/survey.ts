@@ -3,7 +3,7 @@
 import type { Lyre, Peer, PeerStatus, Problem } from '../../../src/index.ts'
 import { compareTexts, sorted } from '../../shared/order.ts'
 import { isCalled } from '../../shared/peer-flags.ts'
-import { isProgram, isVisitor } from '../../shared/visitors.ts'
+import { isTab, isVisitor } from '../../shared/visitors.ts'
 
 /** One node. */
 export interface Row {
@@ -37,19 +37,24 @@ export function surveyOf(
   all: readonly PeerStatus[],
   expected: readonly string[],
 ): Survey {
-  const programs = all.filter(({ peer }) => peer.state === 'entered' && isProgram(peer))
-  const here = new Set(programs.map(({ peer }) => peer.name))
-  // All peers report the same missing node, which gets one row.
-  const isAboutAbsent = ({ code, subject }: Problem) =>
-    code === 'peer-missing' && !here.has(subject)
-  const reports = [...all.flatMap(({ problems }) => problems), ...lyre.problems()].filter(
-    isAboutAbsent,
-  )
-  const unseen = expected.filter((word) => !all.some(({ peer }) => isCalled(peer, word)))
+  const nodesHere = all.map(({ peer }) => peer).filter((peer) => !isTab(peer))
+  const programs = nodesHere.filter((peer) => peer.state === 'entered' && !isVisitor(peer))
+  const here = new Set(programs.map(({ name }) => name))
+  // All peers report the same crash, which belongs into the row of its node.
+  const isAboutOther = ({ code, subject }: Problem) =>
+    code === 'peer-restarting' || (code === 'peer-missing' && !here.has(subject))
+  const told = [...all.flatMap(({ problems }) => problems), ...lyre.problems()].filter(isAboutOther)
+  const crashes = [...new Map(told.map((one) => [`${one.code} ${one.subject}`, one])).values()]
+  const isLoopHere = ({ code, subject }: Problem) =>
+    code === 'peer-restarting' && nodesHere.some(({ name }) => name === subject)
+  const reports = crashes.filter((crash) => !isLoopHere(crash))
+  const loopsOf = (peer: Peer) =>
+    crashes.filter((crash) => isLoopHere(crash) && crash.subject === peer.name && !isTab(peer))
+  const unseen = expected.filter((word) => !nodesHere.some((peer) => isCalled(peer, word)))
   const absent = [...new Set([...unseen, ...reports.map(({ subject }) => subject)])].map(
     (name): Row => {
-      const problems = reports.filter(({ subject }) => subject === name).slice(0, 1)
-      const isNeeded = unseen.includes(name) || problems[0]?.severity === 'problem'
+      const problems = reports.filter(({ subject }) => subject === name)
+      const isNeeded = unseen.includes(name) || problems.some(isSevere)
       return { name, ...ABSENT, state: isNeeded ? 'missing' : 'warning', problems }
     },
   )
@@ -59,7 +64,7 @@ export function surveyOf(
     .filter(({ peer }) => !isMissed(peer))
     .map((status) => ({
       ...status,
-      problems: status.problems.filter((one) => !isAboutAbsent(one)),
+      problems: [...loopsOf(status.peer), ...status.problems.filter((one) => !isAboutOther(one))],
     }))
     .filter(
       ({ peer, problems }) =>
@@ -75,12 +80,16 @@ export function surveyOf(
   return { isWell: doubts.length === 0 && !nodes.some(isBad), doubts, nodes }
 }
 
+function isSevere({ severity }: Problem): boolean {
+  return severity === 'problem'
+}
+
 function rowOf({ peer, state, uptimeMs, version, problems, omittedCount }: PeerStatus): Row {
-  const worst = problems[0]?.severity ?? 'problem'
+  const worst = problems.length === 0 || problems.some(isSevere) ? 'problem' : 'warning'
   const known = problems.length + omittedCount === 0 ? 'ok' : worst
   const { name, uuid } = peer
   const isSilent = peer.state !== 'entered'
-  const shown = isSilent ? 'pending' : state === 'known' ? known : state
+  const shown = isSilent ? 'pending' : state === 'known' || problems.length > 0 ? known : state
   return { name, uuid, state: shown, uptimeMs, version, problems, omittedCount }
 }
 

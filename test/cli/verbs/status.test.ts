@@ -64,6 +64,28 @@ t.test('a command with the name of a missing node does not hide it', async (t) =
     t.match(await status(...args), { code: 1, text: /\nbed-2 +- +- +missing: / })
 })
 
+t.test('a tab does not stand for a node with its name', async (t) => {
+  const { simulation, status } = await house(t)
+  await simulation.createLyre({ name: 'valve', headers: { 'lyre-browser': 'yes' } }).start()
+  t.match(await status('--expect', 'valve'), { code: 1, text: /\nvalve +- +- +missing\n/ })
+  await simulation.createLyre({ name: 'pump', headers: { 'lyre-browser': 'yes' } }).start()
+  t.has(await lyre(['send', '--peer', 'pump', 'hello'], { simulation }), { code: 0 })
+})
+
+t.test('a crash loop is in the row of its node, once', async (t) => {
+  const { simulation, nodes, status } = await house(t)
+  let [pump] = nodes
+  for (const _ of [1, 2, 3]) {
+    simulation.crash(pump, { by: 'kill' })
+    pump = simulation.restart(pump)
+    await pump.start()
+    await simulation.run(10_000)
+  }
+  const { code, lines } = await status()
+  t.same([code, lines.length], [1, 4])
+  t.match(lines.slice(1), [/ok$/, /ok$/, /^pump .*peer-restarting/])
+})
+
 t.test('it says if a peer sees nodes that it does not', async (t) => {
   const { simulation, nodes, status } = await house(t)
   const far = simulation.createLyre({ name: 'far', beacon: false, seeds: nodes[0].endpoint })

@@ -139,3 +139,32 @@ t.test('after a power cut, a node that does not come up is missed', async (t) =>
   await simulation.run(60_000)
   t.same(codesOf(again), ['peer-missing bob'])
 })
+
+t.test('a node that dies while its witness restarts is missed', async (t) => {
+  const { simulation, start, ada, bob } = await pair(t, INSTALLED)
+  simulation.crash(bob)
+  await simulation.runUntil(ada.stop())
+  const brief = await start(simulation.restart(ada))
+  await simulation.runUntil(brief.stop())
+  const again = await start(simulation.restart(brief))
+  t.same(codesOf(again), [], 'it may still boot')
+  await simulation.run(120_000)
+  t.same(codesOf(again), ['peer-missing bob'])
+})
+
+t.test('a container that loses its state at each crash is a loop, and not missing', async (t) => {
+  const { simulation, start, ada, bob } = await pair(t, INSTALLED)
+  let current = bob
+  for (const _ of [1, 2, 3]) {
+    simulation.crash(current, { by: 'kill' })
+    current = await start(simulation.createLyre({ name: 'bob', ...INSTALLED }))
+  }
+  t.same(codesOf(ada), ['peer-restarting bob'])
+})
+
+t.test('a node does not blame itself for a twin that is missing', async (t) => {
+  const { simulation, ada, bob } = await pair(t, { ...INSTALLED, name: 'ada' })
+  simulation.crash(bob)
+  await simulation.run(15_000)
+  t.same(codesOf(ada), [`peer-missing ada (${bob.stableId.slice(0, 6)})`])
+})

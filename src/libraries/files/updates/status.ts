@@ -19,8 +19,11 @@ export class UpdatesStatus {
   }
 
   /** The state that an earlier run has left. */
-  handleState(home: string, { current }: UpdateState): void {
+  handleState(home: string, { name, current, failed }: UpdateState): void {
     this.#setVersion(home, current?.id)
+    const last = failed.at(-1)
+    if (last !== undefined && last.at >= (current?.at ?? 0))
+      this.#fail(home, { name, id: last.id }, last.reason)
   }
 
   handleUpdate(home: string, { state, id, name, has, error }: Update): void {
@@ -35,8 +38,12 @@ export class UpdatesStatus {
       })
     } else scope.clear('update-waiting', home)
     if (state === 'done') scope.clear('update-failed', home)
-    if (state === 'failed')
-      scope.note('update-failed', `${text} has failed: ${error?.message}`, options)
+    if (state === 'failed') this.#fail(home, { name, id }, error?.message)
+  }
+
+  #fail(home: string, { name, id }: Pick<Update, 'name' | 'id'>, reason: string | undefined): void {
+    const text = `the update to version ${id.slice(0, ID_DIGITS)} has failed: ${reason}`
+    this.#scope.note('update-failed', text, { subject: name, topic: home })
   }
 
   #setVersion(home: string, id: string | undefined): void {

@@ -63,6 +63,22 @@ t.test('the status has the version, and a failed update until the next one passe
   t.same(await statusAfter('two'), [])
 })
 
+t.test('a restart does not hide a failed update, and brings back no mended one', async (t) => {
+  const fleet = await withFirst()
+  const problemsAfter = async (text) => {
+    await fleet.update({ 'app/main': text })
+    await fleet.simulation.run(5_000)
+    await fleet.restart({ accept: () => false })
+    await fleet.simulation.run(5_000)
+    const problems = fleet.bob.problems()
+    await fleet.restart()
+    await fleet.simulation.run(5_000)
+    return problems
+  }
+  t.match(await problemsAfter('broken'), [{ code: 'update-failed', text: /does not start/ }])
+  t.same(await problemsAfter('two'), [])
+})
+
 t.test('a first version that fails leaves nothing visible', async (t) => {
   const fleet = await createFleet()
   await fleet.start()
