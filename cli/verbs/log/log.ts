@@ -71,7 +71,11 @@ export function declare(verb: Verb): void {
     parseAge,
   )
   logOption(verb, '--sqlite <file>', 'save all records in a database; needs Node.js 22.13')
-  logOption(verb, '--listen <endpoint>', 'where nodes connect to (default any free port)')
+  logOption(
+    verb,
+    '--listen <endpoint>',
+    'where Zyre and earlier Lyre nodes connect to (default any free port)',
+  )
   const hold = 'how long to wait for older records, to show all in order (default 200ms)'
   logOption(verb, '--hold <duration>', hold, parseDuration)
   withNetwork(withJson(verb, 'write lines of JSON, as they are saved')).addHelpText(
@@ -132,6 +136,7 @@ function collect(settings: LogSettings, surroundings: Surroundings): Promise<num
     ...(level !== undefined && { level }),
     ...(listen !== undefined && { listen }),
     ...(hold !== undefined && { holdMs: hold }),
+    keeps: (settings.save ?? settings.sqlite) !== undefined,
     node: { lonelyAfterMs: ALONE_MS, ...nodeOptions(settings) },
   })
   return perform(settings, surroundings, async (stage) => {
