@@ -108,3 +108,70 @@ t.test('a crash that all peers report is one line, which a person can dismiss', 
     each.dismiss(troublesOf(each.scene({}), undefined)[0].dismissal)
   t.same(both(), [[], []])
 })
+
+/** Starts a node that has a state folder on a machine of its own. */
+async function install(simulation, name, machine = name) {
+  const node = simulation.createLyre({ name, state: '/state' }, { machine })
+  await simulation.runUntil(node.start())
+  await simulation.run(2_000)
+  return node
+}
+
+t.test('a node that loses power is one line at any time, also beside a twin', async (t) => {
+  const { simulation, view, wrong } = await watch(t)
+  await install(simulation, 'pump', 'south')
+  simulation.crash(await install(simulation, 'pump', 'north'), { by: 'power' })
+  const seen = new Set()
+  for (let count = 0; count < 60; count++) {
+    await simulation.run(1_000)
+    seen.add(wrong().join())
+  }
+  t.same([...seen], ['', 'pump does not answer', 'pump is gone, and did not say goodbye'])
+  view.dismiss('*')
+  t.same(wrong(), [])
+})
+
+t.test('a namesake does not hide a node that died before the server started', async (t) => {
+  const { simulation } = await watch(t)
+  simulation.crash(await install(simulation, 'bed'), { by: 'power' })
+  await simulation.run(60_000)
+  const view = new LiveView(await install(simulation, 'later'))
+  t.teardown(() => view.close())
+  const trial = simulation.createLyre({ name: 'bed' })
+  trial.set('level', 1)
+  await simulation.runUntil(trial.start())
+  view.scene({})
+  await simulation.run(3_000)
+  await simulation.runUntil(trial.stop())
+  await simulation.run(3_000)
+  view.dismiss(trial.uuid)
+  t.match(troublesOf(view.scene({}), undefined), {
+    0: { kind: 'bad', who: 'bed', text: /^has fallen silent/ },
+    length: 1,
+  })
+})
+
+t.test('a dismissal hides one absence of a node, and not the next one', async (t) => {
+  const { simulation, view, host, wrong } = await watch(t)
+  const crash = async () => {
+    const pump = await install(simulation, 'pump')
+    await simulation.run(10_000)
+    simulation.crash(pump, { by: 'power' })
+    await simulation.run(60_000)
+  }
+  await crash()
+  view.dismiss('*')
+  t.same(wrong(), [])
+  await crash()
+  // These push the dead node out of the picture.
+  for (let count = 0; count < 250; count++) {
+    const peer = { uuid: `${count}`, name: 'n', headers: {}, groups: [], endpoint: '' }
+    host.emit('enter', { type: 'enter', peer })
+  }
+  await simulation.run(600_000)
+  for (let count = 0; count < 250; count++) {
+    const peer = { uuid: `${count}`, name: `n${count}`, headers: {}, groups: [], endpoint: '' }
+    host.emit('exit', { type: 'exit', peer, cause: 'link' })
+  }
+  t.match(wrong().at(-1), /^pump has fallen silent/)
+})

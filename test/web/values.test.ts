@@ -171,7 +171,8 @@ t.test('stopped devices stay until they are dismissed, and passers-by do not', a
   serve(pump, service('pump'), {})
   const nodes = [
     pump,
-    await start('set', { level: 1 }, visitor),
+    await start('bed', { level: 1 }),
+    await start('set', { level: 2 }, visitor),
     await start('peers', { 'lyre/files/G/a': 1 }, visitor),
     await start('tab', { tilt: 1 }, { headers: { [BROWSER_HEADER]: 'yes' } }),
     await start('chat'),
@@ -180,11 +181,41 @@ t.test('stopped devices stay until they are dismissed, and passers-by do not', a
   simulation.crash(await start('call', {}, visitor), { by: 'power' })
   for (const node of nodes) await stop(node)
   await simulation.run(30_000)
-  t.same([dead(), rows()], [['pump', 'set'], ['set level 1']])
+  t.same([dead(), rows()], [['pump', 'bed'], ['bed level 1']])
   view.dismiss(pump.uuid)
-  t.same(dead(), ['set'])
+  t.same(dead(), ['bed'])
   view.dismiss('*')
   t.same([dead(), rows()], [[], []])
+})
+
+t.test('a command that runs again continues its line, and stays if it crashes', async (t) => {
+  const { simulation, start, stop, lines, dead } = await watch(t)
+  const visitor = { headers: { 'lyre-visitor': 'yes' } }
+  await stop(await start('set', { level: 1 }, visitor))
+  const again = await start('set', { level: 2 }, visitor)
+  t.same(lines('level'), [[null, 1, null, 2]])
+  simulation.crash(again, { by: 'power' })
+  await simulation.run(60_000)
+  t.same(dead(), ['set'])
+})
+
+t.test('in a full table, a dead node stays, and gives up its rows only for new ones', async (t) => {
+  const { simulation, view, start, stop, dead } = await watch(t)
+  const pump = await start('pump', { level: 1 })
+  const fields = (length) => Object.fromEntries(Array.from({ length }, (_, at) => [`f${at}`, 0]))
+  let plc = pump
+  for (let count = 0; count < 10; count++) {
+    plc = await start(`plc ${count}`, {}, { want: [] })
+    for (let key = 0; key < 80; key++) plc.set(`v${key}`, fields(count + key === 88 ? 24 : 25))
+  }
+  await stop(pump)
+  const afterSetting = async (key) => {
+    plc.set(key, fields(25))
+    await simulation.run(1_000)
+    return [dead(), view.scene({ node: pump.uuid }).details?.['Last values']]
+  }
+  t.same(await afterSetting('v0'), [['pump'], [['level', '1']]])
+  t.same(await afterSetting('v79'), [['pump'], []])
 })
 
 t.test('a flood of names does not push out a dead sensor', async (t) => {

@@ -147,7 +147,7 @@ export interface Scene {
   readonly lines?: readonly LinePart[]
   /** A run has none. */
   readonly statuses?: readonly NodeStatus[]
-  /** What peers say about nodes that have crashed, once for each. The subject is the name of the node. A run has none. */
+  /** What peers say about nodes that have crashed, once for each. It has no absence of a node that is listed as silent or dead. The subject is the name of the node. A run has none. */
   readonly crashes?: readonly SceneProblem[]
   /** A run has none. */
   readonly failedUpdates?: readonly FailedUpdate[]

@@ -3,14 +3,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { HINT_PREFIX } from '../../../protocol/mqtt/mqtt.ts'
-import { taggedName } from '../../../protocol/status/status.ts'
-import { BROWSER_HEADER, ID_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import { listen } from '../../../src/base/library-listeners.ts'
 import {
   type ExitCause,
   type Lyre,
   type LyreEvent,
-  type Peer,
   text,
   type ValueEvent,
 } from '../../../src/index.ts'
@@ -28,6 +25,7 @@ import {
   type SceneQuery,
 } from '../../shared/scene.ts'
 import type { Point, PointsQuery } from '../../shared/values.ts'
+import { Absences } from './absences.ts'
 import { Elections } from './elections.ts'
 import { cut, isInternal, show } from './readings.ts'
 import { groupsShown, Roster } from './roster.ts'
@@ -80,10 +78,11 @@ export class LiveView {
   readonly #messages: SceneEvent[] = []
   readonly #values: SceneEvent[] = []
   readonly #bars = new RecentMap<number, [number, number]>(BARS)
-  readonly #table = new ValueTable()
+  readonly #table = new ValueTable(() => this.#roster.makeRoom())
   readonly #roster: Roster
   readonly #elections: Elections
   readonly #statuses: Statuses
+  readonly #absences = new Absences()
   readonly #updates = new UpdateLog((news) => this.#add(news))
   readonly #withdrawWish: () => void
   readonly #unwatchServers: () => void
@@ -107,7 +106,7 @@ export class LiveView {
     this.#unwatchServers = watchServers(lyre, noteServers)
     this.#withdrawWish = lyre.want('*')
     this.#unlistens = TYPES.map((type) => listen(lyre, type, this.#handle.bind(this)))
-    for (const peer of lyre.peers()) this.#handleEnter(peer)
+    for (const peer of lyre.peers()) this.#roster.handleEnter(peer, now)
     for (const value of lyre.values()) this.#takeValue(value)
     noteServers()
     this.#lookAtOwnValues()
@@ -122,10 +121,11 @@ export class LiveView {
     for (const unlisten of this.#unlistens) unlisten()
   }
 
-  /** Forgets a dead node, or all of them for `*`. A node that died before this view began has its name as its id. */
+  /** Forgets a dead node, or all of them for `*`. A node that only its peers miss has its name as its id. */
   dismiss(id: string): void {
-    this.#roster.dismiss(id)
-    this.#statuses.ignoreAbsence(id.slice(0, NAME_LENGTH_MAX))
+    const byName = { subjects: [id.slice(0, NAME_LENGTH_MAX)], enteredAt: Number.NEGATIVE_INFINITY }
+    for (const absence of [...this.#roster.dismiss(id), byName])
+      this.#absences.dismiss(absence, this.#lyre.clock.uptime())
   }
 
   points(query: PointsQuery): Point[] {
@@ -141,11 +141,13 @@ export class LiveView {
     const firstBar = Math.floor(now / BAR_MS) - BARS + 1
     const bootAt = Math.round(clock.wall() - now)
     if (Math.abs(bootAt - this.#bootAt) > CLOCK_JUMP_MS) this.#bootAt = bootAt
+    const { statuses, crashes } = this.#statuses.get(now)
     return {
       now,
       ...(query.table && { table: this.#table.changes(query.table) }),
       ...(query.lines && { lines: this.#table.lines(query.lines, now) }),
-      ...this.#statuses.get(now),
+      statuses,
+      crashes: this.#absences.select(crashes, this.#roster.absences()),
       failedUpdates: this.#updates.failures(),
       nodes,
       links: peers.map(({ id, condition }) => [uuid, id, condition === 'here' ? 'up' : 'weak']),
@@ -176,7 +178,7 @@ export class LiveView {
 
   #handle(event: WatchedEvent): void {
     const { clock } = this.#lyre
-    if (event.type === 'enter') this.#handleEnter(event.peer)
+    if (event.type === 'enter') this.#roster.handleEnter(event.peer, clock.uptime())
     if (event.type === 'exit') this.#roster.handleExit(event.peer, event.cause, clock.uptime())
     const isShown =
       event.type === 'value'
@@ -186,13 +188,6 @@ export class LiveView {
     const news = { node: event.peer.uuid, who: event.peer.name, ...describe(event, this.#lyre) }
     if (event.type === 'value') this.#add(news, this.#values)
     else this.#add(news, news.kind === 'message' ? this.#messages : this.#changes)
-  }
-
-  #handleEnter(peer: Peer): void {
-    this.#roster.handleEnter(peer, this.#lyre.clock.uptime())
-    if ([BROWSER_HEADER, VISITOR_HEADER].some((key) => key in peer.headers)) return
-    this.#statuses.ignoreAbsence(peer.name)
-    this.#statuses.ignoreAbsence(taggedName(peer.name, peer.headers[ID_HEADER] ?? peer.uuid))
   }
 
   /** @returns whether the page shows it. */

@@ -1,8 +1,10 @@
 // The nodes of a real network: those that are here, those that have died, and which one takes the place of which.
 
+import { taggedName } from '../../../protocol/status/status.ts'
 import { BROWSER_HEADER, ID_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import type { ExitCause, Lyre, Peer } from '../../../src/index.ts'
 import type { SceneDetails, SceneNode } from '../../shared/scene.ts'
+import type { Absence } from './absences.ts'
 import { cut, isInternal } from './readings.ts'
 import type { ValueTable } from './value-table.ts'
 
@@ -31,6 +33,8 @@ interface Dead extends Pick<Life, 'formerMs' | 'has'> {
   readonly details: SceneDetails
   readonly identity: string | undefined
   readonly isVisitor: boolean
+  /** Undefined for a command that has ended. The page does not show it, and keeps its lines for its next run. */
+  readonly absence: Absence | undefined
 }
 
 /** Keeps the table of values in step with its nodes. Times are on `clock.uptime()`. */
@@ -53,10 +57,20 @@ export class Roster {
     const nodes: SceneNode[] = [
       { id, name, groups, kind: 'host', condition: 'here' },
       ...this.#leaving.flatMap(({ node, at }) => (now - at < LINGER_MS ? node : [])),
-      ...Array.from(this.#dead.values(), ({ node }) => node),
+      ...[...this.#dead.values()].flatMap(({ node, absence }) => (absence ? node : [])),
       ...this.#lyre.peers().map(nodeOf),
     ]
     return [...new Map(nodes.map((node) => [node.id, node])).values()]
+  }
+
+  /** The programs that the page shows as silent or dead. */
+  absences(): Absence[] {
+    const silent = this.#lyre.peers().flatMap((peer) => {
+      const life = this.#lives.get(peer.uuid)
+      const isSilent = peer.state === 'silent' && peer.headers[BROWSER_HEADER] === undefined
+      return life && isSilent ? absenceOf(peer, life) : []
+    })
+    return [...silent, ...[...this.#dead.values()].flatMap(({ absence }) => absence ?? [])]
   }
 
   /** What a node was when it died. */
@@ -81,8 +95,6 @@ export class Roster {
     if (life === undefined) return
     if (what === 'values') life.activeAt = now
     if (life.has !== 'values') life.has = what
-    // The living need the room more.
-    if (this.#table.isFull) this.#dismissOne()
   }
 
   handleExit(peer: Peer, cause: ExitCause, now: number): void {
@@ -94,30 +106,45 @@ export class Roster {
     this.#table.end(peer.uuid, at)
     const node: SceneNode = { ...nodeOf(peer), condition: 'gone' }
     const formerMs = life.formerMs + at - life.enteredAt
+    const identity = peer.headers[ID_HEADER]
+    const isVisitor = peer.headers[VISITOR_HEADER] !== undefined
+    const hasLeft = cause === 'goodbye'
     const dead: Dead = {
-      node: { ...node, death: { at, hasLeft: cause === 'goodbye' } },
+      node: { ...node, death: { at, hasLeft } },
       details: lastDetailsOf(peer),
-      identity: peer.headers[ID_HEADER],
-      isVisitor: peer.headers[VISITOR_HEADER] !== undefined,
+      identity,
+      isVisitor,
+      absence: isVisitor && hasLeft && identity === undefined ? undefined : absenceOf(peer, life),
       formerMs,
       has: life.has,
     }
     const heir = this.#heirOf(dead, life)
-    if (heir !== undefined) this.#replace(dead, heir.uuid)
-    else if (isMissed(peer, dead)) {
-      this.#dead.set(peer.uuid, dead)
-      if (this.#dead.size > DEAD_MAX) this.#dismissOne()
-    } else {
-      this.#table.forget(peer.uuid)
+    if (heir !== undefined) {
+      this.#replace(dead, heir.uuid)
+      return
+    }
+    if (isKept(peer, dead)) this.#dead.set(peer.uuid, dead)
+    else this.#table.forget(peer.uuid)
+    if (this.#dead.get(peer.uuid)?.absence === undefined) {
+      this.#table.hide(peer.uuid)
       this.#leaving = [...this.#leaving.slice(1 - DEAD_MAX), { node, at: now }]
     }
+    if (this.#dead.size > DEAD_MAX) this.dismiss(leastOf([...this.#dead.values()])!.node.id)
   }
 
-  /** Forgets a dead node, or all of them for `*`. */
-  dismiss(id: string): void {
-    for (const each of id === '*' ? [...this.#dead.keys()] : [id]) {
+  /** Forgets a dead node, or all of them for `*`. @returns their absences. */
+  dismiss(id: string): Absence[] {
+    return (id === '*' ? [...this.#dead.keys()] : [id]).flatMap((each) => {
+      const absence = this.#dead.get(each)?.absence
       if (this.#dead.delete(each)) this.#table.forget(each)
-    }
+      return absence ?? []
+    })
+  }
+
+  /** Takes the rows of a dead node out of the table, because the living need them more. The node stays. */
+  makeRoom(): void {
+    const least = leastOf([...this.#dead.values()].filter(({ node }) => this.#table.has(node.id)))
+    if (least !== undefined) this.#table.forget(least.node.id)
   }
 
   /** A program that crashes and restarts is back before its earlier run has exited. */
@@ -140,16 +167,19 @@ export class Roster {
     this.#dead.delete(node.id)
     this.#table.inherit(uuid, node.id)
   }
-
-  /** The shortest life goes first, so that a flood of new names does not push out a sensor. */
-  #dismissOne(): void {
-    const [least] = [...this.#dead.values()].sort((one, other) => one.formerMs - other.formerMs)
-    if (least !== undefined) this.dismiss(least.node.id)
-  }
 }
 
-/** Whether people want to know that a node is gone. */
-function isMissed({ uuid, name }: Peer, { node, has, formerMs, isVisitor }: Dead): boolean {
+/** The shortest life goes first, so that a flood of new names does not push out a sensor. */
+function leastOf(all: Dead[]): Dead | undefined {
+  return all.sort((one, other) => one.formerMs - other.formerMs)[0]
+}
+
+function absenceOf({ uuid, name, headers }: Peer, { enteredAt }: Life): Absence {
+  return { subjects: [name, taggedName(name, headers[ID_HEADER] ?? uuid)], enteredAt }
+}
+
+/** Whether people want to know that a node is gone, or what it has set. */
+function isKept({ uuid, name }: Peer, { node, has, formerMs, isVisitor }: Dead): boolean {
   if (node.kind === 'browser') return false
   if (isVisitor && has !== 'values') return false
   if (!node.death?.hasLeft) return true

@@ -1,6 +1,5 @@
 // What the nodes report as wrong. The server asks its peers only while a page is open.
 
-import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import {
   type Lyre,
   type PeerStatus,
@@ -8,7 +7,8 @@ import {
   type StatusWatch,
   UsageError,
 } from '../../../src/index.ts'
-import type { NodeStatus, Scene, SceneProblem } from '../../shared/scene.ts'
+import type { NodeStatus, SceneProblem } from '../../shared/scene.ts'
+import { MISSING } from './absences.ts'
 
 /** A page that is visible asks several times a second. */
 const IDLE_MS = 10_000
@@ -16,12 +16,15 @@ const IDLE_MS = 10_000
 const FRESH_MS = 500
 /** Ages are rounded. A smaller difference must not make each scene differ from the last one. */
 const NOISE_MS = 1_000
-const NAMES_MAX = 4_096
 /** Each peer of a node that has crashed reports these. */
-const MISSING = 'peer-missing'
 const CRASH_CODES = [MISSING, 'peer-restarting']
 
-type Report = Required<Pick<Scene, 'statuses' | 'crashes'>>
+interface Report {
+  readonly statuses: readonly NodeStatus[]
+  /** What each node says about the crashes of others. */
+  readonly crashes: readonly SceneProblem[]
+}
+
 type Told = Pick<PeerStatus, 'state' | 'uptimeMs' | 'version' | 'problems' | 'omittedCount'> & {
   readonly node: string
 }
@@ -29,8 +32,6 @@ type Told = Pick<PeerStatus, 'state' | 'uptimeMs' | 'version' | 'problems' | 'om
 /** Times are on `clock.uptime()`. */
 export class Statuses {
   readonly #lyre: Lyre
-  /** The page keeps these nodes itself when they die, until a person dismisses them. */
-  readonly #knownNames = new RecentMap<string, true>(NAMES_MAX)
   #watch: StatusWatch | undefined
   #cancelIdle = (): void => {}
   #last: { readonly at: number; readonly report: Report } | undefined
@@ -47,12 +48,6 @@ export class Statuses {
     this.#cancelIdle = this.#lyre.clock.schedule(IDLE_MS, () => this.close())
     this.#last = { at: now, report: this.#reportOf(this.#ask(), now) }
     return this.#last.report
-  }
-
-  /** Hides what peers say about the absence of a node. */
-  ignoreAbsence(name: string): void {
-    this.#knownNames.set(name, true)
-    this.#last = undefined
   }
 
   /** Stops asking, until the next get(). */
@@ -94,23 +89,19 @@ export class Statuses {
       this.#times.set(key, at)
       return at
     }
-    const crashes = new Map<string, SceneProblem>()
+    const crashes: SceneProblem[] = []
     const statuses = all.map(
       ({ node, state, uptimeMs, version, problems, omittedCount }): NodeStatus => {
         const dated = problems.map(({ ageMs, ...problem }: Problem, index) => ({
           ...problem,
           beganAt: steady(`${node} ${index}`, ageMs),
         }))
-        for (const problem of dated.filter(({ code }) => CRASH_CODES.includes(code))) {
-          const { code, subject } = problem
-          if (code !== MISSING || !this.#knownNames.has(subject))
-            crashes.set(`${code} ${subject}`, problem)
-        }
+        crashes.push(...dated.filter(({ code }) => CRASH_CODES.includes(code)))
         const own = dated.filter(({ code }) => !CRASH_CODES.includes(code))
         const startedAt = uptimeMs === null ? null : steady(node, uptimeMs)
         return { node, state, startedAt, version, problems: own, omittedCount }
       },
     )
-    return { statuses, crashes: [...crashes.values()] }
+    return { statuses, crashes }
   }
 }

@@ -57,6 +57,7 @@ export interface ValueNews {
 
 /** A row for each value of each node, until forget(). */
 export class ValueTable {
+  readonly #makeRoom: () => void
   readonly #history = new History()
   readonly #owners = new Map<string, Owner>()
   /** In the order of their ids. */
@@ -67,8 +68,18 @@ export class ValueTable {
   #lastId = 0
   #version = 0
 
+  /** @param makeRoom is called when a row does not fit. It may forget other nodes. */
+  constructor(makeRoom: () => void = () => {}) {
+    this.#makeRoom = makeRoom
+  }
+
   get isFull(): boolean {
     return this.#rows.size >= ROWS_MAX
+  }
+
+  /** Whether a node has a row. */
+  has(node: string): boolean {
+    return (this.#owners.get(node)?.rowCount ?? 0) > 0
   }
 
   set(node: string, { key, value, ageMs }: ValueNews, now: number): void {
@@ -85,7 +96,7 @@ export class ValueTable {
     }
     for (const [path, reading] of readings) {
       const known = owner.entries.get(key)?.get(path)
-      if (!known?.id && (this.isFull || owner.rowCount >= NODE_ROWS_MAX)) continue
+      if (!known?.id && !this.#findRoom(owner)) continue
       const setAt = Math.round(now - ageMs)
       const entry =
         known ??
@@ -110,7 +121,7 @@ export class ValueTable {
 
   /** A node is gone. Its rows stay, and its lines end. If it had no time to set values, those of its predecessor return. */
   end(node: string, at: number): void {
-    const isEmpty = !this.#owners.get(node)?.rowCount
+    const isEmpty = !this.has(node)
     for (const entry of this.#entriesOf(node)) {
       this.#history.add(entry, at, Number.NaN)
       if (isEmpty && entry.isInherited && !this.isFull) this.#show(entry)
@@ -137,6 +148,12 @@ export class ValueTable {
       this.#hide(heir)
       this.#show(heir)
     }
+    this.#trim()
+  }
+
+  /** Takes the rows of a node away, and keeps their history for an heir. */
+  hide(node: string): void {
+    for (const entry of this.#entriesOf(node)) this.#hide(entry)
     this.#trim()
   }
 
@@ -191,6 +208,12 @@ export class ValueTable {
 
   points(query: PointsQuery): Point[] {
     return pointsIn(this.#rows.get(query.row) ?? { points: [] }, query)
+  }
+
+  #findRoom({ rowCount }: Owner): boolean {
+    if (rowCount >= NODE_ROWS_MAX) return false
+    if (this.isFull) this.#makeRoom()
+    return !this.isFull
   }
 
   #setFormat({ formats, entries }: Owner, name: string, hint: unknown): void {
