@@ -54,7 +54,15 @@ async function watch(t) {
   }
   const dead = () =>
     look().nodes.flatMap(({ name, condition }) => (condition === 'gone' ? name : []))
-  return { simulation, host, view, table, plots, look, start, stop, rows, lines, dead }
+  /** The history of the first row with a key, as seconds after an instant and numbers. */
+  const points = (key, sinceAt) => {
+    const { now } = look()
+    const { id } = [...table.rows.values()].find((row) => row.key === key)
+    return view
+      .points({ row: id, fromAt: -HOUR_MS, toAt: now })
+      .map(([at, ...rest]) => [Math.round((at - sinceAt) / 1_000) + 0, ...rest])
+  }
+  return { points, simulation, host, view, table, plots, look, start, stop, rows, lines, dead }
 }
 
 t.test('each field of a value is a row, and only changes travel', async (t) => {
@@ -239,6 +247,93 @@ t.test('a value from before the span of a plot is a line across it', async (t) =
   t.same(lines('level'), [[4]])
   plots.spanMs = 6 * HOUR_MS
   t.same(lines('level'), [[null, 4]])
+})
+
+t.test('each value has the time of its age, also in a plot that is open', async (t) => {
+  const { simulation, start, look, lines, points } = await watch(t)
+  const bed = await start('bed')
+  const { now } = look()
+  for (const level of [1, 2, 3]) {
+    bed.set('level', level, { ageMs: 100_000 })
+    await simulation.run(10_000)
+    lines('level')
+  }
+  t.same(points('level', now), [
+    [-100, 1],
+    [-90, 2],
+    [-80, 3],
+  ])
+  t.equal(lines('level')[0].at(-1), 3)
+  bed.set('level', 4, { ageMs: 50_000 })
+  await simulation.run(2_000)
+  bed.set('level', 5)
+  await simulation.run(2_000)
+  t.same(lines('level'), [[null, 1, 2, 3, 4, 5]])
+  bed.set('level', 6, { ageMs: HOUR_MS })
+  await simulation.run(2_000)
+  t.same(
+    points('level', now).slice(-2),
+    [
+      [32, 5],
+      [32, 6],
+    ],
+    'the order of set() stays',
+  )
+})
+
+for (const [by, ms] of [
+  ['stop', 90_000],
+  ['suspend', 90_000],
+  ['stop', 12_000],
+]) {
+  t.test(`lines have a gap while the server sleeps for ${ms} ms by ${by}`, async (t) => {
+    const { simulation, host, start, look, points } = await watch(t)
+    const bed = await start('bed', { level: 1, steady: 7 })
+    const { now } = look()
+    simulation.pause(host, { by })
+    for (const level of [2, 3]) {
+      await simulation.run(ms / 3)
+      bed.set('level', level)
+    }
+    await simulation.run(ms / 3)
+    simulation.resume(host)
+    await simulation.run(30_000)
+    const [level, steady] = [points('level', now), points('steady', now)]
+    t.same(
+      [level, steady].map((line) => line.map(([, number]) => number)),
+      [
+        [1, null, 3],
+        [7, null, 7],
+      ],
+    )
+    t.ok(Math.abs(level[1][0]) <= 1 && level[2][0] >= ms / 1_500 && steady[2][0] >= ms / 1_000)
+  })
+}
+
+t.test('a line has a gap from when its node was heard last, also if it is back soon', async (t) => {
+  const { simulation, start, look, lines, points } = await watch(t)
+  const bed = await start('bed', { level: 1 })
+  const { now } = look()
+  simulation.pause(bed, { by: 'suspend' })
+  await simulation.run(15_000)
+  simulation.resume(bed)
+  await simulation.run(10_000)
+  t.same(lines('level'), [[null, 1, null, 1]])
+  simulation.crash(bed, { by: 'power' })
+  await simulation.run(24_000)
+  const [, [sleptAt], , [cutAt, number]] = points('level', now)
+  t.ok(Math.abs(sleptAt) <= 3 && Math.abs(cutAt - 25) <= 3 && number === null)
+})
+
+t.test('a new tab has the line of a sensor whose value is no number now', async (t) => {
+  const { simulation, start, lines, rows } = await watch(t)
+  const bed = await start('bed', { level: 1, air: { warmth: 2, note: 'dry' } })
+  bed.set('level', null)
+  bed.set('air', 'unavailable')
+  await simulation.run(3_000)
+  t.same(rows(), ['bed air unavailable', 'bed air.warmth unavailable', 'bed level null'])
+  t.same([lines('level'), lines('air.warmth')], [[[null, 1, null]], [[null, 2, null]]])
+  t.same(lines('air'), [])
 })
 
 t.test('a crowded history keeps a day with its peaks, gaps and last values', async (t) => {

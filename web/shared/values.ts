@@ -15,8 +15,10 @@ export interface ValueRow extends Format {
   /** The key, and the path of the field: `climate.humidity`. */
   readonly key: string
   readonly text: string
-  /** Missing if the value cannot be plotted. */
+  /** Missing if the present value is no number. */
   readonly number?: number | undefined
+  /** The revision of its line, which grows when the past of the line changes. Missing if there is nothing to plot. */
+  readonly line?: number | undefined
   readonly setAt: number
 }
 

@@ -76,7 +76,7 @@ function Reading({ viewer, scene, row }: PaneProps & { readonly row: ValueRow })
       </b>
     </>
   )
-  if (row.number === undefined) return <div class="reading">{content}</div>
+  if (row.line === undefined) return <div class="reading">{content}</div>
   const { line, area } = trends.pathsOf(row.id)
   const plot = (): void => {
     if (!plots.has(row.key)) plots.toggle(row.key)

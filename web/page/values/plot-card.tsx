@@ -46,8 +46,9 @@ export function PlotCard({ viewer, scene, plot }: PaneProps & { readonly plot: P
   const { key, rows } = plot
   const { times, lines } = useMemo(() => plots.dataOf(plot, scene.now), [plots.version, rows])
   const shown = rows.map((row) => plot.shows(table.nameOf(row)))
+  const texts = rows.flatMap(({ number, text }) => (number === undefined ? [] : text.toLowerCase()))
   const states = STATES.find(
-    (words) => rows.length > 0 && rows.every(({ text }) => words.includes(text.toLowerCase())),
+    (words) => texts.length > 0 && texts.every((text) => words.includes(text)),
   )
   useEffect(() => {
     if (chart === undefined || chart === 'failed') return

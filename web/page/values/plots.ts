@@ -65,6 +65,10 @@ export class Plots {
   version = 0
   readonly #table: Table
   #lines = new Map<number, LinePart>()
+  /** The revision that the line of each row will have when the last query is answered. */
+  readonly #asked = new WeakMap<ValueRow, number | undefined>()
+  /** The revision that each line has. A long reply leaves out lines. */
+  readonly #revisions = new WeakMap<ValueRow, number | undefined>()
   #askedAt = 0
 
   constructor(table: Table) {
@@ -123,13 +127,16 @@ export class Plots {
     const queries = this.all.flatMap(({ rows, stepCount }) => {
       const { stepMs, last } = this.#stepsOf(stepCount, now)
       const first = last - stepCount
-      return rows.flatMap(({ id }): LineQuery[] => {
+      return rows.flatMap((row): LineQuery[] => {
+        const { id, line } = row
         const [, hadMs, begin = 0, numbers = []] = this.#lines.get(id) ?? []
+        const isCurrent = hadMs === stepMs && !(isDue && this.#revisions.get(row) !== line)
+        this.#asked.set(row, isCurrent ? this.#revisions.get(row) : line)
         if (this.zoom) {
-          const isWhole = hadMs === stepMs && begin <= first && begin + numbers.length / 2 > last
+          const isWhole = isCurrent && begin <= first && begin + numbers.length / 2 > last
           return isWhole ? [] : [[id, stepMs, first, last]]
         }
-        if (hadMs !== stepMs) return [[id, stepMs, first]]
+        if (!isCurrent) return [[id, stepMs, first]]
         // The last step was not over.
         return isDue ? [[id, stepMs, Math.max(first, begin + numbers.length / 2 - 1)]] : []
       })
@@ -144,6 +151,8 @@ export class Plots {
       const isJoined = hadMs === stepMs && end >= 0 && end <= numbers.length
       const kept = isJoined ? numbers.slice(0, end).slice(-2 * FINE_STEPS) : []
       this.#lines.set(id, [id, stepMs, first - kept.length / 2, kept.concat(news)])
+      const row = this.#table.rows.get(id)
+      if (row !== undefined) this.#revisions.set(row, this.#asked.get(row))
     }
     this.version++
   }
@@ -169,16 +178,12 @@ export class Plots {
     return { stepMs, last: Math.floor(toAt / stepMs) }
   }
 
-  /** A row that has a line keeps it while its value is no number. */
   #findRows(): void {
     const table = this.#table
     const lines = new Map<number, LinePart>()
     for (const plot of this.all) {
       const rows = [...table.rows.values()]
-        .filter(
-          ({ id, key, number }) =>
-            key === plot.key && (number !== undefined || this.#lines.has(id)),
-        )
+        .filter(({ key, line }) => key === plot.key && line !== undefined)
         .sort((one, other) => inOrder(table.nameOf(one), table.nameOf(other)))
       plot.rows = rows.slice(0, LINES_MAX / PLOTS_MAX)
       plot.restCount = rows.length - plot.rows.length

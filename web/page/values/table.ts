@@ -16,6 +16,9 @@ export type Column = keyof typeof COLUMNS
 /** Rows that change their places more often than this cannot be read or tapped. */
 const REORDER_MS = 1_000
 
+/** JSON leaves out the fields that a row has lost. */
+const OPTIONAL_FIELDS = { number: undefined, line: undefined, unit: undefined, decimals: undefined }
+
 export class Table {
   cursor: TableCursor = TABLE_START
   isFull = false
@@ -43,8 +46,7 @@ export class Table {
     for (const id of removed) if (this.rows.delete(id)) this.shape++
     for (const row of rows) {
       const known = this.rows.get(row.id)
-      if (known !== undefined)
-        Object.assign(known, { number: undefined, unit: undefined, decimals: undefined }, row)
+      if (known !== undefined) Object.assign(known, OPTIONAL_FIELDS, row)
       else {
         this.rows.set(row.id, row)
         this.#added.push(row)

@@ -127,7 +127,7 @@ function Cells({
         </button>
       </td>
       <td title={key}>
-        {row.number === undefined ? (
+        {row.line === undefined ? (
           <Clipped text={key} />
         ) : (
           <button

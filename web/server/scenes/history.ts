@@ -26,10 +26,12 @@ export class History {
     this.#pointsMax = pointsMax
   }
 
+  /** The number holds from `at` on, in place of any later points. */
   add(series: Series, at: number, number: number): void {
     const { points } = series
+    for (; points.at(-2)! > at; this.#count--) points.length -= 2
     if (Object.is(points.at(-1) ?? Number.NaN, number)) return
-    points.push(Math.max(at, points.at(-2) ?? at), number)
+    points.push(at, number)
     this.#all.add(series)
     this.#count++
     if (points.length > 2 * SERIES_POINTS_MAX) this.#thin(series, at, SERIES_POINTS_MAX)

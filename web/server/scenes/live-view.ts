@@ -27,6 +27,7 @@ import {
 import type { Point, PointsQuery } from '../../shared/values.ts'
 import { Absences } from './absences.ts'
 import { Elections } from './elections.ts'
+import { Gaps } from './gaps.ts'
 import { cut, isInternal, show } from './readings.ts'
 import { groupsShown, Roster } from './roster.ts'
 import { Statuses } from './statuses.ts'
@@ -39,8 +40,8 @@ const LISTED_MAX = 50
 const BAR_MS = 3_000
 /** A smaller difference between the clocks is noise, and would make each scene differ from the last one. */
 const CLOCK_JUMP_MS = 1_000
-/** The own values of a node have no events. */
-const OWN_VALUES_MS = 500
+/** The own values of a node have no events, and neither has the return of a quiet peer. */
+const LOOK_MS = 500
 const QUOTE_LENGTH_MAX = 200
 const NAME_LENGTH_MAX = 255
 const VALUE_LENGTH_MAX = 2_000
@@ -80,6 +81,7 @@ export class LiveView {
   readonly #bars = new RecentMap<number, [number, number]>(BARS)
   readonly #table = new ValueTable(() => this.#roster.makeRoom())
   readonly #roster: Roster
+  readonly #gaps: Gaps
   readonly #elections: Elections
   readonly #statuses: Statuses
   readonly #absences = new Absences()
@@ -98,6 +100,7 @@ export class LiveView {
     const now = lyre.clock.uptime()
     this.#lyre = lyre
     this.#roster = new Roster(lyre, this.#table)
+    this.#gaps = new Gaps(lyre, this.#table)
     this.#statuses = new Statuses(lyre)
     this.#elections = new Elections(lyre, (news) => this.#add(news))
     const noteServers = (): void => {
@@ -109,7 +112,7 @@ export class LiveView {
     for (const peer of lyre.peers()) this.#roster.handleEnter(peer, now)
     for (const value of lyre.values()) this.#takeValue(value)
     noteServers()
-    this.#lookAtOwnValues()
+    this.#look()
   }
 
   close(): void {
@@ -129,12 +132,14 @@ export class LiveView {
   }
 
   points(query: PointsQuery): Point[] {
+    this.#gaps.noticeSleep(this.#lyre.clock.uptime())
     return this.#table.points(query)
   }
 
   scene(query: SceneQuery): Scene {
     const { uuid, clock } = this.#lyre
     const now = Math.ceil(clock.uptime())
+    this.#gaps.noticeSleep(now)
     const nodes = this.#roster.nodes(now)
     const peers = nodes.filter(({ kind, condition }) => kind !== 'host' && condition !== 'gone')
     const members = new Set(membersOf(nodes, query.group).map(({ id }) => id))
@@ -177,9 +182,14 @@ export class LiveView {
   }
 
   #handle(event: WatchedEvent): void {
-    const { clock } = this.#lyre
-    if (event.type === 'enter') this.#roster.handleEnter(event.peer, clock.uptime())
-    if (event.type === 'exit') this.#roster.handleExit(event.peer, event.cause, clock.uptime())
+    const now = this.#lyre.clock.uptime()
+    this.#gaps.noticeSleep(now)
+    if (event.type === 'enter') {
+      this.#gaps.handleEnter(event.peer.uuid)
+      this.#roster.handleEnter(event.peer, now)
+    }
+    if (event.type === 'evasive') this.#gaps.handleEvasive(event.peer.uuid, now)
+    if (event.type === 'exit') this.#roster.handleExit(event.peer, event.cause, now)
     const isShown =
       event.type === 'value'
         ? this.#takeValue(event) && !isDeepStrictEqual(event.value, event.previous)
@@ -200,7 +210,7 @@ export class LiveView {
     if (this.#lyre.peer(uuid) === undefined) return false
     const isShown = !isInternal(news.key)
     this.#roster.handleWork(uuid, isShown ? 'values' : 'work', now)
-    if (isShown) this.#table.set(uuid, news, now)
+    if (isShown) this.#table.set(uuid, { ...news, isStale: this.#gaps.isStale(uuid, now) }, now)
     return isShown && isReading(news.key)
   }
 
@@ -209,9 +219,15 @@ export class LiveView {
     this.#updates.handleOffer(key, value)
   }
 
+  #look(): void {
+    const { clock } = this.#lyre
+    this.#cancelLook = clock.schedule(LOOK_MS, () => this.#look())
+    this.#gaps.look(clock.uptime())
+    this.#lookAtOwnValues()
+  }
+
   #lookAtOwnValues(): void {
     const { uuid, clock } = this.#lyre
-    this.#cancelLook = clock.schedule(OWN_VALUES_MS, () => this.#lookAtOwnValues())
     const former = this.#ownTimes
     if (uuid !== this.#ownUuid) {
       this.#table.forget(this.#ownUuid)

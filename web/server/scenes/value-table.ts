@@ -21,6 +21,8 @@ const ROWS_MAX = 20_000
 const NODE_ROWS_MAX = 2_000
 /** How many deleted values keep their history, in case they are set again. */
 const HIDDEN_MAX = 2_000
+/** A tab that follows a line misses a change that lies further back. */
+const AMENDMENT_MS = 1_000
 const REMOVALS_MAX = 10_000
 /** The rest of a long reply waits for the next query. */
 const REPLY_LENGTH_MAX = 200_000
@@ -32,6 +34,9 @@ interface Entry extends Series {
   readonly path: string
   reading: Reading
   setAt: number
+  /** The time of the latest value in the line. Later points only begin or end gaps. */
+  datedAt: number
+  revision: number
   /** 0 while it is hidden. */
   id: number
   version: number
@@ -53,6 +58,8 @@ export interface ValueNews {
   readonly key: string
   readonly value: unknown
   readonly ageMs: number
+  /** It has waited for an unknown time, and gets no point. */
+  readonly isStale?: boolean
 }
 
 /** A row for each value of each node, until forget(). */
@@ -82,48 +89,72 @@ export class ValueTable {
     return (this.#owners.get(node)?.rowCount ?? 0) > 0
   }
 
-  set(node: string, { key, value, ageMs }: ValueNews, now: number): void {
+  /** The ids of all nodes, living and dead. */
+  nodes(): string[] {
+    return [...this.#owners.keys()]
+  }
+
+  set(node: string, { key, value, ageMs, isStale }: ValueNews, now: number): void {
     const owner = this.#ownerOf(node)
     if (key.startsWith(HINT_PREFIX)) {
       this.#setFormat(owner, key.slice(HINT_PREFIX.length), value)
       return
     }
     const readings = readingsOf(value)
+    const whole = value === null || typeof value === 'string' ? readings.get('') : undefined
+    const isFailure = whole !== undefined && whole.number === undefined
     for (const entry of owner.entries.get(key)?.values() ?? []) {
       if (readings.has(entry.path)) continue
-      this.#history.add(entry, now, Number.NaN)
-      this.#hide(entry)
+      const { id, path, points, reading } = entry
+      // A sensor that fails says so in place of all its fields, whose lines stay.
+      if (isFailure && id !== 0 && points.length > 0)
+        readings.set(path, { ...whole, hintPath: reading.hintPath })
+      else {
+        this.#addPoint(entry, now, Number.NaN)
+        this.#hide(entry)
+      }
     }
     for (const [path, reading] of readings) {
       const known = owner.entries.get(key)?.get(path)
       if (!known?.id && !this.#findRoom(owner)) continue
       const setAt = Math.round(now - ageMs)
-      const entry =
-        known ??
-        adopt({
-          owner,
-          key,
-          path,
-          reading,
-          setAt,
-          points: [],
-          id: 0,
-          version: 0,
-          isInherited: false,
-        })
-      Object.assign(entry, { reading, setAt, isInherited: false })
+      const entry = known ?? adopt({ owner, key, path, reading, setAt, ...blankLine() })
       // An old value that arrives again must not cover the time in which its node was away.
-      this.#history.add(entry, known ? now : setAt, reading.number ?? Number.NaN)
+      const isOld = reading.number === entry.reading.number && setAt < entry.points.at(-2)!
+      Object.assign(entry, { reading, setAt, isInherited: false })
+      if (!isStale) {
+        this.#addPoint(entry, isOld ? now : setAt, reading.number ?? Number.NaN)
+        entry.datedAt = Math.max(entry.datedAt, setAt)
+        if (known && !isOld && now - setAt > AMENDMENT_MS) entry.revision++
+      }
       this.#show(entry)
     }
     this.#trim()
   }
 
+  /** Begins a gap in the lines of a node, at a time in the past. */
+  interrupt(node: string, at: number): void {
+    for (const entry of this.#entriesOf(node)) {
+      const lastAt = entry.points.at(-2)
+      this.#addPoint(entry, at, Number.NaN)
+      if (entry.id === 0 || entry.points.at(-2) === lastAt) continue
+      entry.revision++
+      this.#show(entry)
+    }
+  }
+
+  /** Ends the gap with the present values. */
+  resume(node: string, now: number): void {
+    for (const entry of this.#entriesOf(node)) {
+      if (entry.id !== 0) this.#addPoint(entry, now, entry.reading.number ?? Number.NaN)
+    }
+  }
+
   /** A node is gone. Its rows stay, and its lines end. If it had no time to set values, those of its predecessor return. */
   end(node: string, at: number): void {
     const isEmpty = !this.has(node)
+    this.interrupt(node, at)
     for (const entry of this.#entriesOf(node)) {
-      this.#history.add(entry, at, Number.NaN)
       if (isEmpty && entry.isInherited && !this.isFull) this.#show(entry)
     }
   }
@@ -210,6 +241,11 @@ export class ValueTable {
     return pointsIn(this.#rows.get(query.row) ?? { points: [] }, query)
   }
 
+  /** Values keep the order in which they were set, whatever their ages say. */
+  #addPoint(entry: Entry, at: number, number: number): void {
+    this.#history.add(entry, Math.max(entry.datedAt, Math.round(at)), number)
+  }
+
   #findRoom({ rowCount }: Owner): boolean {
     if (rowCount >= NODE_ROWS_MAX) return false
     if (this.isFull) this.#makeRoom()
@@ -273,6 +309,11 @@ export class ValueTable {
   }
 }
 
+function blankLine(): Omit<Entry, 'owner' | 'key' | 'path' | 'reading' | 'setAt'> {
+  const datedAt = Number.NEGATIVE_INFINITY
+  return { points: [], datedAt, revision: 0, id: 0, version: 0, isInherited: false }
+}
+
 /** Lists an entry with its owner. */
 function adopt(entry: Entry): Entry {
   const { owner, key, path } = entry
@@ -280,8 +321,9 @@ function adopt(entry: Entry): Entry {
   return entry
 }
 
-function rowOf({ id, owner, key, path, reading, setAt }: Entry): ValueRow {
+function rowOf({ id, owner, key, path, reading, setAt, points, revision }: Entry): ValueRow {
   const { text, number, hintPath } = reading
   const format = owner.formats.get(key + hintPath)
-  return { id, node: owner.node, key: key + path, text, number, ...format, setAt }
+  const line = points.length > 0 || number !== undefined ? revision : undefined
+  return { id, node: owner.node, key: key + path, text, number, line, ...format, setAt }
 }
