@@ -66,7 +66,7 @@ t.test('a person looks after a network', async (t) => {
     ])
     t.match(
       await readFile(await download.path(), 'utf8'),
-      /unit\r\n\S+Z,"ada","moisture",41\.5,"%"\r\n$/,
+      /unit\r\n\S+Z,"ada","moisture","",41\.5,"%"\r\n$/,
     )
     await button('Now').click()
     await button('Zoom out').waitFor({ state: 'detached' })

@@ -4,7 +4,7 @@ import t from 'tap'
 import { BROWSER_HEADER } from '../../protocol/zre/zre.ts'
 import { serve, service } from '../../src/libraries/calls/index.ts'
 import { listFeeds } from '../../src/libraries/feeds/index.ts'
-import { csvOf } from '../../web/page/values/csv.ts'
+import { csvLineOf, csvOf } from '../../web/page/values/csv.ts'
 import { Plots } from '../../web/page/values/plots.ts'
 import { Table } from '../../web/page/values/table.ts'
 import { ticksFor } from '../../web/page/values/ticks.ts'
@@ -475,9 +475,56 @@ t.test('a zoomed plot shows a past time in finer steps, and stays there', async 
 
 t.test('no text in a CSV file becomes a formula, and a negative number stays one', async (t) => {
   const lineOf = (node) =>
-    csvOf([{ node, key: 'k', unit: '', points: [[0, -1]] }], 1_000).split('unit\r\n')[1]
-  t.equal(lineOf('say "a,b"'), '1970-01-01T00:00:01.000Z,"say ""a,b""","k",-1,""\r\n')
+    csvOf([{ node, key: 'k', field: '', points: [[0, -1]] }], 1_000).split('unit\r\n')[1]
+  t.equal(lineOf('say "a,b"'), '1970-01-01T00:00:01.000Z,"say ""a,b""","k","",-1,""\r\n')
   for (const node of ['=1', '+1', '-1', '@a', ' =1', '\t=1', '\r=1', '"=1', '＝1'])
     t.match(lineOf(node), /Z,"'/, JSON.stringify(node))
   t.match(lineOf('a;=1'), `"a;'=1"`, 'for a spreadsheet that splits at semicolons')
+})
+
+t.test('each point keeps the unit that it had, also over a restart', async (t) => {
+  const { simulation, start, stop, points } = await watch(t)
+  const hint = (unit) => ({ 'homeassistant/warmth': { unit_of_measurement: unit } })
+  const bed = await start('bed', { warmth: 20 })
+  for (const values of [hint('°C'), { warmth: 68, ...hint('°F') }, { warmth: 70 }]) {
+    for (const [key, value] of Object.entries(values)) bed.set(key, value)
+    await simulation.run(1_000)
+  }
+  await stop(bed)
+  await stop(await start('bed', { warmth: 294, ...hint('K') }))
+  await start('bed', { warmth: 5 })
+  t.same(
+    points('warmth', 0).flatMap(([, number, unit = '']) => (number === null ? [] : number + unit)),
+    ['20°C', '68°F', '70°F', '294K', '5'],
+  )
+})
+
+t.test('a CSV file tells apart twins, and a dotted key from a field', async (t) => {
+  const { start, look, table } = await watch(t)
+  const one = await start('pi', { m: { a: { b: 1 } }, 'm.a': { b: 2 }, 'm.a.b': 3 })
+  const other = await start('pi', { m: [4] })
+  const { now } = look()
+  const [first, second] = [one, other].map(({ uuid }) => `pi (${uuid.slice(0, 6)})`)
+  t.same(
+    table
+      .list(now, false)
+      .slice()
+      .sort((one, other) => one.number - other.number)
+      .map((row) => csvLineOf(row, table.nameOf(row), []))
+      .map(({ node, key, field }) => [node, key, field]),
+    [
+      [first, 'm', 'a.b'],
+      [first, 'm.a', 'b'],
+      [first, 'm.a.b', ''],
+      [second, 'm', '[0]'],
+    ],
+  )
+})
+
+t.test('a string with more digits than a number can hold stays a string', async (t) => {
+  const texts = ['9007199254740991', '9007199254740993', '-12345678901234567891']
+  t.strictSame(
+    texts.map((text) => readingsOf(text).get('').number),
+    [9_007_199_254_740_991, undefined, undefined],
+  )
 })

@@ -14,6 +14,8 @@ export interface ValueRow extends Format {
   readonly node: string
   /** The key, and the path of the field: `climate.humidity`. */
   readonly key: string
+  /** How much of `key` is the key of the value, which can have dots itself. */
+  readonly keyLength: number
   readonly text: string
   /** Missing if the present value is no number. */
   readonly number?: number | undefined
@@ -72,4 +74,4 @@ export interface PointsQuery {
 }
 
 /** A number holds until the next point. Null begins a gap. */
-export type Point = readonly [at: number, number: number | null]
+export type Point = readonly [at: number, number: number | null, unit?: string]

@@ -2,7 +2,7 @@
 
 import type { Point } from '../../shared/values.ts'
 import type { Viewer } from '../viewer.ts'
-import { type CsvLine, csvOf } from './csv.ts'
+import { type CsvLine, csvLineOf, csvOf } from './csv.ts'
 import type { Period, Plot } from './plots.ts'
 
 /** Safari reads the blob only after the person has confirmed the download. */
@@ -15,7 +15,7 @@ export async function savePoints(viewer: Viewer, plot: Plot, period: Period): Pr
     const node = viewer.table.nameOf(row)
     if (!plot.shows(node)) continue
     const points = await viewer.request<Point[]>({ points: { row: row.id, ...period } })
-    lines.push({ node, key: row.key, unit: row.unit ?? '', points })
+    lines.push(csvLineOf(row, node, points))
   }
   const blob = new Blob([csvOf(lines, viewer.clockOffsetMs)], { type: 'text/csv' })
   const href = URL.createObjectURL(blob)

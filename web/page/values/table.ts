@@ -1,5 +1,6 @@
 // The copy that a tab has of the table of values, in the order that the person has chosen.
 
+import { taggedName } from '../../../protocol/status/status.ts'
 import type { SceneNode } from '../../shared/scene.ts'
 import {
   TABLE_START,
@@ -7,6 +8,7 @@ import {
   type TableCursor,
   type ValueRow,
 } from '../../shared/values.ts'
+import { groupBy } from '../group-by.ts'
 import { inOrder } from '../words.ts'
 
 /** The headings of the columns. */
@@ -31,6 +33,8 @@ export class Table {
   nodes: ReadonlyMap<string, SceneNode> = new Map()
   /** Grows whenever rows come or go. */
   shape = 0
+  /** The ids of the nodes that have rows and share their name with another such node. */
+  #twins: ReadonlySet<string> = new Set()
   /** The last order. Sorting it again is cheap, because little has changed. */
   #sorted: ValueRow[] = []
   #added: ValueRow[] = []
@@ -42,6 +46,7 @@ export class Table {
     { isReset, removed, rows, cursor, isFull }: TableChanges,
     nodes: readonly SceneNode[],
   ): void {
+    const { shape } = this
     if (isReset) this.clear()
     for (const id of removed) if (this.rows.delete(id)) this.shape++
     for (const row of rows) {
@@ -54,6 +59,7 @@ export class Table {
       }
     }
     this.nodes = new Map(nodes.map((node) => [node.id, node]))
+    if (this.shape !== shape) this.#findTwins()
     this.cursor = cursor
     this.isFull = isFull
   }
@@ -64,8 +70,10 @@ export class Table {
     this.shape++
   }
 
+  /** A twin also has the beginning of its uuid. */
   nameOf({ node }: ValueRow): string {
-    return this.nodes.get(node)?.name ?? ''
+    const name = this.nodes.get(node)?.name ?? ''
+    return this.#twins.has(node) ? taggedName(name, node) : name
   }
 
   /** A second choice of the same column reverses the order. */
@@ -91,6 +99,12 @@ export class Table {
       return words?.every((word) => text.includes(word)) ?? true
     })
     return this.#listed
+  }
+
+  #findTwins(): void {
+    const ids = new Set(Array.from(this.rows.values(), ({ node }) => node))
+    const byName = groupBy(ids, (id) => this.nodes.get(id)?.name ?? '')
+    this.#twins = new Set([...byName.values()].filter(({ length }) => length > 1).flat())
   }
 
   #compare(one: ValueRow, other: ValueRow): number {

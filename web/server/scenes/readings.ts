@@ -87,7 +87,9 @@ function stepOf(name: string): string {
 function readingOf(value: unknown, hintPath: string): Reading {
   const text =
     typeof value === 'string' ? cut(value, TEXT_LENGTH_MAX) : show(value, TEXT_LENGTH_MAX)
-  const isNumber = Number.isFinite(value) || DECIMAL.test(text)
+  // A serial number would lose its last digits.
+  const fits = DECIMAL.test(text) && Math.abs(Number(text)) <= Number.MAX_SAFE_INTEGER
+  const isNumber = Number.isFinite(value) || fits
   return { text, hintPath, number: isNumber ? Number(text) : SWITCHES.get(text.toLowerCase()) }
 }
 

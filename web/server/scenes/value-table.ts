@@ -15,6 +15,7 @@ import {
 } from '../../shared/values.ts'
 import { History, pointsIn, type Series, sample } from './history.ts'
 import { formatOf, type Reading, readingsOf } from './readings.ts'
+import { joinUnits, NO_UNITS, type Units, unitAt, withUnit } from './units.ts'
 
 const ROWS_MAX = 20_000
 /** One node cannot fill the table. */
@@ -37,6 +38,7 @@ interface Entry extends Series {
   /** The time of the latest value in the line. Later points only begin or end gaps. */
   datedAt: number
   revision: number
+  units: Units
   /** 0 while it is hidden. */
   id: number
   version: number
@@ -96,8 +98,9 @@ export class ValueTable {
 
   set(node: string, { key, value, ageMs, isStale }: ValueNews, now: number): void {
     const owner = this.#ownerOf(node)
+    const setAt = Math.round(now - ageMs)
     if (key.startsWith(HINT_PREFIX)) {
-      this.#setFormat(owner, key.slice(HINT_PREFIX.length), value)
+      this.#setFormat(owner, key.slice(HINT_PREFIX.length), { hint: value, setAt })
       return
     }
     const readings = readingsOf(value)
@@ -117,7 +120,6 @@ export class ValueTable {
     for (const [path, reading] of readings) {
       const known = owner.entries.get(key)?.get(path)
       if (!known?.id && !this.#findRoom(owner)) continue
-      const setAt = Math.round(now - ageMs)
       const entry = known ?? adopt({ owner, key, path, reading, setAt, ...blankLine() })
       // An old value that arrives again must not cover the time in which its node was away.
       const isOld = reading.number === entry.reading.number && setAt < entry.points.at(-2)!
@@ -125,6 +127,7 @@ export class ValueTable {
       if (!isStale) {
         this.#addPoint(entry, isOld ? now : setAt, reading.number ?? Number.NaN)
         entry.datedAt = Math.max(entry.datedAt, setAt)
+        noteUnit(entry, setAt)
         if (known && !isOld && now - setAt > AMENDMENT_MS) entry.revision++
       }
       this.#show(entry)
@@ -172,6 +175,7 @@ export class ValueTable {
         adopt(Object.assign(entry, { owner }))
         continue
       }
+      heir.units = joinUnits(entry.units, heir.units, heir.points[0] ?? heir.setAt)
       this.#history.prepend(heir, entry)
       this.#hidden.delete(entry)
       if (heir.id === 0) continue
@@ -238,7 +242,11 @@ export class ValueTable {
   }
 
   points(query: PointsQuery): Point[] {
-    return pointsIn(this.#rows.get(query.row) ?? { points: [] }, query)
+    const entry = this.#rows.get(query.row) ?? blankLine()
+    return pointsIn(entry, query).map(([at, number]) => {
+      const unit = unitAt(entry.units, at)
+      return unit === '' ? [at, number] : [at, number, unit]
+    })
   }
 
   /** Values keep the order in which they were set, whatever their ages say. */
@@ -252,12 +260,20 @@ export class ValueTable {
     return !this.isFull
   }
 
-  #setFormat({ formats, entries }: Owner, name: string, hint: unknown): void {
+  #setFormat(
+    { formats, entries }: Owner,
+    name: string,
+    { hint, setAt }: { readonly hint: unknown; readonly setAt: number },
+  ): void {
     if (hint === undefined) formats.delete(name)
     else formats.set(name, formatOf(hint))
     for (const [key, paths] of entries) {
       if (!name.startsWith(key)) continue
-      for (const entry of paths.values()) if (entry.id !== 0) this.#show(entry)
+      for (const entry of paths.values()) {
+        if (entry.id === 0) continue
+        noteUnit(entry, setAt)
+        this.#show(entry)
+      }
     }
   }
 
@@ -311,7 +327,15 @@ export class ValueTable {
 
 function blankLine(): Omit<Entry, 'owner' | 'key' | 'path' | 'reading' | 'setAt'> {
   const datedAt = Number.NEGATIVE_INFINITY
-  return { points: [], datedAt, revision: 0, id: 0, version: 0, isInherited: false }
+  return {
+    points: [],
+    datedAt,
+    revision: 0,
+    units: NO_UNITS,
+    id: 0,
+    version: 0,
+    isInherited: false,
+  }
 }
 
 /** Lists an entry with its owner. */
@@ -321,9 +345,18 @@ function adopt(entry: Entry): Entry {
   return entry
 }
 
-function rowOf({ id, owner, key, path, reading, setAt, points, revision }: Entry): ValueRow {
-  const { text, number, hintPath } = reading
-  const format = owner.formats.get(key + hintPath)
+function formatFor({ owner, key, reading }: Entry): Format | undefined {
+  return owner.formats.get(key + reading.hintPath)
+}
+
+function noteUnit(entry: Entry, at: number): void {
+  entry.units = withUnit(entry.units, at, formatFor(entry)?.unit ?? '')
+}
+
+function rowOf(entry: Entry): ValueRow {
+  const { id, owner, key, path, reading, setAt, points, revision } = entry
+  const { text, number } = reading
   const line = points.length > 0 || number !== undefined ? revision : undefined
-  return { id, node: owner.node, key: key + path, text, number, line, ...format, setAt }
+  const names = { node: owner.node, key: key + path, keyLength: key.length }
+  return { id, ...names, text, number, line, ...formatFor(entry), setAt }
 }
