@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { statusKey } from '../../protocol/files/fleet.ts'
+import { Problems } from '../../src/base/problems.ts'
 import { publish } from '../../src/libraries/files/index.ts'
 import { whileLeader } from '../../src/libraries/leaders/index.ts'
 import { troublesOf } from '../../web/page/overview/troubles.ts'
@@ -174,4 +175,17 @@ t.test('a dismissal hides one absence of a node, and not the next one', async (t
     host.emit('exit', { type: 'exit', peer, cause: 'link' })
   }
   t.match(wrong().at(-1), /^pump has fallen silent/)
+})
+
+t.test('the node of the server has an uptime and a version, like its peers', async (t) => {
+  const { simulation } = await watch(t)
+  const node = simulation.createLyre({ name: 'web' })
+  const view = new LiveView(node)
+  t.teardown(() => view.close())
+  await simulation.run(5_000)
+  await simulation.runUntil(node.start())
+  Problems.of(node).setVersion(t, 'c0ffee')
+  await simulation.run(60_000)
+  const { now, statuses } = view.scene({})
+  t.same([Math.round((now - statuses[0].startedAt) / 1_000), statuses[0].version], [60, 'c0ffee'])
 })

@@ -1,5 +1,7 @@
 // What the nodes report as wrong. The server asks its peers only while a page is open.
 
+import { listen } from '../../../src/base/library-listeners.ts'
+import { Problems } from '../../../src/base/problems.ts'
 import {
   type Lyre,
   type PeerStatus,
@@ -32,6 +34,9 @@ type Told = Pick<PeerStatus, 'state' | 'uptimeMs' | 'version' | 'problems' | 'om
 /** Times are on `clock.uptime()`. */
 export class Statuses {
   readonly #lyre: Lyre
+  readonly #unlisten: () => void
+  /** On `clock.now()`. Null unless the node has started since this object exists. */
+  #startedAt: number | null = null
   #watch: StatusWatch | undefined
   #cancelIdle = (): void => {}
   #last: { readonly at: number; readonly report: Report } | undefined
@@ -40,18 +45,26 @@ export class Statuses {
 
   constructor(lyre: Lyre) {
     this.#lyre = lyre
+    this.#unlisten = listen(lyre, 'start', () => {
+      this.#startedAt = lyre.clock.now()
+    })
   }
 
   get(now: number): Report {
     if (this.#last !== undefined && now - this.#last.at < FRESH_MS) return this.#last.report
     this.#cancelIdle()
-    this.#cancelIdle = this.#lyre.clock.schedule(IDLE_MS, () => this.close())
+    this.#cancelIdle = this.#lyre.clock.schedule(IDLE_MS, () => this.#rest())
     this.#last = { at: now, report: this.#reportOf(this.#ask(), now) }
     return this.#last.report
   }
 
-  /** Stops asking, until the next get(). */
   close(): void {
+    this.#unlisten()
+    this.#rest()
+  }
+
+  /** Stops asking, until the next get(). */
+  #rest(): void {
     this.#cancelIdle()
     this.#watch?.close()
     this.#watch = undefined
@@ -74,8 +87,10 @@ export class Statuses {
         count: null,
       })
     }
+    const uptimeMs = this.#startedAt === null ? null : lyre.clock.now() - this.#startedAt
+    const version = Problems.of(lyre)?.version ?? null
     return [
-      { node: lyre.uuid, state: 'known', uptimeMs: null, version: null, problems, omittedCount: 0 },
+      { node: lyre.uuid, state: 'known', uptimeMs, version, problems, omittedCount: 0 },
       ...(this.#watch?.list() ?? []).map(({ peer, ...status }) => ({ ...status, node: peer.uuid })),
     ]
   }
