@@ -15,6 +15,7 @@ import {
   TEXT,
 } from '../../../src/json/shapes.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
+import { LOG_QUERY } from '../log/live-log.ts'
 import { OPERATION_COMMANDS } from '../operations/operations.ts'
 import { SCENE_QUERY } from '../scenes/scene-query.ts'
 
@@ -47,6 +48,7 @@ const METHODS: Field = (value, key) => {
 /** For checkCommand(). */
 export const TAB_COMMANDS: Readonly<Record<string, Shape>> = {
   scene: { needed: { scene: SCENE_QUERY } },
+  readLog: { needed: { readLog: LOG_QUERY } },
   start: { needed: { start: objectOf({ optional: { name: TEXT, headers: HEADERS } }) } },
   call: { needed: { call: objectOf({ needed: { step: STEP, id: COUNT, data: TEXT } }) } },
   serve: {

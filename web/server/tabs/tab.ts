@@ -4,6 +4,7 @@ import { type LyreOptions, UsageError } from '../../../src/index.ts'
 import { checkCommand } from '../../../src/json/shapes.ts'
 import { errorToData } from '../../shared/data.ts'
 import { BEAT_MS, type TabLine, type TabPost } from '../../shared/exchange.ts'
+import type { LogPage, LogQuery } from '../../shared/log.ts'
 import type { PageFacts, Scene, SceneQuery } from '../../shared/scene.ts'
 import { Changes } from '../changes.ts'
 import { OPERATION_COMMANDS, type TabOperations } from '../operations/operations.ts'
@@ -25,6 +26,7 @@ export interface TabServices {
   readonly total: LineTotal
   now(): number
   scene(query: SceneQuery): Scene & PageFacts
+  readLog(query: LogQuery): LogPage
   createGuest(options: LyreOptions, lines: GuestLines): Guest
   /** Undefined for a simulated run. */
   readonly createOperations: (() => TabOperations) | undefined
@@ -111,8 +113,9 @@ export class Tab {
 
   #execute(json: unknown): unknown {
     const command = checkCommand(json, TAB_COMMANDS)
-    const { scene, start } = command.fields
+    const { scene, readLog, start } = command.fields
     if (scene !== undefined) return this.#sceneChanges.of(this.#services.scene(scene as SceneQuery))
+    if (readLog !== undefined) return this.#services.readLog(readLog as LogQuery)
     if (Object.hasOwn(OPERATION_COMMANDS, command.verb)) {
       if (this.#operations === undefined) throw new UsageError('a simulation cannot be operated')
       return this.#operations.run(command)

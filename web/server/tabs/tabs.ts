@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto'
 import type { NodeClock } from '../../../src/base/node-clock.ts'
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import { BEAT_MS, type TabPost } from '../../shared/exchange.ts'
+import { LiveLog } from '../log/live-log.ts'
 import { Downloads } from '../operations/downloads.ts'
 import { createOperations, type OperationsOptions } from '../operations/operations.ts'
 import { Refusal } from '../refusal.ts'
@@ -34,6 +35,7 @@ export class Tabs {
   readonly downloads: Downloads
   readonly #clock: NodeClock
   readonly #services: TabServices
+  readonly #log: LiveLog | undefined
   readonly #keepMs: number
   readonly #tabs = new Map<string, Tab>()
   readonly #streams = new Map<string, BrowserStream>()
@@ -44,8 +46,13 @@ export class Tabs {
     this.downloads = downloads
     this.#clock = clock
     this.#keepMs = (lyre?.timeouts.expiredTimeoutMs ?? 0) + GRACE_MS
+    this.#log = lyre && new LiveLog(lyre)
     this.#services = {
       scene,
+      readLog: (query) => {
+        if (this.#log === undefined) throw new UsageError('a simulation has no log')
+        return this.#log.read(query)
+      },
       total: { bytes: 0 },
       now: () => clock.now(),
       createOperations:
@@ -98,6 +105,7 @@ export class Tabs {
 
   async close(): Promise<void> {
     this.#cancelBeat()
+    this.#log?.close()
     await Promise.all([...this.#tabs.keys()].map((id) => this.#remove(id)))
   }
 

@@ -1,0 +1,106 @@
+// The rows of the log that a server keeps, and the search in them.
+
+import {
+  byPlace,
+  LEVELS,
+  type LogExcerpt,
+  type LogQuery,
+  type LogRow,
+  PAGE_ROWS_MAX,
+  patternOf,
+  wordsOf,
+} from '../../shared/log.ts'
+import { bytesOf, type Lane, Shelf } from './shelf.ts'
+
+type Level = LogRow['level']
+
+/** Each level has its own room, so that chatter never pushes out an error. */
+const BYTES_MAX: Readonly<Record<Level, number>> = {
+  restart: 1_000_000,
+  error: 8_000_000,
+  warning: 8_000_000,
+  info: 24_000_000,
+  debug: 8_000_000,
+}
+/** A reply with large records has fewer rows, so that it does not put its tab behind. */
+const PAGE_BYTES_MAX = 300_000
+
+/** A bounded history. */
+export class LogHistory {
+  readonly #shelves = new Map<Level, Shelf>()
+
+  add(row: LogRow): void {
+    const shelf = this.#shelves.get(row.level) ?? new Shelf(BYTES_MAX[row.level])
+    this.#shelves.set(row.level, shelf)
+    shelf.add(row)
+  }
+
+  forget(level: Level): void {
+    this.#shelves.delete(level)
+  }
+
+  find(query: LogQuery): LogExcerpt {
+    const levels: Level[] = ['restart', ...LEVELS.slice(0, LEVELS.indexOf(query.level) + 1)]
+    const counts = { restart: 0, error: 0, warning: 0, info: 0, debug: 0 }
+    const nodes = new Set<string>()
+    const lanes: Lane[] = []
+    let cutAt = Number.NEGATIVE_INFINITY
+    for (const [level, shelf] of this.#shelves) {
+      for (const lane of shelf.lanes) {
+        nodes.add(lane.node)
+        if (lane.node !== (query.node ?? lane.node)) continue
+        counts[level] += lane.rows.length
+        if (!levels.includes(level)) continue
+        lanes.push(lane)
+        cutAt = Math.max(cutAt, shelf.cutAt, lane.cutAt)
+      }
+    }
+    const found = latestOf(lanes, testOf(query), PAGE_ROWS_MAX + 1)
+    let bytes = 0
+    const rows = found.slice(0, PAGE_ROWS_MAX).filter((row) => {
+      bytes += bytesOf(row)
+      return bytes <= PAGE_BYTES_MAX
+    })
+    return {
+      rows: rows.reverse(),
+      hasEarlier: rows.length < found.length,
+      cutAt: Number.isFinite(cutAt) ? cutAt : undefined,
+      nodes: [...nodes],
+      counts,
+    }
+  }
+}
+
+function testOf({ search, afterId = 0, before }: LogQuery): (row: LogRow) => boolean {
+  // The fields are JSON, which escapes quotes and backslashes.
+  const patterns = wordsOf(search).map((word) =>
+    patternOf([word, JSON.stringify(word).slice(1, -1)]),
+  )
+  return (row) =>
+    row.id > afterId &&
+    (before === undefined || byPlace(row, before) < 0) &&
+    patterns.every(
+      (pattern) =>
+        pattern.test(row.text) ||
+        pattern.test(row.fields) ||
+        pattern.test(row.node) ||
+        (row.event !== 'text' && pattern.test(row.event)),
+    )
+}
+
+/** The latest comes first. */
+function latestOf(lanes: readonly Lane[], fits: (row: LogRow) => boolean, count: number): LogRow[] {
+  let found: LogRow[] = []
+  for (const { rows } of lanes) {
+    const oldest = found[count - 1]
+    const more: LogRow[] = []
+    for (let index = rows.length - 1; index >= 0 && more.length < count; index--) {
+      const row = rows[index] as LogRow
+      if (oldest !== undefined && byPlace(row, oldest) < 0) break
+      if (fits(row)) more.push(row)
+    }
+    if (more.length === 0) continue
+    found = [...found, ...more].sort((one, other) => byPlace(other, one)).slice(0, count)
+  }
+  return found
+}
