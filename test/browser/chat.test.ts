@@ -59,6 +59,7 @@ t.test('a page that takes no peers offers no chat', async (t) => {
     'Map',
     'Values',
     'Operate',
+    'Log',
     'Nodes',
     'Events',
   ])

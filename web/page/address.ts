@@ -1,6 +1,7 @@
 // Keeps what the person looks at in the address of the tab, for Back, a reload and bookmarks.
 // It stands in the fragment, beside the token, because a proxy logs a query and limits its length.
 
+import { LEVELS, SEARCH_LENGTH_MAX } from '../shared/log.ts'
 import { operatorOf, TOPICS } from './operations/operator.ts'
 import { SPANS } from './values/plots.ts'
 import { COLUMNS, type Column } from './values/table.ts'
@@ -14,6 +15,7 @@ const START = {
   topic: 'services',
   span: '5 minutes',
   sort: 'node',
+  level: 'info',
 } as const
 /** A run has no overview, and its map says little without its nodes and events. */
 const RUN_START = { ...START, view: 'map', middle: 'map', open: 'nodes events' } as const
@@ -39,6 +41,7 @@ export class Address {
     this.#unread = undefined
     if (unread) this.#readPlace(had)
     if (unread === 'all') this.#readValues(had)
+    if (unread === 'all') this.#readLog(had)
     if (unread === 'all') this.#readSides(had)
     const fields = this.#fields(had.get('token'))
     if (history.state && `${fields}` === `${had}`) return
@@ -84,8 +87,16 @@ export class Address {
     plots.open(fields.getAll('plot'))
   }
 
+  #readLog(fields: URLSearchParams): void {
+    this.#viewer.log = {
+      level: oneOf(LEVELS, fields.get('level')) ?? START.level,
+      node: fields.get('from') ?? undefined,
+      search: fields.get('search')?.slice(0, SEARCH_LENGTH_MAX) ?? '',
+    }
+  }
+
   #fields(token: string | null): URLSearchParams {
-    const { pane, middle, sides, node, group, table, plots } = this.#viewer
+    const { pane, middle, sides, node, group, table, plots, log } = this.#viewer
     const fields = new URLSearchParams()
     for (const [name, value] of Object.entries({
       token,
@@ -99,6 +110,9 @@ export class Address {
       sort: table.column,
       descending: table.isDescending && '1',
       span: [...SPANS].find(([, ms]) => ms === plots.spanMs)?.[0],
+      level: log.level,
+      from: log.node,
+      search: log.search,
     })) {
       if (value && value !== this.#start[name as keyof typeof START]) fields.set(name, value)
     }

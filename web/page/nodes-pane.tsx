@@ -111,6 +111,8 @@ function Details(props: PaneProps): VNode {
   }
   const operate = (service: string): void =>
     operatorOf(viewer).prepareCall(service, { uuid: id, name: name.current })
+  const showLog = (): void =>
+    viewer.change({ pane: 'log', log: { ...viewer.log, node: name.current, search: '' } })
   const canCall = scene.canAct && condition !== 'gone'
   return (
     <>
@@ -127,9 +129,16 @@ function Details(props: PaneProps): VNode {
       <Scroller name="Details" class="details">
         <p>
           <Dot kind={kind} condition={condition} /> {CONDITIONS[condition]}
+        </p>
+        <p class="actions">
           {scene.room !== null && condition !== 'gone' && id !== chat.lyre?.uuid && (
             <button type="button" onClick={whisper}>
               Write to it
+            </button>
+          )}
+          {!scene.run && (
+            <button type="button" onClick={showLog}>
+              Its log
             </button>
           )}
         </p>

@@ -4,6 +4,7 @@ import type { VNode } from 'preact'
 import { ChatPane } from './chat-pane.tsx'
 import { EventsPane } from './events-pane.tsx'
 import { Invite } from './invite.tsx'
+import { LogPane } from './log/log-pane.tsx'
 import { MapPane } from './map-pane.tsx'
 import { NodesPane } from './nodes-pane.tsx'
 import { OperationsPane } from './operations/operations-pane.tsx'
@@ -20,6 +21,7 @@ const TITLES: Readonly<Record<Pane, string>> = {
   map: 'Map',
   values: 'Values',
   operate: 'Operate',
+  log: 'Log',
   nodes: 'Nodes',
   events: 'Events',
   chat: 'Chat',
@@ -57,6 +59,7 @@ export function Page({ viewer, chat }: Omit<PaneProps, 'scene'>): VNode {
         <TimePane {...props} />
         {viewer.view === 'values' && <ValuesPane {...props} />}
         {viewer.view === 'operate' && <OperationsPane {...props} />}
+        {viewer.view === 'log' && <LogPane {...props} />}
         <NodesPane {...props} />
         <EventsPane {...props} />
         {room !== null && <ChatPane {...props} firstRoom={room} />}

@@ -2,10 +2,12 @@
 
 import type * as client from '../client/index.ts'
 import { ROOT } from '../client/server-link.ts'
+import type * as log from './log/log-view.tsx'
 import type * as chart from './values/chart.ts'
 
 interface Scripts {
   'lyre.js': typeof client
+  'lyre/log.js': typeof log
   'lyre/plot.js': typeof chart
 }
 
@@ -20,4 +22,12 @@ export async function load<Path extends keyof Scripts>(path: Path): Promise<Scri
     failureCount++
     throw new Error('the server cannot be reached: try again', { cause })
   }
+}
+
+/** Adds a style sheet to the page. It rejects if the server cannot be reached. */
+export function loadStyles(path: string): Promise<unknown> {
+  return new Promise((onload, onerror) => {
+    const link = { rel: 'stylesheet', href: ROOT + path, onload, onerror }
+    document.head.append(Object.assign(document.createElement('link'), link))
+  })
 }

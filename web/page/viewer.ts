@@ -2,13 +2,14 @@
 
 import { Connection } from '../client/connection.ts'
 import type { TabLine } from '../shared/exchange.ts'
+import type { LogFilter } from '../shared/log.ts'
 import type { PageFacts, Scene, SceneQuery } from '../shared/scene.ts'
 import { Trends } from './overview/trends.ts'
 import { Plots } from './values/plots.ts'
 import { Table } from './values/table.ts'
 
 /** A large screen has one of these in its middle. */
-export const VIEWS = ['overview', 'map', 'values', 'operate'] as const
+export const VIEWS = ['overview', 'map', 'values', 'operate', 'log'] as const
 export type View = (typeof VIEWS)[number]
 /** A large screen can unfold these beside its view. */
 export const SIDES = ['nodes', 'events', 'chat'] as const
@@ -35,6 +36,7 @@ export class Viewer {
   node: string | undefined
   group: string | undefined
   withMessages = true
+  log: LogFilter = { level: 'info', search: '' }
   readonly table: Table = new Table()
   readonly plots: Plots = new Plots(this.table)
   readonly trends: Trends = new Trends()

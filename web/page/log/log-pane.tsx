@@ -1,0 +1,42 @@
+// The place of the view Log in the page. It loads the script and the styles of the view.
+
+import type { VNode } from 'preact'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import type { PaneProps } from '../parts.tsx'
+import { load, loadStyles } from '../scripts.ts'
+import type * as script from './log-view.tsx'
+
+let view: typeof script | undefined
+
+export function LogPane({ viewer }: PaneProps): VNode {
+  const place = useRef<HTMLDivElement>(null)
+  const [hasFailed, setFailed] = useState(false)
+  useLayoutEffect(() => {
+    if (view !== undefined || hasFailed) return
+    Promise.all([load('lyre/log.js'), loadStyles('lyre/log.css')]).then(
+      ([loaded]) => {
+        view = loaded
+        viewer.change({})
+      },
+      () => setFailed(true),
+    )
+  }, [hasFailed])
+  useLayoutEffect(() => view?.draw(place.current!, viewer))
+  useLayoutEffect(() => {
+    const element = place.current!
+    return () => view?.draw(element, undefined)
+  }, [])
+  return (
+    <section class="logs" aria-label="Log">
+      {hasFailed && (
+        <p class="empty">
+          The server cannot be reached.{' '}
+          <button type="button" onClick={() => setFailed(false)}>
+            Try again
+          </button>
+        </p>
+      )}
+      <div ref={place} />
+    </section>
+  )
+}

@@ -1,0 +1,95 @@
+// Asks the server for the log while the view is visible.
+
+import type { LogFilter, LogPage, LogQuery } from '../../shared/log.ts'
+import type { Viewer } from '../viewer.ts'
+import { LogList } from './log-list.ts'
+
+const REFRESH_MS = 400
+
+/** It has one query open at a time. */
+export class LogReader {
+  /** It stays on the screen until the list for a new filter has its first reply. */
+  list: LogList
+  /** Why the last query has failed. */
+  failure: string | undefined
+  /** Added to the time of a row, this gives the time of day here. */
+  clockOffsetMs = 0
+  readonly #viewer: Viewer
+  readonly #draw: () => void
+  #wanted: LogList
+  #wantsEarlier = false
+  #isOpen = true
+  #hurry = (): void => {}
+
+  constructor(viewer: Viewer, draw: () => void) {
+    this.#viewer = viewer
+    this.#draw = draw
+    this.list = this.#wanted = new LogList(viewer.log)
+    void this.#follow()
+  }
+
+  choose(filter: LogFilter): void {
+    if (filter === this.#wanted.filter) return
+    this.#wanted = new LogList(filter)
+    this.#hurry()
+  }
+
+  hold(): void {
+    if (this.list.isHeld || this.list.rows.length === 0) return
+    this.list.isHeld = true
+    this.#draw()
+  }
+
+  release(): void {
+    this.list.release()
+    this.#draw()
+    this.#hurry()
+  }
+
+  showEarlier(): void {
+    this.hold()
+    this.#wantsEarlier = true
+    this.#hurry()
+  }
+
+  close(): void {
+    this.#isOpen = false
+  }
+
+  async #follow(): Promise<void> {
+    while (this.#isOpen) {
+      const rested = new Promise<void>((resolve) => {
+        this.#hurry = resolve
+        setTimeout(resolve, REFRESH_MS)
+      })
+      const list = this.#wanted
+      const isEarlier = this.#wantsEarlier && list.isHeld
+      this.#wantsEarlier = false
+      const query = isEarlier ? list.earlier : list.next
+      const page = await this.#ask(query)
+      if (page !== undefined) {
+        if (isEarlier) list.takeEarlier(page)
+        else list.take(page, query)
+        this.list = list
+      }
+      this.#draw()
+      await rested
+      // A hidden tab gets no frames, and so asks for nothing.
+      await new Promise(requestAnimationFrame)
+    }
+  }
+
+  async #ask(readLog: LogQuery): Promise<LogPage | undefined> {
+    try {
+      const page = await this.#viewer.request<LogPage>({ readLog })
+      const offsetMs = Date.now() - page.now
+      // Replies differ in their delay, which must not make the times flicker.
+      if (Math.abs(offsetMs - this.clockOffsetMs) > 2_000) this.clockOffsetMs = offsetMs
+      this.failure = undefined
+      return page
+    } catch (error) {
+      this.failure = (error as Error).message
+      return undefined
+    }
+  }
+}

@@ -1,0 +1,106 @@
+// One row of the log, which opens to show the whole record.
+
+import type { VNode } from 'preact'
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import type { LogRow } from '../../shared/log.ts'
+import { age, dayTime, label, plain } from '../words.ts'
+import { partsOf, summaryOf } from './fields.ts'
+
+const LINE_LENGTH_MAX = 400
+/** More than a record can have. */
+const WHOLE_LENGTH = 100_000
+/** The lines of a stack that are not those of the program. */
+const FOREIGN_FRAME = /^\s+at .*(node:|node_modules)/
+
+interface RowProps {
+  readonly row: LogRow
+  readonly clockOffsetMs: number
+  /** Finds the words of the search. */
+  readonly pattern: RegExp | undefined
+  readonly isTabStop: boolean
+  readonly chooseNode: (name: string) => void
+}
+
+export function Row(props: RowProps): VNode {
+  const { row, clockOffsetMs, pattern, isTabStop } = props
+  const [isOpen, setOpen] = useState(false)
+  // The page draws itself five times a second, and most rows stay as they are.
+  return useMemo(() => {
+    const { id, level, event, text } = row
+    const at = row.at + clockOffsetMs
+    const isNote = event === 'gap' || level === 'restart'
+    const line = (whole: string): VNode => (
+      <Marked text={plain(whole, LINE_LENGTH_MAX)} pattern={pattern} />
+    )
+    return (
+      <li class={isNote ? `note ${event}` : level} data-id={id}>
+        <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
+          <summary tabIndex={isTabStop ? 0 : -1}>
+            <time>
+              {dayTime(at)}
+              <span>{new Date(at).toJSON()?.slice(-5, -1)}</span>
+            </time>{' '}
+            <span class="level">{isNote ? event : level}</span>{' '}
+            <bdi class="node">{label(row.node, 24)}</bdi>{' '}
+            <span class="gist">
+              {!isNote && event !== 'text' && <b class={`event is-${event}`}>{event}</b>}{' '}
+              {line(text)} <span class="brief">{line(summaryOf(row.fields, text))}</span>
+            </span>
+          </summary>
+          {isOpen && <Whole {...props} />}
+        </details>
+      </li>
+    )
+  }, [row, clockOffsetMs, pattern, isTabStop, isOpen])
+}
+
+function Whole({ row, pattern, chooseNode }: RowProps): VNode {
+  const { node, address, text, behindSeconds } = row
+  const { values, stacks } = partsOf(row.fields)
+  const whole = (all: string): VNode => <Marked text={plain(all, WHOLE_LENGTH)} pattern={pattern} />
+  const element = useRef<HTMLDivElement>(null)
+  useLayoutEffect(() => element.current?.parentElement?.scrollIntoView({ block: 'nearest' }), [])
+  return (
+    <div class="whole" ref={element}>
+      {text !== '' && <p>{whole(text)}</p>}
+      {stacks.map((stack, place) => (
+        <pre key={place}>
+          {stack.split('\n').map((line, index) => (
+            <span key={index} class={FOREIGN_FRAME.test(line) ? 'brief' : undefined}>
+              {whole(line)}
+            </span>
+          ))}
+        </pre>
+      ))}
+      {values.length > 0 && (
+        <dl>
+          {values.map(([name, value]) => (
+            <div key={name}>
+              <dt>{whole(name)}</dt>
+              <dd>{whole(value)}</dd>
+            </div>
+          ))}
+        </dl>
+      )}
+      <footer>
+        <button type="button" onClick={() => chooseNode(node)}>
+          Only <bdi>{label(node)}</bdi>
+        </button>
+        <small>
+          From {plain(address)}
+          {behindSeconds !== 0 &&
+            `, whose clock was ${age(1_000 * Math.abs(behindSeconds))} ${behindSeconds > 0 ? 'behind' : 'ahead'}`}
+        </small>
+      </footer>
+    </div>
+  )
+}
+
+function Marked({ text, pattern }: Pick<RowProps, 'pattern'> & { readonly text: string }): VNode {
+  const pieces = pattern === undefined ? [text] : text.split(pattern)
+  return (
+    <bdi>
+      {pieces.map((piece, index) => (index % 2 ? <mark key={index}>{piece}</mark> : piece))}
+    </bdi>
+  )
+}
