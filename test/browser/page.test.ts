@@ -35,7 +35,7 @@ t.test('a keyboard reaches the details of a node, and a group filters the list',
   serve(ada.lyre, service('lamp'), {})
   const page = await open(unfolded(server.url))
   await shows(page, 'Nodes', 'ada HALL')
-  for (const key of [...Array(11).fill('Tab'), 'ArrowDown', 'ArrowUp', 'Enter'])
+  for (const key of [...Array(12).fill('Tab'), 'ArrowDown', 'ArrowUp', 'Enter'])
     await page.keyboard.press(key)
   await shows(page, 'Details', /temperature21.5.*lamp.*HALL.*tcp:.*Round trip.*Queueempty/)
   t.same(await barriersOf(page), [])
