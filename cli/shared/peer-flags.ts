@@ -9,6 +9,7 @@ import { comparePeers, sorted } from './order.ts'
 import { stableIdOf } from './presence.ts'
 import { createFlag, repeated } from './verb.ts'
 import type { Visit } from './visit.ts'
+import { isTab } from './visitors.ts'
 import { hintsOf, listNames } from './words.ts'
 
 /** The flag of a verb that lists things of peers. */
@@ -90,11 +91,11 @@ export function isNameChosen(lyre: Lyre, name: string, settings: PeerFilterSetti
   return [{ name }, ...lyre.peersByName(name)].some((peer) => isChosen(peer, settings))
 }
 
-/** The peers that a word stands for. A whole name or id wins over digits of a uuid. */
+/** The peers that a word stands for. A whole name or id wins over digits of a uuid, and a program over a tab with its name. */
 export function peersCalled(lyre: Lyre, word: string): Peer[] {
   const exact = peersOf(lyre, word)
   const peers = exact.length > 0 ? exact : lyre.peers().filter((peer) => isCalled(peer, word))
-  return peers.toSorted(comparePeers)
+  return (peers.every(isTab) ? peers : peers.filter((peer) => !isTab(peer))).toSorted(comparePeers)
 }
 
 /** Waits for the peer that a word stands for. @throws TimeoutError if it is not here, UsageError if there are several. */

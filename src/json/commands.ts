@@ -1,7 +1,6 @@
 // The commands that `lyre pipe` and browsers give to a node, as JSON.
 // The format is documented in docs/guide/pipe.md.
 
-import { BROWSER_HEADER } from '../../protocol/zre/zre.ts'
 import { type Lyre, type Peer, UsageError, type ValueOptions } from '../index.ts'
 import { contentFromJson, type JsonLine, peerValueToJson, valueFromJson } from './json.ts'
 import { ANY, type Command, DURATION, type Field, NAME, type Shape, TEXT, TRUE } from './shapes.ts'
@@ -102,11 +101,8 @@ function whisper(lyre: Lyre, to: string, content: (string | Uint8Array)[]): Json
   return { reply: 'whisper', to, uuid: peer.uuid, count: lyre.whisper(peer, content) }
 }
 
-/** The peer with this uuid or stable id, or all peers with this name. A tab can take any name, so programs come first. */
+/** The peer with this uuid or stable id, or all peers with this name. */
 export function peersOf(lyre: Lyre, to: string): Peer[] {
   const known = lyre.peer(to) ?? lyre.peerByStableId(to)
-  if (known !== undefined) return [known]
-  const named = lyre.peersByName(to)
-  const programs = named.filter(({ headers }) => !Object.hasOwn(headers, BROWSER_HEADER))
-  return programs.length > 0 ? programs : named
+  return known === undefined ? lyre.peersByName(to) : [known]
 }

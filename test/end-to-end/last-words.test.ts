@@ -25,7 +25,7 @@ async function create(t) {
   return { collector, lines, run }
 }
 
-t.test('an uncaught exception reaches a collector after the restart (log.md 8.1)', async (t) => {
+t.test('an uncaught exception reaches a collector after the restart (log.md 8)', async (t) => {
   const { collector, lines, run } = await create(t)
   const options = { state: t.testdir() }
   const error = "new Error('the bus is stuck', { cause: new Error('EIO') })"

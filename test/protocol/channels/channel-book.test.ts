@@ -235,3 +235,17 @@ t.test('a node answers in a channel without joining its group (channels.md 2.6)'
   whisper(uuidOf(1), [utf8(groupOfChannel('status')), utf8('ok')])
   t.same(heard, ['enter status', 'message status'])
 })
+
+t.test('a node that has not joined is in a channel with members (channels.md 2.7)', async (t) => {
+  const heard = []
+  const books = [0, 1].map(
+    (index) =>
+      new ChannelBook(uuidOf(index), {
+        whisper: (_, content) => books[1 - index].handleWhisper(uuidOf(index), content),
+        event: ({ type }) => heard.push(`${index} ${type}`),
+      }),
+  )
+  books[0].open('log', [])
+  books[1].open('log', [uuidOf(0)])
+  t.same(heard.sort(), ['0 enter', '1 enter'])
+})

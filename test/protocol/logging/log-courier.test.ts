@@ -211,7 +211,7 @@ t.test('a record has its true time, whichever clock is set (log.md 6.11, 7.6)', 
   }
 })
 
-t.test('the last words of a run come before the restart (log.md 6.6, 7.7, 8.2)', async (t) => {
+t.test('the last words of a run come before the restart (log.md 6.6, 7.7, 8.1)', async (t) => {
   const endedAt = 10 * HOUR_MS
   for (const [what, boot, diedMs] of [
     ['in this boot', {}, TODAY + endedAt],
@@ -259,7 +259,7 @@ t.test('a peer cannot send the records of another node (log.md 6.3)', async (t) 
   t.has(world.collector.diagnostics(0).refused, { foreign: 3, malformed: 2 })
 })
 
-t.test('the saved file has the errors of each run before any chatter (log.md 8.2)', async (t) => {
+t.test('the saved file has the errors of each run before any chatter (log.md 8.1)', async (t) => {
   const world = create()
   const runs = Array.from({ length: 40 }, (_, index) => {
     const run = runOf(index.toString(16).padStart(32, 'a'))
@@ -279,7 +279,7 @@ t.test('the saved file has the errors of each run before any chatter (log.md 8.2
   )
 })
 
-t.test('a damaged file of runs is refused (log.md 8.3)', async (t) => {
+t.test('a damaged file of runs is refused (log.md 8.2)', async (t) => {
   const run = runOf()
   create().log(ERROR, 'text', run)
   const dated = { ...run, shelves: run.shelves, bootId: 'a', dates: { endedAt: 1 } }

@@ -91,7 +91,7 @@ for (const [how, end] of [
   ['a power cut', (simulation, pi) => simulation.run(3_000).then(() => simulation.crash(pi))],
 ]) {
   t.test(
-    `with a state folder, an error outlasts ${how}, and has its time (log.md 8.1)`,
+    `with a state folder, an error outlasts ${how}, and has its time (log.md 8)`,
     async (t) => {
       const { simulation, collect, start, texts, lines, warnings } = create(t)
       const pi = await start({ state: 'state' })
@@ -109,7 +109,7 @@ for (const [how, end] of [
   )
 }
 
-t.test('last words stay until a collector keeps them (log.md 7.5, 8.1)', async (t) => {
+t.test('last words stay until a collector keeps them (log.md 7.5)', async (t) => {
   const { simulation, collect, start, texts } = create(t)
   let pi = await start({ state: 'state' })
   pi.log('error', 'once')
@@ -121,7 +121,7 @@ t.test('last words stay until a collector keeps them (log.md 7.5, 8.1)', async (
   t.same(texts(), ['once', 'restart', 'once', 'restart'])
 })
 
-t.test('a healthy node writes no logs, and one without a collector few (log.md 8.1)', async (t) => {
+t.test('a healthy node writes no logs, and one without a collector few (log.md 8)', async (t) => {
   const { simulation, collect, start, isSaved } = create(t)
   const collector = await collect()
   const pi = await start({ state: 'state' })
