@@ -246,6 +246,7 @@ t.test('a node that has not joined is in a channel with members (channels.md 2.7
       }),
   )
   books[0].open('log', [])
-  books[1].open('log', [uuidOf(0)])
+  books[1].open('log', [])
+  books[1].handleJoin(uuidOf(0), groupOfChannel('log'))
   t.same(heard.sort(), ['0 enter', '1 enter'])
 })
