@@ -13,6 +13,10 @@ export const CHANNEL_BYTES_MAX = 200
 /** The longest mark: an opening, with the uuid of its receiver. */
 const MARK_BYTES_MAX = PREFIX.length + CHANNEL_BYTES_MAX + 2 + 32
 
+/** The channel that a collector of logs opens. */
+export const LOG_CHANNEL = 'lyre/log'
+const LOG_MARK = utf8(PREFIX + LOG_CHANNEL)
+
 /** What the first frame of a whisper says. `plain`: the rest is a whisper of the application itself. */
 export type ChannelMark =
   | { readonly type: 'open'; readonly name: string; readonly uuid: string }
@@ -37,6 +41,11 @@ export function publicGroups(groups: Iterable<string>): string[] {
 /** Whether the first frame of a whisper looks like a mark. */
 export function isMarked([first]: Frames): boolean {
   return first?.[0] === TILDE && fromUtf8(first.subarray(0, PREFIX.length)) === PREFIX
+}
+
+/** Whether the first frame of a whisper says that it carries logs. It is then no message of the application (channels.md 3.5). */
+export function isOfLog(first: Uint8Array | undefined): boolean {
+  return first?.[0] === TILDE && isSame(first, LOG_MARK)
 }
 
 /** The mark of the last message. Most messages repeat it, and reading it again would take longer than all the rest. */

@@ -5,8 +5,6 @@ import { bytesToUuid, cut, Reader, type Uuid, uuidToBytes, Writer } from '../bas
 import { WireError } from '../base/errors.ts'
 import { TEXT_BYTES_MAX } from '../zre/zre.ts'
 
-/** The channel that a collector opens. */
-export const LOG_CHANNEL = 'lyre/log'
 /** With this header, a node says that the collector of its header X-ZRELOG also takes records in the channel. */
 export const LOG_CHANNEL_HEADER = 'lyre-collector'
 /** What a message has beside its entries, at most: its own head, the header of a WHISPER and the mark of the channel. */

@@ -39,12 +39,8 @@ type Marks = Map<Shelf, number>
 
 /** A batch that is not confirmed yet. */
 interface Flight {
-  readonly parcel: Parcel
   readonly run: LogRun
   readonly marks: Marks
-  readonly sentAt: number
-  /** When to send it again. A full queue may have dropped it. */
-  againAt: number
 }
 
 interface Reader {
@@ -70,7 +66,6 @@ const BATCH_BYTES = 16_384
 const PAUSE_MS = 50
 /** Batches that are sent at once when the node cannot wait. */
 const FLUSHED_MAX = 8
-const AGAIN_MS = 10_000
 /** Collectors of one peer. */
 const READERS_MAX = 8
 /** A collector that comes back goes on where it was. */
@@ -219,18 +214,11 @@ export class LogCourier {
   }
 
   #dueAt({ flight, doneCount, pausedUntil }: Reader): number {
-    if (flight !== undefined) return flight.againAt
-    if (doneCount === this.#own.count) return NEVER
+    if (flight !== undefined || doneCount === this.#own.count) return NEVER
     return this.#isStopping ? -NEVER : pausedUntil
   }
 
   #next(reader: Reader, instant: LogInstant): Parcel | undefined {
-    const { now } = instant
-    const { flight } = reader
-    if (flight !== undefined) {
-      flight.againAt = now + (now - flight.sentAt)
-      return flight.parcel
-    }
     const parcel = this.#begin(reader, instant)
     if (parcel === undefined) reader.doneCount = this.#own.count
     return parcel
@@ -249,10 +237,9 @@ export class LogCourier {
         ...{ sentAt: instant.at, timeMs: instant.timeMs, node, epoch, name, entries },
         ageMs: presentOf(run, reader, instant) - beganAt,
       })
-      const parcel = { uuid: reader.uuid, message }
-      reader.flight = { parcel, run, marks, sentAt: now, againAt: now + AGAIN_MS }
+      reader.flight = { run, marks }
       reader.pausedUntil = isFull || run !== this.#own ? -NEVER : now + PAUSE_MS
-      return parcel
+      return { uuid: reader.uuid, message }
     }
     return undefined
   }

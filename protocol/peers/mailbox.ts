@@ -2,7 +2,7 @@
 // the application exactly once.
 // Spec: harmony.md 4.1, 5.7 to 5.10, 7.6 to 7.8.
 
-import { channelOfGroup } from '../channels/channels.ts'
+import { channelOfGroup, isOfLog } from '../channels/channels.ts'
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import { COPY_BYTES_MAX } from '../zmtp/frame-writer.ts'
 import type { ZreCommand } from '../zre/zre.ts'
@@ -459,7 +459,7 @@ export class Mailbox {
       this.#gap()
       this.#release(message)
       if (message.signal?.aborted) {
-        this.#counts.sent--
+        if (isContent(message)) this.#counts.sent--
         continue
       }
       return message
@@ -505,8 +505,8 @@ function isAnswer({ type }: ZreCommand): boolean {
   return type === 'ping-ok' || type === 'elect' || type === 'leader'
 }
 
-function isContent({ type }: ZreCommand): boolean {
-  return type === 'whisper' || type === 'shout'
+function isContent(command: ZreCommand): boolean {
+  return command.type === 'shout' || (command.type === 'whisper' && !isOfLog(command.content[0]))
 }
 
 function isPlain(message: QueuedMessage): boolean {

@@ -1,6 +1,7 @@
 // Queues messages to peers, and asks peers what they have read.
 // Spec: harmony.md 4.8, 4.9, 5.8 and 7.6 to 7.8.
 
+import { isOfLog } from '../channels/channels.ts'
 import type { Frames } from '../zre/zre.ts'
 import type { Core } from './core.ts'
 import type { QueuedMessage, Withdrawal } from './mailbox.ts'
@@ -15,7 +16,8 @@ export function whisper(
   signal?: Withdrawal,
 ): number {
   if (peer === undefined || !peer.present) return 0
-  const message: QueuedMessage = { type: 'whisper', content, bytes: sizeOf(content), holders: 0 }
+  const bytes = isOfLog(content[0]) ? 0 : sizeOf(content)
+  const message: QueuedMessage = { type: 'whisper', content, bytes, holders: 0 }
   if (signal !== undefined) message.signal = signal
   return post(core, peer, message)
 }

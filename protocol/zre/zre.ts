@@ -211,7 +211,7 @@ function ownOf(content: Frames): Frames {
 }
 
 /** Checks the first four bytes. Most messages are WHISPERs. */
-function isWhisper(octets: Uint8Array, start: number): boolean {
+export function isWhisper(octets: Uint8Array, start: number): boolean {
   return (
     octets[start] === SIGNATURE >>> 8 &&
     octets[start + 1] === (SIGNATURE & 0xff) &&

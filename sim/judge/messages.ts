@@ -3,8 +3,7 @@
 // Spec: docs/guide/guarantees.md.
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
-import { decodeMark } from '../../protocol/channels/channels.ts'
-import { LOG_CHANNEL } from '../../protocol/logging/log-batches.ts'
+import { isOfLog } from '../../protocol/channels/channels.ts'
 import type { Frames } from '../../protocol/zre/zre.ts'
 import type { LyreEvent } from '../../src/base/events.ts'
 import type { Action } from '../../src/node/simulation-hooks.ts'
@@ -47,8 +46,6 @@ class SentMessages {
 
 /** The messages of one node since the last calm. Each shout counts once for each receiver. */
 class Account {
-  /** When it sent the messages that carry logs. These flow in a calm too, and logs.ts judges them. */
-  readonly logAts: number[] = []
   sentCount = 0
   arrivedCount = 0
   missingCount = 0
@@ -67,21 +64,8 @@ const KEPT_MS = 20_000
 /** The beginning and the end of each frame identify a message, because contents of a run begin with a unique number. */
 const SAMPLE_BYTES = 16
 
-/** Logs that were sent before this time are confirmed. */
-const CONFIRMED_MS = 20_000
-
-type SettledCounts = Record<
-  'sent' | 'confirmed' | 'lost' | 'dropped' | 'waiting' | 'unconfirmed',
-  number
->
-const NO_COUNTS: SettledCounts = {
-  sent: 0,
-  confirmed: 0,
-  lost: 0,
-  dropped: 0,
-  waiting: 0,
-  unconfirmed: 0,
-}
+type SettledCounts = { sent: number; confirmed: number; lost: number; dropped: number }
+const NO_COUNTS: SettledCounts = { sent: 0, confirmed: 0, lost: 0, dropped: 0 }
 
 /** Checks the messages of all nodes. */
 export class MessageChecks {
@@ -114,9 +98,9 @@ export class MessageChecks {
 
   action(node: JudgedNode, action: Action): void {
     if (action.type === 'whisper') {
-      if (action.count === 0) return
-      if (isOfLog(action.content)) this.#accountOf(node).logAts.push(this.#clock.now)
-      else this.#send(node, action.uuid, hashOf(action.content), '')
+      // logs.ts judges the logs.
+      if (action.count > 0 && !isOfLog(action.content[0]))
+        this.#send(node, action.uuid, hashOf(action.content), '')
     } else if (action.type === 'shout') this.#shout(node, action)
     else if (action.type === 'stop') {
       const conversations = this.#conversations.get(node.uuid)?.values() ?? []
@@ -127,7 +111,7 @@ export class MessageChecks {
   /** Checks an event before the node's contacts change. */
   event(node: JudgedNode, event: LyreEvent): void {
     if (event.type === 'whisper' || event.type === 'shout') {
-      if (!isOfLog(event.content)) this.#receive(node, event)
+      if (!isOfLog(event.content[0])) this.#receive(node, event)
       return
     }
     if (event.type !== 'exit' && event.type !== 'enter' && event.type !== 'evasive') return
@@ -333,16 +317,15 @@ export class MessageChecks {
     const check = (isTrue: boolean, expected: string, seen: string) => {
       if (!isTrue) this.#report('I19', { node, expected, seen })
     }
-    const openCount = before.waiting + before.unconfirmed
-    const sum = waiting + unconfirmed + confirmed + lost + dropped - openCount
+    const sum = waiting + unconfirmed + confirmed + lost + dropped
     check(sent === sum, `sent ${sent} as the sum of the other counts`, `${sum}`)
-    const { sentCount, arrivedCount, excusedCount, missingCount, refusedCount, logAts } = account
-    const isSent = sent === sentCount + logAts.length || this.#conditions.hasShortQueues
+    const { sentCount, arrivedCount, excusedCount, missingCount, refusedCount } = account
+    const isSent = sent === sentCount || this.#conditions.hasShortQueues
     check(isSent, `sent ${sentCount}, as the application did`, `sent ${sent}`)
     check(account.lostCount <= lost, `at least ${account.lostCount} lost, as in exits`, `${lost}`)
     const isCounted = missingCount <= lost + waiting + dropped + refusedCount
     check(isCounted, `${missingCount} missing messages in the count of lost ones`, `${lost} lost`)
-    const arrived = arrivedCount + excusedCount + logAts.length + openCount
+    const arrived = arrivedCount + excusedCount
     check(confirmed <= arrived, `at most ${arrived} confirmed`, `${confirmed}`)
     const known = confirmed + lost + unconfirmed
     check(
@@ -350,8 +333,7 @@ export class MessageChecks {
       `${arrivedCount} arrived, so as many confirmed or lost`,
       `${known}`,
     )
-    const flowingCount = logAts.filter((at) => this.#clock.now - at < CONFIRMED_MS).length
-    if (node.state !== 'started' || waiting + unconfirmed <= flowingCount) return
+    if (node.state !== 'started' || waiting + unconfirmed === 0) return
     const seen = `${waiting} waiting, ${unconfirmed} unconfirmed`
     this.#report('I5', { node, expected: 'all messages arrived or lost', seen })
   }
@@ -364,11 +346,6 @@ export class MessageChecks {
     }
     return account
   }
-}
-
-function isOfLog(content: Frames): boolean {
-  const mark = decodeMark(content)
-  return mark?.type === 'message' && mark.name === LOG_CHANNEL
 }
 
 function isMessage(message: SentMessage | undefined, hash: number, group: string): boolean {

@@ -3,6 +3,7 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { WireError } from '../../protocol/base/errors.ts'
+import { isOfLog } from '../../protocol/channels/channels.ts'
 import type { Continuation } from '../../protocol/peers/effects.ts'
 import type { KeptMessages } from '../../protocol/peers/mailbox.ts'
 import { type ContactToken, TOKEN_BYTES, tokenOf } from '../../protocol/zmtp/contact-mechanism.ts'
@@ -250,7 +251,10 @@ class MessageLink extends Link {
     const { confirmed } = other
     const again = ((other as MessageLink).#kept ?? []).slice(read - confirmed)
     for (const parcel of again) this.#queueMessage(parcel)
-    return again.filter(({ message }) => message !== undefined && 'content' in message).length
+    return again.filter(
+      ({ message }) =>
+        message?.type === 'shout' || (message?.type === 'whisper' && !isOfLog(message.content[0])),
+    ).length
   }
 
   /** Sends at once, unless earlier messages still wait. */

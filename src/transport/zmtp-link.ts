@@ -2,6 +2,7 @@
 // Spec: zmtp.md.
 
 import { WireError } from '../../protocol/base/errors.ts'
+import { isOfLog } from '../../protocol/channels/channels.ts'
 import type { KeptMessages } from '../../protocol/peers/mailbox.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
 import {
@@ -17,6 +18,7 @@ import {
   decodeSequence,
   encodeIdentity,
   isContent,
+  isWhisper,
   SEQUENCE_PROPERTY,
   writeHeader,
   type ZreCommand,
@@ -214,7 +216,8 @@ class ZmtpLink extends Link {
     let contentCount = 0
     for (const frames of zmtp.keptMessages()) {
       if (skip-- > 0) continue
-      if (isContent(frames[0] as Uint8Array)) contentCount++
+      const [header, first] = frames as [Uint8Array, Uint8Array?]
+      if (isContent(header) && !(isWhisper(header, 0) && isOfLog(first))) contentCount++
       this.zmtp.send(frames)
     }
     return contentCount

@@ -113,13 +113,8 @@ t.test('a collector that does not read has one small batch waiting (log.md 7.3)'
   world.wish()
   const [first, ...others] = world.poll()
   t.same([first.entries.length, others], [14, []])
-  const ats = []
-  while (world.now < 100_000) {
-    world.now = world.courier.pollTimeout()
-    t.same(world.poll(), [first])
-    ats.push(world.now)
-  }
-  t.same(ats, [10_000, 20_000, 40_000, 80_000, 160_000])
+  world.now = 1e9
+  t.same([world.poll(), world.courier.pollTimeout()], [[], Infinity])
 })
 
 t.test('records wait a moment for others, and errors do not (log.md 7.3)', async (t) => {

@@ -79,6 +79,19 @@ t.test('HELLO leaves first, content after open() (harmony.md 2.1 and 5.10)', asy
   t.equal(mailbox.sequence, 4)
 })
 
+t.test('logs are not counted, and end with their contact (channels.md 3.5)', async (t) => {
+  const counts = createMessageCounts()
+  const mailbox = new Mailbox(counts, LIMITS)
+  const log = () => letter({ type: 'whisper', content: content('~lyre/lyre/log') })
+  mailbox.begin(HELLO)
+  mailbox.open()
+  for (const signal of [undefined, { aborted: true }]) mailbox.push({ ...log(), signal })
+  t.equal(poll(mailbox).length, 2)
+  mailbox.push(log())
+  mailbox.begin(HELLO)
+  t.same([poll(mailbox), counts], [['hello 1'], createMessageCounts()])
+})
+
 t.test('the sequence continues with 0 after 65,535 (harmony.md 4.1)', async (t) => {
   const { mailbox } = create()
   mailbox.begin(HELLO)

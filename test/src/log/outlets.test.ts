@@ -65,12 +65,16 @@ t.test('any number of collectors get the log, also of a node that begins later',
 
 t.test('a job that stops at once delivers its records (log.md 7.8)', async (t) => {
   const { simulation, collect, start, texts, warnings, isSaved } = create(t)
-  await collect()
+  const { lyre } = await collect()
   const job = await start({ state: 'state' })
   job.log('error', 'the backup has failed')
   await simulation.runUntil(job.stop())
   await simulation.run(1_000)
   t.same([texts(), warnings, isSaved()], [['the backup has failed'], [], false])
+  t.same(
+    [lyre, job].map((node) => node.diagnostics().messages.lost),
+    [0, 0],
+  )
 })
 
 t.test('a job whose errors reach nobody is warned, and one with only chatter is not', async (t) => {
