@@ -3,6 +3,9 @@
 
 import { NEVER } from '../base/time.ts'
 
+/** A clock that is before this time, in 2020, has never been set. */
+export const CLOCK_SET_MS_MIN = 1_577_836_800_000
+
 /** The estimate is the lowest sample within one to two of these. */
 const WINDOW_MS = 60_000
 

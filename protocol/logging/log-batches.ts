@@ -25,8 +25,10 @@ export interface LogWish {
   readonly bytesMax: number
   /** Its clock, in milliseconds since 1970. */
   readonly timeMs: number
-  /** The number of the batch that it confirms, or 0. */
+  /** The number of a batch up to which it has received all, or 0. */
   readonly confirmed: number
+  /** The same for the batches that it has saved. */
+  readonly kept: number
 }
 
 /** A record, or the place of records that the node no longer has. `ageMs` is the time from the last of them to the batch. */
@@ -44,6 +46,7 @@ export type BatchEntry =
 export interface LogBatch {
   readonly type: 'batch'
   readonly reader: number
+  /** 0 if the node waits for no confirmation. */
   readonly number: number
   /** When it was sent, by the uptime of the node. */
   readonly sentAt: number
@@ -71,9 +74,9 @@ export function encodeLogMessage(message: LogMessage): Uint8Array {
   const writer = new Writer()
   if (message.type === 'offer') return writer.u8(OFFER).finish()
   if (message.type === 'wish') {
-    const { reader, level, keeps, bytesMax, timeMs, confirmed } = message
+    const { reader, level, keeps, bytesMax, timeMs, confirmed, kept } = message
     writer.u8(WISH).u32(reader).u8(level).u8(Number(keeps)).u64(bytesMax)
-    return writer.u64(whole(timeMs)).u32(confirmed).finish()
+    return writer.u64(whole(timeMs)).u32(confirmed).u32(kept).finish()
   }
   const { reader, number, sentAt, timeMs, node, epoch, ageMs, name, entries } = message
   writer.u8(BATCH).u32(reader).u32(number).u64(whole(sentAt)).u64(whole(timeMs))
@@ -93,8 +96,8 @@ export function decodeLogMessage(bytes: Uint8Array): LogMessage | undefined {
   if (kind === OFFER) return { type: 'offer' }
   if (kind === WISH) {
     const [reader, level, keeps, bytesMax] = [from.u32(), from.u8(), from.u8() !== 0, from.u64()]
-    const [timeMs, confirmed] = [msFrom(from), from.u32()]
-    return { type: 'wish', reader, level, keeps, bytesMax, timeMs, confirmed }
+    const [timeMs, confirmed, kept] = [msFrom(from), from.u32(), from.u32()]
+    return { type: 'wish', reader, level, keeps, bytesMax, timeMs, confirmed, kept }
   }
   if (kind !== BATCH) return undefined
   const [reader, number, sentAt, timeMs] = [from.u32(), from.u32(), msFrom(from), msFrom(from)]

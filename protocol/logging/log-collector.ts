@@ -8,7 +8,7 @@ import { heapBytesOf } from '../base/foreign-json.ts'
 import { Heap, type Heaped } from '../base/heap.ts'
 import { Queue } from '../base/queue.ts'
 import { RecentMap } from '../base/recent-map.ts'
-import { ClockOffset } from './clock-offset.ts'
+import { CLOCK_SET_MS_MIN, ClockOffset } from './clock-offset.ts'
 import {
   decodeLog,
   LOG_EVENTS,
@@ -355,7 +355,8 @@ export class LogCollector {
     // The machine may have booted since the last contact, which begins another uptime.
     if (node.contact !== peer.contact) node.clock = new ClockOffset(now)
     node.contact = peer.contact
-    node.clock.sample(instant.timeMs - batch.sentAt, now)
+    const isBetter = instant.timeMs < CLOCK_SET_MS_MIN && batch.timeMs > CLOCK_SET_MS_MIN
+    node.clock.sample((isBetter ? batch : instant).timeMs - batch.sentAt, now)
     node.bootMs = batch.timeMs - batch.sentAt
     const sentMs = batch.sentAt + node.clock.ms
     const begun = { epoch: batch.epoch, timeMs: sentMs - batch.ageMs, stableId }
@@ -364,6 +365,11 @@ export class LogCollector {
       const refusal = this.#takeEntry({ node, life, timeMs: sentMs - entry.ageMs, now }, entry)
       if (refusal !== undefined) this.#refused[refusal]++
     }
+  }
+
+  /** Records that have come before are given once more if they come again. @internal */
+  forgetRecords(): void {
+    for (const { lives } of this.#nodes.values()) for (const { levels } of lives) levels.clear()
   }
 
   // Outputs.
@@ -414,7 +420,8 @@ export class LogCollector {
     this.#jumpedMs += jumpMs
     for (const { clock, lives } of this.#nodes.values()) {
       clock.shift(jumpMs)
-      for (const { levels } of lives) for (const track of levels.values()) track.timeMs += jumpMs
+      for (const { levels } of lives)
+        for (const track of levels.values()) track.timeMs += Math.min(0, jumpMs)
     }
   }
 

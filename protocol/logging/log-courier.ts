@@ -5,14 +5,15 @@
 import type { Uuid } from '../base/bytes.ts'
 import { RecentMap } from '../base/recent-map.ts'
 import { NEVER } from '../base/time.ts'
+import { LOG_LEVELS } from './log.ts'
 import {
   BATCH_HEAD_BYTES,
-  type BatchEntry,
   ENTRY_HEAD_BYTES,
   encodeLogMessage,
   type LogWish,
 } from './log-batches.ts'
-import type { KeptRecord, LogRun, OwnRun, Shelf } from './log-run.ts'
+import { type Marks, markOf, type Order, type Packed, pack } from './log-packing.ts'
+import { chooseLatest, type LogRun, type OwnRun, urgentOf } from './log-run.ts'
 
 /** An instant by all clocks of a node: the monotonic one, the uptime, and the time since 1970. */
 export interface LogInstant {
@@ -34,12 +35,9 @@ export interface ReaderDiagnostics {
   readonly dropped: number
 }
 
-/** The last sequence of each shelf that a collector has, or knows to be lost. */
-type Marks = Map<Shelf, number>
-
-/** A batch that is not confirmed yet. */
-interface Flight {
-  readonly run: LogRun
+/** A batch that was sent, and the marks after it. */
+interface Sent {
+  readonly number: number
   readonly marks: Marks
 }
 
@@ -48,11 +46,14 @@ interface Reader {
   wish: LogWish
   /** When this machine booted, by the clock of the collector. */
   bootMs: number
-  readonly marks: Marks
-  /** Whether it has confirmed a batch of the present run. */
+  /** The marks of what it has confirmed. */
+  marks: Marks
+  /** The batches that it has not confirmed, and those that it has not saved. The oldest first. */
+  flights: Sent[]
+  unsaved: Sent[]
+  /** Whether it has got a batch of the present run in this contact. */
   hasMet: boolean
   number: number
-  flight: Flight | undefined
   pausedUntil: number
   /** The count of the run when there was last nothing to send. */
   doneCount: number
@@ -60,12 +61,13 @@ interface Reader {
   dropped: number
 }
 
-/** The records of this size are sent together, unless one is larger. */
-const BATCH_BYTES = 16_384
 /** Records wait this long after a batch, unless they are errors or fill one. */
 const PAUSE_MS = 50
-/** Batches that are sent at once when the node cannot wait. */
-const FLUSHED_MAX = 8
+/** Errors do not wait for the confirmation of an earlier batch, up to this many. */
+const FLIGHTS_MAX = 8
+const UNSAVED_MAX = 64
+/** What a node sends when it cannot wait. A new connection takes this much without blocking. */
+const FLUSHED = { recordsMax: NEVER, bytesMax: 65_536 }
 /** Collectors of one peer. */
 const READERS_MAX = 8
 /** A collector that comes back goes on where it was. */
@@ -108,7 +110,15 @@ export class LogCourier {
   /** Whether each collector has confirmed all that it wants. poll() finds that out. */
   get isDone(): boolean {
     return [...this.#readers.values()].every(
-      ({ flight, doneCount }) => flight === undefined && doneCount === this.#own.count,
+      ({ flights, doneCount }) => flights.length === 0 && doneCount === this.#own.count,
+    )
+  }
+
+  /** Whether a collector has received errors, or warnings of the application, and is about to save them. */
+  get isSaving(): boolean {
+    const urgent = this.runs.flatMap(urgentOf)
+    return [...this.#readers.values()].some(({ unsaved }) =>
+      urgent.some((shelf) => (unsaved.at(-1)?.marks.get(shelf) ?? 0) > shelf.safe),
     )
   }
 
@@ -116,11 +126,6 @@ export class LogCourier {
   carry(earlier: readonly LogRun[]): void {
     this.#earlier = earlier
     for (const reader of this.#readers.values()) reader.doneCount = -1
-  }
-
-  /** An error was logged, which does not wait for others. */
-  hurry(): void {
-    for (const reader of this.#readers.values()) reader.pausedUntil = -NEVER
   }
 
   /** While the node stops, time may run out, so the most severe records go first. */
@@ -141,22 +146,23 @@ export class LogCourier {
     reader.doneCount = -1
     this.#bootMs = reader.bootMs
     if (wish.keeps) this.#keptLevel = wish.level
-    const { flight } = reader
-    if (flight === undefined || wish.confirmed !== reader.number) return
-    reader.flight = undefined
-    reader.hasMet ||= flight.run === this.#own
-    for (const [shelf, sequence] of flight.marks) {
-      reader.marks.set(shelf, sequence)
-      if (wish.keeps) shelf.safe = Math.max(shelf.safe, sequence)
+    for (const sent of takeUpTo(reader.flights, wish.confirmed)) {
+      reader.marks = sent.marks
+      // The later marks include the earlier ones.
+      if (reader.unsaved.push(sent) > UNSAVED_MAX) reader.unsaved.splice(UNSAVED_MAX / 2, 1)
     }
+    if (!wish.keeps) reader.unsaved = []
+    for (const [shelf, sequence] of reader.unsaved.at(-1)?.marks ?? [])
+      shelf.given = Math.max(shelf.given, sequence)
+    for (const [shelf, sequence] of takeUpTo(reader.unsaved, wish.kept).at(-1)?.marks ?? [])
+      shelf.safe = Math.max(shelf.safe, sequence)
   }
 
   handleExit(uuid: Uuid): void {
     for (const [key, reader] of this.#readers) {
       if (reader.uuid !== uuid) continue
       this.#readers.delete(key)
-      reader.flight = undefined
-      this.#former.set(key, reader)
+      this.#former.set(key, { ...reader, flights: [], hasMet: false })
     }
   }
 
@@ -172,19 +178,37 @@ export class LogCourier {
     return parcels
   }
 
-  /** The messages to send if there is no time to wait for confirmations. The confirmation of the last one counts for all. */
+  /** The messages to send after an error, because the program may die before its next turn. */
+  rush(instant: LogInstant): Parcel[] {
+    const run = this.#own
+    return [...this.#readers.values()].flatMap((reader) => {
+      // Earlier runs come first, so that the collector tells of the restart behind them.
+      if (!reader.hasMet || reader.flights.length >= FLIGHTS_MAX) return []
+      const order = this.#orderOf(reader, run, instant)
+      const all = pack(run, order)
+      const packed = all.isFull ? pack(run, { ...order, level: LOG_LEVELS.error }) : all
+      return this.#send(reader, run, packed, instant)
+    })
+  }
+
+  /** The messages to send if there is no time to wait: the latest records, and gaps for the others. Nobody confirms them. */
   flush(instant: LogInstant): Parcel[] {
     const parcels: Parcel[] = []
-    const wasStopping = this.#isStopping
-    this.#isStopping = true
+    const run = this.#own
     for (const reader of this.#readers.values()) {
-      for (let count = 0; count < FLUSHED_MAX; count++) {
-        const parcel = this.#begin(reader, instant)
-        if (parcel === undefined) break
-        parcels.push(parcel)
+      const order = this.#orderOf(reader, run, instant)
+      const firsts = chooseLatest(
+        [run],
+        (shelf, level) => (level <= order.level ? markOf(order.marks, shelf) : NEVER),
+        FLUSHED,
+      )
+      for (let { marks } = order; ; ) {
+        const packed = pack(run, { ...order, marks, firsts, isHurried: true })
+        if (packed.entries.length === 0) break
+        parcels.push(parcelOf({ ...reader, number: 0 }, run, packed, instant))
+        marks = packed.marks
       }
     }
-    this.#isStopping = wasStopping
     return parcels
   }
 
@@ -205,7 +229,16 @@ export class LogCourier {
     const siblings = [...this.#readers.values()].filter((reader) => reader.uuid === uuid)
     if (siblings.length >= READERS_MAX) return undefined
     const reader: Reader = this.#former.get(key) ?? {
-      ...{ uuid, wish, bootMs: 0, marks: new Map(), hasMet: false, number: 0, flight: undefined },
+      ...{
+        uuid,
+        wish,
+        bootMs: 0,
+        marks: new Map(),
+        flights: [],
+        unsaved: [],
+        hasMet: false,
+        number: 0,
+      },
       ...{ pausedUntil: -NEVER, doneCount: -1, sent: 0, dropped: 0 },
     }
     this.#former.delete(key)
@@ -213,100 +246,56 @@ export class LogCourier {
     return reader
   }
 
-  #dueAt({ flight, doneCount, pausedUntil }: Reader): number {
-    if (flight !== undefined || doneCount === this.#own.count) return NEVER
+  #dueAt({ flights, doneCount, pausedUntil }: Reader): number {
+    if (flights.length > 0 || doneCount === this.#own.count) return NEVER
     return this.#isStopping ? -NEVER : pausedUntil
   }
 
   #next(reader: Reader, instant: LogInstant): Parcel | undefined {
-    const parcel = this.#begin(reader, instant)
-    if (parcel === undefined) reader.doneCount = this.#own.count
-    return parcel
-  }
-
-  #begin(reader: Reader, instant: LogInstant): Parcel | undefined {
-    const { now } = instant
     for (const run of this.runs) {
-      const { entries, marks, isFull } = this.#pack(reader, run, instant)
-      const hasMet = reader.hasMet || reader.flight?.run === this.#own
-      if (entries.length === 0 && (run !== this.#own || hasMet)) continue
-      const { node, epoch, name, beganAt } = run
-      reader.number = (reader.number % 0xffff_ffff) + 1
-      const message = encodeLogMessage({
-        ...{ type: 'batch', reader: reader.wish.reader, number: reader.number },
-        ...{ sentAt: instant.at, timeMs: instant.timeMs, node, epoch, name, entries },
-        ageMs: presentOf(run, reader, instant) - beganAt,
-      })
-      reader.flight = { run, marks }
-      reader.pausedUntil = isFull || run !== this.#own ? -NEVER : now + PAUSE_MS
-      return { uuid: reader.uuid, message }
+      const packed = pack(run, this.#orderOf(reader, run, instant))
+      if (packed.entries.length > 0 || (run === this.#own && !reader.hasMet))
+        return this.#send(reader, run, packed, instant)
     }
+    reader.doneCount = this.#own.count
     return undefined
   }
 
-  #pack(
-    reader: Reader,
-    run: LogRun,
-    instant: LogInstant,
-  ): { readonly entries: BatchEntry[]; readonly marks: Marks; readonly isFull: boolean } {
-    const entries: BatchEntry[] = []
-    const marks: Marks = new Map(reader.flight?.marks)
-    const roomBytes = reader.wish.bytesMax - BATCH_HEAD_BYTES
-    const presentAt = presentOf(run, reader, instant)
-    const shelves = [...run.shelves]
-      .filter(([level]) => level <= reader.wish.level)
-      .sort(([one], [other]) => one - other)
-    // What is gone, and was confirmed by a collector that keeps it, is no loss.
-    const markOf = (shelf: Shelf) =>
-      marks.get(shelf) ?? reader.marks.get(shelf) ?? Math.min(shelf.safe, shelf.first - 1)
-    for (let bytes = 0; ; ) {
-      const next = this.#choose(shelves, markOf)
-      if (next === undefined) return { entries, marks, isFull: false }
-      const { level, shelf, sequence, record, at } = next
-      const fits = record !== undefined && ENTRY_HEAD_BYTES + record.octets.length <= roomBytes
-      bytes += ENTRY_HEAD_BYTES + (fits ? record.octets.length : 0)
-      if (entries.length > 0 && bytes > Math.min(BATCH_BYTES, roomBytes)) {
-        return { entries, marks, isFull: true }
-      }
-      const count = record === undefined ? shelf.first - sequence : 1
-      const ageMs = presentAt - at
-      if (fits) entries.push({ type: 'record', ageMs, octets: record.octets })
-      else entries.push({ type: 'gap', ageMs, level, sequence, count })
-      reader[fits ? 'sent' : 'dropped'] += count
-      marks.set(shelf, sequence + count - 1)
-    }
+  #orderOf(reader: Reader, run: LogRun, instant: LogInstant): Order {
+    const { level, bytesMax } = reader.wish
+    const { marks } = reader.flights.at(-1) ?? reader
+    const at = presentOf(run, reader, instant)
+    return { marks, level, bytesMax, at, isHurried: this.#isStopping }
   }
 
-  /** @param shelves the most severe first. */
-  #choose(
-    shelves: readonly (readonly [number, Shelf])[],
-    markOf: (shelf: Shelf) => number,
-  ): Choice | undefined {
-    let oldest: Choice | undefined
-    for (const [level, shelf] of shelves) {
-      const sequence = markOf(shelf) + 1
-      if (sequence > shelf.last) continue
-      const record = shelf.get(sequence)
-      const choice = { level, shelf, sequence, record, at: record?.at ?? shelf.droppedAt }
-      if (this.#isStopping) return choice
-      if (oldest === undefined || isBefore(choice, oldest)) oldest = choice
+  #send(reader: Reader, run: LogRun, packed: Packed, instant: LogInstant): Parcel {
+    const isOwn = run === this.#own
+    reader.number = (reader.number % 0xffff_ffff) + 1
+    reader.flights.push({ number: reader.number, marks: packed.marks })
+    reader.hasMet ||= isOwn
+    reader.pausedUntil = packed.isFull || !isOwn ? -NEVER : instant.now + PAUSE_MS
+    for (const entry of packed.entries) {
+      if (entry.type === 'record') reader.sent++
+      else reader.dropped += entry.count
     }
-    return oldest
+    return parcelOf(reader, run, packed, instant)
   }
 }
 
-/** The next record of a shelf, or the first of those that are gone. */
-interface Choice {
-  readonly level: number
-  readonly shelf: Shelf
-  readonly sequence: number
-  readonly record: KeptRecord | undefined
-  readonly at: number
+function parcelOf(reader: Reader, run: LogRun, { entries }: Packed, instant: LogInstant): Parcel {
+  const { node, epoch, name, beganAt } = run
+  const message = encodeLogMessage({
+    ...{ type: 'batch', reader: reader.wish.reader, number: reader.number },
+    ...{ sentAt: instant.at, timeMs: instant.timeMs, node, epoch, name, entries },
+    ageMs: presentOf(run, reader, instant) - beganAt,
+  })
+  return { uuid: reader.uuid, message }
 }
 
-function isBefore(one: Choice, other: Choice): boolean {
-  if (one.at !== other.at) return one.at < other.at
-  return (one.record?.place ?? -1) < (other.record?.place ?? -1)
+/** Removes the batches up to a number from a list. Numbers begin at 1 again after 2^32 - 1. */
+function takeUpTo(batches: Sent[], number: number): Sent[] {
+  if (number === 0) return []
+  return batches.splice(0, batches.findLastIndex((sent) => ((number - sent.number) | 0) >= 0) + 1)
 }
 
 /**

@@ -4,7 +4,15 @@
 
 import { cut, type Uuid } from '../base/bytes.ts'
 import { TEXT_BYTES_MAX } from '../zre/zre.ts'
-import { encodeLog, hashOf, jsonFor, LOG_EVENTS, type LogFields, textFor } from './log.ts'
+import {
+  encodeLog,
+  hashOf,
+  jsonFor,
+  LOG_EVENTS,
+  LOG_LEVELS,
+  type LogFields,
+  textFor,
+} from './log.ts'
 
 /** A record to publish. Everything except the level and the event is optional. */
 export interface LogEntry {
@@ -48,8 +56,10 @@ export interface ShelfLimits {
 
 /** The latest records of one level, without a hole. */
 export class Shelf<Kept extends KeptRecord = KeptRecord> {
-  /** The sequence up to which a collector that keeps records has confirmed them. */
+  /** The sequence up to which a collector has saved the records. */
   safe: number
+  /** The same for records that such a collector has received. */
+  given = 0
   /** When the last record was made that is no longer here. */
   droppedAt: number
   readonly #records = new Map<number, Kept>()
@@ -125,6 +135,45 @@ export interface LogRun {
     /** When that boot began, in milliseconds since 1970. Undefined if no clock knew it. */
     readonly timeMs: number | undefined
   }
+}
+
+/** The shelves that have an error, or a warning of the application, that is not safe. */
+export function urgentOf({ shelves }: LogRun): Shelf[] {
+  return [...shelves].flatMap(([level, shelf]) => {
+    const last = level === LOG_LEVELS.error ? shelf.last : shelf.lastText
+    return level <= LOG_LEVELS.warning && last > shelf.safe ? [shelf] : []
+  })
+}
+
+/**
+ * Chooses the records that matter most if only a few can stay: the most severe ones, and of these the latest of each run.
+ * @param markOf the sequence behind which records are wanted. @returns the first sequence of each shelf that has a chosen record.
+ */
+export function chooseLatest(
+  runs: readonly LogRun[],
+  markOf: (shelf: Shelf, level: number) => number,
+  { recordsMax, bytesMax }: ShelfLimits,
+): Map<Shelf, number> {
+  const firsts = new Map<Shelf, number>()
+  const levels = new Set(runs.flatMap(({ shelves }) => [...shelves.keys()]))
+  let bytes = 0
+  let count = 0
+  for (const level of [...levels].sort((one, other) => one - other)) {
+    let shelves = runs.flatMap(({ shelves }) => shelves.get(level) ?? []).reverse()
+    while (shelves.length > 0) {
+      shelves = shelves.filter((shelf) => {
+        const sequence = (firsts.get(shelf) ?? shelf.last + 1) - 1
+        const record = sequence > markOf(shelf, level) ? shelf.get(sequence) : undefined
+        if (record === undefined || count >= recordsMax) return false
+        if (bytes + record.octets.length > bytesMax) return false
+        bytes += record.octets.length
+        count++
+        firsts.set(shelf, sequence)
+        return true
+      })
+    }
+  }
+  return firsts
 }
 
 /** A record that is encoded later, together with others. */

@@ -3,7 +3,7 @@
 
 import { isUuid, type Uuid } from '../base/bytes.ts'
 import { decodeLog, encodeLog, type LogRecordV2 } from './log.ts'
-import { type KeptRecord, type LogRun, Shelf } from './log-run.ts'
+import { chooseLatest, type KeptRecord, type LogRun, Shelf } from './log-run.ts'
 
 /** A run, and the boot of its machine. */
 export interface DatedRun extends LogRun {
@@ -40,7 +40,7 @@ interface SavedRecord extends Pick<LogRecordV2, 'event' | 'timeMs' | 'group' | '
 }
 
 /** The file stays small, because a program in a crash loop writes it at each start. */
-const [RECORDS_MAX, BYTES_MAX] = [512, 131_072]
+const LIMITS = { recordsMax: 512, bytesMax: 131_072 }
 /** The first crash of a loop often has another cause than the later ones. */
 const [FIRST_RUNS_MAX, LAST_RUNS_MAX] = [8, 24]
 
@@ -50,7 +50,7 @@ export function saveRuns(runs: readonly DatedRun[], droppedBefore: number): Save
     index < FIRST_RUNS_MAX || index >= runs.length - LAST_RUNS_MAX
   const chosen = runs.filter(isChosen)
   const dropped = runs.filter((run) => !chosen.includes(run))
-  const firsts = chooseFirsts(chosen)
+  const firsts = chooseLatest(chosen, ({ safe }) => safe, LIMITS)
   return {
     droppedCount: dropped
       .flatMap(({ shelves }) => [...shelves.values()])
@@ -60,29 +60,6 @@ export function saveRuns(runs: readonly DatedRun[], droppedBefore: number): Save
       levels: [...shelves].map(([level, shelf]) => saveShelf(level, shelf, firsts.get(shelf))),
     })),
   }
-}
-
-/** The sequence of the first record to save, for each shelf that has one. */
-function chooseFirsts(runs: readonly LogRun[]): Map<Shelf, number> {
-  const firsts = new Map<Shelf, number>()
-  const levels = new Set(runs.flatMap(({ shelves }) => [...shelves.keys()]))
-  let bytes = 0
-  let count = 0
-  for (const level of [...levels].sort((one, other) => one - other)) {
-    let shelves = runs.flatMap(({ shelves }) => shelves.get(level) ?? []).reverse()
-    while (shelves.length > 0) {
-      shelves = shelves.filter((shelf) => {
-        const sequence = (firsts.get(shelf) ?? shelf.last + 1) - 1
-        const size = sequence > shelf.safe ? shelf.get(sequence)?.octets.length : undefined
-        if (size === undefined || count >= RECORDS_MAX || bytes + size > BYTES_MAX) return false
-        bytes += size
-        count++
-        firsts.set(shelf, sequence)
-        return true
-      })
-    }
-  }
-  return firsts
 }
 
 function saveShelf(level: number, shelf: Shelf, first = shelf.last + 1): SavedLevel {

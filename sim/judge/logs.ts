@@ -19,6 +19,8 @@ interface Run {
   readonly epoch: number
   /** The last sequence of each level. */
   readonly lasts: Map<string, number>
+  /** The level and the sequence of each record that a gap has counted. It may still come. */
+  readonly missing: Set<string>
 }
 
 /** Checks the logs of all nodes. */
@@ -59,8 +61,15 @@ export class LogChecks {
     const node = this.#nodes.withUuid(uuid)
     const { epoch = 0, level, sequence = 0 } = line.event === 'gap' ? line : line.record
     const runs = this.#runs.get(uuid) ?? []
-    const run = runs.find((one) => one.epoch === epoch) ?? { epoch, lasts: new Map() }
+    const run = runs.find((one) => one.epoch === epoch) ?? {
+      epoch,
+      lasts: new Map(),
+      missing: new Set(),
+    }
     this.#runs.set(uuid, [...runs.filter((one) => one !== run), run])
+    if (line.event === 'record' && run.missing.delete(`${level} ${sequence}`)) return
+    for (let index = 0; line.event === 'gap' && index < line.count; index++)
+      run.missing.add(`${level} ${sequence + index}`)
     const next = (run.lasts.get(level) ?? 0) + 1
     run.lasts.set(level, sequence + (line.event === 'gap' ? line.count - 1 : 0))
     if (sequence !== next) {

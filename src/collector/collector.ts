@@ -57,6 +57,11 @@ export type CollectorEvents = {
 } & {
   /** The collector's own node is about to start. A handler that you add to it here also gets the warnings of its start. */
   starting: (lyre: Lyre) => void
+  /**
+   * Nodes are about to hear that all lines so far are saved, and will erase their last words. Sync your files now, and set `keeps`
+   * to false if that fails.
+   */
+  keep: () => void
 }
 
 /** The objects that exist between start() and stop(). */
@@ -90,7 +95,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
   readonly #listen: string | undefined
   readonly #holdMs: number
   readonly #connectionsMax: number
-  readonly #keeps: boolean
+  #keeps: boolean
   #level: LogLevel
   #session: Session | undefined
   /** The last call of start() or stop(). The next one waits for it. */
@@ -133,6 +138,15 @@ export class Collector extends EventEmitter<CollectorEvents> {
   set level(level: LogLevel) {
     this.#level = checkLevel(level)
     this.#session?.receiver.setLevel(level)
+  }
+
+  /** Whether your program saves the records. Set it to false while it cannot. When it is true again, nodes send all that they still have once more. */
+  get keeps(): boolean {
+    return this.#keeps
+  }
+  set keeps(keeps: boolean) {
+    this.#keeps = checkType('keeps', keeps, 'boolean') ?? true
+    this.#session?.receiver.setKeeps(this.#keeps)
   }
 
   /**
@@ -195,6 +209,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
       { level: this.#level, ...options },
       {
         event: (collected) => this.#emit(lineOf(collected)),
+        keep: () => this.#tellKeep(),
         sooner: () => timer.set(receiver.pollTimeout()),
       },
     )
@@ -207,6 +222,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
       const lyre = this.#createLyre({ ...this.#node, headers })
       this.#session = { lyre, receiver, timer }
       receiver.attach(LogExchange.of(lyre) as LogExchange, { keeps: this.#keeps })
+      lyre.beforeStop(() => receiver.finish())
       this.emit('starting', lyre)
       const started = lyre.start({ signal })
       if (this.#stopCount > 0) this.#hurry()
@@ -246,6 +262,15 @@ export class Collector extends EventEmitter<CollectorEvents> {
       topic: `${isError} ${subject}`,
       severity: isError ? 'problem' : 'warning',
     })
+  }
+
+  #tellKeep(): void {
+    try {
+      this.emit('keep')
+    } catch (error) {
+      this.keeps = false
+      this.#host.surface(error)
+    }
   }
 
   #emit(line: LogLine): void {

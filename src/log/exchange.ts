@@ -39,9 +39,7 @@ export interface LogServer {
 
 /** A collector of the node. */
 export interface LogReader {
-  readonly keeps: boolean
-  /** The least severe level. */
-  level(): number
+  wish(): Pick<LogWish, 'level' | 'keeps'>
   take(peer: LoggingPeer, batch: LogBatch): void
   /** A message was unreadable. */
   refuse(): void
@@ -49,11 +47,14 @@ export interface LogReader {
 
 /** The place of a collector at the exchange. */
 export interface Reading {
-  /** The level has changed. */
+  /** The wish has changed. */
   renew(): void
+  /** Tells a peer that its batches are saved up to this one. */
+  keep(peer: LoggingPeer, number: number): void
   close(): void
 }
 
+const NO_WISH = { level: 0, keeps: false }
 const exchangeOf = new WeakMap<object, LogExchange>()
 
 /** Passes wishes and batches. */
@@ -95,13 +96,16 @@ export class LogExchange {
     this.#open({ joins: true })
     const id = new Reader(this.#node.random(4), '').u32()
     this.#readers.set(id, reader)
-    const tell = (uuids: readonly Uuid[], level: number) => {
-      for (const uuid of uuids) this.#wish(uuid, id, { level, keeps: reader.keeps })
+    const tell = (uuids: readonly Uuid[], wish = reader.wish()) => {
+      for (const uuid of uuids) this.#wish(uuid, id, wish)
     }
-    tell(known, reader.level())
+    tell(known)
     return {
-      renew: () => tell(this.#members(), reader.level()),
-      close: () => this.#readers.delete(id) && tell(this.#members(), 0),
+      renew: () => tell(this.#members()),
+      keep: ({ uuid, contact }, kept) => {
+        if (this.#contacts.get(uuid) === contact) this.#wish(uuid, id, { ...reader.wish(), kept })
+      },
+      close: () => this.#readers.delete(id) && tell(this.#members(), NO_WISH),
     }
   }
 
@@ -128,18 +132,17 @@ export class LogExchange {
   }
 
   #ask(uuid: Uuid): void {
-    for (const [id, reader] of this.#readers) this.#wish(uuid, id, wishOf(reader))
+    for (const [id, reader] of this.#readers) this.#wish(uuid, id, reader.wish())
   }
 
   #wish(
     uuid: Uuid,
     reader: number,
-    { level, keeps }: Pick<LogWish, 'level' | 'keeps'>,
-    confirmed = 0,
+    wish: Pick<LogWish, 'level' | 'keeps'> & Partial<LogWish>,
   ): void {
     const { clock, messageBytesMax: bytesMax } = this.#node
-    const wish = { reader, level, keeps, bytesMax, timeMs: clock.wall(), confirmed }
-    this.send(uuid, encodeLogMessage({ type: 'wish', ...wish }))
+    const usual = { reader, bytesMax, timeMs: clock.wall(), confirmed: 0, kept: 0 }
+    this.send(uuid, encodeLogMessage({ type: 'wish', ...usual, ...wish }))
   }
 
   #read(peer: Sender, bytes: Uint8Array): void {
@@ -158,18 +161,14 @@ export class LogExchange {
   #take({ uuid, endpoint, headers }: Sender, batch: LogBatch): void {
     const reader = this.#readers.get(batch.reader)
     if (reader === undefined) {
-      this.#wish(uuid, batch.reader, { level: 0, keeps: false })
+      this.#wish(uuid, batch.reader, NO_WISH)
       return
     }
     const contact = this.#contacts.get(uuid) ?? ++this.#contactCount
     this.#contacts.set(uuid, contact)
     const address = parseEndpoint(endpoint)?.host ?? ''
     reader.take({ uuid, address, stableId: headers[ID_HEADER], contact }, batch)
-    if (this.#readers.has(batch.reader))
-      this.#wish(uuid, batch.reader, wishOf(reader), batch.number)
+    if (batch.number === 0 || !this.#readers.has(batch.reader)) return
+    this.#wish(uuid, batch.reader, { ...reader.wish(), confirmed: batch.number })
   }
-}
-
-function wishOf(reader: LogReader): Pick<LogWish, 'level' | 'keeps'> {
-  return { level: reader.level(), keeps: reader.keeps }
 }

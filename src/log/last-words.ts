@@ -2,9 +2,10 @@
 // Spec: log.md 8.
 
 import { NEVER } from '../../protocol/base/time.ts'
+import { CLOCK_SET_MS_MIN } from '../../protocol/logging/clock-offset.ts'
 import { LOG_LEVELS } from '../../protocol/logging/log.ts'
 import type { LogCourier, LogInstant } from '../../protocol/logging/log-courier.ts'
-import type { LogRun, Shelf } from '../../protocol/logging/log-run.ts'
+import { type LogRun, type Shelf, urgentOf } from '../../protocol/logging/log-run.ts'
 import {
   type DatedRun,
   restoreRuns,
@@ -22,12 +23,10 @@ export interface LastWordsFile {
   borrow(use: () => void): void
 }
 
-/** A collector that is there has confirmed a record after this time. */
+/** A collector that is there has saved a record after this time. */
 const UNCONFIRMED_MS = 2_000
 /** The pause between two writes doubles up to this time, so that a flood of errors does not wear out the card. */
 const PAUSE_MS_MAX = 600_000
-/** A clock that is before this time has never been set. */
-const SET_MS_MIN = 1_577_836_800_000
 
 /** The last words of one node. */
 export class LastWords {
@@ -85,7 +84,7 @@ export class LastWords {
     this.#lookAt = NEVER
     const urgent = urgentOf(this.#own)
     const isLate = (shelf: Shelf) =>
-      at - (shelf.get(shelf.safe + 1)?.at ?? -NEVER) >= UNCONFIRMED_MS / 2
+      at - (shelf.get(shelf.safe + 1)?.at ?? -NEVER) >= 0.9 * UNCONFIRMED_MS
     const isDue = urgent.some(isLate)
     if (urgent.length > 0 && !isDue) this.handleChange(now, { isSevere: true })
     if (this.#save(instant, isDue) !== 'written') return
@@ -99,7 +98,7 @@ export class LastWords {
     this.#lookAt = NEVER
     const level = this.#courier.keptLevel ?? 0
     const hasTexts = [...this.#own.shelves].some(
-      ([its, { lastText, safe }]) => its <= level && lastText > safe,
+      ([its, { lastText, given }]) => its <= level && lastText > given,
     )
     const withOwn = hasTexts || urgentOf(this.#own).length > 0
     if (essenceOf(this.#unsafe(instant, withOwn)) === this.#saved) return true
@@ -125,23 +124,16 @@ export class LastWords {
 
   #unsafe({ at, timeMs }: LogInstant, withOwn: boolean): DatedRun[] {
     const level = this.#courier.keptLevel ?? NEVER
-    const earlier = this.#earlier.filter(({ shelves }) =>
-      [...shelves].some(([its, { last, safe }]) => its <= level && last > safe),
+    const isWanted = ([its, { last, safe }]: [number, Shelf]) => its <= level && last > safe
+    const earlier = this.#earlier.filter(
+      (run) => urgentOf(run).length > 0 || [...run.shelves].some(isWanted),
     )
     if (!withOwn) return earlier
-    const bootMs = [this.#courier.bootMs, timeMs - at].find((ms = 0) => ms > SET_MS_MIN)
+    const bootMs = [this.#courier.bootMs, timeMs - at].find((ms = 0) => ms > CLOCK_SET_MS_MIN)
     const { node, name, epoch, beganAt, shelves } = this.#own
     const boot = { bootId: this.#bootId(), dates: { endedAt: at, timeMs: bootMs } }
     return [...earlier, { node, name, epoch, beganAt, shelves, ...boot }]
   }
-}
-
-/** The shelves that have an error, or a warning of the application, that is not safe. */
-export function urgentOf({ shelves }: LogRun): Shelf[] {
-  return [...shelves].flatMap(([level, shelf]) => {
-    const last = level === LOG_LEVELS.error ? shelf.last : shelf.lastText
-    return level <= LOG_LEVELS.warning && last > shelf.safe ? [shelf] : []
-  })
 }
 
 function keyOf({ node, epoch }: LogRun): string {

@@ -45,8 +45,6 @@ export interface ObserverOptions {
 /** The callbacks from the log to its node. */
 export interface ObserverHandlers extends OutletsNode {
   warn(warning: WarningEvent): void
-  /** Writes all that is queued for peers now, because the process ends. */
-  write(): void
   /** The current peers, and counts since the last call. */
   status(): Status
   /** The addresses from which a peer is known to have connected. */
@@ -161,6 +159,8 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   #checkedAt = -NEVER
   /** The addresses of this node. */
   #addresses: readonly string[] = []
+  /** The uptime minus the monotonic clock, at the last sleep. */
+  #asleepMs: number | undefined
   #hasCrashed = false
   #hasUnsent = false
   /** The host does not keep it alive. */
@@ -303,7 +303,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
 
   /** A sleep is also a delay. There is one record for both. */
   handleDelay({ lateMs, sleptMs }: Delay): void {
-    const ms = Math.round(Math.max(lateMs, sleptMs))
+    const ms = Math.round(Math.max(lateMs, Math.min(sleptMs, this.#uptimeJumpMs(sleptMs))))
     if (ms <= LATE_MIN_MS || !this.#isWanted('warning', 'late')) return
     const text = `${sleptMs > 0 ? 'slept' : 'stood still'} for ${ms} ms`
     this.#record('warning', 'late', { text, fields: { lateMs: ms } })
@@ -424,10 +424,24 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     if (this.#collectors.delete(uuid)) this.#outlets?.sender.forget(uuid)
   }
 
+  /** A clock that was set forward looks like a sleep, but the uptime stays. */
+  #uptimeJumpMs(sleptMs: number): number {
+    const { clock } = this.#host
+    if (sleptMs === 0 && this.#asleepMs !== undefined) return 0
+    const before = this.#asleepMs
+    this.#asleepMs = clock.uptime === undefined ? Number.NaN : clock.uptime() - clock.now()
+    const jumpMs = this.#asleepMs - (before ?? Number.NaN)
+    return Number.isNaN(jumpMs) ? NEVER : jumpMs
+  }
+
   /** Without a record, nobody could tell later why the program has died. */
   #handleEnd(end: ProcessEnd): void {
     if (end.type === 'exception') {
       this.#hasCrashed = true
+      // A handler of the program may let it go on.
+      this.#host.clock.defer(() => {
+        this.#hasCrashed = false
+      })
       const { error } = end
       this.#record('error', 'crash', {
         text: `uncaught exception: ${messageOf(error)}`,

@@ -6,11 +6,11 @@ import type { Uuid } from '../../protocol/base/bytes.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import { LOG_EVENTS, LOG_LEVELS, type LogLevel } from '../../protocol/logging/log.ts'
 import { LogCourier, type Parcel } from '../../protocol/logging/log-courier.ts'
-import type { LogEntry } from '../../protocol/logging/log-run.ts'
+import { type LogEntry, urgentOf } from '../../protocol/logging/log-run.ts'
 import type { Problems } from '../base/problems.ts'
 import type { Host } from '../host.ts'
 import type { LogExchange } from './exchange.ts'
-import { LastWords, type LastWordsFile, urgentOf } from './last-words.ts'
+import { LastWords, type LastWordsFile } from './last-words.ts'
 import {
   LogSender,
   type LogSenderDiagnostics,
@@ -28,6 +28,8 @@ export interface OutletsNode {
   endpointOf(uuid: Uuid): string | undefined
   /** pollTimeout() may be sooner than before. */
   sooner(): void
+  /** Writes all that is queued for peers now, because the process may end. */
+  write(): void
   /** `isFlushed` may have changed. */
   settle(): void
 }
@@ -63,7 +65,9 @@ export class LogOutlets {
 
   /** Whether stop() need not wait any longer. */
   get isFlushed(): boolean {
-    return this.#isOff || (this.#courier.isDone && this.#host.clock.now() >= this.#metAt)
+    const courier = this.#courier
+    const isDone = courier.isDone && (this.#lastWords === undefined || !courier.isSaving)
+    return this.#isOff || (isDone && this.#host.clock.now() >= this.#metAt)
   }
 
   /** Whether errors, or warnings of the application, have reached no collector at all. */
@@ -93,7 +97,7 @@ export class LogOutlets {
   log(entry: LogEntry): void {
     this.sender.log(entry)
     const { level, event } = entry
-    if (level === LOG_LEVELS.error) this.#courier.hurry()
+    if (level === LOG_LEVELS.error) this.#rush()
     if (level === LOG_LEVELS.error || (level === LOG_LEVELS.warning && event === LOG_EVENTS.text)) {
       this.#lastWords?.handleChange(this.#host.clock.now(), { isSevere: true })
     }
@@ -141,7 +145,7 @@ export class LogOutlets {
     this.#send()
   }
 
-  /** Sends more than collectors have confirmed, because there is no time to wait for that. */
+  /** Sends the latest records, because there is no time to wait for collectors. */
   flush(): void {
     if (this.#startedAt === undefined || this.#isOff) return
     this.#post(this.#courier.flush(this.sender.clock.read()))
@@ -191,6 +195,13 @@ export class LogOutlets {
       },
       handleExit: (uuid) => this.#courier.handleExit(uuid),
     })
+  }
+
+  #rush(): void {
+    if (this.#startedAt === undefined || this.#isOff) return
+    const parcels = this.#courier.rush(this.sender.clock.read())
+    this.#post(parcels)
+    if (parcels.length > 0) this.#node.write()
   }
 
   #sendSoon(): void {

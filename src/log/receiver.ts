@@ -3,6 +3,7 @@
 
 import { NO_BYTES } from '../../protocol/base/bytes.ts'
 import { formatEndpoint } from '../../protocol/base/endpoints.ts'
+import { NEVER } from '../../protocol/base/time.ts'
 import {
   decodeSource,
   LOG_HEADER,
@@ -21,6 +22,7 @@ import type { Address, Host, Stream, StreamServer } from '../host.ts'
 import type { Membership } from '../security/membership.ts'
 import { ServiceConnections } from '../transport/service-connections.ts'
 import type { LogExchange, Reading } from './exchange.ts'
+import { Keeping } from './keeping.ts'
 
 /** The settings of a receiver. */
 export interface LogReceiverOptions {
@@ -37,6 +39,8 @@ export interface LogReceiverOptions {
 export interface LogReceiverHandlers {
   /** A record, or a note that records are missing. */
   event(event: CollectedEvent): void
+  /** Nodes are about to hear that all events so far are saved. */
+  keep?(): void
   /** pollTimeout() may be sooner than before. */
   sooner(): void
 }
@@ -70,7 +74,9 @@ export class LogReceiver {
   readonly #collector: LogCollector
   readonly #connections: ServiceConnections
   readonly #servers = new Map<string, StreamServer>()
+  readonly #keeping: Keeping
   #level: LogLevel
+  #keeps = false
   #exchange: LogExchange | undefined
   #reading: Reading | undefined
   #unreadableCount = 0
@@ -81,6 +87,7 @@ export class LogReceiver {
     this.#host = host
     this.#handlers = handlers
     this.#level = level
+    this.#keeping = new Keeping(holdMs)
     const limits = { heldMax: HELD_MAX, nodesMax: NODES_MAX }
     this.#collector = new LogCollector({ level, holdMs, ...limits })
     this.#connections = new ServiceConnections(
@@ -138,16 +145,38 @@ export class LogReceiver {
   attach(exchange: LogExchange, { keeps }: { readonly keeps: boolean }): void {
     const { clock } = this.#host
     this.#exchange = exchange
+    this.#keeps = keeps
     this.#reading = exchange.collect({
-      keeps,
-      level: () => LOG_LEVELS[this.#level],
+      wish: () => ({ level: LOG_LEVELS[this.#level], keeps: this.#keeps }),
       take: (peer, batch) => {
         const now = clock.now()
         this.#collector.handleBatch(peer, batch, { now, timeMs: clock.wall() })
+        if (this.#keeps) this.#keeping.handleBatch(peer, batch, now)
         this.#settle(now)
       },
       refuse: () => this.#unreadableCount++,
     })
+  }
+
+  /** A collector that saves again may have lost records, so it asks for all that nodes still have. */
+  setKeeps(keeps: boolean): void {
+    if (keeps === this.#keeps || this.#exchange === undefined) return
+    this.#keeps = keeps
+    this.#keeping.poll(NEVER)
+    if (!keeps) {
+      this.#reading?.renew()
+      return
+    }
+    this.#reading?.close()
+    this.#collector.forgetRecords()
+    this.attach(this.#exchange, { keeps })
+  }
+
+  /** Emits what it holds, and tells nodes that it is saved, because their contacts are about to end. */
+  finish(): void {
+    if (!this.#keeps) return
+    this.#report(NEVER)
+    this.#keep(NEVER)
   }
 
   /** Changes the least severe level to collect. */
@@ -168,11 +197,17 @@ export class LogReceiver {
     this.#connections.handleTimeout(now, dueAt)
     this.#collector.handleTimeout(now)
     this.#drain()
+    this.#report(now)
+    this.#keep(now)
     this.#settle(now)
   }
 
   pollTimeout(): number {
-    return Math.min(this.#connections.pollTimeout(), this.#collector.pollTimeout())
+    return Math.min(
+      this.#connections.pollTimeout(),
+      this.#collector.pollTimeout(),
+      this.#keeping.pollTimeout(),
+    )
   }
 
   /** Closes everything, and reports the records that it still holds. */
@@ -214,6 +249,15 @@ export class LogReceiver {
           break
       }
     }
+  }
+
+  #keep(now: number): void {
+    const receipts = this.#keeping.poll(now)
+    if (receipts.length === 0 || this.#isStopped) return
+    const reading = this.#reading
+    this.#handlers.keep?.()
+    if (this.#keeps && reading === this.#reading)
+      for (const { peer, number } of receipts) reading?.keep(peer, number)
   }
 
   #settle(now: number): void {

@@ -13,7 +13,15 @@ const [NODE, FORMER, DESK, ID] = ['1', '2', '3', '4'].map((digit) => digit.repea
 const TODAY = Date.UTC(2026, 0)
 const HOUR_MS = 3_600_000
 const [ERROR, WARNING, INFO, DEBUG] = [1, 2, 3, 4]
-const WISH = { type: 'wish', reader: 7, level: INFO, keeps: true, bytesMax: 1e6, confirmed: 0 }
+const WISH = {
+  type: 'wish',
+  reader: 7,
+  level: INFO,
+  keeps: true,
+  bytesMax: 1e6,
+  confirmed: 0,
+  kept: 0,
+}
 
 function runOf(node = NODE, recordsMax = 100) {
   const options = { node, name: 'pi', epoch: 5, beganAt: 0, recordsMax, bytesMax: 1e6 }
@@ -54,7 +62,7 @@ function create(recordsMax = 100) {
         world.now = Math.max(world.now, courier.pollTimeout() % Infinity || 0)
         for (const batch of world.poll()) {
           world.take(batch)
-          world.wish({ ...more, confirmed: batch.number })
+          world.wish({ kept: batch.number, ...more, confirmed: batch.number })
         }
       }
       return world.events()
@@ -123,8 +131,15 @@ t.test('records wait a moment for others, and errors do not (log.md 7.3)', async
   world.wish({ confirmed: world.poll()[0].number })
   world.log(INFO, 'soon')
   t.same([world.poll(), world.courier.pollTimeout()], [[], 50])
-  world.courier.hurry()
-  t.equal(world.poll().length, 1)
+  const rush = (text) => {
+    world.log(ERROR, text)
+    const parcels = world.courier.rush(world.instant())
+    for (const { message } of parcels) world.take(decodeLogMessage(message))
+    return wordsOf(world.events())
+  }
+  t.same(rush('first'), ['soon', 'first'])
+  for (let count = 0; count < 100; count++) world.log(INFO, 'x'.repeat(1_000))
+  t.same([...'1234567890'].flatMap(rush), [...'1234567'], 'ahead of chatter, but not without end')
 })
 
 t.test(
@@ -147,13 +162,14 @@ t.test(
 t.test(
   'what a collector has kept is no loss for the next, and looking keeps nothing (log.md 7.5)',
   async (t) => {
-    for (const [keeps, lost] of [
-      [true, []],
-      [false, ['1 of level 3 from 1']],
+    for (const [wish, lost] of [
+      [{}, []],
+      [{ kept: 0 }, ['1 of level 3 from 1']],
+      [{ keeps: false }, ['1 of level 3 from 1']],
     ]) {
       const world = create(1)
       world.log(INFO, 'first')
-      world.deliver({ keeps })
+      world.deliver(wish)
       world.log(INFO, 'second')
       world.wish({ level: 0 })
       world.wish({ reader: 8 })
@@ -179,16 +195,27 @@ t.test(
   },
 )
 
-t.test('at the end, errors go first and wait for no confirmation (log.md 7.8)', async (t) => {
-  const world = create(1_000)
-  world.wish()
-  world.poll()
-  for (let count = 0; count < 1_000; count++) world.log(INFO, 'x'.repeat(1_000))
-  world.log(ERROR, 'the last words')
-  const parcels = world.courier.flush(world.instant())
-  world.take(decodeLogMessage(parcels[0].message))
-  t.same([parcels.length, wordsOf(world.events())[0]], [8, 'the last words'])
-})
+t.test(
+  'at the end, a node sends its latest records, and counts the others (log.md 7.8)',
+  async (t) => {
+    const world = create(1_000)
+    world.wish()
+    world.poll()
+    for (let count = 0; count < 1_000; count++) world.log(INFO, 'x'.repeat(1_000))
+    world.log(ERROR, 'the last words')
+    const batches = world.courier
+      .flush(world.instant())
+      .map(({ message }) => decodeLogMessage(message))
+    t.has(batches[0], {
+      number: 0,
+      entries: [{ type: 'gap', level: INFO, sequence: 1, count: 939 }],
+    })
+    world.take(batches[0])
+    t.ok(wordsOf(world.events()).includes('the last words'))
+    for (const batch of batches.slice(1)) world.take(batch)
+    t.has(world.collector.diagnostics(0).nodes, [{ records: 62, lost: 939 }])
+  },
+)
 
 t.test('a record has its true time, whichever clock is set (log.md 6.11, 7.6)', async (t) => {
   const world = create()
@@ -205,6 +232,34 @@ t.test('a record has its true time, whichever clock is set (log.md 6.11, 7.6)', 
     t.has(world.deliver(), [{ timeMs }])
   }
 })
+
+t.test('a collector whose clock was never set takes that of the node (log.md 7.6)', async (t) => {
+  const world = create()
+  world.log(ERROR, 'now')
+  world.wish()
+  world.todayMs = 0
+  world.take({ ...world.poll()[0], timeMs: TODAY })
+  t.has(world.events(), [{ timeMs: TODAY }])
+})
+
+t.test(
+  'errors are safe once they are saved, and can be asked for again (log.md 7.5)',
+  async (t) => {
+    const world = create()
+    const { courier, collector } = world
+    for (let count = 0; count < 100; count++) {
+      world.log(ERROR, 'x')
+      world.deliver({ kept: 0 })
+    }
+    t.same([courier.isSaving, courier.keptLevel, courier.bootMs], [true, INFO, TODAY])
+    world.wish({ kept: 100 })
+    t.notOk(courier.isSaving)
+    world.wish({ level: 0 })
+    collector.forgetRecords()
+    courier.setStopping(true)
+    t.equal(world.deliver().length, 100)
+  },
+)
 
 t.test('the last words of a run come before the restart (log.md 6.6, 7.7, 8.1)', async (t) => {
   const endedAt = 10 * HOUR_MS

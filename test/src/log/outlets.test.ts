@@ -125,6 +125,52 @@ t.test('last words stay until a collector keeps them (log.md 7.5)', async (t) =>
   t.same(texts(), ['once', 'restart', 'once', 'restart'])
 })
 
+t.test(
+  'a collector that cannot save, or wants less, erases no last words (log.md 7.5)',
+  async (t) => {
+    const { simulation, collect, start, texts } = create(t)
+    const restart = async (pi) => {
+      await simulation.runUntil(pi.stop())
+      return start({ state: 'state' })
+    }
+    let pi = await start({ state: 'state' })
+    pi.log('warning', 'the battery is low')
+    pi = await restart(pi)
+    const picky = await collect({ level: 'error' })
+    const full = simulation.createCollector().on('keep', () => {
+      full.keeps = false
+    })
+    await full.start()
+    await simulation.run(60_000)
+    await simulation.runUntil(Promise.all([picky.stop(), full.stop()]))
+    await restart(pi)
+    const collector = await collect({ keeps: false })
+    collector.keeps = true
+    await simulation.run(1_000)
+    t.equal(texts().filter((text) => text === 'the battery is low').length, 2, 'and again to save')
+  },
+)
+
+t.test('an error leaves before the program blocks (log.md 7.3)', async (t) => {
+  const { simulation, collect, start, texts } = create(t)
+  const pi = await start()
+  await collect()
+  for (const text of ['one', 'two']) pi.log('error', text)
+  simulation.pause(pi)
+  await simulation.run(1_000)
+  t.same(texts(), ['one', 'two'])
+  simulation.resume(pi)
+})
+
+t.test('a clock that is set forward is no sleep', async (t) => {
+  const { simulation, collect, start, lines } = create(t)
+  const pi = await start()
+  await collect()
+  simulation.setWallClock(pi, 86_400_000)
+  await simulation.run(5_000)
+  t.notOk(lines.some(({ record }) => record?.event === 'late'))
+})
+
 t.test('a healthy node writes no logs, and one without a collector few (log.md 8)', async (t) => {
   const { simulation, collect, start, isSaved } = create(t)
   const collector = await collect()
