@@ -46,7 +46,9 @@ export interface NodeStatus {
 
 /** The text of a problem, with its subject if the text does not name that. */
 export function wholeTextOf({ subject, text }: Pick<Problem, 'subject' | 'text'>): string {
-  return text.includes(subject) ? text : `${subject}: ${text}`
+  // So that `2` is not found in `I2C`.
+  const wordsOf = (words: string) => ` ${words.replace(/[\s:,;]+/g, ' ')} `
+  return subject === '' || wordsOf(text).includes(wordsOf(subject)) ? text : `${subject}: ${text}`
 }
 
 /** The subject for a node whose name other nodes have too. @param id its stable id, or else its uuid. */

@@ -1,10 +1,12 @@
 // Keeps in the state folder which installed nodes this one expects. Otherwise nobody would miss a node that does not come up
 // after a power cut.
 
+import { RecentMap } from '../../protocol/base/recent-map.ts'
 import { NEVER } from '../../protocol/base/time.ts'
+import { ID_HEADER } from '../../protocol/zre/zre.ts'
 import { msSince, type NodeClock, stampOf } from '../base/node-clock.ts'
 import type { NodePart, PeerChange } from '../base/part.ts'
-import { LOSS_MS } from '../base/problems.ts'
+import { KIND_ENTRIES_MAX, LOSS_MS } from '../base/problems.ts'
 import type { Expected, MissingPeers } from '../problems/missing-peers.ts'
 import type { State } from './state.ts'
 
@@ -24,6 +26,7 @@ export class ExpectedPeers implements NodePart {
   #saved = ''
   /** The nodes at the goodbye. They are written after it, because a card can be slow. */
   #last: readonly Expected[] | undefined
+  readonly #met = new RecentMap<string, true>(KIND_ENTRIES_MAX)
   #saveAt = NEVER
   #pausedUntil = -NEVER
 
@@ -65,8 +68,13 @@ export class ExpectedPeers implements NodePart {
     this.#pausedUntil = -NEVER
   }
 
-  handlePeer({ type }: PeerChange, now: number): void {
+  handlePeer({ type, peer }: PeerChange, now: number): void {
     if (type !== 'enter' && type !== 'exit') return
+    const id = peer.headers[ID_HEADER]
+    if (id === undefined) return
+    // A node that was installed a moment ago does not wait for the pause.
+    if (!this.#met.has(id)) this.#pausedUntil = -NEVER
+    this.#met.set(id, true)
     this.#saveAt = Math.min(this.#saveAt, Math.max(now + SETTLED_MS, this.#pausedUntil))
   }
 

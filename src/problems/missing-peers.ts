@@ -117,7 +117,8 @@ export class MissingPeers implements NodePart {
     else if (event.type === 'silent') this.#handleLoss(peer, 'silence', now)
     else if (event.type === 'exit') {
       const { cause } = event
-      if (cause === 'expired') this.#handleLoss(peer, 'silence', now)
+      // The queue for a dead peer may be full before it is silent. One that only reads slowly comes back at once.
+      if (cause === 'expired' || cause === 'limit') this.#handleLoss(peer, 'silence', now)
       else if (cause === 'link' || cause === 'restart') this.#handleLoss(peer, 'crash', now)
       else if (cause !== 'stop' && this.#silent.has(peer.uuid)) this.#end(keyOf(peer))
       this.#silent.delete(peer.uuid)

@@ -109,14 +109,14 @@ function show({ lyre, say, tell, warn }: Visit, survey: Survey): void {
   warn([`this may be incomplete: ${clean(doubts.join('; '))}`, ...hints].join('\n  '))
 }
 
-/** What has to change for a new table. Times and the counters in texts do not. */
+/** What has to change for a new table. Times do not. */
 function essenceOf({ nodes }: Survey): string {
   return JSON.stringify(
     nodes.map(({ name, uuid, state, version, problems }) => [
       ...[name, uuid, state, version],
       problems.map(({ code, subject, severity, count, text }) => [
         ...[code, subject, severity, count],
-        text.replace(/\d+/g, ''),
+        text,
       ]),
     ]),
   )
@@ -135,10 +135,15 @@ function linesOf({ name, state, uptimeMs, version, problems, omittedCount }: Row
 }
 
 function describe({ code, subject, text, severity, ageMs, count }: Problem): string {
-  const about = text.includes(subject) ? '' : `${subject}: `
+  const about = subject === '' || wordsOf(text).includes(wordsOf(subject)) ? '' : `${subject}: `
   const age = count === null ? `for ${durationOf(ageMs)}` : `${durationOf(ageMs)} ago`
   const line = clean(`${about}${text} (${age}) [${code}]`.replaceAll('\n', ' '))
   return severity === 'warning' ? `warning: ${line}` : line
+}
+
+/** So that `2` is not found in `I2C`. */
+function wordsOf(text: string): string {
+  return ` ${text.replace(/[\s:,;]+/g, ' ')} `
 }
 
 function durationOf(ms: number): string {

@@ -34,9 +34,9 @@ t.test('a problem fails, and a warning does not', async (t) => {
     code: 0,
     text: /pump .* warning: change\S+ it soon \(for 1 s\) \[filter-old\]/,
   })
-  nodes[0].report('dry', 'no water', { subject: 'tank' })
+  nodes[0].report('dry', 'no water', { subject: 'at' })
   const { code, text } = await status()
-  t.match([code, text], [1, /pump .* tank: no water \(for 1 s\) \[dry\]\n +warning: change/])
+  t.match([code, text], [1, /pump .* at: no water \(for 1 s\) \[dry\]\n +warning: change/])
   t.notMatch(text, '\x1b')
   t.has(JSON.parse((await status('--json')).text), {
     reply: 'status',
@@ -112,7 +112,7 @@ t.test('a node that cannot tell fails nothing, and one that does not answer does
   t.has(surveyWith('pending'), { isWell: false, doubts: ['no answer from zyre'] })
 })
 
-t.test('with --watch, each change brings a new table, except that of a number', async (t) => {
+t.test('with --watch, each change brings a new table', async (t) => {
   const { simulation, nodes } = await house(t)
   const watch = callCommand(t, ['status', '--watch', '--json'], { simulation })
   simulation.schedule(() => simulation.schedule(nodes[0].report('dry', 'no water'), 5_000), 5_000)
@@ -127,6 +127,6 @@ t.test('with --watch, each change brings a new table, except that of a number', 
   const lines = watch.lines.items
   t.same(
     lines.map((line) => JSON.parse(line).isWell),
-    [true, false, true, false, false],
+    [true, false, true, false, false, false],
   )
 })

@@ -2,7 +2,13 @@
 
 import t from 'tap'
 import { utf8 } from '../../../protocol/base/bytes.ts'
-import { decodeStatus, encodeStatus, STATUS_BYTES_MAX } from '../../../protocol/status/status.ts'
+import {
+  decodeStatus,
+  encodeStatus,
+  STATUS_BYTES_MAX,
+  taggedName,
+  wholeTextOf,
+} from '../../../protocol/status/status.ts'
 
 const PROBLEM = {
   code: 'feed-gap',
@@ -66,4 +72,10 @@ t.test('a strange problem is cut or counted (status.md 3.3)', async (t) => {
     ],
     omittedCount: 2,
   })
+})
+
+t.test('a text names its subject once, and a tag tells twins apart', async (t) => {
+  const subject = taggedName('pi', 'abcdef012')
+  t.equal(wholeTextOf({ subject, text: 'pi (abcdef) is gone' }), 'pi (abcdef) is gone')
+  t.equal(wholeTextOf({ subject: '2', text: 'no answer on I2C' }), '2: no answer on I2C')
 })

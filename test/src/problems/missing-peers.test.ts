@@ -168,3 +168,23 @@ t.test('a node does not blame itself for a twin that is missing', async (t) => {
   await simulation.run(15_000)
   t.same(codesOf(ada), [`peer-missing ada (${bob.stableId.slice(0, 6)})`])
 })
+
+t.test('a node that dies while its queue overflows is missed', async (t) => {
+  const { simulation, ada, bob } = await pair(t, INSTALLED)
+  simulation.crash(bob)
+  const bytes = new Uint8Array(1_000_000)
+  while (ada.whisper(bob.uuid, bytes) > 0);
+  await simulation.run(15_000)
+  t.same(codesOf(ada).sort(), ['peer-missing bob', 'peer-too-slow bob'])
+})
+
+t.test('a node that was installed a moment before a power cut is expected', async (t) => {
+  const { simulation, start, ada } = await pair(t)
+  const install = (name) => start(simulation.createLyre({ name, ...INSTALLED }))
+  await simulation.run(3_600_000)
+  await install('first')
+  for (const lyre of [await install('second'), ada]) simulation.crash(lyre)
+  const again = await start(simulation.restart(ada))
+  await simulation.run(120_000)
+  t.same(codesOf(again), ['peer-missing second'])
+})
