@@ -1,4 +1,6 @@
 import { hostname } from 'node:os'
+import { Readable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
 import pino from 'pino'
 import t from 'tap'
 import { logStream } from '../../../src/log/stream.ts'
@@ -147,4 +149,32 @@ t.test('a line that is cut off keeps its level', async (t) => {
   const log = new Log()
   logStream(log).write('{"level":50,"msg":"the pu\n')
   t.match(log.said, [['error', /the pu$/]])
+})
+
+t.test('the nested level of ECS counts, and its neighbours stay fields', async (t) => {
+  const lines = [{ log: { level: 'error' } }, { log: { level: 'warn', logger: 'pump' } }]
+  t.same(saidOf(lines), [
+    ['error', '', undefined],
+    ['warning', '', { log: { logger: 'pump' } }],
+  ])
+})
+
+t.test('a field called time stays, unless it is the timestamp of the logger', async (t) => {
+  const log = new Log()
+  const date = '2026-11-27T16:00:00.000Z'
+  pino({ base: null }, logStream(log)).info({ time: date })
+  pino({ base: null, timestamp: false }, logStream(log)).info({ time: 'noon' })
+  const others = saidOf([{ time: 12 }, { time: date, timestamp: 1 }, { time: date }])
+  t.same(
+    [...log.said, ...others].map(([, , fields]) => fields),
+    [{ time: date }, { time: 'noon' }, { time: 12 }, { time: date, timestamp: 1 }, undefined],
+  )
+})
+
+t.test('streams of Node.js can be piped into the stream', async (t) => {
+  const log = new Log()
+  const stream = logStream(log)
+  await new Promise((resolve) => Readable.from(['one\ntwo']).pipe(stream).once('finish', resolve))
+  await pipeline(Readable.from(['three']), logStream(log))
+  t.equal(log.said.map(([, text]) => text).join(), 'one,two,three')
 })
