@@ -1,23 +1,25 @@
-// Reads the files of a folder of logs, also after logrotate or a person has compressed or renamed them. A file that cannot be read is
-// named, and the others are still read.
+// Reads the files of a folder of logs, also after logrotate or a person has compressed or renamed them. Each file that has content is
+// read or named, whatever its name is.
 
 import { closeSync, createReadStream, openSync, readdirSync, readSync, statSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { basename, join, resolve } from 'node:path'
 import { pipeline, Readable, type Transform } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import zlib from 'node:zlib'
 import { type LogLine, UsageError } from '../../../src/index.ts'
 import { type Damage, type LineFormat, readEntries } from '../../shared/saved-lines.ts'
 import { findFile, hasLogs, LINE_BYTES_MAX, numberOf, parseLine } from './archive.ts'
+import { isDatabase } from './database.ts'
 
 const FORMAT: LineFormat<LogLine> = {
   lineBytesMax: LINE_BYTES_MAX,
   beginning: '{"event":',
   parse: parseLine,
 }
-/** A file with any name is a log if it begins like one, and may be one if it is packed. */
-const BEGINNING = /^\{"event":"(record|gap|restart)"/
+/** A file with such a name may hide records that cannot be seen. */
 const PACKED = /\.(gz|tgz|zst|br|xz|lzma|lz4|lz|lzo|bz2|Z|zip|7z|tar)\b/
+/** SQLite keeps these files beside a database. */
+const COMPANION = /-(wal|shm|journal)$/
 const GZIP = '\x1f\x8b'
 const ZSTANDARD = '\x28\xb5\x2f\xfd'
 /** Node.js has Zstandard from 22.15 on. */
@@ -35,17 +37,26 @@ export interface Reading {
   damage?: { readonly first: Damage; count: number }
   /** For each file that was not read to its end, the reason and the remedy. */
   readonly failures: string[]
+  /** Names each file of another kind. */
+  readonly skipped: string[]
 }
 
-/** The files of a folder in order, or the given file. @throws UsageError if there is none. */
-export function filesOf(path: string): string[] {
+type Findings = Pick<Reading, 'unreadable' | 'reason' | 'damage'>
+
+/**
+ * The files of a folder in order, or the given file.
+ * @param target a database that is being filled, which is left out.
+ * @throws UsageError if there is none.
+ */
+export function filesOf(path: string, target?: string): string[] {
   const found = statSync(path, { throwIfNoEntry: false })
   if (found === undefined) throw new UsageError(`there is no ${path}`)
   if (!found.isDirectory()) return [path]
   const files = readdirSync(path)
     .sort()
     .map((name) => ({ file: join(path, name), number: numberOf(name) }))
-    .filter(({ file, number }) => number !== undefined || mayBeLog(file))
+    .filter(({ file, number }) => number !== undefined || hasContent(file))
+    .filter(({ file }) => !target || resolve(file.replace(COMPANION, '')) !== resolve(target))
     .map(({ file, number = 0 }) => ({ file, number, changedAt: findFile(file)?.mtimeMs ?? 0 }))
   if (files.length === 0) throw new UsageError(`there are no logs in ${path}`)
   // The parts that logrotate makes of one file have the same number.
@@ -56,7 +67,7 @@ export function filesOf(path: string): string[] {
 /** The state at the beginning of reading. */
 export function readingOf(files: readonly string[]): Reading {
   const bytesTotal = files.reduce((sum, file) => sum + (findFile(file)?.size ?? 0), 0)
-  return { bytes: 0, bytesTotal, unreadable: 0, failures: [] }
+  return { bytes: 0, bytesTotal, unreadable: 0, failures: [], skipped: [] }
 }
 
 /** Reads the lines of files in batches, in the order in which they were written. */
@@ -66,7 +77,10 @@ export async function* readFiles(
 ): AsyncGenerator<LogLine[], void> {
   for (const file of files) {
     try {
-      yield* readFile(file, reading, files.length === 1 || numberOf(basename(file)) !== undefined)
+      const isLog = files.length === 1 || basename(file).includes('.ndjson')
+      const kind = isLog ? undefined : otherKindOf(file)
+      if (kind === undefined) yield* readFile(file, reading, isLog)
+      else reading.skipped.push(`${file} is skipped, because it is ${kind}`)
     } catch (error) {
       const { message } = error as Error
       reading.failures.push(
@@ -76,7 +90,7 @@ export async function* readFiles(
   }
 }
 
-/** @param isLog false if the file may be of another kind. It is then ignored unless it has a line of a log. */
+/** @param isLog false if the file may be of another kind. Its other lines are then damage only if it has a line of a log. */
 async function* readFile(
   file: string,
   reading: Reading,
@@ -87,14 +101,12 @@ async function* readFile(
   // A pipe can be read only once.
   const beginning = found.isFile() ? beginningOf(file) : ''
   let hasLines = false
-  let isDamaged = false
+  const own: Findings = { unreadable: 0 }
   const damaged = (damage: Damage) => {
-    isDamaged = true
-    if (!isLog && !hasLines) return
-    reading.damage ??= { first: damage, count: 0 }
-    reading.damage.count++
-    if (!damage.isLast) reading.unreadable++
-    if (damage.reason !== undefined) reading.reason ??= damage.reason
+    own.damage ??= { first: damage, count: 0 }
+    own.damage.count++
+    if (!damage.isLast) own.unreadable++
+    if (damage.reason !== undefined) own.reason ??= damage.reason
   }
   const packed = counted(createReadStream(file, { highWaterMark: 262_144 }), reading)
   const unpacker = unpackerOf(file, beginning)
@@ -104,12 +116,26 @@ async function* readFile(
     hasLines ||= line !== undefined
     return line
   }
-  yield* readEntries(input, { ...FORMAT, parse }, { file, damaged })
+  try {
+    yield* readEntries(input, { ...FORMAT, parse }, { file, damaged })
+  } finally {
+    if (isLog || hasLines) addFindings(reading, own)
+  }
+  const isForeign = own.damage !== undefined && !hasLines
   const isUnpacked = unpacker !== undefined || beginning.startsWith(GZIP)
-  if (isDamaged && !hasLines && !isUnpacked && PACKED.test(basename(file))) {
+  if (isForeign && !isUnpacked && PACKED.test(basename(file))) {
     throw new UsageError(`${file} is packed in an unknown format: unpack it first`)
   }
   if (beginning.startsWith(GZIP)) await checkGzip(file)
+  if (isForeign && !isLog) reading.skipped.push(`${file} is skipped, because it has no log records`)
+}
+
+function addFindings(all: Findings, { unreadable, reason, damage }: Findings): void {
+  all.unreadable += unreadable
+  if (reason !== undefined) all.reason ??= reason
+  if (damage === undefined) return
+  all.damage ??= { first: damage.first, count: 0 }
+  all.damage.count += damage.count
 }
 
 /** readEntries() unpacks gzip itself, and names the formats that Node.js does not have. */
@@ -139,14 +165,27 @@ async function checkGzip(file: string): Promise<void> {
   }
 }
 
-function mayBeLog(path: string): boolean {
+function hasContent(path: string): boolean {
   const found = findFile(path)
+  return found?.isFile() !== true || found.size > 0
+}
+
+/** What a path is, if it is not read as lines. */
+function otherKindOf(path: string): string | undefined {
+  const found = statSync(path)
+  if (found.isDirectory()) return hasReadableLogs(path) ? undefined : 'a folder'
+  if (!found.isFile()) return 'not a regular file'
+  const main = path.replace(COMPANION, '')
+  if (findFile(main)?.isFile() !== true || !isDatabase(main)) return undefined
+  return main === path ? 'a database: read it on its own' : 'part of a database'
+}
+
+/** Only root can look into lost+found. */
+function hasReadableLogs(folder: string): boolean {
   try {
-    if (found?.isDirectory()) return hasLogs(path)
-    if (found?.isFile() !== true) return false
-    return PACKED.test(basename(path)) || BEGINNING.test(beginningOf(path))
+    return hasLogs(folder)
   } catch {
-    return basename(path).includes('.ndjson')
+    return false
   }
 }
 

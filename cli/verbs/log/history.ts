@@ -24,6 +24,8 @@ interface Source {
   unreadable(): { readonly count: number; readonly reason: string | undefined }
   /** Names each file that could not be read. */
   failures(): readonly string[]
+  /** Names each file of another kind. */
+  skipped(): readonly string[]
   /** Names the first line that is damaged, if there is one. */
   damage(): string | undefined
   close(): void
@@ -31,7 +33,8 @@ interface Source {
 
 /**
  * Reads a folder of logs, a file in it, or a database.
- * @param options `complain` is called if files or lines could not be read, `warn` also for an incomplete last line.
+ * @param options `complain` is called if files or lines could not be read, `warn` also for an incomplete last line, a file of another
+ * kind, and records that are out of order.
  * @throws UsageError if there is no record; the signal's reason.
  */
 export async function* recall(
@@ -41,10 +44,12 @@ export async function* recall(
     readonly bar: Bar
     readonly complain: (why: string) => void
     readonly warn?: (what: string) => void
+    /** The database that is filled. It may be in the folder. */
+    readonly target?: string
   },
 ): AsyncGenerator<LogLine[], void> {
   const { signal, bar, complain, warn } = options
-  const source = open(path)
+  const source = open(path, options.target)
   const past = new Past()
   let count = 0
   const advance = (lines: readonly LogLine[], half: 0 | 1) => {
@@ -65,6 +70,7 @@ export async function* recall(
     }
     bar.clear()
     yield past.end()
+    for (const skipped of source.skipped()) warn?.(skipped)
     const failures = source.failures()
     const [only, ...others] = failures
     const isOnlyFile =
@@ -80,13 +86,18 @@ export async function* recall(
     if (unreadable > 0) complain(`${path} has lines that are not log records: ${unreadable}${why}`)
     const damage = source.damage()
     if (damage !== undefined) warn?.(damage)
+    if (past.misplacedCount > 0) {
+      warn?.(
+        `${past.misplacedCount} records are not in the order of their time, because they were saved much later; a database from lyre log import has all in order`,
+      )
+    }
   } finally {
     bar.clear()
     source.close()
   }
 }
 
-function open(path: string): Source {
+function open(path: string, target: string | undefined): Source {
   if (isDatabase(path)) {
     const database = LogDatabase.read(path)
     const total = database.count
@@ -97,23 +108,25 @@ function open(path: string): Source {
       share: (count) => Math.min(1, count / Math.max(1, total)),
       unreadable: () => ({ count: database.unreadableCount, reason: undefined }),
       failures: () => [],
+      skipped: () => [],
       damage: () => undefined,
       close: () => database.close(),
     }
   }
   const found = statSync(path, { throwIfNoEntry: false })
-  let reading = readingOf(filesOf(path))
+  let reading = readingOf(filesOf(path, target))
   return {
     isEmpty: reading.bytesTotal === 0,
     isRepeatable: found?.isFile() === true || found?.isDirectory() === true,
     lines() {
-      const files = filesOf(path)
+      const files = filesOf(path, target)
       reading = readingOf(files)
       return readFiles(files, reading)
     },
     share: () => reading.bytes / Math.max(1, reading.bytesTotal),
     unreadable: () => ({ count: reading.unreadable, reason: reading.reason }),
     failures: () => reading.failures,
+    skipped: () => reading.skipped,
     damage: () => reading.damage && describeDamage(reading.damage.first, reading.damage.count),
     close: () => {},
   }

@@ -4,10 +4,11 @@
 import { type LogLine, UsageError } from '../../../src/index.ts'
 import { heapBytesOf } from '../../../src/json/saved-json.ts'
 import { Recent } from '../../shared/recent.ts'
+import { Latecomers } from './latecomers.ts'
 import { type Range, Ranges } from './ranges.ts'
 import { type Run, Runs } from './runs.ts'
 
-/** How many lines are sorted together. A record may be half as many lines away from its place. */
+/** How many lines are sorted together. A record that is more than half as many lines away from its place is late. */
 const SORTED_COUNT = 32_768
 /** Fewer lines are sorted together if they take more of the heap than this. */
 const SORTED_BYTES_MAX = 50_331_648
@@ -47,25 +48,52 @@ export class Past {
   readonly #runs = new Runs()
   #entries: Entry[] = []
   #bytes = 0
+  /** Half the limits, because the two readings do not sort at the same lines. */
+  readonly #latecomers = new Latecomers(SORTED_COUNT / 2, SORTED_BYTES_MAX / 2)
+  #givenMs = Number.NEGATIVE_INFINITY
+  #misplacedCount = 0
 
-  /** Looks at lines that take() gets later, so that a record that was saved hours late does not count as lost. */
+  /** How many records were returned behind later ones. */
+  get misplacedCount(): number {
+    return this.#misplacedCount
+  }
+
+  /** Looks at lines that take() gets later, so that a record that was saved hours late is in its place, and does not count as lost. */
   survey(lines: readonly LogLine[]): void {
-    for (const line of lines) this.#learn(line)
+    for (const line of lines) {
+      const { run, isRepeat } = this.#learn(line)
+      if (!isRepeat) this.#latecomers.survey(line, run !== undefined)
+    }
   }
 
   /** Adds lines. @returns the lines whose place is certain. */
   take(lines: readonly LogLine[]): LogLine[] {
     for (const line of lines) this.#add(line)
     if (this.#entries.length < SORTED_COUNT && this.#bytes < SORTED_BYTES_MAX) return []
-    return this.#give(Math.ceil(this.#entries.length / 2))
+    const keptCount = Math.floor(this.#entries.length / 2)
+    this.#sort()
+    const { timeMs } = this.#entries.at(-keptCount - 1) as Entry
+    this.#admitLatecomers(timeMs)
+    return this.#give(this.#entries.length - keptCount)
   }
 
   /** @returns the remaining lines. */
   end(): LogLine[] {
+    this.#admitLatecomers(Number.POSITIVE_INFINITY)
     return this.#give(this.#entries.length)
   }
 
-  #learn(line: LogLine): Pick<Entry, 'run' | 'track'> {
+  #admitLatecomers(untilMs: number): void {
+    for (const line of this.#latecomers.takeUntil(untilMs)) this.#add(line)
+    this.#sort()
+  }
+
+  /** Entries with the same time keep their order. */
+  #sort(): void {
+    this.#entries.sort((one, other) => one.timeMs - other.timeMs)
+  }
+
+  #learn(line: LogLine): Pick<Entry, 'run' | 'track'> & { readonly isRepeat?: boolean } {
     const run = this.#runs.learn(line)
     if (run === undefined || line.event === 'restart') return { run, track: undefined }
     const { level, sequence } = line.event === 'record' ? line.record : line
@@ -76,11 +104,12 @@ export class Past {
       ...{ last: 0, lastMs: Number.NEGATIVE_INFINITY },
     }
     this.#tracks.set(key, track)
-    if (line.event === 'record') track.saved.add([sequence, sequence + 1])
+    const isRepeat =
+      line.event === 'record' && track.saved.add([sequence, sequence + 1]).length === 0
     if (Math.max(track.saved.count, track.lost.count) > GAPS_MAX) {
       throw new UsageError(`a node has more than ${GAPS_MAX} gaps: read fewer files at a time`)
     }
-    return { run, track }
+    return { run, track, isRepeat }
   }
 
   #add(line: LogLine): void {
@@ -95,11 +124,12 @@ export class Past {
     this.#bytes += bytes
   }
 
-  /** Returns the earliest entries. Those with the same time keep their order. */
+  /** Returns the first entries. */
   #give(count: number): LogLine[] {
-    this.#entries.sort((one, other) => one.timeMs - other.timeMs)
     const lines: LogLine[] = []
-    for (const { line, bytes, run, track } of this.#entries.splice(0, count)) {
+    for (const { line, bytes, run, track, timeMs } of this.#entries.splice(0, count)) {
+      if (timeMs >= this.#givenMs) this.#givenMs = timeMs
+      else if (line.event === 'record') this.#misplacedCount++
       this.#bytes -= bytes
       if (run !== undefined) {
         const { time, node } = line

@@ -62,7 +62,8 @@ export function importLogs(
     let [records, added] = [0, 0]
     try {
       const bar = new Bar({ shown: true })
-      for await (const lines of recall(path, { bar, complain: verdict.complain, warn, signal })) {
+      const options = { bar, complain: verdict.complain, warn, signal, target: sqlite }
+      for await (const lines of recall(path, options)) {
         records += lines.filter(({ event }) => event === 'record').length
         added += database.add(lines)
       }

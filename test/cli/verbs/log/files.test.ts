@@ -19,7 +19,7 @@ function folderOf(t: Test, files: Readonly<Record<string, string | Uint8Array>>)
   return folder
 }
 
-t.test('renamed and compressed files are read, and files of other kinds are ignored', async (t) => {
+t.test('renamed and compressed files are read, and files of other kinds are named', async (t) => {
   const folder = folderOf(t, {
     [`${NAME}.ndjson.1`]: lineOf(1),
     [`${NAME}.ndjson.2.gz`]: zlib.gzipSync(lineOf(2)),
@@ -28,11 +28,16 @@ t.test('renamed and compressed files are read, and files of other kinds are igno
     [`${NAME}.ndjson.zst`]: zlib.zstdCompressSync?.(lineOf(5)) ?? lineOf(5),
     monday: lineOf(6),
     'tuesday.gz': zlib.gzipSync(lineOf(7)),
+    wednesday: zlib.gzipSync(lineOf(8)),
+    'thursday.txt': `\ufeff${lineOf(10)}`,
+    'friday.txt': Buffer.from(`\ufeff${lineOf(11)}`, 'utf16le'),
+    'logs.db': 'SQLite format 3\0',
     'notes.txt': 'one\ntwo\n',
     'notes.txt.gz': zlib.gzipSync('one\ntwo\n'),
   })
   const { code, errors, text } = await lyre(['log', 'stats', folder, '--json'])
-  t.same([code, errors, JSON.parse(text).nodes[0].records], [0, '', 8])
+  t.same([code, JSON.parse(text).nodes[0].records], [0, 11])
+  t.same(errors.match(/[\w.]+(?= is skipped)/g)?.sort(), ['logs.db', 'notes.txt', 'notes.txt.gz'])
 })
 
 t.test('what cannot be read is named, the rest is shown, and the exit code is 1', async (t) => {
@@ -41,6 +46,8 @@ t.test('what cannot be read is named, the rest is shown, and the exit code is 1'
   for (const [name, content, message] of [
     [`${NAME}.ndjson.xz`, xz, /\.xz is compressed by xz: unpack it first/],
     ['old.xz', xz, /old\.xz is compressed by xz/],
+    ['old', xz, /old is compressed by xz/],
+    ['monday', `${'\0'.repeat(4_096)}${lineOf(1)}`, /line 1 of .*monday is damaged/],
     [`${NAME}.ndjson.bz2`, 'BZh91AY&SY', /\.bz2 is compressed by bzip2/],
     [`${NAME}.ndjson.lz4`, '\x04"M\x18', /\.lz4 is packed in an unknown format/],
     [`${NAME}.ndjson.gz`, zlib.gzipSync(lineOf(1)).subarray(0, -8), /the end of .*\.gz is missing/],

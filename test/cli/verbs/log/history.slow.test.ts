@@ -80,3 +80,23 @@ t.test('large records and long captures are read with a small heap', async (t) =
     t.match(await ended(command), { code: 0, errors: /^$/ }, verb)
   }
 })
+
+t.test('last words that were saved much later are shown in their place', async (t) => {
+  const chatter = Array.from({ length: 70_000 }, (_, index) => recordLine(index + 10))
+  const words = recordLine(1, { level: 'error', text: 'last words' })
+  const all = await recalled(t, [...chatter, words, ...chatter.slice(0, 9)])
+  t.same([all.map(plain).indexOf('last words'), all.length], [0, chatter.length + 1])
+})
+
+t.test('a notice counts the records that came too late to be sorted', async (t) => {
+  const lines = Array.from({ length: 100_000 }, (_, index) => recordLine(100_000 - index))
+  const file = join(newFolder(t), 'logs')
+  writeFileSync(file, lines.map((line) => `${JSON.stringify(line)}\n`).join(''))
+  const { signal } = new AbortController()
+  const said: string[] = []
+  const warn = (text: string) => void said.push(text)
+  let count = 0
+  for await (const some of recall(file, { signal, bar, complain: warn, warn })) count += some.length
+  t.equal(count, lines.length)
+  t.match(said, [/^\d+ records are not in the order of their time/])
+})

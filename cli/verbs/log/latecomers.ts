@@ -1,0 +1,54 @@
+// Finds the lines that were saved too far from their place to be sorted with their neighbours, such as the last words of a node that
+// was off for a day.
+
+import type { LogLine } from '../../../src/index.ts'
+import { heapBytesOf } from '../../../src/json/saved-json.ts'
+
+/** Further late lines stay where they were saved. */
+const LATE_BYTES_MAX = 16_777_216
+
+/** Collects late lines in one reading, and hands them out in the next. */
+export class Latecomers {
+  readonly #countMax: number
+  readonly #bytesMax: number
+  /** The lines with the highest times so far. */
+  readonly #window: { readonly time: number; readonly bytes: number }[] = []
+  #windowBytes = 0
+  /** A line before this time is late. */
+  #passedMs = Number.NEGATIVE_INFINITY
+  #late: LogLine[] = []
+  #lateBytes = 0
+
+  /** The limits are those of the lines that can be sorted together. */
+  constructor(countMax: number, bytesMax: number) {
+    this.#countMax = countMax
+    this.#bytesMax = bytesMax
+  }
+
+  /** @param isMovable false if the second reading would not recognize the line at its saved place. */
+  survey(line: LogLine, isMovable: boolean): void {
+    const { time } = line
+    const bytes = heapBytesOf(line)
+    if (time < this.#passedMs) {
+      if (!isMovable || this.#lateBytes > LATE_BYTES_MAX) return
+      this.#late.push(line)
+      this.#lateBytes += bytes
+      return
+    }
+    const count = this.#window.push({ time, bytes })
+    this.#windowBytes += bytes
+    if (count < this.#countMax && this.#windowBytes < this.#bytesMax) return
+    this.#window.sort((one, other) => one.time - other.time)
+    for (const passed of this.#window.splice(0, Math.ceil(count / 2))) {
+      this.#passedMs = passed.time
+      this.#windowBytes -= passed.bytes
+    }
+  }
+
+  /** Removes the late lines up to a time, and returns them in the order in which they were saved. */
+  takeUntil(timeMs: number): LogLine[] {
+    const due = this.#late.filter(({ time }) => time <= timeMs)
+    if (due.length > 0) this.#late = this.#late.filter(({ time }) => time > timeMs)
+    return due
+  }
+}
