@@ -4,6 +4,7 @@
 import {
   closeSync,
   existsSync,
+  fsyncSync,
   mkdirSync,
   openSync,
   readdirSync,
@@ -17,6 +18,7 @@ import { dirname, join } from 'node:path'
 import { type LogLine, UsageError } from '../../../src/index.ts'
 import { parseSavedObject } from '../../../src/json/saved-json.ts'
 import { Outages, type StoreCounts, type StoreHandlers } from './outages.ts'
+import { syncName } from './syncing.ts'
 
 /** When a new file begins. */
 export interface Rotation {
@@ -44,6 +46,8 @@ export class Archive {
   readonly #handlers: StoreHandlers
   readonly #outages: Outages
   #file: File
+  /** Whether a sync has failed since the last call of sync(). */
+  #isDoubtful = false
 
   /** @throws UsageError if the folder cannot be created or written. */
   constructor(folder: string, rotation: Rotation, handlers: StoreHandlers) {
@@ -77,12 +81,33 @@ export class Archive {
     })
   }
 
+  /** Puts the lines on the disk. @returns false if that has failed for any line since the last call. */
+  sync(): boolean {
+    this.#syncFile()
+    const isSynced = !this.#isDoubtful
+    this.#isDoubtful = false
+    return isSynced
+  }
+
   /** Closes the file, and deletes it if it is empty. */
   close(): void {
     const { descriptor, path, bytes } = this.#file
     const isEmpty = bytes === 0 && isInPlace(this.#file)
     closeSync(descriptor)
     if (isEmpty) rmSync(path, { force: true })
+  }
+
+  #syncFile(): void {
+    const file = this.#file
+    if (file.syncedBytes === file.bytes) return
+    try {
+      fsyncSync(file.descriptor)
+      if (file.syncedBytes === 0 && isInPlace(file)) syncName(file.path)
+      file.syncedBytes = file.bytes
+    } catch (error) {
+      this.#isDoubtful = true
+      this.#outages.fail(0, error as Error)
+    }
   }
 
   /** Begins a new file if this one is large, old or no longer in its place. If that fails, it keeps a file that is in its place. */
@@ -92,6 +117,7 @@ export class Archive {
     const isDone = bytes > 0 && (bytes >= bytesMax || performance.now() - begunAt >= ageMaxMs)
     const isGone = !isInPlace(this.#file)
     if (!isDone && !isGone) return
+    this.#syncFile()
     try {
       if (isGone) makeFolder(this.#folder)
       this.#file = begin(this.#folder)
@@ -124,6 +150,7 @@ interface File {
   readonly inode: number | undefined
   readonly begunAt: number
   bytes: number
+  syncedBytes: number
 }
 
 /** Whether the path still leads to the file, with all that was written. */
@@ -161,7 +188,8 @@ function begin(folder: string): File {
     const path = join(folder, `${String(number).padStart(8, '0')}-${time}.ndjson`)
     try {
       const descriptor = openSync(path, 'ax', 0o640)
-      return { path, descriptor, inode: findFile(path)?.ino, begunAt: performance.now(), bytes: 0 }
+      const inode = findFile(path)?.ino
+      return { path, descriptor, inode, begunAt: performance.now(), bytes: 0, syncedBytes: 0 }
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
     }

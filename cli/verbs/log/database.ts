@@ -52,7 +52,9 @@ const PAGE_COUNT = 32
 const ALIKE_MAX = 16_384
 /** SQLITE_READONLY and SQLITE_CANTOPEN. */
 const UNWRITABLE = [8, 14]
-const PATIENCE = 'PRAGMA busy_timeout = 5000;'
+const SQLITE_BUSY = 5
+/** How long SQLite waits for the lock of another program. */
+export const PATIENCE_MS = 5_000
 const FIND_TABLE = "SELECT name FROM sqlite_master WHERE type = 'table' AND name = ?"
 
 /** Whether a file is a database. */
@@ -80,6 +82,12 @@ function hasChanges(path: string): boolean {
 function needsFiles(error: unknown): boolean {
   const { errcode = 0 } = ((error as Error).cause ?? {}) as { readonly errcode?: number }
   return UNWRITABLE.includes(errcode & 0xff)
+}
+
+/** Whether add() failed because another program is writing. */
+export function isLocked(error: unknown): boolean {
+  const { errcode = 0 } = error as { readonly errcode?: number }
+  return (errcode & 0xff) === SQLITE_BUSY
 }
 
 /** A database in a file. */
@@ -151,7 +159,7 @@ export class LogDatabase {
     let database: Database | undefined
     try {
       database = new DatabaseSync(path, { readOnly: schema === undefined })
-      database.exec(PATIENCE)
+      database.exec(`PRAGMA busy_timeout = ${PATIENCE_MS}`)
       if (schema !== undefined) database.exec(schema)
       if (!hasTable(database, 'records')) throw new Error('it has no table named records')
       if (schema !== undefined) upgrade(database)
@@ -214,9 +222,23 @@ export class LogDatabase {
     for (; next !== undefined; next = notices?.next().value) yield next
   }
 
-  /** Copies the write-ahead log into the file, wherever the file is now. A failure is ignored, because the caller leaves the file. */
-  checkpoint(): void {
-    this.#attempt('PRAGMA wal_checkpoint(TRUNCATE)')
+  /** Sets how long a write waits for the lock of another program. */
+  setPatience(ms: number): void {
+    this.#database.exec(`PRAGMA busy_timeout = ${ms}`)
+  }
+
+  /**
+   * Copies the write-ahead log into the file, wherever the file is now. `TRUNCATE` also empties the log.
+   * @returns false if records remain only in the log, because of another program or an error.
+   */
+  checkpoint(mode: 'PASSIVE' | 'TRUNCATE'): boolean {
+    try {
+      const [row = {}] = this.#database.prepare(`PRAGMA wal_checkpoint(${mode})`).all()
+      const { busy, log, checkpointed } = row
+      return busy === 0 && log === checkpointed
+    } catch {
+      return false
+    }
   }
 
   /** Whether SQLite finds no damage. It reads the whole file. */

@@ -1,52 +1,158 @@
-// The database of a running collector. SQLite goes on writing into a file that somebody has deleted or moved, so this looks at the
-// path before each write, and opens the database again if the file is another one.
+// The database of a running collector. SQLite writes into a second file first, and goes on writing into a file that somebody has
+// deleted or moved. So this completes the main file regularly, looks at the path before each write, and opens the database again if
+// the file is another one.
 
-import { renameSync, type Stats } from 'node:fs'
+import { closeSync, fstatSync, openSync, realpathSync, renameSync, type Stats } from 'node:fs'
 import { dirname } from 'node:path'
 import type { LogLine } from '../../../src/index.ts'
+import type { Network } from '../../shared/surroundings.ts'
 import { findFile, makeFolder } from './archive.ts'
-import { LogDatabase } from './database.ts'
+import { Backlog } from './backlog.ts'
+import { isLocked, LogDatabase, PATIENCE_MS } from './database.ts'
 import { Outages, type StoreCounts, type StoreHandlers } from './outages.ts'
+import { syncFile, syncName } from './syncing.ts'
 
-/** Adds lines to the database at a path. */
+/** The clock of the stores. */
+export type Timers = Pick<Network, 'now' | 'schedule'>
+
+/** How often new records are copied into the main file, which syncs it, and how often a locked database is tried again. */
+const TICK_MS = 2_000
+/** A move to another disk copies the file and then deletes it. The copy lacks the lines of that time, so they are kept for this long. */
+const RECENT_MS = 30_000
+const RECENT_BYTES_MAX = 16_777_216
+const WAITING_BYTES_MAX = 33_554_432
+const LOCKED = 'another program has locked it'
+
+interface Opened {
+  readonly database: LogDatabase
+  /** The path without links, beside which SQLite keeps its files. */
+  readonly path: string
+  /** Tells whether the file still has a name. Closing it would release the locks of SQLite, so it is closed last. */
+  readonly descriptor: number
+  isNameSynced: boolean
+  isSynced: boolean
+  /** Whether the main file has all records. */
+  isWhole: boolean
+}
+
+/** Adds lines to the database at a path. Only the constructor throws. */
 export class LiveDatabase {
   readonly #path: string
   readonly #handlers: StoreHandlers
+  readonly #timers: Timers
   readonly #outages: Outages
+  /** Lines that are not written yet, because another program has locked the database. */
+  readonly #waiting = new Backlog(WAITING_BYTES_MAX)
+  /** Written lines that a copy of the file may lack. */
+  readonly #recent = new Backlog(RECENT_BYTES_MAX)
   /** Undefined while it cannot be opened. */
-  #database: LogDatabase | undefined
+  #opened: Opened | undefined
   /** The file and its write-ahead log after the last write. */
-  #files: readonly (Stats | undefined)[]
+  #files: readonly (Stats | undefined)[] = []
+  #lock: 'none' | 'found' | 'reported' = 'none'
+  #cancelTick: (() => void) | undefined
 
   /** @throws UsageError if the database cannot be opened. */
-  constructor(path: string, handlers: StoreHandlers) {
+  constructor(path: string, handlers: StoreHandlers, timers: Timers) {
     this.#path = path
     this.#handlers = handlers
+    this.#timers = timers
     this.#outages = new Outages(handlers)
-    this.#database = LogDatabase.open(path)
-    this.#files = this.#look()
+    this.#open()
   }
 
   get counts(): StoreCounts {
     return this.#outages.counts
   }
 
-  /** Writes lines. It never throws. */
+  /** Writes lines, or keeps them while the database is locked. */
   add(lines: readonly LogLine[]): void {
-    this.#outages.attempt(lines.length, () => {
-      this.#leaveIfReplaced()
-      const database = this.#database ?? this.#reopen()
-      try {
-        database.add(lines)
-      } finally {
-        this.#files = this.#look()
-      }
-    })
+    const dropped = this.#waiting.add(lines, this.#timers.now)
+    if (dropped > 0) this.#outages.fail(dropped, new Error(LOCKED))
+    if (this.#lock === 'none') this.#write()
+    this.#plan()
+  }
+
+  /** Puts the lines on the disk. @returns false if that fails, or if lines still wait. */
+  sync(): boolean {
+    this.#write()
+    const opened = this.#opened
+    if (opened === undefined || this.#lock !== 'none') return false
+    if (opened.isSynced) return true
+    try {
+      // On a file system without shared memory, SQLite has no such log, and syncs each write.
+      const wal = `${opened.path}-wal`
+      if (findFile(wal) !== undefined) syncFile(wal)
+      if (!opened.isNameSynced) syncName(opened.path)
+    } catch (error) {
+      this.#outages.fail(0, error as Error)
+      return false
+    }
+    opened.isSynced = opened.isNameSynced = true
+    return true
   }
 
   close(): void {
-    this.#leaveIfReplaced()
-    this.#database?.close()
+    this.#cancelTick?.()
+    this.#opened?.database.setPatience(PATIENCE_MS)
+    this.#write()
+    const unsaved = [...this.#waiting.take(), ...(this.#opened ? [] : this.#recent.take())]
+    if (unsaved.length > 0) this.#outages.fail(unsaved.length, new Error(LOCKED))
+    this.#opened?.database.checkpoint('PASSIVE')
+    this.#closeFile()
+  }
+
+  #plan(): void {
+    this.#cancelTick ??= this.#timers.schedule(TICK_MS, () => this.#tick())
+  }
+
+  #tick(): void {
+    this.#cancelTick = undefined
+    this.#write()
+    const { now } = this.#timers
+    if (this.#lock === 'found' && now - (this.#waiting.oldestAt ?? now) >= PATIENCE_MS) {
+      this.#lock = 'reported'
+      this.#handlers.locked?.()
+    }
+    const opened = this.#opened
+    if (opened !== undefined) {
+      opened.isWhole ||= opened.database.checkpoint('PASSIVE')
+      if (opened.isWhole) this.#recent.dropBefore(now - RECENT_MS)
+    }
+    if ((this.#waiting.oldestAt ?? this.#recent.oldestAt) !== undefined) this.#plan()
+  }
+
+  #write(): void {
+    try {
+      this.#leaveIfReplaced()
+      if (this.#opened === undefined && this.#recent.oldestAt !== undefined) this.#reopen()
+      const { lines } = this.#waiting
+      if (lines.length === 0) {
+        this.#lock = 'none'
+        return
+      }
+      const opened = this.#opened ?? this.#reopen()
+      this.#insert(opened, lines)
+      this.#recent.add(this.#waiting.take(), this.#timers.now)
+      this.#lock = 'none'
+      this.#outages.succeed(lines.length)
+    } catch (error) {
+      if (isLocked(error)) {
+        if (this.#lock === 'none') this.#lock = 'found'
+        return
+      }
+      this.#lock = 'none'
+      this.#outages.fail(this.#waiting.take().length, error as Error)
+    }
+  }
+
+  #insert(opened: Opened, lines: readonly LogLine[]): void {
+    try {
+      opened.database.add(lines)
+      opened.isSynced = opened.isWhole = false
+    } finally {
+      this.#files = this.#look()
+    }
   }
 
   #look(): (Stats | undefined)[] {
@@ -54,23 +160,55 @@ export class LiveDatabase {
   }
 
   #leaveIfReplaced(): void {
-    const database = this.#database
+    if (this.#opened === undefined) return
+    const { database, descriptor } = this.#opened
     const [[file, wal], [former, formerWal]] = [this.#look(), this.#files]
     const isSame = file?.ino === former?.ino
     const isCut = isSame && (file?.size ?? 0) < (former?.size ?? 0)
-    if (database === undefined || (isSame && !isCut && wal?.ino === formerWal?.ino)) return
-    this.#database = undefined
+    if (isSame && !isCut && wal?.ino === formerWal?.ino) return
     // The latest records are in the write-ahead log, which does not move with the file.
-    database.checkpoint()
+    const isWhole = database.checkpoint('TRUNCATE')
+    if (isWhole && !isCut && fstatSync(descriptor).nlink > 0) this.#recent.take()
     const isDamaged = isCut && !database.isSound()
-    database.close()
+    this.#closeFile()
     if (isDamaged) renameSync(this.#path, `${this.#path}.damaged-${Date.now()}`)
   }
 
-  #reopen(): LogDatabase {
+  #closeFile(): void {
+    const opened = this.#opened
+    if (opened === undefined) return
+    this.#opened = undefined
+    opened.database.close()
+    closeSync(opened.descriptor)
+  }
+
+  #open(): Opened {
+    const database = LogDatabase.open(this.#path)
+    try {
+      database.setPatience(0)
+      const isWhole = database.checkpoint('PASSIVE')
+      const path = realpathSync(this.#path)
+      const descriptor = openSync(path, 'r')
+      this.#opened = { database, path, descriptor, isWhole, isSynced: true, isNameSynced: false }
+    } catch (error) {
+      database.close()
+      throw error
+    }
+    this.#files = this.#look()
+    return this.#opened
+  }
+
+  #reopen(): Opened {
     makeFolder(dirname(this.#path))
-    this.#database = LogDatabase.open(this.#path)
+    const opened = this.#open()
+    try {
+      this.#insert(opened, this.#recent.lines)
+    } catch (error) {
+      // The next attempt adds these lines again.
+      this.#closeFile()
+      throw error
+    }
     this.#handlers.replaced?.(this.#path, this.#path)
-    return this.#database
+    return opened
   }
 }

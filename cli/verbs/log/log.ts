@@ -1,6 +1,6 @@
 // `lyre log`: collects the logs of all nodes that send theirs, and shows and saves them. Records are saved before they are shown.
 
-import type { LoggingNodeDiagnostics, LogLine } from '../../../src/index.ts'
+import type { Collector, LoggingNodeDiagnostics, LogLine } from '../../../src/index.ts'
 import { heapBytesOf } from '../../../src/json/saved-json.ts'
 import {
   formatDuration,
@@ -26,6 +26,7 @@ import { clean } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
 import { ROTATION } from './archive.ts'
 import { importLogs, query } from './query.ts'
+import { Repeats } from './repeats.ts'
 import {
   filterOf,
   type LogWishes,
@@ -129,20 +130,28 @@ Examples:
 }
 
 /** Ends with 1 if records could not be saved. */
-function collect(settings: LogSettings, surroundings: Surroundings): Promise<number> {
+async function collect(settings: LogSettings, surroundings: Surroundings): Promise<number> {
   const { level, listen, hold } = settings
   const { network = REAL_NETWORK } = surroundings
+  const saves = (settings.save ?? settings.sqlite) !== undefined
   const collector = network.createCollector({
     ...(level !== undefined && { level }),
     ...(listen !== undefined && { listen }),
     ...(hold !== undefined && { holdMs: hold }),
-    keeps: (settings.save ?? settings.sqlite) !== undefined,
+    keeps: saves,
     node: { lonelyAfterMs: ALONE_MS, ...nodeOptions(settings) },
   })
-  return perform(settings, surroundings, async (stage) => {
-    const { say, tell, signal } = stage
+  let isSaved = false
+  const code = await perform(settings, surroundings, async (stage) => {
+    const { say, tell } = stage
+    // The signal of the stage is also aborted when the reader of the output goes away.
+    const { signal } = saves ? surroundings : stage
+    stage.signal.addEventListener('abort', () => {
+      if (!signal.aborted) stage.warn('the output is closed; saving continues')
+    })
     const stores = new Stores(settings, collector, stage)
     const board = new Board(stage, filterOf(settings))
+    const repeats = new Repeats()
     let batch: LogLine[] = []
     let known: ReturnType<typeof collector.diagnostics> = null
     const count = () => {
@@ -152,7 +161,7 @@ function collect(settings: LogSettings, surroundings: Surroundings): Promise<num
       const lines = batch
       batch = []
       stores.add(lines)
-      for (const line of lines) board.show(line)
+      for (const line of lines) if (!saves || !repeats.isRepeat(line)) board.show(line)
       // Records that arrive while it stops count, too. After that, the collector has no diagnostics.
       if (signal.aborted) count()
     }
@@ -161,6 +170,10 @@ function collect(settings: LogSettings, surroundings: Surroundings): Promise<num
       if (batch.push(line) === 1) queueMicrotask(flush)
     }
     collector.on('record', take).on('gap', take).on('restart', take)
+    collector.on('keep', () => {
+      flush()
+      stores.keep()
+    })
     collector.on('starting', (lyre) => showOwnWarnings(lyre, stage))
     try {
       await collector.start({ signal })
@@ -183,21 +196,28 @@ function collect(settings: LogSettings, surroundings: Surroundings): Promise<num
       count()
       await collector.stop()
       flush()
-      const { nodes: heard = [], refused = {}, counters = {} } = known ?? {}
-      const nodes: LoggingNodeDiagnostics[] = [...heard]
-      nodes.sort((one, other) => compareTexts(one.name, other.name))
-      tell({ event: 'stop', time: Date.now(), nodes, refused, counters })
-      if (nodes.length > 0) say(tableOf(HEADS, nodes.map(cellsOf), { right: RIGHT }))
-      const strange = countsOf(refused, STRANGE)
-      if (strange !== '') say(`rejected messages: ${strange}`)
-      const closed = countsOf(counters)
-      if (closed !== '') say(`refused or closed connections: ${closed}`)
+      showSummary(known, stage)
     } finally {
       await collector.stop()
       stores.close()
     }
+    isSaved = saves && !stores.isIncomplete
     return stores.isIncomplete ? 1 : 0
   })
+  return isSaved ? 0 : code
+}
+
+/** Shows what each node has sent, and what was refused. */
+function showSummary(known: ReturnType<Collector['diagnostics']>, { say, tell }: VisitHooks): void {
+  const { nodes: heard = [], refused = {}, counters = {} } = known ?? {}
+  const nodes: LoggingNodeDiagnostics[] = [...heard]
+  nodes.sort((one, other) => compareTexts(one.name, other.name))
+  tell({ event: 'stop', time: Date.now(), nodes, refused, counters })
+  if (nodes.length > 0) say(tableOf(HEADS, nodes.map(cellsOf), { right: RIGHT }))
+  const strange = countsOf(refused, STRANGE)
+  if (strange !== '') say(`rejected messages: ${strange}`)
+  const closed = countsOf(counters)
+  if (closed !== '') say(`refused or closed connections: ${closed}`)
 }
 
 const HEADS = ['NAME', 'UUID', 'ADDRESS', 'RECORDS', 'LOST', 'RESTARTS', 'CLOCK']

@@ -8,6 +8,8 @@ export interface StoreHandlers {
   recovered(count: number): void
   /** Somebody has deleted, moved, replaced or truncated the file `former`. Later lines go into `next`. */
   replaced?(former: string, next: string): void
+  /** Lines have waited for some time, because another program has locked the store. */
+  locked?(): void
 }
 
 /** How many lines were written and lost. */
@@ -37,15 +39,26 @@ export class Outages {
 
   /** @param write writes `count` lines, or throws and writes none. */
   attempt(count: number, write: () => void): void {
-    const outage = this.#outage
     try {
       write()
     } catch (error) {
-      this.#lostCount += count
-      this.#outage = { failedAt: performance.now(), lostCount: (outage?.lostCount ?? 0) + count }
-      if (outage === undefined) this.#handlers.failed(error as Error)
+      this.fail(count, error as Error)
       return
     }
+    this.succeed(count)
+  }
+
+  /** Counts lines that are lost. */
+  fail(count: number, error: Error): void {
+    const outage = this.#outage
+    this.#lostCount += count
+    this.#outage = { failedAt: performance.now(), lostCount: (outage?.lostCount ?? 0) + count }
+    if (outage === undefined) this.#handlers.failed(error)
+  }
+
+  /** Counts lines that were written. */
+  succeed(count: number): void {
+    const outage = this.#outage
     this.#savedCount += count
     if (outage === undefined || performance.now() - outage.failedAt < RECOVERY_MS) return
     this.#outage = undefined

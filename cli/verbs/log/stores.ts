@@ -1,9 +1,10 @@
 // The places where `lyre log` saves records. A store that fails is named on standard error, and is a problem of the collector's node.
+// While no store has all lines, nodes keep their records, and they send them again later.
 
 import type { Collector, LogLine } from '../../../src/index.ts'
 import type { VisitHooks } from '../../shared/visit.ts'
 import { Archive, ROTATION } from './archive.ts'
-import { LiveDatabase } from './live-database.ts'
+import { LiveDatabase, type Timers } from './live-database.ts'
 import type { StoreCounts, StoreHandlers } from './outages.ts'
 
 /** The flags that choose the stores. */
@@ -21,60 +22,116 @@ export interface StoreSettings {
 /** A place where records are saved. add() never throws, because collecting continues after an error. */
 interface Store {
   add(lines: readonly LogLine[]): void
+  /** @returns whether the lines that were not lost are on the disk. */
+  sync(): boolean
   readonly counts: StoreCounts
   close(): void
 }
 
-type Voice = Pick<VisitHooks, 'complain' | 'warn'>
+type Stage = Pick<VisitHooks, 'complain' | 'warn'> & { readonly network: Timers }
+type Keeper = Pick<Collector, 'lyre' | 'keeps'>
+
+/** Nodes are asked for their records again when a store has not failed for this long. The time doubles if that fails again. */
+const RETRY_MS_MIN = 5_000
+const RETRY_MS_MAX = 300_000
 
 /** The stores that the flags ask for. */
 export class Stores {
   readonly #stores: { readonly path: string; readonly store: Store }[] = []
-  readonly #collector: Pick<Collector, 'lyre'>
-  readonly #voice: Voice
+  readonly #collector: Keeper
+  readonly #stage: Stage
+  /** The stores that are not known to lack a line, each with its count of lost lines when it began to qualify. */
+  readonly #whole = new Map<Store, number>()
+  #hasFailed = false
+  #retryMs = RETRY_MS_MIN
+  #retriedAt = Number.NEGATIVE_INFINITY
+  #cancelRetry: (() => void) | undefined
 
   /** @throws UsageError if a store cannot be opened. */
-  constructor(settings: StoreSettings, collector: Pick<Collector, 'lyre'>, voice: Voice) {
+  constructor(settings: StoreSettings, collector: Keeper, stage: Stage) {
     const { save, sqlite, rotateSize, rotateTime } = settings
     this.#collector = collector
-    this.#voice = voice
+    this.#stage = stage
     // Open the database before creating the folder, because this Node.js may have no SQLite.
     if (sqlite !== undefined) {
-      this.#stores.push({ path: sqlite, store: new LiveDatabase(sqlite, this.#handlersOf(sqlite)) })
+      const store = new LiveDatabase(sqlite, this.#handlersOf(sqlite), stage.network)
+      this.#stores.push({ path: sqlite, store })
     }
-    if (save === undefined) return
-    const rotation = {
-      bytesMax: rotateSize ?? ROTATION.bytesMax,
-      ageMaxMs: rotateTime ?? ROTATION.ageMaxMs,
+    if (save !== undefined) {
+      const rotation = {
+        bytesMax: rotateSize ?? ROTATION.bytesMax,
+        ageMaxMs: rotateTime ?? ROTATION.ageMaxMs,
+      }
+      // The folder comes first, because the database can be filled from it later.
+      const store = new Archive(save, rotation, this.#handlersOf(save))
+      this.#stores.unshift({ path: save, store })
     }
-    // The folder comes first, because the database can be filled from it later.
-    this.#stores.unshift({ path: save, store: new Archive(save, rotation, this.#handlersOf(save)) })
+    this.#trustAll()
   }
 
-  /** Whether lines were lost. */
+  /** Whether a write or a sync has failed. */
   get isIncomplete(): boolean {
-    return this.#stores.some(({ store }) => store.counts.lost > 0)
+    return this.#hasFailed
   }
 
   add(lines: readonly LogLine[]): void {
-    if (lines.length > 0) for (const { store } of this.#stores) store.add(lines)
+    if (lines.length === 0) return
+    for (const { store } of this.#stores) store.add(lines)
+    this.#judge()
+  }
+
+  /** Puts all lines on the disk, because nodes are about to erase them. */
+  keep(): void {
+    for (const { store } of this.#stores) if (!store.sync()) this.#whole.delete(store)
+    this.#judge()
   }
 
   /** Also says what each store has lost. */
   close(): void {
+    this.#cancelRetry?.()
     for (const { path, store } of this.#stores) {
       store.close()
       const { saved, lost } = store.counts
-      if (lost > 0) this.#voice.warn(`${lost} of ${saved + lost} lines were not saved to ${path}`)
+      if (lost > 0) this.#stage.warn(`${lost} of ${saved + lost} lines were not saved to ${path}`)
     }
   }
 
+  #trustAll(): void {
+    for (const { store } of this.#stores) this.#whole.set(store, store.counts.lost)
+  }
+
+  #hasWholeStore(): boolean {
+    return [...this.#whole].some(([store, lost]) => store.counts.lost === lost)
+  }
+
+  #judge(): void {
+    if (!this.#collector.keeps || this.#hasWholeStore()) return
+    this.#collector.keeps = false
+    const isRelapse = this.#stage.network.now - this.#retriedAt < RETRY_MS_MAX
+    this.#retryMs = isRelapse ? Math.min(2 * this.#retryMs, RETRY_MS_MAX) : RETRY_MS_MIN
+    this.#planRetry()
+  }
+
+  /** If no line comes meanwhile, the lines that the nodes send again show whether saving works. */
+  #planRetry(): void {
+    const { network } = this.#stage
+    this.#trustAll()
+    this.#cancelRetry = network.schedule(this.#retryMs, () => {
+      this.keep()
+      if (!this.#hasWholeStore()) return this.#planRetry()
+      this.#trustAll()
+      this.#retriedAt = network.now
+      this.#collector.keeps = true
+    })
+  }
+
   #handlersOf(path: string): StoreHandlers {
-    const { complain, warn } = this.#voice
+    const { complain, warn } = this.#stage
     let endProblem: (() => void) | undefined
     return {
       failed: ({ message }) => {
         const text = `cannot save to ${path}: ${message}; collecting continues, and saving is tried again`
+        this.#hasFailed = true
         complain(text)
         endProblem = this.#collector.lyre?.report('log-unsaved', text, { subject: path })
       },
@@ -82,6 +139,7 @@ export class Stores {
         endProblem?.()
         complain(`saving to ${path} works again; ${count} lines were lost`)
       },
+      locked: () => warn(`another program has locked ${path}; lines wait until it has finished`),
       replaced: (former, next) => {
         const where = next === former ? 'the file that has this name now' : next
         warn(`${former} was deleted, moved, replaced or truncated; later records go into ${where}`)

@@ -12,6 +12,7 @@ import {
   lyre,
   MAIN,
   network,
+  startCommand,
   startPipe,
 } from '../../../support/command.ts'
 import { newFolder } from '../../../support/folders.ts'
@@ -207,6 +208,22 @@ t.test('a failure to save is reported, and collecting continues', async (t) => {
   t.equal(wrong.code, 2)
   t.match(wrong.errors, /listen has to be tcp:\/\/ADDRESS:PORT/)
   kitchen.say(1)
+})
+
+t.test('saving continues when the reader of the output goes away', async (t) => {
+  const { network, kitchen } = await village(t)
+  const folder = newFolder(t)
+  const log = startCommand(t, ['log', ...network, '--save', folder])
+  await log.next('collecting as')
+  log.process.stdout?.destroy()
+  let errors = ''
+  log.process.stderr?.on('data', (text) => {
+    errors += text
+  })
+  kitchen.say(1)
+  await eventually('it says so', () => errors.includes('saving continues'))
+  kitchen.say(1)
+  await eventually('both are saved', () => savedIn(t, folder).length === 2)
 })
 
 /** A folder with a day of records of two nodes. */

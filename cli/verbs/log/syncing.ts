@@ -1,0 +1,33 @@
+// Puts files and their names on the disk, so that they survive a power cut.
+
+import { closeSync, fsyncSync, openSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
+
+/** Windows and some file systems cannot sync a folder, and a parent may be unreadable. */
+const UNSUPPORTED: readonly unknown[] = ['EINVAL', 'ENOTSUP', 'EISDIR', 'EPERM', 'EACCES', 'EROFS']
+
+/** Syncs a file that another descriptor has written. */
+export function syncFile(path: string): void {
+  sync(path, 'r+')
+}
+
+/** Syncs the name of a new file, and that of its folder, which may also be new. */
+export function syncName(file: string): void {
+  const folder = dirname(resolve(file))
+  for (const path of [folder, dirname(folder)]) {
+    try {
+      sync(path, 'r')
+    } catch (error) {
+      if (!UNSUPPORTED.includes((error as NodeJS.ErrnoException).code)) throw error
+    }
+  }
+}
+
+function sync(path: string, flags: string): void {
+  const descriptor = openSync(path, flags)
+  try {
+    fsyncSync(descriptor)
+  } finally {
+    closeSync(descriptor)
+  }
+}

@@ -1,0 +1,10 @@
+import t from 'tap'
+import { Repeats } from '../../../../cli/verbs/log/repeats.ts'
+import { gapLine, recordLine } from '../../../support/log-lines.ts'
+
+t.test('a line is a repeat the second time, and a late record is none', async (t) => {
+  const repeats = new Repeats()
+  const lines = [recordLine(1), gapLine(2, 1), recordLine(2), recordLine(1, { level: 'error' })]
+  t.notOk(lines.some((line) => repeats.isRepeat(line)))
+  t.ok(lines.every((line) => repeats.isRepeat(line)))
+})
