@@ -96,6 +96,15 @@ t.test('a ticket is valid for 15 minutes after its last use', async (t) => {
   t.same([await statusAfter(14), await statusAfter(14), await statusAfter(15)], [200, 200, 404])
 })
 
+t.test('other downloads end no ticket, and one too many is refused', async (t) => {
+  const { link } = await start(t, { a: 'one' })
+  const first = link('a')
+  for (let count = 0; count < 100; count++) link('a')
+  for (let count = 1; count < 64; count++) link()
+  t.throws(() => link(), /too many downloads/)
+  t.equal(await (await fetch(first)).text(), 'one')
+})
+
 t.test('a file is sent from where its download broke', async (t) => {
   const { link } = await start(t, { a: '0123456789' })
   const { headers } = await fetch(link('a'), { method: 'HEAD' })

@@ -3,7 +3,6 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
-import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import type { NodeClock } from '../../../src/base/node-clock.ts'
 import { UsageError } from '../../../src/index.ts'
 import { type Part, writeRangeHead } from '../ranges.ts'
@@ -13,7 +12,10 @@ import type { ListedOffer } from './offered-files.ts'
 
 /** A ticket works so long after its last use, because browsers hand the link to download managers, and continue after a break. */
 const TICKET_MS = 900_000
-const TICKETS_MAX = 64
+const TICKETS_MAX = 10_000
+/** Tickets keep their offers and lists of files in memory. */
+const SOURCES_MAX = 64
+const TOO_MANY = 'too many downloads have begun within 15 minutes: try again later'
 /** Each download holds about 12 MiB. */
 const RUNNING_MAX = 6
 /** A download fails if the holders or the browser let it wait this long for one piece. */
@@ -22,6 +24,8 @@ const BUSY = `${RUNNING_MAX} downloads are running: try again when one has ended
 
 /** What a ticket is for. */
 interface Download {
+  /** The large object that it keeps in memory. */
+  readonly source: object
   readonly name: string
   readonly bytes: number
   /** Only a download with it can start after its first byte. */
@@ -32,7 +36,7 @@ interface Download {
 /** The downloads of one server. */
 export class Downloads {
   readonly #clock: NodeClock
-  readonly #tickets = new RecentMap<string, Download & { readonly endsAt: number }>(TICKETS_MAX)
+  readonly #tickets = new Map<string, Download & { readonly endsAt: number }>()
   /** The tickets of the responses that are being sent, the oldest first. */
   readonly #running = new Map<ServerResponse, string>()
 
@@ -43,12 +47,15 @@ export class Downloads {
   /**
    * @param file its name in the offer. Default: all files, as an archive.
    * @param timeZone that of the browser, for the dates in an archive.
-   * @returns a ticket. @throws UsageError if there is no such file, or too many downloads are running.
+   * @returns a ticket. @throws UsageError if there is no such file, or too many downloads are running or have tickets.
    */
   allow(listed: ListedOffer, file: string | undefined, timeZone?: string): string {
     if (this.#running.size >= RUNNING_MAX) throw new UsageError(BUSY)
     const ticket = randomBytes(16).toString('hex')
     const download = file === undefined ? allFiles(listed, timeZone) : oneFile(listed, file)
+    const sources = new Set([download, ...this.#tickets.values()].map(({ source }) => source))
+    if (this.#tickets.size >= TICKETS_MAX || sources.size > SOURCES_MAX)
+      throw new UsageError(TOO_MANY)
     this.#renew(ticket, download)
     return ticket
   }
@@ -124,6 +131,7 @@ function oneFile({ offer, files }: ListedOffer, name: string): Download {
   const file = files.find((each) => each.name === name)
   if (file === undefined) throw new UsageError('this offer has no such file')
   return {
+    source: offer,
     name: name.slice(name.lastIndexOf('/') + 1),
     bytes: file.bytes,
     etag: `"${offer.id}"`,
@@ -131,11 +139,13 @@ function oneFile({ offer, files }: ListedOffer, name: string): Download {
   }
 }
 
-function allFiles({ offer, files }: ListedOffer, timeZone: string | undefined): Download {
+function allFiles(listed: ListedOffer, timeZone: string | undefined): Download {
+  const { offer, files } = listed
   if (!fitsArchive(offer)) {
     throw new UsageError('this offer is too large for an archive: get it with lyre fetch')
   }
   return {
+    source: listed,
     name: `${offer.name}.zip`,
     bytes: bytesOfArchive(files),
     // Its directory has the checksums of all files, so all have to be read.
