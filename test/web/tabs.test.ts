@@ -27,17 +27,18 @@ async function start(t, options = {}) {
       ...fields,
     })
   tabs.addStream((event) => {
-    const { stream, line } = JSON.parse(event.slice('data:'.length))
+    const { stream, line, now } = JSON.parse(event.slice('data:'.length))
     if (line) tab.lines.push(line)
     else if (tab.stream && tab.isAwake) post({})
     tab.stream ||= stream
+    tab.now = now ?? tab.now
   })
   post({ isNew: true, first: 1, commands: [{ start: { name: 'tab' } }, { join: 'G' }] })
   await simulation.runUntil(() => ada.peersInGroup('G').length === 1)
   const story = []
   for (const type of ['enter', 'evasive', 'exit', 'whisper'])
     ada.on(type, (event) => event.peer.name === 'tab' && story.push(tell(event)))
-  return { simulation, ada, tab, post, story }
+  return { simulation, lyre, ada, tab, post, story }
 }
 
 t.test('a sleeping tab is evasive after 5 seconds, and gone after 30', async (t) => {
@@ -174,4 +175,36 @@ t.test('long bytes of a result reach a tab beside its JSON', async (t) => {
     t.ok(data.length < 100)
     t.ok(photo.equals(unpack(data, frames)[1]))
   }
+})
+
+t.test('a value that has waited for a sleeping tab has its true age', async (t) => {
+  const { simulation, lyre, ada, tab } = await start(t)
+  lyre.want('*')
+  ada.set('level', 0)
+  await simulation.run(1_000)
+  tab.isAwake = false
+  await simulation.run(15_000)
+  ada.set('level', 1)
+  ada.set('mode', 'on', { group: 'G' })
+  await simulation.run(5_000)
+  tab.isAwake = true
+  await simulation.run(2_000)
+  const [, level, mode] = tab.lines.filter(({ event }) => event === 'value')
+  t.same(
+    [level.ageMs, tab.now - level.setAt].map((ms) => Math.round(ms / 1_000)),
+    [6, 7],
+  )
+  t.ok(mode.ageMs >= level.ageMs, 'one that the server lacks does not look younger')
+})
+
+t.test('the commands of a tab wait until the node of the server has started', async (t) => {
+  const { simulation } = await startNodes(t)
+  const lyre = simulation.createLyre({ name: 'host' })
+  const tabs = new Tabs({ clock: lyre.clock, lyre, peersMax: 1, scene: () => ({}) })
+  const commands = [{ start: { name: 'wall' } }, { join: 'G' }]
+  const post = () => tabs.handlePost({ tab: 'a', isNew: true, seen: 0, first: 1, commands })
+  t.equal(post(), 0)
+  await lyre.start()
+  t.equal(post(), 2)
+  await simulation.runUntil(() => lyre.peersInGroup('G').length === 1)
 })

@@ -64,7 +64,7 @@ export function warnInTab<Options extends object>(
 export class BrowserLyre extends EventEmitter<BrowserEvents> {
   readonly #options: JoinOptions
   readonly #connection: Connection
-  readonly #book = new PeerBook()
+  readonly #book = new PeerBook(() => this.#connection.clock.now())
   readonly #calls = new TabCalls((command) => this.#connection.request(command))
   readonly #streams = new Set<EventStream>()
   /** The groups and values, to say them again after a long sleep. */

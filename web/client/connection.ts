@@ -15,6 +15,7 @@ import {
 } from '../shared/exchange.ts'
 import { SILENCE_MS, type StreamNews } from './event-reader.ts'
 import { listen } from './listen.ts'
+import { ServerClock } from './server-clock.ts'
 import { findToken, ROOT } from './server-link.ts'
 
 const COMMANDS_MAX = 100_000
@@ -43,6 +44,7 @@ class Session {
     unknown,
     { resolve(result: never): void; reject(error: Error): void }
   >()
+  readonly clock = new ServerClock()
   first = 1
   seen = 0
   isNew = true
@@ -68,6 +70,11 @@ export class Connection {
     addEventListener('pagehide', () => this.#sayGoodbye(), { signal })
     addEventListener('pageshow', ({ persisted }) => persisted && this.#beginAgain(), { signal })
     this.#listen()
+  }
+
+  /** It is known from the first beat on, and begins again with each session. */
+  get clock(): ServerClock {
+    return this.#session.clock
   }
 
   /** Sends a command, after all earlier ones. */
@@ -146,6 +153,7 @@ export class Connection {
     const session = this.#session
     if ('stream' in news) {
       this.#stream = news.stream
+      session.clock.hear(news.now ?? 0)
       this.#handlers.status(true, undefined)
     } else if (!('tab' in news)) this.#break(news.refusal)
     else if (news.number === session.seen + 1) {

@@ -15,16 +15,23 @@ interface EventLine extends Omit<Peer, 'groups' | 'state'> {
   readonly key: string
   readonly value: unknown
   readonly ageMs?: number
+  /** On the clock of the server. */
+  readonly setAt?: number
   readonly keepMs?: number
 }
 
 export class PeerBook {
   readonly peers = new Map<string, Peer>()
   readonly #values = new Map<string, Omit<PeerValue, 'ageMs' | 'isOld'> & { at: number }>()
+  readonly #serverNow: () => number
+
+  constructor(serverNow: () => number) {
+    this.#serverNow = serverNow
+  }
 
   values(): PeerValue[] {
     return Array.from(this.#values.values(), ({ at, ...known }) => {
-      return { ...known, ageMs: Date.now() - at, isOld: !this.peers.has(known.peer.uuid) }
+      return { ...known, ageMs: this.#ageOf(at), isOld: !this.peers.has(known.peer.uuid) }
     })
   }
 
@@ -64,15 +71,20 @@ export class PeerBook {
     ]
   }
 
+  #ageOf(setAt: number): number {
+    return Math.max(0, Math.round(this.#serverNow() - setAt))
+  }
+
   #readValue(
     uuid: string,
     {
       key,
       value: json,
       ageMs = 0,
+      setAt = this.#serverNow() - ageMs,
       group,
       keepMs = 0,
-    }: Pick<EventLine, 'key' | 'value' | 'ageMs' | 'group' | 'keepMs'>,
+    }: Pick<EventLine, 'key' | 'value' | 'ageMs' | 'setAt' | 'group' | 'keepMs'>,
   ): LyreEvent | undefined {
     const former = this.#values.get(uuid + key)
     const peer = this.peers.get(uuid) ?? former?.peer
@@ -80,8 +92,9 @@ export class PeerBook {
     const value = bytesIn(json, 'base64')
     const known = { peer, key, value, keepMs, ...(group !== undefined && { group }) }
     if (value === undefined) this.#values.delete(uuid + key)
-    else this.#values.set(uuid + key, { ...known, at: Date.now() - ageMs })
-    return { type: 'value', ...known, ageMs, previous: former?.value }
+    else this.#values.set(uuid + key, { ...known, at: setAt })
+    const trueAgeMs = value === undefined ? ageMs : Math.max(ageMs, this.#ageOf(setAt))
+    return { type: 'value', ...known, ageMs: trueAgeMs, previous: former?.value }
   }
 }
 

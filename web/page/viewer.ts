@@ -21,6 +21,8 @@ export type PageScene = Scene & PageFacts
 type RunPlace = Pick<SceneQuery, 'at' | 'step' | 'move'>
 
 const REFRESH_MS = 200
+/** A smaller change of the offset is noise, which must not make the times on the page flicker. */
+const OFFSET_NOISE_MS = 100
 
 export class Viewer {
   scene: PageScene | undefined
@@ -187,9 +189,10 @@ export class Viewer {
     if (run?.result && run.at >= timeline.toAt && this.#wanted.length === 0) this.isPlaying = false
     this.#place = place.move ? { step: run?.step } : place
     this.node = this.#heirOf(this.node, scene) ?? this.node
-    const offsetMs = Date.now() - scene.now
-    // Replies differ in their delay, which must not make the times on the page flicker.
-    if (Math.abs(offsetMs - this.clockOffsetMs) > 1_000) this.clockOffsetMs = offsetMs
+    const { clock } = this.#connection
+    if (!run) clock.hear(scene.now)
+    const offsetMs = Math.round(Date.now() - (run ? scene.now : clock.now()))
+    if (Math.abs(offsetMs - this.clockOffsetMs) > OFFSET_NOISE_MS) this.clockOffsetMs = offsetMs
     this.scene = scene
     this.#update()
   }

@@ -43,7 +43,7 @@ export interface TabPost {
   readonly token?: string
 }
 
-/** The data of a server-sent event: a beat, or a line for one tab. */
+/** The data of a server-sent event: a beat with the `clock.uptime()` of the server, or a line for one tab. */
 export type StreamData =
-  | { readonly stream: string }
+  | { readonly stream: string; readonly now?: number }
   | { readonly tab: string; readonly number: number; readonly line: TabLine }

@@ -81,10 +81,12 @@ export class LogReader {
 
   async #ask(readLog: LogQuery): Promise<LogPage | undefined> {
     try {
+      const askedAt = performance.now()
       const page = await this.#viewer.request<LogPage>({ readLog })
       const offsetMs = Date.now() - page.now
       // Replies differ in their delay, which must not make the times flicker.
-      if (Math.abs(offsetMs - this.clockOffsetMs) > 2_000) this.clockOffsetMs = offsetMs
+      const noiseMs = 2_000 + performance.now() - askedAt
+      if (Math.abs(offsetMs - this.clockOffsetMs) > noiseMs) this.clockOffsetMs = offsetMs
       this.failure = undefined
       return page
     } catch (error) {

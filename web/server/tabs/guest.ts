@@ -8,7 +8,6 @@ import {
   type Lyre,
   type LyreEvent,
   type LyreOptions,
-  NetworkError,
   UsageError,
 } from '../../../src/index.ts'
 import { type CommandReply, runCommand } from '../../../src/json/commands.ts'
@@ -20,6 +19,7 @@ import type { CallStep } from '../../shared/call-bridge.ts'
 import { READ_ONLY, type TabLine } from '../../shared/exchange.ts'
 import { GuestCalls } from './guest-calls.ts'
 import { SleepingHost } from './sleeping-host.ts'
+import { ValueAges } from './value-ages.ts'
 
 /** A tab gets an `overrun` in place of a longer message. */
 const MESSAGE_BYTES_MAX = 16_777_216
@@ -55,6 +55,7 @@ export class Guest {
   readonly #parent: Lyre
   readonly #lyre: Lyre
   readonly #host: SleepingHost
+  readonly #ages: ValueAges
   readonly #calls: GuestCalls
   readonly #lines: GuestLines
   readonly #isReadOnly: boolean
@@ -68,6 +69,7 @@ export class Guest {
     this.#lines = lines
     setMaxListeners(WAITS_MAX + 1, this.#leaving.signal)
     this.#host = new SleepingHost(parent.host)
+    this.#ages = new ValueAges(parent)
     const identity = { name, headers: { ...headers, [BROWSER_HEADER]: parent.uuid } }
     this.#lyre = parent.createSibling({ ...identity, host: this.#host.host })
     this.#calls = new GuestCalls(this.#lyre, (line) => lines.send(withLongData(line)))
@@ -76,9 +78,6 @@ export class Guest {
   }
 
   async start(): Promise<TabLine> {
-    if (this.#parent.endpoint === undefined) {
-      throw new NetworkError('the node that serves this page is not started')
-    }
     await this.#lyre.start({ signal: this.#leaving.signal })
     const { uuid, name, endpoint, headers } = this.#lyre
     return { uuid, name, endpoint, headers, isReadOnly: this.#isReadOnly }
@@ -101,6 +100,7 @@ export class Guest {
   }
 
   setAwake(isAwake: boolean): void {
+    this.#ages.setAwake(isAwake)
     if (isAwake) this.#host.wake()
     else this.#host.sleep()
   }
@@ -142,7 +142,10 @@ export class Guest {
     if (bytes > TEXT_BYTES_MAX) {
       line = { ...line, content: content.map((frame) => bytesToJson(frame, true)) }
     }
-    if (event.type === 'value') line = { ...line, ageMs: event.ageMs }
+    if (event.type === 'value') {
+      const ageMs = this.#ages.of(event)
+      line = { ...line, ageMs, setAt: Math.round(this.#parent.clock.uptime() - ageMs) }
+    }
     this.#lines.send(line)
   }
 }

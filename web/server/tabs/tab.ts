@@ -27,6 +27,8 @@ export interface TabServices {
   now(): number
   scene(query: SceneQuery): Scene & PageFacts
   readLog(query: LogQuery): LogPage
+  /** Whether the node of the server does not run yet, so that no tab can join now. */
+  isEarly(): boolean
   createGuest(options: LyreOptions, lines: GuestLines): Guest
   /** Undefined for a simulated run. */
   readonly createOperations: (() => TabOperations) | undefined
@@ -68,6 +70,7 @@ export class Tab {
     // Commands come first, because a flood of events would always put the tab behind again.
     for (let index = this.#commandCount + 1 - first; index in commands; index++) {
       if (!isLast && (this.#lines.isBehind || this.#openCount >= OPEN_COMMANDS_MAX)) break
+      if (Object.hasOwn(Object(commands[index]), 'start') && this.#services.isEarly()) break
       this.#run(commands[index], ++this.#commandCount)
       if (now() > endAt) break
     }

@@ -10,7 +10,7 @@ import { createOperations, type OperationsOptions } from '../operations/operatio
 import { Refusal } from '../refusal.ts'
 import { Guest } from './guest.ts'
 import { Tab, type TabServices } from './tab.ts'
-import { type BrowserStream, formatEvent } from './tab-lines.ts'
+import { type BrowserStream, type EncodedEvent, formatEvent } from './tab-lines.ts'
 
 /** Tabs that only look cost little. */
 const TABS_MAX = 1_024
@@ -34,6 +34,8 @@ export interface TabsOptions extends Pick<TabServices, 'scene'> {
 export class Tabs {
   readonly downloads: Downloads
   readonly #clock: NodeClock
+  /** Its uptime is that of scenes and values. */
+  readonly #nodeClock: NodeClock
   readonly #services: TabServices
   readonly #log: LiveLog | undefined
   readonly #keepMs: number
@@ -45,6 +47,7 @@ export class Tabs {
     const downloads = new Downloads(clock)
     this.downloads = downloads
     this.#clock = clock
+    this.#nodeClock = lyre?.clock ?? clock
     this.#keepMs = (lyre?.timeouts.expiredTimeoutMs ?? 0) + GRACE_MS
     this.#log = lyre && new LiveLog(lyre)
     this.#services = {
@@ -58,6 +61,7 @@ export class Tabs {
       createOperations:
         lyre &&
         createOperations({ lyre, canAct: peersMax > 0 && !isReadOnly, downloads, dismiss, points }),
+      isEarly: () => lyre !== undefined && lyre.state !== 'started',
       createGuest: (options, lines) => {
         if (lyre === undefined) throw new UsageError('a browser cannot join a simulation')
         if (peersMax === 0) {
@@ -80,7 +84,7 @@ export class Tabs {
   addStream(write: BrowserStream['write'], isFull = (): boolean => false): () => void {
     const stream = randomUUID()
     this.#streams.set(stream, { write, isFull })
-    write(formatEvent({ stream }))
+    write(this.#beatFor(stream))
     return () => this.#streams.delete(stream)
   }
 
@@ -123,6 +127,10 @@ export class Tabs {
       if (now - tab.heardAt > this.#keepMs) void this.#remove(id)
       else tab.handleBeat(now)
     }
-    for (const [stream, { write }] of this.#streams) write(formatEvent({ stream }))
+    for (const [stream, { write }] of this.#streams) write(this.#beatFor(stream))
+  }
+
+  #beatFor(stream: string): EncodedEvent {
+    return formatEvent({ stream, now: Math.round(this.#nodeClock.uptime()) })
   }
 }
