@@ -49,6 +49,7 @@ import { type ReportOptions, reportOwn } from '../problems/own-problems.ts'
 import { StatusTeller } from '../problems/status-teller.ts'
 import { type StatusWatch, StatusWatches } from '../problems/status-watch.ts'
 import { Membership } from '../security/membership.ts'
+import { OWN_CHANGE } from '../values/own-value-listeners.ts'
 import { checkWishes } from '../values/own-wishes.ts'
 import type { OwnValue, ValueOptions } from '../values/values.ts'
 import { Values } from '../values/values.ts'
@@ -634,6 +635,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
         this.#hooks?.handleEvent(event)
         this.#tell(event)
       },
+      tellOwn: (change) => this.#libraries.tell(OWN_CHANGE, change),
       warn: (warning) => this.clock.defer(() => this.emit('warning', warning)),
       count: (reason) => this.#harmony.count(reason),
       beforeStop: (hook) => this.beforeStop(hook),

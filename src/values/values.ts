@@ -19,6 +19,7 @@ import { type Queues, SlowPeers } from '../base/slow-peers.ts'
 import type { Channel } from '../channels/channel.ts'
 import { UsageError } from '../errors.ts'
 import type { Clock, Timer } from '../host.ts'
+import type { OwnChange } from './own-value-listeners.ts'
 import { OwnWishes, type WishesNode } from './own-wishes.ts'
 
 /** Who gets a value, and for how long. */
@@ -59,6 +60,8 @@ export interface ValuesNode extends WishesNode, Queues {
   peer(uuid: Uuid): Peer | undefined
   /** Passes an event to the application. */
   tell(event: ValueEvent): void
+  /** Passes a call of set() to the parts of Lyre that follow them. */
+  tellOwn(change: OwnChange): void
   /** Emits a warning in a later turn. */
   warn(warning: WarningEvent): void
   /** Counts something that was ignored. */
@@ -156,6 +159,7 @@ export class Values {
       )
     }
     this.#changeCounts.out++
+    this.#node.tellOwn({ key, data, ageMs })
     this.#writeAll()
   }
 
