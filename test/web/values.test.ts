@@ -9,7 +9,7 @@ import { Plots } from '../../web/page/values/plots.ts'
 import { Table } from '../../web/page/values/table.ts'
 import { ticksFor } from '../../web/page/values/ticks.ts'
 import { formatted, label, rounded } from '../../web/page/words.ts'
-import { History, sample } from '../../web/server/scenes/history.ts'
+import { History, pointsIn, sample } from '../../web/server/scenes/history.ts'
 import { LiveView } from '../../web/server/scenes/live-view.ts'
 import { readingsOf } from '../../web/server/scenes/readings.ts'
 import { SCENE_QUERY } from '../../web/server/scenes/scene-query.ts'
@@ -18,6 +18,8 @@ import { memory } from '../support/memory.ts'
 import { startNodes } from '../support/simulation.ts'
 
 const HOUR_MS = 3_600_000
+
+const numbersOf = (points) => points.map(([, number]) => number)
 
 /** A view of a network, and a tab that looks at it. */
 async function watch(t) {
@@ -528,3 +530,141 @@ t.test('a string with more digits than a number can hold stays a string', async 
     [9_007_199_254_740_991, undefined, undefined],
   )
 })
+
+t.test('a number in a string may have a sign, an exponent and spaces around it', async (t) => {
+  const texts = ['21.5\r\n', '+21.5', '1e3', ' -2.5E-1', 'ON\n', '07', '1e999', '\n']
+  t.strictSame(
+    texts.map((text) => readingsOf(text).get('').number),
+    [21.5, 21.5, 1_000, -0.25, 1, undefined, undefined, undefined],
+  )
+  t.same(formatted('+21.5\n', { unit: '°C', decimals: 2 }), ['21.50', '°C'])
+})
+
+t.test('the node of the server has a point for each of its own values', async (t) => {
+  const { simulation, host, points, rows } = await watch(t)
+  for (const valve of [0, 1, 0, 1, { toJSON: () => 0 }]) {
+    host.set('valve', valve)
+    await simulation.run(100)
+  }
+  t.same(numbersOf(points('valve', 0)), [0, 1, 0, 1, 0])
+  host.set('valve', undefined)
+  t.same(rows(), [])
+})
+
+t.test('a short freeze of the server is a gap, and the values after it have points', async (t) => {
+  const { simulation, host, start, look, points } = await watch(t)
+  const bed = await start('bed', { level: 0 })
+  const { now } = look()
+  simulation.pause(host, { by: 'stop' })
+  for (let level = 1; level <= 6; level++) {
+    await simulation.run(1_000)
+    if (level === 4) simulation.resume(host)
+    bed.set('level', level)
+  }
+  await simulation.run(1_000)
+  t.same(points('level', now).slice(1), [
+    [0, null],
+    [4, 4],
+    [5, 5],
+    [6, 6],
+  ])
+})
+
+for (const downMs of [3_000, 60_000]) {
+  t.test(`an old value erases nothing of a run that ended ${downMs} ms before`, async (t) => {
+    const { simulation, start, points } = await watch(t)
+    const first = await start('bed', { level: 1 })
+    for (const level of [2, 3]) {
+      first.set('level', level)
+      await simulation.run(2_000)
+    }
+    simulation.crash(first, { by: 'power' })
+    await simulation.run(downMs)
+    const second = await start('bed')
+    second.set('level', 1, { ageMs: downMs + 7_000 })
+    await simulation.run(60_000)
+    const line = points('level', 0)
+    t.same(numbersOf(line), [1, 2, 3, null, 1])
+    t.ok(line[4][0] - line[3][0] >= downMs / 1_000)
+  })
+}
+
+t.test('all lines continue after a common restart of many nodes', async (t) => {
+  const values = new ValueTable()
+  const nodes = Array.from({ length: 12 }, (_, index) => `n${index}`)
+  const setAll = (value) => {
+    for (const node of nodes)
+      for (let key = 0; key < 240; key++)
+        values.set(node, { key: `${key}`, value, ageMs: 0 }, value)
+  }
+  setAll(1)
+  for (const node of nodes) {
+    values.end(node, 2)
+    values.inherit(node, node)
+  }
+  setAll(3)
+  const [{ id }] = values.rowsOf('n0')
+  t.same(numbersOf(values.points({ row: id, fromAt: 0, toAt: 3 })), [1, null, 3])
+})
+
+for (const order of ['before', 'after']) {
+  t.test(`a unit that changes often belongs to the value that it comes ${order}`, async (t) => {
+    const values = new ValueTable()
+    const wanted = Array.from({ length: 100 }, (_, step) => [20 * step, step >> 1, `u${step % 3}`])
+    for (const [at, value, unit] of wanted) {
+      const both = [
+        { key: 'homeassistant/power', value: { unit_of_measurement: unit }, ageMs: 0 },
+        { key: 'power', value, ageMs: 0 },
+      ]
+      for (const news of order === 'before' ? both : both.reverse()) values.set('ada', news, at)
+    }
+    t.same(values.points({ row: 1, fromAt: -1, toAt: 2_000 }), wanted)
+  })
+}
+
+t.test('a point keeps its unit when the history becomes coarser', async (t) => {
+  const history = new History(100)
+  const series = { points: [] }
+  for (let at = 0; at < 1_000; at++) history.add(series, 1_000 * at, at, `u${at}`)
+  const points = pointsIn(series, { fromAt: 0, toAt: 1e6 })
+  t.ok(points.every(([, number, unit]) => unit === `u${number}`))
+})
+
+for (const [kind, names] of [
+  ['twins', ['pi', 'pi']],
+  ['clones', ['bed-1', 'bed-2']],
+]) {
+  for (const apartMs of [0, 60_000]) {
+    t.test(`${kind} that lose power ${apartMs} ms apart keep their own lines`, async (t) => {
+      const { simulation, view, table, stop, look, dead } = await watch(t)
+      const boot = async (index, level) => {
+        const options = { name: names[index], state: '/state' }
+        const node = simulation.createLyre(options, { machine: `m${index}` })
+        node.set('level', level)
+        await Promise.all([node.start(), simulation.run(2_000)])
+        return node
+      }
+      if (kind === 'clones') {
+        await stop(await boot(0, 900))
+        view.dismiss('*')
+        simulation.disk('m1').restore(simulation.disk('m0').snapshot())
+      }
+      const [one, other] = [await boot(0, 900), await boot(1, 100)]
+      await simulation.run(20_000)
+      simulation.crash(one, { by: 'power' })
+      await simulation.run(apartMs + 2_000)
+      simulation.crash(other, { by: 'power' })
+      await simulation.run(10_000)
+      await boot(1, 101)
+      await simulation.run(60_000)
+      t.same(dead(), [names[0]])
+      const lines = table
+        .list(look().now, false)
+        .map(({ id }) => numbersOf(view.points({ row: id, fromAt: 0, toAt: 1e15 })))
+      t.same(lines.sort(), [
+        [100, null, 101],
+        [900, null],
+      ])
+    })
+  }
+}

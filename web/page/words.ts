@@ -2,7 +2,7 @@
 
 import type { NodeCondition } from '../../src/observation/moments.ts'
 import type { SceneNode } from '../shared/scene.ts'
-import type { Format } from '../shared/values.ts'
+import { type Format, isDecimal } from '../shared/values.ts'
 
 export const CONDITIONS: Readonly<Record<NodeCondition, string>> = {
   here: 'online',
@@ -57,9 +57,9 @@ export function formatted(
   text: string,
   { unit = '', decimals }: Format,
 ): [value: string, unit: string] {
-  if (!/^-?\d+(\.\d+)?(e[+-]\d+)?$/.test(text)) return [plain(text), '']
+  if (!isDecimal(text)) return [plain(text), '']
   const isFixed = decimals !== undefined && Math.abs(Number(text)) <= Number.MAX_SAFE_INTEGER
-  return [isFixed ? Number(text).toFixed(decimals) : rounded(text), plain(unit)]
+  return [isFixed ? Number(text).toFixed(decimals) : rounded(text.trim()), plain(unit)]
 }
 
 /** A time that has passed, roughly. */

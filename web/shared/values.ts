@@ -7,6 +7,11 @@ export interface Format {
   readonly decimals?: number | undefined
 }
 
+/** Whether a text is a number, as devices write it. With a leading zero, it is a code. */
+export function isDecimal(text: string): boolean {
+  return /^\s*[+-]?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?\s*$/i.test(text)
+}
+
 /** A value, or one field of an object. */
 export interface ValueRow extends Format {
   readonly id: number

@@ -3,15 +3,29 @@
 import type { Lyre } from '../../../src/index.ts'
 import type { ValueTable } from './value-table.ts'
 
-/** If the server does nothing for longer, it has slept. Values that have waited for the server arrive within the same time. */
-const SLEEP_MS = 5_000
+/** If the server does nothing for longer, it has slept. */
+const SLEEP_MS = 1_500
+/** Values that have waited for the server arrive within this time after it wakes. */
+const BACKLOG_MS = 5_000
+/** Those of one node arrive together. This takes at most such a part of the sleep. */
+const BURST_SHARE = 0.05
+
+/** Why the lines of a node are interrupted. */
+interface Away {
+  /** Until then, its values may have waited for the server. */
+  untilAt: number
+  /** How long these values take, from the first to the last. */
+  readonly burstMs: number
+  /** When the latest of them arrived. */
+  staleAt?: number
+}
 
 /** Times are on `clock.uptime()`. */
 export class Gaps {
   readonly #lyre: Lyre
   readonly #table: ValueTable
-  /** The nodes whose lines are interrupted, and when these may continue. */
-  readonly #away = new Map<string, number>()
+  /** The nodes whose lines are interrupted. */
+  readonly #away = new Map<string, Away>()
   #awakeAt: number
 
   constructor(lyre: Lyre, table: ValueTable) {
@@ -25,26 +39,28 @@ export class Gaps {
     const sleptAt = this.#awakeAt
     this.#awakeAt = now
     if (now - sleptAt < SLEEP_MS) return
-    this.#interrupt(this.#lyre.uuid, sleptAt, now)
+    const burstMs = BURST_SHARE * (now - sleptAt)
     for (const node of this.#table.nodes()) {
-      if (node !== this.#lyre.uuid) this.#interrupt(node, sleptAt, now + SLEEP_MS)
+      this.#table.interrupt(node, sleptAt)
+      if (node === this.#lyre.uuid) this.#table.resume(node, now)
+      else this.#away.set(node, { untilAt: now + BACKLOG_MS, burstMs })
     }
   }
 
-  /** Continues the lines of the nodes that are heard again. Call it at least once a second. */
+  /** Continues the lines of the nodes that are heard again. Call it twice a second. */
   look(now: number): void {
     this.noticeSleep(now)
-    for (const [node, untilAt] of this.#away) {
-      const state = node === this.#lyre.uuid ? 'entered' : this.#lyre.peer(node)?.state
-      if (state === undefined) this.#away.delete(node)
-      if (state !== 'entered' || now < untilAt) continue
-      this.#away.delete(node)
-      this.#table.resume(node, now)
+    for (const [uuid, away] of this.#away) {
+      const state = this.#lyre.peer(uuid)?.state
+      if (state === undefined) this.#away.delete(uuid)
+      if (state === 'entered' && now >= away.untilAt) this.#resume(uuid, away, now)
     }
   }
 
   handleEvasive(uuid: string, now: number): void {
-    this.#interrupt(uuid, now - this.#lyre.timeouts.evasiveTimeoutMs, now)
+    this.#table.interrupt(uuid, now - this.#lyre.timeouts.evasiveTimeoutMs)
+    const untilAt = this.#away.get(uuid)?.untilAt ?? now
+    if (untilAt <= now) this.#away.set(uuid, { untilAt: now, burstMs: 0 })
   }
 
   /** A new contact brings all values again, with their true ages. */
@@ -52,13 +68,21 @@ export class Gaps {
     this.#away.delete(uuid)
   }
 
-  /** Whether a value of this node may have waited for the sleeping server, so that its age is unknown. */
-  isStale(uuid: string, now: number): boolean {
-    return now < (this.#away.get(uuid) ?? now)
+  /** Call this before the table gets a value. @returns whether it may have waited for the sleeping server, so that its age is unknown. */
+  handleValue(uuid: string, now: number): boolean {
+    const away = this.#away.get(uuid)
+    if (away === undefined) return false
+    if (now >= away.untilAt) {
+      if (away.staleAt !== undefined) this.#resume(uuid, away, now)
+      return false
+    }
+    away.untilAt = Math.min(away.untilAt, now + away.burstMs)
+    away.staleAt = now
+    return true
   }
 
-  #interrupt(node: string, at: number, untilAt: number): void {
-    this.#table.interrupt(node, at)
-    this.#away.set(node, Math.max(untilAt, this.#away.get(node) ?? untilAt))
+  #resume(uuid: string, { staleAt }: Away, now: number): void {
+    this.#away.delete(uuid)
+    this.#table.resume(uuid, staleAt ?? now)
   }
 }

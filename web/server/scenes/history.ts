@@ -2,7 +2,7 @@
 
 import type { Point, PointsQuery } from '../../shared/values.ts'
 
-/** For all series together. A point has 16 bytes. */
+/** For all series together. A point has 16 bytes, or 24 with a unit. */
 const POINTS_MAX = 1_000_000
 const SERIES_POINTS_MAX = 8_000
 /** Seven days. */
@@ -13,6 +13,8 @@ const RECENT_MS = 60_000
 /** Times and numbers in turn. A number holds until the next point. NaN begins a gap. */
 export interface Series {
   points: number[]
+  /** The unit of each point. Missing if the series never had one. */
+  units?: string[] | undefined
 }
 
 /** Shares a number of points among all series. */
@@ -27,11 +29,17 @@ export class History {
   }
 
   /** The number holds from `at` on, in place of any later points. */
-  add(series: Series, at: number, number: number): void {
+  add(series: Series, at: number, number: number, unit = ''): void {
     const { points } = series
-    for (; points.at(-2)! > at; this.#count--) points.length -= 2
-    if (Object.is(points.at(-1) ?? Number.NaN, number)) return
+    for (; points.at(-2)! > at; this.#count--) {
+      points.length -= 2
+      series.units?.pop()
+    }
+    fillUnit(series, unit)
+    const hasUnit = Number.isNaN(number) || (series.units?.at(-1) ?? '') === unit
+    if (Object.is(points.at(-1) ?? Number.NaN, number) && hasUnit) return
     points.push(at, number)
+    series.units?.push(unit)
     this.#all.add(series)
     this.#count++
     if (points.length > 2 * SERIES_POINTS_MAX) this.#thin(series, at, SERIES_POINTS_MAX)
@@ -43,34 +51,60 @@ export class History {
     }
   }
 
-  /** Moves the points of an earlier series before those of another. */
-  prepend(series: Series, earlier: Series): void {
-    const firstAt = series.points[0] ?? Number.POSITIVE_INFINITY
-    const kept = earlier.points.filter((_, index, all) => all[index & ~1]! < firstAt)
-    this.forget(earlier)
-    if (kept.length === 0) return
-    series.points = kept.concat(series.points)
+  /** The last number has another unit, from `at` on. */
+  setUnit(series: Series, at: number, unit: string): void {
+    const number = series.points.at(-1) ?? Number.NaN
+    if (Number.isNaN(number)) return
+    fillUnit(series, unit)
+    if (series.points.at(-2)! < at) this.add(series, at, number, unit)
+    else series.units?.splice(-1, 1, unit)
+  }
+
+  /** Moves all points of an earlier series before those of another, which then begins at `fromAt` at the earliest. */
+  prepend(series: Series, earlier: Series, fromAt: number): void {
+    if (earlier.points.length === 0) return
+    fillUnit(earlier, series.units?.[0] ?? '')
+    if (earlier.units || series.units) series.units = unitsOf(earlier).concat(unitsOf(series))
+    const later = series.points.map((each, index) => (index % 2 ? each : Math.max(each, fromAt)))
+    series.points = earlier.points.concat(later)
+    this.#count += earlier.points.length / 2
     this.#all.add(series)
-    this.#count += kept.length / 2
+    this.forget(earlier)
   }
 
   forget(series: Series): void {
     this.#count -= series.points.length / 2
     this.#all.delete(series)
     series.points = []
+    series.units = undefined
   }
 
   /** Leaves a quarter of `countMax` free, so that this is rarely needed. */
   #thin(series: Series, now: number, countMax: number): void {
     const before = series.points.length
     for (let detail = countMax / 16; series.points.length / 2 > 0.75 * countMax; detail /= 1.5) {
-      series.points = thinned(series.points, now, detail)
+      const { points, units } = series
+      const kept = thinned(points, now, detail)
+      series.points = kept.flatMap((index) => [points[index]!, points[index + 1]!])
+      series.units = units && kept.map((index) => units[index / 2]!)
     }
     this.#count -= (before - series.points.length) / 2
   }
 }
 
-/** Of each span of time, keeps the lowest, the highest and the last point, and a gap. A span lasts about its age divided by `detail`. */
+function unitsOf({ points, units }: Series): string[] {
+  return units ?? Array<string>(points.length / 2).fill('')
+}
+
+/** The first unit also counts for the points before it, and one that returns fills the time without a unit. */
+export function fillUnit(series: Series, unit: string): void {
+  if (unit === '') return
+  series.units = unitsOf(series)
+  const last = series.units.findLastIndex((each) => each !== '')
+  if ((series.units[last] ?? unit) === unit) series.units.fill(unit, last + 1)
+}
+
+/** The indexes of the points to keep: of each span of time the lowest, the highest and the last point, and a gap. A span lasts about its age divided by `detail`. */
 function thinned(points: readonly number[], now: number, detail: number): number[] {
   const kept: number[] = []
   let index = 0
@@ -81,8 +115,7 @@ function thinned(points: readonly number[], now: number, detail: number): number
     const endAt = (Math.floor(points[index]! / spanMs) + 1) * spanMs
     const { low, high, gap, end } = survey(points, index, endAt)
     for (; index < end; index += 2) {
-      if (index === low || index === high || index === gap || index === end - 2)
-        kept.push(points[index]!, points[index + 1]!)
+      if (index === low || index === high || index === gap || index === end - 2) kept.push(index)
     }
   }
   return kept
@@ -126,12 +159,14 @@ export function sample(
 }
 
 /** The points of a span of time, beginning with the one that holds at its start. */
-export function pointsIn({ points }: Series, { fromAt, toAt }: PointsQuery): Point[] {
+export function pointsIn({ points, units }: Series, { fromAt, toAt }: PointsQuery): Point[] {
   const found: Point[] = []
   for (let index = 0; points[index]! <= toAt; index += 2) {
     if (points[index + 2]! <= fromAt) continue
     const number = points[index + 1]!
-    found.push([points[index]!, Number.isNaN(number) ? null : number])
+    const point = [points[index]!, Number.isNaN(number) ? null : number] as const
+    const unit = units?.[index / 2]
+    found.push(unit ? [...point, unit] : point)
   }
   return found
 }

@@ -13,6 +13,7 @@ import {
 } from '../../../src/index.ts'
 import { hubOf } from '../../../src/libraries/calls/hub.ts'
 import { servers, watchServers } from '../../../src/libraries/calls/index.ts'
+import { listenToOwnValues } from '../../../src/values/own-value-listeners.ts'
 import {
   BARS,
   concerns,
@@ -40,7 +41,7 @@ const LISTED_MAX = 50
 const BAR_MS = 3_000
 /** A smaller difference between the clocks is noise, and would make each scene differ from the last one. */
 const CLOCK_JUMP_MS = 1_000
-/** The own values of a node have no events, and neither has the return of a quiet peer. */
+/** How often the view looks at quiet peers, and at the values that the libraries of its own node set. */
 const LOOK_MS = 500
 const QUOTE_LENGTH_MAX = 200
 const NAME_LENGTH_MAX = 255
@@ -89,9 +90,6 @@ export class LiveView {
   readonly #withdrawWish: () => void
   readonly #unwatchServers: () => void
   #cancelLook = (): void => {}
-  /** When each own value was set, on `clock.now()`. */
-  #ownTimes = new Map<string, number>()
-  #ownUuid = ''
   #count = 0
   /** When `clock.uptime()` was 0. Events and bars are kept on that clock, because the other one jumps when it is set. */
   #bootAt = Number.NEGATIVE_INFINITY
@@ -108,7 +106,11 @@ export class LiveView {
     }
     this.#unwatchServers = watchServers(lyre, noteServers)
     this.#withdrawWish = lyre.want('*')
-    this.#unlistens = TYPES.map((type) => listen(lyre, type, this.#handle.bind(this)))
+    this.#unlistens = [
+      ...TYPES.map((type) => listen(lyre, type, this.#handle.bind(this))),
+      listenToOwnValues(lyre, (own) => this.#takeOwnValue(own)),
+    ]
+    for (const own of lyre.ownValues()) this.#takeOwnValue(own)
     for (const peer of lyre.peers()) this.#roster.handleEnter(peer, now)
     for (const value of lyre.values()) this.#takeValue(value)
     noteServers()
@@ -188,7 +190,10 @@ export class LiveView {
       this.#gaps.handleEnter(event.peer.uuid)
       this.#roster.handleEnter(event.peer, now)
     }
-    if (event.type === 'evasive') this.#gaps.handleEvasive(event.peer.uuid, now)
+    if (event.type === 'evasive') {
+      this.#gaps.handleEvasive(event.peer.uuid, now)
+      this.#roster.handleQuiet(event.peer.uuid, now - this.#lyre.timeouts.evasiveTimeoutMs)
+    }
     if (event.type === 'exit') this.#roster.handleExit(event.peer, event.cause, now)
     const isShown =
       event.type === 'value'
@@ -210,8 +215,15 @@ export class LiveView {
     if (this.#lyre.peer(uuid) === undefined) return false
     const isShown = !isInternal(news.key)
     this.#roster.handleWork(uuid, isShown ? 'values' : 'work', now)
-    if (isShown) this.#table.set(uuid, { ...news, isStale: this.#gaps.isStale(uuid, now) }, now)
+    if (isShown) this.#table.set(uuid, { ...news, isStale: this.#gaps.handleValue(uuid, now) }, now)
     return isShown && isReading(news.key)
+  }
+
+  #takeOwnValue(news: ValueNews): void {
+    if (isInternal(news.key)) return
+    const now = this.#lyre.clock.uptime()
+    this.#gaps.noticeSleep(now)
+    this.#table.set(this.#lyre.uuid, news, now)
   }
 
   #handleLibraryValue({ key, value }: ValueNews): void {
@@ -223,30 +235,8 @@ export class LiveView {
     const { clock } = this.#lyre
     this.#cancelLook = clock.schedule(LOOK_MS, () => this.#look())
     this.#gaps.look(clock.uptime())
-    this.#lookAtOwnValues()
-  }
-
-  #lookAtOwnValues(): void {
-    const { uuid, clock } = this.#lyre
-    const former = this.#ownTimes
-    if (uuid !== this.#ownUuid) {
-      this.#table.forget(this.#ownUuid)
-      former.clear()
-    }
-    this.#ownUuid = uuid
-    this.#ownTimes = new Map()
-    const [lookedAt, now] = [clock.now(), clock.uptime()]
-    for (const own of this.#lyre.ownValues()) {
-      this.#handleLibraryValue(own)
-      if (isInternal(own.key)) continue
-      const setAt = lookedAt - own.ageMs
-      // Ages are rounded.
-      const isSame = Math.abs(setAt - (former.get(own.key) ?? Number.NaN)) < 2
-      if (!isSame) this.#table.set(uuid, own, now)
-      this.#ownTimes.set(own.key, setAt)
-      former.delete(own.key)
-    }
-    for (const key of former.keys()) this.#table.set(uuid, { key, value: undefined, ageMs: 0 }, now)
+    this.#roster.look()
+    for (const own of this.#lyre.ownValues()) this.#handleLibraryValue(own)
   }
 
   #add(news: SceneNews, events: SceneEvent[] = this.#changes): void {

@@ -1,7 +1,7 @@
 // Turns a value into texts and numbers for people.
 
 import { createHash } from 'node:crypto'
-import type { Format } from '../../shared/values.ts'
+import { type Format, isDecimal } from '../../shared/values.ts'
 
 /** An object with more fields also gets a row for the whole. */
 const FIELDS_MAX = 32
@@ -12,7 +12,6 @@ const FIELD_LENGTH_MAX = 100
 const TEXT_LENGTH_MAX = 120
 const UNIT_LENGTH_MAX = 20
 const DECIMALS_MAX = 12
-const DECIMAL = /^-?(0|[1-9]\d*)(\.\d+)?$/
 const SWITCHES = new Map(Object.entries({ false: 0, true: 1, off: 0, on: 1 }))
 
 /** What a row shows. */
@@ -88,9 +87,13 @@ function readingOf(value: unknown, hintPath: string): Reading {
   const text =
     typeof value === 'string' ? cut(value, TEXT_LENGTH_MAX) : show(value, TEXT_LENGTH_MAX)
   // A serial number would lose its last digits.
-  const fits = DECIMAL.test(text) && Math.abs(Number(text)) <= Number.MAX_SAFE_INTEGER
+  const fits = isDecimal(text) && Math.abs(Number(text)) <= Number.MAX_SAFE_INTEGER
   const isNumber = Number.isFinite(value) || fits
-  return { text, hintPath, number: isNumber ? Number(text) : SWITCHES.get(text.toLowerCase()) }
+  return {
+    text,
+    hintPath,
+    number: isNumber ? Number(text) : SWITCHES.get(text.trim().toLowerCase()),
+  }
 }
 
 /** A value as one text. */

@@ -1,16 +1,19 @@
 // The nodes of a real network: those that are here, those that have died, and which one takes the place of which.
 
 import { taggedName } from '../../../protocol/status/status.ts'
-import { BROWSER_HEADER, ID_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
+import { BROWSER_HEADER, ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { ExitCause, Lyre, Peer } from '../../../src/index.ts'
 import type { SceneDetails, SceneNode } from '../../shared/scene.ts'
 import type { Absence } from './absences.ts'
+import { likeness, type Marks, marksOf, passOn, tellApart } from './kinship.ts'
 import { cut, isInternal } from './readings.ts'
 import type { ValueTable } from './value-table.ts'
 
 const DEAD_MAX = 250
 /** How long a node stays in the picture after an exit that is of no interest. */
 const LINGER_MS = 4_000
+/** The last values of a run can arrive this much later than the next run. */
+const OVERLAP_MS = 4_000
 /** A node without a name cannot return to its place. If it says goodbye sooner than this, it was only a trial. */
 const TRIAL_MS = 60_000
 /** The details of a living node have all its groups and headers. */
@@ -19,20 +22,21 @@ const HEADER_LENGTH_MAX = 200
 
 /** What is known of a peer beyond its snapshot. */
 interface Life {
+  readonly marks: Marks
   readonly enteredAt: number
   /** When it last set a value. */
   activeAt: number
+  /** When it was last heard, while it is evasive or silent. */
+  quietAt?: number | undefined
   /** How long it and the nodes that it has replaced were here before. */
   formerMs: number
   /** `values`: it has set values that the page shows. `work`: it has served, or used a library of Lyre. */
   has: 'nothing' | 'work' | 'values'
 }
 
-interface Dead extends Pick<Life, 'formerMs' | 'has'> {
+interface Dead extends Pick<Life, 'marks' | 'formerMs' | 'has'> {
   readonly node: SceneNode
   readonly details: SceneDetails
-  readonly identity: string | undefined
-  readonly isVisitor: boolean
   /** Undefined for a command that has ended. The page does not show it, and keeps its lines for its next run. */
   readonly absence: Absence | undefined
 }
@@ -79,14 +83,27 @@ export class Roster {
   }
 
   handleEnter(peer: Peer, now: number): void {
-    const life: Life = { enteredAt: now, activeAt: now, formerMs: 0, has: 'nothing' }
+    const marks = marksOf(peer)
+    const life: Life = { marks, enteredAt: now, activeAt: now, formerMs: 0, has: 'nothing' }
     this.#lives.set(peer.uuid, life)
-    const namesakes = [...this.#dead.values()].filter((dead) => canReplace(peer, dead))
     const former =
       this.#dead.get(peer.uuid) ??
-      namesakes.findLast(({ identity }) => identity === peer.headers[ID_HEADER]) ??
-      namesakes.at(-1)
+      bestOf([...this.#dead.values()].reverse(), (dead) => likeness(dead.marks, marks))
     if (former !== undefined) this.#replace(former, peer.uuid)
+  }
+
+  /** A peer has been quiet since `at`. */
+  handleQuiet(uuid: string, at: number): void {
+    const life = this.#lives.get(uuid)
+    if (life !== undefined) life.quietAt = at
+  }
+
+  /** Notices the quiet peers that are heard again. */
+  look(): void {
+    for (const [uuid, life] of this.#lives) {
+      if (life.quietAt !== undefined && this.#lyre.peer(uuid)?.state === 'entered')
+        life.quietAt = undefined
+    }
   }
 
   /** A peer has shown that it does more than look around. */
@@ -102,25 +119,24 @@ export class Roster {
     if (life === undefined) return
     this.#lives.delete(peer.uuid)
     const silentMs = cause === 'expired' ? this.#lyre.timeouts.expiredTimeoutMs : 0
-    const at = Math.round(Math.max(life.activeAt, now - silentMs))
+    const [heir, { enteredAt: heirAt = now } = {}] = this.#findHeir(life, now) ?? []
+    const at = Math.round(Math.max(life.activeAt, Math.min(now - silentMs, heirAt)))
     this.#table.end(peer.uuid, at)
     const node: SceneNode = { ...nodeOf(peer), condition: 'gone' }
     const formerMs = life.formerMs + at - life.enteredAt
-    const identity = peer.headers[ID_HEADER]
-    const isVisitor = peer.headers[VISITOR_HEADER] !== undefined
+    const { marks } = life
     const hasLeft = cause === 'goodbye'
+    const isOver = marks.role === 'visitor' && hasLeft && marks.id === undefined
     const dead: Dead = {
       node: { ...node, death: { at, hasLeft } },
       details: lastDetailsOf(peer),
-      identity,
-      isVisitor,
-      absence: isVisitor && hasLeft && identity === undefined ? undefined : absenceOf(peer, life),
+      marks,
+      absence: isOver ? undefined : absenceOf(peer, life),
       formerMs,
       has: life.has,
     }
-    const heir = this.#heirOf(dead, life)
     if (heir !== undefined) {
-      this.#replace(dead, heir.uuid)
+      this.#replace(dead, heir)
       return
     }
     if (isKept(peer, dead)) this.#dead.set(peer.uuid, dead)
@@ -147,26 +163,33 @@ export class Roster {
     if (least !== undefined) this.#table.forget(least.node.id)
   }
 
-  /** A program that crashes and restarts is back before its earlier run has exited. */
-  #heirOf(dead: Dead, { activeAt }: Life): Peer | undefined {
-    const { node, identity } = dead
-    return this.#lyre.peers().findLast((peer) => {
-      const life = this.#lives.get(peer.uuid)
-      if (life === undefined || !canReplace(peer, dead)) return false
-      const itsIdentity = peer.headers[ID_HEADER]
-      if (identity !== undefined && itsIdentity !== undefined) return identity === itsIdentity
-      const isNew = life.enteredAt > Math.max(activeAt, (node.death?.at ?? 0) - LINGER_MS)
-      return isNew && life.formerMs === 0
-    })
+  /** A program that crashes and restarts is back before its earlier run has exited. A node that ran beside it is another machine. */
+  #findHeir(ended: Life, now: number): [uuid: string, life: Life] | undefined {
+    const { marks, enteredAt, activeAt, quietAt } = ended
+    const heardAt = Math.max(activeAt, quietAt ?? now - this.#lyre.timeouts.evasiveTimeoutMs)
+    const isLater = (life: Life): boolean => {
+      if (marks.id === undefined) return life.enteredAt > heardAt && life.formerMs === 0
+      const fromAt = Math.max(enteredAt, heardAt - OVERLAP_MS)
+      return life.marks.id === marks.id && life.enteredAt >= fromAt
+    }
+    for (const life of this.#lives.values()) if (!isLater(life)) tellApart(marks, life.marks)
+    const later = [...this.#lives].filter(([, life]) => isLater(life))
+    return bestOf(later, ([, life]) => likeness(marks, life.marks))
   }
 
-  #replace({ node, formerMs, has }: Dead, uuid: string): void {
+  #replace({ node, marks, formerMs, has }: Dead, uuid: string): void {
     const life = this.#lives.get(uuid) as Life
+    passOn(marks, life.marks)
     life.formerMs = formerMs
     if (life.has !== 'values' && has !== 'nothing') life.has = has
     this.#dead.delete(node.id)
     this.#table.inherit(uuid, node.id)
   }
+}
+
+/** The first of those with the highest score above 0. */
+function bestOf<Item>(all: readonly Item[], scoreOf: (item: Item) => number): Item | undefined {
+  return all.filter((item) => scoreOf(item) > 0).sort((a, b) => scoreOf(b) - scoreOf(a))[0]
 }
 
 /** The shortest life goes first, so that a flood of new names does not push out a sensor. */
@@ -179,21 +202,12 @@ function absenceOf({ uuid, name, headers }: Peer, { enteredAt }: Life): Absence 
 }
 
 /** Whether people want to know that a node is gone, or what it has set. */
-function isKept({ uuid, name }: Peer, { node, has, formerMs, isVisitor }: Dead): boolean {
+function isKept({ uuid, name }: Peer, { node, has, formerMs, marks }: Dead): boolean {
   if (node.kind === 'browser') return false
-  if (isVisitor && has !== 'values') return false
+  if (marks.role === 'visitor' && has !== 'values') return false
   if (!node.death?.hasLeft) return true
   const isNameless = name === uuid.slice(0, 6)
   return has !== 'nothing' && !(isNameless && formerMs < TRIAL_MS)
-}
-
-/** A command or a tab that has the name of a dead program does not bring it back. */
-function canReplace({ name, headers }: Peer, { node, identity, isVisitor }: Dead): boolean {
-  if (node.kind !== 'program' || headers[BROWSER_HEADER] !== undefined) return false
-  if (isVisitor !== (headers[VISITOR_HEADER] !== undefined)) return false
-  const id = headers[ID_HEADER]
-  if (identity === undefined) return name === node.name
-  return id === identity || (id !== undefined && name === node.name)
 }
 
 /** The groups of applications. */

@@ -1,33 +1,25 @@
-// Remembers which unit a line had at which time.
+// Decides which value a new unit belongs to. A program may set a hint right before its value, or right after it.
 
-/** An older change is forgotten, and the points before the next one have no unit. */
-const CHANGES_MAX = 16
-/** A program may set a value first, and its hint right after it. */
+/** A hint that arrives later than this after a value does not belong to it. */
 const TOGETHER_MS = 50
 
-/** The changes of a unit, the oldest first. An empty unit is none. */
-export type Units = readonly (readonly [fromAt: number, unit: string])[]
-
-/** Most lines never have a unit. */
-export const NO_UNITS: Units = []
-
-/** The first unit also counts for the points before it, and one that returns fills the time without a unit. */
-export function withUnit(units: Units, at: number, unit: string): Units {
-  const last = units.at(-1)?.[1] ?? ''
-  if (unit === last) return units
-  if (units.length === 0) return [[Number.NEGATIVE_INFINITY, unit]]
-  if (last === '' && units.at(-2)?.[1] === unit) return units.slice(0, -1)
-  return [...units.slice(1 - CHANGES_MAX), [at - TOGETHER_MS, unit]]
+/** The latest value of a line. Times are those of arrival. */
+export interface Latest {
+  readonly at: number
+  /** The unit that it arrived with. */
+  readonly unit: string
+  /** When a hint gave it another unit. */
+  hintAt?: number
 }
 
-/** The units of a line that another one continues from `at` on. */
-export function joinUnits(earlier: Units, later: Units, at: number): Units {
-  let units = withUnit(earlier, at, unitAt(later, at))
-  for (const [fromAt, unit] of later)
-    if (fromAt > at) units = withUnit(units, fromAt + TOGETHER_MS, unit)
-  return units
+/** A hint has changed the unit. @returns whether the latest value takes it, at least until the next one arrives. */
+export function takesHint(latest: Latest, now: number): boolean {
+  if (now - latest.at > TOGETHER_MS) return false
+  latest.hintAt ??= now
+  return true
 }
 
-export function unitAt(units: Units, at: number): string {
-  return units.findLast(([fromAt]) => fromAt <= at)?.[1] ?? ''
+/** The next value has arrived. @returns whether the hint is nearer to it, so that the latest one gets its own unit back. */
+export function losesHint({ at, hintAt }: Latest, now: number): boolean {
+  return hintAt !== undefined && now - hintAt <= hintAt - at
 }

@@ -13,15 +13,15 @@ import {
   type TableCursor,
   type ValueRow,
 } from '../../shared/values.ts'
-import { History, pointsIn, type Series, sample } from './history.ts'
+import { fillUnit, History, pointsIn, type Series, sample } from './history.ts'
 import { formatOf, type Reading, readingsOf } from './readings.ts'
-import { joinUnits, NO_UNITS, type Units, unitAt, withUnit } from './units.ts'
+import { type Latest, losesHint, takesHint } from './units.ts'
 
 const ROWS_MAX = 20_000
 /** One node cannot fill the table. */
 const NODE_ROWS_MAX = 2_000
 /** How many deleted values keep their history, in case they are set again. */
-const HIDDEN_MAX = 2_000
+const DELETED_MAX = 2_000
 /** A tab that follows a line misses a change that lies further back. */
 const AMENDMENT_MS = 1_000
 const REMOVALS_MAX = 10_000
@@ -37,8 +37,12 @@ interface Entry extends Series {
   setAt: number
   /** The time of the latest value in the line. Later points only begin or end gaps. */
   datedAt: number
+  /** When its first value arrived. */
+  foundAt: number
+  /** The line of the earlier runs of its node ends here. No later value changes it. */
+  fixedAt: number
+  latest: Latest | undefined
   revision: number
-  units: Units
   /** 0 while it is hidden. */
   id: number
   version: number
@@ -71,7 +75,9 @@ export class ValueTable {
   readonly #owners = new Map<string, Owner>()
   /** In the order of their ids. */
   readonly #rows = new Map<number, Entry>()
-  readonly #hidden = new Set<Entry>()
+  readonly #deleted = new Set<Entry>()
+  /** The lines that wait for a later run of their node. All nodes may restart at once. */
+  readonly #waiting = new Set<Entry>()
   readonly #removed: number[] = []
   #removals = 0
   #lastId = 0
@@ -100,7 +106,7 @@ export class ValueTable {
     const owner = this.#ownerOf(node)
     const setAt = Math.round(now - ageMs)
     if (key.startsWith(HINT_PREFIX)) {
-      this.#setFormat(owner, key.slice(HINT_PREFIX.length), { hint: value, setAt })
+      this.#setFormat(owner, key.slice(HINT_PREFIX.length), { hint: value, now })
       return
     }
     const readings = readingsOf(value)
@@ -114,21 +120,20 @@ export class ValueTable {
         readings.set(path, { ...whole, hintPath: reading.hintPath })
       else {
         this.#addPoint(entry, now, Number.NaN)
-        this.#hide(entry)
+        this.#hide(entry, this.#deleted)
       }
     }
     for (const [path, reading] of readings) {
       const known = owner.entries.get(key)?.get(path)
       if (!known?.id && !this.#findRoom(owner)) continue
-      const entry = known ?? adopt({ owner, key, path, reading, setAt, ...blankLine() })
+      const entry = known ?? adopt({ owner, key, path, reading, setAt, ...blankLine(now) })
       // An old value that arrives again must not cover the time in which its node was away.
       const isOld = reading.number === entry.reading.number && setAt < entry.points.at(-2)!
       Object.assign(entry, { reading, setAt, isInherited: false })
       if (!isStale) {
-        this.#addPoint(entry, isOld ? now : setAt, reading.number ?? Number.NaN)
-        entry.datedAt = Math.max(entry.datedAt, setAt)
-        noteUnit(entry, setAt)
-        if (known && !isOld && now - setAt > AMENDMENT_MS) entry.revision++
+        const at = isOld || setAt < entry.fixedAt ? Math.round(now) : setAt
+        this.#addValue(entry, at, now)
+        if (known && now - at > AMENDMENT_MS) entry.revision++
       }
       this.#show(entry)
     }
@@ -137,19 +142,13 @@ export class ValueTable {
 
   /** Begins a gap in the lines of a node, at a time in the past. */
   interrupt(node: string, at: number): void {
-    for (const entry of this.#entriesOf(node)) {
-      const lastAt = entry.points.at(-2)
-      this.#addPoint(entry, at, Number.NaN)
-      if (entry.id === 0 || entry.points.at(-2) === lastAt) continue
-      entry.revision++
-      this.#show(entry)
-    }
+    for (const entry of this.#entriesOf(node)) this.#amend(entry, at, Number.NaN)
   }
 
-  /** Ends the gap with the present values. */
-  resume(node: string, now: number): void {
+  /** Ends the gap with the present values, which have held since `at`. */
+  resume(node: string, at: number): void {
     for (const entry of this.#entriesOf(node)) {
-      if (entry.id !== 0) this.#addPoint(entry, now, entry.reading.number ?? Number.NaN)
+      if (entry.id !== 0) this.#amend(entry, at, entry.reading.number ?? Number.NaN)
     }
   }
 
@@ -169,15 +168,15 @@ export class ValueTable {
     const owner = this.#ownerOf(node)
     for (const entry of entries) {
       entry.isInherited = entry.id !== 0
+      entry.fixedAt = entry.points.at(-2) ?? entry.fixedAt
+      entry.latest = undefined
       this.#hide(entry)
       const heir = owner.entries.get(entry.key)?.get(entry.path)
       if (heir === undefined) {
         adopt(Object.assign(entry, { owner }))
         continue
       }
-      heir.units = joinUnits(entry.units, heir.units, heir.points[0] ?? heir.setAt)
-      this.#history.prepend(heir, entry)
-      this.#hidden.delete(entry)
+      this.#prepend(heir, entry)
       if (heir.id === 0) continue
       // The new id makes tabs ask for the longer history.
       this.#hide(heir)
@@ -242,16 +241,40 @@ export class ValueTable {
   }
 
   points(query: PointsQuery): Point[] {
-    const entry = this.#rows.get(query.row) ?? blankLine()
-    return pointsIn(entry, query).map(([at, number]) => {
-      const unit = unitAt(entry.units, at)
-      return unit === '' ? [at, number] : [at, number, unit]
-    })
+    return pointsIn(this.#rows.get(query.row) ?? { points: [] }, query)
+  }
+
+  #addValue(entry: Entry, at: number, now: number): void {
+    const { latest, datedAt, reading } = entry
+    if (latest && losesHint(latest, now)) this.#history.setUnit(entry, datedAt, latest.unit)
+    this.#addPoint(entry, at, reading.number ?? Number.NaN)
+    entry.datedAt = Math.max(datedAt, at)
+    entry.latest = { at: now, unit: unitOf(entry) }
+  }
+
+  /** Adds a point in the past, and makes tabs ask for the line again. */
+  #amend(entry: Entry, at: number, number: number): void {
+    const [lastAt, { length }] = [entry.points.at(-2), entry.points]
+    this.#addPoint(entry, at, number)
+    if (entry.id === 0 || (entry.points.at(-2) === lastAt && entry.points.length === length)) return
+    entry.revision++
+    this.#show(entry)
   }
 
   /** Values keep the order in which they were set, whatever their ages say. */
   #addPoint(entry: Entry, at: number, number: number): void {
-    this.#history.add(entry, Math.max(entry.datedAt, Math.round(at)), number)
+    this.#history.add(entry, Math.max(entry.datedAt, Math.round(at)), number, unitOf(entry))
+  }
+
+  /** Values of the heir that are older than the end of the earlier line count from their arrival. */
+  #prepend(heir: Entry, earlier: Entry): void {
+    const { fixedAt, foundAt } = earlier
+    const fromAt = heir.points[0]! < fixedAt ? Math.max(fixedAt, heir.foundAt) : fixedAt
+    this.#history.prepend(heir, earlier, fromAt)
+    heir.datedAt = Math.max(heir.datedAt, fromAt)
+    heir.fixedAt = Math.max(heir.fixedAt, fixedAt)
+    heir.foundAt = foundAt
+    this.#unlist(earlier)
   }
 
   #findRoom({ rowCount }: Owner): boolean {
@@ -263,15 +286,19 @@ export class ValueTable {
   #setFormat(
     { formats, entries }: Owner,
     name: string,
-    { hint, setAt }: { readonly hint: unknown; readonly setAt: number },
+    { hint, now }: { readonly hint: unknown; readonly now: number },
   ): void {
+    const formerUnit = formats.get(name)?.unit ?? ''
     if (hint === undefined) formats.delete(name)
     else formats.set(name, formatOf(hint))
     for (const [key, paths] of entries) {
       if (!name.startsWith(key)) continue
       for (const entry of paths.values()) {
-        if (entry.id === 0) continue
-        noteUnit(entry, setAt)
+        if (entry.id === 0 || key + entry.reading.hintPath !== name) continue
+        const unit = unitOf(entry)
+        fillUnit(entry, unit)
+        if (unit !== formerUnit && entry.latest && takesHint(entry.latest, now))
+          this.#history.setUnit(entry, entry.datedAt, unit)
         this.#show(entry)
       }
     }
@@ -299,39 +326,47 @@ export class ValueTable {
     entry.id = ++this.#lastId
     entry.owner.rowCount++
     this.#rows.set(entry.id, entry)
-    this.#hidden.delete(entry)
+    this.#unlist(entry)
   }
 
-  #hide(entry: Entry): void {
+  #hide(entry: Entry, list: Set<Entry> = this.#waiting): void {
     if (!this.#rows.delete(entry.id)) return
     this.#removals++
     if (this.#removed.push(entry.id) > REMOVALS_MAX) this.#removed.splice(0, REMOVALS_MAX / 2)
     entry.id = 0
     entry.owner.rowCount--
-    this.#hidden.add(entry)
+    list.add(entry)
+  }
+
+  #unlist(entry: Entry): void {
+    this.#deleted.delete(entry)
+    this.#waiting.delete(entry)
   }
 
   #trim(): void {
-    while (this.#hidden.size > HIDDEN_MAX) this.#drop(this.#hidden.values().next().value as Entry)
+    const oldestOf = (list: Set<Entry>): Entry => list.values().next().value as Entry
+    while (this.#deleted.size > DELETED_MAX) this.#drop(oldestOf(this.#deleted))
+    while (this.#waiting.size > ROWS_MAX) this.#drop(oldestOf(this.#waiting))
   }
 
   #drop(entry: Entry): void {
     const { owner, key, path } = entry
     this.#hide(entry)
-    this.#hidden.delete(entry)
+    this.#unlist(entry)
     this.#history.forget(entry)
     owner.entries.get(key)?.delete(path)
     if (owner.entries.get(key)?.size === 0) owner.entries.delete(key)
   }
 }
 
-function blankLine(): Omit<Entry, 'owner' | 'key' | 'path' | 'reading' | 'setAt'> {
-  const datedAt = Number.NEGATIVE_INFINITY
+function blankLine(now: number): Omit<Entry, 'owner' | 'key' | 'path' | 'reading' | 'setAt'> {
   return {
     points: [],
-    datedAt,
+    datedAt: Number.NEGATIVE_INFINITY,
+    foundAt: Math.round(now),
+    fixedAt: Number.NEGATIVE_INFINITY,
+    latest: undefined,
     revision: 0,
-    units: NO_UNITS,
     id: 0,
     version: 0,
     isInherited: false,
@@ -349,8 +384,8 @@ function formatFor({ owner, key, reading }: Entry): Format | undefined {
   return owner.formats.get(key + reading.hintPath)
 }
 
-function noteUnit(entry: Entry, at: number): void {
-  entry.units = withUnit(entry.units, at, formatFor(entry)?.unit ?? '')
+function unitOf(entry: Entry): string {
+  return formatFor(entry)?.unit ?? ''
 }
 
 function rowOf(entry: Entry): ValueRow {

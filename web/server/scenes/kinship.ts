@@ -1,0 +1,47 @@
+// Tells from names and stable ids whether a peer can be a later run of another node.
+
+import { BROWSER_HEADER, ID_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
+import type { Peer } from '../../../src/index.ts'
+
+/** What a node is recognized by. */
+export interface Marks {
+  readonly name: string
+  readonly id: string | undefined
+  readonly role: 'program' | 'visitor' | 'browser'
+  /** Another machine has its name, so the name alone does not identify it. */
+  isTwin: boolean
+  /** Another machine has its id, so the id alone does not identify it. */
+  isClone: boolean
+}
+
+export function marksOf({ name, headers }: Peer): Marks {
+  const isVisitor = headers[VISITOR_HEADER] !== undefined
+  const role = headers[BROWSER_HEADER] !== undefined ? 'browser' : isVisitor ? 'visitor' : 'program'
+  return { name, id: headers[ID_HEADER], role, isTwin: false, isClone: false }
+}
+
+/** Two nodes are different machines. Notes what they share. */
+export function tellApart(one: Marks, other: Marks): void {
+  if (one.id === undefined || other.id === undefined || one.role !== other.role) return
+  if (one.name === other.name && one.id !== other.id) one.isTwin = other.isTwin = true
+  if (one.id === other.id && one.name !== other.name) one.isClone = other.isClone = true
+}
+
+/** A later run still shares what it has kept. */
+export function passOn(earlier: Marks, later: Marks): void {
+  later.isTwin ||= earlier.isTwin && later.name === earlier.name
+  later.isClone ||= earlier.isClone && later.id === earlier.id
+}
+
+/**
+ * 3: the same name and id. 2: it was renamed. 1: only the same name, as with a new SD card. 0: it is another node.
+ * A command or a tab that has the name of a dead program does not bring it back.
+ */
+export function likeness(earlier: Marks, later: Marks): number {
+  if (earlier.role === 'browser' || earlier.role !== later.role) return 0
+  const isNamesake = earlier.name === later.name
+  if (earlier.id === later.id && isNamesake) return 3
+  if (earlier.id === undefined) return isNamesake ? 1 : 0
+  if (earlier.id === later.id) return earlier.isClone ? 0 : 2
+  return isNamesake && later.id !== undefined && !earlier.isTwin ? 1 : 0
+}
