@@ -138,11 +138,13 @@ class LogTrial implements Trial {
         this.#publisher.log({ level: 1 + level, event: 16, text: 'x'.repeat(level * 40) }, EPOCH)
         break
     }
-    const { kept, keptBytes } = this.#publisher.diagnostics()
-    expect(kept <= RECORDS_MAX && (keptBytes <= 3_000 || kept === 1), 'the ring is limited')
+    for (const { size, bytes } of this.#publisher.run.shelves.values()) {
+      expect(size <= RECORDS_MAX && (bytes <= 3_000 || size === 1), 'each ring is limited')
+    }
+    const { kept } = this.#publisher.diagnostics()
     if (random.once(2)) return
     const messages = messagesOf(this.#publisher, connection)
-    expect(messages.length <= 2 * RECORDS_MAX, 'no more is told than there is')
+    expect(messages.length <= 2 * kept, 'no more is told than there is')
     for (const octets of messages) expect(decodeLog([octets]) !== undefined, 'it can be read')
     while (this.#publisher.pollEffect() !== undefined);
   }
