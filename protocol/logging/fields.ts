@@ -140,13 +140,17 @@ function fitBranch(branch: Branch, room: Size): string {
     sizes.map((size) => size.values),
     room.values - 1 - marks,
   )
-  const bytes = share(
-    sizes.map((size, index) => size.bytes + (values[index] === size.values ? 0 : MARK_BYTES)),
-    room.bytes - frameBytes - marks * MARK_BYTES,
+  const fitAt = (index: number, bytes: number) =>
+    fit(branch.at(index), { values: values[index] as number, bytes })
+  // Only its JSON shows how many bytes a part needs that has too many values.
+  const wanted = sizes.map((size, index) =>
+    values[index] === size.values ? undefined : fitAt(index, room.bytes),
   )
-  const jsons = sizes.map((_, index) => {
-    return fit(branch.at(index), { values: values[index] as number, bytes: bytes[index] as number })
-  })
+  const needs = sizes.map((size, index) => utf8(wanted[index] ?? '').length || size.bytes)
+  const bytes = share(needs, room.bytes - frameBytes - marks * MARK_BYTES)
+  const jsons = bytes.map(
+    (its, index) => (its === needs[index] ? wanted[index] : undefined) ?? fitAt(index, its),
+  )
   return join(branch, jsons)
 }
 

@@ -110,8 +110,12 @@ t.test(
 )
 
 t.test('a large field of an error leaves its stack and its cause whole', async (t) => {
-  const error = Object.assign(new Error('no', { cause: new Error('why') }), { rows: numbers(999) })
-  t.match(arrived({ error }).error, { stack: error.stack, cause: { stack: error.cause.stack } })
+  const cause = Object.assign(new Error('why'), { stack: 'at cause\n'.repeat(500) })
+  const error = Object.assign(new Error('no', { cause }), {
+    stack: 'at error\n'.repeat(500),
+    rows: numbers(999),
+  })
+  t.match(arrived({ error }).error, { stack: error.stack, cause: { stack: cause.stack } })
 })
 
 t.test('fields that just fit stay whole (log.md 4.3)', async (t) => {
