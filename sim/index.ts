@@ -26,6 +26,7 @@ export type {
   MulticastDnsOptions,
   MulticastDnsSocket,
   NetworkInterface,
+  ProcessEnd,
   Storage,
   Stream,
   StreamHandlers,
