@@ -39,6 +39,7 @@ export interface ReaderDiagnostics {
 interface Sent {
   readonly number: number
   readonly marks: Marks
+  readonly bytes: number
 }
 
 interface Reader {
@@ -63,8 +64,8 @@ interface Reader {
 
 /** Records wait this long after a batch, unless they are errors or fill one. */
 const PAUSE_MS = 50
-/** Errors do not wait for the confirmation of an earlier batch, up to this many. */
-const FLIGHTS_MAX = 8
+/** Errors do not wait for confirmations until this much is on its way. Below the lower limit, they take other records with them. */
+const [CHATTER_BYTES_MAX, FLYING_BYTES_MAX] = [32_768, 131_072]
 const UNSAVED_MAX = 64
 /** What a node sends when it cannot wait. A new connection takes this much without blocking. */
 const FLUSHED = { recordsMax: NEVER, bytesMax: 65_536 }
@@ -116,10 +117,20 @@ export class LogCourier {
 
   /** Whether a collector has received errors, or warnings of the application, and is about to save them. */
   get isSaving(): boolean {
-    const urgent = this.runs.flatMap(urgentOf)
+    const urgent = this.runs.flatMap((run) => urgentOf(run))
     return [...this.#readers.values()].some(({ unsaved }) =>
       urgent.some((shelf) => (unsaved.at(-1)?.marks.get(shelf) ?? 0) > shelf.safe),
     )
+  }
+
+  /**
+   * Whether errors, or warnings of the application, have reached no collector.
+   * @param options `isFlushed`: flush() has sent them to the present collectors.
+   */
+  hasUnseen({ isFlushed }: { readonly isFlushed: boolean }): boolean {
+    const levels = isFlushed ? Array.from(this.#readers.values(), ({ wish }) => wish.level) : []
+    const sentLevel = Math.max(0, ...levels)
+    return urgentOf(this.#own, ({ seen }, level) => (level <= sentLevel ? NEVER : seen)).length > 0
   }
 
   /** Sets the runs whose last records were saved. */
@@ -151,6 +162,7 @@ export class LogCourier {
       // The later marks include the earlier ones.
       if (reader.unsaved.push(sent) > UNSAVED_MAX) reader.unsaved.splice(UNSAVED_MAX / 2, 1)
     }
+    for (const [shelf, sequence] of reader.marks) shelf.seen = Math.max(shelf.seen, sequence)
     if (!wish.keeps) reader.unsaved = []
     for (const [shelf, sequence] of reader.unsaved.at(-1)?.marks ?? [])
       shelf.given = Math.max(shelf.given, sequence)
@@ -182,11 +194,13 @@ export class LogCourier {
   rush(instant: LogInstant): Parcel[] {
     const run = this.#own
     return [...this.#readers.values()].flatMap((reader) => {
+      const bytes = reader.flights.reduce((sum, sent) => sum + sent.bytes, 0)
       // Earlier runs come first, so that the collector tells of the restart behind them.
-      if (!reader.hasMet || reader.flights.length >= FLIGHTS_MAX) return []
+      if (!reader.hasMet || bytes >= FLYING_BYTES_MAX) return []
       const order = this.#orderOf(reader, run, instant)
-      const all = pack(run, order)
-      const packed = all.isFull ? pack(run, { ...order, level: LOG_LEVELS.error }) : all
+      const all = bytes < CHATTER_BYTES_MAX ? pack(run, order) : undefined
+      const packed = all?.isFull === false ? all : pack(run, { ...order, level: LOG_LEVELS.error })
+      if (packed.entries.length === 0) return []
       return this.#send(reader, run, packed, instant)
     })
   }
@@ -208,6 +222,10 @@ export class LogCourier {
         parcels.push(parcelOf({ ...reader, number: 0 }, run, packed, instant))
         marks = packed.marks
       }
+      // A collector that has confirmed all earlier batches is reading.
+      if (!reader.wish.keeps || reader.flights.length > 0) continue
+      for (const [shelf, first] of firsts)
+        if (first <= markOf(order.marks, shelf) + 1) shelf.given = shelf.last
     }
     return parcels
   }
@@ -271,14 +289,19 @@ export class LogCourier {
   #send(reader: Reader, run: LogRun, packed: Packed, instant: LogInstant): Parcel {
     const isOwn = run === this.#own
     reader.number = (reader.number % 0xffff_ffff) + 1
-    reader.flights.push({ number: reader.number, marks: packed.marks })
+    const parcel = parcelOf(reader, run, packed, instant)
+    reader.flights.push({
+      number: reader.number,
+      marks: packed.marks,
+      bytes: parcel.message.length,
+    })
     reader.hasMet ||= isOwn
     reader.pausedUntil = packed.isFull || !isOwn ? -NEVER : instant.now + PAUSE_MS
     for (const entry of packed.entries) {
       if (entry.type === 'record') reader.sent++
       else reader.dropped += entry.count
     }
-    return parcelOf(reader, run, packed, instant)
+    return parcel
   }
 }
 

@@ -60,6 +60,8 @@ export class Shelf<Kept extends KeptRecord = KeptRecord> {
   safe: number
   /** The same for records that such a collector has received. */
   given = 0
+  /** The same for records that any collector has received. */
+  seen = 0
   /** When the last record was made that is no longer here. */
   droppedAt: number
   readonly #records = new Map<number, Kept>()
@@ -137,11 +139,17 @@ export interface LogRun {
   }
 }
 
-/** The shelves that have an error, or a warning of the application, that is not safe. */
-export function urgentOf({ shelves }: LogRun): Shelf[] {
+/**
+ * The shelves that have an error, or a warning of the application, that is not safe.
+ * @param markOf the sequence up to which records count as safe.
+ */
+export function urgentOf(
+  { shelves }: LogRun,
+  markOf: (shelf: Shelf, level: number) => number = ({ safe }) => safe,
+): Shelf[] {
   return [...shelves].flatMap(([level, shelf]) => {
     const last = level === LOG_LEVELS.error ? shelf.last : shelf.lastText
-    return level <= LOG_LEVELS.warning && last > shelf.safe ? [shelf] : []
+    return level <= LOG_LEVELS.warning && last > markOf(shelf, level) ? [shelf] : []
   })
 }
 

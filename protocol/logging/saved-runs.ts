@@ -14,8 +14,6 @@ export interface DatedRun extends LogRun {
 
 /** The content of the file. */
 export interface SavedRuns {
-  /** Records of further runs that have found no room. */
-  readonly droppedCount: number
   readonly runs: readonly SavedRun[]
 }
 
@@ -45,21 +43,29 @@ const LIMITS = { recordsMax: 512, bytesMax: 131_072 }
 const [FIRST_RUNS_MAX, LAST_RUNS_MAX] = [8, 24]
 
 /** Chooses the most severe of the records that are not safe, and of these the latest of each run. @param runs the oldest first. */
-export function saveRuns(runs: readonly DatedRun[], droppedBefore: number): SavedRuns {
-  const isChosen = (_: unknown, index: number) =>
-    index < FIRST_RUNS_MAX || index >= runs.length - LAST_RUNS_MAX
-  const chosen = runs.filter(isChosen)
-  const dropped = runs.filter((run) => !chosen.includes(run))
-  const firsts = chooseLatest(chosen, ({ safe }) => safe, LIMITS)
+export function saveRuns(all: readonly DatedRun[]): SavedRuns {
+  const middle = all.slice(FIRST_RUNS_MAX, -LAST_RUNS_MAX)
+  const runs = all.flatMap((run) =>
+    run === middle[0] ? countsOf(run, middle) : middle.includes(run) ? [] : run,
+  )
+  const firsts = chooseLatest(runs, ({ safe }) => safe, LIMITS)
   return {
-    droppedCount: dropped
-      .flatMap(({ shelves }) => [...shelves.values()])
-      .reduce((sum, { last, safe }) => sum + last - safe, droppedBefore),
-    runs: chosen.map(({ node, name, epoch, beganAt, bootId, dates, shelves }) => ({
+    runs: runs.map(({ node, name, epoch, beganAt, bootId, dates, shelves }) => ({
       ...{ node, name, epoch, beganAt, bootId, dates },
       levels: [...shelves].map(([level, shelf]) => saveShelf(level, shelf, firsts.get(shelf))),
     })),
   }
+}
+
+/** The first of several runs, with the counts of all and without records. A collector gets them as gaps. */
+function countsOf(first: DatedRun, runs: readonly DatedRun[]): DatedRun {
+  const shelves = new Map<number, Shelf>()
+  for (const [level, { last, safe }] of runs.flatMap((run) => [...run.shelves])) {
+    const before = shelves.get(level)
+    const counts = { count: (before?.last ?? safe) + last - safe, safe: before?.safe ?? safe }
+    shelves.set(level, new Shelf({ ...counts, droppedAt: first.dates.endedAt }))
+  }
+  return { ...first, shelves }
 }
 
 function saveShelf(level: number, shelf: Shelf, first = shelf.last + 1): SavedLevel {
@@ -73,11 +79,8 @@ function saveShelf(level: number, shelf: Shelf, first = shelf.last + 1): SavedLe
 }
 
 /** @param bootId that of this machine now. @throws an error of any kind if the content is damaged. */
-export function restoreRuns(
-  saved: SavedRuns,
-  bootId: string,
-): { readonly droppedCount: number; readonly runs: DatedRun[] } {
-  const runs = saved.runs.map(({ levels, ...run }): DatedRun => {
+export function restoreRuns(saved: SavedRuns, bootId: string): DatedRun[] {
+  return saved.runs.map(({ levels, ...run }): DatedRun => {
     const { node, name, epoch, beganAt, dates } = run
     if (!isUuid(node) || typeof name !== 'string') throw new TypeError('a run without its node')
     checkCounts(epoch)
@@ -85,8 +88,6 @@ export function restoreRuns(
     const shelves = new Map(levels.map((one) => [one.level, restoreShelf(run, one)]))
     return { ...run, shelves, ...(run.bootId !== bootId && { boot: dates }) }
   })
-  checkCounts(saved.droppedCount)
-  return { droppedCount: saved.droppedCount, runs }
 }
 
 function restoreShelf(

@@ -58,8 +58,8 @@ export type CollectorEvents = {
   /** The collector's own node is about to start. A handler that you add to it here also gets the warnings of its start. */
   starting: (lyre: Lyre) => void
   /**
-   * Nodes are about to hear that all lines so far are saved, and will erase their last words. Sync your files now, and set `keeps`
-   * to false if that fails.
+   * Nodes are about to hear that all lines so far are saved, and will erase their last words. Sync your files before the handler
+   * returns, and set `keeps` to false if that fails. A handler of any event that throws sets it to false too.
    */
   keep: () => void
 }
@@ -279,6 +279,8 @@ export class Collector extends EventEmitter<CollectorEvents> {
       // The types of emit() pair each name with its own line, which a union cannot show.
       this.emit(line.event, line as never)
     } catch (error) {
+      // The line is not saved.
+      this.keeps = false
       this.#host.surface(error)
     }
   }

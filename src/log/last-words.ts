@@ -35,9 +35,8 @@ export class LastWords {
   readonly #courier: LogCourier
   readonly #bootId: () => string
   #earlier: DatedRun[] = []
-  #droppedCount = 0
-  /** What matters about the content of the file. */
-  #saved = ''
+  /** What matters about the content of the file. Undefined after a failed write. */
+  #saved: string | undefined = ''
   #lookAt = NEVER
   #savedAt = -NEVER
   #pauseMs = 0
@@ -53,18 +52,15 @@ export class LastWords {
     this.#bootId = bootId
   }
 
-  /** Takes over the runs in the file. @returns how many records of further runs have found no room there. */
-  restore(): number {
-    const { runs = [], droppedCount = 0 } =
-      this.#file.readLog((saved) => restoreRuns(saved, this.#bootId())) ?? {}
+  /** Takes over the runs in the file. */
+  restore(): void {
+    const runs = this.#file.readLog((saved) => restoreRuns(saved, this.#bootId())) ?? []
     const known = [...this.#earlier, this.#own].map(keyOf)
     const fresh = runs.filter((run) => !known.includes(keyOf(run)))
-    if (fresh.length === 0) return 0
+    if (fresh.length === 0) return
     this.#earlier = [...this.#earlier, ...fresh]
-    this.#droppedCount = droppedCount
     this.#saved = essenceOf(runs)
     this.#courier.carry(this.#earlier)
-    return droppedCount
   }
 
   /** Something severe was logged, or a collector has confirmed records. */
@@ -87,10 +83,12 @@ export class LastWords {
       at - (shelf.get(shelf.safe + 1)?.at ?? -NEVER) >= 0.9 * UNCONFIRMED_MS
     const isDue = urgent.some(isLate)
     if (urgent.length > 0 && !isDue) this.handleChange(now, { isSevere: true })
-    if (this.#save(instant, isDue) !== 'written') return
+    const result = this.#save(instant, isDue)
+    if (result === 'same') return
     const isCalm = now - this.#savedAt > 2 * PAUSE_MS_MAX
     this.#pauseMs = isCalm ? UNCONFIRMED_MS : Math.min(PAUSE_MS_MAX, 2 * this.#pauseMs)
     this.#savedAt = now
+    if (result === 'failed') this.handleChange(now, { isSevere: true })
   }
 
   /** The node stops, or its process ends. @returns whether the records that matter are safe now. */
@@ -115,11 +113,9 @@ export class LastWords {
     const runs = this.#unsafe(instant, withOwn)
     const essence = essenceOf(runs)
     if (essence === this.#saved) return 'same'
-    this.#saved = essence
-    const hasEarlier = runs.length > Number(withOwn)
-    return this.#file.saveLog(saveRuns(runs, hasEarlier ? this.#droppedCount : 0))
-      ? 'written'
-      : 'failed'
+    const isWritten = this.#file.saveLog(saveRuns(runs))
+    this.#saved = isWritten ? essence : undefined
+    return isWritten ? 'written' : 'failed'
   }
 
   #unsafe({ at, timeMs }: LogInstant, withOwn: boolean): DatedRun[] {

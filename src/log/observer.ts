@@ -30,6 +30,8 @@ export interface ObserverOptions {
   readonly name: string
   /** Undefined without the option `state`. */
   readonly stableId?: string | undefined
+  /** See `State.epoch`. */
+  readonly epoch?: number | undefined
   /** The header X-ZRELOG of this node, if it has a collector that takes records only at its own port. */
   readonly header: string | undefined
   readonly level: LogLevel | 'off'
@@ -121,7 +123,7 @@ const STATUS_INTERVAL_MS = 30_000
 const LATE_MIN_MS = 1_000
 
 const UNSENT =
-  'the node stops, and errors or warnings in its log have reached no collector: run lyre log --save, or set the option state (--state), which keeps them for the next start'
+  'the node has ended, and errors or warnings in its log have reached no collector: run lyre log --save, or set the option state (--state), which keeps them for the next start'
 
 const NOTHING: LogSenderDiagnostics = {
   records: 0,
@@ -162,6 +164,9 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   /** The uptime minus the monotonic clock, at the last sleep. */
   #asleepMs: number | undefined
   #hasCrashed = false
+  #hasEnded = false
+  /** Whether an error, or a warning of the application, came after the last warning `log-unsent`. */
+  #hasNews = false
   #hasUnsent = false
   /** The host does not keep it alive. */
   readonly #endHandler = (end: ProcessEnd): void => this.#handleEnd(end)
@@ -218,7 +223,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   }
 
   leave(): void {
-    this.#hasUnsent = this.#outlets?.hasUnsent === true
+    this.#hasUnsent = this.#outlets?.hasUnsent({ isFlushed: false }) === true
     this.#outlets?.flush()
   }
 
@@ -229,10 +234,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     this.#endpoint = undefined
     this.#statusAt = NEVER
     const stopped = this.#outlets?.stop(lingerMs)
-    const isSaved = this.#outlets?.save()
-    if (this.#hasUnsent && !isSaved) {
-      this.#handlers.warn({ type: 'warning', code: 'log-unsent', text: UNSENT, causes: [] })
-    }
+    this.#save()
     await stopped
   }
 
@@ -255,6 +257,10 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
       throw new UsageError('the fields of a record are an object of names and values')
     }
     this.#record(level, 'text', { text, fields })
+    if (!this.#hasEnded) return
+    // A later handler of the event `exit` logs.
+    this.#outlets?.rush()
+    if (LOG_LEVELS[level] <= LOG_LEVELS.warning) this.#saveAtEnd()
   }
 
   handleGroup(type: 'join' | 'leave', group: string): void {
@@ -351,10 +357,10 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   }
 
   #createOutlets(): void {
-    const { uuid, name, publish, recordsMax, bytesMax, membership } = this.#options
+    const { uuid, name, epoch, publish, recordsMax, bytesMax, membership } = this.#options
     const level = this.#level
     if (level === 'off' || !publish) return
-    const options = { uuid, name, level, recordsMax, bytesMax, membership }
+    const options = { uuid, name, epoch, level, recordsMax, bytesMax, membership }
     this.#outlets = new LogOutlets(this.#host, options, this.#handlers)
     this.#host.watchEnd?.(this.#endHandler)
     this.#connect()
@@ -363,11 +369,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   /** Also connects to collectors that entered while the node was starting, or while its level was `off`. */
   #connect(): void {
     if (this.#endpoint === undefined) return
-    const lost = this.#outlets?.start(this.#endpoint) ?? 0
-    if (lost > 0) {
-      const text = `${lost} records of earlier starts have found no room in the state folder`
-      this.#record('warning', 'dropped', { text, fields: { records: lost } })
-    }
+    this.#outlets?.start(this.#endpoint)
     for (const [peer, collecting] of this.#collectors) this.#announce(peer, collecting)
   }
 
@@ -457,9 +459,22 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
         fields: { code },
       })
     }
+    this.#hasEnded = true
     this.#outlets?.flush()
-    this.#outlets?.save()
     this.#handlers.write()
+    this.#saveAtEnd()
+  }
+
+  #saveAtEnd(): void {
+    this.#hasUnsent = this.#outlets?.hasUnsent({ isFlushed: true }) === true
+    this.#save()
+  }
+
+  /** Saves the last words, or tells the program that they are lost. */
+  #save(): void {
+    if (this.#outlets?.save() || !this.#hasUnsent || !this.#hasNews) return
+    this.#hasNews = false
+    this.#handlers.warn({ type: 'warning', code: 'log-unsent', text: UNSENT, causes: [] })
   }
 
   #recordTrace(trace: Trace): void {
@@ -486,6 +501,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     const { peer, group = '', text = '', fields } = rest
     if (this.#isRecorded(level)) {
       const [number, what] = [LOG_LEVELS[level], LOG_EVENTS[event]]
+      this.#hasNews ||= level === 'error' || (level === 'warning' && event === 'text')
       this.#outlets?.log({ level: number, event: what, peer, group, text, fields })
     }
     const channel = CHANNELS[event]

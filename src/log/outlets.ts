@@ -6,7 +6,7 @@ import type { Uuid } from '../../protocol/base/bytes.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import { LOG_EVENTS, LOG_LEVELS, type LogLevel } from '../../protocol/logging/log.ts'
 import { LogCourier, type Parcel } from '../../protocol/logging/log-courier.ts'
-import { type LogEntry, urgentOf } from '../../protocol/logging/log-run.ts'
+import type { LogEntry } from '../../protocol/logging/log-run.ts'
 import type { Problems } from '../base/problems.ts'
 import type { Host } from '../host.ts'
 import type { LogExchange } from './exchange.ts'
@@ -70,11 +70,10 @@ export class LogOutlets {
     return this.#isOff || (isDone && this.#host.clock.now() >= this.#metAt)
   }
 
-  /** Whether errors, or warnings of the application, have reached no collector at all. */
-  get hasUnsent(): boolean {
+  /** See `LogCourier.hasUnseen()`. */
+  hasUnsent({ isFlushed }: { readonly isFlushed: boolean }): boolean {
     if (this.#isOff || this.sender.hasCollector) return false
-    const isSeen = this.#courier.readerCount > 0 && this.#courier.isDone
-    return !isSeen && urgentOf(this.sender.run).length > 0
+    return this.#courier.hasUnseen({ isFlushed: isFlushed && this.#startedAt !== undefined })
   }
 
   setLevel(level: LogLevel | 'off'): void {
@@ -84,20 +83,18 @@ export class LogOutlets {
     this.#send()
   }
 
-  /** @returns how many records of earlier runs have found no room in the state folder. */
-  start(endpoint: string): number {
+  start(endpoint: string): void {
     this.#startedAt = this.#host.clock.now()
     this.sender.start(endpoint)
-    const droppedCount = this.#lastWords?.restore() ?? 0
+    this.#lastWords?.restore()
     if (!this.#isServing) this.#serve()
     this.#sendSoon()
-    return droppedCount
   }
 
   log(entry: LogEntry): void {
     this.sender.log(entry)
     const { level, event } = entry
-    if (level === LOG_LEVELS.error) this.#rush()
+    if (level === LOG_LEVELS.error) this.rush()
     if (level === LOG_LEVELS.error || (level === LOG_LEVELS.warning && event === LOG_EVENTS.text)) {
       this.#lastWords?.handleChange(this.#host.clock.now(), { isSevere: true })
     }
@@ -143,6 +140,14 @@ export class LogOutlets {
     this.#isFinishing = true
     this.#courier.setStopping(true)
     this.#send()
+  }
+
+  /** Sends the new records now, because the process may end before its next turn. */
+  rush(): void {
+    if (this.#startedAt === undefined || this.#isOff) return
+    const parcels = this.#courier.rush(this.sender.clock.read())
+    this.#post(parcels)
+    if (parcels.length > 0) this.#node.write()
   }
 
   /** Sends the latest records, because there is no time to wait for collectors. */
@@ -195,13 +200,6 @@ export class LogOutlets {
       },
       handleExit: (uuid) => this.#courier.handleExit(uuid),
     })
-  }
-
-  #rush(): void {
-    if (this.#startedAt === undefined || this.#isOff) return
-    const parcels = this.#courier.rush(this.sender.clock.read())
-    this.#post(parcels)
-    if (parcels.length > 0) this.#node.write()
   }
 
   #sendSoon(): void {

@@ -18,6 +18,8 @@ import { LogClock } from './log-clock.ts'
 export interface LogSenderOptions {
   readonly uuid: Uuid
   readonly name: string
+  /** Tells this run from others with the same uuid. Default: the time. */
+  readonly epoch?: number | undefined
   /** The least severe level that is sent. */
   readonly level: LogLevel | 'off'
   /** Records of each level that are kept for collectors that come later. */
@@ -78,7 +80,8 @@ export class LogSender {
     this.#host = host
     this.#handlers = handlers
     this.clock = new LogClock(host.clock)
-    const { timeMs: epoch, at: beganAt } = this.clock.read()
+    const { timeMs, at: beganAt } = this.clock.read()
+    const { epoch = timeMs } = options
     this.#publisher = new LogPublisher({
       ...{ node, name, level: numberOf(level), epoch, beganAt },
       ...{ recordsMax, bytesMax, collectorsMax: COLLECTORS_MAX },

@@ -135,7 +135,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const { state: path, keepUuid, remember } = settings
     if (path !== undefined) {
       const fresh = { id: drawUuid(), uuid: drawn }
-      this.#identity = new State(host.storage, { path, remember, fresh })
+      this.#identity = new State(host.storage, { path, remember, keepUuid, fresh })
     }
     const identity = this.#identity
     const uuid = keepUuid ? (identity?.uuid ?? drawn) : drawn

@@ -108,6 +108,7 @@ function createLog(
     uuid,
     name,
     stableId: identity?.id,
+    epoch: identity?.epoch,
     header: mark === undefined ? header : undefined,
   }
   return new Observer(

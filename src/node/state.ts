@@ -58,6 +58,8 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   readonly id: string
   /** The uuid of the first node of this folder, for those that keep it. */
   readonly uuid: Uuid
+  /** With `keepUuid`, the epoch of the log: the time, but above that of the last start, which may have had the same time. */
+  readonly epoch: number | undefined
   readonly #path: string
   readonly #folder: Folder
   readonly #storage: Storage
@@ -90,6 +92,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     options: {
       readonly path: string
       readonly remember: boolean
+      readonly keepUuid?: boolean
       readonly fresh: { readonly id: string; readonly uuid: Uuid }
     },
   ) {
@@ -101,6 +104,11 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     this.uuid = uuid
     this.#savedCount = this.#readOptional(STARTS, asCount) ?? 0
     this.#incarnation = this.#savedCount
+    if (options.keepUuid)
+      this.epoch = Math.max(
+        Math.floor(storage.date()),
+        (this.#readOptional(STARTS, asEpoch) ?? -1) + 1,
+      )
     if (options.remember) {
       const peers = this.#readOptional(PEERS, asPeers) ?? []
       this.#peers = new RecentMap(PEERS_MAX)
@@ -195,7 +203,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     // seem to be older than this one (harmony.md 9.1).
     const count = Math.max(this.#readOptional(STARTS, asCount) ?? 0, this.#savedCount) + 1
     this.#incarnation = count
-    if (this.#save(STARTS, fileOf('starts', { count }))) this.#savedCount = count
+    if (this.#save(STARTS, fileOf('starts', { count, epoch: this.epoch }))) this.#savedCount = count
   }
 
   /** Writes what has changed, and releases the folder. */
@@ -381,6 +389,11 @@ function asIdentity(content: unknown): { readonly id: string; readonly uuid: Uui
   const { lyre, id, uuid } = content as Record<string, unknown>
   if (lyre !== 'identity' || typeof id !== 'string' || typeof uuid !== 'string') return undefined
   return isUuid(id) && isUuid(uuid) ? { id, uuid } : undefined
+}
+
+function asEpoch(content: unknown): number {
+  const { epoch } = Object(content) as Record<string, unknown>
+  return Number.isSafeInteger(epoch) && Number(epoch) < Number.MAX_SAFE_INTEGER ? Number(epoch) : -1
 }
 
 function asCount(content: unknown): number | undefined {

@@ -59,3 +59,22 @@ t.test(
     t.match(lines, [{ text: 'no sensor' }, { event: 'crash', fields: { code: 3 } }])
   },
 )
+
+t.test('an error from a handler of the event exit is saved too', async (t) => {
+  const { collector, lines, run } = await create(t)
+  const options = { state: t.testdir() }
+  const hook = "process.on('exit', () => lyre.log('error', 'the valve is open'))"
+  await run(`${hook}; lyre.start().then(() => process.exit(2))`, options).exited
+  await collector.start()
+  run('lyre.start()', options)
+  await eventually('the restart', () => lines.includes('restart'))
+  t.match(lines, [{ event: 'crash' }, { text: 'the valve is open' }, 'restart'])
+})
+
+t.test('a program without a state folder is warned of an exception after stop()', async (t) => {
+  const { run } = await create(t)
+  const job = run(`lyre.on('warning', ({ code }) => console.error(code))
+    lyre.start().then(() => lyre.stop()).then(() => { throw new Error('late') })`)
+  await job.exited
+  t.match(job.errors, /^log-unsent$/m)
+})

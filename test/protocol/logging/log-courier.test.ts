@@ -79,7 +79,7 @@ const wordsOf = (events) =>
 /** Saves runs, and reads them as a later start does. */
 function carry(runs, { bootId = 'same', dates = { endedAt: 0, timeMs: undefined } } = {}) {
   const dated = runs.map((run) => ({ ...run, shelves: run.shelves, bootId: 'same', dates }))
-  return restoreRuns(JSON.parse(JSON.stringify(saveRuns(dated, 0))), bootId)
+  return restoreRuns(JSON.parse(JSON.stringify(saveRuns(dated))), bootId)
 }
 
 t.test('messages are read as they were written, and damage is refused (log.md 7.1)', async (t) => {
@@ -139,7 +139,10 @@ t.test('records wait a moment for others, and errors do not (log.md 7.3)', async
   }
   t.same(rush('first'), ['soon', 'first'])
   for (let count = 0; count < 100; count++) world.log(INFO, 'x'.repeat(1_000))
-  t.same([...'1234567890'].flatMap(rush), [...'1234567'], 'ahead of chatter, but not without end')
+  const texts = Array.from({ length: 200 }, (_, index) => `${index}`.padEnd(1_000))
+  const rushed = texts.flatMap(rush)
+  t.same(rushed.slice(0, 64), texts.slice(0, 64), 'ahead of chatter')
+  t.ok(rushed.length < 132, 'but not without end')
 })
 
 t.test(
@@ -192,6 +195,24 @@ t.test(
     world.courier.handleExit(DESK)
     t.same(wordsOf(world.deliver()), ['lost on the way'])
     t.equal(world.collector.diagnostics(0).refused.duplicate, 0)
+  },
+)
+
+t.test(
+  'last records count as received by a collector that has been reading (log.md 8)',
+  async (t) => {
+    for (const [isReading, given] of [
+      [true, 1],
+      [false, 0],
+    ]) {
+      const world = create()
+      world.deliver()
+      world.log(INFO, 'all is well')
+      world.now += 1_000
+      if (!isReading) world.poll()
+      world.courier.flush(world.instant())
+      t.equal(world.run.shelves.get(INFO).given, given)
+    }
   },
 )
 
@@ -278,7 +299,7 @@ t.test('the last words of a run come before the restart (log.md 6.6, 7.7, 8.1)',
     world.now = endedAt
     world.log(ERROR, 'out of memory', former)
     world.now += HOUR_MS
-    world.courier.carry(carry([former], boot).runs)
+    world.courier.carry(carry([former], boot))
     const events = world.deliver()
     t.has(
       events.find(({ record }) => record),
@@ -317,14 +338,13 @@ t.test('the saved file has the errors of each run before any chatter (log.md 8.1
     for (let count = 0; count < 50; count++) world.log(INFO, 'chatter', run)
     return run
   })
-  const saved = carry(runs)
-  world.courier.carry(saved.runs)
+  world.courier.carry(carry([...carry(runs.slice(0, 36)), ...runs.slice(36)]))
   const events = world.deliver()
   const crashes = wordsOf(events).filter((text) => text.startsWith('crash'))
   t.same([crashes.length, crashes[7], crashes[8]], [32, 'crash 7', 'crash 16'])
   const counts = events.map(({ type, count = 1 }) => (type === 'restart' ? 0 : count))
   t.equal(
-    counts.reduce((sum, count) => sum + count, saved.droppedCount),
+    counts.reduce((sum, count) => sum + count, 0),
     40 * 51,
   )
 })
@@ -333,7 +353,7 @@ t.test('a damaged file of runs is refused (log.md 8.2)', async (t) => {
   const run = runOf()
   create().log(ERROR, 'text', run)
   const dated = { ...run, shelves: run.shelves, bootId: 'a', dates: { endedAt: 1 } }
-  const text = JSON.stringify(saveRuns([dated], 0))
+  const text = JSON.stringify(saveRuns([dated]))
   for (const [from, to] of [
     [NODE, 'nobody'],
     ['"level":1', '"level":0'],

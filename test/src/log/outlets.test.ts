@@ -90,6 +90,29 @@ t.test('a job whose errors reach nobody is warned, and one with only chatter is 
   }
 })
 
+t.test('a job is warned whose warnings the only collector does not want', async (t) => {
+  const { simulation, collect, start, warnings } = create(t)
+  await collect({ level: 'error' })
+  const job = await start()
+  job.log('warning', 'x')
+  await simulation.runUntil(job.stop())
+  t.same(warnings, ['log-unsent'])
+})
+
+t.test('two boots with one uuid and the same clock are two runs (log.md 4.2)', async (t) => {
+  const { simulation, collect, start, texts } = create(t)
+  await collect()
+  let pi = await start({ state: 'state', log: {} })
+  for (const text of ['first', 'second']) {
+    await simulation.runUntil(pi.stop())
+    simulation.setWallClock('pi', 21_000 - pi.clock.wall())
+    pi = await start({ state: 'state', keepUuid: true })
+    pi.log('error', text)
+    await simulation.run(3_000)
+  }
+  t.same(texts(), ['first', 'restart', 'second'])
+})
+
 for (const [how, end] of [
   ['stop()', (simulation, pi) => simulation.runUntil(pi.stop())],
   ['a power cut', (simulation, pi) => simulation.run(3_000).then(() => simulation.crash(pi))],
@@ -150,6 +173,28 @@ t.test(
     t.equal(texts().filter((text) => text === 'the battery is low').length, 2, 'and again to save')
   },
 )
+
+t.test('last words that a full card has refused are saved later (log.md 8)', async (t) => {
+  const { simulation, start, isSaved } = create(t)
+  const pi = await start({ state: 'state' })
+  simulation.disk('pi').isFull = true
+  pi.log('error', 'the pump has stalled')
+  await simulation.run(3_000)
+  simulation.disk('pi').isFull = false
+  await simulation.runUntil(pi.stop())
+  t.ok(isSaved())
+})
+
+t.test('a collector whose handler throws erases no last words (log.md 7.5)', async (t) => {
+  const { simulation, start } = create(t)
+  const collector = simulation.createCollector().once('record', () => {
+    throw new Error('the disk is full')
+  })
+  await collector.start()
+  await start()
+  await t.rejects(simulation.run(3_000), /the disk is full/)
+  t.equal(collector.keeps, false)
+})
 
 t.test('an error leaves before the program blocks (log.md 7.3)', async (t) => {
   const { simulation, collect, start, texts } = create(t)
