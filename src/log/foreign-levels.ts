@@ -1,9 +1,11 @@
 // The levels of other loggers, such as pino, winston, syslog, Python and Java, as levels of Lyre.
 
-import type { LogLevel } from '../../protocol/logging/log.ts'
+import { LOG_LEVELS, type LogLevel } from '../../protocol/logging/log.ts'
 
 const NAME_KEY = /^level_?name$/i
-const KEY = /^(?:(?:log[._]?)?level|lvl|severity(?:_?text)?|@l)$/i
+const KEY = /^(?:(?:log[._]?)?level|lvl|@l)$/i
+/** Programs also have fields of their own with such a name. */
+const SEVERITY_KEY = /^severity(?:_?text)?$/i
 
 const WORDS: readonly (readonly [LogLevel, string])[] = [
   ['error', 'emergency emerg panic dpanic fatal ftl alert critical crit severe error err eror'],
@@ -31,10 +33,29 @@ export function isNameKey(key: string): boolean {
   return NAME_KEY.test(key)
 }
 
-/** The keys of a line that may have its level, the most likely first. */
-export function levelKeysOf(line: object): string[] {
-  const keys = Object.keys(line)
-  return [...keys.filter(isNameKey), ...keys.filter((key) => KEY.test(key))]
+/** Whether a key may have the level of its line. */
+export function isLevelKey(key: string): boolean {
+  return NAME_KEY.test(key) || KEY.test(key) || SEVERITY_KEY.test(key)
+}
+
+/** Whether a key has the level only if no other key has it. */
+export function isSeverityKey(key: string): boolean {
+  return SEVERITY_KEY.test(key)
+}
+
+/** The key with the level of a line. Undefined if no key has a known level. */
+export function levelKeyOf(line: Readonly<Record<string, unknown>>): string | undefined {
+  const keys = Object.keys(line).filter((key) => isLevelKey(key) && levelOf(line[key]))
+  const [named, plain, severity] = [NAME_KEY, KEY, SEVERITY_KEY].map((kind) =>
+    keys.find((key) => kind.test(key)),
+  )
+  if (named !== undefined || plain === undefined || severity === undefined) {
+    return named ?? plain ?? severity
+  }
+  // A number beside `"severity":"ERROR"` may be the level of a tank, so the more severe one counts.
+  const isName = (key: string) => Number.isNaN(Number(line[key]))
+  const rankOf = (key: string) => LOG_LEVELS[levelOf(line[key]) as LogLevel]
+  return !isName(plain) && isName(severity) && rankOf(severity) < rankOf(plain) ? severity : plain
 }
 
 /** Reads a name or a number. @returns undefined if it is no known level. */

@@ -3,10 +3,14 @@
 import { EventEmitter } from 'eventemitter3'
 import { parseForeignJson } from '../../protocol/base/foreign-json.ts'
 import { JSON_BYTES_MAX } from '../../protocol/base/json-size.ts'
-import type { LogFields, LogLevel } from '../../protocol/logging/log.ts'
+import { ELLIPSIS } from '../../protocol/logging/field-parts.ts'
+import { LOG_LEVELS, type LogFields, type LogLevel } from '../../protocol/logging/log.ts'
 import { warnOfUnknownOptions } from '../base/unknown-options.ts'
 import type { WarningNode } from '../base/warnings.ts'
-import { isNameKey, levelKeysOf, levelOf } from './foreign-levels.ts'
+import { UsageError } from '../errors.ts'
+import { isLevelKey, isNameKey, isSeverityKey, levelKeyOf, levelOf } from './foreign-levels.ts'
+import { JsonMembers } from './json-members.ts'
+import { type PacedNode, Pacer } from './pacer.ts'
 
 /** A destination for pino and other loggers that write lines of JSON, and for `pipe()` of a stream. */
 export interface LogStream extends EventEmitter {
@@ -14,7 +18,7 @@ export interface LogStream extends EventEmitter {
   readonly writable: true
   /**
    * Takes lines, or parts of lines.
-   * @returns true: there is no need to wait for `drain`.
+   * @returns false if a stream that is piped into this one has to wait for `drain`. Without such a stream, it is always true.
    */
   write(chunk: string | Uint8Array): boolean
   /** Logs the last line if it had no line feed, and emits `finish`. */
@@ -27,8 +31,25 @@ export interface LogStream extends EventEmitter {
   getMaxListeners(): number
 }
 
-/** The longest part of a line that is kept until its end arrives, in characters. The rest is cut off. */
+/** The longest part of a line that is kept whole until its end arrives, in characters. */
 const LINE_CHARS_MAX = 262_144
+
+/** The parts of JSON that tell the numbers of Python, which JSON does not have, from words in strings. */
+const TOKEN = /\\.|"|NaN|-?Infinity/g
+
+/** A line, or what is kept of a long one. */
+interface Line {
+  readonly text: string
+  /** Those of the whole line, if `text` is only its beginning. */
+  readonly members?: JsonMembers
+}
+
+/** The level is undefined if the line has no known one. */
+interface ForeignRecord {
+  readonly level: LogLevel | undefined
+  readonly text: string
+  readonly fields: LogFields
+}
 
 /** pino begins each line with its level. A field with the same key may follow, which would replace the level in JSON.parse(). */
 const LEADING_LEVEL = /^\{"level":(\d{1,9}|"\w{1,32}"),(?=")/
@@ -43,44 +64,73 @@ const TIMESTAMP_KEYS: readonly string[] = ['timestamp', '@timestamp', '@t', 'ts'
 /**
  * Sends the lines of a JSON logger to `lyre.log()`: `pino(logStream(lyre))`. The level, under a key such as `level` or `severity`,
  * and `msg` or `message` become the level and the text; all other keys except the logger's timestamp in `time` become fields. A line with
- * an unknown level keeps it as a field. A line that is not a JSON object becomes a text. It never throws.
- * @param options `messageKey`: the key of the text. Default: `msg`, or else `message`.
+ * an unknown level keeps it as a field. A line that is not a JSON object becomes a text. Writing never throws.
+ * A stream that is piped into it waits for the collectors that are reading.
+ * @param options `messageKey`: the key of the text. Default: `msg`, or else `message`. `level`: the level of lines that have no known
+ * one. Default: `info`, or the level of the node if that is more severe.
+ * @throws UsageError if `level` is no level.
  */
 export function logStream(
   lyre: { log(level: LogLevel, text: string, fields?: LogFields): void },
-  options: { readonly messageKey?: string } = {},
+  options: { readonly messageKey?: string; readonly level?: LogLevel } = {},
 ): LogStream {
   warnOfUnknownOptions(isNode(lyre) ? lyre : undefined, 'logStream()', options, {
     messageKey: true,
+    level: true,
   })
-  const { messageKey } = options
+  const { messageKey, level: fallback } = options
+  if (fallback !== undefined && !Object.hasOwn(LOG_LEVELS, fallback)) {
+    const levels = Object.keys(LOG_LEVELS).join(', ')
+    throw new UsageError(`level has to be one of ${levels}, not ${String(fallback)}`)
+  }
   const decoder = new TextDecoder()
-  let begun = ''
-  const tell = (line: string) => {
-    if (line.trim() === '') return
+  const emitter = new EventEmitter()
+  let begun: Line = { text: '' }
+  let pacer: Pacer | undefined
+  let needsDrain = false
+  const drain = () => {
+    needsDrain = false
+    emitter.emit('drain')
+  }
+  emitter.once('pipe', () => {
+    if (isPaced(lyre)) pacer = Pacer.of(lyre)
+  })
+  const log = (line: Line) => {
     const { level, text, fields } = recordOf(line, messageKey)
     const has = Object.keys(fields).length > 0
-    lyre.log(level ?? recordedLevelOf(lyre), text, has ? fields : undefined)
+    lyre.log(level ?? fallback ?? recordedLevelOf(lyre), text, has ? fields : undefined)
   }
-  const emitter = new EventEmitter()
+  const endLine = (last: string) => {
+    const line = begun.members ? extended(begun, last, messageKey) : { text: begun.text + last }
+    begun = { text: '' }
+    if (line.text.trim() === '') return
+    if (pacer === undefined) log(line)
+    else pacer.add({ chars: line.text.length, log: () => log(line) })
+  }
   const stream: LogStream = Object.assign(emitter as LogStream, {
     writable: true,
     write(chunk: string | Uint8Array) {
       const text = typeof chunk === 'string' ? chunk : decoder.decode(chunk, { stream: true })
       // Only the new text is searched, so that a line in many small parts takes linear time.
-      const lines = text.split('\n')
-      if (begun.length < LINE_CHARS_MAX || lines.length > 1) lines[0] = begun + lines[0]
-      else lines[0] = begun
-      begun = (lines.pop() as string).slice(0, LINE_CHARS_MAX)
-      for (const line of lines) tell(line)
-      return true
+      const parts = text.split('\n')
+      const rest = parts.pop() as string
+      for (const part of parts) endLine(part)
+      begun = extended(begun, rest, messageKey)
+      if (pacer?.isWaiting && !needsDrain) {
+        needsDrain = true
+        pacer.afterWait(drain)
+      }
+      return !needsDrain
     },
     end(chunk?: unknown) {
       if (typeof chunk === 'string' || chunk instanceof Uint8Array) stream.write(chunk)
-      tell(begun)
-      begun = ''
-      emitter.emit('finish')
-      if (typeof chunk === 'function') chunk()
+      endLine('')
+      const finish = () => {
+        emitter.emit('finish')
+        if (typeof chunk === 'function') chunk()
+      }
+      if (pacer?.isWaiting) pacer.afterWait(finish)
+      else finish()
       return stream
     },
     prependListener: emitter.on,
@@ -92,26 +142,54 @@ export function logStream(
   return stream
 }
 
-/** The level is undefined if the line has an unknown one. */
-function recordOf(
-  line: string,
-  messageKey: string | undefined,
-): { readonly level: LogLevel | undefined; readonly text: string; readonly fields: LogFields } {
+function extended(line: Line, part: string, messageKey: string | undefined): Line {
+  if (line.members !== undefined) {
+    line.members.add(part)
+    return line
+  }
+  const text = line.text + part
+  if (text.length <= LINE_CHARS_MAX) return { text }
+  const members = membersOf(text, messageKey)
+  return { text: text.slice(0, LINE_CHARS_MAX - ELLIPSIS.length) + ELLIPSIS, members }
+}
+
+function membersOf(text: string, messageKey: string | undefined): JsonMembers {
+  const keys = [messageKey, 'msg', 'message', 'log']
+  return new JsonMembers((key) => keys.includes(key) || isLevelKey(key)).add(text)
+}
+
+/** A line that is no JSON object becomes a text, with the level that its readable members name. */
+function recordOf(line: Line, messageKey: string | undefined): ForeignRecord {
+  const { text } = line
+  const whole = line.members === undefined ? recordOfJson(text, messageKey) : undefined
+  if (whole !== undefined) return whole
+  const { json, parts } = line.members ?? membersOf(text, messageKey)
+  const isLong = line.members !== undefined || text.length > LINE_CHARS_MAX
+  const shortened = isLong && json !== undefined ? recordOfJson(json, messageKey) : undefined
+  if (shortened !== undefined) return shortened
+  const readable = parts
+    .filter((part) => parse(part) !== undefined)
+    .map((part) => part.slice(1, -1))
+  return { level: recordOfJson(`{${readable}}`, messageKey)?.level, text, fields: {} }
+}
+
+/** @returns undefined if the line is no JSON object. */
+function recordOfJson(line: string, messageKey: string | undefined): ForeignRecord | undefined {
   const [head = '', word = ''] = LEADING_LEVEL.exec(line) ?? []
   const leading = levelOf(word.replaceAll('"', ''))
   const [stamp = ''] = (leading && LEADING_TIME.exec(line.slice(head.length))) ?? []
   const parsed = parse(leading === undefined ? line : `{${line.slice(head.length + stamp.length)}`)
-  if (parsed === undefined) return { level: leading ?? 'info', text: line, fields: {} }
+  if (parsed === undefined) return undefined
   const { msg, message: other } = parsed
   const textKey = messageKey ?? (msg === undefined && typeof other === 'string' ? 'message' : 'msg')
   const { [textKey]: message, ...fields } = stamp === '' ? withoutTimestamp(parsed) : parsed
   const text = typeof message === 'string' ? message : (JSON.stringify(message) ?? '')
-  const keys = levelKeysOf(fields)
-  const key = keys.find((key) => levelOf(fields[key]) !== undefined)
-  const nested = (key ?? leading) === undefined ? nestedLevelOf(fields) : undefined
+  const key = levelKeyOf(fields)
+  const isOpen = leading === undefined && (key === undefined || isSeverityKey(key))
+  const nested = isOpen ? nestedLevelOf(fields) : undefined
   if (nested !== undefined) return { ...nested, text }
   if (key === undefined || (leading !== undefined && !isNameKey(key))) {
-    return { level: leading ?? (keys.length === 0 ? 'info' : undefined), text, fields }
+    return { level: leading, text, fields }
   }
   const { [key]: level, ...rest } = fields
   return { level: levelOf(level), text, fields: rest }
@@ -137,12 +215,21 @@ function nestedLevelOf({
 }
 
 function parse(line: string): Record<string, unknown> | undefined {
+  if (!line.trimStart().startsWith('{')) return undefined
   try {
-    const value: unknown = parseForeignJson(line, JSON_BYTES_MAX)
-    const isObject = typeof value === 'object' && value !== null && !Array.isArray(value)
-    if (isObject) return value as Record<string, unknown>
-  } catch {}
-  return undefined
+    return parseForeignJson(withQuotedNumbers(line), JSON_BYTES_MAX) as Record<string, unknown>
+  } catch {
+    return undefined
+  }
+}
+
+function withQuotedNumbers(json: string): string {
+  if (!/NaN|Infinity/.test(json)) return json
+  let isInString = false
+  return json.replace(TOKEN, (token) => {
+    if (token === '"') isInString = !isInString
+    return isInString || token === '"' ? token : `"${token}"`
+  })
 }
 
 /** `info`, unless the node would leave that out. */
@@ -154,4 +241,9 @@ function recordedLevelOf(lyre: object): LogLevel {
 /** A program may pass any object with log(). */
 function isNode(lyre: object): lyre is WarningNode {
   return typeof (lyre as Partial<WarningNode> | undefined)?.clock?.defer === 'function'
+}
+
+function isPaced(lyre: object): lyre is PacedNode {
+  const { clock, diagnostics, beforeStop } = lyre as Partial<PacedNode>
+  return [clock?.schedule, diagnostics, beforeStop].every((method) => typeof method === 'function')
 }

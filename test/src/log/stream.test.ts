@@ -1,8 +1,10 @@
+import { once } from 'node:events'
 import { hostname } from 'node:os'
-import { Readable } from 'node:stream'
+import { PassThrough, Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import pino from 'pino'
-import t from 'tap'
+import t, { type Test } from 'tap'
+import { Simulation } from '../../../sim/index.ts'
 import { logStream } from '../../../src/log/stream.ts'
 
 type Said = readonly [level: string, text: string, fields?: object]
@@ -177,4 +179,148 @@ t.test('streams of Node.js can be piped into the stream', async (t) => {
   await new Promise((resolve) => Readable.from(['one\ntwo']).pipe(stream).once('finish', resolve))
   await pipeline(Readable.from(['three']), logStream(log))
   t.equal(log.said.map(([, text]) => text).join(), 'one,two,three')
+})
+
+/** What a node with this level is told for a text that arrives in pieces, as from a pipe. */
+function saidOfText(text: string, logLevel = 'info', options = {}): Said[] {
+  const log = Object.assign(new Log(), { logLevel })
+  const stream = logStream(log, options)
+  for (let at = 0; at < text.length; at += 65_535) stream.write(text.slice(at, at + 65_535))
+  stream.end()
+  return log.said
+}
+
+t.test('NaN and Infinity, as Python writes them, become texts', async (t) => {
+  const line = String.raw`{"levelname": "ERROR", "message": "\": NaN,", "v": NaN, "w": [-Infinity,Infinity]}`
+  t.strictSame(saidOfText(line), [['error', '": NaN,', { v: 'NaN', w: ['-Infinity', 'Infinity'] }]])
+})
+
+t.test('a very long line keeps its level, its text and its small fields', async (t) => {
+  const rows = Array.from({ length: 30_000 }, (_, id) => ({ id, v: 'a"},\\' }))
+  const line = JSON.stringify({ body: 'ü"'.repeat(200_000), rows, level: 'error', msg: 'no', n: 1 })
+  t.match(saidOfText(`${line}\n{"level":40}`), [
+    ['error', /^no$/, { body: /^(ü")+ü?…$/, rows: /^\[\{"id":0,.*…$/, n: 1 }],
+    ['warning'],
+  ])
+})
+
+t.test('the fields of a very long line that find no room are counted', async (t) => {
+  const fields = Object.fromEntries(Array.from({ length: 50_000 }, (_, n) => [`key${n}`, n]))
+  const [[level, text, kept = {}] = []] = saidOfText(
+    JSON.stringify({ ...fields, levelname: 'ERROR', message: 'no' }),
+  )
+  t.same([level, text], ['error', 'no'])
+  t.match(kept, { key0: 0, '…': `${50_001 - Object.keys(kept).length} more` })
+})
+
+t.test('a very long plain line is cut at one place, and marked', async (t) => {
+  t.match(saidOfText(`${'a'.repeat(400_000)}b\nc`), [
+    ['info', /^a+…$/],
+    ['info', /^c$/],
+  ])
+})
+
+t.test('a line that is broken JSON stays whole, at the level that it names', async (t) => {
+  for (const line of [
+    '{"levelname": "ERROR", "message": "the pu',
+    '{"v": undefined, "level": "error"}',
+    '{"msg":"one","level":"error"}{"msg":"two","level":"error"}',
+  ]) {
+    t.same(saidOfText(line), [['error', line, undefined]])
+  }
+})
+
+t.test('a field called severity does not replace the level', async (t) => {
+  const lines = [
+    { severity: 7, level: 'error' },
+    { severity: 'info', level: 50 },
+    { severity: 7, log: { level: 'error' } },
+    { severity: 'critical', level: 'info' },
+    { severity: 'ERROR', level: 12 },
+  ]
+  t.same(saidOf(lines), [
+    ['error', '', { severity: 7 }],
+    ['error', '', { severity: 'info' }],
+    ['error', '', { severity: 7 }],
+    ['info', '', { severity: 'critical' }],
+    ['error', '', { level: 12 }],
+  ])
+})
+
+t.test('lines without a level are recorded, unless the option level says otherwise', async (t) => {
+  const text = 'Traceback:\n{"msg":"one"}\n{"level":"LOUD"}\n{"level":"debug"}'
+  const levelsOf = (options = {}) => saidOfText(text, 'warning', options).map(([level]) => level)
+  t.same(levelsOf(), ['warning', 'warning', 'warning', 'debug'])
+  t.same(levelsOf({ level: 'info' }), ['info', 'info', 'info', 'debug'])
+  t.throws(() => levelsOf({ level: 'warn' }), { name: 'UsageError', message: /not warn/ })
+})
+
+const BURST_COUNT = 20_000
+const BURST = 'x\n'.repeat(BURST_COUNT)
+
+/** A node, and a collector of this level that counts the texts and the lost records. */
+async function startPair(t: Test, level: 'info' | 'error') {
+  const simulation = new Simulation({ seed: 1 })
+  t.teardown(() => simulation.stop())
+  const counts = { texts: 0, lost: 0 }
+  const collector = simulation.createCollector({ level })
+  collector.on('record', ({ record }) => {
+    if (record.event === 'text') counts.texts++
+  })
+  collector.on('gap', ({ count }) => {
+    counts.lost += count
+  })
+  const lyre = simulation.createLyre({ log: { level: 'info' } })
+  await collector.start()
+  await lyre.start()
+  await simulation.run(3_000)
+  const pipeBurst = async (stream = logStream(lyre)) => {
+    const source = new PassThrough()
+    source.pipe(stream)
+    const written = once(source, 'data')
+    source.end(BURST)
+    await written
+  }
+  return { simulation, lyre, counts, pipeBurst }
+}
+
+t.test('pipes wait for the collector, which gets each line of their bursts', async (t) => {
+  const { simulation, lyre, counts, pipeBurst } = await startPair(t, 'info')
+  const streams = [logStream(lyre), logStream(lyre)]
+  const finished = streams.map((stream) => once(stream, 'finish'))
+  for (const stream of streams) await pipeBurst(stream)
+  await simulation.run(10_000)
+  await Promise.all(finished)
+  t.same(counts, { texts: 2 * BURST_COUNT, lost: 0 })
+})
+
+t.test('a collector that takes nothing holds up a pipe only briefly', async (t) => {
+  const { simulation, lyre, pipeBurst } = await startPair(t, 'error')
+  await pipeBurst()
+  await simulation.run(2_500)
+  t.ok(lyre.diagnostics().log.records > BURST_COUNT)
+})
+
+t.test('lines that wait when the node stops arrive, or count as lost', async (t) => {
+  const { simulation, lyre, counts, pipeBurst } = await startPair(t, 'info')
+  await pipeBurst()
+  await Promise.all([lyre.stop(), simulation.run(10_000)])
+  t.ok(counts.texts + counts.lost >= BURST_COUNT)
+})
+
+t.test('a logger that calls write() never waits', async (t) => {
+  const { lyre } = await startPair(t, 'info')
+  t.ok(logStream(lyre).write(BURST))
+  t.ok(lyre.diagnostics().log.records > BURST_COUNT)
+})
+
+t.test('a source may go on after a pause, as the output of a child does at its exit', async (t) => {
+  const { simulation, lyre, counts, pipeBurst } = await startPair(t, 'info')
+  const stream = logStream(lyre)
+  await pipeBurst(stream)
+  t.notOk(stream.write(BURST))
+  await simulation.run(10_000)
+  t.same(counts, { texts: 2 * BURST_COUNT, lost: 0 })
+  for (let count = 0; count < 10; count++) stream.write(BURST)
+  t.ok(lyre.diagnostics().log.records > 3 * BURST_COUNT, 'only a limited number of lines wait')
 })
