@@ -2,7 +2,15 @@
 // deleted or moved. So this completes the main file regularly, looks at the path before each write, and opens the database again if
 // the file is another one.
 
-import { closeSync, fstatSync, openSync, realpathSync, renameSync, type Stats } from 'node:fs'
+import {
+  closeSync,
+  fstatSync,
+  openSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  type Stats,
+} from 'node:fs'
 import { dirname } from 'node:path'
 import type { LogLine } from '../../../src/index.ts'
 import type { Network } from '../../shared/surroundings.ts'
@@ -22,6 +30,9 @@ const RECENT_MS = 30_000
 const RECENT_BYTES_MAX = 16_777_216
 const WAITING_BYTES_MAX = 33_554_432
 const LOCKED = 'another program has locked it'
+const STILL_READ = 'another program still reads the moved file, so that file stays incomplete'
+/** SQLite keeps these files beside a database, and finds them by their names. */
+const COMPANIONS = ['-wal', '-shm']
 
 interface Opened {
   readonly database: LogDatabase
@@ -29,10 +40,14 @@ interface Opened {
   readonly path: string
   /** Tells whether the file still has a name. Closing it would release the locks of SQLite, so it is closed last. */
   readonly descriptor: number
+  /** The inode of each of COMPANIONS. */
+  readonly companions: readonly (number | undefined)[]
   isNameSynced: boolean
   isSynced: boolean
   /** Whether the main file has all records. */
   isWhole: boolean
+  /** How many lines were written since it last had all. */
+  pendingCount: number
 }
 
 /** Adds lines to the database at a path. Only the constructor throws. */
@@ -47,6 +62,8 @@ export class LiveDatabase {
   readonly #recent = new Backlog(RECENT_BYTES_MAX)
   /** Undefined while it cannot be opened. */
   #opened: Opened | undefined
+  /** Moved files that get their last records when a reader has finished, each with the number of lines that no other file has. */
+  readonly #moved = new Map<Opened, number>()
   /** The file and its write-ahead log after the last write. */
   #files: readonly (Stats | undefined)[] = []
   #lock: 'none' | 'found' | 'reported' = 'none'
@@ -100,6 +117,18 @@ export class LiveDatabase {
     if (unsaved.length > 0) this.#outages.fail(unsaved.length, new Error(LOCKED))
     this.#opened?.database.checkpoint('PASSIVE')
     this.#closeFile()
+    this.#completeMoved(() => true)
+  }
+
+  /** @param isLastChance whether to close a file also if it is incomplete. */
+  #completeMoved(isLastChance: (opened: Opened) => boolean): void {
+    for (const [opened, count] of this.#moved) {
+      const isWhole = opened.database.checkpoint('PASSIVE')
+      if (!isWhole && !isLastChance(opened)) continue
+      this.#moved.delete(opened)
+      close(opened)
+      if (!isWhole) this.#outages.fail(count, new Error(STILL_READ))
+    }
   }
 
   #plan(): void {
@@ -119,7 +148,9 @@ export class LiveDatabase {
       opened.isWhole ||= opened.database.checkpoint('PASSIVE')
       if (opened.isWhole) this.#recent.dropBefore(now - RECENT_MS)
     }
-    if ((this.#waiting.oldestAt ?? this.#recent.oldestAt) !== undefined) this.#plan()
+    this.#completeMoved(() => false)
+    const hasLines = (this.#waiting.oldestAt ?? this.#recent.oldestAt) !== undefined
+    if (hasLines || this.#moved.size > 0) this.#plan()
   }
 
   #write(): void {
@@ -149,6 +180,7 @@ export class LiveDatabase {
   #insert(opened: Opened, lines: readonly LogLine[]): void {
     try {
       opened.database.add(lines)
+      opened.pendingCount = (opened.isWhole ? 0 : opened.pendingCount) + lines.length
       opened.isSynced = opened.isWhole = false
     } finally {
       this.#files = this.#look()
@@ -160,17 +192,25 @@ export class LiveDatabase {
   }
 
   #leaveIfReplaced(): void {
-    if (this.#opened === undefined) return
-    const { database, descriptor } = this.#opened
+    const opened = this.#opened
+    if (opened === undefined) return
+    const { database, descriptor } = opened
     const [[file, wal], [former, formerWal]] = [this.#look(), this.#files]
     const isSame = file?.ino === former?.ino
     const isCut = isSame && (file?.size ?? 0) < (former?.size ?? 0)
     if (isSame && !isCut && wal?.ino === formerWal?.ino) return
     // The latest records are in the write-ahead log, which does not move with the file.
     const isWhole = database.checkpoint('TRUNCATE')
-    if (isWhole && !isCut && fstatSync(descriptor).nlink > 0) this.#recent.take()
+    const { ino, nlink } = fstatSync(descriptor)
+    if (isWhole && !isCut && nlink > 0) this.#recent.take()
     const isDamaged = isCut && !database.isSound()
-    this.#closeFile()
+    const isGone = findFile(opened.path)?.ino !== ino
+    if (isGone) removeCompanions(opened)
+    if (isGone && !isWhole && nlink > 0) {
+      this.#moved.set(opened, Math.max(0, opened.pendingCount - this.#recent.lines.length))
+      this.#opened = undefined
+      this.#plan()
+    } else this.#closeFile()
     if (isDamaged) renameSync(this.#path, `${this.#path}.damaged-${Date.now()}`)
   }
 
@@ -178,18 +218,21 @@ export class LiveDatabase {
     const opened = this.#opened
     if (opened === undefined) return
     this.#opened = undefined
-    opened.database.close()
-    closeSync(opened.descriptor)
+    close(opened)
   }
 
   #open(): Opened {
+    // A file that was moved back must not be open twice, with two write-ahead logs.
+    this.#completeMoved(({ descriptor }) => fstatSync(descriptor).ino === findFile(this.#path)?.ino)
     const database = LogDatabase.open(this.#path)
     try {
       database.setPatience(0)
       const isWhole = database.checkpoint('PASSIVE')
       const path = realpathSync(this.#path)
       const descriptor = openSync(path, 'r')
-      this.#opened = { database, path, descriptor, isWhole, isSynced: true, isNameSynced: false }
+      const companions = COMPANIONS.map((suffix) => findFile(path + suffix)?.ino)
+      const state = { isWhole, pendingCount: 0, isSynced: true, isNameSynced: false }
+      this.#opened = { database, path, descriptor, companions, ...state }
     } catch (error) {
       database.close()
       throw error
@@ -210,5 +253,17 @@ export class LiveDatabase {
     }
     this.#handlers.replaced?.(this.#path, this.#path)
     return opened
+  }
+}
+
+function close({ database, descriptor }: Opened): void {
+  database.close()
+  closeSync(descriptor)
+}
+
+/** The next database at this path would share these files with the readers of the former one, who keep them open. */
+function removeCompanions({ path, companions }: Opened): void {
+  for (const [index, suffix] of COMPANIONS.entries()) {
+    if (findFile(path + suffix)?.ino === companions[index]) rmSync(path + suffix, { force: true })
   }
 }

@@ -1,6 +1,13 @@
 /** The stores of a running collector survive what an operator does to their files, and report what they cannot save. */
 
-import fs, { copyFileSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import fs, {
+  copyFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { dirname, join } from 'node:path'
 import t, { type Test } from 'tap'
@@ -173,4 +180,38 @@ t.test('one store with all lines lets nodes erase theirs', NEEDS_SQLITE, async (
   stores.keep()
   t.ok(collector.keeps)
   stores.close()
+})
+
+/** Moves the database between two records, while another connection is in a read transaction. */
+function moveWhileRead(t: Test) {
+  const sqlite = join(newFolder(t), 'logs.db')
+  const { stores, ...rest } = storesOf({ sqlite })
+  const reader = new (process.getBuiltinModule('node:sqlite').DatabaseSync)(sqlite)
+  stores.add([recordLine(1)])
+  reader.exec('BEGIN; SELECT count(*) FROM records')
+  stores.add([recordLine(2)])
+  const shared = statSync(`${sqlite}-shm`).ino
+  renameSync(sqlite, `${sqlite}.old`)
+  stores.add([recordLine(3)])
+  return { sqlite, stores, reader, shared, ...rest }
+}
+
+t.test('a database that moves while it is read loses no record', NEEDS_SQLITE, async (t) => {
+  const { sqlite, stores, reader, shared, network } = moveWhileRead(t)
+  t.not(statSync(`${sqlite}-shm`).ino, shared, 'the new one shares no locks with the reader')
+  await network.run(60_000)
+  reader.close()
+  await network.run(2_000)
+  stores.add([recordLine(4)])
+  t.same([textsIn(`${sqlite}.old`), textsIn(sqlite)], ['1,2', '1,2,3,4'])
+  stores.close()
+  t.notOk(stores.isIncomplete)
+})
+
+t.test('a moved database that is still read at the end is reported', NEEDS_SQLITE, async (t) => {
+  const { sqlite, stores, reader, said } = moveWhileRead(t)
+  stores.close()
+  reader.close()
+  t.match(said.at(-1), /another program still reads the moved file/)
+  t.same([textsIn(sqlite), stores.isIncomplete], ['1,2,3', true])
 })
