@@ -196,7 +196,7 @@ async function collect(settings: LogSettings, surroundings: Surroundings): Promi
       count()
       await collector.stop()
       flush()
-      showSummary(known, stage)
+      showSummary(known, repeats, stage)
     } finally {
       await collector.stop()
       stores.close()
@@ -208,9 +208,16 @@ async function collect(settings: LogSettings, surroundings: Surroundings): Promi
 }
 
 /** Shows what each node has sent, and what was refused. */
-function showSummary(known: ReturnType<Collector['diagnostics']>, { say, tell }: VisitHooks): void {
+function showSummary(
+  known: ReturnType<Collector['diagnostics']>,
+  repeats: Repeats,
+  { say, tell }: VisitHooks,
+): void {
   const { nodes: heard = [], refused = {}, counters = {} } = known ?? {}
-  const nodes: LoggingNodeDiagnostics[] = [...heard]
+  const nodes: LoggingNodeDiagnostics[] = heard.map((node) => ({
+    ...node,
+    ...repeats.countsOf(node.uuid),
+  }))
   nodes.sort((one, other) => compareTexts(one.name, other.name))
   tell({ event: 'stop', time: Date.now(), nodes, refused, counters })
   if (nodes.length > 0) say(tableOf(HEADS, nodes.map(cellsOf), { right: RIGHT }))

@@ -1,28 +1,64 @@
-// Recognizes the lines that nodes send again after saving has failed.
+// Recognizes the lines that nodes send again after saving has failed, and counts each record once.
 
 import type { LogLine } from '../../../src/index.ts'
 import { Recent } from '../../shared/recent.ts'
-import { Ranges } from './ranges.ts'
+import { type Range, Ranges } from './ranges.ts'
 
-/** How many levels of runs are remembered. */
+/** How many levels of runs, and how many nodes, are remembered. */
 const TRACKS_MAX = 4_096
 /** A level with more gaps is forgotten. */
 const RANGES_MAX = 256
 
+/** The numbers of one level of one run. */
+interface Track {
+  readonly records: Ranges
+  readonly gaps: Ranges
+}
+
+/** The records of a node that have arrived, and those that are missing. */
+interface Counts {
+  records: number
+  lost: number
+}
+
 /** Remembers the numbers of lines. */
 export class Repeats {
-  readonly #tracks = new Recent<string, Ranges>(TRACKS_MAX)
+  readonly #tracks = new Recent<string, Track>(TRACKS_MAX)
+  readonly #counts = new Recent<string, Counts>(TRACKS_MAX)
 
-  /** Whether this line was given before. Lines without an epoch never are. */
+  /** Whether this line says nothing new. Lines without an epoch always do. */
   isRepeat(line: LogLine): boolean {
     const numbers: { epoch?: number; level?: string; sequence?: number; count?: number } =
       line.event === 'record' ? line.record : line
     const { epoch, level, sequence = 0, count = 1 } = numbers
-    if (epoch === undefined) return false
-    const key = `${line.event} ${line.node.uuid} ${epoch} ${level}`
+    const { uuid } = line.node
+    if (epoch === undefined || uuid === undefined) return false
+    const { records, gaps } = this.#trackOf(`${uuid} ${epoch} ${level}`)
+    const range: Range = [sequence, sequence + count]
+    const counts = this.#counts.get(uuid) ?? { records: 0, lost: 0 }
+    this.#counts.set(uuid, counts)
+    if (line.event === 'gap') {
+      const missing = records.lacking(range).flatMap((part) => gaps.add(part))
+      for (const [from, end] of missing) counts.lost += end - from
+      return missing.length === 0
+    }
+    if (records.add(range).length === 0) return true
+    if (line.event === 'record') counts.records++
+    if (gaps.lacking(range).length === 0) counts.lost--
+    return false
+  }
+
+  /** The counts of a node without repeats. Undefined if no line of it is remembered. */
+  countsOf(uuid: string | undefined): Readonly<Counts> | undefined {
+    return uuid === undefined ? undefined : this.#counts.get(uuid)
+  }
+
+  #trackOf(key: string): Track {
     const known = this.#tracks.get(key)
-    const seen = known !== undefined && known.count <= RANGES_MAX ? known : new Ranges()
-    this.#tracks.set(key, seen)
-    return seen.add([sequence, sequence + count]).length === 0
+    const isKept =
+      known !== undefined && Math.max(known.records.count, known.gaps.count) <= RANGES_MAX
+    const track = isKept ? known : { records: new Ranges(), gaps: new Ranges() }
+    this.#tracks.set(key, track)
+    return track
   }
 }

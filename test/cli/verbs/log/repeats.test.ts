@@ -8,3 +8,11 @@ t.test('a line is a repeat the second time, and a late record is none', async (t
   t.notOk(lines.some((line) => repeats.isRepeat(line)))
   t.ok(lines.every((line) => repeats.isRepeat(line)))
 })
+
+t.test('a record counts once, and as lost only if it has never arrived', async (t) => {
+  const repeats = new Repeats()
+  const first = [recordLine(1), gapLine(2, 2), recordLine(4)]
+  const again = [gapLine(1, 2), recordLine(3), recordLine(4)]
+  for (const line of [...first, ...again]) repeats.isRepeat(line)
+  t.same(repeats.countsOf(recordLine(1).node.uuid), { records: 3, lost: 1 })
+})
