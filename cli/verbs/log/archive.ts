@@ -20,6 +20,9 @@ import { parseSavedObject } from '../../../src/json/saved-json.ts'
 import { Outages, type StoreCounts, type StoreHandlers } from './outages.ts'
 import { syncName } from './syncing.ts'
 
+/** A path as bytes if it is not UTF-8. */
+export type FilePath = string | Buffer
+
 /** When a new file begins. */
 export interface Rotation {
   readonly bytesMax: number
@@ -160,7 +163,7 @@ function isInPlace({ path, inode, bytes }: File): boolean {
 }
 
 /** What is at a path. Undefined if there is nothing, or if the way to it is blocked. */
-export function findFile(path: string): Stats | undefined {
+export function findFile(path: FilePath): Stats | undefined {
   try {
     return statSync(path, { throwIfNoEntry: false })
   } catch {
@@ -203,7 +206,7 @@ export function numberOf(name: string): number | undefined {
 }
 
 /** Whether a folder has logs. */
-export function hasLogs(folder: string): boolean {
+export function hasLogs(folder: FilePath): boolean {
   const isFolder = findFile(folder)?.isDirectory() === true
   return isFolder && readdirSync(folder).some((name) => numberOf(name) !== undefined)
 }

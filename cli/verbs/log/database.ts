@@ -18,7 +18,7 @@ import { pathToFileURL, type URL } from 'node:url'
 import { type LogLine, UsageError } from '../../../src/index.ts'
 import { parseSavedObject } from '../../../src/json/saved-json.ts'
 import { Recent } from '../../shared/recent.ts'
-import { isLine, LINE_BYTES_MAX } from './archive.ts'
+import { type FilePath, isLine, LINE_BYTES_MAX } from './archive.ts'
 import { COLUMNS, SCHEMA, UPGRADE } from './schema.ts'
 
 /** The part of node:sqlite that is used here. The types for Node.js 20 do not have it. */
@@ -58,7 +58,7 @@ export const PATIENCE_MS = 5_000
 const FIND_TABLE = "SELECT name FROM sqlite_master WHERE type = 'table' AND name = ?"
 
 /** Whether a file is a database. */
-export function isDatabase(path: string): boolean {
+export function isDatabase(path: FilePath): boolean {
   if (!existsSync(path)) return false
   const octets = new Uint8Array(MAGIC.length)
   const file = openSync(path, 'r')

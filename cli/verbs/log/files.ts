@@ -1,21 +1,21 @@
 // Reads the files of a folder of logs, also after logrotate or a person has compressed or renamed them. Each file that has content is
 // read or named, whatever its name is.
 
+import { isUtf8 } from 'node:buffer'
 import { closeSync, createReadStream, openSync, readdirSync, readSync, statSync } from 'node:fs'
-import { basename, join, resolve } from 'node:path'
+import { basename, join, resolve, sep } from 'node:path'
 import { pipeline, Readable, type Transform } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import zlib from 'node:zlib'
 import { type LogLine, UsageError } from '../../../src/index.ts'
-import { type Damage, type LineFormat, readEntries } from '../../shared/saved-lines.ts'
-import { findFile, hasLogs, LINE_BYTES_MAX, numberOf, parseLine } from './archive.ts'
+import { parseSavedObject } from '../../../src/json/saved-json.ts'
+import { type Damage, readEntries } from '../../shared/saved-lines.ts'
+import { type FilePath, findFile, hasLogs, LINE_BYTES_MAX, numberOf, parseLine } from './archive.ts'
 import { isDatabase } from './database.ts'
 
-const FORMAT: LineFormat<LogLine> = {
-  lineBytesMax: LINE_BYTES_MAX,
-  beginning: '{"event":',
-  parse: parseLine,
-}
+const FORMAT = { lineBytesMax: LINE_BYTES_MAX, beginning: '{"event":' }
+/** The events that `lyre log --json` writes about itself, between the records. */
+const REMARKS: readonly unknown[] = ['start', 'stop', 'notice', 'warning', 'error', 'overrun']
 /** A file with such a name may hide records that cannot be seen. */
 const PACKED = /\.(gz|tgz|zst|br|xz|lzma|lz4|lz|lzo|bz2|Z|zip|7z|tar)\b/
 /** SQLite keeps these files beside a database. */
@@ -31,6 +31,8 @@ export interface Reading {
   readonly bytesTotal: number
   /** Lines that are not log records. An incomplete last line of a file does not count. */
   unreadable: number
+  /** Whether a line was about the collector itself. */
+  hasRemarks?: boolean
   /** Why the first of these lines is not text, if that is the reason. */
   reason?: string
   /** The first damaged line, and the number of all. Incomplete last lines count here. */
@@ -41,6 +43,7 @@ export interface Reading {
   readonly skipped: string[]
 }
 
+type Remark = { readonly event?: unknown; readonly count?: unknown }
 type Findings = Pick<Reading, 'unreadable' | 'reason' | 'damage'>
 
 /**
@@ -48,15 +51,19 @@ type Findings = Pick<Reading, 'unreadable' | 'reason' | 'damage'>
  * @param target a database that is being filled, which is left out.
  * @throws UsageError if there is none.
  */
-export function filesOf(path: string, target?: string): string[] {
+export function filesOf(path: string, target?: string): FilePath[] {
   const found = statSync(path, { throwIfNoEntry: false })
-  if (found === undefined) throw new UsageError(`there is no ${path}`)
+  if (found === undefined) {
+    // Node.js replaces such bytes in the arguments of a command.
+    const advice = path.includes('\ufffd') ? '; if its name is not UTF-8, name its folder' : ''
+    throw new UsageError(`there is no ${path}${advice}`)
+  }
   if (!found.isDirectory()) return [path]
-  const files = readdirSync(path)
-    .sort()
-    .map((name) => ({ file: join(path, name), number: numberOf(name) }))
+  const files = readdirSync(path, 'buffer')
+    .sort(Buffer.compare)
+    .map((name) => ({ file: pathOf(path, name), number: numberOf(String(name)) }))
     .filter(({ file, number }) => number !== undefined || hasContent(file))
-    .filter(({ file }) => !target || resolve(file.replace(COMPANION, '')) !== resolve(target))
+    .filter(({ file }) => !target || resolve(String(mainOf(file))) !== resolve(target))
     .map(({ file, number = 0 }) => ({ file, number, changedAt: findFile(file)?.mtimeMs ?? 0 }))
   if (files.length === 0) throw new UsageError(`there are no logs in ${path}`)
   // The parts that logrotate makes of one file have the same number.
@@ -64,20 +71,32 @@ export function filesOf(path: string, target?: string): string[] {
   return files.map(({ file }) => file)
 }
 
+function pathOf(folder: string, name: Buffer): FilePath {
+  if (isUtf8(name)) return join(folder, String(name))
+  return Buffer.concat([Buffer.from(join(folder, sep)), name])
+}
+
+/** The path of the database if this is one of its other files, or else the path itself. */
+function mainOf(path: FilePath): FilePath {
+  const [suffix] = COMPANION.exec(String(path)) ?? []
+  if (suffix === undefined) return path
+  return typeof path === 'string' ? path.slice(0, -suffix.length) : path.subarray(0, -suffix.length)
+}
+
 /** The state at the beginning of reading. */
-export function readingOf(files: readonly string[]): Reading {
+export function readingOf(files: readonly FilePath[]): Reading {
   const bytesTotal = files.reduce((sum, file) => sum + (findFile(file)?.size ?? 0), 0)
   return { bytes: 0, bytesTotal, unreadable: 0, failures: [], skipped: [] }
 }
 
 /** Reads the lines of files in batches, in the order in which they were written. */
 export async function* readFiles(
-  files: readonly string[],
+  files: readonly FilePath[],
   reading: Reading,
 ): AsyncGenerator<LogLine[], void> {
   for (const file of files) {
     try {
-      const isLog = files.length === 1 || basename(file).includes('.ndjson')
+      const isLog = files.length === 1 || basename(String(file)).includes('.ndjson')
       const kind = isLog ? undefined : otherKindOf(file)
       if (kind === undefined) yield* readFile(file, reading, isLog)
       else reading.skipped.push(`${file} is skipped, because it is ${kind}`)
@@ -92,14 +111,15 @@ export async function* readFiles(
 
 /** @param isLog false if the file may be of another kind. Its other lines are then damage only if it has a line of a log. */
 async function* readFile(
-  file: string,
+  path: FilePath,
   reading: Reading,
   isLog: boolean,
 ): AsyncGenerator<LogLine[], void> {
-  const found = statSync(file)
+  const file = String(path)
+  const found = statSync(path)
   if (found.isDirectory()) throw new UsageError(`${file} is a folder: read it on its own`)
   // A pipe can be read only once.
-  const beginning = found.isFile() ? beginningOf(file) : ''
+  const beginning = found.isFile() ? beginningOf(path) : ''
   let hasLines = false
   const own: Findings = { unreadable: 0 }
   const damaged = (damage: Damage) => {
@@ -108,25 +128,38 @@ async function* readFile(
     if (!damage.isLast) own.unreadable++
     if (damage.reason !== undefined) own.reason ??= damage.reason
   }
-  const packed = counted(createReadStream(file, { highWaterMark: 262_144 }), reading)
+  const packed = counted(createReadStream(path, { highWaterMark: 262_144 }), reading)
   const unpacker = unpackerOf(file, beginning)
   const input = unpacker === undefined ? packed : unpack(packed, unpacker, file)
-  const parse = (text: string) => {
+  let overrunCount = 0
+  const parse = (text: string): LogLine | null | undefined => {
     const line = parseLine(text)
     hasLines ||= line !== undefined
-    return line
+    if (line !== undefined) return line
+    const { event, count } = (parseSavedObject(text, LINE_BYTES_MAX) ?? {}) as Remark
+    if (!REMARKS.includes(event)) return undefined
+    reading.hasRemarks = true
+    if (event === 'overrun' && typeof count === 'number') overrunCount += count
+    return null
   }
   try {
-    yield* readEntries(input, { ...FORMAT, parse }, { file, damaged })
+    for await (const lines of readEntries(input, { ...FORMAT, parse }, { file, damaged })) {
+      yield lines.filter((line) => line !== null)
+    }
   } finally {
     if (isLog || hasLines) addFindings(reading, own)
+  }
+  if (overrunCount > 0) {
+    reading.failures.push(
+      `${file} lacks ${overrunCount} records, which came too fast for lyre log --json; use --save`,
+    )
   }
   const isForeign = own.damage !== undefined && !hasLines
   const isUnpacked = unpacker !== undefined || beginning.startsWith(GZIP)
   if (isForeign && !isUnpacked && PACKED.test(basename(file))) {
     throw new UsageError(`${file} is packed in an unknown format: unpack it first`)
   }
-  if (beginning.startsWith(GZIP)) await checkGzip(file)
+  if (beginning.startsWith(GZIP)) await checkGzip(path)
   if (isForeign && !isLog) reading.skipped.push(`${file} is skipped, because it has no log records`)
 }
 
@@ -157,7 +190,7 @@ async function* unpack(
 }
 
 /** readEntries() reads as much of a truncated file as it can, and does not say that the rest is missing. */
-async function checkGzip(file: string): Promise<void> {
+async function checkGzip(file: FilePath): Promise<void> {
   try {
     await finished(pipeline(createReadStream(file), zlib.createGunzip(), () => {}).resume())
   } catch {
@@ -165,23 +198,23 @@ async function checkGzip(file: string): Promise<void> {
   }
 }
 
-function hasContent(path: string): boolean {
+function hasContent(path: FilePath): boolean {
   const found = findFile(path)
   return found?.isFile() !== true || found.size > 0
 }
 
 /** What a path is, if it is not read as lines. */
-function otherKindOf(path: string): string | undefined {
+function otherKindOf(path: FilePath): string | undefined {
   const found = statSync(path)
   if (found.isDirectory()) return hasReadableLogs(path) ? undefined : 'a folder'
   if (!found.isFile()) return 'not a regular file'
-  const main = path.replace(COMPANION, '')
+  const main = mainOf(path)
   if (findFile(main)?.isFile() !== true || !isDatabase(main)) return undefined
   return main === path ? 'a database: read it on its own' : 'part of a database'
 }
 
 /** Only root can look into lost+found. */
-function hasReadableLogs(folder: string): boolean {
+function hasReadableLogs(folder: FilePath): boolean {
   try {
     return hasLogs(folder)
   } catch {
@@ -189,7 +222,7 @@ function hasReadableLogs(folder: string): boolean {
   }
 }
 
-function beginningOf(file: string): string {
+function beginningOf(file: FilePath): string {
   const bytes = Buffer.alloc(32)
   const descriptor = openSync(file, 'r')
   try {

@@ -14,7 +14,7 @@ const REMEDY =
 
 /** A folder, a file or a database. */
 interface Source {
-  readonly isEmpty: boolean
+  isEmpty(): boolean
   /** False for a pipe. */
   readonly isRepeatable: boolean
   /** Reads from the beginning. The other methods describe the latest reading. */
@@ -79,7 +79,7 @@ export async function* recall(
     for (const failure of failures) complain(`records are left out: ${failure}`)
     const { count: unreadable, reason } = source.unreadable()
     if (count === 0 && only === undefined) {
-      const why = source.isEmpty ? 'empty: it has no records' : `not a log: ${reason ?? REMEDY}`
+      const why = source.isEmpty() ? 'empty: it has no records' : `not a log: ${reason ?? REMEDY}`
       throw new UsageError(`${path} is ${why}`)
     }
     const why = reason === undefined ? '' : `, the first because ${reason}`
@@ -102,7 +102,7 @@ function open(path: string, target: string | undefined): Source {
     const database = LogDatabase.read(path)
     const total = database.count
     return {
-      isEmpty: total === 0,
+      isEmpty: () => total === 0,
       isRepeatable: true,
       lines: () => database.lines(),
       share: (count) => Math.min(1, count / Math.max(1, total)),
@@ -116,7 +116,7 @@ function open(path: string, target: string | undefined): Source {
   const found = statSync(path, { throwIfNoEntry: false })
   let reading = readingOf(filesOf(path, target))
   return {
-    isEmpty: reading.bytesTotal === 0,
+    isEmpty: () => (reading.hasRemarks ? reading.damage === undefined : reading.bytesTotal === 0),
     isRepeatable: found?.isFile() === true || found?.isDirectory() === true,
     lines() {
       const files = filesOf(path, target)

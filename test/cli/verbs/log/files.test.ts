@@ -68,3 +68,33 @@ t.test('what cannot be read is named, the rest is shown, and the exit code is 1'
   writeFileSync(join(folder, 'old', `${NAME}.ndjson`), lineOf(1))
   t.match(await lyre(['log', 'show', folder]), { code: 1, errors: /old is a folder: read it/ })
 })
+
+const NEEDS_ANY_NAME = { skip: process.platform !== 'linux' && 'names have to be Unicode here' }
+
+t.test('files whose names are not UTF-8 are read', NEEDS_ANY_NAME, async (t) => {
+  const folder = folderOf(t, {})
+  const pathOf = (name: string) =>
+    Buffer.concat([Buffer.from(`${folder}/`), Buffer.from(name, 'latin1')])
+  writeFileSync(pathOf('caf\xe9'), lineOf(1))
+  writeFileSync(pathOf('caf\xe8'), zlib.gzipSync(lineOf(2)))
+  writeFileSync(pathOf('caf\xe9.db'), 'SQLite format 3\0')
+  const { code, errors, text } = await lyre(['log', 'stats', folder, '--json'])
+  t.same([code, JSON.parse(text).nodes[0].records], [0, 3])
+  t.match(errors, /\.db is skipped, because it is a database/)
+  const alone = await lyre(['log', 'show', join(folder, 'caf\ufffd')])
+  t.match(alone, { code: 2, errors: /not UTF-8, name its folder/ })
+})
+
+t.test('the output of lyre log --json is a log, and says if it lacks records', async (t) => {
+  const file = join(newFolder(t), 'out.ndjson')
+  const show = (...lines: readonly object[]) => {
+    const all = [{ event: 'start', time: 1 }, ...lines, { event: 'stop', time: 2, nodes: [] }]
+    writeFileSync(file, all.map((line) => `${JSON.stringify(line)}\n`).join(''))
+    return lyre(['log', 'show', file])
+  }
+  const remarks = ['notice', 'warning', 'error'].map((event) => ({ event, time: 1, text: 'alone' }))
+  t.match(await show(...remarks, recordLine(1)), { code: 0, text: 'kitchen', errors: /^$/ })
+  t.match(await show(), { code: 2, errors: /is empty/ })
+  const overrun = { event: 'overrun', count: 7 }
+  t.match(await show(recordLine(1), overrun), { code: 1, errors: /lacks 7 records/ })
+})
