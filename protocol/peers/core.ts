@@ -13,6 +13,7 @@ import { Connections } from './connections.ts'
 import type { ContactEvent } from './contact.ts'
 import { Dials } from './dials.ts'
 import type { Effect, Trace } from './effects.ts'
+import { Greeted } from './greeted.ts'
 import { Groups } from './groups.ts'
 import { Jams } from './jams.ts'
 import { handshakeMs } from './liveness.ts'
@@ -48,6 +49,7 @@ export class Core {
   readonly arrivals: Arrivals
   readonly confirmations = new Confirmations()
   readonly dials: Dials
+  readonly greeted = new Greeted()
   readonly groups: Groups
   readonly jams = new Jams()
   readonly outbox: Outbox
@@ -129,7 +131,7 @@ export class Core {
     this.effects.push({ type: 'trace', trace })
   }
 
-  /** Forgets everything except the groups of this node. */
+  /** Forgets everything except the groups of this node, and the nodes that may still have its HELLO. */
   clear(): void {
     for (const part of [this.strangers, this.arrivals, this.confirmations, this.dials]) {
       part.clear()

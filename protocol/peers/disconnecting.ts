@@ -30,6 +30,7 @@ export function forget(core: Core, peer: PeerRecord, reason: string, uuid?: Uuid
   core.dials.remove(peer)
   core.jams.remove(peer)
   core.strangers.forget(peer)
+  core.greeted.handleForgotten(peer)
   abandon(core, peer)
   if (core.peers.delete(peer.uuid) && peer.source === 'seed') core.seedCount--
   core.trace({ type: 'forgotten', uuid: peer.uuid, endpoint, reason })

@@ -135,6 +135,7 @@ export class Harmony {
       core.effects.push({ type: 'hold', connection })
     core.connections.stop()
     for (const peer of core.peers.values()) {
+      core.greeted.handleForgotten(peer)
       if (peer.isUp) {
         // Peers that have not sent a HELLO get none of the waiting messages.
         if (!peer.present) peer.mailbox.clear()

@@ -1,5 +1,5 @@
 // One connection in both directions, for Lyre nodes of which only one can connect to the other.
-// Spec: harmony.md 5.11, 5.13 and 7.14.
+// Spec: harmony.md 5.11, 5.13, 5.19 and 7.14.
 
 import type { ZreMessage } from '../zre/zre.ts'
 import { refusalOf } from './arrivals.ts'
@@ -51,7 +51,8 @@ function share(core: Core, peer: PeerRecord, { isNew }: { readonly isNew: boolea
   if (inbound === undefined || !mayShare(peer)) return
   core.connections.closeOutbound(peer, 'its own connection is used in both directions')
   const { kept } = peer.mailbox
-  if (kept !== undefined && !peer.resumption.hasSaidRead(peer.mailbox, peer.epoch, { isNew })) {
+  const epoch = peer.epoch + (core.greeted.has(peer.uuid) ? 1 : 0)
+  if (kept !== undefined && !peer.resumption.hasSaidRead(peer.mailbox, epoch, { isNew })) {
     const reason = 'it has to say what it has read'
     if (isNew) {
       core.end(peer, { cause: 'link', reason: 'it does not know this contact' })

@@ -200,4 +200,13 @@ export const SEEDS: readonly KeptSeed[] = [
     ms: 120_000,
     found: 'node: after a sleep, it dialled one endpoint for each earlier run of the peer there',
   },
+  {
+    seed: 200_962,
+    workload: 'sealed',
+    faults: 'swarm',
+    fidelity: 'message',
+    nodes: 14,
+    ms: 120_000,
+    found: 'node: a peer that it had forgotten counted an earlier HELLO, and missed a group',
+  },
 ]

@@ -395,6 +395,34 @@ t.test('a peer that proves our token has our last HELLO (harmony.md 5.11)', asyn
   t.same(machine.continue(-1, 1), ['hold -1', 'close 3', 'share -1', 'resume -1'])
 })
 
+t.test('a forgotten peer may count our earlier HELLO (harmony.md 5.19)', async (t) => {
+  const contact = { continues: false, told: 0, read: 0, token: 'token' }
+  const exitsAfter = (forget: (machine: Machine) => void, greeted = 1) => {
+    const machine = new Machine()
+    machine.tokens.set(1, 'ours')
+    machine.discover(greeted)
+    t.same(machine.up(1, uuidOf(greeted), { contact }), ['send 1 hello 1'])
+    forget(machine)
+    machine.settle()
+    machine.tokens.set(-1, 'token')
+    machine.up(-1, uuidOf(1), { address: '10.0.0.1', contact })
+    machine.say(-1, helloOf(1))
+    t.match(machine.at(machine.now + 2_000).join(), 'send -1 hello 1')
+    return exitsOf(machine.continue(-2, 1, { read: 1 }))
+  }
+  const hint = (peer: number) => (machine: Machine) =>
+    machine.harmony.handleGoodbyeHint(uuidOf(peer), machine.now)
+  const expire = (machine: Machine) => machine.at(50_000)
+  const restart = ({ harmony }: Machine) => {
+    harmony.stop()
+    harmony.start(endpointOf(100))
+  }
+  t.same(exitsAfter(hint(1)), ['exit p1 link'], 'after a goodbye beacon')
+  t.same(exitsAfter(expire), ['exit p1 link'], 'after the expired timeout')
+  t.same(exitsAfter(restart), ['exit p1 link'], 'after this node has stopped')
+  t.same(exitsAfter(hint(2), 2), [], 'a peer that got only one HELLO continues')
+})
+
 t.test('a HELLO that is repeated over our connection is no restart (harmony.md 5.7)', async (t) => {
   const machine = new Machine()
   const contact = { continues: false, told: 0, read: 0, token: 'token' }
