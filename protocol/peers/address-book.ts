@@ -1,5 +1,5 @@
 // Knows where a peer may be, and chooses the endpoint of its next dial. Others only report what they have heard and what has happened.
-// Spec: harmony.md 2.6, 5.5, 5.7, 5.12 and 5.15.
+// Spec: harmony.md 2.6, 4.4, 5.5, 5.7, 5.12 and 5.15.
 
 import { holderOf } from '../base/addresses.ts'
 import { formatEndpoint, parseEndpoint } from '../base/endpoints.ts'
@@ -43,6 +43,8 @@ export class AddressBook {
   #hasShared = false
   /** Where the peer probably is after a move. A report on the same host counts more. */
   #guessed: string | undefined = undefined
+  /** The endpoint at which a node with the uuid of the peer did not know the contact, since our last link. */
+  #denied: string | undefined = undefined
 
   constructor(endpoint: string, now: number) {
     this.#endpoint = endpoint
@@ -88,6 +90,11 @@ export class AddressBook {
   /** Whether an endpoint is on the host that reported the peer. */
   isReporters(endpoint: string): boolean {
     return this.#reportedBy === parseEndpoint(endpoint)?.host
+  }
+
+  /** Whether the node at an endpoint has said that it does not know the contact. */
+  isDenied(endpoint: string): boolean {
+    return endpoint === this.#denied
   }
 
   // Reports.
@@ -137,6 +144,7 @@ export class AddressBook {
     this.#absentCount = 0
     this.#barrier = 'none'
     this.#hasShared = false
+    this.#denied = undefined
   }
 
   /**
@@ -151,6 +159,7 @@ export class AddressBook {
       outcome === 'forgotten' || (outcome === 'absent' && this.#barrier !== 'refused')
     const isAbsent = isMissed && !isHearsay
     if (isAbsent && this.#absentCount++ === 0) this.#absentAt = now
+    if (outcome === 'forgotten') this.#denied = this.#endpoint
     if (outcome === 'moved') this.#absentCount = 0
     if (!isAbsent || !isPresent || this.#absentCount >= ABSENT_MAX) this.#turnPage()
     return isAbsent
@@ -166,6 +175,7 @@ export class AddressBook {
   handleShared(now: number, { isNew }: { readonly isNew: boolean }): void {
     this.follow(now)
     this.#hasShared = true
+    this.#denied = undefined
     if (this.#absentCount > 0 && this.#reached === undefined) this.#barrier = 'refused'
     // Not after a new connection: if both nodes did this each time, they would close all their connections.
     else if (this.#barrier !== 'refused') this.#barrier = isNew ? 'none' : 'unanswered'

@@ -61,7 +61,9 @@ function handleKnownPlace(core: Core, peer: PeerRecord, { endpoint, source }: Re
       return
     }
   }
-  peer.liveness.handleBeacon(core.options, now)
+  // The node there is either another one or has forgotten us, so its beacons must not keep the contact alive.
+  const isDenied = peer.present && peer.addressBook.isDenied(endpoint)
+  if (!isDenied) peer.liveness.handleBeacon(core.options, now)
   if (!peer.isUp) {
     peer.addressBook.handleReport(endpoint)
     if (!peer.present) comeAfter(core, peer, endpoint)

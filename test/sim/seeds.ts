@@ -209,4 +209,13 @@ export const SEEDS: readonly KeptSeed[] = [
     ms: 120_000,
     found: 'node: a peer that it had forgotten counted an earlier HELLO, and missed a group',
   },
+  {
+    seed: 200_818,
+    workload: 'sealed',
+    faults: 'swarm',
+    fidelity: 'message',
+    nodes: 5,
+    ms: 120_000,
+    found: 'node: beacons of a peer that had moved and forgotten the contact delayed its exit',
+  },
 ]

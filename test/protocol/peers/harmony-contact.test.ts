@@ -143,6 +143,24 @@ t.test('a peer that has forgotten the contact is greeted again (harmony.md 5.7)'
   t.same(machine.up(4, uuidOf(1), forgotten), ['send 4 hello 1'])
 })
 
+t.test('beacons of a peer that moved and forgot us delay no exit (harmony.md 4.4)', async (t) => {
+  const eventsWithBeaconsFrom = (endpoint: string) => {
+    const machine = met()
+    const forgotten = { contact: { continues: false, told: 0, read: 0 } }
+    machine.discover(1, endpointOf(9))
+    machine.at(2_500)
+    t.same(machine.up(2, uuidOf(1), forgotten), ['close 2'], 'it may be somebody else')
+    const events: string[] = []
+    for (let at = 3_000; at <= 32_000; at += 1_000) {
+      events.push(...machine.at(at))
+      if (exitsOf(events).length < 2) events.push(...machine.discover(1, endpoint))
+    }
+    return exitsOf(events)
+  }
+  t.same(eventsWithBeaconsFrom(endpointOf(9)), ['evasive p1', 'exit p1 expired'])
+  t.same(eventsWithBeaconsFrom(endpointOf(1)), ['evasive p1'], 'other beacons still count')
+})
+
 t.test('a peer that moved continues there, without an event (harmony.md 5.5)', async (t) => {
   const machine = met()
   t.same(machine.discover(1, endpointOf(9)), [], 'asked by a PING of ZMTP')
