@@ -61,6 +61,11 @@ export interface FileSystem {
   describeProcess(): string
   /** Whether the process that wrote such a description at `writtenAt` is running. */
   isRunning(description: string, writtenAt: number): boolean
+  /**
+   * Locks a folder by a means that needs no room on its disk, and also holds for processes that isRunning() cannot see.
+   * @returns a function that releases it, or undefined if the disk has no such means.
+   */
+  occupy?(folder: string): (() => void) | 'taken' | undefined
 }
 
 /** What flags allow and do. */

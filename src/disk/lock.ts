@@ -1,9 +1,10 @@
-// The lock of a folder: a file that describes the process that has it.
+// The lock of a folder: a file that describes the process that has it, and the lock of the system where there is one. Released
+// versions of Lyre know only the file.
 
 import { codeOf } from '../base/files.ts'
+import { draftName } from '../base/replacing.ts'
 import { UsageError } from '../errors.ts'
 import type { FileSystem } from './file-system.ts'
-import { draftIn } from './replace-file.ts'
 import {
   exists,
   makeFolder,
@@ -19,26 +20,70 @@ import {
 export const LOCK = 'lyre.lock'
 /** Removing a lock never takes a process this long. */
 const CLEAR_MS = 10_000
+const FULL: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG']
 
 /** The paths of locks that a process has released but could not remove, because its disk failed or was read-only. */
 const released = new WeakMap<FileSystem, Set<string>>()
 
+/** The lock of a folder that this process has. */
+export interface Claim {
+  release(): void
+  /** Writes the lock file if the disk had no room for it. It never throws. */
+  complete(): void
+}
+
 /**
  * Locks a folder, which is created if needed.
- * @returns a function that releases the lock.
  * @throws UsageError if another process has it; the error of the system.
  */
-export function claimFolder(fs: FileSystem, folder: string): () => void {
+export function claimFolder(fs: FileSystem, folder: string): Claim {
   const path = pathIn(fs, folder, LOCK)
   makeFolder(fs, folder)
-  while (!lock(fs, path)) {
-    const holder = holderOf(fs, path)
-    if (holder?.isRunning) {
-      const rest = `give each node its own state folder, or remove ${path} if the folder is a copy or that process is no node`
-      throw new UsageError(`${folder} is in use by process ${holder.pid}: ${rest}`)
-    }
-    if (holder !== undefined) clear(fs, path)
+  checkHolder(fs, folder, path)
+  const vacate = fs.occupy?.(folder)
+  if (vacate === 'taken') {
+    checkHolder(fs, folder, path)
+    const rest = 'give each node its own state folder, or wait until the other has stopped'
+    throw new UsageError(`${folder} is in use by another process, perhaps in a container: ${rest}`)
   }
+  let unlock: (() => void) | undefined
+  try {
+    unlock = claimFile(fs, folder, path)
+  } catch (error) {
+    if (vacate === undefined || !FULL.includes(codeOf(error))) {
+      vacate?.()
+      throw error
+    }
+  }
+  return {
+    release() {
+      try {
+        unlock?.()
+      } finally {
+        vacate?.()
+      }
+    },
+    complete() {
+      try {
+        unlock ??= claimFile(fs, folder, path)
+      } catch {
+        // The next write tries again.
+      }
+    },
+  }
+}
+
+/** @returns whether a process that has ended left the lock file. @throws UsageError if a running one has it. */
+function checkHolder(fs: FileSystem, folder: string, path: string): boolean {
+  const holder = holderOf(fs, path)
+  if (!holder?.isRunning) return holder !== undefined
+  const rest = `give each node its own state folder, or remove ${path} if the folder is a copy or that process is no node`
+  throw new UsageError(`${folder} is in use by process ${holder.pid}: ${rest}`)
+}
+
+/** @returns a function that removes the lock file. */
+function claimFile(fs: FileSystem, folder: string, path: string): () => void {
+  while (!lock(fs, path)) if (checkHolder(fs, folder, path)) clear(fs, path)
   released.get(fs)?.delete(path)
   return () => {
     try {
@@ -91,7 +136,7 @@ function clear(fs: FileSystem, path: string): void {
  */
 function lock(fs: FileSystem, path: string): boolean {
   // The draft needs a new name: one that a power cut left is still the same file as the old lock.
-  const draft = draftIn(fs, fs.path.dirname(path))
+  const draft = pathIn(fs, fs.path.dirname(path), draftName(fs.draw()))
   try {
     describeIn(fs, draft)
     fs.call('link', draft, path)

@@ -4,7 +4,7 @@ import { warnOfUnknownOptions } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
 import type { Folder, Storage } from '../host.ts'
 import type { FileSystem } from './file-system.ts'
-import { claimFolder, LOCK } from './lock.ts'
+import { type Claim, claimFolder, LOCK } from './lock.ts'
 import { replaceFile } from './replace-file.ts'
 import { exists, pathIn, readText, statOf } from './steps.ts'
 
@@ -23,6 +23,7 @@ function folderOf(fs: FileSystem, given: string): Folder {
     const path = pathIn(fs, folder, name)
     return attempt(`cannot ${verb} ${path}`, () => act(path))
   }
+  let held: Claim | undefined
   return {
     path: folder,
     read: (name) =>
@@ -39,8 +40,16 @@ function folderOf(fs: FileSystem, given: string): Folder {
     write: (name, text, options = {}) => {
       warnOfUnknownOptions(undefined, 'write()', options, { isSecret: true })
       at('write', name, (path) => replaceFile(fs, path, text, options.isSecret ?? false))
+      held?.complete()
     },
-    claim: () => at('write', LOCK, () => claimFolder(fs, folder)),
+    claim() {
+      const claim = at('write', LOCK, () => claimFolder(fs, folder))
+      held = claim
+      return () => {
+        held = undefined
+        claim.release()
+      }
+    },
   }
 }
 

@@ -10,6 +10,7 @@ import { createStorage } from '../disk/storage.ts'
 import type { Disk, Storage } from '../host.ts'
 import { systemClock } from './clock.ts'
 import { decodePath, encodePath } from './file-names.ts'
+import { occupy } from './folder-socket.ts'
 import { describeProcess, isRunning } from './processes.ts'
 import { syncVolumes } from './volumes.ts'
 
@@ -42,6 +43,7 @@ export const systemFiles: FileSystem = {
   draw: () => randomBytes(6).toString('hex'),
   describeProcess,
   isRunning,
+  occupy,
 }
 
 /** The files of this machine. */

@@ -132,9 +132,10 @@ t.test('without /proc, a lock from before the last boot does not hold the folder
   const lock = join(path, 'lyre.lock')
   const folder = systemStorage.folder(path)
   const busy = /in use by process \d+.*remove .*lyre\.lock if the folder is a copy/
-  folder.claim()
+  const release = folder.claim()
   t.throws(() => folder.claim(), busy)
   const [pid, , boot, program] = read(lock, 'utf8').split(' ')
+  release()
   for (const offsetMs of [-60_000, 60_000]) {
     writeFileSync(lock, `${pid}  ${Number(boot) + offsetMs} ${program}`)
     folder.claim()()

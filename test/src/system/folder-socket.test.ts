@@ -1,0 +1,59 @@
+/** The lock of a folder holds where its file cannot: between containers, and on a full disk. */
+
+import fs from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import t from 'tap'
+import { systemStorage } from '../../../src/system/disk.ts'
+import { startProgram } from '../../support/child.ts'
+import { failure, replaceFiles } from '../../support/files.ts'
+import { eventually } from '../../support/heard.ts'
+import { freePort } from '../../support/nodes.ts'
+import { NEEDS_PROC } from '../../support/platform.ts'
+
+const LIBRARY = fileURLToPath(new URL('../../../dist/src/index.js', import.meta.url))
+
+t.test(
+  'a process that the lock file does not reveal has its folder until it dies',
+  NEEDS_PROC,
+  async (t) => {
+    const state = join(t.testdir(), 'x'.repeat(200))
+    const options = JSON.stringify({ state, interface: '127.0.0.1', beaconPort: await freePort() })
+    const program = `require(${JSON.stringify(LIBRARY)}).createLyre(${options}).start().then(() => console.error('started'))`
+    const holder = startProgram(t, process.execPath, ['-e', program])
+    await eventually('the start', () => holder.errors.includes('started'))
+    // In another container, this number is that of another process.
+    fs.writeFileSync(join(state, 'lyre.lock'), '1 7@elsewhere')
+    const folder = systemStorage.folder(state)
+    t.throws(() => folder.claim(), { message: /in use by another process/, cause: undefined })
+    t.equal(fs.readFileSync(join(state, 'lyre.lock'), 'utf8'), '1 7@elsewhere')
+    holder.kill('SIGKILL')
+    await holder.exited
+    folder.claim()()
+    t.same(fs.readdirSync(state), ['lyre-identity.json', 'lyre-starts.json'])
+  },
+)
+
+t.test(
+  'a full disk is locked too, and gets the lock file when it has room',
+  NEEDS_PROC,
+  async (t) => {
+    const path = t.testdir()
+    const { writeSync } = fs
+    let isFull = true
+    replaceFiles(t, {
+      writeSync(file, ...rest) {
+        if (isFull && file > 2) throw failure('ENOSPC')
+        return writeSync(file, ...rest)
+      },
+    })
+    const folder = systemStorage.folder(path)
+    const release = folder.claim()
+    t.throws(() => systemStorage.folder(path).claim(), /in use by another process/)
+    isFull = false
+    folder.write('a.json', '1')
+    t.ok(fs.existsSync(join(path, 'lyre.lock')))
+    release()
+    t.same(fs.readdirSync(path), ['a.json'])
+  },
+)
