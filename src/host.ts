@@ -407,6 +407,8 @@ export interface DiskFile extends AsyncDisposable {
   /** Cuts the file, or extends it with zeros. Default: 0 bytes. */
   truncate(bytes?: number): Promise<void>
   chmod(mode: number): Promise<void>
+  /** Hosts of users may lack it. */
+  chown?(uid: number, gid: number): Promise<void>
   stat(): Promise<DiskStats>
   /** Resolves when the content would survive a power cut. The name of a new file needs a sync of its folder. */
   sync(): Promise<void>

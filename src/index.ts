@@ -68,7 +68,7 @@ export {
 } from './base/events.ts'
 export type { NodeClock } from './base/node-clock.ts'
 export type { ProblemEvent } from './base/problems.ts'
-export { saveFile } from './base/save-file.ts'
+export { loadFile, saveFile } from './base/save-file.ts'
 export { hideSecrets } from './base/secrets.ts'
 export type { ChosenInterface } from './base/whereabouts.ts'
 export type {

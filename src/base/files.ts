@@ -1,6 +1,7 @@
 // Helpers for code that uses a disk.
 
-import type { DiskFile } from '../host.ts'
+import { UsageError } from '../errors.ts'
+import type { DiskData, DiskFile } from '../host.ts'
 
 /** The code of an error of the system, such as `ENOENT`. */
 export function codeOf(error: unknown): unknown {
@@ -10,6 +11,13 @@ export function codeOf(error: unknown): unknown {
 /** Whether an error says that there is nothing at a path. */
 export function isMissing(error: unknown): boolean {
   return codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR'
+}
+
+/** @throws UsageError unless it is a text or bytes. */
+export function bytesOf(data: DiskData): Uint8Array {
+  if (typeof data === 'string') return new TextEncoder().encode(data)
+  if (ArrayBuffer.isView(data)) return new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
+  throw new UsageError(`data has to be a text or a Uint8Array, not ${typeof data}`)
 }
 
 /** Closes a file after `act`. */

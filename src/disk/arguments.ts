@@ -2,7 +2,7 @@
 
 import { warnOfUnknownOptions } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
-import type { DiskData, DiskEncoding, DiskFlags } from '../host.ts'
+import type { DiskEncoding, DiskFlags } from '../host.ts'
 
 /** @throws UsageError unless it is a text that systems accept. */
 export function checkPath(path: string): string {
@@ -33,13 +33,6 @@ export function isText(given: DiskEncoding | { readonly encoding?: unknown } | u
   if (encoding === undefined || encoding === null) return false
   if (encoding === 'utf8' || encoding === 'utf-8') return true
   throw new UsageError(`the encoding has to be utf8, not ${String(encoding)}`)
-}
-
-/** @throws UsageError unless it is a text or bytes. */
-export function bytesOf(data: DiskData): Uint8Array {
-  if (typeof data === 'string') return new TextEncoder().encode(data)
-  if (ArrayBuffer.isView(data)) return new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
-  throw new UsageError(`data has to be a text or a Uint8Array, not ${typeof data}`)
 }
 
 /** @throws UsageError unless it is a date, or a number of seconds. */

@@ -1,18 +1,11 @@
 // The disk that programs use, made from the calls of a file system.
 
-import { closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/files.ts'
+import { bytesOf, closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/files.ts'
+import { drawOf } from '../base/save-file.ts'
 import { isOn } from '../base/switches.ts'
 import { UsageError } from '../errors.ts'
 import type { Disk, DiskEncoding, DiskFlags, DiskOpenOptions, DiskWriteOptions } from '../host.ts'
-import {
-  bytesOf,
-  checkFlags,
-  checkMode,
-  checkPath,
-  isText,
-  secondsOf,
-  warnOfIgnored,
-} from './arguments.ts'
+import { checkFlags, checkMode, checkPath, isText, secondsOf, warnOfIgnored } from './arguments.ts'
 import { type FileCalls, type FileSystem, UNSYNCABLE } from './file-system.ts'
 import { OpenFile, writeWhole } from './open-file.ts'
 
@@ -54,7 +47,7 @@ export function createDisk(fs: FileSystem): Disk {
       if (!(await request('stat', path)).isDirectory()) throw error
     }
   }
-  return {
+  const disk: Disk = {
     path: fs.path,
     readFile: readFile as Disk['readFile'],
     writeFile: writer('writeFile()', 'w'),
@@ -101,6 +94,8 @@ export function createDisk(fs: FileSystem): Disk {
       return fs.watch(checkPath(folder), callback)
     },
   }
+  drawOf.set(disk, () => fs.draw())
+  return disk
 }
 
 function descriptorOf(

@@ -1,11 +1,11 @@
 // An open file of a disk.
 
-import { codeOf } from '../base/files.ts'
+import { bytesOf, codeOf } from '../base/files.ts'
 import { isOn } from '../base/switches.ts'
 import { Turns } from '../base/turns.ts'
 import { UsageError } from '../errors.ts'
 import type { DiskData, DiskEncoding, DiskFile, DiskStats, DiskWriteOptions } from '../host.ts'
-import { bytesOf, checkCount, checkMode, isText, warnOfIgnored } from './arguments.ts'
+import { checkCount, checkMode, isText, warnOfIgnored } from './arguments.ts'
 import { type FileSystem, UNSYNCABLE } from './file-system.ts'
 import { checkWritten, extended, textOf } from './steps.ts'
 
@@ -91,6 +91,11 @@ export class OpenFile implements DiskFile {
   async chmod(mode: number): Promise<void> {
     const checked = checkMode(mode)
     await this.#inTurn((file) => this.#fs.request('fchmod', file, checked))
+  }
+
+  async chown(uid: number, gid: number): Promise<void> {
+    const ids = [checkCount('uid', uid), checkCount('gid', gid)] as const
+    await this.#inTurn((file) => this.#fs.request('fchown', file, ...ids))
   }
 
   stat(options?: unknown): Promise<DiskStats> {

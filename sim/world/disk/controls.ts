@@ -1,7 +1,7 @@
 // What a test does with the disk of a machine, from outside: it looks at it, prepares it, and causes faults.
 
-import { isMissing } from '../../../src/base/files.ts'
-import { bytesOf, checkPath, isText, warnOfIgnored } from '../../../src/disk/arguments.ts'
+import { bytesOf, isMissing } from '../../../src/base/files.ts'
+import { checkPath, isText, warnOfIgnored } from '../../../src/disk/arguments.ts'
 import { textOf } from '../../../src/disk/steps.ts'
 import { UsageError } from '../../../src/errors.ts'
 import type { DiskData, DiskEncoding } from '../../../src/host.ts'

@@ -1,8 +1,9 @@
-/** saveFile() on a simulated machine. */
+/** saveFile() and loadFile(), mostly on a simulated machine. */
 
+import fs from 'node:fs'
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
-import { saveFile } from '../../../src/index.ts'
+import { loadFile, disk as realDisk, saveFile } from '../../../src/index.ts'
 
 function createMachine(seed = 1) {
   const simulation = new Simulation({ seed })
@@ -49,4 +50,64 @@ t.test('a link and the mode of its file stay', async (t) => {
   await save('/link', 'new')
   const { mode } = await simulation.runUntil(disk.stat('/target'))
   t.same([card.readFile('/target', 'utf8'), mode & 0o777], ['new', 0o640])
+})
+
+t.test('a link to a file that is not there yet gets its target', async (t) => {
+  const { simulation, disk, save, card } = createMachine()
+  await simulation.runUntil(disk.symlink('data/target', '/link'))
+  await simulation.runUntil(disk.mkdir('/data'))
+  await save('/link', 'new')
+  t.equal(card.readFile('/data/target', 'utf8'), 'new')
+})
+
+t.test('two writers of one file never mix their contents, also with wrapped disks', async (t) => {
+  const { simulation, disk, card } = createMachine()
+  const texts = ['a'.repeat(3_000), 'b'.repeat(200)]
+  for (let round = 0; round < 10; round++) {
+    await simulation.runUntil(Promise.all(texts.map((text) => saveFile({ ...disk }, '/to', text))))
+    t.ok(texts.includes(card.readFile('/to', 'utf8')))
+  }
+  t.same(card.paths(), ['/to'])
+})
+
+t.test(
+  'a large file with a second name is replaced, because a rewrite could tear it',
+  async (t) => {
+    const { simulation, disk, save, card } = createMachine()
+    await save('/target', 'old')
+    await simulation.runUntil(disk.link('/target', '/backup'))
+    await save('/target', 'x'.repeat(513))
+    t.same([card.readFile('/target').length, card.readFile('/backup', 'utf8')], [513, 'old'])
+  },
+)
+
+t.test(
+  'the owner of a saved file stays',
+  { skip: process.getuid?.() !== 0 && 'needs root' },
+  async (t) => {
+    const path = `${t.testdir({ target: 'old' })}/target`
+    fs.chownSync(path, 4_711, 4_712)
+    await saveFile(realDisk, path, 'new')
+    t.match(fs.statSync(path), { uid: 4_711, gid: 4_712 })
+  },
+)
+
+t.test('loadFile() gives what was saved last, or undefined', async (t) => {
+  const { simulation, disk } = createMachine()
+  const load = (...args) => simulation.runUntil(loadFile(disk, ...args))
+  t.equal(await load('/no/target'), undefined)
+  void saveFile(disk, '/target', 'é')
+  t.same([await load('/target', 'utf8'), [...(await load('/target'))]], ['é', [195, 169]])
+  await t.rejects(load('/'), { code: 'EISDIR' })
+})
+
+t.test('loadFile() does not take a disk that is not mounted for a first start', async (t) => {
+  const { simulation, disk } = createMachine()
+  await simulation.runUntil(disk.symlink('/data/target', '/file'))
+  await simulation.runUntil(disk.symlink('/data', '/folder'))
+  const load = (path) => simulation.runUntil(loadFile(disk, path))
+  const paths = ['/file', '/folder/target']
+  for (const path of paths) await t.rejects(load(path), /leads to a folder that is missing/)
+  await simulation.runUntil(disk.mkdir('/data'))
+  for (const path of paths) t.equal(await load(path), undefined)
 })
