@@ -6,6 +6,7 @@ import { type Delivery, runsOf } from '../../../protocol/feeds/deliveries.ts'
 import type { Gap } from '../../../protocol/feeds/gaps.ts'
 import type { Mark } from '../../../protocol/feeds/marks.ts'
 import { rangeAt } from '../../../protocol/feeds/ranges.ts'
+import { bulkOf } from './bulk.ts'
 import type { FeedContext } from './context.ts'
 import { formatId, valueOfEntry } from './options.ts'
 import type { PositionFile } from './position-file.ts'
@@ -45,15 +46,16 @@ export class Reading {
   run(): Promise<void> {
     return this.pulling.run(async (delivery) => {
       if (delivery.gap === undefined) await this.#context.reports.reads.watch(this.#read(delivery))
-      else this.#miss(delivery, delivery.gap)
+      else await this.#miss(delivery, delivery.gap)
       return true
     })
   }
 
-  #miss({ remote }: Delivery, gap: Gap): void {
+  async #miss({ remote }: Delivery, gap: Gap): Promise<void> {
     const { origin, writer } = remote.log
     const { count, cause } = gap
     if (count > 0) this.#handlers.gap({ writer, count, cause })
+    await bulkOf(this.#handlers.entry)?.([])
     const mark = remote.marks.find(({ last }) => last >= gap.last) ?? (remote.marks.at(-1) as Mark)
     const last = Math.max(mark.first, Math.min(mark.last, gap.last))
     this.#file.position.open(origin, remote.marks, { ...mark, last })(gap, true)
@@ -65,6 +67,7 @@ export class Reading {
     const { remote, measuredAt } = delivery
     const { clock, links, reports } = this.#context
     const file = this.#file
+    const inBulk = await this.#passInBulk(delivery)
     // uptime() asks the system each time, so only entries that can expire get it.
     const offsetMs = clock.uptime() - clock.now()
     for (const { mark, marks, batches } of runsOf(delivery)) {
@@ -78,7 +81,11 @@ export class Reading {
           const isOurs = entry.to === undefined || entry.to === links.self.name
           const now = entry.expiresMs === undefined ? clock.now() + offsetMs : clock.uptime()
           const agedMs = now - measuredAt
-          const given = isOurs ? this.#entryOf(delivery, batch, entry, number, agedMs) : undefined
+          const given = inBulk
+            ? inBulk.get(number)
+            : isOurs
+              ? this.#entryOf(delivery, batch, entry, number, agedMs)
+              : undefined
           if (given !== undefined) {
             await this.#handlers.entry(given)
             reports.entries.read++
@@ -90,6 +97,26 @@ export class Reading {
         }
       }
     }
+  }
+
+  /** @returns the entries that the handler has got, by number. Undefined if it takes only one at a time. */
+  async #passInBulk(delivery: Delivery): Promise<Map<number, FeedEntry> | undefined> {
+    const bulk = bulkOf(this.#handlers.entry)
+    if (bulk === undefined) return undefined
+    const { clock, links } = this.#context
+    const agedMs = clock.uptime() - delivery.measuredAt
+    const entries = new Map<number, FeedEntry>()
+    for (const batch of delivery.batches) {
+      for (const [index, entry] of batch.entries.entries()) {
+        const number = batch.first + index
+        const isOurs = entry.to === undefined || entry.to === links.self.name
+        if (!isOurs || rangeAt(delivery.remote.finished, number)) continue
+        const given = this.#entryOf(delivery, batch, entry, number, agedMs)
+        if (given !== undefined) entries.set(number, given)
+      }
+    }
+    await bulk([...entries.values()])
+    return entries
   }
 
   async #giveWay(): Promise<void> {
