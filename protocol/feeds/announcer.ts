@@ -1,10 +1,17 @@
-// Decides when a peer hears of logs and receipts. News between writers and readers goes at once. The rest shares one rate, so that
-// traffic does not grow with the square of the keepers.
+// Decides when a peer hears of logs and receipts. News between writers and readers goes at once. The rest shares one rate, and a
+// keeper does not repeat what a reader tells its peers itself.
 // Spec: feeds.md.
 
 import type { Uuid } from '../base/bytes.ts'
 import { NEVER } from '../base/time.ts'
-import { type Done, HAVE_LOGS_MAX, type Have, type HeldLog, type Receipt } from './feeds.ts'
+import {
+  AUDIENCE_MAX,
+  type Done,
+  HAVE_LOGS_MAX,
+  type Have,
+  type HeldLog,
+  type Receipt,
+} from './feeds.ts'
 import { tipOf, weightOf } from './history.ts'
 
 /** The time between two turns, and more for each item that a turn has sent. */
@@ -33,6 +40,10 @@ interface Listener {
   /** Whether it waits for its first HAVE. */
   isNew: boolean
   readonly sent: WeakSet<Receipt>
+  /** The audience of this node as the peer knows it. */
+  toldAudience: readonly Uuid[]
+  /** Whether a node of `toldAudience` has left, so that the peer has to carry receipts there. */
+  isMisled: boolean
 }
 
 /** What one node has told its peers. */
@@ -41,6 +52,12 @@ export class Announcer {
   readonly #listeners = new Map<Uuid, Listener>()
   /** The peers that may have news, in the order of their turns. */
   readonly #line = new Set<Uuid>()
+  /** The audience that each peer has named. */
+  readonly #audiences = new Map<Uuid, ReadonlySet<Uuid>>()
+  /** For a receipt that came from its reader, that peer. */
+  readonly #readers = new WeakMap<Receipt, Uuid>()
+  /** Undefined after a HELLO or an exit, until it is needed. */
+  #audience: readonly Uuid[] | undefined
   #turnAt = 0
 
   constructor(options: AnnouncerOptions) {
@@ -51,12 +68,30 @@ export class Announcer {
   handleHello(peer: Uuid, isPuller: boolean): void {
     const known = this.#listeners.get(peer)
     const told = isPuller ? (known?.told ?? new Map<string, HeldLog>()) : undefined
-    this.#listeners.set(peer, { told, isNew: isPuller, sent: known?.sent ?? new WeakSet() })
+    const before = known ?? { sent: new WeakSet<Receipt>(), toldAudience: [], isMisled: false }
+    this.#listeners.set(peer, { ...before, told, isNew: isPuller })
+    this.#audience = undefined
+    if (!isPuller) this.#endAudience(peer)
+  }
+
+  /** Call this before the receipt is among those that this node carries. */
+  handleDone(peer: Uuid, { receipt, isCarried, audience }: Done): void {
+    this.#listeners.get(peer)?.sent.add(receipt)
+    if (!isCarried) this.#readers.set(receipt, peer)
+    if (audience === undefined || this.#listeners.get(peer)?.told === undefined) return
+    this.#endAudience(peer)
+    this.#audiences.set(peer, new Set(audience))
   }
 
   handleExit(peer: Uuid): void {
     this.#listeners.delete(peer)
     this.#line.delete(peer)
+    this.#audience = undefined
+    this.#endAudience(peer)
+    for (const [other, listener] of this.#listeners) {
+      listener.isMisled ||= listener.toldAudience.includes(peer)
+      if (listener.isMisled) this.#line.add(other)
+    }
   }
 
   /** Sends the news of own logs. @param peers those whose news may have changed. */
@@ -115,7 +150,10 @@ export class Announcer {
     let weight = 0
     for (const isCarried of [false, true]) {
       for (const receipt of isCarried ? this.#options.carried() : this.#options.own()) {
-        if (listener.sent.has(receipt) || this.#role(peer, receipt) === undefined) continue
+        const isKnown = isCarried
+          ? listener.sent.has(receipt) || this.#getsElsewhere(peer, receipt)
+          : listener.sent.has(receipt) && !listener.isMisled
+        if (isKnown || this.#role(peer, receipt) === undefined) continue
         if (weight >= TURN_WEIGHT) {
           this.#line.add(peer)
           return logs + weight
@@ -127,13 +165,35 @@ export class Announcer {
     return logs + weight
   }
 
+  /** Whether the reader of a receipt sends it to the peer itself (feeds.md 6.3). */
+  #getsElsewhere(peer: Uuid, receipt: Receipt): boolean {
+    const reader = this.#readers.get(receipt)
+    return reader !== undefined && this.#audiences.get(reader)?.has(peer) === true
+  }
+
+  /** The reader may not have reached all of its audience. */
+  #endAudience(reader: Uuid): void {
+    if (!this.#audiences.delete(reader)) return
+    for (const peer of this.#listeners.keys()) this.#line.add(peer)
+  }
+
+  /** The audience of this node, unless the peer knows it or cannot be a keeper. */
+  #audienceFor(listener: Listener): readonly Uuid[] | undefined {
+    this.#audience ??= [...this.#listeners.keys()].slice(0, AUDIENCE_MAX)
+    listener.isMisled = false
+    if (listener.told === undefined || listener.toldAudience === this.#audience) return undefined
+    listener.toldAudience = this.#audience
+    return this.#audience
+  }
+
   #role(peer: Uuid, { origin }: Receipt): 'writer' | 'holder' | undefined {
     return this.#options.roleOf(peer, origin)
   }
 
   #done(peer: Uuid, listener: Listener, receipt: Receipt, isCarried: boolean): void {
     listener.sent.add(receipt)
-    this.#options.send(peer, { type: 'done', isCarried, receipt })
+    const audience = isCarried ? undefined : this.#audienceFor(listener)
+    this.#options.send(peer, { type: 'done', isCarried, receipt, audience })
   }
 
   /** @returns how many items were sent. */

@@ -1,7 +1,7 @@
 // The messages in the channel of a feed.
 // Spec: feeds.md.
 
-import { Reader, Writer } from '../base/bytes.ts'
+import { bytesToUuid, Reader, type Uuid, uuidToBytes, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { type Batch, ENTRY_BYTES_MAX, type Entry, markOf } from './batch.ts'
 import {
@@ -33,6 +33,8 @@ export const CREDIT_BYTES = 256 * 1_024
 export const BATCH_ENTRIES_MAX = 2_048
 /** The most logs in one HAVE. */
 export const HAVE_LOGS_MAX = 64
+/** The most peers in the audience of a DONE. */
+export const AUDIENCE_MAX = 1_024
 
 /** A log, as its holder describes it to peers. */
 export interface HeldLog {
@@ -103,6 +105,8 @@ export interface Done {
   readonly type: 'done'
   readonly isCarried: boolean
   readonly receipt: Receipt
+  /** The peers to which the reader sends its receipts itself. It holds until the next one (feeds.md 6.3). */
+  readonly audience?: readonly Uuid[] | undefined
 }
 
 /** Any message of a feed. */
@@ -137,6 +141,8 @@ export function encodeFeedMessage(message: FeedMessage): Uint8Array {
     case 'done':
       writeReceipt(writer.u8(Number(message.isCarried)), message.receipt)
       writeReceiptFlags(writer, message.receipt)
+      if (message.audience)
+        writeList(writer, message.audience, (_, it) => writer.bytes(uuidToBytes(it)))
   }
   return writer.finish()
 }
@@ -170,7 +176,10 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
     }
     case 'done': {
       const isCarried = reader.u8() > 0
-      return { type, isCarried, receipt: readReceiptFlags(reader, readReceipt(reader)) }
+      const done = { type, isCarried, receipt: readReceiptFlags(reader, readReceipt(reader)) }
+      const readUuid = () => bytesToUuid(reader.bytes(16))
+      const audience = reader.left > 0 ? readList(reader, AUDIENCE_MAX, readUuid) : []
+      return audience.length > 0 ? { ...done, audience } : done
     }
     default:
       return undefined

@@ -94,7 +94,9 @@ export class Exchange {
         this.#changed()
         break
       case 'done':
+        this.holder.handleDone(member, message)
         if (ledger.handleDone(message)) this.handleReceipts()
+        else if (message.audience !== undefined) this.holder.tell()
         break
       default:
         this.#reader?.handleMessage(member, message)
@@ -111,6 +113,7 @@ export class Exchange {
       pulling.puller.handleExit(uuid, this.context.clock.uptime())
       pulling.proceed()
     }
+    this.holder.tell([])
     this.#status.publishSoon()
     this.#changed()
   }

@@ -5,7 +5,7 @@ import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { Announcer, type AnnouncerOptions } from '../../../protocol/feeds/announcer.ts'
 import { markOf } from '../../../protocol/feeds/batch.ts'
-import { CREDIT_BYTES, type Want, withinCredit } from '../../../protocol/feeds/feeds.ts'
+import { CREDIT_BYTES, type Done, type Want, withinCredit } from '../../../protocol/feeds/feeds.ts'
 import { tipOf } from '../../../protocol/feeds/history.ts'
 import { type PendingWant, Progress, Wants } from '../../../protocol/feeds/wants.ts'
 import type { Alarm } from '../kit.ts'
@@ -74,6 +74,10 @@ export class Holder {
     }
     this.#wants.handleWant(uuid, want, clock.uptime())
     void this.#serve(uuid)
+  }
+
+  handleDone({ uuid }: Member, done: Done): void {
+    this.#announcer.handleDone(uuid, done)
   }
 
   handleExit(peer: Uuid): void {

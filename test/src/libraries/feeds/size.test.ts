@@ -1,0 +1,25 @@
+/** How the work of a feed grows with its keepers and its waits. */
+
+import t from 'tap'
+import { Simulation } from '../../../../sim/index.ts'
+import { Farm, numbers } from './farm.ts'
+
+t.test('one append costs each pair of keepers a few messages (feeds.md 6.3)', async (t) => {
+  const farm = new Farm()
+  farm.simulation = new Simulation({ seed: 1, fidelity: 'message' })
+  const nodes = []
+  for (const number of numbers(1, 8)) nodes.push(await farm.reader(`n${number}`, { keeper: true }))
+  await nodes[0].append(1)
+  await farm.run(20_000)
+  let count = 0
+  farm.simulation.observe({
+    message: ({ type, message }) => {
+      if (type === 'written' && message.content !== undefined) count++
+    },
+  })
+  await nodes[0].append(2)
+  await farm.run(20_000)
+  t.ok(count > 0 && count <= 2.5 * 8 ** 2, `${count} messages`)
+  const backlogs = nodes.flatMap(({ feed }) => feed.status().readers.map(({ backlog }) => backlog))
+  t.same(backlogs, Array(8 ** 2).fill(0))
+})
