@@ -95,6 +95,8 @@ export interface Clock {
 export interface Timer {
   /** Calls back once, at or soon after `at`. Replaces the earlier time. Infinity: never. */
   set(at: number): void
+  /** From now on, the timer does not keep the process alive. */
+  unref?(): void
 }
 
 /** One address of one interface. */

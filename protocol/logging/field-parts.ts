@@ -12,7 +12,7 @@ export const ELLIPSIS = '…'
 const KEY_LENGTH_MAX = 255
 /** Bytes that are shown of a buffer. */
 const HEX_BYTES_MAX = 256
-const ERROR_KEYS = ['name', 'message', 'stack', 'code', 'cause', 'errors']
+const ERROR_KEYS = ['name', 'message', 'stack', 'code', 'cause', 'errors', 'error', 'suppressed']
 
 /** A value of the fields. */
 export type Part = string | number | boolean | null | Branch

@@ -40,6 +40,7 @@ interface Sent {
   readonly number: number
   readonly marks: Marks
   readonly bytes: number
+  readonly at: number
 }
 
 interface Reader {
@@ -67,6 +68,8 @@ const PAUSE_MS = 50
 /** Errors do not wait for confirmations until this much is on its way. Below the lower limit, they take other records with them. */
 const [CHATTER_BYTES_MAX, FLYING_BYTES_MAX] = [32_768, 131_072]
 const UNSAVED_MAX = 64
+/** A collector that has not confirmed a batch after this time may never read the next one. */
+const READING_MS = 1_000
 /** What a node sends when it cannot wait. A new connection takes this much without blocking. */
 const FLUSHED = { recordsMax: NEVER, bytesMax: 65_536 }
 /** Collectors of one peer. */
@@ -125,10 +128,12 @@ export class LogCourier {
 
   /**
    * Whether errors, or warnings of the application, have reached no collector.
-   * @param options `isFlushed`: flush() has sent them to the present collectors.
+   * @param flushedAt when flush() has sent them to the present collectors, if it has.
    */
-  hasUnseen({ isFlushed }: { readonly isFlushed: boolean }): boolean {
-    const levels = isFlushed ? Array.from(this.#readers.values(), ({ wish }) => wish.level) : []
+  hasUnseen(flushedAt: number | undefined): boolean {
+    const levels = [...this.#readers.values()]
+      .filter((reader) => flushedAt !== undefined && isReading(reader, flushedAt))
+      .map(({ wish }) => wish.level)
     const sentLevel = Math.max(0, ...levels)
     return urgentOf(this.#own, ({ seen }, level) => (level <= sentLevel ? NEVER : seen)).length > 0
   }
@@ -222,10 +227,11 @@ export class LogCourier {
         parcels.push(parcelOf({ ...reader, number: 0 }, run, packed, instant))
         marks = packed.marks
       }
-      // A collector that has confirmed all earlier batches is reading.
-      if (!reader.wish.keeps || reader.flights.length > 0) continue
-      for (const [shelf, first] of firsts)
-        if (first <= markOf(order.marks, shelf) + 1) shelf.given = shelf.last
+      if (!reader.wish.keeps || !isReading(reader, instant.now)) continue
+      for (const [level, shelf] of run.shelves) {
+        const hasGap = (firsts.get(shelf) ?? shelf.last + 1) > markOf(order.marks, shelf) + 1
+        if (level <= order.level && !hasGap) shelf.given = shelf.last
+      }
     }
     return parcels
   }
@@ -294,6 +300,7 @@ export class LogCourier {
       number: reader.number,
       marks: packed.marks,
       bytes: parcel.message.length,
+      at: instant.now,
     })
     reader.hasMet ||= isOwn
     reader.pausedUntil = packed.isFull || !isOwn ? -NEVER : instant.now + PAUSE_MS
@@ -303,6 +310,10 @@ export class LogCourier {
     }
     return parcel
   }
+}
+
+function isReading({ flights: [oldest] }: Reader, now: number): boolean {
+  return oldest === undefined || now - oldest.at < READING_MS
 }
 
 function parcelOf(reader: Reader, run: LogRun, { entries }: Packed, instant: LogInstant): Parcel {

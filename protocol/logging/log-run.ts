@@ -59,7 +59,7 @@ export class Shelf<Kept extends KeptRecord = KeptRecord> {
   /** The sequence up to which a collector has saved the records. */
   safe: number
   /** The same for records that such a collector has received. */
-  given = 0
+  given: number
   /** The same for records that any collector has received. */
   seen = 0
   /** When the last record was made that is no longer here. */
@@ -70,9 +70,10 @@ export class Shelf<Kept extends KeptRecord = KeptRecord> {
   #bytes = 0
 
   /** @param before what was counted before the first record that is added. */
-  constructor({ count = 0, safe = 0, droppedAt = 0 } = {}) {
+  constructor({ count = 0, safe = 0, given = 0, droppedAt = 0 } = {}) {
     this.#last = count
     this.safe = safe
+    this.given = given
     this.droppedAt = droppedAt
   }
 

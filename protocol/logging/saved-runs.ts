@@ -25,6 +25,7 @@ interface SavedRun
 interface SavedLevel {
   readonly level: number
   readonly safe: number
+  readonly given: number
   /** The sequence before that of the first record. */
   readonly count: number
   readonly droppedAt: number
@@ -48,7 +49,8 @@ export function saveRuns(all: readonly DatedRun[]): SavedRuns {
   const runs = all.flatMap((run) =>
     run === middle[0] ? countsOf(run, middle) : middle.includes(run) ? [] : run,
   )
-  const firsts = chooseLatest(runs, ({ safe }) => safe, LIMITS)
+  // The last of this list is served first.
+  const firsts = chooseLatest([...runs.slice(1), ...runs.slice(0, 1)], ({ safe }) => safe, LIMITS)
   return {
     runs: runs.map(({ node, name, epoch, beganAt, bootId, dates, shelves }) => ({
       ...{ node, name, epoch, beganAt, bootId, dates },
@@ -60,7 +62,9 @@ export function saveRuns(all: readonly DatedRun[]): SavedRuns {
 /** The first of several runs, with the counts of all and without records. A collector gets them as gaps. */
 function countsOf(first: DatedRun, runs: readonly DatedRun[]): DatedRun {
   const shelves = new Map<number, Shelf>()
-  for (const [level, { last, safe }] of runs.flatMap((run) => [...run.shelves])) {
+  for (const [level, shelf] of runs.flatMap((run) => [...run.shelves])) {
+    // A collector cannot tell which of these records it has, so those that it has received do not count.
+    const [last, safe] = [shelf.last, Math.max(shelf.safe, shelf.given)]
     const before = shelves.get(level)
     const counts = { count: (before?.last ?? safe) + last - safe, safe: before?.safe ?? safe }
     shelves.set(level, new Shelf({ ...counts, droppedAt: first.dates.endedAt }))
@@ -75,7 +79,7 @@ function saveShelf(level: number, shelf: Shelf, first = shelf.last + 1): SavedLe
     return { event, timeMs, at, place, peer, group, text, fields }
   })
   const droppedAt = shelf.get(first - 1)?.at ?? shelf.droppedAt
-  return { level, safe: shelf.safe, count: first - 1, droppedAt, records }
+  return { level, safe: shelf.safe, given: shelf.given, count: first - 1, droppedAt, records }
 }
 
 /** @param bootId that of this machine now. @throws an error of any kind if the content is damaged. */
@@ -94,7 +98,7 @@ function restoreShelf(
   { node, epoch }: Pick<LogRun, 'node' | 'epoch'>,
   { level, records, ...before }: SavedLevel,
 ): Shelf {
-  checkCounts(level - 1, 255 - level, before.safe, before.count)
+  checkCounts(level - 1, 255 - level, before.safe, before.given, before.count)
   checkTimes(before.droppedAt)
   const shelf = new Shelf(before)
   for (const { at, place, ...record } of records) {

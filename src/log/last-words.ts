@@ -12,6 +12,7 @@ import {
   type SavedRuns,
   saveRuns,
 } from '../../protocol/logging/saved-runs.ts'
+import type { Clock, Timer } from '../host.ts'
 
 /** The file in the state folder. */
 export interface LastWordsFile {
@@ -27,6 +28,17 @@ export interface LastWordsFile {
 const UNCONFIRMED_MS = 2_000
 /** The pause between two writes doubles up to this time, so that a flood of errors does not wear out the card. */
 const PAUSE_MS_MAX = 600_000
+/** So many runs stay for a collector that wants more levels than the last one. */
+const UNWANTED_RUNS_MAX = 4
+
+/** What the last words need of their node. */
+interface LastWordsNode {
+  readonly own: LogRun
+  readonly courier: LogCourier
+  readonly clock: Pick<Clock, 'timer'>
+  instant(): LogInstant
+  bootId(): string
+}
 
 /** The last words of one node. */
 export class LastWords {
@@ -34,6 +46,8 @@ export class LastWords {
   readonly #own: LogRun
   readonly #courier: LogCourier
   readonly #bootId: () => string
+  /** It also runs while the node is not started. */
+  readonly #timer: Timer
   #earlier: DatedRun[] = []
   /** What matters about the content of the file. Undefined after a failed write. */
   #saved: string | undefined = ''
@@ -41,15 +55,13 @@ export class LastWords {
   #savedAt = -NEVER
   #pauseMs = 0
 
-  constructor(
-    file: LastWordsFile,
-    { own, courier }: { readonly own: LogRun; readonly courier: LogCourier },
-    bootId: () => string,
-  ) {
+  constructor(file: LastWordsFile, { own, courier, clock, instant, bootId }: LastWordsNode) {
     this.#file = file
     this.#own = own
     this.#courier = courier
     this.#bootId = bootId
+    this.#timer = clock.timer(() => this.#look(instant()))
+    this.#timer.unref?.()
   }
 
   /** Takes over the runs in the file. */
@@ -67,16 +79,26 @@ export class LastWords {
   handleChange(now: number, { isSevere }: { readonly isSevere: boolean }): void {
     if (!isSevere && this.#saved === '') return
     const at = Math.max(now + UNCONFIRMED_MS, this.#savedAt + this.#pauseMs)
-    this.#lookAt = Math.min(this.#lookAt, at)
+    if (at < this.#lookAt) this.#setTimer(at)
   }
 
-  pollTimeout(): number {
-    return this.#lookAt
+  /** The node stops, or its process ends. @returns whether the records that matter are safe now. */
+  end(instant: LogInstant): boolean {
+    this.#setTimer(NEVER)
+    const level = this.#courier.keptLevel ?? 0
+    const hasTexts = [...this.#own.shelves].some(
+      ([its, { lastText, given }]) => its <= level && lastText > given,
+    )
+    return this.#save(instant, hasTexts || urgentOf(this.#own).length > 0) !== 'failed'
   }
 
-  handleTimeout(instant: LogInstant): void {
+  #setTimer(at: number): void {
+    this.#lookAt = at
+    this.#timer.set(at)
+  }
+
+  #look(instant: LogInstant): void {
     const { now, at } = instant
-    if (now < this.#lookAt) return
     this.#lookAt = NEVER
     const urgent = urgentOf(this.#own)
     const isLate = (shelf: Shelf) =>
@@ -91,39 +113,28 @@ export class LastWords {
     if (result === 'failed') this.handleChange(now, { isSevere: true })
   }
 
-  /** The node stops, or its process ends. @returns whether the records that matter are safe now. */
-  end(instant: LogInstant): boolean {
-    this.#lookAt = NEVER
-    const level = this.#courier.keptLevel ?? 0
-    const hasTexts = [...this.#own.shelves].some(
-      ([its, { lastText, given }]) => its <= level && lastText > given,
-    )
-    const withOwn = hasTexts || urgentOf(this.#own).length > 0
-    if (essenceOf(this.#unsafe(instant, withOwn)) === this.#saved) return true
-    let isSafe = false
-    this.#file.borrow(() => {
-      // Another process may have used the folder meanwhile.
-      this.restore()
-      isSafe = this.#save(instant, withOwn) !== 'failed'
-    })
-    return isSafe
-  }
-
   #save(instant: LogInstant, withOwn: boolean): 'same' | 'written' | 'failed' {
-    const runs = this.#unsafe(instant, withOwn)
-    const essence = essenceOf(runs)
-    if (essence === this.#saved) return 'same'
-    const isWritten = this.#file.saveLog(saveRuns(runs))
-    this.#saved = isWritten ? essence : undefined
+    if (essenceOf(this.#unsafe(instant, withOwn)) === this.#saved) return 'same'
+    let isWritten = false
+    this.#file.borrow(() => {
+      // Another process may have used the folder while this node was not started.
+      this.restore()
+      const runs = this.#unsafe(instant, withOwn)
+      isWritten = this.#file.saveLog(saveRuns(runs))
+      this.#saved = isWritten ? essenceOf(runs) : undefined
+    })
     return isWritten ? 'written' : 'failed'
   }
 
   #unsafe({ at, timeMs }: LogInstant, withOwn: boolean): DatedRun[] {
     const level = this.#courier.keptLevel ?? NEVER
-    const isWanted = ([its, { last, safe }]: [number, Shelf]) => its <= level && last > safe
-    const earlier = this.#earlier.filter(
-      (run) => urgentOf(run).length > 0 || [...run.shelves].some(isWanted),
-    )
+    const hasUnsafe = ({ shelves }: LogRun, levelMax: number) =>
+      [...shelves].some(([its, { last, safe }]) => its <= levelMax && last > safe)
+    const unsafe = this.#earlier.filter((run) => hasUnsafe(run, NEVER))
+    const surplus = unsafe
+      .filter((run) => urgentOf(run).length === 0 && !hasUnsafe(run, level))
+      .slice(0, -UNWANTED_RUNS_MAX)
+    const earlier = unsafe.filter((run) => !surplus.includes(run))
     if (!withOwn) return earlier
     const bootMs = [this.#courier.bootMs, timeMs - at].find((ms = 0) => ms > CLOCK_SET_MS_MIN)
     const { node, name, epoch, beganAt, shelves } = this.#own
@@ -136,11 +147,15 @@ function keyOf({ node, epoch }: LogRun): string {
   return `${node} ${epoch}`
 }
 
-/** Changes with each error and each record of the application, but not with what the node logs about its own end. */
+/**
+ * Changes with each error and each record of the application, and when all of a level are safe. It does not change with what the node
+ * logs about its own end.
+ */
 function essenceOf(runs: readonly LogRun[]): string {
   const lastsOf = ({ shelves }: LogRun) =>
-    Array.from(shelves, ([level, { last, lastText }]) =>
-      level === LOG_LEVELS.error ? last : lastText,
-    )
-  return runs.map((run) => `${keyOf(run)} ${lastsOf(run).filter(Boolean)}`).join('\n')
+    Array.from(shelves, ([level, { last, lastText, safe }]) => {
+      const its = level === LOG_LEVELS.error ? last : lastText
+      return its > safe ? [`${level}:${its}`] : []
+    })
+  return runs.map((run) => `${keyOf(run)} ${lastsOf(run).flat()}`).join('\n')
 }

@@ -165,7 +165,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   #asleepMs: number | undefined
   #hasCrashed = false
   #hasEnded = false
-  /** Whether an error, or a warning of the application, came after the last warning `log-unsent`. */
+  /** Whether an error, or a warning of the application, came after the last stop. */
   #hasNews = false
   #hasUnsent = false
   /** The host does not keep it alive. */
@@ -472,8 +472,9 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
 
   /** Saves the last words, or tells the program that they are lost. */
   #save(): void {
-    if (this.#outlets?.save() || !this.#hasUnsent || !this.#hasNews) return
+    const isLost = !this.#outlets?.save() && this.#hasUnsent && this.#hasNews
     this.#hasNews = false
+    if (!isLost) return
     this.#handlers.warn({ type: 'warning', code: 'log-unsent', text: UNSENT, causes: [] })
   }
 

@@ -60,7 +60,9 @@ export class LogOutlets {
     const own = this.sender.run
     const courier = new LogCourier(own)
     this.#courier = courier
-    this.#lastWords = node.file && new LastWords(node.file, { own, courier }, () => node.bootId())
+    const times = { instant: () => this.sender.clock.read(), bootId: () => node.bootId() }
+    this.#lastWords =
+      node.file && new LastWords(node.file, { own, courier, clock: host.clock, ...times })
   }
 
   /** Whether stop() need not wait any longer. */
@@ -73,7 +75,8 @@ export class LogOutlets {
   /** See `LogCourier.hasUnseen()`. */
   hasUnsent({ isFlushed }: { readonly isFlushed: boolean }): boolean {
     if (this.#isOff || this.sender.hasCollector) return false
-    return this.#courier.hasUnseen({ isFlushed: isFlushed && this.#startedAt !== undefined })
+    const isServed = isFlushed && this.#startedAt !== undefined
+    return this.#courier.hasUnseen(isServed ? this.#host.clock.now() : undefined)
   }
 
   setLevel(level: LogLevel | 'off'): void {
@@ -105,8 +108,6 @@ export class LogOutlets {
     this.sender.handleTimeout(now)
     if (this.#startedAt === undefined) return
     if (now >= this.#courier.pollTimeout() || this.#isFinishing) this.#send()
-    if (now >= (this.#lastWords?.pollTimeout() ?? NEVER))
-      this.#lastWords?.handleTimeout(this.sender.clock.read())
   }
 
   pollTimeout(): number {
@@ -115,7 +116,6 @@ export class LogOutlets {
     return Math.min(
       this.sender.pollTimeout(),
       this.#isOff ? NEVER : this.#courier.pollTimeout(),
-      this.#lastWords?.pollTimeout() ?? NEVER,
       metAt,
     )
   }

@@ -29,6 +29,7 @@ export const systemClock: Required<Clock> = {
 class SystemTimer implements Timer {
   readonly #callback: () => void
   #handle: NodeJS.Timeout | undefined
+  #isWeak = false
 
   constructor(callback: () => void) {
     this.#callback = callback
@@ -41,5 +42,11 @@ class SystemTimer implements Timer {
     // Rounded up, because a timer that fires a fraction too early would have to be set again.
     const delayMs = Math.min(DELAY_MAX_MS, Math.max(0, Math.ceil(at - now())))
     this.#handle = setTimeout(this.#callback, delayMs)
+    if (this.#isWeak) this.#handle.unref()
+  }
+
+  unref(): void {
+    this.#isWeak = true
+    this.#handle?.unref()
   }
 }

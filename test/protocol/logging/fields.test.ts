@@ -118,6 +118,12 @@ t.test('a large field of an error leaves its stack and its cause whole', async (
   t.match(arrived({ error }).error, { stack: error.stack, cause: { stack: cause.stack } })
 })
 
+t.test('an error during a disposal keeps the one that it has suppressed', async (t) => {
+  const hidden = { error: { value: new Error('close') }, suppressed: { value: new Error('use') } }
+  const error = Object.defineProperties(new Error('suppressed'), hidden)
+  t.match(arrived({ error }).error, { error: { message: 'close' }, suppressed: { message: 'use' } })
+})
+
 t.test('fields that just fit stay whole (log.md 4.3)', async (t) => {
   for (const fields of [{ list: numbers(255) }, { a: ['x'.repeat(16_384 - 10)] }]) {
     t.strictSame(arrived(fields), fields)

@@ -207,11 +207,14 @@ t.test(
     ]) {
       const world = create()
       world.deliver()
-      world.log(INFO, 'all is well')
-      world.now += 1_000
-      if (!isReading) world.poll()
+      world.log(ERROR, 'the pump has stalled')
+      world.courier.rush(world.instant())
+      world.now += isReading ? 10 : 1_000
       world.courier.flush(world.instant())
-      t.equal(world.run.shelves.get(INFO).given, given)
+      t.same(
+        [world.run.shelves.get(ERROR).given, world.courier.hasUnseen(world.now)],
+        [given, !isReading],
+      )
     }
   },
 )
@@ -348,6 +351,36 @@ t.test('the saved file has the errors of each run before any chatter (log.md 8.1
     40 * 51,
   )
 })
+
+t.test(
+  'runs that find no room are no loss if a collector has received them (log.md 8.1)',
+  async (t) => {
+    const world = create()
+    const runs = Array.from({ length: 40 }, (_, index) => {
+      const run = runOf(index.toString(16).padStart(32, 'a'))
+      world.log(ERROR, `crash ${index}`.padEnd(3_000), run)
+      run.shelves.get(ERROR).given = 1
+      return run
+    })
+    world.courier.carry(carry([...carry(runs.slice(0, 20)), ...runs.slice(20)]))
+    t.notOk(world.deliver().some(({ type }) => type === 'gap'))
+  },
+)
+
+t.test(
+  'the first crash of a loop stays, however large the later ones are (log.md 8.1)',
+  async (t) => {
+    const world = create()
+    const runs = Array.from({ length: 20 }, (_, index) => {
+      const run = runOf(index.toString(16).padStart(32, 'a'))
+      const entry = { level: ERROR, event: LOG_EVENTS.text, text: `crash ${index}` }
+      run.add({ ...entry, fields: { stack: 'x'.repeat(12_000) } }, 0, 0)
+      return run
+    })
+    world.courier.carry(carry(runs))
+    t.ok(wordsOf(world.deliver()).includes('crash 0'))
+  },
+)
 
 t.test('a damaged file of runs is refused (log.md 8.2)', async (t) => {
   const run = runOf()

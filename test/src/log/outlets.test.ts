@@ -196,6 +196,26 @@ t.test('a collector whose handler throws erases no last words (log.md 7.5)', asy
   t.equal(collector.keeps, false)
 })
 
+t.test('an error is saved also while the node is not started (log.md 8)', async (t) => {
+  const { simulation, isSaved } = create(t)
+  simulation.createLyre({ ...LOGGING, state: 'state' }, { machine: 'pi' }).log('error', 'no sensor')
+  await simulation.run(3_000)
+  t.ok(isSaved())
+})
+
+t.test('a collector of errors leaves the records around them for another (log.md 8)', async (t) => {
+  const { simulation, collect, start, texts } = create(t)
+  let pi = await start({ state: 'state' })
+  pi.log('info', 'the valve opens')
+  pi.log('error', 'the pump has stalled')
+  for (const level of ['error', 'info']) {
+    await simulation.runUntil(pi.stop())
+    pi = await start({ state: 'state' })
+    await simulation.runUntil((await collect({ level })).stop())
+  }
+  t.same(texts(), ['the pump has stalled', 'restart', 'the valve opens', 'restart'])
+})
+
 t.test('an error leaves before the program blocks (log.md 7.3)', async (t) => {
   const { simulation, collect, start, texts } = create(t)
   const pi = await start()
