@@ -4,7 +4,7 @@
 import type { Receipt } from './feeds.ts'
 import { finishedIn, handledIn, presumedIn, weightOf } from './history.ts'
 import type { Mark } from './marks.ts'
-import { countOf, intersect, type Range, rangeAt } from './ranges.ts'
+import { countOf, intersect, type Range, rangeAt, unite } from './ranges.ts'
 
 /** The most items in the receipts of other readers. */
 export const RECEIPTS_WEIGHT_MAX = 65_536
@@ -21,11 +21,19 @@ interface Holding {
 /** The latest receipt of each reader for each origin. A transient one replaces only its own kind (feeds.md 7.5). The oldest give way. */
 export class Receipts {
   readonly #receipts = new Map<string, Receipt>()
+  /** By origin and name, the oldest first. */
+  readonly #named = new Map<string, Set<Receipt>>()
+  #watcher: ((receipt: Receipt) => void) | undefined
   #weight = 0
 
   /** The oldest first. A receipt is the same object until it is replaced. */
   get all(): Iterable<Receipt> {
     return this.#receipts.values()
+  }
+
+  /** Calls back with each receipt that comes or goes. There is one watcher. */
+  watch(watcher: (receipt: Receipt) => void): void {
+    this.#watcher = watcher
   }
 
   /** A receipt that a keeper has carried may be old, so it counts only if it has more (feeds.md 7.2). @returns whether it counts. */
@@ -36,6 +44,9 @@ export class Receipts {
     this.#remove(key)
     this.#remove(keyOf({ ...receipt, isTransient: true }))
     this.#receipts.set(key, receipt)
+    const named = `${receipt.origin} ${receipt.name}`
+    this.#named.set(named, (this.#named.get(named) ?? new Set<Receipt>()).add(receipt))
+    this.#watcher?.(receipt)
     this.#weight += RECEIPT_WEIGHT + weightOf(receipt.trails)
     for (const oldest of this.#receipts.keys()) {
       if (this.#weight <= RECEIPTS_WEIGHT_MAX) break
@@ -46,7 +57,8 @@ export class Receipts {
 
   /** The receipts for an origin: of the reader `to`, or of all. */
   of(origin: string, to?: string): Receipt[] {
-    return [...this.all].filter((it) => it.origin === origin && (to ?? it.name) === it.name)
+    if (to !== undefined) return [...(this.#named.get(`${origin} ${to}`) ?? [])]
+    return [...this.all].filter((it) => it.origin === origin)
   }
 
   /**
@@ -75,6 +87,11 @@ export class Receipts {
     const known = this.#receipts.get(key)
     if (known === undefined) return
     this.#receipts.delete(key)
+    const named = `${known.origin} ${known.name}`
+    const others = this.#named.get(named) as Set<Receipt>
+    others.delete(known)
+    if (others.size === 0) this.#named.delete(named)
+    this.#watcher?.(known)
     this.#weight -= RECEIPT_WEIGHT + weightOf(known.trails)
   }
 }
@@ -88,6 +105,13 @@ export function outcomeOf(
   if (receipts.some(({ trails }) => rangeAt(handledIn(trails, marks), number))) return 'handled'
   const isFinished = ({ trails }: Receipt) => rangeAt(finishedIn(trails, marks), number)
   return receipts.length > 0 && latestOf(receipts).every(isFinished) ? 'passed' : undefined
+}
+
+/** The numbers for which outcomeOf() has an outcome. */
+export function decidedIn(receipts: readonly Receipt[], marks: readonly Mark[]): Range[] {
+  const [first = [], ...others] = latestOf(receipts).map(({ trails }) => finishedIn(trails, marks))
+  const handled = receipts.flatMap(({ trails }) => handledIn(trails, marks))
+  return unite([...handled, ...others.reduce((all, each) => intersect(all, each), first)])
 }
 
 function keyOf({ origin, reader, isTransient = false }: Receipt): string {

@@ -74,7 +74,12 @@ export class Progress {
 
   /** Whether a keeper has the entries up to a number, or the reader `to`, or without `to` any reader. */
   hasReached(log: string, number: number, to?: string): boolean {
+    return this.reachedIn(log, to) >= number
+  }
+
+  /** The highest number for which hasReached() holds. */
+  reachedIn(log: string, to?: string): number {
     const keys = to === undefined ? [log] : [`${log} keeper`, `${log} reader ${to}`]
-    return keys.some((key) => (this.#reached.get(key) ?? 0) >= number)
+    return Math.max(...keys.map((key) => this.#reached.get(key) ?? 0))
   }
 }

@@ -3,10 +3,10 @@
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
-import { tipOf, withMarks } from '../../../protocol/feeds/history.ts'
+import { tipOf, upTo, withMarks } from '../../../protocol/feeds/history.ts'
 import type { Mark } from '../../../protocol/feeds/marks.ts'
 import { rangeAt } from '../../../protocol/feeds/ranges.ts'
-import { outcomeOf } from '../../../protocol/feeds/receipts.ts'
+import { decidedIn, outcomeOf } from '../../../protocol/feeds/receipts.ts'
 import type { Progress } from '../../../protocol/feeds/wants.ts'
 import { Alarm, captureSite, type Waiters, withSite } from '../kit.ts'
 import type { FeedContext } from './context.ts'
@@ -14,6 +14,7 @@ import { DeliveryError } from './errors.ts'
 import { type EntryId, parseId } from './options.ts'
 import type { LogSummary } from './store/types.ts'
 import type { FeedWaitOptions } from './types.ts'
+import { Lines, settleLine, type Wait, Waits } from './waits.ts'
 
 /** How long a receipt may be on its way after its entry has expired. */
 const RECEIPT_MS = 5_000
@@ -33,14 +34,24 @@ interface Found {
 export class Confirmations {
   readonly #context: FeedContext
   readonly #progress: Progress
-  readonly #waiters: Waiters
+  readonly #waits: Waits
+  readonly #fetches = new Lines()
+  /** Each line has the marks that its waits have found. */
+  readonly #orders = new Lines<readonly Mark[]>()
+  /** The orders that have expired. They wait only while their reader is here. */
+  readonly #overdue = new Lines()
+  /** The values of `to` for which receipts have changed. */
+  readonly #changedReaders = new Set<string | undefined>()
   /** The last number for each `to` since the feed was opened. */
   readonly #addressed = new RecentMap<string, number>(RECIPIENTS_MAX)
 
   constructor(context: FeedContext, progress: Progress, waiters: Waiters) {
     this.#context = context
     this.#progress = progress
-    this.#waiters = waiters
+    this.#waits = new Waits(context.clock, waiters, () => this.#handleChange())
+    context.ledger.receipts.watch(({ name }) => {
+      if (!this.#orders.isEmpty) this.#changedReaders.add(name).add(undefined)
+    })
   }
 
   handleAppend({ number, to }: EntryId): void {
@@ -55,19 +66,24 @@ export class Confirmations {
       const tip = tipOf(marks)
       const addressed = [...this.#addressed].filter(([, at]) => at >= since && at <= tip)
       const all = ranges.length === 0 ? [] : [[undefined, tip] as const, ...addressed]
-      return all.map(([to, number]) => ({ id, to, number }))
+      return all.map(([to, number]) => ({ logId: id, to, number }))
     })
-    const isReached = ({ id, number, to }: (typeof goals)[number]) =>
-      this.#progress.hasReached(id, number, to)
     const { feed } = this.#context.reports
-    await this.#waiters.wait(
-      { signal, timeoutMs, site },
-      {
-        poll: () => goals.every(isReached) || undefined,
-        late: () =>
-          `no reader or keeper has fetched the entries of the feed ${feed} after ${timeoutMs} ms`,
-      },
-    )
+    const late = () =>
+      `no reader or keeper has fetched the entries of the feed ${feed} after ${timeoutMs} ms`
+    await this.#waits.run(async (wait) => {
+      const poll = () => {
+        const goal = goals.find((it) => !this.#progress.hasReached(it.logId, it.number, it.to))
+        if (goal === undefined) return true
+        this.#fetches.put(wait, goal)
+        return undefined
+      }
+      try {
+        await wait.wait({ signal, timeoutMs, site }, { poll, late })
+      } finally {
+        this.#fetches.delete(wait)
+      }
+    })
   }
 
   /** See `Feed.delivered()`. */
@@ -75,25 +91,78 @@ export class Confirmations {
     const site = captureSite()
     const id = parseId(text)
     const found = await this.#find(id)
-    const alarm = new Alarm(this.#context.clock, () => this.#waiters.settle())
-    alarm.set(found?.expiresAt ?? NEVER)
-    try {
-      const outcome = await this.#waiters.wait(
-        { signal, timeoutMs, site },
-        {
-          poll: () => this.#outcomeOf(id, found),
-          late: () => `the entry ${text} was not delivered after ${timeoutMs} ms`,
-        },
-      )
-      if (outcome !== true) throw withSite(new DeliveryError(`the entry ${text} ${outcome}`), site)
-    } finally {
+    const late = () => `the entry ${text} was not delivered after ${timeoutMs} ms`
+    const outcome = await this.#waits.run(async (wait) => {
+      const leave = found && this.#enlist(wait, id, found)
+      const poll = () => this.#outcomeOf(id, found && this.#withLineMarks(found, id.to))
+      try {
+        return await wait.wait({ signal, timeoutMs, site }, { poll, late })
+      } finally {
+        leave?.()
+      }
+    })
+    if (outcome !== true) throw withSite(new DeliveryError(`the entry ${text} ${outcome}`), site)
+  }
+
+  /** Has a wait polled when its entry is decided, and after it has expired. @returns a function that ends this. */
+  #enlist(wait: Wait, { number, to }: EntryId, { logId, marks, expiresAt }: Found): () => void {
+    const line = this.#orders.put(wait, { logId, to, number })
+    const known = line.extra ?? []
+    line.extra = withMarks(known, marks)
+    // Another mark can decide entries that already wait.
+    if (line.extra.length !== known.length) this.#changedReaders.add(to)
+    const alarm = new Alarm(this.#context.clock, () => {
+      this.#overdue.put(wait, { logId, to, number })
+      wait.settle()
+    })
+    alarm.set(expiresAt)
+    return () => {
       alarm.clear()
+      this.#orders.delete(wait)
+      this.#overdue.delete(wait)
     }
+  }
+
+  /** The waits of a line judge by the same marks, so that each number that the line counts as decided is so for its wait. */
+  #withLineMarks(found: Found, to: string | undefined): Found {
+    return { ...found, marks: this.#orders.of(found.logId).get(to)?.extra ?? found.marks }
+  }
+
+  #handleChange(): void {
+    for (const logId of [...this.#fetches.logIds]) {
+      for (const line of [...this.#fetches.of(logId).values()]) {
+        settleLine(line, upTo(this.#progress.reachedIn(logId, line.to)))
+      }
+    }
+    const readers = [...this.#changedReaders]
+    this.#changedReaders.clear()
+    for (const logId of this.#orders.logIds) this.#settleOrders(logId, readers)
+  }
+
+  #settleOrders(logId: string, readers: readonly (string | undefined)[]): void {
+    const { receipts } = this.#context.ledger
+    const log = this.#ownLogs().find(({ id }) => id === logId)
+    const lines = this.#orders.of(logId)
+    const ended =
+      log === undefined
+        ? [...lines.values()]
+        : [...this.#overdue.of(logId).values()].filter(({ to }) => !this.#isHere(to))
+    for (const wait of ended.flatMap(({ awaited }) => awaited.all)) wait.settle()
+    if (log === undefined) return
+    for (const line of readers.flatMap((to) => lines.get(to) ?? [])) {
+      const marks = withMarks(log.marks, line.extra ?? [])
+      settleLine(line, decidedIn(receipts.of(log.origin, line.to), marks))
+    }
+  }
+
+  #isHere(to: string | undefined): boolean {
+    const { self, members } = this.#context.links
+    return [self, ...members].some(({ name, isReader }) => isReader && name === (to ?? name))
   }
 
   /** @returns true if a handler has finished the entry, or why that cannot be confirmed. */
   #outcomeOf({ epoch, number, to }: EntryId, found: Found | undefined): true | string | undefined {
-    const { ledger, links, clock } = this.#context
+    const { ledger, clock } = this.#context
     const log = this.#ownLogs().find(({ id }) => id === found?.logId)
     if (found === undefined || log === undefined) {
       const all = [...ledger.receipts.all].filter(({ name }) => name === (to ?? name))
@@ -104,10 +173,7 @@ export class Confirmations {
     const outcome = outcomeOf(receipts, withMarks(log.marks, found.marks), number)
     if (outcome === 'handled') return true
     if (outcome === 'passed') return 'has expired or was deleted before its reader got it'
-    const isHere = [links.self, ...links.members].some(
-      ({ name, isReader }) => isReader && name === (to ?? name),
-    )
-    if (clock.now() < found.expiresAt || isHere) return undefined
+    if (clock.now() < found.expiresAt || this.#isHere(to)) return undefined
     return 'has expired, and no reader has confirmed it'
   }
 

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
+import { Waiters } from '../../../../src/base/waiters.ts'
 import { Farm, numbers } from './farm.ts'
 
 t.test('one append costs each pair of keepers a few messages (feeds.md 6.3)', async (t) => {
@@ -22,4 +23,27 @@ t.test('one append costs each pair of keepers a few messages (feeds.md 6.3)', as
   t.ok(count > 0 && count <= 2.5 * 8 ** 2, `${count} messages`)
   const backlogs = nodes.flatMap(({ feed }) => feed.status().readers.map(({ backlog }) => backlog))
   t.same(backlogs, Array(8 ** 2).fill(0))
+})
+
+t.test('a wait is polled a few times, however many others end before it', async (t) => {
+  const farm = new Farm()
+  const { feed } = await farm.open('panel')
+  const { wait } = Waiters.prototype
+  t.teardown(() => Object.assign(Waiters.prototype, { wait }))
+  let polls = 0
+  Waiters.prototype.wait = function (limits, { poll, late }) {
+    const counted = () => {
+      polls++
+      return poll()
+    }
+    return wait.call(this, limits, { poll: counted, late })
+  }
+  const waits = []
+  for (const number of numbers(1, 100)) {
+    const id = await farm.until(feed.append(number, { to: 'valve' }))
+    waits.push(feed.delivered(id), feed.fetched())
+  }
+  await farm.reader('valve')
+  await farm.until(Promise.all(waits))
+  t.ok(polls < 5 * waits.length, `${polls} polls`)
 })

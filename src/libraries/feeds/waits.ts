@@ -1,0 +1,118 @@
+// The pending calls of fetched() and delivered(). A change polls only those that it decides, so that many waits cost no more each.
+
+import { NEVER } from '../../../protocol/base/time.ts'
+import { Awaited } from '../../../protocol/feeds/awaited.ts'
+import type { Range } from '../../../protocol/feeds/ranges.ts'
+import { Alarm, type NodeClock, Waiters } from '../kit.ts'
+
+/** One call. Its settle() polls it. */
+export type Wait = Waiters
+
+/** All waits of a feed. One wait among those of the feed stands for them: it sees each change, and the end of the feed. */
+export class Waits {
+  readonly #clock: NodeClock
+  readonly #ofFeed: Waiters
+  readonly #changed: () => void
+  readonly #all = new Set<Wait>()
+  #isWatching = false
+
+  /** @param changed called after each change of the feed, while there are waits. */
+  constructor(clock: NodeClock, ofFeed: Waiters, changed: () => void) {
+    this.#clock = clock
+    this.#ofFeed = ofFeed
+    this.#changed = changed
+  }
+
+  /** Runs a call with a wait of its own. */
+  async run<Result>(call: (wait: Wait) => Promise<Result>): Promise<Result> {
+    const clock = this.#clock
+    const timer = (callback: () => void) => new Alarm(clock, callback)
+    const wait = new Waiters({ now: clock.now, timer }, () => clock.defer(() => {}))
+    this.#all.add(wait)
+    this.#watch()
+    try {
+      return await call(wait)
+    } finally {
+      this.#all.delete(wait)
+    }
+  }
+
+  #watch(): void {
+    if (this.#isWatching) return
+    this.#isWatching = true
+    const poll = () => {
+      this.#isWatching = this.#all.size > 0
+      if (!this.#isWatching) return true
+      this.#changed()
+      return undefined
+    }
+    this.#ofFeed
+      .wait({ signal: undefined, timeoutMs: NEVER }, { poll, late: () => '' })
+      .catch(({ message }: Error) => {
+        this.#isWatching = false
+        for (const wait of this.#all) wait.reject(message)
+      })
+  }
+}
+
+/** Where a wait stands: at a number of a log, for the reader `to` or for any. */
+export interface Place {
+  readonly logId: string
+  readonly to: string | undefined
+  readonly number: number
+}
+
+/** The waits for one log and one `to`. */
+export interface Line<Extra> {
+  readonly to: string | undefined
+  readonly awaited: Awaited<Wait>
+  /** For the owner. */
+  extra?: Extra
+}
+
+/** Waits by their places. */
+export class Lines<Extra = never> {
+  readonly #byLog = new Map<string, Map<string | undefined, Line<Extra>>>()
+  readonly #places = new Map<Wait, Place>()
+
+  get isEmpty(): boolean {
+    return this.#places.size === 0
+  }
+
+  get logIds(): Iterable<string> {
+    return this.#byLog.keys()
+  }
+
+  /** The lines of a log, by `to`. */
+  of(logId: string): ReadonlyMap<string | undefined, Line<Extra>> {
+    return this.#byLog.get(logId) ?? new Map()
+  }
+
+  /** A wait has one place at a time. */
+  put(wait: Wait, place: Place): Line<Extra> {
+    this.delete(wait)
+    const { logId, to, number } = place
+    const lines = this.#byLog.get(logId) ?? new Map<string | undefined, Line<Extra>>()
+    const line = lines.get(to) ?? { to, awaited: new Awaited<Wait>() }
+    this.#byLog.set(logId, lines.set(to, line))
+    this.#places.set(wait, place)
+    line.awaited.add(number, wait)
+    return line
+  }
+
+  delete(wait: Wait): void {
+    const place = this.#places.get(wait)
+    if (place === undefined) return
+    this.#places.delete(wait)
+    const lines = this.#byLog.get(place.logId) as Map<string | undefined, Line<Extra>>
+    const { awaited } = lines.get(place.to) as Line<Extra>
+    awaited.delete(place.number, wait)
+    if (awaited.isEmpty) lines.delete(place.to)
+    if (lines.size === 0) this.#byLog.delete(place.logId)
+  }
+}
+
+/** Polls the waits of a line for which something has been decided. */
+export function settleLine({ awaited }: Line<unknown>, decided: readonly Range[]): void {
+  for (const wait of awaited.handleDecided(decided)) wait.settle()
+}
