@@ -9,9 +9,9 @@ const FIRST = '/log/00000001.ndjson'
 
 async function createLogger() {
   const farm = new Farm()
-  const { lyre, cut } = await farm.open('logger')
+  const { lyre, feed, cut } = await farm.open('logger')
   const disk = farm.disk('logger')
-  const paths = () => disk.paths().filter((path) => path.startsWith('/log/'))
+  const paths = () => disk.paths().filter((path) => /^\/log\/[^.]/.test(path))
   /** Passes these entries as a feed would, which may repeat them. */
   const save = (entries, options = {}) => {
     const read = async (handler) => {
@@ -21,7 +21,7 @@ async function createLogger() {
   }
   const lines = () => paths().flatMap((path) => disk.readFile(path, 'utf8').split(/(?<=\n)/))
   const values = () => lines().map((line) => JSON.parse(line).value)
-  return { farm, lyre, cut, disk, paths, save, values }
+  return { farm, lyre, feed, cut, disk, paths, save, values }
 }
 
 function entryOf(number, value = number, epoch = 'a') {
@@ -81,17 +81,67 @@ t.test('the oldest files make room, and other files stay', async (t) => {
   t.ok(paths().includes('/log/notes.txt'))
 })
 
-t.test('a file that is moved away meanwhile begins again, and its room is free', async (t) => {
-  const { lyre, cut, save, paths, values } = await createLogger()
+t.test('no name is used twice, whenever files are moved or emptied', async (t) => {
+  const { farm, lyre, save, paths, values } = await createLogger()
+  const move = () => lyre.disk.rename(paths()[0], '/moved.ndjson')
+  async function* entries() {
+    yield entryOf(1)
+    await move()
+    yield entryOf(2)
+  }
+  await save(entries())
+  await farm.until(move())
+  async function* more() {
+    yield entryOf(3)
+    await lyre.disk.truncate(paths()[0], 0)
+    yield entryOf(4)
+    await lyre.disk.rm('/log', { recursive: true })
+    yield entryOf(5)
+  }
+  await save(more())
+  t.same([paths(), values()], [['/log/00000005.ndjson'], [5]])
+})
+
+t.test('the room of a file that was moved away is free', async (t) => {
+  const { lyre, save, paths } = await createLogger()
   async function* entries() {
     for (const number of numbers(1, 100)) {
-      if (number > 1) await lyre.disk.rename(FIRST, '/moved.ndjson')
+      if (number === 50) for (const path of paths().slice(1)) await lyre.disk.rename(path, '/moved')
       yield entryOf(number, String(number).padEnd(1_000))
     }
   }
   await save(entries(), { bytesMax: 65_536 })
+  t.equal(paths()[0], FIRST)
+})
+
+t.test('entries that are fetched together share a sync', async (t) => {
+  const { farm, lyre, feed, values, cut } = await createLogger()
+  await farm.cron('bed', numbers(1, 20))
+  const writer = await farm.open('bed')
+  await farm.until(Promise.all(numbers(21, 200).map((value) => writer.feed.append(value))))
+  const { open } = lyre.disk
+  let writes = 0
+  lyre.disk.open = (path, ...rest) => {
+    if (path === FIRST) writes++
+    return open(path, ...rest)
+  }
+  void saveFeed(lyre, feed, { to: '/log' })
+  await writer.fetched()
   cut()
-  t.same([paths(), values().map(Number)], [[FIRST], [100]])
+  t.same(values(), numbers(1, 200))
+  t.ok(writes > 0 && writes < 10, `${writes} writes`)
+})
+
+t.test('gaps are recorded in a file of their own', async (t) => {
+  const { farm, lyre, feed, disk, cut } = await createLogger()
+  const writer = await farm.open('bed', { bytesMax: 65_536 })
+  await writer.appendEach(numbers(1, 100).map(() => 'x'.repeat(1_000)))
+  void saveFeed(lyre, feed, { to: '/log' })
+  await writer.fetched()
+  cut()
+  const count = 101 - disk.readFile(FIRST, 'utf8').split('\n').length
+  const gap = JSON.parse(disk.readFile('/log/gaps-00000001.ndjson', 'utf8'))
+  t.match(gap, { version: 1, writer: 'bed', count, cause: 'retention', noticedAt: Number })
 })
 
 t.test('a folder takes one call at a time, and is free after an error', async (t) => {

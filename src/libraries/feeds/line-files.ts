@@ -1,0 +1,158 @@
+// A series of numbered files of lines, which people may move, empty and delete at any time. No name is used twice.
+// Spec: storage.md.
+
+import { utf8 } from '../../../protocol/base/bytes.ts'
+import { closeAfter, type Disk, type DiskFile, isMissing } from '../kit.ts'
+
+const LINE_FEED = 0x0a
+
+interface LineFile {
+  readonly number: number
+  bytes: number
+}
+
+/** The files `PREFIX00000001.ndjson` and so on. The empty file `.PREFIX00000001.used` has the highest number so far. */
+export class LineFiles {
+  readonly #disk: Disk
+  readonly #folder: string
+  readonly #prefix: string
+  readonly #fileBytesMax: number
+  /** Oldest first. */
+  #files: LineFile[] = []
+  #used = 0
+
+  constructor(disk: Disk, folder: string, prefix: string, fileBytesMax: number) {
+    this.#disk = disk
+    this.#folder = folder
+    this.#prefix = prefix
+    this.#fileBytesMax = fileBytesMax
+  }
+
+  get bytes(): number {
+    return this.#files.reduce((sum, { bytes }) => sum + bytes, 0)
+  }
+
+  /** Passes the lines of each file, and cuts off a line that a power cut or a full disk has torn. */
+  async load(take?: (lines: string) => void): Promise<void> {
+    const disk = this.#disk
+    const names = await disk.readdir(this.#folder)
+    const numbersOf = (pattern: string) =>
+      names
+        .flatMap((name) => name.match(pattern)?.slice(1).map(Number) ?? [])
+        .sort((one, other) => one - other)
+    const numbers = numbersOf(`^${this.#prefix}(\\d{8})\\.ndjson$`)
+    const marked = numbersOf(`^\\.${this.#prefix}(\\d{8})\\.used$`)
+    for (const number of numbers) {
+      const path = this.#pathOf(number)
+      const content = await unlessMissing(disk.readFile(path))
+      if (content === undefined) continue
+      const bytes = content.lastIndexOf(LINE_FEED) + 1
+      take?.(new TextDecoder().decode(content.subarray(0, bytes)))
+      this.#files.push({ number, bytes })
+      if (number !== numbers.at(-1)) continue
+      // A process that was killed may have written a line without syncing it. From now on that line counts as saved.
+      const repair = async (opened: DiskFile) => {
+        if (bytes < content.length) await opened.truncate(bytes)
+        await opened.sync()
+      }
+      await unlessMissing(closeAfter(disk.open(path, 'r+'), repair))
+    }
+    const highest = Math.max(numbers.at(-1) ?? 0, marked.at(-1) ?? 0)
+    if (highest > 0) await this.#mark(highest, marked)
+  }
+
+  /** Resolves when the lines are on the disk, with one sync for each file. The oldest files make room. */
+  async append(texts: readonly string[], bytesMax: number): Promise<void> {
+    const lines = texts.map((text) => utf8(text))
+    for (let start = 0; start < lines.length; ) {
+      const last = this.#files.at(-1)
+      const count =
+        last?.number === this.#used ? await this.#fill(last, lines.slice(start), bytesMax) : 0
+      if (count === 0) await this.#begin()
+      start += count
+    }
+  }
+
+  /** @returns how many lines the file has taken. It takes none if it is full, or if somebody has moved or changed it. */
+  async #fill(file: LineFile, lines: readonly Uint8Array[], bytesMax: number): Promise<number> {
+    let [count, bytes] = [0, 0]
+    for (const { length } of lines) {
+      const before = file.bytes + bytes
+      if (before > 0 && before + length > this.#fileBytesMax) break
+      count++
+      bytes += length
+    }
+    if (count === 0) return 0
+    const content = new Uint8Array(bytes)
+    let offset = 0
+    for (const line of lines.slice(0, count)) {
+      content.set(line, offset)
+      offset += line.length
+    }
+    await this.#makeRoom(bytesMax - bytes)
+    const write = async (opened: DiskFile) => {
+      if ((await opened.stat()).size !== file.bytes) return 0
+      await opened.write(content, 0, bytes, file.bytes)
+      await opened.sync()
+      file.bytes += bytes
+      return count
+    }
+    return (
+      (await unlessMissing(closeAfter(this.#disk.open(this.#pathOf(file.number), 'r+'), write))) ??
+      0
+    )
+  }
+
+  async #begin(): Promise<void> {
+    const number = this.#used + 1
+    await this.#measure(this.#files.slice(-1))
+    await this.#disk.mkdir(this.#folder, { recursive: true })
+    await this.#disk.appendFile(this.#pathOf(number), '')
+    this.#files.push({ number, bytes: 0 })
+    await this.#mark(number, [number - 1])
+  }
+
+  /** Also syncs the names in the folder. */
+  async #mark(number: number, marked: readonly number[]): Promise<void> {
+    const pathOf = (each: number) =>
+      this.#disk.path.join(this.#folder, `.${this.#stemOf(each)}.used`)
+    if (!marked.includes(number)) await this.#disk.appendFile(pathOf(number), '')
+    await this.#disk.sync(this.#folder)
+    this.#used = number
+    for (const old of marked) if (old !== number) await this.#disk.rm(pathOf(old), { force: true })
+  }
+
+  async #makeRoom(bytesMax: number): Promise<void> {
+    if (this.bytes <= bytesMax) return
+    await this.#measure(this.#files.slice(0, -1))
+    while (this.#files.length > 1 && this.bytes > bytesMax) {
+      await this.#disk.rm(this.#pathOf((this.#files.shift() as LineFile).number), { force: true })
+    }
+  }
+
+  /** A file that was moved or emptied takes no room. */
+  async #measure(files: readonly LineFile[]): Promise<void> {
+    for (const file of files) {
+      const stats = await unlessMissing(this.#disk.stat(this.#pathOf(file.number)))
+      if (stats === undefined) this.#files = this.#files.filter((other) => other !== file)
+      else file.bytes = stats.size
+    }
+  }
+
+  #pathOf(number: number): string {
+    return this.#disk.path.join(this.#folder, `${this.#stemOf(number)}.ndjson`)
+  }
+
+  #stemOf(number: number): string {
+    return this.#prefix + String(number).padStart(8, '0')
+  }
+}
+
+async function unlessMissing<Result>(promise: Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await promise
+  } catch (error) {
+    if (!isMissing(error)) throw error
+    return undefined
+  }
+}
