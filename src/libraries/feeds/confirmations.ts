@@ -11,6 +11,7 @@ import type { Progress } from '../../../protocol/feeds/wants.ts'
 import { Alarm, captureSite, type Waiters, withSite } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import { DeliveryError } from './errors.ts'
+import { Expiries } from './expiries.ts'
 import { type EntryId, parseId } from './options.ts'
 import type { LogSummary } from './store/types.ts'
 import type { FeedWaitOptions } from './types.ts'
@@ -35,6 +36,7 @@ export class Confirmations {
   readonly #context: FeedContext
   readonly #progress: Progress
   readonly #waits: Waits
+  readonly #expiries: Expiries
   readonly #fetches = new Lines()
   /** Each line has the marks that its waits have found. */
   readonly #orders = new Lines<readonly Mark[]>()
@@ -48,6 +50,7 @@ export class Confirmations {
   constructor(context: FeedContext, progress: Progress, waiters: Waiters) {
     this.#context = context
     this.#progress = progress
+    this.#expiries = new Expiries(context)
     this.#waits = new Waits(context.clock, waiters, () => this.#handleChange())
     context.ledger.receipts.watch(({ name }) => {
       if (!this.#orders.isEmpty) this.#changedReaders.add(name).add(undefined)
@@ -189,9 +192,8 @@ export class Confirmations {
         const tip = await markAt(tipOf(trail.marks))
         if (tip !== undefined) marks.push(tip)
       }
-      const [batch] = (await store.read(id, number, 1)).batches
-      const leftMs = (batch?.entries[0]?.expiresMs ?? NEVER) - (batch?.age.ms ?? 0)
-      return { logId: id, marks, expiresAt: clock.now() + Math.max(0, leftMs) + RECEIPT_MS }
+      const expiresAt = await this.#expiries.of(id, number)
+      return { logId: id, marks, expiresAt: Math.max(clock.now(), expiresAt) + RECEIPT_MS }
     }
     return undefined
   }

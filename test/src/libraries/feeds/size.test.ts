@@ -3,6 +3,7 @@
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
 import { Waiters } from '../../../../src/base/waiters.ts'
+import { Expiries } from '../../../../src/libraries/feeds/expiries.ts'
 import { Farm, numbers } from './farm.ts'
 
 t.test('one append costs each pair of keepers a few messages (feeds.md 6.3)', async (t) => {
@@ -46,4 +47,17 @@ t.test('a wait is polled a few times, however many others end before it', async 
   await farm.reader('valve')
   await farm.until(Promise.all(waits))
   t.ok(polls < 5 * waits.length, `${polls} polls`)
+})
+
+t.test('lookups of neighbouring expiries share a read of the disk', async (t) => {
+  const reads = []
+  const read = async (_, first) => {
+    reads.push(first)
+    const entries = first < 5 ? [{ expiresMs: 100 * first }, {}] : []
+    return { batches: [{ first, entries, age: { ms: 30 } }] }
+  }
+  const expiries = new Expiries({ store: { read }, clock: { now: () => 1_000 } })
+  const found = await Promise.all(numbers(1, 5).map((number) => expiries.of('log', number)))
+  t.same(found, [1_070, Infinity, 1_270, Infinity, Infinity])
+  t.same(reads, [1, 3, 5])
 })
