@@ -160,13 +160,14 @@ test('doctor can use the state folder of a running node, unchanged', async (t) =
   t.notMatch(codes.join(), /problem/)
   t.same(readdirSync(state), [])
   await startPipe(t, [...node, '--state', state], 'ada')
-  const before = readdirSync(state).map((name) => readFileSync(join(state, name), 'utf8'))
+  const contents = () =>
+    readdirSync(state, { withFileTypes: true }).map((entry) =>
+      entry.isFile() ? readFileSync(join(state, entry.name), 'utf8') : entry.name,
+    )
+  const before = contents()
   const beside = await examine(t, ...node, '--state', state)
   t.notMatch(beside.codes.join(), /problem/)
-  t.same(
-    readdirSync(state).map((name) => readFileSync(join(state, name), 'utf8')),
-    before,
-  )
+  t.same(contents(), before)
 })
 
 test('Ctrl-C ends doctor with 130', async (t) => {
