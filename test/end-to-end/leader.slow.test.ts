@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
 import { ended, network, startCommand } from '../support/command.ts'
 import { Heard } from '../support/heard.ts'
-import { NEEDS_SIGNALS } from '../support/platform.ts'
+import { NEEDS_PROC, NEEDS_SIGNALS } from '../support/platform.ts'
 
 const WORKER = fileURLToPath(new URL('worker.mjs', import.meta.url))
 const OPTIONS = { ...NEEDS_SIGNALS, buffered: true }
@@ -58,6 +58,33 @@ t.test('a command that ends leaves no child, and passes on its exit code', OPTIO
   await voter.next('c leads pump, term ')
   voter.process.kill('SIGINT')
   t.equal(await voter.exited, 0)
+})
+
+/** Each leaves the group of the command, and keeps its output open. */
+const RUNAWAYS = [
+  'timeout 600 sleep 600 &',
+  '(env -i timeout 600 sleep 600 &);',
+  '(setsid sleep 600 &);',
+  `env -i setsid sh -c 'trap "" TERM; echo ready; sleep 600' & wait`,
+].join(' ')
+
+t.test('processes that leave the group end with the command', NEEDS_PROC, async (t) => {
+  const { start } = await createRole(t)
+  const leader = start('run', 'a', '--', 'sh', '-c', RUNAWAYS)
+  await leader.next('ready')
+  leader.process.kill('SIGINT')
+  t.match(await ended(leader), { code: 0, errors: 'sh was ended' })
+})
+
+t.test('they also end if the verb and its watchdog are killed', NEEDS_PROC, async (t) => {
+  const { start } = await createRole(t, '5s')
+  const script = RUNAWAYS.replace('ready', `ready '$PPID'`)
+  const leader = start('run', 'a', '--', 'sh', '-c', script)
+  const line = await leader.next('ready')
+  leader.process.kill('SIGSTOP')
+  process.kill(Number(line.split(' ')[1]), 'SIGKILL')
+  leader.process.kill('SIGKILL')
+  t.equal(await leader.exited, 'SIGKILL')
 })
 
 t.test('Ctrl-C lets the command clean up', OPTIONS, async (t) => {

@@ -16,7 +16,7 @@ import { commaSeparated, SharedFlag, type Verb } from '../../shared/verb.ts'
 import { listLeaders } from './list.ts'
 import { castVotes } from './role.ts'
 import { runWhileLeader } from './run.ts'
-import { watch } from './watchdog.ts'
+import { sweep, watch } from './watchdog.ts'
 
 const LEASE_MIN_MS = 1_000
 const LEASE_MAX_MS = 3_600_000
@@ -44,9 +44,10 @@ Examples:
       'after',
       `
 The command starts each time this node is elected, with the number of the term
-in LYRE_TERM. When the node loses the role, the command and its children get
-SIGTERM, and SIGKILL before another node can lead. If the command ends by
-itself, the node resigns, and exits with the same code.
+in LYRE_TERM, and the name of the node in LYRE_LEADER. It does not inherit this
+node's LYRE_NAME and LYRE_STATE. When the node loses the role, the command and
+all that it has started get SIGTERM, and SIGKILL before another node can lead.
+If the command ends by itself, the node resigns, and exits with the same code.
 
 A node whose --name is one of the voters also votes, and needs --state. With
 --voters none, each side of a broken network has a leader.
@@ -82,6 +83,8 @@ Examples:
 
   const watchdog = verb.command('watchdog', { hidden: true }) as Verb
   watchdog.performs(watch)
+  const sweeper = verb.command('sweep', { hidden: true }) as Verb
+  sweeper.argument('<mark>').argument('<pid>').performs(sweep)
 }
 
 function withRole(verb: Verb, voters: string): Command {

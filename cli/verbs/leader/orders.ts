@@ -26,6 +26,8 @@ export interface Allowance {
 export interface Job {
   readonly command: readonly string[]
   readonly variables: Readonly<Record<string, string | undefined>>
+  /** The name of a variable that it gets as well. Its processes are recognized by it. */
+  readonly mark: string
   /** The file descriptor for its standard output. */
   readonly output: 1 | 2
 }
@@ -36,18 +38,20 @@ export type Order =
   | { readonly type: 'renew'; readonly allowance: Allowance }
   | { readonly type: 'end' }
 
-/** How a command has ended. By then, its whole group of processes has ended. */
+/** How a command has ended. By then, all its processes have ended, except with `survived`. */
 export type Ending =
   /** It ended by itself, with this exit code. */
   | { readonly cause: 'exit'; readonly code: number }
   /** The watchdog ended it, because of an order or because its allowance ran out. */
   | { readonly cause: 'ended' }
+  /** These processes belong to another user, so no signal reaches them. */
+  | { readonly cause: 'survived'; readonly pids: readonly number[] }
   | { readonly cause: 'unstarted'; readonly message: string }
 
 /** A message from the watchdog. */
 export type Report =
   | { readonly type: 'ready' }
-  | { readonly type: 'started'; readonly pid: number }
+  | { readonly type: 'started'; readonly pid: number; readonly mark: string }
   | { readonly type: 'ended'; readonly ending: Ending }
 
 /** The present moment. */

@@ -1,4 +1,4 @@
-// Signals for a command and all processes that it has started.
+// Signals for a group of processes.
 
 import { spawnSync } from 'node:child_process'
 

@@ -7,6 +7,8 @@ import { type Leadership, whileLeader } from '../../../src/libraries/leaders/ind
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { visit } from '../../shared/visit.ts'
 import { clean } from '../../terminal/controls.ts'
+import { environmentOf } from './environment.ts'
+import { drawMark } from './family.ts'
 import type { Ending } from './orders.ts'
 import { type RoleSettings, takePart, votersOf } from './role.ts'
 import { WatchdogProcess } from './watchdog-process.ts'
@@ -38,15 +40,23 @@ export function runWhileLeader(
 
     const lead = async (leadership: Leadership) => {
       const { term } = leadership
-      const variables = { ...surroundings.variables, LYRE_TERM: term?.toString() }
+      const variables = environmentOf(surroundings.variables, {
+        name: lyre.name,
+        state: settings.state,
+        term,
+      })
       tell({ event: 'run', time: Date.now(), role, term })
-      const job = { command, variables, output: json ? 2 : 1 } as const
+      const job = { command, variables, mark: drawMark(), output: json ? 2 : 1 } as const
       const ending = await watchdog.run(job, leadership, lyre.clock)
       const code = ending.cause === 'exit' ? ending.code : undefined
       say(describeEnding(clean(program), ending))
       tell({ event: 'end', time: Date.now(), role, term, code })
       if (code !== undefined) finish(code)
       if (ending.cause === 'unstarted') finish(new Error(ending.message))
+      if (ending.cause === 'survived') {
+        const text = `the processes ${ending.pids.join(', ')} of ${clean(program)} may run beside the next leader: end them, and run the command without sudo`
+        finish(new Error(text))
+      }
     }
     const work = async () => {
       // If a renewal reaches the watchdog too late, the command ends before the term does. Then the node contends again.
@@ -66,6 +76,7 @@ export function runWhileLeader(
 
 function describeEnding(program: string, ending: Ending): string {
   if (ending.cause === 'exit') return `${program} ended with ${ending.code}; this node resigns`
+  if (ending.cause === 'survived') return `${program} could not be ended`
   return ending.cause === 'ended' ? `${program} was ended` : `${program} could not be started`
 }
 

@@ -4,6 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { isatty } from 'node:tty'
 import type { Lyre } from '../../../src/index.ts'
 import type { Leadership } from '../../../src/libraries/leaders/index.ts'
+import { Family } from './family.ts'
 import {
   type Allowance,
   type Ending,
@@ -13,7 +14,7 @@ import {
   type Order,
   type Report,
 } from './orders.ts'
-import { HAS_GROUPS, signalGroup } from './process-group.ts'
+import { HAS_GROUPS } from './process-group.ts'
 
 /** The watchdog of one `lyre leader run`. Call close() at the end. */
 export class WatchdogProcess {
@@ -22,8 +23,8 @@ export class WatchdogProcess {
   /** Resolves when it has ended, with the reason. The command has been killed by then. */
   readonly ended: Promise<string>
   readonly #process: ChildProcess
-  /** The group of the running command. */
-  #pid: number | undefined
+  /** The processes of the running command. */
+  #family: Family | undefined
   #finish: ((ending: Ending) => void) | undefined
 
   /** @param file the file of this command, which may be a bundle. */
@@ -37,7 +38,7 @@ export class WatchdogProcess {
     this.ready = new Promise((resolve) => {
       child.on('message', (report: Report) => {
         if (report.type === 'ready') resolve()
-        else if (report.type === 'started') this.#pid = report.pid
+        else if (report.type === 'started') this.#family = new Family(report.pid, report.mark)
         else this.#end(report.ending)
       })
     })
@@ -45,8 +46,8 @@ export class WatchdogProcess {
       child.on('error', ({ message }) => resolve(message))
       child.on('exit', (code, signal) => resolve(`it ended with ${signal ?? code}`))
     }).finally(() => {
-      this.#kill()
-      this.#end({ cause: 'ended' })
+      const pids = this.#family?.kill() ?? []
+      this.#end(pids.length > 0 ? { cause: 'survived', pids } : { cause: 'ended' })
     })
   }
 
@@ -69,7 +70,7 @@ export class WatchdogProcess {
     const end = () => this.#send({ type: 'end' })
     signal.addEventListener('abort', end)
     // The watchdog may hang.
-    const looking = setInterval(() => allow().killMs <= 0 && this.#kill(), LOOK_MS)
+    const looking = setInterval(() => allow().killMs <= 0 && this.#family?.kill(), LOOK_MS)
     try {
       return await ending
     } finally {
@@ -92,13 +93,8 @@ export class WatchdogProcess {
     if (HAS_GROUPS) this.#process.kill('SIGCONT')
   }
 
-  #kill(): void {
-    if (this.#pid !== undefined) signalGroup(this.#pid, 'SIGKILL')
-    this.#pid = undefined
-  }
-
   #end(ending: Ending): void {
-    this.#pid = undefined
+    this.#family = undefined
     this.#finish?.(ending)
     this.#finish = undefined
   }

@@ -1,0 +1,89 @@
+// A command and all processes that it has started, also those that have left its group, as under timeout, `set -m` or setsid.
+
+import { randomBytes } from 'node:crypto'
+import { HAS_GROUPS, signalGroup } from './process-group.ts'
+import { listProcesses, type ProcessRow } from './process-table.ts'
+
+/** Each round also kills the processes that were started during the one before. */
+const KILL_ROUNDS_MAX = 20
+
+/** A new name for the variable that marks one run. A nested `lyre leader run` adds its own, and keeps this one. */
+export function drawMark(): string {
+  return `LYRE_RUN_${randomBytes(8).toString('hex').toUpperCase()}`
+}
+
+/** Whether a text is a result of drawMark(). Any other text could be in the environment of any process. */
+export function isMark(text: string): boolean {
+  return /^LYRE_RUN_[\dA-F]{16}$/.test(text)
+}
+
+/** The processes of one run of a command. */
+export class Family {
+  readonly #pid: number
+  readonly #mark: string
+  /** The ids of the processes that were found before. Their parents may have ended meanwhile. */
+  readonly #known = new Set<string>()
+
+  /**
+   * @param pid of the command, which leads a session of its own.
+   * @param mark the name of a variable that only this run has in its environment.
+   */
+  constructor(pid: number, mark: string) {
+    this.#pid = pid
+    this.#mark = mark
+  }
+
+  /** Whether any of its processes lives. */
+  isAlive(): boolean {
+    const members = this.#members()
+    return members === undefined ? signalGroup(this.#pid, 0) : members.length > 0
+  }
+
+  /** Sends SIGTERM to each process once. */
+  terminate(): void {
+    const members = this.#members() ?? []
+    signalGroup(this.#pid, 'SIGTERM')
+    for (const { pid, group } of members) if (group !== this.#pid) signal(pid, 'SIGTERM')
+  }
+
+  /**
+   * Kills all processes. It does not wait, because a killed process runs no more code, even if it hangs in the kernel.
+   * @returns those that go on, because they belong to another user.
+   */
+  kill(): number[] {
+    const [tried, refused] = [new Set<string>(), [] as number[]]
+    for (let round = 0; round < KILL_ROUNDS_MAX; round++) {
+      const fresh = (this.#members() ?? []).filter(({ id }) => !tried.has(id))
+      if (round === 0) signalGroup(this.#pid, 'SIGKILL')
+      if (fresh.length === 0) break
+      for (const { pid, id } of fresh) {
+        tried.add(id)
+        if (!signal(pid, 'SIGKILL')) refused.push(pid)
+      }
+    }
+    return refused
+  }
+
+  /** @returns undefined if the system does not show them. On Windows, signalGroup() finds them. */
+  #members(): ProcessRow[] | undefined {
+    const rows = HAS_GROUPS ? listProcesses() : undefined
+    if (rows === undefined) return undefined
+    const isMember = (row: ProcessRow) =>
+      (row.session ?? row.group) === this.#pid || this.#known.has(row.id) || row.carries(this.#mark)
+    const members = new Set(rows.filter(isMember))
+    for (const { pid, id } of members) {
+      this.#known.add(id)
+      for (const row of rows) if (row.parent === pid) members.add(row)
+    }
+    return [...members]
+  }
+}
+
+/** @returns false if the process belongs to another user. */
+function signal(pid: number, name: 'SIGTERM' | 'SIGKILL'): boolean {
+  try {
+    return process.kill(pid, name)
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== 'EPERM'
+  }
+}
