@@ -4,6 +4,7 @@
 import type { Uuid } from '../base/bytes.ts'
 import { NEVER } from '../base/time.ts'
 import { type Charter, type Claim, type LeaderMessage, PAUSE_MAX_MS, RENEWALS } from './leaders.ts'
+import type { Outlook } from './outlook.ts'
 
 /** A message for the voters, or for all nodes in the channel. Both include this node. */
 export interface ContenderEffect {
@@ -19,8 +20,7 @@ export interface Sender {
 
 /** The machine of a contender. All instants are on a clock that counts sleep. */
 export abstract class Contender {
-  /** While this is set, it begins no term (leaders.md 6.3). */
-  isBarred = false
+  protected outlook: Outlook = { term: 0, isBarred: false, hasRival: false }
   protected readonly charter: Charter
   protected readonly random: () => number
   protected readonly renewalMs: number
@@ -45,10 +45,21 @@ export abstract class Contender {
     return won === undefined || endsAt === undefined ? undefined : { term: won.term, endsAt }
   }
 
+  /** Whether it has won a term since the last resign(). The lease may have ended. */
+  get hasWon(): boolean {
+    return this.won !== undefined
+  }
+
   /** A node with the same charter has sent a message. */
   handleMessage(from: Sender, message: LeaderMessage, now: number): void {
     this.#expire(now)
     this.hear(from, message, now)
+  }
+
+  /** The members of the role may have changed. */
+  handleOutlook(outlook: Outlook): void {
+    this.outlook = outlook
+    if (this.won !== undefined && this.mustGiveWay(this.won)) this.endLease()
   }
 
   /** Does what is due. */
@@ -78,6 +89,10 @@ export abstract class Contender {
   protected abstract begin(now: number): void
   protected abstract hear(from: Sender, message: LeaderMessage, now: number): void
   protected abstract act(now: number): void
+
+  protected mustGiveWay(_claim: Claim): boolean {
+    return this.outlook.hasRival
+  }
 
   protected send(to: ContenderEffect['to'], message: LeaderMessage): void {
     this.#effects.push({ to, message })

@@ -18,6 +18,10 @@ export const LEASE_SHARE = 0.8
 export const RENEWALS = 5
 /** The longest random pause, which keeps contenders from asking at the same time. */
 export const PAUSE_MAX_MS = 300
+/** A higher number is no term, because it leaves too little room for later ones below 2^53. */
+export const TERM_MAX = 9e15
+/** How far one request can raise the term of a voter. Elections need decades for that. */
+export const TERM_STEP_MAX = 2 ** 32
 
 /** What all nodes of a role have to agree on. */
 export interface Charter {
@@ -58,6 +62,11 @@ export function majorityOf({ voters }: Charter): number {
   return Math.floor(voters.length / 2) + 1
 }
 
+/** Whether a value is a term, or 0. */
+export function isTerm(value: unknown): value is number {
+  return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= TERM_MAX
+}
+
 /** A new claim. @param random returns a number from 0 to below 1. */
 export function drawClaim(term: number, random: () => number): Claim {
   return { id: Math.floor(random() * 2 ** 48), term }
@@ -91,9 +100,15 @@ export function decodeLeaderMessage(frame: Uint8Array): {
   const charter = { leaseMs, voters: Array.from({ length: reader.u8() }, () => reader.text1()) }
   if (type === 'probe') return { charter, message: { type } }
   if (type === 'state') {
-    return { charter, message: { type, term: reader.u64(), waitMs: reader.u32() } }
+    return { charter, message: { type, term: readTerm(reader), waitMs: reader.u32() } }
   }
-  const claim = { id: reader.u64(), term: reader.u64() }
+  const claim = { id: reader.u64(), term: readTerm(reader) }
   if (type !== 'renew' && type !== 'grant') return { charter, message: { type, claim } }
   return { charter, message: { type, claim, round: reader.u64() } }
+}
+
+function readTerm(reader: Reader): number {
+  const term = reader.u64()
+  if (!isTerm(term)) throw new WireError('leaders.md 2.1', 'a term that is too high')
+  return term
 }

@@ -13,6 +13,9 @@ import {
   majorityOf,
 } from './leaders.ts'
 
+/** How many leases the first ASK waits for the disks of the voters. */
+const PATIENCE_LEASES = 2
+
 /** A claim, from its ASK until its RELEASE. */
 interface Attempt {
   readonly claim: Claim
@@ -20,7 +23,12 @@ interface Attempt {
   readonly requests: Map<number, number>
   /** By voter: that instant for the last round that it has granted. */
   readonly grants: Map<string, number>
+  /** The voters that have the claim on their disks. */
+  readonly savers: Set<string>
   readonly refusers: Set<string>
+  readonly askedAt: number
+  /** The end of the lease, or before the first grants, of the wait for them. */
+  endsAt: number
   round: number
 }
 
@@ -33,6 +41,8 @@ export class MajorityContender extends Contender {
   /** Whether the answers are recent enough for an ASK. */
   #isProbing = false
   #attempt: Attempt | undefined
+  /** How many attempts since the last victory have waited for disks in vain. Each doubles the wait. */
+  #timeoutCount = 0
 
   constructor(charter: Charter, random: () => number, now: number) {
     super(charter, random)
@@ -49,8 +59,12 @@ export class MajorityContender extends Contender {
 
   protected act(now: number): void {
     if (this.#attempt === undefined) this.#probe(now)
-    else if (this.won === undefined) this.begin(now)
+    else if (this.won === undefined) this.#keepAsking(this.#attempt, now)
     else this.#renew(this.#attempt, now)
+  }
+
+  protected override mustGiveWay(claim: Claim): boolean {
+    return super.mustGiveWay(claim) || claim.term < this.outlook.term
   }
 
   protected hear({ name }: Sender, message: LeaderMessage, now: number): void {
@@ -69,7 +83,7 @@ export class MajorityContender extends Contender {
   #probe(now: number): void {
     this.#freeAt.clear()
     this.#term = 0
-    this.#isProbing = !this.isBarred
+    this.#isProbing = !this.outlook.isBarred
     this.actAt = now + this.renewalMs + this.pauseMs()
     if (this.#isProbing) this.send('voters', { type: 'probe' })
   }
@@ -85,13 +99,39 @@ export class MajorityContender extends Contender {
   }
 
   #ask(now: number): void {
-    const claim = drawClaim(this.#term + 1, this.random)
+    const claim = drawClaim(Math.max(this.#term, this.outlook.term) + 1, this.random)
     const endsAt = now + LEASE_SHARE * this.charter.leaseMs
     const requests = new Map([[0, endsAt]])
-    this.#attempt = { claim, requests, grants: new Map(), refusers: new Set(), round: 0 }
+    this.#attempt = {
+      claim,
+      requests,
+      grants: new Map(),
+      savers: new Set(),
+      refusers: new Set(),
+      askedAt: now,
+      endsAt,
+      round: 0,
+    }
     this.#isProbing = false
-    this.actAt = endsAt
+    this.actAt = now + this.renewalMs
     this.send('voters', { type: 'ask', claim })
+  }
+
+  /** Renewals keep rivals away while the voters save the claim, which may take longer than a lease. */
+  #keepAsking(attempt: Attempt, now: number): void {
+    const patienceMs = PATIENCE_LEASES * this.charter.leaseMs * 2 ** this.#timeoutCount
+    if (this.#isHopeless(attempt, now)) this.begin(now)
+    else if (now < attempt.askedAt + patienceMs) {
+      this.#renew(attempt, now)
+      this.actAt = Math.min(this.actAt, attempt.endsAt)
+    } else {
+      this.#timeoutCount++
+      this.begin(now)
+    }
+  }
+
+  #isHopeless({ claim, endsAt }: Attempt, now: number): boolean {
+    return now >= endsAt || this.outlook.isBarred || this.mustGiveWay(claim)
   }
 
   #renew(attempt: Attempt, now: number): void {
@@ -104,16 +144,21 @@ export class MajorityContender extends Contender {
   }
 
   #handleGrant(attempt: Attempt, name: string, round: number, now: number): void {
-    const { claim, requests, grants } = attempt
-    const grantEndsAt = requests.get(round)
-    const hasLapsed = this.won !== undefined && this.leaseEndsAt === undefined
-    if (grantEndsAt === undefined || hasLapsed) return
-    grants.set(name, Math.max(grantEndsAt, grants.get(name) ?? -NEVER))
-    const endsAt = [...grants.values()].sort((a, b) => b - a)[majorityOf(this.charter) - 1]
+    const { claim, requests, grants, savers } = attempt
+    const majority = majorityOf(this.charter)
+    const isOver =
+      this.won === undefined ? this.#isHopeless(attempt, now) : this.leaseEndsAt === undefined
+    if (isOver) return
+    if (round === 0) savers.add(name)
+    grants.set(name, Math.max(requests.get(round) ?? -NEVER, grants.get(name) ?? -NEVER))
+    const endsAt = [...grants.values()].sort((a, b) => b - a)[majority - 1]
     if (endsAt === undefined || endsAt <= now) return
+    attempt.endsAt = endsAt
+    if (savers.size < majority) return
     this.leaseEndsAt = endsAt
     if (this.won !== undefined) return
     this.won = claim
+    this.#timeoutCount = 0
     // The disks of the voters may have used up much of the first lease.
     this.#renew(attempt, now)
   }

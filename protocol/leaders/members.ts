@@ -2,7 +2,7 @@
 // Spec: leaders.md.
 
 import type { Sender } from './contender.ts'
-import { type Charter, isSameCharter, VOTERS_MAX } from './leaders.ts'
+import { type Charter, isSameCharter, isTerm, VOTERS_MAX } from './leaders.ts'
 
 /** The live value of a node that votes or contends. */
 export interface Standing extends Charter {
@@ -33,8 +33,15 @@ export function readStanding(value: unknown): Standing | undefined {
     Array.isArray(voters) &&
     voters.length <= VOTERS_MAX &&
     voters.every((name) => typeof name === 'string')
-  if (!isList || !Number.isSafeInteger(leaseMs) || !Number.isSafeInteger(leads)) return undefined
+  if (!isList || !Number.isSafeInteger(leaseMs) || !isTerm(leads)) return undefined
   return { voters, leaseMs, votes: votes === true, contends: contends === true, leads }
+}
+
+/** The highest term that a live value names, or 0. The terms of a role without voters do not count. */
+export function termIn(value: unknown): number {
+  const { term } = Object(value)
+  const standing = readStanding(value)
+  return Math.max(isTerm(term) ? term : 0, standing?.voters.length ? standing.leads : 0)
 }
 
 /** The member that leads with the highest term, and then with the lowest uuid. */

@@ -2,7 +2,7 @@
 // Spec: leaders.md.
 
 import type { Uuid } from '../base/bytes.ts'
-import { type Claim, isSameClaim, type LeaderMessage } from './leaders.ts'
+import { type Claim, isSameClaim, type LeaderMessage, RENEWALS, TERM_STEP_MAX } from './leaders.ts'
 import type { Vote } from './votes.ts'
 
 /** What the caller has to do. After `save`, it calls handleSaved(); if the disk refuses, it discards the voter. */
@@ -18,10 +18,10 @@ export class Voter {
   readonly #waitEndsAt: number
   readonly #savedAtStart: Claim
   #promise: { readonly claim: Claim; readonly endsAt: number } | undefined
-  /** The highest term that it has accepted or renewed. */
-  #term: number
-  /** The highest term that it has renewed. */
-  #leaderTerm = 0
+  /** The highest term that is on the disk, or on its way there. */
+  #savedTerm: number
+  /** The highest term that it knows of, also from other nodes. */
+  #knownTerm: number
   /** The grant that waits for the disk. */
   #unsaved: VoterEffect | undefined
 
@@ -29,18 +29,33 @@ export class Voter {
   constructor(leaseMs: number, saved: Vote, now: number) {
     this.#leaseMs = leaseMs
     this.#savedAtStart = saved.claim
-    this.#term = saved.claim.term
+    this.#savedTerm = saved.claim.term
+    this.#knownTerm = saved.claim.term
     this.#waitEndsAt = now + saved.leaseMs
+  }
+
+  /** The highest term that it knows of. */
+  get term(): number {
+    return this.#knownTerm
+  }
+
+  /** A node of the role knows of this term. */
+  handleTerm(term: number): void {
+    this.#knownTerm = Math.max(this.#knownTerm, term)
   }
 
   /** A contender with the same charter has sent a message. */
   handleMessage(from: Uuid, message: LeaderMessage, now: number): void {
+    if ('claim' in message && message.claim.term > this.#knownTerm + TERM_STEP_MAX) return
     if (message.type === 'probe') {
-      const waitMs = Math.ceil(Math.max(0, this.#freeAt() - now))
-      this.#send(from, { type: 'state', term: this.#term, waitMs })
+      const diskMs = this.#unsaved === undefined ? 0 : this.#leaseMs / RENEWALS
+      const waitMs = Math.ceil(Math.max(diskMs, this.#freeAt() - now))
+      this.#send(from, { type: 'state', term: this.#knownTerm, waitMs })
     } else if (message.type === 'ask') this.#handleAsk(from, message.claim, now)
     else if (message.type === 'renew') {
-      if (this.#renew(message.claim, now)) this.#send(from, { ...message, type: 'grant' })
+      if (!this.#mayRenew(message.claim, now)) return
+      this.#send(from, { ...message, type: 'grant' })
+      this.#back(from, message.claim, now)
     } else if (message.type === 'release' && isSameClaim(this.#promise?.claim, message.claim)) {
       this.#promise = undefined
     }
@@ -58,31 +73,31 @@ export class Voter {
   }
 
   #handleAsk(from: Uuid, claim: Claim, now: number): void {
-    if (now < this.#freeAt() || claim.term <= this.#term || this.#unsaved !== undefined) {
+    const isUsed = claim.term <= this.#savedTerm || claim.term < this.#knownTerm
+    if (now < this.#freeAt() || isUsed || this.#unsaved !== undefined) {
       this.#send(from, { type: 'refuse', claim })
       return
     }
-    this.#back(claim, now)
-    this.#unsaved = { type: 'send', to: from, message: { type: 'grant', claim, round: 0 } }
-    this.#effects.push({ type: 'save', vote: { claim, leaseMs: this.#leaseMs } })
+    this.#back(from, claim, now)
   }
 
-  /** @returns whether it agrees. */
-  #renew(claim: Claim, now: number): boolean {
+  #mayRenew(claim: Claim, now: number): boolean {
     const promise = this.#promise
     if (promise !== undefined && now < promise.endsAt && !isSameClaim(promise.claim, claim)) {
       return false
     }
     if (now < this.#waitEndsAt && !isSameClaim(this.#savedAtStart, claim)) return false
-    if (claim.term < this.#leaderTerm) return false
-    this.#leaderTerm = claim.term
-    this.#back(claim, now)
-    return true
+    return claim.term >= this.#knownTerm
   }
 
-  #back(claim: Claim, now: number): void {
+  /** A voter that has missed the election also saves the term, so that it outlives the disk of another voter. */
+  #back(from: Uuid, claim: Claim, now: number): void {
     this.#promise = { claim, endsAt: now + this.#leaseMs }
-    this.#term = Math.max(this.#term, claim.term)
+    this.handleTerm(claim.term)
+    if (claim.term <= this.#savedTerm || this.#unsaved !== undefined) return
+    this.#savedTerm = claim.term
+    this.#unsaved = { type: 'send', to: from, message: { type: 'grant', claim, round: 0 } }
+    this.#effects.push({ type: 'save', vote: { claim, leaseMs: this.#leaseMs } })
   }
 
   #freeAt(): number {

@@ -10,6 +10,7 @@ import {
   isSameClaim,
   LEASE_SHARE,
   type LeaderMessage,
+  TERM_MAX,
 } from './leaders.ts'
 
 /** Leads while it hears no leader that outranks it. */
@@ -40,10 +41,12 @@ export class VoterlessContender extends Contender {
   protected act(now: number): void {
     if (this.won === undefined) {
       // A process that stood still has not listened, so the silence proves nothing.
-      if (this.isBarred || now > this.actAt + this.renewalMs) this.#wait(this.charter.leaseMs, now)
+      if (this.outlook.isBarred || now > this.actAt + this.renewalMs)
+        this.#wait(this.charter.leaseMs, now)
       this.actAt = Math.min(this.#leadAt, now + this.renewalMs)
       if (now < this.#leadAt) return
-      this.won = drawClaim(++this.#term, this.random)
+      this.#term = Math.min(this.#term + 1, TERM_MAX)
+      this.won = drawClaim(this.#term, this.random)
     }
     this.leaseEndsAt = now + LEASE_SHARE * this.charter.leaseMs
     this.actAt = now + this.renewalMs

@@ -2,7 +2,7 @@
 // Spec: leaders.md.
 
 import { fromUtf8, isEqual, utf8 } from '../base/bytes.ts'
-import type { Claim } from './leaders.ts'
+import { type Claim, isTerm } from './leaders.ts'
 
 const VERSION = 1
 /** All versions of a file have one size, so that a full disk can still overwrite it. */
@@ -10,7 +10,7 @@ const LINE_BYTES = 128
 
 /** What a voter has to know after a restart. */
 export interface Vote {
-  /** The last claim whose ASK it has accepted. Its term is 0 before the first. */
+  /** The last claim that it has saved. Its term is 0 before the first. */
   readonly claim: Claim
   /** No promise that may still hold is longer. */
   readonly leaseMs: number
@@ -39,8 +39,8 @@ export function decodeVote(bytes: Uint8Array): Vote | 'damaged' | 'later' {
   try {
     const { lyre, version, term, claim: id, leaseMs } = JSON.parse(fromUtf8(line))
     if (lyre === 'vote' && version > VERSION) return 'later'
-    const isWhole = [term, id, leaseMs].every((count) => Number.isSafeInteger(count) && count >= 0)
-    return lyre === 'vote' && isWhole ? { claim: { id, term }, leaseMs } : 'damaged'
+    const isWhole = [id, leaseMs].every((count) => Number.isSafeInteger(count) && count >= 0)
+    return lyre === 'vote' && isWhole && isTerm(term) ? { claim: { id, term }, leaseMs } : 'damaged'
   } catch {
     return 'damaged'
   }

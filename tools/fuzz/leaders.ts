@@ -6,6 +6,7 @@ import {
   decodeLeaderMessage,
   encodeLeaderMessage,
   type LeaderMessage,
+  TERM_MAX,
 } from '../../protocol/leaders/leaders.ts'
 import { MajorityContender } from '../../protocol/leaders/majority-contender.ts'
 import { Voter } from '../../protocol/leaders/voter.ts'
@@ -48,7 +49,11 @@ class LeadersTrial implements Trial {
   step(random: Random): void {
     const kind = random.below(32)
     if (kind === 0) this.#contender.resign(this.#now)
-    else if (kind < 6) this.#voter.handleSaved()
+    else if (kind === 1) {
+      const [term, hasRival] = [random.below(8), random.once(4)]
+      this.#voter.handleTerm(term)
+      this.#contender.handleOutlook({ term, hasRival, isBarred: hasRival || random.once(4) })
+    } else if (kind < 6) this.#voter.handleSaved()
     else if (kind < 12) {
       this.#now += random.below(random.once(8) ? 2_000 : 200)
       this.#contender.handleTimeout(this.#now)
@@ -62,7 +67,7 @@ class LeadersTrial implements Trial {
   end(): void {}
 
   #say(random: Random): void {
-    const term = random.pick([random.below(8), random.u32(), 2 ** 52])
+    const term = random.pick([random.below(8), random.u32(), 2 ** 52, TERM_MAX])
     const { claim, round } = random.once(4) ? { claim: { id: 1, term }, round: term } : this.#said
     const waitMs = random.once(4) ? random.u32() : 0
     const said = { type: random.pick(TYPES), claim, round, term, waitMs } as LeaderMessage
@@ -84,6 +89,7 @@ class LeadersTrial implements Trial {
         continue
       }
       expect(effect.vote.claim.term > this.#saved.term, 'a voter accepts each term once')
+      expect(effect.vote.claim.term < 2 ** 52, 'no request uses up the terms')
       this.#saved = effect.vote.claim
       const read = decodeVote(inputOf(random, this.#tally, encodeVote(effect.vote)))
       const isWhole = typeof read === 'string' || read.claim.term === this.#saved.term

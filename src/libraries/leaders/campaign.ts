@@ -65,6 +65,12 @@ export class Campaign implements RoleContender {
     this.#drain()
   }
 
+  /** The members of the role may have changed. */
+  handleOutlook(): void {
+    this.#machine.handleOutlook(this.#role.outlook)
+    this.#drain()
+  }
+
   /** Runs the work in each term, until it ends by itself or the signal of the scope is aborted. */
   async run<Result>(work: Work<Result>): Promise<Result | undefined> {
     const { signal, lyre } = this.#scope
@@ -169,7 +175,7 @@ export class Campaign implements RoleContender {
   }
 
   #handleTimeout(): void {
-    this.#machine.isBarred = this.#role.hasForeignLeader
+    this.#machine.handleOutlook(this.#role.outlook)
     this.#machine.handleTimeout(this.#clock.uptime())
     this.#drain()
   }
@@ -197,7 +203,7 @@ export class Campaign implements RoleContender {
   #tellWork(): void {
     const [reign, { lease }] = [this.#reign, this.#machine]
     if (reign === undefined) {
-      if (lease !== undefined) this.#wake?.()
+      if (this.#machine.hasWon) this.#wake?.()
     } else if (lease === undefined) reign.ending.abort(this.#reason('is lost'))
     else if (lease.endsAt > reign.endsAt) {
       reign.endsAt = lease.endsAt

@@ -114,12 +114,13 @@ class Fence {
         quietMs: NEVER,
       })
     }
+    this.#highest = Math.max(this.#highest, term)
+    rosterOf(this.#lyre).publishFence(this.#role, this.#highest)
     if (term < this.#highest) {
       throw new TermError(
-        `term ${term} of ${this.#role} is over, because term ${this.#highest} has begun. If the voters have lost their state, delete ${FOLDER} in the state folder of ${this.#lyre.name} and restart it`,
+        `term ${term} of ${this.#role} is over, because term ${this.#highest} has begun`,
       )
     }
-    this.#highest = term
   }
 
   async #save(term: number): Promise<void> {

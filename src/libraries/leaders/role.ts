@@ -14,6 +14,7 @@ import {
   ROLE_PREFIX,
 } from '../../../protocol/leaders/leaders.ts'
 import { type Census, takeCensus } from '../../../protocol/leaders/members.ts'
+import { canShareRole, Lookout, type Outlook } from '../../../protocol/leaders/outlook.ts'
 import {
   type Channel,
   type ChannelMessage,
@@ -34,6 +35,8 @@ export interface RoleContender {
   readonly leads: number
   readonly termCount: number
   handleMessage(from: Sender, message: LeaderMessage): void
+  /** `outlook` may have changed. */
+  handleOutlook(): void
 }
 
 /** By name. A closed role stays until its voter no longer writes. */
@@ -48,7 +51,10 @@ export class Role {
   readonly #roster: Roster
   readonly #channel: Channel
   readonly #voting: Voting | undefined
+  readonly #lookout: Lookout
   #census: Census
+  /** The term in its standing. */
+  #publishedTerm = 0
   #contender: RoleContender | undefined
   #userCount = 0
   /** The user that linger() has added. */
@@ -79,6 +85,7 @@ export class Role {
     this.charter = charter
     this.#scope = scope
     this.#roster = rosterOf(lyre)
+    this.#lookout = new Lookout(charter)
     scope.own(() => this.#roster.publish(name, undefined))
     this.#channel = scope.channel(ROLE_PREFIX + name)
     this.publish()
@@ -98,13 +105,15 @@ export class Role {
     scope.addMetrics(() => this.#samples())
     const recount = () => {
       this.#census = this.#count()
+      if (this.outlook.term > this.#publishedTerm) this.publish()
+      else this.#contender?.handleOutlook()
     }
     scope.own(this.#roster.watch(name, recount))
   }
 
-  /** Whether a node with another charter leads. */
-  get hasForeignLeader(): boolean {
-    return this.#census.strangers.some(({ leads }) => leads > 0)
+  /** What the other nodes allow this one now. */
+  get outlook(): Outlook {
+    return this.#lookout.outlookAt(this.#scope.lyre.clock.uptime())
   }
 
   /** Passes the messages of the role to a contender. @returns a function that ends this. @throws UsageError if it has one. */
@@ -139,7 +148,9 @@ export class Role {
     const votes = this.#voting?.isAble === true
     const contends = this.#contender !== undefined
     const leads = this.#contender?.leads ?? 0
-    this.#roster.publish(this.name, { ...this.charter, votes, contends, leads })
+    const term = Math.max(this.outlook.term, this.#voting?.term ?? 0)
+    this.#publishedTerm = term
+    this.#roster.publish(this.name, { ...this.charter, votes, contends, leads, term })
   }
 
   /** A voter goes on voting after its own work, because the others may need it: until `signal` is aborted or the node stops. */
@@ -169,9 +180,7 @@ export class Role {
   #read({ peer, content }: ChannelMessage): void {
     try {
       const { charter, message } = decodeLeaderMessage(content[0] ?? NO_BYTES)
-      // Without voters, giving way is always better than having two leaders.
-      const isVoterless = charter.voters.length === 0 && this.charter.voters.length === 0
-      if (isVoterless || isSameCharter(charter, this.charter)) this.#deliver(peer, message)
+      if (canShareRole(charter, this.charter)) this.#deliver(peer, message)
     } catch (error) {
       if (!(error instanceof WireError)) throw error
     }
@@ -180,14 +189,20 @@ export class Role {
   #deliver(from: Sender, message: LeaderMessage): void {
     const { doubled } = this.#census
     const isAnswer = ['state', 'grant', 'refuse'].includes(message.type)
-    if (!doubled.includes(this.#scope.lyre.name) || message.type === 'release') {
-      this.#voting?.handleMessage(from.uuid, message)
+    const { term, isBarred } = this.outlook
+    // A contender that has just started may not have met the nodes with another charter yet.
+    const isPremature = isBarred && (message.type === 'probe' || message.type === 'ask')
+    if (!(isPremature || doubled.includes(this.#scope.lyre.name)) || message.type === 'release') {
+      this.#voting?.handleMessage(from.uuid, message, term)
     }
     if (!(isAnswer && doubled.includes(from.name))) this.#contender?.handleMessage(from, message)
   }
 
   #count(): Census {
-    return takeCensus(this.charter, this.#roster.members(this.name))
+    const members = this.#roster.members(this.name)
+    this.#lookout.handleTerm(this.#roster.highestTerm(this.name))
+    this.#lookout.handleMembers(members, this.#scope.lyre.clock.uptime())
+    return takeCensus(this.charter, members)
   }
 
   #samples(): ReturnType<MetricSource> {

@@ -2,16 +2,26 @@
 // Spec: leaders.md.
 
 import { ROLE_PREFIX } from '../../../protocol/leaders/leaders.ts'
-import { type Member, readStanding, type Standing } from '../../../protocol/leaders/members.ts'
-import { type Lyre, listen, perNode, type ValueEvent } from '../kit.ts'
+import {
+  type Member,
+  readStanding,
+  type Standing,
+  termIn,
+} from '../../../protocol/leaders/members.ts'
+import { type Lyre, listen, perNode, UsageError, type ValueEvent } from '../kit.ts'
 
 /** The roster of a node. From the first call on, the node wants the values of all roles. */
 export const rosterOf = perNode((lyre) => new Roster(lyre))
 
+/** A standing, with the highest term that this node knows of. */
+type OwnStanding = Standing & { readonly term: number }
+
 /** The members of all roles that one node sees. */
 export class Roster {
   readonly #lyre: Lyre
-  readonly #own = new Map<string, Standing>()
+  readonly #own = new Map<string, OwnStanding>()
+  /** By role: the highest term that fence() has let pass. */
+  readonly #fenced = new Map<string, number>()
   readonly #watchers = new Set<{ readonly role: string; readonly changed: () => void }>()
 
   constructor(lyre: Lyre) {
@@ -24,11 +34,30 @@ export class Roster {
   }
 
   /** Sets the standing of this node, or takes it back. @throws UsageError if the node has too many values. */
-  publish(role: string, standing: Standing | undefined): void {
-    this.#lyre.set(ROLE_PREFIX + role, standing)
+  publish(role: string, standing: OwnStanding | undefined): void {
+    this.#lyre.set(ROLE_PREFIX + role, this.#valueOf(role, standing))
     if (standing === undefined) this.#own.delete(role)
     else this.#own.set(role, standing)
     this.#tell(role)
+  }
+
+  /** Tells the nodes of a role which terms the fence of this node refuses. */
+  publishFence(role: string, term: number): void {
+    if (term <= (this.#fenced.get(role) ?? 0)) return
+    this.#fenced.set(role, term)
+    try {
+      this.publish(role, this.#own.get(role))
+    } catch (error) {
+      // The fence also has to work on a node that has too many values. Its next call tries again.
+      if (!(error instanceof UsageError)) throw error
+      this.#fenced.delete(role)
+    }
+  }
+
+  /** The highest term of a role that a member or a fence names. */
+  highestTerm(role: string): number {
+    const theirs = this.#lyre.values(ROLE_PREFIX + role).map(({ value }) => value)
+    return Math.max(...[...theirs, this.#valueOf(role, this.#own.get(role))].map(termIn))
   }
 
   /** The names of all roles that have a value, sorted. */
@@ -58,6 +87,12 @@ export class Roster {
     const watcher = { role, changed }
     this.#watchers.add(watcher)
     return () => void this.#watchers.delete(watcher)
+  }
+
+  #valueOf(role: string, standing: OwnStanding | undefined): object | undefined {
+    const fenced = this.#fenced.get(role)
+    if (fenced === undefined) return standing
+    return { ...standing, term: Math.max(fenced, standing?.term ?? 0) }
   }
 
   #tell(role?: string): void {

@@ -28,7 +28,7 @@ export interface Lease {
 
 /** One term of this node as the leader. */
 export interface Leadership {
-  /** Higher than the term of each earlier leader. Undefined without voters. */
+  /** Higher than the term of each earlier leader, unless all running nodes have lost that. Undefined without voters. */
   readonly term: number | undefined
   /** Aborted when the work has to end: the lease ran out, the caller's signal was aborted, or the node stops. */
   readonly signal: AbortSignal

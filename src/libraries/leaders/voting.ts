@@ -16,7 +16,7 @@ export interface VotingRole {
   readonly name: string
   readonly leaseMs: number
   send(to: Uuid, message: LeaderMessage): void
-  /** `isAble` has changed. */
+  /** `isAble` or `term` has changed. */
   changed(): void
 }
 
@@ -57,10 +57,17 @@ export class Voting {
     return this.#open === undefined && !this.#hasFailed
   }
 
-  /** A contender with the same charter has sent a message. */
-  handleMessage(from: Uuid, message: LeaderMessage): void {
+  /** The highest term that it knows of. */
+  get term(): number {
+    return this.#open?.voter.term ?? 0
+  }
+
+  /** A contender with the same charter has sent a message. @param term the highest that this node knows of. */
+  handleMessage(from: Uuid, message: LeaderMessage, term: number): void {
+    this.#open?.voter.handleTerm(term)
     this.#open?.voter.handleMessage(from, message, this.#scope.lyre.clock.uptime())
     this.#drain()
+    if (this.term > term) this.#role.changed()
   }
 
   async #start(): Promise<void> {
@@ -91,11 +98,20 @@ export class Voting {
   }
 
   async #save(files: VoteFiles, vote: Vote): Promise<void> {
+    const [{ lyre }, { name, leaseMs }] = [this.#scope, this.#role]
+    const slowMs = Math.round(leaseMs / 2)
+    const topic = 'slow'
+    const cancel = this.#scope.after(slowMs, () => {
+      const text = `the disk of ${lyre.name} needs more than ${slowMs} ms to save a vote, which delays each new leader of ${name}: check the disk`
+      this.#scope.raise('vote-unsaved', text, { subject: name, topic, severity: 'warning' })
+    })
     try {
       await this.#saves.watch(files.save(vote))
     } catch (error) {
       this.#fail(error)
     }
+    cancel()
+    this.#scope.settle('vote-unsaved', topic)
     this.#open?.voter.handleSaved()
     this.#drain()
   }

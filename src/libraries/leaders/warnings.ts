@@ -43,7 +43,10 @@ export class RoleWarnings {
     const [stranger] = strangers
     if (stranger !== undefined) {
       const text = `${stranger.name} has ${describe(stranger)} for ${role}, but this node has ${describe(charter)}`
-      yield ['voters-differ', `${text}; they do not vote for each other: give all nodes the same`]
+      yield [
+        'voters-differ',
+        `${text}; they do not vote for each other, and only one side may lead: give all nodes the same`,
+      ]
     }
     for (const name of doubled) {
       const text = `several voters of ${role} have the name ${name}, so their votes do not count`

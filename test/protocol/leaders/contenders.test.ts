@@ -1,6 +1,7 @@
 /** Contenders, with scripted voters and rivals. Each random pause takes 150 ms. */
 
 import t from 'tap'
+import { TERM_MAX } from '../../../protocol/leaders/leaders.ts'
 import { MajorityContender } from '../../../protocol/leaders/majority-contender.ts'
 import { VoterlessContender } from '../../../protocol/leaders/voterless-contender.ts'
 
@@ -26,6 +27,7 @@ function script(machine) {
 }
 
 const state = (term, waitMs = 0) => ({ type: 'state', term, waitMs })
+const outlook = (more) => ({ term: 0, isBarred: false, hasRival: false, ...more })
 
 /** It has sent PROBE at 0. */
 function probing() {
@@ -117,6 +119,62 @@ t.test('it gives up when the voters that answer are too few (leaders.md 4.6)', a
   t.same(open.hear(1, 'b', refusal), [])
 })
 
+t.test(
+  'it renews while disks are slow, and leads when they are done (leaders.md 4.3)',
+  async (t) => {
+    const { machine, at, grant } = asking()
+    for (let round = 1; round <= 6; round++) {
+      t.match(at(round * 1_000), [{ type: 'renew', round }])
+      grant(round * 1_000, round)
+    }
+    grant(6_500, 0, 'a')
+    t.equal(machine.lease, undefined)
+    grant(6_500, 0, 'b')
+    t.same(machine.lease, { term: 1, endsAt: 10_000 })
+  },
+)
+
+t.test('each attempt waits twice as long for the disks (leaders.md 4.8)', async (t) => {
+  const { machine, at, hear } = probing()
+  const waits = []
+  for (let now = 0, askedAt = 0; waits.length < 3; ) {
+    for (const name of 'ab') if (hear(now, name, state(0)).length > 0) askedAt = now
+    now = machine.pollTimeout()
+    const [sent] = at(now)
+    if (sent.type === 'release') waits.push(now - askedAt)
+    if (sent.type === 'renew') for (const name of 'ab') hear(now, name, { ...sent, type: 'grant' })
+  }
+  t.same(waits, [10_000, 20_000, 40_000])
+})
+
+t.test('it asks for a term above those that other nodes know (leaders.md 4.2)', async (t) => {
+  const { machine, hear } = probing()
+  machine.handleOutlook(outlook({ term: 9 }))
+  hear(1, 'a', state(7))
+  t.match(hear(1, 'b', state(3)), [{ type: 'ask', claim: { term: 10 } }])
+})
+
+t.test('a higher term or a bar ends an attempt (leaders.md 6.3, 6.7)', async (t) => {
+  for (const change of [{ term: 2 }, { isBarred: true }]) {
+    const { machine, at, grant } = asking()
+    machine.handleOutlook(outlook(change))
+    grant(1, 0)
+    t.equal(machine.lease, undefined)
+    t.match(at(1_000), [{ type: 'release' }])
+  }
+})
+
+t.test('a higher term or a rival ends a lease (leaders.md 6.5, 6.7)', async (t) => {
+  for (const change of [{ term: 2 }, { hasRival: true }]) {
+    const { machine, grant } = asking()
+    grant(0, 0)
+    machine.handleOutlook(outlook({ term: 1, isBarred: true }))
+    t.ok(machine.lease)
+    machine.handleOutlook(outlook(change))
+    t.same([machine.lease, machine.hasWon], [undefined, true])
+  }
+})
+
 function voterless() {
   const contender = script(
     new VoterlessContender({ voters: [], leaseMs: 5_000 }, () => 0.5, 0, 'm'),
@@ -139,6 +197,13 @@ t.test('without voters it leads after a silent lease (leaders.md 5.1, 5.2)', asy
   t.same(machine.lease, { term: 5, endsAt: 9_650 })
   t.match(at(6_650), [{ to: 'all', type: 'lead', claim: { term: 5 } }])
   t.same([at(10_650), machine.lease], [[], undefined])
+})
+
+t.test('without voters, the highest term can be held again (leaders.md 5.1)', async (t) => {
+  const { machine, hear, leadsAt } = voterless()
+  hear(0, 'z', lead(TERM_MAX))
+  leadsAt()
+  t.equal(machine.lease.term, TERM_MAX)
 })
 
 t.test('time in which it stood still is no silence (leaders.md 5.1)', async (t) => {
@@ -172,7 +237,7 @@ t.test('only the release of its leader ends the wait (leaders.md 5.4)', async (t
 
 t.test('a barred contender begins no term (leaders.md 6.3)', async (t) => {
   for (const { machine, at } of [probing(), voterless()]) {
-    machine.isBarred = true
+    machine.handleOutlook(outlook({ isBarred: true }))
     for (let step = 0; step < 10; step++) t.same(at(machine.pollTimeout()), [])
   }
 })

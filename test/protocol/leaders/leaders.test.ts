@@ -12,7 +12,9 @@ import {
   leaderAmong,
   readStanding,
   takeCensus,
+  termIn,
 } from '../../../protocol/leaders/members.ts'
+import { Lookout } from '../../../protocol/leaders/outlook.ts'
 import { decodeVote, encodeVote, voteFilesOf } from '../../../protocol/leaders/votes.ts'
 
 const charter = { voters: ['a', 'bc'], leaseMs: 5_000 }
@@ -106,4 +108,50 @@ t.test('a census finds missing and doubled voters, and strangers (leaders.md 6.2
   const members = [stranger, member('a'), member('a'), member('bc', { votes: false })]
   t.same(takeCensus(charter, members), { missing: ['bc'], doubled: ['a'], strangers: [stranger] })
   t.match(commonCharter(members), charter)
+})
+
+t.test('a number that leaves no room is no term (leaders.md 2.1, 6.1, 7.2)', async (t) => {
+  const term = Number.MAX_SAFE_INTEGER - 1
+  for (const message of [
+    { type: 'state', term, waitMs: 0 },
+    { type: 'lead', claim: { id: 1, term } },
+  ]) {
+    t.throws(() => decodeLeaderMessage(encodeLeaderMessage(charter, message)), /too high/)
+  }
+  t.equal(decodeVote(encodeVote({ ...VOTE, claim: { id: 1, term } })), 'damaged')
+  t.equal(termIn({ ...standing, leads: term, term }), 0)
+})
+
+t.test('fences and leaders with voters name terms (leaders.md 6.6)', async (t) => {
+  const values = [{ term: 4 }, { ...standing, leads: 5 }, { ...standing, voters: [], leads: 6 }]
+  t.same(values.map(termIn), [4, 5, 0])
+  const lookout = new Lookout(charter)
+  for (const term of [5, 4]) lookout.handleTerm(term)
+  t.equal(lookout.outlookAt(0).term, 5)
+})
+
+t.test('a rival bars until a fifth of its lease after its term (leaders.md 6.3)', async (t) => {
+  const lookout = new Lookout(charter)
+  lookout.handleMembers([member('x', { leaseMs: 10_000, leads: 1 })], 0)
+  t.match(lookout.outlookAt(50_000), { isBarred: true, hasRival: true })
+  for (const now of [50_000, 51_000]) lookout.handleMembers([], now)
+  t.match(lookout.outlookAt(51_999), { isBarred: true, hasRival: false })
+  t.notOk(lookout.outlookAt(52_000).isBarred)
+})
+
+t.test('only a higher charter that can elect a leader bars (leaders.md 6.3)', async (t) => {
+  const isBarredBy = (names, more, own = charter) => {
+    const lookout = new Lookout(own)
+    const members = names.map((name) => member(name, { contends: true, ...more }))
+    lookout.handleMembers(members, 0)
+    return lookout.outlookAt(0).isBarred
+  }
+  const longer = { voters: ['x', 'y', 'z'] }
+  t.ok(isBarredBy(['x', 'y'], longer))
+  t.ok(isBarredBy(['a', 'b'], { voters: ['a', 'b'] }))
+  t.ok(isBarredBy(['a', 'bc'], { leaseMs: 6_000 }))
+  t.notOk(isBarredBy(['x'], longer))
+  t.notOk(isBarredBy(['x', 'y'], { ...longer, contends: false }))
+  t.notOk(isBarredBy(['x'], { voters: ['x'] }))
+  t.notOk(isBarredBy(['x'], { voters: [], leads: 1 }, { voters: [], leaseMs: 1_000 }))
 })

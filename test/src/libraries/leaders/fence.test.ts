@@ -25,7 +25,7 @@ async function createPlant() {
   }
   const pass = (term, lyre = pump, options = {}) =>
     simulation.runUntil(fence(lyre, 'role', term, options))
-  return { simulation, pump, elect, pass }
+  return { simulation, leader, pump, elect, pass }
 }
 
 t.test('a lower term is refused, also after a power cut', async (t) => {
@@ -110,6 +110,23 @@ t.test('the sample of a fence refuses the terms before its own', async (t) => {
   }
   await t.rejects(pass(2), /term 3 has begun/)
   await t.resolves(pass(3))
+})
+
+t.test('a leader whose voters have lost their terms gets one that passes', async (t) => {
+  const { simulation, leader, pump, elect, pass } = await createPlant()
+  await elect()
+  await pass(await elect())
+  for (const lyre of [leader, pump]) simulation.crash(lyre)
+  const again = simulation.restart(pump)
+  const next = simulation.createLyre({ name: 'a', state: 'state' }, { machine: 'new' })
+  const terms = []
+  const work = ({ term, signal }) => next.every(100, () => terms.push(term), { signal })
+  void whileLeader(next, 'role', work, { voters: ['a'] })
+  await Promise.all([again.start(), next.start()])
+  await simulation.runUntil(() => terms.includes(1))
+  await t.rejects(pass(1, again), /is over/)
+  await simulation.runUntil(() => terms.includes(3), { timeoutMs: 1_000 })
+  await t.resolves(pass(3, again))
 })
 
 t.test('a fence needs a term and a state folder', async (t) => {

@@ -306,6 +306,80 @@ t.test('a newcomer with a list of its own does not lead beside the leader', asyn
   t.same([terms.length, terms[0].isLeader()], [1, true])
 })
 
+t.test('of two lists that start together, only the longer one gets a leader', async (t) => {
+  for (let seed = 1; seed <= 6; seed++) {
+    const { simulation, create, contend, terms } = createPlant({}, { seed })
+    for (const name of VOTERS) await contend(create(name), name === 'a' ? { voters: ['a'] } : {})
+    await simulation.run(8_000)
+    t.match([terms.length, terms[0].lyre.name], [1, /b|c/])
+  }
+})
+
+t.test('when the leaders of two lists meet, one leader remains', async (t) => {
+  const { simulation, create, contend, leader, others, leaders, nextTerm } = await createRunning()
+  const stranger = create('d')
+  simulation.partition([[stranger], [leader, ...others]])
+  await contend(stranger, { voters: ['d'] })
+  await nextTerm()
+  simulation.heal()
+  await simulation.runUntil(() => leaders().length < 2)
+  await simulation.run(5_000)
+  t.equal(leaders().length, 1)
+})
+
+t.test('terms go on rising when other voters take over', async (t) => {
+  const { simulation, lyre, create, contend, terms, nextTerm } = await createSingle()
+  await contend(create('b'), { voters: ['b'] })
+  await simulation.run(8_000)
+  await simulation.runUntil(lyre.stop())
+  t.ok((await nextTerm()) >= 1_000, 'the work of a has a fifth of its lease to end')
+  t.equal(terms[1].term, 2)
+})
+
+t.test('a voter that returns with a higher term makes the terms rise again', async (t) => {
+  const { simulation, create, contend, addVoter, restart, terms, nextTerm } = createPlant()
+  const [a, b] = [create('a'), await addVoter('b')]
+  for (const count of [1, 2]) {
+    await contend(a, {}, () => 1)
+    await simulation.runUntil(() => terms.length === count)
+    await simulation.run(100)
+  }
+  for (const lyre of [a, b]) simulation.crash(lyre)
+  await contend(simulation.createLyre({ name: 'a', state: 'state' }, { machine: 'new' }))
+  await addVoter('c')
+  await nextTerm()
+  await restart(b)
+  await nextTerm()
+  t.same(
+    terms.map(({ term }) => term),
+    [1, 2, 1, 3],
+  )
+})
+
+t.test('a new machine takes the place of a dead voter', async (t) => {
+  const { simulation, leader, others, contend, terms, nextTerm } = await createRunning()
+  simulation.crash(others[0])
+  const { name } = others[0]
+  await contend(simulation.createLyre({ name, state: 'state' }, { machine: 'new' }))
+  await simulation.run(40_000)
+  t.same([terms.length, leader.problems()], [1, []])
+  simulation.crash(leader)
+  t.ok((await nextTerm()) < 7_000)
+})
+
+t.test('voters whose disks are slower than the lease elect a leader, and warn', async (t) => {
+  const { simulation, create, contend, terms, nextTerm, textsOf } = createPlant({ leaseMs: 2_000 })
+  const nodes = VOTERS.map((name) => create(name))
+  for (const lyre of nodes) await contend(lyre)
+  await simulation.run(1_000)
+  for (const [index, lyre] of nodes.entries())
+    simulation.setMachine(lyre, { syncMs: 2_000 << index })
+  await nextTerm()
+  await simulation.run(40_000)
+  t.same([terms.length, terms[0].isLeader(), nodes[0].problems()], [1, true, []])
+  t.match(textsOf('vote-unsaved')[0], /the disk of . needs more than 1000 ms to save a vote/)
+})
+
 t.test('two voters with one name have no vote, and a mere namesake does no harm', async (t) => {
   const { simulation, create, contend, addVoter, terms, nextTerm, textsOf } = createPlant()
   await contend(create('a'))

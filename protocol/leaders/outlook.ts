@@ -1,0 +1,72 @@
+// What the other nodes of a role allow a node: how high its term has to be, and whether nodes with another charter come first.
+// Spec: leaders.md.
+
+import { NEVER } from '../base/time.ts'
+import { type Charter, isSameCharter, LEASE_MS, LEASE_SHARE, majorityOf } from './leaders.ts'
+import { type Member, takeCensus } from './members.ts'
+
+/** What a node has to heed beside the messages of its charter. */
+export interface Outlook {
+  /** The highest term that it has seen. */
+  readonly term: number
+  /** Whether its charter may begin no term. */
+  readonly isBarred: boolean
+  /** Whether a node with another charter leads. */
+  readonly hasRival: boolean
+}
+
+/** Follows the members of a role for a node with one charter. */
+export class Lookout {
+  readonly #charter: Charter
+  #term = 0
+  #isOutranked = false
+  /** How long the work of the rivals that lead may take to end. Undefined if none leads. */
+  #rivalGraceMs: number | undefined
+  #graceEndsAt = -NEVER
+
+  constructor(charter: Charter) {
+    this.#charter = charter
+  }
+
+  /** A node of the role, or a fence, knows of this term. */
+  handleTerm(term: number): void {
+    this.#term = Math.max(this.#term, term)
+  }
+
+  /** The members may have changed. */
+  handleMembers(members: readonly Member[], now: number): void {
+    const own = this.#charter
+    const strangers = members.filter((member) => !canShareRole(own, member))
+    const leases = strangers.filter(({ leads }) => leads > 0).map(({ leaseMs }) => leaseMs)
+    const leaseMs = Math.min(Math.max(...leases), LEASE_MS.max)
+    this.#graceEndsAt = Math.max(this.#graceEndsAt, now + (this.#rivalGraceMs ?? -NEVER))
+    this.#rivalGraceMs = leases.length === 0 ? undefined : leaseMs - LEASE_SHARE * leaseMs
+    this.#isOutranked = strangers.some(
+      (stranger) => stranger.contends && outranks(stranger, own) && canElect(stranger, members),
+    )
+  }
+
+  outlookAt(now: number): Outlook {
+    const hasRival = this.#rivalGraceMs !== undefined
+    const isBarred = hasRival || this.#isOutranked || now < this.#graceEndsAt
+    return { term: this.#term, isBarred, hasRival }
+  }
+}
+
+/** Whether nodes heed each other's messages. Without voters, giving way is always better than having two leaders. */
+export function canShareRole(one: Charter, other: Charter): boolean {
+  return (one.voters.length === 0 && other.voters.length === 0) || isSameCharter(one, other)
+}
+
+/** All nodes have to find the same order. */
+function outranks(one: Charter, other: Charter): boolean {
+  if (one.voters.length !== other.voters.length) return one.voters.length > other.voters.length
+  const index = one.voters.findIndex((name, at) => name !== other.voters[at])
+  if (index < 0) return one.leaseMs > other.leaseMs
+  return (one.voters[index] as string) < (other.voters[index] as string)
+}
+
+function canElect(charter: Charter, members: readonly Member[]): boolean {
+  const { missing, doubled } = takeCensus(charter, members)
+  return charter.voters.length - missing.length - doubled.length >= majorityOf(charter)
+}
