@@ -1,4 +1,4 @@
-/** Leaders under random faults. More seeds: `lyre sim test/src/libraries/leaders/pump.scenario.ts --seeds 1..10000`. */
+/** Leaders under random faults and an operator. More seeds: `lyre sim test/src/libraries/leaders/pump.scenario.ts --seeds 1..5000`. */
 
 import t from 'tap'
 import { planScenario, runScenario } from '../../../../sim/scenarios/run.ts'
