@@ -1,10 +1,12 @@
 // The exports of the package `lyre`, on the network of this machine.
 
+import type { LogFields, LogLevel } from '../protocol/logging/log.ts'
 import { listen } from './base/library-listeners.ts'
 import { warnOfUnknownOptions } from './base/unknown-options.ts'
 import { Collector, type CollectorOptions } from './collector/collector.ts'
 import { UsageError } from './errors.ts'
 import type { Disk } from './host.ts'
+import { type LogStream, logSink } from './log/stream.ts'
 import { Lyre } from './node/lyre.ts'
 import type { LyreOptions } from './node/options.ts'
 import { readVariable } from './node/text-options.ts'
@@ -19,6 +21,7 @@ import {
 import { findKey, placeOf, readKeyFile, writeKeyFile } from './security/key-file.ts'
 import { drawNetworkKey, FORMER_MAX_MS, type NetworkKey, succeed } from './security/network-key.ts'
 import { systemHost } from './system/index.ts'
+import { LineStream } from './system/line-stream.ts'
 import { startAsProgram } from './system/program.ts'
 import { userKeyFile, userVariables } from './system/user.ts'
 
@@ -116,7 +119,7 @@ export type { LogLine, LogLineNode, LogLineRecord } from './log/lines.ts'
 export type { LogDiagnostics, Observation } from './log/observer.ts'
 export type { LogReceiverDiagnostics } from './log/receiver.ts'
 export type { LogSenderDiagnostics, LogTargetDiagnostics } from './log/sender.ts'
-export { type LogStream, logStream } from './log/stream.ts'
+export type { LogStream } from './log/stream.ts'
 export type { LogOptions, LyreLimits, LyreOptions } from './node/options.ts'
 export type { Round } from './node/rounds.ts'
 export type { SiblingOptions } from './node/siblings.ts'
@@ -232,6 +235,22 @@ export async function replaceNetworkKey(
  */
 export function createCollector(options: CollectorOptions = {}): Collector {
   return new Collector(options, systemHost, createLyre)
+}
+
+/**
+ * Sends the lines of a JSON logger to `lyre.log()`: `pino(logStream(lyre))`. The level, under a key such as `level` or `severity`,
+ * and `msg` or `message` become the level and the text; all other keys except the logger's timestamp in `time` become fields. A line with
+ * an unknown level keeps it as a field. A line that is not a JSON object becomes a text. Writing never throws.
+ * A stream that is piped into it waits for the collectors that are reading.
+ * @param options `messageKey`: the key of the text. Default: `msg`, or else `message`. `level`: the level of lines that have no known
+ * one. Default: `info`, or the level of the node if that is more severe.
+ * @throws UsageError if `level` is no level.
+ */
+export function logStream(
+  lyre: { log(level: LogLevel, text: string, fields?: LogFields): void },
+  options: { readonly messageKey?: string; readonly level?: LogLevel } = {},
+): LogStream {
+  return new LineStream(logSink(lyre, options)) as unknown as LogStream
 }
 
 /**

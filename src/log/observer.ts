@@ -22,6 +22,7 @@ import { UsageError } from '../errors.ts'
 import type { Host, ProcessEnd } from '../host.ts'
 import type { Membership } from '../security/membership.ts'
 import { LogOutlets, type OutletsNode } from './outlets.ts'
+import { Pacer } from './pacer.ts'
 import type { LogSenderDiagnostics } from './sender.ts'
 
 /** The node and the settings of its log. */
@@ -148,6 +149,8 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   #level: LogLevel | 'off'
   /** Created when the level is first above `off`. Undefined without `publish`. */
   #outlets: LogOutlets | undefined
+  /** Holds the lines of pipes into logStream(). Created with the outlets. */
+  #pacer: Pacer | undefined
   /** Undefined unless the node is started. */
   #endpoint: string | undefined
   /** Peers that collect logs, and this node if it does. */
@@ -216,6 +219,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
 
   /** The node is about to say goodbye. @returns whether collectors among its peers have all records, or undefined if there are none to send. */
   finish(): (() => boolean) | undefined {
+    this.#pacer?.flush()
     if (this.#isWanted('info', 'stop')) this.#record('info', 'stop', {})
     const outlets = this.#outlets
     outlets?.finish()
@@ -361,7 +365,14 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
     const level = this.#level
     if (level === 'off' || !publish) return
     const options = { uuid, name, epoch, level, recordsMax, bytesMax, membership }
-    this.#outlets = new LogOutlets(this.#host, options, this.#handlers)
+    const outlets = new LogOutlets(this.#host, options, this.#handlers)
+    this.#outlets = outlets
+    this.#pacer = new Pacer(this.#handlers.exchange, {
+      clock: this.#host.clock,
+      diagnostics: () => outlets.diagnostics(),
+      // Collectors with a port of their own confirm nothing.
+      isDelivered: () => !outlets.sender.hasCollector && outlets.isFlushed,
+    })
     this.#host.watchEnd?.(this.#endHandler)
     this.#connect()
   }
@@ -439,6 +450,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
   /** Without a record, nobody could tell later why the program has died. */
   #handleEnd(end: ProcessEnd): void {
     if (end.type === 'exception') {
+      this.#pacer?.flush()
       this.#hasCrashed = true
       // A handler of the program may let it go on.
       this.#host.clock.defer(() => {
@@ -451,6 +463,7 @@ export class Observer implements NodePart<{ readonly log: LogDiagnostics }> {
       })
       return
     }
+    this.#pacer?.close()
     const { code } = end
     if (this.#endpoint !== undefined && !(this.#hasCrashed && code !== 0)) {
       const text = `the process has ended with exit code ${code}, without stop()`

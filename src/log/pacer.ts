@@ -1,15 +1,17 @@
 // Passes lines to the log of a node no faster than its collectors take them, because the node keeps only its latest records. It
-// passes one slice of lines, and waits until the node has sent as many records to each collector.
+// passes one slice of lines, and waits until each collector has got as many records, or all that it wants.
 
 import { Queue } from '../../protocol/base/queue.ts'
-import type { NodeClock } from '../base/node-clock.ts'
+import type { Clock } from '../host.ts'
+import { LogExchange } from './exchange.ts'
 import type { LogSenderDiagnostics } from './sender.ts'
 
-/** What the pacer needs of a node. */
-export interface PacedNode {
-  readonly clock: Pick<NodeClock, 'now' | 'schedule'>
-  diagnostics(): { readonly log: LogSenderDiagnostics }
-  beforeStop(hook: () => void): () => void
+/** What the pacer needs of the log of its node. */
+export interface PacedLog {
+  readonly clock: Pick<Clock, 'now' | 'timer'>
+  diagnostics(): LogSenderDiagnostics
+  /** Whether each collector is known to have all records of the levels that it wants. */
+  isDelivered(): boolean
 }
 
 /** A line that waits. */
@@ -25,8 +27,10 @@ const WAITING_BYTES_MAX = 33_554_432
 /** The memory of a line beside its characters, about. */
 const LINE_BYTES = 200
 const POLL_MS = 5
-/** How long a collector may take nothing. The time is halved whenever it runs out, because the collector may not want these levels. */
+/** How long a collector may take nothing. The time is halved whenever it runs out, because the collector may have stopped reading. */
 const PATIENCE_MS = 1_000
+/** The least patience with a collector that took a part of the last slice. It may not want the other lines. */
+const READING_PATIENCE_MS = 250
 
 interface Reader {
   /** Its records before this slice, and at the last look. */
@@ -36,32 +40,34 @@ interface Reader {
   readonly patienceMs: number
 }
 
-const pacers = new WeakMap<PacedNode, Pacer>()
+const pacers = new WeakMap<LogExchange, Pacer>()
 
 /** The lines of all streams of one node, because they share its collectors. */
 export class Pacer {
-  readonly #node: PacedNode
+  readonly #log: PacedLog
   readonly #waiters: (() => void)[] = []
   readonly #lines = new Queue<PacedLine>()
   #waitingBytes = 0
   #readers = new Map<string, Reader>()
   /** `records` is the count of the node before the slice. Undefined before the first line. */
   #slice: { lines: number; chars: number; readonly records: number } | undefined
-  /** Undefined unless it waits. */
-  #removeHook: (() => void) | undefined
+  #isWaiting = false
+  #isClosed = false
 
-  private constructor(node: PacedNode) {
-    this.#node = node
+  /** @param exchange the exchange of the node, by which of() finds the pacer. */
+  constructor(exchange: LogExchange, log: PacedLog) {
+    this.#log = log
+    pacers.set(exchange, this)
   }
 
-  static of(node: PacedNode): Pacer {
-    const pacer = pacers.get(node) ?? new Pacer(node)
-    pacers.set(node, pacer)
-    return pacer
+  /** Undefined unless `node` is a node that publishes a log. */
+  static of(node: object): Pacer | undefined {
+    const exchange = LogExchange.of(node)
+    return exchange && pacers.get(exchange)
   }
 
   get isWaiting(): boolean {
-    return this.#removeHook !== undefined
+    return this.#isWaiting
   }
 
   add(line: PacedLine): void {
@@ -69,7 +75,18 @@ export class Pacer {
     this.#lines.push(line)
     this.#waitingBytes += bytesOf(line)
     if (!this.isWaiting) this.#pass()
-    this.#shrinkTo(WAITING_BYTES_MAX)
+    this.#shrinkTo(this.#isClosed ? 0 : WAITING_BYTES_MAX)
+  }
+
+  /** Logs all waiting lines, because the node is about to write its last records. */
+  flush(): void {
+    this.#shrinkTo(0)
+  }
+
+  /** The process ends, so no line may wait any more. */
+  close(): void {
+    this.#isClosed = true
+    this.flush()
   }
 
   /** Calls back at the end of the present wait, when no line is left. */
@@ -92,8 +109,9 @@ export class Pacer {
     for (let slice = this.#slice; slice !== undefined; slice = this.#slice) {
       if (slice.lines >= SLICE.lines || slice.chars >= SLICE.chars) {
         if (this.#beginSlice(!this.isWaiting)) continue
-        this.#removeHook ??= this.#node.beforeStop(() => this.#shrinkTo(0))
-        this.#node.clock.schedule(POLL_MS, () => this.#pass())
+        this.#isWaiting = true
+        const { clock } = this.#log
+        clock.timer(() => this.#pass()).set(clock.now() + POLL_MS)
         return
       }
       const line = this.#take()
@@ -103,15 +121,14 @@ export class Pacer {
       line.log()
     }
     if (!this.isWaiting) return
-    this.#removeHook?.()
-    this.#removeHook = undefined
+    this.#isWaiting = false
     for (const callback of this.#waiters.splice(0)) callback()
   }
 
   /** @param isFirstLook false during a wait. @returns false if a collector is still taking the last slice. */
   #beginSlice(isFirstLook: boolean): boolean {
-    const now = this.#node.clock.now()
-    const { records, collectors } = this.#node.diagnostics().log
+    const now = this.#log.clock.now()
+    const { records, collectors } = this.#log.diagnostics()
     // The node leaves out lines below its level.
     const due = Math.min(this.#slice?.lines ?? 0, records - (this.#slice?.records ?? 0))
     const former = this.#readers
@@ -124,12 +141,14 @@ export class Pacer {
       const movedAt = isFirstLook || taken !== known.taken ? now : known.movedAt
       readers.set(key, { ...known, taken, movedAt })
     }
-    const isBehind = ({ before, taken }: Reader) => taken - before < due
+    const isDelivered = this.#log.isDelivered()
+    const isBehind = ({ before, taken }: Reader) => !isDelivered && taken - before < due
     for (const reader of readers.values()) {
       if (isBehind(reader) && now - reader.movedAt < reader.patienceMs) return false
     }
     for (const [key, reader] of readers) {
-      const patienceMs = isBehind(reader) ? Math.max(POLL_MS, reader.patienceMs / 2) : PATIENCE_MS
+      const leastMs = reader.taken > reader.before ? READING_PATIENCE_MS : POLL_MS
+      const patienceMs = isBehind(reader) ? Math.max(leastMs, reader.patienceMs / 2) : PATIENCE_MS
       readers.set(key, { before: reader.taken, taken: reader.taken, movedAt: now, patienceMs })
     }
     this.#slice = { lines: 0, chars: 0, records }

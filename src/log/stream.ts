@@ -1,6 +1,6 @@
 // Passes the lines of a JSON logger such as pino on to lyre.log().
 
-import { EventEmitter } from 'eventemitter3'
+import type { EventEmitter } from 'eventemitter3'
 import { parseForeignJson } from '../../protocol/base/foreign-json.ts'
 import { JSON_BYTES_MAX } from '../../protocol/base/json-size.ts'
 import { ELLIPSIS } from '../../protocol/logging/field-parts.ts'
@@ -10,25 +10,33 @@ import type { WarningNode } from '../base/warnings.ts'
 import { UsageError } from '../errors.ts'
 import { isLevelKey, isNameKey, isSeverityKey, levelKeyOf, levelOf } from './foreign-levels.ts'
 import { JsonMembers } from './json-members.ts'
-import { type PacedNode, Pacer } from './pacer.ts'
+import { Pacer } from './pacer.ts'
 
-/** A destination for pino and other loggers that write lines of JSON, and for `pipe()` of a stream. */
+/** A `Writable` of Node.js for pino and other loggers that write lines of JSON, and for `pipe()`. Its type does not need `@types/node`. */
 export interface LogStream extends EventEmitter {
   /** pino recognizes a stream by this. */
   readonly writable: true
   /**
    * Takes lines, or parts of lines.
-   * @returns false if a stream that is piped into this one has to wait for `drain`. Without such a stream, it is always true.
+   * @returns false if the caller has to wait for `drain`. Without a pipe or a listener for `drain`, it is always true.
    */
   write(chunk: string | Uint8Array): boolean
-  /** Logs the last line if it had no line feed, and emits `finish`. */
+  /** Logs the last line if it had no line feed, and emits `finish` when all streams that are piped into this one have ended. */
   end(chunk?: string | Uint8Array | (() => void)): this
-  /** Streams of Node.js expect this and the following methods. The order and the number of listeners do not matter here. */
   prependListener(event: string | symbol, listener: EventEmitter.ListenerFn): this
   prependOnceListener(event: string | symbol, listener: EventEmitter.ListenerFn): this
   rawListeners(event: string | symbol): EventEmitter.ListenerFn[]
   setMaxListeners(count: number): this
   getMaxListeners(): number
+}
+
+/** Takes the text of several sources. Each has its own writer, which joins the parts of its lines. */
+interface LogSink {
+  writer(): { write(chunk: string | Uint8Array): void; end(): void }
+  /** Lines wait for the collectors from now on. */
+  pace(): void
+  readonly isWaiting: boolean
+  afterWait(callback: () => void): void
 }
 
 /** The longest part of a line that is kept whole until its end arrives, in characters. */
@@ -61,19 +69,11 @@ const TIMESTAMP = /^(?:\d{10,19}(?:\.\d+)?$|\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d)/
 /** If a line has one of these keys, `time` is a field of the program. */
 const TIMESTAMP_KEYS: readonly string[] = ['timestamp', '@timestamp', '@t', 'ts', 'asctime']
 
-/**
- * Sends the lines of a JSON logger to `lyre.log()`: `pino(logStream(lyre))`. The level, under a key such as `level` or `severity`,
- * and `msg` or `message` become the level and the text; all other keys except the logger's timestamp in `time` become fields. A line with
- * an unknown level keeps it as a field. A line that is not a JSON object becomes a text. Writing never throws.
- * A stream that is piped into it waits for the collectors that are reading.
- * @param options `messageKey`: the key of the text. Default: `msg`, or else `message`. `level`: the level of lines that have no known
- * one. Default: `info`, or the level of the node if that is more severe.
- * @throws UsageError if `level` is no level.
- */
-export function logStream(
+/** Turns the text that logStream() gets into records. src/system/line-stream.ts is the stream in front of it. */
+export function logSink(
   lyre: { log(level: LogLevel, text: string, fields?: LogFields): void },
-  options: { readonly messageKey?: string; readonly level?: LogLevel } = {},
-): LogStream {
+  options: { readonly messageKey?: string; readonly level?: LogLevel },
+): LogSink {
   warnOfUnknownOptions(isNode(lyre) ? lyre : undefined, 'logStream()', options, {
     messageKey: true,
     level: true,
@@ -83,63 +83,47 @@ export function logStream(
     const levels = Object.keys(LOG_LEVELS).join(', ')
     throw new UsageError(`level has to be one of ${levels}, not ${String(fallback)}`)
   }
-  const decoder = new TextDecoder()
-  const emitter = new EventEmitter()
-  let begun: Line = { text: '' }
+  let isPaced = false
   let pacer: Pacer | undefined
-  let needsDrain = false
-  const drain = () => {
-    needsDrain = false
-    emitter.emit('drain')
-  }
-  emitter.once('pipe', () => {
-    if (isPaced(lyre)) pacer = Pacer.of(lyre)
-  })
   const log = (line: Line) => {
     const { level, text, fields } = recordOf(line, messageKey)
     const has = Object.keys(fields).length > 0
     lyre.log(level ?? fallback ?? recordedLevelOf(lyre), text, has ? fields : undefined)
   }
-  const endLine = (last: string) => {
-    const line = begun.members ? extended(begun, last, messageKey) : { text: begun.text + last }
-    begun = { text: '' }
-    if (line.text.trim() === '') return
-    if (pacer === undefined) log(line)
-    else pacer.add({ chars: line.text.length, log: () => log(line) })
+  const writer: LogSink['writer'] = () => {
+    const decoder = new TextDecoder()
+    let begun: Line = { text: '' }
+    const endLine = (last: string) => {
+      const line = begun.members ? extended(begun, last, messageKey) : { text: begun.text + last }
+      begun = { text: '' }
+      if (line.text.trim() === '') return
+      // The node may get its level after the pipe has begun.
+      if (isPaced) pacer ??= Pacer.of(lyre)
+      if (pacer === undefined) log(line)
+      else pacer.add({ chars: line.text.length, log: () => log(line) })
+    }
+    return {
+      write(chunk) {
+        const text = typeof chunk === 'string' ? chunk : decoder.decode(chunk, { stream: true })
+        // Only the new text is searched, so that a line in many small parts takes linear time.
+        const parts = text.split('\n')
+        const rest = parts.pop() as string
+        for (const part of parts) endLine(part)
+        begun = extended(begun, rest, messageKey)
+      },
+      end: () => endLine(''),
+    }
   }
-  const stream: LogStream = Object.assign(emitter as LogStream, {
-    writable: true,
-    write(chunk: string | Uint8Array) {
-      const text = typeof chunk === 'string' ? chunk : decoder.decode(chunk, { stream: true })
-      // Only the new text is searched, so that a line in many small parts takes linear time.
-      const parts = text.split('\n')
-      const rest = parts.pop() as string
-      for (const part of parts) endLine(part)
-      begun = extended(begun, rest, messageKey)
-      if (pacer?.isWaiting && !needsDrain) {
-        needsDrain = true
-        pacer.afterWait(drain)
-      }
-      return !needsDrain
+  return {
+    writer,
+    pace() {
+      isPaced = true
     },
-    end(chunk?: unknown) {
-      if (typeof chunk === 'string' || chunk instanceof Uint8Array) stream.write(chunk)
-      endLine('')
-      const finish = () => {
-        emitter.emit('finish')
-        if (typeof chunk === 'function') chunk()
-      }
-      if (pacer?.isWaiting) pacer.afterWait(finish)
-      else finish()
-      return stream
+    get isWaiting() {
+      return pacer?.isWaiting === true
     },
-    prependListener: emitter.on,
-    prependOnceListener: emitter.once,
-    rawListeners: emitter.listeners,
-    setMaxListeners: () => stream,
-    getMaxListeners: () => Number.POSITIVE_INFINITY,
-  })
-  return stream
+    afterWait: (callback) => pacer?.afterWait(callback),
+  }
 }
 
 function extended(line: Line, part: string, messageKey: string | undefined): Line {
@@ -241,9 +225,4 @@ function recordedLevelOf(lyre: object): LogLevel {
 /** A program may pass any object with log(). */
 function isNode(lyre: object): lyre is WarningNode {
   return typeof (lyre as Partial<WarningNode> | undefined)?.clock?.defer === 'function'
-}
-
-function isPaced(lyre: object): lyre is PacedNode {
-  const { clock, diagnostics, beforeStop } = lyre as Partial<PacedNode>
-  return [clock?.schedule, diagnostics, beforeStop].every((method) => typeof method === 'function')
 }

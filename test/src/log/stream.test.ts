@@ -1,11 +1,11 @@
 import { once } from 'node:events'
 import { hostname } from 'node:os'
-import { PassThrough, Readable } from 'node:stream'
+import { PassThrough, Readable, Writable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import pino from 'pino'
 import t, { type Test } from 'tap'
 import { Simulation } from '../../../sim/index.ts'
-import { logStream } from '../../../src/log/stream.ts'
+import { logStream } from '../../../src/index.ts'
 
 type Said = readonly [level: string, text: string, fields?: object]
 
@@ -181,6 +181,47 @@ t.test('streams of Node.js can be piped into the stream', async (t) => {
   t.equal(log.said.map(([, text]) => text).join(), 'one,two,three')
 })
 
+t.test('a pipeline with a generator in front of the stream settles', async (t) => {
+  const log = new Log()
+  const shout = async function* (source: AsyncIterable<string>) {
+    for await (const chunk of source) yield chunk.toUpperCase()
+  }
+  await pipeline(Readable.from(['one\ntwo']), shout, logStream(log))
+  t.equal(log.said.map(([, text]) => text).join(), 'ONE,TWO')
+})
+
+t.test('the stream is a Writable of Node.js, as winston demands', async (t) => {
+  t.ok(logStream(new Log()) instanceof Writable)
+})
+
+t.test('each source has its own lines, and the stream finishes with the last one', async (t) => {
+  const log = new Log()
+  const stream = logStream(log)
+  const sources = [new PassThrough(), new PassThrough(), new PassThrough()] as const
+  const [out, err, broken] = sources
+  for (const source of sources) source.pipe(stream)
+  const say = (source: PassThrough, chunk: string | Uint8Array) =>
+    Promise.all([once(source, 'data'), source.write(chunk)])
+  await say(out, Buffer.from('grü').subarray(0, -1))
+  await say(err, 'fail')
+  await say(broken, 'cut')
+  stream.write('own\n')
+  await say(out, Buffer.from('üß').subarray(1))
+  await once(out.end(), 'close')
+  await once(broken.destroy(), 'close')
+  await say(err, 'ed\n')
+  await Promise.all([once(stream, 'finish'), err.end('last')])
+  t.equal(log.said.map(([, text]) => text).join(), 'own,grüß,cut,failed,last')
+})
+
+t.test('a logger may write after the stream has finished', async (t) => {
+  const log = new Log()
+  const stream = logStream(log)
+  await once(stream.end(), 'close')
+  t.ok(stream.write('late\n'))
+  t.match(log.said, [['info', 'late']])
+})
+
 /** What a node with this level is told for a text that arrives in pieces, as from a pipe. */
 function saidOfText(text: string, logLevel = 'info', options = {}): Said[] {
   const log = Object.assign(new Log(), { logLevel })
@@ -259,7 +300,7 @@ const BURST_COUNT = 20_000
 const BURST = 'x\n'.repeat(BURST_COUNT)
 
 /** A node, and a collector of this level that counts the texts and the lost records. */
-async function startPair(t: Test, level: 'info' | 'error') {
+async function startPair(t: Test, level: 'info' | 'error', nodeLevel: 'info' | 'debug' = 'info') {
   const simulation = new Simulation({ seed: 1 })
   t.teardown(() => simulation.stop())
   const counts = { texts: 0, lost: 0 }
@@ -270,18 +311,18 @@ async function startPair(t: Test, level: 'info' | 'error') {
   collector.on('gap', ({ count }) => {
     counts.lost += count
   })
-  const lyre = simulation.createLyre({ log: { level: 'info' } })
+  const lyre = simulation.createLyre({ log: { level: nodeLevel } })
   await collector.start()
   await lyre.start()
   await simulation.run(3_000)
-  const pipeBurst = async (stream = logStream(lyre)) => {
+  const pipeBurst = async (stream = logStream(lyre), burst = BURST) => {
     const source = new PassThrough()
     source.pipe(stream)
     const written = once(source, 'data')
-    source.end(BURST)
+    source.end(burst)
     await written
   }
-  return { simulation, lyre, counts, pipeBurst }
+  return { simulation, collector, lyre, counts, pipeBurst }
 }
 
 t.test('pipes wait for the collector, which gets each line of their bursts', async (t) => {
@@ -295,10 +336,38 @@ t.test('pipes wait for the collector, which gets each line of their bursts', asy
 })
 
 t.test('a collector that takes nothing holds up a pipe only briefly', async (t) => {
-  const { simulation, lyre, pipeBurst } = await startPair(t, 'error')
+  const { simulation, collector, lyre, pipeBurst } = await startPair(t, 'info')
+  simulation.crash(collector.lyre as typeof lyre)
   await pipeBurst()
   await simulation.run(2_500)
   t.ok(lyre.diagnostics().log.records > BURST_COUNT)
+})
+
+t.test('a collector that wants none of the lines does not hold up a pipe', async (t) => {
+  const { simulation, lyre, pipeBurst } = await startPair(t, 'error')
+  await pipeBurst()
+  await simulation.run(500)
+  t.ok(lyre.diagnostics().log.records > BURST_COUNT)
+})
+
+t.test('a collector that wants only some levels gets each of their lines', async (t) => {
+  const { simulation, lyre, counts, pipeBurst } = await startPair(t, 'info', 'debug')
+  await pipeBurst(
+    logStream(lyre),
+    `${`${'x'.repeat(200)}\n`.repeat(9)}{"level":20}\n`.repeat(4_000),
+  )
+  await simulation.run(4_000)
+  t.same(counts, { texts: 36_000, lost: 0 })
+})
+
+t.test('a generator waits for the collector as a pipe does', async (t) => {
+  const { simulation, lyre, counts } = await startPair(t, 'info')
+  const done = pipeline(async function* () {
+    yield BURST
+  }, logStream(lyre))
+  await simulation.runUntil(done)
+  await simulation.run(1_000)
+  t.same(counts, { texts: BURST_COUNT, lost: 0 })
 })
 
 t.test('lines that wait when the node stops arrive, or count as lost', async (t) => {
