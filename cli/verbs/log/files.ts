@@ -2,7 +2,15 @@
 // read or named, whatever its name is.
 
 import { isUtf8 } from 'node:buffer'
-import { closeSync, createReadStream, openSync, readdirSync, readSync, statSync } from 'node:fs'
+import {
+  closeSync,
+  createReadStream,
+  lstatSync,
+  openSync,
+  readdirSync,
+  readSync,
+  statSync,
+} from 'node:fs'
 import { basename, join, resolve, sep } from 'node:path'
 import { pipeline, Readable, type Transform } from 'node:stream'
 import { finished } from 'node:stream/promises'
@@ -10,7 +18,7 @@ import zlib from 'node:zlib'
 import { type LogLine, UsageError } from '../../../src/index.ts'
 import { parseSavedObject } from '../../../src/json/saved-json.ts'
 import { type Damage, readEntries } from '../../shared/saved-lines.ts'
-import { type FilePath, findFile, hasLogs, LINE_BYTES_MAX, numberOf, parseLine } from './archive.ts'
+import { type FilePath, findFile, LINE_BYTES_MAX, numberOf, parseLine } from './archive.ts'
 import { isDatabase } from './database.ts'
 
 const FORMAT = { lineBytesMax: LINE_BYTES_MAX, beginning: '{"event":' }
@@ -206,18 +214,25 @@ function hasContent(path: FilePath): boolean {
 /** What a path is, if it is not read as lines. */
 function otherKindOf(path: FilePath): string | undefined {
   const found = statSync(path)
-  if (found.isDirectory()) return hasReadableLogs(path) ? undefined : 'a folder'
+  if (found.isDirectory()) return mayHaveLogs(path) ? undefined : 'a folder'
   if (!found.isFile()) return 'not a regular file'
   const main = mainOf(path)
   if (findFile(main)?.isFile() !== true || !isDatabase(main)) return undefined
   return main === path ? 'a database: read it on its own' : 'part of a database'
 }
 
-/** Only root can look into lost+found. */
-function hasReadableLogs(folder: FilePath): boolean {
+/** Looks at any depth, but follows no links, because they may form a loop. */
+function mayHaveLogs(folder: FilePath): boolean {
   try {
-    return hasLogs(folder)
+    return readdirSync(folder, 'buffer').some((name) => {
+      const path = Buffer.concat([Buffer.from(folder), Buffer.from(sep), name])
+      const found = lstatSync(path)
+      if (found.isDirectory()) return mayHaveLogs(path)
+      if (name.includes('.ndjson') || PACKED.test(String(name))) return true
+      return found.isFile() && beginningOf(path).includes(FORMAT.beginning)
+    })
   } catch {
+    // Only root can look into lost+found.
     return false
   }
 }

@@ -69,6 +69,21 @@ t.test('what cannot be read is named, the rest is shown, and the exit code is 1'
   t.match(await lyre(['log', 'show', folder]), { code: 1, errors: /old is a folder: read it/ })
 })
 
+t.test('logs at any depth of a folder are named, and the exit code is 1', async (t) => {
+  for (const [name, content, code] of [
+    [`${NAME}.ndjson`, lineOf(1), 1],
+    ['monday', lineOf(1), 1],
+    ['monday.gz', zlib.gzipSync(lineOf(1)), 1],
+    ['notes.txt', 'one\n', 0],
+  ] as const) {
+    const folder = folderOf(t, {})
+    mkdirSync(join(folder, 'archive', '2026'), { recursive: true })
+    writeFileSync(join(folder, 'archive', '2026', name), content)
+    const errors = code === 1 ? /archive is a folder: read it/ : /archive is skipped/
+    t.match(await lyre(['log', 'show', folder]), { code, errors }, name)
+  }
+})
+
 const NEEDS_ANY_NAME = { skip: process.platform !== 'linux' && 'names have to be Unicode here' }
 
 t.test('files whose names are not UTF-8 are read', NEEDS_ANY_NAME, async (t) => {
