@@ -96,11 +96,14 @@ export class LogDatabase {
   readonly #inserts: Partial<Record<Table, Statement>> = {}
   /** For version 1, the number of records of a node and level with the same time. */
   readonly #alike = new Recent<string, { time: number; count: number }>(ALIKE_MAX)
+  /** SQLite changes this number when another program writes. */
+  readonly #dataVersion: number
   #closed: (() => void) | undefined
   #unreadableCount = 0
 
   private constructor(database: Database) {
     this.#database = database
+    this.#dataVersion = this.#pragma('data_version')
   }
 
   /**
@@ -241,6 +244,16 @@ export class LogDatabase {
     }
   }
 
+  /** Whether another program has changed the database so that it fits into a file of this size, as VACUUM does. */
+  hasShrunkTo(bytes: number): boolean {
+    try {
+      const needed = this.#pragma('page_count') * this.#pragma('page_size')
+      return this.#pragma('data_version') !== this.#dataVersion && needed > 0 && needed <= bytes
+    } catch {
+      return false
+    }
+  }
+
   /** Whether SQLite finds no damage. It reads the whole file. */
   isSound(): boolean {
     try {
@@ -255,6 +268,11 @@ export class LogDatabase {
   close(): void {
     this.#database.close()
     this.#closed?.()
+  }
+
+  #pragma(name: string): number {
+    const [row = {}] = this.#database.prepare(`PRAGMA ${name}`).all()
+    return Number(row[name])
   }
 
   #attempt(sql: string): void {

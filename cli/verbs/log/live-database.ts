@@ -197,8 +197,12 @@ export class LiveDatabase {
     const { database, descriptor } = opened
     const [[file, wal], [former, formerWal]] = [this.#look(), this.#files]
     const isSame = file?.ino === former?.ino
-    const isCut = isSame && (file?.size ?? 0) < (former?.size ?? 0)
-    if (isSame && !isCut && wal?.ino === formerWal?.ino) return
+    const bytes = file?.size ?? 0
+    const isCut = isSame && bytes < (former?.size ?? 0) && !database.hasShrunkTo(bytes)
+    if (isSame && !isCut && wal?.ino === formerWal?.ino) {
+      this.#files = [file, wal]
+      return
+    }
     // The latest records are in the write-ahead log, which does not move with the file.
     const isWhole = database.checkpoint('TRUNCATE')
     const { ino, nlink } = fstatSync(descriptor)

@@ -136,6 +136,21 @@ t.test('lines wait while another program has locked the database', NEEDS_SQLITE,
   stores.close()
 })
 
+t.test('rows that another program deletes stay deleted after VACUUM', NEEDS_SQLITE, async (t) => {
+  const sqlite = join(newFolder(t), 'logs.db')
+  const { stores, network, said } = storesOf({ sqlite })
+  stores.add([recordLine(1, { text: 'x'.repeat(100_000) }), recordLine(2)])
+  await network.run(3_000)
+  const other = new (process.getBuiltinModule('node:sqlite').DatabaseSync)(sqlite)
+  other.exec('DELETE FROM records WHERE sequence = 1; VACUUM')
+  other.close()
+  stores.add([recordLine(3)])
+  await network.run(3_000)
+  stores.add([recordLine(4)])
+  stores.close()
+  t.same([textsIn(sqlite), said], ['2,3,4', []])
+})
+
 t.test('files are synced only before nodes erase their records', async (t) => {
   const syncs = watchSyncs(t)
   const { stores, collector } = storesOf({ save: newFolder(t) })
