@@ -19,17 +19,28 @@ async function main(): Promise<void> {
   // When a terminal is closed, both streams fail. The verb still says goodbye to its peers.
   for (const stream of [output, errors]) stream.on('error', () => {})
   const leaving = new AbortController()
+  let hasSucceeded = false
+  const succeeded = () => {
+    hasSucceeded = true
+  }
+  const giveUp = () => {
+    if (output.writableLength > 0) {
+      const saved = hasSucceeded ? '; everything is saved' : ''
+      errors.write(`lyre: the output is not being read, so its last lines are left out${saved}\n`)
+    }
+    process.exit(hasSucceeded ? 0 : 1)
+  }
   for (const [name, number] of Object.entries({ SIGINT: 2, SIGTERM: 15, SIGHUP: 1 })) {
     process.on(name, () => {
       // The first signal asks to leave, the second ends the process at once.
       if (leaving.signal.aborted) process.exit(128 + number)
       leaving.abort(128 + number)
-      setTimeout(() => process.exit(1), LEAVE_TIMEOUT_MS).unref()
+      setTimeout(giveUp, LEAVE_TIMEOUT_MS).unref()
     })
   }
   const { signal } = leaving
   const [, file = '', ...args] = argv
-  process.exitCode = await call(args, { input, output, errors, variables, signal, file })
+  process.exitCode = await call(args, { input, output, errors, variables, signal, file, succeeded })
 }
 
 void main()

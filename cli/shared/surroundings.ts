@@ -17,6 +17,8 @@ export interface Surroundings {
   readonly file: string
   /** The real network, unless given. */
   readonly network?: Network
+  /** The verb has saved its whole result, so its exit code is 0 even if the rest of its output is never read. */
+  readonly succeeded?: () => void
 }
 
 /** The network in which nodes run, with its clock. A `Simulation` of `lyre/sim` is one. */

@@ -202,6 +202,7 @@ async function collect(settings: LogSettings, surroundings: Surroundings): Promi
       stores.close()
     }
     isSaved = saves && !stores.isIncomplete
+    if (isSaved) surroundings.succeeded?.()
     return stores.isIncomplete ? 1 : 0
   })
   return isSaved ? 0 : code

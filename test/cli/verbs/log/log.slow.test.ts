@@ -1,12 +1,14 @@
 /** A collector that is killed repeatedly. */
 
+import { once } from 'node:events'
 import { readdirSync } from 'node:fs'
 import t from 'tap'
 import type { LogLine } from '../../../../src/index.ts'
 import { startChild } from '../../../support/child.ts'
-import { callChild, lyre, MAIN } from '../../../support/command.ts'
+import { callChild, lyre, MAIN, startCommand } from '../../../support/command.ts'
 import { newFolder } from '../../../support/folders.ts'
 import { eventually } from '../../../support/heard.ts'
+import { entryOf } from '../../../support/log.ts'
 import { savedIn, village } from '../../../support/log-village.ts'
 import type { Logger } from '../../../support/logger.ts'
 
@@ -71,4 +73,18 @@ t.test('a collector killed under load loses only a part of its last line', async
     [],
     'and nothing is missing',
   )
+})
+
+t.test('a collector whose output is not read says so, and ends with 0', async (t) => {
+  const { network, kitchen } = await village(t)
+  const folder = newFolder(t)
+  const log = startCommand(t, ['log', ...network, '--save', folder, '--json'])
+  await log.next('"start"')
+  log.process.stdout?.pause()
+  for (let count = 0; count < 500; count++) kitchen.sender.log(entryOf('x'.repeat(1_500)))
+  await eventually('all is saved', () => savedIn(t, folder).length === 500)
+  log.process.kill('SIGTERM')
+  await once(log.process, 'exit')
+  t.equal(await log.exited, 0)
+  t.match(log.errors, /the output is not being read.*everything is saved/)
 })
