@@ -4,6 +4,7 @@ import { UsageError } from '../../../src/index.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { perform } from '../../shared/visit.ts'
 import { Bar } from '../../terminal/bar.ts'
+import { ClockDoubts } from './clock-doubts.ts'
 import { LogDatabase } from './database.ts'
 import { judged, recall } from './history.ts'
 import { filterOf, type LogWishes } from './settings.ts'
@@ -32,11 +33,15 @@ export function query(
     const words = new LogWords({ dated: true })
     const verdict = judged(complain)
     const isWanted = filterOf(settings)
+    const doubts = new ClockDoubts(settings)
     for await (const lines of recall(path, { bar, complain: verdict.complain, warn, signal })) {
       for (const line of lines) {
         // Other records may name this node as a peer.
         words.nameOf(line.node)
-        if (!isWanted(line)) continue
+        if (!isWanted(line)) {
+          doubts.add(line)
+          continue
+        }
         if (settings.json) tell(line)
         else say(words.describe(line))
         const ready = output.ready()
@@ -44,6 +49,7 @@ export function query(
         signal.throwIfAborted()
       }
     }
+    doubts.report(warn)
     return verdict.code()
   })
 }

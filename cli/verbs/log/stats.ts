@@ -10,6 +10,7 @@ import { formatTime } from '../../shared/words.ts'
 import { Bar } from '../../terminal/bar.ts'
 import { clean } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
+import { ClockDoubts } from './clock-doubts.ts'
 import { judged, recall } from './history.ts'
 import { stableIdOf } from './runs.ts'
 import { filterOf, type LogWishes } from './settings.ts'
@@ -24,6 +25,8 @@ const KEY_LENGTH_MAX = 64
 const KEYS_MAX = 256
 /** The figures of more nodes would not fit into a small heap. Each start without --state is a node. */
 const NODES_MAX = 50_000
+/** Earlier runs are joined while the logs are read, except for this many, which may get more lines. */
+const OPEN_RUNS = 4_096
 /** Limit for the remembered peers of a node. */
 const PEERS_MAX = 4_096
 
@@ -42,30 +45,50 @@ export function stats(
     const bar = new Bar({ shown: true })
     const verdict = judged(complain)
     const isWanted = filterOf(settings)
+    const doubts = new ClockDoubts(settings)
     const nodes = new Map<string, NodeStats>()
     const stableIds = new Recent<string, string>(NODES_MAX)
+    let lineCount = 0
+    let joinedSize = OPEN_RUNS
     for await (const lines of recall(path, { bar, complain: verdict.complain, warn, signal })) {
       for (const line of lines) {
         const id = idOf(line.node)
         // A record may contain the stable id of its node even if the flags exclude it.
         const stableId = stableIdOf(line)
         if (stableId !== undefined) stableIds.set(id, stableId)
-        if (!isWanted(line)) continue
+        if (!isWanted(line)) {
+          doubts.add(line)
+          continue
+        }
         const known = nodes.get(id) ?? new NodeStats(id)
-        if (nodes.set(id, known).size > NODES_MAX) {
+        known.add(line)
+        known.lastLine = ++lineCount
+        if (nodes.set(id, known).size >= joinedSize + OPEN_RUNS) {
+          joinEarlierLives(nodes, stableIds)
+          joinedSize = nodes.size
+        }
+        if (nodes.size > NODES_MAX) {
           throw new UsageError(
             `${path} has more than ${NODES_MAX} nodes: choose some with --since, --until or --peer`,
           )
         }
-        known.add(line)
       }
     }
+    doubts.report(warn)
     const all = joinLives(nodes.values(), stableIds)
     // Programs can rely on the order of the first records.
     tell({ reply: 'stats', nodes: all.map((node) => node.toJson()) })
     say(reportOf(all.toSorted((one, other) => compareTexts(one.name, other.name))))
     return verdict.code()
   })
+}
+
+/** Frees the memory of earlier runs, because cron may start a job each minute. */
+function joinEarlierLives(nodes: Map<string, NodeStats>, stableIds: Recent<string, string>): void {
+  const byAge = [...nodes.values()].sort((one, other) => one.lastLine - other.lastLine)
+  const earlier = byAge.slice(0, -OPEN_RUNS)
+  const joined = new Set(joinLives(earlier, stableIds))
+  for (const node of earlier) if (!joined.has(node)) nodes.delete(node.id)
 }
 
 /**
@@ -77,7 +100,8 @@ function joinLives(nodes: Iterable<NodeStats>, stableIds: Recent<string, string>
   const joined: NodeStats[] = []
   // The last records of a run may be saved long after those of the next run.
   for (const node of [...nodes].sort((one, other) => one.fromMs - other.fromMs || 0)) {
-    const stableId = stableIds.get(node.id)
+    node.stableId ??= stableIds.get(node.id)
+    const { stableId } = node
     const former = stableId === undefined ? undefined : latest.get(stableId)
     if (former !== undefined && (former.toMs <= node.fromMs || node.isRestart)) {
       former.absorb(node)
@@ -100,6 +124,9 @@ interface Durations {
 /** The figures of one node. */
 class NodeStats {
   readonly id: string
+  stableId: string | undefined
+  /** The place of its latest line among all lines. */
+  lastLine = 0
   name = ''
   readonly events = new Map<string, number>()
   readonly levels = new Map<string, number>()

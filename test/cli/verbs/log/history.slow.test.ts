@@ -100,3 +100,17 @@ t.test('a notice counts the records that came too late to be sorted', async (t) 
   t.equal(count, lines.length)
   t.match(said, [/^\d+ records are not in the order of their time/])
 })
+
+t.test('stats joins 60,000 runs of a job with a state folder, in a small heap', async (t) => {
+  const count = 60_000
+  const lines = Array.from({ length: count }, (_, index) => {
+    const uuid = index.toString(16).padStart(32, '0')
+    const node = { uuid, stableId: 'a'.repeat(32), name: 'cron', address: '127.0.0.1' }
+    return `${JSON.stringify(recordLine(1, {}, { node, time: 60_000 * index }))}\n`
+  })
+  const file = join(newFolder(t), 'cron.ndjson')
+  writeFileSync(file, lines.join(''))
+  const stats = startCommand(t, ['log', 'stats', file, '--json'], ['--max-old-space-size=256'])
+  const { nodes } = JSON.parse((await ended(stats)).text)
+  t.match(nodes, { length: 1, 0: { id: '0'.repeat(32), records: count, restarts: count - 1 } })
+})

@@ -363,6 +363,21 @@ t.test('log stats counts saved gaps as lost, and each number once', async (t) =>
   t.match(JSON.parse(text).nodes, [{ records: 2, lost: 33 }])
 })
 
+t.test('records that only the clock of the collector excludes are counted', async (t) => {
+  const behindMs = 3 * 86_400_000
+  const file = fileOf(t, [
+    recordLine(1, {}, { time: EPOCH - behindMs, offsetMs: -behindMs }),
+    recordLine(2, { time: EPOCH - behindMs }, { time: EPOCH - behindMs }),
+    recordLine(3),
+  ])
+  const since = ['--since', new Date(EPOCH - 600_000).toISOString()]
+  for (const verb of ['show', 'stats']) {
+    const errors = /match --since by the clock of their node.* are left out: 1;/
+    t.match(await lyre(['log', verb, file, ...since]), { code: 0, errors })
+  }
+  t.equal((await lyre(['log', 'show', file, ...since, '--level', 'error'])).errors, '')
+})
+
 t.test('a date alone is midnight in the local zone', async (t) => {
   const file = fileOf(t, [recordLine(1, {}, { time: Date.parse('2026-06-02T01:00+02:00') })])
   const env = { ...process.env, TZ: 'Europe/Berlin' }
