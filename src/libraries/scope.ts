@@ -8,6 +8,7 @@ import { listen } from '../base/library-listeners.ts'
 import { type ProblemOptions, Problems } from '../base/problems.ts'
 import { Progress, type Standstill } from '../base/progress.ts'
 import { watchRunEnd } from '../base/run-end.ts'
+import { addWork, type FinishWork } from '../base/running-work.ts'
 import { onAbort } from '../base/signals.ts'
 import { SlowPeers } from '../base/slow-peers.ts'
 import { type WarningCode, type WarningOptions, Warnings } from '../base/warnings.ts'
@@ -183,6 +184,11 @@ export class Scope {
   beforeStop(hook: StopHook): void {
     if (this.#stopHooks === undefined) this.own(this.lyre.beforeStop(hook))
     else this.#stopHooks.push(hook)
+  }
+
+  /** Lets a handler of the program finish before any library closes. stop() calls `finish` at once. */
+  finishBeforeStop(finish: FinishWork): void {
+    this.own(addWork(this.lyre, finish))
   }
 
   /** Something has failed: emits a warning unless it is a repetition, also after the closing. It is a problem for most of a minute. */

@@ -35,6 +35,7 @@ import { codeOf } from '../base/files.ts'
 import { LibraryListeners } from '../base/library-listeners.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
 import { Problems } from '../base/problems.ts'
+import { finishWork } from '../base/running-work.ts'
 import { warnOfUnknownOptions } from '../base/unknown-options.ts'
 import { Waiters, type WaitLimits } from '../base/waiters.ts'
 import type { Channel, Withdrawal } from '../channels/channel.ts'
@@ -54,7 +55,7 @@ import { checkWishes } from '../values/own-wishes.ts'
 import type { OwnValue, ValueOptions } from '../values/values.ts'
 import { Values } from '../values/values.ts'
 import type { LyreLimits, LyreOptions } from './options.ts'
-import { Pump } from './pump.ts'
+import { LINGER_MS, Pump, WORK_MS } from './pump.ts'
 import { QuietPeers } from './quiet-peers.ts'
 import { type Round, repeat } from './rounds.ts'
 import { checkLogLevel, resolveOptions, type Settings } from './settings.ts'
@@ -330,7 +331,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * can start it again; it is then in the same groups. Its siblings stop with it. It also ends a start() that waits for an
    * interface.
    * @param options `lingerMs`: how long to wait for peers that read slowly and for the hooks of beforeStop(), in milliseconds.
-   * Default: 1,000. An aborted `signal` ends this wait at once.
+   * Default: 1,000, after up to 30,000 for a running handler of a feed. An aborted `signal` ends this wait at once.
    * @throws UsageError if an option is wrong. The node then runs on.
    */
   async stop(
@@ -340,12 +341,16 @@ export class Lyre extends EventEmitter<LyreEvents> {
     } = {},
   ): Promise<void> {
     warnOfUnknownOptions(this, 'stop()', options, { lingerMs: true, signal: true })
-    const { lingerMs = 1_000 } = options
+    const { lingerMs = LINGER_MS } = options
     const signal = checkSignal(options.signal ?? undefined)
     if (!(lingerMs >= 0))
       throw new UsageError(`lingerMs has to be a number from 0, not ${lingerMs}`)
     const startCount = this.#startCount
-    const stopped = this.#pump.stop({ lingerMs, signal })
+    const workMs = options.lingerMs === undefined ? WORK_MS : Math.max(0, lingerMs - LINGER_MS)
+    const stopped = this.#pump.stop(
+      { lingerMs, signal },
+      { ended: finishWork(this), timeoutMs: workMs },
+    )
     await (this.#siblings?.stopWith(stopped, { lingerMs, signal }) ?? stopped)
     this.#leaveFamily(startCount)
   }

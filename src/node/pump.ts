@@ -213,7 +213,7 @@ export class Pump {
   }
 
   /** Says goodbye and closes everything, after earlier calls are done. An aborted `signal` ends `lingerMs` at once. */
-  stop(linger: Linger): Promise<void> {
+  stop(linger: Linger, work?: Work): Promise<void> {
     if (this.#wish !== undefined) this.#endings.add(linger)
     this.#wish = undefined
     this.#stopCount++
@@ -221,7 +221,7 @@ export class Pump {
     return this.#turns.take(async () => {
       this.#stopCount--
       try {
-        if (this.#session !== undefined) await this.#close(this.#session, linger)
+        if (this.#session !== undefined) await this.#close(this.#session, linger, work)
         else if (this.#endings.has(linger)) await this.#closeUnstarted(linger)
       } finally {
         this.#endings.delete(linger)
@@ -272,8 +272,16 @@ export class Pump {
     if (homes.length > 0) this.#node.harmony.start(endpoint, homes, this.headers)
   }
 
-  async #close({ mesh, timer }: Session, linger: Linger): Promise<void> {
-    const { lingerMs, signal } = linger
+  async #close({ mesh, timer }: Session, linger: Linger, work?: Work): Promise<void> {
+    const { signal } = linger
+    let { lingerMs } = linger
+    if (work?.ended !== undefined && work.timeoutMs > 0) {
+      const spentMs = await this.stopHooks.awaitWork(work.ended, {
+        signal,
+        timeoutMs: work.timeoutMs,
+      })
+      lingerMs = Math.max(LINGER_MS, lingerMs - spentMs)
+    }
     const { harmony } = this.#node
     const { list } = this.#parts
     const beganAt = this.now()
@@ -623,4 +631,16 @@ function meshOptionsOf({ uuid, settings, membership }: NodeContext, parts: NodeP
     traffic: parts.meter.traffic,
     tap: parts.wire?.tap,
   }
+}
+
+/** The default of `lingerMs`. */
+export const LINGER_MS = 1_000
+
+/** How long stop() waits by default for running work of the program. After this time, a handler counts as stuck. */
+export const WORK_MS = 30_000
+
+/** Running work of the program, for which stop() waits first. */
+export interface Work {
+  readonly ended: Promise<unknown> | undefined
+  readonly timeoutMs: number
 }

@@ -44,6 +44,18 @@ export class StopHooks {
     return () => void this.#loops.delete(hook)
   }
 
+  /** Waits for work of the program. It never rejects. @returns how long that took. */
+  async awaitWork(ended: Promise<unknown>, limits: WaitLimits): Promise<number> {
+    const beganAt = this.#now()
+    const hasEnded = this.#follow([ended])
+    try {
+      await this.#waiters.wait(limits, { poll: () => hasEnded() || undefined, late: () => LATE })
+    } catch {
+      // The library reports the work that it has to cut off.
+    }
+    return this.#now() - beganAt
+  }
+
   /** Ends all loops, and then calls all hooks at once. @returns a promise that never rejects, or undefined if there is nothing to wait for. */
   run(limits: WaitLimits): Promise<void> | undefined {
     const rounds = Array.from(this.#loops, (end) => end()).filter((round) => round !== undefined)
@@ -80,7 +92,7 @@ export class StopHooks {
   }
 
   /** @returns a function that says whether all promises have resolved. */
-  #follow(promises: readonly Promise<void>[]): () => boolean {
+  #follow(promises: readonly Promise<unknown>[]): () => boolean {
     let count = promises.length
     for (const promise of promises) {
       void promise.then(() => {
