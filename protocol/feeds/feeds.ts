@@ -24,6 +24,7 @@ import {
 import type { Trail } from './history.ts'
 import type { Mark } from './marks.ts'
 import type { Range } from './ranges.ts'
+import { readerKeyOf, splitReaderKey } from './reader-keys.ts'
 
 /** The channel of a feed is this, and its name. So is the key of its live value. */
 export const FEED_PREFIX = 'lyre/feeds/'
@@ -54,13 +55,15 @@ export interface HeldLog {
 
 /** How far one reader is with one origin. */
 export interface Receipt {
-  /** Stays the same when the reader restarts: its name, or its stable id if it has no name of its own. */
+  /** Stays the same when the reader restarts. See readerKeyOf(). */
   readonly reader: string
   readonly name: string
   readonly origin: string
   readonly trails: readonly Trail[]
   /** Whether the position of the reader is in memory, and ends when it closes the feed. */
   readonly isTransient?: boolean
+  /** Whether the reader is not expected to return. Without trails, it asks to forget the reader that has `name` as its name or id. */
+  readonly isForgotten?: boolean
 }
 
 /** What a node does with the feed. It is the first message, and comes again with each change. */
@@ -115,6 +118,7 @@ export type FeedMessage = Hello | Have | Want | Answer | Done
 const TYPES = ['hello', 'have', 'want', 'batch', 'done'] as const
 const [IS_JSON, HAS_TO, EXPIRES] = [1, 2, 4]
 const [IS_EXACT, BEGINS, HAS_PARENT] = [1, 2, 4]
+const [IS_TRANSIENT, IS_FORGOTTEN, HAS_FOLDER] = [1, 2, 4]
 
 /** Encodes a message. */
 export function encodeFeedMessage(message: FeedMessage): Uint8Array {
@@ -140,7 +144,7 @@ export function encodeFeedMessage(message: FeedMessage): Uint8Array {
       break
     case 'done':
       writeReceipt(writer.u8(Number(message.isCarried)), message.receipt)
-      writeReceiptFlags(writer, message.receipt)
+      writeReceiptTails(writer, [message.receipt])
       if (message.audience)
         writeList(writer, message.audience, (_, it) => writer.bytes(uuidToBytes(it)))
   }
@@ -176,7 +180,8 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
     }
     case 'done': {
       const isCarried = reader.u8() > 0
-      const done = { type, isCarried, receipt: readReceiptFlags(reader, readReceipt(reader)) }
+      const [receipt] = readReceiptTails(reader, [readReceipt(reader)]) as [Receipt]
+      const done = { type, isCarried, receipt }
       const readUuid = () => bytesToUuid(reader.bytes(16))
       const audience = reader.left > 0 ? readList(reader, AUDIENCE_MAX, readUuid) : []
       return audience.length > 0 ? { ...done, audience } : done
@@ -221,7 +226,7 @@ export function readLog(reader: Reader): HeldLog {
 
 /** Writes a receipt as DONE has it. */
 export function writeReceipt(writer: Writer, { reader, name, origin, trails }: Receipt): void {
-  writeName(writer.text1(reader).text1(name), origin)
+  writeName(writer.text1(splitReaderKey(reader).node).text1(name), origin)
   writeTrails(writer, trails)
 }
 
@@ -231,14 +236,25 @@ export function readReceipt(source: Reader): Receipt {
   return { reader, name, origin: readName(source), trails: readTrails(source) }
 }
 
-/** Writes the flags of a receipt. They stand last, where earlier versions ignore them. */
-export function writeReceiptFlags(writer: Writer, { isTransient = false }: Receipt): void {
-  writer.u8(Number(isTransient))
+/** Writes the flags of receipts, and then their folders. They stand last, where earlier versions ignore them. */
+export function writeReceiptTails(writer: Writer, receipts: readonly Receipt[]): void {
+  const folders = receipts.map(({ reader }) => splitReaderKey(reader).folder)
+  for (const [index, { isTransient, isForgotten }] of receipts.entries()) {
+    const kind = (isTransient ? IS_TRANSIENT : 0) | (isForgotten ? IS_FORGOTTEN : 0)
+    writer.u8(kind | (folders[index] === undefined ? 0 : HAS_FOLDER))
+  }
+  for (const folder of folders) if (folder !== undefined) writeName(writer, folder)
 }
 
-/** Adds its flags to a receipt. Earlier versions write none. */
-export function readReceiptFlags(source: Reader, receipt: Receipt): Receipt {
-  return source.left > 0 && source.u8() & 1 ? { ...receipt, isTransient: true } : receipt
+/** Adds their flags and folders to receipts. Earlier versions write none. */
+export function readReceiptTails(source: Reader, receipts: readonly Receipt[]): Receipt[] {
+  const flagged = receipts.map((receipt) => ({ receipt, flags: source.left > 0 ? source.u8() : 0 }))
+  return flagged.map(({ receipt, flags }) => ({
+    ...receipt,
+    reader: readerKeyOf(receipt.reader, flags & HAS_FOLDER ? readName(source) : undefined),
+    ...(flags & IS_TRANSIENT ? { isTransient: true } : undefined),
+    ...(flags & IS_FORGOTTEN ? { isForgotten: true } : undefined),
+  }))
 }
 
 function writeBatches(writer: Writer, batches: readonly Batch[]): void {

@@ -12,10 +12,18 @@ export interface Gap extends Range {
   readonly cause: 'retention' | 'damage'
 }
 
-/** The lowest gap of a log (feeds.md 5.2). @param all the logs of its origin whose holders answer. */
-export function gapOf(remote: RemoteLog, all: readonly RemoteLog[]): Gap | undefined {
+/**
+ * The lowest gap of a log (feeds.md 5.2).
+ * @param all the logs of its origin whose holders answer.
+ * @param isOrdered whether the gap waits for the numbers before it.
+ */
+export function gapOf(
+  remote: RemoteLog,
+  all: readonly RemoteLog[],
+  isOrdered: boolean,
+): Gap | undefined {
   const [lowest] = unavailable(remote, remote.gone, all)
-  if (lowest === undefined || !isInTurn(remote, lowest.first)) return undefined
+  if (lowest === undefined || (isOrdered && !isInTurn(remote, lowest.first))) return undefined
   const { deleted, lost } = remote.log
   const damage = rangeAt(lost, lowest.first)
   const { last } = damage ?? (rangeAt(subtract(deleted, lost), lowest.first) as Range)

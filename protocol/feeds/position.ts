@@ -13,7 +13,7 @@ import {
   withMarks,
 } from './history.ts'
 import { type Mark, thin } from './marks.ts'
-import { coarsen, intersect, type Range, subtract, unite } from './ranges.ts'
+import { coarsen, intersect, type Range, rangeAt, subtract, unite } from './ranges.ts'
 
 /** The most items of all trails together. */
 export const POSITION_WEIGHT_MAX = 32_768
@@ -22,7 +22,10 @@ const WHOLE_TRAILS = 4
 const SHORT_MARKS = 8
 /** A mark that is no longer among so many newest ones may soon be thinned away. */
 const SAFE_MARKS = 16
+/** In a list of so many passed ranges, the lowest may include numbers that the handler has got (feeds.md 4.7). */
 const PASSED_MAX = 64
+/** How many passed ranges move to a trail of their own at a time, and how many such trails an origin keeps. */
+const [SLICE, SLICES_MAX] = [PASSED_MAX - 1, 16]
 
 type OpenTrail = { -readonly [Field in keyof Trail]: Trail[Field] }
 
@@ -72,7 +75,7 @@ export class Position {
     const fitting = trails.filter((trail) => {
       return sharedUpTo(trail.marks, marks) >= Math.min(mark.last, tipOf(trail.marks))
     })
-    const trail = fitting.sort((one, other) => tipOf(other.marks) - tipOf(one.marks))[0] ?? {
+    const trail = fitting.sort((one, other) => tipOf(one.marks) - tipOf(other.marks)).at(-1) ?? {
       marks: thin([...marks.filter(({ last }) => last < mark.first), mark]),
       ranges: [],
       passed: [],
@@ -82,9 +85,24 @@ export class Position {
     if (others.length > 0) inherit(trail, others, marks, mark.last)
     this.#put(origin, [...others, trail])
     return (range, isPassed) => {
+      if (isPassed) trail.passed = unite([...trail.passed, ...subtract([range], trail.ranges)])
       trail.ranges = unite([...trail.ranges, range]).slice(-RANGES_MAX)
-      if (isPassed) trail.passed = coarsen(unite([...trail.passed, range]), PASSED_MAX)
+      if (trail.passed.length >= PASSED_MAX + SLICE) this.#slice(origin, trail)
       this.#changed.add(origin)
+    }
+  }
+
+  /** Makes the numbers from `first` on unfinished: those of one origin, or of all. */
+  rewind(first: number, origin?: string): void {
+    for (const [each, trails] of this.all()) {
+      if (each !== (origin ?? each)) continue
+      const cut = (ranges: readonly Range[]) => intersect(ranges, upTo(first - 1))
+      const rewound = trails.map((it) => ({
+        ...it,
+        ranges: cut(it.ranges),
+        passed: cut(it.passed),
+      }))
+      this.#put(each, rewound)
     }
   }
 
@@ -100,6 +118,17 @@ export class Position {
     const ranges = intersect(finished, upTo(tip.last))
     this.#put(origin, [{ marks: [tip], ranges, passed: upTo(tip.last) }, ...trails])
     return true
+  }
+
+  /** Joins the oldest passed ranges of a trail. Another trail remembers what the handler has got between them. */
+  #slice(origin: string, trail: OpenTrail): void {
+    const passed = trail.passed.slice(1, 1 + SLICE)
+    const span = { first: (trail.passed[0] as Range).last + 1, last: (passed.at(-1) as Range).last }
+    const slice = { marks: trail.marks, ranges: intersect(trail.ranges, [span]), passed }
+    trail.passed = coarsen(trail.passed, PASSED_MAX)
+    const others = (this.#trails.get(origin) ?? []).filter((other) => other !== trail)
+    const oldest = others.filter((it) => it.passed.length === SLICE).slice(0, 1 - SLICES_MAX)
+    this.#put(origin, [...others.filter((other) => !oldest.includes(other)), slice, trail])
   }
 
   #put(origin: string, all: OpenTrail[]): void {
@@ -124,6 +153,11 @@ export class Position {
   }
 }
 
+/** Whether a trail says for certain that its handler has not got a number (feeds.md 4.7). */
+export function isSurelyPassed({ passed }: Trail, number: number): boolean {
+  return rangeAt(passed.length < PASSED_MAX ? passed : passed.slice(1), number) !== undefined
+}
+
 /** Gives a trail what others have finished of its history up to a number, so that it does not depend on them. */
 function inherit(
   trail: OpenTrail,
@@ -131,9 +165,9 @@ function inherit(
   marks: readonly Mark[],
   last: number,
 ): void {
-  const inherited = intersect(finishedIn(others, marks), upTo(last))
-  const handled = unite([...handledIn(others, marks), ...subtract(trail.ranges, trail.passed)])
+  const inherited = subtract(intersect(finishedIn(others, marks), upTo(last)), trail.ranges)
+  if (inherited.length === 0) return
   trail.ranges = unite([...trail.ranges, ...inherited]).slice(-RANGES_MAX)
-  const passed = unite([...subtract(trail.passed, inherited), ...subtract(inherited, handled)])
+  const passed = unite([...trail.passed, ...subtract(inherited, handledIn(others, marks))])
   trail.passed = coarsen(passed, PASSED_MAX)
 }

@@ -10,7 +10,7 @@ import { gapOf, missingOf } from './gaps.ts'
 import { type Trail, tipOf } from './history.ts'
 import type { Mark } from './marks.ts'
 import { type Range, rangeAt } from './ranges.ts'
-import type { Step } from './remote-log.ts'
+import type { RemoteLog, Step } from './remote-log.ts'
 import { type Question, type Source, Sources } from './sources.ts'
 
 /** After this time without an answer, the puller also asks another holder. */
@@ -33,6 +33,23 @@ export interface PullerOptions {
   readonly trailsOf: (origin: string) => readonly Trail[]
   /** See `Position.anchor()`. */
   readonly anchor?: (origin: string, tip: Mark, finished: readonly Range[]) => boolean
+  /** How long a reader waits for missing entries before it takes later ones (feeds.md 5.5). Default: for ever. */
+  readonly orderWaitMs?: number | undefined
+  /** An entry that the puller has to find before it fetches anything (feeds.md 4.8). */
+  readonly sought?: Sought | undefined
+}
+
+/** An entry by its id. */
+export interface Sought {
+  readonly epoch: string
+  readonly number: number
+  /** Called once, with a log that has it. It may change the trails. */
+  readonly found: (remote: RemoteLog, mark: Mark) => void
+}
+
+/** A delivery, and when it arrived. The ages of its batches hold for an instant between `measuredAt` and that. */
+export interface Arrival extends Delivery {
+  readonly arrivedAt: number
 }
 
 /** What the caller has to do. */
@@ -52,13 +69,17 @@ export class Puller {
   readonly #wakeAt = new Map<string, number>()
   /** When to warn of the missing entries of an origin. NEVER after the warning. */
   readonly #warnAt = new Map<string, number>()
+  /** Until when an origin with missing entries keeps its order. */
+  readonly #orderedUntil = new Map<string, number>()
   readonly #effects: PullerEffect[] = []
   #nextId: number
+  #sought: Sought | undefined
 
   /** @param firstId differs from the ids of earlier pullers, whose answers may still arrive. */
   constructor(options: PullerOptions, firstId: number) {
     this.#options = options
     this.#nextId = firstId
+    this.#sought = options.sought
   }
 
   /** Whether a peer has a log of the origin, and whether it wrote one. */
@@ -107,8 +128,8 @@ export class Puller {
   }
 
   /** What to work on next. Skip its numbers in `remote.finished`, and then call finish(). */
-  take(): Delivery | undefined {
-    const delivery = this.#deliveries.first
+  take(): Arrival | undefined {
+    const delivery = this.#deliveries.first as Arrival | undefined
     delivery?.remote.compare(this.#options.trailsOf(delivery.remote.log.origin))
     return delivery
   }
@@ -130,7 +151,8 @@ export class Puller {
   /** Does what is due after inputs or at pollTimeout(). */
   pollEffects(now: number): PullerEffect[] {
     for (const [origin, at] of this.#wakeAt) if (at <= now) this.#makeRoom(origin)
-    for (const origin of this.#due) this.#plan(origin, now)
+    if (this.#sought !== undefined) this.#seek(this.#sought, now)
+    if (this.#sought === undefined) for (const origin of this.#due) this.#plan(origin, now)
     this.#due.clear()
     return this.#effects.splice(0)
   }
@@ -139,6 +161,28 @@ export class Puller {
     let soonest = NEVER
     for (const at of this.#wakeAt.values()) soonest = Math.min(soonest, at)
     return soonest
+  }
+
+  /** Whether entries or gaps are on their way, or wait only for a short time to pass. */
+  isBusy(now: number): boolean {
+    if (this.#deliveries.first !== undefined || this.#sought !== undefined) return true
+    return [...this.#sources.origins].some((origin) => {
+      const until = this.#orderedUntil.get(origin) ?? NEVER
+      return this.#sources.of(origin).some((source) => {
+        const { remote } = source
+        const isWaiting = remote.isInGrace(now) || (until !== NEVER && now < until)
+        return isAwaited(source, now) || (isWaiting && remote.unread.length > 0)
+      })
+    })
+  }
+
+  /** Warns of all missing entries with the next effects. */
+  warnNow(now: number): void {
+    for (const [origin, at] of this.#warnAt) {
+      if (at === NEVER) continue
+      this.#warnAt.set(origin, now)
+      this.#due.add(origin)
+    }
   }
 
   /** The writers whose entries were reported as missing, and still are. */
@@ -158,7 +202,31 @@ export class Puller {
       now - measuredAt > LATE_MS &&
       (question.kind === 'follow' || batches.some(isUrgent))
     if (source.wasLate || this.#deliveries.isFull) return
-    this.#deliveries.add({ remote: source.remote, batches, measuredAt })
+    this.#add({ remote: source.remote, batches, measuredAt, arrivedAt: now })
+  }
+
+  #add(arrival: Arrival): void {
+    this.#deliveries.add(arrival)
+  }
+
+  #seek({ epoch, number, found }: Sought, now: number): void {
+    for (const source of [...this.#due].flatMap((origin) => this.#sources.of(origin))) {
+      const { remote, question } = source
+      const mark = rangeAt(remote.marks, number)
+      if (mark?.epoch === epoch) {
+        this.#sought = undefined
+        found(remote, mark)
+        for (const origin of this.#sources.origins) this.#due.add(origin)
+        return
+      }
+      if (question === undefined && remote.isUnknown(number) && number < tipOf(remote.marks)) {
+        this.#ask(source, { kind: 'probe', from: number }, now)
+      }
+    }
+  }
+
+  #isOrdered(origin: string, now: number): boolean {
+    return !this.#options.isKeeper && now < (this.#orderedUntil.get(origin) ?? NEVER)
   }
 
   #plan(origin: string, now: number): void {
@@ -166,13 +234,14 @@ export class Puller {
     const trails = this.#options.trailsOf(origin)
     const waiting = this.#deliveries.of(origin)
     let best: { source: Source; step: Step } | undefined
+    for (const { remote } of sources) remote.compare(trails)
+    if (!this.#options.isKeeper) this.#watchMissing(origin, sources, now)
     for (const source of sources) {
       const { remote, question } = source
-      remote.compare(trails)
       this.#anchor(source)
       if (question !== undefined && question.kind !== 'follow') continue
       if (now < source.retryAt || waiting.some((delivery) => delivery.remote === remote)) continue
-      const step = remote.next(trails, !this.#options.isKeeper, now)
+      const step = remote.next(trails, this.#isOrdered(origin, now), now)
       if (step?.kind === 'fetch') {
         const lead = best ? best.step.from - step.from : 1
         if ((lead || this.#rank(source) - this.#rank(best?.source as Source)) > 0) {
@@ -182,14 +251,13 @@ export class Puller {
     }
     const isBusy = waiting.length > 0 || sources.some((source) => isAwaited(source, now))
     if (!isBusy) this.#proceed(origin, sources, best, now)
-    if (!this.#options.isKeeper) this.#watchMissing(origin, sources, now)
     const deadlines = sources.flatMap(({ remote, question, retryAt }) => [
       ...remote.deadlines,
       retryAt,
       question && question.kind !== 'follow' ? question.askedAt + STALL_MS : NEVER,
     ])
     const at = deadlines
-      .concat(this.#warnAt.get(origin) ?? NEVER)
+      .concat(this.#warnAt.get(origin) ?? NEVER, this.#orderedUntil.get(origin) ?? NEVER)
       .reduce((soonest, at) => (at > now ? Math.min(soonest, at) : soonest), NEVER)
     if (at === NEVER) this.#wakeAt.delete(origin)
     else this.#wakeAt.set(origin, at)
@@ -204,10 +272,11 @@ export class Puller {
   ): void {
     const answering = answeringOf(sources)
     for (const { remote } of this.#options.isKeeper ? [] : sources) {
-      const gap = remote.isInGrace(now) ? undefined : gapOf(remote, answering)
+      if (remote.isInGrace(now)) continue
+      const gap = gapOf(remote, answering, this.#isOrdered(origin, now))
       if (gap === undefined || gap.first > (best?.step.from ?? NEVER)) continue
       if (this.#deliveries.isFull) this.#starved.add(origin)
-      else this.#deliveries.add({ remote, batches: [], gap, measuredAt: now })
+      else this.#add({ remote, batches: [], gap, measuredAt: now, arrivedAt: now })
       return
     }
     if (best === undefined) return
@@ -235,8 +304,11 @@ export class Puller {
       const warnAt = this.#warnAt.get(origin) ?? now + MISSING_MS
       if (warnAt <= now) this.#effects.push({ type: 'missing', writer: remote.log.writer, count })
       this.#warnAt.set(origin, warnAt <= now ? NEVER : warnAt)
+      const { orderWaitMs = NEVER } = this.#options
+      if (!this.#orderedUntil.has(origin)) this.#orderedUntil.set(origin, now + orderWaitMs)
       return
     }
+    this.#orderedUntil.delete(origin)
     this.#warnAt.delete(origin)
   }
 

@@ -2,8 +2,9 @@
 // Spec: feeds.md.
 
 import type { Receipt } from './feeds.ts'
-import { finishedIn, handledIn, presumedIn, weightOf } from './history.ts'
+import { finishedIn, handledIn, presumedIn, sharedUpTo, weightOf } from './history.ts'
 import type { Mark } from './marks.ts'
+import { isSurelyPassed } from './position.ts'
 import { countOf, intersect, type Range, rangeAt, unite } from './ranges.ts'
 
 /** The most items in the receipts of other readers. */
@@ -96,20 +97,29 @@ export class Receipts {
   }
 }
 
-/** `handled` if a handler has got an entry, `passed` if all these readers have finished it without (feeds.md 7.3). */
+/**
+ * `handled` if a handler has got an entry. `passed` if all these readers have finished it without, and `unknown` if one of them no
+ * longer knows how (feeds.md 7.3).
+ */
 export function outcomeOf(
   receipts: readonly Receipt[],
   marks: readonly Mark[],
   number: number,
-): 'handled' | 'passed' | undefined {
+): 'handled' | 'passed' | 'unknown' | undefined {
   if (receipts.some(({ trails }) => rangeAt(handledIn(trails, marks), number))) return 'handled'
   const isFinished = ({ trails }: Receipt) => rangeAt(finishedIn(trails, marks), number)
-  return receipts.length > 0 && latestOf(receipts).every(isFinished) ? 'passed' : undefined
+  const judges = judgesOf(receipts)
+  if (judges.length === 0 || !judges.every(isFinished)) return undefined
+  const isSure = ({ trails }: Receipt) =>
+    trails.some(
+      (trail) => isSurelyPassed(trail, number) && sharedUpTo(trail.marks, marks) >= number,
+    )
+  return judges.every(isSure) ? 'passed' : 'unknown'
 }
 
 /** The numbers for which outcomeOf() has an outcome. */
 export function decidedIn(receipts: readonly Receipt[], marks: readonly Mark[]): Range[] {
-  const [first = [], ...others] = latestOf(receipts).map(({ trails }) => finishedIn(trails, marks))
+  const [first = [], ...others] = judgesOf(receipts).map(({ trails }) => finishedIn(trails, marks))
   const handled = receipts.flatMap(({ trails }) => handledIn(trails, marks))
   return unite([...handled, ...others.reduce((all, each) => intersect(all, each), first)])
 }
@@ -121,6 +131,12 @@ function keyOf({ origin, reader, isTransient = false }: Receipt): string {
 /** The last receipt of each reader for each origin. */
 function latestOf(receipts: readonly Receipt[]): Receipt[] {
   return [...new Map(receipts.map((it) => [`${it.origin} ${it.reader}`, it])).values()]
+}
+
+/** The receipts of the readers that can still handle an entry, or else those of the forgotten ones. */
+function judgesOf(receipts: readonly Receipt[]): Receipt[] {
+  const expected = receipts.filter(({ isForgotten }) => !isForgotten)
+  return latestOf(expected.length > 0 ? expected : receipts)
 }
 
 function progressOf({ trails }: Receipt): number {

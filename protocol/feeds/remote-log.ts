@@ -124,7 +124,7 @@ export class RemoteLog {
     this.#finished = []
   }
 
-  /** What to ask for next. Call compare() first. @param isOrdered whether the puller is a reader. */
+  /** What to ask for next. Call compare() first. @param isOrdered whether the puller keeps the order. */
   next(trails: readonly Trail[], isOrdered: boolean, now: number): Step | undefined {
     const { open } = this
     const probe = this.#probeFor(trails, unite([...open, ...this.gone]))
@@ -162,7 +162,7 @@ export class RemoteLog {
         for (const end of [mark.first, mark.last]) {
           const range = held.find(({ last }) => last >= end)
           const number = range && Math.max(range.first, end)
-          if (number !== undefined && number > (highest ?? 0) && this.#isUnknown(number)) {
+          if (number !== undefined && number > (highest ?? 0) && this.isUnknown(number)) {
             highest = number
           }
         }
@@ -171,7 +171,8 @@ export class RemoteLog {
     return highest
   }
 
-  #isUnknown(number: number): boolean {
+  /** Whether only a probe can tell the epoch of a number. */
+  isUnknown(number: number): boolean {
     return rangeAt(this.#probed, number) === undefined && rangeAt(this.#marks, number) === undefined
   }
 
@@ -181,7 +182,7 @@ export class RemoteLog {
       if (first === 1 || rangeAt(this.#presumed, first - 1)) return { kind: 'fetch', from: first }
       if (this.isInGrace(now)) return undefined
       for (let from = first; from <= last; ) {
-        if (this.#isUnknown(from)) return { kind: 'probe', from }
+        if (this.isUnknown(from)) return { kind: 'probe', from }
         const mark = rangeAt(this.#marks, from)
         if (mark === undefined) break
         if (mark.first === from) return { kind: 'fetch', from }

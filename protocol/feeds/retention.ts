@@ -2,13 +2,17 @@
 
 /** A file takes at least one block. Charging it also bounds the number of files. */
 export const BLOCK_BYTES = 4_096
-/** The most logs in a store. */
-export const LOGS_MAX = 1_024
+/** The most logs in a store. A puller remembers hardly more of one holder. */
+export const LOGS_MAX = 1_900
+/** The limit of a feed that was never given one. */
+export const BYTES_DEFAULT = 64 * 1_024 * 1_024
 /** A limit is divided into so many segments, so retention deletes this part of it at a time. */
 export const SEGMENTS_PER_LIMIT = 8
 /** Many logs share a limit, and a log with one segment would lose its newest entries with its oldest. */
 const SEGMENTS_PER_LOG = 4
 const SEGMENT_BYTES_MAX = 1_024 * 1_024
+/** A small log has segments of this size, so that it can give up a part of itself on a small disk. */
+const FIRST_SEGMENT_BYTES = 64 * 1_024
 
 /** What retention knows of a log. */
 export interface Usage {
@@ -21,20 +25,44 @@ export interface Usage {
   readonly changedAt: number
 }
 
+/** What retention may do with the logs. */
+export interface Permits<Log> {
+  /** Whether a log may lose its oldest segment. */
+  readonly mayShrink: (log: Log) => boolean
+  /** Whether a log may end as a whole. */
+  readonly mayEnd: (log: Log) => boolean
+  /** Whether all its entries are read. */
+  readonly isRead: (log: Log) => boolean
+}
+
+/** The limit of a store without one. A store that has more was once given more, so it keeps what it has (storage.md 8.2). */
+export function defaultBytesFor(charge: number): number {
+  let bytesMax = BYTES_DEFAULT
+  while (charge > bytesMax + SEGMENT_BYTES_MAX) bytesMax *= 2
+  return bytesMax
+}
+
+/** The size beyond which a log with this charge begins a new segment, if segmentBytesOf() allows so much. */
+export function grownSegmentBytesOf(charge: number): number {
+  return Math.max(FIRST_SEGMENT_BYTES, charge / SEGMENTS_PER_LOG)
+}
+
+/** How many bytes a store keeps when its disk has refused a write of so many (storage.md 7.4). */
+export function bytesOnFullDisk(charge: number, refused: number): number {
+  return Math.max(FIRST_SEGMENT_BYTES, charge - Math.max(refused, charge / SEGMENTS_PER_LIMIT))
+}
+
 /** The size beyond which a log begins a new segment. */
 export function segmentBytesOf(bytesMax: number, logCount: number): number {
   const share = Math.floor(bytesMax / Math.max(SEGMENTS_PER_LIMIT, SEGMENTS_PER_LOG * logCount))
   return Math.min(SEGMENT_BYTES_MAX, Math.max(BLOCK_BYTES, share))
 }
 
-/**
- * The log that has to lose its oldest segment, or to end as a whole. Undefined if the logs are within the limits, or cannot shrink.
- * @param spared logs that must not end, because they are being written.
- */
+/** The log that has to lose its oldest segment, or to end as a whole. Undefined if the logs are within the limits, or cannot shrink. */
 export function chooseVictim<Log extends Usage>(
   logs: readonly Log[],
   bytesMax: number,
-  spared: readonly (Log | undefined)[],
+  { mayShrink, mayEnd, isRead }: Permits<Log>,
 ): { readonly log: Log; readonly isWhole: boolean } | undefined {
   const chargeOf = (some: readonly Log[]) => some.reduce((sum, { charge }) => sum + charge, 0)
   const isOver = chargeOf(logs) > bytesMax
@@ -42,12 +70,12 @@ export function chooseVictim<Log extends Usage>(
   const copies = logs.filter(({ isOwn }) => !isOwn)
   // Half of the room belongs to own entries, however many origins a peer invents.
   const payers = chargeOf(copies) > bytesMax / 2 ? copies : logs
-  const [largest] = payers
+  const largest = (isOver ? payers : [])
     .filter(({ isEmpty, charge }) => !isEmpty && charge > BLOCK_BYTES)
     .sort((one, other) => other.charge - one.charge)
-  if (isOver && largest !== undefined) return { log: largest, isWhole: false }
-  const [quietest] = logs
-    .filter((log) => !spared.includes(log))
-    .sort((one, other) => one.changedAt - other.changedAt)
-  return quietest && { log: quietest, isWhole: true }
+    .find(mayShrink)
+  if (largest !== undefined) return { log: largest, isWhole: false }
+  const quietest = logs.filter(mayEnd).sort((one, other) => one.changedAt - other.changedAt)
+  const log = quietest.find(isRead) ?? quietest[0]
+  return log && { log, isWhole: true }
 }

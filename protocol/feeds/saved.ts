@@ -8,18 +8,20 @@ import {
   type Receipt,
   readLog,
   readReceipt,
-  readReceiptFlags,
+  readReceiptTails,
   writeLog,
   writeReceipt,
-  writeReceiptFlags,
+  writeReceiptTails,
 } from './feeds.ts'
 import {
   readList,
   readName,
+  readNumber,
   readText,
   readTrails,
   writeList,
   writeName,
+  writeNumber,
   writeTrails,
 } from './fields.ts'
 import type { Trail } from './history.ts'
@@ -27,14 +29,24 @@ import type { Trail } from './history.ts'
 const VERSION = 1
 const RULE = 'feeds.md 8.1'
 const ITEMS_MAX = 65_536
+const [HAS_START, IS_FORGOTTEN] = [1, 2]
+
+/** What a folder has finished under one name. */
+export interface SavedPart {
+  /** The name of the node, or its stable id if it has no name of its own. */
+  readonly name: string
+  /** The nodes whose entries it has skipped. Undefined if they are unknown. */
+  readonly skipped: readonly string[] | undefined
+  readonly origins: readonly (readonly [string, readonly Trail[]])[]
+}
 
 /** The position of a reader on the disk. */
 export interface SavedPosition {
-  /** The name of the node. */
-  readonly name: string
-  /** Whether the reader has skipped an entry for another node. */
-  readonly hasSkipped: boolean
-  readonly origins: readonly (readonly [string, readonly Trail[]])[]
+  /** The latest name comes first. There is at least one. */
+  readonly parts: readonly SavedPart[]
+  /** The reader passes entries from before this instant. */
+  readonly start: { readonly boot: string; readonly uptime: number } | undefined
+  readonly isForgotten: boolean
 }
 
 /** What a node remembers of other nodes. Each list has the oldest first. */
@@ -44,22 +56,44 @@ export interface SavedPeers {
   readonly receipts: readonly Receipt[]
 }
 
-/** Encodes a position. */
-export function encodePosition({ name, hasSkipped, origins }: SavedPosition): Uint8Array {
-  const writer = new Writer().u8(VERSION).text1(name).u8(Number(hasSkipped))
-  writeList(writer, origins, (_, [origin, trails]) => {
-    writeName(writer, origin)
-    writeTrails(writer, trails)
-  })
+/** Encodes a position. Earlier versions read its first part, and ignore the rest. */
+export function encodePosition({ parts, start, isForgotten }: SavedPosition): Uint8Array {
+  const writer = new Writer().u8(VERSION)
+  writePart(writer, parts[0] as SavedPart)
+  writeList(writer, parts.slice(1), writePart)
+  for (const { skipped = [] } of parts) writeList(writer, skipped, (_, name) => writer.text1(name))
+  writer.u8((start ? HAS_START : 0) | (isForgotten ? IS_FORGOTTEN : 0))
+  if (start !== undefined) writeNumber(writer.text1(start.boot), start.uptime)
   return writer.finish()
 }
 
 /** @throws WireError if it is of a later version. */
 export function decodePosition(bytes: Uint8Array): SavedPosition {
-  const reader = readerOf(bytes)
+  const reader = readerOfState(bytes)
+  const latest = readPart(reader)
+  if (reader.left === 0) return { parts: [latest], start: undefined, isForgotten: false }
+  const parts = [latest, ...readList(reader, ITEMS_MAX, readPart)].map((part) => {
+    const skipped = readList(reader, ITEMS_MAX, readText)
+    return skipped.length > 0 ? { ...part, skipped } : part
+  })
+  const flags = reader.u8()
+  const start =
+    flags & HAS_START ? { boot: readText(reader), uptime: readNumber(reader) } : undefined
+  return { parts, start, isForgotten: (flags & IS_FORGOTTEN) > 0 }
+}
+
+function writePart(writer: Writer, { name, skipped, origins }: SavedPart): void {
+  writer.text1(name).u8(Number(skipped?.length !== 0))
+  writeList(writer, origins, (_, [origin, trails]) => {
+    writeName(writer, origin)
+    writeTrails(writer, trails)
+  })
+}
+
+function readPart(reader: Reader): SavedPart {
   const [name, hasSkipped] = [readText(reader), reader.u8() > 0]
   const origins = readList(reader, ITEMS_MAX, () => [readName(reader), readTrails(reader)] as const)
-  return { name, hasSkipped, origins }
+  return { name, skipped: hasSkipped ? undefined : [], origins }
 }
 
 /** Encodes what a node remembers. Beyond `bytesMax`, the oldest items of the longest lists are left out. */
@@ -69,7 +103,7 @@ export function encodePeers(peers: SavedPeers, bytesMax: number): Uint8Array {
   writeList(writer, keepers, (_, keeper) => writer.text1(keeper))
   writeList(writer, words, writeLog)
   writeList(writer, receipts, writeReceipt)
-  for (const receipt of receipts) writeReceiptFlags(writer, receipt)
+  writeReceiptTails(writer, receipts)
   const countMax = Math.max(keepers.length, words.length, receipts.length)
   if (writer.size <= bytesMax || countMax === 0) return writer.finish()
   const newer = <Item>(items: readonly Item[]) =>
@@ -80,14 +114,15 @@ export function encodePeers(peers: SavedPeers, bytesMax: number): Uint8Array {
 
 /** @throws WireError if it is of a later version. */
 export function decodePeers(bytes: Uint8Array): SavedPeers {
-  const reader = readerOf(bytes)
+  const reader = readerOfState(bytes)
   const keepers = readList(reader, ITEMS_MAX, readText)
   const words = readList(reader, ITEMS_MAX, readLog)
   const receipts = readList(reader, ITEMS_MAX, readReceipt)
-  return { keepers, words, receipts: receipts.map((each) => readReceiptFlags(reader, each)) }
+  return { keepers, words, receipts: readReceiptTails(reader, receipts) }
 }
 
-function readerOf(bytes: Uint8Array): Reader {
+/** Begins to read a saved state. @throws WireError if it is of a later version. */
+export function readerOfState(bytes: Uint8Array): Reader {
   const reader = new Reader(bytes, RULE)
   const version = reader.u8()
   if (version !== VERSION) throw new WireError(RULE, `the format has version ${version}`)

@@ -51,6 +51,10 @@ export class Sources {
     return [...(this.#origins.get(origin) ?? [])]
   }
 
+  get origins(): Iterable<string> {
+    return this.#origins.keys()
+  }
+
   at(peer: Uuid): Source[] {
     return [...(this.#holders.get(peer)?.sources.values() ?? [])]
   }

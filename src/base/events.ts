@@ -28,7 +28,9 @@ export interface WarningEvent {
    *
    * Of `lyre/feeds`: `feed-waiting`: a reader waits for entries that no present node has. `feed-damaged`: entries or a position on
    * this node's disk are damaged. `feed-unwritten`: the disk refuses a copy, a position or a sync. `feed-refused`: a peer sent
-   * something unreadable or too large for a limit.
+   * something unreadable or too large for a limit. `feed-gap`: a reader will never get some entries. `feed-full`: a feed refuses
+   * entries, because it is full of unread ones. `feed-shrunk`: a full disk has made a feed delete entries. `feed-dropped`: a keeper
+   * has deleted all entries of a writer, and some were unread.
    *
    * Of `lyre/leaders`: `no-majority`: too many voters of a role are missing. `no-failover`: a role has two voters, and needs both.
    * `voters-differ`: nodes have different voters or leases for a role, or two voters have one name. `vote-unsaved`: the disk of a
@@ -60,6 +62,10 @@ export interface WarningEvent {
     | 'option-unknown'
     | 'feed-waiting'
     | 'feed-damaged'
+    | 'feed-gap'
+    | 'feed-full'
+    | 'feed-shrunk'
+    | 'feed-dropped'
     | 'feed-unwritten'
     | 'feed-refused'
     | 'no-majority'

@@ -26,8 +26,15 @@ const busyFoldersOf = perNode(() => new Set<string>())
  * @throws UsageError if an option is wrong, or the node already saves to that folder; the errors of the disk. The next call goes on with the entry that failed.
  */
 export async function saveFeed(lyre: Lyre, feed: Feed, options: SaveFeedOptions): Promise<void> {
-  refuseUnknownOptions('saveFeed()', options, { to: true, bytesMax: true, signal: true })
-  const { to, bytesMax = BYTES_MAX, signal } = options
+  refuseUnknownOptions('saveFeed()', options, {
+    to: true,
+    bytesMax: true,
+    signal: true,
+    from: true,
+    orderWaitMs: true,
+    idleMs: true,
+  })
+  const { to, bytesMax = BYTES_MAX, signal, from, orderWaitMs, idleMs } = options
   if (typeof to !== 'string' || to === '') throw new UsageError('saveFeed() needs a folder in to')
   checkNumber('bytesMax', bytesMax, { min: BYTES_MIN })
   const folder = lyre.disk.path.resolve(to)
@@ -44,7 +51,7 @@ export async function saveFeed(lyre: Lyre, feed: Feed, options: SaveFeedOptions)
     feed.on?.('gap', handleGap)
     await feed.read(
       handlerOf((entries) => archive.save(entries)),
-      { signal },
+      { signal, from, orderWaitMs, idleMs },
     )
     await archive.save([])
   } finally {

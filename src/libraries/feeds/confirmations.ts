@@ -12,6 +12,7 @@ import { Alarm, captureSite, type Waiters, withSite } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import { DeliveryError } from './errors.ts'
 import { Expiries } from './expiries.ts'
+import type { Member } from './links.ts'
 import { type EntryId, parseId } from './options.ts'
 import type { LogSummary } from './store/types.ts'
 import type { FeedWaitOptions } from './types.ts'
@@ -146,10 +147,12 @@ export class Confirmations {
     const { receipts } = this.#context.ledger
     const log = this.#ownLogs().find(({ id }) => id === logId)
     const lines = this.#orders.of(logId)
+    const mayEnd = (origin: string, to: string | undefined) =>
+      !this.#isHere(to) || (readers.includes(to) && receipts.of(origin, to).length > 1)
     const ended =
       log === undefined
         ? [...lines.values()]
-        : [...this.#overdue.of(logId).values()].filter(({ to }) => !this.#isHere(to))
+        : [...this.#overdue.of(logId).values()].filter(({ to }) => mayEnd(log.origin, to))
     for (const wait of ended.flatMap(({ awaited }) => awaited.all)) wait.settle()
     if (log === undefined) return
     for (const line of readers.flatMap((to) => lines.get(to) ?? [])) {
@@ -158,14 +161,18 @@ export class Confirmations {
     }
   }
 
-  #isHere(to: string | undefined): boolean {
+  #readersOf(to: string | undefined): Member[] {
     const { self, members } = this.#context.links
-    return [self, ...members].some(({ name, isReader }) => isReader && name === (to ?? name))
+    return [self, ...members].filter(({ name, isReader }) => isReader && name === (to ?? name))
+  }
+
+  #isHere(to: string | undefined): boolean {
+    return this.#readersOf(to).length > 0
   }
 
   /** @returns true if a handler has finished the entry, or why that cannot be confirmed. */
   #outcomeOf({ epoch, number, to }: EntryId, found: Found | undefined): true | string | undefined {
-    const { ledger, clock } = this.#context
+    const { ledger, links, clock } = this.#context
     const log = this.#ownLogs().find(({ id }) => id === found?.logId)
     if (found === undefined || log === undefined) {
       const all = [...ledger.receipts.all].filter(({ name }) => name === (to ?? name))
@@ -173,11 +180,22 @@ export class Confirmations {
       return outcome === 'handled' || 'is unknown here: this node has lost it, or never wrote it'
     }
     const receipts = ledger.receipts.of(log.origin, to)
-    const outcome = outcomeOf(receipts, withMarks(log.marks, found.marks), number)
+    const marks = withMarks(log.marks, found.marks)
+    const outcome = outcomeOf(receipts, marks, number)
     if (outcome === 'handled') return true
+    if (outcome === 'unknown') return 'is too old: its reader no longer knows whether it has got it'
     if (outcome === 'passed') return 'has expired or was deleted before its reader got it'
-    if (clock.now() < found.expiresAt || this.#isHere(to)) return undefined
-    return 'has expired, and no reader has confirmed it'
+    // A present reader may be at work on the entry, also before its first receipt.
+    const isAtWork = (member: Member) => {
+      const keys = [member.key, links.readerKeyOf(member)]
+      return !outcomeOf(
+        receipts.filter(({ reader }) => keys.includes(reader)),
+        marks,
+        number,
+      )
+    }
+    if (clock.now() < found.expiresAt || this.#readersOf(to).some(isAtWork)) return undefined
+    return 'has expired, and no reader has confirmed it; an absent one may have got it in time'
   }
 
   async #find({ epoch, number, to }: EntryId): Promise<Found | undefined> {

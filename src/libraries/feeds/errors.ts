@@ -1,7 +1,13 @@
-// The error of `lyre/feeds`.
+// The errors of `lyre/feeds`.
 
 /** The handler of a reader has not got an entry, or that can no longer be confirmed. */
 export class DeliveryError extends Error {
   override readonly name = 'DeliveryError'
   readonly code = 'ERR_LYRE_DELIVERY'
+}
+
+/** A feed with `whenFull: 'refuse'` is full of unread entries. */
+export class FeedFullError extends Error {
+  override readonly name = 'FeedFullError'
+  readonly code = 'ERR_LYRE_FEED_FULL'
 }

@@ -1,22 +1,27 @@
 // An open feed: its methods, and how it closes.
 
 import { EventEmitter } from 'eventemitter3'
+import type { Range } from '../../../protocol/feeds/ranges.ts'
 import type { SavedPeers, SavedPosition } from '../../../protocol/feeds/saved.ts'
-import { Alarm, checkSignal, onAbort, UsageError, Waiters, warnOfUnknownOptions } from '../kit.ts'
+import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
+import { Alarm, onAbort, UsageError, Waiters, warnOfUnknownOptions } from '../kit.ts'
 import { Confirmations } from './confirmations.ts'
 import type { FeedContext } from './context.ts'
 import { Exchange } from './exchange.ts'
-import { entryOf, formatId } from './options.ts'
+import { entryOf, formatId, readSettingsOf } from './options.ts'
 import { PositionFile } from './position-file.ts'
 import { Reading } from './reading.ts'
 import { statusOf } from './status.ts'
+import type { LogSummary } from './store/types.ts'
 import type {
   AppendOptions,
   Feed,
   FeedEntry,
   FeedEvents,
+  FeedGap,
   FeedStatus,
   FeedWaitOptions,
+  ReadOptions,
 } from './types.ts'
 
 /** How long a feed that closes waits for its handler and its pullers. The rest of the default `lingerMs` is for the disk. */
@@ -43,6 +48,7 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
   #reading: Reading | undefined
   /** Appends settle in their order. */
   #lastAppend: Promise<unknown> = Promise.resolve()
+  #isStopping = false
   #closing: Promise<void> | undefined
   #ending: Promise<void> | undefined
 
@@ -60,13 +66,27 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
     this.#confirmations = new Confirmations(this.#context, exchange.holder.progress, this.#waiters)
     this.#release = release
     scope.addMetrics(() => base.reports.samples(this.status()))
+    base.reports.isPinned = () => base.store.isPinned
+    scope.finishBeforeStop(() => this.#finishReading())
     // The caller of close() or the hook of the node reports a failure.
     scope.own(() => this.#end().catch(() => {}))
   }
 
+  get readerName(): string | undefined {
+    return this.#file.readerName
+  }
+
   /** The node holds its state folder only until it stops. */
   handleStop(signal: AbortSignal): Promise<void> {
-    return this.#close(signal).finally(() => this.#end())
+    return this.#close(signal).finally(() => {
+      if (this.#reading?.isHandling) this.#context.reports.handleCutOff()
+      return this.#end()
+    })
+  }
+
+  /** See `StoreOptions.readOf`. */
+  readOf(log: LogSummary): Range[] {
+    return this.#context.ledger.roster.readOf(log)
   }
 
   /** The logs have changed. */
@@ -86,22 +106,17 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
     return formatId(id)
   }
 
-  async read(
-    handler: (entry: FeedEntry) => unknown,
-    options: { readonly signal?: AbortSignal | undefined } = {},
-  ): Promise<void> {
+  async read(handler: (entry: FeedEntry) => unknown, options: ReadOptions = {}): Promise<void> {
     if (typeof handler !== 'function') throw new UsageError('read() takes a function')
-    warnOfUnknownOptions(this.#context.scope.lyre, 'read()', options, { signal: true })
-    const signal = checkSignal(options.signal)
+    const settings = readSettingsOf(this.#context.scope.lyre, options)
+    const { signal } = settings
     if (signal?.aborted) return
-    this.#checkOpen()
+    this.#checkOpen(this.#isStopping)
     if (this.#reading !== undefined) {
       throw new UsageError(`the feed ${this.name} has one position: await the read() before first`)
     }
-    const reading = new Reading(this.#context, this.#file, {
-      entry: handler,
-      gap: (gap) => void this.emit('gap', gap),
-    })
+    const handlers = { entry: handler, gap: (gap: FeedGap) => void this.emit('gap', gap) }
+    const reading = new Reading(this.#context, this.#file, handlers, settings)
     this.#reading = reading
     this.#exchange.setReader(reading.pulling)
     const stopListening = onAbort(signal, () => reading.pulling.end())
@@ -131,6 +146,19 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
     )
   }
 
+  async forgetReader(word: string): Promise<void> {
+    this.#checkOpen()
+    if (typeof word !== 'string' || word === '' || !fits(word, TEXT_BYTES_MAX)) {
+      throw new UsageError('forgetReader() takes the name or the id of a reader, as in status()')
+    }
+    const { ledger, links } = this.#context
+    const receipt = { reader: '', name: word, origin: '', trails: [], isForgotten: true }
+    for (const { uuid } of links.members)
+      links.send(uuid, { type: 'done', isCarried: false, receipt })
+    if (ledger.forget(word)) this.#exchange.handleReceipts()
+    await Promise.all([ledger.save(), this.#file.save()])
+  }
+
   status(): FeedStatus {
     return statusOf(this.#context)
   }
@@ -143,8 +171,20 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
     await this.close()
   }
 
-  #checkOpen(): void {
-    if (this.#closing === undefined && !this.#context.scope.isClosed) return
+  /** Lets the handler finish its entry, and saves the position, while the node and its other libraries still work. */
+  #finishReading(): Promise<unknown> | undefined {
+    const reading = this.#reading
+    this.#isStopping = true
+    reading?.pulling.end()
+    // A handler that stops its node may wait for that.
+    if (reading === undefined || reading.isCalling) return undefined
+    const poll = () => this.#reading === undefined || undefined
+    const limits = { signal: undefined, timeoutMs: Number.POSITIVE_INFINITY }
+    return this.#waiters.wait(limits, { poll, late: () => '' })
+  }
+
+  #checkOpen(isTooLate = false): void {
+    if (!isTooLate && this.#closing === undefined && !this.#context.scope.isClosed) return
     throw new UsageError(`the feed ${this.name} is closed, or its node has stopped: open it again`)
   }
 

@@ -1,7 +1,7 @@
 // The entry `lyre/feeds`: messages that survive restarts and absent readers.
 
 export { saveFeed } from './archive.ts'
-export { DeliveryError } from './errors.ts'
+export { DeliveryError, FeedFullError } from './errors.ts'
 export { openFeed } from './open.ts'
 export { listFeeds } from './status.ts'
 export type {
@@ -14,5 +14,6 @@ export type {
   FeedStatus,
   FeedWaitOptions,
   PeerFeedStatus,
+  ReadOptions,
   SaveFeedOptions,
 } from './types.ts'

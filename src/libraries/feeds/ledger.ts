@@ -1,48 +1,38 @@
 // Saves what a node knows of others: the receipts of readers, its keepers, and what writers have declared gone.
 // Spec: feeds.md.
 
-import { WireError } from '../../../protocol/base/errors.ts'
 import type { Done, Have, Receipt } from '../../../protocol/feeds/feeds.ts'
 import { Losses } from '../../../protocol/feeds/losses.ts'
+import { isCalled, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
 import { Receipts } from '../../../protocol/feeds/receipts.ts'
+import { admit, Roster } from '../../../protocol/feeds/roster.ts'
 import { decodePeers, encodePeers, type SavedPeers } from '../../../protocol/feeds/saved.ts'
-import { type Alarm, type Scope, UsageError } from '../kit.ts'
-import type { Member } from './links.ts'
+import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import type { Alarm, Lyre, Scope } from '../kit.ts'
+import { keyOf, type Member } from './links.ts'
 import type { FeedSettings } from './options.ts'
 import type { Reports } from './reports.ts'
-import type { Journal, Store } from './store/types.ts'
+import { loadState } from './store/journal.ts'
+import type { Store } from './store/types.ts'
 
 /** Peers repeat all of this when they enter, so it is saved rarely, and more rarely on a card that `syncMs` spares. */
 const [SOON_MS, SAVE_MS, SPARING_MS] = [2_000, 30_000, 300_000]
 const BYTES_MAX = 262_144
 
-/** The state in a journal. @throws UsageError if a later version of Lyre has saved it; the errors of the disk. */
-export async function loadState<State>(
-  journal: Journal,
-  decode: (bytes: Uint8Array) => State,
-  feed: string,
-): Promise<State | undefined> {
-  const bytes = await journal.load()
-  try {
-    return bytes && decode(bytes)
-  } catch (cause) {
-    if (!(cause instanceof WireError)) throw cause
-    throw new UsageError(`a later version of Lyre has saved the feed ${feed}: update Lyre`, {
-      cause,
-    })
-  }
-}
-
 /** What one feed remembers of other nodes. */
 export class Ledger {
   readonly receipts = new Receipts()
   readonly losses = new Losses()
-  /** The receipts of this node's reader, by origin. Its position saves them. */
+  /** Called when somebody asks to forget a reader, which may be that of this folder. */
+  onForget: (word: string) => void = () => {}
+  /** The receipts of this node's reader, by ownKeyOf(). Its position saves them. */
   readonly #own = new Map<string, Receipt>()
   readonly #store: Store
   readonly #settings: FeedSettings
   readonly #reports: Reports
   readonly #alarm: Alarm
+  readonly #lyre: Lyre
+  #roster: Roster | undefined
   #isChanged = false
 
   /** @throws as loadState(). */
@@ -54,6 +44,7 @@ export class Ledger {
     context: { scope: Scope; store: Store; settings: FeedSettings; reports: Reports },
     saved: SavedPeers | undefined,
   ) {
+    this.#lyre = context.scope.lyre
     this.#store = context.store
     this.#settings = context.settings
     this.#reports = context.reports
@@ -68,14 +59,19 @@ export class Ledger {
   }
 
   get others(): Receipt[] {
-    return [...this.receipts.all].filter((receipt) => this.#own.get(receipt.origin) !== receipt)
+    return [...this.receipts.all].filter((receipt) => this.#own.get(ownKeyOf(receipt)) !== receipt)
+  }
+
+  get roster(): Roster {
+    this.#roster ??= new Roster(this.receipts.all)
+    return this.#roster
   }
 
   /** A receipt without trails ends the one before it. */
   handleOwn(receipt: Receipt): void {
-    if (receipt.trails.length === 0) this.#own.delete(receipt.origin)
-    else this.#own.set(receipt.origin, receipt)
-    this.receipts.put(receipt, false)
+    if (receipt.trails.length === 0) this.#own.delete(ownKeyOf(receipt))
+    else this.#own.set(ownKeyOf(receipt), receipt)
+    this.#put(receipt, false)
   }
 
   handleHello({ uuid, key, isKeeper }: Member): void {
@@ -91,13 +87,27 @@ export class Ledger {
 
   /** @returns whether the receipt counts. */
   handleDone({ receipt, isCarried }: Done): boolean {
-    const { origin, reader, name } = receipt
+    const { origin, name, trails, isForgotten } = receipt
+    if (isForgotten && trails.length === 0) return this.forget(name)
     const isHeld = this.#store.logs().some((log) => log.origin === origin)
-    if (!isHeld || this.#own.get(origin)?.reader === reader) return false
-    const isNew = this.receipts.of(origin, name).length === 0
-    if (!this.receipts.put(receipt, isCarried)) return false
-    this.#saveLater(isNew)
+    const own = this.#own.get(ownKeyOf(receipt))
+    if (!isHeld || (own !== undefined && !own.isForgotten)) return false
+    const isNew = !this.receipts.of(origin, name).some(({ reader }) => reader === receipt.reader)
+    if (!this.#put(receipt, isCarried)) return false
+    this.#saveLater(isNew || isForgotten === true)
     return true
+  }
+
+  /** Forgets the absent readers with this name or id. @returns whether there was one. */
+  forget(word: string): boolean {
+    const keys = this.#lyre.peers().map((peer) => readerKeyOf(keyOf(peer), peer.headers[ID_HEADER]))
+    const receipts = this.others.filter(
+      (it) => isCalled(it, word) && !it.isForgotten && !keys.includes(it.reader),
+    )
+    for (const receipt of receipts) this.#put({ ...receipt, isForgotten: true }, false)
+    if (receipts.length > 0) this.#saveLater(true)
+    this.onForget(word)
+    return receipts.length > 0
   }
 
   /** Saves what has changed, with the next sync if there is `syncMs`. It never rejects. */
@@ -106,7 +116,7 @@ export class Ledger {
     if (!this.#isChanged) return
     this.#isChanged = false
     const { keepers, words } = this.losses
-    const bytesMax = Math.min(BYTES_MAX, this.#settings.bytesMax / 16)
+    const bytesMax = Math.min(BYTES_MAX, this.#store.bytesMax / 16)
     const state = encodePeers({ keepers, words, receipts: this.others }, bytesMax)
     try {
       const journal = this.#store.journal('peers')
@@ -119,9 +129,22 @@ export class Ledger {
     }
   }
 
+  #put(receipt: Receipt, isCarried: boolean): boolean {
+    const known = this.receipts
+      .of(receipt.origin, receipt.name)
+      .find((it) => it.reader === receipt.reader && !it.isTransient === !receipt.isTransient)
+    const results = admit(receipt, isCarried, known).map((each) => this.receipts.put(...each))
+    this.#roster = undefined
+    return results.includes(true)
+  }
+
   #saveLater(isSoon: boolean): void {
     const { syncMs } = this.#settings
     this.#isChanged = true
     this.#alarm.within(isSoon ? SOON_MS : syncMs > 0 ? SPARING_MS : SAVE_MS)
   }
+}
+
+function ownKeyOf({ origin, reader }: Receipt): string {
+  return `${origin} ${reader}`
 }

@@ -11,6 +11,7 @@ import {
   type Hello,
 } from '../../../protocol/feeds/feeds.ts'
 import { Assembler, PART_BYTES_MIN, splitMessage } from '../../../protocol/feeds/parts.ts'
+import { readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Channel, Scope, SlowPeers } from '../kit.ts'
@@ -90,6 +91,15 @@ export class Links {
   /** The other nodes that have said HELLO. */
   get members(): Member[] {
     return [...this.#links.values()].flatMap(({ member }) => member ?? [])
+  }
+
+  /** The key of its receipts, if it is a reader with a disk. */
+  readerKeyOf({ uuid, key }: Member): string {
+    const { lyre } = this.#scope
+    return readerKeyOf(
+      key,
+      uuid === lyre.uuid ? lyre.stableId : lyre.peer(uuid)?.headers[ID_HEADER],
+    )
   }
 
   /** Tells all members, also this node, what it does from now on. */

@@ -66,6 +66,7 @@ async function open(
   const store = await openStore(scope.lyre, name, {
     ...settings,
     onChange: () => feed?.handleChange(),
+    readOf: (log) => feed?.readOf(log) ?? [],
     onProblem: (problem) => reports.handleStoreProblem(problem),
   })
   try {

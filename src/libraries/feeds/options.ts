@@ -8,21 +8,28 @@ import { isChannelName } from '../../../protocol/channels/channels.ts'
 import { ENTRY_BYTES_MAX, type Entry } from '../../../protocol/feeds/batch.ts'
 import { encodeValueOrThrow } from '../../../protocol/values/values.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
-import { checkNumber, checkType, type Lyre, refuseUnknownOptions, UsageError } from '../kit.ts'
-import type { AppendOptions, FeedOptions } from './types.ts'
+import {
+  checkNumber,
+  checkSignal,
+  checkType,
+  type Lyre,
+  refuseUnknownOptions,
+  shown,
+  UsageError,
+  warnOfUnknownOptions,
+} from '../kit.ts'
+import type { GivenLimits } from './store/types.ts'
+import type { AppendOptions, FeedOptions, ReadOptions } from './types.ts'
 
 const NAME_BYTES_MAX = 128
 const BYTES_MIN = 65_536
-const BYTES_DEFAULT = 64 * 1_024 * 1_024
 /** The least that carries the shortest part, with the headers of a whisper and a channel. */
 const MESSAGE_BYTES_MIN = 1_024
 const MESSAGE_FRAMES_MIN = 3
 const ID = /^([\da-f]{16})-([1-9]\d{0,14})(?:@(.+))?$/s
 
-/** The options of a feed, with their defaults. */
-export interface FeedSettings {
-  readonly bytesMax: number
-  readonly keepMs: number | undefined
+/** The options of a feed, with their defaults. The store has those of the limits. */
+export interface FeedSettings extends GivenLimits {
   readonly syncMs: number
   readonly keeper: boolean
   readonly memory: boolean
@@ -48,12 +55,16 @@ export function settingsOf(lyre: Lyre, name: string, options: FeedOptions): Feed
   refuseUnknownOptions('openFeed()', options, {
     bytesMax: true,
     keepMs: true,
+    whenFull: true,
     syncMs: true,
     keeper: true,
     memory: true,
   })
-  const { bytesMax = BYTES_DEFAULT, keepMs, syncMs = 0, keeper = false, memory = false } = options
-  checkNumber('bytesMax', bytesMax, { min: BYTES_MIN })
+  const { bytesMax, keepMs, whenFull, syncMs = 0, keeper = false, memory = false } = options
+  if (whenFull !== undefined && whenFull !== 'delete' && whenFull !== 'refuse') {
+    throw new UsageError(`whenFull is 'delete' or 'refuse', not ${shown(whenFull)}`)
+  }
+  if (bytesMax !== undefined) checkNumber('bytesMax', bytesMax, { min: BYTES_MIN })
   checkNumber('syncMs', syncMs, { min: 0 })
   if (keepMs !== undefined && keepMs !== Number.POSITIVE_INFINITY)
     checkNumber('keepMs', keepMs, { min: 1 })
@@ -70,7 +81,27 @@ export function settingsOf(lyre: Lyre, name: string, options: FeedOptions): Feed
       `a feed needs limits.messageBytesMax of at least ${MESSAGE_BYTES_MIN}, and limits.messageFramesMax of at least ${MESSAGE_FRAMES_MIN}`,
     )
   }
-  return { bytesMax, keepMs, syncMs, keeper, memory }
+  return { bytesMax, keepMs, whenFull, syncMs, keeper, memory }
+}
+
+/** The options of read(), after their checks. */
+export interface ReadSettings extends Omit<ReadOptions, 'from'> {
+  readonly from: 'start' | 'now' | EntryId | undefined
+}
+
+/** @throws UsageError if an option of read() is wrong. */
+export function readSettingsOf(lyre: Lyre, options: ReadOptions): ReadSettings {
+  const names = { signal: true, from: true, peek: true, orderWaitMs: true, idleMs: true } as const
+  warnOfUnknownOptions(lyre, 'read()', options, names)
+  const { from, peek = false, orderWaitMs, idleMs } = options
+  checkType('peek', peek, 'boolean')
+  for (const [name, ms] of Object.entries({ orderWaitMs, idleMs })) {
+    if (ms !== undefined && ms !== Number.POSITIVE_INFINITY) checkNumber(name, ms, { min: 0 })
+  }
+  const rest = { signal: checkSignal(options.signal), peek, orderWaitMs, idleMs }
+  if (from === undefined || from === 'start' || from === 'now') return { ...rest, from }
+  if (typeof from === 'string' && ID.test(from)) return { ...rest, from: parseId(from) }
+  throw new UsageError(`from (--from) is start, now, or the id of an entry, not ${shown(from)}`)
 }
 
 /** @throws UsageError if an argument of append() is wrong. */

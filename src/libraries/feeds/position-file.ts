@@ -1,7 +1,9 @@
 // Saves the position of a reader, and makes its receipts.
 // Spec: feeds.md.
 
-import { Position } from '../../../protocol/feeds/position.ts'
+import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
+import type { Receipt } from '../../../protocol/feeds/feeds.ts'
+import { isCalled, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
 import {
   decodePosition,
   encodePosition,
@@ -9,7 +11,7 @@ import {
 } from '../../../protocol/feeds/saved.ts'
 import type { Alarm } from '../kit.ts'
 import type { FeedContext } from './context.ts'
-import { loadState } from './ledger.ts'
+import { loadState } from './store/journal.ts'
 import type { Store } from './store/types.ts'
 
 /** How much work a power cut can repeat. */
@@ -17,14 +19,14 @@ const SAVE_MS = 5_000
 
 /** The position of the reader of one feed, over all its calls of read(). */
 export class PositionFile {
-  readonly position: Position
-  /** Whether the reader has skipped an entry for another node. */
-  hasSkipped: boolean
+  readonly bookmark: Bookmark
   readonly #context: FeedContext
   readonly #saved: () => void
   readonly #alarm: Alarm
   #isUnsaved = false
+  #isRenewed = false
   #isClosed = false
+  #saving: Promise<void> = Promise.resolve()
 
   /** @throws as loadState(). */
   static load(store: Store, feed: string): Promise<SavedPosition | undefined> {
@@ -33,48 +35,51 @@ export class PositionFile {
 
   /** @param saved called when the ledger has new receipts. */
   constructor(context: FeedContext, loaded: SavedPosition | undefined, saved: () => void) {
-    const { name, key } = context.links.self
-    // A cloned card with a new name may have skipped the entries for that name (feeds.md 4.6).
-    const isForeign = loaded?.hasSkipped && name === key && loaded.name !== name
-    const own = isForeign ? undefined : loaded
-    this.position = new Position(own?.origins)
-    this.hasSkipped = own?.hasSkipped ?? false
+    this.bookmark = new Bookmark(loaded)
     this.#context = context
     this.#saved = saved
     this.#alarm = context.scope.alarm(() => void this.save(false))
-    this.#issue(this.position.takeChanged())
+    this.#issue(this.#takeReceipts(true))
+    context.ledger.onForget = (word) => this.#forget(word)
+  }
+
+  /** See `Feed.readerName`. */
+  get readerName(): string | undefined {
+    const [latest] = this.bookmark.parts
+    return latest && this.#readerOf(latest.name).name
+  }
+
+  /** A reader begins under the name of this node. */
+  use(): void {
+    const { bookmark } = this
+    const { key } = this.#context.links.self
+    const [latest] = bookmark.parts
+    const isNews = bookmark.isForgotten || (latest !== undefined && latest.name !== key)
+    bookmark.use(key)
+    if (isNews) this.saveAll()
   }
 
   saveSoon(): void {
-    if (this.position.isChanged) this.#alarm.within(SAVE_MS)
+    if (this.bookmark.parts[0]?.position.isChanged) this.#alarm.within(SAVE_MS)
+  }
+
+  /** Something has changed that concerns all receipts. */
+  saveAll(): void {
+    this.#isRenewed = true
+    void this.save()
   }
 
   /**
    * Saves what has changed. Receipts also go out if the disk fails, because the handler has finished. It never rejects.
    * @param isUrgent false lets the position wait for the next sync of `syncMs`.
    */
-  async save(isUrgent = true): Promise<void> {
+  save(isUrgent = true): Promise<void> {
     this.#alarm.clear()
-    const { store, settings, links, reports } = this.#context
-    const changed = this.position.takeChanged()
-    if (this.#isClosed || (changed.length === 0 && !this.#isUnsaved)) return
-    const { hasSkipped } = this
-    const state = encodePosition({
-      name: links.self.name,
-      hasSkipped,
-      origins: this.position.all(),
-    })
-    this.#isUnsaved = false
-    try {
-      if (isUrgent || settings.syncMs === 0) await store.journal('position').save(state)
-      else store.journal('position').saveLater(state)
-      reports.handleSuccess('save its position')
-    } catch (error) {
-      this.#isUnsaved = true
-      reports.handleFailure('save its position', error)
-    }
-    this.#issue(changed)
-    this.#saved()
+    const receipts = this.#takeReceipts(this.#isRenewed)
+    const isDue = receipts.length > 0 || this.#isUnsaved || this.#isRenewed
+    const saved = isDue && !this.#isClosed ? this.bookmark.saved : undefined
+    if (saved !== undefined) this.#saving = this.#write(encodePosition(saved), receipts, isUrgent)
+    return this.#saving
   }
 
   /** Saves for the last time. */
@@ -84,12 +89,54 @@ export class PositionFile {
     await saving
   }
 
-  #issue(origins: readonly string[]): void {
-    const { ledger, links, settings } = this.#context
-    const { key: reader, name } = links.self
-    for (const origin of origins) {
-      const trails = this.position.trailsOf(origin)
-      ledger.handleOwn({ reader, name, origin, trails, isTransient: settings.memory })
+  async #write(state: Uint8Array, receipts: readonly Receipt[], isUrgent: boolean): Promise<void> {
+    const { store, settings, reports } = this.#context
+    this.#isUnsaved = false
+    this.#isRenewed = false
+    try {
+      if (isUrgent || settings.syncMs === 0) await store.journal('position').save(state)
+      else store.journal('position').saveLater(state)
+      reports.handleSuccess('save its position')
+    } catch (error) {
+      this.#isUnsaved = true
+      reports.handleFailure('save its position', error)
+      this.#alarm.within(SAVE_MS)
     }
+    this.#issue(receipts)
+    this.#saved()
+  }
+
+  #forget(word: string): void {
+    const [latest] = this.bookmark.parts
+    if (latest === undefined || this.#context.links.self.isReader) return
+    if (!isCalled(this.#readerOf(latest.name), word)) return
+    this.bookmark.isForgotten = true
+    this.saveAll()
+  }
+
+  #readerOf(key: string): Pick<Receipt, 'reader' | 'name'> {
+    const { scope, links, settings } = this.#context
+    const reader = readerKeyOf(key, settings.memory ? undefined : scope.lyre.stableId)
+    return { reader, name: key === links.self.key ? links.self.name : key }
+  }
+
+  /** The receipts that have changed, or all. Former names of the folder will not return (feeds.md 7.7). */
+  #takeReceipts(isAll: boolean): Receipt[] {
+    const { bookmark } = this
+    const isTransient = this.#context.settings.memory
+    return bookmark.parts.flatMap(({ name, position }, index) => {
+      const changed = position.takeChanged()
+      const origins = isAll ? new Set([...changed, ...position.all().map(([it]) => it)]) : changed
+      const isForgotten = index > 0 || bookmark.isForgotten
+      return [...origins].flatMap((origin) => {
+        const trails = position.trailsOf(origin)
+        if (isForgotten && trails.length === 0) return []
+        return { ...this.#readerOf(name), origin, trails, isTransient, isForgotten }
+      })
+    })
+  }
+
+  #issue(receipts: readonly Receipt[]): void {
+    for (const receipt of receipts) this.#context.ledger.handleOwn(receipt)
   }
 }

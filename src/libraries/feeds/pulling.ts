@@ -1,9 +1,8 @@
 // Runs a puller on the links and the clock, and passes what it has fetched to a reader or a keeper.
 // Spec: feeds.md.
 
-import type { Delivery } from '../../../protocol/feeds/deliveries.ts'
 import type { Answer, Have } from '../../../protocol/feeds/feeds.ts'
-import { Puller, type PullerOptions } from '../../../protocol/feeds/puller.ts'
+import { type Arrival, Puller, type PullerOptions } from '../../../protocol/feeds/puller.ts'
 import { Alarm } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import type { Member } from './links.ts'
@@ -13,6 +12,8 @@ const IDS = 2 ** 40
 /** A puller at work. Its instants are those of uptime(), because entries also age while the machine sleeps. */
 export class Pulling {
   readonly puller: Puller
+  /** Called before the puller gets a HAVE. */
+  onHave: (have: Have) => void = () => {}
   readonly #context: FeedContext
   readonly #alarm: Alarm
   /** The writers for which there is the problem `feed-waiting`. */
@@ -33,6 +34,7 @@ export class Pulling {
 
   handleMessage({ uuid, name }: Member, message: Have | Answer): void {
     const now = this.#context.clock.uptime()
+    if (message.type === 'have' && !this.#hasEnded) this.onHave(message)
     if (message.type === 'batch') this.puller.handleAnswer(uuid, message, now)
     else if (!this.puller.handleHave(uuid, message, now)) {
       this.#context.reports.refuse(name, 'it has more logs than a node remembers')
@@ -58,7 +60,7 @@ export class Pulling {
   }
 
   /** Passes one delivery after the other, until end(). @param consume returns false if it wants the entries again. */
-  async run(consume: (delivery: Delivery) => Promise<boolean>): Promise<void> {
+  async run(consume: (delivery: Arrival) => Promise<boolean>): Promise<void> {
     while (!this.#hasEnded) {
       const delivery = this.puller.take()
       if (delivery === undefined) await this.#woken()

@@ -2,19 +2,29 @@
 // Spec: feeds.md.
 
 import type { Batch, Entry } from '../../../protocol/feeds/batch.ts'
+import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
 import { type Delivery, runsOf } from '../../../protocol/feeds/deliveries.ts'
 import type { Gap } from '../../../protocol/feeds/gaps.ts'
+import { finishedIn, handledIn, type Trail } from '../../../protocol/feeds/history.ts'
 import type { Mark } from '../../../protocol/feeds/marks.ts'
-import { rangeAt } from '../../../protocol/feeds/ranges.ts'
+import type { Position } from '../../../protocol/feeds/position.ts'
+import type { Arrival } from '../../../protocol/feeds/puller.ts'
+import { countOf, intersect, type Range, rangeAt } from '../../../protocol/feeds/ranges.ts'
+import { Alarm, UsageError } from '../kit.ts'
 import { bulkOf } from './bulk.ts'
 import type { FeedContext } from './context.ts'
-import { formatId, valueOfEntry } from './options.ts'
+import { formatId, type ReadSettings, valueOfEntry } from './options.ts'
 import type { PositionFile } from './position-file.ts'
 import { Pulling } from './pulling.ts'
+import { Seeking } from './seeking.ts'
 import type { FeedEntry, FeedGap } from './types.ts'
 
 /** A handler that blocks, such as one that syncs a file, would hold up heartbeats, signals and saving for a whole backlog. */
 const TURN_MS = 20
+/** How long nodes have to come up with the entry `from`. */
+const SEEK_MS = 10_000
+/** How often an idle reader looks whether entries are still on their way. */
+const BUSY_MS = 100
 
 /** What a reading calls. What they throw ends it. */
 export interface ReadingHandlers {
@@ -25,98 +35,198 @@ export interface ReadingHandlers {
 /** The reader of a feed, until it ends. */
 export class Reading {
   readonly pulling: Pulling
+  /** Whether the handler has an entry that it has not finished. */
+  isHandling = false
   readonly #context: FeedContext
-  readonly #file: PositionFile
+  /** Undefined for a peek. */
+  readonly #file: PositionFile | undefined
+  readonly #bookmark: Bookmark
+  readonly #position: Position
+  readonly #seeking: Seeking
   readonly #handlers: ReadingHandlers
+  readonly #idleMs: number
   #turnEndsAt = 0
+  #handledAt: number
+  #isCalling = false
 
-  constructor(context: FeedContext, file: PositionFile, handlers: ReadingHandlers) {
-    const { position } = file
+  constructor(
+    context: FeedContext,
+    file: PositionFile,
+    handlers: ReadingHandlers,
+    { from, peek, orderWaitMs, idleMs = Number.POSITIVE_INFINITY }: ReadSettings,
+  ) {
+    const { clock, links } = context
     this.#context = context
-    this.#file = file
+    this.#file = peek ? undefined : file
+    this.#file?.use()
+    const bookmark = peek ? new Bookmark(file.bookmark.saved) : file.bookmark
+    const position = bookmark.use(links.self.key)
+    this.#bookmark = bookmark
+    this.#position = position
     this.#handlers = handlers
+    this.#idleMs = idleMs
+    this.#handledAt = clock.now()
+    this.#seeking = new Seeking({ bookmark, position, clock }, from, () => this.#file?.saveAll())
     this.pulling = new Pulling(context, {
       isKeeper: false,
+      orderWaitMs,
+      sought: this.#seeking.sought,
       trailsOf: (origin) => position.trailsOf(origin),
       anchor: (origin, tip, finished) => position.anchor(origin, tip, finished),
     })
+    this.pulling.onHave = (have) => this.#seeking.handleHave(have)
   }
 
-  /** Resolves after `pulling.end()`, when the handler has finished. @throws what a handler throws. */
-  run(): Promise<void> {
-    return this.pulling.run(async (delivery) => {
-      if (delivery.gap === undefined) await this.#context.reports.reads.watch(this.#read(delivery))
-      else await this.#miss(delivery, delivery.gap)
-      return true
+  /** Whether the caller is the handler itself, before its first `await`. */
+  get isCalling(): boolean {
+    return this.#isCalling
+  }
+
+  /** Resolves after `pulling.end()`, when the handler has finished. @throws what a handler throws; UsageError if `from` is not found. */
+  async run(): Promise<void> {
+    const { clock, reports } = this.#context
+    let unfound: Seeking['sought']
+    const seekAlarm = new Alarm(clock, () => {
+      unfound = this.#seeking.sought
+      if (unfound !== undefined) this.pulling.end()
     })
+    const idleAlarm: Alarm = new Alarm(clock, () => this.#checkIdle(idleAlarm))
+    if (this.#seeking.sought !== undefined) seekAlarm.within(SEEK_MS)
+    idleAlarm.set(this.#handledAt + this.#idleMs)
+    try {
+      await this.pulling.run(async (delivery) => {
+        if (delivery.gap === undefined) await reports.reads.watch(this.#read(delivery))
+        else await this.#miss(delivery, delivery.gap)
+        return true
+      })
+    } finally {
+      this.isHandling = false
+      for (const alarm of [seekAlarm, idleAlarm]) alarm.close()
+    }
+    if (unfound === undefined) return
+    throw new UsageError(
+      `no present node knows the entry ${formatId({ ...unfound, to: undefined })} of the feed ${reports.feed}: check the id, or start its writer or a keeper`,
+    )
+  }
+
+  #checkIdle(alarm: Alarm): void {
+    const { clock } = this.#context
+    const { pulling } = this
+    const idleAt = this.#handledAt + this.#idleMs
+    // The puller may have a timer that is due at the same instant.
+    pulling.proceed()
+    if (clock.now() < idleAt) alarm.set(idleAt)
+    else if (pulling.puller.isBusy(clock.uptime())) alarm.within(BUSY_MS)
+    else {
+      pulling.puller.warnNow(clock.uptime())
+      pulling.proceed()
+      pulling.end()
+    }
   }
 
   async #miss({ remote }: Delivery, gap: Gap): Promise<void> {
     const { origin, writer } = remote.log
-    const { count, cause } = gap
+    const { cause } = gap
+    const former = finishedIn(this.#bookmark.formerTrailsOf(origin), remote.marks)
+    const count = gap.count - countOf(intersect(intersect([gap], remote.unread), former))
     if (count > 0) this.#handlers.gap({ writer, count, cause })
     await bulkOf(this.#handlers.entry)?.([])
     const mark = remote.marks.find(({ last }) => last >= gap.last) ?? (remote.marks.at(-1) as Mark)
     const last = Math.max(mark.first, Math.min(mark.last, gap.last))
-    this.#file.position.open(origin, remote.marks, { ...mark, last })(gap, true)
-    if (count > 0) this.#context.reports.handleGap({ writer, count, cause })
-    this.#file.saveSoon()
+    this.#position.open(origin, remote.marks, { ...mark, last })(gap, true)
+    if (count > 0 && this.#file) this.#context.reports.handleGap({ writer, count, cause })
+    this.#file?.saveSoon()
   }
 
-  async #read(delivery: Delivery): Promise<void> {
+  async #read(delivery: Arrival): Promise<void> {
     const { remote, measuredAt } = delivery
     const { clock, links, reports } = this.#context
-    const file = this.#file
-    const inBulk = await this.#passInBulk(delivery)
+    const { origin } = remote.log
+    const formerTrails = this.#bookmark.formerTrailsOf(origin)
+    const inBulk = await this.#passInBulk(delivery, formerTrails)
     // uptime() asks the system each time, so only entries that can expire get it.
     const offsetMs = clock.uptime() - clock.now()
     for (const { mark, marks, batches } of runsOf(delivery)) {
-      const finish = file.position.open(remote.log.origin, marks, mark)
+      const finish = this.#position.open(origin, marks, mark)
+      const [former, handled] = [finishedIn(formerTrails, marks), handledIn(formerTrails, marks)]
       for (const batch of batches) {
         for (const [index, entry] of batch.entries.entries()) {
           if (clock.now() >= this.#turnEndsAt) await this.#giveWay()
-          if (this.pulling.hasEnded) return
+          // Entries that the handler has got in bulk are finished, also if the reading ends.
+          if (this.pulling.hasEnded && inBulk === undefined) return
           const number = batch.first + index
           if (rangeAt(remote.finished, number)) continue
-          const isOurs = entry.to === undefined || entry.to === links.self.name
+          const { to } = entry
+          const isDue = this.#isDue(delivery, batch, entry, number, former)
           const now = entry.expiresMs === undefined ? clock.now() + offsetMs : clock.uptime()
-          const agedMs = now - measuredAt
-          const given = inBulk
-            ? inBulk.get(number)
-            : isOurs
-              ? this.#entryOf(delivery, batch, entry, number, agedMs)
-              : undefined
-          if (given !== undefined) {
-            await this.#handlers.entry(given)
-            reports.entries.read++
+          let given = inBulk?.get(number)
+          if (isDue && inBulk === undefined) {
+            given = this.#entryOf(delivery, batch, entry, number, now - measuredAt)
+            if (given !== undefined) await this.#call(given)
+            this.isHandling = false
           }
-          file.hasSkipped ||= !isOurs
-          finish({ first: number, last: number }, isOurs && given === undefined)
-          if (isOurs && entry.to !== undefined) await file.save()
-          else file.saveSoon()
+          if (given !== undefined) {
+            reports.entries.read++
+            this.#handledAt = clock.now()
+          }
+          const isForOther = to !== undefined && to !== links.self.name
+          if (isForOther) this.#bookmark.handleSkip(to)
+          const wasHandled = to === undefined && rangeAt(handled, number) !== undefined
+          finish({ first: number, last: number }, !(given || isForOther || wasHandled))
+          if (isDue && to !== undefined && inBulk === undefined) await this.#file?.save()
+          else this.#file?.saveSoon()
         }
       }
     }
+    if (inBulk !== undefined && [...inBulk.values()].some(({ to }) => to)) await this.#file?.save()
+  }
+
+  /** Whether an entry is for the handler, unless it has expired. @param former what the folder has finished under other names. */
+  #isDue(
+    { arrivedAt }: Arrival,
+    { age }: Batch,
+    { to }: Entry,
+    number: number,
+    former: readonly Range[],
+  ): boolean {
+    // Ages are whole milliseconds.
+    if (arrivedAt - age.ms + 1 < this.#seeking.startAt) return false
+    return to === undefined ? !rangeAt(former, number) : to === this.#context.links.self.name
   }
 
   /** @returns the entries that the handler has got, by number. Undefined if it takes only one at a time. */
-  async #passInBulk(delivery: Delivery): Promise<Map<number, FeedEntry> | undefined> {
+  async #passInBulk(
+    delivery: Arrival,
+    formerTrails: readonly Trail[],
+  ): Promise<Map<number, FeedEntry> | undefined> {
     const bulk = bulkOf(this.#handlers.entry)
     if (bulk === undefined) return undefined
-    const { clock, links } = this.#context
-    const agedMs = clock.uptime() - delivery.measuredAt
+    const agedMs = this.#context.clock.uptime() - delivery.measuredAt
     const entries = new Map<number, FeedEntry>()
-    for (const batch of delivery.batches) {
-      for (const [index, entry] of batch.entries.entries()) {
-        const number = batch.first + index
-        const isOurs = entry.to === undefined || entry.to === links.self.name
-        if (!isOurs || rangeAt(delivery.remote.finished, number)) continue
-        const given = this.#entryOf(delivery, batch, entry, number, agedMs)
-        if (given !== undefined) entries.set(number, given)
+    for (const { marks, batches } of runsOf(delivery)) {
+      const former = finishedIn(formerTrails, marks)
+      for (const batch of batches) {
+        for (const [index, entry] of batch.entries.entries()) {
+          const number = batch.first + index
+          if (rangeAt(delivery.remote.finished, number)) continue
+          if (!this.#isDue(delivery, batch, entry, number, former)) continue
+          const given = this.#entryOf(delivery, batch, entry, number, agedMs)
+          if (given !== undefined) entries.set(number, given)
+        }
       }
     }
     await bulk([...entries.values()])
     return entries
+  }
+
+  #call(entry: FeedEntry): unknown {
+    this.isHandling = true
+    this.#isCalling = true
+    try {
+      return this.#handlers.entry(entry)
+    } finally {
+      this.#isCalling = false
+    }
   }
 
   async #giveWay(): Promise<void> {

@@ -1,14 +1,22 @@
 // The problems and counters of one feed.
 
-import { type MetricSource, type Progress, type Scope, UsageError } from '../kit.ts'
+import { type Alarm, type MetricSource, type Progress, type Scope, UsageError } from '../kit.ts'
+import { FeedFullError } from './errors.ts'
 import type { StoreProblem } from './store/types.ts'
 import type { FeedGap, FeedStatus } from './types.ts'
+
+/** How often a full feed looks whether its readers have made room. */
+const FULL_CHECK_MS = 5_000
+const DAY_MS = 86_400_000
 
 /** What a feed tells its node. */
 export class Reports {
   readonly entries = { appended: 0, read: 0, kept: 0, expired: 0, missed: 0 }
   readonly feed: string
   readonly reads: Progress
+  /** See `Store.isPinned`. */
+  isPinned: () => boolean = () => false
+  readonly #fullAlarm: Alarm
   readonly #appends: Progress
   readonly #scope: Scope
   #refusedCount = 0
@@ -16,6 +24,10 @@ export class Reports {
   constructor(scope: Scope, feed: string) {
     this.#scope = scope
     this.feed = feed
+    this.#fullAlarm = scope.alarm(() => {
+      if (this.isPinned()) this.#fullAlarm.within(FULL_CHECK_MS)
+      else scope.settle('feed-full', feed)
+    })
     const progressOf = (code: string, text: string) => scope.progress({ code, subject: feed, text })
     this.#appends = progressOf(
       'append-stuck',
@@ -44,10 +56,14 @@ export class Reports {
     try {
       const result = await appending
       this.handleSuccess('append')
+      if (this.#fullAlarm.isSet) this.#scope.settle('feed-full', this.feed)
       return result
     } catch (error) {
       const text = `the feed ${this.feed} cannot store new entries: ${(error as Error).message}`
-      if (!(error instanceof UsageError))
+      if (error instanceof FeedFullError) {
+        this.#scope.raise('feed-full', error.message, { subject: this.feed, topic: this.feed })
+        this.#fullAlarm.within(FULL_CHECK_MS)
+      } else if (!(error instanceof UsageError))
         this.#scope.note('feed-unwritten', text, { subject: this.feed, topic: 'append' })
       throw error
     } finally {
@@ -61,7 +77,22 @@ export class Reports {
     else if (problem.kind === 'disk') {
       scope.tell('feed-unwritten', problem.text, { topic: '' })
       scope.note('feed-unwritten', problem.text, { subject, topic: problem.action })
+    } else if (problem.kind === 'shrunk') {
+      const text = `the disk is full at ${problem.bytes} bytes of the feed ${subject}, which has deleted its oldest entries: free the disk, or lower bytesMax (--max)`
+      scope.tell('feed-shrunk', text, { topic: subject, quietMs: DAY_MS })
+      scope.lose('feed-shrunk', 1, () => text, { subject, severity: 'warning' })
+    } else if (problem.kind === 'dropped') {
+      const textOf = (sum: number) =>
+        `the feed ${subject} has no room for more writers, and has deleted ${sum} unread entries, the last of ${problem.writer}: start its readers, raise bytesMax (--max), or give each writer a state folder`
+      scope.tell('feed-dropped', textOf(problem.count), { topic: subject })
+      scope.lose('feed-dropped', problem.count, textOf, { subject })
     } else this.handleSuccess(problem.action)
+  }
+
+  /** The node stops while the handler runs. */
+  handleCutOff(): void {
+    const text = `the node stops before the reader of the feed ${this.feed} has finished its entry, which will come again: give stop() a longer lingerMs, and do not await it in the handler`
+    this.#scope.tell('stop-hook-failed', text)
   }
 
   handleDamage(text: string, topic: string): void {
@@ -78,6 +109,7 @@ export class Reports {
     const textOf = (sum: number) => `${sum} entries of ${writer} in the feed ${this.feed} ${fate}`
     const topic = `${this.feed} ${writer} ${cause}`
     this.entries.missed += count
+    this.#scope.tell('feed-gap', textOf(count), { topic })
     this.#scope.lose('feed-gap', count, textOf, { subject: this.feed, topic })
   }
 
@@ -90,7 +122,8 @@ export class Reports {
 
   samples({ bytes, readers }: FeedStatus): ReturnType<MetricSource> {
     const { feed } = this
-    const backlogs = new Map(readers.map(({ name, backlog }) => [name, backlog]))
+    // Of readers with one name, the largest backlog counts.
+    const backlogs = new Map(readers.toReversed().map(({ name, backlog }) => [name, backlog]))
     return {
       lyre_feed_entries_total: Object.entries(this.entries).map(([outcome, value]) => ({
         labels: { feed, outcome },

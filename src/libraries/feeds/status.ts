@@ -4,6 +4,7 @@
 import { isObject } from '../../../protocol/base/plain-data.ts'
 import { FEED_PREFIX } from '../../../protocol/feeds/feeds.ts'
 import { countOf } from '../../../protocol/feeds/ranges.ts'
+import { splitReaderKey } from '../../../protocol/feeds/reader-keys.ts'
 import { type Alarm, type Lyre, perNode, UsageError } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import type { FeedStatus, PeerFeedStatus } from './types.ts'
@@ -21,7 +22,7 @@ const watchStatuses = perNode((lyre) => {
 })
 
 /** The readers with the largest backlogs come first. */
-export function statusOf({ store, links, ledger, settings, reports }: FeedContext): FeedStatus {
+export function statusOf({ store, links, ledger, reports }: FeedContext): FeedStatus {
   const logs = store.logs()
   const { self, members } = links
   const has = {
@@ -30,20 +31,29 @@ export function statusOf({ store, links, ledger, settings, reports }: FeedContex
     keeper: self.isKeeper,
   }
   const entries = logs.reduce((sum, { ranges }) => sum + countOf(ranges), 0)
-  const present = [self, ...members].filter(({ isReader }) => isReader)
-  const keys = new Set(present.map(({ key }) => key))
-  const readers = new Map([
-    ...present.map(({ key, name }) => [key, { name, backlog: entries }] as const),
-    ...ledger.receipts.backlogs(logs, keys),
-  ])
+  const { receipts, roster } = ledger
+  const known = new Set([...receipts.all].map(({ reader }) => reader))
+  const present = new Map<string, { name: string; backlog: number }>()
+  for (const member of [self, ...members].filter(({ isReader }) => isReader)) {
+    const [{ key, name }, full] = [member, links.readerKeyOf(member)]
+    // The receipts of transient readers, and of earlier versions, name no folder.
+    present.set(known.has(full) || !known.has(key) ? full : key, { name, backlog: entries })
+  }
+  const keys = new Set(present.keys())
+  const readers = new Map([...present, ...receipts.backlogs(logs, keys)])
   return {
     name: reports.feed,
     roles: ROLES.filter((role) => has[role]),
     entries,
     bytes: logs.reduce((sum, { bytes }) => sum + bytes, 0),
-    bytesMax: settings.bytesMax,
+    bytesMax: store.bytesMax,
     readers: (logs.length === 0 ? [] : [...readers])
-      .map(([key, reader]) => ({ ...reader, isPresent: keys.has(key) }))
+      .filter(([key]) => keys.has(key) || roster.has(key))
+      .map(([key, reader]) => ({
+        ...reader,
+        ...idOf(splitReaderKey(key).folder),
+        isPresent: keys.has(key),
+      }))
       .sort((one, other) => other.backlog - one.backlog)
       .slice(0, READERS_MAX),
   }
@@ -111,8 +121,17 @@ function readStatus(value: unknown): Omit<FeedStatus, 'name'> | undefined {
     bytesMax,
     readers: readers
       .filter((reader) => typeof reader?.name === 'string' && isCount(reader.backlog))
-      .map(({ name, backlog, isPresent }) => ({ name, backlog, isPresent: isPresent === true })),
+      .map(({ name, id, backlog, isPresent }) => ({
+        name,
+        ...idOf(id),
+        backlog,
+        isPresent: isPresent === true,
+      })),
   }
+}
+
+function idOf(folder: unknown): { id?: string } {
+  return typeof folder === 'string' ? { id: folder.slice(0, 8) } : {}
 }
 
 function isCount(value: unknown): value is number {

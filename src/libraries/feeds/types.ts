@@ -3,12 +3,17 @@
 import type { EventEmitter } from 'eventemitter3'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 
-/** How a node takes part in a feed. */
+/** How a node takes part in a feed. `bytesMax`, `keepMs` and `whenFull` are saved with the feed, and hold until you give others. */
 export interface FeedOptions {
   /** How many bytes this node keeps of the feed. Beyond that, it deletes the oldest entries. At least 64 KiB. Default: 64 MiB. */
   readonly bytesMax?: number | undefined
-  /** How long this node keeps entries, in milliseconds. Default: until `bytesMax` is reached. */
+  /** How long this node keeps entries, in milliseconds. Default: Infinity, which is until `bytesMax` is reached. */
   readonly keepMs?: number | undefined
+  /**
+   * With `refuse`, no limit deletes an entry of this node before all known readers, and at least one, have finished it. append()
+   * then rejects with a FeedFullError. Default: `delete`.
+   */
+  readonly whenFull?: 'delete' | 'refuse' | undefined
   /**
    * Spares an SD card: append() resolves before the entry is synced, and a power cut or a crash can lose the entries of this
    * many milliseconds. Default: 0, which syncs first.
@@ -26,6 +31,26 @@ export interface AppendOptions {
   readonly to?: string | undefined
   /** Readers skip the entry if it is older than this many milliseconds, or if its age is unknown. Default: never. */
   readonly expiresMs?: number | undefined
+}
+
+/** Where read() begins, and when it ends. */
+export interface ReadOptions {
+  /** Ends the call. */
+  readonly signal?: AbortSignal | undefined
+  /**
+   * Moves the position first. `start` reads all entries again. `now` passes those that were appended before the call. The id of an
+   * entry goes back or forward to it, and leaves the position with other writers as it is. Default: the saved position.
+   */
+  readonly from?: string | undefined
+  /** Leaves the saved position as it is, and confirms no entry. Default: false. */
+  readonly peek?: boolean | undefined
+  /**
+   * How long to wait for entries that no present node has, in milliseconds. Then later entries of their writer come first, and the
+   * missing ones follow when they turn up. Default: forever, which keeps the order.
+   */
+  readonly orderWaitMs?: number | undefined
+  /** Ends the call when no entry has come for this many milliseconds, and none is on its way. Default: never. */
+  readonly idleMs?: number | undefined
 }
 
 /** When to stop waiting. */
@@ -51,7 +76,7 @@ export interface FeedEntry<Value = unknown> {
 }
 
 /** The options of saveFeed(). */
-export interface SaveFeedOptions {
+export interface SaveFeedOptions extends Pick<ReadOptions, 'from' | 'orderWaitMs' | 'idleMs'> {
   /** The folder of the files, which is created. Each feed needs its own. */
   readonly to: string
   /** Beyond this size, the oldest file is deleted. At least 64 KiB. Default: 64 MiB. */
@@ -64,7 +89,7 @@ export interface SaveFeedOptions {
 export interface FeedGap {
   readonly writer: string
   readonly count: number
-  /** `retention`: the writer deleted them, because of `bytesMax` or `keepMs`. `damage`: its disk lost them. */
+  /** `retention`: the writer deleted them, because of `bytesMax`, `keepMs` or a full disk. `damage`: its disk lost them. */
   readonly cause: 'retention' | 'damage'
 }
 
@@ -82,9 +107,11 @@ export interface FeedStatus {
   readonly entries: number
   readonly bytes: number
   readonly bytesMax: number
-  /** The readers that it knows, also absent ones unless they had `memory`. `backlog` counts its entries that the reader has not finished. */
+  /** The readers that it knows, also absent ones unless they had `memory` or are forgotten. `backlog` counts its entries that the reader has not finished. */
   readonly readers: readonly {
     readonly name: string
+    /** The first 8 digits of the stable id of its folder. It tells readers with one name apart. */
+    readonly id?: string | undefined
     readonly backlog: number
     readonly isPresent: boolean
   }[]
@@ -98,23 +125,23 @@ export interface PeerFeedStatus extends FeedStatus {
 /** A feed that a node has opened with openFeed(). It closes when the node stops. */
 export interface Feed<Value = unknown> extends EventEmitter<FeedEvents> {
   readonly name: string
+  /** The name under which this folder has last read the feed. Undefined if it never has. */
+  readonly readerName: string | undefined
   /**
    * Adds an entry. It resolves when the entry is on the disk, whether or not a reader is here.
    * @param value a Uint8Array, or data that JSON can hold, of at most 256 KiB.
    * @returns the id of the entry.
-   * @throws UsageError if an argument is wrong or the feed is closed; the error of the disk.
+   * @throws UsageError if an argument is wrong or the feed is closed; FeedFullError; the error of the disk.
    */
   append(value: Value, options?: AppendOptions): Promise<string>
   /**
    * Calls the handler for each entry that this node has not finished, one at a time, and waits for more. An entry is finished
    * when the handler has returned and its promise has resolved. Resolves when the signal is aborted, the feed is closed or the
    * node stops.
-   * @throws what the handler throws: the next read() begins with that entry. UsageError if another read() is running.
+   * @throws what the handler throws: the next read() begins with that entry. UsageError if another read() is running, an option
+   * is wrong, or no present node has the entry `from`.
    */
-  read(
-    handler: (entry: FeedEntry<Value>) => unknown,
-    options?: { readonly signal?: AbortSignal | undefined },
-  ): Promise<void>
+  read(handler: (entry: FeedEntry<Value>) => unknown, options?: ReadOptions): Promise<void>
   /**
    * Waits until the handler of the node `to` has finished an entry of this node. Without `to`, any reader counts.
    * @param id what append() returned, also before a restart.
@@ -127,6 +154,12 @@ export interface Feed<Value = unknown> extends EventEmitter<FeedEvents> {
    * @throws TimeoutError after `timeoutMs`, or if the feed closes or the node stops; the signal's reason.
    */
   fetched(options?: FeedWaitOptions): Promise<void>
+  /**
+   * Makes this node and all present ones forget an absent reader: it has no backlog, and no feed keeps entries for it. Keepers pass
+   * that on to absent writers. A reader that returns counts again.
+   * @param reader its name or its id, as status() has them. A name stands for all absent readers that have it.
+   */
+  forgetReader(reader: string): Promise<void>
   /** The sizes of the feed on this node, and the backlog of each reader. */
   status(): FeedStatus
   /** Ends read(), saves the position, syncs, and lets the peers that are fetching finish. It is idempotent. */

@@ -85,10 +85,10 @@ const answer = (batches, more = {}) => ({
 })
 
 /** A puller, and functions that return what it asks for. */
-function createPuller(trails = [], isKeeper = false) {
+function createPuller(trails = [], isKeeper = false, more = {}) {
   const position = new Position([[origin, trails]])
   const [trailsOf, anchor] = [position.trailsOf.bind(position), position.anchor.bind(position)]
-  const puller = new Puller({ uuid: 'self', isKeeper, trailsOf, anchor }, 1)
+  const puller = new Puller({ uuid: 'self', isKeeper, trailsOf, anchor, ...more }, 1)
   const poll = (now) =>
     puller
       .pollEffects(now)
@@ -114,6 +114,11 @@ t.test('messages are decoded as they were, or refused (feeds.md 2.1, feeds.md 2.
     answer([batch(1, 2), batch(3, 1), batch(4, 1, { ...next, entries })]),
     answer([], { mark: mark(1, 1, 2) }),
     { type: 'done', isCarried: true, receipt: receipt(3) },
+    {
+      type: 'done',
+      isCarried: true,
+      receipt: { ...receipt(3), reader: `r\n${name(4)}`, isForgotten: true },
+    },
     { type: 'done', isCarried: false, receipt: { ...receipt(3), isTransient: true } },
   ])
     t.strictSame(decodeFeedMessage(Uint8Array.of(...encodeFeedMessage(message), 0)), message)
@@ -417,9 +422,13 @@ t.test(
 
 t.test('saved state has a version and a limit (feeds.md 4.6, feeds.md 8.1)', async (t) => {
   const trails = `01 01 ${name(1)} 0008 01 0002 00`
-  const position = { name: 'r', hasSkipped: true, origins: [[origin, receipt(3).trails]] }
+  const part = { name: 'r', skipped: undefined, origins: [[origin, receipt(3).trails]] }
+  const position = { parts: [part], start: undefined, isForgotten: false }
   const sample = hex(`01 0172 01 01 ${origin} ${trails}`)
-  t.same([encodePosition(position), decodePosition(sample)], [sample, position])
+  t.same(
+    [encodePosition(position), decodePosition(sample)],
+    [Uint8Array.of(...sample, 0, 0, 0), position],
+  )
   t.same(decodePeers(hex(`01 01 016b 00 01 0172 0172 ${origin} ${trails}`)), {
     keepers: ['k'],
     words: [],
@@ -557,4 +566,29 @@ t.test('a backlog counts each log of an origin, and needs no work for other orig
   }
   t.same(receipts.backlogs([log(), log(), other]).get('r7'), { name: 'r7', backlog: 19 })
   t.equal(looks, 1)
+})
+
+t.test('after its wait, a reader goes on behind missing entries (feeds.md 5.5)', async (t) => {
+  const { puller, have, poll, reply } = createPuller([], false, { orderWaitMs: 5_000 })
+  have('k', [log({ isOwn: false, ranges: [range(6, 9)] })])
+  t.same([poll(0), poll(3_000), puller.isBusy(3_000), poll(5_000)], [[], [], true, ['k from 6']])
+  reply('k', 1, [batch(6, 4)], 5_000)
+  t.ok(puller.isBusy(5_000))
+  puller.finish(puller.take())
+  puller.warnNow(5_000)
+  t.same([poll(5_000), puller.isBusy(5_000)], [[{ type: 'missing', writer: 'w', count: 5 }], false])
+  puller.warnNow(5_000)
+  have('w', [log()])
+  t.same(poll(6_000), ['w from 1'])
+})
+
+t.test('a puller fetches nothing until it has found its entry (feeds.md 4.8)', async (t) => {
+  const marks = []
+  const sought = { epoch: name(2), number: 4, found: (_, it) => marks.push(it) }
+  const { have, poll, reply } = createPuller([], false, { sought })
+  have('w', [log({ marks: [mark(5, 9, 9)] })])
+  have('x', [log({ origin: name(1) })])
+  t.same(poll(0), ['w mark 4'])
+  t.same(reply('w', 1, [], 0, { mark: mark(2, 3, 5) }).sort(), ['w from 1', 'x from 1'])
+  t.same(marks, [mark(2, 3, 5)])
 })

@@ -182,13 +182,16 @@ t.test(
       changedAt,
     })
     const own = log(4, 0, true)
-    const choose = (copies, blocks) => chooseVictim([own, ...copies], blocks * 4_096, [own])
+    const isRead = ({ changedAt }) => changedAt === 7
+    const permits = { mayShrink: () => true, mayEnd: (it) => it !== own, isRead }
+    const choose = (copies, blocks) => chooseVictim([own, ...copies], blocks * 4_096, permits)
     t.equal(choose([log(3, 1)], 7), undefined)
     t.same(choose([log(3, 1)], 6), { log: own, isWhole: false })
     t.same(choose([log(2, 1), log(3, 2)], 8), { log: log(3, 2), isWhole: false })
     const many = Array.from({ length: LOGS_MAX }, (_, index) => log(1, LOGS_MAX - index))
     for (const blocks of [10, 10_000])
-      t.same(choose(many, blocks), { log: log(1, 1), isWhole: true })
+      t.same(choose(many, blocks), { log: log(1, 7), isWhole: true })
+    t.same(choose([log(1, 2), log(1, 1)], 3), { log: log(1, 1), isWhole: true })
     const sizes = [1, 65_536, 2 ** 30].map((bytesMax) => segmentBytesOf(bytesMax, 1))
     t.same([...sizes, segmentBytesOf(2 ** 26, 64)], [4_096, 8_192, 2 ** 20, 2 ** 18])
   },

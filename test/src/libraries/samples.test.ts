@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
+import { saveFeed } from '../../../src/libraries/feeds/index.ts'
 import { offers, publish } from '../../../src/libraries/files/index.ts'
 import { Farm } from './feeds/farm.ts'
 
@@ -27,6 +28,28 @@ t.test('the writer of a feed keeps its receipts, and the reader its position', a
   await logger.has(1)
   t.same([logger.values, bed.warnings, logger.warnings], [['unread'], [], []])
 })
+
+t.test(
+  'a feed keeps its limits and tips, and a renamed logger its position and gaps',
+  async (t) => {
+    const farm = new Farm()
+    for (const name of ['door', 'logger']) copy(`feeds-managed/${name}`, farm.disk(name), '/state')
+    const door = await farm.open('door')
+    t.has(door.feed.status(), { bytesMax: 65_536, readers: [{ name: 'renamed', backlog: 1 }] })
+    const logger = await farm.open('logger')
+    await farm.until(saveFeed(logger.lyre, logger.feed, { to: '/state/saved', idleMs: 5_000 }))
+    const linesOf = (name) =>
+      farm
+        .disk('logger')
+        .readFile(`/state/saved/${name}.ndjson`, 'utf8')
+        .trimEnd()
+        .split('\n')
+        .map((line) => JSON.parse(line))
+    t.has(linesOf('00000001'), [{ value: 'read' }, { value: 'unread' }])
+    t.has(linesOf('gaps-00000001'), [{ version: 1, writer: 'door', count: 1, cause: 'retention' }])
+    t.same([door.warnings, logger.warnings], [[], []])
+  },
+)
 
 t.test('a later version replaces a fetched file without overwrite', async (t) => {
   const simulation = new Simulation({ seed: 1 })

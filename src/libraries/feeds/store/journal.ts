@@ -1,8 +1,9 @@
 // A small state in two files that are overwritten in turns, so that one of them is always whole. storage.md, section 6.
 
+import { WireError } from '../../../../protocol/base/errors.ts'
 import { decodeState, encodeState } from '../../../../protocol/feeds/records.ts'
 import { journalFileOf } from '../../../../protocol/feeds/storage.ts'
-import { Turns } from '../../kit.ts'
+import { Turns, UsageError } from '../../kit.ts'
 import type { Files } from './files.ts'
 import type { Journal, StoreProblem } from './types.ts'
 
@@ -76,5 +77,22 @@ export class FileJournal implements Journal {
     }
     this.#count ??= (latest?.count ?? -1) + 1
     return latest?.state
+  }
+}
+
+/** The state in a journal. @throws UsageError if a later version of Lyre has saved it; the errors of the disk. */
+export async function loadState<State>(
+  journal: Journal,
+  decode: (bytes: Uint8Array) => State,
+  feed: string,
+): Promise<State | undefined> {
+  const bytes = await journal.load()
+  try {
+    return bytes && decode(bytes)
+  } catch (cause) {
+    if (!(cause instanceof WireError)) throw cause
+    throw new UsageError(`a later version of Lyre has saved the feed ${feed}: update Lyre`, {
+      cause,
+    })
   }
 }

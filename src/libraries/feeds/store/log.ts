@@ -8,12 +8,14 @@ import { intersect, type Range, subtract, unite } from '../../../../protocol/fee
 import { FRAME_BYTES, writeRecord } from '../../../../protocol/feeds/records.ts'
 import {
   BLOCK_BYTES,
+  grownSegmentBytesOf,
   SEGMENTS_PER_LIMIT,
   type Usage,
 } from '../../../../protocol/feeds/retention.ts'
 import { encodeBody } from '../../../../protocol/feeds/segment.ts'
 import { segmentFileOf } from '../../../../protocol/feeds/storage.ts'
 import type { Files } from './files.ts'
+import type { Limits } from './limits.ts'
 import type { LogSummary, StoreOptions } from './types.ts'
 
 /** The most holes that a log remembers. A read finds the others again. */
@@ -22,8 +24,9 @@ const HOLES_MAX = 32
 const PLACES_MAX = 32
 
 /** What the logs of a store share. */
-export interface LogContext extends Pick<StoreOptions, 'keepMs' | 'onChange' | 'onProblem'> {
+export interface LogContext extends Pick<StoreOptions, 'onChange' | 'onProblem'> {
   readonly files: Files
+  readonly limits: Limits
   /** It shrinks as logs are added. */
   readonly segmentBytes: () => number
   readonly now: () => Stamp
@@ -227,12 +230,13 @@ export class Log implements Usage {
   }
 
   #isFullFor(size: number, incoming: StampedAge): boolean {
-    const { segmentBytes, keepMs = Number.POSITIVE_INFINITY } = this.#context
+    const { segmentBytes, limits } = this.#context
     const last = this.segments.at(-1)
     if (last === undefined || this.#isRolling) return true
     if (last.first === this.#next) return false
     const spanMs = ageAt(last.oldest ?? incoming, incoming.stamp).ms - incoming.age.ms
-    return last.size + size > segmentBytes() || spanMs > keepMs / SEGMENTS_PER_LIMIT
+    const bytesMax = Math.min(segmentBytes(), grownSegmentBytesOf(this.#charge))
+    return last.size + size > bytesMax || spanMs > limits.keepMs / SEGMENTS_PER_LIMIT
   }
 
   /** @returns the segment that has the records. */

@@ -2,17 +2,22 @@
 
 import { ageAt } from '../../../../protocol/feeds/ages.ts'
 import type { Batch } from '../../../../protocol/feeds/batch.ts'
-import { chooseVictim } from '../../../../protocol/feeds/retention.ts'
+import { countOf, intersect, subtract } from '../../../../protocol/feeds/ranges.ts'
+import { bytesOnFullDisk, chooseVictim } from '../../../../protocol/feeds/retention.ts'
 import { bytesOfBatch, isNext } from '../../../../protocol/feeds/segment.ts'
+import { codeOf } from '../../kit.ts'
+import { FeedFullError } from '../errors.ts'
 import { Log, type LogContext, type LogState, type Segment } from './log.ts'
 import { newestOf } from './reading.ts'
+import type { StoreOptions } from './types.ts'
 
 /** The most bytes of all logs that wait in memory for their sync. */
 const UNSYNCED_BYTES_MAX = 1_024 * 1_024
+const DISK_FULL: readonly unknown[] = ['ENOSPC', 'EDQUOT']
 
 /** What a shelf needs from its store. */
-export interface ShelfContext extends LogContext {
-  readonly bytesMax: number
+export interface ShelfContext extends LogContext, Pick<StoreOptions, 'readOf'> {
+  readonly feed: string
   readonly syncMs: number
   readonly drawName: () => string
 }
@@ -39,45 +44,124 @@ export class Shelf {
     return this.#logs.find(({ isOwn, tip }) => isOwn && tip !== undefined)
   }
 
-  /** Adds consecutive batches to the log that they continue, or to a new one. */
+  get isPinned(): boolean {
+    return this.#logs.some((log) => this.#isPinned(log))
+  }
+
+  /** Adds consecutive batches to the log that they continue, or to a new one. @throws FeedFullError; the errors of the disk. */
   async add(source: Source, batches: readonly Batch[]): Promise<void> {
-    const { bytesMax, segmentBytes, syncMs, drawName, now, onChange } = this.#context
+    const { feed, limits, segmentBytes, syncMs, drawName, now, onChange } = this.#context
+    const { bytesMax } = limits
     const [batch] = batches as [Batch]
     const isContinued = ({ isOwn, origin, tip }: Log) =>
       isOwn === source.isOwn && origin === source.origin && tip && isNext(batch, tip)
     const known = this.#logs.find(isContinued)
     const bytes = batches.reduce((sum, each) => sum + bytesOfBatch(each), 0)
     await this.trim(bytesMax - Math.min(bytes, segmentBytes()), known)
+    if (source.isOwn && limits.keepsUnread && this.#charge + bytes > bytesMax && this.isPinned) {
+      throw new FeedFullError(
+        `the feed ${feed} is full of unread entries: start its readers, forget those that will not return, or raise bytesMax (--max)`,
+      )
+    }
     const empty = { since: batch.first, marks: [], damaged: [], segments: [] }
     const log =
       known ?? new Log(this.#context, { ...source, ...empty, id: drawName(), stamp: now() })
     const waiting = this.#logs.reduce((sum, { unsyncedBytes }) => sum + unsyncedBytes, bytes)
-    await log.add(source.writer, batches, syncMs > 0 && waiting <= UNSYNCED_BYTES_MAX)
+    const mayWait = syncMs > 0 && waiting <= UNSYNCED_BYTES_MAX
+    await this.#withRoom(log, bytes, () => log.add(source.writer, batches, mayWait))
     if (known === undefined) this.#logs = [...this.#logs, log]
     // The batches are stored, whatever happens here. The next call reports a failure.
     await this.trim(bytesMax, log).catch(() => {})
     onChange()
   }
 
-  /** Deletes segments until the logs take at most so many bytes. @param spared a log that must not end. */
-  async trim(bytesMax: number, spared?: Log): Promise<void> {
+  /** Writes and syncs the bytes of a log that wait. */
+  async flush(log: Log): Promise<void> {
+    // It may have ended to make room for another.
+    if (this.#logs.includes(log)) await this.#withRoom(log, 0, () => log.flush())
+  }
+
+  /**
+   * Deletes segments until the logs take at most so many bytes.
+   * @param spared a log that must not end.
+   * @param mayLose whether a log may lose entries up to a number, by ending or by shrinking.
+   */
+  async trim(
+    bytesMax: number,
+    spared?: Log,
+    mayLose = (_log: Log, _last: number, _isWhole: boolean): boolean => true,
+  ): Promise<void> {
+    const mayGo = (log: Log, last: number, isWhole: boolean) =>
+      !this.#isPinned(log, last) && mayLose(log, last, isWhole)
     for (;;) {
-      const victim = chooseVictim(this.#logs, bytesMax, [this.own, spared])
+      const { own } = this
+      const victim = chooseVictim(this.#logs, bytesMax, {
+        mayShrink: (log) => mayGo(log, lastOfOldest(log), false),
+        mayEnd: (log) => log !== own && log !== spared && mayGo(log, log.span.last, true),
+        isRead: (log) => this.#countUnread(log, log.span.last) === 0,
+      })
       if (victim === undefined) return
-      if (victim.isWhole) {
-        await victim.log.end()
-        this.#logs = this.#logs.filter((log) => log !== victim.log)
-        this.#context.onChange()
-      } else await victim.log.dropOldest()
+      await (victim.isWhole ? this.#end(victim.log) : victim.log.dropOldest())
     }
   }
 
   /** Deletes the oldest segments of a log whose batches all have this age. */
   async expire(log: Log, keepMs: number): Promise<void> {
-    while (!log.isEmpty) {
+    while (!log.isEmpty && !this.#isPinned(log)) {
       const newest = await newestOf(log, log.segments[0] as Segment)
       if (newest !== undefined && ageAt(newest, this.#context.now()).ms < keepMs) return
       await log.dropOldest()
     }
   }
+
+  get #charge(): number {
+    return this.#logs.reduce((sum, { charge }) => sum + charge, 0)
+  }
+
+  #countUnread({ summary }: Log, last: number): number {
+    const held = intersect(summary.ranges, [{ first: 1, last }])
+    return countOf(subtract(held, this.#context.readOf(summary)))
+  }
+
+  /** Whether entries up to a number must not be deleted (storage.md 7.3). */
+  #isPinned(log: Log, last?: number): boolean {
+    if (!log.isOwn || !this.#context.limits.keepsUnread) return false
+    return this.#countUnread(log, last ?? lastOfOldest(log)) > 0
+  }
+
+  async #end(log: Log): Promise<void> {
+    const { onChange, onProblem } = this.#context
+    const [{ writer }, count] = [log.summary, this.#countUnread(log, log.span.last)]
+    await log.end()
+    this.#logs = this.#logs.filter((other) => other !== log)
+    if (count > 0) onProblem({ kind: 'dropped', writer, count })
+    onChange()
+  }
+
+  /** A full disk is a limit like `bytesMax`. If another program fills it, half of the unread entries stay (storage.md 7.4). */
+  async #withRoom(log: Log, bytes: number, write: () => Promise<void>): Promise<void> {
+    try {
+      await write()
+    } catch (error) {
+      if (!DISK_FULL.includes(codeOf(error))) throw error
+      const { limits, onProblem } = this.#context
+      const before = this.#charge
+      const floor = Math.max(before, limits.fullBytes) / 2
+      const mayLose = (victim: Log, last: number, isWhole: boolean) =>
+        // A last segment gives way only to a header, for which there is no room.
+        (isWhole || victim.segments.length > 1) &&
+        (this.#charge > floor || this.#countUnread(victim, last) === 0)
+      const bytesMax = bytesOnFullDisk(before, bytes + log.unsyncedBytes)
+      await this.trim(bytesMax, log, mayLose).catch(() => {})
+      if (this.#charge >= before) throw error
+      limits.handleFullDisk(before)
+      onProblem({ kind: 'shrunk', bytes: before })
+      await write()
+    }
+  }
+}
+
+function lastOfOldest(log: Log): number {
+  const [oldest] = log.segments
+  return oldest === undefined ? 0 : log.endOf(oldest) - 1
 }

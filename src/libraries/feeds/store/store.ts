@@ -12,11 +12,13 @@ import { DiskFiles } from './disk-files.ts'
 import { createMemoryFiles } from './files.ts'
 import { Intake } from './intake.ts'
 import { FileJournal } from './journal.ts'
+import { Limits } from './limits.ts'
 import type { Log } from './log.ts'
 import { findMark, readBatches } from './reading.ts'
 import { recoverLogs } from './recovery.ts'
 import { Shelf, type ShelfContext } from './shelf.ts'
-import type { Excerpt, LogSummary, Store, StoreOptions } from './types.ts'
+import { Tips } from './tips.ts'
+import type { Excerpt, GivenLimits, LogSummary, Store, StoreOptions } from './types.ts'
 
 /** A sync that failed is tried again after this time, or after `syncMs` if that is longer. */
 const RETRY_MS = 5_000
@@ -29,7 +31,7 @@ const [EXPIRY_MS_MIN, EXPIRY_MS_MAX] = [100, 300_000]
  */
 export async function openStore(lyre: Lyre, name: string, options: StoreOptions): Promise<Store> {
   const store = new FileStore(lyre, name, options)
-  await store.open()
+  await store.open(options)
   return store
 }
 
@@ -42,11 +44,15 @@ class FileStore implements Store {
   /** One read at a time bounds the memory and the open files. */
   readonly #reads = new Turns()
   readonly #journals = new Map<string, FileJournal>()
+  readonly #limits: Limits
+  readonly #tips: Tips
   #shelf!: Shelf
   #intake!: Intake
   #timeOffset = 0
   #clockSavedAt = 0
   #isStepDue = false
+  /** The last own segment that the tips know. */
+  #tipSegment: unknown
   readonly #syncAlarm: Alarm
   readonly #expiryAlarm: Alarm
   /** The latest failure that was reported, so that a full disk is not reported at each attempt. */
@@ -62,19 +68,34 @@ class FileStore implements Store {
       void this.#saveClock(EXPIRY_MS_MAX)
       void this.#expire()
     })
+    const files = options.memory ? createMemoryFiles() : new DiskFiles(lyre, name)
+    // Damage to these journals loses no entry, and their failures must not fail a sync.
+    const quiet = { files, checkOpen() {}, syncLater() {}, onProblem() {} }
+    this.#limits = new Limits(new FileJournal('settings', quiet))
     this.#context = {
       ...options,
-      files: options.memory ? createMemoryFiles() : new DiskFiles(lyre, name),
+      feed: name,
+      files,
+      limits: this.#limits,
       syncMs: options.memory ? 0 : options.syncMs,
-      segmentBytes: () => segmentBytesOf(options.bytesMax, this.#shelf.logs.length),
+      segmentBytes: () => segmentBytesOf(this.bytesMax, this.#shelf.logs.length),
       now: () => this.#now(),
       drawName: () => bytesToName(lyre.randomBytes(NAME_BYTES)),
       // The owner does not have the store yet while it opens.
       onChange: () => this.#intake !== undefined && options.onChange(),
     }
+    this.#tips = new Tips(new FileJournal('tips', quiet), this.#context)
   }
 
-  async open(): Promise<void> {
+  get bytesMax(): number {
+    return this.#limits.bytesMax
+  }
+
+  get isPinned(): boolean {
+    return this.#shelf.isPinned
+  }
+
+  async open(given: GivenLimits): Promise<void> {
     const context = this.#context
     const states = await recoverLogs(context)
     const stamps = states.map(({ stamp }) => stamp)
@@ -82,8 +103,14 @@ class FileStore implements Store {
     if (saved !== undefined) stamps.push(readStamp(new Reader(saved, 'storage.md 6.1')))
     this.#timeOffset = timeOffsetOf(stamps, this.#now())
     this.#clockSavedAt = this.#now().time
-    this.#shelf = new Shelf(context, states)
-    await this.#attempt('delete old entries', () => this.#shelf.trim(context.bytesMax))
+    this.#shelf = new Shelf(context, await this.#tips.check(states, this.#name))
+    this.#tipSegment = this.#shelf.own?.segments.at(-1)
+    const charge = this.#shelf.logs.reduce((sum, log) => sum + log.charge, 0)
+    await this.#limits.load(given, charge, this.#name)
+    await this.#saveLimits()
+    if (this.#limits.isChosen) {
+      await this.#attempt('delete old entries', () => this.#shelf.trim(this.bytesMax))
+    }
     await this.#expire()
     const [writer, wall] = [this.#writer, () => this.#clock.wall()]
     this.#intake = new Intake(this.#shelf, { ...context, writer, wall })
@@ -95,7 +122,7 @@ class FileStore implements Store {
 
   async append(entry: Entry): ReturnType<Store['append']> {
     this.#checkOpen()
-    const [{ length }, { bytesMax }] = [entry.value, this.#context]
+    const [{ length }, { bytesMax }] = [entry.value, this]
     if (length > bytesMax / 4) {
       throw new UsageError(
         `an entry of ${length} bytes needs a bytesMax of at least ${4 * length}, but the feed ${this.#name} has ${bytesMax}`,
@@ -150,7 +177,11 @@ class FileStore implements Store {
       // This comes first, while the journal still takes a state.
       await this.#saveClock(EXPIRY_MS_MIN)
       await this.#sync()
+      const { own, logs } = this.#shelf
+      const copies = logs.filter(({ isOwn }) => !isOwn)
+      await this.#tips.save(own, copies)
     } finally {
+      await this.#tips.idle()
       await this.#reads.idle()
       await this.#context.files.close()
     }
@@ -183,6 +214,12 @@ class FileStore implements Store {
 
   async #step(): Promise<void> {
     await this.#intake.step()
+    const { own } = this.#shelf
+    if (own?.segments.at(-1) !== this.#tipSegment && own?.unsyncedBytes === 0) {
+      this.#tipSegment = own.segments.at(-1)
+      void this.#tips.save(own)
+    }
+    if (this.#limits.isChanged) await this.#saveLimits()
     this.#isStepDue = false
     if (!this.#intake.isEmpty) this.#stepSoon()
     if (this.#shelf.logs.some(({ unsyncedBytes }) => unsyncedBytes > 0)) this.#syncLater()
@@ -199,9 +236,10 @@ class FileStore implements Store {
       this.#syncAlarm.clear()
       const errors: unknown[] = []
       // Journals come first, so that their dates reach the disk with the sizes of the segments.
-      for (const each of [...this.#journals.values(), ...this.#shelf.logs]) {
-        await each.flush().catch((error: unknown) => errors.push(error))
-      }
+      const note = (error: unknown) => errors.push(error)
+      for (const journal of this.#journals.values()) await journal.flush().catch(note)
+      for (const log of this.#shelf.logs) await this.#shelf.flush(log).catch(note)
+      if (this.#limits.isChanged) await this.#saveLimits()
       if (errors.length === 0) return
       this.#syncLater(Math.max(RETRY_MS, this.#context.syncMs))
       throw errors[0]
@@ -210,7 +248,7 @@ class FileStore implements Store {
 
   /** Deletes what is older than `keepMs`, now and from time to time. */
   async #expire(): Promise<void> {
-    const { keepMs = Number.POSITIVE_INFINITY } = this.#context
+    const { keepMs } = this.#limits
     if (keepMs === Number.POSITIVE_INFINITY) return
     await this.#changes.take(() =>
       this.#attempt('delete old entries', async () => {
@@ -229,13 +267,18 @@ class FileStore implements Store {
   /** Without new records, the time that passes would be forgotten at each boot, and `keepMs` would never be reached. */
   async #saveClock(afterMs: number): Promise<void> {
     const { logs } = this.#shelf
-    if (this.#context.keepMs === undefined || logs.every(({ isEmpty }) => isEmpty)) return
+    if (!Number.isFinite(this.#limits.keepMs) || logs.every(({ isEmpty }) => isEmpty)) return
     const now = this.#now()
     const savedAt = Math.max(this.#clockSavedAt, ...logs.map(({ changedAt }) => changedAt))
     if (now.time - savedAt < afterMs) return
     this.#clockSavedAt = now.time
     const stamp = writeStamp(new Writer(), now).finish()
     await this.#attempt('save its clock', () => this.journal('clock').save(stamp))
+  }
+
+  async #saveLimits(): Promise<void> {
+    await this.#attempt('save its limits', () => this.#limits.save())
+    if (this.#limits.isChanged) this.#syncLater(RETRY_MS)
   }
 
   /** Runs a job for which no caller waits, and reports a new kind of failure. */

@@ -12,20 +12,31 @@ export type StoreProblem =
   | { readonly kind: 'disk'; readonly text: string; readonly action: string }
   /** It has worked again. */
   | { readonly kind: 'mended'; readonly action: string }
+  /** The disk is full, and the store has deleted entries to make room. */
+  | { readonly kind: 'shrunk'; readonly bytes: number }
+  /** A log with unread entries has ended as a whole, so no reader will get a gap for them. */
+  | { readonly kind: 'dropped'; readonly writer: string; readonly count: number }
+
+/** See `FeedOptions`. A limit that is not given stays as it is saved. */
+export interface GivenLimits {
+  /** The most bytes in the segments of all logs. */
+  readonly bytesMax?: number | undefined
+  /** The age beyond which entries are deleted. */
+  readonly keepMs?: number | undefined
+  readonly whenFull?: 'delete' | 'refuse' | undefined
+}
 
 /** The options of a store. The caller has checked them. */
-export interface StoreOptions {
+export interface StoreOptions extends GivenLimits {
   /** Whether the files are in memory, and end with the store. */
   readonly memory: boolean
-  /** The most bytes in the segments of all logs. */
-  readonly bytesMax: number
-  /** The age beyond which entries are deleted. Default: none. */
-  readonly keepMs?: number | undefined
   /** How long entries may wait in memory. They are visible meanwhile. */
   readonly syncMs: number
   /** Called after logs() has changed: new entries are visible, or retention or damage took some. */
   readonly onChange: () => void
   readonly onProblem: (problem: StoreProblem) => void
+  /** The numbers of a log that all its readers have finished. */
+  readonly readOf: (log: LogSummary) => readonly Range[]
 }
 
 /** One history of one origin, as this node holds it. */
@@ -68,11 +79,15 @@ export interface Journal {
 
 /** The logs of one feed on one node. */
 export interface Store {
+  /** The limit that holds. */
+  readonly bytesMax: number
+  /** Whether the oldest own entries have to stay, because they are unread. */
+  readonly isPinned: boolean
   /** The same objects as long as their logs do not change. */
   logs(): readonly LogSummary[]
   /**
    * Appends an own entry, whose bytes must not change until the promise settles. Concurrent calls share one write and one sync.
-   * Rejects with the error of the disk, or with a UsageError if the entry does not fit into `bytesMax`.
+   * Rejects with the error of the disk, or with a UsageError if the entry does not fit into `bytesMax`, or with a FeedFullError.
    */
   append(entry: Entry): Promise<{ readonly epoch: string; readonly number: number }>
   /**
@@ -84,7 +99,7 @@ export interface Store {
   read(logId: string, from: number, bytesMax: number): Promise<Excerpt>
   /** The mark at a number, also if it was thinned. It ends where the epoch ends in this log. Undefined if it is no longer known. */
   markAt(logId: string, number: number): Promise<Mark | undefined>
-  /** @param name lower-case letters, and not `clock`. The same name gives the same object. */
+  /** @param name lower-case letters, and not `clock`, `settings` or `tips`. The same name gives the same object. */
   journal(name: string): Journal
   /** Resolves when all earlier entries and states are synced. */
   sync(): Promise<void>

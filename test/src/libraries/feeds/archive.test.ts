@@ -176,3 +176,14 @@ t.test('wrong options of saveFeed() are refused', async (t) => {
   await t.rejects(save([], { bytesMax: 5 }), /bytesMax has to be/)
   await t.rejects(save([], { folder: 'x' }), /no option folder/)
 })
+
+t.test('saveFeed() passes its options for reading on', async (t) => {
+  const { farm, lyre } = await createLogger()
+  const options = { from: 'now', orderWaitMs: 5, idleMs: 7 }
+  let given: unknown
+  const read = async (_, passed) => {
+    given = passed
+  }
+  await farm.until(saveFeed(lyre, { read }, { to: '/log', ...options }))
+  t.has(given, options)
+})

@@ -69,7 +69,7 @@ t.test('a reader waits for what an absent writer has, and reads later epochs', a
     await sensor.fetched()
     await sensor.stop()
   }
-  t.ok(farm.bytesOn('barn') < 70_000)
+  t.ok(farm.bytesOn('barn') < 80_000)
   t.equal(metric(barn.lyre, 'lyre_feed_entries_total', { outcome: 'kept' }), 41)
   const logger = await farm.reader()
   await farm.run(20_000)

@@ -48,14 +48,14 @@ export class Farm {
   }
 
   /** Also reads. */
-  async reader(machine = 'logger', options = {}, nodeOptions = {}) {
+  async reader(machine = 'logger', options = {}, nodeOptions = {}, readOptions = {}) {
     const node = await this.open(machine, options, nodeOptions)
     const [entries, values, gaps] = [[], [], []]
     node.feed.on('gap', (gap) => gaps.push(gap))
     const reading = node.feed.read((entry) => {
       entries.push(entry)
       values.push(entry.value)
-    })
+    }, readOptions)
     const missed = () => gaps.reduce((sum, { count }) => sum + count, 0)
     const has = (count) => this.until(() => values.length + missed() >= count)
     return { ...node, entries, values, gaps, reading, missed, has }

@@ -199,6 +199,10 @@ t.test('wrong arguments are named', async (t) => {
     [() => feed.append(new Uint8Array(262_145)), /too large/],
     [() => feed.append(1, { to: '' }), /to is the name of a node/],
     [() => feed.append(1, { expiresMs: Number.NaN }), /expiresMs/],
+    [() => openFeed(lyre, 'a', { whenFull: 'block' }), /'delete' or 'refuse'/],
+    [() => feed.read(() => {}, { from: 'begin' }), /start, now, or the id/],
+    [() => feed.read(() => {}, { orderWaitMs: -1 }), /orderWaitMs/],
+    [() => feed.forgetReader(), /name or the id of a reader/],
     [() => feed.read(), /takes a function/],
     [() => feed.delivered(Promise.resolve('')), /await append\(\)/],
   ]) {

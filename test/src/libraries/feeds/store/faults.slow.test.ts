@@ -106,5 +106,5 @@ t.test('damage to any byte loses at most one entry, and says so', async (t) => {
     outcomes.add(`${(await pi.texts()).join('')} ${pi.problems.length}`)
     await pi.wait(pi.store.close())
   }
-  t.same([...outcomes], ['abcd 0', 'bcd 1', 'acd 1', 'abd 1'])
+  t.same([...outcomes], ['abcd 0', 'bcd 1', 'acd 1', 'abd 2'])
 })

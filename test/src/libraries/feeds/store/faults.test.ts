@@ -81,7 +81,9 @@ t.test('a writer that has lost the epoch of its tip begins a new origin', async 
   const { pi, initials } = await threeSegments()
   const [{ id, origin }] = pi.store.logs()
   const [, middle, last] = pi.files()
-  pi.disk.writeFile(last, '')
+  await pi.wait(pi.store.close())
+  for (const path of pi.disk.paths())
+    if (path === last || path.includes('/tips-')) pi.disk.writeFile(path, '')
   pi.flip(middle, offsetsIn(pi, middle)[2])
   await pi.reopen()
   t.match(await pi.append('g'), [{ number: 1 }])
@@ -201,7 +203,7 @@ t.test('a block that cannot be read is damage, and its return hides no later ent
   t.match(pi.problems, [{ kind: 'damage' }])
   pi.intercept = () => {}
   await pi.reopen()
-  t.same(await pi.texts(), ['a', 'c'])
+  t.same(await pi.texts(), ['a', 'b'.repeat(5_000), 'c'])
 })
 
 t.test('a disk that fails as a whole is not taken for damage', async (t) => {

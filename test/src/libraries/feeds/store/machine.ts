@@ -16,6 +16,8 @@ export function batchOf(first, texts, more = {}) {
 
 export class Machine {
   problems = []
+  /** The numbers that all readers have finished. */
+  read = []
   /** The calls of the disk that change it, as the names of the methods of files. */
   calls = []
   /** Is called with the name and the arguments before each of these calls and each read, and may throw. */
@@ -46,7 +48,7 @@ export class Machine {
       randomBytes: (count) => lyre.randomBytes(count),
       stateFolder: (folder) => lyre.stateFolder(folder),
     }
-    const defaults = { memory: false, bytesMax: 2 ** 26, syncMs: 0, onChange() {} }
+    const defaults = { memory: false, syncMs: 0, onChange() {}, readOf: () => this.read }
     const onProblem = (problem) => this.problems.push(problem)
     this.store = await this.wait(openStore(node, name, { ...defaults, onProblem, ...options }))
     return this.store
@@ -107,9 +109,11 @@ export class Machine {
     return (await this.readAll(id)).map(({ text }) => text)
   }
 
-  /** The paths of the files of feeds. */
+  /** The paths of the files of feeds, except the journals that a store keeps for itself. */
   files() {
-    return this.disk.paths().filter((path) => path.startsWith('/state/feeds/'))
+    return this.disk
+      .paths()
+      .filter((path) => /^\/state\/feeds\/.*\/(?!tips|settings)[^/]*$/.test(path))
   }
 
   bytes() {

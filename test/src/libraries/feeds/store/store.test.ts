@@ -32,7 +32,7 @@ for (const options of [{}, { syncMs: 30_000 }, { memory: true }]) {
       [5, 6, 0, 2 ** 18, 4],
     )
     t.same(await pi.wait(store.read(log.id, 6, 100)), { mark: undefined, batches: [] })
-    t.equal(pi.files().length, options.memory ? 0 : 1)
+    t.equal(pi.files().length, options.memory ? 0 : 3)
   })
 }
 
@@ -40,9 +40,10 @@ t.test('concurrent appends share one write and one sync', async (t) => {
   const pi = new Machine()
   const store = await pi.open()
   await pi.append('first')
+  await pi.simulation.run(100)
   pi.calls.length = 0
   const appendThrice = async () => {
-    for (const text of numbered(3, 100)) await store.append(entryOf(text))
+    for (const text of numbered(3, 50)) await store.append(entryOf(text))
   }
   await pi.wait(Promise.all(Array.from({ length: 256 }, appendThrice)))
   t.same(pi.calls, ['write', 'datasync', 'write', 'datasync', 'write', 'datasync'])
@@ -52,6 +53,7 @@ t.test('with syncMs, entries and states are written once in that time', async (t
   const pi = new Machine()
   const store = await pi.open({ syncMs: 30_000 })
   await pi.append('first')
+  await pi.simulation.run(100)
   pi.calls.length = 0
   for (const text of numbered(29)) {
     await pi.append(text)
@@ -271,6 +273,7 @@ t.test('a later format is refused and left as it is (storage.md 1.2)', async (t)
   const pi = new Machine()
   await pi.open()
   await pi.append('a')
+  await pi.wait(pi.store.close())
   pi.disk.writeFile(pi.files()[0].replace(/v1$/, 'v2'), 'future')
   pi.calls.length = 0
   await t.rejects(pi.reopen(), { name: 'UsageError', message: /a later version of Lyre wrote/ })

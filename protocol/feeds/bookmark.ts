@@ -1,0 +1,85 @@
+// The position of a folder, over all names that its node has had. An entry for all readers is finished once. An entry for one node
+// is finished only under that name.
+// Spec: feeds.md.
+
+import type { Trail } from './history.ts'
+import { Position } from './position.ts'
+import type { SavedPart, SavedPosition } from './saved.ts'
+
+const NAMES_MAX = 8
+const SKIPPED_MAX = 64
+
+interface Part {
+  readonly name: string
+  readonly position: Position
+  /** See `SavedPart`. */
+  skipped: Set<string> | undefined
+}
+
+/** All that a reader saves. */
+export class Bookmark {
+  /** See `SavedPosition`. */
+  start: SavedPosition['start']
+  isForgotten: boolean
+  /** The latest name comes first. */
+  #parts: readonly Part[]
+
+  constructor(saved?: SavedPosition) {
+    this.#parts = saved?.parts.map(partOf) ?? []
+    this.start = saved?.start
+    this.isForgotten = saved?.isForgotten ?? false
+  }
+
+  /** The latest name comes first. */
+  get parts(): readonly Pick<Part, 'name' | 'position'>[] {
+    return this.#parts
+  }
+
+  /** Undefined if the folder has never read. */
+  get saved(): SavedPosition | undefined {
+    const { start, isForgotten } = this
+    return this.#parts.length === 0
+      ? undefined
+      : { parts: this.#parts.map(savedOf), start, isForgotten }
+  }
+
+  /** Goes on under this name. A new name begins where the latest is, unless that has skipped entries for it (feeds.md 4.6). */
+  use(name: string): Position {
+    const [latest] = this.#parts
+    const isHeir = latest?.skipped?.has(name) === false
+    const part =
+      this.#parts.find((known) => known.name === name) ??
+      partOf(isHeir ? { ...savedOf(latest), name } : { name, skipped: [], origins: [] })
+    this.#parts = [part, ...this.#parts.filter((other) => other !== part)].slice(0, NAMES_MAX)
+    this.isForgotten = false
+    return part.position
+  }
+
+  /** The reader has skipped an entry for this node. */
+  handleSkip(to: string): void {
+    const part = this.#parts[0] as Part
+    if ((part.skipped?.add(to).size ?? 0) > SKIPPED_MAX) part.skipped = undefined
+  }
+
+  /** The trails of an origin under the former names. */
+  formerTrailsOf(origin: string): Trail[] {
+    return this.#parts.slice(1).flatMap(({ position }) => position.trailsOf(origin))
+  }
+
+  /** Makes the numbers from `first` on unfinished: those of one origin, or of all. */
+  rewind(first: number, origin?: string): void {
+    this.start = undefined
+    for (const { position } of this.#parts) position.rewind(first, origin)
+  }
+}
+
+function partOf({ name, skipped, origins }: SavedPart): Part {
+  const copied = origins.map(
+    ([origin, trails]) => [origin, trails.map((it) => ({ ...it }))] as const,
+  )
+  return { name, position: new Position(copied), skipped: skipped && new Set(skipped) }
+}
+
+function savedOf({ name, position, skipped }: Part): SavedPart {
+  return { name, skipped: skipped && [...skipped], origins: position.all() }
+}

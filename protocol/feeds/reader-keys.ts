@@ -1,0 +1,30 @@
+// What tells readers apart. Two folders can have one name, and the clones of one folder can have two.
+// Spec: feeds.md.
+
+const FOLDER = /^[\da-f]{16}/
+const KEY = /^(.*)\n([\da-f]{16})$/s
+
+/**
+ * The key of a reader.
+ * @param node the name of its node, or its stable id if it has no name of its own.
+ * @param stableId that of its folder. Transient readers, and the receipts of earlier versions, have none.
+ */
+export function readerKeyOf(node: string, stableId: string | undefined): string {
+  const [folder] = FOLDER.exec(stableId?.toLowerCase() ?? '') ?? []
+  return folder === undefined ? node : `${node}\n${folder}`
+}
+
+/** The parts of a key. `folder` has the first 16 digits of the stable id. */
+export function splitReaderKey(key: string): { node: string; folder: string | undefined } {
+  const [, node = key, folder] = KEY.exec(key) ?? []
+  return { node, folder }
+}
+
+/** Whether a person means this reader: by its name, or by at least six digits of its id. */
+export function isCalled(
+  { reader, name }: { reader: string; name: string },
+  word: string,
+): boolean {
+  const { folder = '' } = splitReaderKey(reader)
+  return word === name || (word.length >= 6 && folder.startsWith(word.toLowerCase()))
+}

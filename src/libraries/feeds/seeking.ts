@@ -1,0 +1,66 @@
+// Moves the position of a reader for the option `from` of read().
+// Spec: feeds.md.
+
+import type { Bookmark } from '../../../protocol/feeds/bookmark.ts'
+import type { Have } from '../../../protocol/feeds/feeds.ts'
+import { upTo } from '../../../protocol/feeds/history.ts'
+import type { Mark } from '../../../protocol/feeds/marks.ts'
+import type { Position } from '../../../protocol/feeds/position.ts'
+import type { Sought } from '../../../protocol/feeds/puller.ts'
+import { subtract } from '../../../protocol/feeds/ranges.ts'
+import { GRACE_MS } from '../../../protocol/feeds/remote-log.ts'
+import type { NodeClock } from '../kit.ts'
+import type { ReadSettings } from './options.ts'
+
+/** The start of one reading. */
+export class Seeking {
+  /** The entry that the puller has to find. */
+  sought: Sought | undefined
+  /** The reader passes entries from before this uptime (feeds.md 4.9). */
+  readonly startAt: number
+  readonly #position: Position
+  readonly #clock: NodeClock
+  /** Until this uptime, holders tell what was gone before the start. */
+  readonly #listensUntil: number
+
+  /** @param moved called when the bookmark has changed. */
+  constructor(
+    { bookmark, position, clock }: { bookmark: Bookmark; position: Position; clock: NodeClock },
+    from: ReadSettings['from'],
+    moved: () => void,
+  ) {
+    const [boot, uptime] = [clock.bootId(), Math.floor(clock.uptime())]
+    this.#position = position
+    this.#clock = clock
+    this.#listensUntil = from === 'now' ? uptime + GRACE_MS : 0
+    if (typeof from === 'object') {
+      const found: Sought['found'] = ({ log, marks }, mark) => {
+        this.sought = undefined
+        bookmark.rewind(from.number, log.origin)
+        const finish = position.open(log.origin, marks, mark)
+        for (const before of upTo(from.number - 1)) finish(before, true)
+        moved()
+      }
+      this.sought = { ...from, found }
+    } else if (from !== undefined) {
+      if (from === 'start') bookmark.rewind(1)
+      else bookmark.start = { boot, uptime }
+      moved()
+    }
+    const { start } = bookmark
+    const holds = start?.boot === boot && start.uptime <= uptime && this.sought === undefined
+    this.startAt = holds ? start.uptime : Number.NEGATIVE_INFINITY
+  }
+
+  /** A reader that begins now misses nothing of what a holder already lacks. */
+  handleHave({ logs }: Have): void {
+    if (this.#listensUntil === 0 || this.#clock.uptime() > this.#listensUntil) return
+    for (const { origin, marks, ranges } of logs) {
+      const tip = marks.at(-1) as Mark
+      const lacking = subtract(upTo(tip.last), ranges)
+      if (lacking.length === 0) continue
+      const finish = this.#position.open(origin, marks, tip)
+      for (const range of lacking) finish(range, true)
+    }
+  }
+}

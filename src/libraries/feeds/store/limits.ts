@@ -1,0 +1,82 @@
+// The limits of a store: those that it is given, or else those that it has saved. storage.md, section 8.
+
+import { isEqual } from '../../../../protocol/base/bytes.ts'
+import { defaultBytesFor } from '../../../../protocol/feeds/retention.ts'
+import {
+  decodeLimits,
+  encodeLimits,
+  type SavedLimits,
+} from '../../../../protocol/feeds/store-states.ts'
+import { loadState } from './journal.ts'
+import type { GivenLimits, Journal } from './types.ts'
+
+const NONE: SavedLimits = { bytesMax: 0, keepMs: 0, keepsUnread: false, fullBytes: 0 }
+
+/** What a store may hold. */
+export class Limits {
+  readonly #journal: Journal
+  #saved = NONE
+  #limits = NONE
+  #defaultBytes = 0
+
+  constructor(journal: Journal) {
+    this.#journal = journal
+  }
+
+  /** Whether somebody has chosen `bytesMax`. */
+  get isChosen(): boolean {
+    return this.#limits.bytesMax > 0
+  }
+
+  /** Whether save() has something to do. */
+  get isChanged(): boolean {
+    return this.#limits !== this.#saved
+  }
+
+  get bytesMax(): number {
+    return this.#limits.bytesMax || this.#defaultBytes
+  }
+
+  get keepMs(): number {
+    return this.#limits.keepMs || Number.POSITIVE_INFINITY
+  }
+
+  get keepsUnread(): boolean {
+    return this.#limits.keepsUnread
+  }
+
+  /** See `SavedLimits`. */
+  get fullBytes(): number {
+    return this.#limits.fullBytes
+  }
+
+  /** @param bytes what the store has. @throws as loadState(). */
+  async load(given: GivenLimits, bytes: number, feed: string): Promise<void> {
+    const saved = (await loadState(this.#journal, decodeLimits, feed)) ?? NONE
+    const { bytesMax = saved.bytesMax, keepMs = saved.keepMs, whenFull } = given
+    this.#defaultBytes = defaultBytesFor(bytes)
+    this.#limits = {
+      bytesMax,
+      keepMs: keepMs === Number.POSITIVE_INFINITY ? 0 : keepMs,
+      keepsUnread: whenFull === undefined ? saved.keepsUnread : whenFull === 'refuse',
+      fullBytes: bytesMax === saved.bytesMax ? saved.fullBytes : 0,
+    }
+    const isSame = isEqual(encodeLimits(saved), encodeLimits(this.#limits))
+    this.#saved = isSame ? this.#limits : saved
+  }
+
+  /** The disk was full while the store had so many bytes. */
+  handleFullDisk(bytes: number): void {
+    if (bytes > this.fullBytes) this.#limits = { ...this.#limits, fullBytes: bytes }
+  }
+
+  /** Saves what has changed. Both files get it, because damage to one would bring back a former limit. */
+  async save(): Promise<void> {
+    if (!this.isChanged) return
+    const limits = this.#limits
+    const state = encodeLimits(limits)
+    await this.#journal.save(state)
+    await this.#journal.save(state)
+    this.#saved = limits
+  }
+}

@@ -1,0 +1,179 @@
+/** The position of a folder, the readers that a holder knows, and the states of a store. */
+
+import t from 'tap'
+import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
+import { finishedIn, handledIn } from '../../../protocol/feeds/history.ts'
+import { isSurelyPassed, Position } from '../../../protocol/feeds/position.ts'
+import { rangeAt } from '../../../protocol/feeds/ranges.ts'
+import { isCalled, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
+import { outcomeOf } from '../../../protocol/feeds/receipts.ts'
+import {
+  bytesOnFullDisk,
+  chooseVictim,
+  defaultBytesFor,
+  grownSegmentBytesOf,
+} from '../../../protocol/feeds/retention.ts'
+import { admit, Roster } from '../../../protocol/feeds/roster.ts'
+import { decodePosition, encodePosition } from '../../../protocol/feeds/saved.ts'
+import {
+  decodeLimits,
+  decodeTips,
+  encodeLimits,
+  encodeTips,
+} from '../../../protocol/feeds/store-states.ts'
+
+const [origin, epoch, A, B] = ['9', '1', 'a', 'b'].map((digit) => digit.repeat(16))
+const hex = (text) => new Uint8Array(Buffer.from(text.replaceAll(' ', ''), 'hex'))
+const range = (first, last) => ({ first, last })
+const marks = [{ epoch, first: 1, last: 9_000 }]
+const open = (position) => position.open(origin, marks, marks[0])
+const receipt = (folder, last, more = {}) => ({
+  reader: readerKeyOf('pi', folder),
+  name: 'pi',
+  origin,
+  trails: [{ marks, ranges: [range(1, last)], passed: [] }],
+  ...more,
+})
+
+t.test(
+  'a new name goes on, unless entries for it were skipped (feeds.md 4.6, feeds.md 4.9)',
+  async (t) => {
+    const first = new Bookmark()
+    t.equal(first.saved, undefined)
+    open(first.use('valve'))(range(1, 5), false)
+    first.handleSkip('fan')
+    first.use('renamed')
+    first.start = { boot: 'b', uptime: 7 }
+    first.isForgotten = true
+    const bookmark = new Bookmark(decodePosition(encodePosition(first.saved)))
+    t.same(bookmark.saved, first.saved)
+    const finishedAs = (name) => finishedIn(bookmark.use(name).trailsOf(origin), marks)
+    t.same(['renamed', 'valve', 'fan'].map(finishedAs), [[range(1, 5)], [range(1, 5)], []])
+    bookmark.rewind(1, A)
+    bookmark.rewind(3)
+    t.same(finishedIn(bookmark.formerTrailsOf(origin), marks), [range(1, 2)])
+    bookmark.use('valve')
+    for (let at = 0; at < 70; at++) bookmark.handleSkip(`${at}`)
+    t.same(finishedAs('any'), [], 'too many names were skipped')
+  },
+)
+
+t.test('a position tells handled entries from a thousand passed ones (feeds.md 4.7)', async (t) => {
+  const position = new Position()
+  for (let at = 1; at <= 4_000; at++) open(position)(range(at, at), at % 2 === 1)
+  open(position)(range(3_000, 4_000), true)
+  const trails = position.trailsOf(origin)
+  const handled = handledIn(trails, marks)
+  const verdictOf = (at) =>
+    rangeAt(handled, at) ? 'handled' : trails.some((it) => isSurelyPassed(it, at)) ? 'passed' : '?'
+  t.same([2, 2_000, 2_001, 3_999, 4_000].map(verdictOf), [
+    '?',
+    'handled',
+    'passed',
+    'passed',
+    'handled',
+  ])
+  t.equal(trails.length, 17)
+})
+
+t.test('an entry is read when all expected readers have finished it (feeds.md 7.6)', async (t) => {
+  const readOf = (...receipts) => new Roster(receipts).readOf({ origin, marks })
+  t.same(readOf(), [])
+  t.same(readOf(receipt(A, 5), receipt(B, 3)), [range(1, 3)])
+  t.same(readOf(receipt(A, 5), receipt(B, 3, { origin: A })), [])
+  for (const other of [
+    receipt(undefined, 1),
+    receipt(B, 1, { isForgotten: true }),
+    receipt(B, 1, { isTransient: true }),
+  ]) {
+    t.same(readOf(receipt(A, 5), other), [range(1, 5)])
+  }
+  t.ok(new Roster([receipt(undefined, 1)]).has('pi'))
+  t.same(
+    ['pi', 'AAAAAA', 'aa'].map((word) => isCalled(receipt(A, 1), word)),
+    [true, true, false],
+  )
+})
+
+t.test('a reader that has gone on is not forgotten (feeds.md 7.7)', async (t) => {
+  const forgotten = receipt(A, 5, { isForgotten: true })
+  const counts = (known) => admit(forgotten, true, known).length
+  t.same([undefined, receipt(A, 5), receipt(A, 6), forgotten].map(counts), [1, 1, 0, 0])
+  t.same(
+    [5, 6].map((last) => admit(receipt(A, last), true, forgotten)[0][1]),
+    [true, false],
+  )
+})
+
+t.test('a holder keeps what a reader takes back (feeds.md 7.8)', async (t) => {
+  t.equal(admit(receipt(A, 6), false, receipt(A, 5)).length, 1)
+  t.same(admit(receipt(A, 2), false, receipt(A, 5)), [
+    [receipt('0'.repeat(16), 5, { isForgotten: true }), true],
+    [receipt(A, 2), false],
+  ])
+})
+
+t.test(
+  'limits and tips have a version (storage.md 8.1, storage.md 9.1, storage.md 9.2)',
+  async (t) => {
+    const limits = { bytesMax: 65_536, keepMs: 0, keepsUnread: true, fullBytes: 5 }
+    const tip = {
+      id: A,
+      origin,
+      writer: 'w',
+      since: 1,
+      first: 2,
+      marks: [{ epoch, ...range(1, 9) }],
+    }
+    const tips = { own: [tip], copies: [{ id: B, last: 7 }] }
+    const samples = [
+      hex('01 01 808004 00 05'),
+      hex(`01 01 ${A} ${origin} 0177 01 02 01 ${epoch} 0008 01 ${B} 07`),
+    ]
+    t.same([encodeLimits(limits), encodeTips(tips)], samples)
+    t.same([decodeLimits(samples[0]), decodeTips(samples[1])], [limits, tips])
+    t.throws(() => decodeLimits(hex('02')), { rule: 'feeds.md 8.1' })
+  },
+)
+
+t.test('sizes follow what a store has (storage.md 7.4, storage.md 8.2)', async (t) => {
+  const MIB = 2 ** 20
+  t.same(
+    [0, 64.5, 80, 900].map((size) => defaultBytesFor(size * MIB) / MIB),
+    [64, 64, 128, 1_024],
+  )
+  t.same([0, MIB].map(grownSegmentBytesOf), [65_536, MIB / 4])
+  t.same([bytesOnFullDisk(8 * MIB, 1), bytesOnFullDisk(9, 1)], [7 * MIB, 65_536])
+})
+
+t.test(
+  'a forgotten reader decides only if it is alone, and a joined range nothing (feeds.md 7.3)',
+  async (t) => {
+    const withPassed = (passed, more) => ({
+      ...receipt(A, 0, more),
+      trails: [{ marks, ranges: [range(1, 999)], passed }],
+    })
+    const joined = Array.from({ length: 64 }, (_, at) => range(2 * at + 2, 2 * at + 2))
+    const cases = [
+      [withPassed([range(2, 2)]), receipt(B, 1, { isForgotten: true })],
+      [withPassed([range(2, 2)], { isForgotten: true })],
+      [withPassed(joined)],
+    ]
+    t.same(
+      cases.map((receipts) => outcomeOf(receipts, marks, 2)),
+      ['passed', 'passed', 'unknown'],
+    )
+  },
+)
+
+t.test(
+  'retention leaves a log that has to stay, also over the limit (storage.md 7.3)',
+  async (t) => {
+    const own = { isOwn: true, isEmpty: false, charge: 99_000, changedAt: 0 }
+    const never = () => false
+    t.equal(
+      chooseVictim([own], 65_536, { mayShrink: never, mayEnd: never, isRead: never }),
+      undefined,
+    )
+  },
+)

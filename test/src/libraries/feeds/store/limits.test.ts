@@ -1,0 +1,119 @@
+/** The limits of a store, its small disks, and the files that it misses. */
+
+import t from 'tap'
+import { countOf } from '../../../../../protocol/feeds/ranges.ts'
+import { batchOf, entryOf, Machine, nameOf } from './machine.ts'
+
+const texts = (count, bytes) => Array.from({ length: count }, (_, at) => `${at + 1}`.padEnd(bytes))
+const countIn = (pi) => countOf(pi.store.logs().flatMap(({ ranges }) => ranges))
+const kindsOf = (pi) => [...new Set(pi.problems.map(({ kind }) => kind))]
+
+t.test('limits hold until others are given, also after damage (storage.md 8.1)', async (t) => {
+  const pi = new Machine()
+  await pi.open({ bytesMax: 65_536, keepMs: 10_000 })
+  await pi.reopen({ bytesMax: 2 ** 30 })
+  await pi.append('old')
+  pi.flip(
+    pi.disk.paths().find((path) => path.includes('settings-')),
+    20,
+  )
+  t.equal((await pi.reopen()).bytesMax, 2 ** 30)
+  await pi.simulation.run(20_000)
+  t.equal(countIn(pi), 0)
+  await pi.append('young')
+  await pi.reopen({ keepMs: Number.POSITIVE_INFINITY })
+  await pi.reopen()
+  await pi.simulation.run(20_000)
+  t.equal(countIn(pi), 1)
+})
+
+t.test('limits that a read-only disk refuses are saved later', async (t) => {
+  const pi = new Machine()
+  pi.disk.isReadOnly = true
+  await pi.open({ bytesMax: 65_536 })
+  pi.disk.isReadOnly = false
+  await pi.simulation.run(6_000)
+  pi.crash()
+  t.same([(await pi.open()).bytesMax, kindsOf(pi)], [65_536, ['disk', 'mended']])
+})
+
+t.test('a store that keeps unread entries refuses new ones (storage.md 7.3)', async (t) => {
+  const pi = new Machine()
+  await pi.open({ bytesMax: 65_536, keepMs: 1_000, whenFull: 'refuse' })
+  await pi.reopen()
+  await t.rejects(pi.append(...texts(100, 1_000)), { code: 'ERR_LYRE_FEED_FULL' })
+  await pi.simulation.run(5_000)
+  const count = countIn(pi)
+  t.same([count > 45, await pi.texts()], [true, texts(count, 1_000)])
+  pi.read = [{ first: 1, last: 20 }]
+  await pi.append('x'.repeat(2_000))
+  t.ok(pi.store.logs()[0].ranges[0].first <= 21)
+})
+
+for (const syncMs of [0, 1_000]) {
+  t.test(`a small disk is a limit, with syncMs ${syncMs} (storage.md 7.4)`, async (t) => {
+    const pi = new Machine()
+    pi.disk.bytesMax = 300_000
+    await pi.open({ syncMs })
+    const all = texts(100, 10_000)
+    for (const text of all) {
+      await pi.append(text)
+      await pi.simulation.run(300)
+    }
+    await pi.reopen()
+    t.same(await pi.texts(), all.slice(-Math.max(15, countIn(pi))))
+    t.same(kindsOf(pi), ['shrunk'])
+  })
+}
+
+t.test(
+  'a disk that others fill costs at most half of the unread entries (storage.md 7.4)',
+  async (t) => {
+    const pi = new Machine()
+    await pi.open()
+    await pi.append(...texts(100, 10_000))
+    pi.disk.isFull = true
+    for (const text of texts(20, 10_000)) await t.rejects(pi.append(text), { code: 'ENOSPC' })
+    t.ok(countIn(pi) >= 40, `${countIn(pi)} are left`)
+  },
+)
+
+t.test('a copy that ends with unread entries is reported (storage.md 7.2)', async (t) => {
+  const pi = new Machine()
+  const store = await pi.open({ bytesMax: 65_536 })
+  for (let at = 1; at <= 17; at++)
+    await pi.wait(store.keep(nameOf(at), `w${at}`, batchOf(1, ['a'])))
+  t.has(pi.problems, [{ kind: 'dropped', writer: 'w1', count: 1 }])
+})
+
+for (const [what, lost, end] of [
+  ['the last segment', 1, 'close'],
+  ['all segments', 9, 'close'],
+  ['the last segment after a crash', 1, 'crash'],
+]) {
+  t.test(`a store that lacks ${what} knows the lost numbers (storage.md 9.1)`, async (t) => {
+    const pi = new Machine()
+    await pi.open({ bytesMax: 65_536 })
+    await pi.append(...texts(5, 3_000))
+    await pi.simulation.run(100)
+    if (end === 'close') await pi.wait(pi.store.close())
+    else pi.crash()
+    for (const path of pi.files().slice(-lost)) await pi.wait(pi.lyre.disk.rm(path))
+    const damaged = [{ first: lost === 1 ? 5 : 1, last: 5 }]
+    t.same((await pi.open()).logs()[0].damaged, damaged)
+    t.has(await pi.wait(pi.store.append(entryOf('next'))), { number: 6 })
+    await pi.reopen()
+    await pi.readAll()
+    t.same([pi.store.logs()[0].damaged, kindsOf(pi)], [damaged, ['damage']])
+  })
+}
+
+t.test('a keeper that lacks a copy after a clean stop says so once (storage.md 9.2)', async (t) => {
+  const pi = new Machine()
+  await pi.wait((await pi.open()).keep(nameOf(1), 'barn', batchOf(1, ['a'])))
+  await pi.wait(pi.store.close())
+  await pi.wait(pi.lyre.disk.rm(pi.files()[0]))
+  await pi.open()
+  await pi.reopen()
+  t.match(pi.problems, { length: 1, 0: { text: /lacks the newest copies of 1 writers/ } })
+})
