@@ -7,6 +7,7 @@ export default async function logger(lyre) {
   const feed = await openFeed(lyre, 'readings')
   const to = await lyre.stateFolder('readings')
   // saveFeed() runs until the disk fails. Then the next round tries again.
-  lyre.every(10_000, ({ signal }) => saveFeed(lyre, feed, { to, signal }))
+  // With orderWaitMs, new readings do not wait for older ones that only an absent sensor has.
+  lyre.every(10_000, ({ signal }) => saveFeed(lyre, feed, { to, orderWaitMs: 10_000, signal }))
   await publish(lyre, 'LOGS', [to], { mayBeEmpty: true })
 }

@@ -20,7 +20,7 @@ const PAIRS = [
   ['exit', 'text'],
 ] as const
 /** One of them suits each flag that takes a value. */
-const VALUES = '2 2048 2s 1..2 a=1 exit info n book wire'.split(' ')
+const VALUES = '2 2048 2s 1..2 a=1 exit info n book wire refuse'.split(' ')
 /** These take a list also on the command line. */
 const LISTS = ['--expect', '--voters']
 

@@ -7,7 +7,7 @@ import { formatDuration, parseDuration, parsePatience, SCAN_WAIT_MS } from '../.
 import { findName, withPeer } from '../../shared/peer-flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
-import type { Visit } from '../../shared/visit.ts'
+import { find, type Visit } from '../../shared/visit.ts'
 import { clean } from '../../terminal/controls.ts'
 import { type BadLine, isBlank, readLines } from '../../terminal/lines.ts'
 import {
@@ -18,6 +18,7 @@ import {
   visitFeeds,
   withStore,
 } from './settings.ts'
+import { onQueue, startInTurn, visitInTurn } from './turns.ts'
 
 /** The flags of `lyre feed append`. */
 interface AppendSettings extends FeedSettings {
@@ -36,9 +37,6 @@ type Append = (line: string) => Promise<void>
 const WAIT_MS = 5_000
 /** A reader saves its position every few seconds, and only then confirms entries without --peer. */
 const CONFIRM_MS = 15_000
-/** Cron starts jobs at the same moment, so they take turns with a folder. */
-const TURN_MS = 30_000
-const RETRY_MS = 250
 /** The largest entry. */
 const LINE_BYTES_MAX = 262_144
 
@@ -93,7 +91,7 @@ async function appendValues(
       let isWhole = true
       if (word === '-') isWhole = await appendLines(linesOf(surroundings, signal), append, visit)
       else await append(word)
-      const isFetched = await handOver(feed, visit, timeoutMs)
+      const isFetched = await handOver(feed, visit, timeoutMs, memory)
       tell({ reply: 'fetched', feed: name, isFetched })
       if (!isFetched && memory) {
         complain('no reader or keeper has fetched the entries, and --memory does not keep them')
@@ -108,9 +106,9 @@ async function appendValues(
     }
   }
   let isOffline = false
-  const code = await visitFeeds(settings, surroundings, async (visit) => {
+  const code = await visitInTurn(settings, surroundings, async (visit) => {
     try {
-      await startInTurn(visit)
+      await startInTurn(visit, name, wait)
     } catch (error) {
       if (memory || visit.signal.aborted || isFolderInUse(error)) throw error
       visit.warn(`the node cannot start, so entries are only stored: ${(error as Error).message}`)
@@ -122,23 +120,9 @@ async function appendValues(
   if (!isOffline) return code
   // A missing WiFi adapter must not cost a reading.
   return visitFeeds(withoutNetwork(settings), surroundings, async (visit) => {
-    await startInTurn(visit)
+    await startInTurn(visit, name, wait)
     return act(visit, 0)
   })
-}
-
-/** Starts the node as soon as its folder is free. */
-async function startInTurn({ lyre, network, signal, pause, warn }: Visit): Promise<void> {
-  const lateAt = network.now + TURN_MS
-  for (let isFirst = true; ; isFirst = false) {
-    try {
-      return await lyre.start({ signal })
-    } catch (error) {
-      if (!isFolderInUse(error) || network.now >= lateAt) throw error
-      if (isFirst) warn(`waiting up to ${TURN_MS / 1_000} s for another process to leave --state`)
-      await pause(RETRY_MS)
-    }
-  }
 }
 
 /** The settings of a node that holds the state folder, and meets no other node. */
@@ -231,18 +215,28 @@ async function appendLines(
   return isWhole
 }
 
-/** Waits until the entries have left. @returns false if the time is up, or a signal has arrived. */
-async function handOver(feed: Feed, visit: Visit, timeoutMs: number): Promise<boolean> {
-  const { lyre, signal, find } = visit
+/** Waits until the entries have left. @returns false if the time is up, a signal has arrived, or another call takes over. */
+async function handOver(
+  feed: Feed,
+  visit: Visit,
+  timeoutMs: number,
+  isInMemory = false,
+): Promise<boolean> {
+  const { lyre, network } = visit
+  const leaving = new AbortController()
+  const signal = AbortSignal.any([visit.signal, leaving.signal])
+  const endWatch = isInMemory ? undefined : onQueue(visit, feed.name, () => leaving.abort())
   try {
     // The first reader must not end the command before the others have answered the beacon.
     await Promise.all([
       feed.fetched({ signal, timeoutMs }),
-      find({ timeoutMs, poll: () => lyre.peers()[0] }).catch(() => {}),
+      find(lyre, { network, timeoutMs, signal, poll: () => lyre.peers()[0] }).catch(() => {}),
     ])
     return true
   } catch (error) {
     if (error instanceof TimeoutError || error === signal.reason) return false
     throw error
+  } finally {
+    endWatch?.()
   }
 }

@@ -1,7 +1,8 @@
-// `lyre feed`: appends to feeds, reads them, keeps copies, and shows their sizes.
+// `lyre feed`: appends to feeds, reads them, keeps copies, shows their sizes, and forgets readers.
 
 import type { Verb } from '../../shared/verb.ts'
 import { declareAppend } from './append.ts'
+import { declareForget } from './forget.ts'
 import { declareKeep } from './keep.ts'
 import { declareRead } from './read.ts'
 import { declareStatus } from './status.ts'
@@ -13,6 +14,7 @@ export function declare(verb: Verb): void {
     `
 A feed keeps entries on the disk of their writer. Each reader gets all of them,
 also those from the time when it was off. Give each command its own folder.
+The folder remembers --max, --keep and --when-full until you give others.
 
 Examples:
   lyre feed append farm 21.5 --state sensor
@@ -27,4 +29,5 @@ Each of these has its own --help: lyre feed read --help.`,
   declareRead(add('read', 'print the entries that this reader has not had yet'))
   declareKeep(add('keep', 'store copies for readers that are absent'))
   declareStatus(add('status', 'show sizes, and the backlog of each reader'))
+  declareForget(add('forget', 'remove a reader that will not return'))
 }

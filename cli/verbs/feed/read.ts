@@ -3,8 +3,14 @@
 import type { Writable } from 'node:stream'
 import { valueToJson } from '../../../src/json/data.ts'
 import { formatLine } from '../../../src/json/json.ts'
-import { type FeedEntry, type FeedGap, openFeed } from '../../../src/libraries/feeds/index.ts'
+import {
+  type Feed,
+  type FeedEntry,
+  type FeedGap,
+  openFeed,
+} from '../../../src/libraries/feeds/index.ts'
 import { integer, parsePatience } from '../../shared/flags.ts'
+import { defaultName } from '../../shared/person.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import { clean } from '../../terminal/controls.ts'
@@ -15,7 +21,16 @@ interface ReadSettings extends FeedSettings {
   readonly count?: number
   /** Milliseconds. */
   readonly idle?: number
+  readonly from?: string
+  readonly peek?: true
+  /** Milliseconds. */
+  readonly orderWait?: number
 }
+
+/** With --count 0, nodes have this time to answer. */
+const MOVE_MS = 2_000
+/** Ends a reading before its first entry. */
+const ENOUGH = Symbol('enough')
 
 const CAUSES: Readonly<Record<FeedGap['cause'], string>> = {
   retention: 'its limit of size or age has deleted them',
@@ -26,8 +41,11 @@ const CAUSES: Readonly<Record<FeedGap['cause'], string>> = {
 export function declareRead(verb: Verb): void {
   verb.argument('<feed>', 'the name of the feed')
   withStore(verb, [
-    ['--count <n>', 'end after this many entries', integer(1)],
+    ['--count <n>', 'end after this many entries', integer(0)],
     ['--idle <duration>', 'end when no entry has come for this time', parsePatience],
+    ['--from <place>', 'move the position to start, now, or the id of an entry', String],
+    ['--peek', 'only look, and leave the position as it is'],
+    ['--order-wait <duration>', 'then read on behind entries of absent nodes', parsePatience],
     KEEPER_FLAG,
   ]).addHelpText(
     'after',
@@ -38,15 +56,18 @@ lines may come again: --json has an id by which you recognise them.
 
 Examples:
   lyre feed read farm --state logger
-  lyre feed read farm --state logger --idle 5s --json
+  lyre feed read farm --state logger --idle 5s --order-wait 10s --json
+  lyre feed read farm --state logger --peek --from start --count 10
+  lyre feed read farm --state logger --from now --count 0
   lyre feed read farm --memory`,
   )
   verb.performs(read)
 }
 
 function read(settings: ReadSettings, surroundings: Surroundings, name: string): Promise<number> {
-  const { count, idle, json } = settings
-  return visitFeeds(settings, surroundings, async ({ lyre, network, signal, tell, warn }) => {
+  const { count, json, from, orderWait: orderWaitMs } = settings
+  const { idle: idleMs = count === 0 ? MOVE_MS : undefined } = settings
+  return visitFeeds(settings, surroundings, async ({ lyre, signal, tell, warn }) => {
     await lyre.start({ signal })
     const feed = await openFeed(lyre, name, feedOptions(settings))
     feed.on('gap', ({ writer, count, cause }) => {
@@ -56,26 +77,35 @@ function read(settings: ReadSettings, surroundings: Surroundings, name: string):
     })
     const ending = new AbortController()
     const end = () => ending.abort()
-    const awaitEntry = () => (idle === undefined ? undefined : network.schedule(idle, end))
-    let cancelIdle = awaitEntry()
+    const owner = settings.peek ? undefined : ownerOf(feed, settings)
+    if (owner !== undefined) {
+      warn(
+        `the position in --state belongs to ${clean(owner)}, so this call only looks; add --name ${clean(owner)} to move it`,
+      )
+    }
+    const options = { from, orderWaitMs, idleMs, peek: settings.peek ?? owner !== undefined }
     let writtenCount = 0
     const print = async (entry: FeedEntry) => {
-      cancelIdle?.()
+      if (count === 0) throw ENOUGH
       await write(surroundings.output, json ? jsonOf(name, entry) : lineOf(entry), signal)
       if (++writtenCount === count) end()
-      cancelIdle = awaitEntry()
     }
     signal.addEventListener('abort', end)
     try {
-      if (!signal.aborted) await feed.read(print, { signal: ending.signal })
+      if (!signal.aborted) await feed.read(print, { ...options, signal: ending.signal })
     } catch (error) {
-      if (error !== signal.reason) throw error
+      if (error !== signal.reason && error !== ENOUGH) throw error
     } finally {
-      cancelIdle?.()
       await feed.close()
     }
-    return 0
+    return count === 0 && owner !== undefined ? 1 : 0
   })
+}
+
+/** The reader from which a call without --name would take entries. Default names change with the user and the machine. */
+function ownerOf({ readerName }: Feed, { name }: ReadSettings): string | undefined {
+  const isDefault = readerName === defaultName() || readerName?.includes('@')
+  return name !== undefined || isDefault ? undefined : readerName
 }
 
 /**

@@ -26,6 +26,7 @@ export interface FeedSettings extends NodeSettings {
   readonly max?: number
   /** Milliseconds. */
   readonly keep?: number
+  readonly whenFull?: FeedOptions['whenFull']
   /** Milliseconds. */
   readonly sync?: number
   readonly keeper?: true
@@ -41,18 +42,27 @@ export type FeedFlag = readonly [flags: string, what: string, parse?: (text: str
 export const KEEPER_FLAG: FeedFlag = ['--keeper', 'also store copies for absent readers']
 
 const BYTES_MIN = 65_536
+/** The verbs print these as a gap and as an error. */
+const SAID_BY_VERBS: readonly string[] = ['feed-gap', 'feed-full']
 
 const STORE_FLAGS: readonly FeedFlag[] = [
-  ['--max <size>', 'delete the oldest entries beyond this size (default 64M)', parseSize],
-  ['--keep <duration>', 'delete entries after this time', parseKeep],
+  ['--max <size>', 'delete the oldest entries beyond this size (at first 64M)', parseSize],
+  ['--keep <duration>', 'delete entries after this time; forever ends that', parseKeep],
+  ['--when-full <action>', 'delete unread entries (at first), or refuse new ones', parseWhenFull],
   ['--sync <duration>', 'spare an SD card: a crash may lose so much time', parsePatience],
   ['--memory', 'keep everything in memory, without --state'],
 ]
 
 function parseKeep(text: string): number {
+  if (text === 'forever') return Number.POSITIVE_INFINITY
   const ms = parseDuration(text)
   if (ms >= 1) return ms
   throw new UsageError('It has to be at least 1ms.')
+}
+
+function parseWhenFull(text: string): FeedOptions['whenFull'] {
+  if (text === 'delete' || text === 'refuse') return text
+  throw new UsageError('It has to be delete or refuse.')
 }
 
 /** Adds flags whose variables are the same for all verbs of `lyre feed`, such as LYRE_FEED_MAX. */
@@ -71,8 +81,15 @@ export function withStore(command: Command, own: readonly FeedFlag[]): Command {
 }
 
 /** Converts flags into the options of a feed. */
-export function feedOptions({ max, keep, sync, keeper, memory }: FeedSettings): FeedOptions {
-  return { bytesMax: max, keepMs: keep, syncMs: sync, keeper, memory }
+export function feedOptions({
+  max,
+  keep,
+  whenFull,
+  sync,
+  keeper,
+  memory,
+}: FeedSettings): FeedOptions {
+  return { bytesMax: max, keepMs: keep, whenFull, syncMs: sync, keeper, memory }
 }
 
 /** Runs a verb with a node that can open feeds, and shows their warnings. */
@@ -90,7 +107,8 @@ export function visitFeeds(
   return visit({ ...settings, name, options }, surroundings, (visit) => {
     visit.lyre.on(
       'warning',
-      ({ code, text }) => code.startsWith('feed-') && visit.warn(clean(text)),
+      ({ code, text }) =>
+        code.startsWith('feed-') && !SAID_BY_VERBS.includes(code) && visit.warn(clean(text)),
     )
     return act(visit)
   })
@@ -98,5 +116,5 @@ export function visitFeeds(
 
 /** Whether an error says that another process has the state folder. */
 export function isFolderInUse(error: unknown): error is UsageError {
-  return error instanceof UsageError && error.message.includes(' is in use by process ')
+  return error instanceof UsageError && error.message.includes(' is in use by ')
 }

@@ -93,9 +93,11 @@ function rowsOf({ name, peer, roles, entries, bytes, readers }: PeerFeedStatus):
   const names = [name, peer.name].map((cell) => clean(cell, CELL_LENGTH_MAX))
   const head = [...names, sorted(roles).join(', '), String(entries), sizeOf(bytes)]
   if (readers.length === 0) return [[...head, '', '']]
+  const idOf = ({ name, id }: (typeof readers)[number]) =>
+    id && readers.some((other) => other.name === name && other.id !== id) ? ` ${clean(id)}` : ''
   return readers.map((reader, index) => [
     ...head.map((cell) => (index === 0 ? cell : '')),
-    `${clean(reader.name, CELL_LENGTH_MAX)}${reader.isPresent ? '' : ' (absent)'}`,
+    `${clean(reader.name, CELL_LENGTH_MAX)}${idOf(reader)}${reader.isPresent ? '' : ' (absent)'}`,
     String(reader.backlog),
   ])
 }

@@ -4,6 +4,7 @@ import { PassThrough, Writable } from 'node:stream'
 import t from 'tap'
 import { call } from '../../../cli/program.ts'
 import { Simulation } from '../../../sim/index.ts'
+import { UsageError } from '../../../src/index.ts'
 import { openFeed } from '../../../src/libraries/feeds/index.ts'
 import { callCommand, lyre, network } from '../../support/command.ts'
 
@@ -66,10 +67,59 @@ t.test('append stores its entry without a network, and waits for its folder', as
   const { values } = await startReader('ada')
   const { node } = await open('sensor', {}, [2])
   simulation.schedule(4_000, () => void node.stop())
-  t.match(await feed('sensor', ['append', 'farm', '3']), { code: 0, errors: /waiting up to 30 s/ })
+  t.match(await feed('sensor', ['append', 'farm', '3']), { code: 0, errors: /waiting up to 35s/ })
   t.same(values, [1, 2, 3])
   await open('sensor')
   t.match(await feed('sensor', ['append', 'farm', '4']), { code: 2, errors: /in use by process/ })
+})
+
+t.test('jobs that overlap give way to each other, however long each would wait', async (t) => {
+  const flags = [...(await network()), '--state', t.testdir(), '--json']
+  const job = (value, wait) =>
+    callCommand(t, ['feed', 'append', 'farm', value, '--wait', wait, ...flags])
+  const first = job('1', '1h')
+  await first.next('"append"')
+  const second = job('2', '0s')
+  t.match(await second.next('"append"'), /-2"/)
+  t.same(await Promise.all([first.exited, second.exited]), [0, 0])
+})
+
+t.test('append waits while another job creates the identity of a new folder', async (t) => {
+  const { on } = simulate(t)
+  const machine = on('sensor')
+  const { createLyre } = machine
+  machine.createLyre = () => {
+    machine.createLyre = createLyre
+    throw new UsageError('/state is in use by process 7: give each node its own state folder')
+  }
+  t.has(await lyre(['feed', 'append', 'farm', '1', ...STATE], { simulation: machine }), { code: 0 })
+})
+
+t.test('read without --name only looks at the folder of a named reader', async (t) => {
+  const { on, feed, open } = simulate(t)
+  await open('sensor', {}, [1, 2, 3])
+  await feed('logger', ['read', 'farm', '--count', '1'])
+  const look = await lyre(['feed', 'read', 'farm', '--idle', '2s', ...STATE], {
+    simulation: on('logger'),
+  })
+  t.same(valuesOf(look), ['2', '3'])
+  t.match(look.errors, /only looks; add --name logger/)
+  t.same(valuesOf(await feed('logger', ['read', 'farm', '--idle', '2s'])), ['2', '3'])
+  t.has(await feed('logger', ['read', 'farm', '--from', 'start', '--count', '0']), {
+    code: 0,
+    text: '',
+  })
+  t.same(valuesOf(await feed('logger', ['read', 'farm', '--idle', '2s'])), ['1', '2', '3'])
+})
+
+t.test('forget removes an absent reader from the running nodes', async (t) => {
+  const { feed, open } = simulate(t)
+  const sensor = await open('sensor', {}, [1, 2])
+  await feed('guest', ['read', 'farm', '--count', '1'])
+  const forget = () => feed('sensor', ['forget', 'farm', 'guest'])
+  t.has(await forget(), { code: 0, lines: ['guest is forgotten by sensor'] })
+  t.same(sensor.feed.status().readers, [])
+  t.match(await forget(), { code: 1, errors: /no running node lists an absent reader guest/ })
 })
 
 t.test('a size that is too small is refused with its flag', async (t) => {

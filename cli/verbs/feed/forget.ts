@@ -1,0 +1,99 @@
+// `lyre feed forget`: removes a reader that will not return from the status of all present nodes.
+
+import { type FeedStatus, listFeeds, openFeed } from '../../../src/libraries/feeds/index.ts'
+import {
+  LOOK_MS,
+  type NodeSettings,
+  type WaitSettings,
+  withJson,
+  withName,
+  withNetwork,
+  withWait,
+} from '../../shared/flags.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import type { Verb } from '../../shared/verb.ts'
+import { type Visit, visit } from '../../shared/visit.ts'
+import { clean } from '../../terminal/controls.ts'
+import { isFolderInUse } from './settings.ts'
+
+/** The flags of `lyre feed forget`. */
+type ForgetSettings = NodeSettings & WaitSettings
+
+/** A node publishes its status within a second. */
+const SETTLE_MS = 4_000
+const POLL_MS = 100
+
+/** Adds the flags of `lyre feed forget`, and what it does. */
+export function declareForget(verb: Verb): void {
+  verb
+    .argument('<feed>', 'the name of the feed')
+    .argument('<reader>', 'its name or id, as lyre feed status shows them')
+  withWait(verb, 'how long to look for nodes', { ms: LOOK_MS })
+  withNetwork(withJson(withName(verb))).addHelpText(
+    'after',
+    `
+The running nodes forget the absent readers with this name, and keepers tell the
+other writers later. With --state, a folder whose node is not running also
+forgets them. A reader that returns counts again, and goes on where it was.
+
+Examples:
+  lyre feed forget farm old-logger
+  lyre feed forget farm 3fa85f64 --state sensor
+
+Exit codes: 0: it is forgotten; 1: no node knows it, or one still does;
+2: wrong usage.`,
+  )
+  verb.performs(forget)
+}
+
+async function forget(
+  settings: ForgetSettings,
+  surroundings: Surroundings,
+  name: string,
+  word: string,
+): Promise<number> {
+  try {
+    return await visit({ ...settings, options: { want: [] } }, surroundings, (visit) =>
+      forgetAt(visit, settings, name, word),
+    )
+  } catch (error) {
+    if (!isFolderInUse(error)) throw error
+    // The node that has the folder is among the peers.
+    const { state: _, remember: __, ...rest } = settings
+    return await forget(rest, surroundings, name, word)
+  }
+}
+
+async function forgetAt(
+  { lyre, network, signal, pause, say, tell, complain }: Visit,
+  { state, wait }: ForgetSettings,
+  name: string,
+  word: string,
+): Promise<number> {
+  listFeeds(lyre)
+  await lyre.start({ signal })
+  const feed = await openFeed(lyre, name, { memory: state === undefined })
+  const lists = ({ readers }: FeedStatus) =>
+    readers.some(({ name, id, isPresent }) => !isPresent && (name === word || id === word))
+  const listers = () => [
+    ...(lists(feed.status()) ? ['--state'] : []),
+    ...listFeeds(lyre).flatMap((it) => (it.name === name && lists(it) ? clean(it.peer.name) : [])),
+  ]
+  await pause(wait)
+  const before = listers()
+  await feed.forgetReader(word)
+  const lateAt = network.now + SETTLE_MS
+  while (listers().length > 0 && network.now < lateAt) await pause(POLL_MS)
+  const left = listers()
+  const nodes = before.filter((node) => !left.includes(node))
+  tell({ reply: 'forget', feed: name, reader: word, nodes })
+  if (nodes.length > 0) say(`${clean(word)} is forgotten by ${nodes.join(', ')}`)
+  if (before.length === 0) {
+    complain(
+      `no running node lists an absent reader ${clean(word)} of the feed ${clean(name)}: see lyre feed status, or add the --state of a writer`,
+    )
+  } else if (left.length > 0) {
+    complain(`${clean(word)} is still listed by ${left.join(', ')}: update Lyre there`, [])
+  }
+  return before.length > 0 && left.length === 0 ? 0 : 1
+}
