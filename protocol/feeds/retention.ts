@@ -44,7 +44,7 @@ export function defaultBytesFor(charge: number): number {
 
 /** The size beyond which a log with this charge begins a new segment, if segmentBytesOf() allows so much. */
 export function grownSegmentBytesOf(charge: number): number {
-  return Math.max(FIRST_SEGMENT_BYTES, charge / SEGMENTS_PER_LOG)
+  return Math.max(FIRST_SEGMENT_BYTES, charge / 3)
 }
 
 /** How many bytes a store keeps when its disk has refused a write of so many (storage.md 7.4). */

@@ -142,7 +142,7 @@ t.test('sizes follow what a store has (storage.md 7.4, storage.md 8.2)', async (
     [0, 64.5, 80, 900].map((size) => defaultBytesFor(size * MIB) / MIB),
     [64, 64, 128, 1_024],
   )
-  t.same([0, MIB].map(grownSegmentBytesOf), [65_536, MIB / 4])
+  t.same([0, MIB].map(grownSegmentBytesOf), [65_536, MIB / 3])
   t.same([bytesOnFullDisk(8 * MIB, 1), bytesOnFullDisk(9, 1)], [7 * MIB, 65_536])
 })
 

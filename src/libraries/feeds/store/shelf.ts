@@ -147,10 +147,12 @@ export class Shelf {
       const { limits, onProblem } = this.#context
       const before = this.#charge
       const floor = Math.max(before, limits.fullBytes) / 2
+      const restOf = (victim: Log, isWhole: boolean) =>
+        this.#charge - (isWhole ? victim.charge : (victim.segments[0] as Segment).size)
       const mayLose = (victim: Log, last: number, isWhole: boolean) =>
         // A last segment gives way only to a header, for which there is no room.
         (isWhole || victim.segments.length > 1) &&
-        (this.#charge > floor || this.#countUnread(victim, last) === 0)
+        (restOf(victim, isWhole) >= floor || this.#countUnread(victim, last) === 0)
       const bytesMax = bytesOnFullDisk(before, bytes + log.unsyncedBytes)
       await this.trim(bytesMax, log, mayLose).catch(() => {})
       if (this.#charge >= before) throw error

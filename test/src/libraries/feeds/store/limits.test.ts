@@ -74,7 +74,7 @@ t.test(
     await pi.append(...texts(100, 10_000))
     pi.disk.isFull = true
     for (const text of texts(20, 10_000)) await t.rejects(pi.append(text), { code: 'ENOSPC' })
-    t.ok(countIn(pi) >= 40, `${countIn(pi)} are left`)
+    t.ok(countIn(pi) >= 50, `${countIn(pi)} are left`)
   },
 )
 
