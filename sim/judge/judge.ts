@@ -101,6 +101,7 @@ export class Judge {
         seals.event(node, event)
         contacts.event(node, event)
         messages.event(node, event)
+        this.#logs.event(node)
         problems.event(node, event)
         if (event.type === 'stop') limits.stop(node)
         nodes.event(node, event, event.type === 'enter' && contacts.isForged(node, event.peer))

@@ -40,6 +40,10 @@ export class LogChecks {
     this.#report = report
   }
 
+  event(node: JudgedNode): void {
+    if (node.simulated.logPort !== undefined) this.#readClock()
+  }
+
   /** A record may be on hold while the clock is set. */
   #readClock(): void {
     const wall = this.#collector?.simulated.lyre?.clock.wall()

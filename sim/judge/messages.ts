@@ -173,8 +173,15 @@ export class MessageChecks {
     const hash = hashOf(event.content)
     const conversation = this.#conversations.get(uuid)?.get(node.uuid) ?? new SentMessages()
     const { messages, next } = conversation
-    let index = next
-    while (index < messages.length && !isMessage(messages[index], hash, group)) index++
+    const find = (since: number) => {
+      const fits = (one?: SentMessage) => isMessage(one, hash, group) && Number(one?.at) >= since
+      let index = next
+      while (index < messages.length && !fits(messages[index])) index++
+      return index
+    }
+    // Channels repeat their first message for each process that has the same uuid.
+    const ofThisStart = find(node.startedAt)
+    const index = ofThisStart < messages.length ? ofThisStart : find(Number.NEGATIVE_INFINITY)
     const message = messages[index]
     if (message === undefined) {
       if (this.#nodes.isExposed(node)) return

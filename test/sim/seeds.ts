@@ -218,4 +218,22 @@ export const SEEDS: readonly KeptSeed[] = [
     ms: 120_000,
     found: 'node: beacons of a peer that had moved and forgotten the contact delayed its exit',
   },
+  {
+    seed: 536,
+    workload: 'logs',
+    faults: 'swarm',
+    fidelity: 'message',
+    nodes: 4,
+    ms: 60_000,
+    found: 'judge: it took a message for an equal one to the former process with that uuid',
+  },
+  {
+    seed: 424,
+    workload: 'logs',
+    faults: 'swarm',
+    fidelity: 'message',
+    nodes: 4,
+    ms: 60_000,
+    found: 'judge: it missed that the clock of the collector was set before the first record',
+  },
 ]
