@@ -95,6 +95,20 @@ export function* follow(disk: StepDisk, path: string): Steps<string> {
   return yield* follow(disk, isAbsolute(next) ? next : folder + sep + next)
 }
 
+/** Runs steps whose calls may return promises. */
+export async function awaitSteps(steps: Steps<unknown>): Promise<void> {
+  for (let next = steps.next(); !next.done; ) {
+    const { value } = next
+    const isPending = typeof Object(value).then === 'function'
+    next = isPending
+      ? await Promise.resolve(value).then(
+          (result) => steps.next(result),
+          (error: unknown) => steps.throw(error),
+        )
+      : steps.next(value)
+  }
+}
+
 function* renameDraft(
   disk: StepDisk,
   target: string,
@@ -131,7 +145,7 @@ function* renameDraft(
 function* inherit(file: StepFile, stats: DiskStats, old: DiskStats, isSecret: boolean): Steps {
   if (stats.uid !== old.uid || stats.gid !== old.gid) yield file.chown?.(old.uid, old.gid)
   try {
-    yield file.chmod(old.mode & 0o777 & ~(isSecret ? EVERYBODY : 0))
+    yield file.chmod(old.mode & 0o7777 & ~(isSecret ? EVERYBODY : 0))
   } catch (error) {
     if (stats.mode !== old.mode) throw error
   }

@@ -98,7 +98,8 @@ t.test('loadFile() gives what was saved last, or undefined', async (t) => {
   t.equal(await load('/no/target'), undefined)
   void saveFile(disk, '/target', 'é')
   t.same([await load('/target', 'utf8'), [...(await load('/target'))]], ['é', [195, 169]])
-  await t.rejects(load('/'), { code: 'EISDIR' })
+  await t.rejects(load('/target/below'), { code: 'ENOTDIR' })
+  await t.rejects(load(''), /needs the path of a file/)
 })
 
 t.test('loadFile() does not take a disk that is not mounted for a first start', async (t) => {
@@ -110,4 +111,25 @@ t.test('loadFile() does not take a disk that is not mounted for a first start', 
   for (const path of paths) await t.rejects(load(path), /leads to a folder that is missing/)
   await simulation.runUntil(disk.mkdir('/data'))
   for (const path of paths) t.equal(await load(path), undefined)
+})
+
+t.test('a file gets the bytes and the mode that the call was given', async (t) => {
+  const { simulation, disk, card } = createMachine()
+  const bytes = Buffer.from('one')
+  const saved = saveFile(disk, '/target', bytes, { mode: 0o600 })
+  bytes.write('two')
+  await simulation.runUntil(saved)
+  const { mode } = await simulation.runUntil(disk.stat('/target'))
+  t.same([card.readFile('/target', 'utf8'), mode & 0o777], ['one', 0o600])
+  await t.rejects(saveFile('/target', 'text'), /the first argument of saveFile\(\) is a disk/)
+})
+
+t.test('a failure that the program does not ask for is printed', async (t) => {
+  const { simulation, disk, save, card } = createMachine()
+  const printed = t.capture(console, 'warn')
+  card.isFull = true
+  await t.rejects(save('/awaited', 'text'))
+  void saveFile(disk, '/ignored', 'text')
+  await simulation.run(1_000)
+  t.match(printed.args(), { length: 1, 0: [/cannot save \/ignored: .*ENOSPC/] })
 })
