@@ -236,6 +236,8 @@ export interface Folder {
    * the old or the new text, and the new one once this has returned.
    */
   write(name: string, text: string, options?: WriteOptions): void
+  /** Like write(), but it does not stop the process while the disk syncs. A later write of the file takes its place. */
+  writeSoon?(name: string, text: string): Promise<void>
   /**
    * Locks the folder for this process, until the process ends.
    * @returns a function that releases the lock.

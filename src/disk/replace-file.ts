@@ -1,8 +1,17 @@
 // Replaces a small file with calls that block, by the steps of saveFile().
 
-import { replace, type StepDisk, type StepFile } from '../base/replacing.ts'
-import type { FileSystem } from './file-system.ts'
+import { codeOf } from '../base/files.ts'
+import {
+  awaitSteps,
+  type Replacement,
+  replace,
+  type StepDisk,
+  type StepFile,
+} from '../base/replacing.ts'
+import { type FileSystem, UNSYNCABLE } from './file-system.ts'
 import { makeFolder, readUpTo, syncFolder, writeAll } from './steps.ts'
+
+const CHANGES: readonly string[] = ['write', 'ftruncate', 'rename']
 
 /**
  * Replaces or creates a file and its folder, and returns when both are on the disk. Links, owner and mode stay.
@@ -11,9 +20,46 @@ import { makeFolder, readUpTo, syncFolder, writeAll } from './steps.ts'
  */
 export function replaceFile(fs: FileSystem, path: string, text: string, isSecret: boolean): void {
   makeFolder(fs, fs.path.dirname(path))
-  const content = { bytes: new TextEncoder().encode(text), mode: isSecret ? 0o600 : 0o644 }
-  const steps = replace(diskOf(fs), path, { ...content, isSecret, draw: () => fs.draw() })
+  const steps = replace(diskOf(fs), path, contentOf(fs, text, isSecret))
   for (let next = steps.next(); !next.done; ) next = steps.next(next.value)
+}
+
+/**
+ * The same, but the process goes on during the syncs, which can take seconds. All other calls block, so a later write cannot be
+ * overtaken.
+ * @param isLatest false once a later write has begun. This one then changes nothing more, and rejects.
+ */
+export async function replaceFileSoon(
+  fs: FileSystem,
+  path: string,
+  text: string,
+  isLatest: () => boolean,
+): Promise<void> {
+  makeFolder(fs, fs.path.dirname(path))
+  const disk = diskOf({
+    ...fs,
+    call(name, ...args) {
+      if (CHANGES.includes(name) && !isLatest()) throw new Error('a later write has replaced it')
+      return name === 'fsync' ? (fs.request(name, ...args) as never) : fs.call(name, ...args)
+    },
+  })
+  const sync = async (folder: string) => {
+    let file: number | undefined
+    try {
+      file = fs.call('open', folder, { flags: 'r' })
+      await fs.request('fsync', file)
+    } catch (error) {
+      if (!UNSYNCABLE.includes(codeOf(error))) throw error
+    } finally {
+      if (file !== undefined) fs.call('close', file)
+    }
+  }
+  await awaitSteps(replace({ ...disk, sync }, path, contentOf(fs, text, false)))
+}
+
+function contentOf(fs: FileSystem, text: string, isSecret: boolean): Replacement {
+  const bytes = new TextEncoder().encode(text)
+  return { bytes, mode: isSecret ? 0o600 : 0o644, isSecret, draw: () => fs.draw() }
 }
 
 function diskOf(fs: FileSystem): StepDisk {

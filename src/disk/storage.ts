@@ -5,7 +5,7 @@ import { UsageError } from '../errors.ts'
 import type { Folder, Storage } from '../host.ts'
 import type { FileSystem } from './file-system.ts'
 import { type Claim, claimFolder, LOCK } from './lock.ts'
-import { replaceFile } from './replace-file.ts'
+import { replaceFile, replaceFileSoon } from './replace-file.ts'
 import { exists, pathIn, readText, statOf } from './steps.ts'
 
 /** The folders of a file system. */
@@ -24,6 +24,8 @@ function folderOf(fs: FileSystem, given: string): Folder {
     return attempt(`cannot ${verb} ${path}`, () => act(path))
   }
   let held: Claim | undefined
+  /** The writes that are under way, by the names of their files. */
+  const latest = new Map<string, symbol>()
   return {
     path: folder,
     read: (name) =>
@@ -39,8 +41,17 @@ function folderOf(fs: FileSystem, given: string): Folder {
       }),
     write: (name, text, options = {}) => {
       warnOfUnknownOptions(undefined, 'write()', options, { isSecret: true })
+      latest.delete(name)
       at('write', name, (path) => replaceFile(fs, path, text, options.isSecret ?? false))
       held?.complete()
+    },
+    async writeSoon(name, text) {
+      const [path, own] = [pathIn(fs, folder, name), Symbol(name)]
+      const isLatest = () => latest.get(name) === own
+      latest.set(name, own)
+      await replaceFileSoon(fs, path, text, isLatest).catch((error: unknown) => {
+        if (isLatest()) throw explained(`cannot write ${path}`, error)
+      })
     },
     claim() {
       const claim = at('write', LOCK, () => claimFolder(fs, folder))
@@ -57,13 +68,17 @@ function attempt<Result>(what: string, act: () => Result): Result {
   try {
     return act()
   } catch (error) {
-    if (error instanceof UsageError) throw error
-    // The system adds its call and a path, which may be that of a draft, or part of a secret.
-    const { message, syscall, code } = error as Error & { syscall?: string; code?: string }
-    const [reason] = message.split(`, ${syscall}`)
-    const cause = Object.assign(new Error(reason), { code })
-    throw new UsageError(`${what}: ${reason}`, { cause })
+    throw explained(what, error)
   }
+}
+
+function explained(what: string, error: unknown): UsageError {
+  if (error instanceof UsageError) return error
+  // The system adds its call and a path, which may be that of a draft, or part of a secret.
+  const { message, syscall, code } = error as Error & { syscall?: string; code?: string }
+  const [reason] = message.split(`, ${syscall}`)
+  const cause = Object.assign(new Error(reason), { code })
+  return new UsageError(`${what}: ${reason}`, { cause })
 }
 
 /** A file is not absent if a link on its path leads nowhere, for example to a disk that is not mounted. @throws Error then. */

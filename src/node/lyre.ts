@@ -237,6 +237,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     if (this.#identity === undefined) {
       throw new UsageError(`${name} needs a state folder: set the option state (--state)`)
     }
+    this.#identity.checkOwner()
     const { disk } = this
     const { diskPath } = this.#identity
     await disk.mkdir(`${diskPath}/${name}`, { recursive: true })

@@ -76,6 +76,10 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   #hasWarned = false
   /** The texts of the files that could not be written, by their names. */
   readonly #unwritten = new Map<string, string>()
+  /** The texts that are written without stopping the process, by the names of their files. */
+  readonly #pending = new Map<string, { readonly text: string; hasBegun: boolean }>()
+  #isStarted = false
+  #checkAt = NEVER
   #retryAt = NEVER
   /** Why the identity lasts only as long as this object, if it does. */
   #unsaved: string | undefined
@@ -144,7 +148,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   }
 
   saveLosses(saved: SavedLosses): void {
-    this.#save(LOSSES, fileOf('losses', saved))
+    this.#saveSoon(LOSSES, fileOf('losses', saved))
   }
 
   /** The nodes that an earlier start has expected. */
@@ -153,7 +157,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   }
 
   saveExpected(saved: SavedExpected): void {
-    this.#save(EXPECTED, fileOf('expected', saved))
+    this.#saveSoon(EXPECTED, fileOf('expected', saved))
   }
 
   readLog<Content>(as: (saved: SavedRuns) => Content): Content | undefined {
@@ -171,7 +175,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   borrow(use: () => void): void {
     let release = (): void => {}
     try {
-      if (this.#release === undefined) release = this.#folder.claim()
+      if (!this.#isStarted) release = this.#folder.claim()
       use()
     } catch (error) {
       if (!(error instanceof UsageError)) throw error
@@ -196,9 +200,11 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     try {
       this.#release = this.#folder.claim()
     } catch (error) {
-      if (error instanceof UsageError && error.cause === undefined) throw error
+      if (isTaken(error)) throw error
       this.#fail(error)
     }
+    this.#isStarted = true
+    this.#checkAt = -NEVER
     // Another node may have used the folder since it was read. Starts that were not saved do not count: the next process would
     // seem to be older than this one (harmony.md 9.1).
     const count = Math.max(this.#readOptional(STARTS, asCount) ?? 0, this.#savedCount) + 1
@@ -206,9 +212,21 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     if (this.#save(STARTS, fileOf('starts', { count, epoch: this.epoch }))) this.#savedCount = count
   }
 
+  /** A started node that could not lock its folder tries again. @throws UsageError if another node has it now. */
+  checkOwner(): void {
+    try {
+      if (this.#isStarted) this.#release ??= this.#folder.claim()
+    } catch (error) {
+      if (isTaken(error)) throw error
+    }
+  }
+
   /** Writes what has changed, and releases the folder. */
   stop(): void {
     this.#write()
+    for (const [name, { text }] of this.#pending) this.#save(name, text)
+    this.#isStarted = false
+    this.#checkAt = NEVER
     this.#recover()
     this.#hasWarned = false
     const release = this.#release
@@ -232,10 +250,13 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   handleTimeout(now: number): void {
     if (now >= this.#writeAt) this.#write()
     if (now >= this.#retryAt) this.#retry(now)
+    if (now >= this.#checkAt) this.#check(now)
+    this.#beginPending()
   }
 
   pollTimeout(): number {
-    return this.#failure ? 0 : Math.min(this.#writeAt, this.#retryAt)
+    const isDue = this.#failure || (this.#pending.size > 0 && this.#unbegun().length > 0)
+    return isDue ? 0 : Math.min(this.#writeAt, this.#retryAt)
   }
 
   /** Warns once after each start. */
@@ -313,12 +334,56 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   #write(): void {
     if (this.#writeAt === NEVER) return
     this.#writeAt = NEVER
-    this.#save(PEERS, fileOf('peers', { peers: [...(this.#peers?.values() ?? [])] }))
+    this.#saveSoon(PEERS, fileOf('peers', { peers: [...(this.#peers?.values() ?? [])] }))
+  }
+
+  /** One sync can take longer than the lease of a leader, or the patience of peers. */
+  #saveSoon(name: string, text: string): void {
+    const canWait = this.#release !== undefined && this.#folder.writeSoon !== undefined
+    this.#unwritten.delete(name)
+    if (canWait) this.#pending.set(name, { text, hasBegun: false })
+    else this.#save(name, text)
+  }
+
+  #unbegun(): [string, { readonly text: string; hasBegun: boolean }][] {
+    return [...this.#pending].filter(([, { hasBegun }]) => !hasBegun)
+  }
+
+  #beginPending(): void {
+    if (this.#pending.size === 0) return
+    for (const [name, write] of this.#unbegun()) {
+      write.hasBegun = true
+      const isLatest = () => this.#pending.get(name) === write && this.#pending.delete(name)
+      this.#folder.writeSoon?.(name, write.text).then(isLatest, (error: unknown) => {
+        if (!isLatest()) return
+        this.#unwritten.set(name, write.text)
+        this.#fail(error)
+      })
+    }
+  }
+
+  /** No event says that the folder was moved away. */
+  #check(now: number): void {
+    this.#checkAt = now + RETRY_MS
+    if (this.#unsaved !== undefined) return
+    try {
+      if (this.#folder.writtenAt(IDENTITY) !== undefined) {
+        this.#book?.clear(this, 'state-unwritten', IDENTITY)
+        return
+      }
+    } catch {
+      // The next write reports a disk that fails.
+      return
+    }
+    const text = `${this.#path} has lost ${IDENTITY}, so it was moved or emptied while the node ran: move it back, or restart the node with a new identity`
+    this.#book?.raise(this, 'state-unwritten', text, { topic: IDENTITY })
   }
 
   /** @returns whether the file was written. */
   #save(name: string, text: string): boolean {
+    this.#pending.delete(name)
     try {
+      this.checkOwner()
       this.#folder.write(name, text)
       this.#unwritten.delete(name)
       return true
@@ -341,6 +406,8 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
       }
       if ((this.#read(STARTS, asCount) ?? 0) >= this.#incarnation) this.#unwritten.delete(STARTS)
     } catch (error) {
+      // The cause has changed.
+      if (isTaken(error)) this.#failure = undefined
       this.#fail(error)
       return
     }
@@ -389,6 +456,11 @@ function asIdentity(content: unknown): { readonly id: string; readonly uuid: Uui
   const { lyre, id, uuid } = content as Record<string, unknown>
   if (lyre !== 'identity' || typeof id !== 'string' || typeof uuid !== 'string') return undefined
   return isUuid(id) && isUuid(uuid) ? { id, uuid } : undefined
+}
+
+/** Whether an error of claim() says that another node has the folder. */
+function isTaken(error: unknown): boolean {
+  return error instanceof UsageError && error.cause === undefined
 }
 
 function asEpoch(content: unknown): number {

@@ -227,7 +227,11 @@ export class World {
         ...storage,
         folder: (path) => {
           const folder = storage.folder(path)
-          return { ...folder, write: (...all) => raise(this.storageError) ?? folder.write(...all) }
+          return {
+            ...folder,
+            write: (...all) => raise(this.storageError) ?? folder.write(...all),
+            writeSoon: async (...all) => raise(this.storageError) ?? folder.writeSoon(...all),
+          }
         },
       },
       resolve: async (name) => this.names.get(name) ?? host.resolve(name),

@@ -37,6 +37,17 @@ t.test('a write leaves no other file behind', async (t) => {
   t.equal(readFileSync(join(path, 'a.json'), 'utf8'), 'text')
 })
 
+t.test('a write in the background never overtakes a later one', async (t) => {
+  const path = t.testdir({})
+  const folder = systemStorage.folder(path)
+  await folder.writeSoon('a.json', 'first')
+  t.equal(folder.read('a.json'), 'first')
+  const earlier = folder.writeSoon('a.json', 'earlier')
+  folder.write('a.json', 'later')
+  await earlier
+  t.same([folder.read('a.json'), readdirSync(path)], ['later', ['a.json']])
+})
+
 t.test('an unusable folder is a UsageError with the reason', async (t) => {
   const path = join(t.testdir({ file: 'text' }), 'file')
   const folder = systemStorage.folder(path)

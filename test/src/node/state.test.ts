@@ -1,4 +1,5 @@
 import t from 'tap'
+import { Simulation } from '../../../sim/index.ts'
 import { LOCK } from '../../../src/disk/lock.ts'
 import { UsageError } from '../../../src/errors.ts'
 import type { Observation } from '../../../src/log/observer.ts'
@@ -280,4 +281,60 @@ t.test('the latest start is found if two peers have the same id', async (t) => {
   await world.advance(4_000)
   t.equal(alice.peersByHeader('X-LYRE-ID', one.stableId).length, 2, 'both answer, so both stay')
   t.equal(alice.peerByStableId(one.stableId ?? '')?.uuid, copy.uuid)
+})
+
+function machine(t) {
+  const simulation = new Simulation({ seed: 1 })
+  t.teardown(() => simulation.stop())
+  const create = () =>
+    simulation.createLyre({ state: '/state', lonelyAfterMs: 86_400_000 }, { machine: 'pi' })
+  return { simulation, create }
+}
+
+t.test(
+  'a folder that is moved away while its node runs is a problem until it is back',
+  async (t) => {
+    const { simulation, create } = machine(t)
+    const lyre = create()
+    await lyre.start()
+    await simulation.runUntil(lyre.disk.rename('/state', '/old'))
+    await simulation.run(35_000)
+    t.match(lyre.problems(), [{ code: 'state-unwritten', text: /moved or emptied/ }])
+    await simulation.runUntil(lyre.disk.rename('/old', '/state'))
+    await simulation.run(35_000)
+    t.same(lyre.problems(), [])
+  },
+)
+
+t.test('a node that could not lock its folder leaves it to the one that has', async (t) => {
+  const { simulation, create } = machine(t)
+  const [first, second] = [create(), create()]
+  simulation.disk('pi').isReadOnly = true
+  await first.start()
+  simulation.disk('pi').isReadOnly = false
+  await second.start()
+  await t.rejects(first.stateFolder('mine'), /in use by process/)
+  await simulation.run(35_000)
+  t.match(first.problems(), [{ code: 'state-unwritten', text: /in use by process/ }])
+})
+
+t.test('a running node does not stand still while it saves its peers', async (t) => {
+  const world = new World()
+  const host = world.host()
+  const blocking = []
+  const folder = (path) => {
+    const real = host.storage.folder(path)
+    return { ...real, write: (name, text) => blocking.push(name) && real.write(name, text) }
+  }
+  const lyre = new Lyre(
+    { state: PATH, remember: true },
+    { ...host, storage: { ...host.storage, folder } },
+  )
+  const other = node(world, { state: '/else' })
+  await Promise.all([lyre.start(), other.start()])
+  blocking.length = 0
+  await world.advance(20_000)
+  t.same(blocking, [])
+  t.ok(world.disk.paths().includes(`${PATH}/lyre-expected.json`))
+  await stopped(world, lyre, other)
 })
