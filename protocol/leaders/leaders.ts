@@ -20,7 +20,7 @@ export const RENEWALS = 5
 export const PAUSE_MAX_MS = 300
 /** A higher number is no term, because it leaves too little room for later ones below 2^53. */
 export const TERM_MAX = 9e15
-/** How far one request can raise the term of a voter. Elections need decades for that. */
+/** How far one message or value can raise the known term. Elections need decades for that. */
 export const TERM_STEP_MAX = 2 ** 32
 
 /** What all nodes of a role have to agree on. */
@@ -65,6 +65,11 @@ export function majorityOf({ voters }: Charter): number {
 /** Whether a value is a term, or 0. */
 export function isTerm(value: unknown): value is number {
   return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= TERM_MAX
+}
+
+/** Whether a node that knows one term may believe another that a single node names. */
+export function isInReach(term: number, knownTerm: number): boolean {
+  return term <= knownTerm + TERM_STEP_MAX
 }
 
 /** A new claim. @param random returns a number from 0 to below 1. */

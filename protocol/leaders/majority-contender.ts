@@ -7,10 +7,12 @@ import {
   type Charter,
   type Claim,
   drawClaim,
+  isInReach,
   isSameClaim,
   LEASE_SHARE,
   type LeaderMessage,
   majorityOf,
+  TERM_MAX,
 } from './leaders.ts'
 
 /** How many leases the first ASK waits for the disks of the voters. */
@@ -89,6 +91,7 @@ export class MajorityContender extends Contender {
   }
 
   #handleState(name: string, state: { term: number; waitMs: number }, now: number): void {
+    if (!isInReach(state.term, this.outlook.term)) return
     this.#freeAt.set(name, now + Math.min(state.waitMs, this.charter.leaseMs))
     this.#term = Math.max(this.#term, state.term)
     if (!this.#isProbing) return
@@ -99,7 +102,9 @@ export class MajorityContender extends Contender {
   }
 
   #ask(now: number): void {
-    const claim = drawClaim(Math.max(this.#term, this.outlook.term) + 1, this.random)
+    const term = Math.max(this.#term, this.outlook.term) + 1
+    if (term > TERM_MAX) return
+    const claim = drawClaim(term, this.random)
     const endsAt = now + LEASE_SHARE * this.charter.leaseMs
     const requests = new Map([[0, endsAt]])
     this.#attempt = {

@@ -2,7 +2,10 @@
 // Spec: leaders.md.
 
 import type { Sender } from './contender.ts'
-import { type Charter, isSameCharter, isTerm, VOTERS_MAX } from './leaders.ts'
+import { type Charter, isSameCharter, isTerm, majorityOf, VOTERS_MAX } from './leaders.ts'
+
+/** Voters can vouch for terms up to this one. It leaves room for a million of the largest steps. */
+const VOUCHED_TERM_MAX = 2 ** 52
 
 /** The live value of a node that votes or contends. */
 export interface Standing extends Charter {
@@ -14,7 +17,10 @@ export interface Standing extends Charter {
 }
 
 /** A node of a role. */
-export interface Member extends Sender, Standing {}
+export interface Member extends Sender, Standing {
+  /** The highest term that it names. */
+  readonly term: number
+}
 
 /** What the members of a role mean for the nodes with one charter. */
 export interface Census {
@@ -42,6 +48,23 @@ export function termIn(value: unknown): number {
   const { term } = Object(value)
   const standing = readStanding(value)
   return Math.max(isTerm(term) ? term : 0, standing?.voters.length ? standing.leads : 0)
+}
+
+/**
+ * The highest term that more than half of the voters with a term have reached, or 0. A node that is far behind catches up with it.
+ * A majority of the voters has to be here, so that the first one that a node meets does not decide alone.
+ */
+export function vouchedTerm(charter: Charter, members: readonly Member[]): number {
+  const voters = charter.voters.flatMap((voter) => {
+    const namesakes = members.filter(
+      (member) => member.name === voter && member.votes && isSameCharter(charter, member),
+    )
+    return namesakes.length === 1 ? namesakes : []
+  })
+  if (voters.length < majorityOf(charter)) return 0
+  const terms = voters.map(({ term }) => term).filter((term) => term > 0)
+  const term = terms.sort((a, b) => b - a)[Math.floor(terms.length / 2)] ?? 0
+  return term <= VOUCHED_TERM_MAX ? term : 0
 }
 
 /** The member that leads with the highest term, and then with the lowest uuid. */

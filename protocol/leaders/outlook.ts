@@ -2,8 +2,15 @@
 // Spec: leaders.md.
 
 import { NEVER } from '../base/time.ts'
-import { type Charter, isSameCharter, LEASE_MS, LEASE_SHARE, majorityOf } from './leaders.ts'
-import { type Member, takeCensus } from './members.ts'
+import {
+  type Charter,
+  isInReach,
+  isSameCharter,
+  LEASE_MS,
+  LEASE_SHARE,
+  majorityOf,
+} from './leaders.ts'
+import { type Member, takeCensus, vouchedTerm } from './members.ts'
 
 /** What a node has to heed beside the messages of its charter. */
 export interface Outlook {
@@ -28,14 +35,20 @@ export class Lookout {
     this.#charter = charter
   }
 
-  /** A node of the role, or a fence, knows of this term. */
-  handleTerm(term: number): void {
+  /** The voter of this node has saved or backed this term. */
+  handleOwnTerm(term: number): void {
     this.#term = Math.max(this.#term, term)
+  }
+
+  /** A node of the role, or a fence, names this term. */
+  handleTerm(term: number): void {
+    if (isInReach(term, this.#term)) this.#term = Math.max(this.#term, term)
   }
 
   /** The members may have changed. */
   handleMembers(members: readonly Member[], now: number): void {
     const own = this.#charter
+    this.#term = Math.max(this.#term, vouchedTerm(own, members))
     const strangers = members.filter((member) => !canShareRole(own, member))
     const leases = strangers.filter(({ leads }) => leads > 0).map(({ leaseMs }) => leaseMs)
     const leaseMs = Math.min(Math.max(...leases), LEASE_MS.max)

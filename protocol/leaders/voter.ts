@@ -2,7 +2,7 @@
 // Spec: leaders.md.
 
 import type { Uuid } from '../base/bytes.ts'
-import { type Claim, isSameClaim, type LeaderMessage, RENEWALS, TERM_STEP_MAX } from './leaders.ts'
+import { type Claim, isInReach, isSameClaim, type LeaderMessage, RENEWALS } from './leaders.ts'
 import type { Vote } from './votes.ts'
 
 /** What the caller has to do. After `save`, it calls handleSaved(); if the disk refuses, it discards the voter. */
@@ -39,14 +39,19 @@ export class Voter {
     return this.#knownTerm
   }
 
-  /** A node of the role knows of this term. */
+  /** Until then it gives no new vote, because promises from before its start may hold. */
+  get waitEndsAt(): number {
+    return this.#waitEndsAt
+  }
+
+  /** Its node has come to know this term. */
   handleTerm(term: number): void {
     this.#knownTerm = Math.max(this.#knownTerm, term)
   }
 
   /** A contender with the same charter has sent a message. */
   handleMessage(from: Uuid, message: LeaderMessage, now: number): void {
-    if ('claim' in message && message.claim.term > this.#knownTerm + TERM_STEP_MAX) return
+    if ('claim' in message && !isInReach(message.claim.term, this.#knownTerm)) return
     if (message.type === 'probe') {
       const diskMs = this.#unsaved === undefined ? 0 : this.#leaseMs / RENEWALS
       const waitMs = Math.ceil(Math.max(diskMs, this.#freeAt() - now))

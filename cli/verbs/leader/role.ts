@@ -20,6 +20,7 @@ const WARNINGS: readonly string[] = [
   'voters-differ',
   'vote-unsaved',
   'no-failover',
+  'work-failed',
   'outsider',
 ]
 

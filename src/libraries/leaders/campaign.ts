@@ -19,6 +19,9 @@ interface Reign {
   readonly ending: AbortController
   readonly listeners: Set<(lease: Lease) => void>
   endsAt: number
+  /** When the process was last seen running with the lease. */
+  activeAt: number
+  isLost: boolean
 }
 
 /** The roles whose work has outlasted the stop of its node, each with the calls that wait for its end. */
@@ -32,6 +35,8 @@ export class Campaign implements RoleContender {
   readonly #clock: NodeClock
   readonly #machine: Contender
   readonly #alarm: Alarm
+  /** Reports work that outlasts a lost term. */
+  readonly #overdueAlarm: Alarm
   #reign: Reign | undefined
   /** Ends the wait for a term. */
   #wake: (() => void) | undefined
@@ -47,6 +52,10 @@ export class Campaign implements RoleContender {
     this.#role = role
     this.#clock = lyre.clock
     this.#alarm = scope.alarm(() => this.#handleTimeout(), 'uptime')
+    this.#overdueAlarm = scope.alarm(() => {
+      const text = `the work of ${role.name} still runs although its term is lost, and this node contends only after it: end the work when its signal is aborted`
+      scope.raise('work-failed', text, { subject: role.name, topic: 'overdue' })
+    })
     this.#machine =
       charter.voters.length === 0
         ? new VoterlessContender(charter, random, now, lyre.uuid)
@@ -56,6 +65,11 @@ export class Campaign implements RoleContender {
   /** The term that it holds, or 0. */
   get leads(): number {
     return this.#machine.lease?.term ?? 0
+  }
+
+  /** Whether the work of a lost term still runs. */
+  get isOverdue(): boolean {
+    return this.#reign?.isLost === true
   }
 
   /** A node with the same charter has sent a message. */
@@ -123,7 +137,14 @@ export class Campaign implements RoleContender {
     { term, endsAt }: { readonly term: number; readonly endsAt: number },
     work: Work<Result>,
   ): Promise<{ readonly result: Result } | undefined> {
-    const reign: Reign = { term, endsAt, ending: new AbortController(), listeners: new Set() }
+    const reign: Reign = {
+      term,
+      endsAt,
+      ending: new AbortController(),
+      listeners: new Set(),
+      activeAt: this.#clock.uptime(),
+      isLost: false,
+    }
     const leadership = this.#leadershipOf(reign)
     const { signal, isLeader } = leadership
     // Work may see that the lease has run out before the timer does.
@@ -142,6 +163,9 @@ export class Campaign implements RoleContender {
       }
       return undefined
     } finally {
+      if (!isLeader()) this.#lose(reign)
+      this.#overdueAlarm.clear()
+      this.#scope.settle('work-failed', 'overdue')
       this.#reign = undefined
       reign.ending.abort(this.#reason('has ended'))
     }
@@ -202,14 +226,40 @@ export class Campaign implements RoleContender {
 
   #tellWork(): void {
     const [reign, { lease }] = [this.#reign, this.#machine]
+    const now = this.#clock.uptime()
+    if (reign !== undefined && now < (lease?.endsAt ?? -NEVER)) reign.activeAt = now
     if (reign === undefined) {
       if (this.#machine.hasWon) this.#wake?.()
-    } else if (lease === undefined) reign.ending.abort(this.#reason('is lost'))
+    } else if (lease === undefined) this.#lose(reign)
     else if (lease.endsAt > reign.endsAt) {
       reign.endsAt = lease.endsAt
       const renewed = this.#leaseOf(reign)
-      for (const listener of reign.listeners) listener(renewed)
+      for (const listener of reign.listeners) void this.#tellListener(listener, renewed)
     }
+  }
+
+  async #tellListener(listener: (lease: Lease) => void, lease: Lease): Promise<void> {
+    try {
+      await listener(lease)
+    } catch (error) {
+      const { name } = this.#role
+      const { message = String(error) } = Object(error)
+      const text = `a listener of onRenew() for ${name} has failed: ${message}`
+      this.#scope.warn('handler-failed', text, { subject: name, topic: name, error })
+    }
+  }
+
+  #lose(reign: Reign): void {
+    if (reign.isLost || this.#scope.isClosed) return
+    const { name, charter } = this.#role
+    const stillMs = Math.round(this.#clock.uptime() - reign.activeAt)
+    reign.isLost = true
+    this.#overdueAlarm.within(charter.leaseMs)
+    if (stillMs > charter.leaseMs / 2) {
+      const text = `this node has lost the lease of ${name}, because its process was blocked or stood still for up to ${stillMs} ms, so the work runs again in a later term: do not block the event loop, or raise leaseMs (--lease)`
+      this.#scope.warn('work-failed', text, { subject: name, topic: 'lease', severity: 'warning' })
+    }
+    reign.ending.abort(this.#reason('is lost'))
   }
 
   #reason(what: string): Error {

@@ -9,6 +9,7 @@ import {
   type Charter,
   decodeLeaderMessage,
   encodeLeaderMessage,
+  isInReach,
   isSameCharter,
   type LeaderMessage,
   ROLE_PREFIX,
@@ -24,6 +25,7 @@ import {
   UsageError,
 } from '../kit.ts'
 import { type Roster, rosterOf } from './roster.ts'
+import { Vacancy } from './vacancy.ts'
 import { Voting } from './voting.ts'
 import { RoleWarnings } from './warnings.ts'
 
@@ -34,6 +36,8 @@ export interface RoleContender {
   /** The term that it holds, or 0. */
   readonly leads: number
   readonly termCount: number
+  /** Whether the work of a lost term still runs. */
+  readonly isOverdue: boolean
   handleMessage(from: Sender, message: LeaderMessage): void
   /** `outlook` may have changed. */
   handleOutlook(): void
@@ -52,6 +56,7 @@ export class Role {
   readonly #channel: Channel
   readonly #voting: Voting | undefined
   readonly #lookout: Lookout
+  readonly #vacancy: Vacancy
   #census: Census
   /** The term in its standing. */
   #publishedTerm = 0
@@ -86,6 +91,7 @@ export class Role {
     this.#scope = scope
     this.#roster = rosterOf(lyre)
     this.#lookout = new Lookout(charter)
+    this.#vacancy = new Vacancy(scope, name, charter)
     scope.own(() => this.#roster.publish(name, undefined))
     this.#channel = scope.channel(ROLE_PREFIX + name)
     this.publish()
@@ -99,7 +105,15 @@ export class Role {
     const warnings = new RoleWarnings(scope, name, charter)
     const check = scope.alarm(() => {
       check.within(CHECK_MS)
-      warnings.check(this.#census, this.#voting?.isStarting === true)
+      const { outlook } = this
+      const ignored = this.#roster.terms(name).find(({ term }) => !isInReach(term, outlook.term))
+      warnings.check(this.#census, this.#voting?.isStarting === true, ignored)
+      this.#vacancy.check(CHECK_MS, {
+        outlook,
+        ignored,
+        isOverdue: this.#contender?.isOverdue === true,
+        awaitedLeaseMs: this.#voting?.awaitedLeaseMs,
+      })
     })
     check.within(CHECK_MS)
     scope.addMetrics(() => this.#samples())
@@ -148,7 +162,8 @@ export class Role {
     const votes = this.#voting?.isAble === true
     const contends = this.#contender !== undefined
     const leads = this.#contender?.leads ?? 0
-    const term = Math.max(this.outlook.term, this.#voting?.term ?? 0)
+    this.#lookout.handleOwnTerm(this.#voting?.term ?? 0)
+    const { term } = this.outlook
     this.#publishedTerm = term
     this.#roster.publish(this.name, { ...this.charter, votes, contends, leads, term })
   }
@@ -200,9 +215,11 @@ export class Role {
 
   #count(): Census {
     const members = this.#roster.members(this.name)
-    this.#lookout.handleTerm(this.#roster.highestTerm(this.name))
     this.#lookout.handleMembers(members, this.#scope.lyre.clock.uptime())
-    return takeCensus(this.charter, members)
+    for (const { term } of this.#roster.terms(this.name)) this.#lookout.handleTerm(term)
+    const census = takeCensus(this.charter, members)
+    this.#vacancy.handleMembers(members, census)
+    return census
   }
 
   #samples(): ReturnType<MetricSource> {

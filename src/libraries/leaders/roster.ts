@@ -16,6 +16,12 @@ export const rosterOf = perNode((lyre) => new Roster(lyre))
 /** A standing, with the highest term that this node knows of. */
 type OwnStanding = Standing & { readonly term: number }
 
+/** A term in the value of a node. */
+export interface NamedTerm {
+  readonly name: string
+  readonly term: number
+}
+
 /** The members of all roles that one node sees. */
 export class Roster {
   readonly #lyre: Lyre
@@ -54,10 +60,12 @@ export class Roster {
     }
   }
 
-  /** The highest term of a role that a member or a fence names. */
-  highestTerm(role: string): number {
-    const theirs = this.#lyre.values(ROLE_PREFIX + role).map(({ value }) => value)
-    return Math.max(...[...theirs, this.#valueOf(role, this.#own.get(role))].map(termIn))
+  /** The terms of a role that members and fences name, from the lowest to the highest. */
+  terms(role: string): NamedTerm[] {
+    const own = { peer: this.#lyre, value: this.#valueOf(role, this.#own.get(role)) }
+    return [...this.#lyre.values(ROLE_PREFIX + role), own]
+      .map(({ peer, value }) => ({ name: peer.name, term: termIn(value) }))
+      .sort((one, other) => one.term - other.term)
   }
 
   /** The names of all roles that have a value, sorted. */
@@ -77,7 +85,7 @@ export class Roster {
     return [...said, { peer: lyre, value: this.#own.get(role) }]
       .flatMap(({ peer: { uuid, name }, value }) => {
         const standing = readStanding(value)
-        return standing === undefined ? [] : [{ uuid, name, ...standing }]
+        return standing === undefined ? [] : [{ uuid, name, ...standing, term: termIn(value) }]
       })
       .sort((one, other) => (one.name + one.uuid < other.name + other.uuid ? -1 : 1))
   }

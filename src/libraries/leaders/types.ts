@@ -36,7 +36,7 @@ export interface Leadership {
   readonly isLeader: () => boolean
   /** The current lease, for work outside this process. */
   readonly lease: () => Lease
-  /** Calls back each time the lease is extended, until the term ends. @returns a function that ends this. */
+  /** Calls back each time the lease is extended, until the term ends. An error becomes the warning `handler-failed`. @returns a function that ends this. */
   readonly onRenew: (listener: (lease: Lease) => void) => () => void
 }
 

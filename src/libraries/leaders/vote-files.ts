@@ -7,21 +7,23 @@ import { closeAfter, type Disk, isMissing, type Lyre } from '../kit.ts'
 /** The files of one role. */
 export class VoteFiles {
   readonly #disk: Disk
+  readonly #folder: string
   /** In the order of writing. */
   readonly #paths: readonly string[]
 
-  private constructor(disk: Disk, paths: readonly string[]) {
+  private constructor(disk: Disk, folder: string, paths: readonly string[]) {
+    this.#folder = folder
     this.#disk = disk
     this.#paths = paths
   }
 
   /**
-   * Reads the last vote, and writes it again, which repairs a damaged copy and shows whether the disk works.
+   * Reads the last vote. Call repair() before save().
    * @param folderName where the files are in the state folder.
    * @returns `isLost`: both copies were damaged.
    * @throws the errors of the disk.
    */
-  static async open(
+  static async read(
     lyre: Lyre,
     role: string,
     leaseMs: number,
@@ -34,17 +36,21 @@ export class VoteFiles {
     const [first, second] = copies.map((copy) => (typeof copy === 'object' ? copy : undefined))
     const isFirstBest = (first?.claim.term ?? -1) > (second?.claim.term ?? -1)
     const best = isFirstBest ? first : second
-    const files = new VoteFiles(disk, isFirstBest ? paths.reverse() : paths)
+    const files = new VoteFiles(disk, folder, isFirstBest ? paths.reverse() : paths)
     const vote = {
       claim: best?.claim ?? { id: 0, term: 0 },
       leaseMs: Math.max(leaseMs, first?.leaseMs ?? 0, second?.leaseMs ?? 0),
     }
-    await files.save(vote)
-    await disk.sync(folder)
     return { files, vote, isLost: copies.every((copy) => copy === 'damaged') }
   }
 
-  /** Resolves when both copies are on the disk. @throws the errors of the disk; open the files again then. */
+  /** Writes the vote that was read again, which repairs a damaged copy and shows whether the disk works. */
+  async repair(vote: Vote): Promise<void> {
+    await this.save(vote)
+    await this.#disk.sync(this.#folder)
+  }
+
+  /** Resolves when both copies are on the disk. @throws the errors of the disk; read the files again then. */
   async save(vote: Vote): Promise<void> {
     const bytes = encodeVote(vote)
     for (const path of this.#paths) {

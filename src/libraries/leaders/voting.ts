@@ -30,6 +30,7 @@ export class Voting {
   /** The last work of the disk. It never rejects. */
   #writing: Promise<void>
   #hasFailed = false
+  #savedLeaseMs = 0
 
   /** @param after resolves when the previous voter of the role no longer writes. */
   constructor(scope: Scope, role: VotingRole, after: Promise<void> | undefined) {
@@ -62,6 +63,12 @@ export class Voting {
     return this.#open?.voter.term ?? 0
   }
 
+  /** The lease from before its start, while that is longer than the present one and keeps it from voting. */
+  get awaitedLeaseMs(): number | undefined {
+    const isWaiting = this.#scope.lyre.clock.uptime() < (this.#open?.voter.waitEndsAt ?? -NEVER)
+    return isWaiting && this.#savedLeaseMs > this.#role.leaseMs ? this.#savedLeaseMs : undefined
+  }
+
   /** A contender with the same charter has sent a message. @param term the highest that this node knows of. */
   handleMessage(from: Uuid, message: LeaderMessage, term: number): void {
     this.#open?.voter.handleTerm(term)
@@ -74,8 +81,10 @@ export class Voting {
     const [{ lyre }, { name, leaseMs }] = [this.#scope, this.#role]
     if (this.#scope.isClosed) return
     try {
-      const { files, vote, isLost } = await VoteFiles.open(lyre, name, leaseMs)
+      const { files, vote, isLost } = await VoteFiles.read(lyre, name, leaseMs)
+      await files.repair(vote)
       if (this.#scope.isClosed) return
+      this.#savedLeaseMs = vote.leaseMs
       this.#open = { files, voter: new Voter(leaseMs, vote, lyre.clock.uptime()) }
       this.#scope.clear('vote-unsaved', 'disk')
       this.#role.changed()

@@ -3,6 +3,7 @@
 import { type Charter, majorityOf } from '../../../protocol/leaders/leaders.ts'
 import type { Census } from '../../../protocol/leaders/members.ts'
 import type { Scope, WarningCode } from '../kit.ts'
+import type { NamedTerm } from './roster.ts'
 
 /** Raises each problem that two checks in a row find, because nodes never start at the same moment. */
 export class RoleWarnings {
@@ -11,6 +12,7 @@ export class RoleWarnings {
   readonly #charter: Charter
   /** By their text. */
   #found = new Map<string, { readonly code: WarningCode; readonly isReported: boolean }>()
+  #hasIgnored = false
 
   constructor(scope: Scope, role: string, charter: Charter) {
     this.#scope = scope
@@ -21,8 +23,13 @@ export class RoleWarnings {
     scope.raise('no-failover', text, { subject: role, severity: 'warning' })
   }
 
-  /** Call it at a steady pace. @param isStarting whether the voter of this node still waits for its disk. */
-  check(census: Census, isStarting: boolean): void {
+  /**
+   * Call it at a steady pace.
+   * @param isStarting whether the voter of this node still waits for its disk.
+   * @param ignored a term that is too far above the known one.
+   */
+  check(census: Census, isStarting: boolean, ignored: NamedTerm | undefined): void {
+    this.#checkTerm(ignored)
     const before = this.#found
     this.#found = new Map()
     const subject = this.#role
@@ -33,6 +40,15 @@ export class RoleWarnings {
       this.#found.set(text, { code, isReported: before.has(text) })
     }
     for (const [text, { code }] of before) if (!this.#found.has(text)) this.#scope.clear(code, text)
+  }
+
+  #checkTerm(ignored: NamedTerm | undefined): void {
+    if (ignored === undefined) this.#scope.clear('term-ignored')
+    else if (this.#hasIgnored) {
+      const text = `${ignored.name} names term ${ignored.term} of ${this.#role}, which this node ignores because it is too far above its own: check that node`
+      this.#scope.note('term-ignored', text, { subject: this.#role, severity: 'warning' })
+    }
+    this.#hasIgnored = ignored !== undefined
   }
 
   *#problems(

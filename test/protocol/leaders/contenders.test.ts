@@ -241,3 +241,16 @@ t.test('a barred contender begins no term (leaders.md 6.3)', async (t) => {
     for (let step = 0; step < 10; step++) t.same(at(machine.pollTimeout()), [])
   }
 })
+
+t.test('an answer far above the known term does not count (leaders.md 3.8)', async (t) => {
+  const { hear } = probing()
+  hear(1, 'a', state(7))
+  t.same(hear(1, 'b', state(TERM_MAX - 1)), [])
+  t.match(hear(1, 'c', state(3)), [{ type: 'ask', claim: { term: 8 } }])
+})
+
+t.test('it asks for no term above the highest possible one (leaders.md 4.2)', async (t) => {
+  const { machine, hear } = probing()
+  machine.handleOutlook(outlook({ term: TERM_MAX }))
+  t.same([...hear(1, 'a', state(7)), ...hear(1, 'b', state(7))], [])
+})

@@ -13,6 +13,7 @@ import {
   readStanding,
   takeCensus,
   termIn,
+  vouchedTerm,
 } from '../../../protocol/leaders/members.ts'
 import { Lookout } from '../../../protocol/leaders/outlook.ts'
 import { decodeVote, encodeVote, voteFilesOf } from '../../../protocol/leaders/votes.ts'
@@ -128,6 +129,29 @@ t.test('fences and leaders with voters name terms (leaders.md 6.6)', async (t) =
   const lookout = new Lookout(charter)
   for (const term of [5, 4]) lookout.handleTerm(term)
   t.equal(lookout.outlookAt(0).term, 5)
+})
+
+t.test('only its own voter raises a node to a term out of reach (leaders.md 6.6)', async (t) => {
+  const lookout = new Lookout(charter)
+  lookout.handleTerm(2 ** 32 + 1)
+  t.equal(lookout.outlookAt(0).term, 0)
+  lookout.handleOwnTerm(2 ** 40)
+  lookout.handleTerm(2 ** 40 + 2 ** 32)
+  t.equal(lookout.outlookAt(0).term, 2 ** 40 + 2 ** 32)
+})
+
+t.test('most of the voters that have a term vouch for a huge one (leaders.md 6.8)', async (t) => {
+  const three = { ...charter, voters: ['a', 'b', 'c'] }
+  const far = 2 ** 40
+  const vouched = (terms, names = 'abc') =>
+    vouchedTerm(
+      three,
+      terms.map((term, at) => member(names[at], { ...three, votes: true, term })),
+    )
+  t.same([vouched([5, far, far]), vouched([0, far])], [far, far])
+  t.same([vouched([5, 5, far]), vouched([5, far])], [5, 5])
+  t.same([vouched([far]), vouched([0, 0]), vouched([0, 9e15])], [0, 0, 0])
+  t.same([vouched([0, far], 'ax'), vouched([0, far, far], 'abb')], [0, 0])
 })
 
 t.test('a rival bars until a fifth of its lease after its term (leaders.md 6.3)', async (t) => {

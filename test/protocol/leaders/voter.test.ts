@@ -111,7 +111,8 @@ t.test('after a start it backs only its saved claim for a lease (leaders.md 3.6)
 })
 
 t.test('after a start it waits for a longer lease from before (leaders.md 3.6)', async (t) => {
-  const { hear } = createVoter({ claim: ADA, leaseMs: 60_000 })
+  const { voter, hear } = createVoter({ claim: ADA, leaseMs: 60_000 })
+  t.equal(voter.waitEndsAt, 55_000)
   t.equal(hear(54_999, 'ask', BOB), 'refuse')
   t.equal(hear(55_000, 'ask', BOB), 'grant')
 })

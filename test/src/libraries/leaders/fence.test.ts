@@ -129,9 +129,69 @@ t.test('a leader whose voters have lost their terms gets one that passes', async
   await t.resolves(pass(3, again))
 })
 
+t.test('a fence whose files are both damaged reports the loss', async (t) => {
+  const { simulation, pump, elect, pass } = await createPlant()
+  const term = await elect()
+  await pass(term)
+  simulation.crash(pump)
+  for (const copy of [1, 2]) simulation.disk(pump).damage(`state/fences/role-role.${copy}.vote`)
+  const again = simulation.restart(pump)
+  await again.start()
+  await pass(term, again)
+  t.match(again.problems(), [{ code: 'votes-damaged', count: 1, text: /former leader/ }])
+})
+
+t.test('a fence on a read-only card refuses the terms before the one that it reads', async (t) => {
+  const { simulation, pump, elect, pass } = await createPlant()
+  await elect()
+  await pass(await elect())
+  simulation.crash(pump)
+  simulation.disk(pump).isReadOnly = true
+  const again = simulation.restart(pump)
+  await again.start()
+  await t.rejects(pass(1, again, { ifUnsaved: 'warn' }), /term 2 has begun/)
+})
+
+t.test('a fence does not wait without end for a disk that hangs', async (t) => {
+  const { simulation, pump, elect, pass } = await createPlant()
+  const term = await elect()
+  const folder = await simulation.runUntil(pump.stateFolder('fences'))
+  let answer = (_folder) => undefined
+  pump.stateFolder = () => new Promise((resolve) => (answer = resolve))
+  await t.rejects(pass(term), { name: 'TimeoutError', message: /check the disk/ })
+  t.match(pump.problems(), [{ code: 'vote-stuck', subject: 'role' }])
+  await t.resolves(pass(term, pump, { ifUnsaved: 'warn' }))
+  answer(folder)
+  await simulation.run(1_000)
+  await pass(term)
+  t.same(pump.problems(), [])
+})
+
+t.test('the first term passes although the network pauses', async (t) => {
+  const { simulation, leader, pump, elect } = await createPlant()
+  const term = await elect()
+  simulation.partition([[leader], [pump]])
+  const passing = fence(pump, 'role', term)
+  passing.catch(() => undefined)
+  await simulation.run(6_000)
+  simulation.heal()
+  await t.resolves(simulation.runUntil(passing))
+})
+
+t.test('a neighbour that claims a huge term locks out no leader', async (t) => {
+  const { simulation, elect, pass } = await createPlant()
+  const term = await elect()
+  const faulty = simulation.createLyre({ name: 'faulty' })
+  faulty.set('lyre/leaders/role', { voters: ['a'], leaseMs: 5_000, leads: 9e15 })
+  await faulty.start()
+  await t.rejects(pass(9e15), /no node leads/)
+  await t.resolves(pass(term))
+})
+
 t.test('a fence needs a term and a state folder', async (t) => {
   const { simulation, pass } = await createPlant()
   for (const term of [undefined, 0, 1.5, '2']) await t.rejects(pass(term), /a term is an integer/)
+  await t.rejects(pass('2'), /not the text "2"/)
   const stateless = simulation.createLyre()
   await stateless.start()
   await t.rejects(pass(1, stateless), /set the option state/)

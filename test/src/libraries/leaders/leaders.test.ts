@@ -1,6 +1,7 @@
 /** `lyre/leaders` on simulated machines. */
 
 import t from 'tap'
+import { encodeVote } from '../../../../protocol/leaders/votes.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import {
   listRoles,
@@ -13,6 +14,8 @@ const VOTERS = ['a', 'b', 'c']
 const FILES = [1, 2].map((copy) => `state/leaders/role-pump.${copy}.vote`)
 
 const aborted = (signal) => new Promise((resolve) => signal.addEventListener('abort', resolve))
+
+const problemOf = (lyre, code) => lyre.problems().find((one) => one.code === code)?.text
 
 /** A network whose nodes contend for `pump`. `terms` has each term that was won. */
 function createPlant(options = {}, settings = {}) {
@@ -212,7 +215,7 @@ t.test('after a lost lease the work runs again, once it has ended', async (t) =>
   t.equal(plant.terms.length, 1)
   fail(new Error('stuck'))
   await plant.nextTerm()
-  t.match(plant.textsOf('work-failed'), [/stuck/])
+  t.match(plant.textsOf('work-failed').at(-1), /stuck/)
   t.same(plant.lyre.metrics().lyre_leader_terms_total.samples, [
     { labels: { role: 'pump' }, value: 2 },
   ])
@@ -436,6 +439,99 @@ t.test('metrics show who leads, and how many voters are missing', async (t) => {
   const valuesOf = (lyre, name) => lyre.metrics()[name].samples.map(({ value }) => value)
   t.same([valuesOf(leader, 'lyre_leading'), valuesOf(others[1], 'lyre_leading')], [[1], [0]])
   t.same(valuesOf(leader, 'lyre_leader_voters'), [2, 1])
+})
+
+t.test('work that hangs after a lost lease is a problem, and so is the empty role', async (t) => {
+  const { simulation, create, contend, addVoter, nextTerm } = createPlant()
+  const [lyre, voter] = [create('a'), await addVoter('b')]
+  let end = (_result) => undefined
+  await contend(lyre, {}, () => new Promise((resolve) => (end = resolve)))
+  await nextTerm()
+  simulation.partition([[lyre], [voter]])
+  await simulation.run(4_500)
+  simulation.heal()
+  await simulation.run(40_000)
+  t.match(problemOf(lyre, 'work-failed'), /still runs although its term is lost/)
+  t.match(problemOf(lyre, 'no-leader'), /the work of its last term still runs on a/)
+  t.match(problemOf(voter, 'no-leader'), /see the problems of a, b/)
+  end(1)
+  await nextTerm()
+  await simulation.run(3_000)
+  t.same([lyre.problems(), voter.problems()], [[], []])
+})
+
+t.test('a voter that waits for a long lease from before says so', async (t) => {
+  const { simulation, lyre, restart, nextTerm } = await createSingle(undefined, { leaseMs: 50_000 })
+  simulation.crash(lyre)
+  const again = await restart(lyre, { leaseMs: 2_000 })
+  await simulation.run(25_000)
+  t.match(problemOf(again, 'no-leader'), /a had a lease of 50000 ms before its start/)
+  await nextTerm()
+  await simulation.run(3_000)
+  t.equal(problemOf(again, 'no-leader'), undefined)
+})
+
+t.test('a role with short jobs, or without contenders, is no problem', async (t) => {
+  const { simulation, create, addVoter } = createPlant()
+  const nodes = [create('a'), await addVoter('b'), await addVoter('c')]
+  await nodes[0].start()
+  const problems = []
+  const endsAt = simulation.now + 40_000
+  while (simulation.now < endsAt) {
+    await simulation.runUntil(whileLeader(nodes[0], 'pump', () => 1, { voters: VOTERS }))
+    problems.push(...nodes.flatMap((lyre) => lyre.problems()))
+  }
+  await simulation.run(40_000)
+  t.same([...problems, ...nodes.flatMap((lyre) => lyre.problems())], [])
+})
+
+t.test('a lease that is lost because the process stood still has a warning', async (t) => {
+  const { simulation, lyre, nextTerm, textsOf } = await createSingle()
+  simulation.pause(lyre)
+  await simulation.run(4_500)
+  simulation.resume(lyre)
+  await nextTerm()
+  t.match(textsOf('work-failed'), [/lost the lease of pump.*stood still.*raise leaseMs/])
+})
+
+t.test('a listener of onRenew() that fails has a warning, and the others go on', async (t) => {
+  let count = 0
+  const { simulation, terms, textsOf } = await createSingle(({ onRenew, signal }) => {
+    onRenew(() => JSON.parse('{'))
+    onRenew(() => Promise.reject(new Error('no water')))
+    onRenew(() => count++)
+    return aborted(signal)
+  })
+  await simulation.run(6_000)
+  t.same([terms[0].isLeader(), count > 4], [true, true])
+  t.match(textsOf('handler-failed'), [/a listener of onRenew\(\) for pump has failed/])
+})
+
+t.test('a huge term in the value of a neighbour is ignored and reported', async (t) => {
+  const { simulation, create, leader, terms, nextTerm } = await createRunning()
+  const faulty = create('faulty')
+  await faulty.start()
+  for (const term of [9e15, 9e15 - 1, 2 ** 33]) {
+    faulty.set('lyre/leaders/pump', { term })
+    await simulation.run(7_000)
+    t.ok(terms[0].isLeader())
+    t.match(problemOf(leader, 'term-ignored'), `faulty names term ${term}`)
+  }
+  void leader.stop()
+  await nextTerm()
+  t.equal(terms[1].term, 2)
+})
+
+t.test('a new voter catches up with a huge term of the only other one', async (t) => {
+  const { simulation, create, contend, addVoter, terms, nextTerm } = createPlant()
+  const lyre = create('a')
+  const saved = encodeVote({ claim: { id: 1, term: 2 ** 40 }, leaseMs: 5_000 })
+  await simulation.runUntil(lyre.stateFolder('leaders'))
+  for (const path of FILES) await simulation.runUntil(lyre.disk.writeFile(path, saved))
+  await contend(lyre)
+  await addVoter('b')
+  await nextTerm()
+  t.equal(terms[0].term, 2 ** 40 + 1)
 })
 
 t.test('wrong arguments are refused with what to do', async (t) => {
