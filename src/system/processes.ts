@@ -51,7 +51,8 @@ export function startOf(pid: number): string {
   try {
     const [, rest = ''] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(/\) (?=[^)]*$)/)
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
-    return `${rest.split(' ')[19]}@${boot}`
+    // A zombie has ended, and only waits for its parent.
+    return rest.startsWith('Z') ? 'ended' : `${rest.split(' ')[19]}@${boot}`
   } catch {
     return ''
   }

@@ -92,6 +92,16 @@ t.test('a file that is too large is read as empty', async (t) => {
   t.equal(systemStorage.folder(path).read('large'), '')
 })
 
+t.test('a folder is free although nobody has reaped its process', NEEDS_PROC, async (t) => {
+  const { pid, kill } = await stranger()
+  const path = t.testdir({ 'lyre.lock': `${pid} ${startOf(pid)}` })
+  const killed = kill()
+  // This process reaps its children only between two turns.
+  while (!/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8')));
+  t.doesNotThrow(() => systemStorage.folder(path).claim()())
+  await killed
+})
+
 t.test('a folder is free again after its process has died', async (t) => {
   const path = t.testdir({})
   const { pid, kill } = await stranger()
