@@ -17,7 +17,7 @@ export interface WarningEvent {
    * a problem with an offer of `lyre/files`. `no-interface`: the machine has no usable interface; the node joins when one comes.
    * `state-unwritten`: the folder of the option `state` cannot be written. `stop-hook-failed`: a hook of beforeStop() threw or ran
    * out of time. `document-refused`: a message of a peer about a shared document exceeds a limit. `handler-failed`: a handler of a
-   * service has thrown; it is emitted at most once a minute for each method. `scan-refused`: the node is on a subnet that is too
+   * service, or of onRenew(), has thrown; it is emitted at most once a minute for each method. `scan-refused`: the node is on a subnet that is too
    * large for the option `scan`. `state-copied`: a peer runs with a copy of the state folder; it is emitted once after each start.
    * `round-failed`: a round of every() has thrown; it is emitted at most once a minute for each loop. `value-unwanted`: values() was
    * called with a key that the node does not want; it is emitted once. `option-unknown`: a function has ignored an option that it
@@ -34,7 +34,8 @@ export interface WarningEvent {
    *
    * Of `lyre/leaders`: `no-majority`: too many voters of a role are missing. `no-failover`: a role has two voters, and needs both.
    * `voters-differ`: nodes have different voters or leases for a role, or two voters have one name. `vote-unsaved`: the disk of a
-   * voter fails. `work-failed`: the work of a leader threw after its signal was aborted, or still runs after a restart.
+   * voter fails. `work-failed`: the work of a leader threw after its signal was aborted, or outlasts its term. `no-leader`: a role has
+   * contenders and enough voters, but no leader.
    *
    * Of `lyre/mqtt`: `mqtt-disconnected`: the bridge has no connection to its broker. `mqtt-evicted`: another bridge has taken over
    * the site. `mqtt-refused`: the broker refuses a topic. `mqtt-dropped`: a message is too large, broken or a retained command, or the
@@ -69,6 +70,7 @@ export interface WarningEvent {
     | 'feed-unwritten'
     | 'feed-refused'
     | 'no-majority'
+    | 'no-leader'
     | 'no-failover'
     | 'voters-differ'
     | 'vote-unsaved'

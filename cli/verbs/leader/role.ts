@@ -17,6 +17,7 @@ export interface RoleSettings extends NodeSettings {
 
 const WARNINGS: readonly string[] = [
   'no-majority',
+  'no-leader',
   'voters-differ',
   'vote-unsaved',
   'no-failover',

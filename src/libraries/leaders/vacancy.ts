@@ -1,5 +1,6 @@
 // Notices a role that stays without a leader although it has contenders and enough voters.
 
+import { NEVER } from '../../../protocol/base/time.ts'
 import { type Charter, majorityOf, TERM_MAX } from '../../../protocol/leaders/leaders.ts'
 import type { Census, Member } from '../../../protocol/leaders/members.ts'
 import type { Outlook } from '../../../protocol/leaders/outlook.ts'
@@ -57,7 +58,7 @@ export class Vacancy {
     this.#waitedMs += intervalMs
     if (this.#waitedMs < PATIENCE_LEASES * this.#charter.leaseMs + MEETING_MS) return
     const text = `${this.#role} has no leader, because ${this.#causeOf(obstacles)}`
-    this.#scope.note('no-leader', text, { subject: this.#role })
+    this.#scope.raise('no-leader', text, { subject: this.#role, quietMs: NEVER })
   }
 
   #causeOf({ outlook, ignored, isOverdue, awaitedLeaseMs }: Obstacles): string {
