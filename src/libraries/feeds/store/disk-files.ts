@@ -84,7 +84,7 @@ export class DiskFiles implements Files {
     const file = known ?? (await this.#openSegment(name))
     this.#open.delete(name)
     this.#open.set(name, file)
-    const isDeleted = known && this.#isDeleted(name)
+    const isUnlinked = known && this.#isUnlinked(name, known)
     try {
       if (this.#spoiled.has(name)) await file.truncate(offset)
       await file.write(bytes, 0, bytes.length, offset)
@@ -100,7 +100,10 @@ export class DiskFiles implements Files {
     this.#spoiled.delete(name)
     this.#named.add(name)
     this.#latest = { name, offset, bytes }
-    if (!(await isDeleted)) return
+    if (!(await isUnlinked)) return
+    // The names of a copy may not be synced.
+    this.#isFolderSynced = false
+    this.#named.clear()
     await this.#closeFile(name)
     await this.append(name, offset, bytes)
   }
@@ -134,12 +137,13 @@ export class DiskFiles implements Files {
     for (const name of [...this.#open.keys()]) await this.#closeFile(name)
   }
 
-  /** An open file takes bytes also after somebody has deleted it. */
-  async #isDeleted(name: string): Promise<boolean> {
+  /** An open file takes bytes also after somebody has deleted it, or replaced it by a copy. */
+  async #isUnlinked(name: string, file: DiskFile): Promise<boolean> {
     const now = this.#lyre.clock.now()
     if (name === this.#seen?.name && now < this.#seen.at + LOOK_MS) return false
     this.#seen = { name, at: now }
-    return await this.sizeOf(name).then(() => false, isMissing)
+    const stats = Promise.all([this.#lyre.disk.stat(this.pathOf(name)), file.stat()])
+    return await stats.then(([named, open]) => named.ino !== open.ino, isMissing)
   }
 
   async #findFolder(): Promise<string> {

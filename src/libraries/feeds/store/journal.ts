@@ -19,6 +19,8 @@ export interface JournalContext {
 
 /** One journal of a store. */
 export class FileJournal implements Journal {
+  /** How many of its two files were damaged when they were last read. */
+  damagedCount = 0
   readonly #name: string
   readonly #context: JournalContext
   readonly #turns = new Turns()
@@ -64,6 +66,7 @@ export class FileJournal implements Journal {
 
   async #read(): Promise<Uint8Array | undefined> {
     const { files, onProblem } = this.#context
+    this.damagedCount = 0
     let latest: ReturnType<typeof decodeState>
     for (const file of [0, 1].map((count) => journalFileOf(this.#name, count))) {
       const bytes = await files.read(file)
@@ -71,6 +74,7 @@ export class FileJournal implements Journal {
       await files.settle(file)
       const found = decodeState(file, bytes)
       if (found === undefined) {
+        this.damagedCount++
         const text = `${files.pathOf(file)} is torn or damaged; the feed goes on with an earlier state, so entries may repeat`
         onProblem({ kind: 'damage', text })
       } else if (found.count > (latest?.count ?? -1)) latest = found

@@ -7,19 +7,21 @@ import {
   encodeLimits,
   type SavedLimits,
 } from '../../../../protocol/feeds/store-states.ts'
-import { loadState } from './journal.ts'
-import type { GivenLimits, Journal } from './types.ts'
+import { type FileJournal, loadState } from './journal.ts'
+import type { GivenLimits } from './types.ts'
 
 const NONE: SavedLimits = { bytesMax: 0, keepMs: 0, keepsUnread: false, fullBytes: 0 }
+/** Lost limits may have protected unread entries (storage.md 8.3). */
+const LOST: SavedLimits = { ...NONE, keepsUnread: true }
 
 /** What a store may hold. */
 export class Limits {
-  readonly #journal: Journal
+  readonly #journal: FileJournal
   #saved = NONE
   #limits = NONE
   #defaultBytes = 0
 
-  constructor(journal: Journal) {
+  constructor(journal: FileJournal) {
     this.#journal = journal
   }
 
@@ -50,9 +52,12 @@ export class Limits {
     return this.#limits.fullBytes
   }
 
-  /** @param bytes what the store has. @throws as loadState(). */
-  async load(given: GivenLimits, bytes: number, feed: string): Promise<void> {
-    const saved = (await loadState(this.#journal, decodeLimits, feed)) ?? NONE
+  /** @param bytes what the store has. @returns false if damage has taken the saved limits. @throws as loadState(). */
+  async load(given: GivenLimits, bytes: number, feed: string): Promise<boolean> {
+    const loaded = await loadState(this.#journal, decodeLimits, feed)
+    // A power cut tears only one file.
+    const isLost = this.#journal.damagedCount === 2
+    const saved = loaded ?? (isLost ? LOST : NONE)
     const { bytesMax = saved.bytesMax, keepMs = saved.keepMs, whenFull } = given
     this.#defaultBytes = defaultBytesFor(bytes)
     this.#limits = {
@@ -62,7 +67,10 @@ export class Limits {
       fullBytes: bytesMax === saved.bytesMax ? saved.fullBytes : 0,
     }
     const isSame = isEqual(encodeLimits(saved), encodeLimits(this.#limits))
-    this.#saved = isSame ? this.#limits : saved
+    const isGiven = [given.bytesMax, given.keepMs, whenFull].some((it) => it !== undefined)
+    const needsRepair = this.#journal.damagedCount > 0 && (loaded !== undefined || isGiven)
+    this.#saved = isSame && !needsRepair ? this.#limits : saved
+    return !isLost
   }
 
   /** The disk was full while the store had so many bytes. */

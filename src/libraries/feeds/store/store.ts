@@ -69,7 +69,7 @@ class FileStore implements Store {
       void this.#expire()
     })
     const files = options.memory ? createMemoryFiles() : new DiskFiles(lyre, name)
-    // Damage to these journals loses no entry, and their failures must not fail a sync.
+    // The owners of these journals judge their damage, and their failures must not fail a sync.
     const quiet = { files, checkOpen() {}, syncLater() {}, onProblem() {} }
     this.#limits = new Limits(new FileJournal('settings', quiet))
     this.#context = {
@@ -106,7 +106,11 @@ class FileStore implements Store {
     this.#shelf = new Shelf(context, await this.#tips.check(states, this.#name))
     this.#tipSegment = this.#shelf.own?.segments.at(-1)
     const charge = this.#shelf.logs.reduce((sum, log) => sum + log.charge, 0)
-    await this.#limits.load(given, charge, this.#name)
+    if (!(await this.#limits.load(given, charge, this.#name))) {
+      const meanwhile = given.whenFull ? '' : '; until it gets whenFull, it deletes no unread entry'
+      const text = `the feed ${this.#name} has lost its limits, because ${context.files.pathOf('settings-*')} are damaged: give bytesMax, keepMs and whenFull (--max, --keep, --when-full) again${meanwhile}`
+      context.onProblem({ kind: 'damage', text })
+    }
     await this.#saveLimits()
     if (this.#limits.isChosen) {
       await this.#attempt('delete old entries', () => this.#shelf.trim(this.bytesMax))

@@ -117,3 +117,42 @@ t.test('a keeper that lacks a copy after a clean stop says so once (storage.md 9
   await pi.reopen()
   t.match(pi.problems, { length: 1, 0: { text: /lacks the newest copies of 1 writers/ } })
 })
+
+const damageSettings = (pi, file) =>
+  pi.flip(
+    pi.disk.paths().find((path) => path.includes(`settings-${file}`)),
+    20,
+  )
+
+t.test('a store that has lost its limits says so, and refuses (storage.md 8.3)', async (t) => {
+  const pi = new Machine()
+  await pi.open({ whenFull: 'refuse' })
+  await pi.append('audit')
+  for (const file of [0, 1]) damageSettings(pi, file)
+  t.ok((await pi.reopen()).isPinned)
+  t.ok((await pi.reopen()).isPinned)
+  t.notOk((await pi.reopen({ whenFull: 'delete' })).isPinned)
+  await pi.reopen()
+  t.match(pi.problems, { length: 3, 0: { kind: 'damage', text: /has lost its limits/ } })
+})
+
+t.test('one damaged file of the limits is written again (storage.md 8.3)', async (t) => {
+  const pi = new Machine()
+  await pi.open({ bytesMax: 65_536 })
+  for (const file of [0, 1]) {
+    damageSettings(pi, file)
+    t.equal((await pi.reopen()).bytesMax, 65_536)
+  }
+})
+
+t.test('entries go to the copy that has replaced an open segment', async (t) => {
+  const pi = new Machine()
+  await pi.open()
+  await pi.append('before')
+  const [path] = pi.files()
+  await pi.wait(pi.lyre.disk.writeFile('/copy', pi.disk.readFile(path)))
+  await pi.wait(pi.lyre.disk.rename('/copy', path))
+  await pi.append('after')
+  await pi.reopen()
+  t.same([await pi.texts(), pi.problems], [['before', 'after'], []])
+})
