@@ -1,13 +1,14 @@
 // The files of saveFeed(): lines of JSON that people and other programs can read. Each entry is in them once, and old files are deleted.
 
+import { defaultBytesFor } from '../../../protocol/feeds/retention.ts'
 import { SavedIds } from '../../../protocol/feeds/saved-ids.ts'
 import { checkNumber, type Lyre, perNode, refuseUnknownOptions, UsageError } from '../kit.ts'
+import { loadLimit, saveLimit } from './archive-limit.ts'
 import { handlerOf } from './bulk.ts'
 import { LineFiles } from './line-files.ts'
 import { parseId } from './options.ts'
 import type { Feed, FeedEntry, FeedGap, SaveFeedOptions } from './types.ts'
 
-const BYTES_MAX = 64 * 2 ** 20
 const BYTES_MIN = 64 * 2 ** 10
 /** A file takes this share of `bytesMax`, so deleting one loses little. */
 const FILE_SHARE = 1 / 16
@@ -34,19 +35,19 @@ export async function saveFeed(lyre: Lyre, feed: Feed, options: SaveFeedOptions)
     orderWaitMs: true,
     idleMs: true,
   })
-  const { to, bytesMax = BYTES_MAX, signal, from, orderWaitMs, idleMs } = options
+  const { to, bytesMax, signal, from, orderWaitMs, idleMs } = options
   if (typeof to !== 'string' || to === '') throw new UsageError('saveFeed() needs a folder in to')
-  checkNumber('bytesMax', bytesMax, { min: BYTES_MIN })
+  if (bytesMax !== undefined) checkNumber('bytesMax', bytesMax, { min: BYTES_MIN })
   const folder = lyre.disk.path.resolve(to)
   const busy = busyFoldersOf(lyre)
   if (busy.has(folder)) {
     throw new UsageError(`saveFeed() already writes to ${folder}: give each feed its own folder`)
   }
-  const archive = new Archive(lyre, folder, bytesMax)
+  const archive = new Archive(lyre, folder)
   const handleGap = (gap: FeedGap): void => archive.handleGap(gap)
   busy.add(folder)
   try {
-    await archive.load()
+    await archive.load(bytesMax)
     // A wrapper of a program may have only read().
     feed.on?.('gap', handleGap)
     await feed.read(
@@ -63,30 +64,35 @@ export async function saveFeed(lyre: Lyre, feed: Feed, options: SaveFeedOptions)
 class Archive {
   readonly #lyre: Lyre
   readonly #folder: string
-  readonly #bytesMax: number
   readonly #entries: LineFiles
   readonly #gaps: LineFiles
   readonly #ids = new SavedIds()
   readonly #gapLines: string[] = []
+  #bytesMax = 0
+  /** Whether this call or an earlier one has given `bytesMax`. */
+  #isChosen = false
   /** Writes follow each other. After one has failed, the files may have a torn line, so all later ones fail too. */
   #writing: Promise<void> = Promise.resolve()
 
-  constructor(lyre: Lyre, folder: string, bytesMax: number) {
-    const fileBytesMax = Math.min(bytesMax * FILE_SHARE, FILE_BYTES_MAX)
+  constructor(lyre: Lyre, folder: string) {
     this.#lyre = lyre
     this.#folder = folder
-    this.#bytesMax = bytesMax
-    this.#entries = new LineFiles(lyre.disk, folder, '', fileBytesMax)
-    this.#gaps = new LineFiles(lyre.disk, folder, 'gaps-', fileBytesMax / 4)
+    this.#entries = new LineFiles(lyre.disk, folder, '')
+    this.#gaps = new LineFiles(lyre.disk, folder, 'gaps-')
   }
 
-  async load(): Promise<void> {
-    await this.#lyre.disk.mkdir(this.#folder, { recursive: true })
+  async load(given: number | undefined): Promise<void> {
+    const { disk } = this.#lyre
+    await disk.mkdir(this.#folder, { recursive: true })
     await this.#gaps.load()
     await this.#entries.load((lines) => {
       for (const [, epoch = '', number] of lines.matchAll(ID_OF_LINE))
         this.#ids.add(epoch, Number(number))
     })
+    const chosen = given ?? (await loadLimit(disk, this.#folder))
+    this.#isChosen = chosen !== undefined
+    this.#bytesMax = chosen ?? defaultBytesFor(this.#entries.bytes + this.#gaps.bytes)
+    await this.#saveLimit()
   }
 
   /** If the disk fails, the next save() rejects. */
@@ -116,10 +122,16 @@ class Archive {
       this.#ids.add(epoch, number)
       lines.push(`${JSON.stringify(recordOf(entry))}\n`)
     }
-    if (this.#gapLines.length > 0) {
-      await this.#gaps.append(this.#gapLines.splice(0), this.#bytesMax * GAPS_SHARE)
-    }
-    if (lines.length > 0) await this.#entries.append(lines, this.#bytesMax - this.#gaps.bytes)
+    const [bytesMax, { used }] = [this.#bytesMax, this.#entries]
+    const fileBytesMax = Math.min(bytesMax * FILE_SHARE, FILE_BYTES_MAX)
+    await this.#gaps.append(this.#gapLines.splice(0), bytesMax * GAPS_SHARE, fileBytesMax / 4)
+    await this.#entries.append(lines, bytesMax - this.#gaps.bytes, fileBytesMax)
+    // A new file may be in a new folder, if somebody has moved the whole one away.
+    if (this.#entries.used !== used) await this.#saveLimit()
+  }
+
+  async #saveLimit(): Promise<void> {
+    if (this.#isChosen) await saveLimit(this.#lyre.disk, this.#folder, this.#bytesMax)
   }
 }
 

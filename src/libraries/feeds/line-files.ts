@@ -16,16 +16,19 @@ export class LineFiles {
   readonly #disk: Disk
   readonly #folder: string
   readonly #prefix: string
-  readonly #fileBytesMax: number
   /** Oldest first. */
   #files: LineFile[] = []
   #used = 0
 
-  constructor(disk: Disk, folder: string, prefix: string, fileBytesMax: number) {
+  constructor(disk: Disk, folder: string, prefix: string) {
     this.#disk = disk
     this.#folder = folder
     this.#prefix = prefix
-    this.#fileBytesMax = fileBytesMax
+  }
+
+  /** The highest number so far. */
+  get used(): number {
+    return this.#used
   }
 
   get bytes(): number {
@@ -46,13 +49,17 @@ export class LineFiles {
       const path = this.#pathOf(number)
       const content = await unlessMissing(disk.readFile(path))
       if (content === undefined) continue
-      const bytes = content.lastIndexOf(LINE_FEED) + 1
+      const end = content.lastIndexOf(LINE_FEED) + 1
+      const isUnended = isWholeLine(content.subarray(end))
+      const bytes = isUnended ? content.length : end
       take?.(new TextDecoder().decode(content.subarray(0, bytes)))
-      this.#files.push({ number, bytes })
+      const file = { number, bytes }
+      this.#files.push(file)
       if (number !== numbers.at(-1)) continue
       // A process that was killed may have written a line without syncing it. From now on that line counts as saved.
       const repair = async (opened: DiskFile) => {
         if (bytes < content.length) await opened.truncate(bytes)
+        if (isUnended) await opened.write(Uint8Array.of(LINE_FEED), 0, 1, file.bytes++)
         await opened.sync()
       }
       await unlessMissing(closeAfter(disk.open(path, 'r+'), repair))
@@ -62,23 +69,30 @@ export class LineFiles {
   }
 
   /** Resolves when the lines are on the disk, with one sync for each file. The oldest files make room. */
-  async append(texts: readonly string[], bytesMax: number): Promise<void> {
+  async append(texts: readonly string[], bytesMax: number, fileBytesMax: number): Promise<void> {
     const lines = texts.map((text) => utf8(text))
     for (let start = 0; start < lines.length; ) {
       const last = this.#files.at(-1)
       const count =
-        last?.number === this.#used ? await this.#fill(last, lines.slice(start), bytesMax) : 0
+        last?.number === this.#used
+          ? await this.#fill(last, lines.slice(start), bytesMax, fileBytesMax)
+          : 0
       if (count === 0) await this.#begin()
       start += count
     }
   }
 
   /** @returns how many lines the file has taken. It takes none if it is full, or if somebody has moved or changed it. */
-  async #fill(file: LineFile, lines: readonly Uint8Array[], bytesMax: number): Promise<number> {
+  async #fill(
+    file: LineFile,
+    lines: readonly Uint8Array[],
+    bytesMax: number,
+    fileBytesMax: number,
+  ): Promise<number> {
     let [count, bytes] = [0, 0]
     for (const { length } of lines) {
       const before = file.bytes + bytes
-      if (before > 0 && before + length > this.#fileBytesMax) break
+      if (before > 0 && before + length > fileBytesMax) break
       count++
       bytes += length
     }
@@ -145,6 +159,16 @@ export class LineFiles {
 
   #stemOf(number: number): string {
     return this.#prefix + String(number).padStart(8, '0')
+  }
+}
+
+/** An editor may remove the last line feed. Each line is an object, so a torn one is never valid JSON. */
+function isWholeLine(bytes: Uint8Array): boolean {
+  try {
+    JSON.parse(new TextDecoder().decode(bytes))
+    return true
+  } catch {
+    return false
   }
 }
 
