@@ -3,7 +3,7 @@
 import { TimeoutError, UsageError } from '../../../src/index.ts'
 import { parseData } from '../../../src/json/typed-data.ts'
 import { DeliveryError, type Feed, openFeed } from '../../../src/libraries/feeds/index.ts'
-import { formatDuration, parseDuration, parsePatience, SCAN_WAIT_MS } from '../../shared/flags.ts'
+import { formatDuration, parseDuration, SCAN_WAIT_MS } from '../../shared/flags.ts'
 import { findName, withPeer } from '../../shared/peer-flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
@@ -15,6 +15,7 @@ import {
   feedOptions,
   isFolderInUse,
   KEEPER_FLAG,
+  parseWait,
   visitFeeds,
   withStore,
 } from './settings.ts'
@@ -54,7 +55,7 @@ export function declareAppend(verb: Verb): void {
   withStore(verb, [
     ['--expires <duration>', 'readers skip it after this time', parseDuration],
     ['--confirm', 'fail unless a reader has finished it in time'],
-    ['--wait <duration>', wait, parsePatience],
+    ['--wait <duration>', wait, parseWait],
     KEEPER_FLAG,
   ]).addHelpText(
     'after',
@@ -87,7 +88,12 @@ async function appendValues(
     const reader = settings.peer && { peer: await findName(visit, settings.peer) }
     const feed = await openFeed(lyre, name, feedOptions(settings))
     try {
-      const append = appenderOf(feed, visit, { ...settings, ...reader, wait: timeoutMs })
+      const appender = appenderOf(feed, visit, { ...settings, ...reader, wait: timeoutMs })
+      let isEmpty = true
+      const append: Append = (line) => {
+        isEmpty = false
+        return appender(line)
+      }
       let isWhole = true
       if (word === '-') isWhole = await appendLines(linesOf(surroundings, signal), append, visit)
       else await append(word)
@@ -98,7 +104,11 @@ async function appendValues(
         return 1
       }
       if (!isFetched && !signal.aborted) {
-        warn('no reader or keeper has fetched the entries yet; they are safe in --state')
+        warn(
+          isEmpty
+            ? 'nothing was appended, because the input had no value; entries of earlier calls still wait in --state'
+            : 'no reader or keeper has fetched the entries yet; they are safe in --state',
+        )
       }
       return isWhole ? 0 : 1
     } finally {

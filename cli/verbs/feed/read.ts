@@ -9,12 +9,19 @@ import {
   type FeedGap,
   openFeed,
 } from '../../../src/libraries/feeds/index.ts'
-import { integer, parsePatience } from '../../shared/flags.ts'
+import { integer } from '../../shared/flags.ts'
 import { defaultName } from '../../shared/person.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import { clean } from '../../terminal/controls.ts'
-import { type FeedSettings, feedOptions, KEEPER_FLAG, visitFeeds, withStore } from './settings.ts'
+import {
+  type FeedSettings,
+  feedOptions,
+  KEEPER_FLAG,
+  parseWait,
+  visitFeeds,
+  withStore,
+} from './settings.ts'
 
 /** The flags of `lyre feed read`. */
 interface ReadSettings extends FeedSettings {
@@ -42,10 +49,10 @@ export function declareRead(verb: Verb): void {
   verb.argument('<feed>', 'the name of the feed')
   withStore(verb, [
     ['--count <n>', 'end after this many entries', integer(0)],
-    ['--idle <duration>', 'end when no entry has come for this time', parsePatience],
+    ['--idle <duration>', 'end when no entry has come for this time', parseWait],
     ['--from <place>', 'move the position to start, now, or the id of an entry', String],
     ['--peek', 'only look, and leave the position as it is'],
-    ['--order-wait <duration>', 'then read on behind entries of absent nodes', parsePatience],
+    ['--order-wait <duration>', 'then read on behind entries of absent nodes', parseWait],
     KEEPER_FLAG,
   ]).addHelpText(
     'after',

@@ -46,12 +46,22 @@ const BYTES_MIN = 65_536
 const SAID_BY_VERBS: readonly string[] = ['feed-gap', 'feed-full']
 
 const STORE_FLAGS: readonly FeedFlag[] = [
-  ['--max <size>', 'delete the oldest entries beyond this size (at first 64M)', parseSize],
+  ['--max <size>', 'delete the oldest entries beyond this size (at first 64M)', parseMax],
   ['--keep <duration>', 'delete entries after this time; forever ends that', parseKeep],
   ['--when-full <action>', 'delete unread entries (at first), or refuse new ones', parseWhenFull],
-  ['--sync <duration>', 'spare an SD card: a crash may lose so much time', parsePatience],
+  ['--sync <duration>', 'spare an SD card: a crash may lose so much time', parseWait],
   ['--memory', 'keep everything in memory, without --state'],
 ]
+
+/** Also takes the units that the status prints, such as 64KiB. */
+function parseMax(text: string): number {
+  return parseSize(text.replace(/ ?K(iB)?$/, 'k').replace(/ ?([MG])iB$/, '$1'))
+}
+
+/** A time to wait, in milliseconds. 0 needs no unit. */
+export function parseWait(text: string): number {
+  return text === '0' ? 0 : parsePatience(text)
+}
 
 function parseKeep(text: string): number {
   if (text === 'forever') return Number.POSITIVE_INFINITY

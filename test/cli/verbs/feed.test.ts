@@ -227,3 +227,17 @@ t.test('keep passes entries from a writer to a reader that it never meets', asyn
   keeper.process.kill('SIGINT')
   t.equal(await keeper.exited, 0)
 })
+
+t.test('append takes a size as status prints it, and a wait of 0 without a unit', async (t) => {
+  const { feed, open } = simulate(t)
+  t.has(await feed('sensor', ['append', 'farm', '1', '--max', '64KiB', '--wait', '0']), { code: 0 })
+  t.has((await open('sensor')).feed.status(), { entries: 1, bytesMax: 65_536 })
+})
+
+t.test('append says so if its input was empty', async (t) => {
+  const { feed } = simulate(t)
+  await feed('sensor', ['append', 'farm', '1'])
+  const { code, errors } = await feed('sensor', ['append', 'farm', '-'], '\n')
+  t.equal(code, 0)
+  t.match(errors, /nothing was appended.*entries of earlier calls/)
+})
