@@ -38,6 +38,8 @@ export interface Batch {
   /** The writer's time of day, in whole milliseconds since 1970. It decides nothing. */
   readonly writtenAt: number
   readonly age: Age
+  /** The name of the node at that moment. Undefined if the holder has not said it; then that of the log counts. */
+  readonly writer?: string | undefined
 }
 
 /** The mark of a log that ends with this batch. */

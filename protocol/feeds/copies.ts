@@ -2,9 +2,10 @@
 // Spec: feeds.md.
 
 import { RecentMap } from '../base/recent-map.ts'
-import { type Trail, tipOf } from './history.ts'
+import { finishedIn, type Trail, tipOf } from './history.ts'
 import type { StoredLog } from './losses.ts'
-import { countOf, subtract } from './ranges.ts'
+import type { Mark } from './marks.ts'
+import { countOf, type Range, subtract } from './ranges.ts'
 
 const ENDED_MAX = 1_024
 
@@ -30,6 +31,15 @@ export class Copies {
     for (const [id, log] of before) this.#ended.set(id, log)
     this.#logs = logs
     return damaged
+  }
+
+  /** The numbers of a history that the keeper has now. */
+  heldOf(origin: string, marks: readonly Mark[]): Range[] {
+    const logs = this.#logs.filter((log) => log.origin === origin)
+    return finishedIn(
+      logs.map((log) => ({ ...log, passed: [] })),
+      marks,
+    )
   }
 
   trailsOf(origin: string): Trail[] {

@@ -90,6 +90,8 @@ export interface Want {
   readonly log: string
   readonly from: number
   readonly credit: number
+  /** The numbers of the log that the puller has got, and as a keeper still has. Only the writer is told (feeds.md 7.9). */
+  readonly held?: readonly Range[] | undefined
 }
 
 /** The answer to a WANT. */
@@ -135,12 +137,14 @@ export function encodeFeedMessage(message: FeedMessage): Uint8Array {
     case 'want':
       writeName(writer.u8(Number(message.isKeeper)), message.log)
       for (const number of [message.id, message.from, message.credit]) writeNumber(writer, number)
+      if (message.held) writeRanges(writer, message.held)
       break
     case 'batch':
       writeNumber(writer, message.id)
       writeNumber(writer, message.heldMs)
       writeMarks(writer, message.mark ? [message.mark] : [])
       writeBatches(writer, message.batches)
+      writeWriters(writer, message.batches)
       break
     case 'done':
       writeReceipt(writer.u8(Number(message.isCarried)), message.receipt)
@@ -172,11 +176,13 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
     case 'want': {
       const [isKeeper, log] = [reader.u8() > 0, readName(reader)]
       const [id, from, credit] = [readNumber(reader), readNumber(reader), readNumber(reader)]
-      return { type, isKeeper, log, id, from, credit }
+      const want = { type, isKeeper, log, id, from, credit }
+      return reader.left > 0 ? { ...want, held: readRanges(reader) } : want
     }
     case 'batch': {
       const [id, heldMs] = [readNumber(reader), readNumber(reader)]
-      return { type, id, heldMs, mark: readMarks(reader, 0)[0], batches: readBatches(reader) }
+      const [mark] = readMarks(reader, 0)
+      return { type, id, heldMs, mark, batches: readWriters(reader, readBatches(reader)) }
     }
     case 'done': {
       const isCarried = reader.u8() > 0
@@ -197,6 +203,7 @@ export function withinCredit(batches: readonly Batch[], credit: number): Batch[]
   let [bytes, count] = [0, 0]
   for (const batch of batches) {
     bytes += 64
+    if (batch.writer !== taken.at(-1)?.writer) bytes += 3 * (batch.writer?.length ?? 0)
     const end = batch.entries.findIndex(({ value, to = '' }) => {
       bytes += 16 + value.length + 3 * to.length
       count++
@@ -299,6 +306,29 @@ function readBatches(reader: Reader): Batch[] {
     before = { epoch, epochFirst, parent, first, entries, writtenAt, age }
     first = markOf(before).last + 1
     return before
+  })
+}
+
+/** Names the writer of each run at which it changes. This stands last, where earlier versions ignore it (feeds.md 3.4). */
+function writeWriters(writer: Writer, batches: readonly Batch[]): void {
+  const changes = batches.flatMap(({ writer: name }, index) =>
+    name === undefined || name === batches[index - 1]?.writer ? [] : { index, name },
+  )
+  if (changes.length === 0) return
+  writeList(writer, changes, (_, { index, name }) => {
+    writeNumber(writer, index)
+    writer.text1(name)
+  })
+}
+
+function readWriters(reader: Reader, batches: Batch[]): Batch[] {
+  if (reader.left === 0) return batches
+  const readChange = () => [readNumber(reader), readText(reader)] as const
+  const changes = new Map(readList(reader, batches.length, readChange))
+  let writer: string | undefined
+  return batches.map((batch, index) => {
+    writer = changes.get(index) ?? writer
+    return writer === undefined ? batch : { ...batch, writer }
   })
 }
 

@@ -31,6 +31,8 @@ export interface PullerOptions {
   /** A keeper takes entries in any order, and has no gaps. */
   readonly isKeeper: boolean
   readonly trailsOf: (origin: string) => readonly Trail[]
+  /** See `Want.held`. */
+  readonly heldOf?: (remote: RemoteLog) => readonly Range[]
   /** See `Position.anchor()`. */
   readonly anchor?: (origin: string, tip: Mark, finished: readonly Range[]) => boolean
   /** How long a reader waits for missing entries before it takes later ones (feeds.md 5.5). Default: for ever. */
@@ -328,11 +330,13 @@ export class Puller {
     const id = this.#nextId++
     source.question = { ...step, id, askedAt: now }
     this.#asked.set(id, source)
-    const { isKeeper } = this.#options
+    const { isKeeper, uuid, heldOf } = this.#options
     const credit = step.kind === 'probe' ? 0 : CREDIT_BYTES
     const log = source.remote.log.id
     const want = { type: 'want', id, isKeeper, log, from: step.from, credit } as const
-    this.#effects.push({ type: 'send', peer: source.peer, want })
+    const isTold = credit > 0 && source.remote.log.isOwn && source.peer !== uuid
+    const held = isTold ? heldOf?.(source.remote) : undefined
+    this.#effects.push({ type: 'send', peer: source.peer, want: held ? { ...want, held } : want })
   }
 
   #withdraw(source: Source): void {

@@ -19,13 +19,21 @@ interface Holding {
   readonly ranges: readonly Range[]
 }
 
-/** The latest receipt of each reader for each origin. A transient one replaces only its own kind (feeds.md 7.5). The oldest give way. */
+/** The latest receipt of each reader for each origin. A transient one replaces only its own kind (feeds.md 7.5). */
 export class Receipts {
   readonly #receipts = new Map<string, Receipt>()
   /** By origin and name, the oldest first. */
   readonly #named = new Map<string, Set<Receipt>>()
+  /** The keys of the receipts that keep no entry from deletion, the oldest first. They give way first (feeds.md 7.1). */
+  readonly #spare = new Set<string>()
+  readonly #dropped: ((receipt: Receipt) => void) | undefined
   #watcher: ((receipt: Receipt) => void) | undefined
   #weight = 0
+
+  /** @param dropped called when the receipt of an expected reader has to give way. */
+  constructor(dropped?: (receipt: Receipt) => void) {
+    this.#dropped = dropped
+  }
 
   /** The oldest first. A receipt is the same object until it is replaced. */
   get all(): Iterable<Receipt> {
@@ -49,10 +57,8 @@ export class Receipts {
     this.#named.set(named, (this.#named.get(named) ?? new Set<Receipt>()).add(receipt))
     this.#watcher?.(receipt)
     this.#weight += RECEIPT_WEIGHT + weightOf(receipt.trails)
-    for (const oldest of this.#receipts.keys()) {
-      if (this.#weight <= RECEIPTS_WEIGHT_MAX) break
-      this.#remove(oldest)
-    }
+    if (receipt.isTransient || receipt.isForgotten) this.#spare.add(key)
+    this.#makeRoom(key)
     return true
   }
 
@@ -84,10 +90,24 @@ export class Receipts {
     return backlogs
   }
 
+  /** @param newest stays, because delivered() may wait for it. */
+  #makeRoom(newest: string): void {
+    for (const key of this.#spare) {
+      if (this.#weight <= RECEIPTS_WEIGHT_MAX) return
+      if (key !== newest) this.#remove(key)
+    }
+    for (const [key, oldest] of this.#receipts) {
+      if (this.#weight <= RECEIPTS_WEIGHT_MAX) return
+      this.#remove(key)
+      this.#dropped?.(oldest)
+    }
+  }
+
   #remove(key: string): void {
     const known = this.#receipts.get(key)
     if (known === undefined) return
     this.#receipts.delete(key)
+    this.#spare.delete(key)
     const named = `${known.origin} ${known.name}`
     const others = this.#named.get(named) as Set<Receipt>
     others.delete(known)

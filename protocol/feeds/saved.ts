@@ -96,20 +96,28 @@ function readPart(reader: Reader): SavedPart {
   return { name, skipped: hasSkipped ? undefined : [], origins }
 }
 
-/** Encodes what a node remembers. Beyond `bytesMax`, the oldest items of the longest lists are left out. */
-export function encodePeers(peers: SavedPeers, bytesMax: number): Uint8Array {
-  const { keepers, words, receipts } = peers
+/** Encodes what a node remembers. The oldest words and transient receipts are left out until those fit into `spareBytesMax` (feeds.md 8.2). */
+export function encodePeers(peers: SavedPeers, spareBytesMax: number): Uint8Array {
+  let { words } = peers
+  let transient = peers.receipts.filter(({ isTransient }) => isTransient)
+  for (let count = Math.max(words.length, transient.length); count > 0; ) {
+    if (writePeers({ keepers: [], words, receipts: transient }).size <= spareBytesMax) break
+    count = Math.floor(count / 2)
+    words = words.slice(Math.max(0, words.length - count))
+    transient = transient.slice(Math.max(0, transient.length - count))
+  }
+  const kept = new Set(transient)
+  const receipts = peers.receipts.filter((it) => !it.isTransient || kept.has(it))
+  return writePeers({ keepers: peers.keepers, words, receipts }).finish()
+}
+
+function writePeers({ keepers, words, receipts }: SavedPeers): Writer {
   const writer = new Writer().u8(VERSION)
   writeList(writer, keepers, (_, keeper) => writer.text1(keeper))
   writeList(writer, words, writeLog)
   writeList(writer, receipts, writeReceipt)
   writeReceiptTails(writer, receipts)
-  const countMax = Math.max(keepers.length, words.length, receipts.length)
-  if (writer.size <= bytesMax || countMax === 0) return writer.finish()
-  const newer = <Item>(items: readonly Item[]) =>
-    items.slice(Math.max(0, items.length - Math.floor(countMax / 2)))
-  const fewer = { keepers: newer(keepers), words: newer(words), receipts: newer(receipts) }
-  return encodePeers(fewer, bytesMax)
+  return writer
 }
 
 /** @throws WireError if it is of a later version. */

@@ -3,9 +3,13 @@
 
 import type { Uuid } from '../base/bytes.ts'
 import { RecentMap } from '../base/recent-map.ts'
-import type { Want } from './feeds.ts'
+import type { HeldLog, Receipt, Want } from './feeds.ts'
+import { RANGES_MAX } from './fields.ts'
+import { finishedIn, handledIn, upTo } from './history.ts'
+import { type Range, rangeAt, subtract, unite } from './ranges.ts'
 
 const PROGRESS_MAX = 1_024
+const KEEPERS_MAX = 256
 
 /** A WANT, and when it arrived. */
 export interface PendingWant extends Want {
@@ -54,32 +58,72 @@ export class Wants {
   }
 }
 
+/** What pullers have of one log. */
+interface Share {
+  /** The highest number that they have finished, perhaps without having it. */
+  readonly reached: number
+  readonly held: readonly Range[]
+}
+
 /** How far other nodes have fetched the own logs. A puller asks for entries only when it has finished those before. */
 export class Progress {
-  readonly #reached = new RecentMap<string, number>(PROGRESS_MAX)
+  readonly #asked = new RecentMap<string, number>(PROGRESS_MAX)
+  /** For each log: all readers together, and those of each name. */
+  readonly #read = new RecentMap<string, Share>(PROGRESS_MAX)
+  /** Only the latest WANT of a keeper counts, because it may delete what it had. */
+  readonly #kept = new RecentMap<string, Share & { log: string; name: string }>(KEEPERS_MAX)
 
   /** @param name of the peer that sent the WANT. */
-  handleWant(peer: Uuid, name: string, { log, from, credit, isKeeper }: Want): void {
+  handleWant(peer: Uuid, name: string, want: Want): void {
+    const { log, from, credit, isKeeper, held = upTo(from - 1) } = want
     if (credit === 0) return
-    const role = isKeeper ? `${log} keeper` : `${log} reader ${name}`
-    for (const key of [log, role, `${log} ${peer} ${isKeeper}`]) {
-      this.#reached.set(key, Math.max(from - 1, this.#reached.get(key) ?? 0))
+    const puller = `${log} ${peer} ${isKeeper}`
+    this.#asked.set(puller, Math.max(from - 1, this.#asked.get(puller) ?? 0))
+    const reached = held.length > 0 ? from - 1 : 0
+    if (isKeeper) {
+      this.#kept.set(puller, { log, name, reached, held })
+      return
+    }
+    for (const key of [log, `${log} ${name}`]) {
+      const known = this.#read.get(key) ?? { reached, held }
+      const all = unite([...known.held, ...held]).slice(-RANGES_MAX)
+      this.#read.set(key, { reached: Math.max(reached, known.reached), held: all })
     }
   }
 
-  /** Whether the reader or the keeper of one peer has the entries up to a number. */
+  /** Whether the reader or the keeper of one peer has finished the entries up to a number. */
   hasPeerReached(peer: Uuid, isKeeper: boolean, log: string, number: number): boolean {
-    return (this.#reached.get(`${log} ${peer} ${isKeeper}`) ?? 0) >= number
+    return (this.#asked.get(`${log} ${peer} ${isKeeper}`) ?? 0) >= number
   }
 
-  /** Whether a keeper has the entries up to a number, or the reader `to`, or without `to` any reader. */
-  hasReached(log: string, number: number, to?: string): boolean {
-    return this.reachedIn(log, to) >= number
+  /**
+   * The number up to which a log is fetched: by keepers and the reader `to`, or without `to` any reader (feeds.md 7.10).
+   * @param needed the numbers that one of them must have. The others may also be passed or deleted.
+   * @param receipts those of these readers.
+   */
+  reachedIn(
+    { id, marks }: Pick<HeldLog, 'id' | 'marks'>,
+    to: string | undefined,
+    needed: readonly Range[],
+    receipts: readonly Receipt[],
+  ): number {
+    const shares: Share[] = [...this.#kept.values()].filter(({ log }) => log === id)
+    const read = this.#read.get(to === undefined ? id : `${id} ${to}`)
+    if (read !== undefined) shares.push(read)
+    for (const { trails } of receipts) {
+      const held = handledIn(trails, marks)
+      if (held.length === 0) continue
+      shares.push({ reached: (finishedIn(trails, marks).at(-1) as Range).last, held })
+    }
+    const reached = Math.max(0, ...shares.map((share) => share.reached))
+    const [missing] = subtract(needed, unite(shares.flatMap(({ held }) => held)))
+    return missing === undefined ? reached : Math.min(reached, missing.first - 1)
   }
 
-  /** The highest number for which hasReached() holds. */
-  reachedIn(log: string, to?: string): number {
-    const keys = to === undefined ? [log] : [`${log} keeper`, `${log} reader ${to}`]
-    return Math.max(...keys.map((key) => this.#reached.get(key) ?? 0))
+  /** The name of a keeper that has fetched a number, and no longer has it. */
+  keeperWithout(id: string, number: number): string | undefined {
+    return [...this.#kept.values()].find(
+      ({ log, reached, held }) => log === id && reached >= number && !rangeAt(held, number),
+    )?.name
   }
 }

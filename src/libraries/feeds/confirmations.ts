@@ -5,7 +5,7 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { tipOf, upTo, withMarks } from '../../../protocol/feeds/history.ts'
 import type { Mark } from '../../../protocol/feeds/marks.ts'
-import { rangeAt } from '../../../protocol/feeds/ranges.ts'
+import { intersect, type Range, rangeAt } from '../../../protocol/feeds/ranges.ts'
 import { decidedIn, outcomeOf } from '../../../protocol/feeds/receipts.ts'
 import type { Progress } from '../../../protocol/feeds/wants.ts'
 import { Alarm, captureSite, type Waiters, withSite } from '../kit.ts'
@@ -45,8 +45,12 @@ export class Confirmations {
   readonly #overdue = new Lines()
   /** The values of `to` for which receipts have changed. */
   readonly #changedReaders = new Set<string | undefined>()
-  /** The last number for each `to` since the feed was opened. */
-  readonly #addressed = new RecentMap<string, number>(RECIPIENTS_MAX)
+  /** The first and the last number for each `to` since the feed was opened. */
+  readonly #addressed = new RecentMap<string, Range>(RECIPIENTS_MAX)
+  /** For each own log, the tip for which fetched() has resolved. */
+  readonly #fetchedUpTo = new Map<string, number>()
+  /** The first number since the feed was opened. */
+  #firstAppended = Number.POSITIVE_INFINITY
 
   constructor(context: FeedContext, progress: Progress, waiters: Waiters) {
     this.#context = context
@@ -59,7 +63,9 @@ export class Confirmations {
   }
 
   handleAppend({ number, to }: EntryId): void {
-    if (to !== undefined && to !== this.#context.links.self.name) this.#addressed.set(to, number)
+    this.#firstAppended = Math.min(this.#firstAppended, number)
+    if (to === undefined || to === this.#context.links.self.name) return
+    this.#addressed.set(to, { first: this.#addressed.get(to)?.first ?? number, last: number })
   }
 
   /** See `Feed.fetched()`. */
@@ -68,7 +74,9 @@ export class Confirmations {
     await appends
     const goals = this.#ownLogs().flatMap(({ id, since, marks, ranges }) => {
       const tip = tipOf(marks)
-      const addressed = [...this.#addressed].filter(([, at]) => at >= since && at <= tip)
+      const addressed = [...this.#addressed]
+        .map(([to, { last }]) => [to, last] as const)
+        .filter(([, at]) => at >= since && at <= tip)
       const all = ranges.length === 0 ? [] : [[undefined, tip] as const, ...addressed]
       return all.map(([to, number]) => ({ logId: id, to, number }))
     })
@@ -77,9 +85,10 @@ export class Confirmations {
       `no reader or keeper has fetched the entries of the feed ${feed} after ${timeoutMs} ms`
     await this.#waits.run(async (wait) => {
       const poll = () => {
-        const goal = goals.find((it) => !this.#progress.hasReached(it.logId, it.number, it.to))
+        const goal = goals.find((it) => this.#reachedIn(it.logId, it.to) < it.number)
         if (goal === undefined) return true
         this.#fetches.put(wait, goal)
+        this.#warnOfKeeper(goal.logId, goal.to)
         return undefined
       }
       try {
@@ -88,6 +97,33 @@ export class Confirmations {
         this.#fetches.delete(wait)
       }
     })
+    for (const { logId, number } of goals) {
+      this.#fetchedUpTo.set(logId, Math.max(number, this.#fetchedUpTo.get(logId) ?? 0))
+    }
+  }
+
+  /** The number up to which other nodes have fetched a log (feeds.md 7.10). */
+  #reachedIn(logId: string, to: string | undefined): number {
+    const { ledger } = this.#context
+    const log = this.#ownLogs().find(({ id }) => id === logId)
+    if (log === undefined) return 0
+    const known = this.#fetchedUpTo.get(logId) ?? 0
+    const last = tipOf(log.marks)
+    const addressed = to === undefined ? undefined : this.#addressed.get(to)
+    const first = Math.max(known + 1, Math.min(last, addressed?.first ?? this.#firstAppended))
+    const needed = first > last ? [] : intersect(log.ranges, [{ first, last }])
+    const receipts = ledger.receipts
+      .of(log.origin, to)
+      .filter((receipt) => !receipt.isForgotten && !ledger.isOwn(receipt))
+    return Math.max(known, this.#progress.reachedIn(log, to, needed, receipts))
+  }
+
+  /** A present reader may still fetch what a keeper has deleted. */
+  #warnOfKeeper(logId: string, to: string | undefined): void {
+    const { links, reports } = this.#context
+    if (this.#readersOf(to).some((reader) => reader !== links.self)) return
+    const keeper = this.#progress.keeperWithout(logId, this.#reachedIn(logId, to) + 1)
+    if (keeper !== undefined) reports.handleShortKeeper(keeper)
   }
 
   /** See `Feed.delivered()`. */
@@ -135,7 +171,8 @@ export class Confirmations {
   #handleChange(): void {
     for (const logId of [...this.#fetches.logIds]) {
       for (const line of [...this.#fetches.of(logId).values()]) {
-        settleLine(line, upTo(this.#progress.reachedIn(logId, line.to)))
+        settleLine(line, upTo(this.#reachedIn(logId, line.to)))
+        if (!line.awaited.isEmpty) this.#warnOfKeeper(logId, line.to)
       }
     }
     const readers = [...this.#changedReaders]

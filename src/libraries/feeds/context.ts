@@ -7,6 +7,12 @@ import type { FeedSettings } from './options.ts'
 import type { Reports } from './reports.ts'
 import type { Store } from './store/types.ts'
 
+/** Follows one call of a handler through its awaits. */
+export interface HandlerCalls {
+  run<Result>(call: object, act: () => Result): Result
+  getStore(): object | undefined
+}
+
 /** The parts of a feed on which its reader, its keeper and its holder stand. */
 export interface FeedContext {
   readonly scope: Scope

@@ -6,7 +6,7 @@ import type { SavedPeers, SavedPosition } from '../../../protocol/feeds/saved.ts
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import { Alarm, onAbort, UsageError, Waiters, warnOfUnknownOptions } from '../kit.ts'
 import { Confirmations } from './confirmations.ts'
-import type { FeedContext } from './context.ts'
+import type { FeedContext, HandlerCalls } from './context.ts'
 import { Exchange } from './exchange.ts'
 import { entryOf, formatId, readSettingsOf } from './options.ts'
 import { PositionFile } from './position-file.ts'
@@ -32,6 +32,7 @@ const WAIT_OPTIONS = { signal: true, timeoutMs: true }
 export interface Opening extends Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'store'> {
   readonly peers: SavedPeers | undefined
   readonly position: SavedPosition | undefined
+  readonly calls: HandlerCalls
   /** Called when the store is closed. */
   readonly release: () => void
 }
@@ -44,15 +45,17 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
   readonly #waiters: Waiters
   readonly #confirmations: Confirmations
   readonly #file: PositionFile
+  readonly #calls: HandlerCalls
   readonly #release: () => void
   #reading: Reading | undefined
   /** Appends settle in their order. */
   #lastAppend: Promise<unknown> = Promise.resolve()
   #isStopping = false
+  #isStoppedByHandler = false
   #closing: Promise<void> | undefined
   #ending: Promise<void> | undefined
 
-  constructor({ peers, position, release, ...base }: Opening) {
+  constructor({ peers, position, calls, release, ...base }: Opening) {
     super()
     const { scope } = base
     const { clock } = scope.lyre
@@ -64,6 +67,7 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
     this.#context = exchange.context
     this.#file = new PositionFile(this.#context, position, () => exchange.handleReceipts())
     this.#confirmations = new Confirmations(this.#context, exchange.holder.progress, this.#waiters)
+    this.#calls = calls
     this.#release = release
     scope.addMetrics(() => base.reports.samples(this.status()))
     base.reports.isPinned = () => base.store.isPinned
@@ -115,7 +119,8 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
     if (this.#reading !== undefined) {
       throw new UsageError(`the feed ${this.name} has one position: await the read() before first`)
     }
-    const handlers = { entry: handler, gap: (gap: FeedGap) => void this.emit('gap', gap) }
+    const gap = (gap: FeedGap): void => void this.emit('gap', gap)
+    const handlers = { entry: handler, gap, calls: this.#calls }
     const reading = new Reading(this.#context, this.#file, handlers, settings)
     this.#reading = reading
     this.#exchange.setReader(reading.pulling)
@@ -176,9 +181,14 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
     const reading = this.#reading
     this.#isStopping = true
     reading?.pulling.end()
-    // A handler that stops its node may wait for that.
-    if (reading === undefined || reading.isCalling) return undefined
-    const poll = () => this.#reading === undefined || undefined
+    if (reading === undefined) return undefined
+    if (reading.isCalling) {
+      // The handler may wait for the stop, so an earlier call of stop() must not wait for the handler either.
+      this.#isStoppedByHandler = true
+      this.#waiters.settle()
+      return undefined
+    }
+    const poll = () => this.#reading === undefined || this.#isStoppedByHandler || undefined
     const limits = { signal: undefined, timeoutMs: Number.POSITIVE_INFINITY }
     return this.#waiters.wait(limits, { poll, late: () => '' })
   }

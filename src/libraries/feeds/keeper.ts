@@ -22,7 +22,11 @@ export class Keeper {
     this.#context = context
     this.#copies = copies
     const trailsOf = (origin: string) => copies.trailsOf(origin)
-    this.pulling = new Pulling(context, { isKeeper: true, trailsOf })
+    this.pulling = new Pulling(context, {
+      isKeeper: true,
+      trailsOf,
+      heldOf: ({ log, marks }) => copies.heldOf(log.origin, marks),
+    })
     void this.pulling.run((delivery) => this.#keep(delivery))
     context.links.setRoles({ isKeeper: true })
   }
@@ -47,7 +51,7 @@ export class Keeper {
       ),
     )
     try {
-      await Promise.all(fresh.map((batch) => store.keep(origin, writer, batch)))
+      await Promise.all(fresh.map((batch) => store.keep(origin, batch.writer ?? writer, batch)))
       for (const { entries } of fresh) reports.entries.kept += entries.length
       reports.handleSuccess('store a copy')
       return true

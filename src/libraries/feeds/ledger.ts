@@ -17,11 +17,12 @@ import type { Store } from './store/types.ts'
 
 /** Peers repeat all of this when they enter, so it is saved rarely, and more rarely on a card that `syncMs` spares. */
 const [SOON_MS, SAVE_MS, SPARING_MS] = [2_000, 30_000, 300_000]
-const BYTES_MAX = 262_144
+/** The most bytes of what may be left out. Readers with a disk are always saved. */
+const SPARE_BYTES_MAX = 262_144
 
 /** What one feed remembers of other nodes. */
 export class Ledger {
-  readonly receipts = new Receipts()
+  readonly receipts = new Receipts((receipt) => this.#handleDrop(receipt))
   readonly losses = new Losses()
   /** Called when somebody asks to forget a reader, which may be that of this folder. */
   onForget: (word: string) => void = () => {}
@@ -59,12 +60,17 @@ export class Ledger {
   }
 
   get others(): Receipt[] {
-    return [...this.receipts.all].filter((receipt) => this.#own.get(ownKeyOf(receipt)) !== receipt)
+    return [...this.receipts.all].filter((receipt) => !this.isOwn(receipt))
   }
 
   get roster(): Roster {
     this.#roster ??= new Roster(this.receipts.all)
     return this.#roster
+  }
+
+  /** Whether a receipt is from the reader of this node. */
+  isOwn(receipt: Receipt): boolean {
+    return this.#own.get(ownKeyOf(receipt)) === receipt
   }
 
   /** A receipt without trails ends the one before it. */
@@ -116,7 +122,7 @@ export class Ledger {
     if (!this.#isChanged) return
     this.#isChanged = false
     const { keepers, words } = this.losses
-    const bytesMax = Math.min(BYTES_MAX, this.#store.bytesMax / 16)
+    const bytesMax = Math.min(SPARE_BYTES_MAX, this.#store.bytesMax / 16)
     const state = encodePeers({ keepers, words, receipts: this.others }, bytesMax)
     try {
       const journal = this.#store.journal('peers')
@@ -136,6 +142,12 @@ export class Ledger {
     const results = admit(receipt, isCarried, known).map((each) => this.receipts.put(...each))
     this.#roster = undefined
     return results.includes(true)
+  }
+
+  /** The receipts for copies protect no entry. */
+  #handleDrop({ name, origin }: Receipt): void {
+    const isForOwn = this.#store.logs().some((log) => log.isOwn && log.origin === origin)
+    if (isForOwn) this.#reports.handleDroppedReader(name)
   }
 
   #saveLater(isSoon: boolean): void {

@@ -1,6 +1,7 @@
 // Opens a feed: starts the node, and reads the store.
 
 import { type Lyre, perNode, Scope, UsageError } from '../kit.ts'
+import type { HandlerCalls } from './context.ts'
 import { OpenFeed } from './feed.ts'
 import { Ledger } from './ledger.ts'
 import { type FeedSettings, settingsOf } from './options.ts'
@@ -12,18 +13,12 @@ import type { Feed, FeedOptions } from './types.ts'
 /** Each has a scope as soon as its node is started. */
 const openNamesOf = perNode(() => new Map<string, Scope | undefined>())
 
-/**
- * Opens a feed: a log on the disk of each writer, which readers fetch whenever they meet the writer or a keeper. It starts the node,
- * because only a started node has its state folder for itself. The feed closes when the node stops.
- * @param name 1 to 128 bytes of UTF-8 without control characters. Nodes with the same name share the feed.
- * @typeParam Value what the entries are. It is not checked.
- * @throws UsageError if an argument is wrong, the node has no `state` or is stopping, or the feed is open; the errors of start() and
- * of the disk.
- */
-export async function openFeed<Value = unknown>(
+/** See `openFeed()`. */
+export async function openFeedWith<Value>(
+  calls: HandlerCalls,
   lyre: Lyre,
   name: string,
-  options: FeedOptions = {},
+  options: FeedOptions,
 ): Promise<Feed<Value>> {
   const settings = settingsOf(lyre, name, options)
   const names = openNamesOf(lyre)
@@ -44,7 +39,7 @@ export async function openFeed<Value = unknown>(
     while (lyre.state === 'starting')
     const scope = new Scope(lyre)
     names.set(name, scope)
-    const opening = open(scope, name, settings, release)
+    const opening = open(scope, name, settings, calls, release)
     // A node that stops meanwhile has to wait, or the store would outlive the lock of its folder.
     scope.beforeStop(({ signal }) => opening.then((feed) => feed.handleStop(signal), release))
     opening.catch(() => scope.close())
@@ -59,6 +54,7 @@ async function open(
   scope: Scope,
   name: string,
   settings: FeedSettings,
+  calls: HandlerCalls,
   release: () => void,
 ): Promise<OpenFeed> {
   const reports = new Reports(scope, name)
@@ -71,7 +67,7 @@ async function open(
   })
   try {
     const [peers, position] = [await Ledger.load(store, name), await PositionFile.load(store, name)]
-    feed = new OpenFeed({ scope, settings, reports, store, peers, position, release })
+    feed = new OpenFeed({ scope, settings, reports, store, peers, position, calls, release })
     return feed
   } catch (error) {
     await store.close().catch(() => {})

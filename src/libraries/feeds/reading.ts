@@ -4,15 +4,17 @@
 import type { Batch, Entry } from '../../../protocol/feeds/batch.ts'
 import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
 import { type Delivery, runsOf } from '../../../protocol/feeds/deliveries.ts'
+import { RANGES_MAX } from '../../../protocol/feeds/fields.ts'
 import type { Gap } from '../../../protocol/feeds/gaps.ts'
 import { finishedIn, handledIn, type Trail } from '../../../protocol/feeds/history.ts'
 import type { Mark } from '../../../protocol/feeds/marks.ts'
 import type { Position } from '../../../protocol/feeds/position.ts'
 import type { Arrival } from '../../../protocol/feeds/puller.ts'
-import { countOf, intersect, type Range, rangeAt } from '../../../protocol/feeds/ranges.ts'
+import { countOf, intersect, type Range, rangeAt, unite } from '../../../protocol/feeds/ranges.ts'
+import type { RemoteLog } from '../../../protocol/feeds/remote-log.ts'
 import { Alarm, UsageError } from '../kit.ts'
 import { bulkOf } from './bulk.ts'
-import type { FeedContext } from './context.ts'
+import type { FeedContext, HandlerCalls } from './context.ts'
 import { formatId, type ReadSettings, valueOfEntry } from './options.ts'
 import type { PositionFile } from './position-file.ts'
 import { Pulling } from './pulling.ts'
@@ -30,13 +32,12 @@ const BUSY_MS = 100
 export interface ReadingHandlers {
   readonly entry: (entry: FeedEntry) => unknown
   readonly gap: (gap: FeedGap) => void
+  readonly calls: HandlerCalls
 }
 
 /** The reader of a feed, until it ends. */
 export class Reading {
   readonly pulling: Pulling
-  /** Whether the handler has an entry that it has not finished. */
-  isHandling = false
   readonly #context: FeedContext
   /** Undefined for a peek. */
   readonly #file: PositionFile | undefined
@@ -45,9 +46,12 @@ export class Reading {
   readonly #seeking: Seeking
   readonly #handlers: ReadingHandlers
   readonly #idleMs: number
+  /** Entries that were due, but expired or unreadable. They count as fetched. */
+  readonly #useless = new WeakMap<RemoteLog, readonly Range[]>()
   #turnEndsAt = 0
   #handledAt: number
-  #isCalling = false
+  /** Stands for the call of the handler that has not finished. */
+  #running: object | undefined
 
   constructor(
     context: FeedContext,
@@ -72,14 +76,20 @@ export class Reading {
       orderWaitMs,
       sought: this.#seeking.sought,
       trailsOf: (origin) => position.trailsOf(origin),
+      heldOf: (remote) => (peek ? [] : this.#heldOf(remote)),
       anchor: (origin, tip, finished) => position.anchor(origin, tip, finished),
     })
     this.pulling.onHave = (have) => this.#seeking.handleHave(have)
   }
 
-  /** Whether the caller is the handler itself, before its first `await`. */
+  /** Whether the handler has an entry that it has not finished. */
+  get isHandling(): boolean {
+    return this.#running !== undefined
+  }
+
+  /** Whether the caller is the running handler, or something that it has begun. */
   get isCalling(): boolean {
-    return this.#isCalling
+    return this.isHandling && this.#handlers.calls.getStore() === this.#running
   }
 
   /** Resolves after `pulling.end()`, when the handler has finished. @throws what a handler throws; UsageError if `from` is not found. */
@@ -100,13 +110,23 @@ export class Reading {
         return true
       })
     } finally {
-      this.isHandling = false
+      this.#running = undefined
       for (const alarm of [seekAlarm, idleAlarm]) alarm.close()
     }
     if (unfound === undefined) return
     throw new UsageError(
       `no present node knows the entry ${formatId({ ...unfound, to: undefined })} of the feed ${reports.feed}: check the id, or start its writer or a keeper`,
     )
+  }
+
+  #heldOf(remote: RemoteLog): Range[] {
+    const handled = handledIn(this.#position.trailsOf(remote.log.origin), remote.marks)
+    return unite([...handled, ...(this.#useless.get(remote) ?? [])])
+  }
+
+  #handleUseless(remote: RemoteLog, number: number): void {
+    const all = unite([...(this.#useless.get(remote) ?? []), { first: number, last: number }])
+    this.#useless.set(remote, all.slice(-RANGES_MAX))
   }
 
   #checkIdle(alarm: Alarm): void {
@@ -163,12 +183,12 @@ export class Reading {
           if (isDue && inBulk === undefined) {
             given = this.#entryOf(delivery, batch, entry, number, now - measuredAt)
             if (given !== undefined) await this.#call(given)
-            this.isHandling = false
+            this.#running = undefined
           }
           if (given !== undefined) {
             reports.entries.read++
             this.#handledAt = clock.now()
-          }
+          } else if (isDue) this.#handleUseless(remote, number)
           const isForOther = to !== undefined && to !== links.self.name
           if (isForOther) this.#bookmark.handleSkip(to)
           const wasHandled = to === undefined && rangeAt(handled, number) !== undefined
@@ -178,7 +198,8 @@ export class Reading {
         }
       }
     }
-    if (inBulk !== undefined && [...inBulk.values()].some(({ to }) => to)) await this.#file?.save()
+    // The files of saveFeed() show repeats only until somebody moves them away.
+    if (inBulk !== undefined) await this.#file?.save([...inBulk.values()].some(({ to }) => to))
   }
 
   /** Whether an entry is for the handler, unless it has expired. @param former what the folder has finished under other names. */
@@ -220,13 +241,8 @@ export class Reading {
   }
 
   #call(entry: FeedEntry): unknown {
-    this.isHandling = true
-    this.#isCalling = true
-    try {
-      return this.#handlers.entry(entry)
-    } finally {
-      this.#isCalling = false
-    }
+    this.#running = {}
+    return this.#handlers.calls.run(this.#running, () => this.#handlers.entry(entry))
   }
 
   async #giveWay(): Promise<void> {
@@ -239,13 +255,12 @@ export class Reading {
   /** Undefined if the entry has expired or is unreadable. */
   #entryOf(
     { remote }: Delivery,
-    { epoch, writtenAt, age }: Batch,
+    { epoch, writtenAt, age, writer = remote.log.writer }: Batch,
     entry: Entry,
     number: number,
     agedMs: number,
   ): FeedEntry | undefined {
     const { reports } = this.#context
-    const { writer } = remote.log
     const { to, expiresMs } = entry
     const ageMs = age.isExact ? Math.round(age.ms + agedMs) : undefined
     if (expiresMs !== undefined && (ageMs === undefined || ageMs > expiresMs)) {

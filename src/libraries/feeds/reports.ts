@@ -89,6 +89,18 @@ export class Reports {
     } else this.handleSuccess(problem.action)
   }
 
+  handleDroppedReader(name: string): void {
+    const text = `the feed ${this.feed} knows too many readers, and no longer keeps entries for ${name}: forget the readers that will not return`
+    this.#scope.tell('feed-dropped', text, { topic: `${this.feed} readers` })
+    this.#scope.lose('feed-dropped', 1, () => text, { subject: this.feed, topic: 'readers' })
+  }
+
+  /** fetched() waits for entries that a keeper has taken and deleted. */
+  handleShortKeeper(name: string): void {
+    const text = `the keeper ${name} has deleted entries of the feed ${this.feed} that no other node has fetched: raise bytesMax (--max) or keepMs there, or start a reader`
+    this.#scope.warn('feed-waiting', text, { subject: this.feed, topic: `${this.feed} ${name}` })
+  }
+
   /** The node stops while the handler runs. */
   handleCutOff(): void {
     const text = `the node stops before the reader of the feed ${this.feed} has finished its entry, which will come again: give stop() a longer lingerMs, and do not await it in the handler`

@@ -79,7 +79,7 @@ export interface FeedEntry<Value = unknown> {
 export interface SaveFeedOptions extends Pick<ReadOptions, 'from' | 'orderWaitMs' | 'idleMs'> {
   /** The folder of the files, which is created. Each feed needs its own. */
   readonly to: string
-  /** Beyond this size, the oldest file is deleted. At least 64 KiB. Default: 64 MiB. */
+  /** Beyond this size, the oldest file is deleted. At least 64 KiB. The folder keeps it until you give another. Default: 64 MiB. */
   readonly bytesMax?: number | undefined
   /** Ends the call. */
   readonly signal?: AbortSignal | undefined
@@ -151,6 +151,7 @@ export interface Feed<Value = unknown> extends EventEmitter<FeedEvents> {
   delivered(id: string, options?: FeedWaitOptions): Promise<void>
   /**
    * Waits until another node has stored or read the entries that this node has appended so far. Call it before a short program ends.
+   * A reader that peeks at entries or skips them does not count, nor does a keeper that has deleted them again.
    * @throws TimeoutError after `timeoutMs`, or if the feed closes or the node stops; the signal's reason.
    */
   fetched(options?: FeedWaitOptions): Promise<void>

@@ -107,8 +107,9 @@ t.test('messages are decoded as they were, or refused (feeds.md 2.1, feeds.md 2.
   t.same(encodeFeedMessage(want()), hex(`03 00 ${name(7)} 01 ac02 02`))
   const next = { epoch: name(2), epochFirst: 4, parent: name(1), age: { ms: 0, isExact: false } }
   const entries = [entry({ isJson: true, to: 'v', expiresMs: 9 })]
+  t.strictSame(decodeFeedMessage(encodeFeedMessage(want())), want())
   for (const message of [
-    want(),
+    want({ held: [range(1, 2)] }),
     { type: 'hello', isReader: true, isKeeper: false, partBytesMax: 500 },
     { type: 'have', logs: [log({ lost: [range(2, 3)] })], removed: [name(1)] },
     answer([batch(1, 2), batch(3, 1), batch(4, 1, { ...next, entries })]),
@@ -226,8 +227,8 @@ t.test('a WANT waits for its entries, and limits them (feeds.md 3.2, feeds.md 3.
   for (const it of [want(), want({ from: 999, credit: 0 }), want({ from: 5, isKeeper: true })])
     progress.handleWant('a', 'valve', it)
   t.same(
-    [undefined, 'valve', 'fan'].map((to) => progress.hasReached(name(7), 299, to)),
-    [true, true, false],
+    [undefined, 'valve', 'fan'].map((to) => progress.reachedIn(log(), to, [], [])),
+    [299, 299, 4],
   )
   t.same(
     ['a', 'b'].map((peer) => progress.hasPeerReached(peer, true, name(7), 4)),
@@ -436,8 +437,6 @@ t.test('saved state has a version and a limit (feeds.md 4.6, feeds.md 8.1)', asy
   })
   const flagged = { keepers: [], words: [], receipts: [{ ...receipt(3), isTransient: true }] }
   t.same(decodePeers(hex(`01 00 00 01 0172 0172 ${origin} ${trails} 01`)), flagged)
-  const peers = { keepers: ['k'], words: [log()], receipts: many(64, (id) => receipt(id)) }
-  t.same(decodePeers(encodePeers(peers, 400)), { ...peers, receipts: peers.receipts.slice(-8) })
   t.throws(() => decodePeers(hex('02')), { rule: 'feeds.md 8.1' })
 })
 
@@ -592,3 +591,66 @@ t.test('a puller fetches nothing until it has found its entry (feeds.md 4.8)', a
   t.same(reply('w', 1, [], 0, { mark: mark(2, 3, 5) }).sort(), ['w from 1', 'x from 1'])
   t.same(marks, [mark(2, 3, 5)])
 })
+
+t.test('only transient receipts and words give way when saved (feeds.md 8.2)', async (t) => {
+  const lasting = many(64, (id) => receipt(id, `r${id}`))
+  const transient = many(64, (id) => ({ ...receipt(id), isTransient: true }))
+  const peers = { keepers: many(64, String), words: [log()], receipts: [...lasting, ...transient] }
+  const receipts = [...lasting, ...transient.slice(-8)]
+  t.same(decodePeers(encodePeers(peers, 400)), { ...peers, receipts })
+  t.same(decodePeers(encodePeers(peers, 0)), { ...peers, words: [], receipts: lasting })
+})
+
+t.test('transient receipts give way first, and others are reported (feeds.md 7.1)', async (t) => {
+  const dropped = []
+  const receipts = new Receipts(({ name }) => dropped.push(name))
+  receipts.put(receipt(1, 'audit'), false)
+  for (const id of many(5_000, String))
+    receipts.put({ ...receipt(1, id), isTransient: true }, false)
+  t.same([receipts.of(origin, 'audit').length, dropped], [1, []])
+  for (const id of many(5_000, String)) receipts.put(receipt(1, id), false)
+  t.equal(dropped[0], 'audit')
+})
+
+t.test('a BATCH names the writer wherever it changes (feeds.md 3.4)', async (t) => {
+  const batches = ['a', 'a', 'b'].map((writer, at) => batch(at + 1, 1, { writer }))
+  const plain = encodeFeedMessage(answer(many(3, (first) => batch(first, 1))))
+  const named = Uint8Array.of(...plain, ...hex('02 00 0161 02 0162'))
+  t.same(encodeFeedMessage(answer(batches)), named)
+  t.same(decodeFeedMessage(named).batches, batches)
+  t.equal(decodeFeedMessage(plain).batches[0].writer, undefined)
+  const long = many(2_000, (at) => batch(at, 1, { writer: `${at}`.padEnd(255) }))
+  t.ok(encodeFeedMessage(answer(withinCredit(long, 2 ** 18))).length < 2 ** 18)
+})
+
+t.test('a WANT tells a writer what its puller has (feeds.md 7.9)', async (t) => {
+  const bytes = hex(`03 00 ${name(7)} 01 ac02 02 01 0102`)
+  t.same(encodeFeedMessage(want({ held: [range(2, 4)] })), bytes)
+  t.same(decodeFeedMessage(bytes), want({ held: [range(2, 4)] }))
+  const copies = new Copies([stored({ isOwn: false, ranges: [range(5, 9)] })])
+  const heldOf = ({ log, marks }) => copies.heldOf(log.origin, marks)
+  const { puller, have } = createPuller([], true, { heldOf })
+  have('w', [log()])
+  t.same(puller.pollEffects(0)[0].want.held, [range(5, 9)])
+})
+
+t.test(
+  'an entry is fetched if a reader has got it or a keeper has it (feeds.md 7.10)',
+  async (t) => {
+    const progress = new Progress()
+    const reached = (needed, receipts = []) =>
+      progress.reachedIn(log(), undefined, needed, receipts)
+    const ask = (peer, isKeeper, ...held) =>
+      progress.handleWant(peer, peer, want({ from: 10, isKeeper, held }))
+    ask('guest', false)
+    t.same([reached([]), reached([], [receipt(9, 'r', [range(1, 9)])])], [0, 0])
+    t.equal(reached([range(1, 9)], [receipt(9, 'r', [range(7, 7)])]), 6)
+    ask('barn', true, range(1, 9))
+    t.same([reached([range(1, 9)]), progress.keeperWithout(name(7), 1)], [9, undefined])
+    ask('barn', true, range(5, 9))
+    t.same([reached([range(3, 9)]), reached([range(5, 9)])], [2, 9])
+    t.equal(progress.keeperWithout(name(7), 3), 'barn')
+    ask('logger', false, range(1, 4))
+    t.equal(reached([range(1, 9)]), 9)
+  },
+)

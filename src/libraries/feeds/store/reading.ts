@@ -78,7 +78,7 @@ export async function readBatches(
       left -= bytesOfBatch(taken)
       if (left >= 0 || batches.length === 0) {
         const age = ageAt({ age: rest.age, stamp: content.stamp }, instant)
-        batches.push({ ...taken, age })
+        batches.push({ ...taken, age, writer: content.writer })
         next += count
       }
       if (left > 0 && count === rest.entries.length) continue

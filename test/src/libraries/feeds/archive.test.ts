@@ -1,6 +1,6 @@
 /** saveFeed() on a simulated machine. */
 
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import t from 'tap'
 import { saveFeed } from '../../../../src/libraries/feeds/index.ts'
 import { Farm, numbers } from './farm.ts'
@@ -186,4 +186,55 @@ t.test('saveFeed() passes its options for reading on', async (t) => {
   }
   await farm.until(saveFeed(lyre, { read }, { to: '/log', ...options }))
   t.has(given, options)
+})
+
+t.test('a limit holds until a call gives another (storage.md 10.1)', async (t) => {
+  const { disk, save, values } = await createLogger()
+  const entries = numbers(1, 300).map((number) => entryOf(number, 'x'.repeat(1_000)))
+  await save(entries.slice(0, 1), { bytesMax: 65_536 })
+  await save(entries.slice(0, 100))
+  const count = values().length
+  t.ok(count < 65, `${count} lines`)
+  await save([], { bytesMax: 2 ** 30 })
+  await save(entries.slice(100))
+  t.equal(values().length, count + 200)
+  t.equal(disk.paths().filter((path) => path.endsWith('.limit')).length, 1)
+})
+
+t.test('the sample of a limit is obeyed', async (t) => {
+  const { disk, save, values } = await createLogger()
+  const url = new URL('../../../fixtures/samples/saved-feed-limit/', import.meta.url)
+  for (const name of readdirSync(url)) disk.writeFile(`/log/${name}`, '')
+  await save(numbers(1, 100).map((number) => entryOf(number, 'x'.repeat(1_000))))
+  t.ok(values().length < 65)
+})
+
+t.test('a large folder without a limit keeps its files (storage.md 10.2)', async (t) => {
+  const { disk, paths, save } = await createLogger()
+  const lines = new Uint8Array(4 * 2 ** 20).fill(0x0a)
+  for (const number of numbers(10, 26)) disk.writeFile(`/log/000000${number}.ndjson`, lines)
+  await save([entryOf(1)])
+  t.equal(paths().length, 18)
+})
+
+t.test('a whole last line stays if it only lacks its line feed (storage.md 10.3)', async (t) => {
+  const { disk, save, values } = await createLogger()
+  await save([entryOf(1), entryOf(2)])
+  disk.writeFile(FIRST, disk.readFile(FIRST, 'utf8').trimEnd())
+  await save([entryOf(3)])
+  t.same(values(), [1, 2, 3])
+})
+
+t.test('entries that were moved away just before a crash are not saved again', async (t) => {
+  const { farm, lyre, feed, cut, values } = await createLogger()
+  const writer = await farm.open('bed')
+  void saveFeed(lyre, feed, { to: '/log' })
+  await writer.append(1)
+  await writer.fetched()
+  await farm.until(lyre.disk.rename(FIRST, '/moved.ndjson').then(() => lyre.disk.sync('/log')))
+  cut()
+  await writer.append(2)
+  const again = await farm.open('logger')
+  await farm.until(saveFeed(again.lyre, again.feed, { to: '/log', idleMs: 5_000 }))
+  t.same(values(), [2])
 })

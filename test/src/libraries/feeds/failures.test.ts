@@ -66,7 +66,7 @@ t.test('a reader waits for what an absent writer has, and reads later epochs', a
   for (const values of [large(40), ['later']]) {
     const sensor = await farm.open('sensor')
     await sensor.appendEach(values)
-    await sensor.fetched()
+    await farm.run(5_000)
     await sensor.stop()
   }
   t.ok(farm.bytesOn('barn') < 80_000)

@@ -137,7 +137,7 @@ t.test('with orderWaitMs, a reader gets what a full keeper has, and the rest lat
   const barn = await farm.open('barn', { keeper: true, bytesMax: 65_536 })
   const sensor = await farm.open('sensor')
   await sensor.appendEach(large(40))
-  await sensor.fetched()
+  await farm.run(5_000)
   await sensor.stop()
   const ordered = await poll(farm)
   t.same([ordered.values, ordered.codes()], [[], ['feed-waiting']])
@@ -190,4 +190,48 @@ t.test('an old card with the name of a reader does not hold up an expired order'
   const id = await panel.append('dose', { to: 'valve', expiresMs: 1 })
   await farm.reader('valve')
   await t.rejects(farm.until(panel.feed.delivered(id)), /no reader has confirmed it/)
+})
+
+t.test('entries keep the name under which they were written, also at a keeper', async (t) => {
+  const farm = new Farm()
+  const names = ['bed-1', 'bed-2', 'bed-1']
+  for (const name of names) {
+    const sensor = await farm.open('sensor', {}, { name })
+    await sensor.append(name)
+    await sensor.stop()
+  }
+  const writersAt = async (machine) =>
+    (await poll(farm, {}, machine)).entries.map((it) => it.writer)
+  const sensor = await farm.open('sensor')
+  await farm.open('barn', { keeper: true })
+  await sensor.fetched()
+  t.same(await writersAt('one'), names)
+  await sensor.stop()
+  t.same(await writersAt('other'), names)
+})
+
+t.test('a handler that stops its node after an await does not wait for itself', async (t) => {
+  for (const isStopping of [false, true]) {
+    const farm = new Farm()
+    const { lyre, feed, append } = await farm.open('solo')
+    await append(1)
+    const reading = feed.read(async () => {
+      await farm.simulation.sleep(1_000)
+      await lyre.stop()
+    })
+    await farm.run(500)
+    if (isStopping) void lyre.stop()
+    await t.resolves(farm.until(reading, 3_000))
+  }
+})
+
+t.test('a stop without time, or with an aborted signal, waits for no handler', async (t) => {
+  for (const options of [{ lingerMs: 0 }, { signal: AbortSignal.abort() }]) {
+    const farm = new Farm()
+    const { lyre, feed, append } = await farm.open('solo')
+    await append(1)
+    void feed.read(() => farm.simulation.sleep(10_000))
+    await farm.run(500)
+    await t.resolves(farm.until(lyre.stop(options), 200))
+  }
 })
