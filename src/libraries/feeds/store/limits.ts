@@ -11,7 +11,7 @@ import { type FileJournal, loadState } from './journal.ts'
 import type { GivenLimits } from './types.ts'
 
 const NONE: SavedLimits = { bytesMax: 0, keepMs: 0, keepsUnread: false, fullBytes: 0 }
-/** Lost limits may have protected unread entries (storage.md 8.3). */
+/** Lost limits may have protected unread entries. */
 const LOST: SavedLimits = { ...NONE, keepsUnread: true }
 
 /** What a store may hold. */

@@ -188,7 +188,7 @@ t.test('saveFeed() passes its options for reading on', async (t) => {
   t.has(given, options)
 })
 
-t.test('a limit holds until a call gives another (storage.md 10.1)', async (t) => {
+t.test('a limit holds until a call gives another', async (t) => {
   const { disk, save, values } = await createLogger()
   const entries = numbers(1, 300).map((number) => entryOf(number, 'x'.repeat(1_000)))
   await save(entries.slice(0, 1), { bytesMax: 65_536 })
@@ -201,15 +201,17 @@ t.test('a limit holds until a call gives another (storage.md 10.1)', async (t) =
   t.equal(disk.paths().filter((path) => path.endsWith('.limit')).length, 1)
 })
 
-t.test('the sample of a limit is obeyed', async (t) => {
+t.test('the sample of a limit is obeyed, and is what Lyre writes', async (t) => {
   const { disk, save, values } = await createLogger()
   const url = new URL('../../../fixtures/samples/saved-feed-limit/', import.meta.url)
   for (const name of readdirSync(url)) disk.writeFile(`/log/${name}`, '')
   await save(numbers(1, 100).map((number) => entryOf(number, 'x'.repeat(1_000))))
   t.ok(values().length < 65)
+  await save([], { to: '/new', bytesMax: 65_536 })
+  t.ok(disk.paths().includes(`/new/${readdirSync(url)[0]}`))
 })
 
-t.test('a large folder without a limit keeps its files (storage.md 10.2)', async (t) => {
+t.test('a large folder without a limit keeps its files', async (t) => {
   const { disk, paths, save } = await createLogger()
   const lines = new Uint8Array(4 * 2 ** 20).fill(0x0a)
   for (const number of numbers(10, 26)) disk.writeFile(`/log/000000${number}.ndjson`, lines)
@@ -217,7 +219,7 @@ t.test('a large folder without a limit keeps its files (storage.md 10.2)', async
   t.equal(paths().length, 18)
 })
 
-t.test('a whole last line stays if it only lacks its line feed (storage.md 10.3)', async (t) => {
+t.test('a whole last line stays if it only lacks its line feed', async (t) => {
   const { disk, save, values } = await createLogger()
   await save([entryOf(1), entryOf(2)])
   disk.writeFile(FIRST, disk.readFile(FIRST, 'utf8').trimEnd())

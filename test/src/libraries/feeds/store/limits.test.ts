@@ -124,7 +124,7 @@ const damageSettings = (pi, file) =>
     20,
   )
 
-t.test('a store that has lost its limits says so, and refuses (storage.md 8.3)', async (t) => {
+t.test('a store that has lost its limits says so, and refuses', async (t) => {
   const pi = new Machine()
   await pi.open({ whenFull: 'refuse' })
   await pi.append('audit')
@@ -136,7 +136,7 @@ t.test('a store that has lost its limits says so, and refuses (storage.md 8.3)',
   t.match(pi.problems, { length: 3, 0: { kind: 'damage', text: /has lost its limits/ } })
 })
 
-t.test('one damaged file of the limits is written again (storage.md 8.3)', async (t) => {
+t.test('one damaged file of the limits is written again', async (t) => {
   const pi = new Machine()
   await pi.open({ bytesMax: 65_536 })
   for (const file of [0, 1]) {
