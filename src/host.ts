@@ -223,7 +223,7 @@ export interface WriteOptions {
 
 /** A folder of small text files. If the folder cannot be used, all methods throw a UsageError whose `cause` has the `code` of the system. */
 export interface Folder {
-  /** Its path on the disk, with the home folder in place of `~`. */
+  /** Its absolute path on the disk, with the home folder in place of `~`. */
   readonly path?: string
   /**
    * @returns undefined if the file is absent, and an empty text if it is larger than 1 MiB. A link that leads nowhere is an error.
@@ -244,6 +244,8 @@ export interface Folder {
    * @throws UsageError without a `cause` if another process has the lock.
    */
   claim(): () => void
+  /** @throws UsageError without a `cause` if the locked folder was moved away, or another process has the one at its path. Writes check this too. */
+  renew?(): void
 }
 
 /** TCP over IPv4 and IPv6. A server at `::` accepts only IPv6. */

@@ -114,6 +114,7 @@ function* renameDraft(
   target: string,
   content: Replacement,
   old: DiskStats | undefined,
+  isRetry = false,
 ): Steps {
   const { bytes, mode, isSecret } = content
   const folder = disk.path.dirname(target)
@@ -123,7 +124,7 @@ function* renameDraft(
     opened = yield* call(disk.open(draft, 'wx', old ? 0o600 : mode))
   } catch (error) {
     if (codeOf(error) !== 'EEXIST') throw error
-    return yield* renameDraft(disk, target, content, old)
+    return yield* renameDraft(disk, target, content, old, isRetry)
   }
   try {
     yield* withFile(opened, function* (file) {
@@ -135,6 +136,8 @@ function* renameDraft(
     })
     yield disk.rename(draft, target)
   } catch (error) {
+    // After a jump of the clock, another writer takes the draft for an old one.
+    if (isMissing(error) && !isRetry) return yield* renameDraft(disk, target, content, old, true)
     yield* attempt(() => disk.unlink(draft))
     throw error
   }

@@ -28,8 +28,11 @@ const released = new WeakMap<FileSystem, Set<string>>()
 /** The lock of a folder that this process has. */
 export interface Claim {
   release(): void
-  /** Writes the lock file if the disk had no room for it. It never throws. */
-  complete(): void
+  /**
+   * Writes the lock file again if it is missing, as after a full disk.
+   * @throws UsageError if the folder was moved away, or another process has the one that is there now.
+   */
+  renew(): void
 }
 
 /**
@@ -46,9 +49,14 @@ export function claimFolder(fs: FileSystem, folder: string): Claim {
     const rest = 'give each node its own state folder, or wait until the other has stopped'
     throw new UsageError(`${folder} is in use by another process, perhaps in a container: ${rest}`)
   }
-  let unlock: (() => void) | undefined
+  /** The text of the lock file, once this process has written it. */
+  let text: string | undefined
+  const write = () => {
+    claimFile(fs, folder, path)
+    text = readText(fs, path)
+  }
   try {
-    unlock = claimFile(fs, folder, path)
+    write()
   } catch (error) {
     if (vacate === undefined || !FULL.includes(codeOf(error))) {
       vacate?.()
@@ -58,16 +66,21 @@ export function claimFolder(fs: FileSystem, folder: string): Claim {
   return {
     release() {
       try {
-        unlock?.()
+        if (text !== undefined) releaseFile(fs, path, text)
       } finally {
         vacate?.()
       }
     },
-    complete() {
+    renew() {
       try {
-        unlock ??= claimFile(fs, folder, path)
-      } catch {
-        // The next write tries again.
+        if (text !== undefined && readText(fs, path) === text) return
+        if (statOf(fs, folder) === undefined) {
+          throw new UsageError(`${folder} was moved or removed while it was in use: put it back`)
+        }
+        write()
+      } catch (error) {
+        // Other errors are those of the disk, which the write that follows reports.
+        if (error instanceof UsageError) throw error
       }
     },
   }
@@ -81,17 +94,18 @@ function checkHolder(fs: FileSystem, folder: string, path: string): boolean {
   throw new UsageError(`${folder} is in use by process ${holder.pid}: ${rest}`)
 }
 
-/** @returns a function that removes the lock file. */
-function claimFile(fs: FileSystem, folder: string, path: string): () => void {
+function claimFile(fs: FileSystem, folder: string, path: string): void {
   while (!lock(fs, path)) if (checkHolder(fs, folder, path)) clear(fs, path)
   released.get(fs)?.delete(path)
-  return () => {
-    try {
-      remove(fs, path)
-    } catch (error) {
-      released.set(fs, (released.get(fs) ?? new Set<string>()).add(path))
-      throw error
-    }
+}
+
+/** A lock file with another text is in a folder that has taken the place of the locked one. */
+function releaseFile(fs: FileSystem, path: string, text: string): void {
+  try {
+    if (readText(fs, path) === text) remove(fs, path)
+  } catch (error) {
+    released.set(fs, (released.get(fs) ?? new Set<string>()).add(path))
+    throw error
   }
 }
 

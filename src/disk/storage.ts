@@ -19,15 +19,20 @@ function folderOf(fs: FileSystem, given: string): Folder {
   const folder = isAtHome
     ? attempt(`cannot find ${given}`, () => pathIn(fs, fs.home(), `.${given.slice(1)}`))
     : given
+  // The program may change its working directory.
+  const pinned = attempt(`cannot find ${given}`, () =>
+    fs.path.isAbsolute(folder) ? folder : pathIn(fs, fs.path.resolve('.'), folder),
+  )
   const at = <Result>(verb: string, name: string, act: (path: string) => Result): Result => {
-    const path = pathIn(fs, folder, name)
-    return attempt(`cannot ${verb} ${path}`, () => act(path))
+    return attempt(`cannot ${verb} ${pathIn(fs, folder, name)}`, () =>
+      act(pathIn(fs, pinned, name)),
+    )
   }
   let held: Claim | undefined
   /** The writes that are under way, by the names of their files. */
   const latest = new Map<string, symbol>()
   return {
-    path: folder,
+    path: pinned,
     read: (name) =>
       at('read', name, (path) => {
         const text = readText(fs, path)
@@ -42,19 +47,21 @@ function folderOf(fs: FileSystem, given: string): Folder {
     write: (name, text, options = {}) => {
       warnOfUnknownOptions(undefined, 'write()', options, { isSecret: true })
       latest.delete(name)
+      held?.renew()
       at('write', name, (path) => replaceFile(fs, path, text, options.isSecret ?? false))
-      held?.complete()
     },
     async writeSoon(name, text) {
-      const [path, own] = [pathIn(fs, folder, name), Symbol(name)]
+      held?.renew()
+      const [path, own] = [pathIn(fs, pinned, name), Symbol(name)]
       const isLatest = () => latest.get(name) === own
       latest.set(name, own)
       await replaceFileSoon(fs, path, text, isLatest).catch((error: unknown) => {
         if (isLatest()) throw explained(`cannot write ${path}`, error)
       })
     },
+    renew: () => held?.renew(),
     claim() {
-      const claim = at('write', LOCK, () => claimFolder(fs, folder))
+      const claim = at('write', LOCK, () => claimFolder(fs, pinned))
       held = claim
       return () => {
         held = undefined

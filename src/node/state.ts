@@ -212,10 +212,11 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     if (this.#save(STARTS, fileOf('starts', { count, epoch: this.epoch }))) this.#savedCount = count
   }
 
-  /** A started node that could not lock its folder tries again. @throws UsageError if another node has it now. */
+  /** A started node that could not lock its folder tries again. @throws UsageError if another node has it now, or it was moved away. */
   checkOwner(): void {
     try {
       if (this.#isStarted) this.#release ??= this.#folder.claim()
+      this.#folder.renew?.()
     } catch (error) {
       if (isTaken(error)) throw error
     }
@@ -367,7 +368,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     this.#checkAt = now + RETRY_MS
     if (this.#unsaved !== undefined) return
     try {
-      if (this.#folder.writtenAt(IDENTITY) !== undefined) {
+      if (this.#folder.read(IDENTITY)?.includes(this.id)) {
         this.#book?.clear(this, 'state-unwritten', IDENTITY)
         return
       }
@@ -375,7 +376,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
       // The next write reports a disk that fails.
       return
     }
-    const text = `${this.#path} has lost ${IDENTITY}, so it was moved or emptied while the node ran: move it back, or restart the node with a new identity`
+    const text = `${this.#path} has lost the identity of this node, so it was moved or emptied: stop the node and put the folder back, or restart it with a new identity`
     this.#book?.raise(this, 'state-unwritten', text, { topic: IDENTITY })
   }
 

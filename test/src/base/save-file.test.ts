@@ -133,3 +133,14 @@ t.test('a failure that the program does not ask for is printed', async (t) => {
   await simulation.run(1_000)
   t.match(printed.args(), { length: 1, 0: [/cannot save \/ignored: .*ENOSPC/] })
 })
+
+t.test('a save succeeds although another writer has removed its draft', async (t) => {
+  const { simulation, disk, card } = createMachine()
+  const spoilers = [(draft) => disk.unlink(draft)]
+  const rename = async (from, to) => {
+    await spoilers.pop()?.(from)
+    await disk.rename(from, to)
+  }
+  await simulation.runUntil(saveFile({ ...disk, rename }, '/target', 'text'))
+  t.equal(card.readFile('/target', 'utf8'), 'text')
+})

@@ -12,7 +12,8 @@ import fs, {
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import t from 'tap'
-import { systemStorage } from '../../../src/system/disk.ts'
+import { createStorage } from '../../../src/disk/storage.ts'
+import { systemFiles, systemStorage } from '../../../src/system/disk.ts'
 import { failure, replaceFiles } from '../../support/files.ts'
 import { NEEDS_LINKS, NEEDS_PROC } from '../../support/platform.ts'
 
@@ -47,6 +48,39 @@ t.test('a write in the background never overtakes a later one', async (t) => {
   await earlier
   t.same([folder.read('a.json'), readdirSync(path)], ['later', ['a.json']])
 })
+
+t.test('a folder stays where it was when the program changes its directory', async (t) => {
+  const root = t.testdir({ here: {}, there: {} })
+  let directory = join(root, 'here')
+  const path = { ...systemFiles.path, resolve: () => directory }
+  const folder = createStorage({ ...systemFiles, path }).folder('state')
+  directory = join(root, 'there')
+  folder.write('a.json', 'text')
+  t.same(
+    [folder.path, readdirSync(join(root, 'here/state'))],
+    [join(root, 'here/state'), ['a.json']],
+  )
+})
+
+t.test(
+  'a locked folder that was moved away is not created again, nor taken from another',
+  NEEDS_PROC,
+  async (t) => {
+    const root = t.testdir({})
+    const [path, lock] = [join(root, 'state'), join(root, 'state/lyre.lock')]
+    const folder = systemStorage.folder(path)
+    const release = folder.claim()
+    fs.renameSync(path, join(root, 'old'))
+    t.throws(() => folder.write('a.json', ''), /was moved or removed/)
+    const { pid, kill } = await stranger()
+    t.teardown(kill)
+    mkdirSync(path)
+    writeFileSync(lock, `${pid} ${startOf(pid)}`)
+    t.throws(() => folder.write('a.json', ''), /in use by process/)
+    release()
+    t.same(readdirSync(path), ['lyre.lock'])
+  },
+)
 
 t.test('an unusable folder is a UsageError with the reason', async (t) => {
   const path = join(t.testdir({ file: 'text' }), 'file')
