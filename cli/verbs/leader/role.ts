@@ -76,9 +76,12 @@ export function castVotes(
   const voters = votersOf(settings)
   if (voters === 'none') throw new UsageError('a role with --voters none needs no voter')
   return visit({ ...settings, options: { want: [] } }, surroundings, async (visit) => {
-    const { lyre, signal, say } = visit
+    const { lyre, say } = visit
+    const done = new AbortController()
+    const signal = AbortSignal.any([visit.signal, done.signal])
     const work = () => vote(lyre, role, { voters, leaseMs: settings.lease, signal })
-    await takePart(visit, role, { say, work })
+    // After a failed start, vote() would go on waiting for one.
+    await takePart(visit, role, { say, work }).finally(() => done.abort())
     return 0
   })
 }

@@ -1,6 +1,6 @@
 // `lyre leader run`: contends for a role, and lets the watchdog run a command during each term.
 
-import { accessSync, constants, statSync } from 'node:fs'
+import { accessSync, closeSync, constants, openSync, readSync, statSync } from 'node:fs'
 import { delimiter, resolve } from 'node:path'
 import { UsageError } from '../../../src/index.ts'
 import { type Leadership, whileLeader } from '../../../src/libraries/leaders/index.ts'
@@ -87,11 +87,31 @@ function describeEnding(program: string, ending: Ending): string {
 function checkProgram(program: string, { PATH }: Surroundings['variables']): void {
   if (process.platform === 'win32') return
   const folders = program.includes('/') ? ['.'] : (PATH ?? '/usr/bin:/bin').split(delimiter)
-  if (folders.some((folder) => isProgram(resolve(folder, program)))) return
+  const path = folders.map((folder) => resolve(folder, program)).find(isProgram)
+  if (path !== undefined) {
+    if (!/^#![ \t]*\S+(?:\/env \S+)?\r\n/.test(headOf(path))) return
+    throw new UsageError(
+      `the command "${program}" cannot be run: change its line ends from CRLF to LF`,
+    )
+  }
   const advice = /\s/.test(program)
     ? 'write its arguments without quotes, or use sh -c'
     : 'check its path, and that it may be executed'
   throw new UsageError(`the command "${program}" cannot be run: ${advice}`)
+}
+
+/** Empty if the file may only be executed. */
+function headOf(path: string): string {
+  let file: number | undefined
+  try {
+    file = openSync(path, 'r')
+    const bytes = Buffer.alloc(256)
+    return bytes.toString('latin1', 0, readSync(file, bytes))
+  } catch {
+    return ''
+  } finally {
+    if (file !== undefined) closeSync(file)
+  }
 }
 
 function isProgram(path: string): boolean {

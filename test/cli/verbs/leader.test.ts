@@ -1,5 +1,6 @@
 /** `lyre leader` in a simulated network. test/end-to-end/leader.slow.test.ts runs commands. */
 
+import { chmodSync } from 'node:fs'
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
 import { whileLeader } from '../../../src/libraries/leaders/index.ts'
@@ -55,8 +56,15 @@ t.test('a wrong use ends with 2, and names the flag', async (t) => {
 
 t.test('a command that cannot be run is refused before any election', NEEDS_MODES, async (t) => {
   await using simulation = new Simulation({ seed: 1 })
-  const folder = t.testdir({ 'pump.sh': '' })
-  for (const command of ['no-such-program', folder, `${folder}/pump.sh`, 'echo hello']) {
+  const folder = t.testdir({ 'pump.sh': '', 'crlf.sh': '#!/bin/sh\r\n' })
+  chmodSync(`${folder}/crlf.sh`, 0o755)
+  for (const command of [
+    'no-such-program',
+    `${folder}/crlf.sh`,
+    folder,
+    `${folder}/pump.sh`,
+    'echo hello',
+  ]) {
     const args = ['leader', 'run', 'pump', '--voters', 'a', '--', command]
     t.match(await lyre(args, { simulation }), { code: 2, errors: 'cannot be run' })
   }
