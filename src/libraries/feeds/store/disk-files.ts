@@ -21,6 +21,8 @@ export class DiskFiles implements Files {
   readonly #folderName: string
   /** Undefined until the state folder has a folder for feeds. */
   #folder: string | undefined
+  readonly #onLoss: () => void
+  #hasSeenFolder = false
   #isFolderSynced = false
   /** The least recently written file comes first. */
   readonly #open = new Map<string, DiskFile>()
@@ -32,7 +34,9 @@ export class DiskFiles implements Files {
   /** Pullers at the tip ask for these bytes next. */
   #latest: { name: string; offset: number; bytes: Uint8Array } | undefined
 
-  constructor(lyre: Lyre, feed: string) {
+  /** @param onLoss called when somebody has moved or deleted the folder. */
+  constructor(lyre: Lyre, feed: string, onLoss: () => void) {
+    this.#onLoss = onLoss
     this.#lyre = lyre
     this.#folderName = folderNameOf(feed)
   }
@@ -43,7 +47,9 @@ export class DiskFiles implements Files {
 
   async list(): Promise<string[]> {
     try {
-      return await this.#lyre.disk.readdir(await this.#findFolder())
+      const names = await this.#lyre.disk.readdir(await this.#findFolder())
+      this.#hasSeenFolder = true
+      return names
     } catch (error) {
       if (codeOf(error) === 'ENOENT') return []
       if (this.#folder === undefined && UNWRITABLE.includes(codeOf(error))) return []
@@ -174,7 +180,11 @@ export class DiskFiles implements Files {
   async #createFolder(): Promise<void> {
     const { disk } = this.#lyre
     const folder = await this.#findFolder()
+    if (this.#hasSeenFolder && (await disk.stat(folder).then(() => false, isMissing))) {
+      this.#onLoss()
+    }
     await disk.mkdir(folder, { recursive: true })
+    this.#hasSeenFolder = true
     for (const path of [disk.path.dirname(folder), folder]) await disk.sync(path)
     this.#isFolderSynced = true
   }

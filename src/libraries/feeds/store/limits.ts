@@ -78,6 +78,11 @@ export class Limits {
     if (bytes > this.fullBytes) this.#limits = { ...this.#limits, fullBytes: bytes }
   }
 
+  /** The files of the journal are gone. */
+  handleLoss(): void {
+    if (!isEqual(encodeLimits(this.#limits), encodeLimits(NONE))) this.#saved = NONE
+  }
+
   /** Saves what has changed. Both files get it, because damage to one would bring back a former limit. */
   async save(): Promise<void> {
     if (!this.isChanged) return

@@ -58,7 +58,11 @@ export class Shelf {
     const known = this.#logs.find(isContinued)
     const bytes = batches.reduce((sum, each) => sum + bytesOfBatch(each), 0)
     await this.trim(bytesMax - Math.min(bytes, segmentBytes()), known)
-    if (source.isOwn && limits.keepsUnread && this.#charge + bytes > bytesMax && this.isPinned) {
+    const isFull = (): boolean =>
+      source.isOwn && limits.keepsUnread && this.#charge + bytes > bytesMax && this.isPinned
+    // An entry can be larger than a segment, and copies may still have to give way.
+    if (isFull()) await this.trim(bytesMax - bytes, known)
+    if (isFull()) {
       throw new FeedFullError(
         `the feed ${feed} is full of unread entries: start its readers, forget those that will not return, or raise bytesMax (--max)`,
       )

@@ -68,7 +68,9 @@ class FileStore implements Store {
       void this.#saveClock(EXPIRY_MS_MAX)
       void this.#expire()
     })
-    const files = options.memory ? createMemoryFiles() : new DiskFiles(lyre, name)
+    const files = options.memory
+      ? createMemoryFiles()
+      : new DiskFiles(lyre, name, () => this.#limits.handleLoss())
     // The owners of these journals judge their damage, and their failures must not fail a sync.
     const quiet = { files, checkOpen() {}, syncLater() {}, onProblem() {} }
     this.#limits = new Limits(new FileJournal('settings', quiet))
@@ -184,6 +186,7 @@ class FileStore implements Store {
       const { own, logs } = this.#shelf
       const copies = logs.filter(({ isOwn }) => !isOwn)
       await this.#tips.save(own, copies)
+      if (this.#limits.isChanged) await this.#saveLimits()
     } finally {
       await this.#tips.idle()
       await this.#reads.idle()

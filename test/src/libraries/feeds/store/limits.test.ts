@@ -156,3 +156,23 @@ t.test('entries go to the copy that has replaced an open segment', async (t) => 
   await pi.reopen()
   t.same([await pi.texts(), pi.problems], [['before', 'after'], []])
 })
+
+t.test('copies give way before a store refuses an entry (storage.md 7.3)', async (t) => {
+  const pi = new Machine()
+  await pi.open({ bytesMax: 524_288, whenFull: 'refuse' })
+  await pi.append('unread')
+  for (const [index, text] of texts(100, 8_000).entries()) {
+    await pi.wait(pi.store.keep(nameOf(1), 'bed', batchOf(index + 1, [text])))
+  }
+  await t.resolves(pi.append('x'.repeat(130_000)))
+})
+
+t.test('limits are saved again when their folder is moved away (storage.md 8.1)', async (t) => {
+  const pi = new Machine()
+  await pi.open({ bytesMax: 65_536 })
+  await pi.append('before')
+  await pi.simulation.run(100)
+  await pi.wait(pi.lyre.disk.rename('/state/feeds', '/moved'))
+  await pi.append('after')
+  t.equal((await pi.reopen()).bytesMax, 65_536)
+})
