@@ -1,18 +1,24 @@
 // The ids of the entries that saveFeed() has written, in bounded memory.
 // Spec: storage.md.
 
-import { type Range, rangeAt, unite } from './ranges.ts'
+import { type Range, rangeAt } from './ranges.ts'
 
-/** The ranges of one block. Each takes 24 bytes once the block is full. */
+/** The ranges of one block. Each takes 28 bytes once the block is full. */
 const BLOCK_RANGES = 16_384
-/** With 24 MiB, these hold 64 MiB of the shortest lines, even if each line has an epoch of its own. */
+/** With 28 MiB, these hold 64 MiB of the shortest lines, even if each line has an epoch of its own. */
 const BLOCKS_MAX = 64
+
+/** Numbers whose lines are in one file. */
+interface SavedRange extends Range {
+  readonly file: number
+}
 
 /** Ranges in the order of their epochs and numbers. */
 interface Block {
   readonly epochs: BigUint64Array
   readonly firsts: Float64Array
   readonly lasts: Float64Array
+  readonly files: Uint32Array
 }
 
 /** A set of ids. It forgets the oldest. */
@@ -20,8 +26,9 @@ export class SavedIds {
   readonly #blockRanges: number
   readonly #blocks: Block[] = []
   /** The keys are no strings, because a part of a string keeps the whole file in memory. */
-  readonly #recent = new Map<bigint, Range[]>()
+  readonly #recent = new Map<bigint, SavedRange[]>()
   #recentCount = 0
+  #deletedUpTo = 0
 
   constructor(blockRanges = BLOCK_RANGES) {
     this.#blockRanges = blockRanges
@@ -31,47 +38,67 @@ export class SavedIds {
     const key = BigInt(`0x${epoch}`)
     const ranges = this.#recent.get(key) ?? []
     if (number <= (ranges.at(-1)?.last ?? 0) && rangeAt(ranges, number)) return true
-    return this.#blocks.some((block) => isIn(block, key, number))
+    return this.#blocks.some((block) => fileIn(block, key, number) > this.#deletedUpTo)
   }
 
-  add(epoch: string, number: number): void {
+  /** @param file the number of the file that has the line. */
+  add(epoch: string, number: number, file: number): void {
+    if (file <= this.#deletedUpTo) return
     const key = BigInt(`0x${epoch}`)
-    let ranges = this.#recent.get(key) ?? []
-    const [count, last] = [ranges.length, ranges.at(-1)]
-    const range = { first: number, last: number }
+    const ranges = this.#recent.get(key) ?? []
+    const count = ranges.length
+    const range = { first: number, last: number, file }
     // Entries mostly come in their order.
-    if (last?.last === number - 1) ranges[count - 1] = { first: last.first, last: number }
-    else if (last === undefined || last.last < number) ranges.push(range)
-    else ranges = unite([...ranges, range])
+    const index = ranges.findLastIndex(({ first }) => first <= number)
+    const before = ranges[index]
+    if (before !== undefined && before.last >= number) return
+    if (before?.last === number - 1 && before.file === file) {
+      ranges[index] = { ...range, first: before.first }
+    } else ranges.splice(index + 1, 0, range)
     this.#recent.set(key, ranges)
     this.#recentCount += ranges.length - count
     if (this.#recentCount >= this.#blockRanges) this.#seal()
   }
 
+  /** Forgets the ids in the files up to this number. */
+  handleDeleted(upTo: number): void {
+    if (upTo <= this.#deletedUpTo) return
+    this.#deletedUpTo = upTo
+    for (const [key, ranges] of this.#recent) {
+      const rest = ranges.filter(({ file }) => file > upTo)
+      this.#recentCount -= ranges.length - rest.length
+      if (rest.length > 0) this.#recent.set(key, rest)
+      else this.#recent.delete(key)
+    }
+  }
+
   #seal(): void {
     const epochs = new BigUint64Array(this.#recentCount)
     const [firsts, lasts] = [new Float64Array(epochs.length), new Float64Array(epochs.length)]
+    const files = new Uint32Array(epochs.length)
     let index = 0
     for (const key of BigUint64Array.from(this.#recent.keys()).sort()) {
-      for (const { first, last } of this.#recent.get(key) as Range[]) {
+      for (const { first, last, file } of this.#recent.get(key) as SavedRange[]) {
         epochs[index] = key
         firsts[index] = first
+        files[index] = file
         lasts[index++] = last
       }
     }
-    if (this.#blocks.push({ epochs, firsts, lasts }) > BLOCKS_MAX) this.#blocks.shift()
+    if (this.#blocks.push({ epochs, firsts, lasts, files }) > BLOCKS_MAX) this.#blocks.shift()
     this.#recent.clear()
     this.#recentCount = 0
   }
 }
 
-function isIn({ epochs, firsts, lasts }: Block, key: bigint, number: number): boolean {
+/** 0 if the block does not have the id. */
+function fileIn({ epochs, firsts, lasts, files }: Block, key: bigint, number: number): number {
   for (let [low, high] = [0, epochs.length]; low < high; ) {
     const middle = (low + high) >>> 1
     const epoch = epochs[middle] as bigint
     if (epoch < key || (epoch === key && (lasts[middle] as number) < number)) low = middle + 1
     else if (epoch > key || (firsts[middle] as number) > number) high = middle
-    else return true
+    else return files[middle] as number
   }
-  return false
+  return 0
 }

@@ -2,8 +2,16 @@
 
 import { defaultBytesFor } from '../../../protocol/feeds/retention.ts'
 import { SavedIds } from '../../../protocol/feeds/saved-ids.ts'
-import { checkNumber, type Lyre, perNode, refuseUnknownOptions, UsageError } from '../kit.ts'
+import {
+  checkNumber,
+  type Lyre,
+  perNode,
+  refuseUnknownOptions,
+  type Storage,
+  UsageError,
+} from '../kit.ts'
 import { loadLimit, saveLimit } from './archive-limit.ts'
+import { ArchiveLock } from './archive-lock.ts'
 import { handlerOf } from './bulk.ts'
 import { LineFiles } from './line-files.ts'
 import { parseId } from './options.ts'
@@ -21,12 +29,13 @@ const GAP_VERSION = 1
 /** The folders to which each node is saving. */
 const busyFoldersOf = perNode(() => new Set<string>())
 
-/**
- * Reads a feed into files of JSON lines: `00000001.ndjson` and so on. Each entry is written once, also if the power fails or the
- * feed repeats it. Gaps go to `gaps-00000001.ndjson` and so on. No file name is used twice. It resolves when the signal is aborted or the feed closes.
- * @throws UsageError if an option is wrong, or the node already saves to that folder; the errors of the disk. The next call goes on with the entry that failed.
- */
-export async function saveFeed(lyre: Lyre, feed: Feed, options: SaveFeedOptions): Promise<void> {
+/** See `saveFeed()`. @param storage that of the node's disk, if it has one. */
+export async function saveFeedWith(
+  storage: Storage | undefined,
+  lyre: Lyre,
+  feed: Feed,
+  options: SaveFeedOptions,
+): Promise<void> {
   refuseUnknownOptions('saveFeed()', options, {
     to: true,
     bytesMax: true,
@@ -43,7 +52,8 @@ export async function saveFeed(lyre: Lyre, feed: Feed, options: SaveFeedOptions)
   if (busy.has(folder)) {
     throw new UsageError(`saveFeed() already writes to ${folder}: give each feed its own folder`)
   }
-  const archive = new Archive(lyre, folder)
+  const lock = new ArchiveLock(lyre.disk, storage, folder)
+  const archive = new Archive(lyre, folder, lock)
   const handleGap = (gap: FeedGap): void => archive.handleGap(gap)
   busy.add(folder)
   try {
@@ -57,6 +67,8 @@ export async function saveFeed(lyre: Lyre, feed: Feed, options: SaveFeedOptions)
     await archive.save([])
   } finally {
     feed.off?.('gap', handleGap)
+    await archive.idle()
+    lock.release()
     busy.delete(folder)
   }
 }
@@ -64,6 +76,7 @@ export async function saveFeed(lyre: Lyre, feed: Feed, options: SaveFeedOptions)
 class Archive {
   readonly #lyre: Lyre
   readonly #folder: string
+  readonly #lock: ArchiveLock
   readonly #entries: LineFiles
   readonly #gaps: LineFiles
   readonly #ids = new SavedIds()
@@ -74,20 +87,22 @@ class Archive {
   /** Writes follow each other. After one has failed, the files may have a torn line, so all later ones fail too. */
   #writing: Promise<void> = Promise.resolve()
 
-  constructor(lyre: Lyre, folder: string) {
+  constructor(lyre: Lyre, folder: string, lock: ArchiveLock) {
+    this.#lock = lock
     this.#lyre = lyre
     this.#folder = folder
-    this.#entries = new LineFiles(lyre.disk, folder, '')
-    this.#gaps = new LineFiles(lyre.disk, folder, 'gaps-')
+    this.#entries = new LineFiles(lyre.disk, folder, '', ID_OF_LINE)
+    this.#gaps = new LineFiles(lyre.disk, folder, 'gaps-', GAP_LINE)
   }
 
   async load(given: number | undefined): Promise<void> {
     const { disk } = this.#lyre
     await disk.mkdir(this.#folder, { recursive: true })
+    await this.#lock.claim()
     await this.#gaps.load()
-    await this.#entries.load((lines) => {
-      for (const [, epoch = '', number] of lines.matchAll(ID_OF_LINE))
-        this.#ids.add(epoch, Number(number))
+    await this.#entries.load((line, file) => {
+      const [, epoch, number] = ID_OF_LINE.exec(line) ?? []
+      if (epoch !== undefined) this.#ids.add(epoch, Number(number), file)
     })
     const chosen = given ?? (await loadLimit(disk, this.#folder))
     this.#isChosen = chosen !== undefined
@@ -114,20 +129,32 @@ class Archive {
     return this.#writing
   }
 
+  /** Resolves when no write is under way. */
+  idle(): Promise<void> {
+    return this.#writing.catch(() => {})
+  }
+
   async #write(entries: readonly FeedEntry[]): Promise<void> {
-    const lines: string[] = []
-    for (const entry of entries) {
-      const { epoch, number } = parseId(entry.id)
-      if (this.#ids.has(epoch, number)) continue
-      this.#ids.add(epoch, number)
-      lines.push(`${JSON.stringify(recordOf(entry))}\n`)
-    }
     const [bytesMax, { used }] = [this.#bytesMax, this.#entries]
     const fileBytesMax = Math.min(bytesMax * FILE_SHARE, FILE_BYTES_MAX)
     await this.#gaps.append(this.#gapLines.splice(0), bytesMax * GAPS_SHARE, fileBytesMax / 4)
-    await this.#entries.append(lines, bytesMax - this.#gaps.bytes, fileBytesMax)
+    const waiting = new Map(entries.map((entry) => [entry, parseId(entry.id)]))
+    // When a feed is read again, its old entries can push out the file that has the next ones.
+    for (;;) {
+      const fresh = [...waiting].filter(([, { epoch, number }]) => !this.#ids.has(epoch, number))
+      if (fresh.length === 0) break
+      const lines = fresh.map(([entry]) => `${JSON.stringify(recordOf(entry))}\n`)
+      const files = await this.#entries.append(lines, bytesMax - this.#gaps.bytes, fileBytesMax)
+      this.#ids.handleDeleted(this.#entries.deletedUpTo)
+      for (const [index, [entry, { epoch, number }]] of fresh.entries()) {
+        this.#ids.add(epoch, number, files[index] as number)
+        waiting.delete(entry)
+      }
+    }
+    if (this.#entries.used === used) return
     // A new file may be in a new folder, if somebody has moved the whole one away.
-    if (this.#entries.used !== used) await this.#saveLimit()
+    await this.#lock.claim()
+    await this.#saveLimit()
   }
 
   async #saveLimit(): Promise<void> {
@@ -136,7 +163,8 @@ class Archive {
 }
 
 /** The epoch and the number of the id, at the beginning of a line of recordOf(). */
-const ID_OF_LINE = /(?<=^|\n)\{"id":"([\da-f]{16})-(\d+)[@"]/g
+const ID_OF_LINE = /^\{"id":"([\da-f]{16})-(\d+)[@"]/
+const GAP_LINE = /^\{"version":\d+,"writer":/
 
 function recordOf({ id, writer, writtenAt, value }: FeedEntry): object {
   if (!(value instanceof Uint8Array)) return { id, writer, writtenAt, value }

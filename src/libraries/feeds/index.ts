@@ -1,12 +1,13 @@
 // The entry `lyre/feeds`: messages that survive restarts and absent readers.
 
 import { createAsyncStore } from '../../system/async-store.ts'
-import type { Lyre } from '../kit.ts'
+import { systemHost } from '../../system/index.ts'
+import type { Host, Lyre } from '../kit.ts'
+import { saveFeedWith } from './archive.ts'
 import type { HandlerCalls } from './context.ts'
 import { openFeedWith } from './open.ts'
-import type { Feed, FeedOptions } from './types.ts'
+import type { Feed, FeedOptions, SaveFeedOptions } from './types.ts'
 
-export { saveFeed } from './archive.ts'
 export { DeliveryError, FeedFullError } from './errors.ts'
 export { listFeeds } from './status.ts'
 export type {
@@ -39,4 +40,15 @@ export function openFeed<Value = unknown>(
   options: FeedOptions = {},
 ): Promise<Feed<Value>> {
   return openFeedWith<Value>(calls, lyre, name, options)
+}
+
+/**
+ * Reads a feed into files of JSON lines: `00000001.ndjson` and so on. Each entry is written once, also if the power fails or the
+ * feed repeats it. Gaps go to `gaps-00000001.ndjson` and so on. No file name is used twice. It resolves when the signal is aborted or the feed closes.
+ * @throws UsageError if an option is wrong, or a node already saves to that folder; the errors of the disk. The next call goes on with the entry that failed.
+ */
+export async function saveFeed(lyre: Lyre, feed: Feed, options: SaveFeedOptions): Promise<void> {
+  // A wrapper of a node may pass no host on.
+  const host: Host | undefined = lyre.disk === systemHost.disk ? systemHost : lyre.host
+  await saveFeedWith(host?.storage, lyre, feed, options)
 }

@@ -5,6 +5,8 @@ import { utf8 } from '../../../protocol/base/bytes.ts'
 import { closeAfter, type Disk, type DiskFile, isMissing } from '../kit.ts'
 
 const LINE_FEED = 0x0a
+/** From this number on, a name may be a date. */
+const DATE_MIN = 10_000_000
 
 interface LineFile {
   readonly number: number
@@ -16,14 +18,18 @@ export class LineFiles {
   readonly #disk: Disk
   readonly #folder: string
   readonly #prefix: string
+  readonly #ownLine: RegExp
   /** Oldest first. */
   #files: LineFile[] = []
   #used = 0
+  #deletedUpTo = 0
 
-  constructor(disk: Disk, folder: string, prefix: string) {
+  /** @param ownLine matches the beginning of each line of this series. */
+  constructor(disk: Disk, folder: string, prefix: string, ownLine: RegExp) {
     this.#disk = disk
     this.#folder = folder
     this.#prefix = prefix
+    this.#ownLine = ownLine
   }
 
   /** The highest number so far. */
@@ -31,12 +37,17 @@ export class LineFiles {
     return this.#used
   }
 
+  /** The number of the last file that has made room. */
+  get deletedUpTo(): number {
+    return this.#deletedUpTo
+  }
+
   get bytes(): number {
     return this.#files.reduce((sum, { bytes }) => sum + bytes, 0)
   }
 
-  /** Passes the lines of each file, and cuts off a line that a power cut or a full disk has torn. */
-  async load(take?: (lines: string) => void): Promise<void> {
+  /** Passes the whole lines of each own file, and cuts off a line that a power cut or a full disk has torn. */
+  async load(take?: (line: string, file: number) => void): Promise<void> {
     const disk = this.#disk
     const names = await disk.readdir(this.#folder)
     const numbersOf = (pattern: string) =>
@@ -45,32 +56,48 @@ export class LineFiles {
         .sort((one, other) => one - other)
     const numbers = numbersOf(`^${this.#prefix}(\\d{8})\\.ndjson$`)
     const marked = numbersOf(`^\\.${this.#prefix}(\\d{8})\\.used$`)
+    let highest = marked.at(-1) ?? 0
+    let repair: (() => Promise<unknown>) | undefined
     for (const number of numbers) {
+      const isExpected = number <= highest + 1
+      if (!isExpected && number >= DATE_MIN) continue
       const path = this.#pathOf(number)
       const content = await unlessMissing(disk.readFile(path))
       if (content === undefined) continue
+      const lines = new TextDecoder().decode(content).split('\n')
+      const [first = ''] = lines
+      // An own file may be empty, torn or damaged. A whole line of another form is from the user.
+      if (!this.#ownLine.test(first) && (!isExpected || isWholeLine(first))) continue
+      highest = Math.max(highest, number)
       const end = content.lastIndexOf(LINE_FEED) + 1
-      const isUnended = isWholeLine(content.subarray(end))
+      const isUnended = isWholeLine(lines.at(-1) as string)
       const bytes = isUnended ? content.length : end
-      take?.(new TextDecoder().decode(content.subarray(0, bytes)))
+      if (take) for (const line of lines) if (isWholeLine(line)) take(line, number)
       const file = { number, bytes }
       this.#files.push(file)
-      if (number !== numbers.at(-1)) continue
       // A process that was killed may have written a line without syncing it. From now on that line counts as saved.
-      const repair = async (opened: DiskFile) => {
+      const mend = async (opened: DiskFile) => {
         if (bytes < content.length) await opened.truncate(bytes)
         if (isUnended) await opened.write(Uint8Array.of(LINE_FEED), 0, 1, file.bytes++)
         await opened.sync()
       }
-      await unlessMissing(closeAfter(disk.open(path, 'r+'), repair))
+      repair = () => unlessMissing(closeAfter(disk.open(path, 'r+'), mend))
     }
-    const highest = Math.max(numbers.at(-1) ?? 0, marked.at(-1) ?? 0)
+    await repair?.()
     if (highest > 0) await this.#mark(highest, marked)
   }
 
-  /** Resolves when the lines are on the disk, with one sync for each file. The oldest files make room. */
-  async append(texts: readonly string[], bytesMax: number, fileBytesMax: number): Promise<void> {
+  /**
+   * Resolves when the lines are on the disk, with one sync for each file. The oldest files make room.
+   * @returns for each line, the number of its file.
+   */
+  async append(
+    texts: readonly string[],
+    bytesMax: number,
+    fileBytesMax: number,
+  ): Promise<number[]> {
     const lines = texts.map((text) => utf8(text))
+    const numbers = lines.map(() => 0)
     for (let start = 0; start < lines.length; ) {
       const last = this.#files.at(-1)
       const count =
@@ -78,8 +105,10 @@ export class LineFiles {
           ? await this.#fill(last, lines.slice(start), bytesMax, fileBytesMax)
           : 0
       if (count === 0) await this.#begin()
+      numbers.fill(this.#used, start, start + count)
       start += count
     }
+    return numbers
   }
 
   /** @returns how many lines the file has taken. It takes none if it is full, or if somebody has moved or changed it. */
@@ -118,12 +147,14 @@ export class LineFiles {
   }
 
   async #begin(): Promise<void> {
-    const number = this.#used + 1
+    let number = this.#used + 1
+    // A file of the user may have the next name.
+    while (await unlessMissing(this.#disk.lstat(this.#pathOf(number)))) number++
     await this.#measure(this.#files.slice(-1))
     await this.#disk.mkdir(this.#folder, { recursive: true })
     await this.#disk.appendFile(this.#pathOf(number), '')
     this.#files.push({ number, bytes: 0 })
-    await this.#mark(number, [number - 1])
+    await this.#mark(number, [this.#used])
   }
 
   /** Also syncs the names in the folder. */
@@ -140,7 +171,8 @@ export class LineFiles {
     if (this.bytes <= bytesMax) return
     await this.#measure(this.#files.slice(0, -1))
     while (this.#files.length > 1 && this.bytes > bytesMax) {
-      await this.#disk.rm(this.#pathOf((this.#files.shift() as LineFile).number), { force: true })
+      this.#deletedUpTo = (this.#files.shift() as LineFile).number
+      await this.#disk.rm(this.#pathOf(this.#deletedUpTo), { force: true })
     }
   }
 
@@ -163,9 +195,9 @@ export class LineFiles {
 }
 
 /** An editor may remove the last line feed. Each line is an object, so a torn one is never valid JSON. */
-function isWholeLine(bytes: Uint8Array): boolean {
+function isWholeLine(line: string): boolean {
   try {
-    JSON.parse(new TextDecoder().decode(bytes))
+    JSON.parse(line)
     return true
   } catch {
     return false

@@ -45,14 +45,14 @@ t.test('receipts tell whose have changed, while somebody watches', async (t) => 
 t.test('saved ids are found in each block, and the oldest are forgotten', async (t) => {
   const ids = new SavedIds(4)
   const added = ['2-5', '2-6', '2-9', '2-1', '2-2', '1-7', '3-4', '3-1']
-  for (const id of added) ids.add(name(Number(id[0])), Number(id[2]))
+  for (const id of added) ids.add(name(Number(id[0])), Number(id[2]), 1)
   const all = Array.from({ length: 50 }, (_, index) => [Math.floor(index / 10), index % 10])
   const found = () => all.filter(([epoch, number]) => ids.has(name(epoch), number))
   t.same(
     found().map((id) => id.join('-')),
     added.sort(),
   )
-  for (let epoch = 10; epoch < 10 + 64 * 4; epoch++) ids.add(name(epoch), 1)
+  for (let epoch = 10; epoch < 10 + 64 * 4; epoch++) ids.add(name(epoch), 1, 1)
   t.same(found(), [
     [3, 1],
     [3, 4],

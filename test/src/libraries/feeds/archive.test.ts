@@ -213,7 +213,8 @@ t.test('the sample of a limit is obeyed, and is what Lyre writes', async (t) => 
 
 t.test('a large folder without a limit keeps its files', async (t) => {
   const { disk, paths, save } = await createLogger()
-  const lines = new Uint8Array(4 * 2 ** 20).fill(0x0a)
+  const lines = new Uint8Array(4 * 2 ** 20).fill(0x20).fill(0x0a, -1)
+  lines.set(Buffer.from(JSON.stringify(entryOf(2))))
   for (const number of numbers(10, 26)) disk.writeFile(`/log/000000${number}.ndjson`, lines)
   await save([entryOf(1)])
   t.equal(paths().length, 18)
@@ -239,4 +240,65 @@ t.test('entries that were moved away just before a crash are not saved again', a
   const again = await farm.open('logger')
   await farm.until(saveFeed(again.lyre, again.feed, { to: '/log', idleMs: 5_000 }))
   t.same(values(), [2])
+})
+
+t.test('reading again after old files were deleted leaves the newest entries', async (t) => {
+  for (const count of [70, 300]) {
+    const { farm, lyre, feed, values } = await createLogger()
+    const texts = numbers(1, count).map((number) => `${number}`.padEnd(1_000))
+    await farm.until(Promise.all(texts.map((text) => feed.append(text))))
+    const options = { to: '/log', bytesMax: 65_536, idleMs: 1_000 }
+    await farm.until(saveFeed(lyre, feed, options))
+    await farm.until(saveFeed(lyre, feed, { ...options, from: 'start' }))
+    const kept = values().map(Number)
+    t.same(kept, numbers(count + 1 - Math.max(50, kept.length), count))
+  }
+})
+
+t.test('files of the user stay as they are, also with names like those of Lyre', async (t) => {
+  const { disk, save } = await createLogger()
+  const files = {
+    '/log/00000002.ndjson': '{"mine":1}\n',
+    '/log/20261224.ndjson': `${JSON.stringify(entryOf(1, 'a copy', 'b'))}\n`,
+    '/log/20261225.ndjson': '',
+    '/log/20261226.ndjson': '{"mine":1}\n{"mi',
+  }
+  for (const [path, text] of Object.entries(files)) disk.writeFile(path, text)
+  const entries = numbers(1, 200).map((number) => entryOf(number, 'x'.repeat(1_000)))
+  await save(entries.slice(0, 10), { bytesMax: 65_536 })
+  await save(entries)
+  for (const [path, text] of Object.entries(files)) t.equal(disk.readFile(path, 'utf8'), text)
+})
+
+t.test('files without a mark are continued, also if the last has only a torn line', async (t) => {
+  const { disk, paths, save, values } = await createLogger()
+  disk.writeFile('/log/00000007.ndjson', `${JSON.stringify(entryOf(1))}\n`)
+  disk.writeFile('/log/00000008.ndjson', '{"id":"aa')
+  await save([entryOf(1), entryOf(2)])
+  t.same([paths().length, values()], [2, [1, 2]])
+})
+
+t.test('the entry of a damaged line is saved again', async (t) => {
+  const { disk, save } = await createLogger()
+  const entries = [entryOf(1, 'first'), entryOf(2)]
+  await save(entries)
+  disk.writeFile(FIRST, disk.readFile(FIRST, 'utf8').replace('first', '\0'.repeat(5)))
+  await save(entries)
+  t.equal(JSON.parse(disk.readFile(FIRST, 'utf8').split('\n')[2]).value, 'first')
+})
+
+t.test('a folder takes one node at a time, and is free after a power cut', async (t) => {
+  const { farm, lyre, feed, cut, values } = await createLogger()
+  const saveAsOther = async () => {
+    const other = await farm.open('logger', {}, { name: 'other', state: '/other' })
+    const saving = saveFeed(other.lyre, other.feed, { to: '/log', idleMs: 1_000 })
+    await farm.until(saving).finally(other.stop)
+  }
+  await farm.until(feed.append(1))
+  void saveFeed(lyre, feed, { to: '/log' })
+  await farm.run(1_000)
+  await t.rejects(saveAsOther(), /another node saves a feed to \/log/)
+  cut()
+  await saveAsOther()
+  t.same(values(), [1])
 })
