@@ -3,17 +3,12 @@
 import type { Writable } from 'node:stream'
 import { valueToJson } from '../../../src/json/data.ts'
 import { formatLine } from '../../../src/json/json.ts'
-import {
-  type Feed,
-  type FeedEntry,
-  type FeedGap,
-  openFeed,
-} from '../../../src/libraries/feeds/index.ts'
+import { type FeedEntry, type FeedGap, openFeed } from '../../../src/libraries/feeds/index.ts'
 import { integer } from '../../shared/flags.ts'
-import { defaultName } from '../../shared/person.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import { clean } from '../../terminal/controls.ts'
+import { claimPosition } from './owner.ts'
 import {
   type FeedSettings,
   feedOptions,
@@ -84,7 +79,8 @@ function read(settings: ReadSettings, surroundings: Surroundings, name: string):
     })
     const ending = new AbortController()
     const end = () => ending.abort()
-    const owner = settings.peek ? undefined : ownerOf(feed, settings)
+    const mayTake = settings.name === undefined && !settings.peek && !settings.memory
+    const owner = mayTake ? await claimPosition(lyre, feed) : undefined
     if (owner !== undefined) {
       warn(
         `the position in --state belongs to ${clean(owner)}, so this call only looks; add --name ${clean(owner)} to move it`,
@@ -107,12 +103,6 @@ function read(settings: ReadSettings, surroundings: Surroundings, name: string):
     }
     return count === 0 && owner !== undefined ? 1 : 0
   })
-}
-
-/** The reader from which a call without --name would take entries. Default names change with the user and the machine. */
-function ownerOf({ readerName }: Feed, { name }: ReadSettings): string | undefined {
-  const isDefault = readerName === defaultName() || readerName?.includes('@')
-  return name !== undefined || isDefault ? undefined : readerName
 }
 
 /**

@@ -1,5 +1,7 @@
 /** `lyre feed`. */
 
+import { syncBuiltinESMExports } from 'node:module'
+import os from 'node:os'
 import { PassThrough, Writable } from 'node:stream'
 import t from 'tap'
 import { call } from '../../../cli/program.ts'
@@ -240,4 +242,25 @@ t.test('append says so if its input was empty', async (t) => {
   const { code, errors } = await feed('sensor', ['append', 'farm', '-'], '\n')
   t.equal(code, 0)
   t.match(errors, /nothing was appended.*entries of earlier calls/)
+})
+
+t.test('read without --name tells a default name from a chosen one with @', async (t) => {
+  const { on, open } = simulate(t)
+  await open('sensor', {}, [1, 2, 3])
+  const read = (machine, ...flags) =>
+    lyre(['feed', 'read', 'farm', '--count', '1', ...flags, ...STATE], { simulation: on(machine) })
+  await read('logger', '--name', 'logger@barn')
+  t.match((await read('logger')).errors, /only looks; add --name logger@barn/)
+
+  const { hostname } = os
+  const restore = () => {
+    os.hostname = hostname
+    syncBuiltinESMExports()
+  }
+  t.teardown(restore)
+  os.hostname = () => 'former-name'
+  syncBuiltinESMExports()
+  await read('cron')
+  restore()
+  t.same([valuesOf(await read('cron')), valuesOf(await read('cron'))], [['2'], ['3']])
 })
