@@ -10,6 +10,9 @@ import { readerKeyOf, splitReaderKey } from './reader-keys.ts'
 /** The folder of a receipt that its reader has taken back. */
 const NO_FOLDER = '0'.repeat(16)
 
+/** The origin of a receipt by which a reader announces itself (feeds.md 7.11). */
+export const NO_ORIGIN = '0'.repeat(16)
+
 /** The readers with a disk that are expected to return. It does not follow later changes of the receipts. */
 export class Roster {
   /** For each reader, its trails by origin. */
@@ -17,7 +20,9 @@ export class Roster {
 
   constructor(receipts: Iterable<Receipt>) {
     const all = [...receipts].filter(({ isTransient }) => !isTransient)
-    const expected = new Set(all.filter((it) => !it.isForgotten).map(({ reader }) => reader))
+    const begun = new Set(all.filter((it) => it.origin !== NO_ORIGIN).map(({ reader }) => reader))
+    const counted = all.filter(({ origin, reader }) => origin !== NO_ORIGIN || !begun.has(reader))
+    const expected = new Set(counted.filter((it) => !it.isForgotten).map(({ reader }) => reader))
     for (const { reader } of all) {
       const { node, folder = NO_FOLDER } = splitReaderKey(reader)
       // It is the same reader before its update, or as an earlier keeper has carried it (feeds.md 7.6).

@@ -3,6 +3,7 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import type { FeedMessage } from '../../../protocol/feeds/feeds.ts'
+import { NO_ORIGIN } from '../../../protocol/feeds/roster.ts'
 import type { SavedPeers } from '../../../protocol/feeds/saved.ts'
 import type { FeedContext } from './context.ts'
 import { Holder } from './holder.ts'
@@ -39,7 +40,10 @@ export class Exchange {
     this.context = { ...base, clock, random: () => lyre.random(), ledger, links }
     this.#changed = changed
     this.holder = new Holder(this.context, (peer, origin) => {
-      return peer === lyre.uuid ? undefined : this.#pullings[0]?.puller.roleOf(peer, origin)
+      const [pulling] = this.#pullings
+      if (peer === lyre.uuid || pulling === undefined) return undefined
+      // Each peer may begin to write.
+      return origin === NO_ORIGIN ? 'writer' : pulling.puller.roleOf(peer, origin)
     })
     this.#keeper = base.settings.keeper ? new Keeper(this.context) : undefined
     this.#status = new StatusValue(this.context)
@@ -55,6 +59,7 @@ export class Exchange {
     if (reader === undefined) this.holder.tell(undefined, true)
     this.#reader = reader
     this.context.links.setRoles({ isReader: reader !== undefined })
+    if (reader !== undefined) this.holder.tell()
     this.#status.publish()
     this.#changed()
   }

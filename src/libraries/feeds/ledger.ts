@@ -5,7 +5,7 @@ import type { Done, Have, Receipt } from '../../../protocol/feeds/feeds.ts'
 import { Losses } from '../../../protocol/feeds/losses.ts'
 import { isCalled, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
 import { Receipts } from '../../../protocol/feeds/receipts.ts'
-import { admit, Roster } from '../../../protocol/feeds/roster.ts'
+import { admit, NO_ORIGIN, Roster } from '../../../protocol/feeds/roster.ts'
 import { decodePeers, encodePeers, type SavedPeers } from '../../../protocol/feeds/saved.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Alarm, Lyre, Scope } from '../kit.ts'
@@ -73,9 +73,10 @@ export class Ledger {
     return this.#own.get(ownKeyOf(receipt)) === receipt
   }
 
-  /** A receipt without trails ends the one before it. */
+  /** A receipt without trails ends the one before it, unless it announces the reader. */
   handleOwn(receipt: Receipt): void {
-    if (receipt.trails.length === 0) this.#own.delete(ownKeyOf(receipt))
+    if (receipt.trails.length === 0 && receipt.origin !== NO_ORIGIN)
+      this.#own.delete(ownKeyOf(receipt))
     else this.#own.set(ownKeyOf(receipt), receipt)
     this.#put(receipt, false)
   }
@@ -93,14 +94,16 @@ export class Ledger {
 
   /** @returns whether the receipt counts. */
   handleDone({ receipt, isCarried }: Done): boolean {
-    const { origin, name, trails, isForgotten } = receipt
-    if (isForgotten && trails.length === 0) return this.forget(name)
-    const isHeld = this.#store.logs().some((log) => log.origin === origin)
+    const { origin, reader, name, isForgotten } = receipt
+    if (isForgotten && reader === '') return this.forget(name)
+    const isHeld = origin === NO_ORIGIN || this.#store.logs().some((log) => log.origin === origin)
     const own = this.#own.get(ownKeyOf(receipt))
     if (!isHeld || (own !== undefined && !own.isForgotten)) return false
-    const isNew = !this.receipts.of(origin, name).some(({ reader }) => reader === receipt.reader)
+    const known = this.receipts.of(origin, name).find((it) => it.reader === reader)
+    // A reader announces itself at each meeting, which must not wear the card.
+    if (origin === NO_ORIGIN && known && !known.isForgotten === !isForgotten) return false
     if (!this.#put(receipt, isCarried)) return false
-    this.#saveLater(isNew || isForgotten === true)
+    this.#saveLater(known === undefined || isForgotten === true)
     return true
   }
 

@@ -4,6 +4,7 @@
 import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
 import type { Receipt } from '../../../protocol/feeds/feeds.ts'
 import { isCalled, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
+import { NO_ORIGIN } from '../../../protocol/feeds/roster.ts'
 import {
   decodePosition,
   encodePosition,
@@ -54,7 +55,7 @@ export class PositionFile {
     const { bookmark } = this
     const { key } = this.#context.links.self
     const [latest] = bookmark.parts
-    const isNews = bookmark.isForgotten || (latest !== undefined && latest.name !== key)
+    const isNews = bookmark.isForgotten || latest?.name !== key
     bookmark.use(key)
     if (isNews) this.saveAll()
   }
@@ -128,11 +129,14 @@ export class PositionFile {
       const changed = position.takeChanged()
       const origins = isAll ? new Set([...changed, ...position.all().map(([it]) => it)]) : changed
       const isForgotten = index > 0 || bookmark.isForgotten
-      return [...origins].flatMap((origin) => {
+      const common = { ...this.#readerOf(name), isTransient, isForgotten }
+      const receipts: Receipt[] = [...origins].flatMap((origin) => {
         const trails = position.trailsOf(origin)
         if (isForgotten && trails.length === 0) return []
-        return { ...this.#readerOf(name), origin, trails, isTransient, isForgotten }
+        return { ...common, origin, trails }
       })
+      if (isAll && !isTransient) receipts.push({ ...common, origin: NO_ORIGIN, trails: [] })
+      return receipts
     })
   }
 

@@ -13,8 +13,9 @@ import {
   defaultBytesFor,
   grownSegmentBytesOf,
 } from '../../../protocol/feeds/retention.ts'
-import { admit, Roster } from '../../../protocol/feeds/roster.ts'
+import { admit, NO_ORIGIN, Roster } from '../../../protocol/feeds/roster.ts'
 import { decodePosition, encodePosition } from '../../../protocol/feeds/saved.ts'
+import { SavedIds } from '../../../protocol/feeds/saved-ids.ts'
 import {
   decodeLimits,
   decodeTips,
@@ -177,3 +178,23 @@ t.test(
     )
   },
 )
+
+t.test('a reader is expected from its announcement on (feeds.md 7.11)', async (t) => {
+  const announcement = receipt(A, 0, { origin: NO_ORIGIN, trails: [] })
+  const readWith = (...more) => new Roster([announcement, ...more]).readOf({ origin, marks })
+  t.same(readWith(receipt(B, 9)), [])
+  t.same(readWith(receipt(B, 9), receipt(A, 5)), [range(1, 5)])
+  t.same(readWith(receipt(B, 9), receipt(A, 5, { isForgotten: true })), [range(1, 9)])
+})
+
+t.test('the ids of a deleted file count as saved only when they are added again', async (t) => {
+  for (const blockRanges of [1, 100]) {
+    const ids = new SavedIds(blockRanges)
+    for (const number of [1, 2, 2, 3]) ids.add(A, number, number)
+    ids.add(B, 1, 1)
+    for (const upTo of [2, 1]) ids.handleDeleted(upTo)
+    ids.add(A, 1, 2)
+    ids.add(A, 2, 4)
+    t.same([ids.has(B, 1), ...[1, 2, 3].map((it) => ids.has(A, it))], [false, false, true, true])
+  }
+})

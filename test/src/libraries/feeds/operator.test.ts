@@ -235,3 +235,35 @@ t.test('a stop without time, or with an aborted signal, waits for no handler', a
     await t.resolves(farm.until(lyre.stop(options), 200))
   }
 })
+
+t.test('an audit log waits for a reader from the start of its read()', async (t) => {
+  for (const isPresent of [true, false]) {
+    const farm = new Farm()
+    const door = await farm.open('door', { bytesMax: 65_536, whenFull: 'refuse' })
+    if (isPresent) void (await farm.open('audit')).feed.read(() => new Promise(() => {}))
+    else await poll(farm, {}, 'audit')
+    await farm.reader('display')
+    await door.appendEach(large(10))
+    await farm.run(10_000)
+    await t.rejects(door.appendEach(large(10)), FeedFullError)
+    t.match(readersOf(door)[0], /^audit/)
+  }
+})
+
+t.test('a reader without an entry is forgotten on request, and after a rename', async (t) => {
+  const farm = new Farm()
+  const door = await farm.open('door')
+  for (const name of ['first', 'second']) await poll(farm, {}, 'one', name)
+  await poll(farm, {}, 'guest')
+  await door.append(1)
+  t.same(readersOf(door), ['second 1', 'guest 1'])
+  await farm.until(door.feed.forgetReader('guest'))
+  await door.stop()
+  t.same(readersOf(await farm.open('door')), ['second 1'])
+})
+
+t.test('a folder knows its reader before the first entry', async (t) => {
+  const farm = new Farm()
+  await poll(farm)
+  t.equal((await farm.open('logger')).feed.readerName, 'logger')
+})
