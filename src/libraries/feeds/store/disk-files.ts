@@ -180,10 +180,10 @@ export class DiskFiles implements Files {
   async #createFolder(): Promise<void> {
     const { disk } = this.#lyre
     const folder = await this.#findFolder()
-    if (this.#hasSeenFolder && (await disk.stat(folder).then(() => false, isMissing))) {
-      this.#onLoss()
-    }
-    await disk.mkdir(folder, { recursive: true })
+    // With a look before mkdir(), the folder could go unnoticed between the two calls.
+    const code = await disk.mkdir(folder).then(ignore, codeOf)
+    if (this.#hasSeenFolder && (code === undefined || code === 'ENOENT')) this.#onLoss()
+    if (code !== undefined && code !== 'EEXIST') await disk.mkdir(folder, { recursive: true })
     this.#hasSeenFolder = true
     for (const path of [disk.path.dirname(folder), folder]) await disk.sync(path)
     this.#isFolderSynced = true
