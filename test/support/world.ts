@@ -230,7 +230,7 @@ export class World {
           return {
             ...folder,
             write: (...all) => raise(this.storageError) ?? folder.write(...all),
-            writeSoon: async (...all) => raise(this.storageError) ?? folder.writeSoon(...all),
+            writeSoon: async (...all) => raise(this.storageError) ?? folder.writeSoon?.(...all),
           }
         },
       },

@@ -24,6 +24,7 @@ import {
   decodePosition,
   encodePeers,
   encodePosition,
+  type SavedPart,
 } from '../../protocol/feeds/saved.ts'
 import { decodeBody, encodeBody } from '../../protocol/feeds/segment.ts'
 import { attempt, inputOf, statelessTarget } from './decoders.ts'
@@ -37,6 +38,12 @@ const DELIVERIES_MAX = 1_000
 
 const nameOf = (random: Random, count: number) => `${random.below(count)}`.padStart(16, '0')
 const some = <Item>(count: number, make: () => Item) => Array.from({ length: count }, make)
+const positionOf = (origins: SavedPart['origins']): Uint8Array =>
+  encodePosition({
+    parts: [{ name: 'r', skipped: [], origins }],
+    start: undefined,
+    isForgotten: false,
+  })
 
 export const feedsTarget: Target = {
   name: 'feeds',
@@ -51,7 +58,7 @@ export const feedFilesTarget = statelessTarget('feed-files', (random, tally) => 
   const { origin, trails } = receiptOf(random, base)
   const input = (bytes: Uint8Array) => inputOf(random, tally, bytes)
   const origins = [[origin, trails] as const]
-  attempt(() => decodePosition(input(encodePosition({ name: 'r', hasSkipped: false, origins }))))
+  attempt(() => decodePosition(input(positionOf(origins))))
   const peers = { keepers: ['k'], words: [logOf(random, base)], receipts: [] }
   attempt(() => decodePeers(input(encodePeers(peers, 4_096))))
 
@@ -110,7 +117,7 @@ class FeedsTrial implements Trial {
   /** A feed whose saved state cannot be read would never open again. */
   end(): void {
     const origins = this.#position.all()
-    decodePosition(encodePosition({ name: 'r', hasSkipped: false, origins }))
+    decodePosition(positionOf(origins))
     const { words } = this.#losses
     decodePeers(encodePeers({ keepers: [], words, receipts: [...this.#receipts.all] }, 4_096))
     this.#receipts.backlogs(words)
