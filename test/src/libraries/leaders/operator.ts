@@ -9,6 +9,8 @@ const LISTS = [
   ['pi-1', 'pi-2', 'spare'],
 ]
 const MACHINES = LISTS[1]
+/** The node runs already, so only these are as on a new card. */
+const FOLDERS = ['state/leaders', 'state/fences']
 const FILES = voteFilesOf('pump').map((name) => `state/leaders/${name}`)
 
 /** Call it in the function of the scenario. Some operators change the list, and some change cards. */
@@ -49,7 +51,7 @@ export function createOperator() {
     const backup = Math.random() < 0.5 ? backups.get(name) : undefined
     const changes =
       backup === undefined
-        ? [disk.rm('state', { recursive: true, force: true })]
+        ? FOLDERS.map((path) => disk.rm(path, { recursive: true, force: true }))
         : FILES.map((path) => disk.writeFile(path, backup))
     // The card may be full or read-only.
     await Promise.allSettled(changes)
