@@ -5,7 +5,9 @@ import { bytesToUuid, concatenate, cut, Reader, uuidToBytes, Writer } from '../b
 import { WireError } from '../base/errors.ts'
 import type { Frames } from '../zre/zre.ts'
 import { foldersOf, isFileName, isSafeName, parentOf, sortOutPlain } from './file-names.ts'
+import { type Lineage, readLineage } from './lineage.ts'
 import type { PieceSet } from './piece-set.ts'
+import { type Release, readRelease, TURN_MAX } from './releases.ts'
 
 /** The channel in which nodes exchange files. */
 export const FILES_CHANNEL = 'lyre/files'
@@ -117,7 +119,7 @@ export interface PlainVersion {
 /** What a node says about an offer in its live value. */
 export interface OfferValue {
   readonly id: OfferId
-  /** When this version was published, in milliseconds since 1970. The latest one counts. */
+  /** Above that of each version that this one replaces, and at least the time of publishing in milliseconds since 1970. */
   readonly at: number
   /** Whether the node is the publisher. */
   readonly source: boolean
@@ -134,6 +136,12 @@ export interface OfferValue {
   readonly full: boolean
   /** Absent if the version is plain itself. A node that fetches the version repeats this. */
   readonly plain?: PlainVersion | undefined
+  /** Absent if an earlier Lyre has published the version, or passes it on. */
+  readonly replaces?: Lineage | undefined
+  /** Present if `deploy` has published the version. */
+  readonly release?: Release | undefined
+  /** The uuids of the machines that may take a staged release now. Only its publisher says this. */
+  readonly turn?: readonly string[] | undefined
 }
 
 /** A message between two nodes. */
@@ -332,7 +340,25 @@ export function seriesOf(key: string): SeriesId {
 }
 
 /** Reads the live value of an offer. @returns undefined if it is none (files.md 2.5). */
-export function readOffer(value: unknown): OfferValue | undefined {
+export function readOffer(said: unknown): OfferValue | undefined {
+  const value: unknown = Object(said).hidden ?? said
+  const offer = readOpenOffer(value)
+  if (offer === undefined) return undefined
+  const given: { replaces?: unknown; release?: unknown; turn?: unknown } = Object(value)
+  const [replaces, release] = [readLineage(given.replaces), readRelease(given.release)]
+  // It may be in a stage that a later Lyre knows.
+  if (release === undefined && value !== said) return undefined
+  const isTurn = offer.source && release?.stage === 'staged' && Array.isArray(given.turn)
+  const turn = isTurn && (given.turn as unknown[]).filter(isTitle).slice(0, TURN_MAX)
+  return {
+    ...offer,
+    ...(replaces && { replaces }),
+    ...(release && { release }),
+    ...(turn && { turn }),
+  }
+}
+
+function readOpenOffer(value: unknown): OfferValue | undefined {
   const outer = readVersion(value)
   if (outer === undefined) return undefined
   const { at, source, full, name, from, whole } = value as Partial<OfferValue> & { whole?: unknown }
@@ -344,8 +370,14 @@ export function readOffer(value: unknown): OfferValue | undefined {
   return inner && plain.pieces <= inner.pieces ? { ...common, ...inner, plain } : undefined
 }
 
-/** The live value of an offer. Earlier versions of Lyre read only its outer fields, so those describe the plain version. */
-export function writeOffer({ plain, ...value }: OfferValue, pieceSet: PieceSet): object {
+/** The live value of an offer. Earlier versions of Lyre must not take a release unless it is open (releases.md 3.2). */
+export function writeOffer(value: OfferValue, pieceSet: PieceSet): object {
+  const written = writeOpenOffer(value, pieceSet)
+  return (value.release?.stage ?? 'open') === 'open' ? written : { hidden: written }
+}
+
+/** Earlier versions of Lyre read only the outer fields, so those describe the plain version. */
+function writeOpenOffer({ plain, ...value }: OfferValue, pieceSet: PieceSet): object {
   if (plain === undefined) return value
   const { id, files, bytes, pieces, held } = value
   let plainHeld = pieceSet.size

@@ -32,7 +32,7 @@ export interface FetchProgress {
 /** What to fetch, and where to write it. */
 export interface FetchSubject {
   readonly key: string
-  readonly version: Pick<OfferValue, 'id' | 'at' | 'name' | 'from' | 'files' | 'bytes' | 'plain'>
+  readonly version: Omit<OfferValue, 'source' | 'pieces' | 'held' | 'full' | 'turn'>
   readonly manifest: Uint8Array
   readonly where: Omit<DestinationOptions, 'insist' | 'schedule'>
 }

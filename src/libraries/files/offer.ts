@@ -81,6 +81,8 @@ export interface ReadFileOptions {
 export interface VersionOptions extends FetchOptions {
   /** A folder with an earlier version, which is not changed. Content and the modes of the user come from there. */
   readonly like?: string | undefined
+  /** The series after which Lyre's own files in both folders are named. Default: that of the offer. */
+  readonly series?: string | undefined
 }
 
 /** What other parts of `lyre/files` need of an offer. */
@@ -88,6 +90,10 @@ export interface OfferInternals {
   readonly key: string
   readonly version: OfferValue
   manifest(signal: AbortSignal | undefined): Promise<Manifest>
+  /** The same as it is sent. */
+  encodedManifest(signal: AbortSignal | undefined): Promise<Uint8Array>
+  /** Gives it the manifest from the disk, so that no peer has to send it. */
+  setManifest(encoded: Uint8Array): void
   /** Like fetch() of the offer, but the fleet is not told that this node is done. */
   fetch(options: VersionOptions): Promise<FetchedFile[]>
 }
@@ -141,6 +147,9 @@ export class Offer {
       key,
       version: value,
       manifest: (signal) => this.#list(signal),
+      encodedManifest: async (signal) =>
+        (await this.#untilAborted(signal, (ending) => this.#load(ending))).encoded,
+      setManifest: (encoded) => void this.#setManifest(encoded),
       fetch: (options) => this.#fetchInTurn(options),
     })
   }
@@ -295,7 +304,7 @@ export class Offer {
     const where = {
       folder,
       like: options.like,
-      series: seriesOf(this.#key),
+      series: options.series ?? seriesOf(this.#key),
       // It numbers the pieces alike, and earlier versions of Lyre know only that id.
       id: this.#version.plain?.id ?? this.id,
       at: this.#version.at,
@@ -313,8 +322,7 @@ export class Offer {
           isChecking: true,
         }),
     }
-    const { id, name, from, files, at, plain } = this.#version
-    const version = { id, name, from, files, at, bytes: total, ...(plain && { plain }) }
+    const { turn: _, ...version } = this.#version
     const what = { key: this.#key, version, manifest: encoded, where }
     const fetch = new Fetch(this.#disk, this.#hub, what)
     const { destination } = fetch
@@ -358,6 +366,10 @@ export class Offer {
     if (encoded.length === 0) {
       await this.#hub.fetch(this.#key, { version: this.#version, signal }, options)
     }
+    return this.#setManifest(encoded)
+  }
+
+  #setManifest(encoded: Uint8Array): { readonly encoded: Uint8Array; readonly decoded: Manifest } {
     const decoded = decodeManifest(encoded)
     checkSizes(decoded, this)
     this.#manifest = { encoded, decoded }

@@ -18,6 +18,13 @@ export interface UpdateOptions extends Pick<FetchOptions, 'to' | 'overwrite' | '
   readonly trial?: ((trial: Trial) => unknown) | undefined
   /** After this time a trial has failed. Default: 60,000. */
   readonly trialMs?: number | undefined
+  /**
+   * Says whether the version still works, without starting it. It is called after the trial, again and again until the probation is
+   * over. If it throws, rejects or returns false, the version has failed. It has the time limit of the trial, and needs a sealed network.
+   */
+  readonly check?: ((trial: Trial) => unknown) | undefined
+  /** How long `check` has to succeed, unless the version was deployed with a time of its own. Default: 30,000. */
+  readonly probationMs?: number | undefined
   /** Called at each step. Without it, a failure is the `warning` `offer-failed`. */
   readonly onUpdate?: ((update: Update) => void) | undefined
   readonly onProgress?: ((progress: FetchProgress, offer: Offer) => void) | undefined
@@ -31,6 +38,8 @@ export const UPDATE_OPTIONS: OptionNames<UpdateOptions> = {
   accept: true,
   trial: true,
   trialMs: true,
+  check: true,
+  probationMs: true,
   onUpdate: true,
   onProgress: true,
 }
@@ -78,4 +87,14 @@ export interface Update {
   readonly offer: Offer | undefined
   /** The reason of `waiting`, `returning` and `failed`. */
   readonly error: Error | undefined
+  /** With `done` and `failed`: what was in the way or left over, and is now in another place. */
+  readonly putAside?: readonly PutAside[] | undefined
+}
+
+/** A file or folder that Lyre did not write, and that is no part of the visible version. Lyre never deletes it. */
+export interface PutAside {
+  /** Where it was, relative to `to`. */
+  readonly name: string
+  /** Where it is now. */
+  readonly path: string
 }

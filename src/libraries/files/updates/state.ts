@@ -1,7 +1,9 @@
 // What a machine remembers about the versions of one offer, how that changes, and its stored form. Each step of an update is
 // stored before it is taken, so that it can be repeated after a crash.
 
-import { groupOfOffer } from '../../../../protocol/files/files.ts'
+import { groupOfOffer, type OfferId, type OfferValue } from '../../../../protocol/files/files.ts'
+import { type Lineage, readLineage } from '../../../../protocol/files/lineage.ts'
+import { type Release, readRelease } from '../../../../protocol/files/releases.ts'
 import { UsageError } from '../../kit.ts'
 
 const FORMAT_VERSION = 1
@@ -14,8 +16,20 @@ export interface Version {
   readonly id: string
   /** The id under which earlier versions of Lyre pass on the plain files of this version. */
   readonly plainId?: string | undefined
-  /** When it was published. */
+  /** Above that of the versions that it replaces. */
   readonly at: number
+  readonly replaces?: Lineage | undefined
+  readonly release?: Release | undefined
+}
+
+/** What is stored of an offer. */
+export function versionOf({ id, plain, at, replaces, release }: OfferValue): Version {
+  return { id, plainId: plain?.id, at, replaces, release }
+}
+
+/** Only a version that came with an offer has a whole id. */
+export function idOf({ id }: Version): OfferId | undefined {
+  return id.length === 64 ? id : undefined
 }
 
 /** Stands for the files that were in the folder before the first update. */
@@ -127,7 +141,12 @@ function isPending(pending: Pending | null): boolean {
 }
 
 function isVersion(version: Version | null): boolean {
-  return typeof version?.at === 'number' && isText(version.id) && ID.test(version.id)
+  if (typeof version?.at !== 'number' || !isText(version.id) || !ID.test(version.id)) return false
+  const { replaces, release } = version
+  return (
+    (replaces === undefined || readLineage(replaces) !== undefined) &&
+    (release === undefined || readRelease(release) !== undefined)
+  )
 }
 
 function isText(value: unknown): boolean {

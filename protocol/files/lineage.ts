@@ -1,0 +1,71 @@
+// Which version of an offer replaces which. No clock decides: a version names those that it replaces.
+// Spec: releases.md.
+
+const DIGITS = 8
+const NAMED_MAX = 8
+const START = /^(?:[\da-f]{8})?$/
+
+/**
+ * The versions that one replaces: by the start of their plain id, those up to this `at`. The empty start stands for versions that
+ * no longer fit into the list.
+ */
+export type Lineage = Readonly<Record<string, number>>
+
+/** What decides the order of versions. */
+export interface Edition {
+  readonly id: string
+  readonly plain?: { readonly id: string } | undefined
+  readonly at: number
+  /** Absent if an earlier Lyre has published the version, or has passed it on. */
+  readonly replaces?: Lineage | undefined
+}
+
+/** @returns undefined if the value is no lineage (releases.md 2.1). */
+export function readLineage(value: unknown): Lineage | undefined {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined
+  const entries = Object.entries(value)
+  const isRight = entries.every(([start, at]) => START.test(start) && Number.isSafeInteger(at))
+  return isRight ? joinLineages([value as Lineage]) : undefined
+}
+
+/** The `at` up to which a version names another one, if it does. */
+export function namedAt({ replaces }: Edition, other: Edition): number | undefined {
+  return replaces?.[startOf(other)]
+}
+
+/** Whether a machine that has `other` may switch to `one` (releases.md 2.2 and 2.3). */
+export function replaces(one: Edition, other: Edition): boolean {
+  if (one.at <= other.at) return false
+  if (other.replaces === undefined) return true
+  if (one.replaces === undefined) return namedAt(other, one) === undefined
+  return other.at <= Math.max(namedAt(one, other) ?? -1, one.replaces[''] ?? -1)
+}
+
+/** A version that also replaces these, and all that they replace (releases.md 2.4). */
+export function outdo<Own extends Edition>(own: Own, others: readonly Edition[]): Own {
+  const named = others.flatMap((other) => [other.replaces ?? {}, { [startOf(other)]: other.at }])
+  const at = others.reduce((latest, other) => Math.max(latest, other.at + 1), own.at)
+  return {
+    ...own,
+    at: Math.min(at, Number.MAX_SAFE_INTEGER),
+    replaces: joinLineages([own.replaces ?? {}, ...named]),
+  }
+}
+
+/** All that any of them names. */
+export function joinLineages(lineages: readonly Lineage[]): Lineage {
+  const joined = new Map<string, number>()
+  for (const [start, at] of lineages.flatMap((lineage) => Object.entries(lineage))) {
+    joined.set(start, Math.max(at, joined.get(start) ?? at))
+  }
+  const named = [...joined]
+    .filter(([start]) => start !== '')
+    .sort(([one, oneAt], [other, otherAt]) => otherAt - oneAt || (one < other ? -1 : 1))
+  const floor = Math.max(joined.get('') ?? -1, named[NAMED_MAX]?.[1] ?? -1)
+  const kept = named.slice(0, NAMED_MAX)
+  return Object.fromEntries(floor < 0 ? kept : [...kept, ['', floor]])
+}
+
+function startOf({ id, plain }: Edition): string {
+  return (plain?.id ?? id).slice(0, DIGITS)
+}

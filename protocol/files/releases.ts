@@ -1,0 +1,72 @@
+// What a version has in addition if `deploy` has published it.
+// Spec: releases.md.
+
+import { isSafeName } from './file-names.ts'
+
+/** How many data paths a release can name, and how long they may be together. Each holder repeats them in a live value. */
+export const DATA_MAX = { paths: 32, length: 2_048 }
+/** How many machines can have their turn at once. */
+export const TURN_MAX = 64
+/** The probation of a version for which no time was given. */
+export const PROBATION_MS = 30_000
+/** Timers have this limit. */
+export const PROBATION_MS_MAX = 2 ** 31 - 1
+const REASON_LENGTH_MAX = 300
+const MARK = /^[\da-f]{16}$/
+/** In the order in which they follow each other. */
+const STAGES = ['staged', 'open', 'stopped'] as const
+
+/** `staged`: only machines whose turn it is take the version. `open`: all do. `stopped`: it has failed somewhere, and none does. */
+export type Stage = (typeof STAGES)[number]
+
+/** One deploy of a version. */
+export interface Release {
+  /** Tells deploys of the same files apart. */
+  readonly mark: string
+  /** The data of the application, as names of the manifest, which need not list them. A folder ends with `/`. */
+  readonly data: readonly string[]
+  /** How long the check has to succeed after the trial. */
+  readonly probationMs: number
+  readonly stage: Stage
+  /** Why it is stopped, for people. */
+  readonly reason?: string | undefined
+}
+
+/** Whether a value can be the mark of a release. */
+export function isMark(value: unknown): value is string {
+  return typeof value === 'string' && MARK.test(value)
+}
+
+/** A reason of a peer, cut to its limit. */
+export function readReason(value: unknown): string | undefined {
+  return typeof value === 'string' ? value.slice(0, REASON_LENGTH_MAX) : undefined
+}
+
+/** @returns undefined if the value is no release (releases.md 3.1). */
+export function readRelease(value: unknown): Release | undefined {
+  const { mark, data, probationMs, stage, reason }: Record<string, unknown> = Object(value)
+  const known = STAGES.find((one) => one === stage)
+  if (!isMark(mark) || known === undefined || !isData(data)) return undefined
+  if (typeof probationMs !== 'number' || !(probationMs >= 0 && probationMs <= PROBATION_MS_MAX)) {
+    return undefined
+  }
+  const release = { mark, data, probationMs, stage: known }
+  return known === 'stopped' ? { ...release, reason: readReason(reason) ?? '' } : release
+}
+
+/** Of two reports about one release, that with the later stage (releases.md 3.3). */
+export function laterOf(one: Release, other: Release | undefined): Release {
+  return other && STAGES.indexOf(other.stage) > STAGES.indexOf(one.stage) ? other : one
+}
+
+/** Whether a value is a list of data paths within the limits. Each lies below a folder at the top. */
+export function isData(value: unknown): value is string[] {
+  const isPath = (path: unknown): boolean =>
+    typeof path === 'string' && /\/./.test(path) && isSafeName(path.replace(/\/$/, ''))
+  return (
+    Array.isArray(value) &&
+    value.length <= DATA_MAX.paths &&
+    value.every(isPath) &&
+    value.join('').length <= DATA_MAX.length
+  )
+}
