@@ -372,6 +372,8 @@ export interface Disk {
   lutimes?: Disk['utimes']
   /** Like sync() for each path, but faster for many. It may also sync other files. Hosts of users may lack it. */
   syncAll?(paths: readonly string[]): Promise<void>
+  /** Copies a file with its mode. Both share their blocks until one changes, if the disk can do that. Simulated disks and hosts of users may lack it. */
+  cloneFile?(from: string, to: string): Promise<void>
   /**
    * Calls back after an entry of a folder has changed, with its name if the system tells it. Folders inside need their own call.
    * Systems can miss changes, as on network drives. Watching does not keep the process alive.

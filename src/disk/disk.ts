@@ -60,6 +60,7 @@ export function createDisk(fs: FileSystem): Disk {
       if (paths.length >= MANY && (await fs.syncVolumes?.(paths))) return
       await forEachAtOnce(paths, sync)
     },
+    ...cloningOf(fs),
     stat: atPath(fs, 'stat'),
     lstat: atPath(fs, 'lstat'),
     async readdir(path, options?: unknown) {
@@ -96,6 +97,11 @@ export function createDisk(fs: FileSystem): Disk {
   }
   drawOf.set(disk, () => fs.draw())
   return disk
+}
+
+function cloningOf({ cloneFile }: FileSystem): Pick<Disk, 'cloneFile'> {
+  if (cloneFile === undefined) return {}
+  return { cloneFile: async (from, to) => await cloneFile(checkPath(from), checkPath(to)) }
 }
 
 function descriptorOf(

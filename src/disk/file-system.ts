@@ -49,6 +49,7 @@ export interface FileSystem {
   ): Promise<ReturnType<FileCalls[Name]>>
   /** Syncs the whole file systems that have these paths. @returns false if it cannot promise that all of them are synced. */
   syncVolumes?(paths: readonly string[]): Promise<boolean>
+  readonly cloneFile?: Disk['cloneFile']
   readonly watch: Disk['watch']
   readonly path: DiskPaths
   /** The home folder of the user. */

@@ -29,6 +29,8 @@ export const systemFiles: FileSystem = {
   call: (name, ...args) => decode(functionOf(name, 'Sync')(...encode(name, args))) as never,
   request: (name, ...args) => request(name, encode(name, args)) as never,
   syncVolumes,
+  cloneFile: (from, to) =>
+    fs.promises.copyFile(encodePath(from), encodePath(to), fs.constants.COPYFILE_FICLONE),
   watch(folder, callback) {
     const options = { persistent: false, encoding: 'buffer' } as const
     const watcher = fs.watch(encodePath(folder), options, (_, name) => {
