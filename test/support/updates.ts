@@ -30,7 +30,11 @@ export async function createFleet({ seed = 1, ...options } = {}) {
     /** The names of the folders of all versions. */
     async versions() {
       const [home] = await fleet.list('/opt')
-      return (await fleet.list(`/opt/${home}`)).filter((name) => /^([\da-f]+|found)$/.test(name))
+      const names = await fleet.list(`/opt/${home}`)
+      const trees = names.filter((name) => /^([\da-f]+|found)(\.\d+)?$/.test(name))
+      const looks = trees.map((name) => fleet.bob.disk.lstat(`/opt/${home}/${name}`))
+      const stats = await simulation.runUntil(Promise.all(looks))
+      return trees.filter((_, index) => stats[index].isDirectory())
     },
     async start(more = {}) {
       fleet.updates = updates(fleet.bob, 'G', {

@@ -1,7 +1,9 @@
 // Takes one version through fetch, switch and trial, and owns the stored state. The updater chooses the version.
 
-import { codeOf, isOn, onAbort, pause, type Scope, TimeoutError, UsageError } from '../../kit.ts'
+import type { Manifest } from '../../../../protocol/files/files.ts'
+import { isOn, pause, type Scope, UsageError } from '../../kit.ts'
 import { internalsOf, type Offer } from '../offer.ts'
+import { nameOf } from './home.ts'
 import type { Update, UpdateOptions } from './options.ts'
 import {
   afterTrial,
@@ -14,15 +16,14 @@ import {
   versionOf,
   visibleIn,
 } from './state.ts'
+import { type Arrival, Trees } from './trees.ts'
+import { triesVersions, tryVersion } from './trial.ts'
 import { isDiskFull, isSame, type Versions } from './versions.ts'
 
-const TRIAL_MS = 60_000
 /** A version that takes the machine down each time has to fail, too. */
 const ATTEMPTS_MAX = 10
 const FULL_MS = 5_000
 const REASON_LENGTH_MAX = 300
-/** Waiting does not help if a file belongs to another user, or is a mount point. */
-const REFUSALS: readonly unknown[] = ['EACCES', 'EPERM', 'EBUSY', 'EXDEV', 'ENOTEMPTY']
 
 /** What an installer needs from its updater. */
 export interface InstallerContext {
@@ -38,12 +39,14 @@ export interface InstallerContext {
 export class Installer {
   readonly #context: InstallerContext
   readonly #versions: Versions
+  readonly #trees: Trees
   readonly #signal: AbortSignal
   #state: UpdateState
 
   constructor(context: InstallerContext, versions: Versions, state: UpdateState) {
     this.#context = context
     this.#versions = versions
+    this.#trees = new Trees(versions)
     this.#signal = context.scope.signal
     this.#state = state
   }
@@ -73,68 +76,101 @@ export class Installer {
     await this.#settle(pending.version)
   }
 
-  /** The version is here already. The fetch checks it, and lets this node serve it. */
+  /** The version is here already. The fetch checks its originals, and lets this node serve it. */
   async keep(offer: Offer): Promise<void> {
-    const version = versionOf(internalsOf(offer).version)
-    const { names } = await this.#begin(offer)
-    this.#refuse(await this.#versions.inTheWay(names))
-    await this.#fetch(offer, version, undefined)
     const { key } = internalsOf(offer)
-    if (version.at > (this.#state.current?.at ?? 0)) {
+    const trees = this.#trees
+    const version = versionOf(internalsOf(offer).version)
+    const manifest = await this.#manifestOf(offer, version)
+    this.#refuse(await this.#versions.inTheWay(topsOf(manifest)))
+    await this.#fetch(offer, version, manifest, [])
+    const arrival = { version, manifest, key, found: [], overwrite: false }
+    const { current, data = [] } = this.#state
+    if (!(await trees.has(version))) {
+      await this.#insist(() => trees.build({ ...this.#state, current: undefined }, arrival))
+    }
+    const { release } = version
+    if (release && (!current?.release || release.data.some((path) => !data.includes(path)))) {
+      await this.amend({ data: (await trees.plan(this.#state, arrival)).data.paths })
+    }
+    if (version.at > (current?.at ?? 0)) {
       await this.amend({ key, name: offer.name, from: offer.from, current: version })
     }
-    await this.#insist(() => this.#versions.show(this.#state))
-    this.#context.report('done')
+    await this.#insist(() => trees.show(this.#state))
+    this.#end(undefined)
   }
 
   /** @param confirm called before the switch. It throws if the version is no longer wanted. */
   async replace(offer: Offer, confirm: () => void): Promise<void> {
+    const { key } = internalsOf(offer)
     const version = versionOf(internalsOf(offer).version)
     const versions = this.#versions
-    const { to, overwrite } = this.#context.options
-    const { current, previous } = this.#state
-    const { names, leftOut } = await this.#begin(offer)
-    // A file that cannot move stays where it is.
-    await versions.collectPrevious(this.#state).catch(() => undefined)
-    await versions.keepOnly([current, previous, version])
+    const overwrite = isOn(this.#context.options.overwrite)
+    const before = this.#state
+    const { current } = before
+    if (isSame(current, version)) return await this.keep(offer)
+    const manifest = await this.#manifestOf(offer, version)
+    await this.#trees.tidy(before, version)
     await this.#insist(() => versions.checkLinks())
-    const found = await versions.inTheWay(names)
-    // Before the first update, the fetch judges what is there, as it would without versions.
-    const isJudged = current === undefined && found.every(({ isLink }) => !isLink)
-    if (!isJudged && !isOn(overwrite)) this.#refuse(found)
-    await versions.revive(version)
-    const like = current === undefined ? (isJudged ? to : undefined) : versions.folderOf(current)
-    await this.#fetch(offer, version, like)
-    const known = new Set(found.map(({ name }) => name))
-    this.#refuse((await versions.inTheWay(names)).filter(({ name }) => !known.has(name)))
+    const strangers = await versions.inTheWay(topsOf(manifest))
+    const found = strangers.map(({ name }) => name)
+    // Before the first update, each entry is judged as it would be without versions.
+    const isFirst = current === undefined || current.id === FOUND.id
+    const isJudged = isFirst && strangers.every(({ isLink }) => !isLink)
+    if (!isJudged && !overwrite) this.#refuse(strangers)
+    await this.#fetch(offer, version, manifest, found)
+    this.#refuse(
+      (await versions.inTheWay(topsOf(manifest))).filter(({ name }) => !found.includes(name)),
+    )
+    const arrival: Arrival = { version, manifest, key, found, overwrite }
+    const { data, moved } = await this.#insist(() => {
+      confirm()
+      return this.#trees.build(before, arrival)
+    })
     confirm()
-    const { key } = internalsOf(offer)
+    const leftOut = [...manifest.leftOut.map(({ name }) => name), ...moved]
     await this.#save({
       ...this.#state,
       ...{ key, name: offer.name, from: offer.from },
       current: current ?? (found.length > 0 ? FOUND : undefined),
+      data: data.paths.length > 0 ? data.paths : undefined,
       pending: { kind: 'trial', version, attempts: 1, leftOut },
     })
-    await this.#settle(version)
+    await this.#settle(version, before)
   }
 
-  /** @returns the names at the top of the offer, and those that it leaves out. */
-  async #begin(offer: Offer): Promise<{ names: Set<string>; leftOut: string[] }> {
-    const { files, folders, links, leftOut } = await internalsOf(offer).manifest(this.#signal)
-    const entries = [...files, ...folders, ...links]
-    return {
-      names: new Set(entries.map(({ name }) => name.split('/', 1)[0] ?? name)),
-      leftOut: leftOut.map(({ name }) => name),
-    }
+  /** No peer is asked for the manifest of a version that is here. */
+  async #manifestOf(offer: Offer, version: Version): Promise<Manifest> {
+    const stored = await this.#versions.manifestOf(version)
+    if (stored !== undefined) internalsOf(offer).setManifest(stored)
+    return await internalsOf(offer).manifest(this.#signal)
   }
 
-  async #fetch(offer: Offer, version: Version, like: string | undefined): Promise<void> {
+  /** Completes the originals of a version. @param found the names in `to` that were there before. */
+  async #fetch(
+    offer: Offer,
+    version: Version,
+    manifest: Manifest,
+    found: readonly string[],
+  ): Promise<void> {
     const [{ options }, signal] = [this.#context, this.#signal]
-    const { overwrite, bytesMax, onProgress } = options
+    const { bytesMax, onProgress } = options
+    const { home, originals } = this.#versions
+    const { current } = this.#state
+    const isOther = current !== undefined && !isSame(current, version)
+    const like = isOther && (await originals.has(current)) ? originals.folderOf(current) : undefined
+    // Trees of an earlier Lyre and folders of plain fetches have no originals.
+    const trees = (await this.#trees.has(version)) ? [home.at(nameOf(version))] : []
+    if (isOther && like === undefined) trees.push(home.at(nameOf(current)))
+    if (found.length > 0 && like === undefined) trees.push(home.to)
+    await this.#insist(() => originals.begin(version, manifest, trees))
     await internalsOf(offer).fetch({
-      ...{ to: this.#versions.folderOf(version), like, signal, overwrite, bytesMax },
+      ...{ to: originals.folderOf(version), like, series: home.mark, signal, bytesMax },
+      overwrite: true,
       onProgress: (progress) => signal.aborted || onProgress?.(progress, offer),
     })
+    const encoded = await internalsOf(offer).encodedManifest(signal)
+    await this.#insist(() => originals.saveManifest(version, encoded))
   }
 
   #refuse([first]: readonly { readonly name: string }[]): void {
@@ -144,75 +180,64 @@ export class Installer {
     )
   }
 
-  /** Shows and tries versions until no switch is pending. */
-  async #settle({ id }: Version): Promise<void> {
-    const versions = this.#versions
+  /**
+   * Shows and tries versions until no switch is pending.
+   * @param before has the names that count again if the version cannot become visible. @throws in that case.
+   */
+  async #settle({ id }: Version, before: UpdateState = this.#state): Promise<void> {
     const { name } = this.#state
-    const errorNow = () => {
+    const errorNow = (): Error | undefined => {
       const failure = failureOf(this.#state, id)
       return failure === undefined ? undefined : new Error(`${name} has failed: ${failure}`)
     }
     for (let { pending } = this.#state; pending !== undefined; { pending } = this.#state) {
+      if (pending.isUntried) await this.#withdraw(before, new Error('its switch was interrupted'))
       if (pending.kind === 'return') this.#context.report('returning', errorNow())
-      const state = afterTrial(this.#state, await this.#showAndTry(pending))
+      try {
+        await this.#insist(() => this.#trees.show(this.#state))
+      } catch (error) {
+        if (pending.kind === 'return' || this.#signal.aborted) throw error
+        // After an earlier attempt the version may be running, so only a trial can take it away.
+        if (pending.attempts > 1 && isSame(await this.#versions.linked(), pending.version)) {
+          await this.amend({ pending: { ...pending, attempts: pending.attempts - 1 } })
+          throw error
+        }
+        await this.amend({ pending: { ...pending, kind: 'return', isUntried: true } })
+        await this.#withdraw(before, error as Error)
+      }
+      const state = afterTrial(this.#state, await this.#try(pending))
       await this.#save({ ...state, pending: state.pending && { ...state.pending, attempts: 1 } })
     }
-    const { current, previous } = this.#state
-    // The next update tries again, and reports the error.
-    await versions.keepOnly([current, previous]).catch(() => undefined)
-    const error = errorNow()
-    this.#context.report(error === undefined ? 'done' : 'failed', error)
+    await this.#trees.tidy(this.#state)
+    this.#end(errorNow())
+  }
+
+  /** Takes back the switch to a version that was never tried. */
+  async #withdraw({ key, name, from }: UpdateState, cause: Error): Promise<never> {
+    const message = `${this.#state.name} cannot become visible: ${cause.message}`
+    await this.#insist(() => this.#trees.show(this.#state))
+    await this.amend({ key, name, from, pending: undefined })
+    throw new UsageError(message)
   }
 
   /** @returns why the visible version fails, if it does. */
-  async #showAndTry(pending: Pending): Promise<string | undefined> {
-    const state = this.#state
-    const version = visibleIn(state)
-    try {
-      await this.#insist(() => this.#versions.show(state))
-    } catch (error) {
-      if (!REFUSALS.includes(codeOf(error))) throw error
-      if (pending.kind === 'trial') return `it cannot become visible: ${(error as Error).message}`
-      // A file that the failed version has written must not keep the previous one from starting.
-      if (version === undefined || !isSame(await this.#versions.linked(), version)) throw error
-    }
-    if (this.#context.options.trial === undefined || version === undefined) return undefined
-    if (pending.attempts > ATTEMPTS_MAX) return `its trial was interrupted ${ATTEMPTS_MAX} times`
-    if (pending.kind === 'trial') this.#context.report('trying')
-    const failure = await this.#try(version, pending)
-    // The version has passed, whatever happens here. A file that cannot move stays where it is.
-    if (failure === undefined) await this.#versions.collect(state).catch(() => undefined)
+  async #try({ kind, attempts }: Pending): Promise<string | undefined> {
+    const { options } = this.#context
+    const { name, from } = this.#state
+    const version = visibleIn(this.#state)
+    if (!triesVersions(options) || version === undefined) return undefined
+    if (attempts > ATTEMPTS_MAX) return `its trial was interrupted ${ATTEMPTS_MAX} times`
+    if (kind === 'trial') this.#context.report('trying')
+    const facts = { id: idOf(version), name, from, folder: options.to }
+    const trial = { ...facts, isReturn: kind === 'return', attempt: attempts }
+    const failure = await tryVersion(this.#context, trial, version.release?.probationMs)
     return failure?.slice(0, REASON_LENGTH_MAX)
   }
 
-  /** @throws the reason of the signal, because an interrupted trial has not failed. */
-  async #try(version: Version, { kind, attempts }: Pending): Promise<string | undefined> {
-    const { scope, options } = this.#context
-    const { trial, trialMs = TRIAL_MS, to: folder } = options
-    const { name, from } = this.#state
-    const { signal } = scope
-    signal.throwIfAborted()
-    // A scope would also abort the signal of a trial that has passed, and so end a program that was started with it.
-    const ending = new AbortController()
-    const forget = onAbort(signal, () => ending.abort(signal.reason))
-    const cancel = scope.after(trialMs, () =>
-      ending.abort(new TimeoutError(`its trial took longer than ${trialMs / 1_000} s`)),
-    )
-    const facts = { id: idOf(version), name, from, folder, isReturn: kind === 'return' }
-    try {
-      const result = await new Promise((resolve, reject) => {
-        ending.signal.addEventListener('abort', () => reject(ending.signal.reason))
-        const running = trial?.({ ...facts, attempt: attempts, signal: ending.signal })
-        Promise.resolve(running).then(resolve, reject)
-      })
-      return result === false ? 'its trial returned false' : undefined
-    } catch (error) {
-      signal.throwIfAborted()
-      return error instanceof Error ? error.message : String(error)
-    } finally {
-      cancel()
-      forget()
-    }
+  #end(error: Error | undefined): void {
+    const putAside = this.#trees.takeReport()
+    const state = error === undefined ? 'done' : 'failed'
+    this.#context.report(state, error, putAside.length > 0 ? putAside : undefined)
   }
 
   async #save(state: UpdateState): Promise<void> {
@@ -221,7 +246,7 @@ export class Installer {
   }
 
   /** Repeats an act until the disk has room for it. */
-  async #insist(act: () => Promise<void>): Promise<void> {
+  async #insist<Result>(act: () => Promise<Result>): Promise<Result> {
     for (let isFirst = true; ; isFirst = false) {
       try {
         return await act()
@@ -238,4 +263,9 @@ export class Installer {
     this.#signal.throwIfAborted()
     return pause(this.#context.scope.lyre.clock, ms, this.#signal)
   }
+}
+
+/** The names at the top of a version. */
+function topsOf({ files, folders, links }: Manifest): Set<string> {
+  return new Set([...files, ...folders, ...links].map(({ name }) => name.split('/', 1)[0] ?? name))
 }

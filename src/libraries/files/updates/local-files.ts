@@ -1,147 +1,105 @@
-// Files that no fetch has written, such as the data of an application. They move to the version that becomes visible, because a
-// rename keeps their owners and what is open. A link at the former place forwards a program that still runs there.
+// Local files that are not shared data. They move to the version that becomes visible, unless that is a release.
 
-import { type Disk, type DiskStats, isMissing } from '../../kit.ts'
-import type { Survey } from '../target/survey.ts'
+import { parentOf } from '../../../../protocol/files/file-names.ts'
+import { isWithin } from '../target/names.ts'
+import type { Aside } from './aside.ts'
+import type { DataPaths } from './data.ts'
+import { changeFolder, databaseOf, isSameFile, makeFoldersAbove, orAbsent } from './entries.ts'
+import { CURRENT, type Home, linkTo } from './home.ts'
+import { type Move, moveAll } from './moves.ts'
+import type { LocalEntry, Tree } from './tree.ts'
 
-/** The name of the link to the visible version, which lies beside the folders of all versions. */
-export const CURRENT = 'current'
-const OWNER_WRITES = 0o200
-
-/** The folder of a version. */
-export interface VersionFolder {
-  readonly folder: string
-  readonly survey: Survey
+/** Which local files move. */
+export interface Carrying {
+  readonly from: Tree
+  readonly to: Tree
+  readonly data: DataPaths
+  /** These names move in any case, with all below them. */
+  readonly kept: ReadonlySet<string>
+  /** `added`: also what the left version does not ship. `all`: also its changed files that the other version lacks. */
+  readonly others: 'none' | 'added' | 'all'
 }
 
-/** Resolves to undefined if there is nothing at the path of a call. */
-export async function orAbsent<Result>(call: Promise<Result>): Promise<Result | undefined> {
-  try {
-    return await call
-  } catch (error) {
-    if (isMissing(error)) return undefined
-    throw error
-  }
-}
-
-/** The local files of one version, on their way to another one. */
+/** The local files of one tree, on their way to another one. */
 export class LocalFiles {
-  readonly #disk: Disk
-  readonly #from: VersionFolder
-  readonly #to: VersionFolder
+  readonly #home: Home
+  readonly #aside: Aside
+  readonly #carrying: Carrying
   readonly #names: string[] = []
 
-  constructor(disk: Disk, from: VersionFolder, to: VersionFolder) {
-    this.#disk = disk
-    this.#from = from
-    this.#to = to
+  constructor(home: Home, aside: Aside, carrying: Carrying) {
+    this.#home = home
+    this.#aside = aside
+    this.#carrying = carrying
   }
 
-  /** Removes the links that forward from a version to the visible one. */
-  static async removeForwards(disk: Disk, folder: string): Promise<void> {
-    await walk(disk, folder, '', async (name, stats) => {
-      const path = disk.path.join(folder, name)
-      if (await isForward(disk, folder, name, stats)) {
-        await changeFolder(disk, disk.path.dirname(path), () => disk.unlink(path))
-      }
-      return stats.isDirectory()
+  /** Removes the links that forward from a tree to the visible one. */
+  static async removeForwards({ disk }: Home, tree: Tree): Promise<void> {
+    const enters = (name: string): Promise<boolean> =>
+      disk.readdir(tree.pathOf(name)).then(
+        () => true,
+        () => false,
+      )
+    for (const [name, place] of (await tree.scan({ enters, isQuick: true })).links) {
+      const path = tree.pathOf(name)
+      if (place !== CURRENT) continue
+      await changeFolder(disk, disk.path.dirname(path), () => disk.unlink(path))
+    }
+  }
+
+  /** Looks for them, which takes much longer than to move them. */
+  async find(): Promise<void> {
+    const { from, to, kept, others } = this.#carrying
+    if (others === 'none' && kept.size === 0) return
+    const { locals } = await from.scan({
+      enters: (name) => to.survey.isFolder(name),
+      isKept: (name) => isWithin(name, kept),
+      isQuick: true,
     })
+    for (const local of locals) if (await this.#isCarried(local)) this.#names.push(local.name)
   }
 
-  /** Looks for them, which takes much longer than to move them. @param leftOut names that count as local, with all below them. */
-  async find(leftOut: ReadonlySet<string>): Promise<void> {
-    const disk = this.#disk
-    const { folder, survey } = this.#from
-    const kept = new Set(leftOut)
-    await walk(disk, folder, '', async (name, stats) => {
-      if (name.startsWith('.lyre-') || (await isForward(disk, folder, name, stats))) return false
-      if (kept.has(name.slice(0, Math.max(0, name.lastIndexOf('/'))))) kept.add(name)
-      const isLocal = async () => kept.has(name) || !(await survey.isOurs(name))
-      const there = await orAbsent(disk.lstat(disk.path.join(this.#to.folder, name)))
-      if (there === undefined) {
-        if (!(await isLocal())) return stats.isDirectory()
-        this.#names.push(name)
-      } else if (stats.isDirectory() || there.isDirectory()) {
-        return stats.isDirectory() && there.isDirectory()
-      } else if (stats.mtimeMs > there.mtimeMs && !(await this.#to.survey.isOurs(name))) {
-        // Programs of both versions have written it, and the later one counts.
-        if (await isLocal()) this.#names.push(name)
-      }
-      return false
-    })
-  }
-
-  /** Moves what find() has found. Resolves when that would survive a power cut. */
+  /** Moves what find() has found. @throws the first error, after all others have moved. A cache may stay. */
   async move(): Promise<void> {
-    const disk = this.#disk
-    const { join, dirname } = disk.path
-    const changed = new Set<string>()
-    for (const name of this.#names) {
-      if (!(await this.#makeFoldersOf(name, changed))) continue
-      const [from, to] = [join(this.#from.folder, name), join(this.#to.folder, name)]
-      await changeFolder(disk, dirname(from), async () => {
-        await changeFolder(disk, dirname(to), () => orAbsent(disk.rename(from, to)))
-        // Nothing is lost without it, and a full disk must not hold up a return.
-        await disk.symlink(forwardOf(name), from).catch(() => undefined)
-      })
-      changed.add(dirname(from)).add(dirname(to))
+    const { store, disk } = this.#home
+    const { from, to } = this.#carrying
+    const moves = new Map<string, Move>()
+    const errors = new Map<string, unknown>()
+    const prepare = async (name: string): Promise<void> => {
+      const move = { from: from.pathOf(name), to: to.pathOf(name), link: linkTo(CURRENT, name) }
+      if ((await store.look(move.from)) === undefined) return
+      if (!(await makeFoldersAbove(disk, to.folder, name, from.folder))) return
+      if (!(await isSameFile(disk, move.from, move.to))) {
+        if (await this.#isFile(name)) await this.#aside.clear(to.folder, name, move.from)
+      }
+      moves.set(name, move)
     }
-    for (const folder of changed) await orAbsent(disk.sync(folder))
+    for (const name of this.#names) await prepare(name).catch((error) => errors.set(name, error))
+    const failed = await moveAll(store, [...moves.values()])
+    for (const [name, move] of moves) if (failed.has(move)) errors.set(name, failed.get(move))
+    for (const [name, error] of errors) if (!(await from.isCache(name))) throw error
   }
 
-  /** @returns false if the other version has a file or link in place of a folder. A link could lead anywhere. */
-  async #makeFoldersOf(name: string, changed: Set<string>): Promise<boolean> {
-    const disk = this.#disk
-    const { join, dirname } = disk.path
-    for (let end = name.indexOf('/'); end > 0; end = name.indexOf('/', end + 1)) {
-      const path = join(this.#to.folder, name.slice(0, end))
-      const there = await orAbsent(disk.lstat(path))
-      if (there?.isDirectory() === false) return false
-      if (there !== undefined) continue
-      const { mode } = await disk.lstat(join(this.#from.folder, name.slice(0, end)))
-      await changeFolder(disk, dirname(path), () => disk.mkdir(path))
-      await disk.chmod(path, (mode & 0o777) | 0o700)
-      changed.add(dirname(path))
+  async #isFile(name: string): Promise<boolean> {
+    return (await this.#home.store.look(this.#carrying.from.pathOf(name)))?.kind !== 'folder'
+  }
+
+  async #isCarried({ name, stats }: LocalEntry): Promise<boolean> {
+    const { disk } = this.#home
+    const { from, to, data, kept, others } = this.#carrying
+    if (data.has(name)) return false
+    if (!isWithin(name, kept)) {
+      if (others === 'none' || to.isShipped(name)) return false
+      if (others === 'added' && from.isShipped(name)) return false
+      // Python would take the folder with the cache for the package that the version has removed.
+      if (!(await to.survey.isFolder(parentOf(name))) && (await from.isCache(name))) return false
     }
-    return true
+    const database = stats.isFile() ? databaseOf(name) : undefined
+    if (database && (await to.survey.look(database))?.kind === 'file') return false
+    const there = await orAbsent(disk.lstat(to.pathOf(name)))
+    if (there === undefined || there.ino === stats.ino) return true
+    if (stats.isDirectory() || there.isDirectory() || to.isShipped(name)) return false
+    // Programs of both versions have written it. The earlier file is put aside.
+    return stats.mtimeMs > there.mtimeMs
   }
-}
-
-/** Visits the entries below a folder. `visit` returns whether to look into one. */
-async function walk(
-  disk: Disk,
-  root: string,
-  prefix: string,
-  visit: (name: string, stats: DiskStats) => Promise<boolean>,
-): Promise<void> {
-  const { join } = disk.path
-  const names = ((await orAbsent(disk.readdir(join(root, prefix)))) ?? []).map(
-    (one) => prefix + one,
-  )
-  for (const name of names) {
-    const stats = await orAbsent(disk.lstat(join(root, name)))
-    if (stats !== undefined && (await visit(name, stats))) await walk(disk, root, `${name}/`, visit)
-  }
-}
-
-/** Changes a folder, which keeps the mode and the date of its version. Only its owner can set them. */
-async function changeFolder(disk: Disk, folder: string, act: () => Promise<unknown>) {
-  const { mode, mtimeMs } = await disk.lstat(folder)
-  const isLocked = (mode & OWNER_WRITES) === 0
-  if (isLocked) await disk.chmod(folder, (mode & 0o7777) | OWNER_WRITES)
-  try {
-    await act()
-  } finally {
-    if (isLocked) await disk.chmod(folder, mode & 0o7777)
-    await disk.utimes(folder, mtimeMs / 1_000, mtimeMs / 1_000).catch(() => undefined)
-  }
-}
-
-function forwardOf(name: string): string {
-  return `${'../'.repeat(name.split('/').length)}${CURRENT}/${name}`
-}
-
-async function isForward(disk: Disk, root: string, name: string, stats: DiskStats) {
-  if (!stats.isSymbolicLink()) return false
-  return (await orAbsent(disk.readlink(disk.path.join(root, name)))) === forwardOf(name)
 }

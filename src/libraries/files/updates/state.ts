@@ -42,8 +42,10 @@ export interface Pending {
   readonly version: Version
   /** How often the trial has begun. */
   readonly attempts: number
-  /** What the publisher could not offer. This machine keeps its copies. */
+  /** What moves along with the switch: our copies of what the publisher could not offer, and shipped databases that are in use. */
   readonly leftOut: readonly string[]
+  /** Set for a return from a version that could not become visible. It has not failed. */
+  readonly isUntried?: true | undefined
 }
 
 /** The versions of one offer in one folder. */
@@ -56,6 +58,8 @@ export interface UpdateState {
   readonly current?: Version | undefined
   readonly previous?: Version | undefined
   readonly pending?: Pending | undefined
+  /** All paths that have ever been data of the application. A folder may end with `/`. */
+  readonly data?: readonly string[] | undefined
   /** The oldest first. */
   readonly failed: readonly (Version & { readonly reason: string })[]
 }
@@ -114,7 +118,7 @@ export function decodeState(text: string, path: string): UpdateState | undefined
   } catch {
     return undefined
   }
-  const { version, key, name, from, current, previous, pending, failed } = stored
+  const { version, key, name, from, current, previous, pending, data, failed } = stored
   if (typeof version === 'number' && version > FORMAT_VERSION) {
     throw new UsageError(`a later version of Lyre has written ${path}: update Lyre`)
   }
@@ -124,9 +128,10 @@ export function decodeState(text: string, path: string): UpdateState | undefined
     groupOfOffer(key) !== undefined &&
     [current, previous].every((one) => one === undefined || isVersion(one)) &&
     (pending === undefined || isPending(pending)) &&
+    (data === undefined || (Array.isArray(data) && data.every(isDataPath))) &&
     Array.isArray(failed) &&
     failed.every((one) => isVersion(one) && isText(one.reason))
-  return isRight ? { key, name, from, current, previous, pending, failed } : undefined
+  return isRight ? { key, name, from, current, previous, pending, data, failed } : undefined
 }
 
 function isPending(pending: Pending | null): boolean {
@@ -147,6 +152,10 @@ function isVersion(version: Version | null): boolean {
     (replaces === undefined || readLineage(replaces) !== undefined) &&
     (release === undefined || readRelease(release) !== undefined)
   )
+}
+
+function isDataPath(path: unknown): boolean {
+  return typeof path === 'string' && !/(^|\/)\.{0,2}\/|(^|\/)\.{1,2}$|^$/.test(path)
 }
 
 function isText(value: unknown): boolean {

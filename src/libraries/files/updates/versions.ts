@@ -1,33 +1,18 @@
-// The versions of one offer on the disk. One rename switches from one to another:
-//
-//   TO/app -> .lyre-SERIES/current/app
-//   TO/.lyre-SERIES/current -> ID
-//   TO/.lyre-SERIES/ID/app/...
-//   TO/.lyre-SERIES/state.json
-//
-// Each function can be called again after a crash or an error.
+// The lock and the state of a home, and the links that make one of its versions visible. Each function can be called again after a crash
+// or an error.
 
 import { utf8 } from '../../../../protocol/base/bytes.ts'
-import { seriesOf } from '../../../../protocol/files/files.ts'
-import { closeAfter, codeOf, type Disk, isMissing, type Storage, UsageError } from '../../kit.ts'
+import { closeAfter, codeOf, type Disk, type Storage, UsageError } from '../../kit.ts'
 import type { FileStore } from '../store.ts'
 import { isFull } from '../target/failures.ts'
-import { markOf, recordName } from '../target/record.ts'
-import { Survey } from '../target/survey.ts'
-import { CURRENT, LocalFiles, orAbsent } from './local-files.ts'
-import {
-  decodeState,
-  encodeState,
-  FOUND,
-  leftIn,
-  type UpdateState,
-  type Version,
-  visibleIn,
-} from './state.ts'
+import { markOf } from '../target/record.ts'
+import { OWNER, orAbsent, USUAL_MODES } from './entries.ts'
+import { CURRENT, Home, nameOf, OWN_START } from './home.ts'
+import { Originals, type Served } from './originals.ts'
+import { decodeState, encodeState, type UpdateState, type Version } from './state.ts'
 
 const HOME = /^\.lyre-[\da-f]{8}$/
-/** The folder of a version, or the link to it that is ready to become the current one. */
-const VERSION_ENTRY = /^([\da-f]{16}|found)(?:\.link)?$/
+const TREE = /^(?:[\da-f]{16}|found)$/
 /** By this much the state can grow on a full disk. */
 const SPARE_BYTES = 4_096
 
@@ -53,39 +38,48 @@ export function isDiskFull(error: unknown): boolean {
   return isFull((error as Error | undefined)?.cause ?? error)
 }
 
-/** The folder `TO/.lyre-SERIES`, and the links that lead into it. */
+/** The folder `TO/.lyre-MARK`, and the links that lead into it. */
 export class Versions {
+  readonly home: Home
+  readonly originals: Originals
   readonly #tools: VersionsDisk
   readonly #disk: Disk
   readonly #to: string
-  readonly #name: string
-  readonly #home: string
   #unlock: (() => void) | undefined
 
   /** @param to an absolute path. */
   constructor(tools: VersionsDisk, to: string, home: string) {
+    this.home = new Home(tools.store, to, home)
+    this.originals = new Originals(this.home)
     this.#tools = tools
     this.#disk = tools.store.disk
     this.#to = to
-    this.#name = home
-    this.#home = this.#disk.path.join(to, home)
   }
 
-  /** Where the files of a version are. */
-  folderOf(version: Version): string {
-    return this.#at(nameOf(version))
+  /** The encoded manifest of the current or the previous version, if it is available. It needs no lock. */
+  manifestOf(version: Version): Promise<Uint8Array | undefined> {
+    return this.originals.manifestOf(version)
+  }
+
+  /** What this machine can send of such a version. It needs no lock. */
+  serve(version: Version): Promise<Served | undefined> {
+    return this.originals.serve(version)
   }
 
   /** Creates the folder, and keeps other programs out. @throws UsageError if one is in it. */
   async lock(): Promise<void> {
     const disk = this.#disk
     // The user may have removed the folder, with its lock.
-    if ((await orAbsent(disk.lstat(this.#home))) === undefined) this.unlock()
+    if ((await orAbsent(disk.lstat(this.home.path))) === undefined) this.unlock()
     if (this.#unlock !== undefined) return
-    await disk.mkdir(this.#home, { recursive: true })
+    await makeOpenFolder(disk, this.home.path)
+    // A strict umask of an earlier Lyre, or a crash before the mode was set, would hide all versions.
+    if (((await disk.stat(this.home.path)).mode & 0o777) === OWNER) {
+      await disk.chmod(this.home.path, USUAL_MODES.folder).catch(() => undefined)
+    }
     await disk.sync(this.#to)
     try {
-      this.#unlock = this.#tools.storage?.folder(this.#home).claim() ?? (() => {})
+      this.#unlock = this.#tools.storage?.folder(this.home.path).claim() ?? (() => {})
     } catch (error) {
       // No other program has the lock then, and a version that has filled the disk must be able to fail.
       if (isDiskFull(error)) return
@@ -113,7 +107,7 @@ export class Versions {
   /** The visible version, as far as its link tells. */
   async linked(): Promise<Version | undefined> {
     const id = await orAbsent(this.#disk.readlink(this.#at(CURRENT)))
-    return id !== undefined && VERSION_ENTRY.test(id) ? { id, at: 0 } : undefined
+    return id !== undefined && TREE.test(id) ? { id, at: 0 } : undefined
   }
 
   /** Stores the state. It takes room for the next one in advance, because a broken version may fill the disk. */
@@ -127,7 +121,7 @@ export class Versions {
       await file.sync()
     })
     await disk.rename(draft, this.#at('state.json'))
-    await disk.sync(this.#home)
+    await disk.sync(this.home.path)
     await unlessFull(disk.writeFile(draft, new Uint8Array(bytes.length + SPARE_BYTES)))
   }
 
@@ -160,106 +154,55 @@ export class Versions {
     return found
   }
 
-  /** Makes the disk show the version that the state names. Resolves when that would survive a power cut. */
-  async show(state: UpdateState): Promise<void> {
-    const disk = this.#disk
-    const [visible, left] = [visibleIn(state), leftIn(state)]
-    if (state.pending?.kind === 'trial' && left !== undefined) {
-      await this.#takeOver(state.key, left, await this.#namesIn(visible))
-      // The way back needs no room then.
-      await unlessFull(this.#prepare(left))
-    }
-    if (state.pending?.kind === 'return' && visible !== undefined) await this.revive(visible)
-    const local = await this.#localFiles(state, visible, left)
+  /** Lets `TO/name` lead into the visible version. @param vacate moves away what has the name. */
+  async replaceByLink(name: string, vacate: () => Promise<void>): Promise<void> {
+    const link = this.#at('top.link')
+    await this.#link(this.#targetOf(name), link)
+    await vacate()
+    await this.#disk.rename(link, this.#disk.path.join(this.#to, name))
+  }
+
+  /** The way back to this version needs no room then. */
+  prepareReturn(version: Version): Promise<void> {
+    return unlessFull(this.#prepare(version))
+  }
+
+  /** Lets the link `current` lead to a version. */
+  async point(version: Version): Promise<void> {
+    if (isSame(await this.linked(), version)) return
+    await this.#disk.rename(await this.#prepare(version), this.#at(CURRENT))
+  }
+
+  /** Makes a version visible, or none. */
+  async switchTo(version: Version | undefined): Promise<void> {
     // New names lead nowhere until the switch, so they appear together.
+    await this.#addLinks(version)
+    if (version === undefined) await this.#disk.rm(this.#at(CURRENT), { force: true })
+    else await this.point(version)
+    await this.#disk.sync(this.home.path)
+  }
+
+  /** Gives `TO` the names that the visible version has after local files have moved. */
+  async finishSwitch(visible: Version | undefined, left: Version | undefined): Promise<void> {
+    const disk = this.#disk
     await this.#addLinks(visible)
-    if (visible === undefined) await disk.rm(this.#at(CURRENT), { force: true })
-    else await this.#switchTo(visible)
-    await local?.move()
-    await disk.sync(this.#home)
-    await this.#addLinks(visible)
-    const names = await this.#namesIn(visible)
-    for (const name of await this.#namesIn(left)) {
+    const names = await this.namesIn(visible)
+    for (const name of await this.namesIn(left)) {
       if (names.includes(name) || !(await this.#isOurLink(name))) continue
       await disk.unlink(disk.path.join(this.#to, name))
       await disk.sync(this.#to)
     }
   }
 
-  /** Moves what the former version has written until the trial stopped it. */
-  async collect(state: UpdateState): Promise<void> {
-    await (await this.#localFiles(state, visibleIn(state), leftIn(state)))?.move()
-  }
-
-  /** Moves what a program has written that ran on in the previous version, before that is removed. */
-  async collectPrevious(state: UpdateState): Promise<void> {
-    await (await this.#localFiles(state, state.current, state.previous))?.move()
-  }
-
-  /** Prepares a version that was visible before to become visible again. */
-  async revive(version: Version): Promise<void> {
-    await LocalFiles.removeForwards(this.#disk, this.folderOf(version))
-  }
-
-  /** Removes all versions but these. */
-  async keepOnly(versions: readonly (Version | undefined)[]): Promise<void> {
-    const kept = [...versions, await this.linked()].map((version) => version && nameOf(version))
-    for (const name of await this.#disk.readdir(this.#home)) {
-      const [, version] = VERSION_ENTRY.exec(name) ?? []
-      if (version !== undefined && !kept.includes(version)) await this.#remove(this.#at(name))
-    }
-  }
-
-  async #localFiles(
-    state: UpdateState,
-    visible: Version | undefined,
-    left: Version | undefined,
-  ): Promise<LocalFiles | undefined> {
-    if (visible === undefined || left === undefined) return undefined
-    const sideOf = async (version: Version) => {
-      const folder = this.folderOf(version)
-      return { folder, survey: await Survey.of(this.#tools.store, folder, seriesOf(state.key)) }
-    }
-    const local = new LocalFiles(this.#disk, await sideOf(left), await sideOf(visible))
-    await local.find(new Set(state.pending?.leftOut))
-    return local
-  }
-
-  /** Makes what is in the way of a new version a part of the version before it. */
-  async #takeOver(key: string, left: Version, names: readonly string[]): Promise<void> {
-    const disk = this.#disk
-    const { join, isAbsolute } = disk.path
-    const folder = this.folderOf(left)
-    const strangers = await this.inTheWay(names)
-    if (strangers.length === 0) return
-    await disk.mkdir(folder, { recursive: true })
-    await this.#switchTo(left)
-    if (left.id === FOUND.id) {
-      const fileName = recordName(seriesOf(key))
-      await orAbsent(disk.rename(join(this.#to, fileName), join(folder, fileName)))
-    }
-    for (const { name, isLink } of strangers) {
-      const [path, place, link] = [join(this.#to, name), join(folder, name), this.#at('top.link')]
-      await this.#link(this.#targetOf(name), link)
-      await this.#remove(place)
-      if (isLink) {
-        const target = await disk.readlink(path)
-        await disk.symlink(isAbsolute(target) ? target : `../../${target}`, place)
-        await disk.sync(folder)
-      } else await disk.rename(path, place)
-      await disk.rename(link, path)
-    }
-    await disk.sync(folder)
-  }
-
-  async #switchTo(version: Version): Promise<void> {
-    if ((await this.linked())?.id === nameOf(version)) return
-    await this.#disk.rename(await this.#prepare(version), this.#at(CURRENT))
+  /** The names at the top of a version, without those of Lyre's own files. */
+  async namesIn(version: Version | undefined): Promise<string[]> {
+    const names = version && (await orAbsent(this.#disk.readdir(this.#at(nameOf(version)))))
+    return (names ?? []).filter((name) => !name.startsWith(OWN_START))
   }
 
   /** @returns the path of a link to the version. */
   async #prepare(version: Version): Promise<string> {
-    const path = `${this.folderOf(version)}.link`
+    const path = this.#at(`${nameOf(version)}.link`)
     const target = await orAbsent(this.#disk.readlink(path))
     if (target !== nameOf(version)) await this.#link(nameOf(version), path)
     return path
@@ -267,19 +210,13 @@ export class Versions {
 
   async #addLinks(version: Version | undefined): Promise<void> {
     const disk = this.#disk
-    for (const name of await this.#namesIn(version)) {
+    for (const name of await this.namesIn(version)) {
       const path = disk.path.join(this.#to, name)
       if ((await orAbsent(disk.lstat(path))) === undefined) {
         await disk.symlink(this.#targetOf(name), path)
       }
     }
     await disk.sync(this.#to)
-  }
-
-  /** The names at the top of a version, without those of Lyre's own files. */
-  async #namesIn(version: Version | undefined): Promise<string[]> {
-    const names = version && (await orAbsent(this.#disk.readdir(this.folderOf(version))))
-    return (names ?? []).filter((name) => !name.startsWith(this.#name))
   }
 
   async #isOurLink(name: string): Promise<boolean> {
@@ -293,26 +230,12 @@ export class Versions {
     await this.#disk.symlink(target, path)
   }
 
-  /** Also removes folders that may not be written. */
-  async #remove(path: string): Promise<void> {
-    const disk = this.#disk
-    try {
-      await disk.rm(path, { recursive: true, force: true })
-    } catch (error) {
-      if (isMissing(error)) return
-      if (!(await disk.lstat(path)).isDirectory()) throw error
-      await disk.chmod(path, 0o700)
-      for (const name of await disk.readdir(path)) await this.#remove(disk.path.join(path, name))
-      await disk.rmdir(path)
-    }
-  }
-
   #targetOf(name: string): string {
-    return `${this.#name}/${CURRENT}/${name}`
+    return `${this.home.name}/${CURRENT}/${name}`
   }
 
   #at(name: string): string {
-    return this.#disk.path.join(this.#home, name)
+    return this.home.at(name)
   }
 }
 
@@ -321,8 +244,16 @@ export function isSame(one: Version | undefined, other: Version): boolean {
   return one !== undefined && nameOf(one) === nameOf(other)
 }
 
-function nameOf({ id }: Version): string {
-  return id.slice(0, 16)
+/** Makes a folder and its parents, so that all users can pass them whatever the umask is. */
+async function makeOpenFolder(disk: Disk, path: string): Promise<void> {
+  const parent = disk.path.dirname(path)
+  if ((await orAbsent(disk.stat(path)))?.isDirectory()) return
+  if (parent !== path) await makeOpenFolder(disk, parent)
+  await disk.mkdir(path, { recursive: true })
+  const { mode } = await disk.stat(path)
+  // A disk without modes refuses this.
+  await disk.chmod(path, (mode & 0o7777) | USUAL_MODES.folder).catch(() => undefined)
+  await disk.sync(parent)
 }
 
 async function unlessFull(act: Promise<unknown>): Promise<void> {

@@ -1,0 +1,116 @@
+// Makes the tree of a version: a copy of its originals that shares no file with them, with what the operator has changed.
+
+import { type DiskStats, forEachAtOnce } from '../../kit.ts'
+import { AttributeWriter } from '../target/attributes.ts'
+import { isWithin } from '../target/names.ts'
+import type { EntryState } from '../target/record.ts'
+import { copyFile, copyOwner, OWNER, USUAL_MODES } from './entries.ts'
+import type { Home } from './home.ts'
+import type { Plan } from './plan.ts'
+import { Tree } from './tree.ts'
+
+const OWNER_READS = 0o400
+/** Setuid, setgid and the sticky bit. */
+const SPECIAL = 0o7000
+
+/** What a tree is made from. */
+export interface Materials {
+  readonly plan: Plan
+  readonly originals: string
+  readonly left: Tree
+  /** What the publisher could not offer. The copies of the left tree move here with the switch. */
+  readonly leftOut: ReadonlySet<string>
+}
+
+/**
+ * Writes a tree into a new folder, and resolves when it would survive a power cut.
+ * @returns the content of the local entries that it has taken from the left tree.
+ */
+export async function buildTree(
+  home: Home,
+  folder: string,
+  { plan, originals, left, leftOut }: Materials,
+): Promise<Map<string, unknown>> {
+  const { store, disk, mark } = home
+  // Other users must not get in while entries change their owners.
+  await disk.mkdir(folder, OWNER)
+  const tree = await Tree.of(store, folder, mark)
+  const attributes = new AttributeWriter(store, folder, mark)
+  const own = await disk.lstat(folder)
+  const unsynced = [folder]
+  /** Modes that would keep the owner from writing or syncing an entry. */
+  const lateModes = new Map<string, number>()
+  const finish = async (state: EntryState, former: DiskStats | undefined, mode: number) => {
+    const path = tree.pathOf(state.name)
+    const needed = state.kind === 'folder' ? OWNER : OWNER_READS
+    if (former !== undefined && (former.uid !== own.uid || former.gid !== own.gid)) {
+      await copyOwner(disk, path, former)
+    }
+    await attributes.set(path, { mode: mode | needed, modifiedAt: state.modifiedAt })
+    if ((mode & needed) !== needed) lateModes.set(path, mode)
+    unsynced.push(path)
+  }
+  const write = async (state: EntryState): Promise<void> => {
+    const { name, kind, content = '' } = state
+    const [path, original] = [tree.pathOf(name), store.join(originals, name)]
+    if (kind === 'link') {
+      await disk.symlink(content, path)
+      return await attributes.dateLink(path, state.modifiedAt)
+    }
+    const { mode = OWNER } = state
+    const readable = kind === 'folder' ? 0o500 : OWNER_READS
+    if ((mode & readable) !== readable) await disk.chmod(original, mode | readable)
+    await (kind === 'folder' ? disk.mkdir(path) : copyFile(store, original, path))
+    const stats = plan.former.get(name)
+    const former = (kind === 'folder' ? stats?.isDirectory() : stats?.isFile()) ? stats : undefined
+    await finish(state, former, modeOf(state, former, left))
+  }
+  const folders = plan.written.filter(({ kind }) => kind === 'folder')
+  for (const state of folders) await write(state)
+  await forEachAtOnce(plan.written.slice(folders.length), write)
+  const copies = new Map<string, unknown>()
+  for (const name of plan.copied) {
+    const [from, to, former] = [left.pathOf(name), tree.pathOf(name), plan.former.get(name)]
+    if (former?.isFile()) {
+      await copyFile(store, from, to)
+      const modifiedAt = Math.floor(former.mtimeMs)
+      await finish({ name, kind: 'file', modifiedAt }, former, former.mode & 0o7777)
+    } else await disk.symlink(await disk.readlink(from), to)
+    copies.set(name, await tree.contentOf(name))
+  }
+  await forEachAtOnce(folders, ({ name, modifiedAt }) =>
+    attributes.set(tree.pathOf(name), { modifiedAt }),
+  )
+  for (const state of plan.shipped) {
+    tree.record.settle({ ...state, mode: state.mode ?? left.record.modeOf(state.name, state.kind) })
+  }
+  for (const name of left.record.names()) {
+    if (isWithin(name, leftOut)) tree.record.adopt(left.record, name)
+  }
+  await tree.record.save()
+  await tree.writeCopies(copies)
+  for (const [path, mode] of [...lateModes].reverse()) {
+    if (mode & OWNER_READS) await attributes.set(path, { mode })
+  }
+  await attributes.set(folder, { mode: USUAL_MODES.folder })
+  await store.syncAll(unsynced)
+  for (const [path, mode] of [...lateModes].reverse()) {
+    if (!(mode & OWNER_READS)) await attributes.set(path, { mode })
+  }
+  return copies
+}
+
+/** The mode that the operator has given the former entry, or else the last one from the publisher. */
+function modeOf(state: EntryState, former: DiskStats | undefined, { record }: Tree): number {
+  const { name, kind, content } = state
+  const published = state.mode ?? record.modeOf(name, kind) ?? USUAL_MODES[kind]
+  if (former === undefined) return published
+  const states = record.statesOf(name, kind)
+  const mode = former.mode & 0o777
+  const isOurs =
+    states.some((one) => one.mode === mode) ||
+    (!record.hasModeOf(name, kind) && mode === USUAL_MODES[kind])
+  // Other content must not run with the rights that were given to this one.
+  const isSame = kind === 'folder' || states.some((one) => one.content === content)
+  return (isOurs ? published : mode) | (isSame ? former.mode & SPECIAL : 0)
+}

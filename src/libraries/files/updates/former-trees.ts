@@ -1,0 +1,136 @@
+// The trees that are no longer visible. Their local entries are put aside, and they stay as long as a program runs from them.
+
+import type { Aside } from './aside.ts'
+import type { DataPaths } from './data.ts'
+import { changeFolder, databaseOf, foldersAbove, readList, removeAll } from './entries.ts'
+import { CURRENT, type Home, OWN_START } from './home.ts'
+import { leadsInto, listPrograms, type Program } from './programs.ts'
+import type { Tree } from './tree.ts'
+
+/** The tree of a version. One with a number has made way for a clean tree of the same version. */
+const TREE = /^(?:[\da-f]{16}|found)(?:\.\d+)?$/
+/** The processes that were started while a tree was visible. */
+const USERS = `${OWN_START}users`
+/** How many removed trees have a link in their place, for programs that /proc does not show. */
+const FORWARDS_MAX = 8
+
+/** The trees of a home, apart from the visible one. */
+export class FormerTrees {
+  readonly #home: Home
+  readonly #aside: Aside
+
+  constructor(home: Home, aside: Aside) {
+    this.#home = home
+    this.#aside = aside
+  }
+
+  /** The names of all trees. */
+  async list(): Promise<string[]> {
+    return (await this.#entries('folder')).map(({ name }) => name)
+  }
+
+  /** Call it before a tree is left. It notes the programs that were started through the names in `TO`, which then lead elsewhere. */
+  async noteUsers(tree: string, tops: readonly string[]): Promise<void> {
+    const home = this.#home
+    const { disk } = home
+    const programs = await listPrograms(disk)
+    if (programs.length === 0) return
+    const roots = [home.to, await disk.realpath(home.to), home.at(CURRENT)]
+    const paths = roots.flatMap((root) => tops.map((top) => disk.path.join(root, top)))
+    const others = (await this.list()).filter((name) => name !== tree)
+    const earlier = (await Promise.all(others.map((name) => this.#usersOf(name)))).flat()
+    const ids = programs
+      .filter((program) => paths.some((path) => leadsInto(program.arguments, path)))
+      .map(({ id }) => id)
+      .filter((id) => !earlier.includes(id))
+    // No program outlives a power cut, so this needs no sync.
+    if (ids.length > 0) await disk.writeFile(home.at(tree, USERS), JSON.stringify(ids))
+  }
+
+  async isInUse(tree: string, programs: readonly Program[]): Promise<boolean> {
+    const folder = await this.#home.disk.realpath(this.#home.at(tree))
+    const users = await this.#usersOf(tree)
+    return programs.some(
+      (program) =>
+        users.includes(program.id) || leadsInto([...program.paths, ...program.arguments], folder),
+    )
+  }
+
+  /** Puts the local entries of a tree aside. With `removes`, the rest goes. An entry that cannot move stays. */
+  async clean(
+    tree: Tree,
+    visible: Tree | undefined,
+    data: DataPaths,
+    removes: boolean,
+  ): Promise<void> {
+    const home = this.#home
+    const treeName = home.disk.path.basename(tree.folder)
+    const enters = async (name: string): Promise<boolean> =>
+      data.isAbove(name) ||
+      (visible !== undefined &&
+        (await visible.survey.isFolder(name)) &&
+        !(await tree.isCache(name)))
+    const { locals, strays } = await tree.scan({ enters, isQuick: !removes })
+    const copies = await tree.readCopies()
+    const names = removes ? [...strays] : []
+    for (const { name, hasCompanions } of locals) {
+      const isCopy = copies.has(name) && copies.get(name) === (await tree.contentOf(name))
+      if (hasCompanions || !isCopy) names.push(name)
+    }
+    const stuck = await this.#aside.takeFrom(treeName, names)
+    if (!removes) return
+    if (stuck.length > 0) return await this.#removeExcept(tree, new Set(stuck), '')
+    // Half a tree without its record would look local.
+    const trash = home.at(`${treeName}.draft`)
+    await removeAll(home.disk, trash)
+    await home.disk.rename(tree.folder, trash)
+    if (!treeName.includes('.'))
+      await home.disk.symlink(CURRENT, tree.folder).catch(() => undefined)
+    await home.disk.sync(home.path)
+    await removeAll(home.disk, trash)
+  }
+
+  /** Frees the name of a tree. A program that runs in it keeps its working folder and its open files. */
+  async makeWay(tree: string): Promise<void> {
+    const home = this.#home
+    const there = await home.store.look(home.at(tree))
+    if (there?.kind !== 'folder') return await home.store.remove(home.at(tree))
+    const taken = await home.disk.readdir(home.path)
+    let count = 1
+    while (taken.includes(`${tree}.${count}`)) count++
+    await home.disk.rename(home.at(tree), home.at(`${tree}.${count}`))
+  }
+
+  /** Removes the oldest of the links in place of trees. */
+  async limitForwards(): Promise<void> {
+    const links = (await this.#entries('link')).sort((one, other) => other.at - one.at)
+    for (const { name } of links.slice(FORWARDS_MAX))
+      await this.#home.disk.unlink(this.#home.at(name))
+  }
+
+  async #entries(kind: string): Promise<{ name: string; at: number }[]> {
+    const home = this.#home
+    const entries = []
+    for (const name of await home.disk.readdir(home.path)) {
+      const entry = TREE.test(name) ? await home.store.look(home.at(name)) : undefined
+      if (entry?.kind === kind) entries.push({ name, at: entry.modifiedAt })
+    }
+    return entries
+  }
+
+  #usersOf(tree: string): Promise<string[]> {
+    return readList(this.#home.disk, this.#home.at(tree, USERS))
+  }
+
+  async #removeExcept(tree: Tree, stuck: ReadonlySet<string>, prefix: string): Promise<void> {
+    const { disk } = this.#home
+    const above = new Set([...stuck].flatMap(foldersAbove))
+    const folder = tree.pathOf(prefix)
+    for (const name of (await disk.readdir(folder)).map((one) => prefix + one)) {
+      if (name.startsWith(OWN_START) || stuck.has(name) || stuck.has(databaseOf(name) ?? ''))
+        continue
+      if (above.has(name)) await this.#removeExcept(tree, stuck, `${name}/`)
+      else await changeFolder(disk, folder, () => removeAll(disk, tree.pathOf(name)))
+    }
+  }
+}

@@ -1,0 +1,160 @@
+// The versions as they were published. No program runs from them, so they can share files, and peers get their pieces from them.
+
+import { concatenate } from '../../../../protocol/base/bytes.ts'
+import { sortOutPlain } from '../../../../protocol/files/file-names.ts'
+import {
+  bytesToId,
+  decodeManifest,
+  encodeManifest,
+  type FileEntry,
+  idToBytes,
+  type Manifest,
+  piecesOf,
+  plainManifestIn,
+} from '../../../../protocol/files/files.ts'
+import { PieceSet } from '../../../../protocol/files/piece-set.ts'
+import { PieceTable } from '../../../../protocol/files/piece-table.ts'
+import { forEachAtOnce } from '../../kit.ts'
+import type { Holding } from '../holding.ts'
+import { type EntryState, WriteRecord } from '../target/record.ts'
+import { copyFile, hashesOf, OWNER, orAbsent, USUAL_MODES } from './entries.ts'
+import { type Home, nameOf, placeOf } from './home.ts'
+import type { Version } from './state.ts'
+
+/** The part of a holding that comes from the disk. */
+export type Served = Pick<Holding, 'manifest' | 'held' | 'read' | 'release'>
+
+/** The originals and manifests in a home. A version that an earlier Lyre has installed has neither. */
+export class Originals {
+  readonly #home: Home
+
+  constructor(home: Home) {
+    this.#home = home
+  }
+
+  folderOf(version: Version): string {
+    return this.#home.at(`${nameOf(version)}.original`)
+  }
+
+  async has(version: Version): Promise<boolean> {
+    return (await this.#home.store.look(this.folderOf(version))) !== undefined
+  }
+
+  /** Makes the folder for a fetch, with copies of the files in these trees that may be right. The fetch checks them. */
+  async begin(version: Version, { files }: Manifest, trees: readonly string[]): Promise<void> {
+    const { store, disk } = this.#home
+    const folder = this.folderOf(version)
+    if (await this.has(version)) return
+    await disk.mkdir(folder, OWNER)
+    const copy = async ({ name, bytes }: FileEntry): Promise<void> => {
+      for (const tree of trees) {
+        const [from, to] = [store.join(tree, name), store.join(folder, name)]
+        const stats = await orAbsent(disk.stat(from))
+        if (!stats?.isFile() || stats.size !== bytes) continue
+        await disk.mkdir(disk.path.dirname(to), { recursive: true })
+        await copyFile(store, from, to)
+        return await disk.chmod(to, USUAL_MODES.file)
+      }
+    }
+    await forEachAtOnce(files, (file) => copy(file).catch(() => undefined))
+  }
+
+  async saveManifest(version: Version, encoded: Uint8Array): Promise<void> {
+    const { disk, path } = this.#home
+    if ((await this.#readManifest(version)) === undefined) {
+      await disk.writeFile(this.#manifestPath(version), encoded, { mode: 0o600 })
+    }
+    await disk.sync(this.#manifestPath(version))
+    await disk.sync(path)
+  }
+
+  /** The encoded manifest whose hash is the id of the version, if it is available. */
+  async manifestOf(version: Version): Promise<Uint8Array | undefined> {
+    const stored = await this.#readManifest(version)
+    if (stored !== undefined) return stored
+    const rebuilt = await this.#rebuildManifest(version).catch(() => undefined)
+    // Rebuilding reads all large files.
+    if (rebuilt !== undefined) await this.saveManifest(version, rebuilt).catch(() => undefined)
+    return rebuilt
+  }
+
+  /** The pieces of a version that are here. Only read() looks at their content. */
+  async serve(version: Version): Promise<Served | undefined> {
+    const { store } = this.#home
+    const manifest = await this.manifestOf(version)
+    if (manifest === undefined) return undefined
+    const { files, hashes } = decodeManifest(manifest)
+    const pieces = new PieceTable({ files, hashes })
+    const held = new PieceSet(pieces.count)
+    const paths: string[] = []
+    await forEachAtOnce(files.entries(), async ([index, file]) => {
+      const path = await this.#find(version, file).catch(() => undefined)
+      if (path === undefined) return
+      paths[index] = path
+      const [first, end] = pieces.rangeOf(index)
+      for (let piece = first; piece < end; piece++) held.add(piece)
+    })
+    const read = async (piece: number): Promise<Uint8Array | undefined> => {
+      const { file, offset, bytes } = pieces.placeOf(piece)
+      const content = await store.read(paths[file] ?? '', offset, bytes).catch(() => undefined)
+      const hash = content && bytesToId(store.hash(content))
+      return hash === bytesToId(pieces.hashOf(piece)) ? content : undefined
+    }
+    return { manifest, held, read, release: store.release }
+  }
+
+  /** The original of a file, or else the file in the tree if it seems unchanged. */
+  async #find(version: Version, file: FileEntry): Promise<string | undefined> {
+    const { store } = this.#home
+    const original = store.join(this.folderOf(version), file.name)
+    if ((await store.look(original))?.bytes === file.bytes) return original
+    const path = this.#home.at(nameOf(version), file.name)
+    const { bytes, modifiedAt } = (await store.look(path)) ?? {}
+    return bytes === file.bytes && modifiedAt === (file.modifiedAt ?? modifiedAt) ? path : undefined
+  }
+
+  async #readManifest(version: Version): Promise<Uint8Array | undefined> {
+    const encoded = await this.#home.disk
+      .readFile(this.#manifestPath(version))
+      .catch(() => undefined)
+    return encoded && this.#isOf(version, encoded) ? encoded : undefined
+  }
+
+  /** The record of a tree has the entries in the order of the manifest. It lacks what the publisher has left out. */
+  async #rebuildManifest(version: Version): Promise<Uint8Array | undefined> {
+    const { store, mark } = this.#home
+    const folder = this.#home.at(nameOf(version))
+    const record = new WriteRecord(store, folder, mark)
+    await record.load()
+    const all = (kind: string): EntryState[] =>
+      record.names().flatMap((name) => record.statesOf(name, kind).slice(0, 1))
+    const files = all('file').map((state) => ({ ...state, bytes: state.bytes ?? 0 }))
+    const hashes: Uint8Array[] = []
+    for (const { name, bytes, content = '' } of files) {
+      const isSingle = piecesOf(bytes) === 1
+      hashes.push(
+        isSingle ? idToBytes(content) : await hashesOf(store, store.join(folder, name), bytes),
+      )
+    }
+    const links = all('link')
+      .map((state) => ({ ...state, target: state.content ?? '' }))
+      .filter(({ name, target }) => placeOf(name, target) === undefined)
+    const manifest = {
+      files,
+      hashes: concatenate(hashes),
+      folders: all('folder'),
+      links,
+      leftOut: [],
+    }
+    const whole = encodeManifest(manifest as Manifest, sortOutPlain(files).plain.length)
+    return [whole, plainManifestIn(whole)].find((encoded) => this.#isOf(version, encoded))
+  }
+
+  #isOf({ id }: Version, encoded: Uint8Array): boolean {
+    return bytesToId(this.#home.store.hash(encoded)).startsWith(id)
+  }
+
+  #manifestPath(version: Version): string {
+    return this.#home.at(`${nameOf(version)}.manifest`)
+  }
+}

@@ -1,0 +1,118 @@
+// Decides what becomes of the local entries of the visible tree when a version comes. It changes nothing.
+
+import type { Manifest } from '../../../../protocol/files/files.ts'
+import { PieceTable } from '../../../../protocol/files/piece-table.ts'
+import type { DiskStats } from '../../kit.ts'
+import type { FileStore } from '../store.ts'
+import { isWithin } from '../target/names.ts'
+import { contentOf, type EntryState } from '../target/record.ts'
+import { DataPaths } from './data.ts'
+import { databaseOf, foldersAbove } from './entries.ts'
+import { DATA } from './home.ts'
+import type { LocalEntry, Tree } from './tree.ts'
+
+const HASH_BYTES = 32
+const SQLITE_START = 'SQLite format 3\0'
+
+/** The version that comes, and the one before it. */
+export interface Succession {
+  readonly manifest: Manifest
+  readonly left: Tree
+  /** The data paths of the state and of the release. */
+  readonly data: readonly string[]
+  /** Whether the local entries become data. */
+  readonly inherits: boolean
+  /** Whether the left tree had all entries of its record. A plain fetch may have been interrupted. */
+  readonly wasWhole: boolean
+}
+
+/** How the tree of a version differs from its originals. */
+export interface Plan {
+  /** All entries of the version. */
+  readonly shipped: readonly EntryState[]
+  /** Those that the tree gets. */
+  readonly written: readonly EntryState[]
+  /** The entries of the left tree, which have the owners and the modes of the operator. */
+  readonly former: ReadonlyMap<string, DiskStats>
+  /** Changed files and links that the version leaves alone. */
+  readonly copied: readonly string[]
+  /** Changed databases and folders that it leaves alone. They move, because a copy of one in use would be damaged. */
+  readonly moved: readonly string[]
+  /** Local entries that have the content of the version already. */
+  readonly same: readonly string[]
+  /** Local entries that the version would replace. */
+  readonly inTheWay: readonly string[]
+  readonly data: DataPaths
+}
+
+/** Compares the left tree with its record, and with the version. */
+export async function planTree(store: FileStore, succession: Succession): Promise<Plan> {
+  const { manifest, left, inherits, wasWhole } = succession
+  const shipped = statesOf(store, manifest)
+  const wanted = new Map(shipped.map((state) => [state.name, state]))
+  const leftOut = new Set(manifest.leftOut.map(({ name }) => name))
+  const named = new DataPaths(succession.data)
+  const enters = (name: string): boolean =>
+    wanted.get(name)?.kind === 'folder' || named.isAbove(name)
+  const { entries, locals, links } = await left.scan({ enters })
+  // What the version brings, and the folders above that.
+  const renewed = new Set<string>()
+  for (const { name, kind, content } of shipped) {
+    if (left.record.statesOf(name, kind).some((state) => state.content === content)) continue
+    for (const one of [...foldersAbove(name), name]) renewed.add(one)
+  }
+  // A damaged state has lost the data paths, but the tree has their links.
+  const paths = [...links].flatMap(([name, place]) => (place === DATA ? [name] : []))
+  const known = new DataPaths([...paths, ...succession.data])
+  const [copied, moved, same, inTheWay]: [string[], string[], string[], string[]] = [[], [], [], []]
+  for (const local of locals) {
+    const { name, stats, isChanged } = local
+    const state = wanted.get(name)
+    if (known.has(name) || isWithin(name, leftOut)) continue
+    if (state === undefined) {
+      if ((await left.isCache(name)) || wanted.has(databaseOf(name) ?? '')) continue
+      const above = foldersAbove(name)
+      if (above.some((one) => (wanted.get(one)?.kind ?? 'folder') !== 'folder')) inTheWay.push(name)
+      else if ((inherits || named.isAbove(name)) && above.length > 0) {
+        paths.push(stats.isDirectory() ? `${name}/` : name)
+      }
+    } else if (!renewed.has(name)) ((await canCopy(store, left, local)) ? copied : moved).push(name)
+    else if ((await left.survey.judge(state, {})).verdict === 'blocked') inTheWay.push(name)
+    else if (isChanged) same.push(name)
+  }
+  const data = new DataPaths([...paths, ...succession.data])
+  const taken = new Set([...copied, ...moved])
+  const isRemoved = (name: string): boolean => wasWhole && !renewed.has(name) && !entries.has(name)
+  const written = shipped.filter(
+    ({ name }) =>
+      !data.has(name) &&
+      !isWithin(name, taken) &&
+      !moved.includes(databaseOf(name) ?? '') &&
+      !isRemoved(name),
+  )
+  return { shipped, written, former: entries, copied, moved, same, inTheWay, data }
+}
+
+/** The entries of a manifest. Each comes after its folder. */
+function statesOf(store: FileStore, manifest: Manifest): EntryState[] {
+  const pieces = new PieceTable(manifest)
+  const files = manifest.files.map((file, index): EntryState => {
+    const [first, end] = pieces.rangeOf(index)
+    const hashes = manifest.hashes.subarray(HASH_BYTES * first, HASH_BYTES * end)
+    return { ...file, kind: 'file', content: contentOf(store, hashes) }
+  })
+  return [
+    ...manifest.folders.map((folder): EntryState => ({ ...folder, kind: 'folder' })),
+    ...files,
+    ...manifest.links.map(
+      ({ target, ...link }): EntryState => ({ ...link, kind: 'link', content: target }),
+    ),
+  ]
+}
+
+async function canCopy(store: FileStore, tree: Tree, local: LocalEntry): Promise<boolean> {
+  const { name, stats, hasCompanions } = local
+  if (hasCompanions || !stats.isFile()) return stats.isSymbolicLink()
+  const start = await store.read(tree.pathOf(name), 0, SQLITE_START.length).catch(() => undefined)
+  return start !== undefined && String.fromCharCode(...start) !== SQLITE_START
+}

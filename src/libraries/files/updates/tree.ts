@@ -1,0 +1,177 @@
+// A tree from which a program runs, and which of its entries are local: Lyre did not write them, or they have changed since.
+
+import { parentOf } from '../../../../protocol/files/file-names.ts'
+import { type DiskStats, forEachAtOnce } from '../../kit.ts'
+import type { FileStore } from '../store.ts'
+import { isDraftName } from '../target/names.ts'
+import { contentOf, type WriteRecord } from '../target/record.ts'
+import { Survey } from '../target/survey.ts'
+import { databaseOf, hashesOf, orAbsent, readList } from './entries.ts'
+import { LINK_DRAFT, OWN_START, placeOf } from './home.ts'
+
+const COPIES = `${OWN_START}copies`
+
+/** A local entry. A folder stands for all that is in it, and a database for its companions. */
+export interface LocalEntry {
+  readonly name: string
+  readonly stats: DiskStats
+  /** False for a database of the version that is local only because it has companions. */
+  readonly isChanged: boolean
+  readonly hasCompanions: boolean
+}
+
+/** What is in a tree. */
+export interface Contents {
+  readonly entries: ReadonlyMap<string, DiskStats>
+  readonly locals: readonly LocalEntry[]
+  /** The links of Lyre, each with the folder of the home into which it leads. */
+  readonly links: ReadonlyMap<string, string>
+  /** Companions beside such links. A program that has opened its database before the move may still use them. */
+  readonly strays: readonly string[]
+}
+
+/** How to look at a tree. */
+export interface ScanOptions {
+  /** Whether to list the entries of a local folder in place of the folder. */
+  enters(name: string): boolean | Promise<boolean>
+  /** Whether an entry is local whoever wrote it. */
+  isKept?(name: string): boolean
+  /** Whether a file with the recorded size and date counts as unchanged, without being read. */
+  readonly isQuick?: boolean
+}
+
+/** The tree of a version, or the entries in `TO` that will become one. */
+export class Tree {
+  readonly folder: string
+  readonly survey: Survey
+  readonly record: WriteRecord
+  readonly #store: FileStore
+  readonly #series: string
+  readonly #tops: readonly string[] | undefined
+
+  /** The folder need not exist. @param tops the names at its top that belong to the tree. Default: all. */
+  static async of(
+    store: FileStore,
+    folder: string,
+    series: string,
+    tops?: readonly string[],
+  ): Promise<Tree> {
+    const tree = new Tree(store, folder, series, tops)
+    await tree.record.load()
+    return tree
+  }
+
+  private constructor(store: FileStore, folder: string, series: string, tops?: readonly string[]) {
+    this.folder = folder
+    this.survey = new Survey(store, folder, series)
+    this.record = this.survey.record
+    this.#store = store
+    this.#series = series
+    this.#tops = tops
+  }
+
+  pathOf(name: string): string {
+    return this.survey.pathOf(name)
+  }
+
+  /** Whether its version has an entry of this name. */
+  isShipped(name: string): boolean {
+    return ['file', 'folder', 'link'].some((kind) => this.record.statesOf(name, kind).length > 0)
+  }
+
+  /** Whether a program can make this folder again by itself. */
+  async isCache(name: string): Promise<boolean> {
+    if (name.split('/').includes('__pycache__')) return true
+    const tag = this.#store.look(this.pathOf(`${name}/CACHEDIR.TAG`))
+    return (await tag.catch(() => undefined)) !== undefined
+  }
+
+  /** The folder of the home into which an entry leads, if it is a link of Lyre. */
+  async placeOf(name: string, stats: DiskStats): Promise<string | undefined> {
+    if (!stats.isSymbolicLink()) return undefined
+    if (name.endsWith(LINK_DRAFT)) return LINK_DRAFT
+    return placeOf(name, (await orAbsent(this.#store.disk.readlink(this.pathOf(name)))) ?? '')
+  }
+
+  /** Identifies what a file or link holds. */
+  async contentOf(name: string): Promise<string | undefined> {
+    const store = this.#store
+    const path = this.pathOf(name)
+    const entry = await store.look(path)
+    if (entry?.kind === 'link') return `link ${await store.disk.readlink(path)}`
+    if (entry?.kind !== 'file') return undefined
+    return contentOf(store, await hashesOf(store, path, entry.bytes))
+  }
+
+  /** The content of local entries that another tree has, too, by their names. Nothing is lost if they go with this tree. */
+  async readCopies(): Promise<Map<string, unknown>> {
+    const list = await readList<[string, unknown]>(this.#store.disk, this.pathOf(COPIES))
+    return new Map(list.filter(Array.isArray) as [string, unknown][])
+  }
+
+  async writeCopies(copies: ReadonlyMap<string, unknown>): Promise<void> {
+    const store = this.#store
+    const path = this.pathOf(COPIES)
+    if (copies.size === 0) await store.remove(path)
+    else await store.disk.writeFile(path, JSON.stringify([...copies]), { mode: 0o600, flush: true })
+    await store.syncFolder(this.folder)
+  }
+
+  /** Looks at all entries, and changes nothing. */
+  async scan(options: ScanOptions): Promise<Contents> {
+    const { disk } = this.#store
+    const entries = new Map<string, DiskStats>()
+    const links = new Map<string, string>()
+    const changed = new Set<string>()
+    const tops = this.#tops ?? (await orAbsent(disk.readdir(this.folder))) ?? []
+    let level = tops.filter((name) => !name.startsWith(OWN_START))
+    while (level.length > 0) {
+      const next: string[] = []
+      await forEachAtOnce(level, async (name) => {
+        const stats = await orAbsent(disk.lstat(this.pathOf(name)))
+        if (stats === undefined || isDraftName(name, this.#series)) return
+        entries.set(name, stats)
+        const place = await this.placeOf(name, stats)
+        if (place !== undefined) return void links.set(name, place)
+        const isOurs = !options.isKept?.(name) && (await this.#isOurs(name, stats, options))
+        if (stats.isDirectory() && (isOurs || (await options.enters(name)))) {
+          const inside = (await orAbsent(disk.readdir(this.pathOf(name)))) ?? []
+          for (const one of inside) next.push(`${name}/${one}`)
+        } else if (!isOurs) changed.add(name)
+      })
+      level = next
+    }
+    return { entries, links, ...joinDatabases(entries, links, changed) }
+  }
+
+  async #isOurs(name: string, stats: DiskStats, { isQuick }: ScanOptions): Promise<boolean> {
+    const states = isQuick && stats.isFile() ? this.record.statesOf(name, 'file') : []
+    const modifiedAt = Math.floor(stats.mtimeMs)
+    if (states.some((one) => one.bytes === stats.size && one.modifiedAt === modifiedAt)) return true
+    this.survey.handleChange(parentOf(name), true)
+    return this.isShipped(name) && (await this.survey.isOurs(name))
+  }
+}
+
+function joinDatabases(
+  entries: Contents['entries'],
+  links: Contents['links'],
+  changed: ReadonlySet<string>,
+): Pick<Contents, 'locals' | 'strays'> {
+  const names = new Set<string>()
+  const databases = new Set<string>()
+  const strays: string[] = []
+  for (const name of [...changed].sort()) {
+    const database = (entries.get(name)?.isFile() && databaseOf(name)) || ''
+    if (links.has(database)) strays.push(name)
+    else if (entries.get(database)?.isFile()) databases.add(database)
+    else names.add(name)
+  }
+  const locals = [...new Set([...names, ...databases])].map((name) => ({
+    name,
+    stats: entries.get(name) as DiskStats,
+    isChanged: changed.has(name),
+    hasCompanions: databases.has(name),
+  }))
+  return { locals, strays }
+}

@@ -1,0 +1,75 @@
+// Finds out whether the visible version works: the trial starts it, and the check has to succeed until its probation is over.
+
+import { PROBATION_MS } from '../../../../protocol/files/releases.ts'
+import { onAbort, pause, type Scope, TimeoutError } from '../../kit.ts'
+import type { Trial, UpdateOptions } from './options.ts'
+
+const TRIAL_MS = 60_000
+const CHECK_INTERVAL_MS = 2_000
+
+/** What trials need. */
+export interface TrialContext {
+  readonly options: UpdateOptions
+  /** Its closing interrupts the trial. */
+  readonly scope: Scope
+}
+
+/** Whether the options ask for a trial or a check. */
+export function triesVersions({ trial, check }: UpdateOptions): boolean {
+  return trial !== undefined || check !== undefined
+}
+
+/**
+ * Runs the trial and the probation. A version that has returned is checked once.
+ * @param probationMs that of the release, if the version is one.
+ * @returns why the version fails, if it does. @throws the reason of the signal, because an interrupted trial has not failed.
+ */
+export async function tryVersion(
+  context: TrialContext,
+  facts: Omit<Trial, 'signal'>,
+  probationMs: number = context.options.probationMs ?? PROBATION_MS,
+): Promise<string | undefined> {
+  const { options, scope } = context
+  const { clock } = scope.lyre
+  const failure = await call(context, 'trial', facts)
+  if (failure !== undefined || options.check === undefined) return failure
+  if (facts.isReturn) return await call(context, 'check', facts)
+  const startedAt = clock.now()
+  for (let leftMs = probationMs; ; leftMs = startedAt + probationMs - clock.now()) {
+    // Without a trial, another program needs a moment to start the version.
+    if (leftMs > 0) await pause(clock, Math.min(CHECK_INTERVAL_MS, leftMs), scope.signal)
+    const reason = await call(context, 'check', facts)
+    const seconds = Math.round((clock.now() - startedAt) / 1_000)
+    if (reason !== undefined) return `after ${seconds} s of probation: ${reason}`
+    if (leftMs <= CHECK_INTERVAL_MS) return undefined
+  }
+}
+
+async function call(
+  { scope, options }: TrialContext,
+  step: 'trial' | 'check',
+  facts: Omit<Trial, 'signal'>,
+): Promise<string | undefined> {
+  const { [step]: act, trialMs = TRIAL_MS } = options
+  const { signal } = scope
+  signal.throwIfAborted()
+  // A scope would also abort the signal of a trial that has passed, and so end a program that was started with it.
+  const ending = new AbortController()
+  const forget = onAbort(signal, () => ending.abort(signal.reason))
+  const cancel = scope.after(trialMs, () =>
+    ending.abort(new TimeoutError(`its ${step} took longer than ${trialMs / 1_000} s`)),
+  )
+  try {
+    const result = await new Promise((resolve, reject) => {
+      ending.signal.addEventListener('abort', () => reject(ending.signal.reason))
+      Promise.resolve(act?.({ ...facts, signal: ending.signal })).then(resolve, reject)
+    })
+    return result === false ? `its ${step} returned false` : undefined
+  } catch (error) {
+    signal.throwIfAborted()
+    return error instanceof Error ? error.message : String(error)
+  } finally {
+    cancel()
+    forget()
+  }
+}
