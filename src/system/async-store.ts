@@ -2,10 +2,11 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 
-/** On Node.js 20, its first run() makes all promises of the process a little slower. Creating it costs nothing. */
+/** On Node.js 20, all promises of the process are slower from run() until disable(). Creating it costs nothing. */
 export function createAsyncStore<Value>(): {
   run<Result>(value: Value, act: () => Result): Result
   getStore(): Value | undefined
+  disable(): void
 } {
   return new AsyncLocalStorage<Value>()
 }

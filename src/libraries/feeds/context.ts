@@ -8,10 +8,15 @@ import type { Reports } from './reports.ts'
 import type { Store } from './store/types.ts'
 
 /** Follows one call of a handler through its awaits. */
-export interface HandlerCalls {
+export interface CallStore {
   run<Result>(call: object, act: () => Result): Result
   getStore(): object | undefined
+  /** Ends the cost of following, until the next run(). */
+  disable(): void
 }
+
+/** Makes the store of one reader. */
+export type HandlerCalls = () => CallStore
 
 /** The parts of a feed on which its reader, its keeper and its holder stand. */
 export interface FeedContext {

@@ -24,7 +24,7 @@ export type {
   SaveFeedOptions,
 } from './types.ts'
 
-const calls: HandlerCalls = createAsyncStore<object>()
+const calls: HandlerCalls = createAsyncStore<object>
 
 /**
  * Opens a feed: a log on the disk of each writer, which readers fetch whenever they meet the writer or a keeper. It starts the node,

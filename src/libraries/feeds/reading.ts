@@ -14,7 +14,7 @@ import { countOf, intersect, type Range, rangeAt, unite } from '../../../protoco
 import type { RemoteLog } from '../../../protocol/feeds/remote-log.ts'
 import { Alarm, UsageError } from '../kit.ts'
 import { bulkOf } from './bulk.ts'
-import type { FeedContext, HandlerCalls } from './context.ts'
+import type { CallStore, FeedContext, HandlerCalls } from './context.ts'
 import { formatId, type ReadSettings, valueOfEntry } from './options.ts'
 import type { PositionFile } from './position-file.ts'
 import { Pulling } from './pulling.ts'
@@ -45,6 +45,7 @@ export class Reading {
   readonly #position: Position
   readonly #seeking: Seeking
   readonly #handlers: ReadingHandlers
+  readonly #calls: CallStore
   readonly #idleMs: number
   /** Entries that were due, but expired or unreadable. They count as fetched. */
   readonly #useless = new WeakMap<RemoteLog, readonly Range[]>()
@@ -68,6 +69,7 @@ export class Reading {
     this.#bookmark = bookmark
     this.#position = position
     this.#handlers = handlers
+    this.#calls = handlers.calls()
     this.#idleMs = idleMs
     this.#handledAt = clock.now()
     this.#seeking = new Seeking({ bookmark, position, clock }, from, () => this.#file?.saveAll())
@@ -89,7 +91,7 @@ export class Reading {
 
   /** Whether the caller is the running handler, or something that it has begun. */
   get isCalling(): boolean {
-    return this.isHandling && this.#handlers.calls.getStore() === this.#running
+    return this.isHandling && this.#calls.getStore() === this.#running
   }
 
   /** Resolves after `pulling.end()`, when the handler has finished. @throws what a handler throws; UsageError if `from` is not found. */
@@ -107,10 +109,12 @@ export class Reading {
       await this.pulling.run(async (delivery) => {
         if (delivery.gap === undefined) await reports.reads.watch(this.#read(delivery))
         else await this.#miss(delivery, delivery.gap)
+        this.#calls.disable()
         return true
       })
     } finally {
       this.#running = undefined
+      this.#calls.disable()
       for (const alarm of [seekAlarm, idleAlarm]) alarm.close()
     }
     if (unfound === undefined) return
@@ -182,7 +186,8 @@ export class Reading {
           let given = inBulk?.get(number)
           if (isDue && inBulk === undefined) {
             given = this.#entryOf(delivery, batch, entry, number, now - measuredAt)
-            if (given !== undefined) await this.#call(given)
+            const result = given && this.#call(given)
+            if (result !== undefined) await result
             this.#running = undefined
           }
           if (given !== undefined) {
@@ -242,7 +247,7 @@ export class Reading {
 
   #call(entry: FeedEntry): unknown {
     this.#running = {}
-    return this.#handlers.calls.run(this.#running, () => this.#handlers.entry(entry))
+    return this.#calls.run(this.#running, () => this.#handlers.entry(entry))
   }
 
   async #giveWay(): Promise<void> {
