@@ -2,16 +2,18 @@
 
 import { COMPANIONS, changeFolder, foldersAbove, isSameFile, OWNER, orAbsent } from './entries.ts'
 import { ASIDE, type Home, linkTo } from './home.ts'
-import { type Move, moveAll } from './moves.ts'
+import type { Move, Mover } from './moves.ts'
 import type { PutAside } from './options.ts'
 
 /** The folder `aside` of a home, and the entries that have come there since the last report. */
 export class Aside {
   readonly #home: Home
+  readonly #mover: Mover
   #unreported: PutAside[] = []
 
-  constructor(home: Home) {
+  constructor(home: Home, mover: Mover) {
     this.#home = home
+    this.#mover = mover
   }
 
   /** Each entry is returned once. */
@@ -31,7 +33,7 @@ export class Aside {
         link: linkTo(place, name),
       })
     }
-    const errors = await moveAll(home.store, [...moves.values()])
+    const errors = await this.#mover.moveAll([...moves.values()])
     for (const [name, move] of moves) {
       if (!errors.has(move)) this.#unreported.push({ name, path: move.to })
     }

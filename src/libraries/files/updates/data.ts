@@ -13,12 +13,13 @@ import {
   copyRights,
   databaseOf,
   foldersAbove,
+  leadsTo,
   makeFoldersAbove,
   orAbsent,
   USUAL_MODES,
 } from './entries.ts'
 import { DATA, type Home, linkTo } from './home.ts'
-import { type Move, moveAll } from './moves.ts'
+import type { Move, Mover } from './moves.ts'
 import type { Tree } from './tree.ts'
 
 /** A set of data paths. A folder may end with `/`. */
@@ -51,12 +52,14 @@ export class DataPaths {
 /** The folder `data` of a home. Each method can be called again after a crash. */
 export class SharedData {
   readonly #home: Home
+  readonly #mover: Mover
   readonly #aside: Aside
   readonly #data: DataPaths
   readonly #folder: string
 
-  constructor(home: Home, aside: Aside, data: DataPaths) {
+  constructor(home: Home, mover: Mover, aside: Aside, data: DataPaths) {
     this.#home = home
+    this.#mover = mover
     this.#aside = aside
     this.#data = data
     this.#folder = home.at(DATA)
@@ -74,6 +77,7 @@ export class SharedData {
       const [from, to] = [tree.pathOf(name), this.#pathOf(name)]
       const stats = await orAbsent(disk.lstat(from))
       if (stats === undefined || (await tree.placeOf(name, stats)) !== undefined) return
+      if (await leadsTo(disk, to, from)) return
       const isMerged = stats.isDirectory() && (await store.look(to))?.kind === 'folder'
       // Some of its entries were data before the folder was.
       if (isMerged && !wasLinked(tree, name)) {
@@ -84,7 +88,8 @@ export class SharedData {
         merged.push(name)
       } else {
         await this.#aside.clear(this.#folder, name, from)
-        moves.push({ from, to, link: linkTo(DATA, name), needsLink: true })
+        const [link, linkBack] = [linkTo(DATA, name), linkTo(tree.name, name)]
+        moves.push({ from, to, link, linkBack, needsLink: true })
       }
     }
     for (const name of this.#data.names) {
@@ -92,7 +97,7 @@ export class SharedData {
         continue
       if (await this.#makeFoldersAbove(name, tree)) await plan(name)
     }
-    for (const error of (await moveAll(store, moves)).values()) throw error
+    for (const error of (await this.#mover.moveAll(moves)).values()) throw error
     for (const name of merged) await this.#replaceByLink(tree, name)
   }
 

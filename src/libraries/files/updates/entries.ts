@@ -42,6 +42,12 @@ export async function isSameFile(disk: Disk, one: string, other: string): Promis
   return stats.ino === (await orAbsent(disk.lstat(other)))?.ino
 }
 
+/** Whether a path leads through links to the entry at another one. */
+export async function leadsTo(disk: Disk, path: string, entry: string): Promise<boolean> {
+  const real = await disk.realpath(path).catch(() => undefined)
+  return real !== undefined && real === (await disk.realpath(entry).catch(() => undefined))
+}
+
 /** The hashes of the pieces of a file, one after the other. */
 export async function hashesOf(store: FileStore, path: string, bytes: number): Promise<Uint8Array> {
   const hashes = new Uint8Array(HASH_BYTES * piecesOf(bytes))

@@ -1,11 +1,12 @@
 // The trees that are no longer visible. Their local entries are put aside, and they stay as long as a program runs from them.
 
+import { UsageError } from '../../kit.ts'
 import type { Aside } from './aside.ts'
 import type { DataPaths } from './data.ts'
-import { changeFolder, databaseOf, foldersAbove, readList, removeAll } from './entries.ts'
-import { CURRENT, type Home, OWN_START } from './home.ts'
+import { changeFolder, databaseOf, foldersAbove, leadsTo, readList, removeAll } from './entries.ts'
+import { CURRENT, DATA, type Home, OWN_START } from './home.ts'
 import { leadsInto, listPrograms, type Program } from './programs.ts'
-import type { Tree } from './tree.ts'
+import type { Contents, Tree } from './tree.ts'
 
 /** The tree of a version. One with a number has made way for a clean tree of the same version. */
 const TREE = /^(?:[\da-f]{16}|found)(?:\.\d+)?$/
@@ -64,37 +65,41 @@ export class FormerTrees {
     removes: boolean,
   ): Promise<void> {
     const home = this.#home
-    const treeName = home.disk.path.basename(tree.folder)
-    const enters = async (name: string): Promise<boolean> =>
-      data.isAbove(name) ||
-      (visible !== undefined &&
-        (await visible.survey.isFolder(name)) &&
-        !(await tree.isCache(name)))
-    const { locals, strays } = await tree.scan({ enters, isQuick: !removes })
+    const { locals, strays, anchored } = await this.#scan(tree, visible, data, !removes)
     const copies = await tree.readCopies()
     const names = removes ? [...strays] : []
     for (const { name, hasCompanions } of locals) {
       const isCopy = copies.has(name) && copies.get(name) === (await tree.contentOf(name))
-      if (hasCompanions || !isCopy) names.push(name)
+      if (!anchored.includes(name) && (hasCompanions || !isCopy)) names.push(name)
     }
-    const stuck = await this.#aside.takeFrom(treeName, names)
+    const stuck = [...anchored, ...(await this.#aside.takeFrom(tree.name, names))]
     if (!removes) return
     if (stuck.length > 0) return await this.#removeExcept(tree, new Set(stuck), '')
     // Half a tree without its record would look local.
-    const trash = home.at(`${treeName}.draft`)
+    const trash = home.at(`${tree.name}.draft`)
     await removeAll(home.disk, trash)
     await home.disk.rename(tree.folder, trash)
-    if (!treeName.includes('.'))
+    if (!tree.name.includes('.'))
       await home.disk.symlink(CURRENT, tree.folder).catch(() => undefined)
     await home.disk.sync(home.path)
     await removeAll(home.disk, trash)
   }
 
-  /** Frees the name of a tree. A program that runs in it keeps its working folder and its open files. */
-  async makeWay(tree: string): Promise<void> {
+  /**
+   * Frees the name of a tree. A program that runs in it keeps its working folder and its open files.
+   * @throws UsageError if links of the visible tree need that name.
+   */
+  async makeWay(former: Tree, visible: Tree, data: DataPaths): Promise<void> {
     const home = this.#home
-    const there = await home.store.look(home.at(tree))
-    if (there?.kind !== 'folder') return await home.store.remove(home.at(tree))
+    const tree = former.name
+    const there = await home.store.look(former.folder)
+    if (there?.kind !== 'folder') return await home.store.remove(former.folder)
+    const [name] = (await this.#scan(former, visible, data, true)).anchored
+    if (name !== undefined) {
+      throw new UsageError(
+        `this user cannot move ${former.pathOf(name)}: move it to the place of its link`,
+      )
+    }
     const taken = await home.disk.readdir(home.path)
     let count = 1
     while (taken.includes(`${tree}.${count}`)) count++
@@ -106,6 +111,32 @@ export class FormerTrees {
     const links = (await this.#entries('link')).sort((one, other) => other.at - one.at)
     for (const { name } of links.slice(FORWARDS_MAX))
       await this.#home.disk.unlink(this.#home.at(name))
+  }
+
+  /** `anchored` are the entries that could not move, and that the visible version uses through a link. */
+  async #scan(
+    tree: Tree,
+    visible: Tree | undefined,
+    data: DataPaths,
+    isQuick: boolean,
+  ): Promise<Contents & { readonly anchored: readonly string[] }> {
+    const home = this.#home
+    const isAnchored = async (name: string): Promise<boolean> => {
+      const path = data.has(name) ? home.at(DATA, name) : visible?.pathOf(name)
+      return path !== undefined && (await leadsTo(home.disk, path, tree.pathOf(name)))
+    }
+    const contents = await tree.scan({
+      enters: async (name) =>
+        data.isAbove(name) ||
+        ((await visible?.survey.isFolder(name)) === true && !(await tree.isCache(name))),
+      isKept: (name, stats) => (stats.isDirectory() || data.names.has(name)) && isAnchored(name),
+      isQuick,
+    })
+    const anchored: string[] = []
+    for (const { name, stats } of contents.locals) {
+      if (!stats.isSymbolicLink() && (await isAnchored(name))) anchored.push(name)
+    }
+    return { ...contents, anchored }
   }
 
   async #entries(kind: string): Promise<{ name: string; at: number }[]> {

@@ -46,7 +46,7 @@ export class Installer {
   constructor(context: InstallerContext, versions: Versions, state: UpdateState) {
     this.#context = context
     this.#versions = versions
-    this.#trees = new Trees(versions)
+    this.#trees = new Trees(versions, (ms) => this.#pause(ms))
     this.#signal = context.scope.signal
     this.#state = state
   }

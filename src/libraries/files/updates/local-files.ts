@@ -6,7 +6,7 @@ import type { Aside } from './aside.ts'
 import type { DataPaths } from './data.ts'
 import { changeFolder, databaseOf, isSameFile, makeFoldersAbove, orAbsent } from './entries.ts'
 import { CURRENT, type Home, linkTo } from './home.ts'
-import { type Move, moveAll } from './moves.ts'
+import type { Move, Mover } from './moves.ts'
 import type { LocalEntry, Tree } from './tree.ts'
 
 /** Which local files move. */
@@ -23,12 +23,14 @@ export interface Carrying {
 /** The local files of one tree, on their way to another one. */
 export class LocalFiles {
   readonly #home: Home
+  readonly #mover: Mover
   readonly #aside: Aside
   readonly #carrying: Carrying
   readonly #names: string[] = []
 
-  constructor(home: Home, aside: Aside, carrying: Carrying) {
+  constructor(home: Home, mover: Mover, aside: Aside, carrying: Carrying) {
     this.#home = home
+    this.#mover = mover
     this.#aside = aside
     this.#carrying = carrying
   }
@@ -68,14 +70,15 @@ export class LocalFiles {
     const prepare = async (name: string): Promise<void> => {
       const move = { from: from.pathOf(name), to: to.pathOf(name), link: linkTo(CURRENT, name) }
       if ((await store.look(move.from)) === undefined) return
+      const linkBack = (await from.isCache(name)) ? undefined : linkTo(from.name, name)
       if (!(await makeFoldersAbove(disk, to.folder, name, from.folder))) return
       if (!(await isSameFile(disk, move.from, move.to))) {
         if (await this.#isFile(name)) await this.#aside.clear(to.folder, name, move.from)
       }
-      moves.set(name, move)
+      moves.set(name, { ...move, linkBack })
     }
     for (const name of this.#names) await prepare(name).catch((error) => errors.set(name, error))
-    const failed = await moveAll(store, [...moves.values()])
+    const failed = await this.#mover.moveAll([...moves.values()])
     for (const [name, move] of moves) if (failed.has(move)) errors.set(name, failed.get(move))
     for (const [name, error] of errors) if (!(await from.isCache(name))) throw error
   }
@@ -98,7 +101,7 @@ export class LocalFiles {
     if (database && (await to.survey.look(database))?.kind === 'file') return false
     const there = await orAbsent(disk.lstat(to.pathOf(name)))
     if (there === undefined || there.ino === stats.ino) return true
-    if (stats.isDirectory() || there.isDirectory() || to.isShipped(name)) return false
+    if (!stats.isFile() || !there.isFile() || to.isShipped(name)) return false
     // Programs of both versions have written it. The earlier file is put aside.
     return stats.mtimeMs > there.mtimeMs
   }

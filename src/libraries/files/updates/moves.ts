@@ -1,11 +1,18 @@
 // Moves entries that a program may be using. A move keeps owners and open files, and a link at the former place forwards the program.
 // A file gets its new name before it loses the old one, so a database has its companions under each name that it has.
 
-import { forEachAtOnce } from '../../kit.ts'
+import { codeOf, forEachAtOnce } from '../../kit.ts'
 import type { FileStore } from '../store.ts'
 import { COMPANIONS, changeFolder, isSameFile, orAbsent } from './entries.ts'
 import { LINK_DRAFT } from './home.ts'
 import { leadsInto, listPrograms } from './programs.ts'
+
+/** Waiting does not help if an entry belongs to another user, or is a mount point. */
+const REFUSALS: readonly unknown[] = ['EACCES', 'EPERM', 'EBUSY', 'EXDEV']
+
+/** Companions that stay so long belong to a connection that stays open, or to none. */
+const STEADY_MS = 500
+const ROUNDS_MAX = 3
 
 /** The folder of `to` exists, and has nothing of that name except what an interrupted move has left. */
 export interface Move {
@@ -15,36 +22,49 @@ export interface Move {
   readonly link: string
   /** Whether the move fails if that link cannot be made. Otherwise it needs no room. */
   readonly needsLink?: boolean
+  /** If the system refuses the move, the entry stays, and `to` becomes a link with this target. */
+  readonly linkBack?: string | undefined
 }
 
-/** Resolves when the moves would survive a power cut. @returns the errors of those that have failed. */
-export async function moveAll(
-  store: FileStore,
-  moves: readonly Move[],
-): Promise<Map<Move, unknown>> {
-  const { dirname } = store.disk.path
-  const errors = new Map<Move, unknown>()
-  if (moves.length === 0) return errors
-  const steps = moves.map((move) => new Moving(store, move))
-  const targets = [...new Set(moves.map(({ to }) => dirname(to)))]
-  // A disk that is full, or protects the files of other users, refuses a second name. A rename has to do then.
-  for (const step of steps) await step.begin().catch(() => undefined)
-  await store.syncAll(targets)
-  for (const step of steps) await step.end().catch((error: unknown) => errors.set(step.move, error))
-  await forEachAtOnce(new Set([...targets, ...moves.map(({ from }) => dirname(from))]), (folder) =>
-    store.syncFolder(folder),
-  )
-  return errors
+/** Moves entries on one disk. */
+export class Mover {
+  readonly #store: FileStore
+  readonly #pause: (ms: number) => Promise<void>
+
+  constructor(store: FileStore, pause: (ms: number) => Promise<void>) {
+    this.#store = store
+    this.#pause = pause
+  }
+
+  /** Resolves when the moves would survive a power cut. @returns the errors of those that have failed. */
+  async moveAll(moves: readonly Move[]): Promise<Map<Move, unknown>> {
+    const store = this.#store
+    const { dirname } = store.disk.path
+    const errors = new Map<Move, unknown>()
+    if (moves.length === 0) return errors
+    const steps = moves.map((move) => new Moving(store, move, this.#pause))
+    const targets = [...new Set(moves.map(({ to }) => dirname(to)))]
+    // A disk that is full, or protects the files of other users, refuses a second name. A rename has to do then.
+    for (const step of steps) await step.begin().catch(() => undefined)
+    await store.syncAll(targets)
+    for (const step of steps)
+      await step.end().catch((error: unknown) => errors.set(step.move, error))
+    const folders = new Set([...targets, ...moves.map(({ from }) => dirname(from))])
+    await forEachAtOnce(folders, (folder) => store.syncFolder(folder))
+    return errors
+  }
 }
 
 class Moving {
   readonly move: Move
   readonly #store: FileStore
+  readonly #pause: (ms: number) => Promise<void>
   /** The endings of the companions that go along. */
   #endings: readonly string[] = []
   #hasLinked = false
 
-  constructor(store: FileStore, move: Move) {
+  constructor(store: FileStore, move: Move, pause: (ms: number) => Promise<void>) {
+    this.#pause = pause
     this.#store = store
     this.move = move
   }
@@ -65,6 +85,23 @@ class Moving {
 
   async end(): Promise<void> {
     const { disk } = this.#store
+    const { from, to, linkBack } = this.move
+    try {
+      await this.#replaceByLink()
+    } catch (error) {
+      if (linkBack === undefined || !REFUSALS.includes(codeOf(error))) throw error
+      if ((await disk.lstat(from)).isSymbolicLink()) throw error
+      await changeFolder(disk, disk.path.dirname(to), async () => {
+        for (const ending of ['', ...this.#endings]) {
+          if (await isSameFile(disk, from + ending, to + ending)) await disk.unlink(to + ending)
+        }
+        await disk.symlink(linkBack, to)
+      })
+    }
+  }
+
+  async #replaceByLink(): Promise<void> {
+    const { disk } = this.#store
     const { dirname, join } = disk.path
     const { from, to, link, needsLink } = this.move
     const draft = join(dirname(from), LINK_DRAFT)
@@ -78,8 +115,7 @@ class Moving {
       try {
         await changeFolder(disk, dirname(to), async () => {
           if (!(await isSameFile(disk, from, to))) await this.#rename()
-          // The program may have opened or closed its database during the sync.
-          else if (this.#hasLinked) await this.#linkCompanions()
+          else if (this.#hasLinked) await this.#awaitSteadyCompanions()
           await (hasLink ? disk.rename(draft, from) : disk.rm(from, { force: true }))
         })
       } finally {
@@ -103,15 +139,38 @@ class Moving {
     return (await store.look(path))?.version === before.version
   }
 
+  /**
+   * A program that opens its database for each request makes new companions each time. An outdated one at the new place would undo later
+   * transactions, so such companions stay, and the program empties them when it closes the database.
+   */
+  async #awaitSteadyCompanions(): Promise<void> {
+    const { disk } = this.#store
+    const { from, to } = this.move
+    for (let round = 0; round < ROUNDS_MAX; round++) {
+      if (!(await this.#linkCompanions())) return
+      await disk.sync(disk.path.dirname(to))
+      await this.#pause(STEADY_MS)
+      let isSteady = true
+      for (const ending of this.#endings) {
+        const isThere = (await this.#store.look(to + ending)) !== undefined
+        if (isThere && !(await isSameFile(disk, from + ending, to + ending))) isSteady = false
+      }
+      if (isSteady) return
+    }
+    for (const ending of this.#endings) await disk.rm(to + ending, { force: true })
+  }
+
   /** @returns whether there are any. */
   async #linkCompanions(): Promise<boolean> {
     const { disk } = this.#store
     let hasAny = false
     for (const ending of this.#endings) {
       const [from, to] = [this.move.from + ending, this.move.to + ending]
-      if (await isSameFile(disk, from, to)) continue
-      await disk.rm(to, { force: true })
-      if (await orAbsent(disk.link(from, to).then(() => true))) hasAny = true
+      if (!(await isSameFile(disk, from, to))) {
+        await disk.rm(to, { force: true })
+        await orAbsent(disk.link(from, to))
+      }
+      hasAny ||= (await this.#store.look(to)) !== undefined
     }
     return hasAny
   }

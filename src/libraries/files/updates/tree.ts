@@ -35,13 +35,15 @@ export interface ScanOptions {
   /** Whether to list the entries of a local folder in place of the folder. */
   enters(name: string): boolean | Promise<boolean>
   /** Whether an entry is local whoever wrote it. */
-  isKept?(name: string): boolean
+  isKept?(name: string, stats: DiskStats): boolean | Promise<boolean>
   /** Whether a file with the recorded size and date counts as unchanged, without being read. */
   readonly isQuick?: boolean
 }
 
 /** The tree of a version, or the entries in `TO` that will become one. */
 export class Tree {
+  /** The name of its folder. */
+  readonly name: string
   readonly folder: string
   readonly survey: Survey
   readonly record: WriteRecord
@@ -62,6 +64,7 @@ export class Tree {
   }
 
   private constructor(store: FileStore, folder: string, series: string, tops?: readonly string[]) {
+    this.name = store.nameOf(folder)
     this.folder = folder
     this.survey = new Survey(store, folder, series)
     this.record = this.survey.record
@@ -133,7 +136,8 @@ export class Tree {
         entries.set(name, stats)
         const place = await this.placeOf(name, stats)
         if (place !== undefined) return void links.set(name, place)
-        const isOurs = !options.isKept?.(name) && (await this.#isOurs(name, stats, options))
+        const isOurs =
+          !(await options.isKept?.(name, stats)) && (await this.#isOurs(name, stats, options))
         if (stats.isDirectory() && (isOurs || (await options.enters(name)))) {
           const inside = (await orAbsent(disk.readdir(this.pathOf(name)))) ?? []
           for (const one of inside) next.push(`${name}/${one}`)

@@ -11,6 +11,7 @@ import { orAbsent, removeAll, USUAL_MODES } from './entries.ts'
 import { FormerTrees } from './former-trees.ts'
 import { type Home, nameOf } from './home.ts'
 import { type Carrying, LocalFiles } from './local-files.ts'
+import { Mover } from './moves.ts'
 import type { PutAside } from './options.ts'
 import { type Plan, planTree } from './plan.ts'
 import { listPrograms } from './programs.ts'
@@ -38,13 +39,15 @@ export interface Arrival {
 export class Trees {
   readonly #versions: Versions
   readonly #home: Home
+  readonly #mover: Mover
   readonly #aside: Aside
   readonly #former: FormerTrees
 
-  constructor(versions: Versions) {
+  constructor(versions: Versions, pause: (ms: number) => Promise<void>) {
     this.#versions = versions
     this.#home = versions.home
-    this.#aside = new Aside(this.#home)
+    this.#mover = new Mover(this.#home.store, pause)
+    this.#aside = new Aside(this.#home, this.#mover)
     this.#former = new FormerTrees(this.#home, this.#aside)
   }
 
@@ -82,7 +85,7 @@ export class Trees {
         await this.#makeFolderOf(former)
         await (await this.#treeOf(nameOf(former))).writeCopies(copies)
       }
-      await this.#former.makeWay(name)
+      await this.#former.makeWay(await this.#treeOf(name), left, plan.data)
       await home.disk.rename(draft, home.at(name))
       await home.disk.sync(home.path)
     } finally {
@@ -157,7 +160,7 @@ export class Trees {
     const from = await this.#treeOf(name)
     const isShown = current !== undefined && (await this.has(current))
     const to = isShown ? await this.#treeOf(nameOf(current)) : undefined
-    await new SharedData(this.#home, this.#aside, data).gather(from, false)
+    await new SharedData(this.#home, this.#mover, this.#aside, data).gather(from, false)
     if (to !== undefined && current?.release === undefined) {
       const local = this.#localFiles(state, { from, to, others: 'added' })
       await local.find()
@@ -170,7 +173,7 @@ export class Trees {
     const { originals } = this.#versions
     const data = new DataPaths(state.data)
     if (data.paths.length === 0) return
-    const shared = new SharedData(this.#home, this.#aside, data)
+    const shared = new SharedData(this.#home, this.#mover, this.#aside, data)
     const isReturn = state.pending?.kind === 'return'
     if (left !== undefined) await shared.gather(left, !isReturn)
     if (visible !== undefined) await shared.gather(visible, true)
@@ -185,7 +188,7 @@ export class Trees {
 
   #localFiles(state: UpdateState, sides: Pick<Carrying, 'from' | 'to' | 'others'>): LocalFiles {
     const [data, kept] = [new DataPaths(state.data), new Set(state.pending?.leftOut)]
-    return new LocalFiles(this.#home, this.#aside, { ...sides, data, kept })
+    return new LocalFiles(this.#home, this.#mover, this.#aside, { ...sides, data, kept })
   }
 
   #plan({ current, data = [] }: UpdateState, arrival: Arrival, left: Tree): Promise<Plan> {

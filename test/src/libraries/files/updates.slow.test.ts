@@ -1,9 +1,11 @@
 /** Updates that are all or nothing, under power cuts and full disks. */
 
+import assert from 'node:assert/strict'
 import t from 'tap'
 import { planScenario, runScenario } from '../../../../sim/scenarios/run.ts'
 import { scenario } from '../../../../sim/scenarios/scenario.ts'
 import updates from '../../../fixtures/scenarios/updates.ts'
+import { createMachine } from '../../../support/installer.ts'
 import { createFleet } from '../../../support/updates.ts'
 
 const SEEDS = Number(process.env.LYRE_RUNS ?? 8)
@@ -75,3 +77,36 @@ for (const [text, last] of [
     t.ok(steps > 20, `${steps} steps`)
   })
 }
+
+t.test('the power may fail after each step in which local files become data', async (t) => {
+  const wrong = []
+  let steps = 0
+  for (let isCut = true; isCut; steps++) {
+    const machine = await createMachine({ seed: steps + 1 })
+    const { simulation, read } = machine
+    const database = async () => {
+      const path = await machine.resolve('app/db')
+      return String([path, `${path}-wal`].map(read))
+    }
+    await machine.open()
+    await machine.update({ main: 'one' })
+    machine.write('app/db', 'app/db-wal', 'app/data/a')
+    const offer = await machine.publish({ main: 'two', 'data/b': 'seed' })
+    let count = 0
+    const changes = [...CHANGES, 'link']
+    simulation.observe({
+      disk: ({ call }) => machine.state.pending && changes.includes(call) && count++,
+    })
+    machine.begin(offer, ['app/data/']).then(() => {
+      isCut = false
+    }, assert.fail)
+    await machine.run(() => count > steps || !isCut)
+    machine.crash()
+    if ((await database()) !== 'app/db,app/db-wal') wrong.push(`the database after step ${steps}`)
+    await machine.resume()
+    const end = String([await database(), ...['app/main', 'app/data/a', 'app/data/b'].map(read)])
+    if (end !== 'app/db,app/db-wal,two,app/data/a,seed') wrong.push(`${end} after step ${steps}`)
+  }
+  t.same(wrong, [])
+  t.ok(steps > 20, `${steps} steps`)
+})

@@ -1,0 +1,280 @@
+/** What an update does to the disk of a machine: it costs no data, and the way back is whole. */
+
+import { readFileSync } from 'node:fs'
+import t from 'tap'
+import { bytesToId } from '../../../../protocol/files/files.ts'
+import { failure } from '../../../support/files.ts'
+import { createMachine, hash } from '../../../support/installer.ts'
+
+/** A machine that has the version `one`. */
+async function withFirst(files = {}, data = undefined, options = {}) {
+  const machine = await createMachine(options)
+  await machine.open()
+  const first = await machine.publish({ main: 'one', ...files })
+  await machine.install(first, data)
+  return Object.assign(machine, { first })
+}
+
+/** Lets the disk refuse to move entries whose paths match. */
+function refuseRenames({ calls }, pattern, code) {
+  const { rename } = calls
+  calls.rename = (from, to) =>
+    pattern.test(from) ? Promise.reject(failure(code)) : rename(from, to)
+  return () => Object.assign(calls, { rename })
+}
+
+t.test('what a failed version rewrites reaches neither the previous one nor peers', async (t) => {
+  const machine = await withFirst({ settings: 'old' })
+  machine.options.trial = ({ isReturn }) => isReturn || Boolean(machine.write('app/settings'))
+  const step = await machine.update({ main: 'two', settings: 'old' })
+  t.same([step.state, machine.read('app/settings')], ['failed', 'old'])
+  t.same(machine.asideOf(step), { 'app/settings': 'app/settings' })
+  machine.write('app/main')
+  const served = await machine.run(machine.versions.serve(machine.state.current))
+  t.ok(served.held.isComplete)
+  t.equal(new TextDecoder().decode(await machine.run(served.read(0))), 'one')
+})
+
+t.test('a damaged original is not served', async (t) => {
+  const machine = await withFirst()
+  const { current } = machine.state
+  machine.disk.writeFile(`${machine.versions.originals.folderOf(current)}/app/main`, 'eno')
+  const served = await machine.run(machine.versions.serve(current))
+  t.equal(await machine.run(served.read(0)), undefined)
+})
+
+t.test('changes and modes stay while versions leave their files alone', async (t) => {
+  const files = { settings: 'shipped', example: 'x', 'logs/.keep': '' }
+  const machine = await withFirst(files, undefined, { overwrite: true })
+  const { calls, run } = machine
+  machine.write('app/settings')
+  await run(calls.rm('/opt/app/example'))
+  await run(calls.chmod('/opt/app/main', 0o600))
+  await run(calls.chmod('/opt/app/logs', 0o770))
+  for (const main of ['two', 'broken', 'three', 'four']) {
+    t.same((await machine.update({ ...files, main })).putAside, [])
+  }
+  t.same(['app/settings', 'app/example'].map(machine.read), ['app/settings', undefined])
+  const modeOf = async (name) => (await run(calls.stat(`/opt/app/${name}`))).mode & 0o777
+  t.same([await modeOf('main'), await modeOf('logs')], [0o600, 0o770])
+  const step = await machine.update({ ...files, main: 'five', settings: 'new' })
+  t.same(machine.asideOf(step), { 'app/settings': 'app/settings' }, 'until one replaces them')
+  t.equal(machine.read('app/settings'), 'new')
+})
+
+t.test('a takeover puts aside what has the name of a kept tree', async (t) => {
+  const machine = await withFirst({}, undefined, { overwrite: true })
+  machine.write('app/data/readings')
+  await machine.run(machine.calls.unlink('/opt/app'))
+  machine.write('app')
+  const step = await machine.update({ main: 'two' })
+  t.same(
+    [machine.asideOf(step), machine.read('app/data/readings')],
+    [{ app: 'app' }, 'app/data/readings'],
+  )
+})
+
+t.test('data exists once, is only seeded, and stays data', async (t) => {
+  const machine = await withFirst({ 'data/a': 'seed' }, ['app/data/', 'app/var/db', 'app/logs/'])
+  t.same([machine.read('app/data/a'), await machine.list('app/logs')], ['seed', []])
+  machine.write('app/data/a')
+  await machine.run(machine.calls.writeFile('/opt/app/var/db', 'rows'))
+  await machine.update({ main: 'broken' }, [])
+  const step = await machine.update({ main: 'two', 'data/a': 'other', 'data/b': 'seed' }, [])
+  t.same(step.putAside, [])
+  t.same(['app/data/a', 'app/data/b', 'app/var/db'].map(machine.read), [
+    'app/data/a',
+    'seed',
+    'rows',
+  ])
+  t.equal(await machine.resolve('app/var/db'), `${machine.home}/data/app/var/db`)
+})
+
+t.test('a damaged state does not cost the data paths', async (t) => {
+  const machine = await withFirst({ db: 'seed' }, ['app/db'])
+  machine.disk.writeFile(`${machine.home}/state.json`, '{')
+  await machine.open()
+  await machine.update({ main: 'two' })
+  t.equal(machine.read('app/db'), 'seed')
+})
+
+t.test('a file that was saved over its link is the newest data', async (t) => {
+  const machine = await withFirst({ settings: 'seed' }, ['app/settings'])
+  machine.write('app/saved')
+  await machine.run(machine.calls.rename('/opt/app/saved', '/opt/app/settings'))
+  const step = await machine.update({ main: 'two', settings: 'seed' }, [])
+  t.same(
+    [machine.read('app/settings'), machine.asideOf(step)],
+    ['app/saved', { 'app/settings': 'seed' }],
+  )
+})
+
+t.test('a folder can become data after a file in it', async (t) => {
+  const machine = await withFirst({ 'var/db': 'rows' }, ['app/var/db'])
+  machine.write('app/var/log')
+  t.same((await machine.update({ main: 'two' }, ['app/var/'])).putAside, [])
+  t.same(['app/var/db', 'app/var/log'].map(machine.read), ['rows', 'app/var/log'])
+})
+
+t.test('the first release makes local files data, and later leftovers are put aside', async (t) => {
+  const machine = await withFirst()
+  machine.write('app/db', 'app/db-wal')
+  const file = await machine.run(machine.calls.open('/opt/app/db-wal', 'a'))
+  await machine.update({ main: 'two' }, [])
+  await machine.run(file.write(' goes on'))
+  t.same(machine.state.data, ['app/db'])
+  t.equal(machine.read(`${await machine.resolve('app/db')}-wal`), 'app/db-wal goes on')
+  machine.write('app/other', 'app/other-wal')
+  const { putAside } = await machine.update({ main: 'three' }, [])
+  t.same(await machine.list('app'), ['db', 'main'])
+  t.match(putAside, [{ name: 'app/other' }])
+  t.equal(machine.read(`${putAside[0].path}-wal`), 'app/other-wal')
+})
+
+t.test('a database that is opened for each request moves without an outdated log', async (t) => {
+  const machine = await withFirst()
+  const { simulation, calls, run } = machine
+  const log = `${await machine.resolve('app')}/db-wal`
+  machine.write('app/db', 'app/db-wal')
+  const installing = machine.begin(await machine.publish({ main: 'two' }), [])
+  for (let request = 0; request < 30; request++) {
+    await simulation.run(100)
+    await run(calls.rm(log, { force: true }))
+    machine.disk.writeFile(log, `${request}`)
+  }
+  await run(installing)
+  t.same(await run(calls.readdir(`${machine.home}/data/app`)), ['db'])
+})
+
+t.test('a release of the visible version applies its data paths', async (t) => {
+  const machine = await withFirst({}, [])
+  machine.write('app/data/a')
+  await machine.install(machine.first, ['app/data/'])
+  t.equal(machine.read(`${machine.home}/data/app/data/a`), 'app/data/a')
+})
+
+t.test('a shipped database keeps its companions, and never meets those of another', async (t) => {
+  const machine = await withFirst({ db: 'first' })
+  machine.write('app/db-wal')
+  for (const main of ['broken', 'two']) await machine.update({ main, db: 'first' })
+  t.same(['app/db', 'app/db-wal'].map(machine.read), ['first', 'app/db-wal'])
+  const { putAside } = await machine.update({ main: 'three', db: 'second' })
+  t.same(await machine.list('app'), ['db', 'main'])
+  t.equal(machine.read(`${putAside[0].path}-wal`), 'app/db-wal')
+  machine.disk.writeFile(`${machine.home}/data/app/new-journal`, 'old')
+  await machine.update({ main: 'four', new: 'seed' }, ['app/new'])
+  t.same(await machine.run(machine.calls.readdir(`${machine.home}/data/app`)), ['new'])
+})
+
+t.test('a cache does not keep the folder of a removed package', async (t) => {
+  const machine = await withFirst({ 'camera/code': '' })
+  machine.write('app/camera/__pycache__/code')
+  const { putAside } = await machine.update({ main: 'two' })
+  t.same(await machine.list('app'), ['main'])
+  t.match(putAside, [{ name: 'app/camera/__pycache__' }])
+})
+
+t.test('a folder that cannot move stays in reach, and blocks nothing', async (t) => {
+  const machine = await withFirst({ 'data/.keep': '' })
+  machine.write('app/cache/page', 'app/data/a')
+  const first = await machine.resolve('app')
+  refuseRenames(machine, new RegExp(`${first}/(cache|data)$`), 'EACCES')
+  await machine.update({ main: 'two', 'data/.keep': '' }, ['app/data/'])
+  for (const main of ['three', 'four']) await machine.update({ main }, [])
+  const names = ['app/cache/page', 'app/data/a']
+  t.same([names.map(machine.read), machine.read(`${first}/main`)], [names, undefined])
+})
+
+t.test('a version that cannot become visible is not condemned', async (t) => {
+  const machine = await withFirst()
+  machine.write('app/a/file', 'app/b/file')
+  const { state } = machine
+  const mend = refuseRenames(machine, /app\/b$/, 'EIO')
+  const offer = await machine.publish({ main: 'two' })
+  await t.rejects(machine.install(offer), /cannot become visible/)
+  t.same(JSON.stringify(machine.state), JSON.stringify(state))
+  t.same(['app/main', 'app/a/file'].map(machine.read), ['one', 'app/a/file'])
+  mend()
+  t.has(await machine.install(offer), { state: 'done' })
+})
+
+t.test('a tree stays until its program has ended, and then forwards', async (t) => {
+  const machine = await withFirst()
+  const first = await machine.resolve('app')
+  machine.disk.writeFile('/proc/7/cmdline', 'node\0/opt/app/main\0')
+  for (const main of ['two', 'three', 'four']) await machine.update({ main })
+  const trees = async () =>
+    machine.disk.paths().filter((path) => /\/[\da-f]{16}\/app\/main$/.test(path)).length
+  t.same([machine.read(`${first}/main`), await trees()], ['one', 3])
+  machine.disk.writeFile(`${first}/readings`, 'late')
+  await machine.run(machine.calls.rm('/proc/7', { recursive: true }))
+  await machine.update({ main: 'five' })
+  t.same([`${first}/main`, 'app/readings'].map(machine.read), ['five', 'late'])
+})
+
+t.test('the previous version comes back clean without a peer', async (t) => {
+  const machine = await withFirst({ db: 'seed' }, ['app/db'])
+  const first = await machine.resolve('app')
+  await machine.update({ main: 'two' }, [])
+  await machine.run(machine.ada.stop())
+  machine.crash()
+  await machine.resume()
+  machine.disk.writeFile(`${first}/main`, 'spoiled')
+  const step = await machine.install(machine.first, [])
+  t.same(['app/main', 'app/db'].map(machine.read), ['one', 'seed'])
+  t.same(machine.asideOf(step), { 'app/main': 'spoiled' })
+})
+
+t.test('a version passes only if its check succeeds until its probation is over', async (t) => {
+  const machine = await withFirst()
+  const checks = []
+  machine.options.check = () => {
+    checks.push(machine.read('app/main'))
+    return checks.length !== 3
+  }
+  const { error } = await machine.update({ main: 'two' }, [])
+  t.match(error.message, /after 6 s of probation: its check returned false/)
+  await machine.update({ main: 'three' }, [])
+  t.same(checks, ['two', 'two', 'two', 'one', ...Array(5).fill('three')])
+})
+
+t.test('a probation begins again after a power cut', async (t) => {
+  const machine = await withFirst({}, undefined, { trial: undefined, probationMs: 3_000 })
+  const attempts = []
+  machine.options.check = ({ attempt }) => attempts.push(attempt)
+  machine.begin(await machine.publish({ main: 'two' })).catch(() => {})
+  await machine.run(() => attempts.length > 0)
+  machine.crash()
+  await machine.resume()
+  t.same([attempts, machine.steps.at(-1).state], [[1, 2, 2], 'done'])
+})
+
+t.test('a folder of 689a6d5 serves its versions, and keeps its data', async (t) => {
+  const sample = new URL('../../../fixtures/samples/updates/home.ndjson', import.meta.url)
+  const lines = readFileSync(sample, 'utf8').trim().split('\n')
+  const entries = lines.map((line) => JSON.parse(line))
+  const machine = await createMachine({ home: entries[0].path.slice('/opt/'.length) })
+  const { calls, run } = machine
+  for (const { path, target, sameAs, text, modifiedAt } of entries) {
+    if (target) await run(calls.symlink(target, path))
+    else if (sameAs) await run(calls.link(sameAs, path))
+    else if (text === undefined) await run(calls.mkdir(path, { recursive: true }))
+    else {
+      machine.disk.writeFile(path, text)
+      await run(calls.utimes(path, 0, (modifiedAt + 0.5) / 1_000))
+    }
+  }
+  await machine.open()
+  const { current, previous } = machine.state
+  for (const version of [current, previous]) {
+    const { manifest, held } = await run(machine.versions.serve(version))
+    t.same([bytesToId(hash(manifest)), held.isComplete], [version.id, true])
+  }
+  machine.write('app/settings')
+  const step = await machine.update({ main: 'three', 'lib/same': 'same', settings: 'shipped' }, [])
+  t.same([step.putAside, machine.state.data], [[], ['app/data/', 'app/db']])
+  t.same(['app/settings', 'app/data/readings'].map(machine.read), ['app/settings', 'data/readings'])
+  t.equal(machine.read(`${await machine.resolve('app/db')}-wal`), 'db-wal')
+  const original = `${machine.versions.originals.folderOf(machine.state.current)}/app/lib/same`
+  t.equal((await run(calls.stat(original))).nlink, 1)
+})
