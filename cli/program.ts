@@ -70,8 +70,12 @@ const TASKS: Readonly<Record<string, Readonly<Record<string, VerbEntry>>>> = {
       load: () => import('./verbs/feed/feed.ts'),
     },
     share: {
-      what: 'offer files or an update to a group',
+      what: 'offer files to a group, and each change of them',
       load: () => import('./verbs/files/share.ts'),
+    },
+    deploy: {
+      what: 'update an application on many machines, one machine first',
+      load: () => import('./verbs/files/deploy.ts'),
     },
     fetch: {
       what: 'get the files that are offered to a group',
@@ -141,7 +145,7 @@ Examples:
   lyre values temperature --peer bed-1
   lyre call pump.run 30 --peer pump-1
   lyre feed read readings --state logger
-  lyre share app --group FLEET --expect bed-1,bed-2
+  lyre deploy app --group FLEET --expect bed-1,bed-2
   lyre send --peer ada "the tomatoes are ripe"
   lyre doctor
 

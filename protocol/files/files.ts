@@ -140,7 +140,7 @@ export interface OfferValue {
   readonly replaces?: Lineage | undefined
   /** Present if `deploy` has published the version. */
   readonly release?: Release | undefined
-  /** The uuids of the machines that may take a staged release now. Only its publisher says this. */
+  /** The uuids of the machines that may take a release now. Only its publisher says this. */
   readonly turn?: readonly string[] | undefined
 }
 
@@ -348,7 +348,7 @@ export function readOffer(said: unknown): OfferValue | undefined {
   const [replaces, release] = [readLineage(given.replaces), readRelease(given.release)]
   // It may be in a stage that a later Lyre knows.
   if (release === undefined && value !== said) return undefined
-  const isTurn = offer.source && release?.stage === 'staged' && Array.isArray(given.turn)
+  const isTurn = offer.source && release !== undefined && Array.isArray(given.turn)
   const turn = isTurn && (given.turn as unknown[]).filter(isTitle).slice(0, TURN_MAX)
   return {
     ...offer,

@@ -46,6 +46,7 @@ export interface WarningEvent {
     | 'interface-awaited'
     | 'outsider'
     | 'offer-failed'
+    | 'update-put-aside'
     | 'no-interface'
     | 'state-unwritten'
     | 'stop-hook-failed'

@@ -30,12 +30,21 @@ export class Atomic {
   /** @throws UsageError if there is a command, and the network is not sealed. */
   constructor(visit: Visit, fetches: Fetches, options: AtomicOptions) {
     const { settings, group, accept, variables } = options
-    const { to = '', overwrite, max, then: command } = settings
+    const { to = '', overwrite, max, then, check, probation } = settings
+    const running = (
+      flag: '--then' | '--check',
+      command: string | undefined,
+    ): UpdateOptions['trial'] =>
+      command === undefined ? undefined : (trial) => runTrial({ flag, command }, trial, variables)
     this.#visit = visit
     this.#fetches = fetches
     this.#updates = updates(visit.lyre, group, {
       ...{ to, accept, overwrite, bytesMax: max, trialMs: settings.trial },
-      trial: command === undefined ? undefined : (trial) => runTrial(command, trial, variables),
+      ...{
+        trial: running('--then', then),
+        check: running('--check', check),
+        probationMs: probation,
+      },
       onUpdate: (update) => this.#show(update),
       onProgress: (progress, offer) => fetches.advance(offer, progress),
     })

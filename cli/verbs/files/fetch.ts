@@ -50,7 +50,13 @@ export function declare(verb: Verb): void {
       'all or nothing, and go back if this command fails; needs a sealed network',
       parseCommand,
     )
-    .option('--trial <duration>', 'how long that command may take (default 60s)', parseTrial)
+    .option('--check <command>', 'also go back if this fails during the probation', parseCommand)
+    .option(
+      '--probation <duration>',
+      'how long that lasts, unless the deploy says it (default 30s)',
+      parsePatience,
+    )
+    .option('--trial <duration>', 'how long each command may take (default 60s)', parseTrial)
     .option('--max <size>', 'refuse larger offers (default 16G)', parseSize)
   withWait(verb, 'how long to look for offers', { ms: WAIT_MS })
   withNetwork(withJson(withName(verb, USER_NAME))).addHelpText(
@@ -59,9 +65,10 @@ export function declare(verb: Verb): void {
 If it is interrupted, the same command goes on where it stopped. It ends when it
 has everything.
 
-The command of --then runs in a shell, with the variables LYRE_UPDATE_NAME,
-LYRE_UPDATE_FROM, LYRE_UPDATE_ID, LYRE_UPDATE_FOLDER, LYRE_UPDATE_ATTEMPT, and
-LYRE_UPDATE_STEP: trial, or return after a version has failed.
+The commands of --then and --check run in a shell, with the variables
+LYRE_UPDATE_NAME, LYRE_UPDATE_FROM, LYRE_UPDATE_ID, LYRE_UPDATE_FOLDER,
+LYRE_UPDATE_ATTEMPT, and LYRE_UPDATE_STEP: trial, check, or return after a
+version has failed.
 
 Examples:
   lyre fetch --group UPDATES --list
@@ -91,13 +98,17 @@ function fetch(
   const { group: [group] = [], to, list, name = defaultName() } = settings
   if (group === undefined) throw new UsageError('name the group that has the files: --group GROUP')
   if (to === undefined && !list) throw new UsageError('name the folder for the files: --to FOLDER')
-  if (settings.trial !== undefined && settings.then === undefined) {
+  if (settings.trial !== undefined && (settings.then ?? settings.check) === undefined) {
     throw new UsageError('--trial is the time limit of a command: add --then COMMAND')
   }
-  const isAtomic = !list && (settings.atomic || settings.then !== undefined)
+  if (settings.probation !== undefined && settings.check === undefined) {
+    throw new UsageError('--probation is how long a check has to succeed: add --check COMMAND')
+  }
+  const isAtomic = !list && (settings.atomic || (settings.then ?? settings.check) !== undefined)
   return visit({ ...settings, name, options: { want: [] } }, surroundings, async (visit) => {
-    const { lyre, network, signal, say, complain, pause } = visit
+    const { lyre, network, signal, say, warn, complain, pause } = visit
     lyre.on('warning', ({ code, text }) => code === 'offer-failed' && complain(clean(text), []))
+    lyre.on('warning', ({ code, text }) => code === 'update-put-aside' && warn(clean(text)))
     const from = settings.peer && (await findName(visit, settings.peer))
     const accept = (offer: Pick<Offer, 'name' | 'from'>) =>
       (names.length === 0 || names.includes(offer.name)) &&

@@ -29,7 +29,11 @@ export interface FetchSettings extends NodeSettings, WaitSettings {
   readonly atomic?: true
   /** The command that tries a version. */
   readonly then?: string
-  /** How long it may take, in milliseconds. */
+  /** The command that says whether the version still works. */
+  readonly check?: string
+  /** How long that has to succeed, in milliseconds. */
+  readonly probation?: number
+  /** How long each command may take, in milliseconds. */
   readonly trial?: number
   /** The most bytes that an offer may take. */
   readonly max?: number

@@ -2,17 +2,12 @@
 
 import type { JsonLine } from '../../../src/json/json.ts'
 import type { FleetFailure, FleetMember, Share } from '../../../src/libraries/files/index.ts'
-import { compareTexts } from '../../shared/order.ts'
 import type { Visit } from '../../shared/visit.ts'
 import { counted } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
 import { Progress, sizeOf } from '../../terminal/progress.ts'
-import { tableOf } from '../../terminal/table.ts'
 import type { Standing } from './goal.ts'
-import { describeOmissions } from './words.ts'
-
-/** So many digits of its id name a version for people. */
-const VERSION_LENGTH = 8
+import { describeOmissions, shortOf, tableOfMachines } from './words.ts'
 
 /** Says each change once. */
 export class FleetReport {
@@ -53,13 +48,12 @@ export class FleetReport {
   end(fleet: readonly FleetMember[], missing: readonly string[]): void {
     this.#progress.clear()
     if (fleet.length === 0 && missing.length === 0) return
-    const rows = fleet.map((member) => {
-      const { peer, version } = member
-      return [clean(peer.name), shortOf(version), stateOf(member)]
-    })
-    const unheard = missing.map((name) => [clean(name), shortOf(undefined), 'missing'])
-    const all = [...rows, ...unheard].sort(([one = ''], [other = '']) => compareTexts(one, other))
-    this.#visit.say(tableOf(['MACHINE', 'VERSION', 'STATE'], all))
+    const rows = fleet.map((member) => ({
+      name: member.peer.name,
+      version: member.version,
+      state: stateOf(member),
+    }))
+    this.#visit.say(tableOfMachines(rows, missing))
   }
 
   /** Writes the last line for a program. */
@@ -127,10 +121,6 @@ export class FleetReport {
 function jsonOf({ peer, failure, version, ...rest }: FleetMember): JsonLine {
   const { name, uuid, endpoint } = peer
   return { name, uuid, endpoint, ...rest, version: version ?? null, failure: failure ?? null }
-}
-
-function shortOf(id: string | undefined): string {
-  return id?.slice(0, VERSION_LENGTH) ?? '-'
 }
 
 function stateOf({ state, progress, isHere, isDiskFull }: FleetMember): string {

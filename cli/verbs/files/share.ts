@@ -1,12 +1,7 @@
 // `lyre share`: offers files to a group, and shows who has them.
 
 import { UsageError } from '../../../src/index.ts'
-import {
-  type FleetMember,
-  publish,
-  type ReadProgress,
-  type Share,
-} from '../../../src/libraries/files/index.ts'
+import { type FleetMember, publish, type Share } from '../../../src/libraries/files/index.ts'
 import {
   formatDuration,
   integer,
@@ -28,15 +23,14 @@ import { PUBLISHER_HEADERS } from '../../shared/visitors.ts'
 import { expandWildcards } from '../../shared/wildcards.ts'
 import { counted } from '../../shared/words.ts'
 import { clean } from '../../terminal/controls.ts'
-import { Progress, sizeOf } from '../../terminal/progress.ts'
 import { FleetReport } from './fleet-report.ts'
 import { type Goal, standingOf } from './goal.ts'
+import { showReading } from './reading.ts'
 import { listOf } from './words.ts'
 
 const NAME = `${USER_NAME}; a new version needs the same one`
 /** How often it looks for a new version. */
 const TICK_MS = 2_000
-const LARGE_BYTES = 104_857_600
 /** The time limit of --expect. */
 const WAIT_MS = 600_000
 
@@ -103,7 +97,10 @@ function share(
         state === 'failed' && text.startsWith(`${peer.name} has not got `)
       if (settings.json || !share?.fleet.some(isAbout)) complain(clean(text), [])
     })
-    share = await read(visit, { group, as, paths, exclude })
+    const { onProgress, clear } = showReading(visit)
+    share = await publish(lyre, group, paths, { signal, name: as, exclude, onProgress }).finally(
+      clear,
+    )
     await lyre.start({ signal })
     const report = new FleetReport(visit, share)
     const { fleet, isLate } = await follow(visit, { share, report, goal })
@@ -176,33 +173,4 @@ function shortfallOf(
       names.length === 0 ? [] : `${label}: ${listOf(names)}`,
     ),
   ].join('; ')
-}
-
-/** Reads the files. For large ones this takes a while. */
-async function read(
-  { lyre, network, signal, say }: Visit,
-  {
-    group,
-    as,
-    paths,
-    exclude,
-  }: {
-    readonly group: string
-    readonly as: string | undefined
-    readonly paths: readonly string[]
-    readonly exclude: readonly string[] | undefined
-  },
-): Promise<Share> {
-  const reading = new Progress(network)
-  let isSaid = false
-  const onProgress = (progress: ReadProgress) => {
-    if (!isSaid && progress.total >= LARGE_BYTES) say(`reading ${sizeOf(progress.total)}`)
-    isSaid = true
-    reading.draw(progress, ['reading'])
-  }
-  try {
-    return await publish(lyre, group, paths, { signal, name: as, exclude, onProgress })
-  } finally {
-    reading.clear()
-  }
 }

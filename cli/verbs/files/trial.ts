@@ -1,4 +1,4 @@
-// Runs the command of `lyre fetch --then`.
+// Runs the commands of `lyre fetch --then` and `--check`.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -25,7 +25,7 @@ const GUARDED =
  * @throws Error if it fails.
  */
 export async function runTrial(
-  command: string,
+  { flag, command }: { readonly flag: '--then' | '--check'; readonly command: string },
   { id = '', name, from, folder, isReturn, attempt, signal }: Trial,
   variables: Surroundings['variables'],
 ): Promise<void> {
@@ -35,7 +35,7 @@ export async function runTrial(
     LYRE_UPDATE_NAME: name.replaceAll('\0', ''),
     LYRE_UPDATE_FROM: from.replaceAll('\0', ''),
     LYRE_UPDATE_FOLDER: folder,
-    LYRE_UPDATE_STEP: isReturn ? 'return' : 'trial',
+    LYRE_UPDATE_STEP: flag === '--check' ? 'check' : isReturn ? 'return' : 'trial',
     LYRE_UPDATE_ATTEMPT: String(attempt),
   }
   const stdio = ['ignore', STDERR, STDERR] as const
@@ -56,7 +56,7 @@ export async function runTrial(
     if (code === 0) return
     // A trial that a shutdown interrupts has not failed.
     if (code === null || code > SIGNALLED) await sleep(SHUTDOWN_MS, undefined, { signal })
-    throw new Error(`the command of --then ended with ${code ?? cause}`)
+    throw new Error(`the command of ${flag} ended with ${code ?? cause}`)
   } finally {
     signal.removeEventListener('abort', end)
     guard?.end('\n')

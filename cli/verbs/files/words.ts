@@ -1,10 +1,13 @@
-// Describes entries of a folder that do not arrive.
+// Describes versions, machines, and entries of a folder that do not arrive.
 
 import type { FailedEntry } from '../../../src/libraries/files/index.ts'
-import { sorted } from '../../shared/order.ts'
+import { compareTexts, sorted } from '../../shared/order.ts'
 import { clean } from '../../terminal/controls.ts'
+import { tableOf } from '../../terminal/table.ts'
 
 const NAMES_MAX = 5
+/** So many digits of its id name a version for people. */
+const VERSION_LENGTH = 8
 
 /** A line for each reason why entries are not offered. */
 export function describeOmissions(entries: readonly FailedEntry[]): string[] {
@@ -21,4 +24,24 @@ export function describeOmissions(entries: readonly FailedEntry[]): string[] {
 export function listOf(names: readonly string[]): string {
   const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : ''
   return clean(sorted(names).slice(0, NAMES_MAX).join(', ')) + more
+}
+
+/** A version for people. */
+export function shortOf(id: string | undefined): string {
+  return id?.slice(0, VERSION_LENGTH) ?? '-'
+}
+
+/** A row for each machine. @param missing the names of which nothing was heard. */
+export function tableOfMachines(
+  machines: readonly { name: string; version: string | undefined; state: string }[],
+  missing: readonly string[],
+): string {
+  const unheard = missing.map((name) => ({ name, version: undefined, state: 'missing' }))
+  const rows = [...machines, ...unheard].map(({ name, version, state }) => [
+    clean(name),
+    shortOf(version),
+    state,
+  ])
+  rows.sort(([one = ''], [other = '']) => compareTexts(one, other))
+  return tableOf(['MACHINE', 'VERSION', 'STATE'], rows)
 }

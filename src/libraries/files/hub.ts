@@ -4,6 +4,7 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import { decodeBundle } from '../../../protocol/files/bundles.ts'
+import { Editions } from '../../../protocol/files/editions.ts'
 import {
   decodeFilesMessage,
   FILES_CHANNEL,
@@ -23,7 +24,8 @@ import {
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { type Channel, type Lyre, onAbort, perNode, Scope, Turns, UsageError } from '../kit.ts'
 import { OfferEndedError } from './errors.ts'
-import type { Holding } from './holding.ts'
+import type { Holder, Holding } from './holding.ts'
+import { Machines } from './machines.ts'
 import { FileMetrics } from './metrics.ts'
 import { Outbox } from './outbox.ts'
 import { Transfer, type TransferOptions, type TransferPeers } from './transfer.ts'
@@ -50,12 +52,16 @@ export interface HolderRecord {
 export class FilesHub {
   readonly lyre: Lyre
   readonly problems: PeerProblems
+  readonly editions = new Editions()
+  readonly machines = new Machines()
   readonly #scope: Scope
   readonly #channel: Channel
   readonly #outbox: Outbox
   readonly #metrics: FileMetrics
   readonly #uploads: Uploads
   readonly #holdings = new Map<string, Holding>()
+  /** The lineage and the stage with which each holding was last offered. */
+  readonly #saidFacts = new WeakMap<Holding, string>()
   readonly #holders = new Map<string, Map<Uuid, HolderRecord>>()
   /** The version that each transfer fetches. */
   readonly #transfers = new Map<Transfer, { readonly key: string; readonly version: OfferValue }>()
@@ -102,8 +108,9 @@ export class FilesHub {
    * @throws UsageError above 256 live values.
    */
   add(holding: Holding): void {
-    const { key, value, held } = holding
-    this.lyre.set(key, writeOffer(value, held), { group: groupOfOffer(key) })
+    const { key, value } = holding
+    this.editions.learn(key, value)
+    this.#set(holding)
     // The order of the map says which holding is the oldest.
     this.#holdings.delete(key)
     this.#holdings.set(key, holding)
@@ -112,7 +119,7 @@ export class FilesHub {
   /** Ends serving the oldest fetched offers if there are too many. */
   trim(): void {
     const fetched = [...this.#holdings.values()].filter(
-      ({ held, value }) => held.isComplete && !value.source,
+      ({ held, value, isKept }) => held.isComplete && !value.source && !isKept,
     )
     for (const holding of fetched.slice(0, -FETCHED_MAX)) this.remove(holding)
   }
@@ -121,7 +128,7 @@ export class FilesHub {
   say(holding: Holding): void {
     if (!this.has(holding)) return
     try {
-      this.add(holding)
+      this.#set(holding)
     } catch (error) {
       // All live values together have a limit, and this one has grown by a digit. The peers keep the last number.
       if (!(error instanceof UsageError)) throw error
@@ -140,7 +147,8 @@ export class FilesHub {
 
   /** What this node offers with a key. */
   own(key: string): OfferValue | undefined {
-    return this.#holdings.get(key)?.value
+    const value = this.#holdings.get(key)?.value
+    return value && this.editions.complete(key, value)
   }
 
   /** The pieces that this node has of a version. */
@@ -154,9 +162,24 @@ export class FilesHub {
     return [...this.#holdings.keys()]
   }
 
-  /** The latest version that a peer has. */
+  /** What each peer offers with a key, with all that is known about it. */
+  versions(key: string): OfferValue[] {
+    const said = [...(this.#holders.get(key)?.values() ?? [])].map(({ value }) => value)
+    return this.editions.versionsIn(key, said)
+  }
+
+  /** The same, without the releases that this node may not take now. */
+  admitted(key: string): OfferValue[] {
+    return this.versions(key).filter(
+      ({ release, turn }) =>
+        (release?.stage ?? 'open') === 'open' ||
+        (release?.stage === 'staged' && turn?.includes(this.lyre.uuid)),
+    )
+  }
+
+  /** The latest version that a peer has, and this node may take. */
   newest(key: string): OfferValue | undefined {
-    return newestOf([...(this.#holders.get(key)?.values() ?? [])].map(({ value }) => value))
+    return newestOf(this.admitted(key))
   }
 
   /** The latest version that a peer or this node has. */
@@ -170,6 +193,13 @@ export class FilesHub {
     const own = this.own(key)
     const version = own?.id === id ? own : all.find(({ value }) => value.id === id)?.value
     return all.filter(({ value }) => value.id === id || value.id === version?.plain?.id)
+  }
+
+  /** How much of a version each of these peers has. */
+  progressOf(key: string, id: OfferId): Holder[] {
+    return this.holders(key, id).map(({ peer, value: { held, pieces, full } }) => {
+      return { peer, progress: pieces === 0 ? 1 : held / pieces, isDiskFull: full, lacks: [] }
+    })
   }
 
   /** Whether the publisher of a version is here, and offers it still. */
@@ -275,8 +305,12 @@ export class FilesHub {
   }
 
   #handleValue(peer: Peer, key: string, value: unknown): void {
+    const machine = this.machines.handleValue(peer, key, value)
+    if (machine?.value.stop !== undefined) this.editions.stop(machine.value.stop)
+    if (machine !== undefined) this.#handleNews(machine.offerKey)
     if (groupOfOffer(key) === undefined) return
     const offer = readOffer(value)
+    if (offer !== undefined) this.editions.learn(key, offer)
     const holders = this.#holders.get(key) ?? new Map<Uuid, HolderRecord>()
     if (offer === undefined) holders.delete(peer.uuid)
     else holders.set(peer.uuid, { peer, value: offer })
@@ -287,7 +321,27 @@ export class FilesHub {
       this.#tell(transfer, peer.uuid)
       this.#checkVersion(transfer)
     }
+    this.#handleNews(key)
+  }
+
+  /** Repeats what peers have said about the version that this node has, so that it outlives them. */
+  #handleNews(key: string): void {
+    const holding = this.#holdings.get(key)
+    if (holding !== undefined && this.#factsOf(holding) !== this.#saidFacts.get(holding))
+      this.say(holding)
     for (const callback of this.#watchers) callback(key)
+  }
+
+  #set(holding: Holding): void {
+    const { key, value, held } = holding
+    const said = writeOffer(this.editions.complete(key, value), held)
+    this.lyre.set(key, said, { group: groupOfOffer(key) })
+    this.#saidFacts.set(holding, this.#factsOf(holding))
+  }
+
+  #factsOf({ key, value }: Holding): string {
+    const { at, replaces, release } = this.editions.complete(key, value)
+    return JSON.stringify([at, replaces, release])
   }
 
   /** The former version ends, also if somebody still has it: the user wants the latest. */
@@ -363,7 +417,7 @@ export class FilesHub {
     const groups = this.lyre.peer(uuid)?.groups ?? []
     for (const [key, holding] of this.#holdings) {
       const { value } = holding
-      if (value.id !== id && value.plain?.id !== id) continue
+      if ((value.id !== id && value.plain?.id !== id) || holding.manifest.length === 0) continue
       if (groups.includes(groupOfOffer(key) ?? '')) return holding
     }
     return undefined

@@ -2,7 +2,23 @@
 
 import { sha256 } from '../../system/hash.ts'
 import { systemHost } from '../../system/index.ts'
-import { copyOptions, type Disk, type Host, type Lyre, warnOfUnknownOptions } from '../kit.ts'
+import {
+  copyOptions,
+  type Disk,
+  type Host,
+  type Lyre,
+  refuseUnknownOptions,
+  UsageError,
+  warnOfUnknownOptions,
+} from '../kit.ts'
+import { runDeploy } from './deploy/deploy.ts'
+import {
+  DEPLOY_OPTIONS,
+  type DeployOptions,
+  ROLLOUT_OPTIONS,
+  type Rollout,
+  type RolloutOptions,
+} from './deploy/options.ts'
 import type { Offer } from './offer.ts'
 import { PUBLISH_OPTIONS, type PublishOptions, Share } from './share.ts'
 import { createStore, type FileStore } from './store.ts'
@@ -12,13 +28,23 @@ import { findOffers, watchOffers } from './watch.ts'
 
 export type { Attributes, FileEntry, LeftOutEntry } from '../../../protocol/files/files.ts'
 export type { FailedEntry, FleetState } from '../../../protocol/files/fleet.ts'
+export type { MachineState } from '../../../protocol/files/machines.ts'
+export type { Stage } from '../../../protocol/files/releases.ts'
+export {
+  type DeployOptions,
+  type Rollout,
+  RolloutError,
+  type RolloutMachine,
+  type RolloutOptions,
+} from './deploy/options.ts'
 export { IncompleteFetchError, OfferEndedError } from './errors.ts'
 export type { FetchProgress } from './fetch.ts'
 export type { FleetFailure, FleetMember } from './fleet-view.ts'
+export type { Holder } from './holding.ts'
 export type { FetchedFile, FetchOptions, Offer, ReadFileOptions } from './offer.ts'
-export type { Holder, PublishOptions, Share } from './share.ts'
+export type { PublishOptions, Share } from './share.ts'
 export type { ReadProgress } from './sources.ts'
-export type { Trial, Update, UpdateOptions } from './updates/options.ts'
+export type { PutAside, Trial, Update, UpdateOptions } from './updates/options.ts'
 export type { Updates } from './updates/updates.ts'
 
 /**
@@ -72,6 +98,46 @@ export function updates(lyre: Lyre, group: string, options: UpdateOptions): Upda
   const store = storeOf(lyre)
   const host = store.disk === systemHost.disk ? systemHost : hostOf(lyre)
   return new Updates({ store, storage: host?.storage }, lyre, group, options)
+}
+
+/**
+ * Brings a folder, as it is now, to the machines of a group that run updates(): to one first, and then in batches. A failure stops
+ * the rollout. This node joins the group.
+ * @returns when all machines have the version.
+ * @throws RolloutError if one has not; UsageError if an option is wrong, the folder has entries that cannot be sent, or another deploy is
+ * under way; TimeoutError if the group stays empty, or the node stops; the signal's reason.
+ */
+export async function deploy(
+  lyre: Lyre,
+  group: string,
+  folder: string,
+  options: DeployOptions = {},
+): Promise<Rollout> {
+  refuseUnknownOptions('deploy()', options, DEPLOY_OPTIONS)
+  if (typeof folder !== 'string' || folder === '')
+    throw new UsageError('deploy() needs the path of a folder')
+  return await runDeploy(storeOf(lyre), lyre, {
+    ...copyOptions(options, DEPLOY_OPTIONS),
+    group,
+    folder,
+  })
+}
+
+/**
+ * Like deploy(), for the version that the machines ran before the latest one. They have its files.
+ * @throws as deploy() does; UsageError if no machine has that version.
+ */
+export async function deployBack(
+  lyre: Lyre,
+  group: string,
+  options: RolloutOptions = {},
+): Promise<Rollout> {
+  refuseUnknownOptions('deployBack()', options, ROLLOUT_OPTIONS)
+  return await runDeploy(storeOf(lyre), lyre, {
+    ...copyOptions(options, ROLLOUT_OPTIONS),
+    group,
+    folder: undefined,
+  })
 }
 
 /** A node on a host without a disk, and a wrapper of a node that passes none on, use the disk of this machine. */

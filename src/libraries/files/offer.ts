@@ -89,6 +89,8 @@ export interface VersionOptions extends FetchOptions {
 export interface OfferInternals {
   readonly key: string
   readonly version: OfferValue
+  /** Adds to `version` what peers have said about it since it was offered. */
+  renew(): OfferInternals
   manifest(signal: AbortSignal | undefined): Promise<Manifest>
   /** The same as it is sent. */
   encodedManifest(signal: AbortSignal | undefined): Promise<Uint8Array>
@@ -126,7 +128,7 @@ export class Offer {
   readonly #disk: FileStore
   readonly #hub: FilesHub
   readonly #key: string
-  readonly #version: OfferValue
+  #version: OfferValue
   #manifest: { readonly encoded: Uint8Array; readonly decoded: Manifest } | undefined
   #fetched: Fetch | undefined
   #reader: FileReader | undefined
@@ -143,15 +145,21 @@ export class Offer {
     this.#hub = hub
     this.#key = key
     this.#version = value
-    internals.set(this, {
+    const own: OfferInternals & { version: OfferValue } = {
       key,
       version: value,
+      renew: () => {
+        this.#version = hub.editions.complete(key, value)
+        own.version = this.#version
+        return own
+      },
       manifest: (signal) => this.#list(signal),
       encodedManifest: async (signal) =>
         (await this.#untilAborted(signal, (ending) => this.#load(ending))).encoded,
       setManifest: (encoded) => void this.#setManifest(encoded),
       fetch: (options) => this.#fetchInTurn(options),
-    })
+    }
+    internals.set(this, own)
   }
 
   /** The peers that have all of it now, or a part. */
@@ -169,9 +177,7 @@ export class Offer {
   get fleet(): FleetMember[] {
     const { id, name, group } = this
     const key = this.#key
-    const holders = this.#hub.holders(key, id).map(({ peer, value: { held, pieces, full } }) => {
-      return { peer, progress: pieces === 0 ? 1 : held / pieces, isDiskFull: full, lacks: [] }
-    })
+    const holders = this.#hub.progressOf(key, id)
     return new FleetView(this.#hub, () => ({ key, id, name, group, holders })).list()
   }
 

@@ -12,7 +12,7 @@ import {
   type SeriesId,
 } from '../../../protocol/files/files.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
-import type { Alarm, Scope } from '../kit.ts'
+import type { Alarm, Lyre, Scope } from '../kit.ts'
 import type { Holding } from './holding.ts'
 import { type FilesHub, filesOf } from './hub.ts'
 
@@ -21,6 +21,13 @@ const PATIENCE_MS = 3_000
 /** In the state folder. */
 const FOLDER = 'lyre-files'
 const SERIES = /^[0-9a-f]{32}$/
+
+type Hash = (bytes: Uint8Array) => Uint8Array
+
+/** The series of an offer of this node, unless it has a clone. */
+export function usualSeries(lyre: Lyre, hash: Hash, name: string): SeriesId {
+  return seriesFor(hash, `${lyre.stableId ?? lyre.name}\0${name}`)
+}
 
 /** The offer whose series is chosen. */
 export interface OwnOffer {
@@ -34,7 +41,7 @@ export interface OwnOffer {
 export class OwnSeries {
   readonly #scope: Scope
   readonly #hub: FilesHub
-  readonly #hash: (bytes: Uint8Array) => Uint8Array
+  readonly #hash: Hash
   readonly #offer: OwnOffer
   readonly #patience: Alarm
   /** The usual series for the name of the offer, and the one that is used in its place. */
@@ -42,7 +49,7 @@ export class OwnSeries {
   /** While this node waits for a clone to give way: the version of that clone. */
   #awaited: OfferValue | undefined
 
-  constructor(scope: Scope, hash: (bytes: Uint8Array) => Uint8Array, offer: OwnOffer) {
+  constructor(scope: Scope, hash: Hash, offer: OwnOffer) {
     this.#scope = scope
     this.#hub = filesOf(scope.lyre)
     this.#hash = hash
@@ -53,7 +60,7 @@ export class OwnSeries {
   /** Finds out the series for an offer with this name. Call it before key(). */
   async load(name: string): Promise<void> {
     const { lyre } = this.#hub
-    const usual = this.#seriesOf(`${lyre.stableId ?? lyre.name}\0${name}`)
+    const usual = usualSeries(lyre, this.#hash, name)
     if (this.#chosen?.usual === usual) return
     const saved = await this.#atState(usual, (path) => lyre.disk.readFile(path, 'utf8'))
     this.#chosen = { usual, series: saved !== undefined && SERIES.test(saved) ? saved : usual }
@@ -104,7 +111,7 @@ export class OwnSeries {
   #giveWay(group: string): string {
     const { lyre } = this.#hub
     const { usual = '', series: former } = this.#chosen ?? {}
-    const series = this.#seriesOf(`${lyre.uuid}\0${former}`)
+    const series = seriesFor(this.#hash, `${lyre.uuid}\0${former}`)
     this.#chosen = { usual, series }
     void this.#atState(usual, async (path) => {
       await lyre.disk.writeFile(path, series, { flush: true })
@@ -126,8 +133,8 @@ export class OwnSeries {
       return undefined
     }
   }
+}
 
-  #seriesOf(text: string): SeriesId {
-    return bytesToId(this.#hash(utf8(text))).slice(0, 32)
-  }
+function seriesFor(hash: Hash, text: string): SeriesId {
+  return bytesToId(hash(utf8(text))).slice(0, 32)
 }

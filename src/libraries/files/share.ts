@@ -7,6 +7,7 @@ import {
   type OfferValue,
   TITLE_LENGTH_MAX,
 } from '../../../protocol/files/files.ts'
+import { outdo } from '../../../protocol/files/lineage.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import {
@@ -18,17 +19,17 @@ import {
   UsageError,
   type WarningOptions,
 } from '../kit.ts'
-import { doubtAbout } from './exclusions.ts'
 import { type FleetMember, FleetView } from './fleet-view.ts'
-import type { Holding } from './holding.ts'
+import type { Holder, Holding } from './holding.ts'
 import { type FilesHub, filesOf } from './hub.ts'
 import { OwnSeries } from './series.ts'
 import { SourceTree } from './source-tree.ts'
 import { EmptyShareError, type ReadProgress, type Snapshot } from './sources.ts'
 import type { FileStore } from './store.ts'
-import { listOf } from './title.ts'
+import { Succession } from './succession.ts'
+import { listOf, shortId } from './title.ts'
 import { Versions } from './versions.ts'
-import { warnOfOffer } from './warnings.ts'
+import { tellOfOffer, warnOfOffer } from './warnings.ts'
 
 /** How to offer files. */
 export interface PublishOptions {
@@ -58,17 +59,6 @@ export const PUBLISH_OPTIONS: OptionNames<PublishOptions> = {
   onProgress: true,
 }
 
-/** A peer that has fetched the files, or is doing so. */
-export interface Holder {
-  readonly peer: Peer
-  /** How much it has, from 0 to 1. */
-  readonly progress: number
-  /** Whether its disk is full. It goes on when there is room. */
-  readonly isDiskFull: boolean
-  /** What it cannot get, because it runs an earlier version of Lyre. Such a peer gets no dates and permissions either. */
-  readonly lacks: readonly LeftOutEntry[]
-}
-
 /** Files that this node offers. */
 export class Share {
   readonly group: string
@@ -77,10 +67,12 @@ export class Share {
   readonly #hub: FilesHub
   readonly #fleet: FleetView
   readonly #series: OwnSeries
+  readonly #tree: SourceTree
   readonly #versions: Versions
   readonly #options: PublishOptions
   #name = ''
   #holding: Holding | undefined
+  #succession: Succession | undefined
   #snapshot: Snapshot | undefined
   /** The earlier nodes that the user was warned of, for this version. */
   #warned = new Set<string>()
@@ -115,8 +107,8 @@ export class Share {
       holding: () => this.#holding,
       replace: (holding) => this.#replace(holding),
     })
-    const tree = new SourceTree(disk, paths, options.exclude)
-    this.#versions = new Versions(scope, disk, tree, {
+    this.#tree = new SourceTree(disk, paths, options.exclude)
+    this.#versions = new Versions(scope, disk, this.#tree, {
       onVersion: (snapshot) => this.#offer(snapshot),
       onProblem: (error, warning) => this.#warn(error, warning),
     })
@@ -190,7 +182,7 @@ export class Share {
         if (!(error instanceof EmptyShareError && isOn(this.#options.mayBeEmpty))) throw error
       })
       this.#name = this.#options.name ?? this.#versions.title
-      this.#warnOfPatterns()
+      for (const doubt of this.#tree.doubts()) tellOfOffer(this.#scope, `${this.#name}: ${doubt}`)
       await this.#series.load(this.#name)
       if (snapshot !== undefined) this.#offer(snapshot)
     } catch (error) {
@@ -238,14 +230,22 @@ export class Share {
     this.#snapshot = snapshot
     if (version.id === this.#value?.id) return
     const now = { at: clock.wall(), source: true, held: version.pieces, full: false }
+    const key = this.#series.key(this.group, version.id)
+    const value = { ...version, name, from: from.slice(0, TITLE_LENGTH_MAX), ...now }
+    const own = this.#holding?.key === key ? this.#holding.value : undefined
+    const earlier = [own, this.#hub.own(key)].flatMap((one) => one ?? [])
     const holding: Holding = {
-      key: this.#series.key(this.group, version.id),
+      key,
       manifest,
       held: PieceSet.full(version.pieces),
       read: (piece) => this.#read(piece),
       release: (content) => this.#disk.release(content),
-      value: { ...version, name, from: from.slice(0, TITLE_LENGTH_MAX), ...now },
+      value: outdo(value, [
+        ...earlier,
+        ...(this.#succession?.successor ? this.#hub.versions(key) : []),
+      ]),
     }
+    this.#succession = new Succession(this.#hub)
     this.#replace(holding)
     this.#warned.clear()
     this.#outdo()
@@ -268,19 +268,18 @@ export class Share {
     return content
   }
 
-  /** Makes this version the latest. After a restart, the clock of a machine may be behind. */
+  /** Lets this version replace those of the peers, unless a later one has replaced it. */
   #outdo(): void {
-    const [own, newer] = [this.#holding, this.#newer]
-    if (own === undefined || newer === undefined || this.rival !== undefined) return
-    this.#holding = { ...own, value: { ...own.value, at: newer.at + 1 } }
-    this.#hub.add(this.#holding)
-  }
-
-  #warnOfPatterns(): void {
-    for (const pattern of this.#options.exclude?.flatMap((lines) => lines.split(/\r?\n/)) ?? []) {
-      const doubt = doubtAbout(pattern)
-      if (doubt !== undefined) this.#warn(doubt)
-    }
+    const [own, succession] = [this.#holding, this.#succession]
+    if (own === undefined || succession === undefined || !this.#hub.has(own)) return
+    const isKnown = succession.successor !== undefined
+    const value = succession.renew(own.value, [own.key])
+    if (value !== undefined) this.#replace({ ...own, value })
+    const { successor } = succession
+    // The command names a rival that is here.
+    if (isKnown || successor === undefined || successor.source) return
+    const later = `version ${shortId(successor.id)} of ${successor.from}`
+    this.#warn(`${later} has replaced these files: change one of them, or share them again`)
   }
 
   #warnOfOmissions(former: Snapshot): void {

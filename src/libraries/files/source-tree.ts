@@ -4,7 +4,7 @@ import ignore, { type Ignore } from 'ignore'
 import { fits, isSafeName, parentOf } from '../../../protocol/files/file-names.ts'
 import { FILES_MAX, NAME_BYTES_MAX } from '../../../protocol/files/files.ts'
 import { codeOf, forEachAtOnce, isMissing, UsageError } from '../kit.ts'
-import { anchored, relativeTo, type Top } from './exclusions.ts'
+import { anchored, doubtAbout, relativeTo, type Top } from './exclusions.ts'
 import type { FileStore, StoreEntry } from './store.ts'
 
 /** The disk gives each byte that is not UTF-8 as half of a pair. */
@@ -63,6 +63,8 @@ export class SourceTree {
   /** The patterns as each shared path reads them, by its name. They are settled once, so that no new entry ends an exclusion. */
   readonly #relative = new Map<string, (string | undefined)[]>()
   readonly #settled = new Set<string>()
+  /** The entries that looks have excluded, as the rules read them, until doubts() is called. */
+  #excluded: Set<string> | undefined = new Set()
   #rules: Ignore | undefined
   /** Replace `#rules` for the shared paths that a pattern begins with. */
   #rulesByTop = new Map<string, Ignore>()
@@ -111,7 +113,27 @@ export class SourceTree {
     if (parentOf(name) === '' && this.#paths.length === 1) return false
     const [top = ''] = name.split('/', 1)
     const rules = this.#rulesByTop.get(top) ?? this.#rules
-    return rules.ignores(name.slice(name.indexOf('/') + 1) + (isFolder ? '/' : ''))
+    const path = name.slice(name.indexOf('/') + 1) + (isFolder ? '/' : '')
+    const isExcluded = rules.ignores(path)
+    if (isExcluded) this.#excluded?.add(path)
+    return isExcluded
+  }
+
+  /** The patterns that may not do what their user meant, with the reason. Call it once, after the first look. */
+  doubts(): string[] {
+    const excluded = [...(this.#excluded ?? [])]
+    this.#excluded = undefined
+    return this.#patterns.flatMap((pattern, index) => {
+      const relative = [...this.#relative.values()].map((all) => all[index] ?? '')
+      const rules = ignore({ ignoreCase: false }).add([anchored(pattern), ...relative])
+      if (/^\s*$|^[#!]/.test(pattern) || excluded.some((path) => rules.ignores(path))) {
+        return doubtAbout(pattern) ?? []
+      }
+      return (
+        doubtAbout(pattern) ??
+        `exclude (--exclude) ${JSON.stringify(pattern)} matches nothing: check its spelling`
+      )
+    })
   }
 
   /** The library remembers each name that it has tested, so each look has new rules. */

@@ -20,3 +20,8 @@ export function listOf(entries: readonly LeftOutEntry[]): string {
   const more = entries.length > NAMES_MAX ? ` and ${entries.length - NAMES_MAX} more` : ''
   return named.join(', ') + more
 }
+
+/** So many digits of its id name a version for people. */
+export function shortId(id: string): string {
+  return id.slice(0, 8)
+}

@@ -1,7 +1,7 @@
 // Finds offers: calls a handler for each one in a group, or lists those of all groups.
 
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
-import { groupOfOffer, isNewer, type OfferId } from '../../../protocol/files/files.ts'
+import { groupOfOffer, isNewer, type OfferValue } from '../../../protocol/files/files.ts'
 import { FLEET_WISH } from '../../../protocol/files/fleet.ts'
 import { type Lyre, perNode, Scope, TimeoutError } from '../kit.ts'
 import { OfferEndedError } from './errors.ts'
@@ -23,20 +23,22 @@ export function findOffers(disk: FileStore, lyre: Lyre): Offer[] {
   })
 }
 
-/** As offers(), with the files on `disk`. */
+/** As offers(), with the files on `disk`. @param pick chooses the version of an offer. */
 export function watchOffers(
   disk: FileStore,
   lyre: Lyre,
   group: string,
   handler: (offer: Offer) => unknown,
+  pick: (key: string) => OfferValue | undefined = (key) => filesOf(lyre).newest(key),
 ): { close(): void } {
   const hub = filesOf(lyre)
   hub.join(group)
   const scope = Scope.overRestarts(lyre)
   /** The last version of each offer that the handler got. */
-  const known = new RecentMap<string, OfferId>(KNOWN_MAX)
+  const known = new RecentMap<string, string>(KNOWN_MAX)
   let stopCount = 0
-  const handle = async (key: string, offer: Offer) => {
+  const handle = async (key: string, value: OfferValue) => {
+    const offer = new Offer(disk, hub, { key, value })
     const stopsBefore = stopCount
     try {
       await handler(offer)
@@ -45,7 +47,7 @@ export function watchOffers(
       if (error instanceof OfferEndedError) return
       const hasStopped = stopCount > stopsBefore || lyre.state !== 'started'
       if (hasStopped && error instanceof TimeoutError) {
-        if (known.get(key) === offer.id) known.delete(key)
+        if (known.get(key) === nameOf(value)) known.delete(key)
         look(key)
         return
       }
@@ -58,12 +60,12 @@ export function watchOffers(
   }
   const look = (key: string) => {
     if (scope.isClosed || lyre.state !== 'started' || groupOfOffer(key) !== group) return
-    const newest = hub.newest(key)
+    const newest = pick(key)
     const own = hub.own(key)
-    if (newest === undefined || known.get(key) === newest.id) return
-    if (own !== undefined && !isNewer(newest, own)) return
-    known.set(key, newest.id)
-    void handle(key, new Offer(disk, hub, { key, value: newest }))
+    if (newest === undefined || known.get(key) === nameOf(newest)) return
+    if (own !== undefined && !hub.holding(key, own.id)?.isKept && !isNewer(newest, own)) return
+    known.set(key, nameOf(newest))
+    void handle(key, newest)
   }
   scope.own(hub.watch(look))
   // The caller has the result of offers() or start() before its handler is called.
@@ -75,4 +77,9 @@ export function watchOffers(
   scope.on(lyre, 'start', lookAtAll)
   lookAtAll()
   return { close: () => scope.close() }
+}
+
+/** Each deploy of the same files counts as a version. */
+function nameOf({ id, release }: OfferValue): string {
+  return id + (release?.mark ?? '')
 }

@@ -1,14 +1,15 @@
-// What the status of a node says about its updates: the versions that it has, and the updates that fail or wait.
+// What the status of a node says about its updates: the versions that it has, and the updates that fail, wait or have stopped halfway.
 
 import type { Scope } from '../../kit.ts'
+import { shortId } from '../title.ts'
 import type { Update } from './options.ts'
 import type { UpdateState } from './state.ts'
 
-const ID_DIGITS = 8
 /** A publisher finishes a file, or comes back, within this time. */
 const WAITING_MS = 60_000
+const NAMES_MAX = 5
 
-/** The updates of one folder. */
+/** The updates of one call of updates(). */
 export class UpdatesStatus {
   readonly #scope: Scope
   /** By the folder of their series. */
@@ -18,37 +19,103 @@ export class UpdatesStatus {
     this.#scope = scope
   }
 
-  /** The state that an earlier run has left. */
-  handleState(home: string, { name, current, failed }: UpdateState): void {
-    this.#setVersion(home, current?.id)
-    const last = failed.at(-1)
-    if (last !== undefined && last.at >= (current?.at ?? 0))
-      this.#fail(home, { name, id: last.id }, last.reason)
+  /** The part for one series. @param state as an earlier run has left it. */
+  of(home: string, state: UpdateState): FolderStatus {
+    return new FolderStatus(this.#scope, home, state, (id) => {
+      if (id === undefined || !/^[\da-f]+$/.test(id)) return
+      this.#versions.set(home, shortId(id))
+      this.#scope.setVersion([...this.#versions.values()].join(', '))
+    })
+  }
+}
+
+/** The problems of one series. */
+export class FolderStatus {
+  readonly #scope: Scope
+  readonly #topic: string
+  readonly #setVersion: (id: string | undefined) => void
+  /** The text of the problem `update-unfinished`. */
+  #unfinished: string | undefined
+
+  constructor(
+    scope: Scope,
+    home: string,
+    state: UpdateState,
+    setVersion: (id: string | undefined) => void,
+  ) {
+    this.#scope = scope
+    this.#topic = home
+    this.#setVersion = setVersion
+    setVersion(state.current?.id)
+    this.#showStoredFailure(state)
   }
 
-  handleUpdate(home: string, { state, id, name, has, error }: Update): void {
-    const [scope, options] = [this.#scope, { subject: name, topic: home }]
-    const text = `the update to version ${id.slice(0, ID_DIGITS)}`
-    this.#setVersion(home, has)
-    if (state === 'full' || state === 'waiting') {
+  /** @param isIdle whether the machine only waits for its turn, or does not want the version. */
+  handleUpdate(
+    { state, id, name, has, error, putAside = [] }: Update,
+    { stored, isIdle }: { readonly stored: UpdateState; readonly isIdle: boolean },
+  ): void {
+    const [scope, topic] = [this.#scope, this.#topic]
+    const text = `the update to version ${shortId(id)}`
+    this.#setVersion(has)
+    if (state === 'full' || (state === 'waiting' && !isIdle)) {
       const why = error?.message ?? 'the disk is full: make room'
-      scope.note('update-waiting', `${text} waits: ${why}`, {
-        ...options,
-        afterMs: state === 'full' ? 0 : WAITING_MS,
-      })
-    } else scope.clear('update-waiting', home)
-    if (state === 'done') scope.clear('update-failed', home)
-    if (state === 'failed') this.#fail(home, { name, id }, error?.message)
+      const afterMs = state === 'full' ? 0 : WAITING_MS
+      scope.note('update-waiting', `${text} waits: ${why}`, { subject: name, topic, afterMs })
+    } else scope.clear('update-waiting', topic)
+    if (state === 'done' && !this.#showStoredFailure(stored)) scope.clear('update-failed', topic)
+    if (state === 'failed') this.#fail({ name, id }, error?.message)
+    if (putAside.length === 0) return
+    const places = putAside.slice(0, NAMES_MAX).map((one) => `${one.name} is now ${one.path}`)
+    const more = putAside.length > NAMES_MAX ? `, and ${putAside.length - NAMES_MAX} more` : ''
+    const advice = 'If the application needs that, name it with lyre deploy --data'
+    scope.tell(
+      'update-put-aside',
+      `${text} has put aside what is no part of it: ${places.join(', ')}${more}. ${advice}`,
+      { topic: topic + id },
+    )
   }
 
-  #fail(home: string, { name, id }: Pick<Update, 'name' | 'id'>, reason: string | undefined): void {
-    const text = `the update to version ${id.slice(0, ID_DIGITS)} has failed: ${reason}`
-    this.#scope.note('update-failed', text, { subject: name, topic: home })
+  /** @param conflict undefined if the last offer has none. */
+  handleConflict(
+    conflict: { readonly name: string; readonly ids: readonly string[] } | undefined,
+  ): void {
+    if (conflict === undefined) {
+      this.#scope.clear('update-conflict', this.#topic)
+      return
+    }
+    const text = `neither version ${conflict.ids.map(shortId).join(' nor ')} replaces the other, so no machine switches: deploy the right one again`
+    this.#scope.note('update-conflict', text, { subject: conflict.name, topic: this.#topic })
   }
 
-  #setVersion(home: string, id: string | undefined): void {
-    if (id === undefined || !/^[\da-f]+$/.test(id)) return
-    this.#versions.set(home, id.slice(0, ID_DIGITS))
-    this.#scope.setVersion([...this.#versions.values()].join(', '))
+  /** A machine that runs a release knows whether all others may take it. */
+  handleRelease({ name, current }: UpdateState, hasPublisher: boolean): void {
+    const { stage, reason = 'its deploy has ended before the last stage' } = current?.release ?? {}
+    const isUnfinished = stage === 'stopped' || (stage === 'staged' && !hasPublisher)
+    const text = isUnfinished
+      ? `version ${shortId(current?.id ?? '')} runs here, but does not reach other machines, because ${reason}. Deploy again, or go back with lyre deploy --back`
+      : undefined
+    if (text === this.#unfinished) return
+    this.#unfinished = text
+    const options = {
+      subject: name,
+      topic: this.#topic,
+      afterMs: stage === 'stopped' ? 0 : WAITING_MS,
+    }
+    if (text === undefined) this.#scope.clear('update-unfinished', this.#topic)
+    else this.#scope.note('update-unfinished', text, options)
+  }
+
+  /** @returns whether a version after the current one has failed. */
+  #showStoredFailure({ name, current, failed }: UpdateState): boolean {
+    const last = failed.at(-1)
+    if (last === undefined || last.at < (current?.at ?? 0)) return false
+    this.#fail({ name, id: last.id }, last.reason)
+    return true
+  }
+
+  #fail({ name, id }: Pick<Update, 'name' | 'id'>, reason: string | undefined): void {
+    const text = `the update to version ${shortId(id)} has failed: ${reason}`
+    this.#scope.note('update-failed', text, { subject: name, topic: this.#topic })
   }
 }

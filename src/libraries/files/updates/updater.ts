@@ -1,32 +1,40 @@
-// Takes the versions of one offer through fetch, switch and trial, one after the other.
+// Follows the offers of one series for one folder: chooses a version, lets the installer bring it, and reports each step.
 
 import { UNFINISHED } from '../../../../protocol/files/changes.ts'
-import { type Alarm, pause, type Scope, TimeoutError } from '../../kit.ts'
+import type { Answer } from '../../../../protocol/files/machines.ts'
+import { type Alarm, isOn, pause, TimeoutError, UsageError } from '../../kit.ts'
 import { IncompleteFetchError, OfferEndedError } from '../errors.ts'
 import { fleetOf } from '../fleet.ts'
-import type { FilesHub } from '../hub.ts'
 import { internalsOf, type Offer } from '../offer.ts'
 import { explain } from '../problems.ts'
-import { listOf } from '../title.ts'
+import { listOf, shortId } from '../title.ts'
+import { type Choice, choose, editionOf, failureIn } from './choice.ts'
 import { Installer } from './installer.ts'
 import type { Update, UpdateOptions } from './options.ts'
+import { Presence, type PresenceContext } from './presence.ts'
 import { failureOf, idOf, type UpdateState } from './state.ts'
-import { isSame, type Versions } from './versions.ts'
+import type { FolderStatus } from './status.ts'
+import type { Versions } from './versions.ts'
 
 const WAIT_MS = 500
+/** A publisher that has just met this machine names its version within this time. If it takes longer, the update follows later. */
+const NAMING_MS = 10_000
 /** The pause after an error doubles each time. */
 const RETRY_MS = [30_000, 3_600_000] as const
+
+/** The release was stopped, or its publisher has left, while the machine fetched it. */
+class TurnEndedError extends Error {}
 
 /** The version that the events are about. */
 type Subject = Pick<Update, 'id' | 'name' | 'from' | 'offer'>
 
-/** What all updaters of one call of updates() share. */
-export interface UpdaterContext {
-  readonly hub: FilesHub
+/** What an updater needs from its call of updates(). The closing of the scope ends all work. */
+export interface UpdaterContext extends PresenceContext {
   /** `to` is absolute. */
   readonly options: UpdateOptions
-  /** Its closing ends all work. */
-  readonly scope: Scope
+  /** Of the folder with the versions. */
+  readonly path: string
+  readonly status: FolderStatus
   report(update: Update): void
 }
 
@@ -37,11 +45,16 @@ export class Updater {
   readonly #signal: AbortSignal
   readonly #retry: Alarm
   readonly #installer: Installer
+  readonly #presence: Presence
   #subject: Subject
   /** The latest offer, until it is done or has failed its trial. */
   #wanted: Offer | undefined
-  /** Whether that is older than the current version, and its publisher is not here to confirm it. */
-  #isDoubted = false
+  /** Why that is not taken for now. News of peers can change this. */
+  #doubt: Choice['verdict'] | undefined
+  /** The highest `at` of the offers that were installed or have failed since the start. */
+  #handledAt = -1
+  /** To the last release that was offered, as far as the stored state does not tell. */
+  #answer: Answer | undefined
   #isDue = false
   #work: Promise<void> | undefined
   #retryMs: number = RETRY_MS[0]
@@ -56,8 +69,13 @@ export class Updater {
       versions,
       state,
     )
-    const { name, from, pending } = state
+    this.#presence = new Presence(context, versions, context.path)
+    const { name, from, pending, current } = state
     this.#subject = { id: pending?.version.id ?? '', name, from, offer: undefined }
+    const mark = (pending?.version ?? current)?.release?.mark
+    this.#answer = mark === undefined ? undefined : { mark, state: 'waiting' }
+    if (current !== undefined)
+      context.hub.editions.learn(state.key, editionOf(context.hub, state.key, current))
   }
 
   /** What it is doing, if anything. It never rejects. */
@@ -65,20 +83,52 @@ export class Updater {
     return this.#work
   }
 
+  get state(): UpdateState {
+    return this.#installer.state
+  }
+
+  /** Whether any of these names in `to` leads into this folder. */
+  async shows(names: readonly string[]): Promise<boolean> {
+    const { disk } = this.#context.store
+    const { to } = this.#context.options
+    const home = disk.path.basename(this.#context.path)
+    for (const name of names) {
+      const target = await disk.readlink(disk.path.join(to, name)).catch(() => '')
+      if (target.startsWith(`${home}/`)) return true
+    }
+    return false
+  }
+
   /** Finishes a pending switch, and then turns to the offer. */
   start(offer: Offer | undefined = this.#wanted): void {
+    const mark = offer && internalsOf(offer).version.release?.mark
+    if (mark !== undefined && mark !== this.#answer?.mark) this.#answer = { mark, state: 'waiting' }
     this.#wanted = offer
-    this.#isDoubted = false
-    this.#isDue = true
+    this.#doubt = undefined
     this.#retry.clear()
-    this.#work ??= this.#run()
+    this.#wake()
+  }
+
+  /** The program does not accept this version. */
+  refuse(offer: Offer): void {
+    const { release } = internalsOf(offer).version
+    if (release === undefined) return
+    const reason = `it accepts no offer of ${offer.from}: see --from of its lyre fetch, and --name here`
+    this.#answer = { mark: release.mark, state: 'refused', reason }
+    this.#tellPeers()
   }
 
   /** The holders of an offer have changed. */
-  handleHolders(): void {
-    if (this.#isDoubted && this.#wanted !== undefined && this.#hasPublisher(this.#wanted)) {
-      this.start()
+  handleHolders(key: string): void {
+    const wanted = this.#wanted
+    if (key !== this.state.key && key !== (wanted && internalsOf(wanted).key)) return
+    this.#context.status.handleRelease(this.state, this.#hasPublisher())
+    if (wanted !== undefined && this.#doubt !== undefined) {
+      if (wanted.peers.length + Number(this.#hasPublisher(wanted)) === 0) return
+      if (this.#choose(wanted).verdict !== this.#doubt) this.start()
     }
+    // A retry has its own time.
+    if (this.#retryMs === RETRY_MS[0] && this.#news() !== undefined) this.#wake()
   }
 
   /** Call it after the scope has closed. */
@@ -89,8 +139,14 @@ export class Updater {
     this.#wanted?.close()
   }
 
+  #wake(): void {
+    this.#isDue = true
+    this.#tellPeers()
+    this.#work ??= this.#run()
+  }
+
   async #run(): Promise<void> {
-    const { scope, options } = this.#context
+    const { scope } = this.#context
     // Events may call start(), which has to see that this runs.
     await undefined
     while (this.#isDue && !scope.isClosed) {
@@ -100,57 +156,135 @@ export class Updater {
         this.#retryMs = RETRY_MS[0]
       } catch (error) {
         if (scope.isClosed || error instanceof TimeoutError) break
-        if (error instanceof OfferEndedError) this.#report('outdated', error)
-        else {
-          const cause = explain(error, { name: this.#subject.name, to: options.to })
-          this.#report('failed', cause instanceof Error ? cause : new Error(String(cause)))
-          if (this.#isDue) continue
-          this.#retry.within(this.#retryMs)
-          this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS[1])
-        }
+        this.#handleError(error)
       }
+      await this.#show()
     }
     this.#work = undefined
   }
 
-  async #step(): Promise<void> {
-    const offer = this.#wanted
-    if (offer !== undefined) this.#subject = subjectOf(offer)
-    await this.#installer.open()
-    const { pending, name, from } = this.#installer.state
-    if (pending !== undefined) {
-      const { id } = pending.version
-      this.#subject = { id, name, from, offer: undefined }
-      await this.#installer.resume(pending)
+  #handleError(error: unknown): void {
+    if (error instanceof OfferEndedError) {
+      this.#report('outdated', error)
+      return
     }
-    if (offer === undefined || offer !== this.#wanted) return
-    this.#subject = subjectOf(offer)
-    await this.#install(offer)
-    if (offer === this.#wanted && !this.#isDoubted) this.#wanted = undefined
+    const cause = explain(error, { name: this.#subject.name, to: this.#context.options.to })
+    this.#report('failed', cause instanceof Error ? cause : new Error(String(cause)))
+    if (this.#isDue) return
+    this.#retry.within(this.#retryMs)
+    this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS[1])
   }
 
-  async #install(offer: Offer): Promise<void> {
-    const { id, plain, at } = internalsOf(offer).version
-    const version = { id, plainId: plain?.id, at }
-    const { current } = this.#installer.state
-    const failure = failureOf(this.#installer.state, id)
-    if (failure !== undefined) {
+  async #step(): Promise<void> {
+    const installer = this.#installer
+    const offer = this.#doubt === undefined ? this.#wanted : undefined
+    if (this.state.pending === undefined) await this.#show()
+    // A machine that only serves its version needs no lock, and may have a card that cannot be written.
+    if ((offer ?? this.state.pending ?? this.#news()) === undefined) return
+    if (offer !== undefined) this.#subject = subjectOf(offer)
+    await installer.open()
+    const { pending, name, from } = this.state
+    if (pending !== undefined) {
+      this.#subject = { id: pending.version.id, name, from, offer: undefined }
+      await installer.resume(pending)
+    }
+    const news = this.#news()
+    if (news !== undefined) await installer.amend(news)
+    if (offer === undefined || offer !== this.#wanted) return
+    this.#subject = subjectOf(offer)
+    const doubt = await this.#install(offer)
+    if (offer !== this.#wanted) return
+    this.#doubt = doubt
+    if (doubt === undefined) this.#wanted = undefined
+    // News may have come while it decided.
+    else this.handleHolders(internalsOf(offer).key)
+  }
+
+  /** What peers have said about the current version, and the state lacks. */
+  #news(): Pick<UpdateState, 'current'> | undefined {
+    const { key, current } = this.state
+    if (current === undefined) return undefined
+    const { at, replaces, release } = editionOf(this.#context.hub, key, current)
+    const known = JSON.stringify([current.at, current.replaces, current.release])
+    if (JSON.stringify([at, replaces, release]) === known) return undefined
+    return { current: { ...current, at, replaces, release } }
+  }
+
+  /** @returns why the offer is not taken for now. */
+  async #install(offer: Offer): Promise<Choice['verdict'] | undefined> {
+    const { verdict, rival } = await this.#awaitNaming(offer)
+    const { version } = internalsOf(offer).renew()
+    const { name, from } = offer
+    const { status, options } = this.#context
+    status.handleConflict(rival && { name, ids: [offer.id, rival.id] })
+    if (verdict === 'take' || verdict === 'same') {
+      // Peers offer the current version again when a later one has failed.
+      if (verdict === 'same' && version.at <= this.#handledAt) return undefined
+      try {
+        await this.#bring(offer, verdict)
+      } catch (error) {
+        if (!(error instanceof TurnEndedError)) throw error
+        this.#report('waiting', error)
+        return 'held'
+      }
+      this.#handledAt = Math.max(this.#handledAt, version.at)
+      return undefined
+    }
+    if (verdict === 'foreign') {
+      throw new UsageError(
+        `${name} in ${options.to} was deployed, and ${from} shares it in another series: use lyre deploy there, or set overwrite (--overwrite)`,
+      )
+    }
+    if (verdict === 'failed') {
       const advice = 'It is not tried again: publish a changed version'
-      this.#report('failed', new Error(`${offer.name} has failed before: ${failure}. ${advice}`))
-    } else if (isSame(current, version)) {
-      this.#report('fetching')
-      await this.#installer.keep(offer)
+      const failure = failureIn(this.state, version)
+      this.#handledAt = Math.max(this.#handledAt, version.at)
+      this.#report('failed', new Error(`${name} has failed before: ${failure}. ${advice}`))
+      return undefined
     }
-    // A peer that was switched off may come back with an old version.
-    else if (id === current?.plainId || (at < (current?.at ?? 0) && !this.#hasPublisher(offer))) {
-      this.#isDoubted = offer === this.#wanted && id !== current?.plainId
-      this.#report('outdated')
-    } else {
-      this.#report('fetching')
-      await internalsOf(offer).manifest(this.#signal)
-      await this.#waitUntilWhole(offer)
-      await this.#installer.replace(offer, () => {})
+    if (verdict === 'outdated') this.#report('outdated')
+    else if (rival === undefined) this.#report('waiting', new Error(`${name} waits for its turn`))
+    else {
+      const both = `${shortId(offer.id)} nor ${shortId(rival.id)}`
+      this.#report(
+        'waiting',
+        new Error(
+          `neither version ${both} of ${name} replaces the other: deploy the right one again`,
+        ),
+      )
     }
+    return verdict
+  }
+
+  async #awaitNaming(offer: Offer): Promise<Choice> {
+    for (let waitedMs = 0; ; waitedMs += WAIT_MS) {
+      const choice = this.#choose(offer)
+      const isOpen = choice.verdict === 'conflict' || choice.verdict === 'outdated'
+      const isOver = waitedMs >= NAMING_MS || offer !== this.#wanted
+      if (!isOpen || isOver || !this.#hasPublisher(offer)) return choice
+      await this.#pause()
+    }
+  }
+
+  async #bring(offer: Offer, verdict: 'take' | 'same'): Promise<void> {
+    const installer = this.#installer
+    const internals = internalsOf(offer)
+    this.#report('fetching')
+    const stored = await this.#versions.manifestOf(internals.version).catch(() => undefined)
+    if (stored !== undefined) internals.setManifest(stored)
+    if (verdict === 'same') return await installer.keep(offer)
+    await internals.manifest(this.#signal)
+    await this.#waitUntilWhole(offer)
+    const { failed } = this.state
+    if (failureOf(this.state, offer.id) !== undefined) {
+      await installer.amend({
+        failed: failed.filter(({ id, plainId }) => ![id, plainId].includes(offer.id)),
+      })
+    }
+    await installer.replace(offer, () => {
+      if (this.#choose(offer).verdict !== 'held') return
+      throw new TurnEndedError(`${offer.name} waits, because its rollout has stopped`)
+    })
   }
 
   /** @throws OfferEndedError if another version comes meanwhile; the reason of the signal. */
@@ -159,8 +293,7 @@ export class Updater {
     if (lack === undefined) return
     this.#report('waiting', new Error(lack))
     do {
-      await this.#pause(WAIT_MS)
-      this.#signal.throwIfAborted()
+      await this.#pause()
       if (offer !== this.#wanted) {
         throw new OfferEndedError(`there is a newer version of ${offer.name}`)
       }
@@ -174,7 +307,7 @@ export class Updater {
     if (unfinished.length > 0) {
       return `${offer.name} waits for ${listOf(unfinished)}: if that is no part of it, exclude it at the publisher (--exclude)`
     }
-    const { current } = this.#installer.state
+    const { current } = this.state
     // Peers cannot pass on less than a publisher with an earlier Lyre offers.
     const hasPlain = current !== undefined && idOf(current) !== undefined && !current.plainId
     const isWhole = hasPlain || internalsOf(offer).version.plain !== undefined
@@ -182,34 +315,86 @@ export class Updater {
     return `${offer.name} waits for its publisher, because the peers have it without links and permissions: start it, or update Lyre on them`
   }
 
-  /** Ends early if the signal is aborted meanwhile. */
-  #pause(ms: number): Promise<void> {
+  /** @throws the reason of the signal. */
+  async #pause(): Promise<void> {
+    await pause(this.#context.hub.lyre.clock, WAIT_MS, this.#signal)
     this.#signal.throwIfAborted()
-    return pause(this.#context.hub.lyre.clock, ms, this.#signal)
   }
 
-  #hasPublisher(offer: Offer): boolean {
-    return this.#context.hub.hasPublisher(internalsOf(offer).key, offer.id)
+  #choose(offer: Offer): Choice {
+    const { key, version: value } = internalsOf(offer)
+    const { hub, options } = this.#context
+    return choose(hub, this.state, { key, value }, isOn(options.overwrite))
+  }
+
+  /** Without an offer: of the current version. */
+  #hasPublisher(offer?: Offer): boolean {
+    const { key, current } = this.state
+    const { hub } = this.#context
+    return offer
+      ? hub.hasPublisher(internalsOf(offer).key, offer.id)
+      : hub.hasPublisher(key, current?.id ?? '')
+  }
+
+  async #show(): Promise<void> {
+    await this.#presence.serve(this.state)
+    this.#context.status.handleRelease(this.state, this.#hasPublisher())
+    this.#tellPeers()
+  }
+
+  #tellPeers(): void {
+    const { current, pending, failed } = this.state
+    const answer = this.#answer
+    const isIt = (version: UpdateState['current']): boolean =>
+      answer !== undefined && version?.release?.mark === answer.mark
+    const reason = failed.find(isIt)?.reason
+    const stored =
+      reason !== undefined
+        ? ({ state: 'failed', reason } as const)
+        : isIt(pending?.version)
+          ? ({ state: 'trying' } as const)
+          : isIt(current) && ({ state: 'done', stage: current?.release?.stage } as const)
+    this.#presence.say(this.state, answer && { ...answer, ...stored })
   }
 
   /** Tells the program and the publisher. */
-  #report(state: Update['state'], error?: Error): void {
-    const { hub, options, report } = this.#context
-    const { key, current, pending } = this.#installer.state
-    const { id } = this.#subject
+  #report(state: Update['state'], error?: Error, putAside?: Update['putAside']): void {
+    const { hub, options, report, status } = this.#context
+    const { current, pending } = this.state
+    const { id, offer } = this.#subject
+    const { key = this.state.key, version } = (offer && internalsOf(offer)) ?? {}
     const has = current && idOf(current)
-    if (state === 'returning') this.#subject.offer?.close()
-    if (state !== 'outdated') {
-      const isEnd = state === 'done' || state === 'failed'
+    const isEnd = state === 'done' || state === 'failed'
+    const isIdle =
+      state === 'outdated' ||
+      (state === 'waiting' && offer && this.#choose(offer).verdict !== 'take')
+    if (state === 'returning') offer?.close()
+    if (!isIdle) {
       fleetOf(hub.lyre).say(key, {
         ...{ state: isEnd ? state : pending ? 'trying' : 'fetching', id, has },
         to: options.to,
-        isFinal: failureOf(this.#installer.state, id) !== undefined,
+        isFinal: failureOf(this.state, id) !== undefined,
         reason: error?.message,
         entries: error instanceof IncompleteFetchError ? error.entries : undefined,
       })
     }
-    report({ ...this.#subject, state, has, error })
+    const mark = version?.release?.mark ?? pending?.version.release?.mark
+    if (mark !== undefined && mark === this.#answer?.mark) {
+      const aside = putAside?.length
+        ? { names: putAside.map(({ name }) => name), count: putAside.length }
+        : undefined
+      const reason = state === 'full' ? 'its disk is full' : error?.message
+      this.#answer = {
+        mark,
+        state: state === 'failed' ? state : isIdle ? 'waiting' : 'fetching',
+        reason,
+        aside,
+      }
+    }
+    this.#tellPeers()
+    const update = { ...this.#subject, state, has, error, ...(putAside?.length && { putAside }) }
+    status.handleUpdate(update, { stored: this.state, isIdle: isIdle === true })
+    report(update)
   }
 }
 

@@ -1,10 +1,17 @@
 // Keeps a folder at the latest version of the offers in a group, all or nothing.
 
-import { groupOfOffer, seriesOf } from '../../../../protocol/files/files.ts'
+import {
+  groupOfOffer,
+  newestOf,
+  type OfferValue,
+  seriesOf,
+} from '../../../../protocol/files/files.ts'
+import { PROBATION_MS_MAX } from '../../../../protocol/files/releases.ts'
 import {
   checkNumber,
   checkType,
   copyOptions,
+  isOn,
   type Lyre,
   onAbort,
   Scope,
@@ -35,7 +42,7 @@ interface Run {
   /** By the name of their folder. */
   readonly updaters: Map<string, Updater>
   /** The answers of `accept` that are awaited, by the key of their offer. Only that for the latest version counts. */
-  readonly choices: Map<string, Promise<boolean>>
+  readonly choices: Map<string, Promise<unknown>>
   /** Resolves when the run before has ended, and interrupted trials have begun again. */
   readonly ready: Promise<void>
 }
@@ -91,11 +98,15 @@ export class Updates {
     if (this.#run !== undefined) return
     const { lyre } = this.#hub
     const scope = Scope.overRestarts(lyre)
-    const offers = watchOffers(this.#tools.store, lyre, this.#group, (offer) =>
-      this.#choose(run, offer),
+    const offers = watchOffers(
+      this.#tools.store,
+      lyre,
+      this.#group,
+      (offer) => this.#choose(run, offer),
+      (key) => this.#pick(key),
     )
-    const handleHolders = () => {
-      for (const updater of run.updaters.values()) updater.handleHolders()
+    const handleHolders = (key: string) => {
+      for (const updater of run.updaters.values()) updater.handleHolders(key)
     }
     scope.own(offers.close)
     scope.own(this.#hub.watch(handleHolders))
@@ -124,25 +135,61 @@ export class Updates {
       const state = await new Versions(this.#tools, to, home).load().catch(() => undefined)
       if (run.scope.isClosed) return
       if (state === undefined || groupOfOffer(state.key) !== this.#group) continue
-      run.status.handleState(home, state)
-      if (state.pending === undefined) continue
       const { name, from } = state
       const isAccepted = await this.#accepts(run, { name, from }).catch((error: unknown) =>
         warnOfOffer(this.#scope, `${name}: ${error instanceof Error ? error.message : error}`),
       )
-      if (isAccepted && !run.scope.isClosed) this.#add(run, home, state).start()
+      if (run.scope.isClosed) return
+      if (isAccepted) this.#add(run, home, state).start()
+      else run.status.of(home, state)
     }
+  }
+
+  /** A release whose publisher is here counts before the turn of this machine, which has to ask for one. */
+  #pick(key: string): OfferValue | undefined {
+    const isLive = ({ source, release }: OfferValue): boolean =>
+      source && release?.stage === 'staged'
+    return newestOf([...this.#hub.admitted(key), ...this.#hub.versions(key).filter(isLive)])
   }
 
   async #choose(run: Run, offer: Offer): Promise<void> {
     const { key } = internalsOf(offer)
-    const choice = Promise.all([this.#accepts(run, offer), run.ready]).then(([answer]) => answer)
+    const choice = Promise.all([this.#accepts(run, offer), run.ready]).then(
+      async ([isAccepted]) => ({
+        isAccepted,
+        updater: await this.#updaterOf(run, offer, isAccepted),
+      }),
+    )
     run.choices.set(key, choice)
     try {
-      if ((await choice) && run.choices.get(key) === choice) this.#handleOffer(run, offer)
+      const { isAccepted, updater } = await choice
+      if (run.choices.get(key) !== choice) return
+      if (isAccepted) this.#handleOffer(run, offer, updater)
+      else updater?.refuse(offer)
     } finally {
       if (run.choices.get(key) === choice) run.choices.delete(key)
     }
+  }
+
+  /** The updater that has the folder of an offer. An application keeps its folder, and so its data, if its series changes. */
+  async #updaterOf(
+    { updaters, scope }: Run,
+    offer: Offer,
+    isAccepted: boolean,
+  ): Promise<Updater | undefined> {
+    const { key, version, manifest } = internalsOf(offer)
+    const all = [...updaters.values()]
+    const isNamesake = ({ state }: Updater): boolean =>
+      state.name === offer.name && (version.release ?? state.current?.release) !== undefined
+    const known = all.find(({ state }) => state.key === key) ?? all.find(isNamesake)
+    const mayTakeOver = isOn(this.#options.overwrite) || version.release !== undefined
+    if (known === undefined && all.length > 0 && isAccepted && mayTakeOver) {
+      // The updater of the series reports why there is no list.
+      const { files = [] } = (await manifest(scope.signal).catch(() => undefined)) ?? {}
+      const names = [...new Set(files.map(({ name }) => name.split('/', 1)[0] ?? name))]
+      for (const updater of all) if (await updater.shows(names)) return updater
+    }
+    return known
   }
 
   /** False once the run has ended, so that close() does not wait for the program. */
@@ -161,12 +208,12 @@ export class Updates {
     return Boolean(answer)
   }
 
-  #handleOffer(run: Run, offer: Offer): void {
+  #handleOffer(run: Run, offer: Offer, owner: Updater | undefined): void {
     if (run.scope.isClosed) return
     const { id, name, from } = offer
     const { key } = internalsOf(offer)
     const home = homeOf(seriesOf(key))
-    const known = run.updaters.get(home)
+    const known = owner ?? run.updaters.get(home)
     if (known !== undefined || run.updaters.size < SERIES_MAX) {
       const updater = known ?? this.#add(run, home, { key, name, from, failed: [] })
       updater.start(offer)
@@ -180,11 +227,18 @@ export class Updates {
 
   #add(run: Run, home: string, state: UpdateState): Updater {
     const options = this.#options
-    const report = (update: Update) => {
-      run.status.handleUpdate(home, update)
-      this.#report(update)
+    const { store } = this.#tools
+    const context = {
+      ...{
+        hub: this.#hub,
+        options,
+        scope: run.scope,
+        store,
+        hasCheck: options.check !== undefined,
+      },
+      ...{ path: store.join(options.to, home), status: run.status.of(home, state) },
+      report: (update: Update) => this.#report(update),
     }
-    const context = { hub: this.#hub, options, scope: run.scope, report }
     const updater = new Updater(context, new Versions(this.#tools, options.to, home), state)
     run.updaters.set(home, updater)
     return updater
@@ -206,18 +260,19 @@ export class Updates {
 
 function check(lyre: Lyre, options: UpdateOptions | undefined): void {
   warnOfUnknownOptions(lyre, 'updates()', options, UPDATE_OPTIONS)
-  const { to, trial, trialMs = 1 } = options ?? {}
+  const { to, trial, check, trialMs = 1, probationMs = 0 } = options ?? {}
   if (typeof to !== 'string' || to === '') {
     throw new UsageError('updates() needs the option to, a folder')
   }
-  for (const name of ['trial', 'accept', 'onUpdate', 'onProgress'] as const) {
+  for (const name of ['trial', 'check', 'accept', 'onUpdate', 'onProgress'] as const) {
     checkType(name, options?.[name], 'function')
   }
   checkBytesMax(options?.bytesMax)
   checkNumber('trialMs', trialMs, { min: 1, max: TRIAL_MS_MAX })
-  if (trial !== undefined && !lyre.isSealed) {
+  checkNumber('probationMs', probationMs, { min: 0, max: PROBATION_MS_MAX })
+  if ((trial ?? check) !== undefined && !lyre.isSealed) {
     throw new UsageError(
-      'a trial (--then) needs a sealed network, because anybody can offer files in an open one: run lyre secure, or set networkKey (--key)',
+      `${trial ? 'a trial (--then)' : 'a check (--check)'} needs a sealed network, because anybody can offer files in an open one: run lyre secure, or set networkKey (--key)`,
     )
   }
 }

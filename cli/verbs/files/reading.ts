@@ -1,0 +1,25 @@
+// Shows how far `lyre share` and `lyre deploy` have read their files. For large ones this takes a while.
+
+import type { ReadProgress } from '../../../src/libraries/files/index.ts'
+import type { Visit } from '../../shared/visit.ts'
+import { Progress, sizeOf } from '../../terminal/progress.ts'
+
+const LARGE_BYTES = 104_857_600
+
+/** @returns the handler for the progress, and a function that removes the bar. */
+export function showReading({ network, say }: Visit): {
+  onProgress(progress: ReadProgress): void
+  clear(): void
+} {
+  const bar = new Progress(network)
+  let isSaid = false
+  return {
+    onProgress(progress) {
+      if (!isSaid && progress.total >= LARGE_BYTES) say(`reading ${sizeOf(progress.total)}`)
+      isSaid = true
+      if (progress.bytes < progress.total) bar.draw(progress, ['reading'])
+      else bar.clear()
+    },
+    clear: () => bar.clear(),
+  }
+}

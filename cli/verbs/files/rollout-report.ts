@@ -1,0 +1,155 @@
+// What `lyre deploy` says about its version and the machines.
+
+import type { JsonLine } from '../../../src/json/json.ts'
+import type { Rollout, RolloutMachine } from '../../../src/libraries/files/index.ts'
+import type { Visit } from '../../shared/visit.ts'
+import { counted } from '../../shared/words.ts'
+import { clean } from '../../terminal/controls.ts'
+import { Progress, sizeOf } from '../../terminal/progress.ts'
+import { listOf, shortOf, tableOfMachines } from './words.ts'
+
+/** Says each change once. */
+export class RolloutReport {
+  readonly #visit: Visit
+  readonly #progress: Progress
+  #last: Rollout | undefined
+  /** What was said last about each machine, by uuid. */
+  #said = new Map<string, string>()
+
+  constructor(visit: Visit) {
+    this.#visit = visit
+    this.#progress = new Progress(visit.network)
+  }
+
+  get hasBegun(): boolean {
+    return this.#last !== undefined
+  }
+
+  get hasMachines(): boolean {
+    return (this.#last?.machines.length ?? 0) > 0
+  }
+
+  /** Says what has changed. */
+  look(rollout: Rollout): void {
+    const { say, tell } = this.#visit
+    const { id, name, files, bytes, data, stage, machines } = rollout
+    this.#progress.clear()
+    if (this.#last === undefined) {
+      say(`version ${shortOf(id)} of ${clean(name)}: ${counted(files, 'file')}, ${sizeOf(bytes)}`)
+      if (data.length > 0) say(`data that all versions share: ${clean(data.join(', '))}`)
+      tell({ event: 'deploy', time: Date.now(), id, name, files, bytes, data })
+    }
+    this.#said = new Map(
+      machines.map((machine) => [machine.peer.uuid, this.#report(machine, rollout)]),
+    )
+    if (stage !== this.#last?.stage) {
+      tell({ event: 'stage', time: Date.now(), id, stage })
+      if (stage === 'open') this.#sayOpening(rollout)
+    }
+    this.#last = rollout
+    const busy = machines.filter(({ isHere, state }) => isHere && state === 'fetching')
+    const sent = busy.reduce((sum, { progress }) => sum + progress * bytes, 0)
+    if (busy.length === 0) this.#progress.restart()
+    else this.#progress.draw({ bytes: sent, total: busy.length * bytes }, [`to ${namesOf(busy)}`])
+  }
+
+  /** Says where each machine stands. */
+  end({ id, stage, machines, missing }: Rollout, ok: boolean): void {
+    const { say, tell, warn } = this.#visit
+    this.#progress.clear()
+    const rows = machines.map((machine) => ({
+      name: machine.peer.name,
+      version: machine.version,
+      state: stateOf(machine),
+    }))
+    if (rows.length + missing.length > 0) say(tableOfMachines(rows, missing))
+    const unchecked = machines.filter(
+      ({ state, isStaged, hasCheck }) => state === 'done' && isStaged && !hasCheck,
+    )
+    if (unchecked.length > 0) {
+      warn(
+        `the version had no probation on ${namesOf(unchecked)}: add --check COMMAND to lyre fetch there`,
+      )
+    }
+    tell({
+      event: 'rollout',
+      time: Date.now(),
+      id,
+      ok,
+      stage,
+      machines: machines.map(jsonOf),
+      missing,
+    })
+  }
+
+  /** A signal has ended the command. */
+  interrupt(): void {
+    if (this.#last === undefined) return
+    this.end(this.#last, false)
+    if (this.#last.stage === 'staged')
+      this.#visit.warn('no further machine gets this version: deploy again, or go back with --back')
+  }
+
+  #sayOpening({ machines, missing }: Rollout): void {
+    const { say } = this.#visit
+    const others = machines.filter(({ isStaged }) => !isStaged)
+    say(
+      `last stage: all machines may take the version now${others.length > 0 ? `, also ${namesOf(others)}` : ''}`,
+    )
+    if (missing.length > 0)
+      say(`waiting for ${listOf(missing)}. After Ctrl-C, the other machines pass the version on`)
+  }
+
+  #report(machine: RolloutMachine, { id, machines, missing }: Rollout): string {
+    const { peer, state, isHere, reason, isStaged, putAside } = machine
+    const { say, tell } = this.#visit
+    const former = this.#said.get(peer.uuid)
+    const now = JSON.stringify([state, isHere, reason, putAside])
+    if (now === former) return now
+    tell({ event: 'machine', time: Date.now(), id, ...jsonOf(machine) })
+    const name = clean(peer.name)
+    if (former === undefined && !isStaged) {
+      say(
+        `${name} runs an earlier Lyre, or fetches without --atomic: it gets the version in the last stage, without probation`,
+      )
+    }
+    const count = `${machines.filter((one) => one.state === 'done').length} of ${machines.length + missing.length}`
+    if (!isHere)
+      say(
+        `${name} has left${state === 'trying' || state === 'fetching' ? ' in its turn: waiting for it' : ''}`,
+      )
+    else if (reason !== undefined)
+      say(`${name}${state === 'failed' ? ' failed' : ''}: ${clean(reason)}`)
+    else if (state === 'trying') say(`${name} is trying the version`)
+    else if (state === 'done' && !former?.startsWith('["done"'))
+      say(`${name} has passed (${count})`)
+    if (isHere && putAside !== undefined && !former?.includes(JSON.stringify(putAside))) {
+      const more = putAside.count - putAside.names.length
+      say(
+        `${name} has put aside ${listOf(putAside.names)}${more > 0 ? ` and ${more} more` : ''}. If the application needs that, name it with --data`,
+      )
+    }
+    return now
+  }
+}
+
+function jsonOf({ peer, version, reason, putAside, ...rest }: RolloutMachine): JsonLine {
+  const { name, uuid, endpoint } = peer
+  return {
+    name,
+    uuid,
+    endpoint,
+    ...rest,
+    version: version ?? null,
+    reason: reason ?? null,
+    putAside: putAside ?? null,
+  }
+}
+
+function namesOf(machines: readonly RolloutMachine[]): string {
+  return listOf(machines.map(({ peer }) => peer.name))
+}
+
+function stateOf({ state, isHere, isStaged }: RolloutMachine): string {
+  return `${state}${isStaged ? '' : ', not staged'}${isHere ? '' : ', has left'}`
+}

@@ -1,0 +1,106 @@
+// What a machine that updates all or nothing says about one of its folders.
+// Spec: releases.md.
+
+import { type OfferId, type OfferValue, readOffer, type SeriesId } from './files.ts'
+import { isMark, readReason, type Stage } from './releases.ts'
+
+/** It begins like the key of an offer, so all nodes with files get the value. Earlier ones ignore it. */
+const KEY = /^lyre\/files\/machine-[\da-f]{8}\/(.+)$/s
+const SERIES = /^[\da-f]{32}$/
+const STATES = ['refused', 'waiting', 'fetching', 'trying', 'done', 'failed'] as const
+const ASIDE_MAX = 3
+
+/** How far a machine is with a release. `refused`: its program does not accept the offer. `waiting`: for its turn. */
+export type MachineState = (typeof STATES)[number]
+
+/** A version that a machine has on its disk. */
+export type KeptVersion = Pick<OfferValue, 'id' | 'at' | 'files' | 'bytes' | 'pieces' | 'plain'>
+
+/** A release that has failed its trial. */
+export interface Stop {
+  readonly mark: string
+  readonly id: OfferId
+  readonly at: number
+  readonly reason: string
+}
+
+/** What a machine says about the last release that it was offered. */
+export interface Answer {
+  readonly mark: string
+  readonly state: MachineState
+  /** The stage that it has stored, if it runs the release. */
+  readonly stage?: Stage | undefined
+  readonly reason?: string | undefined
+  /** The first entries that the update has put aside, and how many there are. */
+  readonly aside?: { readonly names: readonly string[]; readonly count: number } | undefined
+}
+
+/** The live value of a machine. */
+export interface MachineValue {
+  readonly series: SeriesId
+  /** Of the offer. */
+  readonly name: string
+  /** Whether it has a check for the probation. */
+  readonly hasCheck: boolean
+  readonly current?: KeptVersion | undefined
+  readonly previous?: KeptVersion | undefined
+  readonly answer?: Answer | undefined
+  readonly stop?: Stop | undefined
+}
+
+/** @param place a number for the folder, as from placeOf(). */
+export function machineKey(place: number, group: string): string {
+  return `lyre/files/machine-${place.toString(16).padStart(8, '0')}/${group}`
+}
+
+/** The group in such a key, or undefined if it is another one. */
+export function groupOfMachine(key: string): string | undefined {
+  return KEY.exec(key)?.[1]
+}
+
+/** Reads the live value, and cuts it to its limits. @returns undefined if it is none (releases.md 4.1). */
+export function readMachine(value: unknown): MachineValue | undefined {
+  const { series, name, hasCheck, current, previous, answer, stop }: Record<string, unknown> =
+    Object(value)
+  if (typeof series !== 'string' || !SERIES.test(series) || typeof name !== 'string')
+    return undefined
+  return {
+    ...{ series, name, hasCheck: hasCheck === true },
+    ...{ current: readKept(current), previous: readKept(previous) },
+    ...{ answer: readAnswer(answer), stop: readStop(stop) },
+  }
+}
+
+function readKept(value: unknown): KeptVersion | undefined {
+  const { at, plain }: Record<string, unknown> = Object(value)
+  const own = { ...Object(value), held: 0 }
+  const versions = plain === undefined ? own : { ...Object(plain), held: 0, whole: own }
+  const offer = readOffer({ ...versions, at, name: '', from: '' })
+  if (offer === undefined) return undefined
+  const { id, files, bytes, pieces } = offer
+  return { id, at: offer.at, files, bytes, pieces, plain: offer.plain }
+}
+
+function readAnswer(value: unknown): Answer | undefined {
+  const { mark, state, stage, reason, aside }: Record<string, unknown> = Object(value)
+  const known = STATES.find((one) => one === state)
+  if (!isMark(mark) || known === undefined) return undefined
+  const { names, count }: Record<string, unknown> = Object(aside)
+  const hasAside = Array.isArray(names) && Number.isSafeInteger(count)
+  return {
+    ...{ mark, state: known, reason: readReason(reason) },
+    stage: stage === 'staged' || stage === 'open' || stage === 'stopped' ? stage : undefined,
+    aside: hasAside
+      ? {
+          names: names.slice(0, ASIDE_MAX).flatMap((one) => readReason(one) ?? []),
+          count: Number(count),
+        }
+      : undefined,
+  }
+}
+
+function readStop(value: unknown): Stop | undefined {
+  const { mark, id, at, reason }: Record<string, unknown> = Object(value)
+  if (!isMark(mark) || typeof id !== 'string' || id.length !== 64) return undefined
+  return typeof at === 'number' ? { mark, id, at, reason: readReason(reason) ?? '' } : undefined
+}

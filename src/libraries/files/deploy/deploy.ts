@@ -1,0 +1,109 @@
+// Prepares a release: from a folder, or from the version that the machines had before.
+// Spec: releases.md.
+
+import { bytesToUuid } from '../../../../protocol/base/bytes.ts'
+import { offerKey, TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
+import { FLEET_WISH } from '../../../../protocol/files/fleet.ts'
+import { outdo } from '../../../../protocol/files/lineage.ts'
+import { DATA_MAX, isData, PROBATION_MS } from '../../../../protocol/files/releases.ts'
+import { type Lyre, pause, Scope, TimeoutError, UsageError } from '../../kit.ts'
+import { filesOf } from '../hub.ts'
+import { usualSeries } from '../series.ts'
+import type { FileStore } from '../store.ts'
+import { tellOfOffer } from '../warnings.ts'
+import { Deployment, QUIET_MS, WAIT_MS } from './deployment.ts'
+import { checkOptions, type DeployOptions, type Rollout } from './options.ts'
+import { Past } from './past.ts'
+import { takeSnapshot } from './snapshot.ts'
+
+const LOOK_MS = 100
+/** In a network that never comes to rest, the look for machines ends after this time. */
+const LOOK_MS_MAX = 20_000
+
+/** What to deploy. */
+export interface DeployOrder extends DeployOptions {
+  readonly group: string
+  /** Undefined: the previous version. */
+  readonly folder: string | undefined
+}
+
+/** As deploy() and deployBack(), with the files on `store`. */
+export async function runDeploy(
+  store: FileStore,
+  lyre: Lyre,
+  order: DeployOrder,
+): Promise<Rollout> {
+  checkOptions(order)
+  const { group, folder, probationMs = PROBATION_MS } = order
+  const hub = filesOf(lyre)
+  hub.join(group)
+  const scope = Scope.overRestarts(lyre, order.signal)
+  scope.on(lyre, 'stop', () => scope.end(new TimeoutError('this node stopped during the deploy')))
+  scope.own(lyre.want(FLEET_WISH))
+  return await scope.run(async () => {
+    const { signal } = scope
+    const snapshot =
+      folder === undefined ? undefined : await takeSnapshot(store, folder, { ...order, signal })
+    for (const doubt of snapshot?.doubts ?? []) tellOfOffer(scope, doubt)
+    await scope.started('deploy() needs a node that runs')
+    await lookAround(scope, order)
+    const name =
+      order.name ?? snapshot?.name.slice(0, TITLE_LENGTH_MAX) ?? Past.onlyNameIn(hub, group)
+    const past = new Past(hub, group, name)
+    past.refuseRival()
+    const data = [...new Set([...past.data, ...(snapshot?.data ?? [])])].sort()
+    if (!isData(data)) {
+      throw new UsageError(
+        `a release has at most ${DATA_MAX.paths} data paths (--data), with ${DATA_MAX.length} characters together: name their folders`,
+      )
+    }
+    const version = snapshot?.version ?? past.previous()
+    const release = {
+      mark: bytesToUuid(lyre.randomBytes(16)).slice(0, 16),
+      data,
+      probationMs,
+      stage: 'staged',
+    } as const
+    const value = {
+      ...{
+        ...version,
+        name,
+        from: lyre.name.slice(0, TITLE_LENGTH_MAX),
+        at: Math.max(0, lyre.clock.wall()),
+      },
+      ...{ source: true, held: snapshot ? version.pieces : 0, full: false, release, turn: [] },
+    }
+    const content = {
+      key: past.keys[0] ?? offerKey(usualSeries(lyre, store.hash, name), group),
+      ...{ group, value: outdo(value, past.editions), read: snapshot?.read },
+      manifest: snapshot?.manifest ?? new Uint8Array(),
+      release: store.release,
+    }
+    signal.throwIfAborted()
+    return await new Deployment(scope, hub, content, order).run()
+  })
+}
+
+/** Waits until the group has a member, and no further one has come for a moment. @throws TimeoutError; the signal's reason. */
+async function lookAround(
+  { lyre, signal }: Scope,
+  { group, waitMs = WAIT_MS }: DeployOrder,
+): Promise<void> {
+  const { clock } = lyre
+  const lateAt = clock.now() + waitMs
+  let [count, firstAt, lastAt] = [0, 0, 0]
+  for (;;) {
+    signal.throwIfAborted()
+    const now = clock.now()
+    const members = lyre.peers().filter(({ groups }) => groups.includes(group)).length
+    if (count === 0) firstAt = now
+    if (members > count) [count, lastAt] = [members, now]
+    if (count > 0 && now >= Math.min(lastAt + QUIET_MS, firstAt + LOOK_MS_MAX)) return
+    if (count === 0 && now >= lateAt) {
+      throw new TimeoutError(
+        `no machine is in the group ${group}: start lyre fetch there, or wait longer (--wait)`,
+      )
+    }
+    await pause(clock, LOOK_MS, signal)
+  }
+}

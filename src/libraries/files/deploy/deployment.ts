@@ -1,0 +1,235 @@
+// Offers one release, and leads it through its stages.
+// Spec: releases.md.
+
+import type { OfferValue } from '../../../../protocol/files/files.ts'
+import { PieceSet } from '../../../../protocol/files/piece-set.ts'
+import type { Release, Stage } from '../../../../protocol/files/releases.ts'
+import { ID_HEADER } from '../../../../protocol/zre/zre.ts'
+import type { Alarm, Scope } from '../../kit.ts'
+import { FleetView } from '../fleet-view.ts'
+import type { Holding } from '../holding.ts'
+import type { FilesHub } from '../hub.ts'
+import { Succession } from '../succession.ts'
+import { shortId } from '../title.ts'
+import { type Rollout, RolloutError, type RolloutMachine, type RolloutOptions } from './options.ts'
+import { Past } from './past.ts'
+import { isOpen, Roster } from './roster.ts'
+
+const BATCH = 5
+const UUID_DIGITS_MIN = 6
+/** How long to wait while no machine makes progress. */
+export const WAIT_MS = 600_000
+/** Machines answer within this time after each other. A later one still gets a turn, or takes the version from its peers. */
+export const QUIET_MS = 2_000
+/** Changes that come within this time are handled together. */
+const STEP_MS = 50
+
+/** What is deployed. */
+export interface Content extends Pick<Holding, 'key' | 'manifest' | 'release'> {
+  readonly group: string
+  readonly value: OfferValue & { readonly release: Release }
+  /** Undefined if only the machines have the files. */
+  readonly read: Holding['read'] | undefined
+}
+
+/** One rollout. */
+export class Deployment {
+  readonly #scope: Scope
+  readonly #hub: FilesHub
+  readonly #options: RolloutOptions
+  readonly #group: string
+  readonly #roster: Roster
+  readonly #fleet: FleetView
+  readonly #succession: Succession
+  readonly #alarm: Alarm
+  #holding: Holding & Pick<Content, 'value'>
+  /** What the program has seen last, and when that changed. */
+  #shown = ''
+  #movedAt = 0
+  /** When a machine or a stage came last. */
+  #stirredAt = 0
+  #stirred = ''
+  /** Why the rollout cannot go on, if no machine is to blame. */
+  #obstacle: string | undefined
+  #end = (_error: unknown): void => {}
+
+  constructor(scope: Scope, hub: FilesHub, content: Content, options: RolloutOptions) {
+    const { key, group, value, manifest, read, release } = content
+    const { id, name } = value
+    this.#scope = scope
+    this.#hub = hub
+    this.#options = options
+    this.#group = group
+    this.#roster = new Roster({ id, name, mark: value.release.mark, batch: options.batch ?? BATCH })
+    this.#succession = new Succession(hub)
+    this.#alarm = scope.alarm(() => this.#step())
+    this.#fleet = new FleetView(hub, () => ({
+      key,
+      id,
+      name,
+      group,
+      holders: hub.progressOf(key, id),
+    }))
+    this.#holding = {
+      ...{ key, manifest, value, release },
+      held: read ? PieceSet.full(value.pieces) : new PieceSet(value.pieces),
+      read: async (piece) => read && this.#watchRead(read(piece)),
+    }
+  }
+
+  /** @throws RolloutError; the reason of the scope's signal. */
+  run(): Promise<Rollout> {
+    const scope = this.#scope
+    return new Promise((resolve, reject) => {
+      this.#end = (error) => {
+        this.#alarm.close()
+        if (error === undefined) resolve(this.#rollout)
+        else reject(error)
+      }
+      scope.signal.addEventListener('abort', () =>
+        this.#end(scope.signal.reason ?? new Error('the deploy has ended')),
+      )
+      scope.own(() => this.#hub.remove(this.#holding))
+      this.#hub.add(this.#holding)
+      this.#fleet.open(scope)
+      const soon = (): void => this.#alarm.within(STEP_MS)
+      scope.on(scope.lyre, 'value', soon)
+      scope.on(scope.lyre, 'exit', soon)
+      this.#step()
+    })
+  }
+
+  get #release(): Release {
+    const { key, value } = this.#holding
+    return this.#hub.editions.complete(key, value).release
+  }
+
+  get #rollout(): Rollout {
+    const { id, name, files, bytes } = this.#holding.value
+    const { data, stage } = this.#release
+    const { machines } = this.#roster
+    const missing = [...new Set(this.#options.expect)].filter(
+      (one) => !machines.some((machine) => isCalled(machine, one)),
+    )
+    return { id, name, files, bytes, data, stage, machines, missing }
+  }
+
+  #step(): void {
+    const now = this.#scope.lyre.clock.now()
+    const records = this.#hub.machines.list().filter(({ group }) => group === this.#group)
+    this.#roster.update(records, this.#fleet.list())
+    this.#noteStir(now)
+    this.#steer(now)
+    this.#noteStir(now)
+    const rollout = this.#rollout
+    const shown = JSON.stringify(rollout, (key, value) => (key === 'peer' ? value.uuid : value))
+    // A trial has its time limit on the machine.
+    const isTrying = rollout.machines.some(({ isHere, state }) => isHere && state === 'trying')
+    if (shown !== this.#shown || isTrying) this.#movedAt = now
+    try {
+      if (shown !== this.#shown) this.#options.onRollout?.(rollout)
+    } catch (error) {
+      this.#end(error)
+      return
+    }
+    this.#shown = shown
+    const lateAt = this.#movedAt + (this.#options.waitMs ?? WAIT_MS)
+    const isOver = this.#isOver(rollout, now)
+    if (isOver || now >= lateAt) this.#end(this.#errorOf(rollout, !isOver))
+    else this.#alarm.by(Math.min(lateAt, now + QUIET_MS / 4))
+  }
+
+  #noteStir(now: number): void {
+    const stirred = `${this.#roster.machines.length} ${this.#release.stage}`
+    if (stirred !== this.#stirred) this.#stirredAt = now
+    this.#stirred = stirred
+  }
+
+  /** Gives turns, and changes the stage. */
+  #steer(now: number): void {
+    const roster = this.#roster
+    const former = this.#holding
+    const { keys } = new Past(this.#hub, this.#group, former.value.name)
+    const named = this.#succession.renew(former.value, keys) ?? former.value
+    const { successor } = this.#succession
+    if (successor !== undefined) {
+      this.#obstacle ??= `version ${shortId(successor.id)} of ${successor.from} has replaced it`
+    }
+    const failed = roster.machines.find(({ state }) => state === 'failed')
+    const reason = failed && `it has failed on ${failed.peer.name}: ${failed.reason}`
+    const isQuiet = now >= this.#stirredAt + QUIET_MS
+    let release = this.#release
+    const enter = (stage: Stage, why?: string): void => {
+      release = { ...release, stage, ...(why && { reason: why }) }
+    }
+    if (release.stage !== 'stopped' && reason !== undefined) enter('stopped', reason)
+    const goesOn = release.stage !== 'stopped' && this.#obstacle === undefined
+    if (goesOn && (isQuiet || !roster.isAsking)) roster.advance()
+    const mayOpen =
+      roster.hasPassed || (isQuiet && roster.machines.every(({ isStaged }) => !isStaged))
+    if (goesOn && roster.isThrough && mayOpen) enter('open')
+    const value = { ...named, release, turn: goesOn ? roster.turn : [] }
+    if (JSON.stringify(value) === JSON.stringify(former.value)) return
+    this.#holding = { ...former, value }
+    this.#hub.add(this.#holding)
+  }
+
+  #isOver({ stage, machines, missing }: Rollout, now: number): boolean {
+    if (this.#obstacle !== undefined) return true
+    if (stage === 'stopped') {
+      const isTrying = machines.some(({ isHere, state }) => isHere && state === 'trying')
+      return !isTrying && this.#roster.hasStored(stage)
+    }
+    const { expect = [] } = this.#options
+    const isAwaited = (machine: RolloutMachine): boolean =>
+      isOpen(machine.state) && (machine.isHere || expect.some((name) => isCalled(machine, name)))
+    if (machines.length === 0 || missing.length > 0 || machines.some(isAwaited)) return false
+    return (
+      this.#roster.isThrough && this.#roster.hasStored(stage) && now >= this.#stirredAt + QUIET_MS
+    )
+  }
+
+  #errorOf(rollout: Rollout, isLate: boolean): RolloutError | undefined {
+    const { id, name, machines, missing, stage } = rollout
+    const lacking = machines.filter(({ state }) => state !== 'done')
+    const isWhole = stage === 'open' && machines.length > 0 && lacking.length + missing.length === 0
+    if (isWhole && this.#obstacle === undefined) return undefined
+    const namesOf = (some: readonly RolloutMachine[]): string =>
+      some.map(({ peer }) => peer.name).join(', ')
+    const parts = [
+      this.#obstacle ??
+        (stage === 'stopped' && `the rollout has stopped, because ${this.#release.reason}`),
+      isLate && 'no machine has made progress in time (--wait)',
+      machines.length === 0 && `no machine of ${this.#group} follows ${name}`,
+      lacking.length > 0 && `without it: ${namesOf(lacking)}`,
+      missing.length > 0 && `missing: ${missing.join(', ')}`,
+      stage === 'open' &&
+        machines.length > lacking.length &&
+        'machines that come later get it from the others',
+    ]
+    const count = `${machines.length - lacking.length} of ${machines.length + missing.length}`
+    const start = `version ${shortId(id)} of ${name} has reached ${count} machines`
+    return new RolloutError([start, ...parts.filter(Boolean)].join('; '), rollout)
+  }
+
+  /** A file that was too large to keep may have changed. That does no harm once a machine has all of the version. */
+  async #watchRead(reading: Promise<Uint8Array | undefined>): Promise<Uint8Array | undefined> {
+    const content = await reading.catch(() => undefined)
+    if (
+      content !== undefined ||
+      this.#roster.machines.some(({ isHere, progress }) => isHere && progress === 1)
+    )
+      return content
+    this.#obstacle ??= 'a file has changed or cannot be read, and no machine has it: deploy again'
+    this.#alarm.within(0)
+    return undefined
+  }
+}
+
+function isCalled({ peer }: RolloutMachine, name: string): boolean {
+  return (
+    peer.name === name ||
+    peer.headers[ID_HEADER] === name ||
+    (name.length >= UUID_DIGITS_MIN && peer.uuid.startsWith(name))
+  )
+}

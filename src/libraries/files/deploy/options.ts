@@ -1,0 +1,134 @@
+// What a program passes to deploy() and deployBack(), and what it learns.
+
+import type { OfferId } from '../../../../protocol/files/files.ts'
+import { TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
+import type { MachineState } from '../../../../protocol/files/machines.ts'
+import { PROBATION_MS_MAX, type Stage, TURN_MAX } from '../../../../protocol/files/releases.ts'
+import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import {
+  checkInteger,
+  checkNumber,
+  checkSignal,
+  checkType,
+  type OptionNames,
+  UsageError,
+} from '../../kit.ts'
+import type { ReadProgress } from '../sources.ts'
+
+/** How a version reaches the machines. */
+export interface RolloutOptions {
+  /** The name of the offer. Default: that of the folder; for deployBack(), the only one that the machines have. */
+  readonly name?: string | undefined
+  /** How long the `check` of each machine has to succeed. Default: 30,000. */
+  readonly probationMs?: number | undefined
+  /** How many machines update at once, after the first one has passed. Default: 5. */
+  readonly batch?: number | undefined
+  /** The names or uuids of machines that have to get the version. Default: those that are found. */
+  readonly expect?: readonly string[] | undefined
+  /** How long to wait while no machine makes progress. Default: 600,000. */
+  readonly waitMs?: number | undefined
+  /** Ends the rollout. Machines keep what they have, and no further one gets its turn. */
+  readonly signal?: AbortSignal | undefined
+  /** Called when the version is offered, and after each change. */
+  readonly onRollout?: ((rollout: Rollout) => void) | undefined
+}
+
+/** What to deploy, and how. */
+export interface DeployOptions extends RolloutOptions {
+  /** Entries that are not sent, as in a .gitignore in the folder: `['*.log', '/cache/']`. */
+  readonly exclude?: readonly string[] | undefined
+  /**
+   * The paths in the folder that hold the data of the application, such as `['data/', 'shop.db']`. All versions on a machine share
+   * them. Paths that earlier deploys have named stay data.
+   */
+  readonly data?: readonly string[] | undefined
+  /** Called while the files are read. */
+  readonly onProgress?: ((progress: ReadProgress) => void) | undefined
+}
+
+/** The names of the options of deployBack(). */
+export const ROLLOUT_OPTIONS: OptionNames<RolloutOptions> = {
+  name: true,
+  probationMs: true,
+  batch: true,
+  expect: true,
+  waitMs: true,
+  signal: true,
+  onRollout: true,
+}
+
+/** The names of the options of deploy(). */
+export const DEPLOY_OPTIONS: OptionNames<DeployOptions> = {
+  ...ROLLOUT_OPTIONS,
+  exclude: true,
+  data: true,
+  onProgress: true,
+}
+
+/** A machine of a rollout. */
+export interface RolloutMachine {
+  /** Its latest node. */
+  readonly peer: Peer
+  /** False after that node has exited. The other fields are then its last ones. */
+  readonly isHere: boolean
+  readonly state: MachineState
+  /** The id of the version that has passed there last. */
+  readonly version: OfferId | undefined
+  /** How much of the new version it has, from 0 to 1. */
+  readonly progress: number
+  /** Why it has failed, refuses or cannot go on. The text comes from the peer. */
+  readonly reason: string | undefined
+  /** False if it runs an earlier Lyre, or fetches without `--atomic`. It then gets the version in the last stage. */
+  readonly isStaged: boolean
+  /** Whether it has a `check`. Without one, a version has no probation there. */
+  readonly hasCheck: boolean
+  /** The first entries that the update has put aside there, and how many there are. */
+  readonly putAside: { readonly names: readonly string[]; readonly count: number } | undefined
+}
+
+/** How far a deploy is. */
+export interface Rollout {
+  readonly id: OfferId
+  readonly name: string
+  readonly files: number
+  readonly bytes: number
+  /** The data paths, each with the name of the folder in front. */
+  readonly data: readonly string[]
+  /** `staged`: machines wait for their turn. `open`: each may take the version, also later. `stopped`: none takes it any more. */
+  readonly stage: Stage
+  /** Sorted by name. */
+  readonly machines: readonly RolloutMachine[]
+  /** Expected names of which nothing was heard. */
+  readonly missing: readonly string[]
+}
+
+/** A version has not reached all machines. */
+export class RolloutError extends Error {
+  override readonly name = 'RolloutError'
+  /** How far it has come. */
+  readonly rollout: Rollout
+
+  constructor(message: string, rollout: Rollout) {
+    super(message)
+    this.rollout = rollout
+  }
+}
+
+/** @throws UsageError if an option is wrong. */
+export function checkOptions(options: DeployOptions): void {
+  const { name, probationMs = 0, batch = 1, waitMs = 1, signal } = options
+  checkType('name', name, 'string')
+  if (name === '' || (name?.length ?? 0) > TITLE_LENGTH_MAX) {
+    throw new UsageError(`the name of an offer has 1 to ${TITLE_LENGTH_MAX} characters`)
+  }
+  checkNumber('probationMs', probationMs, { min: 0, max: PROBATION_MS_MAX })
+  checkInteger('batch', batch, { min: 1, max: TURN_MAX })
+  checkNumber('waitMs', waitMs, { min: 1, max: PROBATION_MS_MAX })
+  checkSignal(signal)
+  for (const key of ['onRollout', 'onProgress'] as const) checkType(key, options[key], 'function')
+  for (const key of ['expect', 'data'] as const) {
+    const list: unknown = options[key] ?? []
+    if (Array.isArray(list) && list.every((one) => typeof one === 'string' && one !== '')) continue
+    throw new UsageError(`${key} is a list of strings that are not empty`)
+  }
+}

@@ -1,0 +1,161 @@
+// The machines of one rollout, also those that have left, and whose turn it is.
+// Spec: releases.md.
+
+import { parseEndpoint } from '../../../../protocol/base/endpoints.ts'
+import { RecentMap } from '../../../../protocol/base/recent-map.ts'
+import type { OfferId } from '../../../../protocol/files/files.ts'
+import { type Stage, TURN_MAX } from '../../../../protocol/files/releases.ts'
+import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import type { FleetMember } from '../fleet-view.ts'
+import type { MachineRecord } from '../machines.ts'
+import type { RolloutMachine } from './options.ts'
+
+const MACHINES_MAX = 4_096
+
+/** The release of a rollout. */
+export interface RosterSubject {
+  readonly id: OfferId
+  readonly mark: string
+  readonly name: string
+  readonly batch: number
+}
+
+interface Row extends RolloutMachine {
+  /** Whether it has said anything about this release. */
+  readonly hasAnswered: boolean
+  /** The stage that it has stored. */
+  readonly stage: Stage | undefined
+  /** Whether it has the files as its previous version. */
+  readonly hasFiles: boolean
+  /** `free`: it ran the version before, so it proves nothing. */
+  turn: 'given' | 'free' | undefined
+}
+
+/** Who has got how far. */
+export class Roster {
+  readonly #subject: RosterSubject
+  /** By name, address and folder, which stay when a machine restarts. */
+  readonly #rows = new RecentMap<string, Row>(MACHINES_MAX)
+  /** The machines that take no turns. */
+  #others: RolloutMachine[] = []
+
+  constructor(subject: RosterSubject) {
+    this.#subject = subject
+  }
+
+  /** Sorted by name. */
+  get machines(): RolloutMachine[] {
+    const rows = [...this.#rows.values()].map(
+      ({ hasAnswered, stage, hasFiles, turn, ...row }) => row,
+    )
+    return [...rows, ...this.#others].sort(byName)
+  }
+
+  /** The uuids of the machines that may take the version now. */
+  get turn(): string[] {
+    return this.#busy.flatMap(({ isHere, peer }) => (isHere ? peer.uuid : [])).slice(0, TURN_MAX)
+  }
+
+  /** Whether all machines that take turns and are here have had theirs. */
+  get isThrough(): boolean {
+    return (
+      this.#busy.length === 0 &&
+      !this.#all.some(({ isHere, state }) => isHere && state === 'waiting')
+    )
+  }
+
+  /** Whether a machine has passed, or ran the version before. */
+  get hasPassed(): boolean {
+    return this.#all.some(({ state }) => state === 'done')
+  }
+
+  /** Whether a machine that is here has still to answer. */
+  get isAsking(): boolean {
+    return this.#all.some(({ isHere, hasAnswered }) => isHere && !hasAnswered)
+  }
+
+  /** Whether all machines that run the version, and are here, would remember this stage after a power cut. */
+  hasStored(stage: Stage): boolean {
+    return this.#all.every((row) => !row.isHere || row.state !== 'done' || row.stage === stage)
+  }
+
+  /** @param fleet all that fetch the series, in any way. */
+  update(records: readonly MachineRecord[], fleet: readonly FleetMember[]): void {
+    const { id, mark, name } = this.#subject
+    const members = new Map(fleet.map((member) => [member.peer.uuid, member]))
+    for (const [key, row] of [...this.#rows]) this.#rows.set(key, { ...row, isHere: false })
+    for (const { peer, key, value } of records) {
+      const answer = value.answer?.mark === mark ? value.answer : undefined
+      if (answer === undefined && value.name !== name) continue
+      const place = placeOf(peer) + key
+      const former = this.#rows.get(place)
+      const state = answer?.state ?? (former?.state === 'failed' ? 'failed' : 'waiting')
+      const isWhole = state === 'trying' || state === 'done'
+      this.#rows.set(place, {
+        ...{ peer, state, isHere: true, isStaged: true, hasCheck: value.hasCheck },
+        ...{ version: value.current?.id, reason: answer?.reason, stage: answer?.stage },
+        progress: isWhole ? 1 : state === 'fetching' ? (members.get(peer.uuid)?.progress ?? 0) : 0,
+        putAside: answer?.aside ?? former?.putAside,
+        hasAnswered: answer !== undefined,
+        hasFiles: value.previous?.id === id,
+        turn: former?.turn ?? (value.current?.id === id ? 'free' : undefined),
+      })
+    }
+    const staged = new Set(this.#all.map(({ peer }) => placeOf(peer)))
+    this.#others = fleet.filter(({ peer }) => !staged.has(placeOf(peer))).map(otherOf)
+  }
+
+  /** Begins the next batch if the last one has passed. The first has one machine (releases.md 5.1). */
+  advance(): void {
+    if (this.#busy.some(({ turn }) => turn === 'given')) return
+    const isProven = this.#all.some(({ turn, state }) => turn === 'given' && state === 'done')
+    const waiting = this.#all.filter(
+      (row) => row.isHere && row.hasAnswered && row.state === 'waiting' && !row.turn,
+    )
+    // A machine with the files can serve the others, and one with a check finds more faults.
+    const rankOf = (row: Row): number => 2 * Number(row.hasFiles) + Number(row.hasCheck)
+    waiting.sort((one, other) => rankOf(other) - rankOf(one) || byName(one, other))
+    for (const row of waiting.slice(0, isProven ? this.#subject.batch : 1)) row.turn = 'given'
+  }
+
+  get #all(): Row[] {
+    return [...this.#rows.values()]
+  }
+
+  /** A machine that leaves in its turn stays busy, because the version may have taken it down. */
+  get #busy(): Row[] {
+    return this.#all.filter(
+      ({ turn, state, isHere }) =>
+        turn !== undefined && isOpen(state) && (isHere || turn === 'given'),
+    )
+  }
+}
+
+/** Whether a machine in this state may still get the version. */
+export function isOpen(state: RolloutMachine['state']): boolean {
+  return state === 'waiting' || state === 'fetching' || state === 'trying'
+}
+
+function otherOf({
+  peer,
+  isHere,
+  state,
+  version,
+  progress,
+  failure,
+  isDiskFull,
+}: FleetMember): RolloutMachine {
+  return {
+    ...{ peer, isHere, version, progress, isStaged: false, hasCheck: false, putAside: undefined },
+    state: state === 'behind' ? 'waiting' : state,
+    reason: isDiskFull ? 'its disk is full' : failure?.reason,
+  }
+}
+
+function placeOf({ name, endpoint }: Peer): string {
+  return JSON.stringify([name, parseEndpoint(endpoint)?.host])
+}
+
+function byName({ peer: one }: RolloutMachine, { peer: other }: RolloutMachine): number {
+  return one.name === other.name ? 0 : one.name < other.name ? -1 : 1
+}

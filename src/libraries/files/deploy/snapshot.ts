@@ -1,0 +1,114 @@
+// Reads a folder once for a deploy, and refuses one that would arrive incomplete.
+
+import { decodeManifest, type Manifest, PIECE_BYTES } from '../../../../protocol/files/files.ts'
+import { isData } from '../../../../protocol/files/releases.ts'
+import { UsageError } from '../../kit.ts'
+import { relativeTo } from '../exclusions.ts'
+import { type Listing, SourceTree } from '../source-tree.ts'
+import { type Snapshot, Sources } from '../sources.ts'
+import type { FileStore } from '../store.ts'
+import { listOf } from '../title.ts'
+import type { DeployOptions } from './options.ts'
+
+/** So much stays in memory, so that a build may begin during the rollout. The rest is read again, and checked. */
+const KEPT_BYTES_MAX = 268_435_456
+const JOURNAL = /-(?:wal|shm|journal)$/
+
+/** A folder at one moment. */
+export interface FolderSnapshot extends Pick<Snapshot, 'manifest' | 'version' | 'read'> {
+  readonly name: string
+  /** As a release names them. */
+  readonly data: readonly string[]
+  /** Patterns of `exclude` that may not do what their user meant. */
+  readonly doubts: readonly string[]
+}
+
+/** @throws UsageError if the folder changes meanwhile, or has entries that cannot be sent; the signal's reason. */
+export async function takeSnapshot(
+  store: FileStore,
+  folder: string,
+  options: DeployOptions,
+): Promise<FolderSnapshot> {
+  const { signal } = options
+  const tree = new SourceTree(store, [folder], options.exclude)
+  const look = (): Promise<Listing> =>
+    tree.look({ signal, onFolder() {}, async onTop() {}, onExcluded() {} })
+  const [name, listing] = [store.nameOf(folder), await look()]
+  if (listing.get(name)?.kind === 'file') {
+    throw new UsageError(`${folder} is a file: deploy the folder that it is in`)
+  }
+  const doubts = tree.doubts()
+  const sources = new Sources(store)
+  const reading = await sources.read(listing, options)
+  const refuseChange = (changed: string | undefined): void => {
+    if (changed === undefined) return
+    throw new UsageError(
+      `${changed} has changed while ${folder} was read: wait until it is finished, or exclude it (--exclude)`,
+    )
+  }
+  refuseChange(reading.changed[0]?.name)
+  const snapshot = sources.describe(reading)
+  refuseIncomplete(folder, decodeManifest(snapshot.manifest))
+  const kept: (Uint8Array | undefined)[] = []
+  for (
+    let bytes = 0;
+    kept.length < snapshot.version.pieces && bytes + PIECE_BYTES <= KEPT_BYTES_MAX;
+  ) {
+    signal?.throwIfAborted()
+    const piece = await snapshot.read(kept.length)
+    bytes += piece?.length ?? 0
+    kept.push(piece)
+  }
+  refuseChange(firstDifference(listing, await look()))
+  const data = await Promise.all(
+    (options.data ?? []).map((path) => dataPathOf(store, folder, path)),
+  )
+  // The caller releases what it gets.
+  const read = async (piece: number): Promise<Uint8Array | undefined> =>
+    kept[piece]?.slice() ?? (await snapshot.read(piece))
+  return { name, manifest: snapshot.manifest, version: snapshot.version, read, data, doubts }
+}
+
+function refuseIncomplete(folder: string, { files, leftOut }: Manifest): void {
+  if (leftOut.length > 0) {
+    throw new UsageError(
+      `${folder} has entries that cannot be sent: ${listOf(leftOut)}. Replace them, or exclude them (--exclude)`,
+    )
+  }
+  const names = new Set(files.map(({ name }) => name))
+  const journal = files.find(
+    ({ name }) => JOURNAL.test(name) && names.has(name.replace(JOURNAL, '')),
+  )
+  if (journal === undefined) return
+  const database = journal.name.replace(JOURNAL, '')
+  throw new UsageError(
+    `the database ${database} is open, or was not closed: end its program, or exclude it with its journal (--exclude '${database}*')`,
+  )
+}
+
+function firstDifference(former: Listing, later: Listing): string | undefined {
+  const differs = (name: string): boolean => {
+    const [one, other] = [former.get(name), later.get(name)]
+    return one?.kind !== other?.kind || (one?.kind !== 'folder' && one?.version !== other?.version)
+  }
+  return [...former.keys(), ...later.keys()].find(differs)
+}
+
+/** In `app`, each of `data`, `./data` and `app/data` becomes `app/data/`. What does not exist yet is a file if its name has a dot. */
+async function dataPathOf(store: FileStore, folder: string, typed: string): Promise<string> {
+  const top = { name: store.nameOf(folder), typed: folder, path: await store.resolve(folder) }
+  const portable = typed.replaceAll(store.disk.path.sep, '/')
+  const inner = await relativeTo(store, top, portable)
+  const steps = (inner ?? portable).split('/').filter((step) => step !== '' && step !== '.')
+  const name = [top.name, ...steps].join('/')
+  if (!isData([name]) || /[*?,]/.test(typed) || (inner === undefined && portable.startsWith('/'))) {
+    throw new UsageError(
+      `data (--data) has to be one path inside ${folder}, such as data/ or shop.db, and not ${JSON.stringify(typed)}`,
+    )
+  }
+  const found = await store.look(store.join(top.path, steps.join('/'))).catch(() => undefined)
+  const isFolder = found
+    ? found.kind === 'folder'
+    : portable.endsWith('/') || !steps.at(-1)?.includes('.')
+  return isFolder ? `${name}/` : name
+}

@@ -1,0 +1,48 @@
+// What peers that update all or nothing say about their folders.
+// Spec: releases.md.
+
+import { offerKey } from '../../../protocol/files/files.ts'
+import {
+  groupOfMachine,
+  type KeptVersion,
+  type MachineValue,
+  readMachine,
+} from '../../../protocol/files/machines.ts'
+import type { Peer } from '../../../protocol/peers/peer-record.ts'
+
+/** One folder of a peer. */
+export interface MachineRecord {
+  readonly peer: Peer
+  /** Of its live value. It is the same after a restart. */
+  readonly key: string
+  /** Of the offer that it follows. */
+  readonly offerKey: string
+  readonly group: string
+  readonly value: MachineValue
+}
+
+/** The machines that one node knows. */
+export class Machines {
+  readonly #records = new Map<string, MachineRecord>()
+
+  /** @returns the record that the value has made or removed, if it is that of a machine. */
+  handleValue(peer: Peer, key: string, said: unknown): MachineRecord | undefined {
+    const group = groupOfMachine(key)
+    if (group === undefined) return undefined
+    const [name, value] = [peer.uuid + key, readMachine(said)]
+    const former = this.#records.get(name)
+    if (value === undefined) this.#records.delete(name)
+    else
+      this.#records.set(name, { peer, key, offerKey: offerKey(value.series, group), group, value })
+    return this.#records.get(name) ?? former
+  }
+
+  list(): MachineRecord[] {
+    return [...this.#records.values()]
+  }
+
+  /** The versions that machines run. They may be unable to offer them. */
+  currentOf(key: string): KeptVersion[] {
+    return this.list().flatMap(({ offerKey, value }) => (offerKey === key && value.current) || [])
+  }
+}

@@ -1,0 +1,90 @@
+// Decides whether a machine takes an offered version.
+// Spec: releases.md.
+
+import { isSameContent, type ReleasedEdition } from '../../../../protocol/files/editions.ts'
+import type { OfferValue } from '../../../../protocol/files/files.ts'
+import { type Edition, namedAt, replaces } from '../../../../protocol/files/lineage.ts'
+import type { FilesHub } from '../hub.ts'
+import type { UpdateState, Version } from './state.ts'
+import { isSame } from './versions.ts'
+
+/**
+ * `same`: the machine has these files. `failed`: they have failed here. `outdated`: its own version replaces them. `conflict`: neither
+ * of two versions replaces the other. `foreign`: another publisher has shared them. `held`: it is not the turn of this machine.
+ */
+export type Verdict = 'take' | 'same' | 'failed' | 'outdated' | 'conflict' | 'foreign' | 'held'
+
+/** A verdict, with the other version of a conflict. */
+export interface Choice {
+  readonly verdict: Verdict
+  readonly rival?: Edition
+}
+
+/** An offered version. */
+export interface Candidate {
+  readonly key: string
+  readonly value: OfferValue
+}
+
+/** A stored version, with all that the node has learnt about it since. */
+export function editionOf(hub: FilesHub, key: string, version: Version): Version & ReleasedEdition {
+  const { plainId: id } = version
+  return hub.editions.complete(key, { ...version, plain: id === undefined ? undefined : { id } })
+}
+
+/** The failure of a version on this machine. A new deploy of the same files tries them again. */
+export function failureIn(
+  { failed }: UpdateState,
+  { id, release }: OfferValue,
+): string | undefined {
+  const isIt = (one: Version): boolean =>
+    (one.id === id || one.plainId === id) && (!release || release.mark === one.release?.mark)
+  return failed.find(isIt)?.reason
+}
+
+/** @param overwrite whether the user lets other publishers replace the folder. */
+export function choose(
+  hub: FilesHub,
+  state: UpdateState,
+  { key, value: said }: Candidate,
+  overwrite: boolean,
+): Choice {
+  const value = hub.editions.complete(key, said)
+  const current = state.current && editionOf(hub, state.key, state.current)
+  const hasPublisher = hub.hasPublisher(key, value.id)
+  const isHere = isSame(state.current, value)
+  if (failureIn(state, value) !== undefined && !isHere) return { verdict: 'failed' }
+  const isKnown = isHere && value.release?.mark === current?.release?.mark
+  if (!isKnown && !hasTurn(hub, key, value)) return { verdict: 'held' }
+  if (isHere) return { verdict: 'same' }
+  if (value.id === current?.plainId) return { verdict: 'outdated' }
+  // The versions of two shares have no order, so only a publisher that is here can replace the folder.
+  if (key !== state.key && value.release === undefined) {
+    return { verdict: !hasPublisher ? 'outdated' : overwrite ? 'take' : 'foreign' }
+  }
+  if (hasPublisher && isTrusted(value, current)) return { verdict: 'take' }
+  if (current !== undefined && replaces(current, value)) return { verdict: 'outdated' }
+  const others: Edition[] = [...(current ? [current] : []), ...hub.admitted(key)]
+  const rival = others.find((one) => !isSameContent(one, value) && !replaces(value, one))
+  return rival === undefined ? { verdict: 'take' } : { verdict: 'conflict', rival }
+}
+
+/** While its publisher is here, a release comes in turns, also in the last stage (releases.md 3.6). */
+export function hasTurn(hub: FilesHub, key: string, said: OfferValue): boolean {
+  const { release } = hub.editions.complete(key, said)
+  if (release === undefined) return true
+  if (release.stage === 'stopped') return false
+  const publisher = hub
+    .versions(key)
+    .find((one) => one.source && one.release?.mark === release.mark)
+  return publisher?.turn?.includes(hub.lyre.uuid) ?? release.stage === 'open'
+}
+
+/**
+ * An earlier Lyre cannot name what it replaces, so its presence has to do. If it has only answered our version with the next `at`,
+ * its user has forgotten to end it, and does not want to go back.
+ */
+function isTrusted(value: OfferValue, current: Edition | undefined): boolean {
+  if (value.replaces !== undefined) return false
+  return current === undefined || namedAt(current, value) === undefined || value.at > current.at + 1
+}

@@ -1,0 +1,146 @@
+// What a machine shows its peers of one folder: the version that it runs, which it also serves, and its answer to a release.
+// Spec: releases.md.
+
+import {
+  bytesToId,
+  decodeManifest,
+  groupOfOffer,
+  plainManifestIn,
+  seriesOf,
+  sizeOf,
+} from '../../../../protocol/files/files.ts'
+import { placeOf } from '../../../../protocol/files/fleet.ts'
+import {
+  type Answer,
+  type KeptVersion,
+  machineKey,
+  readMachine,
+  type Stop,
+} from '../../../../protocol/files/machines.ts'
+import { type Scope, UsageError } from '../../kit.ts'
+import type { Holding } from '../holding.ts'
+import type { FilesHub } from '../hub.ts'
+import type { FileStore } from '../store.ts'
+import { idOf, type UpdateState, type Version } from './state.ts'
+import type { Versions } from './versions.ts'
+
+type Size = Omit<KeptVersion, 'at'>
+
+/** What a presence needs. */
+export interface PresenceContext {
+  readonly hub: FilesHub
+  readonly scope: Scope
+  readonly store: FileStore
+  readonly hasCheck: boolean
+}
+
+/** One folder, as peers see it. */
+export class Presence {
+  readonly #context: PresenceContext
+  readonly #versions: Versions
+  readonly #place: number
+  /** Of the current and the previous version, by their id. */
+  #sizes = new Map<string, Size>()
+  #holding: Holding | undefined
+  #said: { readonly key: string; readonly text: string } | undefined
+
+  /** @param path of the folder with the versions. */
+  constructor(context: PresenceContext, versions: Versions, path: string) {
+    this.#context = context
+    this.#versions = versions
+    this.#place = placeOf(path)
+    context.scope.own(() => {
+      this.#withdraw()
+      if (this.#said !== undefined) context.hub.lyre.set(this.#said.key, undefined)
+    })
+  }
+
+  /** Offers the current version, unless the node does so already. Errors of the disk only mean that it cannot. */
+  async serve({ key, name, from, current, previous }: UpdateState): Promise<void> {
+    const { hub, scope } = this.#context
+    const sizes = new Map<string, Size>()
+    for (const version of [current, previous]) {
+      const size = version && (this.#sizes.get(version.id) ?? (await this.#sizeOf(version)))
+      if (size !== undefined) sizes.set(size.id, size)
+    }
+    this.#sizes = sizes
+    if (key !== this.#holding?.key) this.#withdraw()
+    const [size, own] = [current && sizes.get(current.id), hub.own(key)]
+    if (current === undefined || size === undefined || own?.source) return
+    if (own?.id === current.id && own.release?.mark === current.release?.mark) return
+    const content = await this.#versions.serve(current).catch(() => undefined)
+    if (content === undefined || scope.isClosed) return
+    const { at, replaces, release } = current
+    const facts = { name, from, at, replaces, release, source: false, full: false }
+    const value = { ...size, ...facts, held: content.held.size }
+    const holding: Holding = {
+      ...{ key, value, manifest: content.manifest, held: content.held, isKept: true },
+      read: (piece) => content.read(piece),
+      release: (piece) => content.release(piece),
+    }
+    this.#holding = holding
+    unlessUsedUp(() => hub.add(holding))
+  }
+
+  /** Says where the machine stands. */
+  say(state: UpdateState, answer: Answer | undefined): void {
+    const { hub, scope, hasCheck } = this.#context
+    if (scope.isClosed) return
+    const group = groupOfOffer(state.key) ?? ''
+    const keptOf = (version: Version | undefined): KeptVersion | undefined => {
+      const id = version && idOf(version)
+      if (version === undefined || id === undefined) return undefined
+      // Without its manifest, a version can still be replaced.
+      const none = { files: 0, bytes: 0, pieces: 0 }
+      const plain = version.plainId === undefined ? undefined : { id: version.plainId, ...none }
+      return { ...(this.#sizes.get(id) ?? { id, ...none, plain }), at: version.at }
+    }
+    const stop = stopOf(state, hub.lyre.name)
+    if (stop !== undefined) hub.editions.stop(stop)
+    const value = readMachine({
+      ...{ series: seriesOf(state.key), name: state.name, hasCheck, answer, stop },
+      ...{ current: keptOf(state.current), previous: keptOf(state.previous) },
+    })
+    const said = { key: machineKey(this.#place, group), text: JSON.stringify(value) }
+    if (said.text === this.#said?.text) return
+    this.#said = said
+    unlessUsedUp(() => hub.lyre.set(said.key, JSON.parse(said.text), { group }))
+  }
+
+  #withdraw(): void {
+    if (this.#holding !== undefined) this.#context.hub.remove(this.#holding)
+    this.#holding = undefined
+  }
+
+  async #sizeOf(version: Version): Promise<Size | undefined> {
+    try {
+      const encoded = await this.#versions.manifestOf(version)
+      if (encoded === undefined) return undefined
+      const manifest = decodeManifest(encoded)
+      const size = { id: version.id, ...sizeOf(manifest.files) }
+      if (manifest.isPlain) return size
+      const plain = plainManifestIn(encoded)
+      const id = bytesToId(this.#context.store.hash(plain))
+      return { ...size, plain: { id, ...sizeOf(decodeManifest(plain).files) } }
+    } catch {
+      return undefined
+    }
+  }
+}
+
+/** The last release that has failed here, unless a later version has passed. */
+function stopOf({ failed, current }: UpdateState, machine: string): Stop | undefined {
+  const last = failed.findLast(({ release, at }) => release && at > (current?.at ?? 0))
+  if (last?.release === undefined) return undefined
+  const { id, at, release, reason } = last
+  return { mark: release.mark, id, at, reason: `it has failed on ${machine}: ${reason}` }
+}
+
+/** The program may have used up the live values. Its updates must not fail for that. */
+function unlessUsedUp(act: () => void): void {
+  try {
+    act()
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error
+  }
+}

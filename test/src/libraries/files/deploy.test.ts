@@ -1,0 +1,239 @@
+/** deploy() and the order of versions, in a simulated network. */
+
+import t from 'tap'
+import { deploy, offers, RolloutError } from '../../../../src/libraries/files/index.ts'
+import { createSite } from '../../../support/deploy.ts'
+
+const statesOf = ({ machines }) => machines.map(({ state }) => state)
+
+t.test('one machine passes first, then batches (releases.md 5.1 and 5.2)', async (t) => {
+  const site = await createSite(['a', 'b', 'c', 'd'])
+  const seen = new Set()
+  const onRollout = ({ stage, machines }) => {
+    const trying = machines.filter(({ state }) => state === 'trying').map(({ peer }) => peer.name)
+    seen.add(`${stage} ${trying}`.trim())
+  }
+  const rollout = await site.deploy('one', { batch: 2, probationMs: 5_000, onRollout })
+  t.same(
+    [...seen].filter((one) => !/ [bc]$/.test(one)),
+    ['staged', 'staged a', 'staged b,c', 'staged d', 'open'],
+  )
+  t.same([statesOf(rollout), site.texts()], [Array(4).fill('done'), Array(4).fill('one')])
+})
+
+t.test(
+  'a version that dies after 15 s stops at the first machine, also for later ones',
+  async (t) => {
+    const site = await createSite(['a', 'b'])
+    await site.deploy('one')
+    const error = await site.deploy('dies', { probationMs: undefined })
+    t.ok(error instanceof RolloutError)
+    t.match(
+      error.message,
+      /reached 0 of 2 machines; the rollout has stopped, because it has failed on a/,
+    )
+    await site.on('c')
+    await site.simulation.run(30_000)
+    t.same(site.tried.slice(2), ['a dies', 'a one', 'c one'])
+    t.same([site.problemsOf('a'), site.problemsOf('b')], [['update-failed'], []])
+  },
+)
+
+t.test('machines serve a release after a power cut, and a latecomer takes it', async (t) => {
+  const site = await createSite(['a', 'b'])
+  await site.deploy('one')
+  site.off('b')
+  const error = await site.deploy('two', { expect: ['a', 'b'], waitMs: 20_000 })
+  t.match(error.rollout, { stage: 'open', missing: ['b'] })
+  site.off('a')
+  await Promise.all([site.on('a'), site.on('b')])
+  await site.simulation.run(30_000)
+  t.same(site.texts(), ['two', 'two'])
+})
+
+t.test(
+  'the failure of a latecomer stops the release for good (releases.md 3.3 and 3.4)',
+  async (t) => {
+    const site = await createSite(['a'])
+    await site.deploy('not b')
+    await site.on('b')
+    await site.simulation.run(30_000)
+    site.off('a', 'b')
+    await Promise.all([site.on('a'), site.on('c')])
+    await site.simulation.run(30_000)
+    t.same(
+      [site.texts(), site.problemsOf('a')],
+      [['not b', undefined, undefined], ['update-unfinished']],
+    )
+  },
+)
+
+t.test('a deploy that ends halfway reaches no further machine (releases.md 3.6)', async (t) => {
+  const site = await createSite(['a', 'b'])
+  const ending = new AbortController()
+  const onRollout = (rollout) => statesOf(rollout).includes('trying') && ending.abort('ended')
+  t.equal(
+    await site.deploy('one', { probationMs: 5_000, signal: ending.signal, onRollout }),
+    'ended',
+  )
+  await site.simulation.run(90_000)
+  t.same([site.texts(), site.problemsOf('a')], [['one', undefined], ['update-unfinished']])
+  await site.deploy('one')
+  t.same([site.texts(), site.problemsOf('a')], [['one', 'one'], []])
+})
+
+t.test('a machine that goes down in its turn holds the rollout up', async (t) => {
+  const site = await createSite(['a', 'b'])
+  const onRollout = ({ machines: [a] }) => a?.state === 'trying' && a.isHere && site.off('a')
+  const error = await site.deploy('one', { probationMs: 5_000, onRollout })
+  t.match(error.message, /no machine has made progress in time/)
+  t.same(site.tried, ['a one'])
+})
+
+t.test('a node that fetches without turns gets a release only in the last stage', async (t) => {
+  const site = await createSite(['a'])
+  const plain = await site.node('plain')
+  const before = []
+  offers(plain, 'G', (offer) => before.push(site.read('a')) && offer.fetch({ to: '/in' }))
+  await site.deploy('broken')
+  const { machines } = await site.deploy('one', { probationMs: 5_000 })
+  t.same(before, ['one'])
+  t.match(machines, [{ isStaged: true }, { isStaged: false, state: 'done' }])
+})
+
+t.test('going back needs no files, and reaches a machine that never had them', async (t) => {
+  const site = await createSite(['b'])
+  t.match(await site.deploy(undefined), { message: /no machine of G says which versions/ })
+  await site.deploy('one')
+  t.match(await site.deploy(undefined), { message: /has the previous version of app/ })
+  await site.deploy('two')
+  await site.on('a')
+  await site.simulation.run(10_000)
+  t.same(statesOf(await site.deploy(undefined)), ['done', 'done'])
+  t.same(site.tried.slice(-2), ['b one', 'a one'])
+})
+
+t.test('going back after a stopped rollout gives all machines the version before it', async (t) => {
+  const site = await createSite(['a', 'b'])
+  for (const text of ['one', 'two', 'not b']) await site.deploy(text)
+  t.same(site.texts(), ['not b', 'two'])
+  await site.deploy(undefined)
+  t.same([site.texts(), site.problemsOf('a'), site.problemsOf('b')], [['two', 'two'], [], []])
+})
+
+t.test('a new deploy tries files again that have failed', async (t) => {
+  const site = await createSite([])
+  const results = [false, true]
+  await site.on('a', { trial: () => results.shift() })
+  t.ok((await site.deploy('one')) instanceof RolloutError)
+  t.same(statesOf(await site.deploy('one')), ['done'])
+})
+
+t.test(
+  'of two versions that ignore each other none wins, until the next deploy (releases.md 2.2)',
+  async (t) => {
+    const site = await createSite(['a', 'b'])
+    await site.deploy('one')
+    site.off('b')
+    await site.deploy('two')
+    site.off('a')
+    await site.on('b')
+    await site.deploy('three')
+    await site.on('a')
+    await site.simulation.run(30_000)
+    t.same([site.texts(), site.problemsOf('a')], [['two', 'three'], ['update-conflict']])
+    await site.deploy('four')
+    t.same([site.texts(), site.problemsOf('a')], [['four', 'four'], []])
+  },
+)
+
+t.test(
+  'a deploy continues what was shared, and a forgotten share stays replaced (releases.md 2.5)',
+  async (t) => {
+    const site = await createSite(['a'])
+    await site.share('one')
+    site.simulation.disk(site.nodes.a).writeFile('/opt/app/readings', 'mine')
+    await site.deploy('two')
+    await site.simulation.run(30_000)
+    t.same([site.read('a'), site.read('a', 'readings')], ['two', 'mine'])
+  },
+)
+
+t.test('a later deploy keeps the data paths, however they were written', async (t) => {
+  const site = await createSite(['a'])
+  await site.deploy({ main: 'one', 'v1.2/x': '' }, { data: ['./logs', 'app/shop.db', '/app/v1.2'] })
+  t.same((await site.deploy('two')).data, ['app/logs/', 'app/shop.db', 'app/v1.2/'])
+})
+
+t.test('the files are those of the moment of the call', async (t) => {
+  const site = await createSite([])
+  const laptop = await site.laptop('one')
+  const running = deploy(laptop, 'G', '/app', { probationMs: 0 })
+  await site.simulation.run(5_000)
+  site.simulation.disk(laptop).writeFile('/app/main', 'half of two')
+  await site.on('a')
+  await site.simulation.runUntil(running)
+  t.equal(site.read('a'), 'one')
+})
+
+t.test('a second deploy is refused while one is under way', async (t) => {
+  const site = await createSite(['a'])
+  const first = deploy(await site.laptop('one'), 'G', '/app')
+  await site.simulation.run(10_000)
+  t.match(await site.deploy('two'), { message: /laptop1 is deploying version \w{8} of app/ })
+  await site.simulation.runUntil(first)
+})
+
+t.test('a machine that accepts another publisher only is named, and stops nothing', async (t) => {
+  const site = await createSite(['b'])
+  await site.on('a', { accept: ({ from }) => from === 'laptop1' })
+  await site.deploy('one')
+  t.match((await site.deploy('two')).rollout, {
+    stage: 'open',
+    machines: [{ state: 'refused' }, { state: 'done' }],
+  })
+})
+
+t.test('what would arrive incomplete, and wrong options, are refused', async (t) => {
+  const site = await createSite([])
+  const laptop = await site.laptop({ main: 'one', db: '', 'db-wal': '' })
+  await site.simulation.runUntil(laptop.disk.symlink('../lib', '/app/lib'))
+  const errorOf = (options, folder = '/app') =>
+    site.simulation.runUntil(deploy(laptop, 'G', folder, options).catch(({ message }) => message))
+  const exclude = ['lib', 'db*']
+  t.match(await errorOf({}), /entries that cannot be sent: app\/lib/)
+  t.match(await errorOf({ exclude: ['lib'] }), /database app\/db is open/)
+  t.match(await errorOf({}, '/app/main'), /is a file/)
+  for (const path of ['../x', '/etc', '.', '*.db']) {
+    t.match(await errorOf({ exclude, data: [path] }), /one path inside/, path)
+  }
+  t.match(await errorOf({ data: 'db' }), /data is a list/)
+  t.match(await errorOf({ excludes: [] }), /excludes/)
+  t.match(await errorOf({ exclude, waitMs: 1_000 }), /no machine is in the group G/)
+})
+
+t.test('a pattern of exclude that matches nothing is reported', async (t) => {
+  const site = await createSite(['a'])
+  const laptop = await site.laptop({ main: 'one', '.env': 'secret' })
+  const texts = []
+  laptop.on('warning', ({ text }) => texts.push(text))
+  await site.simulation.runUntil(
+    deploy(laptop, 'G', '/app', { exclude: ['app/.env', '.evn'], probationMs: 0 }),
+  )
+  t.match(texts, [/".evn" matches nothing/])
+  t.same([texts.length, site.read('a', '.env')], [1, undefined])
+})
+
+t.test(
+  'a publisher whose clock is a day behind still replaces the version before (releases.md 2.4)',
+  async (t) => {
+    const site = await createSite(['a', 'b'])
+    await site.simulation.runUntil((await site.share('one')).stop())
+    site.off('a', 'b')
+    await site.on('a')
+    await site.simulation.runUntil((await site.share('two', -86_400_000)).stop())
+    await site.on('b')
+    await site.simulation.run(30_000)
+    t.same(site.texts(), ['two', 'two'])
+  },
+)
