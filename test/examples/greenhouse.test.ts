@@ -82,10 +82,15 @@ t.test('the tutorial shows each program whole, and no other code than the exampl
 })
 
 t.test('a version passes its trial only if programs run with it', NEEDS_SIGNALS, async (t) => {
-  const passes = (before: string, after: string) => {
-    const mocks = `systemctl() { [ $1 = restart ] || printf "$now"; }; now='${before}'; sleep() { now='${after}'; }`
-    return spawnSync('sh', ['-c', `${mocks}\n${read('try-update.sh')}`]).status === 0
-  }
+  const variables = `RUNTIME_DIRECTORY='${t.testdir()}'`
+  const passes = (before: string, after: string) =>
+    [
+      ['trial', before],
+      ['check', after],
+    ].every(([step, pids]) => {
+      const mocks = `systemctl() { [ $1 = restart ] || printf '${pids}'; }; ${variables}; LYRE_UPDATE_STEP=${step}`
+      return spawnSync('sh', ['-c', `${mocks}\n${read('try-update.sh')}`]).status === 0
+    })
   t.ok(passes('7\n\n8\n', '7\n\n8\n'))
   t.notOk(passes('7\n\n8\n', '7\n\n9\n'), 'one has crashed and runs again')
   t.notOk(passes('7\n\n0\n', '7\n\n0\n'), 'one does not start')

@@ -15,6 +15,7 @@ export class RolloutReport {
   #last: Rollout | undefined
   /** What was said last about each machine, by uuid. */
   #said = new Map<string, string>()
+  #passedCount = 0
 
   constructor(visit: Visit) {
     this.#visit = visit
@@ -107,13 +108,12 @@ export class RolloutReport {
     const now = JSON.stringify([state, isHere, reason, putAside])
     if (now === former) return now
     tell({ event: 'machine', time: Date.now(), id, ...jsonOf(machine) })
-    const name = clean(peer.name)
+    const [name, total] = [clean(peer.name), machines.length + missing.length]
     if (former === undefined && !isStaged) {
       say(
         `${name} runs an earlier Lyre, or fetches without --atomic: it gets the version in the last stage, without probation`,
       )
     }
-    const count = `${machines.filter((one) => one.state === 'done').length} of ${machines.length + missing.length}`
     if (!isHere)
       say(
         `${name} has left${state === 'trying' || state === 'fetching' ? ' in its turn: waiting for it' : ''}`,
@@ -122,7 +122,7 @@ export class RolloutReport {
       say(`${name}${state === 'failed' ? ' failed' : ''}: ${clean(reason)}`)
     else if (state === 'trying') say(`${name} is trying the version`)
     else if (state === 'done' && !former?.startsWith('["done"'))
-      say(`${name} has passed (${count})`)
+      say(`${name} has passed (${Math.min(++this.#passedCount, total)} of ${total})`)
     if (isHere && putAside !== undefined && !former?.includes(JSON.stringify(putAside))) {
       const more = putAside.count - putAside.names.length
       say(

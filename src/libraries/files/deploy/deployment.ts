@@ -155,10 +155,13 @@ export class Deployment {
     if (successor !== undefined) {
       this.#obstacle ??= `version ${shortId(successor.id)} of ${successor.from} has replaced it`
     }
-    const failed = roster.machines.find(({ state }) => state === 'failed')
+    let release = this.#release
+    // The failure of a machine that takes no turns may be from an earlier deploy of the same files.
+    const failed = roster.machines.find(
+      ({ state, isStaged }) => state === 'failed' && (isStaged || release.stage === 'open'),
+    )
     const reason = failed && `it has failed on ${failed.peer.name}: ${failed.reason}`
     const isQuiet = now >= this.#stirredAt + QUIET_MS
-    let release = this.#release
     const enter = (stage: Stage, why?: string): void => {
       release = { ...release, stage, ...(why && { reason: why }) }
     }

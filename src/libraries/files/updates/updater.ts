@@ -102,7 +102,10 @@ export class Updater {
   /** Finishes a pending switch, and then turns to the offer. */
   start(offer: Offer | undefined = this.#wanted): void {
     const mark = offer && internalsOf(offer).version.release?.mark
-    if (mark !== undefined && mark !== this.#answer?.mark) this.#answer = { mark, state: 'waiting' }
+    // Peers offer an earlier release again when a later one has stopped, whose publisher still waits for the answer.
+    if (mark !== undefined && mark !== this.#answer?.mark && this.#hasPublisher(offer)) {
+      this.#answer = { mark, state: 'waiting' }
+    }
     this.#wanted = offer
     this.#doubt = undefined
     this.#retry.clear()
@@ -348,12 +351,11 @@ export class Updater {
     const isIt = (version: UpdateState['current']): boolean =>
       answer !== undefined && version?.release?.mark === answer.mark
     const reason = failed.find(isIt)?.reason
-    const stored =
-      reason !== undefined
+    const stored = isIt(pending?.version)
+      ? ({ state: 'trying', reason: reason && `${reason}; going back` } as const)
+      : reason !== undefined
         ? ({ state: 'failed', reason } as const)
-        : isIt(pending?.version)
-          ? ({ state: 'trying' } as const)
-          : isIt(current) && ({ state: 'done', stage: current?.release?.stage } as const)
+        : isIt(current) && ({ state: 'done', stage: current?.release?.stage } as const)
     this.#presence.say(this.state, answer && { ...answer, ...stored })
   }
 
@@ -383,7 +385,8 @@ export class Updater {
       const aside = putAside?.length
         ? { names: putAside.map(({ name }) => name), count: putAside.length }
         : undefined
-      const reason = state === 'full' ? 'its disk is full' : error?.message
+      const isHeld = isIdle && offer && this.#choose(offer).verdict === 'held'
+      const reason = state === 'full' ? 'its disk is full' : isHeld ? undefined : error?.message
       this.#answer = {
         mark,
         state: state === 'failed' ? state : isIdle ? 'waiting' : 'fetching',

@@ -1,4 +1,4 @@
-/** `lyre fetch` with `--delete`, `--atomic` and `--then`. */
+/** `lyre fetch` with `--delete`, `--atomic`, `--then` and `--check`, and `lyre deploy`. */
 
 import { existsSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -96,4 +96,40 @@ t.test('a command needs a sealed network, also if a variable names it', async (t
   t.match(await lyre([...fetch, '--then', 'true'], { variables }), refused)
   t.match(await lyre([...fetch, '--trial', '1s']), { code: 2, errors: /add --then/ })
   t.match(await lyre([...fetch, '--then', ' ']), { code: 2, errors: /has to be a command/ })
+})
+
+t.test(
+  'deploy ends with 1 and says why if the check of a machine fails',
+  NEEDS_SIGNALS,
+  async (t) => {
+    const { at, node } = await setUp(t)
+    const check = '[ $LYRE_UPDATE_STEP != check ]'
+    callCommand(t, [
+      'fetch',
+      '--name',
+      'pi',
+      '--to',
+      at('to'),
+      '--watch',
+      '--check',
+      check,
+      ...node,
+    ])
+    const flags = ['--probation', '0s', '--data', 'db/', '--exclude', 'odl']
+    const { code, text, errors } = await lyre(['deploy', at('app'), ...flags, ...node])
+    t.match(text, /2 files, 4 bytes\ndata that all versions share: app\/db\/\n.*\npi +- +failed/s)
+    t.match(errors, /"odl" matches nothing.*has failed on pi: .*command of --check ended with 1/s)
+    t.equal(code, 1)
+  },
+)
+
+t.test('deploy and fetch refuse flags that do not fit', async (t) => {
+  for (const [args, errors] of [
+    [['deploy'], /name the folder to deploy, or add --back/],
+    [['deploy', 'a', 'b'], /b is a second/],
+    [['deploy', '--back', '--data', 'x'], /leave out --data/],
+    [['fetch', '--to', 'x', '--probation', '1s'], /add --check COMMAND/],
+  ]) {
+    t.match(await lyre([...args, '--group', 'G', ...(await network())]), { code: 2, errors })
+  }
 })

@@ -27,7 +27,13 @@ t.test(
     const site = await createSite(['a', 'b'])
     await site.deploy('one')
     const error = await site.deploy('dies', { probationMs: undefined })
-    t.ok(error instanceof RolloutError)
+    t.same(
+      [statesOf(error.rollout), site.texts()],
+      [
+        ['failed', 'waiting'],
+        ['one', 'one'],
+      ],
+    )
     t.match(
       error.message,
       /reached 0 of 2 machines; the rollout has stopped, because it has failed on a/,

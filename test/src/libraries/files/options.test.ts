@@ -115,14 +115,20 @@ t.test('publish() excludes an entry that a pattern names by its path', async (t)
   t.equal(await count(['/srv/app'], '/shop/x.key'), 1, 'through a link')
 })
 
-t.test('publish() warns of a pattern that is quoted, or a list', async (t) => {
+t.test('publish() warns of a pattern that is quoted, a list, or matches nothing', async (t) => {
   const { simulation, nodes } = await startNodes(t, { name: 'ada' })
   const [ada] = nodes
   const texts = []
   ada.on('warning', ({ text }) => texts.push(text))
   simulation.disk(ada).writeFile('/app/x.key', 'secret')
-  const exclude = ["'*.key'", '*.{key,pem}', 'a\\,b', '*.log', '# one, two']
+  for (const name of ['a,b', 'x.log']) simulation.disk(ada).writeFile(`/app/${name}`, '')
+  const exclude = ["'*.key'", '*.{key,pem}', 'a\\,b', '*.log', '*.tmp', '# one, two']
   await simulation.runUntil(publish(ada, 'G', ['/app'], { exclude }))
   await simulation.run(100)
-  t.match(texts, { length: 2, 0: /"'\*\.key'" as part of a name/, 1: /key,pem/ })
+  t.match(texts, {
+    length: 3,
+    0: /"'\*\.key'" as part of a name/,
+    1: /key,pem/,
+    2: /tmp" matches nothing/,
+  })
 })
