@@ -74,7 +74,7 @@ Examples:
   lyre deploy shop --group FLEET --expect pi1,pi2,pi3 --probation 2m
   lyre deploy --back --group FLEET
 
-Exit codes: 0: all machines have it; 1: one failed or is missing; 2: wrong usage.`,
+Exit codes: 0: done; 1: a machine failed or is missing; 2: wrong usage.`,
   )
   verb.performs(run)
 }

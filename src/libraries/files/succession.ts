@@ -24,7 +24,7 @@ export class Succession {
   }
 
   /**
-   * Compares the version with what peers have (releases.md 2.5).
+   * Compares the version with what peers have.
    * @param keys of the series whose versions it replaces.
    * @returns the version that names them all, or undefined if it need not change.
    */

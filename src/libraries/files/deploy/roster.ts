@@ -105,7 +105,7 @@ export class Roster {
     this.#others = fleet.filter(({ peer }) => !staged.has(placeOf(peer))).map(otherOf)
   }
 
-  /** Begins the next batch if the last one has passed. The first has one machine (releases.md 5.1). */
+  /** Begins the next batch if the last one has passed. The first has one machine. */
   advance(): void {
     if (this.#busy.some(({ turn }) => turn === 'given')) return
     const isProven = this.#all.some(({ turn, state }) => turn === 'given' && state === 'done')

@@ -69,7 +69,7 @@ export function choose(
   return rival === undefined ? { verdict: 'take' } : { verdict: 'conflict', rival }
 }
 
-/** While its publisher is here, a release comes in turns, also in the last stage (releases.md 3.6). */
+/** While its publisher is here, a release comes in turns, also in the last stage. */
 export function hasTurn(hub: FilesHub, key: string, said: OfferValue): boolean {
   const { release } = hub.editions.complete(key, said)
   if (release === undefined) return true

@@ -6,7 +6,7 @@ import { createSite } from '../../../support/deploy.ts'
 
 const statesOf = ({ machines }) => machines.map(({ state }) => state)
 
-t.test('one machine passes first, then batches (releases.md 5.1 and 5.2)', async (t) => {
+t.test('one machine passes first, then batches', async (t) => {
   const site = await createSite(['a', 'b', 'c', 'd'])
   const seen = new Set()
   const onRollout = ({ stage, machines }) => {
@@ -74,7 +74,7 @@ t.test(
   },
 )
 
-t.test('a deploy that ends halfway reaches no further machine (releases.md 3.6)', async (t) => {
+t.test('a deploy that ends halfway reaches no further machine', async (t) => {
   const site = await createSite(['a', 'b'])
   const ending = new AbortController()
   const onRollout = (rollout) => statesOf(rollout).includes('trying') && ending.abort('ended')
@@ -153,17 +153,14 @@ t.test(
   },
 )
 
-t.test(
-  'a deploy continues what was shared, and a forgotten share stays replaced (releases.md 2.5)',
-  async (t) => {
-    const site = await createSite(['a'])
-    await site.share('one')
-    site.simulation.disk(site.nodes.a).writeFile('/opt/app/readings', 'mine')
-    await site.deploy('two')
-    await site.simulation.run(30_000)
-    t.same([site.read('a'), site.read('a', 'readings')], ['two', 'mine'])
-  },
-)
+t.test('a deploy continues what was shared, and a forgotten share stays replaced', async (t) => {
+  const site = await createSite(['a'])
+  await site.share('one')
+  site.simulation.disk(site.nodes.a).writeFile('/opt/app/readings', 'mine')
+  await site.deploy('two')
+  await site.simulation.run(30_000)
+  t.same([site.read('a'), site.read('a', 'readings')], ['two', 'mine'])
+})
 
 t.test('a later deploy keeps the data paths, however they were written', async (t) => {
   const site = await createSite(['a'])
