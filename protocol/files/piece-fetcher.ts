@@ -4,6 +4,7 @@
 import { isEqual, type Uuid } from '../base/bytes.ts'
 import { Queue } from '../base/queue.ts'
 import { NEVER } from '../base/time.ts'
+import { BUNDLED_BYTES_MAX } from './bundles.ts'
 import { PIECE_BYTES } from './files.ts'
 import { PieceSet } from './piece-set.ts'
 import type { PieceList } from './piece-table.ts'
@@ -25,6 +26,8 @@ const SLOW_FACTOR = 4
 const SLOW_MS = 1_000
 /** How many pieces are compared to find a rare one. */
 const SAMPLES = 8
+/** A run of neighbouring pieces ends at each multiple of this, so that nodes that have met in one run part again. */
+const RUN_PIECES = 256
 
 /** What the caller has to do. */
 export type FetchEffect =
@@ -83,6 +86,8 @@ interface Holder {
   has: PieceSet | undefined
   readonly requests: Map<number, OpenRequest>
   requestedBytes: number
+  /** The piece of the last request. */
+  lastPiece: number | undefined
   /** When the last part arrived, or the first request was sent. */
   heardAt: number
   /** How long its last piece took. */
@@ -123,7 +128,7 @@ export class PieceFetcher {
     if (holder === undefined) {
       const progress = { askedAt: 0, has: undefined, requestedBytes: 0, heardAt: now }
       const health = { pieceMs: PIECE_MS, failureCount: 0, restsUntil: 0, isExhausted: false }
-      holder = { uuid, said, requests: new Map(), ...progress, ...health }
+      holder = { uuid, said, requests: new Map(), lastPiece: undefined, ...progress, ...health }
       this.#holders.set(uuid, holder)
     }
     holder.said = said
@@ -236,7 +241,7 @@ export class PieceFetcher {
     while (this.#wanted.size > 0) {
       const holder = this.#freeHolder()
       if (holder === undefined) return
-      const piece = this.#choose(holder)
+      const piece = this.#nextInRun(holder) ?? this.#choose(holder)
       if (piece === undefined) {
         holder.isExhausted = true
         if (holder.said === this.#pieces.count || holder.said === holder.askedAt) continue
@@ -266,6 +271,7 @@ export class PieceFetcher {
     this.#openBytes += size
     this.#openCount++
     holder.requestedBytes += size
+    holder.lastPiece = piece
     holder.requests.set(piece, { at: now, bytes: undefined, received: 0 })
     this.#effects.push({ type: 'request', uuid: holder.uuid, piece })
   }
@@ -300,6 +306,21 @@ export class PieceFetcher {
     return best
   }
 
+  /**
+   * The piece after the last one, because disks are faster with neighbours: small files share a folder, and large pieces lie in a row.
+   * Among several holders, it matters more that a large piece is rare.
+   */
+  #nextInRun(holder: Holder): number | undefined {
+    const { lastPiece } = holder
+    if (lastPiece === undefined) return undefined
+    const piece = lastPiece + 1
+    if (piece % RUN_PIECES === 0 || !this.#wanted.has(piece)) return undefined
+    if (!this.#isAt(holder, piece)) return undefined
+    if (this.#holders.size === 1) return piece
+    if (this.#pieces.bytesOf(piece) > BUNDLED_BYTES_MAX) return undefined
+    return this.#holdersOf(piece) <= this.#holdersOf(lastPiece) ? piece : undefined
+  }
+
   /** A wanted piece of this holder, and among some of them the one that fewest others have. */
   #choose(holder: Holder): number | undefined {
     let rarest: number | undefined
@@ -308,8 +329,7 @@ export class PieceFetcher {
     for (let count = 0; count < SAMPLES; count++) {
       const piece = this.#wanted.at(this.#wanted.draw())
       if (!this.#isAt(holder, piece)) continue
-      let holders = 0
-      for (const other of this.#holders.values()) if (this.#isAt(other, piece)) holders++
+      const holders = this.#holdersOf(piece)
       if (holders >= fewest) continue
       fewest = holders
       rarest = piece
@@ -319,6 +339,12 @@ export class PieceFetcher {
       if (this.#isAt(holder, piece)) rarest = piece
     }
     return rarest
+  }
+
+  #holdersOf(piece: number): number {
+    let count = 0
+    for (const holder of this.#holders.values()) if (this.#isAt(holder, piece)) count++
+    return count
   }
 
   #isAt({ said, has }: Holder, piece: number): boolean {

@@ -24,6 +24,10 @@ export class WantedPieces {
     return this.#pieces[place] as number
   }
 
+  has(piece: number): boolean {
+    return (this.#places[piece] ?? 0) > 0
+  }
+
   add(piece: number): void {
     this.#pieces[this.#size++] = piece
     this.#places[piece] = this.#size

@@ -144,6 +144,17 @@ t.test('rare pieces and holders with few pieces come first (files.md 4.6)', asyn
   t.same(take(), [], 'a node without pieces is not asked')
 })
 
+t.test('neighbours are requested in a row, except large ones among several holders', async (t) => {
+  const isRow = (bytes: number, holderCount: number): boolean => {
+    const { fetcher, take } = create(list(200, bytes))
+    for (let other = 1; other < holderCount; other++) fetcher.handleHolder(`${other}`, 0, 0)
+    fetcher.handleHolder('all', 200, 0)
+    const [first, second] = take().flatMap((effect) => ('piece' in effect ? [effect.piece] : []))
+    return second === first + 1
+  }
+  t.same([isRow(MIB, 1), isRow(100, 2), isRow(MIB, 2)], [true, true, false])
+})
+
 /** Nodes that fetch from each other while everything goes wrong, driven by one seed. */
 function swarm(seed: number): { readonly now: number; readonly sent: number } {
   let state = seed
