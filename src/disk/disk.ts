@@ -1,5 +1,6 @@
 // The disk that programs use, made from the calls of a file system.
 
+import { bulkWritersOf } from '../base/bulk-writer.ts'
 import { bytesOf, closeAfter, codeOf, forEachAtOnce, isMissing } from '../base/files.ts'
 import { drawOf } from '../base/save-file.ts'
 import { isOn } from '../base/switches.ts'
@@ -96,6 +97,7 @@ export function createDisk(fs: FileSystem): Disk {
     },
   }
   drawOf.set(disk, () => fs.draw())
+  if (fs.startBulkWriter !== undefined) bulkWritersOf.set(disk, fs.startBulkWriter)
   return disk
 }
 

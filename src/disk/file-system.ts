@@ -1,6 +1,9 @@
 // The calls of a file system. Node.js and the simulator implement only these. `Disk` and `Storage` are written once above them.
 
+import type { StartBulkWriter } from '../base/bulk-writer.ts'
 import type { Disk, DiskFlags, DiskOpenOptions, DiskPaths, DiskStats } from '../host.ts'
+
+export type { BulkWriter, WholeFile } from '../base/bulk-writer.ts'
 
 /** How a file is opened. */
 export interface Opening extends DiskOpenOptions {
@@ -50,6 +53,7 @@ export interface FileSystem {
   /** Syncs the whole file systems that have these paths. @returns false if it cannot promise that all of them are synced. */
   syncVolumes?(paths: readonly string[]): Promise<boolean>
   readonly cloneFile?: Disk['cloneFile']
+  readonly startBulkWriter?: StartBulkWriter
   readonly watch: Disk['watch']
   readonly path: DiskPaths
   /** The home folder of the user. */

@@ -13,6 +13,7 @@ import { decodePath, encodePath } from './file-names.ts'
 import { occupy } from './folder-socket.ts'
 import { describeProcess, isRunning } from './processes.ts'
 import { syncVolumes } from './volumes.ts'
+import { startBulkWriter } from './writer-thread.ts'
 
 type Name = keyof FileCalls
 type NodeFunction = (...args: unknown[]) => unknown
@@ -31,6 +32,7 @@ export const systemFiles: FileSystem = {
   syncVolumes,
   cloneFile: (from, to) =>
     fs.promises.copyFile(encodePath(from), encodePath(to), fs.constants.COPYFILE_FICLONE),
+  startBulkWriter,
   watch(folder, callback) {
     const options = { persistent: false, encoding: 'buffer' } as const
     const watcher = fs.watch(encodePath(folder), options, (_, name) => {

@@ -17,6 +17,11 @@ function reportsErrors(): boolean {
   return process.platform === 'linux' && (major > 5 || (major === 5 && minor >= 8))
 }
 
+/** Whether a folder is on one of the usual file systems of Linux, whose calls wait for no network and no other program. */
+export async function isLocal(folder: string): Promise<boolean> {
+  return process.platform === 'linux' && TRUSTED.includes((await fs.statfs(folder)).type)
+}
+
 /** Syncs the file systems of the folders that these paths are in. @returns whether that has succeeded. */
 export async function syncVolumes(paths: readonly string[]): Promise<boolean> {
   if (!reportsErrors()) return false
@@ -26,7 +31,7 @@ export async function syncVolumes(paths: readonly string[]): Promise<boolean> {
     const add = async (folder: string) => volumes.set((await fs.stat(folder)).dev, resolve(folder))
     await Promise.all(folders.map(add))
     for (const folder of volumes.values()) {
-      if (!TRUSTED.includes((await fs.statfs(folder)).type)) return false
+      if (!(await isLocal(folder))) return false
     }
     return await new Promise((done) => {
       execFile('/bin/sync', ['-f', ...volumes.values()], (error, _, complaint) => {

@@ -112,7 +112,7 @@ export class Destination {
     await this.#judgeAll(survey, this.#here, folder)
     if (like !== undefined) await this.#judgeAll(like, this.#earlier, this.#options.like ?? '')
     const needed = this.#options.manifest.files.flatMap(({ name }, index) =>
-      [this.#here, this.#earlier].some((all) => all.get(name)?.verdict === 'same') ? [] : [index],
+      this.#isNeeded(name) ? [index] : [],
     )
     await this.#drafts.check(needed, (bytes) => this.#handleFound(bytes))
   }
@@ -140,6 +140,7 @@ export class Destination {
     }
     survey.record.begin(this.#options)
     await insist(() => survey.record.save())
+    this.#placing.begin(this.#writable('file').filter(({ name }) => this.#isNeeded(name)))
     await this.#folders.open(signal)
     await insist(() => this.#drafts.begin(attributes))
     await forEachAtOnce(manifest.files.keys(), (index) => {
@@ -159,7 +160,11 @@ export class Destination {
     const file = this.#fileAt(this.pieces.placeOf(piece).file)
     let isLast = false
     await this.#site.failures.attempt(file.wanted.name, async () => {
-      if (!this.held.has(piece)) isLast = await this.#drafts.write(piece, content)
+      if (!this.held.has(piece)) {
+        if (await this.#placing.addWhole(file, content)) return
+        isLast = await this.#drafts.write(piece, content)
+        if (!isLast) await this.#placing.handleGrowth(file, content.length)
+      }
       if (isLast) await this.#placing.add(file)
     })
   }
@@ -194,7 +199,7 @@ export class Destination {
 
   /** Ends all writing, also after an error, and frees what read() does not need. */
   async close(): Promise<void> {
-    await this.#placing.settled().catch(() => undefined)
+    await this.#placing.close()
     await this.#folders.close().catch(() => undefined)
     this.#wanted = []
     this.#here.clear()
@@ -233,6 +238,11 @@ export class Destination {
   #writable(kind?: EntryState['kind']): EntryState[] {
     const { failures } = this.#site
     return this.#wanted.filter((one) => (kind ?? one.kind) === one.kind && !failures.has(one.name))
+  }
+
+  /** Whether neither this folder nor the earlier version has the content of a file. */
+  #isNeeded(name: string): boolean {
+    return this.#here.get(name)?.verdict !== 'same' && this.#earlier.get(name)?.verdict !== 'same'
   }
 
   #fileAt(index: number): WantedFile {

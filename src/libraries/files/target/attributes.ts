@@ -111,6 +111,6 @@ async function isAccepted(call: Promise<void> | undefined): Promise<boolean> {
 }
 
 /** Systems cut a fraction off, and its nearest float can be just below the millisecond. */
-function secondsOf(ms: number): number {
+export function secondsOf(ms: number): number {
   return (ms % 1_000 === 0 ? ms : ms + 0.0002) / 1_000
 }

@@ -69,10 +69,15 @@ export class Drafts {
     return this.#counts[file] === end - first
   }
 
-  /** A file is there under its name. */
-  handlePlaced(file: number): void {
+  /** All pieces of a file were written in another way. */
+  handleWritten(file: number): void {
     const [first, end] = this.pieces.rangeOf(file)
     for (let piece = first; piece < end; piece++) this.#add(file, piece)
+  }
+
+  /** A file is there under its name. */
+  handlePlaced(file: number): void {
+    this.handleWritten(file)
     this.#placed.add(file)
   }
 

@@ -2,9 +2,16 @@
 // complete during a sync, or soon after it, share the next one.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
-import { closeAfter, codeOf, forEachAtOnce, UsageError } from '../../kit.ts'
+import {
+  type BulkWriter,
+  bulkWritersOf,
+  closeAfter,
+  codeOf,
+  forEachAtOnce,
+  UsageError,
+} from '../../kit.ts'
 import type { StoreEntry } from '../store.ts'
-import type { Wish } from './attributes.ts'
+import { secondsOf, type Wish } from './attributes.ts'
 import type { Drafts } from './drafts.ts'
 import { IN_THE_WAY } from './failures.ts'
 import { foldedName } from './names.ts'
@@ -14,8 +21,14 @@ import type { Finding } from './survey.ts'
 
 /** A sync holds up other writes, and takes little longer for many files than for one. */
 const REST_MS = 1_000
+/** A large draft is synced each time that it has grown by so much. Little is then left for its last sync, for which the user waits. */
+const UNSYNCED_BYTES_MAX = 33_554_432
 /** From so many files on, the list of their folder is faster than a look at each name. */
 const LISTED_MIN = 4
+/** From so many small files on, a bulk writer saves more time than it takes to start. */
+const BULK_FILES_MIN = 500
+/** A bulk writer copies the content, which costs more than it saves for larger files. */
+const BULK_BYTES_MAX = 65_536
 const READABLE = 0o400
 /** How disks without links refuse one, and Windows a user who lacks the right. */
 const NO_LINKS: readonly unknown[] = ['EPERM', 'ENOSYS', 'ENOTSUP']
@@ -44,11 +57,23 @@ export class Placing {
   /** Ends the rest after a sync. */
   #wake = () => {}
   #isEnding = false
+  /** What each incomplete file has got since its last sync. */
+  readonly #unsyncedBytes = new Map<number, number>()
+  /** The latest sync of an incomplete file. It never rejects. */
+  #earlySync: Promise<unknown> = Promise.resolve()
+  #writer: Promise<BulkWriter | undefined> | undefined
 
   constructor(site: Site, drafts: Drafts, schedule: Schedule) {
     this.#schedule = schedule
     this.#site = site
     this.#drafts = drafts
+  }
+
+  /** Prepares for the files that have to be written. Their folder has to exist. */
+  begin(missing: readonly EntryState[]): void {
+    const { store, survey } = this.#site
+    if (missing.filter(isSmall).length < BULK_FILES_MIN) return
+    this.#writer = bulkWritersOf.get(store.disk)?.(survey.pathOf('.'))
   }
 
   /**
@@ -78,6 +103,16 @@ export class Placing {
     return true
   }
 
+  /** An incomplete draft has grown. It may be synced in the background. This waits if the disk is still busy with the sync before. */
+  async handleGrowth(file: WantedFile, bytes: number): Promise<void> {
+    const unsynced = (this.#unsyncedBytes.get(file.index) ?? 0) + bytes
+    this.#unsyncedBytes.set(file.index, unsynced % UNSYNCED_BYTES_MAX)
+    if (unsynced < UNSYNCED_BYTES_MAX) return
+    const before = this.#earlySync
+    this.#earlySync = before.then(() => this.#sync([file]))
+    await before
+  }
+
   /** Prepares a complete draft. It gets its name in the background. */
   async add(file: WantedFile): Promise<void> {
     const { store, attributes } = this.#site
@@ -88,6 +123,8 @@ export class Placing {
     const mode = wish.mode ?? (await attributes.newModeOf('file'))
     if (mode & READABLE) await attributes.set(draft, { ...wish, mode })
     else {
+      await this.#earlySync
+      if (this.#site.failures.has(wanted.name)) return
       // No later sync could open it.
       await closeAfter(store.disk.open(draft, 'r+'), async (opened) => {
         await attributes.set(draft, { ...wish, mode })
@@ -95,17 +132,38 @@ export class Placing {
       })
       return this.#name(file)
     }
-    if (this.#waiting.push(file) > 1) return
-    this.#work = this.#work.then(() => this.#nameWaiting()).then(() => this.#rest())
-    // The error comes out of settled().
-    this.#work.catch(() => undefined)
+    this.#nameLater(file)
+  }
+
+  /** Writes the draft of a small file and adds it, in one step. @returns false if it needs the usual steps. */
+  async addWhole(file: WantedFile, content: Uint8Array): Promise<boolean> {
+    const { index, wanted, found } = file
+    const writer = this.#writer && isSmall(wanted) ? await this.#writer : undefined
+    if (writer === undefined) return false
+    const wish = await this.#wishFor(wanted, found.entry)
+    const mode = wish.mode ?? (await this.#site.attributes.newModeOf('file'))
+    if (!(mode & READABLE)) return false
+    const seconds = wish.modifiedAt === undefined ? undefined : secondsOf(wish.modifiedAt)
+    const draft = this.#drafts.pathOf(wanted.name)
+    if (!(await writer.create(draft, { content, mode, seconds }))) return false
+    this.#drafts.handleWritten(index)
+    this.#nameLater(file)
+    return true
   }
 
   /** Resolves when all files that were added have their names, or have failed. */
-  settled(): Promise<void> {
+  async settled(): Promise<void> {
     this.#isEnding = true
     this.#wake()
-    return this.#work
+    await this.#earlySync
+    await this.#work
+  }
+
+  /** Ends all writing, also after an error. */
+  async close(): Promise<void> {
+    await this.settled().catch(() => undefined)
+    await (await this.#writer)?.close()
+    this.#writer = undefined
   }
 
   /** Makes a link. It replaces what has its name in one step. */
@@ -137,6 +195,13 @@ export class Placing {
     if (mode & READABLE) this.unsynced.push(this.#site.survey.pathOf(name))
   }
 
+  #nameLater(file: WantedFile): void {
+    if (this.#waiting.push(file) > 1) return
+    this.#work = this.#work.then(() => this.#nameWaiting()).then(() => this.#rest())
+    // The error comes out of settled().
+    this.#work.catch(() => undefined)
+  }
+
   async #rest(): Promise<void> {
     if (this.#isEnding) return
     let cancel = () => {}
@@ -147,24 +212,46 @@ export class Placing {
     cancel()
   }
 
-  async #nameWaiting(): Promise<void> {
+  /** @returns false if the files have failed. */
+  async #sync(files: readonly WantedFile[]): Promise<boolean> {
     const { store, failures } = this.#site
-    const files = this.#waiting
-    this.#waiting = []
     const drafts = files.map(({ wanted }) => this.#drafts.pathOf(wanted.name))
     try {
       await store.syncAll(drafts)
+      return true
     } catch (error) {
       // A second sync would report no error, although the content may be lost.
       for (const { wanted } of files) failures.add(wanted.name, error)
-      return forEachAtOnce(drafts, (draft) => store.remove(draft).catch(() => undefined))
+      await forEachAtOnce(drafts, (draft) => store.remove(draft).catch(() => undefined))
+      return false
     }
+  }
+
+  async #nameWaiting(): Promise<void> {
+    const files = this.#waiting
+    this.#waiting = []
+    // It may be the only sync that reports the loss of one of these files.
+    await this.#earlySync
+    if (!(await this.#sync(files))) return
     const folders = new Map<string, WantedFile[]>()
-    for (const file of files) {
+    for (const file of this.#writer ? await this.#nameInBulk(files) : files) {
       const folder = parentOf(file.wanted.name)
       if (folders.get(folder)?.push(file) === undefined) folders.set(folder, [file])
     }
     await forEachAtOnce(folders, ([folder, inside]) => this.#nameIn(folder, inside))
+  }
+
+  /** Gives files the names that were free and still are. @returns the other files. */
+  async #nameInBulk(files: readonly WantedFile[]): Promise<WantedFile[]> {
+    const { survey, failures } = this.#site
+    const writer = await this.#writer
+    const renamings = files.map(({ wanted: { name }, found }) => {
+      const isFree = found.verdict === 'free' && !failures.has(name)
+      return isFree && writer?.rename(this.#drafts.pathOf(name), survey.pathOf(name))
+    })
+    const named = await Promise.all(renamings)
+    for (const [at, { index }] of files.entries()) if (named[at]) this.#drafts.handlePlaced(index)
+    return files.filter((_, at) => !named[at])
   }
 
   async #nameIn(folder: string, files: readonly WantedFile[]): Promise<void> {
@@ -210,4 +297,8 @@ export class Placing {
     }
     await store.rename(this.#drafts.pathOf(name), path)
   }
+}
+
+function isSmall({ bytes = 0 }: EntryState): boolean {
+  return bytes <= BULK_BYTES_MAX
 }

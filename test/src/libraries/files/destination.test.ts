@@ -5,6 +5,7 @@ import t from 'tap'
 import { foldersOf } from '../../../../protocol/files/file-names.ts'
 import { PIECE_BYTES } from '../../../../protocol/files/files.ts'
 import { FileEntry, LinkEntry } from '../../../../sim/world/disk/entries.ts'
+import { bulkWritersOf } from '../../../../src/base/bulk-writer.ts'
 import { Destination } from '../../../../src/libraries/files/destination.ts'
 import { IncompleteFetchError } from '../../../../src/libraries/files/errors.ts'
 import { failure } from '../../../support/files.ts'
@@ -295,6 +296,65 @@ t.test('a file whose sync fails does not get its name', async (t) => {
   }
   t.same(await failuresOf(fetch(disk, { a: '644 one' })), { a: 'the disk reports an error: EIO' })
   expectTree(t, disk, {})
+})
+
+t.test('a large file is synced while it arrives, and gets no name if that fails', async (t) => {
+  const disk = new MemoryDisk()
+  const { syncAll } = disk
+  const hasFailed = new Promise((resolve) => {
+    disk.syncAll = async () => {
+      disk.syncAll = syncAll
+      resolve()
+      throw failure('EIO')
+    }
+  })
+  disk.write = async (path, offset) => {
+    if (offset === 32 * PIECE_BYTES) await hasFailed
+    // The content does not matter, and would take long.
+    await disk.disk.writeFile(path, '')
+  }
+  const tree = { a: `644 ${'x'.repeat(32 * PIECE_BYTES + 1)}` }
+  t.same(await failuresOf(fetch(disk, tree)), { a: 'the disk reports an error: EIO' })
+  t.equal(await disk.look('/in/a'), undefined)
+})
+
+t.test('a bulk writer takes the usual files of many, and the disk takes the rest', async (t) => {
+  const disk = new MemoryDisk()
+  const log = []
+  const synced = new Set()
+  const { syncAll } = disk
+  disk.syncAll = async (paths) => {
+    await syncAll(paths)
+    for (const path of paths) synced.add(path)
+  }
+  const writer = {
+    async create(path, { content, mode, seconds }) {
+      if (path.includes('refused')) return false
+      if (path.includes('taken')) disk.put('/in/taken', 'own')
+      await disk.disk.writeFile(path, content, { flag: 'wx', mode })
+      await disk.disk.utimes(path, seconds, seconds)
+      log.push('create')
+      return true
+    },
+    async rename(from, to) {
+      if (await disk.look(to)) return false
+      await disk.rename(from, to)
+      log.push(synced.has(from) ? 'rename' : 'rename before the sync')
+      return true
+    },
+    close: async () => void log.push('close'),
+  }
+  bulkWritersOf.set(disk.disk, async () => writer)
+  await fetch(disk, { old: '644 one' })
+  t.same(log, [], 'few files need none')
+  const tree = { old: '644 two', refused: '644 a', taken: '644 a', closed: '200 a', none: '644 ' }
+  for (let name = 0; name < 500; name++) tree[name] = `640 ${name}`
+  t.same(await failuresOf(fetch(disk, tree)), { taken: 'something else is in the way' })
+  const drafts = { 'taken.aaaaaaaa.part': '644 a' }
+  expectTree(t, disk, { ...tree, ...drafts, taken: '644 own' })
+  t.equal((await disk.look('/in/0')).modifiedAt, DATE)
+  const countOf = (entry) => log.filter((one) => one === entry).length
+  t.same(['create', 'rename', 'close'].map(countOf), [502, 502, 1])
 })
 
 t.test('a disk like FAT gets the content, and names links and names of another case', async (t) => {

@@ -1,0 +1,152 @@
+// Writes small files in a thread with calls that block, many for each message. The pool of Node.js wakes a thread and the event loop
+// for each call, which costs several times as much as the call itself.
+
+import type { Worker } from 'node:worker_threads'
+import type { BulkWriter, WholeFile } from '../disk/file-system.ts'
+import { encodePath } from './file-names.ts'
+import { isLocal } from './volumes.ts'
+
+/** The most content in one message. */
+const MESSAGE_BYTES = 131_072
+
+/** It is a string, so that bundlers need no file for it. Node.js takes a negative number for the present time, but not a negative text. */
+const PROGRAM = `
+const fs = require('node:fs')
+const { parentPort } = require('node:worker_threads')
+const steps = {
+  create(bytes, { path, offset, length, mode, seconds }) {
+    const file = fs.openSync(path, 'wx', 0o600)
+    try {
+      if (fs.writeSync(file, bytes, offset, length) < length) return false
+      if (seconds !== undefined) fs.futimesSync(file, String(seconds), String(seconds))
+      fs.fchmodSync(file, mode)
+      return true
+    } finally {
+      fs.closeSync(file)
+    }
+  },
+  rename(_, { from, to }) {
+    if (fs.lstatSync(to, { throwIfNoEntry: false })) return false
+    fs.renameSync(from, to)
+    return true
+  },
+}
+const run = (bytes, job) => {
+  try {
+    return steps[job.type](bytes, job)
+  } catch {
+    return false
+  }
+}
+parentPort.on('message', (batch) => {
+  if (batch === null) parentPort.close()
+  else {
+    const { jobs, bytes } = batch
+    parentPort.postMessage({ results: jobs.map((job) => run(bytes, job)), bytes }, [bytes.buffer])
+  }
+})
+parentPort.postMessage('started')`
+
+type Job =
+  | { readonly type: 'rename'; readonly from: Path; readonly to: Path }
+  | ({ readonly type: 'create'; readonly path: Path } & Place & Omit<WholeFile, 'content'>)
+
+type Path = string | Uint8Array
+
+/** Where a content is among the bytes of its message. */
+interface Place {
+  readonly offset: number
+  readonly length: number
+}
+
+/** What the thread says to one message. */
+interface Answer {
+  readonly results: readonly boolean[]
+  readonly bytes: Uint8Array<ArrayBuffer>
+}
+
+/** See `StartBulkWriter`. Network drives and virus scanners need the pool, which makes several calls at once. */
+export async function startBulkWriter(folder: string): Promise<BulkWriter | undefined> {
+  try {
+    if (!(await isLocal(folder))) return undefined
+    const { Worker } = process.getBuiltinModule('node:worker_threads')
+    // Without the limit, garbage would take several times the memory of the thread.
+    const resourceLimits = { maxYoungGenerationSizeMb: 2 }
+    const worker = new Worker(PROGRAM, { eval: true, execArgv: [], env: {}, resourceLimits })
+    await new Promise((started, failed) => {
+      worker.once('message', started).on('error', failed).once('exit', failed)
+    })
+    return new WriterThread(worker)
+  } catch {
+    // The process may not start threads.
+    return undefined
+  }
+}
+
+class WriterThread implements BulkWriter {
+  readonly #worker: Worker
+  readonly #ended: Promise<void>
+  #isClosed = false
+  /** The next message. */
+  #jobs: Job[] = []
+  #bytes: Answer['bytes'] | undefined
+  #offset = 0
+  /** Memory that has come back. New memory for each message would wait for the garbage collector. */
+  readonly #spare: Answer['bytes'][] = []
+  /** Of all jobs without an answer, the oldest first. */
+  readonly #resolvers: ((isDone: boolean) => void)[] = []
+
+  constructor(worker: Worker) {
+    this.#worker = worker
+    worker.on('message', ({ results, bytes }: Answer) => {
+      if (bytes.length > 0) this.#spare.push(bytes)
+      const resolvers = this.#resolvers.splice(0, results.length)
+      for (const [index, resolve] of resolvers.entries()) resolve(results[index] === true)
+    })
+    this.#ended = new Promise((ended) => {
+      worker.once('exit', () => {
+        this.#isClosed = true
+        for (const resolve of this.#resolvers.splice(0)) resolve(false)
+        ended()
+      })
+    })
+  }
+
+  create(path: string, { content, mode, seconds }: WholeFile): Promise<boolean> {
+    const { length } = content
+    if (this.#isClosed || length > MESSAGE_BYTES) return Promise.resolve(false)
+    if (this.#offset + length > MESSAGE_BYTES) this.#send()
+    const offset = this.#offset
+    this.#bytes ??= this.#spare.pop() ?? new Uint8Array(MESSAGE_BYTES)
+    this.#bytes.set(content, offset)
+    this.#offset += length
+    return this.#run({ type: 'create', path: encodePath(path), offset, length, mode, seconds })
+  }
+
+  rename(from: string, to: string): Promise<boolean> {
+    if (this.#isClosed) return Promise.resolve(false)
+    return this.#run({ type: 'rename', from: encodePath(from), to: encodePath(to) })
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true
+    this.#send()
+    this.#worker.postMessage(null)
+    return this.#ended
+  }
+
+  /** The jobs of one turn of the event loop share a message. */
+  #run(job: Job): Promise<boolean> {
+    if (this.#jobs.push(job) === 1) setImmediate(() => this.#send())
+    return new Promise((resolve) => this.#resolvers.push(resolve))
+  }
+
+  #send(): void {
+    if (this.#jobs.length === 0) return
+    const bytes = this.#bytes ?? new Uint8Array()
+    this.#worker.postMessage({ jobs: this.#jobs, bytes }, [bytes.buffer])
+    this.#jobs = []
+    this.#bytes = undefined
+    this.#offset = 0
+  }
+}
