@@ -45,6 +45,11 @@ export interface Replacement {
   readonly isSecret: boolean
   /** 12 hexadecimal digits for the name of a draft. They differ at each call. */
   draw(): string
+  /** By folder: when it was last searched for old drafts. Without it, each replacement lists its folder. */
+  readonly sweptAt?: {
+    get(folder: string): number | undefined
+    set(folder: string, at: number): unknown
+  }
 }
 
 const DRAFT = /^\.lyre-[\da-f]{12}\.draft$/
@@ -79,7 +84,9 @@ export function* replace(disk: StepDisk, path: string, content: Replacement): St
   try {
     if (!isShared) return yield* renameDraft(disk, target, content, old)
   } catch (error) {
-    if (old === undefined || !IRREPLACEABLE.includes(codeOf(error))) throw error
+    if (old === undefined) throw error
+    if (!IRREPLACEABLE.includes(codeOf(error)) && !(yield* isMounted(disk, target, old)))
+      throw error
   }
   yield* withFile(yield* call(disk.open(target, 'r+')), (file) => rewrite(file, content))
 }
@@ -109,6 +116,12 @@ export async function awaitSteps(steps: Steps<unknown>): Promise<void> {
   }
 }
 
+/** A file on another device than its folder does not depend on that folder, which may be full. Only real disks name devices. */
+function* isMounted(disk: StepDisk, target: string, stats: DiskStats): Steps<boolean> {
+  const folder = yield* attempt(() => disk.stat(disk.path.dirname(target)))
+  return folder !== undefined && Reflect.get(folder, 'dev') !== Reflect.get(stats, 'dev')
+}
+
 function* renameDraft(
   disk: StepDisk,
   target: string,
@@ -129,7 +142,7 @@ function* renameDraft(
   try {
     yield* withFile(opened, function* (file) {
       const stats = yield* call(file.stat())
-      yield* removeOldDrafts(disk, folder, stats.mtimeMs)
+      yield* removeOldDrafts(disk, folder, stats.mtimeMs, content)
       if (old !== undefined) yield* inherit(file, stats, old, isSecret)
       yield file.write(bytes, 0, bytes.length, 0)
       yield file.sync()
@@ -155,7 +168,15 @@ function* inherit(file: StepFile, stats: DiskStats, old: DiskStats, isSecret: bo
 }
 
 /** A power failure leaves its draft behind, which may have a key. */
-function* removeOldDrafts(disk: StepDisk, folder: string, nowMs: number): Steps {
+function* removeOldDrafts(
+  disk: StepDisk,
+  folder: string,
+  nowMs: number,
+  { sweptAt }: Replacement,
+): Steps {
+  const lastMs = sweptAt?.get(folder)
+  if (lastMs !== undefined && Math.abs(nowMs - lastMs) <= DRAFT_MS) return
+  sweptAt?.set(folder, nowMs)
   const names = (yield* attempt(() => disk.readdir(folder))) ?? []
   for (const name of names.filter((one) => DRAFT.test(one))) {
     const path = disk.path.join(folder, name)

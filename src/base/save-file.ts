@@ -1,21 +1,30 @@
 // Saves and loads a file of a program as a whole.
 
+import { RecentMap } from '../../protocol/base/recent-map.ts'
 import { UsageError } from '../errors.ts'
 import type { Disk, DiskData, DiskEncoding } from '../host.ts'
 import { checkInteger, shown } from './checks.ts'
 import { bytesOf, codeOf } from './files.ts'
-import { awaitSteps, follow, replace } from './replacing.ts'
+import { awaitSteps, follow } from './replacing.ts'
+import { SaveQueue } from './save-queue.ts'
 import { hideSecrets } from './secrets.ts'
-import { Turns } from './turns.ts'
 import { warnOfUnknownOptions } from './unknown-options.ts'
 
 /** The random names that a disk gives its drafts. Other disks, such as those that a program wraps, count instead. */
 export const drawOf = new WeakMap<Disk, () => string>()
-const turnsOf = new WeakMap<Disk, Turns>()
+const FOLDERS_MAX = 256
+
+/** What the calls for one disk share. */
+interface Shared {
+  readonly queue: SaveQueue
+  readonly sweptAt: RecentMap<string, number>
+}
+
+const sharedByDisk = new WeakMap<Disk, Shared>()
 
 /**
- * Creates or replaces a file, so that a crash or power cut leaves the old or the new content. Links, owner and mode stay. Calls run
- * in their order, and several processes may save the same file.
+ * Creates or replaces a file, so that a crash or power cut leaves the old or the new content. Links, owner and mode stay. Calls for one
+ * folder run in their order, and a call that still waits is replaced by a later one for its path. Several processes may save the same file.
  * @param options `mode`: the permissions of a new file, before the umask. Default: 0o666.
  * @returns a promise that resolves when the new content would survive a power cut. If the program ignores it, a failure is printed.
  * @throws the errors of the disk. The file has its old content then.
@@ -32,9 +41,10 @@ export function saveFile(
     const mode = checkInteger('mode', options?.mode ?? 0o666, { min: 0, max: 0o7777 })
     let count = 0
     const draw = drawOf.get(disk) ?? (() => (count++).toString(16).padStart(12, '0'))
+    const { queue, sweptAt } = sharedOf(disk)
     // The program may change its buffer while the call waits.
-    const content = { bytes: bytesOf(data).slice(), mode, isSecret: false, draw }
-    await inTurn(disk, () => awaitSteps(replace(disk, path, content)))
+    const content = { bytes: bytesOf(data).slice(), mode, isSecret: false, draw, sweptAt }
+    await queue.save(path, content)
   }
   return Outcome.of(save(), (error) => {
     // biome-ignore lint/style/noRestrictedGlobals: the function has no node that could warn.
@@ -67,9 +77,9 @@ class Outcome extends Promise<undefined> {
 }
 
 /**
- * Reads a file after all earlier calls of saveFile().
+ * Reads a file after all earlier calls of saveFile() for its path.
  * @returns undefined if the file has not been saved yet.
- * @throws the errors of the disk, and UsageError if a link leads to a folder that is missing, as on a disk that is not mounted.
+ * @throws the errors of the disk, and UsageError if its folder is missing, as on a disk that is not mounted.
  */
 export function loadFile(disk: Disk, path: string): Promise<Uint8Array | undefined>
 export function loadFile(
@@ -83,19 +93,19 @@ export async function loadFile(
   encoding?: DiskEncoding,
 ): Promise<Uint8Array | string | undefined> {
   checkPlace('loadFile', disk, path)
-  return await inTurn(disk, async () => {
+  return await sharedOf(disk).queue.load(path, async () => {
     try {
       return await disk.readFile(path, encoding as DiskEncoding)
     } catch (error) {
       if (codeOf(error) !== 'ENOENT') throw error
-      await checkLinks(disk, path)
+      await checkFolder(disk, path)
       return undefined
     }
   })
 }
 
 function checkPlace(call: string, disk: Disk, path: string): void {
-  if (typeof disk?.open !== 'function') {
+  if (typeof disk?.open !== 'function' || typeof disk.path?.resolve !== 'function') {
     throw new UsageError(`the first argument of ${call}() is a disk: ${call}(lyre.disk, path, ...)`)
   }
   if (typeof path !== 'string' || path === '' || path.endsWith(disk.path.sep)) {
@@ -103,19 +113,20 @@ function checkPlace(call: string, disk: Disk, path: string): void {
   }
 }
 
-/** A link to the file may lead nowhere, because saveFile() creates its target. A link to a folder may not. */
-async function checkLinks(disk: Disk, path: string, isFile = true): Promise<void> {
-  const parent = disk.path.dirname(path)
-  const stats = await disk.lstat(path).catch(() => undefined)
-  if (stats === undefined) return parent === path ? undefined : checkLinks(disk, parent, false)
-  await (isFile ? awaitSteps(follow(disk, path)) : disk.stat(path)).catch((cause: unknown) => {
-    const text = `the link ${path} leads to a folder that is missing: mount its disk, or create it`
+/** A file counts as not saved yet only where saveFile() could create it. */
+async function checkFolder(disk: Disk, path: string): Promise<void> {
+  await awaitSteps(follow(disk, path)).catch((cause: unknown) => {
+    if (codeOf(cause) !== 'ENOENT') throw cause
+    const text = `the folder of ${path} is missing: mount its disk, put it back, or create it`
     throw new UsageError(text, { cause })
   })
 }
 
-function inTurn<Result>(disk: Disk, act: () => Promise<Result>): Promise<Result> {
-  const turns = turnsOf.get(disk) ?? new Turns()
-  turnsOf.set(disk, turns)
-  return turns.take(act)
+function sharedOf(disk: Disk): Shared {
+  const shared = sharedByDisk.get(disk) ?? {
+    queue: new SaveQueue(disk),
+    sweptAt: new RecentMap<string, number>(FOLDERS_MAX),
+  }
+  sharedByDisk.set(disk, shared)
+  return shared
 }

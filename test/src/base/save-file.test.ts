@@ -95,20 +95,20 @@ t.test(
 t.test('loadFile() gives what was saved last, or undefined', async (t) => {
   const { simulation, disk } = createMachine()
   const load = (...args) => simulation.runUntil(loadFile(disk, ...args))
-  t.equal(await load('/no/target'), undefined)
+  t.equal(await load('/target'), undefined)
   void saveFile(disk, '/target', 'é')
   t.same([await load('/target', 'utf8'), [...(await load('/target'))]], ['é', [195, 169]])
   await t.rejects(load('/target/below'), { code: 'ENOTDIR' })
   await t.rejects(load(''), /needs the path of a file/)
 })
 
-t.test('loadFile() does not take a disk that is not mounted for a first start', async (t) => {
+t.test('loadFile() does not take a missing folder for a first start', async (t) => {
   const { simulation, disk } = createMachine()
   await simulation.runUntil(disk.symlink('/data/target', '/file'))
   await simulation.runUntil(disk.symlink('/data', '/folder'))
   const load = (path) => simulation.runUntil(loadFile(disk, path))
-  const paths = ['/file', '/folder/target']
-  for (const path of paths) await t.rejects(load(path), /leads to a folder that is missing/)
+  const paths = ['/file', '/folder/target', '/data/target']
+  for (const path of paths) await t.rejects(load(path), /folder of .* is missing/)
   await simulation.runUntil(disk.mkdir('/data'))
   for (const path of paths) t.equal(await load(path), undefined)
 })
@@ -122,6 +122,7 @@ t.test('a file gets the bytes and the mode that the call was given', async (t) =
   const { mode } = await simulation.runUntil(disk.stat('/target'))
   t.same([card.readFile('/target', 'utf8'), mode & 0o777], ['one', 0o600])
   await t.rejects(saveFile('/target', 'text'), /the first argument of saveFile\(\) is a disk/)
+  await t.rejects(saveFile(fs.promises, '/target', 'text'), /is a disk/)
 })
 
 t.test('a failure that the program does not ask for is printed', async (t) => {
@@ -143,4 +144,54 @@ t.test('a save succeeds although another writer has removed its draft', async (t
   }
   await simulation.runUntil(saveFile({ ...disk, rename }, '/target', 'text'))
   t.equal(card.readFile('/target', 'utf8'), 'text')
+})
+
+t.test('a save that waits is replaced by a later one, and files keep their order', async (t) => {
+  const { simulation, disk, card } = createMachine()
+  const watched = { ...disk }
+  const renames = t.capture(watched, 'rename', disk.rename)
+  const saves = [saveFile(watched, '/data', 'first')]
+  await simulation.run(1)
+  saves.push(saveFile(watched, '/index', 'first'))
+  for (const text of ['a', 'b', 'last']) {
+    saves.push(saveFile(watched, '/data', text), saveFile(watched, '/index', text))
+  }
+  await simulation.runUntil(saves[1])
+  t.equal(card.readFile('/index', 'utf8'), 'last')
+  await simulation.runUntil(Promise.all(saves))
+  t.same(
+    renames.args().map(([, to]) => to),
+    ['/data', '/data', '/index'],
+  )
+})
+
+t.test('a load that hangs delays no other file, and a save no other folder', async (t) => {
+  const { simulation, disk } = createMachine()
+  const never = () => new Promise(() => {})
+  const stat = (path) => (path === '/remote/target' ? never() : disk.stat(path))
+  const hanging = { ...disk, readFile: never, stat }
+  void loadFile(hanging, '/pipe')
+  void saveFile(hanging, '/remote/target', 'text')
+  await t.resolves(simulation.runUntil(saveFile(hanging, '/target', 'text')))
+})
+
+t.test('saves look for old drafts in their folder once a minute', async (t) => {
+  const { simulation, disk, save, card } = createMachine()
+  await simulation.runUntil(disk.writeFile('/.lyre-000000000000.draft', ''))
+  const listings = t.capture(disk, 'readdir', disk.readdir)
+  for (const path of ['/a', '/b', '/a']) await save(path, 'text')
+  t.equal(listings().length, 1)
+  await simulation.run(61_000)
+  await save('/a', 'text')
+  t.same(card.paths(), ['/a', '/b'])
+})
+
+t.test('a mounted file is saved although the folder around it is full', async (t) => {
+  const { simulation, disk, save, card } = createMachine()
+  await save('/target', 'old')
+  const stat = async (path) =>
+    Object.assign(await disk.stat(path), { dev: path === '/target' ? 2 : 1 })
+  card.isFull = true
+  await simulation.runUntil(saveFile({ ...disk, stat }, '/target', 'new'))
+  t.equal(card.readFile('/target', 'utf8'), 'new')
 })
