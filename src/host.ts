@@ -244,8 +244,12 @@ export interface Folder {
    * @throws UsageError without a `cause` if another process has the lock.
    */
   claim(): () => void
-  /** @throws UsageError without a `cause` if the locked folder was moved away, or another process has the one at its path. Writes check this too. */
-  renew?(): void
+  /**
+   * Restores the parts of the lock that are missing. Writes do this too.
+   * @returns why another process may have the folder too, and what to do.
+   * @throws UsageError without a `cause` if the locked folder was moved away, or another process has the one at its path.
+   */
+  renew?(): string | undefined
 }
 
 /** TCP over IPv4 and IPv6. A server at `::` accepts only IPv6. */

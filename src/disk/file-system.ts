@@ -68,9 +68,18 @@ export interface FileSystem {
   isRunning(description: string, writtenAt: number): boolean
   /**
    * Locks a folder by a means that needs no room on its disk, and also holds for processes that isRunning() cannot see.
-   * @returns a function that releases it, or undefined if the disk has no such means.
+   * @returns undefined if the disk has no such means.
    */
-  occupy?(folder: string): (() => void) | 'taken' | undefined
+  occupy?(folder: string): Occupation | 'taken' | undefined
+}
+
+/** A lock of `FileSystem.occupy()`. */
+export interface Occupation {
+  /** False if it was removed, or another folder has taken the path. */
+  isIntact(): boolean
+  /** Why another process may have the folder too, and what to do. */
+  doubt(): string | undefined
+  vacate(): void
 }
 
 /** What flags allow and do. */

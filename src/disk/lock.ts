@@ -4,7 +4,7 @@
 import { codeOf } from '../base/files.ts'
 import { draftName } from '../base/replacing.ts'
 import { UsageError } from '../errors.ts'
-import type { FileSystem } from './file-system.ts'
+import type { FileSystem, Occupation } from './file-system.ts'
 import {
   exists,
   makeFolder,
@@ -21,6 +21,7 @@ export const LOCK = 'lyre.lock'
 /** Removing a lock never takes a process this long. */
 const CLEAR_MS = 10_000
 const FULL: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG']
+const MODE = 0o644
 
 /** The paths of locks that a process has released but could not remove, because its disk failed or was read-only. */
 const released = new WeakMap<FileSystem, Set<string>>()
@@ -29,10 +30,11 @@ const released = new WeakMap<FileSystem, Set<string>>()
 export interface Claim {
   release(): void
   /**
-   * Writes the lock file again if it is missing, as after a full disk.
+   * Restores the parts of the lock that are missing, as after a full disk or a restored backup.
+   * @returns why another process may have the folder too, and what to do.
    * @throws UsageError if the folder was moved away, or another process has the one that is there now.
    */
-  renew(): void
+  renew(): string | undefined
 }
 
 /**
@@ -41,25 +43,36 @@ export interface Claim {
  */
 export function claimFolder(fs: FileSystem, folder: string): Claim {
   const path = pathIn(fs, folder, LOCK)
-  makeFolder(fs, folder)
-  checkHolder(fs, folder, path)
-  const vacate = fs.occupy?.(folder)
-  if (vacate === 'taken') {
-    checkHolder(fs, folder, path)
-    const rest = 'give each node its own state folder, or wait until the other has stopped'
-    throw new UsageError(`${folder} is in use by another process, perhaps in a container: ${rest}`)
-  }
+  let occupation: Occupation | undefined
   /** The text of the lock file, once this process has written it. */
   let text: string | undefined
+  const hasFile = () => text !== undefined && !isForbidden(fs, path) && readText(fs, path) === text
+  const checkFile = () => hasFile() || isForbidden(fs, path) || checkHolder(fs, folder, path)
+  const occupy = () => {
+    checkFile()
+    const next = fs.occupy?.(folder)
+    if (next === undefined) return
+    if (next === 'taken') {
+      checkFile()
+      const rest = 'give each node its own state folder, or wait until the other has stopped'
+      throw new UsageError(
+        `${folder} is in use by another process, perhaps in a container: ${rest}`,
+      )
+    }
+    occupation?.vacate()
+    occupation = next
+  }
   const write = () => {
     claimFile(fs, folder, path)
     text = readText(fs, path)
   }
+  makeFolder(fs, folder)
+  occupy()
   try {
     write()
   } catch (error) {
-    if (vacate === undefined || !FULL.includes(codeOf(error))) {
-      vacate?.()
+    if (occupation === undefined || !(FULL.includes(codeOf(error)) || isForbidden(fs, path))) {
+      occupation?.vacate()
       throw error
     }
   }
@@ -68,21 +81,33 @@ export function claimFolder(fs: FileSystem, folder: string): Claim {
       try {
         if (text !== undefined) releaseFile(fs, path, text)
       } finally {
-        vacate?.()
+        occupation?.vacate()
       }
     },
     renew() {
       try {
-        if (text !== undefined && readText(fs, path) === text) return
         if (statOf(fs, folder) === undefined) {
           throw new UsageError(`${folder} was moved or removed while it was in use: put it back`)
         }
-        write()
+        if (occupation?.isIntact() === false) occupy()
+        if (!hasFile()) write()
       } catch (error) {
         // Other errors are those of the disk, which the write that follows reports.
         if (error instanceof UsageError) throw error
       }
+      if (!isForbidden(fs, path)) return occupation?.doubt()
+      return `this process may not read ${path}, so a node of an earlier Lyre may share the folder: remove that file if no other node runs`
     },
+  }
+}
+
+/** Whether the lock file exists, and only another user may read it. */
+function isForbidden(fs: FileSystem, path: string): boolean {
+  try {
+    readText(fs, path)
+    return false
+  } catch (error) {
+    return codeOf(error) === 'EACCES' && exists(fs, path)
   }
 }
 
@@ -173,12 +198,24 @@ function lock(fs: FileSystem, path: string): boolean {
 /** Creates a file that describes this process. */
 function describeIn(fs: FileSystem, path: string): void {
   const bytes = new TextEncoder().encode(fs.describeProcess())
-  const opened = fs.call('open', path, { flags: 'wx', mode: 0o644 })
+  const opened = fs.call('open', path, { flags: 'wx', mode: MODE })
   try {
-    withFile(fs, opened, (file) => writeAll(fs, file, bytes))
+    withFile(fs, opened, (file) => {
+      writeAll(fs, file, bytes)
+      letAllRead(fs, file)
+    })
   } catch (error) {
     // A full disk may have room for the name, but not for the text.
     remove(fs, path)
     throw error
+  }
+}
+
+/** The next process may belong to another user, and the umask must not hide the holder from it. */
+function letAllRead(fs: FileSystem, file: number): void {
+  try {
+    fs.call('fchmod', file, MODE)
+  } catch {
+    // FAT has one mode for all files.
   }
 }

@@ -27,6 +27,7 @@ const FORMER_KEY = 'lyre-former-key.json'
 const LOSSES = 'lyre-losses.json'
 const EXPECTED = 'lyre-expected.json'
 const LOG = 'lyre-log.json'
+const LOCK_TOPIC = 'lock'
 const PEERS_MAX = 64
 /** Many peers often enter at once, so the file is written once for all of them. */
 const WRITE_AFTER_MS = 5_000
@@ -74,6 +75,8 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
   /** The first failure to write since all was well, until it is reported; null from then on. */
   #failure: string | null | undefined
   #hasWarned = false
+  /** Why the lock may not hold, as last reported. */
+  #doubt: string | undefined
   /** The texts of the files that could not be written, by their names. */
   readonly #unwritten = new Map<string, string>()
   /** The texts that are written without stopping the process, by the names of their files. */
@@ -230,6 +233,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     this.#checkAt = NEVER
     this.#recover()
     this.#hasWarned = false
+    this.#doubt = undefined
     const release = this.#release
     this.#release = undefined
     try {
@@ -370,6 +374,7 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     try {
       if (this.#folder.read(IDENTITY)?.includes(this.id)) {
         this.#book?.clear(this, 'state-unwritten', IDENTITY)
+        this.#checkLock()
         return
       }
     } catch {
@@ -378,6 +383,23 @@ export class State implements NodePart<{ readonly identity: StateDiagnostics }> 
     }
     const text = `${this.#path} has lost the identity of this node, so it was moved or emptied: stop the node and put the folder back, or restart it with a new identity`
     this.#book?.raise(this, 'state-unwritten', text, { topic: IDENTITY })
+  }
+
+  /** A node may write nothing for months, while a cleaner or a restored backup removes its lock. */
+  #checkLock(): void {
+    const before = this.#doubt
+    try {
+      this.#doubt = this.#folder.renew?.()
+    } catch (error) {
+      this.#doubt = (error as Error).message
+    }
+    const text = this.#doubt
+    if (text === undefined) this.#book?.clear(this, 'state-unwritten', LOCK_TOPIC)
+    else {
+      this.#book?.raise(this, 'state-unwritten', text, { topic: LOCK_TOPIC })
+      if (text !== before)
+        this.#warn?.({ type: 'warning', code: 'state-unwritten', text, causes: [] })
+    }
   }
 
   /** @returns whether the file was written. */

@@ -5,6 +5,7 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import fs from 'node:fs'
 import { createServer } from 'node:net'
+import type { Occupation } from '../disk/file-system.ts'
 import { encodePath } from './file-names.ts'
 
 const SOCKET = /^\.lyre-[\da-f]{12}\.sock$/
@@ -34,25 +35,44 @@ for (const [index, path] of paths.entries()) {
 }`
 
 /** See `FileSystem.occupy()`. */
-export function occupy(folder: string): (() => void) | 'taken' | undefined {
+export function occupy(folder: string): Occupation | 'taken' | undefined {
   if (process.platform !== 'linux') return undefined
   let before: string[] = []
   for (let attempt = 1; ; attempt++) {
     const own = listenIn(folder)
     if (own === undefined) return undefined
-    const names = namesIn(own.folder)
-    const rivals = listening(
-      own.folder,
-      names.filter((name) => name !== own.name),
-    )
+    const others = namesIn(own.folder).filter((name) => name !== own.name)
+    const { rivals, unchecked } = check(own.folder, others)
     // A rival takes a socket for ended, and removes it, in the moment before it listens.
-    if (rivals.length === 0 && fs.existsSync(`${own.folder}/${own.name}`)) return own.close
+    const inode = inodeOf(`${own.folder}/${own.name}`)
+    if (rivals.length === 0 && inode !== undefined) {
+      return {
+        // A restored copy of the socket has its name, but no process.
+        isIntact: () => inodeOf(`${folder}/${own.name}`) === inode,
+        doubt: () => doubtAbout(unchecked.map((name) => `${folder}/${name}`)),
+        vacate: own.close,
+      }
+    }
     own.close()
     // Contenders take a new name for each attempt, so a name that stays is that of the holder.
     if (attempt === ATTEMPTS_MAX || rivals.some((name) => before.includes(name))) return 'taken'
     before = rivals
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, randomInt(PAUSE_MS_MAX))
   }
+}
+
+function inodeOf(path: string): number | undefined {
+  try {
+    return fs.lstatSync(encodePath(path)).ino
+  } catch {
+    return undefined
+  }
+}
+
+function doubtAbout(unchecked: readonly string[]): string | undefined {
+  const path = unchecked.find((one) => inodeOf(one) !== undefined)
+  if (path === undefined) return undefined
+  return `this process cannot check whether ${path} belongs to a running node, which may share the folder: allow it to start a thread and to connect to that socket, or remove the socket if no other node runs`
 }
 
 /** @returns undefined if the disk allows no socket, as FAT or a read-only one. */
@@ -89,18 +109,19 @@ function namesIn(folder: string): string[] {
   }
 }
 
-/** The sockets that have a process. It removes those whose process has ended. */
-function listening(folder: string, names: readonly string[]): string[] {
-  if (names.length === 0) return []
+/** Removes the sockets whose process has ended. @returns `rivals`: those that have a process. */
+function check(folder: string, names: readonly string[]): Record<'rivals' | 'unchecked', string[]> {
+  if (names.length === 0) return { rivals: [], unchecked: [] }
   const states = probe(names.map((name) => `${folder}/${name}`))
-  for (const name of names.filter((_, index) => states[index] === ENDED)) {
+  const having = (state: number) => names.filter((_, index) => states[index] === state)
+  for (const name of having(ENDED)) {
     try {
       fs.unlinkSync(`${folder}/${name}`)
     } catch {
       // It locks nothing.
     }
   }
-  return names.filter((_, index) => states[index] === LISTENS)
+  return { rivals: having(LISTENS), unchecked: having(UNKNOWN) }
 }
 
 /** Node.js cannot wait for a connection, but for a thread that does. */

@@ -338,3 +338,22 @@ t.test('a running node does not stand still while it saves its peers', async (t)
   t.ok(world.disk.paths().includes(`${PATH}/lyre-expected.json`))
   await stopped(world, lyre, other)
 })
+
+t.test('a running node renews its lock, and reports a doubt about it', async (t) => {
+  const world = new World()
+  const host = world.host()
+  let doubt: string | undefined = 'the lock is weak'
+  const folder = (path: string) => ({ ...host.storage.folder(path), renew: () => doubt })
+  const lyre = new Lyre({ state: PATH }, { ...host, storage: { ...host.storage, folder } })
+  const texts = () => lyre.problems().map(({ text }) => text)
+  const warnings: string[] = []
+  lyre.on('warning', ({ code, text }) => code === 'state-unwritten' && warnings.push(text))
+  await lyre.start()
+  await world.advance(35_000)
+  t.ok(texts().includes('the lock is weak'))
+  t.same(warnings, ['the lock is weak'])
+  doubt = undefined
+  await world.advance(35_000)
+  t.notOk(texts().includes('the lock is weak'))
+  await stopped(world, lyre)
+})

@@ -3,6 +3,7 @@
 import fs from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import threads from 'node:worker_threads'
 import t from 'tap'
 import { systemStorage } from '../../../src/system/disk.ts'
 import { startProgram } from '../../support/child.ts'
@@ -57,3 +58,63 @@ t.test(
     t.same(fs.readdirSync(path), ['a.json'])
   },
 )
+
+t.test(
+  'a lock whose socket was removed gets a new one, unless it is taken',
+  NEEDS_PROC,
+  async (t) => {
+    const path = t.testdir()
+    const [one, other] = [systemStorage.folder(path), systemStorage.folder(path)]
+    const empty = () => {
+      for (const name of fs.readdirSync(path)) fs.rmSync(join(path, name))
+    }
+    const hideHolder = () => fs.writeFileSync(join(path, 'lyre.lock'), '1 7@elsewhere')
+    t.teardown(one.claim())
+    empty()
+    one.renew()
+    hideHolder()
+    t.throws(() => other.claim(), /in use by another process/)
+    empty()
+    t.teardown(other.claim())
+    hideHolder()
+    t.throws(() => one.renew(), /in use by another process/)
+  },
+)
+
+t.test(
+  'a lock file that cannot be read is reported, and the socket locks',
+  NEEDS_PROC,
+  async (t) => {
+    const path = t.testdir({ 'lyre.lock': '1 7@elsewhere' })
+    const { openSync } = fs
+    replaceFiles(t, {
+      openSync(file, ...rest) {
+        if (String(file).endsWith('lyre.lock') && fs.existsSync(file)) throw failure('EACCES')
+        return openSync(file, ...rest)
+      },
+    })
+    const folder = systemStorage.folder(path)
+    t.teardown(folder.claim())
+    t.throws(() => systemStorage.folder(path).claim(), /in use by another process/)
+    t.match(folder.renew(), /may not read .*lyre\.lock/)
+  },
+)
+
+t.test('all users can read the lock file, whatever the umask', NEEDS_PROC, async (t) => {
+  const path = t.testdir()
+  const umask = process.umask(0o077)
+  t.teardown(() => void process.umask(umask))
+  t.teardown(systemStorage.folder(path).claim())
+  t.equal(fs.statSync(join(path, 'lyre.lock')).mode & 0o777, 0o644)
+})
+
+t.test('a socket that cannot be checked is reported while it exists', NEEDS_PROC, async (t) => {
+  const name = '.lyre-000000000000.sock'
+  const path = t.testdir({ [name]: '' })
+  t.intercept(threads, 'Worker', { value: undefined })
+  const folder = systemStorage.folder(path)
+  t.teardown(folder.claim())
+  t.match(folder.renew(), /cannot check .*0\.sock.*thread/)
+  fs.rmSync(join(path, name))
+  t.equal(folder.renew(), undefined)
+})
