@@ -4,27 +4,14 @@
 import { NEVER } from '../../../protocol/base/time.ts'
 import { isInReach } from '../../../protocol/leaders/leaders.ts'
 import { commonCharter, leaderAmong, vouchedTerm } from '../../../protocol/leaders/members.ts'
-import {
-  type Lyre,
-  perNode,
-  Scope,
-  shown,
-  TimeoutError,
-  Turns,
-  UsageError,
-  warnOfUnknownOptions,
-} from '../kit.ts'
+import { type Lyre, perNode, Scope, shown, UsageError, warnOfUnknownOptions } from '../kit.ts'
+import { FenceStore } from './fence-store.ts'
 import { checkRole } from './options.ts'
 import { rosterOf } from './roster.ts'
 import type { FenceOptions } from './types.ts'
-import { VoteFiles } from './vote-files.ts'
 
-/** The folder in the state folder. */
-const FOLDER = 'fences'
 /** The range of the wait for the leader of a new term. */
 const CLAIM_MS = { min: 2_000, max: 30_000 } as const
-/** A worn SD card needs seconds for one sync. */
-const DISK_MS = 30_000
 
 const fencesOf = perNode(() => new Map<string, Fence>())
 
@@ -57,10 +44,27 @@ export async function fence(
     const hint = term === undefined ? ': only a role with voters has terms' : ''
     throw new UsageError(`a term is an integer from 1, not ${shown(term, 'number')}${hint}`)
   }
+  await fenceOf(lyre, role).pass(term, ifUnsaved === 'warn')
+}
+
+/**
+ * Publishes the saved term of a fence at each start of the node, so that voters that have lost their terms learn it before they elect a
+ * leader. Without this call, the first fence() publishes it, and may refuse that leader's command.
+ * @throws UsageError if the role is wrong, or the node has no `state`.
+ */
+export function openFence(lyre: Lyre, role: string): void {
+  checkRole(role)
+  fenceOf(lyre, role).open()
+}
+
+function fenceOf(lyre: Lyre, role: string): Fence {
+  if (lyre.stableId === undefined) {
+    throw new UsageError('a fence needs a state folder: set the option state (--state)')
+  }
   const fences = fencesOf(lyre)
   const found = fences.get(role) ?? new Fence(lyre, role)
   fences.set(role, found)
-  await found.pass(term, ifUnsaved === 'warn')
+  return found
 }
 
 /** The fence of one role on one node. */
@@ -68,54 +72,92 @@ class Fence {
   readonly #lyre: Lyre
   readonly #scope: Scope
   readonly #role: string
-  readonly #turns = new Turns()
-  /** Undefined before the first term, and after an error of the disk. */
-  #files: VoteFiles | undefined
+  #store: FenceStore | undefined
   /** Lower terms are refused. */
   #highest = 0
   /** The highest term that has passed, or is on a disk that works. */
   #accepted = 0
-  /** Below `#highest` while the disk fails. */
-  #saved = 0
-  #isWriting = false
-  /** Whether both files were damaged when they were last read. */
+  /** Whether no file was whole when they were last read. */
   #isLost = false
 
   constructor(lyre: Lyre, role: string) {
     this.#lyre = lyre
     this.#scope = Scope.overRestarts(lyre)
     this.#role = role
+    this.#scope.on(lyre, 'start', () => this.open())
+  }
+
+  /** Reads and publishes the saved term, if the node runs. */
+  open(): void {
+    if (!this.#isRunning()) return
+    const store = this.#currentStore()
+    store.save(this.#highest).catch((error: Error) => this.#warn(error))
   }
 
   async pass(term: number, mayWarn: boolean): Promise<void> {
-    await this.#turns
-      .take(() => this.#save(0))
-      .catch((error: unknown) => {
-        if (!mayWarn || error instanceof UsageError) throw error
-      })
+    this.#checkStarted()
+    const store = this.#currentStore()
+    if (!store.isRead) await this.#save(store, 0, mayWarn)
     // Without this, a mistyped term would lock out all leaders for good.
     if (this.#isNew(term) && !(await this.#isClaimed(term)) && this.#isNew(term)) {
-      this.#checkStarted()
+      this.#checkStarted(store)
       throw new TermError(`no node leads ${this.#role} in term ${term}`)
     }
-    await this.#turns.take(() => this.#raise(term, mayWarn))
-    this.#checkStarted()
+    const failure = await this.#save(store, Math.max(term, this.#highest), mayWarn)
+    this.#accept(term)
+    if (failure !== undefined) this.#warn(failure)
+    if (term < this.#highest) {
+      throw new TermError(
+        `term ${term} of ${this.#role} is over, because term ${this.#highest} has begun`,
+      )
+    }
+  }
+
+  /** A call that may warn does not wait for a disk that has failed. @returns that failure. */
+  async #save(store: FenceStore, term: number, mayWarn: boolean): Promise<Error | undefined> {
+    this.#checkStarted(store)
+    store.want(term)
+    const known = mayWarn ? store.failure : undefined
+    const failure =
+      known ??
+      (await store.save(term).then(
+        () => undefined,
+        (error: Error) => error,
+      ))
+    this.#checkStarted(store)
+    if (failure !== undefined && !mayWarn) throw failure
+    return failure
+  }
+
+  /** Until the goodbye, the last commands of a leader still pass. */
+  #isRunning(): boolean {
+    return this.#lyre.state === 'started' || this.#lyre.diagnostics().state === 'started'
   }
 
   /** A stopped node has given up its state folder, and its program has switched off what the command would switch on. */
-  #checkStarted(): void {
-    // Until the goodbye, the last commands of a leader still pass.
-    if (this.#lyre.state === 'started' || this.#lyre.diagnostics().state === 'started') return
+  #checkStarted(store?: FenceStore): void {
+    if (this.#isRunning() && !store?.isClosed) return
     throw new UsageError(
       `no term of ${this.#role} passes, because the node has stopped or is not started`,
     )
   }
 
-  async #open(): Promise<VoteFiles> {
-    this.#checkStarted()
-    if (this.#files !== undefined) return this.#files
-    const { files, vote, isLost } = await VoteFiles.read(this.#lyre, this.#role, 0, FOLDER)
-    this.#highest = Math.max(this.#highest, vote.claim.term)
+  #currentStore(): FenceStore {
+    if (this.#store?.isClosed === false) return this.#store
+    const fence = {
+      role: this.#role,
+      read: (term: number, isLost: boolean) => this.#handleRead(term, isLost),
+      saved: (term: number) => {
+        this.#accept(term)
+        if (term >= this.#highest) this.#scope.clear('vote-unsaved')
+      },
+    }
+    this.#store = new FenceStore(this.#lyre, fence, this.#store)
+    return this.#store
+  }
+
+  #handleRead(term: number, isLost: boolean): void {
+    this.#refuseBelow(term)
     if (isLost && !this.#isLost) {
       const text = `the saved term of the fence of ${this.#role} on ${this.#lyre.name} was damaged, so a former leader may pass: check the disk`
       this.#scope.tell('vote-unsaved', text, { quietMs: 0 })
@@ -126,71 +168,22 @@ class Fence {
       })
     }
     this.#isLost = isLost
-    await files.repair(vote)
-    this.#keep(files, vote.claim.term)
-    return files
-  }
-
-  #keep(files: VoteFiles, savedTerm: number): void {
-    this.#files = files
-    this.#saved = savedTerm
-    this.#accept(savedTerm)
   }
 
   #accept(term: number): void {
     this.#accepted = Math.max(this.#accepted, term)
+    this.#refuseBelow(term)
+  }
+
+  #refuseBelow(term: number): void {
     this.#highest = Math.max(this.#highest, term)
-  }
-
-  async #raise(term: number, mayWarn: boolean): Promise<void> {
-    try {
-      await this.#save(Math.max(term, this.#highest))
-      this.#scope.clear('vote-unsaved')
-    } catch (error) {
-      if (!mayWarn || error instanceof UsageError) throw error
-      const text = `${this.#lyre.name} cannot save term ${term} of ${this.#role}, and forgets it at a restart: ${(error as Error).message}`
-      this.#scope.raise('vote-unsaved', text, {
-        subject: this.#role,
-        topic: 'disk',
-        quietMs: NEVER,
-      })
-    }
-    this.#accept(term)
     rosterOf(this.#lyre).publishFence(this.#role, this.#highest)
-    if (term < this.#highest) {
-      throw new TermError(
-        `term ${term} of ${this.#role} is over, because term ${this.#highest} has begun`,
-      )
-    }
   }
 
-  /** Makes sure that the disk has at least this term. @throws TimeoutError if it hangs, and then at once until it has answered. */
-  async #save(term: number): Promise<void> {
-    this.#checkStarted()
-    if (this.#files !== undefined && term <= this.#saved) return
-    const text = `the disk has not answered the fence of ${this.#role} for ${DISK_MS / 1_000} s: check the disk`
-    if (this.#isWriting) throw new TimeoutError(text)
-    await new Promise<void>((resolve, reject) => {
-      const cancel = this.#scope.after(DISK_MS, () => {
-        this.#scope.note('vote-stuck', text, { subject: this.#role })
-        reject(new TimeoutError(text))
-      })
-      this.#write(term).finally(cancel).then(resolve, reject)
-    })
-  }
-
-  async #write(term: number): Promise<void> {
-    this.#isWriting = true
-    try {
-      const files = await this.#open()
-      if (term <= this.#saved) return
-      this.#files = undefined
-      await files.save({ claim: { id: 0, term }, leaseMs: 0 })
-      this.#keep(files, term)
-    } finally {
-      this.#isWriting = false
-      this.#scope.clear('vote-stuck')
-    }
+  #warn({ message }: Error): void {
+    const term = this.#highest === 0 ? 'the term' : `term ${this.#highest}`
+    const text = `${this.#lyre.name} cannot save ${term} of ${this.#role}, and forgets it at a restart: ${message}`
+    this.#scope.raise('vote-unsaved', text, { subject: this.#role, topic: 'disk', quietMs: NEVER })
   }
 
   /** A term that was only read from a failing disk is new too, because later ones may have passed unsaved. */

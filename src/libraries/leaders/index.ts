@@ -1,6 +1,6 @@
 // The entry `lyre/leaders`: one node at a time holds a role.
 
-export { fence, TermError } from './fence.ts'
+export { fence, openFence, TermError } from './fence.ts'
 export { vote, whileLeader } from './take-part.ts'
 export type {
   FenceOptions,

@@ -2,7 +2,7 @@
 // Spec: leaders.md.
 
 import { decodeVote, encodeVote, type Vote, voteFilesOf } from '../../../protocol/leaders/votes.ts'
-import { closeAfter, type Disk, isMissing, type Lyre } from '../kit.ts'
+import { closeAfter, type Disk, isMissing, type Lyre, saveFile } from '../kit.ts'
 
 /** The files of one role. */
 export class VoteFiles {
@@ -10,8 +10,11 @@ export class VoteFiles {
   readonly #folder: string
   /** In the order of writing. */
   readonly #paths: readonly string[]
+  /** Whether neither file existed. */
+  readonly #isNew: boolean
 
-  private constructor(disk: Disk, folder: string, paths: readonly string[]) {
+  private constructor(disk: Disk, folder: string, paths: readonly string[], isNew: boolean) {
+    this.#isNew = isNew
     this.#folder = folder
     this.#disk = disk
     this.#paths = paths
@@ -20,7 +23,7 @@ export class VoteFiles {
   /**
    * Reads the last vote. Call repair() before save().
    * @param folderName where the files are in the state folder.
-   * @returns `isLost`: both copies were damaged.
+   * @returns `isLost`: a copy exists, but none is whole.
    * @throws the errors of the disk.
    */
   static async read(
@@ -36,26 +39,34 @@ export class VoteFiles {
     const [first, second] = copies.map((copy) => (typeof copy === 'object' ? copy : undefined))
     const isFirstBest = (first?.claim.term ?? -1) > (second?.claim.term ?? -1)
     const best = isFirstBest ? first : second
-    const files = new VoteFiles(disk, folder, isFirstBest ? paths.reverse() : paths)
+    const isNew = copies.every((copy) => copy === 'missing')
+    const files = new VoteFiles(disk, folder, isFirstBest ? paths.reverse() : paths, isNew)
     const vote = {
       claim: best?.claim ?? { id: 0, term: 0 },
       leaseMs: Math.max(leaseMs, first?.leaseMs ?? 0, second?.leaseMs ?? 0),
     }
-    return { files, vote, isLost: copies.every((copy) => copy === 'damaged') }
+    return { files, vote, isLost: best === undefined && !isNew }
   }
 
   /** Writes the vote that was read again, which repairs a damaged copy and shows whether the disk works. */
   async repair(vote: Vote): Promise<void> {
-    await this.save(vote)
+    const bytes = encodeVote(vote)
+    for (const [index, path] of this.#paths.entries()) {
+      // The first file appears whole or not at all, so that a power cut or a full disk does not look like a loss.
+      if (this.#isNew && index === 0) await saveFile(this.#disk, path, bytes)
+      else await this.#overwrite(path, bytes)
+    }
     await this.#disk.sync(this.#folder)
   }
 
   /** Resolves when both copies are on the disk. @throws the errors of the disk; read the files again then. */
   async save(vote: Vote): Promise<void> {
     const bytes = encodeVote(vote)
-    for (const path of this.#paths) {
-      await closeAfter(this.#disk.open(path, 'c'), (file) => file.writeFile(bytes, { flush: true }))
-    }
+    for (const path of this.#paths) await this.#overwrite(path, bytes)
+  }
+
+  #overwrite(path: string, bytes: Uint8Array): Promise<void> {
+    return closeAfter(this.#disk.open(path, 'c'), (file) => file.writeFile(bytes, { flush: true }))
   }
 }
 

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { Simulation } from '../../../../sim/index.ts'
-import { fence, whileLeader } from '../../../../src/libraries/leaders/index.ts'
+import { fence, openFence, whileLeader } from '../../../../src/libraries/leaders/index.ts'
 
 /** A receiver, and a single voter that wins a new term with each call of `elect`. */
 async function createPlant() {
@@ -81,7 +81,7 @@ t.test('if it may warn, a fence on a read-only card goes on refusing former term
   await t.rejects(pass(first, again, options), /no node leads/)
   await pass(second, again, options)
   simulation.disk(again).isReadOnly = false
-  await pass(second, again, options)
+  await simulation.run(6_000)
   t.match(
     await simulation.runUntil(again.disk.readFile('state/fences/role-role.1.vote', 'utf8')),
     '"term":2',
@@ -197,4 +197,86 @@ t.test('a fence needs a term and a state folder', async (t) => {
   await t.rejects(pass(1, stateless), /set the option state/)
   await t.rejects(pass(1, stateless, { ifUnsaved: 'warn' }), /set the option state/)
   await t.rejects(pass(1, undefined, { ifUnsaved: true }), /ifUnsaved is/)
+})
+
+t.test('calls do not queue up behind a card that fails slowly', async (t) => {
+  const { simulation, pump, elect } = await createPlant()
+  const term = await elect()
+  pump.stateFolder = () =>
+    new Promise((_, reject) => pump.clock.schedule(1_000, () => reject(new Error('EIO'))))
+  const durationOf = async (ifUnsaved) => {
+    const before = simulation.now
+    const calls = Array.from({ length: 10 }, () => fence(pump, 'role', term, { ifUnsaved }))
+    await simulation.runUntil(Promise.allSettled(calls))
+    return Math.round((simulation.now - before) / 1_000)
+  }
+  t.equal(await durationOf('warn'), 1, 'they share one try')
+  t.equal(await durationOf('warn'), 0, 'a call that may warn does not wait for a further one')
+  t.equal(await durationOf('throw'), 1)
+})
+
+t.test('a node that starts again reads what another has fenced meanwhile', async (t) => {
+  const { simulation, elect, pass } = await createPlant()
+  const create = () => simulation.createLyre({ state: 'state' }, { machine: 'valve' })
+  const [one, other] = [create(), create()]
+  for (const lyre of [one, other]) {
+    await simulation.runUntil(lyre.start())
+    await pass(await elect(), lyre)
+    await simulation.runUntil(lyre.stop())
+  }
+  await simulation.runUntil(one.start())
+  await t.rejects(pass(1, one), /is over/)
+})
+
+t.test('if it may warn, a fence goes on while its folder is moved away', async (t) => {
+  const { simulation, pump, elect, pass } = await createPlant()
+  const term = await elect()
+  await simulation.runUntil(pump.disk.rename('state', 'away'))
+  await t.resolves(pass(term, pump, { ifUnsaved: 'warn' }))
+  await t.rejects(pass(term), /was moved/)
+})
+
+t.test('after openFence(), voters that have lost their terms begin above it', async (t) => {
+  const { simulation, leader, pump, elect, pass } = await createPlant()
+  await elect()
+  await pass(await elect())
+  for (const lyre of [leader, pump]) simulation.crash(lyre)
+  const again = simulation.restart(pump)
+  openFence(again, 'role')
+  const next = simulation.createLyre({ name: 'a', state: 'state' }, { machine: 'new' })
+  const first = whileLeader(next, 'role', ({ term }) => term, { voters: ['a'] })
+  await Promise.all([again.start(), next.start()])
+  t.equal(await simulation.runUntil(first), 3)
+})
+
+t.test('a fence with one empty file and no other reports the loss', async (t) => {
+  for (const [missing, empty] of [
+    [1, 2],
+    [2, 1],
+  ]) {
+    const { simulation, pump, elect, pass } = await createPlant()
+    const term = await elect()
+    await pass(term)
+    await simulation.runUntil(pump.disk.unlink(`state/fences/role-role.${missing}.vote`))
+    await simulation.runUntil(pump.disk.truncate(`state/fences/role-role.${empty}.vote`, 0))
+    await simulation.runUntil(pump.stop().then(() => pump.start()))
+    await pass(term)
+    t.match(pump.problems(), [{ code: 'votes-damaged' }])
+  }
+})
+
+t.test('a power cut during the first write of a fence is no loss', async (t) => {
+  for (let ms = 10; ms < 70; ms += 3) {
+    const simulation = new Simulation({ seed: ms })
+    const pump = simulation.createLyre({ state: 'state' })
+    await pump.start()
+    openFence(pump, 'role')
+    await simulation.run(ms)
+    simulation.crash(pump)
+    const again = simulation.restart(pump)
+    await again.start()
+    openFence(again, 'role')
+    await simulation.run(200)
+    t.same(again.problems(), [])
+  }
 })
