@@ -152,3 +152,22 @@ t.test('a watchdog that was stopped still obeys, so Ctrl-C leaves nothing', OPTI
   leader.process.kill('SIGINT')
   await t.resolves(Promise.all([allGone(), leader.exited]))
 })
+
+t.test('an output that is not read does not keep the verb from leaving', OPTIONS, async (t) => {
+  const { start } = await createRole(t, '5s')
+  const script =
+    'trap "head -c 9000000 /dev/zero >&2 & sleep 0.2; exit" TERM; echo ready; sleep 600 & wait'
+  const leader = start('run', 'a', '--', 'sh', '-c', script)
+  leader.process.stderr.removeAllListeners('data').pause()
+  await leader.next('ready')
+  leader.process.kill('SIGTERM')
+  t.same(await once(leader.process, 'exit'), [0, null])
+  leader.process.stderr.destroy()
+})
+
+t.test('the verb says why it ends when its JSON is no longer read', OPTIONS, async (t) => {
+  const { start } = await createRole(t)
+  const leader = start('run', 'a', '--json', '--', 'sleep', '600')
+  leader.process.stdout.destroy()
+  t.match(await ended(leader), { code: 1, errors: 'the output was closed' })
+})

@@ -3,9 +3,8 @@
 import { resolve } from 'node:path'
 import { type Environment, readVariable } from '../../../src/node/text-options.ts'
 
-/** These say who a node is, or name a folder or port that only one process can have. */
+/** These belong to a folder or port that only one process can have. Several nodes may have one name. */
 const OF_ONE_NODE = [
-  'LYRE_NAME',
   'LYRE_STATE',
   'LYRE_REMEMBER',
   'LYRE_MAILBOX_PORT',
@@ -28,7 +27,6 @@ export function environmentOf(
 ): Environment {
   const taken = new Set(OF_ONE_NODE)
   // If a flag has given the leader another value, the variable is meant for the command.
-  if (readVariable(variables, 'LYRE_NAME') !== leader.name) taken.delete('LYRE_NAME')
   const state = readVariable(variables, 'LYRE_STATE')
   if (state !== undefined && resolve(state) !== resolve(leader.state ?? state))
     taken.delete('LYRE_STATE')

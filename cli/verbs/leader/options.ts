@@ -45,8 +45,8 @@ Examples:
       `
 The command starts each time this node is elected, with the number of the term
 in LYRE_TERM, and the name of the node in LYRE_LEADER. It does not inherit this
-node's LYRE_NAME and LYRE_STATE. When the node loses the role, the command and
-all that it has started get SIGTERM, and SIGKILL before another node can lead.
+node's LYRE_STATE. When the node loses the role, the command and all that it
+has started get SIGTERM, and SIGKILL before another node can lead.
 If the command ends by itself, the node resigns, and exits with the same code.
 
 A node whose --name is one of the voters also votes, and needs --state. With

@@ -37,6 +37,7 @@ export type Order =
   | { readonly type: 'run'; readonly job: Job; readonly allowance: Allowance }
   | { readonly type: 'renew'; readonly allowance: Allowance }
   | { readonly type: 'end' }
+  | { readonly type: 'write'; readonly fd: 1 | 2; readonly text: string }
 
 /** How a command has ended. By then, all its processes have ended, except with `survived`. */
 export type Ending =
@@ -53,6 +54,13 @@ export type Report =
   | { readonly type: 'ready' }
   | { readonly type: 'started'; readonly pid: number; readonly mark: string }
   | { readonly type: 'ended'; readonly ending: Ending }
+  | { readonly type: 'written'; readonly fd: 1 | 2; readonly failure: WriteFailure | undefined }
+
+/** The error of the system for a text that the watchdog could not write. */
+export interface WriteFailure {
+  readonly code: string | undefined
+  readonly message: string
+}
 
 /** The present moment. */
 export function instant(): Instant {

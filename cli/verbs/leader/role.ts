@@ -36,7 +36,7 @@ export function votersOf({ voters }: RoleSettings): readonly string[] | 'none' {
  * @param options `say` writes a line for a person. `work` takes part in the role, and ends when the node stops.
  */
 export async function takePart(
-  { lyre, signal, tell, warn }: Visit,
+  { lyre, output, signal, tell, warn }: Visit,
   role: string,
   { say, work }: { say(line: string): void; work(): Promise<unknown> },
 ): Promise<void> {
@@ -44,6 +44,9 @@ export async function takePart(
     if (!WARNINGS.includes(warning.code)) return
     warn(warningLines(warning).join('\n'))
     tell({ event: 'warning', time: Date.now(), code: warning.code, text: warning.text })
+  })
+  signal.addEventListener('abort', () => {
+    if (output.broken) warn(`the output was closed, so this node leaves the role ${clean(role)}`)
   })
   const working = work()
   const start = async () => {

@@ -10,27 +10,57 @@ import { clean } from '../../terminal/controls.ts'
 import { environmentOf } from './environment.ts'
 import { drawMark } from './family.ts'
 import type { Ending } from './orders.ts'
+import { Relay } from './relay.ts'
 import { type RoleSettings, takePart, votersOf } from './role.ts'
 import { WatchdogProcess } from './watchdog-process.ts'
 
 /** @returns the exit code of the command, if it ends by itself. */
-export function runWhileLeader(
+export async function runWhileLeader(
   settings: RoleSettings,
   surroundings: Surroundings,
   role: string,
   command: readonly string[],
 ): Promise<number> {
+  const voters = votersOf(settings)
+  checkProgram(command[0] ?? '', surroundings.variables)
+  const watchdog = new WatchdogProcess(surroundings.file)
+  const output = new Relay(surroundings.output, (fd, text) => watchdog.write(fd, text))
+  const errors = new Relay(surroundings.errors, (fd, text) => watchdog.write(fd, text))
+  try {
+    return await contend(
+      settings,
+      { ...surroundings, output, errors },
+      { role, voters, command, watchdog },
+    )
+  } finally {
+    await Promise.all([output, errors].map((relay) => relay.close(surroundings.signal)))
+    await watchdog.close()
+  }
+}
+
+function contend(
+  settings: RoleSettings,
+  surroundings: Surroundings,
+  {
+    role,
+    voters,
+    command,
+    watchdog,
+  }: {
+    readonly role: string
+    readonly voters: readonly string[] | 'none'
+    readonly command: readonly string[]
+    readonly watchdog: WatchdogProcess
+  },
+): Promise<number> {
   const { lease: leaseMs, json } = settings
   const [program = ''] = command
-  const voters = votersOf(settings)
-  checkProgram(program, surroundings.variables)
   return visit({ ...settings, options: { want: [] } }, surroundings, async (visit) => {
     const { lyre, tell, warn } = visit
     // Standard output belongs to the command, or to the lines of JSON.
     const say = (line: string) => json || warn(line)
     const done = new AbortController()
     const signal = AbortSignal.any([visit.signal, done.signal])
-    const watchdog = new WatchdogProcess(surroundings.file)
     let result: number | Error | undefined
     const finish = (given: number | Error) => {
       result ??= given
@@ -69,7 +99,6 @@ export function runWhileLeader(
       return result ?? 0
     } finally {
       done.abort()
-      await watchdog.close()
     }
   })
 }

@@ -13,6 +13,7 @@ import {
   LOOK_MS,
   type Order,
   type Report,
+  type WriteFailure,
 } from './orders.ts'
 import { HAS_GROUPS } from './process-group.ts'
 
@@ -26,6 +27,9 @@ export class WatchdogProcess {
   /** The processes of the running command. */
   #family: Family | undefined
   #finish: ((ending: Ending) => void) | undefined
+  /** By file descriptor: ends the wait for a write. */
+  readonly #writes = new Map<number, (result: WriteFailure | boolean) => void>()
+  #isGone = false
 
   /** @param file the file of this command, which may be a bundle. */
   constructor(file: string) {
@@ -39,6 +43,7 @@ export class WatchdogProcess {
       child.on('message', (report: Report) => {
         if (report.type === 'ready') resolve()
         else if (report.type === 'started') this.#family = new Family(report.pid, report.mark)
+        else if (report.type === 'written') this.#writes.get(report.fd)?.(report.failure ?? true)
         else this.#end(report.ending)
       })
     })
@@ -47,6 +52,8 @@ export class WatchdogProcess {
       child.on('exit', (code, signal) => resolve(`it ended with ${signal ?? code}`))
     }).finally(() => {
       const pids = this.#family?.kill() ?? []
+      this.#isGone = true
+      for (const end of this.#writes.values()) end(false)
       this.#end(pids.length > 0 ? { cause: 'survived', pids } : { cause: 'ended' })
     })
   }
@@ -78,6 +85,17 @@ export class WatchdogProcess {
       signal.removeEventListener('abort', end)
       unlisten()
     }
+  }
+
+  /** Lets the watchdog write one text at a time for each stream. @returns false if it is gone. @throws the error of the system. */
+  async write(fd: 1 | 2, text: string): Promise<boolean> {
+    if (this.#isGone) return false
+    const result = await new Promise<WriteFailure | boolean>((resolve) => {
+      this.#writes.set(fd, resolve)
+      void this.ready.then(() => this.#send({ type: 'write', fd, text }))
+    })
+    if (typeof result === 'boolean') return result
+    throw Object.assign(new Error(result.message), { code: result.code })
   }
 
   /** Ends the watchdog. */

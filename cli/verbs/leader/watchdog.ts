@@ -18,6 +18,7 @@ import {
   type Report,
 } from './orders.ts'
 import { HAS_GROUPS } from './process-group.ts'
+import { writeInBackground } from './relay.ts'
 
 /** The longest time between SIGTERM and SIGKILL. `lyre` itself exits 5 s after a signal. */
 const GRACE_MS = 3_000
@@ -42,8 +43,15 @@ export async function watch(_settings: object, { file }: Surroundings): Promise<
   }
   let run: Run | undefined
   let running: Promise<void> | undefined
+  const writes = new Set<Promise<unknown>>()
   process.on('message', (order: Order) => {
-    if (order.type === 'run') {
+    if (order.type === 'write') {
+      const writing = writeInBackground(order.fd, order.text).then((failure) => {
+        writes.delete(writing)
+        report({ type: 'written', fd: order.fd, failure })
+      })
+      writes.add(writing)
+    } else if (order.type === 'run') {
       run = { allowance: order.allowance, isUnwanted: false }
       running = supervise(order.job, run, file).then((ending) => report({ type: 'ended', ending }))
     } else if (run === undefined) return
@@ -54,6 +62,8 @@ export async function watch(_settings: object, { file }: Surroundings): Promise<
   if (process.connected) await once(process, 'disconnect')
   if (run !== undefined) run.isUnwanted = true
   await running
+  // exit() would wait for the thread that writes.
+  if (writes.size > 0) process.kill(process.pid, 'SIGKILL')
   return 0
 }
 

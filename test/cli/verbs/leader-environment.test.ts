@@ -6,15 +6,19 @@ import { environmentOf } from '../../../cli/verbs/leader/environment.ts'
 const network = { PATH: '/bin', LYRE_PORT: '5671', LYRE_KEY_FILE: 'key' }
 const own = { LYRE_NAME: 'pi-1', LYRE_STATE: 'votes' }
 
-t.test('the command keeps the network, and nothing that belongs to the node', async (t) => {
-  const variables = { ...network, ...own, LYRE_MAILBOX_PORT: '5000', LYRE_METRICS: '9100' }
-  t.strictSame(environmentOf(variables, { name: 'pi-1', state: './votes', term: 3 }), {
-    ...network,
-    LYRE_LEADER: 'pi-1',
-    LYRE_TERM: '3',
-  })
-})
+t.test(
+  'the command keeps the network and the name, and nothing that the node has taken',
+  async (t) => {
+    const variables = { ...network, ...own, LYRE_MAILBOX_PORT: '5000', LYRE_METRICS: '9100' }
+    t.strictSame(environmentOf(variables, { name: 'pi-1', state: './votes', term: 3 }), {
+      ...network,
+      LYRE_NAME: 'pi-1',
+      LYRE_LEADER: 'pi-1',
+      LYRE_TERM: '3',
+    })
+  },
+)
 
-t.test('the command keeps a name and a folder that the node does not use', async (t) => {
+t.test('the command keeps a folder that the node does not use', async (t) => {
   t.has(environmentOf(own, { name: 'other', state: 'other', term: 3 }), own)
 })
