@@ -29,7 +29,8 @@ export class Relay extends Writable {
 
   override _write(text: string, _encoding: string, done: (error?: Error | null) => void): void {
     const { fd } = this.#stream
-    const writeHere = () => void this.#stream.write(text, done)
+    // After close() has given up, a write would block.
+    const writeHere = () => void (this.destroyed || this.#stream.write(text, done))
     // Only the stream of Node.js converts a text for the console of Windows.
     if ((fd !== 1 && fd !== 2) || (process.platform === 'win32' && isatty(fd))) writeHere()
     else this.#forward(fd, text).then((isWritten) => (isWritten ? done() : writeHere()), done)
