@@ -1,0 +1,14 @@
+/** Deploys from two laptops, under power cuts, partitions and wrong clocks. LYRE_RUNS=2000 plays more seeds. */
+
+import t from 'tap'
+import { planScenario, runScenario } from '../../../../sim/scenarios/run.ts'
+import deploys from '../../../fixtures/scenarios/deploy.ts'
+
+const SEEDS = Number(process.env.LYRE_RUNS ?? 6)
+
+t.test('no data is lost, and no machine goes back unless somebody asks for it', async (t) => {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const { failure } = await runScenario(deploys, planScenario(deploys, { seed }))
+    t.equal(failure, undefined, `seed ${seed}`)
+  }
+})
