@@ -137,11 +137,11 @@ export class Copy implements ProgramCopy<unknown> {
     const crashed = this.#crashed
     this.#crashed = undefined
     try {
-      if (crashed !== undefined) return simulation.restart(crashed, kept)
-      return simulation.createLyre(
-        { ...copyNodeOptions(node), name: node.name ?? name },
-        { machine: name },
-      )
+      const options = { ...copyNodeOptions(node), name: node.name ?? name }
+      if (crashed === undefined) return simulation.createLyre(options, { machine: name })
+      // A process reads its settings when it starts, and an operator may have changed them.
+      Object.assign((simulation.node(crashed) as SimulatedNodeRecord).options, options)
+      return simulation.restart(crashed, kept)
     } catch (error) {
       this.#retry(error)
       return undefined

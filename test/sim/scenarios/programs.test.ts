@@ -20,6 +20,20 @@ t.test('a program starts again after a crash, and its timers die with it', async
   t.same(seen, ['ada 0', 'ended', 'ada 1', 'timer 1'])
 })
 
+t.test('each start reads the options of its node again', async (t) => {
+  const [node, names] = [{ name: 'first' }, []]
+  const main = ({ lyre }) => {
+    names.push(lyre.name)
+    node.name = 'second'
+  }
+  const define = ({ program, always }) => {
+    program('ada', main, { node })
+    always('nothing', () => true)
+  }
+  await play(define, [fault('power', 1_000, 500)])
+  t.same(names, ['first', 'second'])
+})
+
 t.test('a program finds its disk again, and calls that were under way die with it', async (t) => {
   const main = async (see, { disk, restarts }) => {
     if (restarts > 0) return see(await disk.readFile('note', 'utf8'))
