@@ -1,6 +1,6 @@
 /** The libraries beside those of release 689a6d5, the first one with feeds and leaders, in one process on loopback. */
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,7 +8,7 @@ import t, { type Test } from 'tap'
 import { createLyre, type Lyre } from '../../src/index.ts'
 import { defineService, serve, use } from '../../src/libraries/calls/index.ts'
 import { openFeed } from '../../src/libraries/feeds/index.ts'
-import { type Offer, offers, publish } from '../../src/libraries/files/index.ts'
+import { deploy, type Offer, offers, publish, updates } from '../../src/libraries/files/index.ts'
 import { vote, whileLeader } from '../../src/libraries/leaders/index.ts'
 import { eventually } from '../support/heard.ts'
 import { freePort } from '../support/nodes.ts'
@@ -17,7 +17,7 @@ import { buildRelease } from './release.ts'
 const load = createRequire(`${buildRelease(t, '689a6d5')}/`)
 const current = {
   ...{ createLyre, defineService, serve, use },
-  ...{ offers, publish, openFeed, vote, whileLeader },
+  ...{ offers, publish, updates, openFeed, vote, whileLeader },
 }
 const ENTRIES = ['', 'services/', 'services/files/', 'services/feeds/', 'services/leaders/']
 const former: typeof current = Object.assign(
@@ -91,3 +91,21 @@ for (const [first, second] of [
     t.equal(await one.whileLeader(one.lyre, 'pump', ({ term }) => typeof term, options), 'number')
   })
 }
+
+t.test('a former machine gets a release only after a current one has passed', async (t) => {
+  const { one: old, other: laptop, folder } = await startBoth(t, 'former', 'current')
+  const pi = laptop.lyre.createSibling({ name: 'pi' })
+  t.teardown(() => pi.stop())
+  const steps: string[] = []
+  for (const { lyre, updates } of [old, { ...current, lyre: pi }]) {
+    const onUpdate = ({ state }: { state: string }) => steps.push(`${lyre.name} ${state}`)
+    const running = updates(lyre, 'G', { to: join(folder, `${lyre.name}-apps`), onUpdate })
+    t.teardown(() => running.close())
+  }
+  await pi.start()
+  mkdirSync(join(folder, 'app'))
+  writeFileSync(join(folder, 'app/main'), 'one')
+  const { machines } = await deploy(laptop.lyre, 'G', join(folder, 'app'))
+  t.same(steps.slice(-3), ['pi done', 'former fetching', 'former done'])
+  t.match(machines, [{ isStaged: false, state: 'done' }, { isStaged: true }])
+})

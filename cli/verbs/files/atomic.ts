@@ -2,6 +2,7 @@
 
 import {
   type Offer,
+  OfferEndedError,
   type Update,
   type UpdateOptions,
   type Updates,
@@ -82,7 +83,9 @@ export class Atomic {
     else if (state === 'returning') say(`${title} has failed its trial: going back`)
     else if (state === 'outdated') {
       if (error === undefined) say(`a peer offers an earlier version of ${title}: keeping this one`)
-      else say(`${title} has changed: fetching the new version`)
+      else if (error instanceof OfferEndedError)
+        say(`${title} has changed: fetching the new version`)
+      else say(`${clean(error.message)}: keeping this version`)
     } else if (state === 'failed') {
       this.#failed.add(key)
       fetches.showFailure({ id, name }, error)

@@ -65,9 +65,9 @@ export interface Trial {
 /** A step of an update. */
 export interface Update {
   /**
-   * `waiting`: the offer may be only a part of a version. `full`: it waits for room on the disk.
+   * `waiting`: for its turn, or the offer may be only a part of a version, or conflicts with another one. `full`: it waits for room on the disk.
    * `returning`: the trial has failed, and the previous version returns. `outdated`: there is a
-   * newer version, here or on offer. The last step is `done`, `failed` or `outdated`.
+   * newer version, here or on offer, or the rollout has stopped. The last step is `done`, `failed` or `outdated`.
    */
   readonly state:
     | 'fetching'

@@ -215,7 +215,7 @@ export class Updater {
 
   /** @returns why the offer is not taken for now. */
   async #install(offer: Offer): Promise<Choice['verdict'] | undefined> {
-    const { verdict, rival } = await this.#awaitNaming(offer)
+    const { verdict, rival } = await this.#awaitPublisher(offer)
     const { version } = internalsOf(offer).renew()
     const { name, from } = offer
     const { status, options } = this.#context
@@ -227,7 +227,7 @@ export class Updater {
         await this.#bring(offer, verdict)
       } catch (error) {
         if (!(error instanceof TurnEndedError)) throw error
-        this.#report('waiting', error)
+        this.#report('outdated', error)
         return 'held'
       }
       this.#handledAt = Math.max(this.#handledAt, version.at)
@@ -246,7 +246,8 @@ export class Updater {
       return undefined
     }
     if (verdict === 'outdated') this.#report('outdated')
-    else if (rival === undefined) this.#report('waiting', new Error(`${name} waits for its turn`))
+    else if (rival === undefined)
+      this.#report('outdated', new Error(`the rollout of ${name} has stopped`))
     else {
       const both = `${shortId(offer.id)} nor ${shortId(rival.id)}`
       this.#report(
@@ -259,12 +260,18 @@ export class Updater {
     return verdict
   }
 
-  async #awaitNaming(offer: Offer): Promise<Choice> {
+  /** A publisher that is here soon gives this machine its turn, or names its version. */
+  async #awaitPublisher(offer: Offer): Promise<Choice> {
     for (let waitedMs = 0; ; waitedMs += WAIT_MS) {
       const choice = this.#choose(offer)
-      const isOpen = choice.verdict === 'conflict' || choice.verdict === 'outdated'
-      const isOver = waitedMs >= NAMING_MS || offer !== this.#wanted
-      if (!isOpen || isOver || !this.#hasPublisher(offer)) return choice
+      const { verdict } = choice
+      const isUnnamed = (verdict === 'conflict' || verdict === 'outdated') && waitedMs < NAMING_MS
+      const isInLine =
+        verdict === 'held' && internalsOf(offer).renew().version.release?.stage !== 'stopped'
+      if (!(isUnnamed || isInLine) || offer !== this.#wanted || !this.#hasPublisher(offer))
+        return choice
+      if (isInLine && waitedMs === 0)
+        this.#report('waiting', new Error(`${offer.name} waits for its turn`))
       await this.#pause()
     }
   }
@@ -286,7 +293,7 @@ export class Updater {
     }
     await installer.replace(offer, () => {
       if (this.#choose(offer).verdict !== 'held') return
-      throw new TurnEndedError(`${offer.name} waits, because its rollout has stopped`)
+      throw new TurnEndedError(`the rollout of ${offer.name} has stopped`)
     })
   }
 
