@@ -3,10 +3,12 @@
 import { defaultBytesFor } from '../../../protocol/feeds/retention.ts'
 import { SavedIds } from '../../../protocol/feeds/saved-ids.ts'
 import {
+  Alarm,
   checkNumber,
   type Lyre,
   perNode,
   refuseUnknownOptions,
+  Scope,
   type Storage,
   UsageError,
 } from '../kit.ts'
@@ -25,6 +27,8 @@ const FILE_BYTES_MAX = 4 * 2 ** 20
 /** The files of gaps take at most this share of `bytesMax`. */
 const GAPS_SHARE = 1 / 16
 const GAP_VERSION = 1
+/** How often the logger looks whether files with recent lines are still there. */
+const WATCH_MS = 1_000
 
 /** The folders to which each node is saving. */
 const busyFoldersOf = perNode(() => new Set<string>())
@@ -57,7 +61,8 @@ export async function saveFeedWith(
   const handleGap = (gap: FeedGap): void => archive.handleGap(gap)
   busy.add(folder)
   try {
-    await archive.load(bytesMax)
+    const isRewound = from !== undefined && from !== 'now'
+    await archive.load(bytesMax, isRewound || feed.readerName === undefined)
     // A wrapper of a program may have only read().
     feed.on?.('gap', handleGap)
     await feed.read(
@@ -67,7 +72,7 @@ export async function saveFeedWith(
     await archive.save([])
   } finally {
     feed.off?.('gap', handleGap)
-    await archive.idle()
+    await archive.close()
     lock.release()
     busy.delete(folder)
   }
@@ -81,7 +86,10 @@ class Archive {
   readonly #gaps: LineFiles
   readonly #ids = new SavedIds()
   readonly #gapLines: string[] = []
+  readonly #watchAlarm: Alarm
   #bytesMax = 0
+  /** If the feed is read again: the latest `writtenAt` in the files at the start. It only decides on a warning. */
+  #savedUntil = Number.NEGATIVE_INFINITY
   /** Whether this call or an earlier one has given `bytesMax`. */
   #isChosen = false
   /** Writes follow each other. After one has failed, the files may have a torn line, so all later ones fail too. */
@@ -91,11 +99,13 @@ class Archive {
     this.#lock = lock
     this.#lyre = lyre
     this.#folder = folder
-    this.#entries = new LineFiles(lyre.disk, folder, '', ID_OF_LINE)
-    this.#gaps = new LineFiles(lyre.disk, folder, 'gaps-', GAP_LINE)
+    this.#entries = new LineFiles(lyre, folder, '', ID_OF_LINE)
+    this.#gaps = new LineFiles(lyre, folder, 'gaps-', GAP_LINE)
+    this.#watchAlarm = new Alarm(lyre.clock, () => void this.save([]).catch(() => {}))
   }
 
-  async load(given: number | undefined): Promise<void> {
+  /** @param isAgain whether the feed may pass entries that were saved before. */
+  async load(given: number | undefined, isAgain: boolean): Promise<void> {
     const { disk } = this.#lyre
     await disk.mkdir(this.#folder, { recursive: true })
     await this.#lock.claim()
@@ -103,6 +113,8 @@ class Archive {
     await this.#entries.load((line, file) => {
       const [, epoch, number] = ID_OF_LINE.exec(line) ?? []
       if (epoch !== undefined) this.#ids.add(epoch, Number(number), file)
+      if (!isAgain) return
+      this.#savedUntil = Math.max(this.#savedUntil, Number(TIME_OF_LINE.exec(line)?.[1] ?? 0))
     })
     const chosen = given ?? (await loadLimit(disk, this.#folder))
     this.#isChosen = chosen !== undefined
@@ -129,14 +141,17 @@ class Archive {
     return this.#writing
   }
 
-  /** Resolves when no write is under way. */
-  idle(): Promise<void> {
-    return this.#writing.catch(() => {})
+  /** Resolves when no write is under way, and no file is open. */
+  async close(): Promise<void> {
+    this.#watchAlarm.close()
+    await this.#writing.catch(() => {})
+    for (const files of [this.#gaps, this.#entries]) await files.close()
   }
 
   async #write(entries: readonly FeedEntry[]): Promise<void> {
     const [bytesMax, { used }] = [this.#bytesMax, this.#entries]
     const fileBytesMax = Math.min(bytesMax * FILE_SHARE, FILE_BYTES_MAX)
+    for (const files of [this.#gaps, this.#entries]) await files.rescue()
     await this.#gaps.append(this.#gapLines.splice(0), bytesMax * GAPS_SHARE, fileBytesMax / 4)
     const waiting = new Map(entries.map((entry) => [entry, parseId(entry.id)]))
     // When a feed is read again, its old entries can push out the file that has the next ones.
@@ -144,17 +159,33 @@ class Archive {
       const fresh = [...waiting].filter(([, { epoch, number }]) => !this.#ids.has(epoch, number))
       if (fresh.length === 0) break
       const lines = fresh.map(([entry]) => `${JSON.stringify(recordOf(entry))}\n`)
+      const { deletedUpTo } = this.#entries
       const files = await this.#entries.append(lines, bytesMax - this.#gaps.bytes, fileBytesMax)
+      const hasDeleted = this.#entries.deletedUpTo > deletedUpTo
+      if (hasDeleted && fresh.some(([{ writtenAt }]) => writtenAt <= this.#savedUntil)) this.#warn()
       this.#ids.handleDeleted(this.#entries.deletedUpTo)
       for (const [index, [entry, { epoch, number }]] of fresh.entries()) {
         this.#ids.add(epoch, number, files[index] as number)
         waiting.delete(entry)
       }
     }
+    const isWatching = this.#gaps.isWatching || this.#entries.isWatching
+    if (isWatching && !this.#watchAlarm.isSet) this.#watchAlarm.within(WATCH_MS)
     if (this.#entries.used === used) return
     // A new file may be in a new folder, if somebody has moved the whole one away.
     await this.#lock.claim()
     await this.#saveLimit()
+  }
+
+  /** Old entries have pushed out a file. One warning is enough for a call. */
+  #warn(): void {
+    const subject = this.#folder
+    const text = `saveFeed() reads its feed again, and deletes the oldest files in ${subject} to make room for old entries; their lines are lost unless the feed still has them: raise bytesMax, or move the files away first`
+    this.#savedUntil = Number.NEGATIVE_INFINITY
+    const scope = new Scope(this.#lyre)
+    scope.tell('feed-dropped', text, { topic: subject })
+    scope.lose('feed-dropped', 1, () => text, { subject, topic: subject, severity: 'warning' })
+    scope.close()
   }
 
   async #saveLimit(): Promise<void> {
@@ -164,6 +195,7 @@ class Archive {
 
 /** The epoch and the number of the id, at the beginning of a line of recordOf(). */
 const ID_OF_LINE = /^\{"id":"([\da-f]{16})-(\d+)[@"]/
+const TIME_OF_LINE = /,"writtenAt":(\d+)/
 const GAP_LINE = /^\{"version":\d+,"writer":/
 
 function recordOf({ id, writer, writtenAt, value }: FeedEntry): object {

@@ -1,12 +1,13 @@
 // A series of numbered files of lines, which people may move, empty and delete at any time. No name is used twice.
 // Spec: storage.md.
 
-import { utf8 } from '../../../protocol/base/bytes.ts'
-import { closeAfter, type Disk, type DiskFile, isMissing } from '../kit.ts'
+import { concatenate, utf8 } from '../../../protocol/base/bytes.ts'
+import { closeAfter, type Disk, type DiskFile, isMissing, type Lyre } from '../kit.ts'
+import { RecentLines } from './recent-lines.ts'
 
 const LINE_FEED = 0x0a
-/** From this number on, a name may be a date. */
-const DATE_MIN = 10_000_000
+/** In a folder without a mark, a series can have any number below this one. Each date with eight digits is above it. */
+const UNMARKED_MAX = 1_000_000
 
 interface LineFile {
   readonly number: number
@@ -19,14 +20,16 @@ export class LineFiles {
   readonly #folder: string
   readonly #prefix: string
   readonly #ownLine: RegExp
+  readonly #recent: RecentLines
   /** Oldest first. */
   #files: LineFile[] = []
   #used = 0
   #deletedUpTo = 0
 
   /** @param ownLine matches the beginning of each line of this series. */
-  constructor(disk: Disk, folder: string, prefix: string, ownLine: RegExp) {
+  constructor({ disk, clock }: Lyre, folder: string, prefix: string, ownLine: RegExp) {
     this.#disk = disk
+    this.#recent = new RecentLines(() => clock.now())
     this.#folder = folder
     this.#prefix = prefix
     this.#ownLine = ownLine
@@ -40,6 +43,11 @@ export class LineFiles {
   /** The number of the last file that has made room. */
   get deletedUpTo(): number {
     return this.#deletedUpTo
+  }
+
+  /** Whether rescue() has files to look at. */
+  get isWatching(): boolean {
+    return !this.#recent.isEmpty
   }
 
   get bytes(): number {
@@ -60,7 +68,7 @@ export class LineFiles {
     let repair: (() => Promise<unknown>) | undefined
     for (const number of numbers) {
       const isExpected = number <= highest + 1
-      if (!isExpected && number >= DATE_MIN) continue
+      if (!isExpected && (marked.length > 0 || number >= UNMARKED_MAX)) continue
       const path = this.#pathOf(number)
       const content = await unlessMissing(disk.readFile(path))
       if (content === undefined) continue
@@ -111,6 +119,15 @@ export class LineFiles {
     return numbers
   }
 
+  /** Saves the recent lines of deleted or emptied files again, because a copy may lack them (storage.md 10.1). */
+  async rescue(): Promise<void> {
+    for (const lines of await this.#recent.takeLost()) await this.#begin(concatenate(lines))
+  }
+
+  close(): Promise<void> {
+    return this.#recent.close()
+  }
+
   /** @returns how many lines the file has taken. It takes none if it is full, or if somebody has moved or changed it. */
   async #fill(
     file: LineFile,
@@ -133,28 +150,39 @@ export class LineFiles {
       offset += line.length
     }
     await this.#makeRoom(bytesMax - bytes)
-    const write = async (opened: DiskFile) => {
+    const opened = await unlessMissing(this.#disk.open(this.#pathOf(file.number), 'r+'))
+    if (opened === undefined) return 0
+    let isWritten = false
+    try {
       if ((await opened.stat()).size !== file.bytes) return 0
       await opened.write(content, 0, bytes, file.bytes)
       await opened.sync()
-      file.bytes += bytes
-      return count
+      isWritten = true
+    } finally {
+      if (!isWritten) await opened.close().catch(() => {})
     }
-    return (
-      (await unlessMissing(closeAfter(this.#disk.open(this.#pathOf(file.number), 'r+'), write))) ??
-      0
-    )
+    file.bytes += bytes
+    await this.#recent.add(file.number, opened, file.bytes, content)
+    return count
   }
 
-  async #begin(): Promise<void> {
+  /** @param content is in the file before that has its name, so no copy can miss it. */
+  async #begin(content?: Uint8Array): Promise<void> {
+    const disk = this.#disk
     let number = this.#used + 1
     // A file of the user may have the next name.
-    while (await unlessMissing(this.#disk.lstat(this.#pathOf(number)))) number++
+    while (await unlessMissing(disk.lstat(this.#pathOf(number)))) number++
     await this.#measure(this.#files.slice(-1))
-    await this.#disk.mkdir(this.#folder, { recursive: true })
-    await this.#disk.appendFile(this.#pathOf(number), '')
-    this.#files.push({ number, bytes: 0 })
+    await disk.mkdir(this.#folder, { recursive: true })
+    if (content === undefined) await disk.appendFile(this.#pathOf(number), '')
     await this.#mark(number, [this.#used])
+    if (content !== undefined) {
+      const draft = disk.path.join(this.#folder, `.${this.#prefix}lines.next`)
+      await disk.writeFile(draft, content, { flush: true })
+      await disk.rename(draft, this.#pathOf(number))
+      await disk.sync(this.#folder)
+    }
+    this.#files.push({ number, bytes: content?.length ?? 0 })
   }
 
   /** Also syncs the names in the folder. */
@@ -172,6 +200,7 @@ export class LineFiles {
     await this.#measure(this.#files.slice(0, -1))
     while (this.#files.length > 1 && this.bytes > bytesMax) {
       this.#deletedUpTo = (this.#files.shift() as LineFile).number
+      await this.#recent.forget(this.#deletedUpTo)
       await this.#disk.rm(this.#pathOf(this.#deletedUpTo), { force: true })
     }
   }

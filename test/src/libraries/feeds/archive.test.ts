@@ -99,14 +99,15 @@ t.test('no name is used twice, whenever files are moved or emptied', async (t) =
     yield entryOf(5)
   }
   await save(more())
-  t.same([paths(), values()], [['/log/00000005.ndjson'], [5]])
+  t.same([paths(), values()], [['/log/00000005.ndjson'], [4, 5]])
 })
 
 t.test('the room of a file that was moved away is free', async (t) => {
   const { lyre, save, paths } = await createLogger()
   async function* entries() {
     for (const number of numbers(1, 100)) {
-      if (number === 50) for (const path of paths().slice(1)) await lyre.disk.rename(path, '/moved')
+      for (const path of number === 50 ? paths().slice(1) : [])
+        await lyre.disk.rename(path, path.replace('/log/', '/'))
       yield entryOf(number, String(number).padEnd(1_000))
     }
   }
@@ -137,7 +138,7 @@ t.test('gaps are recorded in a file of their own', async (t) => {
   const writer = await farm.open('bed', { bytesMax: 65_536 })
   await writer.appendEach(numbers(1, 100).map(() => 'x'.repeat(1_000)))
   void saveFeed(lyre, feed, { to: '/log' })
-  await writer.fetched()
+  await t.rejects(writer.fetched(), { name: 'DeliveryError' })
   cut()
   const count = 101 - disk.readFile(FIRST, 'utf8').split('\n').length
   const gap = JSON.parse(disk.readFile('/log/gaps-00000001.ndjson', 'utf8'))
@@ -301,4 +302,43 @@ t.test('a folder takes one node at a time, and is free after a power cut', async
   cut()
   await saveAsOther()
   t.same(values(), [1])
+})
+
+t.test('a copy with a date as its name stays as it is, also with a leading zero', async (t) => {
+  const { disk, save } = await createLogger()
+  const copy = `${JSON.stringify(entryOf(1, 'a copy', 'b'))}\n`
+  disk.writeFile('/log/01012026.ndjson', copy)
+  await save([entryOf(1)])
+  disk.writeFile('/log/00002026.ndjson', copy)
+  await save([entryOf(2)])
+  for (const name of ['01012026', '00002026'])
+    t.equal(disk.readFile(`/log/${name}.ndjson`, 'utf8'), copy)
+})
+
+t.test('lines that a move to another disk may have missed are saved again, once', async (t) => {
+  const { farm, lyre, disk, paths, save, values } = await createLogger()
+  async function* entries() {
+    yield entryOf(1)
+    await farm.simulation.sleep(12_000)
+    yield entryOf(2)
+    await lyre.disk.rm(FIRST)
+    await farm.simulation.sleep(2_000)
+    t.same(values(), [2], 'without a further entry')
+    yield entryOf(3)
+    await lyre.disk.rm(paths()[0])
+  }
+  await save(entries())
+  t.same([values(), disk.paths().filter((path) => path.endsWith('.next'))], [[3], []])
+})
+
+t.test('a logger that reads again warns when old entries push out files', async (t) => {
+  const { lyre, save } = await createLogger()
+  const entries = numbers(1, 100).map((number) => entryOf(number, 'x'.repeat(1_000)))
+  const later = entries.map((it) => ({ ...it, id: `b${it.id.slice(1)}`, writtenAt: 8 }))
+  const codes = () => lyre.problems().map(({ code }) => code)
+  await save(entries, { bytesMax: 65_536 })
+  await save(later, { from: 'start' })
+  t.same(codes(), [])
+  await save(entries, { from: 'start' })
+  t.same(codes(), ['feed-dropped'])
 })
