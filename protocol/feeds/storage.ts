@@ -39,6 +39,11 @@ export function journalFileOf(name: string, count: number): string {
   return `${name}-${count % 2}.v${STORE_VERSION}`
 }
 
+/** The empty file that shows that a journal has had a state. */
+export function witnessFileOf(name: string): string {
+  return `has-${name}.v${STORE_VERSION}`
+}
+
 /** The version of the format of a file. 0 if it is not ours. */
 export function versionOf(file: string): number {
   return Number(/\.v(\d+)$/.exec(file)?.[1] ?? 0)

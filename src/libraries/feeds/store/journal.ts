@@ -1,11 +1,15 @@
 // A small state in two files that are overwritten in turns, so that one of them is always whole. storage.md, section 6.
 
+import { NO_BYTES } from '../../../../protocol/base/bytes.ts'
 import { WireError } from '../../../../protocol/base/errors.ts'
 import { decodeState, encodeState } from '../../../../protocol/feeds/records.ts'
-import { journalFileOf } from '../../../../protocol/feeds/storage.ts'
+import { journalFileOf, witnessFileOf } from '../../../../protocol/feeds/storage.ts'
 import { Turns, UsageError } from '../../kit.ts'
 import type { Files } from './files.ts'
 import type { Journal, StoreProblem } from './types.ts'
+
+/** The journals whose loss costs or repeats entries. */
+const WITNESSED: readonly string[] = ['settings', 'position']
 
 /** What a journal needs from its store. */
 export interface JournalContext {
@@ -21,12 +25,15 @@ export interface JournalContext {
 export class FileJournal implements Journal {
   /** How many of its two files were damaged when they were last read. */
   damagedCount = 0
+  /** Whether it has had a state, and no file had one when they were last read. */
+  isLost = false
   readonly #name: string
   readonly #context: JournalContext
   readonly #turns = new Turns()
   /** The count of the next state. Undefined until the files are read. */
   #count: number | undefined
   #unsaved: Uint8Array | undefined
+  #hasWitness = false
 
   constructor(name: string, context: JournalContext) {
     this.#name = name
@@ -61,23 +68,47 @@ export class FileJournal implements Journal {
       await this.#context.files.overwrite(file, encodeState(file, count, state))
       this.#count = count + 1
       if (this.#unsaved === state) this.#unsaved = undefined
+      if (this.#hasWitness || !WITNESSED.includes(this.#name)) return
+      // The witness only helps to report a loss, so the next state may try again.
+      const writing = this.#context.files.overwrite(witnessFileOf(this.#name), NO_BYTES)
+      this.#hasWitness = await writing.then(
+        () => true,
+        () => false,
+      )
     })
+  }
+
+  /** The folder is gone, with all files. */
+  handleLoss(): void {
+    this.#hasWitness = false
   }
 
   async #read(): Promise<Uint8Array | undefined> {
     const { files, onProblem } = this.#context
-    this.damagedCount = 0
+    const names = await files.list()
+    const pair = [journalFileOf(this.#name, 0), journalFileOf(this.#name, 1)] as const
+    const [torn, blank]: [string[], string[]] = [[], []]
     let latest: ReturnType<typeof decodeState>
-    for (const file of [0, 1].map((count) => journalFileOf(this.#name, count))) {
+    for (const file of pair) {
       const bytes = await files.read(file)
-      if (bytes.length === 0) continue
+      if (bytes.length === 0) {
+        blank.push(file)
+        continue
+      }
       await files.settle(file)
       const found = decodeState(file, bytes)
-      if (found === undefined) {
-        this.damagedCount++
-        const text = `${files.pathOf(file)} is torn or damaged; the feed goes on with an earlier state, so entries may repeat`
-        onProblem({ kind: 'damage', text })
-      } else if (found.count > (latest?.count ?? -1)) latest = found
+      if (found === undefined) torn.push(file)
+      else if (found.count > (latest?.count ?? -1)) latest = found
+    }
+    this.#hasWitness = names.includes(witnessFileOf(this.#name))
+    // The second file and the witness are created only after a state is synced (storage.md 6.2).
+    this.isLost = latest === undefined && (this.#hasWitness || names.includes(pair[1]))
+    const damaged = this.isLost || (latest?.count ?? 0) > 0 ? [...torn, ...blank] : torn
+    this.damagedCount = damaged.length
+    for (const file of damaged) {
+      const fault = torn.includes(file) ? 'torn or damaged' : 'empty or missing'
+      const text = `${files.pathOf(file)} is ${fault}; the feed goes on with an earlier state, so entries may repeat`
+      onProblem({ kind: 'damage', text })
     }
     this.#count ??= (latest?.count ?? -1) + 1
     return latest?.state

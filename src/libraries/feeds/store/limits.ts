@@ -55,8 +55,7 @@ export class Limits {
   /** @param bytes what the store has. @returns false if damage has taken the saved limits. @throws as loadState(). */
   async load(given: GivenLimits, bytes: number, feed: string): Promise<boolean> {
     const loaded = await loadState(this.#journal, decodeLimits, feed)
-    // A power cut tears only one file.
-    const isLost = this.#journal.damagedCount === 2
+    const { isLost } = this.#journal
     const saved = loaded ?? (isLost ? LOST : NONE)
     const { bytesMax = saved.bytesMax, keepMs = saved.keepMs, whenFull } = given
     this.#defaultBytes = defaultBytesFor(bytes)
@@ -80,6 +79,7 @@ export class Limits {
 
   /** The files of the journal are gone. */
   handleLoss(): void {
+    this.#journal.handleLoss()
     if (!isEqual(encodeLimits(this.#limits), encodeLimits(NONE))) this.#saved = NONE
   }
 

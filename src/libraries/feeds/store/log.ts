@@ -276,10 +276,16 @@ export class Log implements Usage {
   }
 
   async #removeOldest(): Promise<void> {
-    const [oldest] = this.segments as [Segment]
-    await this.#context.files.remove(this.fileOf(oldest.first))
-    this.segments.shift()
+    // A read that misses the file of a listed segment reports damage.
+    const oldest = this.segments.shift() as Segment
     this.#count(oldest.size, 0)
+    try {
+      await this.#context.files.remove(this.fileOf(oldest.first))
+    } catch (error) {
+      this.segments.unshift(oldest)
+      this.#count(0, oldest.size)
+      throw error
+    }
     this.#context.onChange()
   }
 

@@ -93,6 +93,10 @@ class FileStore implements Store {
     return this.#limits.bytesMax
   }
 
+  get time(): number {
+    return this.#now().time
+  }
+
   get isPinned(): boolean {
     return this.#shelf.isPinned
   }
@@ -110,7 +114,7 @@ class FileStore implements Store {
     const charge = this.#shelf.logs.reduce((sum, log) => sum + log.charge, 0)
     if (!(await this.#limits.load(given, charge, this.#name))) {
       const meanwhile = given.whenFull ? '' : '; until it gets whenFull, it deletes no unread entry'
-      const text = `the feed ${this.#name} has lost its limits, because ${context.files.pathOf('settings-*')} are damaged: give bytesMax, keepMs and whenFull (--max, --keep, --when-full) again${meanwhile}`
+      const text = `the feed ${this.#name} has lost its limits, because ${context.files.pathOf('settings-*')} are damaged or missing: give bytesMax, keepMs and whenFull (--max, --keep, --when-full) again${meanwhile}`
       context.onProblem({ kind: 'damage', text })
     }
     await this.#saveLimits()

@@ -81,6 +81,8 @@ export interface Journal {
 export interface Store {
   /** The limit that holds. */
   readonly bytesMax: number
+  /** The time of the folder, which goes on over restarts. See `Stamp`. */
+  readonly time: number
   /** Whether the oldest own entries have to stay, because they are unread. */
   readonly isPinned: boolean
   /** The same objects as long as their logs do not change. */

@@ -176,3 +176,31 @@ t.test('limits are saved again when their folder is moved away (storage.md 8.1)'
   await pi.append('after')
   t.equal((await pi.reopen()).bytesMax, 65_536)
 })
+
+for (const act of ['truncate', 'rm']) {
+  t.test(`limits count as lost after ${act} of their files (storage.md 6.2)`, async (t) => {
+    const pi = new Machine()
+    await pi.open({ whenFull: 'refuse' })
+    await pi.append('audit')
+    for (const path of pi.disk.paths().filter((it) => it.includes('/settings-')))
+      await pi.wait(pi.lyre.disk[act](path))
+    t.ok((await pi.reopen()).isPinned)
+    t.match(pi.problems, { length: 1, 0: { text: /has lost its limits/ } })
+  })
+}
+
+t.test('an empty file from the first write is no loss (storage.md 6.2)', async (t) => {
+  const pi = new Machine()
+  await pi.open()
+  await pi.append('first')
+  pi.disk.writeFile(pi.files()[0].replace(/own-.*/, 'settings-0.v1'), '')
+  t.same([(await pi.reopen()).isPinned, pi.problems], [false, []])
+})
+
+t.test('a read during the deletion of its segment finds no damage', async (t) => {
+  const pi = new Machine()
+  const store = await pi.open({ bytesMax: 65_536 })
+  pi.afterRemoval = () => store.read(store.logs()[0].id, 1, 1_000)
+  await pi.append(...texts(20, 4_000))
+  t.same([countIn(pi) < 20, pi.problems], [true, []])
+})

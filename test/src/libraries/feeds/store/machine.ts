@@ -22,6 +22,8 @@ export class Machine {
   calls = []
   /** Is called with the name and the arguments before each of these calls and each read, and may throw. */
   intercept = (..._) => {}
+  /** Is awaited when a file is deleted, before the store hears of that. */
+  afterRemoval = (): unknown => undefined
 
   constructor(seed = 1) {
     this.simulation = new Simulation({ seed })
@@ -40,7 +42,8 @@ export class Machine {
   /** Opens the store as `this.store`. */
   async open({ name = 'farm', ...options } = {}) {
     const { lyre } = this
-    const disk = { ...lyre.disk, open: (...args) => this.#openFile(lyre.disk, args) }
+    const rm = (...args) => lyre.disk.rm(...args).then(() => this.afterRemoval())
+    const disk = { ...lyre.disk, rm, open: (...args) => this.#openFile(lyre.disk, args) }
     const node = {
       name: lyre.name,
       clock: lyre.clock,
@@ -113,7 +116,7 @@ export class Machine {
   files() {
     return this.disk
       .paths()
-      .filter((path) => /^\/state\/feeds\/.*\/(?!tips|settings)[^/]*$/.test(path))
+      .filter((path) => /^\/state\/feeds\/.*\/(?!tips|settings|has-)[^/]*$/.test(path))
   }
 
   bytes() {
