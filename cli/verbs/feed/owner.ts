@@ -2,7 +2,7 @@
 // and a program may choose a name of the same form, so the state folder records them.
 
 import { createHash } from 'node:crypto'
-import type { Lyre } from '../../../src/index.ts'
+import { type Lyre, saveFile } from '../../../src/index.ts'
 import type { Feed } from '../../../src/libraries/feeds/index.ts'
 
 /**
@@ -24,9 +24,7 @@ export async function claimPosition(lyre: Lyre, feed: Feed): Promise<string | un
   if (names.includes(name)) return undefined
   try {
     // The position has the former name until it is saved.
-    const path = await findFile()
-    await disk.writeFile(path, `${readerName}\n${name}\n`, { flush: true })
-    await disk.sync(disk.path.dirname(path))
+    await saveFile(disk, await findFile(), `${readerName}\n${name}\n`)
   } catch {
     // A full disk must not stop the reader. Without the file, a call after a rename only looks, and says so.
   }

@@ -1,5 +1,6 @@
 /** `lyre feed`. */
 
+import { readdirSync, readFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import os from 'node:os'
 import { PassThrough, Writable } from 'node:stream'
@@ -12,8 +13,8 @@ import { callCommand, lyre, network } from '../../support/command.ts'
 
 const STATE = ['--state', '/state']
 
-function simulate(t) {
-  const simulation = new Simulation({ seed: 1 })
+function simulate(t, seed = 1) {
+  const simulation = new Simulation({ seed })
   t.teardown(() => simulation.stop())
   /** The simulation, with all new nodes on one machine. */
   const on = (machine) => ({
@@ -263,4 +264,19 @@ t.test('read without --name tells a default name from a chosen one with @', asyn
   await read('cron')
   restore()
   t.same([valuesOf(await read('cron')), valuesOf(await read('cron'))], [['2'], ['3']])
+})
+
+t.test('read without --name goes on with the sample of its position', async (t) => {
+  // With the seed of the sample, the writer would have the same origin.
+  const { simulation, on, open } = simulate(t, 2)
+  const sample = new URL('../../fixtures/samples/feed-command/', import.meta.url)
+  for (const name of readdirSync(sample, { recursive: true, encoding: 'utf8' })) {
+    const path = name.replaceAll('\\', '/')
+    if (!path.includes('.')) continue
+    simulation.disk('cron').writeFile(`/state/${path}`, readFileSync(new URL(path, sample)))
+  }
+  await open('other', {}, ['new'])
+  const args = ['feed', 'read', 'farm', '--count', '1', ...STATE]
+  const result = await lyre(args, { simulation: on('cron') })
+  t.same([valuesOf(result), result.errors], [['new'], ''])
 })
