@@ -57,3 +57,8 @@ export function batchFrom(batch: Batch, from: number): Batch {
   if (from <= batch.first) return batch
   return { ...batch, first: from, entries: batch.entries.slice(from - batch.first) }
 }
+
+/** Whether the age of a batch proves that it was appended before an instant (feeds.md 4.9). Ages are whole milliseconds. */
+export function isOlder({ age }: Batch, arrivedAt: number, instant: number): boolean {
+  return arrivedAt - age.ms + 1 < instant
+}

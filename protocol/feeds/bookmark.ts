@@ -73,13 +73,15 @@ export class Bookmark {
   }
 }
 
-function partOf({ name, skipped, origins }: SavedPart): Part {
+function partOf({ name, skipped, origins, transient }: SavedPart): Part {
   const copied = origins.map(
     ([origin, trails]) => [origin, trails.map((it) => ({ ...it }))] as const,
   )
-  return { name, position: new Position(copied), skipped: skipped && new Set(skipped) }
+  return { name, position: new Position(copied, transient), skipped: skipped && new Set(skipped) }
 }
 
 function savedOf({ name, position, skipped }: Part): SavedPart {
-  return { name, skipped: skipped && [...skipped], origins: position.all() }
+  const { transient } = position
+  const part = { name, skipped: skipped && [...skipped], origins: position.all() }
+  return transient.length > 0 ? { ...part, transient } : part
 }

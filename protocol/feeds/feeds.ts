@@ -73,6 +73,8 @@ export interface Hello {
   readonly partBytesMax: number
   readonly isReader: boolean
   readonly isKeeper: boolean
+  /** Whether the node keeps the feed in memory. */
+  readonly isTransient?: boolean
 }
 
 /** Logs that are new or have changed, and the ids of those that are gone. */
@@ -127,7 +129,9 @@ export function encodeFeedMessage(message: FeedMessage): Uint8Array {
   const writer = new Writer().u8(TYPES.indexOf(message.type) + 1)
   switch (message.type) {
     case 'hello':
-      writer.u8(Number(message.isReader) | (Number(message.isKeeper) << 1))
+      writer.u8(
+        Number(message.isReader) | (Number(message.isKeeper) << 1) | (message.isTransient ? 4 : 0),
+      )
       writeNumber(writer, message.partBytesMax)
       break
     case 'have':
@@ -167,7 +171,8 @@ export function decodeFeedMessage(bytes: Uint8Array): FeedMessage | undefined {
     case 'hello': {
       const roles = reader.u8()
       const [isReader, isKeeper] = [(roles & 1) > 0, (roles & 2) > 0]
-      return { type, isReader, isKeeper, partBytesMax: readNumber(reader) }
+      const hello = { type, isReader, isKeeper, partBytesMax: readNumber(reader) }
+      return roles & 4 ? { ...hello, isTransient: true } : hello
     }
     case 'have': {
       const logs = readList(reader, HAVE_LOGS_MAX, readLog)

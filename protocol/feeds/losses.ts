@@ -27,7 +27,23 @@ export class Losses {
   #copies = new WeakMap<StoredLog, HeldLog>()
   /** The damage of own logs that is declared. It stays so when a keeper leaves. */
   #lost = new Map<string, readonly Range[]>()
-  #withheldUntil = NEVER
+  #isWithholding = false
+  #waitEndsAt: number
+  readonly #changed: () => void
+
+  /**
+   * @param waitEndsAt as an earlier opening has left it.
+   * @param changed called when `waitEndsAt` has changed.
+   */
+  constructor(waitEndsAt = NEVER, changed: () => void = () => {}) {
+    this.#waitEndsAt = waitEndsAt
+    this.#changed = changed
+  }
+
+  /** When the writer gives up its absent keepers. It has to be saved, because a writer may run for only seconds at a time. */
+  get waitEndsAt(): number {
+    return this.#waitEndsAt
+  }
 
   /** The keepers that this node has met. */
   get keepers(): string[] {
@@ -43,7 +59,9 @@ export class Losses {
   handleKeeper(keeper: string, peer?: Uuid): boolean {
     const isNew = !this.#known.has(keeper)
     this.#known.set(keeper, true)
-    if (peer !== undefined) this.#present.set(peer, keeper)
+    if (peer === undefined) return isNew
+    this.#present.set(peer, keeper)
+    if (this.#absent.length === 0) this.#waitUntil(NEVER)
     return isNew
   }
 
@@ -70,19 +88,38 @@ export class Losses {
 
   /** When describe() changes by itself. */
   pollTimeout(): number {
-    return this.#withheldUntil
+    return this.#isWithholding ? this.#waitEndsAt : NEVER
+  }
+
+  /** The damaged numbers of an own log that are not declared. Readers wait in front of them. */
+  withheldIn({ id, damaged }: StoredLog): Range[] {
+    return subtract(damaged, this.#lost.get(id) ?? [])
+  }
+
+  get #absent(): string[] {
+    const present = new Set(this.#present.values())
+    return this.keepers.filter((keeper) => !present.has(keeper))
   }
 
   /** An absent keeper may have what is damaged here (feeds.md 5.3). */
   #declareDamage(own: readonly StoredLog[], now: number): void {
-    const isNew = ({ id, damaged }: StoredLog) => subtract(damaged, this.#lost.get(id) ?? []).length
-    if (own.some(isNew)) {
-      const present = new Set(this.#present.values())
-      this.#withheldUntil = Math.min(this.#withheldUntil, now + DAMAGE_MS)
-      if (now < this.#withheldUntil && this.keepers.some((keeper) => !present.has(keeper))) return
-      this.#lost = new Map(own.map(({ id, damaged }) => [id, damaged]))
+    this.#isWithholding = false
+    if (own.every((log) => this.withheldIn(log).length === 0)) return
+    const absent = this.#absent
+    if (absent.length > 0 && now < this.#waitEndsAt) {
+      this.#isWithholding = true
+      this.#waitUntil(Math.min(this.#waitEndsAt, now + DAMAGE_MS))
+      return
     }
-    this.#withheldUntil = NEVER
+    for (const keeper of absent) this.#known.delete(keeper)
+    this.#lost = new Map(own.map(({ id, damaged }) => [id, damaged]))
+    this.#waitUntil(NEVER)
+  }
+
+  #waitUntil(at: number): void {
+    if (at === this.#waitEndsAt) return
+    this.#waitEndsAt = at
+    this.#changed()
   }
 
   #describeOwn(log: StoredLog, own: readonly StoredLog[]): HeldLog {

@@ -32,16 +32,41 @@ type OpenTrail = { -readonly [Field in keyof Trail]: Trail[Field] }
 /** Notes that numbers are finished. @param isPassed whether the handler has not got them. */
 export type Finish = (range: Range, isPassed: boolean) => void
 
+/** What a full position needs of its reader. */
+export interface PositionWatcher {
+  /** Whether a present node holds entries of the origin. */
+  readonly isPresent: (origin: string) => boolean
+  /** The position has forgotten an origin whose entries may come again. */
+  readonly onDrop: (origin: string) => void
+}
+
 /** The trails of a reader. Forgetting one can repeat entries, and never loses one. */
 export class Position {
+  watcher: PositionWatcher | undefined
   /** Origins and their trails are in the order of their last use. */
   readonly #trails = new Map<string, OpenTrail[]>()
   readonly #weights = new Map<string, number>()
   readonly #changed = new Set<string>()
+  readonly #transient: Set<string>
   #weight = 0
 
-  constructor(saved: Iterable<readonly [string, readonly Trail[]]> = []) {
+  constructor(
+    saved: Iterable<readonly [string, readonly Trail[]]> = [],
+    transient: Iterable<string> = [],
+  ) {
+    this.#transient = new Set(transient)
     for (const [origin, trails] of saved) this.#put(origin, [...trails])
+  }
+
+  /** The origins whose writers have no disk, oldest first. */
+  get transient(): string[] {
+    return [...this.#transient]
+  }
+
+  /** The writer of an open origin has no disk, so the origin ends when the writer closes its feed. */
+  handleTransient(origin: string): void {
+    this.#transient.delete(origin)
+    this.#transient.add(origin)
   }
 
   /** The trails of an origin as they are now. */
@@ -139,10 +164,21 @@ export class Position {
     this.#trails.set(origin, trails)
     this.#weights.set(origin, weightOf(trails))
     this.#weight += weightOf(trails)
-    for (const oldest of this.#trails.keys()) {
-      if (this.#weight <= POSITION_WEIGHT_MAX) break
-      this.#forget(oldest)
+    while (this.#weight > POSITION_WEIGHT_MAX) this.#makeRoom(origin)
+  }
+
+  /** Forgets the origin that is least likely to come again (feeds.md 4.10). */
+  #makeRoom(spared: string): void {
+    const findAbsent = (origins: Iterable<string>): string | undefined => {
+      for (const it of origins) if (it !== spared && !this.watcher?.isPresent(it)) return it
+      return undefined
     }
+    const ended = findAbsent(this.#transient)
+    const origin =
+      ended ?? findAbsent(this.#trails.keys()) ?? (this.#trails.keys().next().value as string)
+    this.#forget(origin)
+    this.#transient.delete(origin)
+    if (ended === undefined) this.watcher?.onDrop(origin)
   }
 
   #forget(origin: string): void {

@@ -2,8 +2,9 @@
 // Spec: feeds.md.
 
 import type { Uuid } from '../base/bytes.ts'
+import { RecentMap } from '../base/recent-map.ts'
 import { NEVER } from '../base/time.ts'
-import { type Batch, markOf } from './batch.ts'
+import { type Batch, isOlder, markOf } from './batch.ts'
 import { Deliveries, type Delivery } from './deliveries.ts'
 import { type Answer, CREDIT_BYTES, type Have, type Want } from './feeds.ts'
 import { gapOf, missingOf } from './gaps.ts'
@@ -23,6 +24,9 @@ const RETRY_MS = 1_000
 /** After so many useless answers, a holder no longer holds back a gap. */
 const FAILURES_MAX = 3
 const FETCHES_MAX = 8
+/** A holder that pauses for longer no longer keeps a reader busy. A dead one has expired by then. */
+const PAUSE_MS = 60_000
+const LEFT_MAX = 256
 
 /** What a puller needs of its reader or keeper. */
 export interface PullerOptions {
@@ -39,6 +43,8 @@ export interface PullerOptions {
   readonly orderWaitMs?: number | undefined
   /** An entry that the puller has to find before it fetches anything (feeds.md 4.8). */
   readonly sought?: Sought | undefined
+  /** The reader passes older entries, and all numbers below them (feeds.md 4.9). */
+  readonly startAt?: number
 }
 
 /** An entry by its id. */
@@ -73,6 +79,10 @@ export class Puller {
   readonly #warnAt = new Map<string, number>()
   /** Until when an origin with missing entries keeps its order. */
   readonly #orderedUntil = new Map<string, number>()
+  /** The present origins that have shown an entry from after `startAt`. */
+  readonly #begun = new Set<string>()
+  /** By origin, a log whose holder has left before it was read. */
+  readonly #left = new RecentMap<string, RemoteLog>(LEFT_MAX)
   readonly #effects: PullerEffect[] = []
   #nextId: number
   #sought: Sought | undefined
@@ -91,11 +101,19 @@ export class Puller {
     return held.some(({ remote }) => remote.log.isOwn) ? 'writer' : 'holder'
   }
 
+  /** Whether a present holder has a log of the origin. */
+  isPresent(origin: string): boolean {
+    return this.#sources.of(origin).length > 0
+  }
+
   /** @returns false if logs were refused. */
   handleHave(peer: Uuid, { logs, removed }: Have, now: number): boolean {
     for (const id of removed) this.#remove(this.#sources.find(peer, id), now)
     const taken = logs.filter((log) => this.#sources.put(peer, log, now))
-    for (const { origin } of taken) this.#due.add(origin)
+    for (const { origin, isOwn } of taken) {
+      this.#due.add(origin)
+      if (isOwn) this.#left.delete(origin)
+    }
     return taken.length === logs.length
   }
 
@@ -172,14 +190,28 @@ export class Puller {
       const until = this.#orderedUntil.get(origin) ?? NEVER
       return this.#sources.of(origin).some((source) => {
         const { remote } = source
-        const isWaiting = remote.isInGrace(now) || (until !== NEVER && now < until)
+        const isOwing =
+          isAwaited(source, now, PAUSE_MS) ||
+          (now < source.retryAt && source.failures < FAILURES_MAX)
+        const isWaiting = isOwing || remote.isInGrace(now) || (until !== NEVER && now < until)
         return isAwaited(source, now) || (isWaiting && remote.unread.length > 0)
       })
     })
   }
 
-  /** Warns of all missing entries with the next effects. */
+  /** Warns of all entries that it knows of and has not got, with the next effects. */
   warnNow(now: number): void {
+    for (const origin of new Set([...this.#sources.origins, ...this.#left.keys()])) {
+      if (this.#warnAt.has(origin)) continue
+      const present = this.#sources.of(origin).map(({ remote }) => remote)
+      for (const remote of present.concat(this.#left.get(origin) ?? [])) {
+        remote.compare(this.#options.trailsOf(origin))
+        const count = missingOf(remote, [])
+        if (count === 0) continue
+        this.#effects.push({ type: 'missing', writer: remote.log.writer, count })
+        break
+      }
+    }
     for (const [origin, at] of this.#warnAt) {
       if (at === NEVER) continue
       this.#warnAt.set(origin, now)
@@ -204,7 +236,19 @@ export class Puller {
       now - measuredAt > LATE_MS &&
       (question.kind === 'follow' || batches.some(isUrgent))
     if (source.wasLate || this.#deliveries.isFull) return
-    this.#add({ remote: source.remote, batches, measuredAt, arrivedAt: now })
+    const [{ remote }, batch] = [source, batches[0] as Batch]
+    const { origin } = remote.log
+    if (this.#isPassing(origin) && !isOlder(batch, now, this.#options.startAt as number)) {
+      // The numbers below may be new too, so the order holds from here on.
+      this.#begun.add(origin)
+      if (rangeAt(remote.unread, batch.first - 1)) return
+    }
+    this.#add({ remote, batches, measuredAt, arrivedAt: now })
+  }
+
+  /** Whether the reader looks behind holes, because an old entry there shows that they do not concern it. */
+  #isPassing(origin: string): boolean {
+    return Number.isFinite(this.#options.startAt) && !this.#begun.has(origin)
   }
 
   #add(arrival: Arrival): void {
@@ -243,7 +287,8 @@ export class Puller {
       this.#anchor(source)
       if (question !== undefined && question.kind !== 'follow') continue
       if (now < source.retryAt || waiting.some((delivery) => delivery.remote === remote)) continue
-      const step = remote.next(trails, this.#isOrdered(origin, now), now)
+      const isPassing = this.#isPassing(origin) && remote.open.length > 0
+      const step = remote.next(trails, this.#isOrdered(origin, now) && !isPassing, now)
       if (step?.kind === 'fetch') {
         const lead = best ? best.step.from - step.from : 1
         if ((lead || this.#rank(source) - this.#rank(best?.source as Source)) > 0) {
@@ -273,7 +318,8 @@ export class Puller {
     now: number,
   ): void {
     const answering = answeringOf(sources)
-    for (const { remote } of this.#options.isKeeper ? [] : sources) {
+    const hasGaps = !this.#options.isKeeper && !(best && this.#isPassing(origin))
+    for (const { remote } of hasGaps ? sources : []) {
       if (remote.isInGrace(now)) continue
       const gap = gapOf(remote, answering, this.#isOrdered(origin, now))
       if (gap === undefined || gap.first > (best?.step.from ?? NEVER)) continue
@@ -348,7 +394,11 @@ export class Puller {
     if (source === undefined) return
     this.#withdraw(source)
     this.#sources.remove(source, now)
-    this.#makeRoom(source.remote.log.origin)
+    const { remote } = source
+    const { origin } = remote.log
+    if (!this.isPresent(origin)) this.#begun.delete(origin)
+    if (!this.#options.isKeeper && missingOf(remote, []) > 0) this.#left.set(origin, remote)
+    this.#makeRoom(origin)
   }
 
   /** Something of an origin has ended. Origins that waited for room come first. */
@@ -360,8 +410,8 @@ export class Puller {
 }
 
 /** Whether the holder owes an answer, and may still give it soon. */
-function isAwaited({ question }: Source, now: number): boolean {
-  return question !== undefined && question.kind !== 'follow' && now < question.askedAt + STALL_MS
+function isAwaited({ question }: Source, now: number, withinMs = STALL_MS): boolean {
+  return question !== undefined && question.kind !== 'follow' && now < question.askedAt + withinMs
 }
 
 function answeringOf(sources: readonly Source[]): Source['remote'][] {

@@ -22,6 +22,12 @@ export interface Step {
   readonly from: number
 }
 
+/** How long a reader lets keepers enter, and the lost numbers for which that time has begun. */
+export interface Grace {
+  readonly endsAt: number
+  readonly lost: readonly Range[]
+}
+
 /** One log of a holder, compared with the trails of a puller. */
 export class RemoteLog {
   #log: HeldLog
@@ -32,13 +38,13 @@ export class RemoteLog {
   /** It only grows, so that a present log is read once even if the position forgets it. */
   #finished: readonly Range[] = []
   #presumed: readonly Range[] = []
-  #graceEndsAt: number
+  #grace: Grace
   readonly #doubtEndsAt: number
 
-  constructor(log: HeldLog, now: number, graceEndsAt = now + GRACE_MS) {
+  constructor(log: HeldLog, now: number, grace?: Grace) {
     this.#log = log
     this.#marks = log.marks
-    this.#graceEndsAt = graceEndsAt
+    this.#grace = grace ?? { endsAt: now + GRACE_MS, lost: log.lost }
     this.#doubtEndsAt = log.isOwn ? now : now + DOUBT_MS
   }
 
@@ -72,24 +78,27 @@ export class RemoteLog {
     return subtract(upTo(tipOf(this.#marks)), this.#presumed)
   }
 
-  get graceEndsAt(): number {
-    return this.#graceEndsAt
+  get grace(): Grace {
+    return this.#grace
   }
 
   /** Whether keepers may still enter that have what this log lacks. */
   isInGrace(now: number): boolean {
-    return now < this.#graceEndsAt
+    return now < this.#grace.endsAt
   }
 
   /** The instants at which next() can change by itself. */
   get deadlines(): number[] {
     const isDoubted = intersect(this.open, this.#presumed).length > 0
     const hasHoles = subtract(upTo(tipOf(this.#marks)), this.#finished).length > 0
-    return [...(hasHoles ? [this.#graceEndsAt] : []), ...(isDoubted ? [this.#doubtEndsAt] : [])]
+    return [...(hasHoles ? [this.#grace.endsAt] : []), ...(isDoubted ? [this.#doubtEndsAt] : [])]
   }
 
   handleHave(log: HeldLog, now: number): void {
-    if (subtract(log.lost, this.#log.lost).length > 0) this.#graceEndsAt = now + GRACE_MS
+    // A writer finds its damage again after each start.
+    const lost = unite([...this.#grace.lost, ...log.lost]).slice(-RANGES_MAX)
+    const isNews = subtract(subtract(log.lost, this.#log.lost), this.#grace.lost).length > 0
+    if (isNews) this.#grace = { endsAt: now + GRACE_MS, lost }
     this.#describe(log)
   }
 

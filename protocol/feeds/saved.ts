@@ -29,7 +29,7 @@ import type { Trail } from './history.ts'
 const VERSION = 1
 const RULE = 'feeds.md 8.1'
 const ITEMS_MAX = 65_536
-const [HAS_START, IS_FORGOTTEN] = [1, 2]
+const [HAS_START, IS_FORGOTTEN, HAS_TRANSIENT] = [1, 2, 4]
 
 /** What a folder has finished under one name. */
 export interface SavedPart {
@@ -38,6 +38,8 @@ export interface SavedPart {
   /** The nodes whose entries it has skipped. Undefined if they are unknown. */
   readonly skipped: readonly string[] | undefined
   readonly origins: readonly (readonly [string, readonly Trail[]])[]
+  /** The origins whose writers have no disk. */
+  readonly transient?: readonly string[]
 }
 
 /** The position of a reader on the disk. */
@@ -54,6 +56,8 @@ export interface SavedPeers {
   readonly keepers: readonly string[]
   readonly words: readonly HeldLog[]
   readonly receipts: readonly Receipt[]
+  /** See `Losses.waitEndsAt`. It is a time of the folder. */
+  readonly waitEndsAt?: number | undefined
 }
 
 /** Encodes a position. Earlier versions read its first part, and ignore the rest. */
@@ -62,8 +66,11 @@ export function encodePosition({ parts, start, isForgotten }: SavedPosition): Ui
   writePart(writer, parts[0] as SavedPart)
   writeList(writer, parts.slice(1), writePart)
   for (const { skipped = [] } of parts) writeList(writer, skipped, (_, name) => writer.text1(name))
-  writer.u8((start ? HAS_START : 0) | (isForgotten ? IS_FORGOTTEN : 0))
+  const hasTransient = parts.some(({ transient = [] }) => transient.length > 0)
+  const flags = (start ? HAS_START : 0) | (isForgotten ? IS_FORGOTTEN : 0)
+  writer.u8(flags | (hasTransient ? HAS_TRANSIENT : 0))
   if (start !== undefined) writeNumber(writer.text1(start.boot), start.uptime)
+  if (hasTransient) for (const { transient = [] } of parts) writeList(writer, transient, writeName)
   return writer.finish()
 }
 
@@ -79,7 +86,9 @@ export function decodePosition(bytes: Uint8Array): SavedPosition {
   const flags = reader.u8()
   const start =
     flags & HAS_START ? { boot: readText(reader), uptime: readNumber(reader) } : undefined
-  return { parts, start, isForgotten: (flags & IS_FORGOTTEN) > 0 }
+  const withTransient = (part: SavedPart): SavedPart =>
+    flags & HAS_TRANSIENT ? { ...part, transient: readList(reader, ITEMS_MAX, readName) } : part
+  return { parts: parts.map(withTransient), start, isForgotten: (flags & IS_FORGOTTEN) > 0 }
 }
 
 function writePart(writer: Writer, { name, skipped, origins }: SavedPart): void {
@@ -108,15 +117,16 @@ export function encodePeers(peers: SavedPeers, spareBytesMax: number): Uint8Arra
   }
   const kept = new Set(transient)
   const receipts = peers.receipts.filter((it) => !it.isTransient || kept.has(it))
-  return writePeers({ keepers: peers.keepers, words, receipts }).finish()
+  return writePeers({ ...peers, words, receipts }).finish()
 }
 
-function writePeers({ keepers, words, receipts }: SavedPeers): Writer {
+function writePeers({ keepers, words, receipts, waitEndsAt }: SavedPeers): Writer {
   const writer = new Writer().u8(VERSION)
   writeList(writer, keepers, (_, keeper) => writer.text1(keeper))
   writeList(writer, words, writeLog)
   writeList(writer, receipts, writeReceipt)
   writeReceiptTails(writer, receipts)
+  if (waitEndsAt !== undefined) writeNumber(writer, waitEndsAt)
   return writer
 }
 
@@ -126,7 +136,8 @@ export function decodePeers(bytes: Uint8Array): SavedPeers {
   const keepers = readList(reader, ITEMS_MAX, readText)
   const words = readList(reader, ITEMS_MAX, readLog)
   const receipts = readList(reader, ITEMS_MAX, readReceipt)
-  return { keepers, words, receipts: readReceiptTails(reader, receipts) }
+  const peers = { keepers, words, receipts: readReceiptTails(reader, receipts) }
+  return reader.left > 0 ? { ...peers, waitEndsAt: readNumber(reader) } : peers
 }
 
 /** Begins to read a saved state. @throws WireError if it is of a later version. */

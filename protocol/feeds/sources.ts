@@ -4,7 +4,7 @@
 import type { Uuid } from '../base/bytes.ts'
 import { RecentMap } from '../base/recent-map.ts'
 import type { HeldLog } from './feeds.ts'
-import { RemoteLog, type Step } from './remote-log.ts'
+import { type Grace, RemoteLog, type Step } from './remote-log.ts'
 
 /** The most items in the logs of one holder, and of all. */
 export const HOLDER_WEIGHT_MAX = 65_536
@@ -44,7 +44,7 @@ export class Sources {
   readonly #holders = new Map<Uuid, Holder>()
   readonly #origins = new Map<string, Set<Source>>()
   /** By origin, the grace that a holder cut short by leaving. It goes on, or a cron job would never stay long enough. */
-  readonly #graces = new RecentMap<string, number>(GRACES_MAX)
+  readonly #graces = new RecentMap<string, Grace>(GRACES_MAX)
   #weight = 0
 
   of(origin: string): Source[] {
@@ -96,7 +96,7 @@ export class Sources {
 
   remove(source: Source, now: number): void {
     const { id, origin } = source.remote.log
-    if (source.remote.isInGrace(now)) this.#graces.set(origin, source.remote.graceEndsAt)
+    if (source.remote.isInGrace(now)) this.#graces.set(origin, source.remote.grace)
     else this.#graces.delete(origin)
     const holder = this.#holders.get(source.peer) as Holder
     const siblings = this.#origins.get(origin) as Set<Source>

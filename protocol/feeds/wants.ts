@@ -6,7 +6,7 @@ import { RecentMap } from '../base/recent-map.ts'
 import type { HeldLog, Receipt, Want } from './feeds.ts'
 import { RANGES_MAX } from './fields.ts'
 import { finishedIn, handledIn, upTo } from './history.ts'
-import { type Range, rangeAt, subtract, unite } from './ranges.ts'
+import { coarsen, type Range, rangeAt, subtract, unite } from './ranges.ts'
 
 const PROGRESS_MAX = 1_024
 const KEEPERS_MAX = 256
@@ -73,12 +73,16 @@ export class Progress {
   /** Only the latest WANT of a keeper counts, because it may delete what it had. */
   readonly #kept = new RecentMap<string, Share & { log: string; name: string }>(KEEPERS_MAX)
 
+  /** For each log: what any puller has ever had. */
+  readonly #taken = new RecentMap<string, readonly Range[]>(PROGRESS_MAX)
+
   /** @param name of the peer that sent the WANT. */
   handleWant(peer: Uuid, name: string, want: Want): void {
     const { log, from, credit, isKeeper, held = upTo(from - 1) } = want
     if (credit === 0) return
     const puller = `${log} ${peer} ${isKeeper}`
     this.#asked.set(puller, Math.max(from - 1, this.#asked.get(puller) ?? 0))
+    this.#taken.set(log, coarsen(unite([...(this.#taken.get(log) ?? []), ...held]), RANGES_MAX))
     const reached = held.length > 0 ? from - 1 : 0
     if (isKeeper) {
       this.#kept.set(puller, { log, name, reached, held })
@@ -118,6 +122,16 @@ export class Progress {
     const reached = Math.max(0, ...shares.map((share) => share.reached))
     const [missing] = subtract(needed, unite(shares.flatMap(({ held }) => held)))
     return missing === undefined ? reached : Math.min(reached, missing.first - 1)
+  }
+
+  /** Those of some numbers that no puller has ever had (feeds.md 7.12). @param receipts those of other nodes. */
+  untakenIn(
+    { id, marks }: Pick<HeldLog, 'id' | 'marks'>,
+    numbers: readonly Range[],
+    receipts: readonly Receipt[],
+  ): Range[] {
+    const handled = receipts.flatMap(({ trails }) => handledIn(trails, marks))
+    return subtract(numbers, unite([...(this.#taken.get(id) ?? []), ...handled]))
   }
 
   /** The name of a keeper that has fetched a number, and no longer has it. */

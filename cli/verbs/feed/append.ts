@@ -69,8 +69,8 @@ Examples:
   vmstat 5 | lyre feed append load - --state server --sync 30s
   lyre feed append farm open --peer valve --expires 10m --confirm --state panel
 
-Exit codes: 0: all is stored; 1: an entry is not stored, or not confirmed;
-2: wrong usage.`,
+Exit codes: 0: all is stored; 1: an entry is not stored, not confirmed, or was
+deleted before it left; 2: wrong usage.`,
   )
   verb.performs(appendValues)
 }
@@ -97,8 +97,13 @@ async function appendValues(
       let isWhole = true
       if (word === '-') isWhole = await appendLines(linesOf(surroundings, signal), append, visit)
       else await append(word)
-      const isFetched = await handOver(feed, visit, timeoutMs, memory)
+      const outcome = await handOver(feed, visit, timeoutMs, memory)
+      const isFetched = outcome === true
       tell({ reply: 'fetched', feed: name, isFetched })
+      if (outcome instanceof DeliveryError) {
+        complain(outcome.message)
+        return 1
+      }
       if (!isFetched && memory) {
         complain('no reader or keeper has fetched the entries, and --memory does not keep them')
         return 1
@@ -225,13 +230,16 @@ async function appendLines(
   return isWhole
 }
 
-/** Waits until the entries have left. @returns false if the time is up, a signal has arrived, or another call takes over. */
+/**
+ * Waits until the entries have left.
+ * @returns false if the time is up, a signal has arrived, or another call takes over; the error if entries were deleted first.
+ */
 async function handOver(
   feed: Feed,
   visit: Visit,
   timeoutMs: number,
   isInMemory = false,
-): Promise<boolean> {
+): Promise<boolean | DeliveryError> {
   const { lyre, network } = visit
   const leaving = new AbortController()
   const signal = AbortSignal.any([visit.signal, leaving.signal])
@@ -244,6 +252,7 @@ async function handOver(
     ])
     return true
   } catch (error) {
+    if (error instanceof DeliveryError) return error
     if (error instanceof TimeoutError || error === signal.reason) return false
     throw error
   } finally {

@@ -5,7 +5,13 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { tipOf, upTo, withMarks } from '../../../protocol/feeds/history.ts'
 import type { Mark } from '../../../protocol/feeds/marks.ts'
-import { intersect, type Range, rangeAt } from '../../../protocol/feeds/ranges.ts'
+import {
+  countOf,
+  intersect,
+  type Range,
+  rangeAt,
+  subtract,
+} from '../../../protocol/feeds/ranges.ts'
 import { decidedIn, outcomeOf } from '../../../protocol/feeds/receipts.ts'
 import type { Progress } from '../../../protocol/feeds/wants.ts'
 import { Alarm, captureSite, type Waiters, withSite } from '../kit.ts'
@@ -51,6 +57,8 @@ export class Confirmations {
   readonly #fetchedUpTo = new Map<string, number>()
   /** The first number since the feed was opened. */
   #firstAppended = Number.POSITIVE_INFINITY
+  /** The entries since the last fetched() that has come to a result, and the epoch of the newest. */
+  #unjudged: Mark | undefined
 
   constructor(context: FeedContext, progress: Progress, waiters: Waiters) {
     this.#context = context
@@ -62,7 +70,8 @@ export class Confirmations {
     })
   }
 
-  handleAppend({ number, to }: EntryId): void {
+  handleAppend({ epoch, number, to }: EntryId): void {
+    this.#unjudged = { epoch, first: this.#unjudged?.first ?? number, last: number }
     this.#firstAppended = Math.min(this.#firstAppended, number)
     if (to === undefined || to === this.#context.links.self.name) return
     this.#addressed.set(to, { first: this.#addressed.get(to)?.first ?? number, last: number })
@@ -72,6 +81,7 @@ export class Confirmations {
   async fetched({ signal, timeoutMs = NEVER }: FeedWaitOptions, appends: Promise<unknown>) {
     const site = captureSite()
     await appends
+    const appended = this.#unjudged
     const goals = this.#ownLogs().flatMap(({ id, since, marks, ranges }) => {
       const tip = tipOf(marks)
       const addressed = [...this.#addressed]
@@ -100,6 +110,22 @@ export class Confirmations {
     for (const { logId, number } of goals) {
       this.#fetchedUpTo.set(logId, Math.max(number, this.#fetchedUpTo.get(logId) ?? 0))
     }
+    const count = appended === undefined ? 0 : this.#judge(appended)
+    if (count === 0) return
+    const text = `${count} entries of the feed ${feed} were deleted or damaged before another node got them: raise bytesMax (--max) or keepMs (--keep), or add a keeper`
+    throw withSite(new DeliveryError(text), site)
+  }
+
+  /** @returns how many of these entries are gone, although no other node has got them (feeds.md 7.12). */
+  #judge(appended: Mark): number {
+    const { ledger } = this.#context
+    const newest = this.#unjudged as Mark
+    this.#unjudged = { ...newest, first: Math.max(newest.first, appended.last + 1) }
+    const log = this.#ownLogs().find(({ marks }) => marks.some((it) => it.epoch === appended.epoch))
+    if (log === undefined || appended.first > appended.last) return 0
+    const receipts = ledger.receipts.of(log.origin, undefined).filter((it) => !ledger.isOwn(it))
+    const gone = subtract([{ first: appended.first, last: appended.last }], log.ranges)
+    return countOf(this.#progress.untakenIn(log, gone, receipts))
   }
 
   /** The number up to which other nodes have fetched a log (feeds.md 7.10). */
@@ -110,7 +136,10 @@ export class Confirmations {
     const known = this.#fetchedUpTo.get(logId) ?? 0
     const last = tipOf(log.marks)
     const addressed = to === undefined ? undefined : this.#addressed.get(to)
-    const first = Math.max(known + 1, Math.min(last, addressed?.first ?? this.#firstAppended))
+    // A reader that goes on with a later epoch still lacks the entries behind damage.
+    const held = to === undefined ? ledger.losses.withheldIn(log)[0]?.first : undefined
+    const own = addressed?.first ?? this.#firstAppended
+    const first = Math.max(known + 1, Math.min(last, own, held ?? last))
     const needed = first > last ? [] : intersect(log.ranges, [{ first, last }])
     const receipts = ledger.receipts
       .of(log.origin, to)

@@ -32,14 +32,14 @@ export class Exchange {
     const { lyre } = scope
     const { clock } = lyre
     const ledger = new Ledger(base, saved)
-    const links = new Links(scope, base.reports, {
+    const links = new Links(scope, base.reports, base.settings.memory, {
       message: (member, message) => this.#handleMessage(member, message),
       exit: (uuid) => this.#handleExit(uuid),
       free: (uuid) => this.holder.tell([uuid]),
     })
     this.context = { ...base, clock, random: () => lyre.random(), ledger, links }
     this.#changed = changed
-    this.holder = new Holder(this.context, (peer, origin) => {
+    this.holder = new Holder(this.context, changed, (peer, origin) => {
       const [pulling] = this.#pullings
       if (peer === lyre.uuid || pulling === undefined) return undefined
       // Each peer may begin to write.

@@ -23,7 +23,8 @@ export class Holder {
   /** Peers for which the store is being read. One answer at a time bounds the memory. */
   readonly #serving = new Set<Uuid>()
 
-  constructor(context: FeedContext, roleOf: AnnouncerOptions['roleOf']) {
+  /** @param declared called when the wait for absent keepers has ended. */
+  constructor(context: FeedContext, declared: () => void, roleOf: AnnouncerOptions['roleOf']) {
     const { scope, clock, store, links, ledger, settings } = context
     this.#context = context
     this.#wants = new Wants((id) => this.#tipOf(id))
@@ -40,6 +41,7 @@ export class Holder {
       if (clock.now() >= losses.pollTimeout()) {
         losses.describe(store.logs(), clock.now())
         this.#announcer.tellLogs()
+        declared()
       }
       this.#pace()
     })

@@ -1,6 +1,7 @@
 // Saves what a node knows of others: the receipts of readers, its keepers, and what writers have declared gone.
 // Spec: feeds.md.
 
+import { NEVER } from '../../../protocol/base/time.ts'
 import type { Done, Have, Receipt } from '../../../protocol/feeds/feeds.ts'
 import { Losses } from '../../../protocol/feeds/losses.ts'
 import { isCalled, readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
@@ -23,7 +24,7 @@ const SPARE_BYTES_MAX = 262_144
 /** What one feed remembers of other nodes. */
 export class Ledger {
   readonly receipts = new Receipts((receipt) => this.#handleDrop(receipt))
-  readonly losses = new Losses()
+  readonly losses: Losses
   /** Called when somebody asks to forget a reader, which may be that of this folder. */
   onForget: (word: string) => void = () => {}
   /** The receipts of this node's reader, by ownKeyOf(). Its position saves them. */
@@ -33,6 +34,8 @@ export class Ledger {
   readonly #reports: Reports
   readonly #alarm: Alarm
   readonly #lyre: Lyre
+  /** The time of the folder minus clock.now(). */
+  readonly #timeOffset: number
   #roster: Roster | undefined
   #isChanged = false
 
@@ -50,6 +53,9 @@ export class Ledger {
     this.#settings = context.settings
     this.#reports = context.reports
     this.#alarm = context.scope.alarm(() => void this.save())
+    this.#timeOffset = this.#store.time - this.#lyre.clock.now()
+    const waitEndsAt = (saved?.waitEndsAt ?? NEVER) - this.#timeOffset
+    this.losses = new Losses(waitEndsAt, () => this.#saveLater(true))
     for (const keeper of saved?.keepers ?? []) this.losses.handleKeeper(keeper)
     for (const log of saved?.words ?? []) this.losses.handleLog(log)
     for (const receipt of saved?.receipts ?? []) this.receipts.put(receipt, false)
@@ -124,9 +130,10 @@ export class Ledger {
     this.#alarm.clear()
     if (!this.#isChanged) return
     this.#isChanged = false
-    const { keepers, words } = this.losses
+    const { keepers, words, waitEndsAt: at } = this.losses
+    const waitEndsAt = at === NEVER ? undefined : Math.max(0, Math.round(at + this.#timeOffset))
     const bytesMax = Math.min(SPARE_BYTES_MAX, this.#store.bytesMax / 16)
-    const state = encodePeers({ keepers, words, receipts: this.others }, bytesMax)
+    const state = encodePeers({ keepers, words, receipts: this.others, waitEndsAt }, bytesMax)
     try {
       const journal = this.#store.journal('peers')
       if (this.#settings.syncMs === 0) await journal.save(state)

@@ -29,6 +29,8 @@ export interface Member extends Pick<Hello, 'isReader' | 'isKeeper'> {
   readonly name: string
   /** See keyOf(). */
   readonly key: string
+  /** See `Hello`. */
+  readonly isTransient: boolean
 }
 
 /** What the links tell their feed. A member has said HELLO. */
@@ -63,13 +65,13 @@ export class Links {
   #self: Member
 
   /** @throws UsageError if the node is in too many groups. */
-  constructor(scope: Scope, reports: Reports, handlers: LinkHandlers) {
+  constructor(scope: Scope, reports: Reports, isTransient: boolean, handlers: LinkHandlers) {
     const { lyre } = scope
     this.#scope = scope
     this.#reports = reports
     this.#handlers = handlers
     const { uuid, name, limits } = lyre
-    this.#self = { uuid, name, key: keyOf(lyre), isReader: false, isKeeper: false }
+    this.#self = { uuid, name, key: keyOf(lyre), isReader: false, isKeeper: false, isTransient }
     const room = Math.min(limits.messageBytesMax - HEADER_BYTES_MAX, limits.queueBytesMax / 4)
     this.#partBytesMax = Math.max(PART_BYTES_MIN, Math.floor(Math.min(PART_BYTES_MAX, room)))
     this.#slowPeers = scope.slowPeers((uuid) => this.#proceed(uuid))
@@ -131,8 +133,8 @@ export class Links {
   }
 
   #greet(uuid: Uuid): void {
-    const { isReader, isKeeper } = this.#self
-    this.send(uuid, { type: 'hello', isReader, isKeeper, partBytesMax: this.#partBytesMax })
+    const [{ isReader, isKeeper, isTransient }, partBytesMax] = [this.#self, this.#partBytesMax]
+    this.send(uuid, { type: 'hello', isReader, isKeeper, isTransient, partBytesMax })
   }
 
   #write(uuid: Uuid, { parts }: Link): void {
@@ -162,8 +164,9 @@ export class Links {
       this.#reports.refuse(peer.name, error.message)
     }
     if (message?.type === 'hello') {
-      const { isReader, isKeeper, partBytesMax } = message
-      link.member = { uuid: peer.uuid, name: peer.name, key: keyOf(peer), isReader, isKeeper }
+      const { isReader, isKeeper, isTransient = false, partBytesMax } = message
+      const { uuid, name } = peer
+      link.member = { uuid, name, key: keyOf(peer), isReader, isKeeper, isTransient }
       link.partBytes = Math.max(PART_BYTES_MIN, Math.min(this.#partBytesMax, partBytesMax))
     }
     if (message && link.member) this.#handlers.message(link.member, message)

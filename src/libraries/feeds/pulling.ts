@@ -13,7 +13,7 @@ const IDS = 2 ** 40
 export class Pulling {
   readonly puller: Puller
   /** Called before the puller gets a HAVE. */
-  onHave: (have: Have) => void = () => {}
+  onHave: (have: Have, member: Member) => void = () => {}
   readonly #context: FeedContext
   readonly #alarm: Alarm
   /** The writers for which there is the problem `feed-waiting`. */
@@ -32,9 +32,10 @@ export class Pulling {
     return this.#hasEnded
   }
 
-  handleMessage({ uuid, name }: Member, message: Have | Answer): void {
+  handleMessage(member: Member, message: Have | Answer): void {
+    const { uuid, name } = member
     const now = this.#context.clock.uptime()
-    if (message.type === 'have' && !this.#hasEnded) this.onHave(message)
+    if (message.type === 'have' && !this.#hasEnded) this.onHave(message, member)
     if (message.type === 'batch') this.puller.handleAnswer(uuid, message, now)
     else if (!this.puller.handleHave(uuid, message, now)) {
       this.#context.reports.refuse(name, 'it has more logs than a node remembers')

@@ -1,12 +1,13 @@
 // One call of read(): passes entries to the handler, and notes in the position what is finished.
 // Spec: feeds.md.
 
-import type { Batch, Entry } from '../../../protocol/feeds/batch.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { type Batch, type Entry, isOlder } from '../../../protocol/feeds/batch.ts'
 import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
 import { type Delivery, runsOf } from '../../../protocol/feeds/deliveries.ts'
 import { RANGES_MAX } from '../../../protocol/feeds/fields.ts'
 import type { Gap } from '../../../protocol/feeds/gaps.ts'
-import { finishedIn, handledIn, type Trail } from '../../../protocol/feeds/history.ts'
+import { finishedIn, handledIn, type Trail, upTo } from '../../../protocol/feeds/history.ts'
 import type { Mark } from '../../../protocol/feeds/marks.ts'
 import type { Position } from '../../../protocol/feeds/position.ts'
 import type { Arrival } from '../../../protocol/feeds/puller.ts'
@@ -27,6 +28,7 @@ const TURN_MS = 20
 const SEEK_MS = 10_000
 /** How often an idle reader looks whether entries are still on their way. */
 const BUSY_MS = 100
+const TRANSIENT_MAX = 1_024
 
 /** What a reading calls. What they throw ends it. */
 export interface ReadingHandlers {
@@ -49,6 +51,8 @@ export class Reading {
   readonly #idleMs: number
   /** Entries that were due, but expired or unreadable. They count as fetched. */
   readonly #useless = new WeakMap<RemoteLog, readonly Range[]>()
+  /** The origins whose writers have no disk. */
+  readonly #transient = new RecentMap<string, true>(TRANSIENT_MAX)
   #turnEndsAt = 0
   #handledAt: number
   /** Stands for the call of the handler that has not finished. */
@@ -77,11 +81,21 @@ export class Reading {
       isKeeper: false,
       orderWaitMs,
       sought: this.#seeking.sought,
+      startAt: this.#seeking.startAt,
       trailsOf: (origin) => position.trailsOf(origin),
       heldOf: (remote) => (peek ? [] : this.#heldOf(remote)),
       anchor: (origin, tip, finished) => position.anchor(origin, tip, finished),
     })
-    this.pulling.onHave = (have) => this.#seeking.handleHave(have)
+    position.watcher = {
+      isPresent: (origin) => this.pulling.puller.isPresent(origin),
+      onDrop: () => this.#file && context.reports.handleDroppedWriter(),
+    }
+    this.pulling.onHave = (have, { isTransient }) => {
+      this.#seeking.handleHave(have)
+      for (const { origin, isOwn } of have.logs) {
+        if (isTransient && isOwn) this.#transient.set(origin, true)
+      }
+    }
   }
 
   /** Whether the handler has an entry that it has not finished. */
@@ -172,8 +186,13 @@ export class Reading {
     const offsetMs = clock.uptime() - clock.now()
     for (const { mark, marks, batches } of runsOf(delivery)) {
       const finish = this.#position.open(origin, marks, mark)
+      if (this.#transient.has(origin)) this.#position.handleTransient(origin)
       const [former, handled] = [finishedIn(formerTrails, marks), handledIn(formerTrails, marks)]
       for (const batch of batches) {
+        // All lower numbers are older still, also those that no holder has.
+        if (isOlder(batch, delivery.arrivedAt, this.#seeking.startAt)) {
+          for (const before of upTo(batch.first - 1)) finish(before, true)
+        }
         for (const [index, entry] of batch.entries.entries()) {
           if (clock.now() >= this.#turnEndsAt) await this.#giveWay()
           // Entries that the handler has got in bulk are finished, also if the reading ends.
@@ -210,13 +229,12 @@ export class Reading {
   /** Whether an entry is for the handler, unless it has expired. @param former what the folder has finished under other names. */
   #isDue(
     { arrivedAt }: Arrival,
-    { age }: Batch,
+    batch: Batch,
     { to }: Entry,
     number: number,
     former: readonly Range[],
   ): boolean {
-    // Ages are whole milliseconds.
-    if (arrivedAt - age.ms + 1 < this.#seeking.startAt) return false
+    if (isOlder(batch, arrivedAt, this.#seeking.startAt)) return false
     return to === undefined ? !rangeAt(former, number) : to === this.#context.links.self.name
   }
 

@@ -95,6 +95,15 @@ export class Reports {
     this.#scope.lose('feed-dropped', 1, () => text, { subject: this.feed, topic: 'readers' })
   }
 
+  /** The position has no room for a writer that may return. */
+  handleDroppedWriter(): void {
+    const textOf = (sum: number): string =>
+      `the reader of the feed ${this.feed} knows too many writers, and has forgotten ${sum}, whose entries may come again: give each writer a state folder, and keep it`
+    const topic = `${this.feed} writers`
+    this.#scope.tell('feed-dropped', textOf(1), { topic, quietMs: DAY_MS })
+    this.#scope.lose('feed-dropped', 1, textOf, { subject: this.feed, topic, severity: 'warning' })
+  }
+
   /** fetched() waits for entries that a keeper has taken and deleted. */
   handleShortKeeper(name: string): void {
     const text = `the keeper ${name} has deleted entries of the feed ${this.feed} that no other node has fetched: raise bytesMax (--max) or keepMs there, or start a reader`

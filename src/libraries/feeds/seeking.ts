@@ -7,7 +7,6 @@ import { upTo } from '../../../protocol/feeds/history.ts'
 import type { Mark } from '../../../protocol/feeds/marks.ts'
 import type { Position } from '../../../protocol/feeds/position.ts'
 import type { Sought } from '../../../protocol/feeds/puller.ts'
-import { subtract } from '../../../protocol/feeds/ranges.ts'
 import { GRACE_MS } from '../../../protocol/feeds/remote-log.ts'
 import type { NodeClock } from '../kit.ts'
 import type { ReadSettings } from './options.ts'
@@ -22,6 +21,8 @@ export class Seeking {
   readonly #clock: NodeClock
   /** Until this uptime, holders tell what was gone before the start. */
   readonly #listensUntil: number
+  /** The logs that holders have described until then. */
+  readonly #seen = new Set<string>()
 
   /** @param moved called when the bookmark has changed. */
   constructor(
@@ -52,15 +53,16 @@ export class Seeking {
     this.startAt = holds ? start.uptime : Number.NEGATIVE_INFINITY
   }
 
-  /** A reader that begins now misses nothing of what a holder already lacks. */
+  /** A log without entries has no age to show. If it is empty from the start, its numbers are old (feeds.md 4.9). */
   handleHave({ logs }: Have): void {
     if (this.#listensUntil === 0 || this.#clock.uptime() > this.#listensUntil) return
-    for (const { origin, marks, ranges } of logs) {
+    for (const { id, origin, marks, ranges } of logs) {
+      const isOld = ranges.length === 0 && !this.#seen.has(id)
+      this.#seen.add(id)
+      if (!isOld) continue
       const tip = marks.at(-1) as Mark
-      const lacking = subtract(upTo(tip.last), ranges)
-      if (lacking.length === 0) continue
       const finish = this.#position.open(origin, marks, tip)
-      for (const range of lacking) finish(range, true)
+      for (const range of upTo(tip.last)) finish(range, true)
     }
   }
 }

@@ -152,7 +152,7 @@ export interface Feed<Value = unknown> extends EventEmitter<FeedEvents> {
   /**
    * Waits until another node has stored or read the entries that this node has appended so far. Call it before a short program ends.
    * A reader that peeks at entries or skips them does not count, nor does a keeper that has deleted them again.
-   * @throws TimeoutError after `timeoutMs`, or if the feed closes or the node stops; the signal's reason.
+   * @throws DeliveryError if this node has deleted some since the last call, before another node got them; TimeoutError after `timeoutMs`, or if the feed closes or the node stops; the signal's reason.
    */
   fetched(options?: FeedWaitOptions): Promise<void>
   /**

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { Announcer } from '../../../protocol/feeds/announcer.ts'
+import { Bookmark } from '../../../protocol/feeds/bookmark.ts'
 import { Copies } from '../../../protocol/feeds/copies.ts'
 import { Deliveries, runsOf } from '../../../protocol/feeds/deliveries.ts'
 import {
@@ -654,3 +655,69 @@ t.test(
     t.equal(reached([range(1, 9)]), 9)
   },
 )
+
+t.test('a full position forgets transient writers first (feeds.md 4.10)', async (t) => {
+  const dropped = []
+  const watcher = { isPresent: (it) => it === name(1), onDrop: (it) => dropped.push(it) }
+  const fill = (position, first, last, isTransient) => {
+    position.watcher = watcher
+    for (let id = first; id <= last; id++) {
+      position.open(name(id), [mark(1, 1, 1)], mark(1, 1, 1))(range(1, 1), false)
+      if (isTransient) position.handleTransient(name(id))
+    }
+  }
+  const before = new Bookmark()
+  fill(before.use('r'), 1, 2, false)
+  fill(before.use('r'), 3, 5_000, true)
+  const position = new Bookmark(decodePosition(encodePosition(before.saved))).use('r')
+  fill(position, 5_001, 6_000, false)
+  const known = () => [1, 2, 3].filter((id) => position.trailsOf(name(id)).length > 0)
+  t.same([known(), dropped], [[1, 2], []])
+  fill(position, 6_001, 12_000, false)
+  t.same([known(), dropped[0]], [[1], name(2)])
+  const hello = { type: 'hello', isReader: false, isKeeper: false, partBytesMax: 9 }
+  t.ok(decodeFeedMessage(encodeFeedMessage({ ...hello, isTransient: true })).isTransient)
+})
+
+t.test(
+  'a wait for keepers is saved, and forgets those that stay away (feeds.md 5.3)',
+  async (t) => {
+    const logs = [stored({ ranges: [range(2, 9)], damaged: [range(1, 1)] })]
+    const saved = { keepers: ['barn'], words: [], receipts: [], waitEndsAt: 7_000 }
+    const { waitEndsAt } = decodePeers(encodePeers(saved, 0))
+    const [vain, met] = [new Losses(waitEndsAt), new Losses(waitEndsAt)]
+    for (const losses of [vain, met]) losses.handleKeeper('barn')
+    vain.describe(logs, 0)
+    t.same([vain.pollTimeout(), vain.withheldIn(logs[0])], [7_000, [range(1, 1)]])
+    t.same([vain.describe(logs, 7_000)[0].lost, vain.keepers], [[range(1, 1)], []])
+    met.handleKeeper('barn', 'k')
+    t.equal(met.waitEndsAt, Number.POSITIVE_INFINITY)
+  },
+)
+
+t.test('a reader that begins now looks behind a hole (feeds.md 4.9)', async (t) => {
+  for (const [ms, isTaken] of [
+    [50, true],
+    [1, false],
+  ]) {
+    const { puller, have, poll, reply } = createPuller([], false, { startAt: 0 })
+    have('k', [log({ isOwn: false, ranges: [range(6, 9)] })])
+    t.same(poll(0), ['k from 6'])
+    t.same(reply('k', 1, [batch(6, 4, { age: { ms, isExact: true } })], 10), [])
+    t.equal(puller.take() !== undefined, isTaken)
+  }
+})
+
+t.test('a holder that owes entries keeps a reader busy, and is reported after that', async (t) => {
+  const { puller, have, poll } = createPuller()
+  const missing = { type: 'missing', writer: 'w', count: 9 }
+  have('w', [log()])
+  poll(0)
+  t.same([puller.isBusy(10_000), puller.isBusy(60_000)], [true, false])
+  puller.warnNow(60_000)
+  t.same(poll(60_000), [missing])
+  puller.handleExit('w', 60_000)
+  poll(60_000)
+  puller.warnNow(60_000)
+  t.same(poll(60_000), [missing])
+})

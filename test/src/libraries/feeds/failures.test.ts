@@ -26,7 +26,7 @@ t.test('a keeper carries entries, gaps and receipts between nodes that never mee
   await sensor.appendEach(large(40))
   const id = await sensor.append('open', { to: 'logger' })
   await farm.open('barn', { keeper: true })
-  await sensor.fetched()
+  await t.rejects(sensor.fetched(), { name: 'DeliveryError' })
   await sensor.stop()
   const logger = await farm.reader()
   await logger.has(41)
@@ -186,4 +186,39 @@ t.test('a reader that hangs and a disk that refuses are problems while they last
   await sensor.append(2)
   await farm.run(60_000)
   t.same(codes(), [])
+})
+
+t.test('short runs of a writer wait for a lost keeper once (feeds.md 5.3)', async (t) => {
+  const farm = new Farm()
+  const options = { bytesMax: 262_144 }
+  const barn = await farm.open('barn', { keeper: true })
+  const sensor = await farm.open('sensor', options)
+  await sensor.appendEach(['first', ...large(10), 'second', ...large(10), 'third', ...large(10)])
+  await barn.stop()
+  await sensor.stop()
+  for (const text of ['second', 'third']) farm.damage('sensor', text)
+  const logger = await farm.reader()
+  const outcomes = []
+  for (const minute of numbers(1, 11)) {
+    const job = await farm.open('sensor', options)
+    await job.append(minute)
+    const fetching = job.feed.fetched({ timeoutMs: 5_000 })
+    outcomes.push(await farm.until(fetching.then(() => 'fetched', String)))
+    await job.stop()
+    await farm.run(60_000)
+  }
+  t.same([logger.values.length, logger.missed()], [42, 2])
+  t.match([outcomes[1], outcomes[10]], [/TimeoutError/, 'fetched'])
+})
+
+t.test('a reader whose position is emptied or deleted warns (storage.md 6.2)', async (t) => {
+  for (const act of ['truncate', 'rm']) {
+    const farm = new Farm()
+    const logger = await farm.reader()
+    await logger.stop()
+    const paths = farm.disk('logger').paths()
+    for (const path of paths.filter((it) => it.includes('/position-')))
+      await farm.until(logger.lyre.disk[act](path))
+    t.same((await farm.open('logger')).codes(), ['feed-damaged'])
+  }
 })

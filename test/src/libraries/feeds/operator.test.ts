@@ -267,3 +267,49 @@ t.test('a folder knows its reader before the first entry', async (t) => {
   await poll(farm)
   t.equal((await farm.open('logger')).feed.readerName, 'logger')
 })
+
+for (const small of ['keeper', 'writer']) {
+  t.test(`a reader that begins now passes nothing new that a small ${small} lacks`, async (t) => {
+    const farm = new Farm()
+    const sensor = await farm.open('sensor', small === 'writer' ? { bytesMax: 65_536 } : {})
+    if (small === 'keeper') await farm.open('barn', { keeper: true, bytesMax: 65_536 })
+    const { feed } = await farm.open('display')
+    await farm.run(2_000)
+    let count = 0
+    feed.on('gap', (gap) => (count += gap.count))
+    const handler = () => (count++ === 0 ? farm.simulation.sleep(2_000) : undefined)
+    const reading = feed.read(handler, { from: 'now', idleMs: 5_000 })
+    await farm.run(100)
+    await sensor.appendEach(large(100))
+    await farm.until(reading)
+    t.equal(count, 100)
+  })
+}
+
+t.test('a reader that begins now waits for nothing old that holders lack', async (t) => {
+  const farm = new Farm()
+  await farm.open('barn', { keeper: true, bytesMax: 65_536 })
+  const [gone, brief] = [await farm.open('gone'), await farm.open('brief', { keepMs: 1_000 })]
+  await gone.appendEach(large(40))
+  await brief.append('old')
+  await farm.run(5_000)
+  await gone.stop()
+  const display = await poll(farm, { from: 'now' })
+  t.same([display.values, display.codes()], [[], []])
+})
+
+t.test('a poll outlasts a pause of its writer, and warns if the writer is gone', async (t) => {
+  for (const returns of [true, false]) {
+    const farm = new Farm()
+    await (await farm.open('sensor')).appendEach(large(200))
+    const logger = await farm.open('logger')
+    let count = 0
+    const handler = () => {
+      if (count++ > 0) return
+      farm.simulation.unplug('sensor')
+      if (returns) farm.simulation.schedule(6_000, () => farm.simulation.plug('sensor'))
+    }
+    await farm.until(logger.feed.read(handler, { idleMs: 1_000 }))
+    t.same([count === 200, logger.codes().includes('feed-waiting')], [returns, !returns])
+  }
+})
