@@ -721,3 +721,10 @@ t.test('a holder that owes entries keeps a reader busy, and is reported after th
   puller.warnNow(60_000)
   t.same(poll(60_000), [missing])
 })
+
+t.test('a number that a puller once had counts as taken (feeds.md 7.12)', async (t) => {
+  const progress = new Progress()
+  for (const held of [[range(4, 5)], [range(8, 9)]])
+    progress.handleWant('k', 'k', want({ isKeeper: true, held }))
+  t.same(progress.untakenIn(log(), [range(1, 9)], [receipt(2)]), [range(3, 3), range(6, 7)])
+})

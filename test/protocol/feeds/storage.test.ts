@@ -36,6 +36,7 @@ import {
   parseSegmentFile,
   segmentFileOf,
   versionOf,
+  witnessFileOf,
 } from '../../../protocol/feeds/storage.ts'
 
 const [A, B, C] = ['a', 'b', 'c'].map((digit) => digit.repeat(16))
@@ -196,3 +197,7 @@ t.test(
     t.same([...sizes, segmentBytesOf(2 ** 26, 64)], [4_096, 8_192, 2 ** 20, 2 ** 18])
   },
 )
+
+t.test('the witness of a journal has a name of its own (storage.md 6.2)', async (t) => {
+  t.equal(witnessFileOf('position'), 'has-position.v1')
+})
