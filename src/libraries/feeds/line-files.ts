@@ -119,7 +119,7 @@ export class LineFiles {
     return numbers
   }
 
-  /** Saves the recent lines of deleted or emptied files again, because a copy may lack them (storage.md 10.1). */
+  /** Saves the recent lines of deleted or emptied files again, because a copy may lack them (storage.md, section 10). */
   async rescue(): Promise<void> {
     for (const lines of await this.#recent.takeLost()) await this.#begin(concatenate(lines))
   }
