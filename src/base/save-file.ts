@@ -23,8 +23,8 @@ interface Shared {
 const sharedByDisk = new WeakMap<Disk, Shared>()
 
 /**
- * Creates or replaces a file, so that a crash or power cut leaves the old or the new content. Links, owner and mode stay. Calls for one
- * folder run in their order, and a call that still waits is replaced by a later one for its path. Several processes may save the same file.
+ * Creates or replaces a file, so that a crash or power cut leaves the old or the new content. Links, owner and mode stay. Calls run in
+ * their order, and a call that still waits is replaced by the next one if that has the same path. Several processes may save the same file.
  * @param options `mode`: the permissions of a new file, before the umask. Default: 0o666.
  * @returns a promise that resolves when the new content would survive a power cut. If the program ignores it, a failure is printed.
  * @throws the errors of the disk. The file has its old content then.

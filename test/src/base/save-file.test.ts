@@ -146,32 +146,29 @@ t.test('a save succeeds although another writer has removed its draft', async (t
   t.equal(card.readFile('/target', 'utf8'), 'text')
 })
 
-t.test('a save that waits is replaced by a later one, and files keep their order', async (t) => {
+t.test('a save that waits is replaced by the next one, and files keep their order', async (t) => {
   const { simulation, disk, card } = createMachine()
+  card.writeFile('/sub/index', '')
   const watched = { ...disk }
   const renames = t.capture(watched, 'rename', disk.rename)
   const saves = [saveFile(watched, '/data', 'first')]
   await simulation.run(1)
-  saves.push(saveFile(watched, '/index', 'first'))
-  for (const text of ['a', 'b', 'last']) {
-    saves.push(saveFile(watched, '/data', text), saveFile(watched, '/index', text))
-  }
+  for (const text of ['a', 'b', 'c']) saves.push(saveFile(watched, '/data', text))
+  saves.push(saveFile(watched, '/sub/index', 'c'), saveFile(watched, '/data', 'd'))
   await simulation.runUntil(saves[1])
-  t.equal(card.readFile('/index', 'utf8'), 'last')
+  t.equal(card.readFile('/data', 'utf8'), 'c')
   await simulation.runUntil(Promise.all(saves))
   t.same(
     renames.args().map(([, to]) => to),
-    ['/data', '/data', '/index'],
+    ['/data', '/data', '/sub/index', '/data'],
   )
 })
 
-t.test('a load that hangs delays no other file, and a save no other folder', async (t) => {
+t.test('a load that hangs delays no other file', async (t) => {
   const { simulation, disk } = createMachine()
   const never = () => new Promise(() => {})
-  const stat = (path) => (path === '/remote/target' ? never() : disk.stat(path))
-  const hanging = { ...disk, readFile: never, stat }
+  const hanging = { ...disk, readFile: never }
   void loadFile(hanging, '/pipe')
-  void saveFile(hanging, '/remote/target', 'text')
   await t.resolves(simulation.runUntil(saveFile(hanging, '/target', 'text')))
 })
 
