@@ -58,6 +58,8 @@ export interface UpdateState {
   readonly current?: Version | undefined
   readonly previous?: Version | undefined
   readonly pending?: Pending | undefined
+  /** The last release that a deploy has offered, whatever became of it. */
+  readonly offered?: Version | undefined
   /** All paths that have ever been data of the application. A folder may end with `/`. */
   readonly data?: readonly string[] | undefined
   /** The oldest first. */
@@ -118,7 +120,7 @@ export function decodeState(text: string, path: string): UpdateState | undefined
   } catch {
     return undefined
   }
-  const { version, key, name, from, current, previous, pending, data, failed } = stored
+  const { version, key, name, from, current, previous, pending, offered, data, failed } = stored
   if (typeof version === 'number' && version > FORMAT_VERSION) {
     throw new UsageError(`a later version of Lyre has written ${path}: update Lyre`)
   }
@@ -126,12 +128,14 @@ export function decodeState(text: string, path: string): UpdateState | undefined
     version === FORMAT_VERSION &&
     [key, name, from].every(isText) &&
     groupOfOffer(key) !== undefined &&
-    [current, previous].every((one) => one === undefined || isVersion(one)) &&
+    [current, previous, offered].every((one) => one === undefined || isVersion(one)) &&
     (pending === undefined || isPending(pending)) &&
     (data === undefined || (Array.isArray(data) && data.every(isDataPath))) &&
     Array.isArray(failed) &&
     failed.every((one) => isVersion(one) && isText(one.reason))
-  return isRight ? { key, name, from, current, previous, pending, data, failed } : undefined
+  return isRight
+    ? { key, name, from, current, previous, pending, offered, data, failed }
+    : undefined
 }
 
 function isPending(pending: Pending | null): boolean {
