@@ -12,6 +12,13 @@ import { Scope } from '../../src/libraries/kit.ts'
 
 export const hash = (bytes) => new Uint8Array(createHash('sha256').update(bytes).digest())
 
+/** The offer of a publisher that knows the current version. With `data`, it is a new deploy. */
+function laterThan({ current }, value, data) {
+  const at = Math.max(value.at, (current?.at ?? 0) + 1)
+  const mark = at.toString(16).padStart(16, '0')
+  return { ...value, at, release: data && { mark, data, probationMs: 10_000, stage: 'open' } }
+}
+
 /** The trial fails if `app/main` has the word "broken". */
 export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...options } = {}) {
   const simulation = new Simulation({ seed })
@@ -81,10 +88,9 @@ export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...opti
       return { key, value: version }
     },
     /** Begins to install an offer. With `data`, it is a release. */
-    begin({ key, value }, data = undefined, probationMs = 10_000) {
-      const release = data && { mark: '0123456789abcdef', data, probationMs, stage: 'open' }
-      const offer = new Offer(store, filesOf(lyre), { key, value: { ...value, release } })
-      return installer.replace(offer, () => {})
+    begin({ key, value: said }, data = undefined, confirm = () => {}) {
+      const value = laterThan(installer.state, said, data)
+      return installer.replace(new Offer(store, filesOf(lyre), { key, value }), confirm)
     },
     /** @returns the last step. */
     async install(offer, data = undefined) {

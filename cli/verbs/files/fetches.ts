@@ -196,7 +196,9 @@ export class Fetches {
   #explain(running: RunningFetch): void {
     const { network, say, tell } = this.#visit
     const { bytes, total, holders, isDiskFull, isChecking } = running.progress
-    const isWaiting = (!isChecking || holders === 0) && network.now - running.movedAt >= WAITING_MS
+    const isFetched = bytes === total && total > 0
+    const isWaiting =
+      !isFetched && (!isChecking || holders === 0) && network.now - running.movedAt >= WAITING_MS
     const state = isDiskFull ? 'full' : isWaiting ? 'waiting' : undefined
     if (state === running.said) return
     running.said = state

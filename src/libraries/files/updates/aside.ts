@@ -5,6 +5,17 @@ import { ASIDE, type Home, linkTo } from './home.ts'
 import type { Move, Mover } from './moves.ts'
 import type { PutAside } from './options.ts'
 
+/** Why an entry is reported. */
+export const REASONS = {
+  leftOver: 'it was left over: if it is data, name it with --data',
+  inTheWay: 'it was in the way of the version',
+  changed: 'it is a shipped file that was changed on the machine',
+  earlier: 'it is an earlier copy of data that was saved again',
+  deleted: 'it is the last content of data that was deleted',
+  retired: 'it is no longer data',
+  stuck: 'this user cannot move it, so it stays in an earlier version: move or remove it there',
+} as const
+
 /** The folder `aside` of a home, and the entries that have come there since the last report. */
 export class Aside {
   readonly #home: Home
@@ -21,8 +32,27 @@ export class Aside {
     return this.#unreported.splice(0)
   }
 
+  /** Reports an entry that has to stay where it is. */
+  reportStuck(name: string, path: string): void {
+    if (this.#unreported.some((entry) => entry.path === path)) return
+    this.#unreported.push({ name, path, reason: REASONS.stuck })
+  }
+
+  /** Gives a file a second name here, so that a rename can replace it. */
+  async keep(folder: string, name: string, reason: string): Promise<void> {
+    const { disk } = this.#home
+    const path = this.#home.at(await this.#findPlace(disk.path.basename(folder), name), name)
+    await disk.link(disk.path.join(folder, name), path)
+    await disk.sync(disk.path.dirname(path))
+    this.#unreported.push({ name, path, reason })
+  }
+
   /** Moves entries of a tree here, and leaves links for a program that still runs there. @returns the names that cannot move. */
-  async takeFrom(tree: string, names: readonly string[]): Promise<string[]> {
+  async takeFrom(
+    tree: string,
+    names: readonly string[],
+    reasonOf: (name: string) => string,
+  ): Promise<string[]> {
     const home = this.#home
     const moves = new Map<string, Move>()
     for (const name of names) {
@@ -35,7 +65,7 @@ export class Aside {
     }
     const errors = await this.#mover.moveAll([...moves.values()])
     for (const [name, move] of moves) {
-      if (!errors.has(move)) this.#unreported.push({ name, path: move.to })
+      if (!errors.has(move)) this.#unreported.push({ name, path: move.to, reason: reasonOf(name) })
     }
     return [...moves].flatMap(([name, move]) => (errors.has(move) ? [name] : []))
   }
@@ -44,7 +74,7 @@ export class Aside {
    * Frees a name in a folder, and those of its companions, so that no database meets the journal of another one.
    * @param successor the path of the entry that gets the name. Second names of its files are from an interrupted move.
    */
-  async clear(folder: string, name: string, successor?: string): Promise<void> {
+  async clear(folder: string, name: string, reason: string, successor?: string): Promise<void> {
     const { disk } = this.#home
     const { join, dirname, basename } = disk.path
     const path = join(folder, name)
@@ -58,7 +88,7 @@ export class Aside {
       place ??= await this.#findPlace(basename(folder), name)
       const to = this.#home.at(place, name + ending)
       await changeFolder(disk, dirname(path), () => disk.rename(path + ending, to))
-      this.#unreported.push({ name: name + ending, path: to })
+      this.#unreported.push({ name: name + ending, path: to, reason })
       await disk.sync(dirname(to))
       await disk.sync(dirname(path))
     }

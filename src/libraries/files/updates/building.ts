@@ -1,10 +1,21 @@
 // Makes the tree of a version: a copy of its originals that shares no file with them, with what the operator has changed.
 
+import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { type DiskStats, forEachAtOnce } from '../../kit.ts'
 import { AttributeWriter } from '../target/attributes.ts'
 import { isWithin } from '../target/names.ts'
 import type { EntryState } from '../target/record.ts'
-import { copyFile, copyOwner, OWNER, USUAL_MODES } from './entries.ts'
+import { type Aside, REASONS } from './aside.ts'
+import {
+  changeFolder,
+  copyFile,
+  copyOwner,
+  databaseOf,
+  foldersAbove,
+  OWNER,
+  removeAll,
+  USUAL_MODES,
+} from './entries.ts'
 import type { Home } from './home.ts'
 import type { Plan } from './plan.ts'
 import { Tree } from './tree.ts'
@@ -98,6 +109,42 @@ export async function buildTree(
     if (!(mode & OWNER_READS)) await attributes.set(path, { mode })
   }
   return copies
+}
+
+/** Gives the left tree the shipped entries that it lacks. The plan is of its own version. @returns whether there were any. */
+export async function restoreTree(
+  home: Home,
+  aside: Aside,
+  materials: Materials,
+): Promise<boolean> {
+  const { store, disk } = home
+  const { plan, left } = materials
+  // A database removes its companions, and must not meet them again.
+  const missing = plan.written
+    .map(({ name }) => name)
+    .filter((name) => !plan.former.has(name) && !plan.former.has(databaseOf(name) ?? ''))
+  const outermost = missing.filter(
+    (name) => parentOf(name) === '' || plan.former.get(parentOf(name))?.isDirectory(),
+  )
+  if (outermost.length === 0) return false
+  const needed = new Set(missing.flatMap((name) => [...foldersAbove(name), name]))
+  const written = plan.written.filter(({ name }) => needed.has(name))
+  const draft = `${left.folder}.draft`
+  try {
+    await removeAll(disk, draft)
+    await buildTree(home, draft, { ...materials, plan: { ...plan, written, copied: [] } })
+    for (const name of outermost) await aside.clear(left.folder, name, REASONS.inTheWay)
+    for (const name of outermost) {
+      const [from, to] = [store.join(draft, name), left.pathOf(name)]
+      await changeFolder(disk, disk.path.dirname(from), () =>
+        changeFolder(disk, disk.path.dirname(to), () => disk.rename(from, to)),
+      )
+    }
+    await store.syncAll([...new Set(outermost.map((name) => left.pathOf(parentOf(name))))])
+  } finally {
+    await removeAll(disk, draft).catch(() => undefined)
+  }
+  return true
 }
 
 /** The mode that the operator has given the former entry, or else the last one from the publisher. */

@@ -1,10 +1,12 @@
 // The data of the application. It exists once, in the folder `data` of the home, and each tree has links to it. SQLite follows a link
 // before it names the companions of a database, so these are beside the real file.
 
-import type { Manifest } from '../../../../protocol/files/files.ts'
+import { parentOf } from '../../../../protocol/files/file-names.ts'
+import type { FileEntry, Manifest } from '../../../../protocol/files/files.ts'
+import type { DiskStats } from '../../kit.ts'
 import { AttributeWriter } from '../target/attributes.ts'
 import { isWithin } from '../target/names.ts'
-import type { Aside } from './aside.ts'
+import { type Aside, REASONS } from './aside.ts'
 import {
   COMPANIONS,
   changeFolder,
@@ -18,9 +20,18 @@ import {
   orAbsent,
   USUAL_MODES,
 } from './entries.ts'
-import { DATA, type Home, linkTo } from './home.ts'
+import { CURRENT, DATA, type Home, linkTo } from './home.ts'
 import type { Move, Mover } from './moves.ts'
 import type { Tree } from './tree.ts'
+
+/** A second name of a saved file, on its way into the data. */
+const SAVE_DRAFT = 'save.draft'
+
+/** A shipped file at a data path, and the place of its copy. */
+interface Seed {
+  readonly file: FileEntry
+  readonly draft: string
+}
 
 /** A set of data paths. A folder may end with `/`. */
 export class DataPaths {
@@ -28,7 +39,8 @@ export class DataPaths {
   readonly paths: readonly string[]
   /** The same without `/` at their ends. */
   readonly names: ReadonlySet<string>
-  readonly #above: ReadonlySet<string>
+  /** The folders that contain them. */
+  readonly above: ReadonlySet<string>
 
   constructor(paths: readonly string[] = []) {
     const all = new Map(paths.map((path) => [path.replace(/\/$/, ''), path]))
@@ -37,7 +49,7 @@ export class DataPaths {
     const names = [...all.keys()].filter((name) => !isIncluded(name))
     this.paths = names.map((name) => all.get(name) ?? name)
     this.names = new Set(names)
-    this.#above = new Set(names.flatMap(foldersAbove))
+    this.above = new Set(names.flatMap(foldersAbove))
   }
 
   has(name: string): boolean {
@@ -45,7 +57,7 @@ export class DataPaths {
   }
 
   isAbove(name: string): boolean {
-    return this.#above.has(name)
+    return this.above.has(name)
   }
 }
 
@@ -56,6 +68,8 @@ export class SharedData {
   readonly #aside: Aside
   readonly #data: DataPaths
   readonly #folder: string
+  /** Identifies the files that came from a left tree. A later save of its program replaces them, as it would without versions. */
+  readonly #lateSaves = new Map<string, string>()
 
   constructor(home: Home, mover: Mover, aside: Aside, data: DataPaths) {
     this.#home = home
@@ -68,8 +82,9 @@ export class SharedData {
   /**
    * Moves here what a tree has at the data paths.
    * @param isInUse false for a tree that was left. It has newer data only where its program has replaced a link.
+   * @returns whether there was anything.
    */
-  async gather(tree: Tree, isInUse: boolean): Promise<void> {
+  async gather(tree: Tree, isInUse: boolean): Promise<boolean> {
     const { store, disk } = this.#home
     const moves: Move[] = []
     const merged: string[] = []
@@ -87,7 +102,9 @@ export class SharedData {
         }
         merged.push(name)
       } else {
-        await this.#aside.clear(this.#folder, name, from)
+        const isReplaced = await this.#replaceFile(name, from, isInUse).catch(() => false)
+        if (!isReplaced) await this.#aside.clear(this.#folder, name, REASONS.earlier, from)
+        if (!isInUse) this.#lateSaves.set(name, stampOf(stats))
         const [link, linkBack] = [linkTo(DATA, name), linkTo(tree.name, name)]
         moves.push({ from, to, link, linkBack, needsLink: true })
       }
@@ -99,13 +116,90 @@ export class SharedData {
     }
     for (const error of (await this.#mover.moveAll(moves)).values()) throw error
     for (const name of merged) await this.#replaceByLink(tree, name)
+    return moves.length > 0
   }
 
-  /** Adds the entries that a version ships at data paths, and that are absent here. */
-  async seed(tree: Tree, originals: string, manifest: Manifest): Promise<void> {
+  /** Puts aside the data files whose links are gone from the visible tree, because its program has deleted them. */
+  async dropDeleted(tree: Tree): Promise<void> {
+    const { store } = this.#home
+    for (const name of this.#data.names) {
+      if (!wasLinked(tree, name) || !(await tree.survey.isFolder(parentOf(name)))) continue
+      if ((await store.look(tree.pathOf(name))) !== undefined) continue
+      if ((await store.look(this.#pathOf(name)))?.kind !== 'file') continue
+      await this.#aside.clear(this.#folder, name, REASONS.deleted)
+    }
+  }
+
+  /** Puts aside what is here under a name, except data, and removes its link from the visible tree. */
+  async retire(name: string, visible: Tree): Promise<void> {
+    const { store, disk } = this.#home
+    if (this.#data.has(name)) return
+    const own = visible.pathOf(name)
+    if ((await disk.readlink(own).catch(() => '')) === linkTo(DATA, name)) {
+      await changeFolder(disk, disk.path.dirname(own), () => disk.unlink(own))
+      await disk.sync(disk.path.dirname(own))
+    }
+    if (this.#data.isAbove(name) && (await store.look(this.#pathOf(name)))?.kind === 'folder') {
+      for (const one of await disk.readdir(this.#pathOf(name))) {
+        await this.retire(`${name}/${one}`, visible)
+      }
+    } else await this.#aside.clear(this.#folder, name, REASONS.retired)
+  }
+
+  /** Lets relative links in the data reach the application: the folders above the data get links to these entries of the visible tree. */
+  async addForwards(visible: Tree, isWanted: (name: string) => boolean): Promise<void> {
+    const { store, disk } = this.#home
+    await this.removeForwards((name) => !isWanted(name))
+    for (const folder of this.#data.above) {
+      if ((await store.look(this.#pathOf(folder)))?.kind !== 'folder') continue
+      for (const one of (await orAbsent(disk.readdir(visible.pathOf(folder)))) ?? []) {
+        const name = `${folder}/${one}`
+        if (!isWanted(name) || this.#data.has(name) || this.#data.isAbove(name)) continue
+        if ((await store.look(this.#pathOf(name))) !== undefined) continue
+        await disk.symlink(linkTo(CURRENT, name), this.#pathOf(name))
+      }
+    }
+  }
+
+  /** Removes links of addForwards(). */
+  async removeForwards(isRemoved: (name: string) => boolean): Promise<void> {
+    const { disk } = this.#home
+    for (const folder of this.#data.above) {
+      const path = this.#pathOf(folder)
+      let isChanged = false
+      for (const one of (await orAbsent(disk.readdir(path))) ?? []) {
+        const name = `${folder}/${one}`
+        const target = isRemoved(name) && (await disk.readlink(this.#pathOf(name)).catch(() => ''))
+        if (target !== linkTo(CURRENT, name)) continue
+        await disk.unlink(this.#pathOf(name))
+        isChanged = true
+      }
+      if (isChanged) await disk.sync(path)
+    }
+  }
+
+  /** Copies the files that seed() will add, so that it needs no room for them. */
+  async draftSeeds(left: Tree, originals: string, manifest: Manifest): Promise<void> {
     const { store, disk, mark } = this.#home
-    const { dirname } = disk.path
     const attributes = new AttributeWriter(store, this.#home.path, mark)
+    const drafts: string[] = []
+    for (const [name, seeds] of this.#seedsOf(manifest)) {
+      if (await disk.stat(left.pathOf(name)).catch(() => undefined)) continue
+      if (!wasLinked(left, name) && (await store.look(this.#pathOf(name)))) continue
+      for (const { file, draft } of seeds) {
+        await store.remove(draft)
+        await copyFile(store, store.join(originals, file.name), draft)
+        await attributes.set(draft, { mode: USUAL_MODES.file, ...file })
+        drafts.push(draft)
+      }
+    }
+    await store.syncAll(drafts)
+  }
+
+  /** Adds the entries that a version ships at data paths, and that are absent here. Call draftSeeds() first. */
+  async seed(tree: Tree, manifest: Manifest): Promise<void> {
+    const { store, disk } = this.#home
+    const { dirname } = disk.path
     const isFree = async (name: string): Promise<boolean> =>
       this.#data.has(name) &&
       (await this.#makeFoldersAbove(name, tree)) &&
@@ -114,25 +208,20 @@ export class SharedData {
     for (const { name, mode = USUAL_MODES.folder } of manifest.folders) {
       if (await isFree(name)) await this.#makeFolder(name, mode)
     }
-    const files = new Map(manifest.files.map((file) => [file.name, file]))
-    const drafts = new Map<string, string>()
-    for (const { name } of manifest.files) {
-      if (files.has(databaseOf(name) ?? '') || !(await isFree(name))) continue
-      await this.#aside.clear(this.#folder, name)
-      for (const file of [...COMPANIONS, ''].flatMap((ending) => files.get(name + ending) ?? [])) {
-        const [draft, path] = [this.#home.at(`${drafts.size}.seed`), this.#pathOf(file.name)]
-        await store.remove(draft)
-        await copyFile(store, store.join(originals, file.name), draft)
+    for (const [name, seeds] of this.#seedsOf(manifest)) {
+      const drafted: Seed[] = []
+      for (const seed of seeds) if (await store.look(seed.draft)) drafted.push(seed)
+      if (drafted.length === 0 || !(await isFree(name))) continue
+      // Otherwise the companions that are here are from an interrupted call.
+      if (drafted.length === seeds.length)
+        await this.#aside.clear(this.#folder, name, REASONS.earlier)
+      for (const { file, draft } of drafted) {
+        const path = this.#pathOf(file.name)
         await copyOwner(disk, draft, await disk.lstat(dirname(path)))
-        await attributes.set(draft, { mode: USUAL_MODES.file, ...file })
-        drafts.set(draft, path)
+        // The running program may have made the file meanwhile.
+        if ((await store.look(path)) === undefined) await disk.rename(draft, path)
+        changed.add(dirname(path))
       }
-    }
-    await store.syncAll([...drafts.keys()])
-    for (const [draft, path] of drafts) {
-      // The running program may have made the file meanwhile.
-      if ((await store.look(path)) === undefined) await disk.rename(draft, path)
-      changed.add(dirname(path))
     }
     for (const { name, target } of manifest.links) {
       if (!(await isFree(name))) continue
@@ -177,6 +266,40 @@ export class SharedData {
     if (!isRecorded) await tree.record.save()
   }
 
+  /** The files of a version at data paths, by their names. A database comes after its companions. */
+  #seedsOf({ files }: Manifest): Map<string, Seed[]> {
+    const all = new Map<string, Seed>()
+    for (const [index, file] of files.entries()) {
+      if (this.#data.has(file.name))
+        all.set(file.name, { file, draft: this.#home.at(`${index}.seed`) })
+    }
+    const names = [...all.keys()].filter((name) => !all.has(databaseOf(name) ?? ''))
+    return new Map(
+      names.map((name) => [
+        name,
+        [...COMPANIONS, ''].flatMap((ending) => all.get(name + ending) ?? []),
+      ]),
+    )
+  }
+
+  /** Replaces a plain file in one step, so that a program that starts meanwhile finds it. @returns false for other entries. */
+  async #replaceFile(name: string, from: string, isInUse: boolean): Promise<boolean> {
+    const { store, disk } = this.#home
+    const [to, draft] = [this.#pathOf(name), this.#home.at(SAVE_DRAFT)]
+    const [earlier, later] = [await disk.lstat(to), await disk.lstat(from)]
+    if (!earlier.isFile() || !later.isFile() || earlier.ino === later.ino) return false
+    for (const ending of COMPANIONS) {
+      if ((await store.look(to + ending)) ?? (await store.look(from + ending))) return false
+    }
+    await store.remove(draft)
+    await disk.link(from, draft)
+    if (isInUse || this.#lateSaves.get(name) !== stampOf(earlier)) {
+      await this.#aside.keep(this.#folder, name, REASONS.earlier)
+    }
+    await disk.rename(draft, to)
+    return true
+  }
+
   /** All entries of the folder have moved, and left links. */
   async #replaceByLink(tree: Tree, name: string): Promise<void> {
     const { disk } = this.#home
@@ -186,7 +309,7 @@ export class SharedData {
       const inner = `${name}/${one}`
       if (await tree.placeOf(inner, await disk.lstat(tree.pathOf(inner)))) {
         await changeFolder(disk, path, () => disk.unlink(tree.pathOf(inner)))
-      } else await this.#aside.clear(tree.folder, inner)
+      } else await this.#aside.clear(tree.folder, inner, REASONS.earlier)
     }
     await changeFolder(disk, disk.path.dirname(path), async () => {
       await disk.rmdir(path)
@@ -223,4 +346,8 @@ export class SharedData {
 
 function wasLinked({ record }: Tree, name: string): boolean {
   return record.statesOf(name, 'link').some(({ content }) => content === linkTo(DATA, name))
+}
+
+function stampOf({ ino, size, mtimeMs }: DiskStats): string {
+  return `${ino} ${size} ${mtimeMs}`
 }

@@ -1,7 +1,7 @@
 // The trees that are no longer visible. Their local entries are put aside, and they stay as long as a program runs from them.
 
 import { UsageError } from '../../kit.ts'
-import type { Aside } from './aside.ts'
+import { type Aside, REASONS } from './aside.ts'
 import type { DataPaths } from './data.ts'
 import { changeFolder, databaseOf, foldersAbove, leadsTo, readList, removeAll } from './entries.ts'
 import { CURRENT, DATA, type Home, OWN_START } from './home.ts'
@@ -72,7 +72,14 @@ export class FormerTrees {
       const isCopy = copies.has(name) && copies.get(name) === (await tree.contentOf(name))
       if (!anchored.includes(name) && (hasCompanions || !isCopy)) names.push(name)
     }
-    const stuck = [...anchored, ...(await this.#aside.takeFrom(tree.name, names))]
+    const reasonOf = (name: string): string => {
+      if (data.has(name)) return REASONS.earlier
+      if (tree.isShipped(name)) return REASONS.changed
+      return visible?.isShipped(name) ? REASONS.inTheWay : REASONS.leftOver
+    }
+    const unmoved = await this.#aside.takeFrom(tree.name, names, reasonOf)
+    for (const name of unmoved) this.#aside.reportStuck(name, tree.pathOf(name))
+    const stuck = [...anchored, ...unmoved]
     if (!removes) return
     if (stuck.length > 0) return await this.#removeExcept(tree, new Set(stuck), '')
     // Half a tree without its record would look local.

@@ -8,6 +8,7 @@
 //   TO/.lyre-MARK/data/app/...          the data of the application, to which each tree has links
 //   TO/.lyre-MARK/aside/ID/app/...      what was in the way or left over
 //   TO/.lyre-MARK/state.json
+//   TO/.lyre-MARK/state.copy
 
 import type { Disk } from '../../kit.ts'
 import type { FileStore } from '../store.ts'

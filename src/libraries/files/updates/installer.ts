@@ -1,7 +1,7 @@
 // Takes one version through fetch, switch and trial, and owns the stored state. The updater chooses the version.
 
 import type { Manifest } from '../../../../protocol/files/files.ts'
-import { isOn, pause, type Scope, UsageError } from '../../kit.ts'
+import { isOn, onAbort, pause, type Scope, UsageError } from '../../kit.ts'
 import { internalsOf, type Offer } from '../offer.ts'
 import { nameOf } from './home.ts'
 import type { Update, UpdateOptions } from './options.ts'
@@ -12,18 +12,24 @@ import {
   idOf,
   type Pending,
   type UpdateState,
+  unlessEmpty,
   type Version,
   versionOf,
   visibleIn,
+  withData,
 } from './state.ts'
 import { type Arrival, Trees } from './trees.ts'
-import { triesVersions, tryVersion } from './trial.ts'
+import { triesVersions, tryOnce, tryVersion } from './trial.ts'
 import { isDiskFull, isSame, type Versions } from './versions.ts'
 
 /** A version that takes the machine down each time has to fail, too. */
 const ATTEMPTS_MAX = 10
 const FULL_MS = 5_000
 const REASON_LENGTH_MAX = 300
+const FLAGS = { trial: '--then', check: '--check' } as const
+
+/** Throws if a wait for room has to end. */
+type Confirm = () => void
 
 /** What an installer needs from its updater. */
 export interface InstallerContext {
@@ -70,73 +76,140 @@ export class Installer {
     return this.#save({ ...this.#state, ...change })
   }
 
-  /** Finishes a switch that was interrupted. */
+  /** Finishes a switch that was interrupted. @throws UsageError if the options lack a step of it. */
   async resume(pending: Pending): Promise<void> {
+    const { options } = this.#context
+    const lacking = (pending.needs ?? []).filter((step) => options[step] === undefined)
+    if (lacking.length > 0 && !pending.isUntried) {
+      const steps = lacking.map((step) => `a ${step} (${FLAGS[step]})`).join(' and ')
+      throw new UsageError(
+        `the update of ${this.#state.name} in ${options.to} was interrupted, and only ${steps} can finish it: start again with ${lacking.length > 1 ? 'both' : 'that'}`,
+      )
+    }
     await this.amend({ pending: { ...pending, attempts: pending.attempts + 1 } })
     await this.#settle(pending.version)
   }
 
-  /** The version is here already. The fetch checks its originals, and lets this node serve it. */
-  async keep(offer: Offer): Promise<void> {
+  /**
+   * The version is here already. The fetch checks its originals, and missing files come back.
+   * @param confirm as in replace(). @throws if this is a new deploy, and the version does not work.
+   */
+  async keep(offer: Offer, confirm: Confirm = () => {}): Promise<void> {
     const { key } = internalsOf(offer)
     const trees = this.#trees
     const version = versionOf(internalsOf(offer).version)
     const manifest = await this.#manifestOf(offer, version)
     this.#refuse(await this.#versions.inTheWay(topsOf(manifest)))
-    await this.#fetch(offer, version, manifest, [])
+    await this.#fetch(offer, version, manifest, [], confirm)
     const arrival = { version, manifest, key, found: [], overwrite: false }
     const { current, data = [] } = this.#state
     if (!(await trees.has(version))) {
-      await this.#insist(() => trees.build({ ...this.#state, current: undefined }, arrival))
+      await this.#insist(
+        () => trees.build({ ...this.#state, current: undefined }, arrival),
+        confirm,
+      )
+      await trees.removeDrafts()
     }
+    await this.#retire(confirm)
     const { release } = version
-    if (release && (!current?.release || release.data.some((path) => !data.includes(path)))) {
-      await this.amend({ data: (await trees.plan(this.#state, arrival)).data.paths })
+    const isLater = version.at > (current?.at ?? 0)
+    const isNewDeploy = isLater && release !== undefined && release.mark !== current?.release?.mark
+    if (
+      release &&
+      (isNewDeploy || !current?.release || release.data.some((path) => !data.includes(path)))
+    ) {
+      const plan = await trees.plan(this.#state, arrival)
+      await trees.admitData(plan)
+      const state = {
+        ...this.#state,
+        data: unlessEmpty(plan.shared.paths),
+        carried: unlessEmpty(plan.carried.paths),
+      }
+      await this.#save(withData(state, isNewDeploy ? plan.data.paths : undefined), confirm)
+      await this.#retire(confirm)
     }
-    if (version.at > (current?.at ?? 0)) {
-      await this.amend({ key, name: offer.name, from: offer.from, current: version })
+    const isRestored = await this.#insist(() => trees.restore(this.#state, arrival), confirm)
+    await this.#insist(() => trees.show(this.#state), confirm)
+    if (isNewDeploy) await this.#checkAgain(offer, isRestored)
+    if (isLater) {
+      await this.#save(
+        { ...this.#state, key, name: offer.name, from: offer.from, current: version },
+        confirm,
+      )
     }
-    await this.#insist(() => trees.show(this.#state))
     this.#end(undefined)
   }
 
-  /** @param confirm called before the switch. It throws if the version is no longer wanted. */
-  async replace(offer: Offer, confirm: () => void): Promise<void> {
+  /** @param confirm called before the switch, and while the disk is full. It throws if the version is no longer wanted. */
+  async replace(offer: Offer, confirm: Confirm): Promise<void> {
     const { key } = internalsOf(offer)
     const version = versionOf(internalsOf(offer).version)
     const versions = this.#versions
-    const overwrite = isOn(this.#context.options.overwrite)
+    const { options } = this.#context
+    const overwrite = isOn(options.overwrite)
+    await this.#retire(confirm)
     const before = this.#state
     const { current } = before
-    if (isSame(current, version)) return await this.keep(offer)
+    if (isSame(current, version)) return await this.keep(offer, confirm)
     const manifest = await this.#manifestOf(offer, version)
     await this.#trees.tidy(before, version)
-    await this.#insist(() => versions.checkLinks())
+    await this.#insist(() => versions.checkLinks(), confirm)
     const strangers = await versions.inTheWay(topsOf(manifest))
     const found = strangers.map(({ name }) => name)
     // Before the first update, each entry is judged as it would be without versions.
     const isFirst = current === undefined || current.id === FOUND.id
     const isJudged = isFirst && strangers.every(({ isLink }) => !isLink)
     if (!isJudged && !overwrite) this.#refuse(strangers)
-    await this.#fetch(offer, version, manifest, found)
+    await this.#fetch(offer, version, manifest, found, confirm)
     this.#refuse(
       (await versions.inTheWay(topsOf(manifest))).filter(({ name }) => !found.includes(name)),
     )
     const arrival: Arrival = { version, manifest, key, found, overwrite }
-    const { data, moved } = await this.#insist(() => {
-      confirm()
-      return this.#trees.build(before, arrival)
-    })
     confirm()
-    const leftOut = [...manifest.leftOut.map(({ name }) => name), ...moved]
-    await this.#save({
-      ...this.#state,
-      ...{ key, name: offer.name, from: offer.from },
-      current: current ?? (found.length > 0 ? FOUND : undefined),
-      data: data.paths.length > 0 ? data.paths : undefined,
-      pending: { kind: 'trial', version, attempts: 1, leftOut },
-    })
-    await this.#settle(version, before)
+    const plan = await this.#insist(() => this.#trees.build(before, arrival), confirm)
+    const leftOut = [...manifest.leftOut.map(({ name }) => name), ...plan.moved]
+    const needs = unlessEmpty((['trial', 'check'] as const).filter((step) => options[step]))
+    const data = plan.shared.paths.every((path) => plan.data.paths.includes(path))
+      ? undefined
+      : plan.data.paths
+    try {
+      confirm()
+      await this.#trees.admitData(plan)
+      const state: UpdateState = {
+        ...this.#state,
+        ...{ key, name: offer.name, from: offer.from },
+        current: current ?? (found.length > 0 ? FOUND : undefined),
+        data: unlessEmpty(plan.shared.paths),
+        carried: unlessEmpty(plan.carried.paths),
+        pending: { kind: 'trial', version, attempts: 1, leftOut, data, needs },
+      }
+      await this.#save(state, confirm)
+    } catch (error) {
+      // A write may have failed after it took effect.
+      if ((await versions.load())?.pending === undefined) await this.#trees.removeDrafts()
+      throw error
+    }
+    await this.#settle(version, before, confirm)
+  }
+
+  /** Puts aside what is no longer data. */
+  async #retire(confirm?: Confirm): Promise<void> {
+    if (this.#state.retired === undefined) return
+    await this.#insist(() => this.#trees.retire(this.#state), confirm)
+    await this.#save({ ...this.#state, retired: undefined }, confirm)
+  }
+
+  /** @throws if the visible version does not work. */
+  async #checkAgain({ id, name, from }: Offer, needsStart: boolean): Promise<void> {
+    const { options } = this.#context
+    const facts = { id, name, from, folder: options.to, isReturn: false, attempt: 1 }
+    for (const step of needsStart ? (['trial', 'check'] as const) : (['check'] as const)) {
+      const failure = options[step] && (await tryOnce(this.#context, step, facts))
+      if (failure === undefined) continue
+      throw new Error(
+        `${name} is here already, but does not work: ${failure.slice(0, REASON_LENGTH_MAX)}`,
+      )
+    }
   }
 
   /** No peer is asked for the manifest of a version that is here. */
@@ -152,8 +225,9 @@ export class Installer {
     version: Version,
     manifest: Manifest,
     found: readonly string[],
+    confirm: Confirm,
   ): Promise<void> {
-    const [{ options }, signal] = [this.#context, this.#signal]
+    const [{ options, scope }, signal] = [this.#context, this.#signal]
     const { bytesMax, onProgress } = options
     const { home, originals } = this.#versions
     const { current } = this.#state
@@ -163,14 +237,38 @@ export class Installer {
     const trees = (await this.#trees.has(version)) ? [home.at(nameOf(version))] : []
     if (isOther && like === undefined) trees.push(home.at(nameOf(current)))
     if (found.length > 0 && like === undefined) trees.push(home.to)
-    await this.#insist(() => originals.begin(version, manifest, trees))
-    await internalsOf(offer).fetch({
-      ...{ to: originals.folderOf(version), like, series: home.mark, signal, bytesMax },
-      overwrite: true,
-      onProgress: (progress) => signal.aborted || onProgress?.(progress, offer),
+    await this.#insist(() => originals.begin(version, manifest, trees), confirm)
+    // The fetch waits for room by itself.
+    const ending = new AbortController()
+    const forget = onAbort(signal, () => ending.abort(signal.reason))
+    let isFull = false
+    const alarm = scope.alarm(() => {
+      if (!isFull) return
+      try {
+        confirm()
+        alarm.within(FULL_MS)
+      } catch (error) {
+        ending.abort(error)
+      }
     })
+    try {
+      signal.throwIfAborted()
+      await internalsOf(offer).fetch({
+        ...{ to: originals.folderOf(version), like, series: home.mark, bytesMax },
+        ...{ overwrite: true, signal: ending.signal },
+        onProgress: (progress) => {
+          if (signal.aborted) return
+          isFull = progress.isDiskFull
+          if (isFull) alarm.within(FULL_MS)
+          onProgress?.(progress, offer)
+        },
+      })
+    } finally {
+      alarm.clear()
+      forget()
+    }
     const encoded = await internalsOf(offer).encodedManifest(signal)
-    await this.#insist(() => originals.saveManifest(version, encoded))
+    await this.#insist(() => originals.saveManifest(version, encoded), confirm)
   }
 
   #refuse([first]: readonly { readonly name: string }[]): void {
@@ -183,8 +281,13 @@ export class Installer {
   /**
    * Shows and tries versions until no switch is pending.
    * @param before has the names that count again if the version cannot become visible. @throws in that case.
+   * @param confirm absent after a restart.
    */
-  async #settle({ id }: Version, before: UpdateState = this.#state): Promise<void> {
+  async #settle(
+    { id }: Version,
+    before: UpdateState = this.#state,
+    confirm?: Confirm,
+  ): Promise<void> {
     const { name } = this.#state
     const errorNow = (): Error | undefined => {
       const failure = failureOf(this.#state, id)
@@ -193,8 +296,16 @@ export class Installer {
     for (let { pending } = this.#state; pending !== undefined; { pending } = this.#state) {
       if (pending.isUntried) await this.#withdraw(before, new Error('its switch was interrupted'))
       if (pending.kind === 'return') this.#context.report('returning', errorNow())
+      // After a restart, nothing would end the wait of a version that is not yet visible.
+      const mayWait =
+        confirm !== undefined ||
+        pending.kind === 'return' ||
+        isSame(await this.#versions.linked(), pending.version)
+      const show = (): Promise<void> => this.#trees.show(this.#state)
       try {
-        await this.#insist(() => this.#trees.show(this.#state))
+        await (mayWait
+          ? this.#insist(show, pending.kind === 'trial' ? confirm : undefined)
+          : show())
       } catch (error) {
         if (pending.kind === 'return' || this.#signal.aborted) throw error
         // After an earlier attempt the version may be running, so only a trial can take it away.
@@ -203,20 +314,29 @@ export class Installer {
           throw error
         }
         await this.amend({ pending: { ...pending, kind: 'return', isUntried: true } })
-        await this.#withdraw(before, error as Error)
+        await this.#withdraw(before, error as Error, confirm)
       }
-      const state = afterTrial(this.#state, await this.#try(pending))
+      const failure = await this.#trees.followSaves(this.#state, this.#try.bind(this, pending))
+      const state = afterTrial(this.#state, failure)
       await this.#save({ ...state, pending: state.pending && { ...state.pending, attempts: 1 } })
     }
+    // The version has passed in any case, and the next update repeats this.
+    await this.#retire(confirm).catch(() => this.#signal.throwIfAborted())
     await this.#trees.tidy(this.#state)
     this.#end(errorNow())
   }
 
   /** Takes back the switch to a version that was never tried. */
-  async #withdraw({ key, name, from }: UpdateState, cause: Error): Promise<never> {
+  async #withdraw(
+    { key, name, from }: UpdateState,
+    cause: Error,
+    confirm?: Confirm,
+  ): Promise<never> {
     const message = `${this.#state.name} cannot become visible: ${cause.message}`
     await this.#insist(() => this.#trees.show(this.#state))
     await this.amend({ key, name, from, pending: undefined })
+    await this.#trees.removeDrafts()
+    confirm?.()
     throw new UsageError(message)
   }
 
@@ -240,13 +360,13 @@ export class Installer {
     this.#context.report(state, error, putAside.length > 0 ? putAside : undefined)
   }
 
-  async #save(state: UpdateState): Promise<void> {
-    await this.#insist(() => this.#versions.save(state))
+  async #save(state: UpdateState, confirm?: Confirm): Promise<void> {
+    await this.#insist(() => this.#versions.save(state), confirm)
     this.#state = state
   }
 
   /** Repeats an act until the disk has room for it. */
-  async #insist<Result>(act: () => Promise<Result>): Promise<Result> {
+  async #insist<Result>(act: () => Promise<Result>, confirm?: Confirm): Promise<Result> {
     for (let isFirst = true; ; isFirst = false) {
       try {
         return await act()
@@ -255,6 +375,7 @@ export class Installer {
       }
       if (isFirst) this.#context.report('full')
       await this.#pause(FULL_MS)
+      confirm?.()
     }
   }
 

@@ -1,8 +1,8 @@
-// Local files that are not shared data. They move to the version that becomes visible, unless that is a release.
+// Local files that are not shared data. They move to the version that becomes visible. A release gets only those from before the first one.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { isWithin } from '../target/names.ts'
-import type { Aside } from './aside.ts'
+import { type Aside, REASONS } from './aside.ts'
 import type { DataPaths } from './data.ts'
 import { changeFolder, databaseOf, isSameFile, makeFoldersAbove, orAbsent } from './entries.ts'
 import { CURRENT, type Home, linkTo } from './home.ts'
@@ -16,6 +16,8 @@ export interface Carrying {
   readonly data: DataPaths
   /** These names move in any case, with all below them. */
   readonly kept: ReadonlySet<string>
+  /** These names move unless one of the two versions ships them. */
+  readonly carried: DataPaths
   /** `added`: also what the left version does not ship. `all`: also its changed files that the other version lacks. */
   readonly others: 'none' | 'added' | 'all'
 }
@@ -51,10 +53,10 @@ export class LocalFiles {
 
   /** Looks for them, which takes much longer than to move them. */
   async find(): Promise<void> {
-    const { from, to, kept, others } = this.#carrying
-    if (others === 'none' && kept.size === 0) return
+    const { from, to, kept, carried, others } = this.#carrying
+    if (others === 'none' && kept.size + carried.names.size === 0) return
     const { locals } = await from.scan({
-      enters: (name) => to.survey.isFolder(name),
+      enters: (name) => (others === 'none' && carried.isAbove(name)) || to.survey.isFolder(name),
       isKept: (name) => isWithin(name, kept),
       isQuick: true,
     })
@@ -73,7 +75,8 @@ export class LocalFiles {
       const linkBack = (await from.isCache(name)) ? undefined : linkTo(from.name, name)
       if (!(await makeFoldersAbove(disk, to.folder, name, from.folder))) return
       if (!(await isSameFile(disk, move.from, move.to))) {
-        if (await this.#isFile(name)) await this.#aside.clear(to.folder, name, move.from)
+        if (await this.#isFile(name))
+          await this.#aside.clear(to.folder, name, REASONS.earlier, move.from)
       }
       moves.set(name, { ...move, linkBack })
     }
@@ -89,11 +92,11 @@ export class LocalFiles {
 
   async #isCarried({ name, stats }: LocalEntry): Promise<boolean> {
     const { disk } = this.#home
-    const { from, to, data, kept, others } = this.#carrying
+    const { from, to, data, kept, carried, others } = this.#carrying
     if (data.has(name)) return false
     if (!isWithin(name, kept)) {
-      if (others === 'none' || to.isShipped(name)) return false
-      if (others === 'added' && from.isShipped(name)) return false
+      if ((others === 'none' && !carried.has(name)) || to.isShipped(name)) return false
+      if (others !== 'all' && from.isShipped(name)) return false
       // Python would take the folder with the cache for the package that the version has removed.
       if (!(await to.survey.isFolder(parentOf(name))) && (await from.isCache(name))) return false
     }

@@ -97,4 +97,6 @@ export interface PutAside {
   readonly name: string
   /** Where it is now. */
   readonly path: string
+  /** Why, as a short sentence for people. */
+  readonly reason?: string | undefined
 }

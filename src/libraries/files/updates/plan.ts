@@ -18,12 +18,13 @@ const SQLITE_START = 'SQLite format 3\0'
 export interface Succession {
   readonly manifest: Manifest
   readonly left: Tree
-  /** The data paths of the state and of the release. */
+  /** The data paths of the state. */
   readonly data: readonly string[]
-  /** Whether the local entries become data. */
+  /** Those of the release. Undefined if the version cannot end data paths. */
+  readonly named: readonly string[] | undefined
+  readonly carried: readonly string[]
+  /** Whether all local entries are carried from now on. */
   readonly inherits: boolean
-  /** Whether the left tree had all entries of its record. A plain fetch may have been interrupted. */
-  readonly wasWhole: boolean
 }
 
 /** How the tree of a version differs from its originals. */
@@ -42,18 +43,26 @@ export interface Plan {
   readonly same: readonly string[]
   /** Local entries that the version would replace. */
   readonly inTheWay: readonly string[]
+  /** The data paths of the left tree. */
+  readonly before: DataPaths
+  /** Those of the version. */
   readonly data: DataPaths
+  /** Those of both, which count until the version has passed. */
+  readonly shared: DataPaths
+  readonly carried: DataPaths
 }
 
 /** Compares the left tree with its record, and with the version. */
 export async function planTree(store: FileStore, succession: Succession): Promise<Plan> {
-  const { manifest, left, inherits, wasWhole } = succession
+  const { manifest, left, inherits } = succession
   const shipped = statesOf(store, manifest)
   const wanted = new Map(shipped.map((state) => [state.name, state]))
   const leftOut = new Set(manifest.leftOut.map(({ name }) => name))
-  const named = new DataPaths(succession.data)
+  const named = new DataPaths(succession.named)
+  const listed = new DataPaths([...succession.data, ...named.paths])
+  const wasCarried = new DataPaths(succession.carried)
   const enters = (name: string): boolean =>
-    wanted.get(name)?.kind === 'folder' || named.isAbove(name)
+    wanted.get(name)?.kind === 'folder' || listed.isAbove(name)
   const { entries, locals, links } = await left.scan({ enters })
   // What the version brings, and the folders above that.
   const renewed = new Set<string>()
@@ -62,35 +71,49 @@ export async function planTree(store: FileStore, succession: Succession): Promis
     for (const one of [...foldersAbove(name), name]) renewed.add(one)
   }
   // A damaged state has lost the data paths, but the tree has their links.
-  const paths = [...links].flatMap(([name, place]) => (place === DATA ? [name] : []))
-  const known = new DataPaths([...paths, ...succession.data])
+  const linked = [...links].flatMap(([name, place]) => (place === DATA ? [name] : []))
+  const before = new DataPaths([...linked, ...succession.data])
+  const known = new DataPaths([...before.paths, ...named.paths])
+  const isRetired = (name: string): boolean =>
+    succession.named !== undefined && !named.has(name) && wanted.has(name)
+  const paths = [
+    ...before.paths.filter((path) => !isRetired(path.replace(/\/$/, ''))),
+    ...named.paths,
+  ]
+  const carried = [...wasCarried.paths]
   const [copied, moved, same, inTheWay]: [string[], string[], string[], string[]] = [[], [], [], []]
   for (const local of locals) {
-    const { name, stats, isChanged } = local
+    const { name, isChanged } = local
     const state = wanted.get(name)
     if (known.has(name) || isWithin(name, leftOut)) continue
+    // A shipped entry wins over a carried one, which is put aside with the left tree.
+    const yields = wasCarried.has(name) && !left.isShipped(name)
     if (state === undefined) {
       if ((await left.isCache(name)) || wanted.has(databaseOf(name) ?? '')) continue
       const above = foldersAbove(name)
-      if (above.some((one) => (wanted.get(one)?.kind ?? 'folder') !== 'folder')) inTheWay.push(name)
-      else if ((inherits || named.isAbove(name)) && above.length > 0) {
-        paths.push(stats.isDirectory() ? `${name}/` : name)
+      if (above.some((one) => (wanted.get(one)?.kind ?? 'folder') !== 'folder')) {
+        if (!yields) inTheWay.push(name)
+      } else if (above.length > 0) {
+        // A link above a data path has the data behind it.
+        if (listed.isAbove(name)) paths.push(name)
+        else if (inherits) carried.push(name)
       }
     } else if (!renewed.has(name)) ((await canCopy(store, left, local)) ? copied : moved).push(name)
-    else if ((await left.survey.judge(state, {})).verdict === 'blocked') inTheWay.push(name)
-    else if (isChanged) same.push(name)
+    else if ((await left.survey.judge(state, {})).verdict === 'blocked') {
+      if (!yields) inTheWay.push(name)
+    } else if (isChanged) same.push(name)
   }
-  const data = new DataPaths([...paths, ...succession.data])
+  const data = new DataPaths(paths)
   const taken = new Set([...copied, ...moved])
-  const isRemoved = (name: string): boolean => wasWhole && !renewed.has(name) && !entries.has(name)
   const written = shipped.filter(
     ({ name }) =>
-      !data.has(name) &&
-      !isWithin(name, taken) &&
-      !moved.includes(databaseOf(name) ?? '') &&
-      !isRemoved(name),
+      !data.has(name) && !isWithin(name, taken) && !moved.includes(databaseOf(name) ?? ''),
   )
-  return { shipped, written, former: entries, copied, moved, same, inTheWay, data }
+  return {
+    ...{ shipped, written, former: entries, copied, moved, same, inTheWay, before, data },
+    shared: new DataPaths([...before.paths, ...paths]),
+    carried: new DataPaths(carried),
+  }
 }
 
 /** The entries of a manifest. Each comes after its folder. */

@@ -44,6 +44,10 @@ export interface Pending {
   readonly attempts: number
   /** What moves along with the switch: our copies of what the publisher could not offer, and shipped databases that are in use. */
   readonly leftOut: readonly string[]
+  /** The data paths of the version, if it ships entries in place of former data. */
+  readonly data?: readonly string[] | undefined
+  /** The options with which the switch began. Only an updater that has them may end it. */
+  readonly needs?: readonly ('trial' | 'check')[] | undefined
   /** Set for a return from a version that could not become visible. It has not failed. */
   readonly isUntried?: true | undefined
 }
@@ -60,8 +64,12 @@ export interface UpdateState {
   readonly pending?: Pending | undefined
   /** The last release that a deploy has offered, whatever became of it. */
   readonly offered?: Version | undefined
-  /** All paths that have ever been data of the application. A folder may end with `/`. */
+  /** The paths that releases have named as data, and that all versions share. A folder may end with `/`. */
   readonly data?: readonly string[] | undefined
+  /** Paths that are no longer data, until their content has been put aside. */
+  readonly retired?: readonly string[] | undefined
+  /** The local entries from before the first release. They move to each version that becomes visible and does not ship them. */
+  readonly carried?: readonly string[] | undefined
   /** The oldest first. */
   readonly failed: readonly (Version & { readonly reason: string })[]
 }
@@ -81,6 +89,18 @@ export function failureOf({ failed }: UpdateState, id: string): string | undefin
   return failed.find((version) => version.id === id || version.plainId === id)?.reason
 }
 
+/** The state in which only these paths are data. */
+export function withData(state: UpdateState, data: readonly string[] | undefined): UpdateState {
+  if (data === undefined) return state
+  const retired = (state.data ?? []).filter((path) => !data.includes(path))
+  return { ...state, data: unlessEmpty(data), retired: unlessEmpty(retired) }
+}
+
+/** The state stores no empty lists of paths. */
+export function unlessEmpty<Item>(list: readonly Item[]): readonly Item[] | undefined {
+  return list.length > 0 ? list : undefined
+}
+
 /** The state after the pending trial has ended. @param failure undefined if it has succeeded. */
 export function afterTrial(state: UpdateState, failure: string | undefined): UpdateState {
   const { current, previous, pending, failed } = state
@@ -94,12 +114,23 @@ export function afterTrial(state: UpdateState, failure: string | undefined): Upd
     return { ...state, pending: undefined, failed: failed.map(add) }
   }
   if (failure === undefined) {
-    return { ...state, current: version, previous: current, pending: undefined }
+    return {
+      ...withData(state, pending.data),
+      current: version,
+      previous: current,
+      pending: undefined,
+    }
   }
   return {
     ...state,
     previous: previous?.id === version.id ? undefined : previous,
-    pending: { kind: 'return', version, attempts: 0, leftOut: pending.leftOut },
+    pending: {
+      kind: 'return',
+      version,
+      attempts: 0,
+      leftOut: pending.leftOut,
+      needs: pending.needs,
+    },
     failed: [...failed, { ...version, reason: failure }].slice(-FAILED_MAX),
   }
 }
@@ -121,6 +152,7 @@ export function decodeState(text: string, path: string): UpdateState | undefined
     return undefined
   }
   const { version, key, name, from, current, previous, pending, offered, data, failed } = stored
+  const { retired, carried } = stored
   if (typeof version === 'number' && version > FORMAT_VERSION) {
     throw new UsageError(`a later version of Lyre has written ${path}: update Lyre`)
   }
@@ -130,20 +162,23 @@ export function decodeState(text: string, path: string): UpdateState | undefined
     groupOfOffer(key) !== undefined &&
     [current, previous, offered].every((one) => one === undefined || isVersion(one)) &&
     (pending === undefined || isPending(pending)) &&
-    (data === undefined || (Array.isArray(data) && data.every(isDataPath))) &&
+    [data, retired, carried].every(isPathList) &&
     Array.isArray(failed) &&
     failed.every((one) => isVersion(one) && isText(one.reason))
   return isRight
-    ? { key, name, from, current, previous, pending, offered, data, failed }
+    ? { key, name, from, current, previous, pending, offered, data, retired, carried, failed }
     : undefined
 }
 
 function isPending(pending: Pending | null): boolean {
   if (pending?.kind !== 'trial' && pending?.kind !== 'return') return false
-  const { version, attempts, leftOut } = pending
+  const { version, attempts, leftOut, data, needs = [] } = pending
   return (
     isVersion(version) &&
     Number.isInteger(attempts) &&
+    isPathList(data) &&
+    Array.isArray(needs) &&
+    needs.every((need) => need === 'trial' || need === 'check') &&
     Array.isArray(leftOut) &&
     leftOut.every(isText)
   )
@@ -156,6 +191,10 @@ function isVersion(version: Version | null): boolean {
     (replaces === undefined || readLineage(replaces) !== undefined) &&
     (release === undefined || readRelease(release) !== undefined)
   )
+}
+
+function isPathList(paths: unknown): boolean {
+  return paths === undefined || (Array.isArray(paths) && paths.every(isDataPath))
 }
 
 function isDataPath(path: unknown): boolean {

@@ -1,11 +1,12 @@
 // Makes, shows and removes the trees of a home, in an order that keeps the visible version whole and its data in reach. Each method can
 // be called again after a crash or an error.
 
+import { parentOf } from '../../../../protocol/files/file-names.ts'
 import { decodeManifest, type Manifest, seriesOf } from '../../../../protocol/files/files.ts'
 import { inTheWay } from '../target/failures.ts'
 import { recordName } from '../target/record.ts'
-import { Aside } from './aside.ts'
-import { buildTree } from './building.ts'
+import { Aside, REASONS } from './aside.ts'
+import { buildTree, restoreTree } from './building.ts'
 import { DataPaths, SharedData } from './data.ts'
 import { orAbsent, removeAll, USUAL_MODES } from './entries.ts'
 import { FormerTrees } from './former-trees.ts'
@@ -23,6 +24,8 @@ import { isSame, type Versions } from './versions.ts'
 const BELONGING = /^([\da-f]{16}|found)\.(?:link|original|manifest)$/
 /** Only Lyre writes into these. */
 const DRAFT = /^(?:[\da-f]{16}|found|\d+)(?:\.\d+)?\.(?:draft|seed)$/
+
+type Sides = Pick<Carrying, 'from' | 'to' | 'others'>
 
 /** A version whose originals are here. */
 export interface Arrival {
@@ -65,6 +68,78 @@ export class Trees {
     return await this.#plan(state, arrival, await this.#leftFor(state, arrival))
   }
 
+  /** Brings back the shipped entries that the visible tree lacks. @returns whether there were any. */
+  async restore(state: UpdateState, arrival: Arrival): Promise<boolean> {
+    const { version } = arrival
+    const left = await this.#treeOf(nameOf(version))
+    // Only the state says what is data here.
+    const plan = await this.#plan(
+      state,
+      { ...arrival, version: { ...version, release: undefined } },
+      left,
+    )
+    const originals = this.#versions.originals.folderOf(version)
+    return await restoreTree(this.#home, this.#aside, { plan, originals, left, leftOut: new Set() })
+  }
+
+  /** Frees the shared place for the data paths of a plan. Call it before they are stored. */
+  async admitData({ before, shared }: Plan): Promise<void> {
+    await this.#sharedData(before).removeForwards(
+      (name) => shared.has(name) || shared.isAbove(name),
+    )
+  }
+
+  /** Puts aside what is no longer data. */
+  async retire({ current, data, retired }: UpdateState): Promise<void> {
+    if (current === undefined) return
+    const shared = this.#sharedData(new DataPaths(data))
+    const visible = await this.#treeOf(nameOf(current))
+    for (const name of new DataPaths(retired).names) await shared.retire(name, visible)
+  }
+
+  /**
+   * Runs the trial of a switch. A program that it stops may save a file by a rename in the left tree, and its successor needs that
+   * file at once. If a move fails, tidy() repeats it.
+   */
+  async followSaves<Result>(state: UpdateState, trial: () => Promise<Result>): Promise<Result> {
+    const [left, visible] = [leftIn(state), visibleIn(state)]
+    const [data, carried] = [
+      new DataPaths(state.pending?.data ?? state.data),
+      new DataPaths(state.carried),
+    ]
+    const names = new Set([...data.names, ...carried.names])
+    if (left === undefined || visible === undefined || names.size === 0) return await trial()
+    const [from, to] = [await this.#treeOf(nameOf(left)), await this.#treeOf(nameOf(visible))]
+    const shared = this.#sharedData(data)
+    let work: Promise<void> = Promise.resolve()
+    let isDue = false
+    const collect = (): Promise<void> => {
+      if (isDue) return work
+      isDue = true
+      work = work.then(async () => {
+        isDue = false
+        await this.#collect(state, shared, { from, to, others: 'none' }).catch(() => undefined)
+      })
+      return work
+    }
+    const ends = [...new Set([...names].map(parentOf))].flatMap((folder) => {
+      try {
+        return this.#home.disk.watch(from.pathOf(folder), (one) => {
+          if (one === undefined || names.has(`${folder}/${one}`)) void collect()
+        })
+      } catch {
+        return []
+      }
+    })
+    try {
+      await collect()
+      return await trial()
+    } finally {
+      for (const end of ends) end()
+      await work
+    }
+  }
+
   /** Makes a clean tree of a version, and changes nothing that is visible. @throws IncompleteFetchError if local entries are in the way. */
   async build(state: UpdateState, arrival: Arrival): Promise<Plan> {
     const home = this.#home
@@ -79,19 +154,29 @@ export class Trees {
     try {
       await removeAll(home.disk, draft)
       const copies = await buildTree(home, draft, { plan, originals, left, leftOut })
+      await this.#sharedData(plan.data).draftSeeds(left, originals, manifest)
       for (const same of plan.same) copies.set(same, await left.contentOf(same))
       const former = state.current ?? (arrival.found.length > 0 ? FOUND : undefined)
       if (former !== undefined && (copies.size > 0 || (await this.has(former)))) {
         await this.#makeFolderOf(former)
         await (await this.#treeOf(nameOf(former))).writeCopies(copies)
       }
-      await this.#former.makeWay(await this.#treeOf(name), left, plan.data)
+      await this.#former.makeWay(await this.#treeOf(name), left, plan.shared)
       await home.disk.rename(draft, home.at(name))
       await home.disk.sync(home.path)
-    } finally {
-      await removeAll(home.disk, draft).catch(() => undefined)
+    } catch (error) {
+      await this.removeDrafts()
+      throw error
     }
     return plan
+  }
+
+  /** Frees the room of a build that no switch follows. It never rejects. */
+  async removeDrafts(): Promise<void> {
+    const home = this.#home
+    for (const name of await home.disk.readdir(home.path).catch(() => [])) {
+      if (DRAFT.test(name)) await removeAll(home.disk, home.at(name)).catch(() => undefined)
+    }
   }
 
   /** Makes the disk show the version that the state names. Resolves when that would survive a power cut. */
@@ -122,6 +207,12 @@ export class Trees {
     await versions.switchTo(visible)
     if (local !== undefined) await attempt(local.move())
     await versions.finishSwitch(visible, left)
+    if (to === undefined) return
+    const carried = new DataPaths(state.carried)
+    // A full disk must not hold up the version for these links.
+    await this.#sharedData(new DataPaths(state.data))
+      .addForwards(to, (name) => to.isShipped(name) || carried.has(name))
+      .catch(() => undefined)
   }
 
   /**
@@ -140,9 +231,10 @@ export class Trees {
       versions.flatMap((version) => (version === undefined ? [] : nameOf(version)))
     const shown = namesOf(current, await this.#versions.linked())
     const kept = [...shown, ...namesOf(previous, coming)]
+    await this.removeDrafts()
     for (const name of await home.disk.readdir(home.path)) {
       const [, version] = BELONGING.exec(name) ?? []
-      if (version === undefined ? !DRAFT.test(name) : kept.includes(version)) continue
+      if (version === undefined || kept.includes(version)) continue
       await removeAll(home.disk, home.at(name)).catch(() => undefined)
     }
     const names = (await this.#former.list()).filter((name) => !shown.includes(name))
@@ -160,45 +252,63 @@ export class Trees {
     const from = await this.#treeOf(name)
     const isShown = current !== undefined && (await this.has(current))
     const to = isShown ? await this.#treeOf(nameOf(current)) : undefined
-    await new SharedData(this.#home, this.#mover, this.#aside, data).gather(from, false)
-    if (to !== undefined && current?.release === undefined) {
-      const local = this.#localFiles(state, { from, to, others: 'added' })
-      await local.find()
-      await local.move().catch(() => undefined)
-    }
+    const shared = this.#sharedData(data)
+    const others = current?.release === undefined ? 'added' : 'none'
+    if (to === undefined) await shared.gather(from, false)
+    else await this.#collect(state, shared, { from, to, others })
     await this.#former.clean(from, to, data, removes)
   }
 
+  /** Gives the visible tree what a program has saved in a former one. */
+  async #collect(state: UpdateState, shared: SharedData, sides: Sides): Promise<void> {
+    // If both programs have saved a file, that of the visible version stays.
+    if (await shared.gather(sides.from, false)) await shared.gather(sides.to, true)
+    const local = this.#localFiles({ ...state, pending: undefined }, sides)
+    await local.find()
+    await local.move().catch(() => undefined)
+  }
+
   async #shareData(state: UpdateState, left?: Tree, visible?: Tree): Promise<void> {
-    const { originals } = this.#versions
-    const data = new DataPaths(state.data)
-    if (data.paths.length === 0) return
-    const shared = new SharedData(this.#home, this.#mover, this.#aside, data)
-    const isReturn = state.pending?.kind === 'return'
-    if (left !== undefined) await shared.gather(left, !isReturn)
-    if (visible !== undefined) await shared.gather(visible, true)
-    const version = isReturn ? undefined : state.pending?.version
-    const manifest = version && (await originals.manifestOf(version))
-    if (visible !== undefined && version !== undefined && manifest !== undefined) {
-      await shared.seed(visible, originals.folderOf(version), decodeManifest(manifest))
+    const versions = this.#versions
+    const { pending } = state
+    if (state.data === undefined) return
+    const isReturn = pending?.kind === 'return'
+    const ofLeft = this.#sharedData(new DataPaths(state.data))
+    const ofVisible = this.#sharedData(new DataPaths((!isReturn && pending?.data) || state.data))
+    if (!isReturn) {
+      const linked = (await versions.linked())?.id
+      if (left !== undefined && left.name === linked) await ofLeft.dropDeleted(left)
+      if (visible !== undefined && visible.name === linked) await ofVisible.dropDeleted(visible)
     }
-    if (left !== undefined && !isReturn) await shared.link(left)
-    if (visible !== undefined) await shared.link(visible)
+    if (left !== undefined) await ofLeft.gather(left, !isReturn)
+    if (visible !== undefined) await ofVisible.gather(visible, true)
+    const manifest = pending && !isReturn && (await versions.manifestOf(pending.version))
+    if (visible !== undefined && manifest) await ofVisible.seed(visible, decodeManifest(manifest))
+    if (left !== undefined && !isReturn) await ofLeft.link(left)
+    if (visible !== undefined) await ofVisible.link(visible)
   }
 
-  #localFiles(state: UpdateState, sides: Pick<Carrying, 'from' | 'to' | 'others'>): LocalFiles {
-    const [data, kept] = [new DataPaths(state.data), new Set(state.pending?.leftOut)]
-    return new LocalFiles(this.#home, this.#mover, this.#aside, { ...sides, data, kept })
+  #sharedData(data: DataPaths): SharedData {
+    return new SharedData(this.#home, this.#mover, this.#aside, data)
   }
 
-  #plan({ current, data = [] }: UpdateState, arrival: Arrival, left: Tree): Promise<Plan> {
+  #localFiles(state: UpdateState, sides: Sides): LocalFiles {
+    const [data, carried] = [new DataPaths(state.data), new DataPaths(state.carried)]
+    const kept = new Set(state.pending?.leftOut)
+    return new LocalFiles(this.#home, this.#mover, this.#aside, { ...sides, data, carried, kept })
+  }
+
+  #plan(
+    { current, data = [], carried = [] }: UpdateState,
+    arrival: Arrival,
+    left: Tree,
+  ): Promise<Plan> {
     const { release } = arrival.version
     return planTree(this.#home.store, {
       manifest: arrival.manifest,
       left,
-      data: [...data, ...(release?.data ?? [])],
+      ...{ data, named: release?.data, carried },
       inherits: release !== undefined && current?.release === undefined,
-      wasWhole: current !== undefined && current.id !== FOUND.id,
     })
   }
 
@@ -228,7 +338,8 @@ export class Trees {
     for (const { name, isLink } of strangers) {
       const [path, place] = [join(to, name), join(folder, name)]
       await versions.replaceByLink(name, async () => {
-        if ((await store.look(place)) !== undefined) return await this.#aside.clear(to, name)
+        if ((await store.look(place)) !== undefined)
+          return await this.#aside.clear(to, name, REASONS.inTheWay)
         if (!isLink) return await disk.rename(path, place)
         const target = await disk.readlink(path)
         await disk.symlink(isAbsolute(target) ? target : `../../${target}`, place)

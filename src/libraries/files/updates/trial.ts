@@ -31,21 +31,22 @@ export async function tryVersion(
 ): Promise<string | undefined> {
   const { options, scope } = context
   const { clock } = scope.lyre
-  const failure = await call(context, 'trial', facts)
+  const failure = await tryOnce(context, 'trial', facts)
   if (failure !== undefined || options.check === undefined) return failure
-  if (facts.isReturn) return await call(context, 'check', facts)
+  if (facts.isReturn) return await tryOnce(context, 'check', facts)
   const startedAt = clock.now()
   for (let leftMs = probationMs; ; leftMs = startedAt + probationMs - clock.now()) {
     // Without a trial, another program needs a moment to start the version.
     if (leftMs > 0) await pause(clock, Math.min(CHECK_INTERVAL_MS, leftMs), scope.signal)
-    const reason = await call(context, 'check', facts)
+    const reason = await tryOnce(context, 'check', facts)
     const seconds = Math.round((clock.now() - startedAt) / 1_000)
     if (reason !== undefined) return `after ${seconds} s of probation: ${reason}`
     if (leftMs <= CHECK_INTERVAL_MS) return undefined
   }
 }
 
-async function call(
+/** Runs a step once, if the options have it. @returns why it fails, if it does. */
+export async function tryOnce(
   { scope, options }: TrialContext,
   step: 'trial' | 'check',
   facts: Omit<Trial, 'signal'>,

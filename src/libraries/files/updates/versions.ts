@@ -13,6 +13,8 @@ import { decodeState, encodeState, type UpdateState, type Version } from './stat
 
 const HOME = /^\.lyre-[\da-f]{8}$/
 const TREE = /^(?:[\da-f]{16}|found)$/
+const STATE = 'state.json'
+const STATE_COPY = 'state.copy'
 /** By this much the state can grow on a full disk. */
 const SPARE_BYTES = 4_096
 
@@ -98,10 +100,13 @@ export class Versions {
     this.#unlock = undefined
   }
 
-  /** @returns undefined if there is no state, or a damaged one. */
+  /** It needs no lock. @returns undefined if the state and its copy are both absent or damaged. */
   async load(): Promise<UpdateState | undefined> {
-    const path = this.#at('state.json')
-    return decodeState((await orAbsent(this.#disk.readFile(path, 'utf8'))) ?? '', path)
+    for (const path of [this.#at(STATE), this.#at(STATE_COPY)]) {
+      const state = decodeState((await orAbsent(this.#disk.readFile(path, 'utf8'))) ?? '', path)
+      if (state !== undefined) return state
+    }
+    return undefined
   }
 
   /** The visible version, as far as its link tells. */
@@ -115,14 +120,18 @@ export class Versions {
     const disk = this.#disk
     const draft = this.#at('state.draft')
     const bytes = utf8(encodeState(state))
-    await closeAfter(disk.open(draft, 'c'), async (file) => {
-      await file.write(bytes, 0, bytes.length, 0)
-      await file.truncate(bytes.length)
-      await file.sync()
-    })
-    await disk.rename(draft, this.#at('state.json'))
+    const write = (path: string): Promise<void> =>
+      closeAfter(disk.open(path, 'c'), async (file) => {
+        await file.write(bytes, 0, bytes.length, 0)
+        await file.truncate(bytes.length)
+        await file.sync()
+      })
+    await write(draft)
+    await disk.rename(draft, this.#at(STATE))
     await disk.sync(this.home.path)
     await unlessFull(disk.writeFile(draft, new Uint8Array(bytes.length + SPARE_BYTES)))
+    // An outdated copy would be worse than none.
+    await write(this.#at(STATE_COPY)).catch(() => disk.rm(this.#at(STATE_COPY), { force: true }))
   }
 
   /** @throws UsageError if this disk cannot replace one link by another. */

@@ -54,7 +54,11 @@ t.test('changes and modes stay while versions leave their files alone', async (t
   for (const main of ['two', 'broken', 'three', 'four']) {
     t.same((await machine.update({ ...files, main })).putAside, [])
   }
-  t.same(['app/settings', 'app/example'].map(machine.read), ['app/settings', undefined])
+  t.same(
+    ['app/settings', 'app/example'].map(machine.read),
+    ['app/settings', 'x'],
+    'a removed file comes back',
+  )
   const modeOf = async (name) => (await run(calls.stat(`/opt/app/${name}`))).mode & 0o777
   t.same([await modeOf('main'), await modeOf('logs')], [0o600, 0o770])
   const step = await machine.update({ ...files, main: 'five', settings: 'new' })
@@ -80,7 +84,9 @@ t.test('data exists once, is only seeded, and stays data', async (t) => {
   machine.write('app/data/a')
   await machine.run(machine.calls.writeFile('/opt/app/var/db', 'rows'))
   await machine.update({ main: 'broken' }, [])
-  const step = await machine.update({ main: 'two', 'data/a': 'other', 'data/b': 'seed' }, [])
+  const step = await machine.update({ main: 'two', 'data/a': 'other', 'data/b': 'seed' }, [
+    'app/data/',
+  ])
   t.same(step.putAside, [])
   t.same(['app/data/a', 'app/data/b', 'app/var/db'].map(machine.read), [
     'app/data/a',
@@ -90,19 +96,31 @@ t.test('data exists once, is only seeded, and stays data', async (t) => {
   t.equal(await machine.resolve('app/var/db'), `${machine.home}/data/app/var/db`)
 })
 
-t.test('a damaged state does not cost the data paths', async (t) => {
-  const machine = await withFirst({ db: 'seed' }, ['app/db'])
-  machine.disk.writeFile(`${machine.home}/state.json`, '{')
-  await machine.open()
-  await machine.update({ main: 'two' })
-  t.equal(machine.read('app/db'), 'seed')
-})
+t.test(
+  'a damaged state has a copy, and the loss of both does not cost the data paths',
+  async (t) => {
+    const machine = await withFirst({ db: 'seed' }, ['app/db'])
+    const reopenWithout = async (name) => {
+      machine.disk.writeFile(`${machine.home}/${name}`, '')
+      await machine.open()
+      return machine.state
+    }
+    const stored = JSON.parse(JSON.stringify(machine.state))
+    t.same(JSON.parse(JSON.stringify(await reopenWithout('state.json'))), stored)
+    t.same((await reopenWithout('state.copy')).current, {
+      id: stored.current.id.slice(0, 16),
+      at: 0,
+    })
+    await machine.update({ main: 'two' })
+    t.equal(machine.read('app/db'), 'seed')
+  },
+)
 
 t.test('a file that was saved over its link is the newest data', async (t) => {
   const machine = await withFirst({ settings: 'seed' }, ['app/settings'])
   machine.write('app/saved')
   await machine.run(machine.calls.rename('/opt/app/saved', '/opt/app/settings'))
-  const step = await machine.update({ main: 'two', settings: 'seed' }, [])
+  const step = await machine.update({ main: 'two', settings: 'seed' }, ['app/settings'])
   t.same(
     [machine.read('app/settings'), machine.asideOf(step)],
     ['app/saved', { 'app/settings': 'seed' }],
@@ -116,34 +134,37 @@ t.test('a folder can become data after a file in it', async (t) => {
   t.same(['app/var/db', 'app/var/log'].map(machine.read), ['rows', 'app/var/log'])
 })
 
-t.test('the first release makes local files data, and later leftovers are put aside', async (t) => {
-  const machine = await withFirst()
-  machine.write('app/db', 'app/db-wal')
-  const file = await machine.run(machine.calls.open('/opt/app/db-wal', 'a'))
-  await machine.update({ main: 'two' }, [])
-  await machine.run(file.write(' goes on'))
-  t.same(machine.state.data, ['app/db'])
-  t.equal(machine.read(`${await machine.resolve('app/db')}-wal`), 'app/db-wal goes on')
-  machine.write('app/other', 'app/other-wal')
-  const { putAside } = await machine.update({ main: 'three' }, [])
-  t.same(await machine.list('app'), ['db', 'main'])
-  t.match(putAside, [{ name: 'app/other' }])
-  t.equal(machine.read(`${putAside[0].path}-wal`), 'app/other-wal')
-})
+t.test(
+  'the first release carries local files along, and later leftovers are put aside',
+  async (t) => {
+    const machine = await withFirst()
+    machine.write('app/db', 'app/db-wal')
+    const file = await machine.run(machine.calls.open('/opt/app/db-wal', 'a'))
+    await machine.update({ main: 'two' }, [])
+    await machine.run(file.write(' goes on'))
+    t.same([machine.state.data, machine.state.carried], [undefined, ['app/db']])
+    t.equal(machine.read(`${await machine.resolve('app/db')}-wal`), 'app/db-wal goes on')
+    machine.write('app/other', 'app/other-wal')
+    const { putAside } = await machine.update({ main: 'three' }, [])
+    t.same(await machine.list('app'), ['db', 'main'])
+    t.match(putAside, [{ name: 'app/other' }])
+    t.equal(machine.read(`${putAside[0].path}-wal`), 'app/other-wal')
+  },
+)
 
 t.test('a database that is opened for each request moves without an outdated log', async (t) => {
   const machine = await withFirst()
   const { simulation, calls, run } = machine
   const log = `${await machine.resolve('app')}/db-wal`
   machine.write('app/db', 'app/db-wal')
-  const installing = machine.begin(await machine.publish({ main: 'two' }), [])
+  const installing = machine.begin(await machine.publish({ main: 'two' }), ['app/db'])
   for (let request = 0; request < 30; request++) {
     await simulation.run(100)
     await run(calls.rm(log, { force: true }))
     machine.disk.writeFile(log, `${request}`)
   }
   await run(installing)
-  t.same(await run(calls.readdir(`${machine.home}/data/app`)), ['db'])
+  t.same(await run(calls.readdir(`${machine.home}/data/app`)), ['db', 'main'])
 })
 
 t.test('a release of the visible version applies its data paths', async (t) => {
@@ -163,7 +184,7 @@ t.test('a shipped database keeps its companions, and never meets those of anothe
   t.equal(machine.read(`${putAside[0].path}-wal`), 'app/db-wal')
   machine.disk.writeFile(`${machine.home}/data/app/new-journal`, 'old')
   await machine.update({ main: 'four', new: 'seed' }, ['app/new'])
-  t.same(await machine.run(machine.calls.readdir(`${machine.home}/data/app`)), ['new'])
+  t.same(await machine.run(machine.calls.readdir(`${machine.home}/data/app`)), ['main', 'new'])
 })
 
 t.test('a cache does not keep the folder of a removed package', async (t) => {
@@ -220,7 +241,7 @@ t.test('the previous version comes back clean without a peer', async (t) => {
   machine.crash()
   await machine.resume()
   machine.disk.writeFile(`${first}/main`, 'spoiled')
-  const step = await machine.install(machine.first, [])
+  const step = await machine.install(machine.first, ['app/db'])
   t.same(['app/main', 'app/db'].map(machine.read), ['one', 'seed'])
   t.same(machine.asideOf(step), { 'app/main': 'spoiled' })
 })
@@ -249,6 +270,122 @@ t.test('a probation begins again after a power cut', async (t) => {
   t.same([attempts, machine.steps.at(-1).state], [[1, 2, 2], 'done'])
 })
 
+t.test('a shipped entry wins over a carried one, unless its version fails', async (t) => {
+  const machine = await withFirst()
+  machine.write('app/report', 'app/lib/dep', 'app/lib/mine')
+  await machine.update({ main: 'two' }, [])
+  const files = { report: 'new', 'lib/dep': 'new' }
+  const look = () => ['app/report', 'app/lib/dep', 'app/lib/mine'].map(machine.read)
+  await machine.update({ main: 'broken', ...files }, [])
+  t.same(look(), ['app/report', 'app/lib/dep', 'app/lib/mine'])
+  const step = await machine.update({ main: 'three', ...files }, [])
+  t.same(look(), ['new', 'new', 'app/lib/mine'])
+  t.same(machine.asideOf(step), { 'app/report': 'app/report', 'app/lib/dep': 'app/lib/dep' })
+})
+
+t.test('a relative link in the data reaches the visible version', async (t) => {
+  const machine = await withFirst({ 'var/a': 'a' }, ['app/uploads/'])
+  await machine.run(machine.calls.symlink('../main', '/opt/app/uploads/default'))
+  await machine.update({ main: 'two', 'var/a': 'a' }, ['app/var/'])
+  t.same(['app/uploads/default', 'app/var/a'].map(machine.read), ['two', 'a'])
+})
+
+t.test('data ends when a release that ships it and does not name it has passed', async (t) => {
+  const machine = await withFirst({ 'lib/code': 'one', 'var/a': 'seed' }, ['app/lib/', 'app/var/'])
+  await machine.update({ main: 'broken', 'lib/code': 'broken' }, [])
+  t.same([machine.read('app/lib/code'), machine.state.data], ['one', ['app/lib/', 'app/var/']])
+  const offer = await machine.publish({ main: 'two', 'lib/code': 'two', 'var/a': 'new' })
+  const { putAside } = await machine.install(offer, ['app/var/'])
+  t.same(['app/lib/code', `${putAside[0].path}/code`].map(machine.read), ['two', 'one'])
+  await machine.install(offer, [])
+  t.same(
+    [machine.read('app/var/a'), machine.state.data],
+    ['new', undefined],
+    'also with the same files',
+  )
+})
+
+t.test(
+  'a save of the stopped program reaches its successor, and two saves both stay',
+  async (t) => {
+    const machine = await withFirst({}, ['app/orders'])
+    const { calls, disk } = machine
+    const first = await machine.resolve('app')
+    const save = (folder, text) => {
+      disk.writeFile(`${folder}/draft`, text)
+      return calls.rename(`${folder}/draft`, `${folder}/orders`)
+    }
+    const seen = []
+    machine.options.trial = () => save(first, 'at exit')
+    machine.options.check = async () => {
+      if (seen.push(machine.read('app/orders')) > 1) return
+      await save('/opt/app', 'of two')
+      await save(first, 'late')
+    }
+    const step = await machine.update({ main: 'two' }, [])
+    t.same(
+      [seen[0], seen.at(-1), machine.asideOf(step)],
+      ['at exit', 'of two', { 'app/orders': 'late' }],
+    )
+  },
+)
+
+t.test('a data file that was deleted does not come back', async (t) => {
+  const machine = await withFirst({ outbox: 'sent' }, ['app/outbox'])
+  await machine.run(machine.calls.unlink('/opt/app/outbox'))
+  const step = await machine.update({ main: 'two' }, [])
+  t.same([machine.read('app/outbox'), machine.asideOf(step)], [undefined, { 'app/outbox': 'sent' }])
+  t.match(step.putAside, [{ reason: /deleted/ }])
+})
+
+t.test('the wait for room for seeds ends when the version is no longer wanted', async (t) => {
+  const machine = await withFirst()
+  const { calls, disk } = machine
+  const { open } = calls
+  calls.open = (path, ...rest) =>
+    path.endsWith('.seed') ? Promise.reject(failure('ENOSPC')) : open(path, ...rest)
+  const confirm = () => {
+    if (machine.steps.at(-1).state === 'full') throw new Error('not wanted')
+  }
+  const offer = await machine.publish({ main: 'two', 'media/film': 'x' })
+  await t.rejects(machine.run(machine.begin(offer, ['app/media/'], confirm)), /not wanted/)
+  const drafts = disk.paths().filter((path) => /\.seed|\.draft\//.test(path))
+  t.same([machine.state.pending, drafts, machine.read('app/main')], [undefined, [], 'one'])
+})
+
+t.test('an interrupted trial stays pending for an updater without one', async (t) => {
+  const machine = await withFirst()
+  machine.options.trial = () => new Promise(() => {})
+  machine.begin(await machine.publish({ main: 'broken' })).catch(() => {})
+  await machine.run(() => machine.steps.at(-1).state === 'trying')
+  machine.crash()
+  machine.options.trial = undefined
+  await t.rejects(machine.resume(), /only a trial \(--then\) can finish it/)
+  t.has(machine.state.pending, { kind: 'trial', attempts: 1 })
+})
+
+t.test('a deploy of the same files restores missing ones, and is checked', async (t) => {
+  const machine = await withFirst({ 'lib/code': 'code' }, [])
+  const calls = []
+  machine.options.trial = () => calls.push('trial')
+  machine.options.check = () => calls.push('check') < 3
+  await machine.run(machine.calls.rm('/opt/app/lib', { recursive: true }))
+  await machine.install(machine.first, [])
+  const { current } = machine.state
+  await t.rejects(machine.install(machine.first, []), /does not work: its check returned false/)
+  t.same([machine.read('app/lib/code'), calls], ['code', ['trial', 'check', 'check']])
+  t.has(machine.state, { current, failed: [] })
+})
+
+t.test('a leftover that cannot move is reported', async (t) => {
+  const machine = await withFirst({}, [])
+  machine.write('app/cache/page')
+  const path = await machine.resolve('app/cache')
+  refuseRenames(machine, /cache$/, 'EACCES')
+  const { putAside } = await machine.update({ main: 'two' }, [])
+  t.match(putAside, [{ name: 'app/cache', path, reason: /cannot move/ }])
+})
+
 t.test('a folder of 689a6d5 serves its versions, and keeps its data', async (t) => {
   const sample = new URL('../../../fixtures/samples/updates/home.ndjson', import.meta.url)
   const lines = readFileSync(sample, 'utf8').trim().split('\n')
@@ -272,7 +409,7 @@ t.test('a folder of 689a6d5 serves its versions, and keeps its data', async (t) 
   }
   machine.write('app/settings')
   const step = await machine.update({ main: 'three', 'lib/same': 'same', settings: 'shipped' }, [])
-  t.same([step.putAside, machine.state.data], [[], ['app/data/', 'app/db']])
+  t.same([step.putAside, machine.state.carried], [[], ['app/data', 'app/db']])
   t.same(['app/settings', 'app/data/readings'].map(machine.read), ['app/settings', 'data/readings'])
   t.equal(machine.read(`${await machine.resolve('app/db')}-wal`), 'db-wal')
   const original = `${machine.versions.originals.folderOf(machine.state.current)}/app/lib/same`

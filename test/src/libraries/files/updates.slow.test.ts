@@ -97,7 +97,7 @@ t.test('the power may fail after each step in which local files become data', as
     simulation.observe({
       disk: ({ call }) => machine.state.pending && changes.includes(call) && count++,
     })
-    machine.begin(offer, ['app/data/']).then(() => {
+    machine.begin(offer, ['app/data/', 'app/db']).then(() => {
       isCut = false
     }, assert.fail)
     await machine.run(() => count > steps || !isCut)
