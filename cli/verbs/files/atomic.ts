@@ -69,7 +69,8 @@ export class Atomic {
     if (offer !== undefined && state === 'fetching') {
       this.#fetching.add(offer)
       fetches.begin(offer)
-    } else if (offer !== undefined && state !== 'full') {
+    } else if (offer !== undefined && state === 'full') fetches.awaitRoom(offer)
+    else if (offer !== undefined) {
       this.#fetching.delete(offer)
       fetches.end(offer)
     }

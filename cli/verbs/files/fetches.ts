@@ -57,6 +57,8 @@ interface RunningFetch {
   movedAt: number
   /** What the user was told about this pause. */
   said: 'full' | 'waiting' | undefined
+  /** Whether its update waits for room, before or after the pieces come. */
+  needsRoom?: boolean
 }
 
 /** All fetches of one command. */
@@ -119,8 +121,15 @@ export class Fetches {
     if (next.bytes !== running.progress.bytes) running.movedAt = this.#visit.network.now
     const isNews = next.isDiskFull !== running.progress.isDiskFull
     running.progress = next
+    running.needsRoom = false
     if (isNews) this.#explain(running)
     this.#draw()
+  }
+
+  /** The update of an offer has found the disk full, so no peer is to blame for the pause. */
+  awaitRoom(offer: Offer): void {
+    const running = this.#running.get(offer)
+    if (running !== undefined) running.needsRoom = true
   }
 
   /** Stops showing a fetch, and names what its publisher has left out. */
@@ -196,9 +205,8 @@ export class Fetches {
   #explain(running: RunningFetch): void {
     const { network, say, tell } = this.#visit
     const { bytes, total, holders, isDiskFull, isChecking } = running.progress
-    const isFetched = bytes === total && total > 0
-    const isWaiting =
-      !isFetched && (!isChecking || holders === 0) && network.now - running.movedAt >= WAITING_MS
+    const isWaiting = (!isChecking || holders === 0) && network.now - running.movedAt >= WAITING_MS
+    if (running.needsRoom) return
     const state = isDiskFull ? 'full' : isWaiting ? 'waiting' : undefined
     if (state === running.said) return
     running.said = state

@@ -134,23 +134,20 @@ t.test('a folder can become data after a file in it', async (t) => {
   t.same(['app/var/db', 'app/var/log'].map(machine.read), ['rows', 'app/var/log'])
 })
 
-t.test(
-  'the first release carries local files along, and later leftovers are put aside',
-  async (t) => {
-    const machine = await withFirst()
-    machine.write('app/db', 'app/db-wal')
-    const file = await machine.run(machine.calls.open('/opt/app/db-wal', 'a'))
-    await machine.update({ main: 'two' }, [])
-    await machine.run(file.write(' goes on'))
-    t.same([machine.state.data, machine.state.carried], [undefined, ['app/db']])
-    t.equal(machine.read(`${await machine.resolve('app/db')}-wal`), 'app/db-wal goes on')
-    machine.write('app/other', 'app/other-wal')
-    const { putAside } = await machine.update({ main: 'three' }, [])
-    t.same(await machine.list('app'), ['db', 'main'])
-    t.match(putAside, [{ name: 'app/other' }])
-    t.equal(machine.read(`${putAside[0].path}-wal`), 'app/other-wal')
-  },
-)
+t.test('local files from before the first release stay, and later ones do not', async (t) => {
+  const machine = await withFirst()
+  machine.write('app/db', 'app/db-wal')
+  const file = await machine.run(machine.calls.open('/opt/app/db-wal', 'a'))
+  await machine.update({ main: 'two' }, [])
+  await machine.run(file.write(' goes on'))
+  t.same([machine.state.data, machine.state.carried], [undefined, ['app/db']])
+  t.equal(machine.read(`${await machine.resolve('app/db')}-wal`), 'app/db-wal goes on')
+  machine.write('app/other', 'app/other-wal')
+  const { putAside } = await machine.update({ main: 'three' }, [])
+  t.same(await machine.list('app'), ['db', 'db-wal', 'main'])
+  t.match(putAside, [{ name: 'app/other' }])
+  t.equal(machine.read(`${putAside[0].path}-wal`), 'app/other-wal')
+})
 
 t.test('a database that is opened for each request moves without an outdated log', async (t) => {
   const machine = await withFirst()
@@ -341,9 +338,9 @@ t.test('a data file that was deleted does not come back', async (t) => {
 t.test('the wait for room for seeds ends when the version is no longer wanted', async (t) => {
   const machine = await withFirst()
   const { calls, disk } = machine
-  const { open } = calls
-  calls.open = (path, ...rest) =>
-    path.endsWith('.seed') ? Promise.reject(failure('ENOSPC')) : open(path, ...rest)
+  calls.syncAll = async (paths) => {
+    if (paths.some((path) => path.endsWith('.seed'))) throw failure('ENOSPC')
+  }
   const confirm = () => {
     if (machine.steps.at(-1).state === 'full') throw new Error('not wanted')
   }
