@@ -61,6 +61,12 @@ export class Bookmark {
     if ((part.skipped?.add(to).size ?? 0) > SKIPPED_MAX) part.skipped = undefined
   }
 
+  /** Whether the folder may have skipped entries for its present name under a former one. */
+  get hasSkippedOwn(): boolean {
+    const [latest, ...former] = this.#parts
+    return former.some(({ skipped }) => skipped?.has((latest as Part).name) ?? true)
+  }
+
   /** The trails of an origin under the former names. */
   formerTrailsOf(origin: string): Trail[] {
     return this.#parts.slice(1).flatMap(({ position }) => position.trailsOf(origin))

@@ -11,6 +11,7 @@ import {
   type Range,
   rangeAt,
   subtract,
+  unite,
 } from '../../../protocol/feeds/ranges.ts'
 import { decidedIn, outcomeOf } from '../../../protocol/feeds/receipts.ts'
 import type { Progress } from '../../../protocol/feeds/wants.ts'
@@ -223,8 +224,20 @@ export class Confirmations {
     if (log === undefined) return
     for (const line of readers.flatMap((to) => lines.get(to) ?? [])) {
       const marks = withMarks(log.marks, line.extra ?? [])
-      settleLine(line, decidedIn(receipts.of(log.origin, line.to), marks))
+      const decided = decidedIn(receipts.of(log.origin, line.to), marks)
+      settleLine(line, unite([...decided, ...this.#missedIn(log, line.to, marks)]))
     }
+  }
+
+  /** The deleted entries that the present readers have gone past. A reader whose card was replaced never says more. */
+  #missedIn(log: LogSummary, to: string | undefined, marks: readonly Mark[]): Range[] {
+    if (to === undefined) return []
+    const { ledger, links } = this.#context
+    const keys = this.#readersOf(to).flatMap((member) => [member.key, links.readerKeyOf(member)])
+    const receipts = ledger.receipts
+      .of(log.origin, to)
+      .filter(({ reader }) => keys.includes(reader))
+    return subtract(decidedIn(receipts, marks), log.ranges)
   }
 
   #readersOf(to: string | undefined): Member[] {
@@ -251,6 +264,9 @@ export class Confirmations {
     if (outcome === 'handled') return true
     if (outcome === 'unknown') return 'is too old: its reader no longer knows whether it has got it'
     if (outcome === 'passed') return 'has expired or was deleted before its reader got it'
+    if (rangeAt(this.#missedIn(log, to, marks), number)) {
+      return 'was deleted before its reader got it; an absent one of that name may have got it'
+    }
     // A present reader may be at work on the entry, also before its first receipt.
     const isAtWork = (member: Member) => {
       const keys = [member.key, links.readerKeyOf(member)]

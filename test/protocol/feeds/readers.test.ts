@@ -53,9 +53,11 @@ t.test(
     bookmark.rewind(1, A)
     bookmark.rewind(3)
     t.same(finishedIn(bookmark.formerTrailsOf(origin), marks), [range(1, 2)])
+    t.ok(bookmark.hasSkippedOwn)
     bookmark.use('valve')
     for (let at = 0; at < 70; at++) bookmark.handleSkip(`${at}`)
     t.same(finishedAs('any'), [], 'too many names were skipped')
+    t.ok(bookmark.hasSkippedOwn)
   },
 )
 

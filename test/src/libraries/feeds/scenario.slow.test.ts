@@ -19,6 +19,15 @@ t.test('each synced entry arrives in order or is reported, and delivered() is tr
   t.equal(await findFailure(feeds, SEEDS), undefined)
 })
 
+for (const [seed, sentence] of [
+  [1217, 'delivered() ends for a deleted order whose reader has lost its position'],
+  [1666, 'a renamed reader reports a deleted order for its new name'],
+]) {
+  t.test(sentence, async (t) => {
+    t.equal((await runScenario(feeds, planScenario(feeds, { seed }))).failure, undefined)
+  })
+}
+
 t.test('the scenario fails if the files of a feed are not synced', async (t) => {
   const carelessly = (main) => (context) => {
     const open = context.disk.open.bind(context.disk)
