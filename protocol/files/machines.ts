@@ -2,7 +2,7 @@
 // Spec: releases.md.
 
 import { type OfferId, type OfferValue, readOffer, type SeriesId } from './files.ts'
-import { isMark, readReason, type Stage } from './releases.ts'
+import { isData, isMark, readReason, type Stage } from './releases.ts'
 
 /** It begins like the key of an offer, so all nodes with files get the value. Earlier ones ignore it. */
 const KEY = /^lyre\/files\/machine-[\da-f]{8}\/(.+)$/s
@@ -44,6 +44,10 @@ export interface MachineValue {
   readonly hasCheck: boolean
   readonly current?: KeptVersion | undefined
   readonly previous?: KeptVersion | undefined
+  /** The last release that a deploy has offered it. */
+  readonly offered?: KeptVersion | undefined
+  /** The paths that its versions share. */
+  readonly data?: readonly string[] | undefined
   readonly answer?: Answer | undefined
   readonly stop?: Stop | undefined
 }
@@ -60,13 +64,23 @@ export function groupOfMachine(key: string): string | undefined {
 
 /** Reads the live value, and cuts it to its limits. @returns undefined if it is none (releases.md 4.1). */
 export function readMachine(value: unknown): MachineValue | undefined {
-  const { series, name, hasCheck, current, previous, answer, stop }: Record<string, unknown> =
-    Object(value)
+  const {
+    series,
+    name,
+    hasCheck,
+    current,
+    previous,
+    offered,
+    data,
+    answer,
+    stop,
+  }: Record<string, unknown> = Object(value)
   if (typeof series !== 'string' || !SERIES.test(series) || typeof name !== 'string')
     return undefined
   return {
     ...{ series, name, hasCheck: hasCheck === true },
     ...{ current: readKept(current), previous: readKept(previous) },
+    ...{ offered: readKept(offered), data: isData(data) ? data : undefined },
     ...{ answer: readAnswer(answer), stop: readStop(stop) },
   }
 }

@@ -34,6 +34,7 @@ interface DeploySettings extends NodeSettings {
   /** Patterns as in .gitignore. */
   readonly exclude?: readonly string[]
   readonly data?: readonly string[]
+  readonly notData?: readonly string[]
   readonly expect?: readonly string[]
   readonly batch?: number
   /** In milliseconds. */
@@ -48,6 +49,7 @@ export function declare(verb: Verb): void {
     .argument('[folder...]', 'the folder of the application')
     .option('--group <group>', 'the group of the machines', (group: string) => [parseText(group)])
     .option('--data <path>', 'a file or folder in it that all versions share', listed)
+    .option('--not-data <path>', 'one that an earlier --data has named by mistake', listed)
     .option('--exclude <pattern>', 'leave out what matches, as in .gitignore', listed)
     .option('--expect <peers>', 'machines that have to get it: pi1,pi2', commaSeparated(parseText))
     .option(
@@ -84,7 +86,7 @@ function run(
   surroundings: Surroundings,
   [folder, ...more]: readonly string[],
 ): Promise<number> {
-  const { group: [group] = [], name = defaultName(), back, exclude, data } = settings
+  const { group: [group] = [], name = defaultName(), back, exclude, data, notData } = settings
   if (group === undefined) throw new UsageError('name the group of the machines: --group GROUP')
   if (more.length > 0)
     throw new UsageError(
@@ -92,8 +94,10 @@ function run(
     )
   if (folder === undefined && !back)
     throw new UsageError('name the folder to deploy, or add --back')
-  if (back && (exclude ?? data) !== undefined) {
-    throw new UsageError(`--back sends no files: leave out ${exclude ? '--exclude' : '--data'}`)
+  if (back && (exclude ?? data ?? notData) !== undefined) {
+    throw new UsageError(
+      `--back sends no files: leave out ${exclude ? '--exclude' : data ? '--data' : '--not-data'}`,
+    )
   }
   const options = { want: [], headers: PUBLISHER_HEADERS }
   return visit({ ...settings, name, options }, surroundings, async (visit) => {
@@ -126,6 +130,7 @@ function run(
               name: settings.as,
               exclude,
               data,
+              notData,
               onProgress: reading.onProgress,
             })
       report.end(rollout, true)

@@ -15,7 +15,6 @@ export class RolloutReport {
   #last: Rollout | undefined
   /** What was said last about each machine, by uuid. */
   #said = new Map<string, string>()
-  #passedCount = 0
 
   constructor(visit: Visit) {
     this.#visit = visit
@@ -122,7 +121,9 @@ export class RolloutReport {
       say(`${name}${state === 'failed' ? ' failed' : ''}: ${clean(reason)}`)
     else if (state === 'trying') say(`${name} is trying the version`)
     else if (state === 'done' && !former?.startsWith('["done"'))
-      say(`${name} has passed (${Math.min(++this.#passedCount, total)} of ${total})`)
+      say(
+        `${name} has passed (${machines.filter((one) => one.state === 'done').length} of ${total})`,
+      )
     if (isHere && putAside !== undefined && !former?.includes(JSON.stringify(putAside))) {
       const more = putAside.count - putAside.names.length
       say(

@@ -114,7 +114,15 @@ t.test(
     }
     const bare = { series: 'b'.repeat(32), name: 'app', hasCheck: true }
     const stop = { mark: MARK, id: idOf(3), at: 6, reason: 'why' }
-    const value = { ...bare, current, previous: { ...current, plain: undefined }, answer, stop }
+    const value = {
+      ...bare,
+      current,
+      offered: current,
+      data: ['app/x'],
+      previous: { ...current, plain: undefined },
+      answer,
+      stop,
+    }
     t.same(readMachine(value), value)
     const wrong = {
       current: { id: 1 },

@@ -14,7 +14,7 @@ import { tellOfOffer } from '../warnings.ts'
 import { Deployment, QUIET_MS, WAIT_MS } from './deployment.ts'
 import { checkOptions, type DeployOptions, type Rollout } from './options.ts'
 import { Past } from './past.ts'
-import { takeSnapshot } from './snapshot.ts'
+import { type FolderSnapshot, takeSnapshot } from './snapshot.ts'
 
 const LOOK_MS = 100
 /** In a network that never comes to rest, the look for machines ends after this time. */
@@ -51,12 +51,7 @@ export async function runDeploy(
       order.name ?? snapshot?.name.slice(0, TITLE_LENGTH_MAX) ?? Past.onlyNameIn(hub, group)
     const past = new Past(hub, group, name)
     past.refuseRival()
-    const data = [...new Set([...past.data, ...(snapshot?.data ?? [])])].sort()
-    if (!isData(data)) {
-      throw new UsageError(
-        `a release has at most ${DATA_MAX.paths} data paths (--data), with ${DATA_MAX.length} characters together: name their folders`,
-      )
-    }
+    const data = dataOf(past, snapshot)
     const version = snapshot?.version ?? past.previous()
     const release = {
       mark: bytesToUuid(lyre.randomBytes(16)).slice(0, 16),
@@ -82,6 +77,21 @@ export async function runDeploy(
     signal.throwIfAborted()
     return await new Deployment(scope, hub, content, order).run()
   })
+}
+
+/** The data paths of a release. @throws UsageError if there are too many, or one to drop is none. */
+function dataOf(past: Past, snapshot: FolderSnapshot | undefined): string[] {
+  const bare = (path: string): string => path.replace(/\/$/, '')
+  const paths = new Map([...past.data, ...(snapshot?.data ?? [])].map((path) => [bare(path), path]))
+  for (const path of snapshot?.notData ?? []) {
+    if (paths.delete(bare(path))) continue
+    throw new UsageError(`${path} is no data path: leave it out of notData (--not-data)`)
+  }
+  const data = [...paths.values()].sort()
+  if (isData(data)) return data
+  throw new UsageError(
+    `a release has at most ${DATA_MAX.paths} data paths (--data), with ${DATA_MAX.length} characters together: name their folders`,
+  )
 }
 
 /** Waits until the group has a member, and no further one has come for a moment. @throws TimeoutError; the signal's reason. */

@@ -16,6 +16,8 @@ import { Past } from './past.ts'
 import { isOpen, Roster } from './roster.ts'
 
 const BATCH = 5
+/** The usual time limit of a trial, during which a machine shows no progress. */
+const TRIAL_MS = 60_000
 const UUID_DIGITS_MIN = 6
 /** How long to wait while no machine makes progress. */
 export const WAIT_MS = 600_000
@@ -123,9 +125,7 @@ export class Deployment {
     this.#noteStir(now)
     const rollout = this.#rollout
     const shown = JSON.stringify(rollout, (key, value) => (key === 'peer' ? value.uuid : value))
-    // A trial has its time limit on the machine.
-    const isTrying = rollout.machines.some(({ isHere, state }) => isHere && state === 'trying')
-    if (shown !== this.#shown || isTrying) this.#movedAt = now
+    if (shown !== this.#shown) this.#movedAt = now
     try {
       if (shown !== this.#shown) this.#options.onRollout?.(rollout)
     } catch (error) {
@@ -133,7 +133,11 @@ export class Deployment {
       return
     }
     this.#shown = shown
-    const lateAt = this.#movedAt + (this.#options.waitMs ?? WAIT_MS)
+    const isTrying = rollout.machines.some(
+      ({ isHere, state, reason }) => isHere && state === 'trying' && !reason,
+    )
+    const trialMs = isTrying ? TRIAL_MS + this.#release.probationMs : 0
+    const lateAt = this.#movedAt + trialMs + (this.#options.waitMs ?? WAIT_MS)
     const isOver = this.#isOver(rollout, now)
     if (isOver || now >= lateAt) this.#end(this.#errorOf(rollout, !isOver))
     else this.#alarm.by(Math.min(lateAt, now + QUIET_MS / 4))

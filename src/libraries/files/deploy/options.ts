@@ -42,6 +42,8 @@ export interface DeployOptions extends RolloutOptions {
    * them. Paths that earlier deploys have named stay data.
    */
   readonly data?: readonly string[] | undefined
+  /** Paths that earlier deploys have named as data by mistake. What the folder has there replaces the data, which is put aside. */
+  readonly notData?: readonly string[] | undefined
   /** Called while the files are read. */
   readonly onProgress?: ((progress: ReadProgress) => void) | undefined
 }
@@ -62,6 +64,7 @@ export const DEPLOY_OPTIONS: OptionNames<DeployOptions> = {
   ...ROLLOUT_OPTIONS,
   exclude: true,
   data: true,
+  notData: true,
   onProgress: true,
 }
 
@@ -126,7 +129,7 @@ export function checkOptions(options: DeployOptions): void {
   checkNumber('waitMs', waitMs, { min: 1, max: PROBATION_MS_MAX })
   checkSignal(signal)
   for (const key of ['onRollout', 'onProgress'] as const) checkType(key, options[key], 'function')
-  for (const key of ['expect', 'data'] as const) {
+  for (const key of ['expect', 'data', 'notData'] as const) {
     const list: unknown = options[key] ?? []
     if (Array.isArray(list) && list.every((one) => typeof one === 'string' && one !== '')) continue
     throw new UsageError(`${key} is a list of strings that are not empty`)

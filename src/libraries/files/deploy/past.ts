@@ -2,6 +2,7 @@
 
 import type { ReleasedEdition } from '../../../../protocol/files/editions.ts'
 import { groupOfOffer, type OfferValue } from '../../../../protocol/files/files.ts'
+import { type Edition, replaces } from '../../../../protocol/files/lineage.ts'
 import type { KeptVersion } from '../../../../protocol/files/machines.ts'
 import { UsageError } from '../../kit.ts'
 import type { FilesHub } from '../hub.ts'
@@ -50,17 +51,26 @@ export class Past {
     )
   }
 
-  /** All versions that are offered, run, or have failed. */
+  /** All versions that are or were offered, run, or have failed. */
   get editions(): ReleasedEdition[] {
     const kept = this.#machines.flatMap(({ value }) =>
-      [value.current ?? [], value.stop ?? []].flat(),
+      [value.current ?? [], value.offered ?? [], value.stop ?? []].flat(),
     )
     return [...this.#offered, ...kept]
   }
 
-  /** The data paths of all releases. */
+  /** The data paths of the latest version, and of those that it does not replace. */
   get data(): string[] {
-    return this.#offered.flatMap(({ release }) => release?.data ?? [])
+    const latest = latestOf(this.#offered)
+    const counts = (one: Edition): boolean => !latest || !replaces(latest, { ...one, replaces: {} })
+    // Machines that have not taken a release still have the paths from before it.
+    const isTaken = (latest?.release?.stage ?? 'open') === 'open'
+    return [
+      ...this.#offered.flatMap((one) => (counts(one) && one.release?.data) || []),
+      ...this.#machines.flatMap(({ value: { current, data = [] } }) =>
+        !isTaken || (current && counts(current)) ? data : [],
+      ),
+    ]
   }
 
   /** @throws UsageError if another deploy is under way. */
@@ -75,13 +85,15 @@ export class Past {
   }
 
   /**
-   * The version that machines ran before the latest one, which may have failed on all of them.
+   * The version that machines ran before the latest one, which may have reached none of them.
    * @throws UsageError if no machine has it.
    */
   previous(): KeptVersion {
     const values = this.#machines.map(({ value }) => value)
     const latest = latestOf(
-      values.flatMap(({ current, stop }) => [current ?? [], stop ?? []].flat()),
+      values.flatMap(({ current, offered, stop }) =>
+        [current ?? [], offered ?? [], stop ?? []].flat(),
+      ),
     )
     const before = values.flatMap(
       ({ current, previous }) => (current?.id === latest?.id ? previous : current) ?? [],

@@ -21,6 +21,8 @@ export interface RosterSubject {
 }
 
 interface Row extends RolloutMachine {
+  /** Counts the machines in the order in which they were found. */
+  readonly number: number
   /** Whether it has said anything about this release. */
   readonly hasAnswered: boolean
   /** The stage that it has stored. */
@@ -29,6 +31,8 @@ interface Row extends RolloutMachine {
   readonly hasFiles: boolean
   /** `free`: it ran the version before, so it proves nothing. */
   turn: 'given' | 'free' | undefined
+  /** How many machines were known when it got its turn, or else when it was found. None of those can be its next run. */
+  countAtTurn: number
 }
 
 /** Who has got how far. */
@@ -36,8 +40,11 @@ export class Roster {
   readonly #subject: RosterSubject
   /** By name, address and folder, which stay when a machine restarts. */
   readonly #rows = new RecentMap<string, Row>(MACHINES_MAX)
+  /** The names and addresses that those machines have had. */
+  readonly #places = new RecentMap<string, true>(MACHINES_MAX)
   /** The machines that take no turns. */
   #others: RolloutMachine[] = []
+  #count = 0
 
   constructor(subject: RosterSubject) {
     this.#subject = subject
@@ -46,7 +53,7 @@ export class Roster {
   /** Sorted by name. */
   get machines(): RolloutMachine[] {
     const rows = [...this.#rows.values()].map(
-      ({ hasAnswered, stage, hasFiles, turn, ...row }) => row,
+      ({ number, countAtTurn, hasAnswered, stage, hasFiles, turn, ...row }) => row,
     )
     return [...rows, ...this.#others].sort(byName)
   }
@@ -83,7 +90,9 @@ export class Roster {
   update(records: readonly MachineRecord[], fleet: readonly FleetMember[]): void {
     const { id, mark, name } = this.#subject
     const members = new Map(fleet.map((member) => [member.peer.uuid, member]))
-    for (const [key, row] of [...this.#rows]) this.#rows.set(key, { ...row, isHere: false })
+    const here = new Set(records.map(({ peer, key }) => placeOf(peer) + key))
+    for (const [place, row] of [...this.#rows])
+      this.#rows.set(place, { ...row, isHere: here.has(place) })
     for (const { peer, key, value } of records) {
       const answer = value.answer?.mark === mark ? value.answer : undefined
       if (answer === undefined && value.name !== name) continue
@@ -96,13 +105,16 @@ export class Roster {
         ...{ version: value.current?.id, reason: answer?.reason, stage: answer?.stage },
         progress: isWhole ? 1 : state === 'fetching' ? (members.get(peer.uuid)?.progress ?? 0) : 0,
         putAside: answer?.aside ?? former?.putAside,
+        number: former?.number ?? ++this.#count,
+        countAtTurn: former?.countAtTurn ?? this.#count,
         hasAnswered: answer !== undefined,
         hasFiles: value.previous?.id === id,
         turn: former?.turn ?? (value.current?.id === id ? 'free' : undefined),
       })
     }
-    const staged = new Set(this.#all.map(({ peer }) => placeOf(peer)))
-    this.#others = fleet.filter(({ peer }) => !staged.has(placeOf(peer))).map(otherOf)
+    for (const { peer } of this.#all) this.#places.set(placeOf(peer), true)
+    this.#mergeReturned()
+    this.#others = fleet.filter(({ peer }) => !this.#places.has(placeOf(peer))).map(otherOf)
   }
 
   /** Begins the next batch if the last one has passed. The first has one machine. */
@@ -115,7 +127,27 @@ export class Roster {
     // A machine with the files can serve the others, and one with a check finds more faults.
     const rankOf = (row: Row): number => 2 * Number(row.hasFiles) + Number(row.hasCheck)
     waiting.sort((one, other) => rankOf(other) - rankOf(one) || byName(one, other))
-    for (const row of waiting.slice(0, isProven ? this.#subject.batch : 1)) row.turn = 'given'
+    for (const row of waiting.slice(0, isProven ? this.#subject.batch : 1)) {
+      row.turn = 'given'
+      row.countAtTurn = this.#count
+    }
+  }
+
+  /** A machine may come back with another address, or under another name. Only one that had its turn can be beyond waiting. */
+  #mergeReturned(): void {
+    for (const [place, gone] of [...this.#rows]) {
+      if (gone.isHere || !isOpen(gone.state)) continue
+      const heir = this.#all.find(({ isHere, peer, state, turn, number }) => {
+        const hasBegun = turn !== 'given' && state !== 'waiting' && state !== 'refused'
+        const isNew = number > gone.countAtTurn
+        return (
+          isHere && isNew && (peer.name === gone.peer.name || (hasBegun && gone.turn === 'given'))
+        )
+      })
+      if (heir === undefined) continue
+      if (gone.turn === 'given') heir.turn = 'given'
+      this.#rows.delete(place)
+    }
   }
 
   get #all(): Row[] {

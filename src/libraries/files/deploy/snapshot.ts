@@ -19,6 +19,7 @@ export interface FolderSnapshot extends Pick<Snapshot, 'manifest' | 'version' | 
   readonly name: string
   /** As a release names them. */
   readonly data: readonly string[]
+  readonly notData: readonly string[]
   /** Patterns of `exclude` that may not do what their user meant. */
   readonly doubts: readonly string[]
 }
@@ -60,13 +61,21 @@ export async function takeSnapshot(
     kept.push(piece)
   }
   refuseChange(firstDifference(listing, await look()))
-  const data = await Promise.all(
-    (options.data ?? []).map((path) => dataPathOf(store, folder, path)),
-  )
+  const pathsOf = (typed: readonly string[] = []): Promise<string[]> =>
+    Promise.all(typed.map((path) => dataPathOf(store, folder, path)))
+  const [data, notData] = [await pathsOf(options.data), await pathsOf(options.notData)]
   // The caller releases what it gets.
   const read = async (piece: number): Promise<Uint8Array | undefined> =>
     kept[piece]?.slice() ?? (await snapshot.read(piece))
-  return { name, manifest: snapshot.manifest, version: snapshot.version, read, data, doubts }
+  return {
+    name,
+    manifest: snapshot.manifest,
+    version: snapshot.version,
+    read,
+    data,
+    notData,
+    doubts,
+  }
 }
 
 function refuseIncomplete(folder: string, { files, leftOut }: Manifest): void {

@@ -5,7 +5,7 @@ import { isSameContent, type ReleasedEdition } from '../../../../protocol/files/
 import type { OfferValue } from '../../../../protocol/files/files.ts'
 import { type Edition, namedAt, replaces } from '../../../../protocol/files/lineage.ts'
 import type { FilesHub } from '../hub.ts'
-import type { UpdateState, Version } from './state.ts'
+import { FOUND, idOf, type UpdateState, type Version } from './state.ts'
 import { isSame } from './versions.ts'
 
 /**
@@ -63,6 +63,9 @@ export function choose(
     return { verdict: !hasPublisher ? 'outdated' : overwrite ? 'take' : 'foreign' }
   }
   if (hasPublisher && isTrusted(value, current)) return { verdict: 'take' }
+  // The state is lost, so the version that is visible may be the later one.
+  const isUnknown = current?.at === 0 && current.id !== FOUND.id && idOf(current) === undefined
+  if (isUnknown && !hasPublisher) return { verdict: 'conflict', rival: current }
   if (current !== undefined && replaces(current, value)) return { verdict: 'outdated' }
   const others: Edition[] = [...(current ? [current] : []), ...hub.admitted(key)]
   const rival = others.find((one) => !isSameContent(one, value) && !replaces(value, one))

@@ -100,6 +100,7 @@ export class Presence {
     const value = readMachine({
       ...{ series: seriesOf(state.key), name: state.name, hasCheck, answer, stop },
       ...{ current: keptOf(state.current), previous: keptOf(state.previous) },
+      ...{ offered: keptOf(state.offered), data: state.data },
     })
     const said = { key: machineKey(this.#place, group), text: JSON.stringify(value) }
     if (said.text === this.#said?.text) return

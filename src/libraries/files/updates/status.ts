@@ -1,5 +1,6 @@
 // What the status of a node says about its updates: the versions that it has, and the updates that fail, wait or have stopped halfway.
 
+import type { OfferValue } from '../../../../protocol/files/files.ts'
 import type { Scope } from '../../kit.ts'
 import { shortId } from '../title.ts'
 import type { Update } from './options.ts'
@@ -7,6 +8,8 @@ import type { UpdateState } from './state.ts'
 
 /** A publisher finishes a file, or comes back, within this time. */
 const WAITING_MS = 60_000
+/** Peers with another version have answered within this time. */
+const VOID_MS = 10_000
 const NAMES_MAX = 5
 
 /** The updates of one call of updates(). */
@@ -86,6 +89,16 @@ export class FolderStatus {
     }
     const text = `neither version ${conflict.ids.map(shortId).join(' nor ')} replaces the other, so no machine switches: deploy the right one again`
     this.#scope.note('update-conflict', text, { subject: conflict.name, topic: this.#topic })
+  }
+
+  /** @param stopped the release that a machine without any version may not take, if there is one. */
+  handleVoid(stopped: OfferValue | undefined): void {
+    const topic = `${this.#topic} void`
+    if (stopped === undefined) this.#scope.clear('update-waiting', topic)
+    else {
+      const text = `this machine has no version, because the rollout of ${shortId(stopped.id)} has stopped: deploy again`
+      this.#scope.note('update-waiting', text, { subject: stopped.name, topic, afterMs: VOID_MS })
+    }
   }
 
   /** A machine that runs a release knows whether all others may take it. */

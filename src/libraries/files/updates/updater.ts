@@ -1,18 +1,18 @@
 // Follows the offers of one series for one folder: chooses a version, lets the installer bring it, and reports each step.
 
 import { UNFINISHED } from '../../../../protocol/files/changes.ts'
-import type { Answer } from '../../../../protocol/files/machines.ts'
-import { type Alarm, isOn, pause, TimeoutError, UsageError } from '../../kit.ts'
+import { type Alarm, isOn, pause, Scope, TimeoutError, UsageError } from '../../kit.ts'
 import { IncompleteFetchError, OfferEndedError } from '../errors.ts'
 import { fleetOf } from '../fleet.ts'
 import { internalsOf, type Offer } from '../offer.ts'
 import { explain } from '../problems.ts'
 import { listOf, shortId } from '../title.ts'
+import { Answers } from './answers.ts'
 import { type Choice, choose, editionOf, failureIn } from './choice.ts'
 import { Installer } from './installer.ts'
 import type { Update, UpdateOptions } from './options.ts'
 import { Presence, type PresenceContext } from './presence.ts'
-import { failureOf, idOf, type UpdateState } from './state.ts'
+import { failureOf, idOf, type UpdateState, type Version, versionOf } from './state.ts'
 import type { FolderStatus } from './status.ts'
 import type { Versions } from './versions.ts'
 
@@ -46,6 +46,7 @@ export class Updater {
   readonly #retry: Alarm
   readonly #installer: Installer
   readonly #presence: Presence
+  readonly #answers: Answers
   #subject: Subject
   /** The latest offer, until it is done or has failed its trial. */
   #wanted: Offer | undefined
@@ -53,8 +54,9 @@ export class Updater {
   #doubt: Choice['verdict'] | undefined
   /** The highest `at` of the offers that were installed or have failed since the start. */
   #handledAt = -1
-  /** To the last release that was offered, as far as the stored state does not tell. */
-  #answer: Answer | undefined
+  /** The last release that a deploy has offered since the start. */
+  #offered: Version | undefined
+  #endListing = (): void => {}
   #isDue = false
   #work: Promise<void> | undefined
   #retryMs: number = RETRY_MS[0]
@@ -72,8 +74,7 @@ export class Updater {
     this.#presence = new Presence(context, versions, context.path)
     const { name, from, pending, current } = state
     this.#subject = { id: pending?.version.id ?? '', name, from, offer: undefined }
-    const mark = (pending?.version ?? current)?.release?.mark
-    this.#answer = mark === undefined ? undefined : { mark, state: 'waiting' }
+    this.#answers = new Answers(state)
     if (current !== undefined)
       context.hub.editions.learn(state.key, editionOf(context.hub, state.key, current))
   }
@@ -101,11 +102,13 @@ export class Updater {
 
   /** Finishes a pending switch, and then turns to the offer. */
   start(offer: Offer | undefined = this.#wanted): void {
-    const mark = offer && internalsOf(offer).version.release?.mark
+    const version = offer && internalsOf(offer).renew().version
     // Peers offer an earlier release again when a later one has stopped, whose publisher still waits for the answer.
-    if (mark !== undefined && mark !== this.#answer?.mark && this.#hasPublisher(offer)) {
-      this.#answer = { mark, state: 'waiting' }
+    if (version?.release !== undefined && this.#hasPublisher(offer)) {
+      this.#answers.handleOffer(version.release.mark)
+      this.#offered = { ...versionOf(version), replaces: undefined, release: undefined }
     }
+    if (offer !== this.#wanted) this.#endListing()
     this.#wanted = offer
     this.#doubt = undefined
     this.#retry.clear()
@@ -116,8 +119,7 @@ export class Updater {
   refuse(offer: Offer): void {
     const { release } = internalsOf(offer).version
     if (release === undefined) return
-    const reason = `it accepts no offer of ${offer.from}: see --from of its lyre fetch, and --name here`
-    this.#answer = { mark: release.mark, state: 'refused', reason }
+    this.#answers.refuse(release.mark, offer.from)
     this.#tellPeers()
   }
 
@@ -203,14 +205,15 @@ export class Updater {
     else this.handleHolders(internalsOf(offer).key)
   }
 
-  /** What peers have said about the current version, and the state lacks. */
-  #news(): Pick<UpdateState, 'current'> | undefined {
-    const { key, current } = this.state
+  /** What peers have said, and the state lacks. A folder without a version has nothing to remember. */
+  #news(): Pick<UpdateState, 'current' | 'offered'> | undefined {
+    const { key, current, offered: stored } = this.state
     if (current === undefined) return undefined
     const { at, replaces, release } = editionOf(this.#context.hub, key, current)
-    const known = JSON.stringify([current.at, current.replaces, current.release])
-    if (JSON.stringify([at, replaces, release]) === known) return undefined
-    return { current: { ...current, at, replaces, release } }
+    const offered = this.#offered ?? stored
+    const known = JSON.stringify([current.at, current.replaces, current.release, stored?.at])
+    if (JSON.stringify([at, replaces, release, offered?.at]) === known) return undefined
+    return { current: { ...current, at, replaces, release }, offered }
   }
 
   /** @returns why the offer is not taken for now. */
@@ -220,6 +223,7 @@ export class Updater {
     const { name, from } = offer
     const { status, options } = this.#context
     status.handleConflict(rival && { name, ids: [offer.id, rival.id] })
+    status.handleVoid(verdict === 'held' && this.state.current === undefined ? version : undefined)
     if (verdict === 'take' || verdict === 'same') {
       // Peers offer the current version again when a later one has failed.
       if (verdict === 'same' && version.at <= this.#handledAt) return undefined
@@ -282,8 +286,8 @@ export class Updater {
     this.#report('fetching')
     const stored = await this.#versions.manifestOf(internals.version).catch(() => undefined)
     if (stored !== undefined) internals.setManifest(stored)
+    await this.#list(offer)
     if (verdict === 'same') return await installer.keep(offer)
-    await internals.manifest(this.#signal)
     await this.#waitUntilWhole(offer)
     const { failed } = this.state
     if (failureOf(this.state, offer.id) !== undefined) {
@@ -292,8 +296,10 @@ export class Updater {
       })
     }
     await installer.replace(offer, () => {
-      if (this.#choose(offer).verdict !== 'held') return
-      throw new TurnEndedError(`the rollout of ${offer.name} has stopped`)
+      if (this.#choose(offer).verdict === 'held') {
+        throw new TurnEndedError(`the rollout of ${offer.name} has stopped`)
+      }
+      this.#refuseEnded(offer)
     })
   }
 
@@ -304,11 +310,23 @@ export class Updater {
     this.#report('waiting', new Error(lack))
     do {
       await this.#pause()
-      if (offer !== this.#wanted) {
-        throw new OfferEndedError(`there is a newer version of ${offer.name}`)
-      }
+      this.#refuseEnded(offer)
     } while (this.#lackOf(offer) !== undefined)
     this.#report('fetching')
+  }
+
+  /** Until a machine has the manifest, no publisher knows what it waits for. So any other offer ends this wait. */
+  async #list(offer: Offer): Promise<void> {
+    const scope = Scope.overRestarts(this.#context.hub.lyre, this.#signal)
+    this.#endListing = () =>
+      scope.end(new OfferEndedError(`there is a newer version of ${offer.name}`))
+    if (offer !== this.#wanted) this.#endListing()
+    await scope.run(() => internalsOf(offer).manifest(scope.signal))
+  }
+
+  #refuseEnded(offer: Offer): void {
+    if (offer === this.#wanted) return
+    throw new OfferEndedError(`there is a newer version of ${offer.name}`)
   }
 
   /** Why an offer may be only a part of a version, if it may. */
@@ -353,17 +371,11 @@ export class Updater {
   }
 
   #tellPeers(): void {
-    const { current, pending, failed } = this.state
-    const answer = this.#answer
-    const isIt = (version: UpdateState['current']): boolean =>
-      answer !== undefined && version?.release?.mark === answer.mark
-    const reason = failed.find(isIt)?.reason
-    const stored = isIt(pending?.version)
-      ? ({ state: 'trying', reason: reason && `${reason}; going back` } as const)
-      : reason !== undefined
-        ? ({ state: 'failed', reason } as const)
-        : isIt(current) && ({ state: 'done', stage: current?.release?.stage } as const)
-    this.#presence.say(this.state, answer && { ...answer, ...stored })
+    const { state } = this
+    this.#presence.say(
+      { ...state, offered: this.#offered ?? state.offered },
+      this.#answers.answerIn(state),
+    )
   }
 
   /** Tells the program and the publisher. */
@@ -388,19 +400,14 @@ export class Updater {
       })
     }
     const mark = version?.release?.mark ?? pending?.version.release?.mark
-    if (mark !== undefined && mark === this.#answer?.mark) {
-      const aside = putAside?.length
-        ? { names: putAside.map(({ name }) => name), count: putAside.length }
-        : undefined
-      const isHeld = isIdle && offer && this.#choose(offer).verdict === 'held'
-      const reason = state === 'full' ? 'its disk is full' : isHeld ? undefined : error?.message
-      this.#answer = {
+    // That a machine waits for its turn is no reason to show.
+    const isHeld = isIdle && offer && this.#choose(offer).verdict === 'held'
+    if (mark !== undefined)
+      this.#answers.handleUpdate(
         mark,
-        state: state === 'failed' ? state : isIdle ? 'waiting' : 'fetching',
-        reason,
-        aside,
-      }
-    }
+        { state, error: isHeld ? undefined : error, putAside },
+        isIdle === true,
+      )
     this.#tellPeers()
     const update = { ...this.#subject, state, has, error, ...(putAside?.length && { putAside }) }
     status.handleUpdate(update, { stored: this.state, isIdle: isIdle === true })

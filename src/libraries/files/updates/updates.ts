@@ -145,11 +145,16 @@ export class Updates {
     }
   }
 
-  /** A release whose publisher is here counts before the turn of this machine, which has to ask for one. */
+  /**
+   * A release whose publisher is here counts before the turn of this machine, which has to ask for one. A stopped
+   * one counts if there is no other, so that a new machine can say why it has no version.
+   */
   #pick(key: string): OfferValue | undefined {
     const isLive = ({ source, release }: OfferValue): boolean =>
       source && release?.stage === 'staged'
-    return newestOf([...this.#hub.admitted(key), ...this.#hub.versions(key).filter(isLive)])
+    const all = this.#hub.versions(key)
+    const fallback = this.#hub.own(key) === undefined ? all : []
+    return newestOf([...this.#hub.admitted(key), ...all.filter(isLive)]) ?? newestOf(fallback)
   }
 
   async #choose(run: Run, offer: Offer): Promise<void> {

@@ -12,3 +12,10 @@ t.test('no data is lost, and no machine goes back unless somebody asks for it', 
     t.equal(failure, undefined, `seed ${seed}`)
   }
 })
+
+t.test(
+  'a machine that waits for the manifest of a laptop that has left takes the next version',
+  async (t) => {
+    t.equal((await runScenario(deploys, planScenario(deploys, { seed: 162 }))).failure, undefined)
+  },
+)

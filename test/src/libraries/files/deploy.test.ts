@@ -71,6 +71,7 @@ t.test(
       [site.texts(), site.problemsOf('a')],
       [['not b', undefined, undefined], ['update-unfinished']],
     )
+    t.same(site.problemsOf('c'), ['update-waiting'])
   },
 )
 
@@ -95,6 +96,22 @@ t.test('a machine that goes down in its turn holds the rollout up', async (t) =>
   t.match(error.message, /no machine has made progress in time/)
   t.same(site.tried, ['a one'])
 })
+
+t.test(
+  'a machine that comes back from its turn with another address is the same one',
+  async (t) => {
+    const site = await createSite(['a', 'b'])
+    let isMoved = false
+    const onRollout = ({ machines: [a] }) => {
+      if (a?.state !== 'trying' || isMoved) return
+      isMoved = true
+      site.simulation.moveTo(site.nodes.a)
+      site.off('a')
+      void site.on('a')
+    }
+    t.same(statesOf(await site.deploy('one', { probationMs: 5_000, onRollout })), ['done', 'done'])
+  },
+)
 
 t.test('a node that fetches without turns gets a release only in the last stage', async (t) => {
   const site = await createSite(['a'])
@@ -125,6 +142,31 @@ t.test('going back after a stopped rollout gives all machines the version before
   t.same(site.texts(), ['not b', 'two'])
   await site.deploy(undefined)
   t.same([site.texts(), site.problemsOf('a'), site.problemsOf('b')], [['two', 'two'], [], []])
+})
+
+t.test(
+  'going back after a deploy that took its first machine down keeps the last good version',
+  async (t) => {
+    const site = await createSite(['a', 'b'])
+    for (const text of ['one', 'two']) await site.deploy(text)
+    const onRollout = ({ machines: [a] }) => a?.state === 'trying' && a.isHere && site.off('a')
+    await site.deploy('three', { probationMs: 5_000, onRollout })
+    site.off('b')
+    await site.on('b')
+    await site.deploy(undefined)
+    t.equal(site.read('b'), 'two')
+  },
+)
+
+t.test('a data path can be taken back, and stays so beside a machine that was off', async (t) => {
+  const site = await createSite(['a', 'b'])
+  await site.deploy({ main: 'one', 'lib/x': 'one' }, { data: ['lib', 'db.json'] })
+  site.off('b')
+  t.match(await site.deploy('two', { notData: ['lbi'] }), { message: /app\/lbi\/ is no data path/ })
+  await site.deploy({ main: 'two', 'lib/x': 'two' }, { notData: ['lib'] })
+  await site.on('b')
+  t.same((await site.deploy({ main: 'three', 'lib/x': 'three' })).data, ['app/db.json'])
+  t.same([site.read('a', 'lib/x'), site.read('b', 'lib/x')], ['three', 'three'])
 })
 
 t.test('a new deploy tries files again that have failed', async (t) => {

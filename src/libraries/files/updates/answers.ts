@@ -1,0 +1,60 @@
+// What a machine answers to the last release that a deploy has offered it.
+// Spec: releases.md.
+
+import type { Answer } from '../../../../protocol/files/machines.ts'
+import type { Update } from './options.ts'
+import type { UpdateState, Version } from './state.ts'
+
+/** The answer of one folder. */
+export class Answers {
+  /** As far as the stored state does not tell. */
+  #last: Answer | undefined
+
+  /** @param state as an earlier run has left it. */
+  constructor({ pending, current }: UpdateState) {
+    const mark = (pending?.version ?? current)?.release?.mark
+    if (mark !== undefined) this.handleOffer(mark)
+  }
+
+  /** The publisher of a release is here. */
+  handleOffer(mark: string): void {
+    if (mark !== this.#last?.mark) this.#last = { mark, state: 'waiting' }
+  }
+
+  /** The program does not accept a release. */
+  refuse(mark: string, from: string): void {
+    const reason = `it accepts no offer of ${from}: see --from of its lyre fetch, and --name here`
+    this.#last = { mark, state: 'refused', reason }
+  }
+
+  /** A step of a release. @param isIdle whether the machine does not work on it. */
+  handleUpdate(
+    mark: string,
+    { state, error, putAside = [] }: Pick<Update, 'state' | 'error' | 'putAside'>,
+    isIdle: boolean,
+  ): void {
+    if (mark !== this.#last?.mark) return
+    const names = putAside.map(({ name }) => name)
+    this.#last = {
+      mark,
+      state: state === 'failed' ? state : isIdle ? 'waiting' : 'fetching',
+      reason: state === 'full' ? 'its disk is full' : error?.message,
+      aside: names.length > 0 ? { names, count: names.length } : undefined,
+    }
+  }
+
+  /** The answer in this state. */
+  answerIn({ current, pending, failed }: UpdateState): Answer | undefined {
+    const last = this.#last
+    if (last === undefined) return undefined
+    const isIt = (version: Version | undefined): boolean => version?.release?.mark === last.mark
+    const reason = failed.find(isIt)?.reason
+    if (last.state === 'failed' && reason === undefined && pending !== undefined) return last
+    if (isIt(pending?.version)) {
+      return { ...last, state: 'trying', reason: reason ? `${reason}; going back` : last.reason }
+    }
+    if (reason !== undefined) return { ...last, state: 'failed', reason }
+    if (!isIt(current)) return last
+    return { ...last, state: 'done', reason: undefined, stage: current?.release?.stage }
+  }
+}
