@@ -24,6 +24,15 @@ export interface Stop {
   readonly reason: string
 }
 
+/** What an update has put aside on a machine. */
+export interface AsideSummary {
+  /** Of the first entries. */
+  readonly names: readonly string[]
+  readonly count: number
+  /** Why the first one was put aside. */
+  readonly reason: string
+}
+
 /** What a machine says about the last release that it was offered. */
 export interface Answer {
   readonly mark: string
@@ -31,8 +40,7 @@ export interface Answer {
   /** The stage that it has stored, if it runs the release. */
   readonly stage?: Stage | undefined
   readonly reason?: string | undefined
-  /** The first entries that the update has put aside, and how many there are. */
-  readonly aside?: { readonly names: readonly string[]; readonly count: number } | undefined
+  readonly aside?: AsideSummary | undefined
 }
 
 /** The live value of a machine. */
@@ -99,7 +107,7 @@ function readAnswer(value: unknown): Answer | undefined {
   const { mark, state, stage, reason, aside }: Record<string, unknown> = Object(value)
   const known = STATES.find((one) => one === state)
   if (!isMark(mark) || known === undefined) return undefined
-  const { names, count }: Record<string, unknown> = Object(aside)
+  const { names, count, reason: why }: Record<string, unknown> = Object(aside)
   const hasAside = Array.isArray(names) && Number.isSafeInteger(count)
   return {
     ...{ mark, state: known, reason: readReason(reason) },
@@ -108,6 +116,7 @@ function readAnswer(value: unknown): Answer | undefined {
       ? {
           names: names.slice(0, ASIDE_MAX).flatMap((one) => readReason(one) ?? []),
           count: Number(count),
+          reason: readReason(why) ?? '',
         }
       : undefined,
   }

@@ -127,7 +127,7 @@ export class RolloutReport {
     if (isHere && putAside !== undefined && !former?.includes(JSON.stringify(putAside))) {
       const more = putAside.count - putAside.names.length
       say(
-        `${name} has put aside ${listOf(putAside.names)}${more > 0 ? ` and ${more} more` : ''}. If the application needs that, name it with --data`,
+        `${name} has put aside ${listOf(putAside.names)}${more > 0 ? ` and ${more} more` : ''}: ${clean(putAside.reason)}`,
       )
     }
     return now

@@ -28,7 +28,7 @@ import { findOffers, watchOffers } from './watch.ts'
 
 export type { Attributes, FileEntry, LeftOutEntry } from '../../../protocol/files/files.ts'
 export type { FailedEntry, FleetState } from '../../../protocol/files/fleet.ts'
-export type { MachineState } from '../../../protocol/files/machines.ts'
+export type { AsideSummary, MachineState } from '../../../protocol/files/machines.ts'
 export type { Stage } from '../../../protocol/files/releases.ts'
 export {
   type DeployOptions,

@@ -110,7 +110,7 @@ t.test(
       state: 'done',
       stage: 'open',
       reason: 'why',
-      aside: { names: ['app/x'], count: 1 },
+      aside: { names: ['app/x'], count: 1, reason: 'why' },
     }
     const bare = { series: 'b'.repeat(32), name: 'app', hasCheck: true }
     const stop = { mark: MARK, id: idOf(3), at: 6, reason: 'why' }

@@ -2,7 +2,7 @@
 
 import type { OfferId } from '../../../../protocol/files/files.ts'
 import { TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
-import type { MachineState } from '../../../../protocol/files/machines.ts'
+import type { AsideSummary, MachineState } from '../../../../protocol/files/machines.ts'
 import { PROBATION_MS_MAX, type Stage, TURN_MAX } from '../../../../protocol/files/releases.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import {
@@ -85,8 +85,7 @@ export interface RolloutMachine {
   readonly isStaged: boolean
   /** Whether it has a `check`. Without one, a version has no probation there. */
   readonly hasCheck: boolean
-  /** The first entries that the update has put aside there, and how many there are. */
-  readonly putAside: { readonly names: readonly string[]; readonly count: number } | undefined
+  readonly putAside: AsideSummary | undefined
 }
 
 /** How far a deploy is. */

@@ -39,7 +39,10 @@ export class Answers {
       mark,
       state: state === 'failed' ? state : isIdle ? 'waiting' : 'fetching',
       reason: state === 'full' ? 'its disk is full' : error?.message,
-      aside: names.length > 0 ? { names, count: names.length } : undefined,
+      aside:
+        names.length > 0
+          ? { names, count: names.length, reason: putAside[0]?.reason ?? '' }
+          : undefined,
     }
   }
 

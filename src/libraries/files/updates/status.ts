@@ -69,14 +69,13 @@ export class FolderStatus {
     if (state === 'done' && !this.#showStoredFailure(stored)) scope.clear('update-failed', topic)
     if (state === 'failed') this.#fail({ name, id }, error?.message)
     if (putAside.length === 0) return
-    const places = putAside.slice(0, NAMES_MAX).map((one) => `${one.name} is now ${one.path}`)
+    const places = putAside
+      .slice(0, NAMES_MAX)
+      .map((one) => `${one.name} to ${one.path} (${one.reason})`)
     const more = putAside.length > NAMES_MAX ? `, and ${putAside.length - NAMES_MAX} more` : ''
-    const advice = 'If the application needs that, name it with lyre deploy --data'
-    scope.tell(
-      'update-put-aside',
-      `${text} has put aside what is no part of it: ${places.join(', ')}${more}. ${advice}`,
-      { topic: topic + id },
-    )
+    scope.tell('update-put-aside', `${text} has put aside ${places.join(', ')}${more}`, {
+      topic: topic + id,
+    })
   }
 
   /** @param conflict undefined if the last offer has none. */

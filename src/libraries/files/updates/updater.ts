@@ -287,7 +287,13 @@ export class Updater {
     const stored = await this.#versions.manifestOf(internals.version).catch(() => undefined)
     if (stored !== undefined) internals.setManifest(stored)
     await this.#list(offer)
-    if (verdict === 'same') return await installer.keep(offer)
+    const confirm = (): void => {
+      if (this.#choose(offer).verdict === 'held') {
+        throw new TurnEndedError(`the rollout of ${offer.name} has stopped`)
+      }
+      this.#refuseEnded(offer)
+    }
+    if (verdict === 'same') return await installer.keep(offer, confirm)
     await this.#waitUntilWhole(offer)
     const { failed } = this.state
     if (failureOf(this.state, offer.id) !== undefined) {
@@ -295,12 +301,7 @@ export class Updater {
         failed: failed.filter(({ id, plainId }) => ![id, plainId].includes(offer.id)),
       })
     }
-    await installer.replace(offer, () => {
-      if (this.#choose(offer).verdict === 'held') {
-        throw new TurnEndedError(`the rollout of ${offer.name} has stopped`)
-      }
-      this.#refuseEnded(offer)
-    })
+    await installer.replace(offer, confirm)
   }
 
   /** @throws OfferEndedError if another version comes meanwhile; the reason of the signal. */
