@@ -1,4 +1,4 @@
-/** The times of recovery in docs/guide/networks.md. */
+/** The times of recovery in docs/guide/networks.md. With LYRE_RUNS, each way gets each kind of outage for an hour, too. */
 
 import t from 'tap'
 import { Simulation } from '../../sim/index.ts'
@@ -14,11 +14,12 @@ const LIMITS: Readonly<Record<Way, readonly [number, number, number]>> = {
   'multicast DNS': [6, 6, 6],
 }
 
-for (const [way, [usual, lateSwitch, lateLink]] of Object.entries(LIMITS)) {
+for (const [row, [way, [usual, lateSwitch, lateLink]]] of Object.entries(LIMITS).entries()) {
   t.test(`six nodes meet again soon after an outage: ${way}`, async (t) => {
-    for (const outage of Object.keys(OUTAGES) as Outage[]) {
+    for (const [column, outage] of (Object.keys(OUTAGES) as Outage[]).entries()) {
       const limit = { 'late switch': lateSwitch, 'late link': lateLink }[outage as string] ?? usual
-      for (const [seed, seconds] of [40, 300, 3_600].entries()) {
+      const hasHour = process.env.LYRE_RUNS !== undefined || (row + column) % 3 === 0
+      for (const [seed, seconds] of (hasHour ? [40, 300, 3_600] : [40, 300]).entries()) {
         await using simulation = new Simulation({ seed, fidelity: 'message' })
         const nodes = createNodes(simulation, way as Way, 6)
         await interrupt(simulation, nodes, { outage, ms: 1_000 * seconds })
