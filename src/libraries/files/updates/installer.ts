@@ -274,7 +274,7 @@ export class Installer {
   #refuse([first]: readonly { readonly name: string }[]): void {
     if (first === undefined) return
     throw new UsageError(
-      `${first.name} in ${this.#context.options.to} is not from this offer: choose one publisher (--from), move it away, or set overwrite (--overwrite)`,
+      `${first.name} in ${this.#context.options.to} is not from this offer: move it away, or set overwrite (--overwrite). Another publisher can continue it with lyre deploy`,
     )
   }
 
