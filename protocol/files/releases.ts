@@ -25,6 +25,8 @@ export interface Release {
   readonly mark: string
   /** The data of the application, as names of the manifest, which need not list them. A folder ends with `/`. */
   readonly data: readonly string[]
+  /** Paths that were data by mistake. A machine keeps all others that it has, also if `data` lacks them. */
+  readonly notData?: readonly string[] | undefined
   /** How long the check has to succeed after the trial. */
   readonly probationMs: number
   readonly stage: Stage
@@ -44,13 +46,13 @@ export function readReason(value: unknown): string | undefined {
 
 /** @returns undefined if the value is no release (releases.md 3.1). */
 export function readRelease(value: unknown): Release | undefined {
-  const { mark, data, probationMs, stage, reason }: Record<string, unknown> = Object(value)
+  const { mark, data, notData, probationMs, stage, reason }: Record<string, unknown> = Object(value)
   const known = STAGES.find((one) => one === stage)
   if (!isMark(mark) || known === undefined || !isData(data)) return undefined
   if (typeof probationMs !== 'number' || !(probationMs >= 0 && probationMs <= PROBATION_MS_MAX)) {
     return undefined
   }
-  const release = { mark, data, probationMs, stage: known }
+  const release = { mark, data, ...(isData(notData) && { notData }), probationMs, stage: known }
   return known === 'stopped' ? { ...release, reason: readReason(reason) ?? '' } : release
 }
 

@@ -58,7 +58,10 @@ t.test(
 
 t.test('a release is hidden from earlier nodes unless it is open (releases.md 3.2)', async (t) => {
   for (const stage of ['staged', 'open', 'stopped']) {
-    const release = { ...releaseAt(stage), ...(stage === 'stopped' && { reason: 'why' }) }
+    const release = {
+      ...releaseAt(stage),
+      ...(stage === 'stopped' && { reason: 'why', notData: ['app/x'] }),
+    }
     const offer = offerOf(1, 1, { source: true, replaces: {}, release, turn: ['b'] })
     const written = writeOffer(offer, PieceSet.full(1))
     t.same(['id' in written, readOffer(written)], [stage === 'open', offer], stage)
