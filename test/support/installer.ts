@@ -12,11 +12,12 @@ import { Scope } from '../../src/libraries/kit.ts'
 
 export const hash = (bytes) => new Uint8Array(createHash('sha256').update(bytes).digest())
 
-/** The offer of a publisher that knows the current version. With `data`, it is a new deploy. */
+/** The offer of a publisher that knows the current version. With `data`, a list or `{ data, notData }`, it is a new deploy. */
 function laterThan({ current }, value, data) {
   const at = Math.max(value.at, (current?.at ?? 0) + 1)
   const mark = at.toString(16).padStart(16, '0')
-  return { ...value, at, release: data && { mark, data, probationMs: 10_000, stage: 'open' } }
+  const paths = Array.isArray(data) ? { data } : data
+  return { ...value, at, release: data && { mark, ...paths, probationMs: 10_000, stage: 'open' } }
 }
 
 /** The trial fails if `app/main` has the word "broken". */

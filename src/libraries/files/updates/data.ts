@@ -33,6 +33,11 @@ interface Seed {
   readonly draft: string
 }
 
+/** A data path without `/` at its end. */
+export function bareName(path: string): string {
+  return path.replace(/\/$/, '')
+}
+
 /** A set of data paths. A folder may end with `/`. */
 export class DataPaths {
   /** Without those that others include. */
@@ -43,7 +48,7 @@ export class DataPaths {
   readonly above: ReadonlySet<string>
 
   constructor(paths: readonly string[] = []) {
-    const all = new Map(paths.map((path) => [path.replace(/\/$/, ''), path]))
+    const all = new Map(paths.map((path) => [bareName(path), path]))
     const isIncluded = (name: string): boolean =>
       foldersAbove(name).some((folder) => all.has(folder)) || all.has(databaseOf(name) ?? '')
     const names = [...all.keys()].filter((name) => !isIncluded(name))
@@ -238,7 +243,7 @@ export class SharedData {
     const above = new Set<string>()
     let isRecorded = true
     for (const path of this.#data.paths) {
-      const name = path.replace(/\/$/, '')
+      const name = bareName(path)
       const [own, target] = [tree.pathOf(name), linkTo(DATA, name)]
       const folders = foldersAbove(name)
       if (!(await tree.survey.isFolder(folders[0] ?? ''))) continue

@@ -6,7 +6,7 @@ import type { DiskStats } from '../../kit.ts'
 import type { FileStore } from '../store.ts'
 import { isWithin } from '../target/names.ts'
 import { contentOf, type EntryState } from '../target/record.ts'
-import { DataPaths } from './data.ts'
+import { bareName, DataPaths } from './data.ts'
 import { databaseOf, foldersAbove } from './entries.ts'
 import { DATA } from './home.ts'
 import type { LocalEntry, Tree } from './tree.ts'
@@ -20,8 +20,10 @@ export interface Succession {
   readonly left: Tree
   /** The data paths of the state. */
   readonly data: readonly string[]
-  /** Those of the release. Undefined if the version cannot end data paths. */
+  /** Those of the release. */
   readonly named: readonly string[] | undefined
+  /** The paths that the release takes back. */
+  readonly notData: readonly string[] | undefined
   readonly carried: readonly string[]
   /** Whether all local entries are carried from now on. */
   readonly inherits: boolean
@@ -74,12 +76,8 @@ export async function planTree(store: FileStore, succession: Succession): Promis
   const linked = [...links].flatMap(([name, place]) => (place === DATA ? [name] : []))
   const before = new DataPaths([...linked, ...succession.data])
   const known = new DataPaths([...before.paths, ...named.paths])
-  const isRetired = (name: string): boolean =>
-    succession.named !== undefined && !named.has(name) && wanted.has(name)
-  const paths = [
-    ...before.paths.filter((path) => !isRetired(path.replace(/\/$/, ''))),
-    ...named.paths,
-  ]
+  const retired = new Set(succession.notData?.map(bareName))
+  const paths = [...before.paths.filter((path) => !retired.has(bareName(path))), ...named.paths]
   const carried = [...wasCarried.paths]
   const [copied, moved, same, inTheWay]: [string[], string[], string[], string[]] = [[], [], [], []]
   for (const local of locals) {

@@ -44,7 +44,7 @@ export interface Pending {
   readonly attempts: number
   /** What moves along with the switch: our copies of what the publisher could not offer, and shipped databases that are in use. */
   readonly leftOut: readonly string[]
-  /** The data paths of the version, if it ships entries in place of former data. */
+  /** The data paths of the version, if its release takes some back. */
   readonly data?: readonly string[] | undefined
   /** The options with which the switch began. Only an updater that has them may end it. */
   readonly needs?: readonly ('trial' | 'check')[] | undefined

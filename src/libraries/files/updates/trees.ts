@@ -307,7 +307,7 @@ export class Trees {
     return planTree(this.#home.store, {
       manifest: arrival.manifest,
       left,
-      ...{ data, named: release?.data, carried },
+      ...{ data, named: release?.data, notData: release?.notData, carried },
       inherits: release !== undefined && current?.release === undefined,
     })
   }

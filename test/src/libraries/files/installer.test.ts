@@ -287,14 +287,33 @@ t.test('a relative link in the data reaches the visible version', async (t) => {
   t.same(['app/uploads/default', 'app/var/a'].map(machine.read), ['two', 'a'])
 })
 
-t.test('data ends when a release that ships it and does not name it has passed', async (t) => {
+t.test('data stays if a release ships its seed and does not name it', async (t) => {
+  const machine = await withFirst({ db: 'seed' }, ['app/db'])
+  await machine.run(machine.calls.writeFile('/opt/app/db', 'rows'))
+  const { putAside } = await machine.update({ main: 'two', db: 'seed' }, [])
+  t.same([machine.read('app/db'), putAside, machine.state.data], ['rows', [], ['app/db']])
+})
+
+t.test('a release can take back a data path at which it ships nothing', async (t) => {
+  const machine = await withFirst({ db: 'rows' }, ['app/db'])
+  const step = await machine.update({ main: 'two' }, { data: [], notData: ['app/db'] })
+  t.same(
+    [await machine.list('app'), machine.asideOf(step), machine.state.data],
+    [['main'], { 'app/db': 'rows' }, undefined],
+  )
+})
+
+t.test('data ends when a release that takes it back has passed', async (t) => {
   const machine = await withFirst({ 'lib/code': 'one', 'var/a': 'seed' }, ['app/lib/', 'app/var/'])
-  await machine.update({ main: 'broken', 'lib/code': 'broken' }, [])
+  await machine.update(
+    { main: 'broken', 'lib/code': 'broken' },
+    { data: [], notData: ['app/lib/'] },
+  )
   t.same([machine.read('app/lib/code'), machine.state.data], ['one', ['app/lib/', 'app/var/']])
   const offer = await machine.publish({ main: 'two', 'lib/code': 'two', 'var/a': 'new' })
-  const { putAside } = await machine.install(offer, ['app/var/'])
+  const { putAside } = await machine.install(offer, { data: ['app/var/'], notData: ['app/lib'] })
   t.same(['app/lib/code', `${putAside[0].path}/code`].map(machine.read), ['two', 'one'])
-  await machine.install(offer, [])
+  await machine.install(offer, { data: [], notData: ['app/var/'] })
   t.same(
     [machine.read('app/var/a'), machine.state.data],
     ['new', undefined],
