@@ -50,6 +50,7 @@ export interface MachineValue {
   readonly name: string
   /** Whether it has a check for the probation. */
   readonly hasCheck: boolean
+  readonly hasTrial: boolean
   readonly current?: KeptVersion | undefined
   readonly previous?: KeptVersion | undefined
   /** The last release that a deploy has offered it. */
@@ -76,6 +77,7 @@ export function readMachine(value: unknown): MachineValue | undefined {
     series,
     name,
     hasCheck,
+    hasTrial,
     current,
     previous,
     offered,
@@ -86,7 +88,7 @@ export function readMachine(value: unknown): MachineValue | undefined {
   if (typeof series !== 'string' || !SERIES.test(series) || typeof name !== 'string')
     return undefined
   return {
-    ...{ series, name, hasCheck: hasCheck === true },
+    ...{ series, name, hasCheck: hasCheck === true, hasTrial: hasTrial === true },
     ...{ current: readKept(current), previous: readKept(previous) },
     ...{ offered: readKept(offered), data: isData(data) ? data : undefined },
     ...{ answer: readAnswer(answer), stop: readStop(stop) },

@@ -115,7 +115,7 @@ t.test(
       reason: 'why',
       aside: { names: ['app/x'], count: 1, reason: 'why' },
     }
-    const bare = { series: 'b'.repeat(32), name: 'app', hasCheck: true }
+    const bare = { series: 'b'.repeat(32), name: 'app', hasCheck: true, hasTrial: false }
     const stop = { mark: MARK, id: idOf(3), at: 6, reason: 'why' }
     const value = {
       ...bare,

@@ -5,7 +5,12 @@ import { bytesToUuid } from '../../../../protocol/base/bytes.ts'
 import { offerKey, TITLE_LENGTH_MAX } from '../../../../protocol/files/files.ts'
 import { FLEET_WISH } from '../../../../protocol/files/fleet.ts'
 import { outdo } from '../../../../protocol/files/lineage.ts'
-import { DATA_MAX, isData, PROBATION_MS } from '../../../../protocol/files/releases.ts'
+import {
+  DATA_MAX,
+  isData,
+  PROBATION_MS,
+  type Release,
+} from '../../../../protocol/files/releases.ts'
 import { type Lyre, pause, Scope, TimeoutError, UsageError } from '../../kit.ts'
 import { filesOf } from '../hub.ts'
 import { usualSeries } from '../series.ts'
@@ -51,11 +56,11 @@ export async function runDeploy(
       order.name ?? snapshot?.name.slice(0, TITLE_LENGTH_MAX) ?? Past.onlyNameIn(hub, group)
     const past = new Past(hub, group, name)
     past.refuseRival()
-    const data = dataOf(past, snapshot)
+    const paths = dataOf(past, snapshot)
     const version = snapshot?.version ?? past.previous()
     const release = {
       mark: bytesToUuid(lyre.randomBytes(16)).slice(0, 16),
-      data,
+      ...paths,
       probationMs,
       stage: 'staged',
     } as const
@@ -79,16 +84,33 @@ export async function runDeploy(
   })
 }
 
-/** The data paths of a release. @throws UsageError if there are too many, or one to drop is none. */
-function dataOf(past: Past, snapshot: FolderSnapshot | undefined): string[] {
-  const bare = (path: string): string => path.replace(/\/$/, '')
-  const paths = new Map([...past.data, ...(snapshot?.data ?? [])].map((path) => [bare(path), path]))
-  for (const path of snapshot?.notData ?? []) {
-    if (paths.delete(bare(path))) continue
-    throw new UsageError(`${path} is no data path: leave it out of notData (--not-data)`)
+/** The data paths of a release. @throws UsageError if there are too many, or they do not fit those of earlier ones. */
+function dataOf(
+  past: Past,
+  snapshot: FolderSnapshot | undefined,
+): Pick<Release, 'data' | 'notData'> {
+  const byName = (paths: readonly string[] = []): Map<string, string> =>
+    new Map(paths.map((path) => [path.replace(/\/$/, ''), path]))
+  const [data, notData] = [byName(past.data), byName(past.notData)]
+  for (const [name, path] of byName(snapshot?.data)) {
+    data.set(name, path)
+    notData.delete(name)
   }
-  const data = [...paths.values()].sort()
-  if (isData(data)) return data
+  for (const [name, path] of byName(snapshot?.notData)) {
+    if (!data.has(name) && !notData.has(name)) {
+      throw new UsageError(`${path} is no data path: leave it out of notData (--not-data)`)
+    }
+    notData.set(name, data.get(name) ?? path)
+  }
+  for (const name of notData.keys()) data.delete(name)
+  const lists = { data: [...data.values()].sort(), notData: [...notData.values()].sort() }
+  const [top] = lists.data.find((path) => !path.startsWith(`${snapshot?.name}/`))?.split('/') ?? []
+  if (snapshot !== undefined && top !== undefined) {
+    throw new UsageError(
+      `the machines have the data of ${past.name} in the folder ${top}, and ${snapshot.name} would begin without it: deploy a link that is called ${top}`,
+    )
+  }
+  if (Object.values(lists).every(isData)) return lists
   throw new UsageError(
     `a release has at most ${DATA_MAX.paths} data paths (--data), with ${DATA_MAX.length} characters together: name their folders`,
   )

@@ -2,7 +2,6 @@
 
 import type { ReleasedEdition } from '../../../../protocol/files/editions.ts'
 import { groupOfOffer, type OfferValue } from '../../../../protocol/files/files.ts'
-import { type Edition, replaces } from '../../../../protocol/files/lineage.ts'
 import type { KeptVersion } from '../../../../protocol/files/machines.ts'
 import { UsageError } from '../../kit.ts'
 import type { FilesHub } from '../hub.ts'
@@ -59,18 +58,18 @@ export class Past {
     return [...this.#offered, ...kept]
   }
 
-  /** The data paths of the latest version, and of those that it does not replace. */
+  /** All paths that are data somewhere. */
   get data(): string[] {
-    const latest = latestOf(this.#offered)
-    const counts = (one: Edition): boolean => !latest || !replaces(latest, { ...one, replaces: {} })
-    // Machines that have not taken a release still have the paths from before it.
-    const isTaken = (latest?.release?.stage ?? 'open') === 'open'
     return [
-      ...this.#offered.flatMap((one) => (counts(one) && one.release?.data) || []),
-      ...this.#machines.flatMap(({ value: { current, data = [] } }) =>
-        !isTaken || (current && counts(current)) ? data : [],
-      ),
+      ...this.#offered.flatMap(({ release }) => release?.data ?? []),
+      ...this.#machines.flatMap(({ value }) => value.data ?? []),
     ]
+  }
+
+  /** The paths that the latest release has taken back. Machines that were off still have them as data. */
+  get notData(): readonly string[] {
+    const taken = this.#offered.filter(({ release }) => release?.stage === 'open')
+    return latestOf(taken)?.release?.notData ?? []
   }
 
   /** @throws UsageError if another deploy is under way. */

@@ -27,6 +27,8 @@ interface Row extends RolloutMachine {
   readonly hasAnswered: boolean
   /** The stage that it has stored. */
   readonly stage: Stage | undefined
+  /** How well it tests a version: 0 if not at all. */
+  readonly rigour: number
   /** Whether it has the files as its previous version. */
   readonly hasFiles: boolean
   /** `free`: it ran the version before, so it proves nothing. */
@@ -53,7 +55,7 @@ export class Roster {
   /** Sorted by name. */
   get machines(): RolloutMachine[] {
     const rows = [...this.#rows.values()].map(
-      ({ number, countAtTurn, hasAnswered, stage, hasFiles, turn, ...row }) => row,
+      ({ number, countAtTurn, hasAnswered, stage, rigour, hasFiles, turn, ...row }) => row,
     )
     return [...rows, ...this.#others].sort(byName)
   }
@@ -108,6 +110,7 @@ export class Roster {
         number: former?.number ?? ++this.#count,
         countAtTurn: former?.countAtTurn ?? this.#count,
         hasAnswered: answer !== undefined,
+        rigour: 2 * Number(value.hasCheck) + Number(value.hasTrial),
         hasFiles: value.previous?.id === id,
         turn: former?.turn ?? (value.current?.id === id ? 'free' : undefined),
       })
@@ -120,12 +123,16 @@ export class Roster {
   /** Begins the next batch if the last one has passed. The first has one machine. */
   advance(): void {
     if (this.#busy.some(({ turn }) => turn === 'given')) return
-    const isProven = this.#all.some(({ turn, state }) => turn === 'given' && state === 'done')
     const waiting = this.#all.filter(
       (row) => row.isHere && row.hasAnswered && row.state === 'waiting' && !row.turn,
     )
+    // A machine that only switches proves nothing for those that test.
+    const needed = waiting.reduce((most, { rigour }) => Math.max(most, rigour), 0)
+    const isProven = this.#all.some(
+      (row) => row.turn === 'given' && row.state === 'done' && row.rigour >= needed,
+    )
     // A machine with the files can serve the others, and one with a check finds more faults.
-    const rankOf = (row: Row): number => 2 * Number(row.hasFiles) + Number(row.hasCheck)
+    const rankOf = (row: Row): number => 4 * Number(row.hasFiles) + row.rigour
     waiting.sort((one, other) => rankOf(other) - rankOf(one) || byName(one, other))
     for (const row of waiting.slice(0, isProven ? this.#subject.batch : 1)) {
       row.turn = 'given'
@@ -138,11 +145,11 @@ export class Roster {
     for (const [place, gone] of [...this.#rows]) {
       if (gone.isHere || !isOpen(gone.state)) continue
       const heir = this.#all.find(({ isHere, peer, state, turn, number }) => {
-        const hasBegun = turn !== 'given' && state !== 'waiting' && state !== 'refused'
-        const isNew = number > gone.countAtTurn
-        return (
-          isHere && isNew && (peer.name === gone.peer.name || (hasBegun && gone.turn === 'given'))
-        )
+        const hasBegun =
+          gone.turn === 'given' && turn === undefined && state !== 'waiting' && state !== 'refused'
+        // One that was on trial would go on with it, so a namesake that waits is another machine.
+        const isNamesake = peer.name === gone.peer.name && gone.state !== 'trying'
+        return isHere && number > gone.countAtTurn && (hasBegun || isNamesake)
       })
       if (heir === undefined) continue
       if (gone.turn === 'given') heir.turn = 'given'

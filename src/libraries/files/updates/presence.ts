@@ -32,6 +32,7 @@ export interface PresenceContext {
   readonly scope: Scope
   readonly store: FileStore
   readonly hasCheck: boolean
+  readonly hasTrial: boolean
 }
 
 /** One folder, as peers see it. */
@@ -84,7 +85,7 @@ export class Presence {
 
   /** Says where the machine stands. */
   say(state: UpdateState, answer: Answer | undefined): void {
-    const { hub, scope, hasCheck } = this.#context
+    const { hub, scope, hasCheck, hasTrial } = this.#context
     if (scope.isClosed) return
     const group = groupOfOffer(state.key) ?? ''
     const keptOf = (version: Version | undefined): KeptVersion | undefined => {
@@ -98,7 +99,7 @@ export class Presence {
     const stop = stopOf(state, hub.lyre.name)
     if (stop !== undefined) hub.editions.stop(stop)
     const value = readMachine({
-      ...{ series: seriesOf(state.key), name: state.name, hasCheck, answer, stop },
+      ...{ series: seriesOf(state.key), name: state.name, hasCheck, hasTrial, answer, stop },
       ...{ current: keptOf(state.current), previous: keptOf(state.previous) },
       ...{ offered: keptOf(state.offered), data: state.data },
     })

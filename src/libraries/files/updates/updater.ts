@@ -104,9 +104,16 @@ export class Updater {
   start(offer: Offer | undefined = this.#wanted): void {
     const version = offer && internalsOf(offer).renew().version
     // Peers offer an earlier release again when a later one has stopped, whose publisher still waits for the answer.
-    if (version?.release !== undefined && this.#hasPublisher(offer)) {
+    const isAwaited =
+      offer && this.#context.hub.hasPublisher(internalsOf(offer).key, this.#offered?.id ?? '')
+    if (version?.release !== undefined && (!isAwaited || this.#hasPublisher(offer))) {
       this.#answers.handleOffer(version.release.mark)
-      this.#offered = { ...versionOf(version), replaces: undefined, release: undefined }
+      if (
+        this.#hasPublisher(offer) ||
+        version.at > ((this.#offered ?? this.state.offered)?.at ?? 0)
+      ) {
+        this.#offered = { ...versionOf(version), replaces: undefined, release: undefined }
+      }
     }
     if (offer !== this.#wanted) this.#endListing()
     this.#wanted = offer

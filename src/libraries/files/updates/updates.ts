@@ -240,6 +240,7 @@ export class Updates {
         scope: run.scope,
         store,
         hasCheck: options.check !== undefined,
+        hasTrial: options.trial !== undefined,
       },
       ...{ path: store.join(options.to, home), status: run.status.of(home, state) },
       report: (update: Update) => this.#report(update),

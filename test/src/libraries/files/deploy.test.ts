@@ -1,7 +1,7 @@
 /** deploy() and the order of versions, in a simulated network. */
 
 import t from 'tap'
-import { deploy, offers, RolloutError } from '../../../../src/libraries/files/index.ts'
+import { deploy, offers, RolloutError, updates } from '../../../../src/libraries/files/index.ts'
 import { createSite } from '../../../support/deploy.ts'
 
 const statesOf = ({ machines }) => machines.map(({ state }) => state)
@@ -110,6 +110,68 @@ t.test(
       void site.on('a')
     }
     t.same(statesOf(await site.deploy('one', { probationMs: 5_000, onRollout })), ['done', 'done'])
+  },
+)
+
+t.test('a namesake does not stand in for a machine that went down on trial', async (t) => {
+  const site = await createSite(['a'])
+  const twin = await site.node('a')
+  let isDown = false
+  const onRollout = ({ machines }) => {
+    if (isDown || !statesOf({ machines }).includes('trying')) return
+    isDown = true
+    site.off('a')
+    updates(twin, 'G', { to: '/opt' })
+  }
+  const error = await site.deploy('one', { probationMs: 5_000, onRollout })
+  t.same(statesOf(error.rollout).sort(), ['trying', 'waiting'])
+})
+
+t.test('a machine that only switches does not go first', async (t) => {
+  const site = await createSite([])
+  await site.on('a', { trial: undefined, check: undefined })
+  for (const name of ['b', 'c']) await site.on(name, { check: undefined })
+  await site.deploy('broken')
+  t.same([site.tried, site.read('a')], [['b broken'], undefined])
+})
+
+t.test('a machine that meets its peers before the publisher gets its turn', async (t) => {
+  const site = await createSite(['a', 'b'])
+  await site.deploy('one')
+  site.off('b')
+  const laptop = await site.laptop('two')
+  let stage = 'staged'
+  const onRollout = (rollout) => {
+    stage = rollout.stage
+  }
+  const running = deploy(laptop, 'G', '/app', { probationMs: 0, expect: ['b'], onRollout })
+  await site.simulation.runUntil(() => stage === 'open')
+  site.simulation.partition([[laptop], [site.nodes.b]])
+  await site.on('b')
+  await site.simulation.run(100)
+  site.simulation.heal()
+  t.same(statesOf(await site.simulation.runUntil(running, { timeoutMs: 60_000 })), ['done', 'done'])
+})
+
+t.test(
+  'data stays on a machine that the deploy has not seen, and a new folder is refused',
+  async (t) => {
+    const site = await createSite(['a'])
+    await site.deploy({ main: 'one', 'shop.db': 'seed' }, { data: ['shop.db'] })
+    site.simulation.disk(site.nodes.a).writeFile('/opt/app/shop.db', 'orders')
+    const laptop = await site.laptop()
+    site.simulation.disk(laptop).writeFile('/app-2/main', 'two')
+    const refusal = deploy(laptop, 'G', '/app-2', { name: 'app' }).catch(({ message }) => message)
+    t.match(await site.simulation.runUntil(refusal), /deploy a link that is called app/)
+    await site.simulation.runUntil(laptop.stop())
+    site.off('a')
+    await site.on('b')
+    let late: Promise<void>
+    const onRollout = () => {
+      late ??= site.on('a')
+    }
+    await site.deploy({ main: 'two', 'shop.db': 'seed' }, { expect: ['a'], onRollout })
+    t.same([site.read('a'), site.read('a', 'shop.db')], ['two', 'orders'])
   },
 )
 
