@@ -89,15 +89,26 @@ export class Roster {
   }
 
   /** @param fleet all that fetch the series, in any way. */
-  update(records: readonly MachineRecord[], fleet: readonly FleetMember[]): void {
+  update(all: readonly MachineRecord[], fleet: readonly FleetMember[]): void {
     const { id, mark, name } = this.#subject
     const members = new Map(fleet.map((member) => [member.peer.uuid, member]))
+    // A node may have a second folder of that name, from a series that it no longer follows.
+    const answered = new Set(
+      all.flatMap(({ peer, value }) => (value.answer?.mark === mark ? peer.uuid : [])),
+    )
+    const records = all.filter(
+      ({ peer, value }) =>
+        value.answer?.mark === mark || (value.name === name && !answered.has(peer.uuid)),
+    )
+    for (const [place, row] of [...this.#rows]) {
+      if (!row.hasAnswered && answered.has(row.peer.uuid) && row.turn !== 'given')
+        this.#rows.delete(place)
+    }
     const here = new Set(records.map(({ peer, key }) => placeOf(peer) + key))
     for (const [place, row] of [...this.#rows])
       this.#rows.set(place, { ...row, isHere: here.has(place) })
     for (const { peer, key, value } of records) {
       const answer = value.answer?.mark === mark ? value.answer : undefined
-      if (answer === undefined && value.name !== name) continue
       const place = placeOf(peer) + key
       const former = this.#rows.get(place)
       const state = answer?.state ?? (former?.state === 'failed' ? 'failed' : 'waiting')
@@ -146,7 +157,7 @@ export class Roster {
       if (gone.isHere || !isOpen(gone.state)) continue
       const heir = this.#all.find(({ isHere, peer, state, turn, number }) => {
         const hasBegun =
-          gone.turn === 'given' && turn === undefined && state !== 'waiting' && state !== 'refused'
+          gone.turn === 'given' && turn !== 'given' && state !== 'waiting' && state !== 'refused'
         // One that was on trial would go on with it, so a namesake that waits is another machine.
         const isNamesake = peer.name === gone.peer.name && gone.state !== 'trying'
         return isHere && number > gone.countAtTurn && (hasBegun || isNamesake)

@@ -88,24 +88,14 @@ export class Updater {
     return this.#installer.state
   }
 
-  /** Whether any of these names in `to` leads into this folder. */
-  async shows(names: readonly string[]): Promise<boolean> {
-    const { disk } = this.#context.store
-    const { to } = this.#context.options
-    const home = disk.path.basename(this.#context.path)
-    for (const name of names) {
-      const target = await disk.readlink(disk.path.join(to, name)).catch(() => '')
-      if (target.startsWith(`${home}/`)) return true
-    }
-    return false
-  }
-
   /** Finishes a pending switch, and then turns to the offer. */
   start(offer: Offer | undefined = this.#wanted): void {
+    if (offer !== undefined && this.#prefersWanted(offer)) return
     const version = offer && internalsOf(offer).renew().version
     // Peers offer an earlier release again when a later one has stopped, whose publisher still waits for the answer.
-    const isAwaited =
-      offer && this.#context.hub.hasPublisher(internalsOf(offer).key, this.#offered?.id ?? '')
+    const isAwaited = this.#context.hub
+      .keys()
+      .some((key) => this.#context.hub.hasPublisher(key, this.#offered?.id ?? ''))
     if (version?.release !== undefined && (!isAwaited || this.#hasPublisher(offer))) {
       this.#answers.handleOffer(version.release.mark)
       if (
@@ -149,6 +139,17 @@ export class Updater {
     this.#versions.unlock()
     // A node is not told about a version that it serves, and the next updater has to finish this one.
     this.#wanted?.close()
+  }
+
+  /** Peers may offer the application in several series, whose offers come in any order. */
+  #prefersWanted(offer: Offer): boolean {
+    const wanted = this.#wanted
+    if (wanted === undefined || this.#hasPublisher(offer)) return false
+    const [own, other] = [internalsOf(wanted).renew(), internalsOf(offer)]
+    if (own.key === other.key || own.version.release?.stage === 'stopped') return false
+    return (
+      this.#hasPublisher(wanted) || (wanted.peers.length > 0 && own.version.at > other.version.at)
+    )
   }
 
   #wake(): void {

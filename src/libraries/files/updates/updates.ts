@@ -130,11 +130,19 @@ export class Updates {
 
   async #resume(run: Run): Promise<void> {
     const { to } = this.#options
+    const states = new Map<string, UpdateState>()
     // The first offer reports an error of the disk.
     for (const home of await homesIn(this.#tools.store.disk, to).catch(() => [])) {
       const state = await new Versions(this.#tools, to, home).load().catch(() => undefined)
+      if (state !== undefined && groupOfOffer(state.key) === this.#group) states.set(home, state)
+    }
+    const shown = await this.#homesBehind(await this.#tools.store.list(to).catch(() => []))
+    for (const [home, state] of states) {
       if (run.scope.isClosed) return
-      if (state === undefined || groupOfOffer(state.key) !== this.#group) continue
+      // Another series has taken the folder over, and a machine has one version of an application.
+      const isLeft =
+        !shown.includes(home) && shown.some((one) => states.get(one)?.name === state.name)
+      if (isLeft && state.pending === undefined) continue
       const { name, from } = state
       const isAccepted = await this.#accepts(run, { name, from }).catch((error: unknown) =>
         warnOfOffer(this.#scope, `${name}: ${error instanceof Error ? error.message : error}`),
@@ -177,24 +185,32 @@ export class Updates {
   }
 
   /** The updater that has the folder of an offer. An application keeps its folder, and so its data, if its series changes. */
-  async #updaterOf(
-    { updaters, scope }: Run,
-    offer: Offer,
-    isAccepted: boolean,
-  ): Promise<Updater | undefined> {
-    const { key, version, manifest } = internalsOf(offer)
-    const all = [...updaters.values()]
-    const isNamesake = ({ state }: Updater): boolean =>
-      state.name === offer.name && (version.release ?? state.current?.release) !== undefined
-    const known = all.find(({ state }) => state.key === key) ?? all.find(isNamesake)
-    const mayTakeOver = isOn(this.#options.overwrite) || version.release !== undefined
-    if (known === undefined && all.length > 0 && isAccepted && mayTakeOver) {
-      // The updater of the series reports why there is no list.
-      const { files = [] } = (await manifest(scope.signal).catch(() => undefined)) ?? {}
-      const names = [...new Set(files.map(({ name }) => name.split('/', 1)[0] ?? name))]
-      for (const updater of all) if (await updater.shows(names)) return updater
+  async #updaterOf(run: Run, offer: Offer, isAccepted: boolean): Promise<Updater | undefined> {
+    const { version, manifest } = internalsOf(offer)
+    const mayTakeOver =
+      isAccepted && (isOn(this.#options.overwrite) || version.release !== undefined)
+    if (!mayTakeOver || run.updaters.size === 0 || followerOf(run, offer))
+      return followerOf(run, offer)
+    // The updater of the series reports why there is no list.
+    const { files = [] } = (await manifest(run.scope.signal).catch(() => undefined)) ?? {}
+    const homes = await this.#homesBehind([
+      ...new Set(files.map(({ name }) => name.split('/', 1)[0] ?? name)),
+    ])
+    return homes.map((home) => run.updaters.get(home)).find(Boolean)
+  }
+
+  /** The folders with versions into which these names in `to` lead. */
+  async #homesBehind(names: readonly string[]): Promise<string[]> {
+    const { disk, join } = this.#tools.store
+    const homes = []
+    for (const name of names) {
+      const [home] = (await disk.readlink(join(this.#options.to, name)).catch(() => '')).split(
+        '/',
+        1,
+      )
+      if (home) homes.push(home)
     }
-    return known
+    return homes
   }
 
   /** False once the run has ended, so that close() does not wait for the program. */
@@ -218,7 +234,8 @@ export class Updates {
     const { id, name, from } = offer
     const { key } = internalsOf(offer)
     const home = homeOf(seriesOf(key))
-    const known = owner ?? run.updaters.get(home)
+    // Another offer may have made the updater meanwhile.
+    const known = owner ?? followerOf(run, offer) ?? run.updaters.get(home)
     if (known !== undefined || run.updaters.size < SERIES_MAX) {
       const updater = known ?? this.#add(run, home, { key, name, from, failed: [] })
       updater.start(offer)
@@ -262,6 +279,15 @@ export class Updates {
       })
     }
   }
+}
+
+/** The updater of the series of an offer. Where releases are involved, the name is enough. */
+function followerOf({ updaters }: Run, offer: Offer): Updater | undefined {
+  const { key, version } = internalsOf(offer)
+  const isNamesake = ({ state }: Updater): boolean =>
+    state.name === offer.name && (version.release ?? state.current?.release) !== undefined
+  const all = [...updaters.values()]
+  return all.find(({ state }) => state.key === key) ?? all.find(isNamesake)
 }
 
 function check(lyre: Lyre, options: UpdateOptions | undefined): void {

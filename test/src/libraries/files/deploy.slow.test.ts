@@ -19,3 +19,10 @@ t.test(
     t.equal((await runScenario(deploys, planScenario(deploys, { seed: 162 }))).failure, undefined)
   },
 )
+
+t.test(
+  'a new machine that finds an application in two series keeps one folder for it',
+  async (t) => {
+    t.equal((await runScenario(deploys, planScenario(deploys, { seed: 407 }))).failure, undefined)
+  },
+)

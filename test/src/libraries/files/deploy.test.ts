@@ -166,9 +166,10 @@ t.test(
     await site.simulation.runUntil(laptop.stop())
     site.off('a')
     await site.on('b')
-    let late: Promise<void>
+    let isOn = false
     const onRollout = () => {
-      late ??= site.on('a')
+      if (!isOn) void site.on('a')
+      isOn = true
     }
     await site.deploy({ main: 'two', 'shop.db': 'seed' }, { expect: ['a'], onRollout })
     t.same([site.read('a'), site.read('a', 'shop.db')], ['two', 'orders'])
