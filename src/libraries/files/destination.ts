@@ -13,7 +13,7 @@ import { concernsEntry, Failures, type Insist, inTheWay } from './target/failure
 import { Folders } from './target/folders.ts'
 import { isWithin, misfitOf, twinsAmong } from './target/names.ts'
 import { Placing, type Schedule, type WantedFile } from './target/placing.ts'
-import { contentOf, type EntryState } from './target/record.ts'
+import { type EntryState, fileStateOf } from './target/record.ts'
 import { removeFormer } from './target/removal.ts'
 import type { Site } from './target/site.ts'
 import { type Finding, Survey } from './target/survey.ts'
@@ -222,10 +222,10 @@ export class Destination {
       return mode === state.mode || mode === undefined ? state : { ...state, mode }
     }
     return [
-      ...files.map(({ name, bytes, mode, modifiedAt }, index) => {
+      ...files.map((file, index) => {
         const [first, end] = this.pieces.rangeOf(index)
-        const content = contentOf(store, hashes.subarray(HASH_BYTES * first, HASH_BYTES * end))
-        return withMode({ name, kind: 'file', content, bytes, mode, modifiedAt })
+        const own = hashes.subarray(HASH_BYTES * first, HASH_BYTES * end)
+        return withMode(fileStateOf(store, file, own, (like ?? survey).record))
       }),
       ...folders.map((folder) => withMode({ ...folder, kind: 'folder' })),
       ...links.map(

@@ -2,7 +2,7 @@
 // look like the user's. An entry therefore has several states until a fetch has seen it on the disk.
 // The file is JSON lines: `{"version":1}` with the `latest` version of the offer, and then one line for each state.
 
-import { bytesToId, type SeriesId } from '../../../../protocol/files/files.ts'
+import { bytesToId, type FileEntry, type SeriesId } from '../../../../protocol/files/files.ts'
 import { closeAfter, isMissing, UsageError } from '../../kit.ts'
 import type { FileStore } from '../store.ts'
 
@@ -46,12 +46,37 @@ export function contentOf(store: FileStore, hashes: Uint8Array): string {
   return bytesToId(hashes.length === HASH_BYTES ? hashes : store.hash(hashes))
 }
 
+/**
+ * The state of a file of a manifest. It shares what it can with the state in a record, to save memory.
+ * @param hashes those of its pieces.
+ */
+export function fileStateOf(
+  store: FileStore,
+  { name, bytes, mode, modifiedAt }: FileEntry,
+  hashes: Uint8Array,
+  record: WriteRecord,
+): EntryState {
+  const content = contentOf(store, hashes)
+  const known = record.statesOf(name, 'file').find((one) => one.content === content)
+  // An object from a spread takes several times the memory of this one.
+  const state: EntryState = {
+    name,
+    kind: 'file',
+    content: known?.content ?? content,
+    bytes,
+    mode,
+    modifiedAt,
+  }
+  return known?.bytes === bytes && isSame(known, state) ? known : state
+}
+
 /** The record of one offer in one folder. */
 export class WriteRecord {
   readonly #store: FileStore
   readonly #folder: string
   readonly #path: string
-  readonly #states = new Map<string, EntryState[]>()
+  /** Most entries have one state, and an array for each would take much memory. */
+  readonly #states = new Map<string, EntryState | EntryState[]>()
   /** Whether it may differ from what is safely on the disk. A crash may have come before the sync of a file that was loaded. */
   #isChanged = true
   #latest: Edition | undefined
@@ -66,13 +91,14 @@ export class WriteRecord {
   async load(): Promise<void> {
     if ((await this.#store.look(this.#path))?.kind !== 'file') return
     const text = await this.#store.disk.readFile(this.#path, 'utf8')
-    const [head, ...states] = text.split('\n').map(parse)
+    const lines = parseLines(text)
+    const head = lines.next().value
     if (Number(head?.version) > VERSION) {
       throw new UsageError(`a later version of Lyre has written ${this.#path}: update Lyre`)
     }
     const { id, at } = Object(head?.latest)
     if (typeof id === 'string' && typeof at === 'number') this.#latest = { id, at }
-    for (const state of states) if (isState(state)) this.expect(state)
+    for (const state of lines) if (isState(state)) this.expect(state)
   }
 
   /** The version that the last fetch has begun to write. */
@@ -82,8 +108,8 @@ export class WriteRecord {
 
   /** Whether a publisher has given modes or dates, which a plain manifest lacks. */
   get hasAttributes(): boolean {
-    return [...this.#states.values()].some((states) =>
-      states.some(({ mode, modifiedAt }) => (mode ?? modifiedAt) !== undefined),
+    return this.names().some((name) =>
+      this.#allOf(name).some(({ mode, modifiedAt }) => (mode ?? modifiedAt) !== undefined),
     )
   }
 
@@ -95,7 +121,7 @@ export class WriteRecord {
 
   /** Takes over what another record knows about an entry that may move here. */
   adopt(other: WriteRecord, name: string): void {
-    for (const state of other.#states.get(name) ?? []) this.expect(state)
+    for (const state of other.#allOf(name)) this.expect(state)
   }
 
   /** Frees the memory. Load it again before any other call. */
@@ -108,7 +134,7 @@ export class WriteRecord {
   }
 
   statesOf(name: string, kind: string): EntryState[] {
-    return this.#states.get(name)?.filter((state) => state.kind === kind) ?? []
+    return this.#allOf(name).filter((state) => state.kind === kind)
   }
 
   /** The last mode that the publisher gave an entry. */
@@ -125,21 +151,21 @@ export class WriteRecord {
 
   /** Whether a fetch has seen this state on the disk, and no other one was begun since. */
   isSettled(state: EntryState): boolean {
-    const [first, second] = this.#states.get(state.name) ?? []
+    const [first, second] = this.#allOf(state.name)
     return first !== undefined && second === undefined && isSame(first, state)
   }
 
   /** Adds a state that an entry may get. */
   expect(state: EntryState): void {
-    const others = this.#states.get(state.name)?.filter((other) => !isSame(other, state)) ?? []
-    this.#states.set(state.name, others.concat(state))
+    const others = this.#allOf(state.name).filter((other) => !isSame(other, state))
+    this.#states.set(state.name, others.length === 0 ? state : others.concat(state))
     this.#isChanged = true
   }
 
   /** An entry has this state, also after a power cut. */
   settle(state: EntryState): void {
     if (this.isSettled(state)) return
-    this.#states.set(state.name, [state])
+    this.#states.set(state.name, state)
     this.#isChanged = true
   }
 
@@ -174,11 +200,16 @@ export class WriteRecord {
     this.#isChanged = false
   }
 
+  #allOf(name: string): readonly EntryState[] {
+    const states = this.#states.get(name) ?? []
+    return Array.isArray(states) ? states : [states]
+  }
+
   /** The file in parts, because all of it would take much memory. */
   *#texts(): Iterable<string> {
     let text = `${JSON.stringify({ version: VERSION, latest: this.#latest })}\n`
-    for (const states of this.#states.values()) {
-      for (const state of states) text += `${JSON.stringify(state)}\n`
+    for (const name of this.#states.keys()) {
+      for (const state of this.#allOf(name)) text += `${JSON.stringify(state)}\n`
       if (text.length < TEXT_LENGTH) continue
       yield text
       text = ''
@@ -187,9 +218,13 @@ export class WriteRecord {
   }
 }
 
-function parse(
-  line: string,
-): { readonly version?: unknown; readonly latest?: unknown } | undefined {
+type Line = { readonly version?: unknown; readonly latest?: unknown } | undefined
+
+function* parseLines(text: string): Generator<Line, undefined> {
+  for (const [line] of text.matchAll(/[^\n]+/g)) yield parse(line)
+}
+
+function parse(line: string): Line {
   try {
     return Object(JSON.parse(line))
   } catch {

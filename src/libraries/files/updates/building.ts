@@ -1,7 +1,7 @@
 // Makes the tree of a version: a copy of its originals that shares no file with them, with what the operator has changed.
 
 import { parentOf } from '../../../../protocol/files/file-names.ts'
-import { type DiskStats, forEachAtOnce } from '../../kit.ts'
+import { forEachAtOnce } from '../../kit.ts'
 import { AttributeWriter } from '../target/attributes.ts'
 import { isWithin } from '../target/names.ts'
 import type { EntryState } from '../target/record.ts'
@@ -18,7 +18,7 @@ import {
 } from './entries.ts'
 import type { Home } from './home.ts'
 import type { Plan } from './plan.ts'
-import { Tree } from './tree.ts'
+import { type Rights, Tree } from './tree.ts'
 
 const OWNER_READS = 0o400
 /** Setuid, setgid and the sticky bit. */
@@ -48,10 +48,14 @@ export async function buildTree(
   const tree = await Tree.of(store, folder, mark)
   const attributes = new AttributeWriter(store, folder, mark)
   const own = await disk.lstat(folder)
-  const unsynced = [folder]
+  const unsynced: string[] = []
   /** Modes that would keep the owner from writing or syncing an entry. */
   const lateModes = new Map<string, number>()
-  const finish = async (state: EntryState, former: DiskStats | undefined, mode: number) => {
+  const finish = async (
+    state: EntryState,
+    former: Omit<Rights, 'kind'> | undefined,
+    mode: number,
+  ) => {
     const path = tree.pathOf(state.name)
     const needed = state.kind === 'folder' ? OWNER : OWNER_READS
     if (former !== undefined && (former.uid !== own.uid || former.gid !== own.gid)) {
@@ -59,7 +63,7 @@ export async function buildTree(
     }
     await attributes.set(path, { mode: mode | needed, modifiedAt: state.modifiedAt })
     if ((mode & needed) !== needed) lateModes.set(path, mode)
-    unsynced.push(path)
+    unsynced.push(state.name)
   }
   const write = async (state: EntryState): Promise<void> => {
     const { name, kind, content = '' } = state
@@ -72,17 +76,17 @@ export async function buildTree(
     const readable = kind === 'folder' ? 0o500 : OWNER_READS
     if ((mode & readable) !== readable) await disk.chmod(original, mode | readable)
     await (kind === 'folder' ? disk.mkdir(path) : copyFile(store, original, path))
-    const stats = plan.former.get(name)
-    const former = (kind === 'folder' ? stats?.isDirectory() : stats?.isFile()) ? stats : undefined
+    const rights = plan.former.get(name)
+    const former = rights?.kind === kind ? rights : undefined
     await finish(state, former, modeOf(state, former, left))
   }
   const folders = plan.written.filter(({ kind }) => kind === 'folder')
   for (const state of folders) await write(state)
   await forEachAtOnce(plan.written.slice(folders.length), write)
   const copies = new Map<string, unknown>()
-  for (const name of plan.copied) {
-    const [from, to, former] = [left.pathOf(name), tree.pathOf(name), plan.former.get(name)]
-    if (former?.isFile()) {
+  for (const { name, stats: former } of plan.copied) {
+    const [from, to] = [left.pathOf(name), tree.pathOf(name)]
+    if (former.isFile()) {
       await copyFile(store, from, to)
       const modifiedAt = Math.floor(former.mtimeMs)
       await finish({ name, kind: 'file', modifiedAt }, former, former.mode & 0o7777)
@@ -93,18 +97,19 @@ export async function buildTree(
     attributes.set(tree.pathOf(name), { modifiedAt }),
   )
   for (const state of plan.shipped) {
-    tree.record.settle({ ...state, mode: state.mode ?? left.record.modeOf(state.name, state.kind) })
+    const mode = state.mode ?? left.record.modeOf(state.name, state.kind)
+    tree.record.settle(mode === state.mode ? state : { ...state, mode })
   }
   for (const name of left.record.names()) {
     if (isWithin(name, leftOut)) tree.record.adopt(left.record, name)
   }
   await tree.record.save()
-  await tree.writeCopies(copies)
+  await Tree.writeCopies(store, folder, copies)
   for (const [path, mode] of [...lateModes].reverse()) {
     if (mode & OWNER_READS) await attributes.set(path, { mode })
   }
   await attributes.set(folder, { mode: USUAL_MODES.folder })
-  await store.syncAll(unsynced)
+  await store.syncAll([folder, ...unsynced.map((name) => tree.pathOf(name))])
   for (const [path, mode] of [...lateModes].reverse()) {
     if (!(mode & OWNER_READS)) await attributes.set(path, { mode })
   }
@@ -124,7 +129,7 @@ export async function restoreTree(
     .map(({ name }) => name)
     .filter((name) => !plan.former.has(name) && !plan.former.has(databaseOf(name) ?? ''))
   const outermost = missing.filter(
-    (name) => parentOf(name) === '' || plan.former.get(parentOf(name))?.isDirectory(),
+    (name) => parentOf(name) === '' || plan.former.get(parentOf(name))?.kind === 'folder',
   )
   if (outermost.length === 0) return false
   const needed = new Set(missing.flatMap((name) => [...foldersAbove(name), name]))
@@ -148,7 +153,7 @@ export async function restoreTree(
 }
 
 /** The mode that the operator has given the former entry, or else the last one from the publisher. */
-function modeOf(state: EntryState, former: DiskStats | undefined, { record }: Tree): number {
+function modeOf(state: EntryState, former: Rights | undefined, { record }: Tree): number {
   const { name, kind, content } = state
   const published = state.mode ?? record.modeOf(name, kind) ?? USUAL_MODES[kind]
   if (former === undefined) return published

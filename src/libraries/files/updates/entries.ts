@@ -72,7 +72,11 @@ export async function copyFile(store: FileStore, from: string, to: string): Prom
 }
 
 /** Gives a file or folder the owner of another one. A user who may not do that may still be able to set the group. */
-export async function copyOwner(disk: Disk, path: string, { uid, gid }: DiskStats): Promise<void> {
+export async function copyOwner(
+  disk: Disk,
+  path: string,
+  { uid, gid }: Pick<DiskStats, 'uid' | 'gid'>,
+): Promise<void> {
   const own = await disk.lstat(path)
   if (own.uid === uid && own.gid === gid) return
   await closeAfter(disk.open(path, 'r', { followLink: false }), async (file) => {

@@ -2,14 +2,13 @@
 
 import type { Manifest } from '../../../../protocol/files/files.ts'
 import { PieceTable } from '../../../../protocol/files/piece-table.ts'
-import type { DiskStats } from '../../kit.ts'
 import type { FileStore } from '../store.ts'
 import { isWithin } from '../target/names.ts'
-import { contentOf, type EntryState } from '../target/record.ts'
+import { type EntryState, fileStateOf } from '../target/record.ts'
 import { bareName, DataPaths } from './data.ts'
 import { databaseOf, foldersAbove } from './entries.ts'
 import { DATA } from './home.ts'
-import type { LocalEntry, Tree } from './tree.ts'
+import type { LocalEntry, Rights, Tree } from './tree.ts'
 
 const HASH_BYTES = 32
 const SQLITE_START = 'SQLite format 3\0'
@@ -36,9 +35,9 @@ export interface Plan {
   /** Those that the tree gets. */
   readonly written: readonly EntryState[]
   /** The entries of the left tree, which have the owners and the modes of the operator. */
-  readonly former: ReadonlyMap<string, DiskStats>
+  readonly former: ReadonlyMap<string, Rights>
   /** Changed files and links that the version leaves alone. */
-  readonly copied: readonly string[]
+  readonly copied: readonly LocalEntry[]
   /** Changed databases and folders that it leaves alone. They move, because a copy of one in use would be damaged. */
   readonly moved: readonly string[]
   /** Local entries that have the content of the version already. */
@@ -57,8 +56,9 @@ export interface Plan {
 /** Compares the left tree with its record, and with the version. */
 export async function planTree(store: FileStore, succession: Succession): Promise<Plan> {
   const { manifest, left, inherits } = succession
-  const shipped = statesOf(store, manifest)
-  const wanted = new Map(shipped.map((state) => [state.name, state]))
+  const shipped = statesOf(store, manifest, left)
+  const wanted = new Map<string, EntryState>()
+  for (const state of shipped) wanted.set(state.name, state)
   const leftOut = new Set(manifest.leftOut.map(({ name }) => name))
   const named = new DataPaths(succession.named)
   const listed = new DataPaths([...succession.data, ...named.paths])
@@ -79,7 +79,8 @@ export async function planTree(store: FileStore, succession: Succession): Promis
   const retired = new Set(succession.notData?.map(bareName))
   const paths = [...before.paths.filter((path) => !retired.has(bareName(path))), ...named.paths]
   const carried = [...wasCarried.paths]
-  const [copied, moved, same, inTheWay]: [string[], string[], string[], string[]] = [[], [], [], []]
+  const copied: LocalEntry[] = []
+  const [moved, same, inTheWay]: [string[], string[], string[]] = [[], [], []]
   for (const local of locals) {
     const { name, isChanged } = local
     const state = wanted.get(name)
@@ -96,13 +97,15 @@ export async function planTree(store: FileStore, succession: Succession): Promis
         if (listed.isAbove(name)) paths.push(name)
         else if (inherits) carried.push(name)
       }
-    } else if (!renewed.has(name)) ((await canCopy(store, left, local)) ? copied : moved).push(name)
-    else if ((await left.survey.judge(state, {})).verdict === 'blocked') {
+    } else if (!renewed.has(name)) {
+      if (await canCopy(store, left, local)) copied.push(local)
+      else moved.push(name)
+    } else if ((await left.survey.judge(state, {})).verdict === 'blocked') {
       if (!yields) inTheWay.push(name)
     } else if (isChanged) same.push(name)
   }
   const data = new DataPaths(paths)
-  const taken = new Set([...copied, ...moved])
+  const taken = new Set([...copied.map(({ name }) => name), ...moved])
   const written = shipped.filter(
     ({ name }) =>
       !data.has(name) && !isWithin(name, taken) && !moved.includes(databaseOf(name) ?? ''),
@@ -115,12 +118,12 @@ export async function planTree(store: FileStore, succession: Succession): Promis
 }
 
 /** The entries of a manifest. Each comes after its folder. */
-function statesOf(store: FileStore, manifest: Manifest): EntryState[] {
+function statesOf(store: FileStore, manifest: Manifest, { record }: Tree): EntryState[] {
   const pieces = new PieceTable(manifest)
   const files = manifest.files.map((file, index): EntryState => {
     const [first, end] = pieces.rangeOf(index)
     const hashes = manifest.hashes.subarray(HASH_BYTES * first, HASH_BYTES * end)
-    return { ...file, kind: 'file', content: contentOf(store, hashes) }
+    return fileStateOf(store, file, hashes, record)
   })
   return [
     ...manifest.folders.map((folder): EntryState => ({ ...folder, kind: 'folder' })),

@@ -20,9 +20,14 @@ export interface LocalEntry {
   readonly hasCompanions: boolean
 }
 
+/** The kind, owner and mode of an entry. Entries share these objects, because all their stats would take much memory. */
+export interface Rights extends Pick<DiskStats, 'mode' | 'uid' | 'gid'> {
+  readonly kind: 'file' | 'folder' | 'other'
+}
+
 /** What is in a tree. */
 export interface Contents {
-  readonly entries: ReadonlyMap<string, DiskStats>
+  readonly entries: ReadonlyMap<string, Rights>
   readonly locals: readonly LocalEntry[]
   /** The links of Lyre, each with the folder of the home into which it leads. */
   readonly links: ReadonlyMap<string, string>
@@ -112,28 +117,35 @@ export class Tree {
     return new Map(list.filter(Array.isArray) as [string, unknown][])
   }
 
-  async writeCopies(copies: ReadonlyMap<string, unknown>): Promise<void> {
-    const store = this.#store
-    const path = this.pathOf(COPIES)
+  /** It needs no record, so none is loaded. */
+  static async writeCopies(
+    store: FileStore,
+    folder: string,
+    copies: ReadonlyMap<string, unknown>,
+  ): Promise<void> {
+    const path = store.join(folder, COPIES)
     if (copies.size === 0) await store.remove(path)
     else await store.disk.writeFile(path, JSON.stringify([...copies]), { mode: 0o600, flush: true })
-    await store.syncFolder(this.folder)
+    await store.syncFolder(folder)
   }
 
   /** Looks at all entries, and changes nothing. */
   async scan(options: ScanOptions): Promise<Contents> {
     const { disk } = this.#store
-    const entries = new Map<string, DiskStats>()
+    const entries = new Map<string, Rights>()
+    const allRights = new Map<string, Rights>()
     const links = new Map<string, string>()
-    const changed = new Set<string>()
+    const changed = new Map<string, DiskStats>()
     const tops = this.#tops ?? (await orAbsent(disk.readdir(this.folder))) ?? []
     let level = tops.filter((name) => !name.startsWith(OWN_START))
     while (level.length > 0) {
       const next: string[] = []
-      await forEachAtOnce(level, async (name) => {
+      await forEachAtOnce(drain(level), async (name) => {
         const stats = await orAbsent(disk.lstat(this.pathOf(name)))
         if (stats === undefined || isDraftName(name, this.#series)) return
-        entries.set(name, stats)
+        const rights = rightsOf(stats, allRights)
+        // The record has the same name in memory already.
+        entries.set(this.record.statesOf(name, rights.kind)[0]?.name ?? name, rights)
         const place = await this.placeOf(name, stats)
         if (place !== undefined) return void links.set(name, place)
         const isOurs =
@@ -141,11 +153,18 @@ export class Tree {
         if (stats.isDirectory() && (isOurs || (await options.enters(name)))) {
           const inside = (await orAbsent(disk.readdir(this.pathOf(name)))) ?? []
           for (const one of inside) next.push(`${name}/${one}`)
-        } else if (!isOurs) changed.add(name)
+        } else if (!isOurs) changed.set(name, stats)
       })
       level = next
     }
-    return { entries, links, ...joinDatabases(entries, links, changed) }
+    const { names, databases, strays } = joinDatabases(entries, links, changed.keys())
+    const locals: LocalEntry[] = []
+    for (const name of new Set([...names, ...databases])) {
+      const stats = changed.get(name) ?? (await orAbsent(disk.lstat(this.pathOf(name))))
+      if (stats === undefined) continue
+      locals.push({ name, stats, isChanged: changed.has(name), hasCompanions: databases.has(name) })
+    }
+    return { entries, links, locals, strays }
   }
 
   async #isOurs(name: string, stats: DiskStats, { isQuick }: ScanOptions): Promise<boolean> {
@@ -157,25 +176,34 @@ export class Tree {
   }
 }
 
+/** Removes each name from the list as it is used, which frees its memory. */
+function* drain(names: string[]): Iterable<string> {
+  names.reverse()
+  for (let name = names.pop(); name !== undefined; name = names.pop()) yield name
+}
+
+function rightsOf(stats: DiskStats, known: Map<string, Rights>): Rights {
+  const { mode, uid, gid } = stats
+  const kind = stats.isFile() ? 'file' : stats.isDirectory() ? 'folder' : 'other'
+  const key = `${kind} ${mode} ${uid} ${gid}`
+  const rights = known.get(key) ?? { kind, mode, uid, gid }
+  known.set(key, rights)
+  return rights
+}
+
 function joinDatabases(
   entries: Contents['entries'],
   links: Contents['links'],
-  changed: ReadonlySet<string>,
-): Pick<Contents, 'locals' | 'strays'> {
+  changed: Iterable<string>,
+): { names: Set<string>; databases: Set<string>; strays: string[] } {
   const names = new Set<string>()
   const databases = new Set<string>()
   const strays: string[] = []
   for (const name of [...changed].sort()) {
-    const database = (entries.get(name)?.isFile() && databaseOf(name)) || ''
+    const database = (entries.get(name)?.kind === 'file' && databaseOf(name)) || ''
     if (links.has(database)) strays.push(name)
-    else if (entries.get(database)?.isFile()) databases.add(database)
+    else if (entries.get(database)?.kind === 'file') databases.add(database)
     else names.add(name)
   }
-  const locals = [...new Set([...names, ...databases])].map((name) => ({
-    name,
-    stats: entries.get(name) as DiskStats,
-    isChanged: changed.has(name),
-    hasCompanions: databases.has(name),
-  }))
-  return { locals, strays }
+  return { names, databases, strays }
 }

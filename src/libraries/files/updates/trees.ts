@@ -27,6 +27,9 @@ const DRAFT = /^(?:[\da-f]{16}|found|\d+)(?:\.\d+)?\.(?:draft|seed)$/
 
 type Sides = Pick<Carrying, 'from' | 'to' | 'others'>
 
+/** What a switch needs of a plan. The rest grows with the number of files. */
+export type Outline = Pick<Plan, 'moved' | 'before' | 'data' | 'shared' | 'carried'>
+
 /** A version whose originals are here. */
 export interface Arrival {
   readonly version: Version
@@ -64,8 +67,8 @@ export class Trees {
   }
 
   /** Compares the visible tree with a version. */
-  async plan(state: UpdateState, arrival: Arrival): Promise<Plan> {
-    return await this.#plan(state, arrival, await this.#leftFor(state, arrival))
+  async plan(state: UpdateState, arrival: Arrival): Promise<Outline> {
+    return outlineOf(await this.#plan(state, arrival, await this.#leftFor(state, arrival)))
   }
 
   /** Brings back the shipped entries that the visible tree lacks. @returns whether there were any. */
@@ -83,7 +86,7 @@ export class Trees {
   }
 
   /** Frees the shared place for the data paths of a plan. Call it before they are stored. */
-  async admitData({ before, shared }: Plan): Promise<void> {
+  async admitData({ before, shared }: Outline): Promise<void> {
     await this.#sharedData(before).removeForwards(
       (name) => shared.has(name) || shared.isAbove(name),
     )
@@ -141,7 +144,7 @@ export class Trees {
   }
 
   /** Makes a clean tree of a version, and changes nothing that is visible. @throws IncompleteFetchError if local entries are in the way. */
-  async build(state: UpdateState, arrival: Arrival): Promise<Plan> {
+  async build(state: UpdateState, arrival: Arrival): Promise<Outline> {
     const home = this.#home
     const { version, manifest, overwrite } = arrival
     const left = await this.#leftFor(state, arrival)
@@ -159,7 +162,7 @@ export class Trees {
       const former = state.current ?? (arrival.found.length > 0 ? FOUND : undefined)
       if (former !== undefined && (copies.size > 0 || (await this.has(former)))) {
         await this.#makeFolderOf(former)
-        await (await this.#treeOf(nameOf(former))).writeCopies(copies)
+        await Tree.writeCopies(home.store, home.at(nameOf(former)), copies)
       }
       await this.#former.makeWay(await this.#treeOf(name), left, plan.shared)
       await home.disk.rename(draft, home.at(name))
@@ -168,7 +171,7 @@ export class Trees {
       await this.removeDrafts()
       throw error
     }
-    return plan
+    return outlineOf(plan)
   }
 
   /** Frees the room of a build that no switch follows. It never rejects. */
@@ -362,4 +365,8 @@ export class Trees {
   #treeOf(name: string): Promise<Tree> {
     return Tree.of(this.#home.store, this.#home.at(name), this.#home.mark)
   }
+}
+
+function outlineOf({ moved, before, data, shared, carried }: Plan): Outline {
+  return { moved, before, data, shared, carried }
 }
