@@ -116,12 +116,16 @@ export async function buildTree(
   return copies
 }
 
-/** Gives the left tree the shipped entries that it lacks. The plan is of its own version. @returns whether there were any. */
+/**
+ * Gives the left tree the shipped entries that it lacks. The plan is of its own version.
+ * @param announce called before the first one comes back.
+ */
 export async function restoreTree(
   home: Home,
   aside: Aside,
   materials: Materials,
-): Promise<boolean> {
+  announce: () => Promise<void>,
+): Promise<void> {
   const { store, disk } = home
   const { plan, left } = materials
   // A database removes its companions, and must not meet them again.
@@ -131,7 +135,8 @@ export async function restoreTree(
   const outermost = missing.filter(
     (name) => parentOf(name) === '' || plan.former.get(parentOf(name))?.kind === 'folder',
   )
-  if (outermost.length === 0) return false
+  if (outermost.length === 0) return
+  await announce()
   const needed = new Set(missing.flatMap((name) => [...foldersAbove(name), name]))
   const written = plan.written.filter(({ name }) => needed.has(name))
   const draft = `${left.folder}.draft`
@@ -149,7 +154,6 @@ export async function restoreTree(
   } finally {
     await removeAll(disk, draft).catch(() => undefined)
   }
-  return true
 }
 
 /** The mode that the operator has given the former entry, or else the last one from the publisher. */

@@ -103,7 +103,9 @@ export class Installer {
     await this.#fetch(offer, version, manifest, [], confirm)
     const arrival = { version, manifest, key, found: [], overwrite: false }
     const { current, data = [] } = this.#state
+    const announce = (): Promise<void> => this.#save({ ...this.#state, needsStart: true }, confirm)
     if (!(await trees.has(version))) {
+      await announce()
       await this.#insist(
         () => trees.build({ ...this.#state, current: undefined }, arrival),
         confirm,
@@ -128,12 +130,13 @@ export class Installer {
       await this.#save(withData(state, isNewDeploy ? plan.data.paths : undefined), confirm)
       await this.#retire(confirm)
     }
-    const isRestored = await this.#insist(() => trees.restore(this.#state, arrival), confirm)
+    await this.#insist(() => trees.restore(this.#state, arrival, announce), confirm)
     await this.#insist(() => trees.show(this.#state), confirm)
-    if (isNewDeploy) await this.#checkAgain(offer, isRestored)
+    if (isNewDeploy) await this.#checkAgain(offer)
     if (isLater) {
+      const needsStart = isNewDeploy ? undefined : this.#state.needsStart
       await this.#save(
-        { ...this.#state, key, name: offer.name, from: offer.from, current: version },
+        { ...this.#state, key, name: offer.name, from: offer.from, current: version, needsStart },
         confirm,
       )
     }
@@ -200,7 +203,8 @@ export class Installer {
   }
 
   /** @throws if the visible version does not work. */
-  async #checkAgain({ id, name, from }: Offer, needsStart: boolean): Promise<void> {
+  async #checkAgain({ id, name, from }: Offer): Promise<void> {
+    const { needsStart } = this.#state
     const { options } = this.#context
     const facts = { id, name, from, folder: options.to, isReturn: false, attempt: 1 }
     for (const step of needsStart ? (['trial', 'check'] as const) : (['check'] as const)) {

@@ -70,6 +70,8 @@ export interface UpdateState {
   readonly retired?: readonly string[] | undefined
   /** The local entries from before the first release. They move to each version that becomes visible and does not ship them. */
   readonly carried?: readonly string[] | undefined
+  /** Set from before missing files come back until the version has been started and checked with them. */
+  readonly needsStart?: true | undefined
   /** The oldest first. */
   readonly failed: readonly (Version & { readonly reason: string })[]
 }
@@ -118,6 +120,7 @@ export function afterTrial(state: UpdateState, failure: string | undefined): Upd
       ...withData(state, pending.data),
       current: version,
       previous: current,
+      needsStart: undefined,
       pending: undefined,
     }
   }
@@ -153,6 +156,7 @@ export function decodeState(text: string, path: string): UpdateState | undefined
   }
   const { version, key, name, from, current, previous, pending, offered, data, failed } = stored
   const { retired, carried } = stored
+  const repair = stored.needsStart === true && { needsStart: stored.needsStart }
   if (typeof version === 'number' && version > FORMAT_VERSION) {
     throw new UsageError(`a later version of Lyre has written ${path}: update Lyre`)
   }
@@ -166,7 +170,20 @@ export function decodeState(text: string, path: string): UpdateState | undefined
     Array.isArray(failed) &&
     failed.every((one) => isVersion(one) && isText(one.reason))
   return isRight
-    ? { key, name, from, current, previous, pending, offered, data, retired, carried, failed }
+    ? {
+        key,
+        name,
+        from,
+        current,
+        previous,
+        pending,
+        offered,
+        data,
+        retired,
+        carried,
+        failed,
+        ...repair,
+      }
     : undefined
 }
 

@@ -71,8 +71,12 @@ export class Trees {
     return outlineOf(await this.#plan(state, arrival, await this.#leftFor(state, arrival)))
   }
 
-  /** Brings back the shipped entries that the visible tree lacks. @returns whether there were any. */
-  async restore(state: UpdateState, arrival: Arrival): Promise<boolean> {
+  /** Brings back the shipped entries that the visible tree lacks. @param announce called before that, if there are any. */
+  async restore(
+    state: UpdateState,
+    arrival: Arrival,
+    announce: () => Promise<void>,
+  ): Promise<void> {
     const { version } = arrival
     const left = await this.#treeOf(nameOf(version))
     // Only the state says what is data here.
@@ -82,7 +86,8 @@ export class Trees {
       left,
     )
     const originals = this.#versions.originals.folderOf(version)
-    return await restoreTree(this.#home, this.#aside, { plan, originals, left, leftOut: new Set() })
+    const materials = { plan, originals, left, leftOut: new Set<string>() }
+    await restoreTree(this.#home, this.#aside, materials, announce)
   }
 
   /** Frees the shared place for the data paths of a plan. Call it before they are stored. */

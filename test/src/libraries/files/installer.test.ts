@@ -393,6 +393,19 @@ t.test('a deploy of the same files restores missing ones, and is checked', async
   t.has(machine.state, { current, failed: [] })
 })
 
+t.test('a repair that has failed is tried again by the next deploy', async (t) => {
+  const machine = await withFirst({ code: 'code' }, [])
+  let count = 0
+  machine.options.trial = () => ++count > 2
+  await machine.run(machine.calls.unlink('/opt/app/code'))
+  await t.rejects(machine.install(machine.first, []), /does not work/)
+  await machine.open()
+  await t.rejects(machine.install(machine.first, []), /does not work/)
+  await machine.install(machine.first, [])
+  await machine.install(machine.first, [])
+  t.equal(count, 3, 'until it has passed')
+})
+
 t.test('a leftover that cannot move is reported', async (t) => {
   const machine = await withFirst({}, [])
   machine.write('app/cache/page')
