@@ -100,7 +100,7 @@ export class SharedData {
       if (await leadsTo(disk, to, from)) return
       const isMerged = stats.isDirectory() && (await store.look(to))?.kind === 'folder'
       // Some of its entries were data before the folder was.
-      if (isMerged && !wasLinked(tree, name)) {
+      if (isMerged && !tree.wasLinked(name)) {
         const inside = await disk.readdir(from)
         for (const one of inside) {
           if (!inside.includes(databaseOf(one) ?? '')) await plan(`${name}/${one}`)
@@ -115,7 +115,7 @@ export class SharedData {
       }
     }
     for (const name of this.#data.names) {
-      if (!(isInUse || wasLinked(tree, name)) || (await tree.survey.look(name)) === undefined)
+      if (!(isInUse || tree.wasLinked(name)) || (await tree.survey.look(name)) === undefined)
         continue
       if (await this.#makeFoldersAbove(name, tree)) await plan(name)
     }
@@ -128,7 +128,7 @@ export class SharedData {
   async dropDeleted(tree: Tree): Promise<void> {
     const { store } = this.#home
     for (const name of this.#data.names) {
-      if (!wasLinked(tree, name) || !(await tree.survey.isFolder(parentOf(name)))) continue
+      if (!tree.wasLinked(name) || !(await tree.survey.isFolder(parentOf(name)))) continue
       if ((await store.look(tree.pathOf(name))) !== undefined) continue
       if ((await store.look(this.#pathOf(name)))?.kind !== 'file') continue
       await this.#aside.clear(this.#folder, name, REASONS.deleted)
@@ -190,7 +190,7 @@ export class SharedData {
     const drafts: string[] = []
     for (const [name, seeds] of this.#seedsOf(manifest)) {
       if (await disk.stat(left.pathOf(name)).catch(() => undefined)) continue
-      if (!wasLinked(left, name) && (await store.look(this.#pathOf(name)))) continue
+      if (!left.wasLinked(name) && (await store.look(this.#pathOf(name)))) continue
       for (const { file, draft } of seeds) {
         await store.remove(draft)
         await copyFile(store, store.join(originals, file.name), draft)
@@ -258,7 +258,7 @@ export class SharedData {
         await changeFolder(disk, parent, () => disk.symlink(target, own))
       }
       changed.add(parent)
-      isRecorded &&= wasLinked(tree, name)
+      isRecorded &&= tree.wasLinked(name)
       tree.record.expect({ name, kind: 'link', content: target })
     }
     for (const folder of above) {
@@ -347,10 +347,6 @@ export class SharedData {
   #pathOf(name: string): string {
     return this.#home.at(DATA, name)
   }
-}
-
-function wasLinked({ record }: Tree, name: string): boolean {
-  return record.statesOf(name, 'link').some(({ content }) => content === linkTo(DATA, name))
 }
 
 function stampOf({ ino, size, mtimeMs }: DiskStats): string {

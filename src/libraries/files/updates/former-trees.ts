@@ -132,9 +132,11 @@ export class FormerTrees {
       const path = data.has(name) ? home.at(DATA, name) : visible?.pathOf(name)
       return path !== undefined && (await leadsTo(home.disk, path, tree.pathOf(name)))
     }
+    const aboveData = tree.foldersAboveData()
     const contents = await tree.scan({
       enters: async (name) =>
         data.isAbove(name) ||
+        (aboveData.has(name) && !(await isAnchored(name))) ||
         ((await visible?.survey.isFolder(name)) === true && !(await tree.isCache(name))),
       isKept: (name, stats) => (stats.isDirectory() || data.names.has(name)) && isAnchored(name),
       isQuick,

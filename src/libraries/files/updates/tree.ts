@@ -6,8 +6,8 @@ import type { FileStore } from '../store.ts'
 import { isDraftName } from '../target/names.ts'
 import { contentOf, type WriteRecord } from '../target/record.ts'
 import { Survey } from '../target/survey.ts'
-import { databaseOf, hashesOf, orAbsent, readList } from './entries.ts'
-import { LINK_DRAFT, OWN_START, placeOf } from './home.ts'
+import { databaseOf, foldersAbove, hashesOf, orAbsent, readList } from './entries.ts'
+import { DATA, LINK_DRAFT, linkTo, OWN_START, placeOf } from './home.ts'
 
 const COPIES = `${OWN_START}copies`
 
@@ -85,6 +85,17 @@ export class Tree {
   /** Whether its version has an entry of this name. */
   isShipped(name: string): boolean {
     return ['file', 'folder', 'link'].some((kind) => this.record.statesOf(name, kind).length > 0)
+  }
+
+  /** The folders in which Lyre has made links to the data, also to paths that are no longer data paths. */
+  foldersAboveData(): Set<string> {
+    const linked = this.record.names().filter((name) => this.wasLinked(name))
+    return new Set(linked.flatMap(foldersAbove))
+  }
+
+  /** Whether Lyre has made a link to the data under this name. */
+  wasLinked(name: string): boolean {
+    return this.record.statesOf(name, 'link').some(({ content }) => content === linkTo(DATA, name))
   }
 
   /** Whether a program can make this folder again by itself. */

@@ -134,6 +134,13 @@ t.test('a folder can become data after a file in it', async (t) => {
   t.same(['app/var/db', 'app/var/log'].map(machine.read), ['rows', 'app/var/log'])
 })
 
+t.test('a folder with nothing but links to the data is not put aside', async (t) => {
+  const machine = await withFirst({}, [])
+  await machine.update({ main: 'two', 'var/db/x': 'rows' }, ['app/var/db/x'])
+  const { putAside } = await machine.update({ main: 'three' }, ['app/var/'])
+  t.same([putAside, machine.read('app/var/db/x')], [[], 'rows'])
+})
+
 t.test('local files from before the first release stay, and later ones do not', async (t) => {
   const machine = await withFirst()
   machine.write('app/db', 'app/db-wal')
