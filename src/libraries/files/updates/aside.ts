@@ -1,9 +1,23 @@
 // The place for entries that Lyre did not write, and that are no part of the visible version. Nothing there is replaced or deleted.
+// A carried entry leaves it again when a version becomes visible that does not ship its name.
 
-import { COMPANIONS, changeFolder, foldersAbove, isSameFile, OWNER, orAbsent } from './entries.ts'
-import { ASIDE, type Home, linkTo } from './home.ts'
+import {
+  COMPANIONS,
+  changeFolder,
+  foldersAbove,
+  isSameFile,
+  makeFoldersAbove,
+  OWNER,
+  orAbsent,
+  readList,
+} from './entries.ts'
+import { ASIDE, CURRENT, type Home, linkTo } from './home.ts'
 import type { Move, Mover } from './moves.ts'
 import type { PutAside } from './options.ts'
+import type { Tree } from './tree.ts'
+
+/** The names of the carried entries that made way for shipped ones, each with its place. */
+const DISPLACED = 'displaced.json'
 
 /** Why an entry is reported. */
 export const REASONS = {
@@ -13,6 +27,7 @@ export const REASONS = {
   earlier: 'it is an earlier copy of data that was saved again',
   deleted: 'it is the last content of data that was deleted',
   retired: 'it is no longer data',
+  notBack: 'it made way for a shipped entry, and cannot come back: move it back if you need it',
   stuck: 'this user cannot move it, so it stays in an earlier version: move or remove it there',
 } as const
 
@@ -47,27 +62,50 @@ export class Aside {
     this.#unreported.push({ name, path, reason })
   }
 
-  /** Moves entries of a tree here, and leaves links for a program that still runs there. @returns the names that cannot move. */
+  /**
+   * Moves entries of a tree here, and leaves links for a program that still runs there.
+   * @param isDisplaced whether putBack() has to find an entry.
+   * @returns the names that cannot move.
+   */
   async takeFrom(
     tree: string,
     names: readonly string[],
     reasonOf: (name: string) => string,
+    isDisplaced: (name: string) => boolean,
   ): Promise<string[]> {
     const home = this.#home
     const moves = new Map<string, Move>()
+    const displaced: [string, string][] = []
     for (const name of names) {
       const place = await this.#findPlace(tree, name)
+      if (isDisplaced(name)) displaced.push([name, place])
       moves.set(name, {
         from: home.at(tree, name),
         to: home.at(place, name),
         link: linkTo(place, name),
       })
     }
+    if (displaced.length > 0) {
+      await this.#writeDisplaced(new Map([...(await this.#readDisplaced()), ...displaced]))
+    }
     const errors = await this.#mover.moveAll([...moves.values()])
     for (const [name, move] of moves) {
       if (!errors.has(move)) this.#unreported.push({ name, path: move.to, reason: reasonOf(name) })
     }
     return [...moves].flatMap(([name, move]) => (errors.has(move) ? [name] : []))
+  }
+
+  /** Gives the visible tree the displaced entries whose names are free again, and reports those that cannot move. */
+  async putBack(visible: Tree, isData: (name: string) => boolean): Promise<void> {
+    const displaced = await this.#readDisplaced()
+    const count = displaced.size
+    for (const [name, place] of displaced) {
+      if (visible.isShipped(name) || isData(name)) continue
+      const path = this.#home.at(place, name)
+      if (await this.#moveBack(name, place, visible).catch(() => false)) displaced.delete(name)
+      else this.#unreported.push({ name, path, reason: REASONS.notBack })
+    }
+    if (displaced.size < count) await this.#writeDisplaced(displaced)
   }
 
   /**
@@ -92,6 +130,36 @@ export class Aside {
       await disk.sync(dirname(to))
       await disk.sync(dirname(path))
     }
+  }
+
+  /** It leaves a link, because a former tree has one that leads here. @returns false if the entry stays here. */
+  async #moveBack(name: string, place: string, visible: Tree): Promise<boolean> {
+    const home = this.#home
+    const { disk, store } = home
+    const [from, to] = [home.at(place, name), visible.pathOf(name)]
+    const link = `../${linkTo(CURRENT, name)}`
+    if ((await store.look(from)) === undefined) return true
+    if ((await disk.readlink(from).catch(() => '')) === link) return true
+    if (!(await makeFoldersAbove(disk, visible.folder, name, visible.folder))) return false
+    if ((await store.look(to)) !== undefined && !(await isSameFile(disk, from, to))) return false
+    return (await this.#mover.moveAll([{ from, to, link }])).size === 0
+  }
+
+  async #readDisplaced(): Promise<Map<string, string>> {
+    const list = await readList<[string, string]>(this.#home.disk, this.#home.at(DISPLACED))
+    return new Map(
+      list.filter(
+        (one) => Array.isArray(one) && [one[0], one[1]].every((text) => typeof text === 'string'),
+      ),
+    )
+  }
+
+  async #writeDisplaced(displaced: ReadonlyMap<string, string>): Promise<void> {
+    const { disk, path } = this.#home
+    const [file, draft] = [this.#home.at(DISPLACED), this.#home.at(`${DISPLACED}.new`)]
+    await disk.writeFile(draft, JSON.stringify([...displaced]), { mode: 0o600, flush: true })
+    await disk.rename(draft, file)
+    await disk.sync(path)
   }
 
   /** Makes a folder in which a name and those of its companions are free. @returns its name in the home. */

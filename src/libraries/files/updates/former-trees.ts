@@ -61,7 +61,7 @@ export class FormerTrees {
   async clean(
     tree: Tree,
     visible: Tree | undefined,
-    data: DataPaths,
+    { data, carried }: { readonly data: DataPaths; readonly carried: DataPaths },
     removes: boolean,
   ): Promise<void> {
     const home = this.#home
@@ -77,7 +77,9 @@ export class FormerTrees {
       if (tree.isShipped(name)) return REASONS.changed
       return visible?.isShipped(name) ? REASONS.inTheWay : REASONS.leftOver
     }
-    const unmoved = await this.#aside.takeFrom(tree.name, names, reasonOf)
+    const isDisplaced = (name: string): boolean =>
+      carried.has(name) && reasonOf(name) === REASONS.inTheWay
+    const unmoved = await this.#aside.takeFrom(tree.name, names, reasonOf, isDisplaced)
     for (const name of unmoved) this.#aside.reportStuck(name, tree.pathOf(name))
     const stuck = [...anchored, ...unmoved]
     if (!removes) return

@@ -7,6 +7,7 @@
 //   TO/.lyre-MARK/ID.manifest
 //   TO/.lyre-MARK/data/app/...          the data of the application, to which each tree has links
 //   TO/.lyre-MARK/aside/ID/app/...      what was in the way or left over
+//   TO/.lyre-MARK/displaced.json        where the carried entries are that made way for shipped ones
 //   TO/.lyre-MARK/state.json
 //   TO/.lyre-MARK/state.copy
 

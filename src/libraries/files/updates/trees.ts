@@ -216,9 +216,12 @@ export class Trees {
     if (local !== undefined) await attempt(local.move())
     await versions.finishSwitch(visible, left)
     if (to === undefined) return
-    const carried = new DataPaths(state.carried)
-    // A full disk must not hold up the version for these links.
-    await this.#sharedData(new DataPaths(state.data))
+    const [data, carried] = [new DataPaths(state.data), new DataPaths(state.carried)]
+    // A full disk must not hold up the version for these steps.
+    if (pending !== undefined) {
+      await this.#aside.putBack(to, (name) => data.has(name)).catch(() => undefined)
+    }
+    await this.#sharedData(data)
       .addForwards(to, (name) => to.isShipped(name) || carried.has(name))
       .catch(() => undefined)
   }
@@ -264,7 +267,7 @@ export class Trees {
     const others = current?.release === undefined ? 'added' : 'none'
     if (to === undefined) await shared.gather(from, false)
     else await this.#collect(state, shared, { from, to, others })
-    await this.#former.clean(from, to, data, removes)
+    await this.#former.clean(from, to, { data, carried: new DataPaths(state.carried) }, removes)
   }
 
   /** Gives the visible tree what a program has saved in a former one. */

@@ -287,6 +287,21 @@ t.test('a shipped entry wins over a carried one, unless its version fails', asyn
   t.same(machine.asideOf(step), { 'app/report': 'app/report', 'app/lib/dep': 'app/lib/dep' })
 })
 
+t.test('a carried entry comes back with a version that does not ship its name', async (t) => {
+  const machine = await withFirst()
+  machine.write('app/.env')
+  const plain = await machine.publish({ main: 'two' })
+  await machine.install(plain, [])
+  await machine.update({ main: 'three', '.env': 'shipped' }, [])
+  await machine.update({ main: 'broken' }, [])
+  t.equal(machine.read('app/.env'), 'shipped')
+  const seen = []
+  machine.options.trial = () => seen.push(machine.read('app/.env'))
+  const { putAside } = await machine.install(plain, [])
+  await machine.update({ main: 'four' }, [])
+  t.same([seen, putAside], [['app/.env', 'app/.env'], []])
+})
+
 t.test('a relative link in the data reaches the visible version', async (t) => {
   const machine = await withFirst({ 'var/a': 'a' }, ['app/uploads/'])
   await machine.run(machine.calls.symlink('../main', '/opt/app/uploads/default'))
