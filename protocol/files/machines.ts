@@ -7,11 +7,18 @@ import { isData, isMark, readReason, type Stage } from './releases.ts'
 /** It begins like the key of an offer, so all nodes with files get the value. Earlier ones ignore it. */
 const KEY = /^lyre\/files\/machine-[\da-f]{8}\/(.+)$/s
 const SERIES = /^[\da-f]{32}$/
-const STATES = ['refused', 'waiting', 'fetching', 'trying', 'done', 'failed'] as const
+const STATES: readonly MachineState[] = [
+  'refused',
+  'waiting',
+  'fetching',
+  'trying',
+  'done',
+  'failed',
+]
 const ASIDE_MAX = 3
 
 /** How far a machine is with a release. `refused`: its program does not accept the offer. `waiting`: for its turn. */
-export type MachineState = (typeof STATES)[number]
+export type MachineState = 'refused' | 'waiting' | 'fetching' | 'trying' | 'done' | 'failed'
 
 /** A version that a machine has on its disk. */
 export type KeptVersion = Pick<OfferValue, 'id' | 'at' | 'files' | 'bytes' | 'pieces' | 'plain'>

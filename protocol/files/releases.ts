@@ -14,10 +14,10 @@ export const PROBATION_MS_MAX = 2 ** 31 - 1
 const REASON_LENGTH_MAX = 300
 const MARK = /^[\da-f]{16}$/
 /** In the order in which they follow each other. */
-const STAGES = ['staged', 'open', 'stopped'] as const
+const STAGES: readonly Stage[] = ['staged', 'open', 'stopped']
 
 /** `staged`: only machines whose turn it is take the version. `open`: all do. `stopped`: it has failed somewhere, and none does. */
-export type Stage = (typeof STAGES)[number]
+export type Stage = 'staged' | 'open' | 'stopped'
 
 /** One deploy of a version. */
 export interface Release {

@@ -42,7 +42,7 @@ export interface DeployOptions extends RolloutOptions {
    * them. Paths that earlier deploys have named stay data.
    */
   readonly data?: readonly string[] | undefined
-  /** Paths that earlier deploys have named as data by mistake. What the folder has there replaces the data, which is put aside. */
+  /** Paths that earlier deploys have named as data by mistake. Machines put their content aside. */
   readonly notData?: readonly string[] | undefined
   /** Called while the files are read. */
   readonly onProgress?: ((progress: ReadProgress) => void) | undefined
