@@ -86,7 +86,10 @@ export class Atomic {
       if (error === undefined) say(`a peer offers an earlier version of ${title}: keeping this one`)
       else if (error instanceof OfferEndedError)
         say(`${title} has changed: fetching the new version`)
-      else say(`${clean(error.message)}: keeping this version`)
+      else
+        say(
+          `${clean(error.message)}: ${has ? 'keeping this version' : 'waiting for the next deploy'}`,
+        )
     } else if (state === 'failed') {
       this.#failed.add(key)
       fetches.showFailure({ id, name }, error)

@@ -100,7 +100,7 @@ export class RolloutReport {
       say(`waiting for ${listOf(missing)}. After Ctrl-C, the other machines pass the version on`)
   }
 
-  #report(machine: RolloutMachine, { id, machines, missing }: Rollout): string {
+  #report(machine: RolloutMachine, { id, data, machines, missing }: Rollout): string {
     const { peer, state, isHere, reason, isStaged, putAside } = machine
     const { say, tell } = this.#visit
     const former = this.#said.get(peer.uuid)
@@ -110,7 +110,7 @@ export class RolloutReport {
     const [name, total] = [clean(peer.name), machines.length + missing.length]
     if (former === undefined && !isStaged) {
       say(
-        `${name} runs an earlier Lyre, or fetches without --atomic: it gets the version in the last stage, without probation`,
+        `${name} runs an earlier Lyre, or fetches without --atomic: it gets the version in the last stage, without probation${data.length > 0 ? ', and does not remember --data' : ''}`,
       )
     }
     if (!isHere)

@@ -69,7 +69,14 @@ export class Past {
   /** The paths that the latest release has taken back. Machines that were off still have them as data. */
   get notData(): readonly string[] {
     const taken = this.#offered.filter(({ release }) => release?.stage === 'open')
-    return latestOf(taken)?.release?.notData ?? []
+    const { at = 0, release } = latestOf(taken) ?? {}
+    // A later release may have named a path again, although it has not reached all machines.
+    const again = [
+      ...this.#offered.flatMap((one) => (one.at > at && one.release?.data) || []),
+      ...this.#machines.flatMap(({ value }) => ((value.current?.at ?? 0) > at && value.data) || []),
+    ]
+    const bare = (path: string): string => path.replace(/\/$/, '')
+    return release?.notData?.filter((path) => !again.map(bare).includes(bare(path))) ?? []
   }
 
   /** @throws UsageError if another deploy is under way. */

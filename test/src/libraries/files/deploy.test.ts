@@ -232,6 +232,14 @@ t.test('a data path can be taken back, and stays so beside a machine that was of
   t.same([site.read('a', 'lib/x'), site.read('b', 'lib/x')], ['three', 'three'])
 })
 
+t.test('a path that was taken back is data again once a machine has it as such', async (t) => {
+  const site = await createSite(['a', 'b'])
+  await site.deploy('one', { data: ['up/'] })
+  await site.deploy('two', { notData: ['up/'] })
+  await site.deploy('not b', { data: ['up/'] })
+  t.same((await site.deploy('four')).data, ['app/up/'])
+})
+
 t.test('a new deploy tries files again that have failed', async (t) => {
   const site = await createSite([])
   const results = [false, true]
