@@ -14,6 +14,7 @@ import { type Home, nameOf } from './home.ts'
 import { type Carrying, LocalFiles } from './local-files.ts'
 import { Mover } from './moves.ts'
 import type { PutAside } from './options.ts'
+import { pinOutwardLinks } from './outward-links.ts'
 import { type Plan, planTree } from './plan.ts'
 import { listPrograms } from './programs.ts'
 import { FOUND, leftIn, type UpdateState, type Version, visibleIn } from './state.ts'
@@ -155,6 +156,7 @@ export class Trees {
     const left = await this.#leftFor(state, arrival)
     const plan = await this.#plan(state, arrival, left)
     if (plan.inTheWay.length > 0 && !overwrite) throw inTheWay(home.to, plan.inTheWay)
+    await pinOutwardLinks(home, arrival.found)
     const name = nameOf(version)
     const draft = home.at(`${name}.draft`)
     const originals = this.#versions.originals.folderOf(version)

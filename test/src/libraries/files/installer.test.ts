@@ -466,3 +466,22 @@ t.test('a folder of 689a6d5 serves its versions, and keeps its data', async (t) 
   const original = `${machine.versions.originals.folderOf(machine.state.current)}/app/lib/same`
   t.equal((await run(calls.stat(original))).nlink, 1)
 })
+
+t.test('relative links out of a found folder lead to the same files afterwards', async (t) => {
+  const machine = await createMachine()
+  const { calls, run } = machine
+  machine.write('shared/env', 'shared/orders', 'app/lib/own')
+  const links = {
+    env: '../shared/env',
+    orders: '../../opt/shared/orders',
+    'lib/near': '../lib/own',
+  }
+  for (const [name, target] of Object.entries(links))
+    await run(calls.symlink(target, `/opt/app/${name}`))
+  await machine.open()
+  for (const main of ['broken', 'one', 'two']) {
+    await machine.update({ main }, ['app/orders'])
+    t.same(['app/env', 'app/orders'].map(machine.read), ['shared/env', 'shared/orders'], main)
+  }
+  t.equal(await run(calls.readlink('/opt/app/lib/near')), '../lib/own')
+})
