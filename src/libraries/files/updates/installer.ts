@@ -3,7 +3,7 @@
 import type { Manifest } from '../../../../protocol/files/files.ts'
 import { isOn, onAbort, pause, type Scope, UsageError } from '../../kit.ts'
 import { internalsOf, type Offer } from '../offer.ts'
-import { nameOf } from './home.ts'
+import { CURRENT, nameOf } from './home.ts'
 import type { Update, UpdateOptions } from './options.ts'
 import {
   afterTrial,
@@ -92,17 +92,26 @@ export class Installer {
 
   /**
    * The version is here already. The fetch checks its originals, and missing files come back.
-   * @param confirm as in replace(). @throws if this is a new deploy, and the version does not work.
+   * @param confirm as in replace(). @throws if this is a new deploy, and the version does not work; or if it is none, and an operator has linked another version.
    */
   async keep(offer: Offer, confirm: Confirm = () => {}): Promise<void> {
     const { key } = internalsOf(offer)
     const trees = this.#trees
     const version = versionOf(internalsOf(offer).version)
+    const { current, data = [] } = this.#state
+    const { release } = version
+    const isLater = version.at > (current?.at ?? 0)
+    const isNewDeploy = isLater && release !== undefined && release.mark !== current?.release?.mark
+    const byHand = await trees.linkedByHand(this.#state)
+    if (byHand !== undefined && !isNewDeploy) {
+      throw new UsageError(
+        `${this.#versions.home.at(CURRENT)} leads to ${nameOf(byHand)}, but the installed version of ${offer.name} is ${nameOf(current ?? version)}: deploy the version that should run (lyre deploy, or lyre deploy --back), or restore the link and restart the application`,
+      )
+    }
     const manifest = await this.#manifestOf(offer, version)
     this.#refuse(await this.#versions.inTheWay(topsOf(manifest)))
     await this.#fetch(offer, version, manifest, [], confirm)
     const arrival = { version, manifest, key, found: [], overwrite: false }
-    const { current, data = [] } = this.#state
     const announce = (): Promise<void> => this.#save({ ...this.#state, needsStart: true }, confirm)
     if (!(await trees.has(version))) {
       await announce()
@@ -113,9 +122,10 @@ export class Installer {
       await trees.removeDrafts()
     }
     await this.#retire(confirm)
-    const { release } = version
-    const isLater = version.at > (current?.at ?? 0)
-    const isNewDeploy = isLater && release !== undefined && release.mark !== current?.release?.mark
+    if (byHand !== undefined) {
+      await announce()
+      await this.#insist(() => trees.gatherLinkedByHand(this.#state), confirm)
+    }
     if (
       release &&
       (isNewDeploy || !current?.release || release.data.some((path) => !data.includes(path)))
@@ -132,6 +142,7 @@ export class Installer {
     }
     await this.#insist(() => trees.restore(this.#state, arrival, announce), confirm)
     await this.#insist(() => trees.show(this.#state), confirm)
+    if (byHand !== undefined) await trees.tidy(this.#state)
     if (isNewDeploy) await this.#checkAgain(offer)
     if (isLater) {
       const needsStart = isNewDeploy ? undefined : this.#state.needsStart
@@ -169,6 +180,7 @@ export class Installer {
     )
     const arrival: Arrival = { version, manifest, key, found, overwrite }
     confirm()
+    await this.#insist(() => this.#trees.gatherLinkedByHand(before), confirm)
     const plan = await this.#insist(() => this.#trees.build(before, arrival), confirm)
     const leftOut = [...manifest.leftOut.map(({ name }) => name), ...plan.moved]
     const needs = unlessEmpty((['trial', 'check'] as const).filter((step) => options[step]))

@@ -67,6 +67,23 @@ export class Trees {
     return (await this.#home.store.look(this.#home.at(nameOf(version))))?.kind === 'folder'
   }
 
+  /** The version that an operator has linked in place of the current one. Call it while no switch is pending. */
+  async linkedByHand({ current }: UpdateState): Promise<Version | undefined> {
+    const linked = await this.#versions.linked()
+    if (current === undefined || linked === undefined || isSame(linked, current)) return undefined
+    return (await this.has(linked)) ? linked : undefined
+  }
+
+  /** Moves to the shared data what the program of such a version has saved over its links. The next version needs that at its start. */
+  async gatherLinkedByHand(state: UpdateState): Promise<void> {
+    const linked = await this.linkedByHand(state)
+    if (state.current === undefined || linked === undefined) return
+    for (const version of [state.current, linked]) {
+      const tree = await this.#treeOf(nameOf(version))
+      await this.#sharedData(new DataPaths(state.data)).gather(tree, false)
+    }
+  }
+
   /** Compares the visible tree with a version. */
   async plan(state: UpdateState, arrival: Arrival): Promise<Outline> {
     return outlineOf(await this.#plan(state, arrival, await this.#leftFor(state, arrival)))

@@ -6,7 +6,7 @@ import { closeAfter, codeOf, type Disk, type Storage, UsageError } from '../../k
 import type { FileStore } from '../store.ts'
 import { isFull } from '../target/failures.ts'
 import { markOf } from '../target/record.ts'
-import { OWNER, orAbsent, USUAL_MODES } from './entries.ts'
+import { leadsTo, OWNER, orAbsent, USUAL_MODES } from './entries.ts'
 import { CURRENT, Home, nameOf, OWN_START } from './home.ts'
 import { Originals, type Served } from './originals.ts'
 import { decodeState, encodeState, type UpdateState, type Version } from './state.ts'
@@ -111,8 +111,14 @@ export class Versions {
 
   /** The visible version, as far as its link tells. */
   async linked(): Promise<Version | undefined> {
-    const id = await orAbsent(this.#disk.readlink(this.#at(CURRENT)))
-    return id !== undefined && TREE.test(id) ? { id, at: 0 } : undefined
+    const disk = this.#disk
+    const target = await orAbsent(disk.readlink(this.#at(CURRENT)))
+    if (target === undefined) return undefined
+    if (TREE.test(target)) return { id: target, at: 0 }
+    // An operator may have typed a whole path, or a slash at its end.
+    const id = target.split('/').findLast((step) => step !== '') ?? ''
+    const isTree = TREE.test(id) && (await leadsTo(disk, this.#at(CURRENT), this.#at(id)))
+    return isTree ? { id, at: 0 } : undefined
   }
 
   /** Stores the state. It takes room for the next one in advance, because a broken version may fill the disk. */

@@ -485,3 +485,42 @@ t.test('relative links out of a found folder lead to the same files afterwards',
   }
   t.equal(await run(calls.readlink('/opt/app/lib/near')), '../lib/own')
 })
+
+/** An operator has linked `one` in place of `two`, and its program has saved. `starts` has what each later trial finds. */
+async function withLinkByHand(ending = '') {
+  const machine = await withFirst({ db: 'seed' }, ['app/db', 'app/up/'])
+  const { calls, run, home } = machine
+  const tree = await run(calls.readlink(`${home}/current`))
+  const second = await machine.publish({ main: 'two' })
+  await machine.install(second, [])
+  await run(calls.unlink(`${home}/current`))
+  await run(calls.symlink(tree + ending, `${home}/current`))
+  machine.write('app/saved', 'app/up/a')
+  await run(calls.rename('/opt/app/saved', '/opt/app/db'))
+  const starts = []
+  machine.options.trial = () => starts.push(['app/main', 'app/db', 'app/up/a'].map(machine.read))
+  return Object.assign(machine, { second, starts })
+}
+
+t.test(
+  'only a new deploy undoes a link that was set by hand, and it starts the version',
+  async (t) => {
+    for (const ending of ['', '/']) {
+      const machine = await withLinkByHand(ending)
+      await t.rejects(machine.install(machine.second), /current leads to \w+, but the installed/)
+      t.same([machine.read('app/main'), machine.starts], ['one', []])
+      await machine.install(machine.second, [])
+      t.same(machine.starts, [['two', 'app/saved', 'app/up/a']])
+    }
+  },
+)
+
+t.test('a version starts with the data of one that was linked by hand', async (t) => {
+  for (const main of ['one', 'three']) {
+    const machine = await withLinkByHand()
+    if (main === 'one') await machine.install(machine.first, [])
+    else await machine.update({ main }, [])
+    t.same(machine.starts, [[main, 'app/saved', 'app/up/a']])
+    t.same(['app/db', 'app/up/a'].map(machine.read), ['app/saved', 'app/up/a'])
+  }
+})
