@@ -65,6 +65,7 @@ export async function createMachine({ seed = 1, home = '.lyre-0123abcd', ...opti
       installer = new Installer(context, machine.versions, state)
       await run(installer.open())
     },
+    amend: (change) => run(installer.amend(change)),
     /** Cuts the power. Call resume() next. */
     crash() {
       simulation.crash(lyre)

@@ -7,6 +7,7 @@ import { CURRENT, nameOf } from './home.ts'
 import type { Update, UpdateOptions } from './options.ts'
 import {
   afterTrial,
+  carriesAll,
   FOUND,
   failureOf,
   idOf,
@@ -73,7 +74,10 @@ export class Installer {
 
   /** Stores other facts about the versions that are here. */
   amend(change: Partial<UpdateState>): Promise<void> {
-    return this.#save({ ...this.#state, ...change })
+    const state = { ...this.#state, ...change }
+    // An earlier Lyre has installed the version without knowing of its release.
+    const inherits = carriesAll(this.#state) && !carriesAll(state)
+    return this.#save(inherits ? { ...state, inherits } : state)
   }
 
   /** Finishes a switch that was interrupted. @throws UsageError if the options lack a step of it. */
@@ -128,7 +132,7 @@ export class Installer {
     }
     if (
       release &&
-      (isNewDeploy || !current?.release || release.data.some((path) => !data.includes(path)))
+      (isNewDeploy || carriesAll(this.#state) || release.data.some((path) => !data.includes(path)))
     ) {
       const plan = await trees.plan(this.#state, arrival)
       await trees.admitData(plan)
@@ -136,6 +140,7 @@ export class Installer {
         ...this.#state,
         data: unlessEmpty(plan.shared.paths),
         carried: unlessEmpty(plan.carried.paths),
+        inherits: undefined,
       }
       await this.#save(withData(state, isNewDeploy ? plan.data.paths : undefined), confirm)
       await this.#retire(confirm)
@@ -196,6 +201,7 @@ export class Installer {
         current: current ?? (found.length > 0 ? FOUND : undefined),
         data: unlessEmpty(plan.shared.paths),
         carried: unlessEmpty(plan.carried.paths),
+        inherits: version.release ? undefined : before.inherits,
         pending: { kind: 'trial', version, attempts: 1, leftOut, data, needs },
       }
       await this.#save(state, confirm)

@@ -70,6 +70,8 @@ export interface UpdateState {
   readonly retired?: readonly string[] | undefined
   /** The local entries from before the first release. They move to each version that becomes visible and does not ship them. */
   readonly carried?: readonly string[] | undefined
+  /** Set if peers have named the release of the current version, until its local entries are listed in `carried`. */
+  readonly inherits?: true | undefined
   /** Set from before missing files come back until the version has been started and checked with them. */
   readonly needsStart?: true | undefined
   /** The oldest first. */
@@ -89,6 +91,11 @@ export function leftIn({ pending, current }: UpdateState): Version | undefined {
 /** Why a version has failed, if it has. */
 export function failureOf({ failed }: UpdateState, id: string): string | undefined {
   return failed.find((version) => version.id === id || version.plainId === id)?.reason
+}
+
+/** Whether all local entries still move along, because the machine has applied no release. */
+export function carriesAll({ current, inherits }: UpdateState): boolean {
+  return inherits === true || current?.release === undefined
 }
 
 /** The state in which only these paths are data. */
@@ -157,6 +164,7 @@ export function decodeState(text: string, path: string): UpdateState | undefined
   const { version, key, name, from, current, previous, pending, offered, data, failed } = stored
   const { retired, carried } = stored
   const repair = stored.needsStart === true && { needsStart: stored.needsStart }
+  const heritage = stored.inherits === true && { inherits: stored.inherits }
   if (typeof version === 'number' && version > FORMAT_VERSION) {
     throw new UsageError(`a later version of Lyre has written ${path}: update Lyre`)
   }
@@ -183,6 +191,7 @@ export function decodeState(text: string, path: string): UpdateState | undefined
         carried,
         failed,
         ...repair,
+        ...heritage,
       }
     : undefined
 }

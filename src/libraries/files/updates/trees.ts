@@ -17,7 +17,7 @@ import type { PutAside } from './options.ts'
 import { pinOutwardLinks } from './outward-links.ts'
 import { type Plan, planTree } from './plan.ts'
 import { listPrograms } from './programs.ts'
-import { FOUND, leftIn, type UpdateState, type Version, visibleIn } from './state.ts'
+import { carriesAll, FOUND, leftIn, type UpdateState, type Version, visibleIn } from './state.ts'
 import { Tree } from './tree.ts'
 import { isSame, type Versions } from './versions.ts'
 
@@ -328,17 +328,14 @@ export class Trees {
     return new LocalFiles(this.#home, this.#mover, this.#aside, { ...sides, data, carried, kept })
   }
 
-  #plan(
-    { current, data = [], carried = [] }: UpdateState,
-    arrival: Arrival,
-    left: Tree,
-  ): Promise<Plan> {
+  #plan(state: UpdateState, arrival: Arrival, left: Tree): Promise<Plan> {
+    const { data = [], carried = [] } = state
     const { release } = arrival.version
     return planTree(this.#home.store, {
       manifest: arrival.manifest,
       left,
       ...{ data, named: release?.data, notData: release?.notData, carried },
-      inherits: release !== undefined && current?.release === undefined,
+      inherits: release !== undefined && carriesAll(state),
     })
   }
 

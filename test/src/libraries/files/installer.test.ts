@@ -524,3 +524,18 @@ t.test('a version starts with the data of one that was linked by hand', async (t
     t.same(['app/db', 'app/up/a'].map(machine.read), ['app/saved', 'app/up/a'])
   }
 })
+
+t.test(
+  'local files stay if peers name the release of a version that came without it',
+  async (t) => {
+    const machine = await withFirst()
+    machine.write('app/db')
+    const release = { mark: '0'.repeat(16), data: [], probationMs: 10_000, stage: 'open' }
+    await machine.amend({ current: { ...machine.state.current, release } })
+    await machine.open()
+    const { putAside } = await machine.update({ main: 'two' }, [])
+    t.same([putAside, machine.read('app/db')], [[], 'app/db'])
+    machine.write('app/later')
+    t.match((await machine.update({ main: 'three' }, [])).putAside, [{ name: 'app/later' }])
+  },
+)
