@@ -73,7 +73,7 @@ export async function planTree(store: FileStore, succession: Succession): Promis
     for (const one of [...foldersAbove(name), name]) renewed.add(one)
   }
   // A damaged state has lost the data paths, but the tree has their links.
-  const linked = [...links].flatMap(([name, place]) => (place === DATA ? [name] : []))
+  const linked = [...links].flatMap(([name, place]) => (place === DATA ? [name] : [])).sort()
   const before = new DataPaths([...linked, ...succession.data])
   const known = new DataPaths([...before.paths, ...named.paths])
   const retired = new Set(succession.notData?.map(bareName))
