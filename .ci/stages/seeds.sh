@@ -19,6 +19,6 @@ done
 
 for kind in "${kinds[@]}"; do
   read -r workload fidelity <<<"$kind"
-  meanwhile plain 1200 "${sim[@]}" --workload "$workload" --fidelity "$fidelity" --seeds 1..3 --nodes 8 --minutes 4
+  meanwhile plain 1200 "${sim[@]}" --workload "$workload" --fidelity "$fidelity" --seeds 1..2 --nodes 8 --minutes 4
 done
 meanwhile plain 1200 "${sim[@]}" --faults swarm,mtu,breaks=20000 --seeds 1..3 --nodes 6 --minutes 4

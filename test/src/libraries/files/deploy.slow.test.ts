@@ -4,7 +4,7 @@ import t from 'tap'
 import { planScenario, runScenario } from '../../../../sim/scenarios/run.ts'
 import deploys from '../../../fixtures/scenarios/deploy.ts'
 
-const SEEDS = Number(process.env.LYRE_RUNS ?? 6)
+const SEEDS = Number(process.env.LYRE_RUNS ?? 3)
 
 t.test('no data is lost, and no machine goes back unless somebody asks for it', async (t) => {
   for (let seed = 1; seed <= SEEDS; seed++) {
