@@ -46,6 +46,8 @@ interface MqttSettings extends NodeSettings {
   readonly ca?: string
   readonly cert?: string
   readonly certKey?: string
+  readonly serverName?: string
+  readonly discoveryPrefix?: string
 }
 
 /** The flags for the options that an error of the library may begin with. */
@@ -62,6 +64,8 @@ const FLAGS: ReadonlyMap<string, string> = new Map([
   ['ca', '--ca'],
   ['cert', '--cert'],
   ['key', '--cert-key'],
+  ['serverName', '--server-name'],
+  ['discoveryPrefix', '--discovery-prefix'],
   ['cert and key', '--cert and --cert-key'],
 ])
 
@@ -74,6 +78,7 @@ export function declare(verb: Verb): void {
     .option('--group <group>', 'pass the shouts of this group both ways', listed)
     .option('--call <method>', 'let the broker call it: lamp.set or lamp.*', listed)
     .option('--home-assistant', 'let Home Assistant discover the nodes')
+    .option('--discovery-prefix <topic>', 'its prefix (default homeassistant)', parseText)
     .option('--device <filter>', 'show devices as peers; the first + names them', listed)
     .option(
       '--device-timeout <duration>',
@@ -89,6 +94,7 @@ export function declare(verb: Verb): void {
     .option('--ca <file>', 'certificate of your own authority, as PEM', parsePath)
     .option('--cert <file>', 'certificate of this client, as PEM', parsePath)
     .option('--cert-key <file>', 'private key of --cert, as PEM', parsePath)
+    .option('--server-name <name>', 'name in the certificate of the broker', parseText)
   withMetrics(verb, 'let a sealed network use a broker or --metrics without TLS')
   withNetwork(withJson(withName(verb))).addHelpText(
     'after',
@@ -146,6 +152,8 @@ function brokerOf(settings: MqttSettings, url: string): MqttBrokerOptions {
     ca: readPem('--ca', settings.ca),
     cert: readPem('--cert', settings.cert),
     key: readPem('--cert-key', settings.certKey),
+    serverName: settings.serverName,
+    discoveryPrefix: settings.discoveryPrefix,
   }
 }
 

@@ -20,9 +20,16 @@ import { exportShouts } from './export-shouts.ts'
 import { exportState } from './export-state.ts'
 import { startHomeAssistant } from './home-assistant.ts'
 import { startInbound } from './inbound/inbound.ts'
-import { BRIDGE_OPTIONS, type Broker, checkBroker, checkCrossing, checkSeal } from './options.ts'
+import {
+  BRIDGE_OPTIONS,
+  type Broker,
+  type Crossing,
+  checkBroker,
+  checkCrossing,
+  checkSeal,
+} from './options.ts'
 import { Reports } from './reports.ts'
-import type { Connection, Crossing, Part, Session } from './session.ts'
+import type { Connection, Part, Session } from './session.ts'
 import { SiteNodes } from './site-nodes.ts'
 import { contend, hasStandby } from './standby.ts'
 import { lookAtSite, type TurnHandlers, takeTurn } from './turn.ts'
@@ -159,6 +166,7 @@ class Bridge implements MqttBridge {
       lyre,
       settings: this.#settings,
       nodes: this.#nodes,
+      repeat: (node) => repeat(node),
       warn: (code, text, subject) => reports.warn(code, text, subject),
     }
     reports.handleConnection()
@@ -166,8 +174,8 @@ class Bridge implements MqttBridge {
     scope.own(() => {
       this.#connection = undefined
     })
+    const repeat = exportState(session)
     const parts: Part[] = [
-      exportState,
       () => answerCalls(session, this.#listener),
       startHomeAssistant,
       startInbound,

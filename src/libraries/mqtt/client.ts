@@ -74,6 +74,7 @@ export function createClient(broker: Broker, clientId: string, will?: string): C
     ca: pem(ca),
     cert: pem(cert),
     key: pem(key),
+    servername: broker.serverName,
     protocolVersion: 5,
     clean: true,
     keepalive: KEEPALIVE_SECONDS,

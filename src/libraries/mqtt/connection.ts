@@ -131,8 +131,12 @@ class Accepted implements OpenConnection {
     return this.#outbox.publish(topic, body)
   }
 
-  retain(topic: string, ...bodies: readonly Body[]): void {
-    this.#outbox.retain(topic, bodies)
+  retain(topic: string, ...bodies: readonly Body[]): boolean {
+    return this.#outbox.retain(topic, bodies)
+  }
+
+  payloadBytesMax(topic: string, body: Body): number {
+    return this.#outbox.payloadBytesMax(topic, body)
   }
 
   subscribe(

@@ -5,8 +5,9 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { encodeShout, FRAMES_MAX } from '../../../protocol/mqtt/payloads.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
 import type { Lyre } from '../kit.ts'
+import type { Crossing } from './options.ts'
 import type { Reports } from './reports.ts'
-import type { Connection, Crossing } from './session.ts'
+import type { Connection } from './session.ts'
 import type { SiteNodes } from './site-nodes.ts'
 
 const KNOWN_TOPICS_MAX = 1_024

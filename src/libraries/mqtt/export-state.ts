@@ -21,7 +21,7 @@ interface Said {
 }
 
 /** Publishes each change, and corrects what the broker keeps from earlier connections. */
-export function exportState(session: Session): void {
+export function exportState(session: Session): Session['repeat'] {
   const {
     lyre,
     nodes,
@@ -58,10 +58,9 @@ export function exportState(session: Session): void {
     for (const [key, value] of now?.values ?? []) {
       if (said.values.get(key) === value) continue
       said.values.set(key, value)
-      session.retain(
-        topicOf({ kind: 'value', site, node, key }),
-        encodeValue(value, lyre.clock.uptime()),
-      )
+      const body = encodeValue(value, lyre.clock.uptime())
+      const topic = topicOf({ kind: 'value', site, node, key })
+      if (!session.retain(topic, body)) session.retain(topic, EMPTY)
     }
   }
 
@@ -82,4 +81,10 @@ export function exportState(session: Session): void {
   )
   for (const name of nodes.names()) update(name)
   scope.own(nodes.watch(update))
+  return (node) => {
+    for (const name of node === undefined ? nodes.names() : [node]) {
+      saidOf.delete(name)
+      update(name)
+    }
+  }
 }

@@ -1,7 +1,7 @@
 // Checks the arguments of `lyre/mqtt`. No message repeats the url, which may have a password in it.
 
 import { isAddress, isLoopback } from '../../../protocol/base/addresses.ts'
-import { isFilter } from '../../../protocol/mqtt/topics.ts'
+import { HOME_ASSISTANT, isFilter, ROOT } from '../../../protocol/mqtt/topics.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import {
   checkInteger,
@@ -11,7 +11,6 @@ import {
   type OptionNames,
   UsageError,
 } from '../kit.ts'
-import type { Crossing } from './session.ts'
 import type { MqttBridgeOptions, MqttBrokerOptions, MqttConnect } from './types.ts'
 
 /** It leaves room in the names of roles, proxies and services. */
@@ -26,6 +25,8 @@ export const BROKER_OPTIONS: OptionNames<MqttBrokerOptions> = {
   ca: true,
   cert: true,
   key: true,
+  serverName: true,
+  discoveryPrefix: true,
   connect: true,
   signal: true,
 }
@@ -54,9 +55,23 @@ export interface Broker extends Omit<MqttBrokerOptions, 'signal'> {
   readonly connect: MqttConnect
 }
 
+/** The checked options that say what crosses. */
+export interface Crossing {
+  readonly site: string
+  readonly values: readonly string[]
+  readonly groups: readonly string[]
+  readonly calls: readonly string[]
+  readonly homeAssistant: boolean
+  readonly discoveryPrefix: string
+  readonly devices: readonly string[]
+  readonly deviceTimeoutMs: number
+  readonly sites: readonly string[]
+  readonly proxiesMax: number
+}
+
 /** @throws UsageError if an option is wrong. */
 export function checkBroker(options: MqttBrokerOptions): Omit<Broker, 'connect'> {
-  const { site, ca, cert, key, connect, signal } = options ?? {}
+  const { site, ca, cert, key, serverName, connect, signal } = options ?? {}
   const url = parseUrl(options?.url)
   const isTls = url.protocol === 'mqtts:' || url.protocol === 'wss:'
   checkSite('site', site)
@@ -78,6 +93,12 @@ export function checkBroker(options: MqttBrokerOptions): Omit<Broker, 'connect'>
   }
   if ((cert === undefined) !== (key === undefined))
     throw new UsageError('cert and key need each other')
+  if (serverName !== undefined) {
+    if (typeof serverName !== 'string' || !/^[\w.-]+$/.test(serverName) || isAddress(serverName)) {
+      throw new UsageError('serverName has to be a host name, without a port')
+    }
+    if (!isTls) throw new UsageError('serverName needs TLS: begin the url with mqtts://')
+  }
   if (connect !== undefined && typeof connect !== 'function') {
     throw new UsageError('connect has to be a function')
   }
@@ -92,7 +113,18 @@ export function checkBroker(options: MqttBrokerOptions): Omit<Broker, 'connect'>
     ca,
     cert,
     key,
+    serverName,
   }
+}
+
+/** @throws UsageError if the option is wrong. */
+export function checkDiscoveryPrefix(options: MqttBrokerOptions): string {
+  const { discoveryPrefix: prefix = HOME_ASSISTANT } = options
+  const isTopic = typeof prefix === 'string' && isFilter(prefix) && !/^[$/]|[+#]|\/$/.test(prefix)
+  if (isTopic && prefix.split('/')[0] !== ROOT) return prefix
+  throw new UsageError(
+    `discoveryPrefix has to be a topic outside of ${ROOT}/, without wildcards or a / at its ends`,
+  )
 }
 
 function parseUrl(given: unknown): URL {
@@ -180,6 +212,7 @@ export function checkCrossing(options: MqttBridgeOptions): Crossing {
     ),
     sites,
     homeAssistant,
+    discoveryPrefix: checkDiscoveryPrefix(options),
     deviceTimeoutMs,
     proxiesMax,
   }

@@ -3,7 +3,7 @@
 
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
-import { type Body, EMPTY, PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
+import { type Body, PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
 import type { NodeClock, Progress } from '../kit.ts'
 import { BATCHED_BYTES_MAX, Batch } from './batch.ts'
 import { asBuffer, type BrokerLimits, type Client } from './client.ts'
@@ -78,14 +78,19 @@ export class Outbox {
   }
 
   /** See Connection.retain(). */
-  retain(topic: string, bodies: readonly Body[]): void {
-    if (this.#isClosed) return
-    // The broker must not keep an earlier state in place of one that is too large.
-    this.#waiting.set(
-      topic,
-      bodies.map((body) => (this.#fits(topic, body) ? body : EMPTY)),
-    )
+  retain(topic: string, bodies: readonly Body[]): boolean {
+    if (this.#isClosed) return true
+    if (!bodies.every((body) => this.#fits(topic, body))) return false
+    this.#waiting.set(topic, [...bodies])
     this.#sendWaiting()
+    return true
+  }
+
+  /** See Connection.payloadBytesMax(). */
+  payloadBytesMax(topic: string, { properties }: Body): number {
+    // The header is only estimated. A packet above the broker's limit would end the connection.
+    const headerBytes = 16 + 3 * topic.length + (properties ? JSON.stringify(properties).length : 0)
+    return Math.min(PAYLOAD_BYTES_MAX, this.#packetBytesMax - headerBytes)
   }
 
   /** Calls back when the state that waits now is written. */
@@ -144,11 +149,9 @@ export class Outbox {
     })
   }
 
-  #fits(topic: string, { payload, properties }: Body): boolean {
-    const { length } = payload
-    // The header is only estimated. A packet above the broker's limit would end the connection.
-    const headerBytes = 16 + 3 * topic.length + (properties ? JSON.stringify(properties).length : 0)
-    const limit = Math.min(PAYLOAD_BYTES_MAX, this.#packetBytesMax - headerBytes)
+  #fits(topic: string, body: Body): boolean {
+    const { length } = body.payload
+    const limit = this.payloadBytesMax(topic, body)
     if (length <= limit) return true
     const whose = limit < PAYLOAD_BYTES_MAX ? 'the broker' : 'a bridge'
     this.#reports.out.dropped++

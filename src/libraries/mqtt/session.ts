@@ -3,6 +3,7 @@
 
 import type { Body, BridgedValue, NodeInfo } from '../../../protocol/mqtt/payloads.ts'
 import type { Lyre, Scope, WarningCode } from '../kit.ts'
+import type { Crossing } from './options.ts'
 
 /** A message from the broker. Its payload is a view of what was read, of at most PAYLOAD_BYTES_MAX. */
 export interface Message extends Body {
@@ -19,19 +20,6 @@ export interface SubscribeOptions {
 
 /** The codes of the warnings of a bridge. */
 export type MqttWarning = Extract<WarningCode, `mqtt-${string}`>
-
-/** The checked options that say what crosses. */
-export interface Crossing {
-  readonly site: string
-  readonly values: readonly string[]
-  readonly groups: readonly string[]
-  readonly calls: readonly string[]
-  readonly homeAssistant: boolean
-  readonly devices: readonly string[]
-  readonly deviceTimeoutMs: number
-  readonly sites: readonly string[]
-  readonly proxiesMax: number
-}
 
 /** A node of this site as the broker sees it. */
 export interface ExportedNode extends NodeInfo {
@@ -61,8 +49,11 @@ export interface Connection {
   /**
    * Sends state, which the broker keeps; EMPTY deletes it. Several bodies are sent in their order. While the broker is slow, a later
    * call for the topic replaces them.
+   * @returns false, after a warning, if one is too large. Then none is sent, and the broker keeps what it has.
    */
-  retain(topic: string, ...bodies: readonly Body[]): void
+  retain(topic: string, ...bodies: readonly Body[]): boolean
+  /** The largest payload that the broker takes in place of that of `body`. */
+  payloadBytesMax(topic: string, body: Body): number
   /**
    * Subscribes until the connection ends. The handler never gets what this connection has published. If it throws a WireError or a
    * UsageError, the message is counted as refused, and a warning names its topic and the cause.
@@ -84,6 +75,8 @@ export interface Session extends Connection {
   readonly lyre: Lyre
   readonly settings: Crossing
   readonly nodes: ExportedNodes
+  /** Publishes the status, the info and the values of a node again, or those of all nodes, also of those that have gone. */
+  repeat(node?: string): void
   /** Emits a warning. It is left out if the same `subject` (default: the text) had one in the last ten minutes, or in a flood. */
   warn(code: MqttWarning, text: string, subject?: string): void
 }

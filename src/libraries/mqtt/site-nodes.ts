@@ -19,8 +19,9 @@ import type { NodeStatus } from '../../../protocol/status/status.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import { type Server, watchServers } from '../calls/index.ts'
 import type { Lyre, Scope, ValueEvent } from '../kit.ts'
+import type { Crossing } from './options.ts'
 import type { Reports } from './reports.ts'
-import type { Crossing, ExportedNode, ExportedNodes } from './session.ts'
+import type { ExportedNode, ExportedNodes } from './session.ts'
 
 /** A node that is here, or whose values are still kept. */
 interface Member {

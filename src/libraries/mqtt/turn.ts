@@ -84,7 +84,8 @@ function runSession(
     await handlers.begin(scope, {
       signal,
       publish: (topic, body) => !signal.aborted && open.publish(topic, body),
-      retain: (topic, ...bodies) => void (signal.aborted || open.retain(topic, ...bodies)),
+      retain: (topic, ...bodies) => signal.aborted || open.retain(topic, ...bodies),
+      payloadBytesMax: (topic, body) => open.payloadBytesMax(topic, body),
       subscribe: (filter, options, handler) => open.subscribe(filter, options, handler),
       settled: () => open.settled(),
     })

@@ -16,6 +16,10 @@ export interface MqttBrokerOptions {
   readonly cert?: string | Uint8Array | undefined
   /** The private key of `cert` as PEM. */
   readonly key?: string | Uint8Array | undefined
+  /** The name in the broker's certificate, if it is not the host of `url`. TLS also sends it to the broker. */
+  readonly serverName?: string | undefined
+  /** The first level of the discovery topics, as it is set in Home Assistant. Default: `homeassistant`. */
+  readonly discoveryPrefix?: string | undefined
   /** Replaces connect() of mqtt.js, for example in a simulation. */
   readonly connect?: MqttConnect | undefined
   /** Ends the call, and stops a bridge. */
