@@ -1,5 +1,5 @@
 // What the message of a device says: its name, its values, and whether it is there.
-// Spec: sites.md.
+// Spec: devices.md.
 
 import { fromUtf8, isEqual, utf8 } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
@@ -13,10 +13,10 @@ export interface DeviceReport {
   readonly values: readonly (readonly [key: string, value: unknown])[]
 }
 
-/** The name of the device in a topic that matches `filter` (sites.md 2.1). @throws WireError if it is empty. */
+/** The name of the device in a topic that matches `filter` (devices.md 1.1). @throws WireError if it is empty. */
 export function deviceOf(filter: string, topic: string): string {
   const name = topic.split('/')[filter.split('/').indexOf('+')]
-  if (!name) throw new WireError('sites.md 2.1', 'the level that names the device is empty')
+  if (!name) throw new WireError('devices.md 1.1', 'the level that names the device is empty')
   return name
 }
 
@@ -25,7 +25,7 @@ export function lastLevelOf(topic: string): string {
   return topic.replace(/\/$/, '').split('/').at(-1) as string
 }
 
-/** Reads a message (sites.md 2.2 to 2.4). @throws WireError if it begins like a JSON object and is none. */
+/** Reads a message (devices.md 1.2 to 1.4). @throws WireError if it begins like a JSON object and is none. */
 export function decodeReport(topic: string, payload: Uint8Array): DeviceReport {
   if (payload.length === 0) return { type: 'cleared', values: [] }
   const key = lastLevelOf(topic)

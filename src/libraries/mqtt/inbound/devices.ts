@@ -1,5 +1,5 @@
 // Devices on the broker, as peers with values.
-// Spec: sites.md.
+// Spec: devices.md.
 
 import {
   type DeviceReport,
