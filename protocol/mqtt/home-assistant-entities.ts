@@ -4,7 +4,7 @@
 import { utf8 } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { isObject } from '../base/plain-data.ts'
-import { type Hint, type Platform, readHint } from './home-assistant-hints.ts'
+import { type Hint, isControl, type Platform, rangeOf, readHint } from './home-assistant-hints.ts'
 import type { NodeInfo } from './payloads.ts'
 import { HOME_ASSISTANT, topicOf } from './topics.ts'
 
@@ -105,8 +105,10 @@ function hintOf(given: unknown, value: unknown, report: (cause: string) => void)
     return readHint(given, usual)
   } catch (error) {
     if (!(error instanceof WireError)) throw error
-    // Without a value, it is open which fields fit.
-    if (value !== undefined) report(`is ignored: ${error.message}`)
+    const { platform, call } = Object(given)
+    // Without a value or a platform, it is open which fields fit.
+    if ([value, platform, call].some((part) => part !== undefined))
+      report(`is ignored: ${error.message}`)
     return readHint(undefined, usual)
   }
 }
@@ -117,47 +119,72 @@ const PLATFORM_OF_TYPE: ReadonlyMap<string, Platform> = new Map([
   ['boolean', 'binary_sensor'],
 ])
 
+/** What Home Assistant sends, and how it reads a state. A call has an array of arguments. */
+const PAYLOADS: Readonly<Record<Platform, object>> = {
+  sensor: {},
+  binary_sensor: { payload_on: 'true', payload_off: 'false' },
+  switch: { payload_on: '[true]', payload_off: '[false]', state_on: 'true', state_off: 'false' },
+  button: { payload_press: '[]' },
+  number: { command_template: '[{{ value }}]' },
+}
+
 function entityOf(
   node: DescribedNode,
   source: Source,
-  { platform, call, options, isNumeric }: Hint,
+  hint: Hint,
   report: (cause: string) => void,
 ): Entity | undefined {
+  const { platform, call, options } = hint
   const { key, field, value } = source
   if (isObject(value)) {
     if (node.hints.has(pathOf(source))) report(`has no effect: ${NO_STATE}`)
     return undefined
   }
-  // A switch is of use even without a state.
-  if (platform === undefined || (value === undefined && platform !== 'switch')) return undefined
+  // A control is of use even without a state.
+  if (platform === undefined || (value === undefined && !isControl(platform))) return undefined
   const place = { site: node.site, node: node.name }
-  const isNumber = isNumeric || (typeof value === 'number' && !('device_class' in options))
-  const type = platform !== 'sensor' ? 'boolean' : isNumber ? 'number' : 'string'
-  if (type !== 'string' && value !== null && value !== undefined && typeof value !== type) {
-    report(`needs a ${type} as its value, so the state is unknown`)
-  }
-  const entity = {
-    platform,
-    // Home Assistant refuses a whole message that has a lone surrogate.
-    name: pathOf(source).replace(/[/\p{Cs}]/gu, ' '),
-    // Home Assistant draws a graph only if it knows that the states are numbers.
-    ...(type === 'number' && !('device_class' in options) && { state_class: 'measurement' }),
-    ...options,
-    state_topic: topicOf({ kind: 'value', ...place, key }),
-    value_template: templateOf(type, field),
-  }
-  if (platform === 'sensor') return entity
-  if (platform === 'binary_sensor') return { ...entity, payload_on: 'true', payload_off: 'false' }
+  const type = platform === 'button' ? undefined : stateTypeOf(hint, value, report)
+  const isGraph = platform === 'sensor' && type === 'number' && !('device_class' in options)
   const method = findMethod(node, call)
-  if (method === undefined) {
+  if (call !== undefined && method === undefined) {
     report(`names ${call}: the node has to serve it, and the bridge to list it in calls (--call)`)
     return undefined
   }
   return {
-    ...entity,
-    command_topic: topicOf({ kind: 'call', ...place, ...method }),
-    ...{ payload_on: '[true]', payload_off: '[false]', state_on: 'true', state_off: 'false' },
+    platform,
+    // Home Assistant refuses a whole message that has a lone surrogate.
+    name: pathOf(source).replace(/[/\p{Cs}]/gu, ' '),
+    // Home Assistant draws a graph only if it knows that the states are numbers.
+    ...(isGraph && { state_class: 'measurement' }),
+    ...options,
+    ...(type && {
+      state_topic: topicOf({ kind: 'value', ...place, key }),
+      value_template: templateOf(type, field),
+    }),
+    ...(method && { command_topic: topicOf({ kind: 'call', ...place, ...method }) }),
+    ...PAYLOADS[platform],
   }
+}
+
+type StateType = 'boolean' | 'number' | 'string'
+
+/** The type that an entity needs. Reports a value that Home Assistant does not take. */
+function stateTypeOf(
+  { platform, options, isNumeric }: Hint,
+  value: unknown,
+  report: (cause: string) => void,
+): StateType {
+  const isNumber = isNumeric || (typeof value === 'number' && !('device_class' in options))
+  const isBoolean = platform === 'binary_sensor' || platform === 'switch'
+  const type = isBoolean ? 'boolean' : isNumber ? 'number' : 'string'
+  if (type !== 'string' && value !== null && value !== undefined && typeof value !== type) {
+    report(`needs a ${type} as its value, so the state is unknown`)
+  }
+  const [min, max] = rangeOf(options)
+  if (platform === 'number' && typeof value === 'number' && (value < min || value > max)) {
+    report(`allows ${min} to ${max}, so Home Assistant ignores the value: set min and max`)
+  }
+  return type
 }
 
 const NO_STATE =
@@ -174,7 +201,7 @@ function findMethod(
 }
 
 /** Any other payload gives `None`, which is the state unknown (home-assistant.md 2.3). */
-function templateOf(type: 'boolean' | 'number' | 'string', field: string | undefined): string {
+function templateOf(type: StateType, field: string | undefined): string {
   const v = field === undefined ? 'value_json' : 'v'
   const state = {
     boolean: `${v} | lower if ${v} is boolean`,

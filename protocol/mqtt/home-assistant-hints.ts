@@ -5,7 +5,7 @@ import { WireError } from '../base/errors.ts'
 import { isObject } from '../base/plain-data.ts'
 
 /** The kinds of entities that a bridge announces. */
-export const PLATFORMS = ['sensor', 'binary_sensor', 'switch'] as const
+export const PLATFORMS = ['sensor', 'binary_sensor', 'switch', 'button', 'number'] as const
 
 /** One of PLATFORMS. */
 export type Platform = (typeof PLATFORMS)[number]
@@ -14,11 +14,11 @@ export type Platform = (typeof PLATFORMS)[number]
 export interface Hint {
   /** Undefined if neither the hint nor the value says it. */
   readonly platform: Platform | undefined
-  /** The method of a switch, as `SERVICE.METHOD`. */
+  /** The method of a switch, a button or a number, as `SERVICE.METHOD`. */
   readonly call: string | undefined
   /** The options that Home Assistant gets as they are. */
   readonly options: Readonly<Record<string, unknown>>
-  /** Whether Home Assistant takes only numbers as states of a sensor with these options. */
+  /** Whether Home Assistant takes only numbers as states. */
   readonly isNumeric: boolean
 }
 
@@ -44,6 +44,13 @@ const COUNT: Rule = {
   accepts: (value) => Number.isSafeInteger(value) && (value as number) >= 0,
 }
 
+const FINITE: Rule = { expected: 'a number', accepts: Number.isFinite }
+const STEP: Rule = {
+  expected: 'a number from 0.001',
+  accepts: (value) => Number.isFinite(value) && (value as number) >= 0.001,
+}
+const CLASS = textLike(/^[a-z\d_]{1,50}$/, 'a class in lower case, such as temperature')
+
 const OF_ENTITIES: Rules = {
   name: TEXT,
   icon: textLike(/^[\w-]{1,50}:[\w-]{1,100}$/, 'a text such as mdi:lamp'),
@@ -52,7 +59,7 @@ const OF_ENTITIES: Rules = {
 
 const OF_SENSORS: Rules = {
   ...OF_ENTITIES,
-  device_class: textLike(/^[a-z\d_]{1,50}$/, 'a class in lower case, such as temperature'),
+  device_class: CLASS,
   entity_category: oneOf('diagnostic'),
   expire_after: COUNT,
   force_update: FLAG,
@@ -64,13 +71,21 @@ const OF_NUMBERS: Rules = {
   suggested_display_precision: COUNT,
 }
 
+const OF_CONTROLS: Rules = { ...OF_ENTITIES, entity_category: oneOf('config', 'diagnostic') }
+
 const RULES: Readonly<Record<Platform, Rules>> = {
   sensor: { ...OF_SENSORS, ...OF_NUMBERS },
   binary_sensor: OF_SENSORS,
-  switch: {
-    ...OF_ENTITIES,
-    device_class: oneOf('outlet', 'switch'),
-    entity_category: oneOf('config', 'diagnostic'),
+  switch: { ...OF_CONTROLS, device_class: oneOf('outlet', 'switch') },
+  button: { ...OF_CONTROLS, device_class: oneOf('identify', 'restart', 'update') },
+  number: {
+    ...OF_CONTROLS,
+    device_class: CLASS,
+    unit_of_measurement: TEXT,
+    min: FINITE,
+    max: FINITE,
+    step: STEP,
+    mode: oneOf('auto', 'box', 'slider'),
   },
 }
 
@@ -83,6 +98,16 @@ const UNITS = new Map<unknown, Rule>([
   ['battery', oneOf('%')],
   ['measurement_angle', oneOf('°')],
 ])
+
+/** Whether the entities of a platform call a method. */
+export function isControl(platform: unknown): boolean {
+  return platform === 'switch' || platform === 'button' || platform === 'number'
+}
+
+/** The states that Home Assistant takes for a number with these options. */
+export function rangeOf({ min = 0, max = 100 }: Hint['options']): [min: number, max: number] {
+  return [min as number, max as number]
+}
 
 /**
  * Checks a hint. Undefined is an empty hint.
@@ -97,8 +122,8 @@ export function readHint(given: unknown, usual: Platform | undefined): Hint {
   const { platform: named, call, ...options } = hint as Record<string, unknown>
   const platform = (named ?? (call === undefined ? usual : 'switch')) as Platform | undefined
   if (platform !== undefined) check('platform', platform, oneOf(...PLATFORMS))
-  if (platform === 'switch') check('call', call, textLike(/.\../s, 'a method such as lamp.set'))
-  else if (call !== undefined) throw wrong('only a switch has the field call')
+  if (isControl(platform)) check('call', call, textLike(/.\../s, 'a method such as lamp.set'))
+  else if (call !== undefined) throw wrong('only a switch, a button or a number has the field call')
   const rules = RULES[platform ?? 'sensor']
   for (const [field, value] of Object.entries(options)) {
     if (!Object.hasOwn(rules, field)) {
@@ -107,7 +132,9 @@ export function readHint(given: unknown, usual: Platform | undefined): Hint {
     }
     check(field, value, rules[field] as Rule)
   }
-  const isNumeric = platform === 'sensor' && checkUnits(options)
+  const [min, max] = rangeOf(options)
+  if (min >= max) throw wrong(`min has to be less than max, but they are ${min} and ${max}`)
+  const isNumeric = platform === 'number' || (platform === 'sensor' && checkUnits(options))
   return { platform, call: call as string | undefined, options, isNumeric }
 }
 

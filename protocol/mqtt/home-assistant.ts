@@ -1,58 +1,56 @@
-// The discovery message of a node, and what has to be published when its entities change.
-// Spec: home-assistant.md.
+// The discovery messages of a node, and their topics.
+// Spec: home-assistant.md 1.
 
 import { utf8 } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { isObject } from '../base/plain-data.ts'
-import { NEVER } from '../base/time.ts'
-import { type DescribedNode, describe, type Entity, idOf } from './home-assistant-entities.ts'
+import { type DescribedNode, type Entity, idOf } from './home-assistant-entities.ts'
 import { PLATFORMS } from './home-assistant-hints.ts'
 import { type Body, decodeJson, encodeJson } from './payloads.ts'
 import { HOME_ASSISTANT, ROOT, topicOf } from './topics.ts'
 
-/** Home Assistant says `online` there when it has started. */
-export const BIRTH_TOPIC = `${HOME_ASSISTANT}/status`
-/** How long an entity outlives its value. A removal loses what its user has set, and a node that restarts measures only later. */
-export const GRACE_MS = 600_000
-/** It leaves room in a message for the entities that are removed. */
-const ENTITIES_BYTES_MAX = 163_840
-
 /** The entities that Home Assistant has of a node, by their ids. */
 export type Announced = ReadonlyMap<string, AnnouncedEntity>
 
-interface AnnouncedEntity {
+/** An entity that Home Assistant has. */
+export interface AnnouncedEntity {
   readonly entity: Entity
+  /** The index of the message that has it. Undefined while it moves to another one. */
+  readonly part?: number | undefined
   /** Since when the node is here without it. */
   readonly missedAt?: number
 }
 
-/** The result of planDiscovery(). */
-export interface DiscoveryPlan {
-  /** Pass it to the next call. */
-  readonly announced: Announced
-  /** The messages to retain, in this order. Empty if Home Assistant is up to date. */
-  readonly bodies: readonly Body[]
-  /** When an entity is due for removal. */
-  readonly dueAt: number
-  /** A sentence for each thing that Home Assistant does not get. */
-  readonly problems: readonly string[]
+/** The names that tell a node from all others. */
+export type Names = Pick<DescribedNode, 'site' | 'name'>
+
+/** An entity in a message, with its key. */
+export type Component = readonly [key: string, config: Entity]
+
+/** Makes Home Assistant unload the entities of a part, but keep their settings (home-assistant.md 4.4). */
+export const MIGRATE: Body = encodeJson({ migrate_discovery: true })
+
+/** The topic of a discovery message of a node (home-assistant.md 1.1). */
+export function configTopic(site: string, name: string, prefix = HOME_ASSISTANT, part = 0): string {
+  return `${prefix}/device/${deviceIdOf({ site, name })}${part === 0 ? '' : `_${part + 1}`}/config`
 }
 
-/** The topic of the discovery message of a node (home-assistant.md 1.1). */
-export function configTopic(site: string, name: string): string {
-  return `${HOME_ASSISTANT}/device/${deviceIdOf({ site, name })}/config`
+/** Where Home Assistant says `online` when it has connected. That is a setting of its own, which does not follow the prefix. */
+export function birthTopics(prefix: string): string[] {
+  return [...new Set([HOME_ASSISTANT, prefix])].map((root) => `${root}/status`)
 }
 
-/** The entities in a message that the broker has kept. Anything that no bridge has written is left out. */
-export function readAnnounced(body: Body): Announced {
+/** The entities in the messages that the broker has kept, by part. Anything that no bridge has written is left out. */
+export function readAnnounced(bodies: ReadonlyMap<number, Body>): Announced {
   const announced = new Map<string, AnnouncedEntity>()
-  for (const [key, component] of Object.entries(componentsIn(body))) {
-    const { unique_id: uniqueId, ...entity } = Object(component)
-    const [id = '', platform] = key.split('-')
-    const isOurs = typeof uniqueId === 'string' && uniqueId.endsWith(`_${id}`)
-    const isFlat = !Object.values(entity).some(isObject)
-    if (isOurs && isFlat && platform === entity.platform && PLATFORMS.includes(entity.platform)) {
-      announced.set(id, { entity })
+  for (const [part, body] of bodies) {
+    for (const [key, component] of Object.entries(componentsIn(body))) {
+      const { unique_id: uniqueId, ...entity } = Object(component)
+      const [id = '', platform] = key.split('-')
+      const isOurs = typeof uniqueId === 'string' && uniqueId.endsWith(`_${id}`)
+      const isFlat = !Object.values(entity).some(isObject)
+      const isKnown = platform === entity.platform && PLATFORMS.includes(entity.platform)
+      if (isOurs && isFlat && isKnown && !announced.has(id)) announced.set(id, { entity, part })
     }
   }
   return announced
@@ -67,75 +65,18 @@ function componentsIn(body: Body): object {
   }
 }
 
-/**
- * Compares a node with what Home Assistant has of it (home-assistant.md 4).
- * @param options `isHere`: false while only its kept values are here; then no entity is due for removal.
- */
-export function planDiscovery(
-  node: DescribedNode,
-  former: Announced,
-  { now, isHere }: { readonly now: number; readonly isHere: boolean },
-): DiscoveryPlan {
-  const { entities, hidden, held, problems } = describe(node)
-  const wanted = new Map<string, AnnouncedEntity>()
-  for (const [id, entity] of entities) wanted.set(id, { entity })
-  for (const [id, { entity, missedAt = now }] of former) {
-    if (entities.has(id) || hidden.has(id)) continue
-    if (!isHere || held.has(id)) wanted.set(id, { entity })
-    else if (now < missedAt + GRACE_MS) wanted.set(id, { entity, missedAt })
-  }
-  const announced = withinLimit(node, wanted)
-  const lostCount = [...entities.keys()].filter((id) => !announced.has(id)).length
-  if (lostCount > 0) {
-    problems.push(
-      `${node.name} has too many values and fields for Home Assistant: hide some with hints`,
-    )
-  }
-  const missed = Array.from(announced.values(), ({ missedAt = NEVER }) => missedAt)
-  const dueAt = Math.min(NEVER, ...missed) + GRACE_MS
-  return { announced, bodies: changesOf(node, former, announced), dueAt, problems }
-}
-
-/** The discovery message with these entities. */
-export function encodeDiscovery(node: Names, announced: Announced): Body {
-  return encodeDevice(node, componentsOf(node, announced))
-}
-
-type Names = Pick<DescribedNode, 'site' | 'name'>
-type Components = Record<string, Entity>
-
-function changesOf(node: Names, former: Announced, announced: Announced): Body[] {
-  const [before, after] = [componentsOf(node, former), componentsOf(node, announced)]
-  if (JSON.stringify(before) === JSON.stringify(after)) return []
-  const removed = Object.entries(before).filter(([key]) => !(key in after))
-  if (removed.length === 0) return [encodeDevice(node, after)]
-  const removals = Object.fromEntries(removed.map(([key, { platform }]) => [key, { platform }]))
-  return [encodeDevice(node, { ...removals, ...after }), encodeDevice(node, after)]
-}
-
 /** The key has the platform, so that one message can remove a binary sensor and add a switch in its place. */
-function componentsOf(node: Names, announced: Announced): Components {
-  const deviceId = deviceIdOf(node)
-  const sorted = [...announced].sort(([one], [other]) => (one < other ? -1 : 1))
-  return Object.fromEntries(
-    sorted.map(([id, { entity }]) => [
-      `${id}-${entity.platform}`,
-      { ...entity, unique_id: `${deviceId}_${id}` },
-    ]),
-  )
+export function componentOf(node: Names, id: string, entity: Entity): Component {
+  return [`${id}-${entity.platform}`, { ...entity, unique_id: `${deviceIdOf(node)}_${id}` }]
 }
 
-function withinLimit(node: Names, wanted: Announced): Announced {
-  const uniqueIdBytes = deviceIdOf(node).length
-  let bytes = 0
-  const fitting = [...wanted].filter(([id, { entity }]) => {
-    bytes += uniqueIdBytes + 2 * id.length + utf8(JSON.stringify(entity)).length
-    return bytes <= ENTITIES_BYTES_MAX
-  })
-  return new Map(fitting)
+/** What a component adds to the size of a message, at most. */
+export function bytesOf(component: Component): number {
+  return utf8(JSON.stringify(component)).length
 }
 
-function encodeDevice(node: Names, components: Components): Body {
+/** A discovery message. Home Assistant joins all messages with the same identifier into one device. */
+export function encodeDiscovery(node: Names, components: readonly Component[]): Body {
   const { site, name } = node
   return encodeJson({
     device: { identifiers: [deviceIdOf(node)], name, model: `Lyre node at ${site}` },
@@ -145,7 +86,7 @@ function encodeDevice(node: Names, components: Components): Body {
       { topic: topicOf({ kind: 'status', site, node: name }) },
     ],
     availability_mode: 'all',
-    components,
+    components: Object.fromEntries(components),
   })
 }
 

@@ -128,7 +128,8 @@ export function matches(filter: string, topic: string): boolean {
 }
 
 /** Whether a bridge may publish the answer to a call there (mqtt.md 5.4). */
-export function isResponseTopic(topic: string): boolean {
+export function isResponseTopic(topic: string, discoveryPrefix = HOME_ASSISTANT): boolean {
+  if (topic.startsWith(`${discoveryPrefix}/`)) return false
   if (!isFilter(topic) || /^\$|[+#]/.test(topic)) return false
   const [root] = topic.split('/').map(decodeLevel)
   return root === ROOT ? parseTopic(topic)?.kind === 'reply' : root !== HOME_ASSISTANT

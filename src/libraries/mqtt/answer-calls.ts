@@ -53,7 +53,10 @@ class RunningCalls {
     const { responseTopic } = message.properties ?? {}
     if (topic?.kind !== 'call')
       throw new WireError('mqtt.md 1.3', 'a name in its topic is empty or wrongly escaped')
-    if (responseTopic !== undefined && !isResponseTopic(responseTopic)) {
+    if (
+      responseTopic !== undefined &&
+      !isResponseTopic(responseTopic, this.#session.settings.discoveryPrefix)
+    ) {
       throw new WireError(
         'mqtt.md 5.4',
         'its response topic is not allowed: use lyre/SITE/reply/ID',

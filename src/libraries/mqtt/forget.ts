@@ -1,7 +1,6 @@
 // Deletes what the broker keeps of a node that will not come back.
 // Spec: mqtt.md.
 
-import { configTopic } from '../../../protocol/mqtt/home-assistant.ts'
 import { EMPTY, isOnline } from '../../../protocol/mqtt/payloads.ts'
 import { ANY, topicOf } from '../../../protocol/mqtt/topics.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
@@ -16,7 +15,8 @@ import {
 } from '../kit.ts'
 import { loadConnect } from './client.ts'
 import { openConnection, readStored } from './connection.ts'
-import { BROKER_OPTIONS, checkBroker } from './options.ts'
+import { readParts } from './home-assistant-stored.ts'
+import { BROKER_OPTIONS, checkBroker, checkDiscoveryPrefix } from './options.ts'
 import { Reports } from './reports.ts'
 import type { Connection } from './session.ts'
 import type { MqttBrokerOptions } from './types.ts'
@@ -34,6 +34,7 @@ export async function forgetMqttNode(
 ): Promise<number> {
   warnOfUnknownOptions(lyre, 'forgetMqttNode()', options, BROKER_OPTIONS)
   const broker = checkBroker(options)
+  const prefix = checkDiscoveryPrefix(options)
   if (typeof name !== 'string' || name === '' || !fits(name, TEXT_BYTES_MAX)) {
     throw new UsageError(`the name of a node is a text of 1 to ${TEXT_BYTES_MAX} bytes`)
   }
@@ -50,7 +51,7 @@ export async function forgetMqttNode(
   }
   const unlisten = onAbort(signal, () => void opened.close())
   try {
-    const count = await forget(opened, broker.site, name)
+    const count = await forget(opened, broker.site, name, prefix)
     signal?.throwIfAborted()
     if (opened.signal.aborted) throw new NetworkError((await opened.ended).text)
     if (reports.out.dropped === 0) return count
@@ -64,18 +65,25 @@ export async function forgetMqttNode(
   }
 }
 
-async function forget(connection: Connection, site: string, node: string): Promise<number> {
+async function forget(
+  connection: Connection,
+  site: string,
+  node: string,
+  prefix: string,
+): Promise<number> {
   const statuses = [topicOf({ kind: 'site-status', site }), topicOf({ kind: 'status', site, node })]
   const stored = await readStored(connection, [
     ...statuses,
     topicOf({ kind: 'info', site, node }),
     topicOf({ kind: 'value', site, node, key: ANY }),
-    configTopic(site, node),
   ])
+  const parts = await readParts(connection, { site, name: node }, prefix)
   if (statuses.every((topic) => isOnline(stored.get(topic) ?? EMPTY))) {
     throw new UsageError(`${node} is online at ${site}: stop it first`)
   }
-  const topics = [...stored.keys()].filter((topic) => topic !== statuses[0])
+  // The last part goes first, so that another attempt finds what an interrupted one has left.
+  const configs = Array.from(parts.values(), ({ topic }) => topic).reverse()
+  const topics = [...stored.keys(), ...configs].filter((topic) => topic !== statuses[0])
   for (const topic of topics) connection.retain(topic, EMPTY)
   await connection.settled()
   return topics.length

@@ -3,65 +3,84 @@
 
 import {
   type Announced,
-  BIRTH_TOPIC,
+  birthTopics,
   configTopic,
-  encodeDiscovery,
-  planDiscovery,
+  MIGRATE,
   readAnnounced,
 } from '../../../protocol/mqtt/home-assistant.ts'
 import type { DescribedNode } from '../../../protocol/mqtt/home-assistant-entities.ts'
+import {
+  type DiscoveryPlan,
+  ENTITIES_MAX,
+  planDiscovery,
+} from '../../../protocol/mqtt/home-assistant-plan.ts'
 import { isOnline } from '../../../protocol/mqtt/payloads.ts'
-import { Alarm } from '../kit.ts'
-import type { ExportedNode, Session } from './session.ts'
+import { Alarm, pause } from '../kit.ts'
+import { DIGEST_MS, Pace } from './home-assistant-pace.ts'
+import { readParts } from './home-assistant-stored.ts'
+import type { ExportedNode, ExportedNodes, Session } from './session.ts'
 
 /** Changes wait this long for others: Home Assistant skips the rest of a message while it still works on the last one. */
 const GATHER_MS = 500
+
+/** What the last session of each bridge has announced, by node. Home Assistant still has it when the broker has lost it. */
+const announcedBy = new WeakMap<ExportedNodes, ReadonlyMap<string, Announced | undefined>>()
 
 /** Announces the nodes of the site, if the option `homeAssistant` is set. Resolves when the broker has the present ones. */
 export async function startHomeAssistant(session: Session): Promise<void> {
   if (!session.settings.homeAssistant || session.signal.aborted) return
   const devices = new Map<string, Device>()
+  const pace = new Pace(session)
   const update = (name: string): void => {
     const node = session.nodes.get(name)
     if (node === undefined) {
       devices.get(name)?.handleGone(() => devices.delete(name))
       return
     }
-    const device = devices.get(name) ?? new Device(session, node)
+    const device = devices.get(name) ?? new Device(session, pace, node)
     devices.set(name, device)
     device.handleChange(node)
   }
   session.scope.own(session.nodes.watch(update))
   session.scope.own(() => {
     for (const device of devices.values()) device.close()
+    const announced = Array.from(devices, ([name, { confirmed }]) => [name, confirmed] as const)
+    announcedBy.set(session.nodes, new Map(announced))
   })
-  session.subscribe(BIRTH_TOPIC, { retained: true }, (message) => {
-    if (message.isStored || !isOnline(message)) return
-    for (const device of devices.values()) device.handleBirth()
-  })
+  for (const topic of birthTopics(session.settings.discoveryPrefix)) {
+    session.subscribe(topic, { retained: true }, (message) => {
+      if (message.isStored || !isOnline(message)) return
+      for (const device of devices.values()) device.handleBirth()
+      pace.repeat()
+    })
+  }
   for (const name of session.nodes.names()) update(name)
+  for (const [name, device] of devices) device.confirmed = announcedBy.get(session.nodes)?.get(name)
+  announcedBy.delete(session.nodes)
   await Promise.all(Array.from(devices.values(), (device) => device.publish()))
 }
 
-/** One node as a device of Home Assistant. It has one message on its way at most, so that none replaces a removal. */
+/** One node as a device of Home Assistant. It has one change on its way at most, so that none replaces a removal. */
 class Device {
+  /** The entities whose messages the broker has last confirmed. */
+  confirmed: Announced | undefined
   readonly #session: Session
-  readonly #topic: string
+  readonly #pace: Pace
   readonly #alarm: Alarm
   /** The node when it was last here. A sensor that sleeps has lost its hints and methods. */
   #node: DescribedNode
   #wasHere = false
   #isHere = false
-  /** Undefined until the stored message is read. */
+  /** Undefined until the stored messages are read. */
   #announced: Announced | undefined
   #isRepeated = false
   #isBusy = false
   /** Set while the node is gone. */
   #forget: (() => void) | undefined
 
-  constructor(session: Session, node: ExportedNode) {
+  constructor(session: Session, pace: Pace, node: ExportedNode) {
     this.#session = session
-    this.#topic = configTopic(session.settings.site, node.name)
+    this.#pace = pace
     this.#alarm = new Alarm(session.lyre.clock, () => void this.publish())
     this.#node = this.#copy(node)
   }
@@ -99,42 +118,58 @@ class Device {
     this.#alarm.clear()
     if (this.#isBusy) return this.#alarm.within(GATHER_MS)
     this.#isBusy = true
-    const former = this.#announced ?? (await this.#readStored())
+    let announced = this.#announced ?? (await this.#readStored())
+    const isRepeated = this.#isRepeated
+    this.#isRepeated = false
+    for (let isUnfinished = true; isUnfinished && !session.signal.aborted; ) {
+      const plan = this.#plan(announced, isRepeated)
+      announced = plan.announced
+      isUnfinished = plan.isUnfinished
+      if (plan.messages.size > 0) await this.#send(plan)
+      if (isUnfinished) await pause(session.lyre.clock, DIGEST_MS, session.signal)
+    }
     if (session.signal.aborted) return
-    if (this.#send(former)) await session.settled()
+    this.#announced = announced
+    this.confirmed = announced
     this.#isBusy = false
     if (!this.#alarm.isSet) this.#forget?.()
   }
 
-  /** @returns whether there was something to send. */
-  #send(former: Announced): boolean {
+  #plan(former: Announced, isRepeated: boolean): DiscoveryPlan {
     const session = this.#session
-    const now = session.lyre.clock.now()
-    const plan = planDiscovery(this.#node, former, { now, isHere: this.#isHere })
-    // Kept values do not say all about a node that sleeps.
-    const isIncomplete = !this.#wasHere && former.size > 0
-    const announced = isIncomplete ? former : plan.announced
-    const bodies = isIncomplete ? [] : [...plan.bodies]
-    if (this.#isRepeated && bodies.length === 0 && announced.size > 0) {
-      bodies.push(encodeDiscovery(this.#node, announced))
-    }
-    this.#announced = announced
-    this.#isRepeated = false
+    const plan = planDiscovery(this.#node, former, {
+      now: session.lyre.clock.now(),
+      prefix: session.settings.discoveryPrefix,
+      bytesMax: session.payloadBytesMax(this.#topicOf(ENTITIES_MAX), MIGRATE),
+      isHere: this.#isHere,
+      wasHere: this.#wasHere,
+      isRepeated,
+    })
     this.#alarm.by(plan.dueAt)
-    if (bodies.length > 0) session.retain(this.#topic, ...bodies)
     for (const problem of plan.problems) session.warn('mqtt-skipped', problem)
-    return bodies.length > 0
+    return plan
   }
 
-  /** Only the broker knows what an earlier bridge has announced. */
-  async #readStored(): Promise<Announced> {
-    let stored: Announced = new Map()
-    const unsubscribe = this.#session.subscribe(this.#topic, { retained: true }, (message) => {
-      stored = readAnnounced(message)
-    })
+  async #send({ messages, isChanged, isUnfinished }: DiscoveryPlan): Promise<void> {
+    await this.#pace.admit(messages.size)
+    for (const [part, bodies] of messages) this.#session.retain(this.#topicOf(part), ...bodies)
     await this.#session.settled()
-    unsubscribe()
-    return stored
+    // Home Assistant has read the state before it had this entity, or with its former template.
+    if (isChanged && !isUnfinished) this.#pace.repeat(this.#node.name)
+  }
+
+  /** Only the broker knows what another bridge has announced. */
+  async #readStored(): Promise<Announced> {
+    const session = this.#session
+    const parts = await readParts(session, this.#node, session.settings.discoveryPrefix)
+    if (parts.size > 0 || this.confirmed === undefined) return readAnnounced(parts)
+    this.#isRepeated = true
+    return this.confirmed
+  }
+
+  #topicOf(part: number): string {
+    const { site, discoveryPrefix } = this.#session.settings
+    return configTopic(site, this.#node.name, discoveryPrefix, part)
   }
 
   #copy({ name, methods, values, hints }: ExportedNode): DescribedNode {

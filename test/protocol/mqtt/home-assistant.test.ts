@@ -2,30 +2,46 @@
 
 import t from 'tap'
 import { fromUtf8, utf8 } from '../../../protocol/base/bytes.ts'
+import { birthTopics, configTopic, readAnnounced } from '../../../protocol/mqtt/home-assistant.ts'
 import {
-  configTopic,
-  encodeDiscovery,
+  ENTITIES_MAX,
   GRACE_MS,
   planDiscovery,
-  readAnnounced,
-} from '../../../protocol/mqtt/home-assistant.ts'
+} from '../../../protocol/mqtt/home-assistant-plan.ts'
 import { PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
 import { valueOfProblems } from '../../../protocol/mqtt/problems.ts'
+import { isResponseTopic } from '../../../protocol/mqtt/topics.ts'
 
 const NAMES = { site: 'house', name: 'kitchen' }
 const SWITCH = { platform: 'switch', call: 'lamp.set' }
+const BUTTON = { platform: 'button', call: 'lamp.set' }
+const NUMBER = { platform: 'number', call: 'lamp.set' }
 
-function plan(values, hints = {}, { former = new Map(), now = 0, isHere = true } = {}) {
+const USUAL = {
+  now: 0,
+  prefix: 'ha',
+  bytesMax: PAYLOAD_BYTES_MAX,
+  isHere: true,
+  wasHere: true,
+  isRepeated: false,
+}
+
+const many = (count: number, prefix = 'v') =>
+  Object.fromEntries(Array.from({ length: count }, (_, at) => [`${prefix}${at}`, at]))
+
+function plan(values, hints = {}, { former = new Map(), ...options } = {}) {
   const node = {
     ...NAMES,
     methods: { lamp: ['set'], 'a.b': ['c/d'] },
     values: new Map(Object.entries(values).map(([key, value]) => [key, { value }])),
     hints: new Map(Object.entries(hints)),
   }
-  const result = planDiscovery(node, former, { now, isHere })
-  const messages = result.bodies.map(({ payload }) => JSON.parse(fromUtf8(payload)))
+  const result = planDiscovery(node, former, { ...USUAL, ...options })
+  const bodies = [...result.messages.values()].flat()
+  const messages = bodies.map(({ payload }) => JSON.parse(fromUtf8(payload)))
   const entities: Record<string, string>[] = Object.values(messages.at(-1)?.components ?? {})
-  return { ...result, messages, entities, names: entities.map(({ name }) => name) }
+  const parts = [...result.messages.keys()]
+  return { ...result, bodies, parts, messages, entities, names: entities.map(({ name }) => name) }
 }
 
 t.test('a node is one device with both statuses (home-assistant.md 1.1, 1.2)', async (t) => {
@@ -145,6 +161,10 @@ t.test('a wrong hint is ignored with its cause (home-assistant.md 3.2)', async (
     [{ platform: 'sensor', call: 'lamp.set' }, /only a switch/],
     [{ ...SWITCH, command_topic: 'garage/open' }, /a switch has no field command_topic/],
     [{ value_template: '{{ 1 }}' }, /a sensor has no field value_template/],
+    [{ platform: 'button' }, /call has to be a method/],
+    [{ ...NUMBER, min: 100 }, /min has to be less than max, but they are 100 and 100/],
+    [{ ...NUMBER, max: '9' }, /max has to be a number/],
+    [{ ...NUMBER, step: 0 }, /step has to be a number from 0.001/],
     [{ icon: 'lamp' }, /icon has to be/],
     [{ expire_after: 1.5 }, /expire_after has to be an integer/],
     [{ entity_category: 'config' }, /entity_category has to be diagnostic/],
@@ -185,8 +205,9 @@ t.test('an entity outlives its value for ten minutes (home-assistant.md 4.2)', a
 
 t.test('a bridge goes on from the retained message (home-assistant.md 4.3)', async (t) => {
   const { bodies, announced } = plan({ b: 1, on: true }, { on: SWITCH })
-  const former = readAnnounced(encodeDiscovery(NAMES, announced))
-  t.same(encodeDiscovery(NAMES, former), bodies[0])
+  const former = readAnnounced(new Map([...bodies, ...bodies].entries()))
+  t.same(former, announced, 'of two parts with one entity, the first counts')
+  t.same(plan({ b: 'kept' }, {}, { former, isHere: false, wasHere: false }).messages, [])
   t.same(plan({ on: false, b: 2 }, { on: SWITCH }, { former }).messages, [])
   const components = {
     'a-sensor': { platform: 'sensor' },
@@ -195,19 +216,122 @@ t.test('a bridge goes on from the retained message (home-assistant.md 4.3)', asy
     d: null,
   }
   for (const foreign of ['', '{', 'null', JSON.stringify({ components })]) {
-    t.equal(readAnnounced({ payload: utf8(foreign) }).size, 0)
+    t.equal(readAnnounced(new Map([[0, { payload: utf8(foreign) }]])).size, 0)
   }
 })
 
-t.test('messages stay within the limit of a payload (home-assistant.md 1.3)', async (t) => {
-  const many = (prefix: string, count: number) =>
-    Object.fromEntries(Array.from({ length: count }, (_, at) => [`${prefix}${at}`, at]))
-  t.equal(plan(many('temperature/', 256)).entities.length, 256)
-  const first = plan({ a: many('a', 1_000) })
-  t.match(first.problems, [/kitchen has too many values/])
-  const { bodies } = plan({ b: many('b', 1_000) }, {}, { former: first.announced })
-  t.equal(bodies.length, 2)
-  for (const { payload } of bodies) t.ok(payload.length < PAYLOAD_BYTES_MAX)
+t.test('buttons and numbers call a listed method (home-assistant.md 2.5)', async (t) => {
+  const command = { command_topic: 'lyre/house/node/kitchen/call/lamp/set' }
+  const range = { min: -5, max: 5, step: 0.5, mode: 'box' }
+  const { entities, problems } = plan(
+    { level: -1 },
+    { blink: BUTTON, level: { ...NUMBER, ...range } },
+  )
+  const [button, number] = entities.map(({ unique_id: _, ...entity }) => entity)
+  t.strictSame(button, { platform: 'button', name: 'blink', ...command, payload_press: '[]' })
+  t.strictSame(number, {
+    ...{ platform: 'number', name: 'level', ...range, ...command },
+    command_template: '[{{ value }}]',
+    state_topic: 'lyre/house/node/kitchen/value/level',
+    value_template:
+      '{{ value_json if value_json is number and value_json is not boolean else none }}',
+  })
+  t.same(problems, [])
+  t.match(plan({ level: 101 }, { level: NUMBER }).problems, [
+    /allows 0 to 100, so .* set min and max/,
+  ])
+  t.match(plan({}, { blink: { ...BUTTON, min: 1 } }).problems, [/a button has no field min/])
+})
+
+t.test(
+  'a large node is one device in several parts (home-assistant.md 1.1, 1.2, 1.3)',
+  async (t) => {
+    const { bodies, messages, parts } = plan(many(256), {}, { bytesMax: 1_700 })
+    t.same(parts, [...bodies.keys()])
+    t.ok(bodies.every(({ payload }) => payload.length <= 1_700))
+    const [whole] = plan(many(256)).messages
+    const components = Object.assign({}, ...messages.map((message) => message.components))
+    t.same({ ...messages.at(-1), components }, whole)
+    t.equal(
+      configTopic('house', 'kitchen', 'a/b', 1),
+      `a/b/device/${whole.device.identifiers}_2/config`,
+    )
+    const tooMany = plan({ a: many(1_100) })
+    t.equal(tooMany.announced.size, ENTITIES_MAX)
+    t.match(tooMany.problems, [/kitchen has too many values/])
+    t.ok(tooMany.bodies.every(({ payload }) => payload.length <= PAYLOAD_BYTES_MAX))
+  },
+)
+
+t.test('an entity that fits nowhere harms no other (home-assistant.md 1.4)', async (t) => {
+  const { announced: former } = plan({ a: 1, b: 1 })
+  const long = { name: 'n'.repeat(255) }
+  const next = plan({ a: 1, b: 1, c: 1, d: 1 }, { a: long, c: long }, { former, bytesMax: 700 })
+  t.same([next.parts, next.names], [[1], ['d']])
+  t.match(next.problems, [
+    /ha\/device\/\w+\/config is too large .* has \d+ bytes, and the broker takes 700/,
+  ])
+  const tiny = plan({ a: 1, b: 1 }, {}, { former, bytesMax: 400, isRepeated: true })
+  t.same(tiny.names, ['a', 'b'], 'they are not unloaded')
+})
+
+t.test(
+  'entities stay in their parts while others come and go (home-assistant.md 4.3, 4.4)',
+  async (t) => {
+    const bytesMax = 1_700
+    const { announced: former } = plan(many(9), {}, { bytesMax })
+    const next = plan(
+      { ...many(9), a: 1 },
+      { v4: false, v8: { icon: 'mdi:lamp' } },
+      { former, bytesMax },
+    )
+    for (const [id, { part }] of next.announced) t.equal(part, former.get(id)?.part ?? part)
+    t.notOk(next.parts.includes(0))
+    t.same(
+      plan(many(9), {}, { former, bytesMax: 800 }).messages,
+      [],
+      'a lower limit alone moves nothing',
+    )
+  },
+)
+
+t.test('a part that no longer fits migrates (home-assistant.md 4.4)', async (t) => {
+  const first = plan(many(9))
+  const step = ({ announced }) =>
+    plan(many(9), { v0: false }, { former: announced, bytesMax: 1_700 })
+  const unloaded = step(first)
+  t.same([unloaded.parts, unloaded.messages], [[0], [{ migrate_discovery: true }]])
+  const moved = step(unloaded)
+  t.same(
+    moved.messages.flatMap(({ components }) => Object.values(components)),
+    first.entities,
+  )
+  const removed = step(moved)
+  t.strictSame(Object.values(removed.messages[0].components)[0], { platform: 'sensor' })
+  t.same(
+    [unloaded, moved, removed].map(({ isUnfinished }) => isUnfinished),
+    [true, true, false],
+  )
+})
+
+t.test(
+  'a repetition has all parts, and changes nothing (home-assistant.md 5.1, 5.2, 5.3)',
+  async (t) => {
+    const first = plan(many(9), {}, { bytesMax: 1_700 })
+    const again = plan(many(9), {}, { former: first.announced, bytesMax: 1_700, isRepeated: true })
+    t.same(again.messages, first.messages)
+    t.same([first.isChanged, again.isChanged], [true, false])
+    t.same(birthTopics('homeassistant'), ['homeassistant/status'])
+    t.same(birthTopics('ha'), ['homeassistant/status', 'ha/status'])
+  },
+)
+
+t.test('no answer of a call goes below the discovery prefix (mqtt.md 5.4)', async (t) => {
+  const topics = ['a/b/status', 'homeassistant/status', 'a/bc', 'a/c']
+  t.same(
+    topics.map((topic) => isResponseTopic(topic, 'a/b')),
+    [false, false, true, true],
+  )
 })
 
 t.test(

@@ -65,7 +65,10 @@ t.test('filters are checked and matched as a broker does it (mqtt.md 1.2)', asyn
 t.test(
   'an answer never goes to state, to commands or to the broker itself (mqtt.md 5.4)',
   async (t) => {
-    t.same(['answers/1', 'lyre/barn/reply/1'].map(isResponseTopic), [true, true])
+    t.same(
+      ['answers/1', 'lyre/barn/reply/1'].map((topic) => isResponseTopic(topic)),
+      [true, true],
+    )
     for (const topic of [
       '',
       'a/+',

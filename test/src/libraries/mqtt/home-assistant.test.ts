@@ -1,13 +1,15 @@
 /** What a bridge tells Home Assistant over time. */
 
 import t from 'tap'
-import { configTopic, GRACE_MS } from '../../../../protocol/mqtt/home-assistant.ts'
+import { configTopic } from '../../../../protocol/mqtt/home-assistant.ts'
+import { GRACE_MS } from '../../../../protocol/mqtt/home-assistant-plan.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import { defineService, serve } from '../../../../src/libraries/calls/index.ts'
 import { bridgeMqtt, forgetMqttNode } from '../../../../src/libraries/mqtt/index.ts'
 import { Broker } from '../../../support/broker.ts'
 
 const CONFIG = configTopic('house', 'lamp')
+const MODE = 'lyre/house/node/lamp/value/mode'
 const WATTS = { device_class: 'power', unit_of_measurement: 'W' }
 
 /** A bridge on `pi`, and the node `lamp`, which is not started yet. */
@@ -176,4 +178,120 @@ t.test('a forgotten node has no device until it comes back', async (t) => {
   await lamp.start()
   await run()
   t.same(Object.keys(broker.retained('homeassistant/#')), [CONFIG])
+})
+
+t.test('an entity whose type changes gets its state after its new template', async (t) => {
+  const { broker, lamp, run } = await startHouse(t)
+  lamp.set('mode', 1)
+  await lamp.start()
+  await run(4_000)
+  broker.log.length = 0
+  lamp.set('mode', 'eco')
+  await run(10_000)
+  const topics = broker.log.map(({ topic }) => topic)
+  t.same(
+    topics.filter((topic) => topic === CONFIG || topic === MODE),
+    [MODE, CONFIG, MODE],
+  )
+})
+
+t.test('a button and a number call their methods', async (t) => {
+  const { broker, lamp, run, take } = await startHouse(t)
+  const calls = []
+  serve(lamp, defineService('lamp'), { set: (...args) => void calls.push(args) })
+  lamp.set('homeassistant/blink', { platform: 'button', call: 'lamp.set' })
+  lamp.set('homeassistant/level', { platform: 'number', call: 'lamp.set' })
+  await lamp.start()
+  await run()
+  const [button, number] = take().at(-1)
+  broker.publish(button.command_topic, button.payload_press)
+  broker.publish(number.command_topic, number.command_template.replace('{{ value }}', '2.5'))
+  await run()
+  t.same(calls, [[], [2.5]])
+})
+
+t.test('another prefix holds for discovery, births and forgetting', async (t) => {
+  const options = { discoveryPrefix: 'home/ha' }
+  const { simulation, broker, pi, lamp, login, run } = await startHouse(t, options)
+  lamp.set('mode', 1)
+  await lamp.start()
+  await run(4_000)
+  t.same(broker.texts('homeassistant/#'), [])
+  for (const topic of ['homeassistant/status', 'home/ha/status']) {
+    broker.log.length = 0
+    broker.publish(topic, 'online')
+    await run(4_000)
+    t.same([broker.texts('home/ha/device/#').length, broker.texts(MODE)], [1, ['1']])
+  }
+  await simulation.runUntil(lamp.stop())
+  await run()
+  await simulation.runUntil(forgetMqttNode(pi, 'lamp', { ...login, ...options }))
+  t.same(broker.retained('home/#'), {})
+})
+
+t.test('a large node keeps its entities when the limit of the broker shrinks', async (t) => {
+  const { simulation, broker, pi, lamp, login, run, first, bridge } = await startHouse(t)
+  const parts = () => broker.retained('homeassistant/device/#')
+  const ids = () =>
+    Object.values(parts())
+      .flatMap((text) => Object.values(JSON.parse(text).components))
+      .map(({ unique_id: id }) => id)
+      .sort()
+  for (let at = 0; at < 255; at++) lamp.set(`v${at}`, at)
+  await lamp.start()
+  await run()
+  const before = ids()
+  await simulation.runUntil(first.stop())
+  broker.limits = { ...broker.limits, maximumPacketSize: 2_048 }
+  lamp.set('v0', 'a text')
+  const second = await bridge()
+  await run(4_000)
+  t.same(ids(), before)
+  t.equal(broker.texts(CONFIG)[1], '{"migrate_discovery":true}')
+  lamp.set('a', 1)
+  await run()
+  t.equal(ids().length, 256)
+  const layout = parts()
+  broker.stop({ keepsRetained: false })
+  broker.start()
+  await run(4_000)
+  t.same(parts(), layout, 'no entity moves when the broker has lost everything')
+  t.notOk(broker.texts('homeassistant/#').includes(''))
+  await simulation.runUntil(second.stop())
+  broker.log.length = 0
+  await bridge()
+  await run()
+  t.same(broker.texts('homeassistant/#'), [], 'a later bridge finds all parts')
+  await simulation.runUntil(lamp.stop())
+  await run()
+  broker.publish(CONFIG, '', { retain: true })
+  await simulation.runUntil(forgetMqttNode(pi, 'lamp', login))
+  t.same(parts(), {})
+})
+
+t.test('a large site repeats its states no faster than Home Assistant reads', async (t) => {
+  const { simulation, broker, run } = await startHouse(t)
+  for (const name of ['a', 'b', 'c']) {
+    const node = simulation.createLyre({ name, want: [], beaconIntervalMs: 2_000 })
+    for (let at = 0; at < 220; at++) node.set(`v${at}`, at)
+    await node.start()
+  }
+  await run(4_000)
+  broker.log.length = 0
+  for (let count = 0; count < 2; count++) broker.publish('homeassistant/status', 'online')
+  await run(10_000)
+  const times = broker.log.filter(({ topic }) => topic.includes('/value/')).map(({ at }) => at)
+  t.equal(times.length, 660)
+  t.ok(times.at(-1) - times[0] >= 150)
+})
+
+t.test('a user who may not touch discovery can forget the rest', async (t) => {
+  const { simulation, broker, pi, lamp, login, run } = await startHouse(t)
+  lamp.set('mode', 1)
+  await lamp.start()
+  await run()
+  await simulation.runUntil(lamp.stop())
+  await run()
+  broker.denied = ['homeassistant/#']
+  t.equal(await simulation.runUntil(forgetMqttNode(pi, 'lamp', login)), 2)
 })

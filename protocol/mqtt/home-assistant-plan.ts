@@ -1,0 +1,87 @@
+// Decides what a bridge publishes when the entities of a node change.
+// Spec: home-assistant.md 4.
+
+import { NEVER } from '../base/time.ts'
+import {
+  type Announced,
+  type AnnouncedEntity,
+  bytesOf,
+  componentOf,
+  configTopic,
+  encodeDiscovery,
+} from './home-assistant.ts'
+import { type DescribedNode, describe } from './home-assistant-entities.ts'
+import { type Arrangement, arrange, isSame, type PartOptions } from './home-assistant-parts.ts'
+
+/** How long an entity outlives its value. A removal loses what its user has set, and a node that restarts measures only later. */
+export const GRACE_MS = 600_000
+/** Of one node. No node has more parts than this. */
+export const ENTITIES_MAX = 1_024
+
+/** The options of planDiscovery(). */
+export interface PlanOptions extends PartOptions {
+  readonly now: number
+  readonly prefix: string
+  /** False while only the kept values of the node are here; then no entity is due for removal. */
+  readonly isHere: boolean
+  /** False if the bridge has seen only the kept values, which do not say all about a node. */
+  readonly wasHere: boolean
+}
+
+/** The result of planDiscovery(). */
+export interface DiscoveryPlan extends Arrangement {
+  /** When an entity is due for removal. */
+  readonly dueAt: number
+  /** A sentence for each thing that Home Assistant does not get. */
+  readonly problems: readonly string[]
+}
+
+/** Compares a node with what Home Assistant has of it. */
+export function planDiscovery(
+  node: DescribedNode,
+  former: Announced,
+  options: PlanOptions,
+): DiscoveryPlan {
+  const { now, isHere, wasHere } = options
+  const { entities, hidden, held, problems } = describe(node)
+  const all = new Map<string, AnnouncedEntity>()
+  for (const [id, entity] of entities) all.set(id, { entity })
+  for (const [id, { entity, missedAt = now }] of former) {
+    if (entities.has(id) || hidden.has(id)) continue
+    if (!isHere || held.has(id)) all.set(id, { entity })
+    else if (now < missedAt + GRACE_MS) all.set(id, { entity, missedAt })
+  }
+  if (entities.size > ENTITIES_MAX) {
+    problems.push(
+      `${node.name} has too many values and fields for Home Assistant: hide some with hints`,
+    )
+  }
+  const wanted = new Map(wasHere || former.size === 0 ? [...all].slice(0, ENTITIES_MAX) : former)
+  problems.push(...dropTooLarge(node, former, wanted, options))
+  const missed = Array.from(wanted.values(), ({ missedAt = NEVER }) => missedAt)
+  const dueAt = Math.min(NEVER, ...missed) + GRACE_MS
+  return { ...arrange(node, former, wanted, options), dueAt, problems }
+}
+
+/** Takes back each change of an entity that fits into no message (home-assistant.md 1.4). @returns the problem, if there is one. */
+function dropTooLarge(
+  node: DescribedNode,
+  former: Announced,
+  wanted: Map<string, AnnouncedEntity>,
+  { prefix, bytesMax }: PlanOptions,
+): string[] {
+  const emptyBytes = encodeDiscovery(node, []).payload.length
+  let problem: string | undefined
+  for (const [id, { entity }] of wanted) {
+    const known = former.get(id)
+    if (isSame(known?.entity, entity)) continue
+    const bytes = emptyBytes + bytesOf(componentOf(node, id, entity))
+    if (bytes <= bytesMax) continue
+    if (known === undefined) wanted.delete(id)
+    else wanted.set(id, { entity: known.entity })
+    const { name } = entity
+    const topic = configTopic(node.site, node.name, prefix)
+    problem ??= `a message to ${topic} is too large even with only the entity ${name}: it has ${bytes} bytes, and the broker takes ${Math.max(0, bytesMax)}. Raise the limit of the broker`
+  }
+  return problem === undefined ? [] : [problem]
+}
