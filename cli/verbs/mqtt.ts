@@ -36,6 +36,9 @@ interface MqttSettings extends NodeSettings {
   readonly call?: readonly string[]
   readonly homeAssistant?: true
   readonly device?: readonly string[]
+  readonly deviceOffline?: readonly string[]
+  readonly deviceCommand?: readonly string[]
+  readonly deviceIgnore?: readonly string[]
   /** Milliseconds. */
   readonly deviceTimeout?: number
   readonly link?: readonly string[]
@@ -58,6 +61,9 @@ const FLAGS: ReadonlyMap<string, string> = new Map([
   ['groups', '--group'],
   ['calls', '--call'],
   ['devices', '--device'],
+  ['deviceOffline', '--device-offline'],
+  ['deviceCommands', '--device-command'],
+  ['deviceIgnore', '--device-ignore'],
   ['deviceTimeoutMs', '--device-timeout'],
   ['sites', '--link'],
   ['each of sites', '--link'],
@@ -79,7 +85,10 @@ export function declare(verb: Verb): void {
     .option('--call <method>', 'let the broker call it: lamp.set or lamp.*', listed)
     .option('--home-assistant', 'let Home Assistant discover the nodes')
     .option('--discovery-prefix <topic>', 'its prefix (default homeassistant)', parseText)
-    .option('--device <filter>', 'show devices as peers; the first + names them', listed)
+    .option('--device <topic>', 'show devices as peers; {node} names them', listed)
+    .option('--device-offline <topic>', 'their availability: TOPIC[=WORD,...]', listed)
+    .option('--device-command <topic>', 'a method of each: TOPIC[=METHOD]', listed)
+    .option('--device-ignore <topic>', 'topics that are no device', listed)
     .option(
       '--device-timeout <duration>',
       'a silent device exits (default 1h), or never',
@@ -100,14 +109,16 @@ export function declare(verb: Verb): void {
     'after',
     `
 It needs the package mqtt, and a broker with MQTT 5. Only what you list crosses:
---value, --group, --call, --device and --link can be given several times. The
-password comes from LYRE_MQTT_PASSWORD. A second bridge with the same --site
-stands by.
+--value, --group, --call, --link and the flags with topics can be given several
+times. In a topic, {node} or the first + names a device, and {key} a value; put
+double quotes around it. The password comes from LYRE_MQTT_PASSWORD. A second
+bridge with the same --site stands by.
 
 Examples:
   lyre mqtt mqtt://localhost --site house --value "*"
   lyre mqtt mqtt://nas --site house --value on --call lamp.set --home-assistant
   lyre mqtt mqtt://nas --site house --device tele/+/SENSOR
+  lyre mqtt mqtt://nas --site house --device "{node}/sensor/{key}/state"
   lyre mqtt mqtts://nas --site house --user house --ca ca.crt --link barn
   lyre mqtt mqtt://nas --site house --forget kitchen`,
   )
@@ -160,7 +171,9 @@ function brokerOf(settings: MqttSettings, url: string): MqttBrokerOptions {
 function crossingOf(settings: MqttSettings): Omit<MqttBridgeOptions, keyof MqttBrokerOptions> {
   const { value: values, group: groups, call: calls, device: devices, link: sites } = settings
   const { homeAssistant, deviceTimeout: deviceTimeoutMs, proxiesMax, inTheClear } = settings
-  const inbound = { devices, deviceTimeoutMs, sites, proxiesMax }
+  const { deviceOffline, deviceCommand: deviceCommands, deviceIgnore } = settings
+  const topics = { devices, deviceOffline, deviceCommands, deviceIgnore }
+  const inbound = { ...topics, deviceTimeoutMs, sites, proxiesMax }
   return { values, groups, calls, homeAssistant, inTheClear, ...inbound }
 }
 

@@ -1,51 +1,140 @@
-// What the message of a device says: its name, its values, and whether it is there.
+// What the message of a device says: its name, its values, and whether it is there. Also the payload of a command.
 // Spec: devices.md.
 
-import { fromUtf8, isEqual, utf8 } from '../base/bytes.ts'
+import { fromUtf8, isEqual, NO_BYTES, utf8 } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
-import { isObject } from '../base/plain-data.ts'
-import { decodeJson } from './payloads.ts'
+import { isBytes, isObject } from '../base/plain-data.ts'
+import { partsOf, type TopicParts } from './device-patterns.ts'
+import type { DeviceRule } from './device-rules.ts'
+import { decodeJson, encodeJson } from './payloads.ts'
+
+/** The age of a stored value, which MQTT does not tell. It is the largest that a value can have. */
+export const UNKNOWN_AGE_MS = 2 ** 32 - 1
 
 /** The meaning of one message. */
 export interface DeviceReport {
+  /** The name of the device. It is empty for a gateway, and if a missing payload would have named it. */
+  readonly node: string
   /** `cleared`: the payload is empty, which takes back what the topic has said. */
   readonly type: 'values' | 'online' | 'offline' | 'cleared'
   readonly values: readonly (readonly [key: string, value: unknown])[]
+  /** Whether the keys are fields of the payload. */
+  readonly hasFields: boolean
+  /** The topic without the name of the device. It tells two values with one key apart. */
+  readonly source: string
 }
 
-/** The name of the device in a topic that matches `filter` (devices.md 1.1). @throws WireError if it is empty. */
-export function deviceOf(filter: string, topic: string): string {
-  const name = topic.split('/')[filter.split('/').indexOf('+')]
-  if (!name) throw new WireError('devices.md 1.1', 'the level that names the device is empty')
-  return name
-}
+type Meaning = Pick<DeviceReport, 'type' | 'values' | 'hasFields'>
+
+/** At these levels right below the name, `false` and `0` also mean offline. */
+const PRESENCE_LEVEL = /^\$?(online|availability|lwt)$/i
+/** A string of JSON, or a word or number between strings. */
+const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"?|[\w.+-]+/g
+/** What firmware prints for a number, though JSON has no such form. */
+const NO_JSON_NUMBER = /^[+-]?(nan|inf|infinity|0\d[\d.]*)$/i
 
 /** The last level of a topic, without regard to a slash at its end. */
 export function lastLevelOf(topic: string): string {
   return topic.replace(/\/$/, '').split('/').at(-1) as string
 }
 
-/** Reads a message (devices.md 1.2 to 1.4). @throws WireError if it begins like a JSON object and is none. */
-export function decodeReport(topic: string, payload: Uint8Array): DeviceReport {
-  if (payload.length === 0) return { type: 'cleared', values: [] }
-  const key = lastLevelOf(topic)
-  const text = fromUtf8(payload)
-  if (!isEqual(utf8(text), payload)) {
-    return { type: 'values', values: [[key, new Uint8Array(payload)]] }
+/**
+ * Reads a message whose topic matches `rule`.
+ * @throws WireError if it names no device, or if it begins like a JSON object and is none.
+ */
+export function decodeReport(rule: DeviceRule, topic: string, payload: Uint8Array): DeviceReport {
+  const parts = partsOf(rule.levels, topic) as TopicParts
+  if (parts.node.includes('')) {
+    throw new WireError('devices.md 1.1', 'the level that names the device is empty')
   }
-  const data = parse(payload, text)
-  const fields = isObject(data) && !Array.isArray(data) ? Object.entries(data) : undefined
-  const said = fields?.length === 1 && fields[0]?.[0] === 'state' ? fields[0][1] : data
-  const word = typeof said === 'string' ? said.toLowerCase() : undefined
-  if (word === 'online' || word === 'offline') return { type: word, values: [[key, said]] }
-  return { type: 'values', values: fields ?? [[key, data]] }
+  const source = sourceOf(rule, parts)
+  const fields = rule.role === 'values' ? rule.fields : []
+  if (payload.length === 0) {
+    const node = fields.length > 0 ? '' : parts.node.join('/')
+    return { node, source, type: 'cleared', values: [], hasFields: false }
+  }
+  const data = decodeData(payload)
+  const node = [...parts.node, ...namesIn(data, fields)].join('/')
+  return { node, source, ...meaningOf(rule, parts, lastLevelOf(topic), data) }
 }
 
-function parse(payload: Uint8Array, text: string): unknown {
-  try {
-    return decodeJson({ payload })
-  } catch (error) {
-    if (/^\s*\{/.test(text)) throw error
-    return text
+/** In a pattern, a `+` before the name stands for a receiver or a prefix, and all of those tell of the same device. */
+function sourceOf(rule: DeviceRule, { before, after }: TopicParts): string {
+  const isPlain = rule.role === 'values' && rule.isPlain
+  const isKept = (kind: string, index: number): boolean =>
+    isPlain || kind !== 'any' || (after.length === 0 && index === before.length - 1)
+  const kept = before.filter(({ kind }, index) => isKept(kind, index))
+  return [...kept.map(({ text }) => text), ...after].join('/')
+}
+
+function meaningOf(rule: DeviceRule, parts: TopicParts, last: string, data: unknown): Meaning {
+  const key = parts.key.join('/') || last
+  const fields = isRecord(data) ? Object.entries(data) : undefined
+  const said = fields?.length === 1 && fields[0]?.[0] === 'state' ? fields[0][1] : data
+  const presence = presenceOf(rule, parts, said, data)
+  if (presence !== undefined) return { type: presence, values: [[key, said]], hasFields: false }
+  const hasFields = fields !== undefined && parts.key.length === 0
+  return { type: 'values', values: hasFields ? fields : [[key, data]], hasFields }
+}
+
+/** Undefined if the message does not tell whether its device is there (devices.md 1.3, 3.1, 3.2). */
+function presenceOf(
+  rule: DeviceRule,
+  { key, after }: TopicParts,
+  said: unknown,
+  data: unknown,
+): 'online' | 'offline' | undefined {
+  const word = wordOf(said)
+  if ('words' in rule) {
+    const fields = isRecord(data) ? Object.entries(data) : []
+    const heard = [word, ...fields.map(([name, field]) => `${name.toLowerCase()}:${wordOf(field)}`)]
+    return ['offline', ...rule.words].some((one) => heard.includes(one)) ? 'offline' : 'online'
   }
+  // A reading such as NAME/sensor/printer/state tells of something else than its device.
+  if (key.length > 0 && after.length > 1) return undefined
+  if (word === 'online' || word === 'offline') return word
+  if (!PRESENCE_LEVEL.test(after.join('/'))) return undefined
+  if (word === 'false' || word === '0') return 'offline'
+  return word === 'true' || word === '1' ? 'online' : undefined
+}
+
+function wordOf(data: unknown): string {
+  return isObject(data) ? '' : String(data).trim().toLowerCase()
+}
+
+function isRecord(data: unknown): data is Readonly<Record<string, unknown>> {
+  return isObject(data) && !Array.isArray(data) && !isBytes(data)
+}
+
+/** The parts of a name that the payload has (devices.md 2.3). */
+function namesIn(data: unknown, fields: readonly string[]): string[] {
+  const fieldOf = (outer: unknown, name: string): unknown =>
+    isRecord(outer) && Object.hasOwn(outer, name) ? outer[name] : undefined
+  const names = fields
+    .map((path) => path.split('.').reduce(fieldOf, data))
+    .filter((name) => typeof name === 'number' || (typeof name === 'string' && name !== ''))
+  if (names.length > 0 || fields.length === 0) return names.map(String)
+  throw new WireError('devices.md 2.3', `it has no field that names it: ${fields.join(', ')}`)
+}
+
+/** JSON data, else text, else bytes (devices.md 1.2, 1.5). */
+function decodeData(payload: Uint8Array): unknown {
+  const text = fromUtf8(payload)
+  if (!isEqual(utf8(text), payload)) return new Uint8Array(payload)
+  const isMeantAsObject = /^\s*\{/.test(text)
+  try {
+    const data = decodeJson({ payload })
+    return typeof data === 'number' && !Number.isFinite(data) ? text : data
+  } catch {
+    if (!isMeantAsObject) return text
+  }
+  const quoted = text.replace(TOKEN, (token) => (NO_JSON_NUMBER.test(token) ? `"${token}"` : token))
+  return decodeJson({ payload: utf8(quoted) })
+}
+
+/** The payload of a command (devices.md 4.3). @throws TypeError if JSON would lose a part of it. */
+export function encodeCommand(argument: unknown): Uint8Array {
+  if (argument === undefined) return NO_BYTES
+  if (typeof argument === 'string') return utf8(argument)
+  return isObject(argument) && isBytes(argument) ? argument : encodeJson(argument).payload
 }

@@ -1,6 +1,7 @@
 // Checks the arguments of `lyre/mqtt`. No message repeats the url, which may have a password in it.
 
 import { isAddress, isLoopback } from '../../../protocol/base/addresses.ts'
+import type { DeviceRule } from '../../../protocol/mqtt/device-rules.ts'
 import { HOME_ASSISTANT, isFilter, ROOT } from '../../../protocol/mqtt/topics.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import {
@@ -11,6 +12,7 @@ import {
   type OptionNames,
   UsageError,
 } from '../kit.ts'
+import { checkDevices } from './device-options.ts'
 import type { MqttBridgeOptions, MqttBrokerOptions, MqttConnect } from './types.ts'
 
 /** It leaves room in the names of roles, proxies and services. */
@@ -39,6 +41,9 @@ export const BRIDGE_OPTIONS: OptionNames<MqttBridgeOptions> = {
   calls: true,
   homeAssistant: true,
   devices: true,
+  deviceOffline: true,
+  deviceCommands: true,
+  deviceIgnore: true,
   deviceTimeoutMs: true,
   sites: true,
   proxiesMax: true,
@@ -63,7 +68,8 @@ export interface Crossing {
   readonly calls: readonly string[]
   readonly homeAssistant: boolean
   readonly discoveryPrefix: string
-  readonly devices: readonly string[]
+  /** The entries of all lists of device topics. */
+  readonly devices: readonly DeviceRule[]
   readonly deviceTimeoutMs: number
   readonly sites: readonly string[]
   readonly proxiesMax: number
@@ -166,7 +172,7 @@ function checkSite(option: string, site: unknown): void {
 export function checkCrossing(options: MqttBridgeOptions): Crossing {
   const { site, homeAssistant = false, deviceTimeoutMs = 3_600_000, proxiesMax = 128 } = options
   const list = (
-    name: 'values' | 'groups' | 'calls' | 'devices' | 'sites',
+    name: 'values' | 'groups' | 'calls' | 'sites',
     form: string,
     isRight: (item: string) => boolean,
   ) => {
@@ -205,11 +211,7 @@ export function checkCrossing(options: MqttBridgeOptions): Crossing {
     calls: list('calls', 'methods such as lamp.set or lamp.*', (call) =>
       /^[^*]+\.([^*.]+|\*)$/.test(call),
     ),
-    devices: list(
-      'devices',
-      'topic filters with a +, such as tele/+/SENSOR',
-      (filter) => isFilter(filter) && filter.includes('+'),
-    ),
+    devices: checkDevices(options),
     sites,
     homeAssistant,
     discoveryPrefix: checkDiscoveryPrefix(options),

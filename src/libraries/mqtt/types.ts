@@ -36,8 +36,14 @@ export interface MqttBridgeOptions extends MqttBrokerOptions {
   readonly calls?: readonly string[] | undefined
   /** Whether Home Assistant gets discovery messages. Default: false. */
   readonly homeAssistant?: boolean | undefined
-  /** Topic filters of devices, which then appear as peers. The first `+` names the device: `tele/+/SENSOR`. */
+  /** The topics of devices, which then appear as peers. `{node}` or the first `+` names the device, and `{key}` its value: `{node}/sensor/{key}/state`. */
   readonly devices?: readonly string[] | undefined
+  /** The topics that tell whether a device is there, with the words that mean offline: `homie/{node}/$state=lost,disconnected`. */
+  readonly deviceOffline?: readonly string[] | undefined
+  /** The topics that become methods of each device: `cmnd/{node}/POWER`, or with a name, `{node}/switch/{key}/command=switch`. */
+  readonly deviceCommands?: readonly string[] | undefined
+  /** The topics that belong to no device, though `devices` matches them: `zigbee2mqtt/bridge/#`. */
+  readonly deviceIgnore?: readonly string[] | undefined
   /** A device exits after this long without a message, in milliseconds. It may be Infinity. Default: 3,600,000. */
   readonly deviceTimeoutMs?: number | undefined
   /** The other sites whose nodes appear as peers. */

@@ -1,0 +1,78 @@
+// The command topics of a device, as the methods of its proxy.
+// Spec: devices.md.
+
+import {
+  countLevels,
+  type Level,
+  withKeys,
+  withNode,
+} from '../../../../protocol/mqtt/device-patterns.ts'
+import { encodeCommand } from '../../../../protocol/mqtt/devices.ts'
+import { BRIDGED_HEADER } from '../../../../protocol/mqtt/topics.ts'
+import { CallError, defineService, serve } from '../../calls/index.ts'
+import type { Lyre } from '../../kit.ts'
+import type { Session } from '../session.ts'
+
+type Handler = (...args: unknown[]) => Promise<void>
+
+/** The service has the name of the proxy, so that a call without a peer cannot reach another device (devices.md 4.1). */
+export function serveCommands(session: Session, proxy: Lyre, node: string): void {
+  const methods: [string, Handler][] = []
+  for (const rule of session.settings.devices) {
+    if (rule.role !== 'command') continue
+    const levels = withNode(rule.levels, node)
+    if (levels === undefined) continue
+    methods.push([rule.method, (...args) => send(session, proxy.name, levels, args)])
+  }
+  if (methods.length === 0) return
+  const handlers = Object.fromEntries(methods)
+  // The caller gets each error.
+  serve(proxy, defineService<typeof handlers>(proxy.name), handlers, { onError() {} })
+}
+
+async function send(
+  session: Session,
+  name: string,
+  levels: readonly Level[],
+  args: readonly unknown[],
+): Promise<void> {
+  const keyCount = countLevels(levels, 'key')
+  if (args.length !== keyCount + 1 && args.length + keyCount > 0) {
+    const keys = keyCount > 0 ? 'an argument for each {key} of its topic, and then ' : ''
+    throw new CallError('arguments', `it takes ${keys}one argument for the payload`)
+  }
+  const keys = args.slice(0, keyCount).map((key) => (isKey(key) ? String(key) : ''))
+  const topic = withKeys(levels, keys)
+  if (topic === undefined) {
+    const text =
+      'a key has to be a level of a topic without + and #, and no command goes below $ or lyre/'
+    throw new CallError('arguments', text)
+  }
+  const payload = payloadOf(args[keyCount])
+  checkUnique(session, name)
+  if (!session.publish(topic, { payload })) {
+    throw new CallError('busy', 'the broker is not connected or too slow')
+  }
+}
+
+function isKey(key: unknown): boolean {
+  return typeof key === 'string' || Number.isSafeInteger(key)
+}
+
+function payloadOf(argument: unknown): Uint8Array {
+  try {
+    return encodeCommand(argument)
+  } catch (error) {
+    throw new CallError('arguments', `the payload cannot be sent: ${(error as Error).message}`)
+  }
+}
+
+/** A network can have a bridge to each of two brokers, and a call by name would go to either. */
+function checkUnique({ lyre, settings }: Session, name: string): void {
+  for (const { headers } of lyre.peersByName(name)) {
+    const site = headers[BRIDGED_HEADER] ?? settings.site
+    if (site === settings.site) continue
+    const text = `the sites ${settings.site} and ${site} both show ${name} here: rename one device, or leave it out with deviceIgnore (--device-ignore)`
+    throw new CallError('ambiguous', text)
+  }
+}

@@ -1,0 +1,129 @@
+// The values of one device, and which topic has set each.
+// Spec: devices.md.
+
+import type { DeviceRule } from '../../../../protocol/mqtt/device-rules.ts'
+import {
+  type DeviceReport,
+  lastLevelOf,
+  UNKNOWN_AGE_MS,
+} from '../../../../protocol/mqtt/devices.ts'
+import type { Session } from '../session.ts'
+import type { ProxyNode } from './proxy-node.ts'
+
+/** After this many refused fields of a message, its further new fields are not tried: each refusal takes time. */
+const REFUSED_MAX = 8
+
+/** Where a value came from. */
+export interface Origin extends Pick<DeviceReport, 'source' | 'hasFields'> {
+  readonly rule: DeviceRule
+  readonly topic: string
+  readonly isStored: boolean
+}
+
+/** What a key has told so far. */
+interface Use {
+  latest: Origin
+  /** `short`: it has its own name. `long`: each of its topics has a long key in place of it. `both`: beside it. */
+  form: 'short' | 'both' | 'long'
+  /** The keys of the proxy that hold its values, with their origins. */
+  readonly holders: Map<string, Origin>
+}
+
+/** Sets the values of a proxy, so that two topics do not overwrite each other. */
+export class DeviceValues {
+  readonly #session: Session
+  readonly #proxy: ProxyNode
+  readonly #uses = new Map<string, Use>()
+  /** The last `model` and `id` in the payloads of a topic that have both. */
+  #identity: { readonly topic: string; readonly text: string } | undefined
+
+  constructor(session: Session, proxy: ProxyNode) {
+    this.#session = session
+    this.#proxy = proxy
+  }
+
+  get isEmpty(): boolean {
+    return this.#uses.size === 0
+  }
+
+  /** @param mayBeOutdated whether values that were not stored are newer than these. */
+  update(values: DeviceReport['values'], origin: Origin, mayBeOutdated: boolean): void {
+    this.#checkIdentity(new Map(values), origin)
+    let refusedCount = 0
+    for (const [key, value] of values) {
+      if (refusedCount >= REFUSED_MAX && !this.#uses.has(key)) continue
+      const use: Use = this.#uses.get(key) ?? { latest: origin, form: 'short', holders: new Map() }
+      this.#separate(key, use, origin)
+      const long = longKeyOf(key, origin)
+      for (const holder of { short: [key], both: [key, long], long: [long] }[use.form]) {
+        if (mayBeOutdated && use.holders.get(holder)?.isStored === false) continue
+        const ageMs = origin.isStored ? UNKNOWN_AGE_MS : 0
+        if (!this.#set(use, holder, { value, ageMs }, origin)) refusedCount++
+      }
+      use.latest = use.holders.get(key) ?? origin
+      if (use.holders.size > 0) this.#uses.set(key, use)
+      else this.#uses.delete(key)
+    }
+  }
+
+  /** Takes back the values of a topic. */
+  clear(topic: string): void {
+    for (const [key, { holders }] of this.#uses) {
+      for (const [holder, origin] of holders) {
+        if (origin.topic !== topic) continue
+        this.#proxy.set(holder, { value: undefined })
+        holders.delete(holder)
+      }
+      if (holders.size === 0) this.#uses.delete(key)
+    }
+  }
+
+  #set(use: Use, key: string, value: { value: unknown; ageMs: number }, origin: Origin): boolean {
+    const isSet = this.#proxy.set(key, value)
+    if (isSet) use.holders.set(key, origin)
+    else use.holders.delete(key)
+    return isSet
+  }
+
+  /** Gives each topic of a key a long key, if they may be about different things (devices.md 1.6, 1.7). */
+  #separate(key: string, use: Use, origin: Origin): void {
+    const { latest, form } = use
+    if (form === 'long' || latest.source === origin.source) return
+    const areWhole = !latest.hasFields && !origin.hasFields
+    const isRival = areWhole || key === 'value' || endOf(latest) === endOf(origin)
+    if (!isRival && (form === 'both' || latest.rule !== origin.rule)) return
+    const { lyre } = this.#proxy
+    const former = lyre.ownValues().find((own) => own.key === key)
+    use.form = isRival ? 'long' : 'both'
+    if (isRival) {
+      this.#proxy.set(key, { value: undefined })
+      use.holders.delete(key)
+      const text = `${latest.topic} and ${origin.topic} both set the value ${key} of ${lyre.name}, so they become ${longKeyOf(key, latest)} and ${longKeyOf(key, origin)}: to choose the names, write {node} and {key} in devices (--device)`
+      this.#session.warn('mqtt-skipped', text, `topics of ${lyre.name}`)
+    }
+    if (former === undefined || form !== 'short') return
+    this.#set(use, longKeyOf(key, latest), { value: former.value, ageMs: former.ageMs }, latest)
+  }
+
+  /** A receiver may publish all that it hears at one topic, with the sender in the payload. */
+  #checkIdentity(fields: ReadonlyMap<string, unknown>, { topic }: Origin): void {
+    if (!fields.has('model') || !fields.has('id')) return
+    const former = this.#identity
+    const text = JSON.stringify(['model', 'channel', 'id'].map((name) => fields.get(name)))
+    this.#identity = { topic, text }
+    if (former?.topic !== topic || former.text === text) return
+    const { name } = this.#proxy.lyre
+    const advice = `several devices overwrite each other's values at ${name}: end the entry for ${topic} in devices (--device) with ={model}/{channel}/{id}`
+    this.#session.warn('mqtt-skipped', advice, `senders of ${name}`)
+  }
+}
+
+function longKeyOf(key: string, { source, hasFields }: Origin): string {
+  if (source === '') return key
+  return hasFields ? `${source}/${key}` : source
+}
+
+/** Without digits, because `switch:0` and `switch:1` are two of a kind. */
+function endOf({ topic }: Origin): string {
+  return lastLevelOf(topic).replace(/\d+/g, '')
+}
