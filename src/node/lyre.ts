@@ -52,6 +52,7 @@ import { type StatusWatch, StatusWatches } from '../problems/status-watch.ts'
 import { Membership } from '../security/membership.ts'
 import { OWN_CHANGE } from '../values/own-value-listeners.ts'
 import { checkWishes } from '../values/own-wishes.ts'
+import { offerUnseenWishes } from '../values/unseen-wishes.ts'
 import type { OwnValue, ValueOptions } from '../values/values.ts'
 import { Values } from '../values/values.ts'
 import type { LyreLimits, LyreOptions } from './options.ts'
@@ -309,6 +310,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
     warnOfUnknownOptions(this, 'start()', options, { signal: true })
     const { signal } = options
     checkSignal(signal)?.throwIfAborted()
+    offerUnseenWishes(this, () => this.#openValues())
     if (this.#settings.want?.length) this.#openValues()
     const family = this.#family
     family?.siblings.add(family.node)

@@ -36,6 +36,8 @@ export class OwnWishes {
   readonly #isForAll: boolean
   /** How often each wish is made. */
   readonly #wishCounts = new Map<string, number>()
+  /** The same for the wishes whose values the program does not see. */
+  readonly #unseenCounts = new Map<string, number>()
   /** How many wishes need each group. Long wishes can share one. */
   readonly #groupCounts = new Map<string, number>()
 
@@ -43,28 +45,28 @@ export class OwnWishes {
   constructor(node: WishesNode, wishes: readonly string[]) {
     this.#node = node
     this.#isForAll = wishes.includes(EVERY_KEY)
-    if (!this.#isForAll) this.#make([NO_KEY, ...wishes])
+    if (!this.#isForAll) this.#make([NO_KEY, ...wishes], this.#wishCounts)
   }
 
-  /** The different wishes. */
+  /** The different wishes whose values the program sees. */
   list(): readonly string[] {
     if (this.#isForAll) return [EVERY_KEY]
     return [...this.#wishCounts.keys()].filter((wish) => wish !== NO_KEY)
   }
 
   /** @returns a function that withdraws them. @throws UsageError if a limit is exceeded; then nothing has changed. */
-  add(wishes: readonly string[]): () => void {
+  add(wishes: readonly string[], { isSeen = true } = {}): () => void {
     if (this.#isForAll) return () => {}
-    limited(new Set([...this.list(), ...wishes]))
-    return this.#make(wishes)
+    limited(new Set([...this.list(), ...this.#unseenCounts.keys(), ...wishes]))
+    return this.#make(wishes, isSeen ? this.#wishCounts : this.#unseenCounts)
   }
 
-  #make(wishes: readonly string[]): () => void {
+  #make(wishes: readonly string[], counts: Map<string, number>): () => void {
     const made: string[] = []
     const withdraw = (): void => {
       for (const wish of made.splice(0)) {
         const group = groupOfWish(wish)
-        count(this.#wishCounts, wish, -1)
+        count(counts, wish, -1)
         if (count(this.#groupCounts, group, -1) === 0) this.#node.leave(group)
       }
     }
@@ -72,7 +74,7 @@ export class OwnWishes {
       for (const wish of wishes) {
         const group = groupOfWish(wish)
         made.push(wish)
-        count(this.#wishCounts, wish, 1)
+        count(counts, wish, 1)
         if (count(this.#groupCounts, group, 1) === 1) this.#node.join(group)
       }
     } catch (error) {

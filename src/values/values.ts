@@ -3,6 +3,8 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import { WireError } from '../../protocol/base/errors.ts'
+import { NEVER } from '../../protocol/base/time.ts'
+import { groupOfChannel } from '../../protocol/channels/channels.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import { OwnValues } from '../../protocol/values/own-values.ts'
 import type { PeerValue } from '../../protocol/values/peer-values.ts'
@@ -67,11 +69,14 @@ export interface ValuesNode extends WishesNode, Queues {
   /** Counts something that was ignored. */
   count(reason: string): void
   addMetrics(source: () => ValueSamples): void
-  beforeStop(hook: () => void): void
+  beforeStop(hook: () => unknown): void
 }
 
 /** What a message has beside its content: the header of a WHISPER and the mark of the channel. */
 const HEADER_BYTES_MAX = 512
+const CHANNEL = 'lyre/values'
+/** How long a stop waits for new peers to open the channel. It is half of the usual time of a stop. */
+const OPENING_MS = 500
 /** Seven days. */
 const KEEP_MAX_MS = 604_800_000
 
@@ -89,6 +94,7 @@ export class Values {
   readonly #showTimer: Timer
   /** Peers with a long queue. What changes meanwhile is sent once, when there is room. */
   readonly #slowPeers: SlowPeers
+  readonly #unseenListeners = new Set<(change: ValueChange) => void>()
   readonly #changeCounts = { in: 0, out: 0 }
   #hasWarned = false
 
@@ -104,7 +110,7 @@ export class Values {
     // Before the channel opens, or peers would send everything (values.md 4.2).
     this.#ownWishes = new OwnWishes(node, node.wishes)
     this.#shown = this.#ownWishes.list()
-    this.#channel = node.channel('lyre/values')
+    this.#channel = node.channel(CHANNEL)
     for (const group of node.peerGroups()) {
       const wish = wishOfGroup(group)
       if (wish === undefined) continue
@@ -116,10 +122,7 @@ export class Values {
       this.#forget(this.#theirs.handleExit(peer, node.clock.now()))
     })
     this.#channel.on('message', ({ peer, content }) => this.#read(peer, content))
-    // A long queue holds back no value at the end: all of them together are small.
-    node.beforeStop(() => {
-      for (const uuid of this.#own.pending) this.#send(uuid)
-    })
+    node.beforeStop(() => this.#sendLast())
     node.addMetrics(() => this.#samples())
     for (const peer of this.#channel.peers()) this.#enter(peer)
   }
@@ -193,6 +196,17 @@ export class Values {
     }
   }
 
+  /** See wantUnseen() of unseen-wishes.ts. */
+  wantUnseen(wishes: readonly string[], listener: (change: ValueChange) => void): () => void {
+    const withdraw = this.#ownWishes.add(wishes, { isSeen: false })
+    const hear = (change: ValueChange) => isWanted(wishes, change.key) && listener(change)
+    this.#unseenListeners.add(hear)
+    return () => {
+      withdraw()
+      this.#unseenListeners.delete(hear)
+    }
+  }
+
   /** The node has this event, which may be about a group that the application does not see. */
   handleEvent(event: LyreEvent): void {
     if (event.type === 'join' || event.type === 'leave') {
@@ -222,6 +236,37 @@ export class Values {
       else changes.push({ ...known, value: undefined, previous: known.value, ageMs: 0 })
     }
     this.#emit(changes)
+  }
+
+  #sendLast(): Promise<void> | undefined {
+    // A long queue holds back no value at the end: all of them together are small.
+    const send = () => {
+      for (const uuid of this.#own.pending) this.#send(uuid)
+    }
+    send()
+    if (!this.#own.list().some(({ keepMs }) => keepMs > 0) || !this.#awaitsOpening())
+      return undefined
+    // A sensor stops as soon as it has a peer, and the channel opens half a round trip after that.
+    const { clock } = this.#node
+    return new Promise((resolve) => {
+      const look = () => this.#awaitsOpening() || end()
+      const end = () => {
+        timer.set(NEVER)
+        this.#channel.off('enter', look)
+        send()
+        resolve()
+      }
+      const timer = clock.timer(end)
+      timer.set(clock.now() + OPENING_MS)
+      this.#channel.on('enter', look)
+    })
+  }
+
+  /** Whether a peer that answers has announced the channel, and has not opened it yet. */
+  #awaitsOpening(): boolean {
+    const open = new Set(this.#channel.peers().map(({ uuid }) => uuid))
+    const members = this.#node.members(groupOfChannel(CHANNEL))
+    return members.some(({ uuid, state }) => state === 'entered' && !open.has(uuid))
   }
 
   #samples(): ValueSamples {
@@ -273,6 +318,7 @@ export class Values {
   }
 
   #tell(changes: readonly ValueChange[]): void {
+    for (const listener of this.#unseenListeners) changes.forEach(listener)
     this.#emit(changes.filter(({ key }) => isWanted(this.#shown, key)))
   }
 

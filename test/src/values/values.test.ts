@@ -228,6 +228,16 @@ t.test('values have metrics', async (t) => {
   t.same(numbers('lyre_values'), [1, 0, 1])
 })
 
+t.test('a kept value reaches the first peer, also if its node stops at once', async (t) => {
+  const { simulation, nodes } = await startNodes(t, { name: 'ada', want: '*' })
+  const sensor = simulation.createLyre({ name: 'sensor' })
+  sensor.set('moisture', 31, { keepMs: 60_000 })
+  await sensor.start()
+  await simulation.runUntil(sensor.waitForPeers(1).then(() => sensor.stop()))
+  await simulation.run(1_000)
+  t.same(known(nodes[0] as Lyre), [['sensor', 'moisture', 31, 'old']])
+})
+
 t.test('a value that waits behind a long queue is sent when the node stops', async (t) => {
   const { simulation, nodes } = await startNodes(t, { name: 'ada' }, { name: 'bob' })
   const [ada, bob] = nodes
