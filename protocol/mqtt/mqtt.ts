@@ -15,6 +15,11 @@ export function clientIdOf(site: string): string {
   return `${ROOT}-${encodeLevel(site)}`
 }
 
+/** A client id for a short visit, which disturbs no bridge. ACL patterns of mosquitto deny each id with `+`, `#` or `/`. */
+export function visitorIdOf(site: string, random: Uuid): string {
+  return `${clientIdOf(site)}-${random.slice(0, 12)}`
+}
+
 /** Which of the nodes with one name crosses, so that a restarted node is back at once (mqtt.md 2.5). @param nodes oldest first. */
 export function ownerAmong<Node>(
   nodes: readonly Node[],

@@ -12,6 +12,8 @@ import { decodeLevel, encodeLevel } from './topics.ts'
 export const PAYLOAD_BYTES_MAX = 262_144
 /** How long the `online` of a site is true unless its bridge repeats it. */
 export const ONLINE_MS = 60_000
+/** How often a bridge repeats it. */
+export const ONLINE_REPEAT_MS = ONLINE_MS / 3
 /** How long a call may take if it does not say so, and at most. */
 export const CALL_MS = { usual: 30_000, max: 3_600_000 }
 
@@ -74,17 +76,20 @@ function withBytes(data: unknown): unknown {
   }
 }
 
-function propertyOf({ properties }: Body, name: string): string | undefined {
+/** A user property. */
+export function propertyOf({ properties }: Body, name: string): string | undefined {
   const value = properties?.userProperties?.[name]
   return typeof value === 'string' ? value : undefined
 }
 
-function countOf(body: Body, name: string): number | undefined {
+/** A user property that is a whole number. */
+export function countOf(body: Body, name: string): number | undefined {
   const text = propertyOf(body, name) ?? ''
   return /^\d{1,15}$/.test(text) ? Number(text) : undefined
 }
 
-function withProperties(body: Body, userProperties: Record<string, string>): Body {
+/** The body with these user properties. */
+export function withProperties(body: Body, userProperties: Record<string, string>): Body {
   return { payload: body.payload, properties: { ...body.properties, userProperties } }
 }
 
@@ -94,11 +99,11 @@ export function encodeStatus(isOnline: boolean): Body {
 }
 
 /** The `online` of a site. It expires unless its bridge repeats it (mqtt.md 2.2). @param now as for encodeValue(). */
-export function encodeSiteOnline(bridge: Uuid, now: number): Body {
+export function encodeSiteOnline(bridge: Uuid, now: number, digest: string): Body {
   const properties = { messageExpiryInterval: ONLINE_MS / 1_000 }
   return withProperties(
     { ...encodeStatus(true), properties },
-    { bridge, 'sent-at': `${Math.round(now)}` },
+    { bridge, 'sent-at': `${Math.round(now)}`, digest },
   )
 }
 
@@ -221,6 +226,10 @@ export function encodeCall({ args, timeoutMs }: BridgedCall): Body {
 
 /** Reads a call (mqtt.md 5.2). */
 export function decodeCall(body: Body): BridgedCall {
+  // It may be the late cancellation of a call, so it must not run the method.
+  if (body.payload.length === 0) {
+    throw new WireError('mqtt.md 5.2', 'it is empty: send [] for no arguments')
+  }
   const args = withBytes(decodeJson(body))
   if (!Array.isArray(args)) throw new WireError('mqtt.md 5.2', 'it is no JSON array')
   return { args, timeoutMs: Math.min(countOf(body, 'timeout-ms') ?? CALL_MS.usual, CALL_MS.max) }

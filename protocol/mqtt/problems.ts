@@ -1,6 +1,7 @@
 // The problems of a node as a value, and how Home Assistant shows it.
 // Spec: home-assistant.md 2.4.
 
+import { cut } from '../base/bytes.ts'
 import { type Problem, wholeTextOf } from '../status/status.ts'
 
 /** The key of the value. */
@@ -30,4 +31,10 @@ export function valueOfProblems(problems: readonly Problem[], omittedCount = 0):
     text: [...problems.map(wholeTextOf), ...more].join(' | ') || 'ok',
     list: problems.map(({ ageMs: _, ...problem }) => problem),
   }
+}
+
+/** The value for a broker that takes only small messages. */
+export function shortProblems(value: unknown): ProblemsValue {
+  const { isFailing, text } = value as ProblemsValue
+  return { isFailing, text: cut(String(text), 255), list: [] }
 }

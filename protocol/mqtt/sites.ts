@@ -1,7 +1,8 @@
 // What a bridge knows of a linked site: its status, and the status and the info of each node, within a limit.
 // Spec: sites.md.
 
-import { type Body, decodeInfo, isOnline, type NodeInfo, ONLINE_MS } from './payloads.ts'
+import { type Digest, decodeDigest, hashOfMessage } from './digest.ts'
+import { type Body, bridgeOf, decodeInfo, isOnline, type NodeInfo, ONLINE_MS } from './payloads.ts'
 
 /** The memory for the statuses and infos of one site. It is enough for some thousand nodes. */
 export const ROSTER_BYTES_MAX = 2_097_152
@@ -14,6 +15,9 @@ export interface SiteStatus {
   readonly leftMs: number
   /** The time on the clock of its bridge now, if it says so. */
   readonly time: number | undefined
+  readonly digest: Digest | undefined
+  /** False if the properties were lost on the way, as between brokers that speak MQTT 3.1.1 with each other. */
+  readonly hasProperties: boolean
 }
 
 /** Reads the status of a site (sites.md 1.1, 1.2). Undefined unless it is online. */
@@ -22,16 +26,18 @@ export function decodeSiteStatus(body: Body): SiteStatus | undefined {
   const { messageExpiryInterval = ONLINE_MS, userProperties } = body.properties ?? {}
   const leftMs = Math.min(1_000 * messageExpiryInterval, ONLINE_MS)
   const sentAt = Number(userProperties?.['sent-at'])
-  return { leftMs, time: Number.isFinite(sentAt) ? sentAt + ONLINE_MS - leftMs : undefined }
+  const time = Number.isFinite(sentAt) ? sentAt + ONLINE_MS - leftMs : undefined
+  return { leftMs, time, digest: decodeDigest(body), hasProperties: bridgeOf(body) !== undefined }
 }
 
 interface Entry {
   readonly isOnline: boolean
   readonly info: NodeInfo | undefined
   readonly infoBytes: number
+  readonly infoHash: number
 }
 
-const UNKNOWN: Entry = { isOnline: false, info: undefined, infoBytes: 0 }
+const UNKNOWN: Entry = { isOnline: false, info: undefined, infoBytes: 0, infoHash: 0 }
 
 /** The nodes of one site. Their statuses and infos arrive in any order. */
 export class SiteRoster {
@@ -48,6 +54,11 @@ export class SiteRoster {
     return this.#entries.get(node)?.info
   }
 
+  /** What the info of a node adds to the digest. */
+  infoHashOf(node: string): number {
+    return this.#entries.get(node)?.infoHash ?? 0
+  }
+
   isOnline(node: string): boolean {
     return this.#entries.get(node)?.isOnline === true
   }
@@ -58,8 +69,10 @@ export class SiteRoster {
   }
 
   /** @returns false if there is no room for the info. @throws WireError if it is broken; then nothing has changed. */
-  handleInfo(node: string, body: Body): boolean {
-    return this.#change(node, { info: decodeInfo(body), infoBytes: body.payload.length })
+  handleInfo(node: string, body: Body & { readonly topic: string }): boolean {
+    const info = decodeInfo(body)
+    const infoHash = info === undefined ? 0 : hashOfMessage(body.topic, body)
+    return this.#change(node, { info, infoBytes: body.payload.length, infoHash })
   }
 
   #change(node: string, change: Partial<Entry>): boolean {

@@ -10,7 +10,7 @@ export const BRIDGED_HEADER = 'lyre-bridged'
 
 /** What a topic below `lyre/` is about. All names are decoded. */
 export type Topic = { readonly site: string } & (
-  | { readonly kind: 'site-status' }
+  | { readonly kind: 'site-status' | 'resend' }
   | { readonly kind: 'site-shout'; readonly group: string }
   | { readonly kind: 'reply'; readonly id: string }
   | { readonly kind: 'status' | 'info'; readonly node: string }
@@ -58,6 +58,8 @@ function levelsOf(topic: Topic): string[] {
   switch (topic.kind) {
     case 'site-status':
       return ['status']
+    case 'resend':
+      return ['resend']
     case 'site-shout':
       return ['shout', topic.group]
     case 'reply':
@@ -83,6 +85,8 @@ export function parseTopic(text: string): Topic | undefined {
   switch (`${levels.length} ${branch} ${kind ?? ''}`) {
     case '3 status ':
       return { kind: 'site-status', site }
+    case '3 resend ':
+      return { kind: 'resend', site }
     case '4 shout ':
       return { kind: 'site-shout', site, group: node }
     case '4 reply ':

@@ -64,14 +64,42 @@ t.test('TLS works with a CA of your own and a client certificate', async (t) => 
     [url, client, /certificate.*--ca/],
     [url, `--ca ${ca}`, /certificate required/],
     [url.replace('127.0.0.1', 'localhost'), `--ca ${ca} ${client}`, /localhost/],
+    [url, `--ca ${ca} ${client} --server-name other.test`, /other\.test/],
     [url, `--ca ${ca} --cert ${cert} --cert-key ${folder}/ca.key`, /key/],
   ] as const) {
     t.match(await ended(house.bridge(given, flags)), { code: /^[12]$/, errors: message }, flags)
   }
   await house.node('kitchen', { temperature: 21.5 })
-  house.bridge(url, `--ca ${ca} ${client} --value *`)
+  const named = url.replace('127.0.0.1', 'localhost')
+  house.bridge(named, `--ca ${ca} ${client} --server-name broker.test --value *`)
   await (await broker.subscribe('#')).has('lyre/house/node/kitchen/value/temperature', '21.5')
 })
+
+t.test('DEBUG=* prints no password', async (t) => {
+  const [broker, house] = [await startBroker(t, { users: USERS }), await createSite(t)]
+  const bridge = house.bridgeProcess(broker.url, '--user house', { ...LOGIN, DEBUG: '*' })
+  await bridge.next('is connected')
+  t.match(bridge.errors, 'mqtt-packet')
+  t.notMatch(bridge.errors, /p@ss|70 40 73 73/)
+})
+
+t.test(
+  'an ACL pattern lets the visits of a bridge pass, such as its trial of a size',
+  async (t) => {
+    const acl = 'pattern readwrite lyre/%u/#\n'
+    const lines = ['message_size_limit 2048']
+    const broker = await startBroker(t, { acl, lines, clientFlags: ['-u', 'house'] })
+    const house = await createSite(t)
+    const kitchen = await house.node('kitchen', { report: 'x'.repeat(3_000), door: 'open' })
+    const all = await broker.subscribe('lyre/house/#')
+    await warned(house.bridge(broker.url, '--user house --value *'), /report is too large.* 2048/)
+    await all.has('lyre/house/node/kitchen/value/door', '"open"')
+    await kitchen.lyre.stop()
+    await all.has('lyre/house/node/kitchen/status', 'offline')
+    t.has(await ended(house.bridge(broker.url, '--user house --forget kitchen')), { code: 0 })
+    t.notOk(all.texts('lyre/house/status').includes('offline'))
+  },
+)
 
 t.test('a refused topic is named, and the other topics go on', async (t) => {
   const allowed = 'topic readwrite lyre/#\ntopic deny lyre/house/node/+/value/secret\n'

@@ -190,7 +190,7 @@ export async function createCertificates(cwd: string): Promise<void> {
   }
   const signed = ['-CA', 'ca.crt', '-CAkey', 'ca.key', '-addext', 'basicConstraints=CA:FALSE']
   await create('ca')
-  await create('broker', ...signed, '-addext', 'subjectAltName=IP:127.0.0.1')
+  await create('broker', ...signed, '-addext', 'subjectAltName=IP:127.0.0.1,DNS:broker.test')
   await create('client', ...signed)
 }
 

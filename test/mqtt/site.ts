@@ -36,8 +36,8 @@ export class Site {
   }
 
   /** Starts the built `lyre mqtt` as a process, which a test can kill. */
-  bridgeProcess(url: string, flags = ''): Command {
-    return startCommand(this.#t, this.#args(url, flags))
+  bridgeProcess(url: string, flags = '', variables: Variables = {}): Command {
+    return startCommand(this.#t, this.#args(url, flags), [], variables)
   }
 
   #args(url: string, flags: string): string[] {

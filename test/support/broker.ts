@@ -16,6 +16,18 @@ export class Broker {
   denied: string[] = []
   /** The properties of its CONNACK. */
   limits = { receiveMaximum: 20 }
+  /** A payload above it ends the connection. It does not announce this limit. */
+  payloadBytesMax = Infinity
+  /** Whether it sends stored messages for a filter with a wildcard. RabbitMQ does not. */
+  sendsForWildcards = true
+  /** Whether messages keep their properties. Between two brokers with MQTT 3.1.1, they do not. */
+  keepsProperties = true
+  /** While so many packets are on their way to a client, further ones are dropped. mosquitto also drops answers then. */
+  queueMax = Infinity
+  /** Decides whether a packet to a client is dropped. `kind` is `message`, `stored`, `puback`, `suback` or `unsuback`. */
+  drops = (_packet: { to: string; kind: string; topic: string }) => false
+  /** What clients have sent, as `ID publish TOPIC`, `ID subscribe FILTER` or `ID unsubscribe FILTER`. */
+  requests: string[] = []
   /** The most messages of QoS 1 that one client had without a confirmation. */
   unconfirmedMax = 0
   readonly #clock
@@ -67,7 +79,7 @@ export class Broker {
       payload,
       text: payload.toString(),
       retain,
-      properties,
+      properties: this.keepsProperties ? properties : undefined,
       from,
       at: this.#clock.now(),
     }
@@ -77,7 +89,8 @@ export class Broker {
     for (const client of this.#clients.values()) {
       for (const [filter, options] of client.subscriptions) {
         if (!matches(filter, topic) || (options.nl && from === client.id)) continue
-        this.#send(client, message, options, retain && options.rap === true)
+        if (client.lets('message', topic))
+          this.#send(client, message, options, retain && options.rap === true)
       }
     }
   }
@@ -124,7 +137,10 @@ export class Broker {
       else clock.schedule(1, () => inbox.shift()())
     }
     const emit = (...args) => tell(() => emitter.emit(...args))
-    const client = { id: options.clientId, will: options.will, subscriptions: new Map(), emit }
+    const id = options.clientId
+    const lets = (kind, topic) =>
+      inbox.length < this.queueMax && !this.drops({ to: id, kind, topic })
+    const client = { id, will: options.will, subscriptions: new Map(), emit, lets }
     const write = (bytes, act) => {
       stream.writableLength += bytes
       const read = () => {
@@ -134,7 +150,8 @@ export class Broker {
       this.#clock.soon(() => (this.#unread ? this.#unread.push(read) : read()))
     }
     const isDenied = (topic) => this.denied.some((filter) => matches(filter, topic))
-    const answer = (done, topic) =>
+    const answer = (kind, done, topic) =>
+      lets(kind, topic) &&
       tell(() => done?.(isDenied(topic) ? failure(135, 'Not authorized') : undefined))
     let unconfirmed = 0
     this.#clock.soon(() => {
@@ -154,24 +171,30 @@ export class Broker {
       publish: (topic, payload, { qos, retain, properties }, done) => {
         if (qos === 1) this.unconfirmedMax = Math.max(this.unconfirmedMax, ++unconfirmed)
         write(topic.length + payload.length, () => {
+          this.requests.push(`${id} publish ${topic}`)
+          if (payload.length > this.payloadBytesMax) return this.cut(id)
           if (!isDenied(topic))
             this.publish(topic, payload, { retain, properties, from: client.id })
           if (qos === 1) unconfirmed--
-          if (qos === 1) answer(done, topic)
+          if (qos === 1) answer('puback', done, topic)
         })
       },
       subscribe: (filter, given, done) =>
         write(0, () => {
-          answer(done, filter)
+          this.requests.push(`${id} subscribe ${filter}`)
+          answer('suback', done, filter)
           if (isDenied(filter)) return
           client.subscriptions.set(filter, given)
-          if (given.rh !== 2)
-            for (const message of this.#stored(filter)) this.#send(client, message, given, true)
+          if (given.rh === 2 || (!this.sendsForWildcards && /[+#]/.test(filter))) return
+          for (const message of this.#stored(filter)) {
+            if (lets('stored', message.topic)) this.#send(client, message, given, true)
+          }
         }),
       unsubscribe: (filter, _, done) =>
         write(0, () => {
           client.subscriptions.delete(filter)
-          answer(done, filter)
+          this.requests.push(`${id} unsubscribe ${filter}`)
+          answer('unsuback', done, filter)
         }),
       end: (force) => write(0, () => this.#drop(client, { hasWill: force })),
     })

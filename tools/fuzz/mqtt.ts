@@ -10,6 +10,7 @@ import {
   rulesFor,
 } from '../../protocol/mqtt/device-rules.ts'
 import { decodeReport } from '../../protocol/mqtt/devices.ts'
+import { decodeResend, encodeDigest, encodeResend, PARTS } from '../../protocol/mqtt/digest.ts'
 import {
   type Body,
   decodeAnswer,
@@ -24,6 +25,7 @@ import {
   encodeValue,
 } from '../../protocol/mqtt/payloads.ts'
 import { decodeSiteStatus } from '../../protocol/mqtt/sites.ts'
+import { decodeSleeper, encodeKeptStatus } from '../../protocol/mqtt/sleepers.ts'
 import {
   isFilter,
   isResponseTopic,
@@ -46,7 +48,9 @@ const TOPICS = [
   'zigbee/lamp/state/',
 ].map((topic) => utf8(topic))
 const BODIES: readonly Body[] = [
-  encodeSiteOnline(UUID, 7),
+  encodeSiteOnline(UUID, 7, encodeDigest(PARTS)),
+  encodeResend([0, 16]),
+  encodeKeptStatus(5, 7),
   encodeJson({ uuid: UUID, groups: ['g'], methods: { valve: ['open'] } }),
   encodeJson({ result: [Uint8Array.of(1, 2)] }),
   encodeJson({ error: { code: 'timeout', message: 'late' } }),
@@ -65,7 +69,7 @@ const PATTERNS = [
 ].map((pattern) => utf8(pattern))
 const PARSERS = [parseValuesRule, parseOfflineRule, parseCommandRule]
 const COMMAND = parseCommandRule('cmnd/{node}/{key}')
-const DECODERS = [decodeAnswer, decodeCall, decodeInfo, decodeSiteStatus]
+const DECODERS = [decodeAnswer, decodeCall, decodeInfo, decodeResend, decodeSiteStatus]
 
 export const mqttTarget = statelessTarget('mqtt', (random, tally) => {
   const textOf = (bytes: Uint8Array) => fromUtf8(inputOf(random, tally, bytes))
@@ -87,6 +91,8 @@ export const mqttTarget = statelessTarget('mqtt', (random, tally) => {
   if (rule !== undefined) checkDevice(rule, topic, body.payload)
   const { ageMs = 0, keepMs = 0 } = attempt(() => decodeValue(body, 9)) ?? {}
   expect(ageMs >= 0 && keepMs >= 0 && Number.isFinite(ageMs + keepMs), 'times are numbers from 0')
+  const { goneMs } = decodeSleeper(body, new Map([['key', body]]))
+  expect(goneMs >= 0, 'a node is gone for a time from 0')
   const frames = attempt(() => decodeShout(body)) ?? [body.payload]
   const bytes = frames.reduce((sum, { length }) => sum + length, 0)
   expect(bytes === body.payload.length, 'the frames of a shout are its payload')

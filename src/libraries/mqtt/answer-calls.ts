@@ -63,7 +63,8 @@ class RunningCalls {
       )
     }
     const id = idOf(message)
-    if (id !== undefined && message.payload.length === 0) this.#cancels.get(id)?.abort()
+    const cancel = id !== undefined && message.payload.length === 0 && this.#cancels.get(id)
+    if (cancel) cancel.abort()
     else void this.#answer(topic, message, id)
   }
 

@@ -14,10 +14,11 @@ import {
   withSite,
 } from '../kit.ts'
 import { answerCalls } from './answer-calls.ts'
+import { catchBriefVisits } from './brief-visits.ts'
 import { type Failure, loadConnect } from './client.ts'
 import type { Context } from './connection.ts'
 import { exportShouts } from './export-shouts.ts'
-import { exportState } from './export-state.ts'
+import { Published, StateExport } from './export-state.ts'
 import { startHomeAssistant } from './home-assistant.ts'
 import { startInbound } from './inbound/inbound.ts'
 import {
@@ -32,6 +33,7 @@ import { Reports } from './reports.ts'
 import type { Connection, Part, Session } from './session.ts'
 import { SiteNodes } from './site-nodes.ts'
 import { contend, hasStandby } from './standby.ts'
+import { keepStoredTrue } from './stored-state.ts'
 import { lookAtSite, type TurnHandlers, takeTurn } from './turn.ts'
 import type { MqttBridge, MqttBridgeOptions, MqttBridgeState } from './types.ts'
 
@@ -75,6 +77,7 @@ class Bridge implements MqttBridge {
   /** A node of its own, so that the values, shouts and services of the program's node cross like those of any other. */
   readonly #listener: Lyre
   readonly #nodes: SiteNodes
+  readonly #published = new Published()
   readonly #onState: MqttBridgeOptions['onState']
   readonly #ended: Promise<void>
   #state: MqttBridgeState = 'connecting'
@@ -86,13 +89,15 @@ class Bridge implements MqttBridge {
     const { lyre } = scope
     const { site, values, homeAssistant } = settings
     const reports = new Reports(scope, site)
+    const want = [...values, ...(homeAssistant ? [`${HINT_PREFIX}*`] : [])]
     const listener = lyre.createSibling({
       name: `${cut(lyre.name, 200)}/bridge`,
       headers: { [BRIDGED_HEADER]: site },
-      want: [...values, ...(homeAssistant ? [`${HINT_PREFIX}*`] : [])],
+      want,
       lightweight: true,
     })
     const nodes = new SiteNodes(scope, listener, settings, reports)
+    catchBriefVisits(scope, want, nodes)
     const outlet = () => this.#connection ?? (this.#state === 'standby' ? 'standby' : undefined)
     exportShouts({ listener, settings, nodes, reports, outlet })
     this.site = site
@@ -127,7 +132,7 @@ class Bridge implements MqttBridge {
     const context = this.#context
     const { lyre } = context
     const handlers: TurnHandlers = {
-      begin: (scope, connection) => this.#begin(scope, connection),
+      begin: (scope, connection, hurry) => this.#begin(scope, connection, hurry),
       handleOnline: () => this.#enter('connected'),
       handleFailure: (failure) => this.#handleFailure(failure),
       hasStandby: () => hasStandby(lyre, this.site),
@@ -158,7 +163,7 @@ class Bridge implements MqttBridge {
     }
   }
 
-  async #begin(scope: Scope, connection: Connection): Promise<void> {
+  async #begin(scope: Scope, connection: Connection, hurry: () => void): Promise<void> {
     const { lyre, reports } = this.#context
     const session: Session = {
       ...connection,
@@ -166,7 +171,8 @@ class Bridge implements MqttBridge {
       lyre,
       settings: this.#settings,
       nodes: this.#nodes,
-      repeat: (node) => repeat(node),
+      hurry,
+      repeat: (node) => state.repeat(node),
       warn: (code, text, subject) => reports.warn(code, text, subject),
     }
     reports.handleConnection()
@@ -174,8 +180,9 @@ class Bridge implements MqttBridge {
     scope.own(() => {
       this.#connection = undefined
     })
-    const repeat = exportState(session)
+    const state = new StateExport(session, this.#published)
     const parts: Part[] = [
+      () => keepStoredTrue(session, state, this.#nodes),
       () => answerCalls(session, this.#listener),
       startHomeAssistant,
       startInbound,

@@ -1,6 +1,7 @@
 // The place where a bridge meets mqtt.js: loading it, the options of a connection, and the causes of its failures.
 
-import type { Properties } from '../../../protocol/mqtt/payloads.ts'
+import { utf8 } from '../../../protocol/base/bytes.ts'
+import type { Body, Properties } from '../../../protocol/mqtt/payloads.ts'
 import { hideSecrets, UsageError } from '../kit.ts'
 import type { Broker } from './options.ts'
 import type { MqttConnect } from './types.ts'
@@ -34,6 +35,8 @@ export interface Client {
   subscribe(filter: string, options: object, done: Done): void
   unsubscribe(filter: string, options: object, done: Done): void
   end(force: boolean): void
+  getLastMessageId?(): number
+  removeOutgoingMessage?(messageId: number): void
   readonly stream?: {
     readonly writableLength: number
     write?(bytes: Uint8Array): void
@@ -55,16 +58,25 @@ export interface Failure {
 /** @throws UsageError if the package is not installed. */
 export async function loadConnect(): Promise<MqttConnect> {
   try {
-    return (await import('mqtt')).default.connect
+    return withoutLeaks((await import('mqtt')).default.connect)
   } catch (error) {
     if (!String(Object(error).code).endsWith('MODULE_NOT_FOUND')) throw error
     throw new UsageError('a bridge to MQTT needs the package mqtt: npm install mqtt')
   }
 }
 
+/** With DEBUG=*, mqtt.js prints each packet, and its encoder each string. */
+function withoutLeaks(connect: MqttConnect): MqttConnect {
+  return (url, options) => {
+    const { password } = options as { readonly password?: string }
+    const bytes = password === undefined ? undefined : asBuffer(utf8(password))
+    return connect(url, { ...options, password: bytes, log: () => {} })
+  }
+}
+
 /** Begins one connection. The client never reconnects and queues nothing. @param will the topic that then says `offline`. */
 export function createClient(broker: Broker, clientId: string, will?: string): Client {
-  const { url, username, password, ca, cert, key } = broker
+  const { url, username, password, ca, cert, key, serverName: servername } = broker
   const pem = (given?: string | Uint8Array) => (typeof given === 'object' ? asBuffer(given) : given)
   const options = {
     clientId,
@@ -74,7 +86,7 @@ export function createClient(broker: Broker, clientId: string, will?: string): C
     ca: pem(ca),
     cert: pem(cert),
     key: pem(key),
-    servername: broker.serverName,
+    ...(servername !== undefined && { servername, wsOptions: { servername } }),
     protocolVersion: 5,
     clean: true,
     keepalive: KEEPALIVE_SECONDS,
@@ -91,6 +103,17 @@ export function createClient(broker: Broker, clientId: string, will?: string): C
 export function asBuffer(bytes: Uint8Array): Uint8Array {
   // biome-ignore lint/style/noRestrictedGlobals: mqtt.js refuses other bytes.
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+}
+
+/** The properties of a body as options of publish(). */
+export function propertiesOf({ properties }: Body): { readonly properties?: object } {
+  if (properties === undefined) return {}
+  const { correlationData } = properties
+  return {
+    properties: correlationData
+      ? { ...properties, correlationData: asBuffer(correlationData) }
+      : properties,
+  }
 }
 
 /** The failure behind an error of the client. */
@@ -122,6 +145,11 @@ export function failureOf(broker: Broker, error: unknown, wasConnected: boolean)
   }
   if (/SELF_SIGNED|UNABLE_TO_/.test(code)) {
     return refused(`has a certificate of an unknown authority (${said}): set the option ca (--ca)`)
+  }
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
+    return refused(
+      `has a wrong certificate (${said}): use a name in it, or set the option serverName (--server-name)`,
+    )
   }
   if (/CERT|ERR_TLS/.test(code)) return refused(`has a wrong certificate: ${said}`)
   if (/ERR_SSL|EPROTO/.test(code)) return refused(`does not speak TLS on this port: ${said}`)

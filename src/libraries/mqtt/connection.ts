@@ -1,6 +1,9 @@
 // One connection to a broker, from its CONNECT to its end.
 
-import { clientIdOf } from '../../../protocol/mqtt/mqtt.ts'
+import { bytesToUuid } from '../../../protocol/base/bytes.ts'
+import { WireError } from '../../../protocol/base/errors.ts'
+import type { Ledger } from '../../../protocol/mqtt/digest.ts'
+import { clientIdOf, visitorIdOf } from '../../../protocol/mqtt/mqtt.ts'
 import type { Body } from '../../../protocol/mqtt/payloads.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
 import { hideSecrets, type Lyre, onAbort, Scope } from '../kit.ts'
@@ -13,15 +16,19 @@ import {
   failureOfReason,
   secretsOf,
 } from './client.ts'
+import { Mirrors } from './mirrors.ts'
 import type { Broker } from './options.ts'
 import { Outbox } from './outbox.ts'
-import type { Reports } from './reports.ts'
-import type { Connection, Message, SubscribeOptions } from './session.ts'
-import { Subscriptions } from './subscriptions.ts'
+import { Reports } from './reports.ts'
+import { RoundTrips } from './round-trips.ts'
+import type { Connection, Following, Message, SubscribeOptions } from './session.ts'
+import { SizeLimit, type Trials } from './size-limit.ts'
+import { type Handler, type Subscription, Subscriptions } from './subscriptions.ts'
 
 const CONNECT_MS = 10_000
 /** Less than a node waits for its hooks when it stops. */
 const CLOSE_MS = 500
+const RETAINED = 'it is retained, so it may be old; publish it without the retain flag'
 
 /** What all connections of a bridge share. */
 export interface Context {
@@ -34,6 +41,8 @@ export interface Context {
 export interface OpenConnection extends Connection {
   /** Why it has ended. */
   readonly ended: Promise<Failure>
+  /** Retains a small message before all state that waits. */
+  retainNow(topic: string, body: Body): void
   /** Sends what waits, but not for long, and disconnects. */
   close(): Promise<void>
 }
@@ -50,13 +59,12 @@ export function openConnection(
 ): Promise<OpenConnection | Failure> {
   const { lyre, broker } = context
   const status = topicOf({ kind: 'site-status', site: broker.site })
-  const id = clientIdOf(broker.site)
   let client: Client
   try {
     client =
       role === 'bridge'
-        ? createClient(broker, id, status)
-        : createClient(broker, `${id}+${lyre.uuid.slice(0, 12)}`)
+        ? createClient(broker, clientIdOf(broker.site), status)
+        : createClient(broker, visitorIdOf(broker.site, bytesToUuid(lyre.randomBytes(16))))
   } catch (error) {
     const cause = hideSecrets(String(Object(error).message), secretsOf(broker))
     return Promise.resolve({
@@ -85,40 +93,70 @@ export function openConnection(
       if (scope.isClosed) return
       attempt.close()
       client.stream?.setNoDelay?.(true)
-      open = new Accepted(scope, context, client, properties, () =>
-        failWith(new Error('no answer')),
-      )
+      const trials = role === 'bridge' ? () => openTrials(context, scope.signal) : undefined
+      const size = new SizeLimit(properties, trials)
+      const destroy = () => failWith(new Error('no answer'))
+      open = new Accepted(scope, context, { client, limits: properties, size, destroy })
       resolve(open)
     })
     if (signal?.aborted) failWith(signal.reason)
   })
 }
 
+/** Sends trial messages as a visitor, which connects again after each that the broker has refused. */
+function openTrials({ lyre, broker }: Context, signal: AbortSignal): Trials {
+  const scope = Scope.overRestarts(lyre, signal)
+  // Trials are not counted with the messages of the site.
+  const context = { lyre, broker, reports: new Reports(scope, broker.site) }
+  const topic = topicOf({ kind: 'reply', site: broker.site, id: 'size' })
+  let visitor: OpenConnection | undefined
+  const send = async (body: Body) => {
+    if (visitor?.signal.aborted !== false && !scope.isClosed) {
+      const opened = await openConnection(context, 'visitor', scope.signal)
+      visitor = 'kind' in opened ? undefined : opened
+      if (!('kind' in opened)) scope.own(() => void opened.close())
+    }
+    await visitor?.deliver(topic, body).catch(() => {})
+    // Without a visitor, the bridge has to try the size itself.
+    return scope.isClosed || visitor?.signal.aborted !== true
+  }
+  return { topic, send, close: () => scope.close() }
+}
+
+/** A client that the broker has accepted. */
+interface Accepting {
+  readonly client: Client
+  readonly limits: BrokerLimits
+  readonly size: SizeLimit
+  destroy(): void
+}
+
 class Accepted implements OpenConnection {
   readonly ended: Promise<Failure>
   readonly signal: AbortSignal
+  readonly ledger: Ledger
   readonly #scope: Scope
-  readonly #context: Context
-  readonly #client: Client
+  readonly #accepting: Accepting
+  readonly #roundTrips: RoundTrips
   readonly #outbox: Outbox
   readonly #subscriptions: Subscriptions
-  readonly #destroy: () => void
+  readonly #mirrors: Mirrors
 
   /** @param scope closes with the Failure as its reason. */
-  constructor(
-    scope: Scope,
-    context: Context,
-    client: Client,
-    limits: BrokerLimits,
-    destroy: () => void,
-  ) {
+  constructor(scope: Scope, { broker, reports }: Context, accepting: Accepting) {
+    const { client, limits, size } = accepting
+    const progress = reports.publications()
+    const unused = topicOf({ kind: 'reply', site: broker.site, id: 'none' })
+    scope.own(() => progress.close())
+    const roundTrips = new RoundTrips(scope, client, unused, progress)
     this.signal = scope.signal
     this.#scope = scope
-    this.#context = context
-    this.#client = client
-    this.#destroy = destroy
-    this.#outbox = new Outbox(client, limits, context.reports, context.lyre.clock)
-    this.#subscriptions = new Subscriptions(client, limits, context.reports)
+    this.#accepting = accepting
+    this.#roundTrips = roundTrips
+    this.#outbox = new Outbox({ scope, client, limits, roundTrips, progress }, size, reports)
+    this.#subscriptions = new Subscriptions(client, limits, reports)
+    this.#mirrors = new Mirrors(scope, this.#subscriptions, roundTrips, reports)
+    this.ledger = this.#outbox.ledger
     this.ended = new Promise((resolve) => scope.own(() => resolve(scope.signal.reason)))
     // An undo would come after the end of the session, whose parts would still use the client.
     onAbort(scope.signal, () => {
@@ -131,42 +169,74 @@ class Accepted implements OpenConnection {
     return this.#outbox.publish(topic, body)
   }
 
+  deliver(topic: string, body: Body): Promise<void> {
+    return this.#outbox.deliver(topic, body)
+  }
+
   retain(topic: string, ...bodies: readonly Body[]): boolean {
     return this.#outbox.retain(topic, bodies)
   }
 
+  retainNow(topic: string, body: Body): void {
+    this.#outbox.retainNow(topic, body)
+  }
+
   payloadBytesMax(topic: string, body: Body): number {
-    return this.#outbox.payloadBytesMax(topic, body)
+    return this.#accepting.size.payloadBytesMax(topic, body)
+  }
+
+  measure(topic: string, body: Body): Promise<void> {
+    return this.#accepting.size.measure(topic, body)
   }
 
   subscribe(
     filter: string,
-    options: SubscribeOptions,
+    { retained }: SubscribeOptions,
     handler: (message: Message) => void,
   ): () => void {
-    return this.#subscriptions.add(filter, options, handler)
+    const subscription = retained
+      ? this.follow(filter, handler)
+      : this.#subscribeLive(filter, (message, isRetained) => {
+          if (!isRetained) handler(message)
+          // An empty one is how a client deletes a retained command.
+          else if (message.payload.length > 0) throw new WireError('mqtt.md 5.2', RETAINED)
+        })
+    return () => subscription.close()
   }
 
-  /** MQTT has no mark for the last stored message. But a broker answers in order, also a request that changes nothing. */
+  follow(filter: string, handler: (message: Message) => void): Following {
+    return this.#mirrors.follow(filter, handler)
+  }
+
+  watch(filter: string, handler: (message: Message) => void): void {
+    this.#subscribeLive(filter, (message, isRetained) => isRetained && handler(message))
+  }
+
   async settled(): Promise<void> {
-    const unused = topicOf({ kind: 'reply', site: this.#context.broker.site, id: 'none' })
-    for (let count = -1; count !== this.#subscriptions.storedCount && !this.signal.aborted; ) {
-      count = this.#subscriptions.storedCount
-      await new Promise<void>((resolve) => {
-        const end = this.#scope.own(resolve)
-        this.#outbox.afterState(() => this.#client.unsubscribe(unused, {}, end))
-      })
-    }
+    await this.#mirrors.ready()
+    await this.#written()
   }
 
   async close(): Promise<void> {
     if (this.signal.aborted) return
-    this.#scope.after(CLOSE_MS, this.#destroy)
+    this.#scope.after(CLOSE_MS, this.#accepting.destroy)
     this.#subscriptions.close()
-    await this.settled()
+    await this.#written()
     this.#outbox.close()
-    if (!this.signal.aborted) this.#client.end(false)
+    if (!this.signal.aborted) this.#accepting.client.end(false)
     await this.ended
+  }
+
+  #subscribeLive(filter: string, handler: Handler): Subscription {
+    const subscription = this.#subscriptions.open(filter, handler)
+    subscription.request('live')
+    return subscription
+  }
+
+  /** Resolves when the broker has handled the state that waits now. */
+  async #written(): Promise<void> {
+    await new Promise<void>((resolve) => this.#outbox.afterState(this.#scope.own(resolve)))
+    await this.#roundTrips.make()
   }
 }
 

@@ -1,90 +1,218 @@
-// Keeps the status, the info and the values of each node on the broker.
+// Publishes the status, the info and the values of each node.
 // Spec: mqtt.md.
 
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { PARTS, partOf, ROSTER } from '../../../protocol/mqtt/digest.ts'
 import {
   type BridgedValue,
   EMPTY,
   encodeJson,
   encodeStatus,
   encodeValue,
-  isOnline,
   VALUE_GONE,
 } from '../../../protocol/mqtt/payloads.ts'
-import { ANY, parseTopic, topicOf } from '../../../protocol/mqtt/topics.ts'
-import type { Message, Session } from './session.ts'
+import { PROBLEMS_KEY, shortProblems } from '../../../protocol/mqtt/problems.ts'
+import { encodeKeptStatus } from '../../../protocol/mqtt/sleepers.ts'
+import { topicOf } from '../../../protocol/mqtt/topics.ts'
+import type { ExportedNode, Session } from './session.ts'
 
-/** What this session has said about a node. */
+/** For so long, an `offline` or a deletion is published again with the rest of the state. A subscriber may have missed it. */
+const DEPARTURE_MS = 600_000
+const DEPARTURES_MAX = 1_024
+const PRUNE_MS = 60_000
+/** A sensor that wakes has this time to set its kept values again. Subscribers would otherwise see `null` at each reading. */
+const WAKING_MS = 2_000
+
+/** What was published about a node. */
 interface Said {
+  uuid?: Uuid
+  /** Since when it has this uuid. */
+  uuidAt?: number
   info?: string
-  isOnline?: boolean
+  status?: 'offline' | 'online' | 'kept' | 'asleep'
   readonly values: Map<string, BridgedValue>
 }
 
-/** Publishes each change, and corrects what the broker keeps from earlier connections. */
-export function exportState(session: Session): Session['repeat'] {
-  const {
-    lyre,
-    nodes,
-    scope,
-    settings: { site },
-  } = session
-  const saidOf = new Map<string, Said>()
-  const sayStatus = (node: string, isHere: boolean) =>
-    session.retain(topicOf({ kind: 'status', site, node }), encodeStatus(isHere))
-  const clear = (node: string, key: string) =>
-    session.retain(topicOf({ kind: 'value', site, node, key }), VALUE_GONE, EMPTY)
+/** A node that was published as offline, or one of its values that was deleted. */
+interface Departure {
+  readonly node: string
+  readonly key?: string
+  readonly at: number
+}
 
-  const update = (node: string) => {
-    const now = nodes.get(node)
-    const said: Said = saidOf.get(node) ?? { values: new Map() }
-    if (now === undefined) saidOf.delete(node)
-    else {
-      saidOf.set(node, said)
-      const { uuid, groups, methods } = now
-      const info = JSON.stringify([uuid, groups, methods])
-      if (info !== said.info) {
-        session.retain(topicOf({ kind: 'info', site, node }), encodeJson({ uuid, groups, methods }))
-      }
-      said.info = info
+/** What a bridge has published. It outlives connections: a broker may forget it, while its subscribers remember. */
+export class Published {
+  readonly nodes = new Map<string, Said>()
+  /** By name. */
+  readonly goneNodes = new RecentMap<string, Departure>(DEPARTURES_MAX)
+  /** By topic. */
+  readonly goneValues = new RecentMap<string, Departure>(DEPARTURES_MAX)
+}
+
+/** Publishes all state, and then each change, for one session. */
+export class StateExport {
+  readonly #session: Session
+  readonly #published: Published
+
+  constructor(session: Session, published: Published) {
+    const { scope, nodes } = session
+    const prune = scope.alarm(() => {
+      prune.within(PRUNE_MS)
+      this.#prune()
+    })
+    this.#session = session
+    this.#published = published
+    prune.within(PRUNE_MS)
+    this.repeat()
+    scope.own(nodes.watch((node) => this.#update(node)))
+  }
+
+  /** See Session.repeat(). */
+  repeat(node?: string): void {
+    if (node === undefined) this.repeatParts(PARTS)
+    else this.#repeat([node], PARTS)
+  }
+
+  /** Publishes again what these parts of the digest cover. */
+  repeatParts(parts: readonly number[]): void {
+    const { nodes, goneNodes } = this.#published
+    this.#repeat([...this.#session.nodes.names(), ...nodes.keys(), ...goneNodes.keys()], parts)
+  }
+
+  /** Publishes `offline` for a node that the broker has as online, unless this bridge knows it. */
+  dismissNode(node: string): void {
+    if (!this.#published.nodes.has(node)) this.#sayGone(node)
+  }
+
+  /** Deletes a value that the broker has, unless this bridge has published it. @returns whether it is deleted. */
+  dismissValue(node: string, key: string): boolean {
+    if (this.#published.nodes.get(node)?.values.has(key)) return false
+    this.#delete(node, key)
+    return true
+  }
+
+  /** Somebody has deleted the status of a node, so it must not come back. */
+  handleForgotten(node: string): void {
+    this.#published.goneNodes.delete(node)
+  }
+
+  #repeat(names: readonly string[], parts: readonly number[]): void {
+    const { goneNodes, goneValues } = this.#published
+    const hasRoster = parts.includes(ROSTER)
+    const nodes = new Set(names)
+    for (const { node, key, at } of [...goneValues.values()]) {
+      if (nodes.has(node) && parts.includes(partOf(node))) this.#delete(node, key as string, at)
     }
-    const isHere = now?.isOnline ?? false
-    if (isHere !== said.isOnline) sayStatus(node, isHere)
-    said.isOnline = isHere
-    for (const key of said.values.keys()) {
-      if (now?.values.has(key)) continue
+    for (const node of nodes) {
+      const gone = goneNodes.get(node)
+      if (gone !== undefined && hasRoster) this.#sayGone(node, gone.at)
+      this.#update(node, { hasRoster, hasValues: parts.includes(partOf(node)) })
+    }
+    this.#session.hurry()
+  }
+
+  /** @param again what is published also if it has not changed. */
+  #update(node: string, again = { hasRoster: false, hasValues: false }): void {
+    const { nodes, goneNodes } = this.#published
+    const now = this.#session.nodes.get(node)
+    const said: Said = nodes.get(node) ?? { values: new Map() }
+    if (this.#session.signal.aborted) return
+    if (now === undefined) {
+      if (nodes.delete(node)) this.#sayGone(node)
+      for (const key of said.values.keys()) this.#delete(node, key)
+      said.values.clear()
+      return
+    }
+    nodes.set(node, said)
+    goneNodes.delete(node)
+    this.#updatePresence(now, said, again.hasRoster)
+    this.#updateValues(now, said, again.hasValues)
+  }
+
+  #updatePresence(now: ExportedNode, said: Said, isAgain: boolean): void {
+    const session = this.#session
+    const { clock } = session.lyre
+    const { name: node, uuid, groups, methods, goneMs } = now
+    const { site } = session.settings
+    const info = JSON.stringify([uuid, groups, methods])
+    const status = statusOf(now)
+    if (uuid !== said.uuid && [...said.values.values()].some(({ keepMs }) => keepMs > 0)) {
+      said.uuidAt = clock.now()
+      session.scope.after(WAKING_MS, () => {
+        if (said.uuid === uuid) delete said.uuidAt
+        this.#update(node)
+      })
+    }
+    if (isAgain || info !== said.info) {
+      session.retain(topicOf({ kind: 'info', site, node }), encodeJson({ uuid, groups, methods }))
+    }
+    if (isAgain || status !== said.status) {
+      const isKept = status === 'kept' || status === 'asleep'
+      const body = isKept ? encodeKeptStatus(goneMs, clock.uptime()) : encodeStatus(now.isOnline)
+      session.retain(topicOf({ kind: 'status', site, node }), body)
+    }
+    if (info !== said.info || status !== said.status) session.hurry()
+    Object.assign(said, { uuid, info, status })
+  }
+
+  #updateValues({ name: node, values }: ExportedNode, said: Said, isAgain: boolean): void {
+    const session = this.#session
+    const { clock } = session.lyre
+    const isWaking = clock.now() < (said.uuidAt ?? -Infinity) + WAKING_MS && !isAgain
+    for (const [key, { keepMs }] of said.values) {
+      if (values.has(key) || (isWaking && keepMs > 0)) continue
       said.values.delete(key)
-      clear(node, key)
+      this.#delete(node, key)
     }
-    for (const [key, value] of now?.values ?? []) {
-      if (said.values.get(key) === value) continue
+    for (const [key, value] of values) {
+      if (!isAgain && said.values.get(key) === value) continue
+      const topic = topicOf({ kind: 'value', site: session.settings.site, node, key })
       said.values.set(key, value)
-      const body = encodeValue(value, lyre.clock.uptime())
-      const topic = topicOf({ kind: 'value', site, node, key })
-      if (!session.retain(topic, body)) session.retain(topic, EMPTY)
+      this.#published.goneValues.delete(topic)
+      if (key === PROBLEMS_KEY) void this.#sayProblems(topic, said, value)
+      else session.retain(topic, encodeValue(value, clock.uptime()))
     }
   }
 
-  const correct = (message: Message) => {
-    const topic = message.isStored ? parseTopic(message.topic) : undefined
-    if (topic?.kind === 'status' && !saidOf.has(topic.node) && isOnline(message)) {
-      sayStatus(topic.node, false)
-    } else if (topic?.kind === 'value' && !saidOf.get(topic.node)?.values.has(topic.key)) {
-      clear(topic.node, topic.key)
-    }
+  /** Problems are most needed when they are many, so they are cut to fit. */
+  async #sayProblems(topic: string, said: Said, problems: BridgedValue): Promise<void> {
+    const session = this.#session
+    const encode = (value: unknown) =>
+      encodeValue({ ...problems, value }, session.lyre.clock.uptime())
+    const body = encode(problems.value)
+    await session.measure(topic, body)
+    if (said.values.get(PROBLEMS_KEY) !== problems) return
+    const isFitting = body.payload.length <= session.payloadBytesMax(topic, body)
+    session.retain(topic, isFitting ? body : encode(shortProblems(problems.value)))
   }
 
-  session.subscribe(topicOf({ kind: 'status', site, node: ANY }), { retained: true }, correct)
-  session.subscribe(
-    topicOf({ kind: 'value', site, node: ANY, key: ANY }),
-    { retained: true },
-    correct,
-  )
-  for (const name of nodes.names()) update(name)
-  scope.own(nodes.watch(update))
-  return (node) => {
-    for (const name of node === undefined ? nodes.names() : [node]) {
-      saidOf.delete(name)
-      update(name)
-    }
+  #sayGone(node: string, at = this.#session.lyre.clock.now()): void {
+    const session = this.#session
+    const topic = topicOf({ kind: 'status', site: session.settings.site, node })
+    this.#published.goneNodes.set(node, { node, at })
+    session.retain(topic, encodeStatus(false))
+    session.hurry()
   }
+
+  #delete(node: string, key: string, at = this.#session.lyre.clock.now()): void {
+    const topic = topicOf({ kind: 'value', site: this.#session.settings.site, node, key })
+    this.#published.goneValues.set(topic, { node, key, at })
+    this.#session.retain(topic, VALUE_GONE, EMPTY)
+  }
+
+  #prune(): void {
+    const { nodes, goneNodes, goneValues } = this.#published
+    const now = this.#session.lyre.clock.now()
+    for (const departures of [goneNodes, goneValues]) {
+      for (const [id, { at }] of departures) if (now >= at + DEPARTURE_MS) departures.delete(id)
+    }
+    this.#session.ledger.prune((node) => nodes.has(node))
+  }
+}
+
+function statusOf({ isOnline, isHere, values }: ExportedNode): NonNullable<Said['status']> {
+  if (!isOnline) return 'offline'
+  if (!isHere) return 'asleep'
+  return [...values.values()].some(({ keepMs }) => keepMs > 0) ? 'kept' : 'online'
 }

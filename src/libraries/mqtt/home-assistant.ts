@@ -122,7 +122,7 @@ class Device {
     const isRepeated = this.#isRepeated
     this.#isRepeated = false
     for (let isUnfinished = true; isUnfinished && !session.signal.aborted; ) {
-      const plan = this.#plan(announced, isRepeated)
+      const plan = await this.#plan(announced, isRepeated)
       announced = plan.announced
       isUnfinished = plan.isUnfinished
       if (plan.messages.size > 0) await this.#send(plan)
@@ -135,16 +135,21 @@ class Device {
     if (!this.#alarm.isSet) this.#forget?.()
   }
 
-  #plan(former: Announced, isRepeated: boolean): DiscoveryPlan {
+  async #plan(former: Announced, isRepeated: boolean): Promise<DiscoveryPlan> {
     const session = this.#session
+    const longestTopic = this.#topicOf(ENTITIES_MAX)
+    const bytesMax = session.payloadBytesMax(longestTopic, MIGRATE)
     const plan = planDiscovery(this.#node, former, {
       now: session.lyre.clock.now(),
       prefix: session.settings.discoveryPrefix,
-      bytesMax: session.payloadBytesMax(this.#topicOf(ENTITIES_MAX), MIGRATE),
+      bytesMax,
       isHere: this.#isHere,
       wasHere: this.#wasHere,
       isRepeated,
     })
+    for (const body of [...plan.messages.values()].flat()) await session.measure(longestTopic, body)
+    if (session.payloadBytesMax(longestTopic, MIGRATE) < bytesMax)
+      return this.#plan(former, isRepeated)
     this.#alarm.by(plan.dueAt)
     for (const problem of plan.problems) session.warn('mqtt-skipped', problem)
     return plan

@@ -3,45 +3,72 @@
 
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
-import { type Body, PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
-import type { NodeClock, Progress } from '../kit.ts'
+import { Ledger } from '../../../protocol/mqtt/digest.ts'
+import { type Body, EMPTY, PAYLOAD_BYTES_MAX, VALUE_GONE } from '../../../protocol/mqtt/payloads.ts'
+import { parseTopic } from '../../../protocol/mqtt/topics.ts'
 import { BATCHED_BYTES_MAX, Batch } from './batch.ts'
-import { asBuffer, type BrokerLimits, type Client } from './client.ts'
+import { asBuffer, propertiesOf } from './client.ts'
+import { Confirmations, type Outcome, type Wire } from './confirmations.ts'
 import type { Reports } from './reports.ts'
+import type { SizeLimit } from './size-limit.ts'
 
 /** A burst may wait. A lasting backlog may not: on a slow uplink, the keepalive behind it would come too late. */
 const BACKLOG = { bytesMin: 65_536, bytesMax: 8_388_608, msMax: 3_000 }
-const UNCONFIRMED_MAX = 64
+/** What a message takes beside its payload while it is held, about. */
+const HELD_OVERHEAD_BYTES = 256
 const TRIED_TOPICS_MAX = 4_096
+/** How many messages of deliver() wait at most. */
+const DELIVERIES_MAX = 1_024
+/** How often state is sent if the broker does not confirm it. */
+const ATTEMPTS_MAX = 3
+
+/** The messages of one topic that wait for room. */
+interface Waiting {
+  readonly topic: string
+  readonly bodies: Body[]
+  /** Set for a message that is not retained. */
+  readonly done?: (outcome: Outcome) => void
+  readonly attempt?: number
+}
+
+/** The messages of publish() while a size is tried. They wait together, so that they keep their order. */
+interface Held {
+  readonly messages: [topic: string, body: Body][]
+  bytes: number
+}
 
 /** The outgoing half of a connection. */
 export class Outbox {
-  readonly #client: Client
+  /** The state of the site as it was written. */
+  readonly ledger = new Ledger()
+  readonly #wire: Wire
   readonly #reports: Reports
-  readonly #clock: NodeClock
-  readonly #publications: Progress
-  readonly #packetBytesMax: number
-  /** State by topic, and between it the callbacks of afterState(). */
-  readonly #waiting = new Map<string | (() => void), Body[]>()
+  readonly #size: SizeLimit
+  readonly #confirmations: Confirmations
+  /** State by topic, and between it the messages of deliver() and the callbacks of afterState(). */
+  readonly #waiting = new Map<string | object, Waiting | (() => void)>()
+  /** The latest state of each topic, until it is confirmed. */
+  readonly #unconfirmed = new Map<string, Body>()
   /** With their UTF-8. */
   readonly #triedTopics = new RecentMap<string, Uint8Array>(TRIED_TOPICS_MAX)
   /** Undefined if the client has no socket. */
   readonly #batch: Batch | undefined
-  /** How many more messages of QoS 1 the broker takes now. mqtt.js does not keep to that limit. */
-  #room: number
+  #held: Held | undefined
+  /** Set while the first message that waits has a size that is tried. */
+  #measuring: Promise<void> | undefined
+  #deliveryCount = 0
   #backlogAt: number | undefined
   #isClosed = false
 
-  constructor(client: Client, limits: BrokerLimits, reports: Reports, clock: NodeClock) {
-    const { stream } = client
+  constructor(wire: Wire, size: SizeLimit, reports: Reports) {
+    const { stream } = wire.client
     this.#batch =
-      stream?.write && new Batch(clock, (bytes) => this.#isClosed || stream.write?.(bytes))
-    this.#client = client
+      stream?.write &&
+      new Batch(wire.scope.lyre.clock, (bytes) => this.#isClosed || stream.write?.(bytes))
+    this.#wire = wire
     this.#reports = reports
-    this.#publications = reports.publications()
-    this.#clock = clock
-    this.#packetBytesMax = limits.maximumPacketSize ?? Number.POSITIVE_INFINITY
-    this.#room = Math.min(limits.receiveMaximum ?? UNCONFIRMED_MAX, UNCONFIRMED_MAX)
+    this.#size = size
+    this.#confirmations = new Confirmations(wire)
   }
 
   /** See Connection.publish(). */
@@ -59,99 +86,183 @@ export class Outbox {
       )
       return false
     }
-    const tried = this.#triedTopics.get(topic)
     const { payload, properties } = body
-    if (tried === undefined && this.#room > 0) {
-      // Only QoS 1 tells of a refusal. A clean session never repeats a message.
-      this.#triedTopics.set(topic, utf8(topic))
-      this.#sendConfirmed(topic, body, false)
+    const held = this.#held ?? this.#holdFor(topic, body)
+    if (held !== undefined) {
+      // A view would keep all that was read with it in memory.
+      held.messages.push([topic, { payload: new Uint8Array(payload), properties }])
+      held.bytes += payload.length + HELD_OVERHEAD_BYTES
       return true
     }
-    if (this.#batch && tried && !properties && tried.length + payload.length <= BATCHED_BYTES_MAX) {
+    const tried = this.#triedTopics.get(topic)
+    if (tried === undefined && this.#confirmations.hasRoom) {
+      // Only QoS 1 tells of a refusal. A clean session never repeats a message.
+      this.#triedTopics.set(topic, utf8(topic))
+      this.#sendConfirmed(topic, body, false, (outcome) => this.#warnOfRefusal(topic, outcome))
+    } else if (
+      this.#batch &&
+      tried &&
+      !properties &&
+      tried.length + payload.length <= BATCHED_BYTES_MAX
+    ) {
       this.#batch.add(tried, payload)
-    } else {
-      this.#batch?.flush()
-      this.#client.publish(topic, asBuffer(payload), { qos: 0, ...propertiesOf(body) })
-    }
-    this.#reports.out.passed++
+      this.#reports.out.passed++
+    } else this.#sendUnconfirmed(topic, body, false)
     return true
+  }
+
+  /** See Connection.deliver(). */
+  deliver(topic: string, body: Body): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (this.#isClosed) throw errorOf(topic, 'closed')
+      if (this.#deliveryCount >= DELIVERIES_MAX) throw new Error('the broker reads too slowly')
+      const done = (outcome: Outcome) => {
+        this.#deliveryCount--
+        if (outcome === 'confirmed') resolve()
+        else reject(errorOf(topic, outcome))
+      }
+      this.#deliveryCount++
+      this.#waiting.set(done, { topic, bodies: [body], done })
+      this.#sendWaiting()
+    })
   }
 
   /** See Connection.retain(). */
   retain(topic: string, bodies: readonly Body[]): boolean {
     if (this.#isClosed) return true
-    if (!bodies.every((body) => this.#fits(topic, body))) return false
-    this.#waiting.set(topic, [...bodies])
+    const isFitting = bodies.every((body) => this.#fits(topic, body))
+    const sent = isFitting ? [...bodies] : substituteFor(topic)
+    if (sent.length > 0) this.#waiting.set(topic, { topic, bodies: sent })
     this.#sendWaiting()
-    return true
+    return isFitting
   }
 
-  /** See Connection.payloadBytesMax(). */
-  payloadBytesMax(topic: string, { properties }: Body): number {
-    // The header is only estimated. A packet above the broker's limit would end the connection.
-    const headerBytes = 16 + 3 * topic.length + (properties ? JSON.stringify(properties).length : 0)
-    return Math.min(PAYLOAD_BYTES_MAX, this.#packetBytesMax - headerBytes)
+  /** Retains a small message before all state that waits. */
+  retainNow(topic: string, body: Body): void {
+    if (this.#isClosed) return
+    this.#waiting.delete(topic)
+    this.#unconfirmed.delete(topic)
+    if (!this.#confirmations.hasRoom) this.#sendUnconfirmed(topic, body, true)
+    else this.#sendConfirmed(topic, body, true, (outcome) => this.#warnOfRefusal(topic, outcome))
   }
 
   /** Calls back when the state that waits now is written. */
   afterState(callback: () => void): void {
-    this.#waiting.set(callback, [])
+    this.#waiting.set(callback, callback)
     this.#sendWaiting()
   }
 
   /** Forgets what waits. */
   close(): void {
     this.#isClosed = true
+    for (const waiting of this.#waiting.values()) {
+      if (typeof waiting === 'object') waiting.done?.('closed')
+    }
     this.#waiting.clear()
-    this.#publications.close()
+  }
+
+  /** Holds all messages back if the broker may not take this one, until that is known. */
+  #holdFor(topic: string, body: Body): Held | undefined {
+    if (this.#size.isKnown(topic, body)) return undefined
+    const held: Held = { messages: [], bytes: 0 }
+    this.#held = held
+    void this.#size.measure(topic, body).then(() => {
+      this.#held = undefined
+      for (const [topic, body] of held.messages) this.publish(topic, body)
+    })
+    return held
+  }
+
+  #waitsForSize(topic: string, body: Body): boolean {
+    if (this.#size.isKnown(topic, body)) return false
+    this.#measuring ??= this.#size.measure(topic, body).then(() => {
+      this.#measuring = undefined
+      this.#sendWaiting()
+    })
+    return true
   }
 
   #isBehind(): boolean {
-    const unsentBytes = this.#client.stream?.writableLength ?? 0
+    if (this.#held !== undefined) return this.#held.bytes > BACKLOG.bytesMax
+    const unsentBytes = this.#wire.client.stream?.writableLength ?? 0
     if (unsentBytes <= BACKLOG.bytesMin) {
       this.#backlogAt = undefined
       return false
     }
-    const now = this.#clock.now()
+    const now = this.#wire.scope.lyre.clock.now()
     this.#backlogAt ??= now
     return unsentBytes > BACKLOG.bytesMax || now - this.#backlogAt > BACKLOG.msMax
   }
 
   #sendWaiting(): void {
-    for (const [key, bodies] of this.#waiting) {
-      if (typeof key === 'string') {
-        while (bodies.length > 0 && this.#room > 0)
-          this.#sendConfirmed(key, bodies.shift() as Body, true)
-        if (bodies.length > 0) return
-      }
+    for (const [key, waiting] of this.#waiting) {
+      if (typeof waiting === 'object' && !this.#sendAll(waiting)) return
       this.#waiting.delete(key)
-      if (typeof key === 'string') continue
+      if (typeof waiting === 'object') continue
       this.#batch?.flush()
-      key()
+      waiting()
     }
   }
 
-  #sendConfirmed(topic: string, body: Body, retain: boolean): void {
-    this.#batch?.flush()
-    this.#room--
-    this.#publications.begin()
-    const options = { qos: 1, retain, ...propertiesOf(body) }
-    this.#client.publish(topic, asBuffer(body.payload), options, (error) => {
-      this.#reports.out[error ? 'dropped' : 'passed']++
-      if (this.#isClosed) return
-      this.#publications.end()
-      if (error && error.message !== 'Connection closed') {
-        const text = `the broker refuses messages to ${topic} (${error.message}): check its access rules and limits`
-        this.#reports.warn('mqtt-refused', text, topic)
+  /** @returns false if some have to wait. */
+  #sendAll({ topic, bodies, done, attempt = 1 }: Waiting): boolean {
+    for (let body = bodies[0]; body !== undefined; body = bodies[0]) {
+      if (!this.#confirmations.hasRoom || this.#waitsForSize(topic, body)) return false
+      bodies.shift()
+      if (!this.#fits(topic, body)) {
+        done?.(new Error('it is too large'))
+        // A topic can be so long that even the substitute does not fit.
+        const isSubstituted = !done && body !== VALUE_GONE && body !== EMPTY
+        bodies.splice(0, Infinity, ...(isSubstituted ? substituteFor(topic) : []))
+      } else if (done) this.#sendConfirmed(topic, body, false, done)
+      else this.#sendState(topic, body, attempt)
+    }
+    return true
+  }
+
+  #sendState(topic: string, body: Body, attempt: number): void {
+    this.ledger.handleRetained(topic, body)
+    this.#unconfirmed.set(topic, body)
+    this.#sendConfirmed(topic, body, true, (outcome) => {
+      this.#warnOfRefusal(topic, outcome)
+      if (this.#unconfirmed.get(topic) !== body) return
+      this.#unconfirmed.delete(topic)
+      if (outcome instanceof Error) this.ledger.handleRetained(topic, EMPTY)
+      if (outcome !== 'unconfirmed' || this.#waiting.has(topic)) return
+      if (attempt < ATTEMPTS_MAX) {
+        this.#waiting.set(topic, { topic, bodies: [body], attempt: attempt + 1 })
+      } else {
+        const text = `the broker has not confirmed a message to ${topic}: check its load and its limits`
+        this.#reports.warn('mqtt-dropped', text, 'unconfirmed')
       }
-      this.#room++
-      this.#sendWaiting()
     })
+  }
+
+  #sendConfirmed(topic: string, body: Body, retain: boolean, done: (outcome: Outcome) => void) {
+    this.#batch?.flush()
+    this.#confirmations.send(topic, body, retain, (outcome) => {
+      this.#reports.out[outcome === 'closed' || outcome instanceof Error ? 'dropped' : 'passed']++
+      done(outcome)
+      if (!this.#isClosed) this.#sendWaiting()
+    })
+  }
+
+  #sendUnconfirmed(topic: string, body: Body, retain: boolean): void {
+    this.#batch?.flush()
+    const options = { qos: 0, retain, ...propertiesOf(body) }
+    this.#wire.client.publish(topic, asBuffer(body.payload), options)
+    this.#reports.out.passed++
+  }
+
+  #warnOfRefusal(topic: string, outcome: Outcome): void {
+    if (!(outcome instanceof Error) || this.#isClosed) return
+    const text = `the broker refuses messages to ${topic} (${outcome.message}): check its access rules and limits`
+    this.#reports.warn('mqtt-refused', text, topic)
   }
 
   #fits(topic: string, body: Body): boolean {
     const { length } = body.payload
-    const limit = this.payloadBytesMax(topic, body)
+    const limit = this.#size.payloadBytesMax(topic, body)
     if (length <= limit) return true
     const whose = limit < PAYLOAD_BYTES_MAX ? 'the broker' : 'a bridge'
     this.#reports.out.dropped++
@@ -161,12 +272,15 @@ export class Outbox {
   }
 }
 
-function propertiesOf({ properties }: Body): { readonly properties?: object } {
-  if (properties === undefined) return {}
-  const { correlationData } = properties
-  return {
-    properties: correlationData
-      ? { ...properties, correlationData: asBuffer(correlationData) }
-      : properties,
+/** What the broker gets in place of state that is too large. An earlier value would pass for the present one. */
+function substituteFor(topic: string): Body[] {
+  return parseTopic(topic)?.kind === 'value' ? [VALUE_GONE, EMPTY] : []
+}
+
+function errorOf(topic: string, outcome: Exclude<Outcome, 'confirmed'>): Error {
+  if (outcome instanceof Error) {
+    return new Error(`the broker refuses the message to ${topic} (${outcome.message})`)
   }
+  const cause = outcome === 'closed' ? 'the connection has ended' : 'it is overloaded'
+  return new Error(`the broker has not confirmed the message to ${topic}, because ${cause}`)
 }

@@ -1,6 +1,7 @@
 // What the parts of a bridge get: one connection to the broker, and the nodes that the site exports. Each part is started for
 // each session and ends with its scope, so nothing waits while the bridge is disconnected.
 
+import type { Ledger } from '../../../protocol/mqtt/digest.ts'
 import type { Body, BridgedValue, NodeInfo } from '../../../protocol/mqtt/payloads.ts'
 import type { Lyre, Scope, WarningCode } from '../kit.ts'
 import type { Crossing } from './options.ts'
@@ -14,8 +15,25 @@ export interface Message extends Body {
 
 /** The options of a subscription. */
 export interface SubscribeOptions {
-  /** True for state: stored messages come first. False for commands: a message with the retain flag is dropped with a warning. */
+  /** True for state, as in follow(). False for commands: a message with the retain flag is dropped with a warning. */
   readonly retained: boolean
+}
+
+/** What a read has found. `incomplete`: nothing new, but the broker may have dropped packets meanwhile. */
+export type Repair = 'repaired' | 'unchanged' | 'incomplete'
+
+/** The retained state of one filter. */
+export interface Following {
+  /** Resolves when the stored messages have arrived. */
+  readonly ready: Promise<unknown>
+  readonly isReady: boolean
+  /** The sum of the hashes of its retained messages. */
+  readonly sum: number
+  /** Set it while you find out by yourself when to call repair(). Otherwise that happens after each burst of messages. */
+  isCompared: boolean
+  /** Reads the stored messages again. The handler gets those that it has missed, and an empty one for each that is deleted. */
+  repair(): Promise<Repair>
+  close(): void
 }
 
 /** The codes of the warnings of a bridge. */
@@ -27,6 +45,8 @@ export interface ExportedNode extends NodeInfo {
   readonly isOnline: boolean
   /** False if the node is gone, and only its values with `keepMs` are left. */
   readonly isHere: boolean
+  /** For how long it has been gone. */
+  readonly goneMs?: number | undefined
   /** Its listed values by key. */
   readonly values: ReadonlyMap<string, BridgedValue>
   /** With the option `homeAssistant`, its values below `homeassistant/`, by the rest of their keys. */
@@ -46,14 +66,18 @@ export interface Connection {
   readonly signal: AbortSignal
   /** Sends a shout, a call or an answer, at most once. @returns false if it was dropped and counted. */
   publish(topic: string, body: Body): boolean
+  /** The same, but it waits for the confirmation. @throws Error that says why, if the broker refuses it or does not confirm it. */
+  deliver(topic: string, body: Body): Promise<void>
   /**
    * Sends state, which the broker keeps; EMPTY deletes it. Several bodies are sent in their order. While the broker is slow, a later
    * call for the topic replaces them.
-   * @returns false, after a warning, if one is too large. Then none is sent, and the broker keeps what it has.
+   * @returns false, after a warning, if one is too large. Then none is sent. The broker keeps what it has, unless that is a value.
    */
   retain(topic: string, ...bodies: readonly Body[]): boolean
   /** The largest payload that the broker takes in place of that of `body`. */
   payloadBytesMax(topic: string, body: Body): number
+  /** Resolves when payloadBytesMax() and retain() know whether the broker takes this message. Not all brokers announce their limit. */
+  measure(topic: string, body: Body): Promise<void>
   /**
    * Subscribes until the connection ends. The handler never gets what this connection has published. If it throws a WireError or a
    * UsageError, the message is counted as refused, and a warning names its topic and the cause.
@@ -64,6 +88,12 @@ export interface Connection {
     options: SubscribeOptions,
     handler: (message: Message) => void,
   ): () => void
+  /** Subscribes to state. Stored messages come first, and later those that the broker has dropped. */
+  follow(filter: string, handler: (message: Message) => void): Following
+  /** Subscribes to the messages that other clients retain from now on. */
+  watch(filter: string, handler: (message: Message) => void): void
+  /** What this connection has retained about the nodes of the site. */
+  readonly ledger: Ledger
   /** Resolves when the broker has all earlier state and has sent the stored messages of all subscriptions, or at the end. */
   settled(): Promise<void>
 }
@@ -77,6 +107,8 @@ export interface Session extends Connection {
   readonly nodes: ExportedNodes
   /** Publishes the status, the info and the values of a node again, or those of all nodes, also of those that have gone. */
   repeat(node?: string): void
+  /** Lets linked sites compare their state soon, and not only with the next `online`. */
+  hurry(): void
   /** Emits a warning. It is left out if the same `subject` (default: the text) had one in the last ten minutes, or in a flood. */
   warn(code: MqttWarning, text: string, subject?: string): void
 }

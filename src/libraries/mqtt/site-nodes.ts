@@ -13,12 +13,13 @@ import {
 } from '../../../protocol/mqtt/mqtt.ts'
 import type { BridgedValue, NodeInfo } from '../../../protocol/mqtt/payloads.ts'
 import { PROBLEM_HINTS, PROBLEMS_KEY, valueOfProblems } from '../../../protocol/mqtt/problems.ts'
+import type { Sleeper } from '../../../protocol/mqtt/sleepers.ts'
 import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { NodeStatus } from '../../../protocol/status/status.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import { type Server, watchServers } from '../calls/index.ts'
-import type { Lyre, Scope, ValueEvent } from '../kit.ts'
+import { type Lyre, Scope, type ValueEvent } from '../kit.ts'
 import type { Crossing } from './options.ts'
 import type { Reports } from './reports.ts'
 import type { ExportedNode, ExportedNodes } from './session.ts'
@@ -32,6 +33,10 @@ interface Member {
   methods: NodeInfo['methods']
   /** Undefined until it has told them. */
   problems?: BridgedValue
+  /** When it has exited. */
+  goneAt?: number
+  /** Set if it was adopted: ends the timers of its values. */
+  release?: () => void
 }
 
 /** Follows the peers of the node by which a bridge listens. */
@@ -53,6 +58,10 @@ export class SiteNodes implements ExportedNodes {
     this.#settings = settings
     this.#reports = reports
     listener.on('enter', ({ peer }) => this.#handleEnter(peer))
+    listener.on('exit', ({ peer }) => {
+      const member = this.#byUuid.get(peer.uuid)
+      if (member !== undefined) member.goneAt = listener.clock.now()
+    })
     for (const type of ['join', 'leave', 'silent', 'heard', 'exit'] as const) {
       listener.on(type, ({ peer }: { readonly peer: Peer }) =>
         this.#touch(this.#byUuid.get(peer.uuid)),
@@ -74,12 +83,14 @@ export class SiteNodes implements ExportedNodes {
   get(name: string): ExportedNode | undefined {
     const member = this.#ownerOf(name)
     if (member === undefined) return undefined
-    const { uuid, methods } = member
+    const { uuid, methods, goneAt } = member
     const peer = this.#listener.peer(uuid)
     const { values, hints } = withProblems(member, peer)
     const isOnline = isNodeOnline(this.#presenceOf(member), values.values())
     const groups = this.#settings.groups.filter((group) => peer?.groups.includes(group))
-    return { name, uuid, isOnline, isHere: peer !== undefined, groups, methods, values, hints }
+    const isHere = peer !== undefined
+    const goneMs = goneAt === undefined ? undefined : this.#listener.clock.now() - goneAt
+    return { name, uuid, isOnline, isHere, goneMs, groups, methods, values, hints }
   }
 
   watch(watcher: (name: string) => void): () => void {
@@ -87,11 +98,45 @@ export class SiteNodes implements ExportedNodes {
     return () => void this.#watchers.delete(watcher)
   }
 
+  /** Takes the values of a sleeping node that the listener has not got, until they end or the node is back. */
+  adopt({ uuid, name }: Pick<Peer, 'uuid' | 'name'>, { goneMs, values }: Sleeper): void {
+    const known = this.#byUuid.get(uuid)
+    const listed = [...values].filter(
+      ([key, { group, keepMs }]) => keepMs > goneMs && isListedValue(this.#settings, key, group),
+    )
+    if (listed.length === 0 || (known?.values.size ?? 0) > 0) return
+    if (known !== undefined) this.#remove(known)
+    const { lyre, signal } = this.#scope
+    const timers = Scope.overRestarts(lyre, signal)
+    const member: Member = {
+      ...{ uuid, name, values: new Map(), hints: new Map(), methods: {} },
+      goneAt: lyre.clock.now() - goneMs,
+      release: () => timers.close(),
+    }
+    for (const [key, { value }] of values) this.#handleHint(member, key, value)
+    for (const [key, value] of listed) {
+      member.values.set(key, this.#ageing(value))
+      timers.after(value.keepMs - goneMs, () => {
+        member.values.delete(key)
+        this.#touch(member)
+      })
+    }
+    this.#add(member)
+    this.#tell()
+  }
+
+  /** Warns of a peer whose values, shouts or methods are listed, but which has no name. */
+  skip(peer: Peer): void {
+    if (Object.hasOwn(peer.headers, BRIDGED_HEADER)) return
+    const text = `the node ${peer.name} has no name, so nothing of it crosses to MQTT: set its option name (--name)`
+    this.#reports.warn('mqtt-skipped', text)
+  }
+
   /** Whether the shouts of a peer cross. Watchers first learn of all changes, so that a node is announced before it shouts. */
   admitsShout(peer: Peer): boolean {
     if (this.#changed.size > 0) this.#tell()
     if (this.#byUuid.has(peer.uuid)) return this.#ownerOf(peer.name)?.uuid === peer.uuid
-    this.#skip(peer)
+    this.skip(peer)
     return false
   }
 
@@ -115,16 +160,22 @@ export class SiteNodes implements ExportedNodes {
     const member = {
       uuid,
       name,
-      values: known?.values ?? new Map(),
+      values: (known?.release ? undefined : known?.values) ?? new Map(),
       hints: known?.hints ?? new Map(),
       methods: {},
     }
-    const namesakes = this.#byName.get(name) ?? []
-    this.#byUuid.set(uuid, member)
-    this.#byName.set(name, [...namesakes, member])
     this.#touch(known)
+    this.#add(member)
+    if (this.#byName.get(name)?.length !== 1) this.#checkLater(name)
+  }
+
+  /** The new member replaces adopted ones with its name. */
+  #add(member: Member): void {
+    const { uuid, name } = member
+    for (const other of this.#byName.get(name) ?? []) if (other.release) this.#remove(other)
+    this.#byUuid.set(uuid, member)
+    this.#byName.set(name, [...(this.#byName.get(name) ?? []), member])
     this.#touch(member)
-    if (namesakes.length > 0) this.#checkLater(name)
   }
 
   /** By then, a node that has lost power no longer counts as entered. */
@@ -145,26 +196,31 @@ export class SiteNodes implements ExportedNodes {
     const member = this.#byUuid.get(peer.uuid)
     const isListed = value !== undefined && isListedValue(this.#settings, key, group)
     if (member === undefined) {
-      if (isListed) this.#skip(peer)
+      if (isListed) this.skip(peer)
       return
     }
+    if (isListed) member.values.set(key, this.#ageing({ value, group, keepMs, ageMs }))
+    else member.values.delete(key)
+    this.#handleHint(member, key, value)
+    this.#touch(member)
+  }
+
+  #handleHint({ hints }: Member, key: string, value: unknown): void {
+    if (!this.#settings.homeAssistant || !key.startsWith(HINT_PREFIX)) return
+    if (value === undefined) hints.delete(key.slice(HINT_PREFIX.length))
+    else hints.set(key.slice(HINT_PREFIX.length), value)
+  }
+
+  /** A copy whose age goes on. */
+  #ageing({ ageMs, ...rest }: BridgedValue): BridgedValue {
     const { clock } = this.#listener
     const setAt = clock.now() - ageMs
-    const said = {
-      value,
-      group,
-      keepMs,
+    return {
+      ...rest,
       get ageMs() {
         return clock.now() - setAt
       },
     }
-    if (isListed) member.values.set(key, said)
-    else member.values.delete(key)
-    if (this.#settings.homeAssistant && key.startsWith(HINT_PREFIX)) {
-      if (value === undefined) member.hints.delete(key.slice(HINT_PREFIX.length))
-      else member.hints.set(key.slice(HINT_PREFIX.length), value)
-    }
-    this.#touch(member)
   }
 
   #handleProblems(
@@ -190,14 +246,8 @@ export class SiteNodes implements ExportedNodes {
     }
     for (const { peer, services, methods } of servers) {
       const listed = isUnnamed(peer) ? listedMethods(this.#settings.calls, services, methods) : {}
-      if (Object.keys(listed).length > 0) this.#skip(peer)
+      if (Object.keys(listed).length > 0) this.skip(peer)
     }
-  }
-
-  #skip(peer: Peer): void {
-    if (Object.hasOwn(peer.headers, BRIDGED_HEADER)) return
-    const text = `the node ${peer.name} has no name, so nothing of it crosses to MQTT: set its option name (--name)`
-    this.#reports.warn('mqtt-skipped', text)
   }
 
   #touch(member: Member | undefined): void {
@@ -220,20 +270,21 @@ export class SiteNodes implements ExportedNodes {
 
   #remove(member: Member): void {
     const rest = this.#byName.get(member.name)?.filter((other) => other !== member) ?? []
+    member.release?.()
     this.#byUuid.delete(member.uuid)
     if (rest.length > 0) this.#byName.set(member.name, rest)
     else this.#byName.delete(member.name)
   }
 }
 
-/** Adds the problems of a node that is here, unless it only visits: it has neither a state folder nor a listed value. */
+/** Adds the problems of a node that is here, unless it only visits: it has no state folder, no listed value and no hint. */
 function withProblems(
   member: Member,
   peer: Peer | undefined,
 ): Pick<ExportedNode, 'values' | 'hints'> {
   const { values, hints, problems } = member
   if (peer === undefined || problems === undefined) return member
-  if (values.size === 0 && !Object.hasOwn(peer.headers, ID_HEADER)) return member
+  if (values.size + hints.size === 0 && !Object.hasOwn(peer.headers, ID_HEADER)) return member
   return {
     values: new Map(values).set(PROBLEMS_KEY, problems),
     hints: new Map([...PROBLEM_HINTS, ...hints]),

@@ -7,31 +7,49 @@ import { matches } from '../../../protocol/mqtt/topics.ts'
 import { UsageError } from '../kit.ts'
 import type { BrokerLimits, Client, Packet } from './client.ts'
 import type { Reports } from './reports.ts'
-import type { Message, SubscribeOptions } from './session.ts'
+import type { Message } from './session.ts'
 
-/** No Local, and QoS 0, because brokers limit how many stored messages wait for a confirmation. */
-const STATE = { qos: 0, nl: true, rap: false, rh: 0 }
-/** Stored messages stay with the broker, and new ones keep their retain flag. */
-const COMMANDS = { qos: 0, nl: true, rap: true, rh: 2 }
-const ID_MAX = 268_435_455
+/** Both have No Local. They have QoS 0, because a broker drops messages of QoS 1 too, and then waits for their confirmations. */
+const MODES = {
+  /** Stored messages come first, and only they have the retain flag. */
+  stored: { qos: 0, nl: true, rap: false, rh: 0 },
+  /** Stored messages stay with the broker, and new ones keep their retain flag. */
+  live: { qos: 0, nl: true, rap: true, rh: 2 },
+}
+const ID_MAX = 134_217_727
 
-type Handler = (message: Message) => void
+/** @param isRetained whether the broker keeps the message; undefined if that is not known. */
+export type Handler = (message: Message, isRetained: boolean | undefined) => void
 
-interface Subscription extends SubscribeOptions {
+/** One use of a filter. */
+export interface Subscription {
+  /** Subscribes at the broker, or changes the mode. Calls back when the broker has answered, or at once after close(). */
+  request(mode: keyof typeof MODES, done?: () => void): void
+  close(): void
+}
+
+interface Filter {
   readonly id: number
-  readonly filter: string
+  readonly text: string
   readonly handlers: Set<Handler>
+  /** Undefined until it is requested. */
+  mode?: keyof typeof MODES
 }
 
 /** The incoming half of a connection. */
 export class Subscriptions {
   /** How many stored messages have arrived. */
   storedCount = 0
+  /** The bytes of their topics and payloads. */
+  storedBytes = 0
+  /** The same for all messages. */
+  bytes = 0
+  /** If filters overlap, a broker may send a copy for each. Identifiers tell the copies apart, and the modes of a filter. */
+  readonly #hasIds: boolean
   readonly #client: Client
   readonly #reports: Reports
-  /** If filters overlap, a broker may send a copy for each. Identifiers tell the copies apart. */
-  readonly #hasIds: boolean
-  readonly #byId = new Map<number, Subscription>()
+  readonly #byId = new Map<number, Filter>()
+  readonly #byText = new Map<string, Filter>()
   #lastId = 0
   #isClosed = false
 
@@ -42,26 +60,40 @@ export class Subscriptions {
     client.on('message', (topic, payload, packet) => this.#receive(topic, payload, packet))
   }
 
-  /** See Connection.subscribe(). The first subscription to a filter decides its options. */
-  add(filter: string, { retained }: SubscribeOptions, handler: Handler): () => void {
-    if (this.#isClosed) return () => {}
+  /** The bytes of the messages that were not stored. */
+  get liveBytes(): number {
+    return this.bytes - this.storedBytes
+  }
+
+  /** The handler gets the messages of the filter from the first request() on. */
+  open(text: string, handler: Handler): Subscription {
     this.#lastId = (this.#lastId % ID_MAX) + 1
-    const known = [...this.#byId.values()].find((other) => other.filter === filter)
-    const subscription = known ?? { id: this.#lastId, filter, retained, handlers: new Set() }
-    const { id, handlers } = subscription
-    this.#byId.set(id, subscription)
+    const filter = this.#byText.get(text) ?? { id: this.#lastId, text, handlers: new Set() }
+    const { id, handlers } = filter
+    this.#byId.set(id, filter)
+    this.#byText.set(text, filter)
     handlers.add(handler)
-    const properties = this.#hasIds && { properties: { subscriptionIdentifier: id } }
-    const options = { ...(subscription.retained ? STATE : COMMANDS), ...properties }
-    this.#client.subscribe(filter, options, (error) => {
-      if (!error || this.#isClosed || error.message === 'Connection closed') return
-      const text = `the broker refuses a subscription to ${filter} (${error.message}): check its access rules`
-      this.#reports.warn('mqtt-refused', text, filter)
-    })
-    return () => {
-      if (!handlers.delete(handler) || handlers.size > 0 || this.#isClosed) return
-      this.#byId.delete(id)
-      this.#client.unsubscribe(filter, {}, () => {})
+    return {
+      request: (mode, done) =>
+        handlers.has(handler) ? this.#request(filter, mode, done) : done?.(),
+      close: () => {
+        if (!handlers.delete(handler) || handlers.size > 0 || this.#isClosed) return
+        this.#byId.delete(id)
+        this.#byText.delete(text)
+        if (filter.mode !== undefined) this.#client.unsubscribe(text, {}, () => {})
+      },
+    }
+  }
+
+  /** Calls a handler. If it throws a WireError or a UsageError, the message is counted as dropped, with a warning. */
+  deliver(handler: Handler, message: Message, isRetained: boolean | undefined): void {
+    if (this.#isClosed) return
+    try {
+      handler(message, isRetained)
+      this.#reports.in.passed++
+    } catch (error) {
+      if (!(error instanceof WireError || error instanceof UsageError)) throw error
+      this.#drop(message.topic, error.message, 'content')
     }
   }
 
@@ -69,46 +101,57 @@ export class Subscriptions {
   close(): void {
     this.#isClosed = true
     this.#byId.clear()
+    this.#byText.clear()
   }
 
-  #receive(topic: string, payload: Uint8Array, { retain, properties }: Packet): void {
-    const message = { topic, payload, properties, isStored: retain }
-    if (retain) this.storedCount++
-    const ids = properties?.subscriptionIdentifier
-    if (typeof ids === 'number') this.#deliver(this.#byId.get(ids), message)
-    else {
-      for (const subscription of [...this.#byId.values()]) {
-        const isMeant = ids?.includes(subscription.id) ?? matches(subscription.filter, topic)
-        if (isMeant) this.#deliver(subscription, message)
-      }
+  #request(filter: Filter, mode: keyof typeof MODES, done?: () => void): void {
+    if (this.#isClosed) return
+    const { id, text } = filter
+    const subscriptionIdentifier = 2 * id + Number(mode === 'live')
+    const properties = this.#hasIds && { properties: { subscriptionIdentifier } }
+    filter.mode = mode
+    this.#client.subscribe(text, { ...MODES[mode], ...properties }, (error) => {
+      if (this.#isClosed || error?.message === 'Connection closed') return
+      done?.()
+      if (!error) return
+      const warning = `the broker refuses a subscription to ${text} (${error.message}): check its access rules`
+      this.#reports.warn('mqtt-refused', warning, text)
+    })
+  }
+
+  #receive(topic: string, payload: Uint8Array, packet: Packet): void {
+    const ids = packet.properties?.subscriptionIdentifier
+    this.bytes += topic.length + payload.length
+    if (typeof ids === 'number') this.#handle(ids, topic, payload, packet)
+    else for (const id of ids ?? this.#idsOf(topic)) this.#handle(id, topic, payload, packet)
+  }
+
+  #idsOf(topic: string): number[] {
+    return [...this.#byId.values()]
+      .filter(({ text, mode }) => mode !== undefined && matches(text, topic))
+      .map(({ id, mode }) => 2 * id + Number(mode === 'live'))
+  }
+
+  #handle(id: number, topic: string, payload: Uint8Array, { retain, properties }: Packet): void {
+    const isLive = id % 2 === 1
+    const isStored = retain && !isLive
+    if (isStored) {
+      this.storedCount++
+      this.storedBytes += topic.length + payload.length
     }
-  }
-
-  #deliver(subscription: Subscription | undefined, message: Message): void {
-    if (subscription === undefined) return
-    const { topic, payload, isStored } = message
-    if (isStored && !subscription.retained) {
-      // An empty one is how a client deletes a retained command.
-      if (payload.length > 0)
-        this.#drop(topic, 'it is retained, so it may be old; publish it without the retain flag')
-    } else if (payload.length > PAYLOAD_BYTES_MAX) {
-      this.#drop(
-        topic,
-        `it is too large: it has ${payload.length} bytes, and a bridge takes ${PAYLOAD_BYTES_MAX}`,
-        'size',
-      )
-    } else {
-      try {
-        for (const handler of subscription.handlers) handler(message)
-        this.#reports.in.passed++
-      } catch (error) {
-        if (!(error instanceof WireError || error instanceof UsageError)) throw error
-        this.#drop(topic, error.message, 'content')
-      }
+    const handlers = this.#byId.get(id >> 1)?.handlers
+    if (handlers === undefined) return
+    if (payload.length > PAYLOAD_BYTES_MAX) {
+      const cause = `it is too large: it has ${payload.length} bytes, and a bridge takes ${PAYLOAD_BYTES_MAX}`
+      this.#drop(topic, cause, 'size')
+      return
     }
+    const message = { topic, payload, properties, isStored }
+    const isRetained = retain || (isLive ? false : undefined)
+    for (const handler of handlers) this.deliver(handler, message, isRetained)
   }
 
-  #drop(topic: string, cause: string, kind = cause): void {
+  #drop(topic: string, cause: string, kind: string): void {
     this.#reports.in.dropped++
     const text = `a message from ${topic.slice(0, 300)} is dropped, because ${cause}`
     this.#reports.warn('mqtt-dropped', text, `${kind} ${topic}`)

@@ -1,15 +1,17 @@
 // The time in which a bridge has the turn: it connects, runs a session, and connects again.
 // Spec: mqtt.md.
 
+import { encodeDigest } from '../../../protocol/mqtt/digest.ts'
 import {
   bridgeOf,
   encodeSiteOnline,
   encodeStatus,
   isOnline,
-  ONLINE_MS,
+  ONLINE_REPEAT_MS,
 } from '../../../protocol/mqtt/payloads.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
 import { onAbort, pause, Scope } from '../kit.ts'
+import { checkStored } from './broker-check.ts'
 import { evictionOf, type Failure } from './client.ts'
 import { type Context, type OpenConnection, openConnection, readStored } from './connection.ts'
 import type { Connection } from './session.ts'
@@ -22,11 +24,13 @@ const TAKEOVER_MS = 1_000
 const EVICTED_MS = 30_000
 /** How often an evicted bridge looks whether the other one is still there. */
 const LOOK_MS = 3_000
+/** By then, linked sites have read the values of a node that has entered. */
+const HURRY_MS = 2_000
 
 /** What a turn needs of its bridge. */
 export interface TurnHandlers {
-  /** Starts the parts of a session. Resolves when they have said what is true now. */
-  begin(scope: Scope, connection: Connection): Promise<void>
+  /** Starts the parts of a session. Resolves when they have said what is true now. @param hurry see Session.hurry(). */
+  begin(scope: Scope, connection: Connection, hurry: () => void): Promise<void>
   handleOnline(): void
   handleFailure(failure: Failure): void
   hasStandby(): boolean
@@ -80,27 +84,45 @@ function runSession(
     open.retain(status, encodeStatus(false))
     void open.close()
   }
-  const sayOnline = async () => {
-    await handlers.begin(scope, {
-      signal,
-      publish: (topic, body) => !signal.aborted && open.publish(topic, body),
-      retain: (topic, ...bodies) => signal.aborted || open.retain(topic, ...bodies),
-      payloadBytesMax: (topic, body) => open.payloadBytesMax(topic, body),
-      subscribe: (filter, options, handler) => open.subscribe(filter, options, handler),
-      settled: () => open.settled(),
-    })
+  const sayOnline = () => {
+    const digest = encodeDigest(open.ledger.digest())
+    open.retainNow(status, encodeSiteOnline(lyre.uuid, lyre.clock.uptime(), digest))
+    repetition.within(ONLINE_REPEAT_MS)
+  }
+  const repetition = scope.alarm(sayOnline)
+  const begin = async () => {
+    const hurry = () => repetition.isSet && repetition.within(HURRY_MS)
+    await handlers.begin(scope, until(signal, open), hurry)
     await open.settled()
-    for (let isFirst = true; !signal.aborted; isFirst = false) {
-      open.retain(status, encodeSiteOnline(lyre.uuid, lyre.clock.uptime()))
-      if (isFirst) await open.settled()
-      if (isFirst && !signal.aborted) handlers.handleOnline()
-      await pause(lyre.clock, ONLINE_MS / 3, signal)
-    }
+    if (signal.aborted) return
+    sayOnline()
+    await open.settled()
+    if (signal.aborted) return
+    handlers.handleOnline()
+    await checkStored(scope, open, broker)
   }
   scope.own(onAbort(turn, leave))
   if (turn.aborted) leave()
-  else if (!scope.isClosed) void sayOnline()
+  else if (!scope.isClosed) void begin()
   return open.ended
+}
+
+/** A connection that sends nothing after `signal` is aborted, so that `offline` is the last message of a session. */
+function until(signal: AbortSignal, open: OpenConnection): Connection {
+  const late = () => Promise.reject(new Error('the bridge has lost its connection to the broker'))
+  return {
+    signal,
+    ledger: open.ledger,
+    publish: (topic, body) => !signal.aborted && open.publish(topic, body),
+    deliver: (topic, body) => (signal.aborted ? late() : open.deliver(topic, body)),
+    retain: (topic, ...bodies) => signal.aborted || open.retain(topic, ...bodies),
+    payloadBytesMax: (topic, body) => open.payloadBytesMax(topic, body),
+    measure: (topic, body) => open.measure(topic, body),
+    subscribe: (filter, options, handler) => open.subscribe(filter, options, handler),
+    follow: (filter, handler) => open.follow(filter, handler),
+    watch: (filter, handler) => open.watch(filter, handler),
+    settled: () => open.settled(),
+  }
 }
 
 /** Some brokers, such as mosquitto 2.0.11, close the connection of an evicted client without a reason. */

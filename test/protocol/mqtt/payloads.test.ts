@@ -22,10 +22,10 @@ import {
 const body = (text, userProperties?) => ({ payload: utf8(text), properties: { userProperties } })
 
 t.test('the online of a site expires, and names its bridge (mqtt.md 2.2)', async (t) => {
-  const online = encodeSiteOnline('abc', 7.4)
+  const online = encodeSiteOnline('abc', 7.4, '1,2')
   t.same(online.properties, {
     messageExpiryInterval: 60,
-    userProperties: { bridge: 'abc', 'sent-at': '7' },
+    userProperties: { bridge: 'abc', 'sent-at': '7', digest: '1,2' },
   })
   t.equal(bridgeOf(online), 'abc')
   t.same([online, encodeStatus(false), EMPTY].map(isOnline), [true, false, false])

@@ -9,7 +9,12 @@ t.test('online lasts until its message expires, at most a minute (sites.md 1.1)'
   const leftOf = (messageExpiryInterval: number) =>
     decodeSiteStatus({ payload, properties: { messageExpiryInterval } })?.leftMs
   t.same([leftOf(15), leftOf(3_600)], [15_000, 60_000])
-  t.strictSame(decodeSiteStatus({ payload }), { leftMs: 60_000, time: undefined })
+  t.strictSame(decodeSiteStatus({ payload }), {
+    leftMs: 60_000,
+    time: undefined,
+    digest: undefined,
+    hasProperties: false,
+  })
   t.equal(decodeSiteStatus(encodeStatus(false)), undefined)
   t.equal(decodeSiteStatus(EMPTY), undefined)
 })
@@ -24,6 +29,7 @@ t.test('a roster keeps the info of a node that is offline, until it is forgotten
   roster.handleStatus('lamp', encodeStatus(true))
   roster.handleInfo('lamp', encodeJson(info))
   t.equal(roster.isOnline('lamp'), true)
+  t.ok(roster.infoHashOf('lamp') > 0 && roster.infoHashOf('other') === 0)
   t.throws(() => roster.handleInfo('lamp', encodeJson({})), /needs the fields/)
   roster.handleStatus('lamp', encodeStatus(false))
   t.same([roster.isOnline('lamp'), roster.infoOf('lamp')], [false, info])

@@ -1,16 +1,17 @@
-// One linked site: whether it is online, and which of its nodes appear here.
+// One linked site: which of its nodes appear here.
 // Spec: sites.md.
 
 import { decodeShout, type NodeInfo } from '../../../../protocol/mqtt/payloads.ts'
-import { decodeSiteStatus, SiteRoster, type SiteStatus } from '../../../../protocol/mqtt/sites.ts'
+import { SiteRoster } from '../../../../protocol/mqtt/sites.ts'
 import { ANY, parseTopic, topicOf } from '../../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
-import type { Alarm } from '../../kit.ts'
 import type { Message, Session } from '../session.ts'
+import { LinkStatus } from './link-status.ts'
 import type { Neighbours } from './neighbours.ts'
 import type { Proxies } from './proxies.ts'
 import type { RemoteCalls } from './remote-calls.ts'
 import { RemoteNode } from './remote-node.ts'
+import { SiteCheck } from './site-check.ts'
 
 /** What all linked sites of a session use. */
 export interface SharedBySites {
@@ -33,47 +34,37 @@ export class LinkedSite {
   readonly #local = new Set<string>()
   /** The nodes that may be local, each with the function that ends its timer. */
   readonly #doubtful = new Map<string, () => void>()
-  readonly #expiry: Alarm
-  #isOnline = false
-  /** From our uptime to that of the other bridge. */
-  #clockOffsetMs: number | undefined
+  readonly #status: LinkStatus
+  readonly #check: SiteCheck
 
   constructor(session: Session, site: string, shared: SharedBySites) {
     this.#session = session
     this.#site = site
     this.#shared = shared
-    this.#expiry = session.scope.alarm(() => this.#setStatus(undefined))
+    const follow = (kind: 'info' | 'status') =>
+      session.follow(topicOf({ kind, site, node: ANY }), (message) => this.#readNode(message))
+    this.#check = new SiteCheck(session, site, {
+      roster: this.#roster,
+      rosterFollowings: [follow('info'), follow('status')],
+      valuesOf: (node) => this.#present.get(node)?.values,
+    })
+    this.#status = new LinkStatus(session, site, {
+      handleChange: () => this.#reviewAll(),
+      handleDigest: (digest, isStored) => this.#check.compare(digest, isStored),
+    })
   }
 
   start(): void {
     const [session, site] = [this.#session, this.#site]
-    for (const kind of ['info', 'status'] as const) {
-      const filter = topicOf({ kind, site, node: ANY })
-      session.subscribe(filter, { retained: true }, (message) => this.#readNode(message))
-    }
-    session.subscribe(topicOf({ kind: 'site-status', site }), { retained: true }, (message) => {
-      this.#setStatus(decodeSiteStatus(message))
-    })
     for (const group of session.settings.groups) {
       const filter = topicOf({ kind: 'shout', site, node: ANY, group })
       session.subscribe(filter, { retained: false }, (message) => this.#readShout(message))
     }
     this.#shared.proxies.onRoom(() => this.#reviewAbsent())
     this.#shared.neighbours.onChange((peer) => this.#handlePeer(peer))
-    session.scope.own(() => this.#setStatus(undefined))
   }
 
-  /** `online` ends by itself, because a broker that has crashed sends no will (sites.md 1.1). */
-  #setStatus(status: SiteStatus | undefined): void {
-    this.#expiry.clear()
-    const isOnline = status !== undefined
-    if (isOnline) {
-      const { clock } = this.#session.lyre
-      this.#expiry.within(status.leftMs)
-      this.#clockOffsetMs = status.time === undefined ? undefined : status.time - clock.uptime()
-    }
-    if (isOnline === this.#isOnline) return
-    this.#isOnline = isOnline
+  #reviewAll(): void {
     for (const node of this.#roster.names()) this.#classify(node)
     for (const node of this.#roster.names()) this.#review(node)
   }
@@ -133,7 +124,7 @@ export class LinkedSite {
     const hasNeighbours = this.#local.size > 0
     this.#classify(node)
     const isLocal = this.#local.has(node)
-    const isWanted = this.#isOnline && this.#roster.isOnline(node) && !isLocal
+    const isWanted = this.#status.isOnline && this.#roster.isOnline(node) && !isLocal
     const info = isWanted ? this.#roster.infoOf(node) : undefined
     if (isLocal) this.#shared.proxies.discard(this.#nameOf(node))
     const remote = this.#present.get(node)
@@ -161,7 +152,14 @@ export class LinkedSite {
     const { proxies, calls } = this.#shared
     const proxy = proxies.create(this.#nameOf(node))
     if (proxy === undefined) return
-    const origin = { site: this.#site, node, uuid: info.uuid, time: () => this.#time() }
+    const status = this.#status
+    const origin = {
+      site: this.#site,
+      node,
+      uuid: info.uuid,
+      time: () => status.time(),
+      canAnswer: () => status.hasProperties,
+    }
     const remote = new RemoteNode(this.#session, proxy, calls, origin)
     this.#present.set(node, remote)
     remote.update(info)
@@ -173,11 +171,6 @@ export class LinkedSite {
     this.#present.delete(node)
     this.#shared.neighbours.handleGone(this.#nameOf(node), uuid)
     remote.leave()
-  }
-
-  #time(): number | undefined {
-    const offsetMs = this.#clockOffsetMs
-    return offsetMs === undefined ? undefined : this.#session.lyre.clock.uptime() + offsetMs
   }
 
   #nameOf(node: string): string {

@@ -4,9 +4,9 @@
 import type { Uuid } from '../../../../protocol/base/bytes.ts'
 import { decodeValue, type NodeInfo } from '../../../../protocol/mqtt/payloads.ts'
 import { ANY, parseTopic, topicOf } from '../../../../protocol/mqtt/topics.ts'
-import { callContext, defineService, type Serving, serve } from '../../calls/index.ts'
+import { CallError, callContext, defineService, type Serving, serve } from '../../calls/index.ts'
 import { UsageError } from '../../kit.ts'
-import type { Session } from '../session.ts'
+import type { Following, Session } from '../session.ts'
 import type { ProxyNode } from './proxy-node.ts'
 import type { RemoteCalls } from './remote-calls.ts'
 
@@ -17,15 +17,17 @@ export interface Origin {
   readonly uuid: Uuid
   /** The time on the clock of its bridge, if that is known. */
   time(): number | undefined
+  /** Whether the answer to a call can come back. */
+  canAnswer(): boolean
 }
 
 /** A node of a linked site while it appears here. */
 export class RemoteNode {
   readonly origin: Origin
   readonly proxy: ProxyNode
+  readonly values: Following
   readonly #session: Session
   readonly #calls: RemoteCalls
-  readonly #unsubscribe: () => void
   /** By the name at the other site. `methods` is their list as JSON. */
   readonly #services = new Map<string, { readonly methods: string; readonly serving: Serving }>()
 
@@ -36,7 +38,7 @@ export class RemoteNode {
     this.#session = session
     this.#calls = calls
     const filter = topicOf({ kind: 'value', site: origin.site, node: origin.node, key: ANY })
-    this.#unsubscribe = session.subscribe(filter, { retained: true }, (message) => {
+    this.values = session.follow(filter, (message) => {
       const topic = parseTopic(message.topic)
       if (topic?.kind !== 'value') return
       const time = message.isStored ? origin.time() : undefined
@@ -64,7 +66,7 @@ export class RemoteNode {
   }
 
   leave(): void {
-    this.#unsubscribe()
+    this.values.close()
     this.proxy.leave()
   }
 
@@ -74,6 +76,10 @@ export class RemoteNode {
     const { lyre } = this.proxy
     const handlerOf = (method: string) => {
       return (...args: unknown[]) => {
+        if (!this.origin.canAnswer()) {
+          const reason = `the call has not run, because the way to ${site} loses the properties of MQTT 5, so no answer could come back`
+          throw new CallError('unserved', reason)
+        }
         const topic = topicOf({ kind: 'call', site, node, service, method })
         return this.#calls.call(topic, args, callContext().signal)
       }

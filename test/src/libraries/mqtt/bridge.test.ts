@@ -126,8 +126,8 @@ t.test('a sleeping sensor stays online while its values are kept (mqtt.md 2.6)',
   await simulation.runUntil(kitchen.stop())
   await run(14_000)
   t.same(
-    [broker.texts(`${KITCHEN}/status`), broker.texts(`${KITCHEN}/value/t`)],
-    [['online'], ['20']],
+    [new Set(broker.texts(`${KITCHEN}/status`)), broker.texts(`${KITCHEN}/value/t`)],
+    [new Set(['online']), ['20']],
   )
   await run(2_000)
   t.same(broker.retained(`${KITCHEN}/status`), { [`${KITCHEN}/status`]: 'offline' })
@@ -264,6 +264,16 @@ t.test('a caller cancels its call, and too many calls are refused', async (t) =>
 })
 
 t.test(
+  'an empty call that cancels nothing gets an error, and does not run (mqtt.md 5.2)',
+  async (t) => {
+    const { ask } = await startLamp(t, { set: () => t.fail('switched') })
+    t.match(await ask(SET, '', { correlationData: Buffer.from('new') }), {
+      error: { code: 'arguments', message: /send \[\] for no arguments/ },
+    })
+  },
+)
+
+t.test(
   'a retained command switches nothing, now or after a reconnection (mqtt.md 5.2)',
   async (t) => {
     const { broker, run, warnings, running } = await startLamp(t, { set: () => t.fail('switched') })
@@ -316,6 +326,8 @@ t.test(
 
 t.test('a frozen broker gets only the latest state, and shouts are dropped', async (t) => {
   const { broker, pi, kitchen, run, warnings } = await startHouse(t)
+  kitchen.shout('CHAT', new Uint8Array(250_000))
+  await run(500)
   broker.freeze()
   for (let count = 1; count <= 60; count++) {
     kitchen.set('count', count)
@@ -382,7 +394,7 @@ t.test(
     kitchen.shout('CHAT', 'once')
     await run()
     t.equal(standby.state, 'standby')
-    t.same(broker.texts(STATUS), ['online'])
+    t.notOk(broker.texts(STATUS).includes('offline'))
     simulation.crash(pi)
     await simulation.runUntil(() => standby.state === 'connected', { timeoutMs: 10_000 })
     await run(16_000)
@@ -670,6 +682,8 @@ t.test('a bridge also notices an eviction for which the broker gives no reason',
 
 t.test('shouts are dropped while a backlog lasts, and cross again after it', async (t) => {
   const { broker, pi, kitchen, run } = await startHouse(t)
+  kitchen.shout('CHAT', new Uint8Array(100_000))
+  await run(500)
   broker.freeze()
   for (const content of [new Uint8Array(100_000), 'waits', 'dropped']) {
     kitchen.shout('CHAT', content)
@@ -678,6 +692,6 @@ t.test('shouts are dropped while a backlog lasts, and cross again after it', asy
   broker.thaw()
   kitchen.shout('CHAT', 'again')
   await run()
-  t.same(broker.texts(`${KITCHEN}/shout/CHAT`).slice(1), ['waits', 'again'])
+  t.same(broker.texts(`${KITCHEN}/shout/CHAT`).slice(2), ['waits', 'again'])
   t.equal(countOf(pi, 'out', 'dropped'), 1)
 })

@@ -1,5 +1,6 @@
 import t from 'tap'
 import { Outbox } from '../../../../src/libraries/mqtt/outbox.ts'
+import { SizeLimit } from '../../../../src/libraries/mqtt/size-limit.ts'
 
 function createOutbox() {
   const [sent, deferred] = [[], []]
@@ -7,11 +8,12 @@ function createOutbox() {
     publish: (_, payload) => sent.push(`client ${payload.length}`),
     stream: { writableLength: 0, write: (bytes) => sent.push(bytes.toString('hex')) },
   }
+  const clock = { now: () => 0, defer: (act) => deferred.push(act) }
+  const scope = { lyre: { clock }, own() {}, alarm: () => ({ by() {} }) }
   const outbox = new Outbox(
-    client,
-    {},
-    { out: { passed: 0 }, publications: () => ({ begin() {}, end() {}, close() {} }) },
-    { defer: (act) => deferred.push(act) },
+    { scope, client, limits: {}, progress: { begin() {} } },
+    new SizeLimit({}),
+    { out: { passed: 0 } },
   )
   const publish = (length) => outbox.publish('a/b', { payload: new Uint8Array(length).fill(0x78) })
   const endTurn = () => {

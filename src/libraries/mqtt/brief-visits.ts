@@ -1,0 +1,44 @@
+// Sensors that wake, set a value with `keepMs`, and stop as soon as they have one peer. That peer is the node of the bridge,
+// because the listener dials only the nodes that its parent has met.
+// Spec: mqtt.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { HINT_PREFIX, isUnnamed } from '../../../protocol/mqtt/mqtt.ts'
+import { BRIDGED_HEADER } from '../../../protocol/mqtt/topics.ts'
+import type { ValueChange } from '../../../protocol/values/peer-values.ts'
+import { type Scope, wantUnseen } from '../kit.ts'
+import type { SiteNodes } from './site-nodes.ts'
+
+/** By then, the listener has got all that the sensor has sent to it. */
+const SETTLE_MS = 200
+const WISHES_MAX = 8
+
+/** Passes on the kept values that only the node of the bridge has got, when their sensor has exited. */
+export function catchBriefVisits(scope: Scope, wishes: readonly string[], nodes: SiteNodes): void {
+  const { lyre } = scope
+  const visits = new Map<Uuid, Map<string, ValueChange & { readonly at: number }>>()
+  const handleChange = (change: ValueChange) => {
+    const { peer, key, value, keepMs } = change
+    if (lyre.peer(peer.uuid) === undefined) return
+    if (value === undefined || (keepMs === 0 && !key.startsWith(HINT_PREFIX))) {
+      visits.get(peer.uuid)?.delete(key)
+      return
+    }
+    const changes = visits.get(peer.uuid) ?? new Map()
+    visits.set(peer.uuid, changes.set(key, { ...change, at: lyre.clock.now() }))
+  }
+  // The wishes of a node are limited, and the program and other libraries need theirs.
+  scope.own(wantUnseen(lyre, wishes.length > WISHES_MAX ? ['*'] : wishes, handleChange))
+  scope.on(lyre, 'exit', ({ peer }) => {
+    const changes = [...(visits.get(peer.uuid)?.values() ?? [])]
+    visits.delete(peer.uuid)
+    if (changes.length === 0 || Object.hasOwn(peer.headers, BRIDGED_HEADER)) return
+    scope.after(SETTLE_MS, () => {
+      const values = changes.map(({ key, value, group, keepMs, ageMs, at }) => {
+        return [key, { value, group, keepMs, ageMs: ageMs + lyre.clock.now() - at }] as const
+      })
+      if (isUnnamed(peer)) nodes.skip(peer)
+      else nodes.adopt(peer, { goneMs: SETTLE_MS, values: new Map(values) })
+    })
+  })
+}

@@ -1,0 +1,36 @@
+// Finds out whether a broker sends the messages that it keeps. It grants the subscription also if it will not.
+
+import { ROOT, topicOf } from '../../../protocol/mqtt/topics.ts'
+import { pause, type Scope } from '../kit.ts'
+import type { Broker } from './options.ts'
+import type { Connection } from './session.ts'
+
+/** Some brokers store a message a moment after they have confirmed it. */
+const STORE_MS = 2_000
+
+/** Raises a problem until `scope` closes, if the `online` of this bridge does not come back. */
+export async function checkStored(
+  scope: Scope,
+  connection: Connection,
+  { site, url }: Broker,
+): Promise<void> {
+  const status = topicOf({ kind: 'site-status', site })
+  const isMissing = async (filter: string) => {
+    let isFound = false
+    const following = connection.follow(filter, ({ topic }) => {
+      isFound ||= topic === status
+    })
+    const repair = await following.repair()
+    following.close()
+    return !isFound && repair !== 'incomplete' && !scope.isClosed
+  }
+  await pause(scope.lyre.clock, STORE_MS, scope.signal)
+  if (scope.isClosed || !(await isMissing(status.replace(/[^/]+$/, '+')))) return
+  const cause = (await isMissing(status))
+    ? `sends no retained messages of this site: let this user read and write all below ${ROOT}/ and the name of the site`
+    : 'sends no retained messages for wildcards, as RabbitMQ does not'
+  const effect =
+    'So devices appear only when they publish, and nodes that left while no bridge ran stay online'
+  const text = `the broker at ${url} ${cause}. ${effect}`
+  scope.raise('mqtt-broker', text, { subject: site, topic: site, severity: 'warning' })
+}

@@ -1,0 +1,93 @@
+// The messages of QoS 1 that a broker has yet to confirm. A confirmation that it drops must not keep its place for ever.
+
+import type { Body } from '../../../protocol/mqtt/payloads.ts'
+import { type Alarm, type Progress, pause, type Scope } from '../kit.ts'
+import { asBuffer, type BrokerLimits, type Client, propertiesOf } from './client.ts'
+import type { RoundTrips } from './round-trips.ts'
+
+const UNCONFIRMED_MAX = 64
+/** A confirmation counts as dropped if it is still missing this long after the answer to a later request. */
+const PATIENCE_MS = 1_000
+
+/** `unconfirmed`: the broker has probably got the message. An Error: it has refused it. */
+export type Outcome = 'confirmed' | 'unconfirmed' | 'closed' | Error
+
+interface Pending {
+  readonly sentAt: number
+  readonly done: (outcome: Outcome) => void
+  messageId?: number | undefined
+}
+
+/** What the confirmations need of their connection. */
+export interface Wire {
+  readonly scope: Scope
+  readonly client: Client
+  readonly limits: BrokerLimits
+  readonly roundTrips: RoundTrips
+  /** Shows a broker that answers nothing. */
+  readonly progress: Progress
+}
+
+/** The unconfirmed messages of one connection. */
+export class Confirmations {
+  readonly #wire: Wire
+  readonly #countMax: number
+  readonly #pending = new Set<Pending>()
+  readonly #look: Alarm
+  #isLooking = false
+
+  constructor(wire: Wire) {
+    this.#wire = wire
+    this.#countMax = Math.min(wire.limits.receiveMaximum ?? UNCONFIRMED_MAX, UNCONFIRMED_MAX)
+    this.#look = wire.scope.alarm(() => void this.#findDropped())
+    wire.scope.own(() => {
+      for (const pending of this.#pending) this.#end(pending, 'closed')
+    })
+  }
+
+  /** Whether the broker takes another message of QoS 1 now. mqtt.js does not keep to that limit. */
+  get hasRoom(): boolean {
+    return this.#pending.size < this.#countMax
+  }
+
+  /** Publishes with QoS 1, and calls back once. */
+  send(topic: string, body: Body, retain: boolean, done: (outcome: Outcome) => void): void {
+    const { scope, client, progress } = this.#wire
+    const pending: Pending = { sentAt: scope.lyre.clock.now(), done }
+    this.#pending.add(pending)
+    progress.begin()
+    this.#look.by(pending.sentAt + PATIENCE_MS)
+    const options = { qos: 1, retain, ...propertiesOf(body) }
+    client.publish(topic, asBuffer(body.payload), options, (error) => {
+      if (error?.message !== 'Connection closed') this.#end(pending, error ?? 'confirmed')
+    })
+    pending.messageId = client.getLastMessageId?.()
+  }
+
+  #end(pending: Pending, outcome: Outcome): void {
+    if (!this.#pending.delete(pending)) return
+    this.#wire.progress.end()
+    if (this.#pending.size === 0) this.#look.clear()
+    pending.done(outcome)
+  }
+
+  async #findDropped(): Promise<void> {
+    const { scope, client, roundTrips } = this.#wire
+    const { clock } = scope.lyre
+    if (this.#isLooking) return
+    const earlier = [...this.#pending]
+    if (earlier.some(({ sentAt }) => clock.now() >= sentAt + PATIENCE_MS)) {
+      this.#isLooking = true
+      await roundTrips.make()
+      await pause(clock, PATIENCE_MS, scope.signal)
+      this.#isLooking = false
+      for (const pending of earlier.filter((pending) => this.#pending.has(pending))) {
+        this.#end(pending, 'unconfirmed')
+        // mqtt.js would keep the payload.
+        if (pending.messageId !== undefined) client.removeOutgoingMessage?.(pending.messageId)
+      }
+    }
+    const [oldest] = this.#pending
+    if (oldest !== undefined) this.#look.set(oldest.sentAt + PATIENCE_MS)
+  }
+}

@@ -1,0 +1,130 @@
+// Follows retained state, and repairs it: a mirror reads the stored messages again, and passes on what it had missed.
+// Spec: mqtt.md.
+
+import { NO_BYTES } from '../../../protocol/base/bytes.ts'
+import { hashOfMessage } from '../../../protocol/mqtt/digest.ts'
+import { ROOT } from '../../../protocol/mqtt/topics.ts'
+import type { Reader } from './reader.ts'
+import type { Following, Message, Repair } from './session.ts'
+import type { Subscription, Subscriptions } from './subscriptions.ts'
+
+/** What each remembered topic takes beside its characters, about. */
+const TOPIC_BYTES = 80
+
+/** What the mirrors of one connection share. */
+export interface MirrorPlace {
+  readonly subscriptions: Subscriptions
+  readonly reader: Reader
+  /** The memory that is left for remembered topics. Further ones are passed on, but not repaired. */
+  freeBytes: number
+  /** A read has ended while the broker dropped packets. */
+  handleIncomplete(filter: string): void
+  handleClose(mirror: Mirror): void
+}
+
+/** The retained messages of one filter. */
+export class Mirror implements Following {
+  readonly ready: Promise<unknown>
+  isCompared = false
+  isReady = false
+  sum = 0
+  readonly #place: MirrorPlace
+  readonly #filter: string
+  readonly #handler: (message: Message) => void
+  readonly #subscription: Subscription
+  /** Lyre retains all its state. Other clients may publish with and without the flag, also on one topic. */
+  readonly #isAllRetained: boolean
+  /** What the handler last got of each retained topic. */
+  readonly #hashes = new Map<string, number>()
+  /** During a read: the topics that have not come again. */
+  #unseen: Set<string> | undefined
+  #reading: Promise<Repair> | undefined
+  #hasChanged = false
+  #isClosed = false
+
+  constructor(place: MirrorPlace, filter: string, handler: (message: Message) => void) {
+    this.#place = place
+    this.#filter = filter
+    this.#handler = handler
+    this.#isAllRetained = filter.startsWith(`${ROOT}/`)
+    this.#subscription = place.subscriptions.open(filter, (message, isRetained) =>
+      this.#handle(message, isRetained),
+    )
+    this.ready = this.repair()
+  }
+
+  repair(): Promise<Repair> {
+    this.#reading ??= this.#read().finally(() => {
+      this.#reading = undefined
+      this.isReady = true
+    })
+    return this.#reading
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#subscription.close()
+    for (const topic of this.#hashes.keys()) this.#remember(topic, undefined)
+    this.#place.handleClose(this)
+  }
+
+  #handle(message: Message, isRetained: boolean | undefined): void {
+    const { topic, payload, isStored } = message
+    this.#unseen?.delete(topic)
+    // During a read, new messages lack their flag.
+    if (isRetained ?? (this.#isAllRetained || this.#hashes.has(topic))) {
+      const hash = payload.length === 0 ? undefined : hashOfMessage(topic, message)
+      if (isStored && hash === this.#hashes.get(topic)) return
+      this.#hasChanged ||= isStored
+      this.#remember(topic, hash)
+    }
+    this.#handler(message)
+  }
+
+  #remember(topic: string, hash: number | undefined): void {
+    const former = this.#hashes.get(topic)
+    const addedCount = Number(hash !== undefined) - Number(former !== undefined)
+    const bytes = addedCount * (TOPIC_BYTES + topic.length)
+    if (bytes > this.#place.freeBytes) return
+    this.#place.freeBytes -= bytes
+    this.sum = (this.sum - (former ?? 0) + (hash ?? 0)) >>> 0
+    if (hash === undefined) this.#hashes.delete(topic)
+    else this.#hashes.set(topic, hash)
+  }
+
+  async #read(): Promise<Repair> {
+    const { reader } = this.#place
+    const unseen = new Set(this.#hashes.keys())
+    this.#unseen = unseen
+    this.#hasChanged = false
+    const reading = await reader.read(this.#subscription)
+    let isClean = reading === 'whole'
+    if (!this.#isAllRetained) this.#subscription.request('live')
+    if (isClean && !this.#isClosed) {
+      const results = await Promise.all([...unseen].map((topic) => this.#readAlone(topic, unseen)))
+      isClean = results.every(Boolean)
+    }
+    this.#unseen = undefined
+    if (reading === 'dropped' && !this.#isClosed) this.#place.handleIncomplete(this.#filter)
+    if (this.#hasChanged) return 'repaired'
+    return isClean ? 'unchanged' : 'incomplete'
+  }
+
+  /** A topic that has not come may be deleted, or the broker has left it out. Only a read of that one topic tells. */
+  async #readAlone(topic: string, unseen: ReadonlySet<string>): Promise<boolean> {
+    const { reader, subscriptions } = this.#place
+    const handle = (message: Message) => {
+      if (message.isStored && !this.#isClosed) this.#handle(message, true)
+    }
+    if (topic !== this.#filter) {
+      const subscription = subscriptions.open(topic, handle)
+      const reading = await reader.read(subscription, { isProof: true })
+      subscription.close()
+      if (reading !== 'whole') return !unseen.has(topic)
+    }
+    if (unseen.has(topic)) {
+      subscriptions.deliver(handle, { topic, payload: NO_BYTES, isStored: true }, true)
+    }
+    return true
+  }
+}

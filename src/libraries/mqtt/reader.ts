@@ -1,0 +1,100 @@
+// Asks for the stored messages of a few filters at a time. A broker sends all messages of a filter at once, and drops those that
+// do not fit into its queue.
+
+import type { Scope } from '../kit.ts'
+import type { RoundTrips } from './round-trips.ts'
+import type { Subscription, Subscriptions } from './subscriptions.ts'
+
+/** A batch aims at as many messages as one node can have values. */
+const BATCH_MESSAGES = 256
+const BATCH_FILTERS_MAX = 32
+const ATTEMPTS_MAX = 3
+
+/** The queue of a broker begins to fill only when the buffers of the socket are full, and those hold more than this. */
+export const BURST_BYTES = 16_384
+
+/** `crowded`: so much came meanwhile that the broker may have dropped something. `dropped`: it has dropped an answer. */
+export type Reading = 'whole' | 'crowded' | 'dropped'
+
+interface Job {
+  readonly subscription: Subscription
+  readonly isProof: boolean
+  readonly resolve: (reading: Reading) => void
+  attemptCount: number
+  isAnswered: boolean
+}
+
+/** The reads of one connection. */
+export class Reader {
+  readonly #scope: Scope
+  readonly #subscriptions: Subscriptions
+  readonly #roundTrips: RoundTrips
+  readonly #jobs: Job[] = []
+  #batchSize = 4
+  #isRunning = false
+
+  constructor(scope: Scope, subscriptions: Subscriptions, roundTrips: RoundTrips) {
+    this.#scope = scope
+    this.#subscriptions = subscriptions
+    this.#roundTrips = roundTrips
+  }
+
+  /**
+   * Resolves when the stored messages of a subscription have arrived, or at the end of the connection.
+   * @param options `isProof`: it has to show that a topic is missing, so the stored messages of other filters also make it `crowded`.
+   * @returns how the last attempt went.
+   */
+  read(subscription: Subscription, { isProof = false } = {}): Promise<Reading> {
+    return new Promise((resolve) => {
+      this.#jobs.push({ subscription, isProof, resolve, attemptCount: 0, isAnswered: false })
+      if (!this.#isRunning) void this.#run()
+    })
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#scope
+    const subscriptions = this.#subscriptions
+    this.#isRunning = true
+    // The reads of one turn make one batch.
+    await undefined
+    while (this.#jobs.length > 0 && !signal.aborted) {
+      const batch = this.#jobs.splice(0, this.#batchSize)
+      const { storedCount, liveBytes, bytes } = subscriptions
+      const isClean = await this.#request(batch)
+      const perFilter = (subscriptions.storedCount - storedCount) / batch.length
+      const size = Math.min(BATCH_MESSAGES / perFilter, 2 * this.#batchSize, BATCH_FILTERS_MAX)
+      this.#batchSize = Math.max(1, Math.floor(size))
+      for (const job of batch) {
+        const isShared = job.isProof && batch.length > 1
+        const crowd = isShared ? subscriptions.bytes - bytes : subscriptions.liveBytes - liveBytes
+        const unlessDropped = crowd < BURST_BYTES ? 'whole' : 'crowded'
+        const reading = isClean && job.isAnswered ? unlessDropped : 'dropped'
+        if (reading === 'dropped' || (isShared && reading === 'crowded')) this.#batchSize = 1
+        if (reading === 'whole' || ++job.attemptCount === ATTEMPTS_MAX) job.resolve(reading)
+        else this.#jobs.push(job)
+      }
+    }
+    for (const { resolve } of this.#jobs.splice(0)) resolve('crowded')
+    this.#isRunning = false
+  }
+
+  async #request(batch: readonly Job[]): Promise<boolean> {
+    const subscriptions = this.#subscriptions
+    let count = subscriptions.storedCount
+    for (const job of batch) {
+      job.isAnswered = false
+      job.subscription.request('stored', () => {
+        job.isAnswered = true
+      })
+    }
+    let isClean = await this.#roundTrips.make()
+    // MQTT has no mark for the last stored message, and some brokers send them beside their answers.
+    while (count !== subscriptions.storedCount) {
+      count = subscriptions.storedCount
+      isClean = (await this.#roundTrips.make()) && isClean
+    }
+    // mqtt.js reports the answer to a subscription a moment after that to a later request.
+    await new Promise<void>((resolve) => this.#scope.lyre.clock.defer(resolve))
+    return isClean
+  }
+}

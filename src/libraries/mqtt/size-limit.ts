@@ -1,0 +1,105 @@
+// How large a message the broker takes. Many brokers do not announce their limit, and end the connection of a client that exceeds
+// it. So a size that is new is first tried on a connection of its own.
+
+import { type Body, PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
+import type { BrokerLimits } from './client.ts'
+
+/** Payloads up to this size are sent without a trial. */
+const SMALL_BYTES = 256
+/** The first trial covers most messages. */
+const FIRST_TRIAL_BYTES = 4_096
+const PADDING_BYTES = 256
+
+/** Sends trial messages. */
+export interface Trials {
+  /** The topic of the messages. */
+  readonly topic: string
+  /** @returns false if the broker has ended the connection for it. */
+  send(body: Body): Promise<boolean>
+  close(): void
+}
+
+/** The limit for one connection. */
+export class SizeLimit {
+  readonly #openTrials: (() => Trials) | undefined
+  #packetBytesMax: number
+  #payloadBytesMax = PAYLOAD_BYTES_MAX
+  /** Whether the two limits are all that there is to know. */
+  #isMeasured: boolean
+  /** The largest packet that the broker has taken. */
+  #takenBytes = 0
+  #measuring: Promise<void> | undefined
+
+  /** @param openTrials without it, the limit is what the broker has announced. */
+  constructor(limits: BrokerLimits, openTrials?: () => Trials) {
+    this.#openTrials = openTrials
+    this.#packetBytesMax = limits.maximumPacketSize ?? Infinity
+    this.#isMeasured = openTrials === undefined
+  }
+
+  /** See Connection.payloadBytesMax(). */
+  payloadBytesMax(topic: string, body: Body): number {
+    return Math.min(this.#payloadBytesMax, this.#packetBytesMax - headerBytesOf(topic, body))
+  }
+
+  /** Whether payloadBytesMax() is right about this message. */
+  isKnown(topic: string, body: Body): boolean {
+    const { length } = body.payload
+    if (this.#isMeasured || length <= SMALL_BYTES) return true
+    if (length + headerBytesOf(topic, body) <= this.#takenBytes) return true
+    return length > this.payloadBytesMax(topic, body)
+  }
+
+  /** Resolves when isKnown() is true for this message. */
+  async measure(topic: string, body: Body): Promise<void> {
+    while (!this.isKnown(topic, body)) {
+      const bytes = body.payload.length + headerBytesOf(topic, body)
+      this.#measuring ??= this.#tryUpTo(Math.max(FIRST_TRIAL_BYTES, 2 * bytes)).finally(() => {
+        this.#measuring = undefined
+      })
+      await this.#measuring
+    }
+  }
+
+  async #tryUpTo(wantedBytes: number): Promise<void> {
+    const trials = (this.#openTrials as () => Trials)()
+    const headerBytes = headerBytesOf(trials.topic, {})
+    const bytesMax = Math.min(PAYLOAD_BYTES_MAX, this.#packetBytesMax - headerBytes)
+    const bytes = Math.max(1, Math.min(wantedBytes, bytesMax))
+    const taken = await largestTaken(trials, bytes)
+    this.#takenBytes = taken
+    this.#isMeasured = taken < bytes || bytes >= bytesMax
+    if (taken < bytes) {
+      const userProperties = { padding: ' '.repeat(PADDING_BYTES) }
+      const padded = { ...trialOf(taken), properties: { userProperties } }
+      if (await trials.send(padded)) this.#payloadBytesMax = taken
+      else this.#packetBytesMax = taken + trials.topic.length
+    }
+    trials.close()
+  }
+}
+
+async function largestTaken(trials: Trials, bytes: number): Promise<number> {
+  let taken = Math.min(SMALL_BYTES, bytes)
+  for (;;) {
+    if (await trials.send(trialOf(bytes))) return bytes
+    for (let refused = bytes; refused - taken > 1; ) {
+      const middle = (taken + refused) >> 1
+      if (await trials.send(trialOf(middle))) taken = middle
+      else refused = middle
+    }
+    // A connection can also end by chance.
+    if (taken >= bytes || !(await trials.send(trialOf(taken + 1)))) return taken
+    taken++
+  }
+}
+
+/** It is JSON, for the sake of subscribers that get all topics. */
+function trialOf(bytes: number): Body {
+  return { payload: new Uint8Array(bytes).fill(0x20).fill(0x30, 0, 1) }
+}
+
+/** An estimate that is never too low. */
+function headerBytesOf(topic: string, { properties }: Partial<Body>): number {
+  return 16 + 3 * topic.length + (properties ? JSON.stringify(properties).length : 0)
+}

@@ -1,0 +1,165 @@
+// Keeps what the broker stores about this site true: it corrects what earlier bridges have left and what other clients retain,
+// and publishes again what a linked site asks for.
+// Spec: mqtt.md.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { WireError } from '../../../protocol/base/errors.ts'
+import { decodeResend, partOf, ROSTER } from '../../../protocol/mqtt/digest.ts'
+import { type Body, decodeInfo, EMPTY, isOnline } from '../../../protocol/mqtt/payloads.ts'
+import { decodeSleeper } from '../../../protocol/mqtt/sleepers.ts'
+import { ANY, encodeLevel, parseTopic, ROOT, topicOf } from '../../../protocol/mqtt/topics.ts'
+import { forEachAtOnce, pause } from '../kit.ts'
+import type { StateExport } from './export-state.ts'
+import type { Message, Session } from './session.ts'
+import type { SiteNodes } from './site-nodes.ts'
+
+/** The least time between two repetitions, so that no client can keep a bridge busy. */
+const REPEAT_MS = 2_000
+const DOUBTED_MAX = 4_096
+
+/** Resolves when the broker has no wrong status, and no wrong value of a node that is online. */
+export function keepStoredTrue(
+  session: Session,
+  state: StateExport,
+  nodes: SiteNodes,
+): Promise<void> {
+  return new StoredState(session, state, nodes).start()
+}
+
+class StoredState {
+  readonly #session: Session
+  readonly #state: StateExport
+  readonly #nodes: SiteNodes
+  /** What has to be published again: parts of the digest, and nodes by name. */
+  readonly #doubted = new Set<number | string>()
+  #isRepairing = true
+
+  constructor(session: Session, state: StateExport, nodes: SiteNodes) {
+    this.#session = session
+    this.#state = state
+    this.#nodes = nodes
+  }
+
+  async start(): Promise<void> {
+    const session = this.#session
+    const { site } = session.settings
+    const node = `${ROOT}/${encodeLevel(site)}/node/+`
+    for (const filter of [`${node}/+`, `${node}/value/+`]) {
+      session.watch(filter, (message) => this.#handleForeign(message))
+    }
+    session.subscribe(topicOf({ kind: 'resend', site }), { retained: false }, (message) => {
+      for (const part of decodeResend(message)) this.#doubt(part)
+    })
+    const statuses = await this.#readStatuses()
+    const online = new Set([...session.nodes.names(), ...onlineAmong(statuses)])
+    await this.#sweep([...online], statuses)
+    // Former nodes can be thousands, and nobody takes their values for present ones.
+    const former = [...statuses.keys()].filter((name) => !online.has(name))
+    void this.#sweep(former, statuses)
+    this.#isRepairing = false
+    void this.#repair()
+  }
+
+  #handleForeign(message: Message): void {
+    const topic = parseTopic(message.topic)
+    if (topic === undefined || !('node' in topic)) return
+    const { node, kind } = topic
+    if (this.#session.nodes.get(node) !== undefined) {
+      if (!this.#session.ledger.has(node, message.topic, message)) this.#doubt(node)
+    } else if (kind === 'status' && message.payload.length === 0) this.#state.handleForgotten(node)
+    else if (kind === 'status' && isOnline(message)) this.#doubt(node)
+  }
+
+  #doubt(what: number | string): void {
+    if (this.#doubted.size < DOUBTED_MAX) this.#doubted.add(what)
+    void this.#repair()
+  }
+
+  async #repair(): Promise<void> {
+    const { lyre, nodes, signal } = this.#session
+    if (this.#isRepairing) return
+    this.#isRepairing = true
+    while (this.#doubted.size > 0 && !signal.aborted) {
+      const names = [...this.#doubted].filter((what) => typeof what === 'string')
+      const parts = [...this.#doubted].filter((what) => typeof what === 'number')
+      this.#doubted.clear()
+      this.#state.repeatParts(parts)
+      for (const name of names) this.#state.repeat(name)
+      const stored = parts.includes(ROSTER) ? onlineAmong(await this.#readStatuses()) : []
+      const absent = stored.filter((name) => nodes.get(name) === undefined)
+      const covered = nodes.names().filter((name) => parts.includes(partOf(name)))
+      for (const name of [...names, ...absent]) this.#state.dismissNode(name)
+      await this.#sweep([...new Set([...names, ...absent, ...covered])], new Map())
+      await pause(lyre.clock, REPEAT_MS, signal)
+    }
+    this.#isRepairing = false
+  }
+
+  #readStatuses(): Promise<Map<string, Body>> {
+    const { site } = this.#session.settings
+    return this.#read(topicOf({ kind: 'status', site, node: ANY }))
+  }
+
+  /** Reads the values of each node by itself, because a broker drops most of a large site. */
+  async #sweep(names: readonly string[], statuses: ReadonlyMap<string, Body>): Promise<void> {
+    await forEachAtOnce(names, (node) => this.#sweepNode(node, statuses.get(node) ?? EMPTY))
+  }
+
+  async #sweepNode(node: string, status: Body): Promise<void> {
+    const session = this.#session
+    const filter = topicOf({ kind: 'value', site: session.settings.site, node, key: ANY })
+    if (isOnline(status) && session.nodes.get(node) === undefined) {
+      await this.#adopt(node, status, await this.#read(filter))
+    }
+    if (isOnline(status) && !session.signal.aborted) this.#state.dismissNode(node)
+    const deleted = new Set<string>()
+    // A read that the broker has cut short can look whole. The rest comes when the first ones are deleted.
+    for (let count = -1; count < deleted.size && !session.signal.aborted; ) {
+      if (deleted.size > 0) await session.settled()
+      count = deleted.size
+      for (const key of (await this.#read(filter)).keys()) {
+        if (!deleted.has(key) && this.#state.dismissValue(node, key)) deleted.add(key)
+      }
+    }
+  }
+
+  async #adopt(node: string, status: Body, values: ReadonlyMap<string, Body>): Promise<void> {
+    const { nodes, settings } = this.#session
+    const sleeper = decodeSleeper(status, values)
+    if (sleeper.values.size === 0) return
+    const infos = await this.#read(topicOf({ kind: 'info', site: settings.site, node }))
+    const uuid = uuidIn(infos.get(node) ?? EMPTY)
+    if (uuid !== undefined && nodes.get(node) === undefined) {
+      this.#nodes.adopt({ uuid, name: node }, sleeper)
+    }
+  }
+
+  /** @returns stored values by their keys, and other messages by their nodes. */
+  async #read(filter: string): Promise<Map<string, Body>> {
+    const stored = new Map<string, Body>()
+    const following = this.#session.follow(filter, ({ topic: text, payload, properties }) => {
+      const topic = parseTopic(text)
+      if (topic === undefined || !('node' in topic)) return
+      const name = topic.kind === 'value' ? topic.key : topic.node
+      // A view would keep all that was read with it in memory.
+      if (payload.length > 0) stored.set(name, { payload: new Uint8Array(payload), properties })
+      else stored.delete(name)
+    })
+    await following.ready
+    following.close()
+    return stored
+  }
+}
+
+function onlineAmong(statuses: ReadonlyMap<string, Body>): string[] {
+  return [...statuses].filter(([, status]) => isOnline(status)).map(([name]) => name)
+}
+
+function uuidIn(info: Body): Uuid | undefined {
+  try {
+    return decodeInfo(info)?.uuid
+  } catch (error) {
+    if (error instanceof WireError) return undefined
+    throw error
+  }
+}

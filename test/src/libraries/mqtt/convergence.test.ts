@@ -1,0 +1,365 @@
+import t from 'tap'
+import { defineService, serve, use } from '../../../../src/libraries/calls/index.ts'
+import { proxiesAt, Region, valuesOf } from './inbound/region.ts'
+
+const STABLE = 'lyre/barn/node/stable'
+/** A site repeats its digest every 20 s. */
+const CHECK_MS = 21_000
+
+/** The house links the barn. Ada is in the house, and the stable in the barn. */
+async function linked(t, prepare = (_broker) => {}) {
+  const region = new Region(t)
+  const { broker } = region
+  prepare(broker)
+  const ada = await region.node('house', 'ada')
+  const stable = await region.node('barn', 'stable')
+  stable.set('door', 'closed')
+  stable.set('hay', 3)
+  const barn = await region.bridge('barn')
+  const house = await region.bridge('house', { sites: ['barn'] })
+  await region.run(3_000)
+  /** Drops all packets to the house while `act` runs. */
+  const unheard = async (act) => {
+    broker.drops = ({ to }) => to === 'lyre-house'
+    await act()
+    await region.run(2_500)
+    broker.drops = () => false
+  }
+  return { region, broker, ada, stable, barn, house, unheard }
+}
+
+const codesOf = ({ lyre }) => lyre.problems().map(({ code }) => code)
+
+t.test(
+  'a linked site repairs values that the broker has dropped, and repeats no other',
+  async (t) => {
+    const { region, broker, ada, stable, unheard } = await linked(t)
+    const events = []
+    stable.set('cows', 7)
+    await region.run(100)
+    ada.on(
+      'value',
+      ({ peer, key, value }) => peer.name === 'barn/stable' && events.push(`${key} ${value}`),
+    )
+    await unheard(() => {
+      stable.set('door', 'open')
+      stable.set('hay', undefined)
+      stable.set('lamp', true)
+    })
+    await region.run(CHECK_MS)
+    t.same(events.sort(), ['door open', 'hay undefined', 'lamp true'])
+    t.same([broker.texts('lyre/barn/resend'), region.warnings], [[], []])
+  },
+)
+
+t.test('a linked site repairs the presence of nodes and of the site', async (t) => {
+  const { region, ada, stable, barn, unheard } = await linked(t)
+  await unheard(() => Promise.all([region.node('barn', 'loft'), region.until(stable.stop())]))
+  await region.run(CHECK_MS)
+  t.same(proxiesAt(ada), ['barn/loft'])
+  await unheard(() => region.until(barn.stop()))
+  await region.run(CHECK_MS)
+  t.same(proxiesAt(ada), [])
+})
+
+t.test('a read that the broker cuts short deletes no value', async (t) => {
+  const { region, broker, ada, stable, unheard } = await linked(t)
+  await unheard(() => stable.set('door', 'open'))
+  broker.drops = ({ kind, topic }) => kind === 'stored' && topic.endsWith('/hay') && cuts++ === 0
+  let cuts = 0
+  const keys = []
+  ada.on('value', ({ peer, key }) => peer.name === 'barn/stable' && keys.push(key))
+  await region.run(CHECK_MS)
+  t.same([keys, valuesOf(ada, 'barn/stable')], [['door'], { door: 'open', hay: 3 }])
+})
+
+t.test(
+  'a broker that drops all stored messages during a flood makes no value disappear',
+  async (t) => {
+    const { region, broker, ada, stable, unheard } = await linked(t)
+    await unheard(() => stable.set('door', 'open'))
+    broker.drops = ({ kind }) => {
+      if (kind === 'suback') broker.publish('lyre/house/shout/CHAT', new Uint8Array(20_000))
+      return kind === 'stored'
+    }
+    const values = []
+    ada.on('value', ({ peer, value }) => peer.name === 'barn/stable' && values.push(value))
+    await region.run(CHECK_MS)
+    t.same([values, region.warnings], [['open', 3], []])
+  },
+)
+
+t.test('an idle bridge sends nothing but its own status', async (t) => {
+  const { region, broker } = await linked(t)
+  await region.run(5_000)
+  broker.requests.length = 0
+  await region.run(60_000)
+  t.same(broker.requests.toSorted(), [
+    ...Array(3).fill('lyre-barn publish lyre/barn/status'),
+    ...Array(3).fill('lyre-house publish lyre/house/status'),
+  ])
+})
+
+t.test(
+  'without stored messages for wildcards, a link works and the bridge names the lack',
+  async (t) => {
+    const { region, ada, house } = await linked(t, (broker) => {
+      broker.sendsForWildcards = false
+    })
+    await region.run(5_000)
+    t.same(valuesOf(ada, 'barn/stable'), { door: 'closed', hay: 3 })
+    t.match(region.warnings, [/^mqtt-broker: .*no retained messages for wildcards/])
+    t.same(codesOf(house), ['mqtt-broker'])
+  },
+)
+
+t.test(
+  'a part that never arrives is a problem until it does, and is asked for rarely',
+  async (t) => {
+    const { region, broker, stable, house } = await linked(t)
+    broker.drops = ({ to, topic }) => to === 'lyre-house' && topic.endsWith('/secret')
+    stable.set('secret', 1)
+    await region.run(90_000)
+    t.same(codesOf(house), ['mqtt-incomplete'])
+    t.equal(broker.texts('lyre/barn/resend').length, 3)
+    broker.drops = () => false
+    stable.set('secret', 2)
+    await region.run(CHECK_MS)
+    t.same(codesOf(house), [])
+  },
+)
+
+t.test('a link that loses properties is a problem, and its calls do not run', async (t) => {
+  const { region, ada, stable } = await linked(t, (broker) => {
+    broker.keepsProperties = false
+  })
+  serve(stable, defineService('lamp'), { set: () => t.fail('it has run') })
+  await region.run(500)
+  const call = use(ada, defineService('barn/lamp')).set(true)
+  await t.rejects(region.until(call), /has not run, because the way to barn loses the properties/)
+  t.match(region.warnings, [/^mqtt-broker: .*bridge_protocol_version mqttv50/])
+})
+
+t.test('a linked site that is never seen, or stays offline, is a problem', async (t) => {
+  const region = new Region(t)
+  const house = await region.bridge('house', { sites: ['barn'] })
+  await region.run(11_000)
+  t.match(region.warnings, [/^mqtt-unlinked: the broker has nothing of the linked site barn/])
+  const barn = await region.bridge('barn')
+  await region.run(100)
+  t.same(codesOf(house), [])
+  await region.until(barn.stop())
+  await region.run(61_000)
+  t.match(region.warnings[1], /^mqtt-unlinked: the linked site barn is offline/)
+})
+
+t.test(
+  'after a burst, devices get the retained state that was dropped, and nothing older',
+  async (t) => {
+    const region = new Region(t)
+    const { broker } = region
+    const ada = await region.node('house', 'ada')
+    broker.publish('home/door', '{"isOpen":false}', { retain: true })
+    broker.publish('home/plug', '{"power":1}', { retain: true })
+    await region.bridge('house', { devices: ['home/+'] })
+    broker.publish('home/door', '{"isOpen":true}', { retain: true })
+    for (let count = 0; count < 2_000; count++) broker.publish('home/plug', '{"power":2}')
+    broker.drops = () => true
+    broker.publish('home/door', '{"isOpen":false}', { retain: true })
+    broker.drops = () => false
+    await region.run(11_000)
+    t.same(
+      [valuesOf(ada, 'mqtt/door'), valuesOf(ada, 'mqtt/plug')],
+      [{ isOpen: false }, { power: 2 }],
+    )
+  },
+)
+
+t.test(
+  'a site comes online and cleans up, although the queue of the broker is small',
+  async (t) => {
+    const region = new Region(t)
+    const { broker } = region
+    for (let node = 0; node < 12; node++) {
+      broker.publish(`lyre/barn/node/n${node}/status`, 'online', { retain: true })
+      for (let key = 0; key < 30; key++) {
+        broker.publish(`lyre/barn/node/n${node}/value/k${key}`, '1', { retain: true })
+      }
+    }
+    broker.queueMax = 64
+    await region.bridge('barn')
+    t.same(broker.retained('lyre/barn/node/+/value/+'), {})
+    t.notOk(Object.values(broker.retained('lyre/barn/node/+/status')).includes('online'))
+  },
+)
+
+t.test('confirmations that the broker drops hold nothing up for good', async (t) => {
+  const { region, broker, stable } = await linked(t)
+  broker.drops = ({ kind }) => kind === 'puback'
+  for (let key = 0; key < 40; key++) stable.set(`k${key}`, key)
+  await region.run(1_500)
+  broker.drops = () => false
+  await region.run(2_000)
+  t.equal(Object.keys(broker.retained(`${STABLE}/value/+`)).length, 42)
+  t.same(region.warnings, [])
+})
+
+t.test('a broker that answers nothing is a problem', async (t) => {
+  const { region, broker, stable, barn } = await linked(t)
+  broker.drops = ({ to }) => to === 'lyre-barn'
+  stable.set('door', 'open')
+  await region.run(35_000)
+  t.same(codesOf(barn), ['mqtt-stuck'])
+})
+
+t.test('subscribers learn what went while a broker without persistence restarted', async (t) => {
+  const { region, broker, stable } = await linked(t)
+  const [loft, shed] = [await region.node('barn', 'loft'), await region.node('barn', 'shed')]
+  await region.run(500)
+  await region.until(shed.stop())
+  await region.run(100)
+  broker.stop({ keepsRetained: false })
+  stable.set('hay', undefined)
+  await region.until(loft.stop())
+  broker.log.length = 0
+  broker.start()
+  await region.run(3_000)
+  t.same(broker.texts('lyre/barn/node/loft/status'), ['offline'])
+  t.same(broker.texts('lyre/barn/node/shed/status'), ['offline'])
+  t.same(broker.texts(`${STABLE}/value/hay`), ['null', ''])
+})
+
+t.test('a bridge corrects what another client retains in its site', async (t) => {
+  const { region, broker } = await linked(t)
+  const before = broker.retained(`${STABLE}/#`)
+  broker.publish(`${STABLE}/value/door`, '', { retain: true })
+  broker.publish(`${STABLE}/value/ghost`, '1', { retain: true })
+  broker.publish('lyre/barn/node/ghost/status', 'online', { retain: true })
+  await region.run(3_000)
+  t.same(broker.retained(`${STABLE}/#`), before)
+  t.equal(broker.texts('lyre/barn/node/ghost/status').at(-1), 'offline')
+})
+
+t.test('a message above a limit that the broker does not announce harms only itself', async (t) => {
+  const { region, broker, ada, stable } = await linked(t, (broker) => {
+    broker.payloadBytesMax = 2_048
+  })
+  stable.set('door', 'x'.repeat(3_000))
+  stable.set('hay', 'x'.repeat(2_046))
+  for (const content of ['before', 'x'.repeat(2_049), 'after']) stable.shout('CHAT', content)
+  await region.run(1_000)
+  t.same(valuesOf(ada, 'barn/stable'), { hay: 'x'.repeat(2_046) })
+  t.same(
+    [ada.heard, ada.seen],
+    [['barn/stable before', 'barn/stable after'], ['enter barn/stable']],
+  )
+  t.match(region.warnings.toSorted(), [
+    /shout\/CHAT is too large: it has 2049 bytes, and the broker takes 2048/,
+    /value\/door is too large: it has 3002 bytes, and the broker takes 2048/,
+  ])
+  t.same(broker.clientIds, ['lyre-barn', 'lyre-house'])
+})
+
+t.test(
+  'a sleeping sensor outlasts restarts of its bridge, with its age, until its keepMs ends',
+  async (t) => {
+    const { region, broker, ada, stable, barn } = await linked(t)
+    stable.set('door', 'open', { keepMs: 30_000 })
+    await region.run(5_000)
+    await region.until(stable.stop())
+    const endsAt = region.simulation.now + 30_000
+    let bridge = barn
+    for (const _ of [1, 2]) {
+      await region.until(bridge.lyre.stop())
+      await region.run(5_000)
+      bridge = await region.bridge('barn')
+    }
+    await region.run(endsAt - region.simulation.now - 1_000)
+    t.same(valuesOf(ada, 'barn/stable'), { door: 'open' })
+    t.ok(Math.abs(ada.values('door')[0].ageMs - 34_000) < 2_500)
+    await region.run(4_000)
+    t.same([valuesOf(ada, 'barn/stable'), broker.retained(`${STABLE}/value/+`)], [{}, {}])
+    t.equal(
+      broker.texts(`${STABLE}/status`).indexOf('offline'),
+      broker.texts(`${STABLE}/status`).length - 1,
+    )
+  },
+)
+
+t.test('a sensor that wakes replaces its kept value without a null between', async (t) => {
+  const { region, broker, stable } = await linked(t)
+  stable.set('door', 'open', { keepMs: 30_000 })
+  await region.run(100)
+  await region.until(stable.stop())
+  const awake = await region.node('barn', 'stable')
+  await region.run(500)
+  awake.set('door', 'ajar', { keepMs: 30_000 })
+  await region.run(3_000)
+  t.same(broker.texts(`${STABLE}/value/door`), ['"closed"', '"open"', '"ajar"'])
+})
+
+t.test(
+  'a sensor that stops at its first peer reaches the broker, and the program sees no value of it',
+  async (t) => {
+    const region = new Region(t)
+    const { lyre } = await region.bridge('barn', { homeAssistant: true })
+    lyre.on('value', ({ key }) => key.startsWith('lyre/') || t.fail(`it sees ${key}`))
+    for (const moisture of [31, 32]) {
+      const garden = region.simulation.createLyre({ name: 'garden', want: [] }, { subnet: 'barn' })
+      garden.set('moisture', moisture, { keepMs: 10_000 })
+      garden.set('homeassistant/moisture', { unit_of_measurement: '%' })
+      await region.until(
+        garden
+          .start()
+          .then(() => garden.waitForPeers(1))
+          .then(() => garden.stop()),
+      )
+      await region.run(3_000)
+    }
+    t.same(region.broker.texts('lyre/barn/node/garden/value/+').at(-1), '32')
+    t.notOk(region.broker.texts('lyre/barn/node/garden/value/+').includes('null'))
+    t.match(region.broker.texts('homeassistant/#').at(-1), /"unit_of_measurement":"%"/)
+    await region.run(8_000)
+    t.same(region.broker.retained('lyre/barn/node/garden/value/+'), {})
+  },
+)
+
+t.test(
+  'Home Assistant gets a large node and its problems below a limit that the broker does not announce',
+  async (t) => {
+    const region = new Region(t)
+    region.broker.payloadBytesMax = 1_500
+    const stable = await region.node('barn', 'stable')
+    for (let key = 0; key < 10; key++) stable.set(`probe${key}`, key)
+    for (let key = 0; key < 8; key++) stable.report(`fault-${'abcdefgh'[key]}`, 'x'.repeat(150))
+    await region.bridge('barn', { homeAssistant: true, values: ['*', 'lyre/problems'] })
+    await region.run(5_000)
+    const parts = Object.values(region.broker.retained('homeassistant/#')).join()
+    t.equal(new Set(parts.match(/value\/probe\d/g)).size, 10)
+    t.has(JSON.parse(region.broker.texts(`${STABLE}/value/lyre%2Fproblems`).at(-1)), {
+      isFailing: true,
+    })
+    t.same(region.warnings, [])
+  },
+)
+
+t.test('a device state that came during a read is repaired like any other', async (t) => {
+  const region = new Region(t)
+  const { broker } = region
+  const ada = await region.node('house', 'ada')
+  const say = (isOpen) => broker.publish('home/door', JSON.stringify({ isOpen }), { retain: true })
+  say(false)
+  broker.drops = ({ kind }) => {
+    if (kind !== 'unsuback' || !broker.filters.includes('home/+')) return false
+    broker.drops = () => false
+    say(true)
+    return false
+  }
+  await region.bridge('house', { devices: ['home/+'] })
+  broker.publish('lyre/house/shout/CHAT', new Uint8Array(20_000))
+  broker.drops = () => true
+  say(false)
+  broker.drops = () => false
+  await region.run(11_000)
+  t.same(valuesOf(ada, 'mqtt/door'), { isOpen: false })
+})
