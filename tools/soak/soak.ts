@@ -7,6 +7,9 @@
  *
  * `npm run soak -- memory --messages 1000000 --heap 256` lets a sensor, a server with tabs and `lyre pipe` exchange messages, values and
  * failed calls in a sealed network, and fails if the memory of one of them grows (memory.ts).
+ *
+ * `npm run soak -- mqtt --runs 200 --seed 1` hits two bridges, their nodes and a real mosquitto with faults, and fails unless each value and
+ * each presence is right 30 s later (mqtt.ts).
  */
 
 import { parseArgs } from 'node:util'
@@ -17,6 +20,7 @@ import { churn, type Outcome, type Phase } from './churn.ts'
 import { cuts } from './cuts.ts'
 import { type CyclesOutcome, cycles, grown } from './cycles.ts'
 import { memorySoak } from './memory.ts'
+import type { MqttOutcome } from './mqtt.ts'
 
 const MIB = 2 ** 20
 const { values, positionals } = parseArgs({
@@ -29,6 +33,7 @@ const { values, positionals } = parseArgs({
     cuts: { type: 'string', default: '10000' },
     messages: { type: 'string', default: '1000000' },
     heap: { type: 'string', default: '256' },
+    runs: { type: 'string', default: '200' },
     port: { type: 'string' },
   },
 })
@@ -131,6 +136,34 @@ async function memoryOnly(): Promise<string[]> {
   return faults
 }
 
+/** A run mostly waits. */
+const MQTT_RUNS_AT_ONCE = 10
+
+async function mqttOnly(): Promise<string[]> {
+  const { mqttSoak } = await import('./mqtt.ts')
+  const faults: string[] = []
+  const outcomes: MqttOutcome[] = []
+  const seeds = Array.from({ length: Number(values.runs) }, (_, run) => seed + run).values()
+  const play = async (_: unknown, place: number) => {
+    for (const seed of seeds) {
+      const beaconPorts = [beaconPort + 2 * place, beaconPort + 2 * place + 1] as const
+      const outcome = await mqttSoak({ seed, beaconPorts, calmMsMax: 30_000 })
+      outcomes.push(outcome)
+      print(`seed ${seed}: ${outcome.faults.join(', ')}; ${outcome.calmMs} ms`)
+      for (const difference of outcome.differences) printFault(difference)
+      faults.push(...outcome.differences)
+    }
+  }
+  await Promise.all(Array.from({ length: MQTT_RUNS_AT_ONCE }, play))
+  const calms = outcomes.map(({ calmMs }) => calmMs).sort((one, other) => one - other)
+  printTable([
+    ['runs', String(outcomes.length)],
+    ['with drops', String(outcomes.filter(({ hasDropped }) => hasDropped).length)],
+    ['right after', `${calms[calms.length >> 1]} ms (median), ${calms.at(-1)} ms (longest)`],
+  ])
+  return faults
+}
+
 async function main(): Promise<string[]> {
   const ends: (() => unknown)[] = []
   const end = () => Promise.all(ends.map((act) => act()))
@@ -174,7 +207,7 @@ async function main(): Promise<string[]> {
   return faults
 }
 
-const run = { cuts: cutsOnly, memory: memoryOnly }[positionals[0] ?? ''] ?? main
+const run = { cuts: cutsOnly, memory: memoryOnly, mqtt: mqttOnly }[positionals[0] ?? ''] ?? main
 const faults = await run().catch((error: unknown) => {
   printFault(String(error))
   return [String(error)]
