@@ -50,9 +50,7 @@ async function send(
   }
   const payload = payloadOf(args[keyCount])
   checkUnique(session, name)
-  if (!session.publish(topic, { payload })) {
-    throw new CallError('busy', 'the broker is not connected or too slow')
-  }
+  await session.deliver(topic, { payload })
 }
 
 function isKey(key: unknown): boolean {

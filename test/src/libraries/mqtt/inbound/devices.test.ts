@@ -221,6 +221,8 @@ t.test('a command that cannot reach its device fails', async (t) => {
   t.match(await call('mqtt/a/b', 'out', 'k', 1), /^method: /)
   t.match(await call('mqtt/#', 'all', 1), /^unserved: /)
   t.same(region.broker.texts('out/#'), [])
+  region.broker.denied = ['out/a/k']
+  t.match(await call('mqtt/a', 'out', 'k', 1), /^failed: .*refuse/)
   await region.bridge('barn', { subnet: 'house', ...options })
   await publish('in', '{"id":"a"}')
   await region.run(1_000)
