@@ -15,6 +15,8 @@ import type { ProxyNode } from './proxy-node.ts'
 export const BROKER_NAME = 'mqtt'
 /** How many names of absent devices are kept. */
 const ABSENT_MAX = 4_096
+/** A name is a slice of its topic, and keeps all of it in memory. */
+const ABSENT_TOPIC_MAX = 1_024
 
 interface Device {
   readonly proxy: ProxyNode
@@ -76,7 +78,7 @@ export class Devices {
     const { node, type } = report
     const { isStored } = message
     if (type === 'cleared') this.#clear(node, message.topic)
-    else if (type === 'offline') this.#markAbsent(node, isStored)
+    else if (type === 'offline') this.#markAbsent(node, message)
     else {
       // A later stored `online` repairs a message that the broker has dropped.
       if (!isStored || (type === 'online' && this.#isSettled)) this.#markPresent(node)
@@ -98,11 +100,11 @@ export class Devices {
     }
   }
 
-  #markAbsent(node: string, hasMissed: boolean): void {
+  #markAbsent(node: string, { topic, isStored }: Message): void {
     this.#remove(node)
-    if (this.#absent.has(node) || node.length > 255) return
+    if (this.#absent.has(node) || topic.length > ABSENT_TOPIC_MAX) return
     if (this.#absent.size >= ABSENT_MAX) this.#absent.delete(this.#absent.keys().next().value ?? '')
-    this.#absent.set(node, { hasMissed })
+    this.#absent.set(node, { hasMissed: isStored })
   }
 
   #markPresent(node: string): void {
