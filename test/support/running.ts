@@ -44,11 +44,14 @@ interface Thing {
 }
 
 const things = new Map<number, Thing>()
+/** The calls of `leftRunning()` that are waiting. */
+let waitingCount = 0
 
 // Node.js creates these streams at their first use, and they would belong to that test.
 void [process.stdout, process.stderr]
 
-createHook({
+/** Once enabled, it follows each new thing. That slows down all promises. */
+export const tracking = createHook({
   init(id, type, triggerId, resource: Resource) {
     const context: Resource = executionAsyncResource()
     // A connection that a server accepts has no context.
@@ -56,12 +59,14 @@ createHook({
     const kind = KINDS.get(type)
     // The virtual timers of scenarios have the same type as real ones.
     if (kind === undefined || resource instanceof AsyncResource) return
-    things.set(id, { kind, resource, origin: captureOrigin() })
+    // Simulations create many immediates, and a stack is expensive. One that is left was created while `leftRunning()` waited.
+    const hasOrigin = type !== 'Immediate' || waitingCount > 0
+    things.set(id, { kind, resource, origin: hasOrigin ? captureOrigin() : {} })
   },
   destroy(id) {
     things.delete(id)
   },
-}).enable()
+})
 
 /** All that is started in this asynchronous context belongs to `owner`. */
 export function assign(context: object, owner: object): void {
@@ -77,6 +82,7 @@ export async function leftRunning(
   boundMs: number,
 ): Promise<string[]> {
   const deadline = performance.now() + boundMs
+  waitingCount++
   for (;;) {
     // The callbacks of promises may start more, and Node.js reports the end of a thing before the next immediate.
     await setImmediate()
@@ -84,6 +90,7 @@ export async function leftRunning(
       ({ resource }) => isWanted(resource[OWNER]) && isAlive(resource),
     )
     if (left.every(isLongTimer) || performance.now() > deadline) {
+      waitingCount--
       return [...new Set(left.map(describe))]
     }
     await setTimeout(1)

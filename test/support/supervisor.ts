@@ -14,7 +14,7 @@ import { relative } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import root, { type Test } from 'tap'
 import { removeAfter, removeFolders } from './folders.ts'
-import { assign, leftRunning } from './running.ts'
+import { assign, leftRunning, tracking } from './running.ts'
 
 /** How long a teardown may take, and then what is still closing. It is long enough for a busy machine. A test can set `patienceMs`. */
 const PATIENCE_MS = 30_000
@@ -26,6 +26,8 @@ const PROJECT = fileURLToPath(new URL('../..', import.meta.url))
 const IS_QUICK = !/^test.(browser|interop|mqtt|network|package)\b|\.slow\.test\.ts$/.test(
   relative(PROJECT, FILE),
 )
+
+if (IS_QUICK) tracking.enable()
 
 // A test may replace the global timers.
 const { setTimeout, clearTimeout, setImmediate } = globalThis
