@@ -1,7 +1,9 @@
 # shellcheck shell=bash disable=SC2154
 # The simulator with fixed seeds for each workload at each fidelity, and with fresh seeds for two of these in turn.
 
-sim=(node dist/src/cli/main.js sim --repro "$temporary")
+# The newest Node.js is faster. The stage `slow` proves that a seed is the same run on all versions.
+newest=$(PATH=$(path_with_node "$newest_node") command -v node)
+sim=("$newest" dist/src/cli/main.js sim --repro "$temporary")
 kinds=()
 for workload in book flap flashcrowd rolling sleepers roam soak hostile sealed logs; do
   for fidelity in wire message; do
