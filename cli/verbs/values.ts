@@ -112,6 +112,8 @@ function isShown(key: string, named: string | undefined): boolean {
 function cellsOf({ peer, key, value, ageMs, isOld }: PeerValue): string[] {
   const cells = [peer.name, key, showValue(value)].map((cell) => clean(cell, CELL_LENGTH_MAX))
   const seconds = Math.round(ageMs / 1_000)
-  const age = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`
+  const known = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`
+  // The largest age on the wire also stands for an unknown one, as of a retained MQTT message.
+  const age = ageMs >= 2 ** 32 - 1 ? 'unknown' : known
   return [...cells, isOld ? `${age}, its node is gone` : age]
 }
