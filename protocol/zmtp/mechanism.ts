@@ -5,8 +5,22 @@ import { assert } from '../base/assert.ts'
 import { fromUtf8, NO_BYTES, Reader, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 
-/** The types of our sockets. */
+/** The types of the sockets of nodes. */
 export type SocketType = 'ROUTER' | 'DEALER' | 'PUB' | 'SUB'
+
+/** All socket types of ZMTP. */
+export type AnySocketType = SocketType | 'REQ' | 'REP' | 'XPUB' | 'XSUB' | 'PUSH' | 'PULL' | 'PAIR'
+
+/** An ERROR ends the handshake: one that has arrived, or one that a mechanism wants to send (zmtp.md 4.6, 4.9). */
+export class Refusal extends WireError {
+  /** The text of the ERROR. If it is undefined, the connection closes without one. */
+  readonly reason: string | undefined
+
+  constructor(rule: string, message: string, reason: string | undefined) {
+    super(rule, message)
+    this.reason = reason
+  }
+}
 
 /** Properties that a side sends in its handshake. Keys are lower case; the last of several equal ones counts. */
 export type Metadata = ReadonlyMap<string, Uint8Array>
@@ -49,7 +63,7 @@ export interface Mechanism {
   readonly seal?: Seal
   /** @throws WireError if the handshake does not allow this command. */
   handleCommand(command: Command): void
-  /** Our next command, or undefined if we have to wait for the other side. */
+  /** Our next command, or undefined if we have to wait. A mechanism that waits for its owner may throw a WireError here. */
   pollCommand(): Uint8Array | undefined
 }
 
@@ -66,18 +80,18 @@ export class NullMechanism implements Mechanism {
   #peer: Metadata | undefined
 
   /**
-   * @param properties our properties: `Socket-Type`; for ROUTER and DEALER an `Identity` of 0 to 255 bytes; and
+   * @param properties our properties: `Socket-Type`; for ROUTER, DEALER and REQ an `Identity` of 0 to 255 bytes; and
    * properties of the application, whose names begin with `X-`.
    */
   constructor(properties: {
-    readonly socketType: SocketType
+    readonly socketType: AnySocketType
     readonly identity?: Uint8Array
     readonly others?: Metadata
   }) {
     const { socketType, identity = NO_BYTES, others = [] } = properties
     assert(identity.length <= IDENTITY_BYTES_MAX, 'our identity is too long')
     const writer = new Writer().bytes(READY).text1('Socket-Type').text4(socketType)
-    if (socketType === 'ROUTER' || socketType === 'DEALER') {
+    if (socketType === 'ROUTER' || socketType === 'DEALER' || socketType === 'REQ') {
       writer.text1('Identity').u32(identity.length).bytes(identity)
     }
     for (const [name, value] of others) writer.text1(name).u32(value.length).bytes(value)

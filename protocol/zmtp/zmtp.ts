@@ -10,6 +10,7 @@ import { encodeMessage, FrameWriter } from './frame-writer.ts'
 import { type Allocate, COMMAND, COMMAND_BYTES_MAX, FrameReader, MORE } from './frames.ts'
 import { GREETING_BYTES, greetingOf, isMechanism } from './greeting.ts'
 import {
+  type AnySocketType,
   begins,
   type Command,
   commandName,
@@ -18,7 +19,7 @@ import {
   type Mechanism,
   type Metadata,
   printable,
-  type SocketType,
+  Refusal,
 } from './mechanism.ts'
 import { decodeRollCommand, encodeRollCommand, type Roll, type RollCall } from './rolls.ts'
 import { SealedTraffic } from './sealed-traffic.ts'
@@ -27,6 +28,7 @@ import {
   type Subscription,
   subscriptionInCommand,
   subscriptionInMessage,
+  TOPIC_BYTES_MAX,
 } from './subscriptions.ts'
 
 export {
@@ -41,11 +43,18 @@ export {
 export { type Subscription, TOPIC_BYTES_MAX } from './subscriptions.ts'
 
 /** For each socket type of ours, the types that the peer may have (zmtp.md 4.2). */
-const PARTNERS: Readonly<Record<SocketType, readonly string[]>> = {
+export const PARTNERS: Readonly<Record<AnySocketType, readonly string[]>> = {
+  REQ: ['REP', 'ROUTER'],
+  REP: ['REQ', 'DEALER'],
   ROUTER: ['REQ', 'DEALER', 'ROUTER'],
   DEALER: ['REP', 'DEALER', 'ROUTER'],
   PUB: ['SUB', 'XSUB'],
+  XPUB: ['SUB', 'XSUB'],
   SUB: ['PUB', 'XPUB'],
+  XSUB: ['PUB', 'XPUB'],
+  PUSH: ['PULL'],
+  PULL: ['PUSH'],
+  PAIR: ['PAIR'],
 }
 
 /** The limits of one connection, all checked before anything is allocated. */
@@ -56,6 +65,8 @@ export interface ZmtpLimits {
   readonly messageBytesMax: number
   /** Frames of a message. */
   readonly messageFramesMax: number
+  /** Bytes of a topic in a subscription. Default: 255. */
+  readonly topicBytesMax?: number
 }
 
 /** The default limits. */
@@ -87,7 +98,7 @@ const PONGS_MAX = 16
 /** Approximate memory of a frame without its bytes. */
 const FRAME_COST_BYTES = 256
 /** The rule that closes a connection after an ERROR of the other side. We do not answer it with an ERROR. */
-const REFUSED = 'zmtp.md 4.6'
+export const REFUSED = 'zmtp.md 4.6'
 /** All messages with only one frame share this list, which never changes. */
 const NO_FRAMES: Uint8Array[] = []
 // Encoded once, because large networks send PING and PONG more often than anything else.
@@ -131,7 +142,7 @@ let spareMessage: ZmtpMessage | undefined
 
 /** One end of a connection. It takes and returns bytes; its owner has the stream. It keeps memory only while it needs it. */
 export class ZmtpConnection {
-  readonly #socketType: SocketType
+  readonly #socketType: AnySocketType
   readonly #limits: ZmtpLimits
   #messageBytesMax: number
   #isTrusted = false
@@ -163,7 +174,7 @@ export class ZmtpConnection {
    */
   constructor(
     options: {
-      readonly socketType: SocketType
+      readonly socketType: AnySocketType
       readonly mechanism: Mechanism
       readonly limits: ZmtpLimits
       readonly allocate?: Allocate
@@ -189,6 +200,10 @@ export class ZmtpConnection {
   /** Whether the other side knows PING, which is part of ZMTP since 3.1. */
   get heartbeats(): boolean {
     return this.ready && this.#minor >= 1
+  }
+
+  get #publishes(): boolean {
+    return this.#socketType === 'PUB' || this.#socketType === 'XPUB'
   }
 
   /** Takes bytes of the stream, in pieces of any size. They belong to the connection now: frames are views of them. */
@@ -252,9 +267,10 @@ export class ZmtpConnection {
           break
         }
         if (event === undefined) continue
-        if (event.type !== 'message' || this.#socketType !== 'PUB') return event
-        const subscription = subscriptionInMessage(event)
+        if (event.type !== 'message' || !this.#publishes) return event
+        const subscription = subscriptionInMessage(event, this.#limits.topicBytesMax)
         if (subscription !== undefined) return subscription
+        if (this.#socketType === 'XPUB') return event
       }
     } catch (error) {
       if (!(error instanceof WireError)) throw error
@@ -288,13 +304,14 @@ export class ZmtpConnection {
   }
 
   /**
-   * Queues a PING, which needs `heartbeats`. The answer is the event `pong` with the same context of 0 to 16 bytes. The TTL is 0,
-   * because we do not promise when we send again (zmtp.md 5.1).
+   * Queues a PING, which needs `heartbeats`. The answer is the event `pong` with the same context of 0 to 16 bytes.
+   * @param ttlMs promises to send again within this time. Nodes promise nothing (zmtp.md 5.1).
    */
-  ping(context: Uint8Array): void {
+  ping(context: Uint8Array, ttlMs = 0): void {
     assert(this.heartbeats, 'a PING was sent to a peer that does not know it')
     assert(context.length <= PING_CONTEXT_BYTES_MAX, 'the context of a PING is too long')
-    this.#writer().command(OUR_PING, context)
+    const ttl = Math.min(0xffff, Math.floor(ttlMs / 100))
+    this.#writer().command(ttl > 0 ? new Writer().bytes(PING).u16(ttl).finish() : OUR_PING, context)
   }
 
   /** Queues a PONG that answers no PING, which tells the other side that its data arrives (zmtp.md 8.7). */
@@ -334,7 +351,7 @@ export class ZmtpConnection {
     return this.#output?.keptMessages() ?? []
   }
 
-  /** Asks for all messages that begin with these bytes, at most 255. Only for a SUB that is ready. */
+  /** Asks for all messages that begin with these bytes, within the limit for topics. Only for a SUB or XSUB that is ready. */
   subscribe(topic: Uint8Array): void {
     this.#ask({ type: 'subscribe', topic })
   }
@@ -391,7 +408,9 @@ export class ZmtpConnection {
   }
 
   #ask(subscription: Subscription): void {
-    assert(this.#socketType === 'SUB' && this.ready, 'only a SUB can subscribe when ready')
+    const { topicBytesMax = TOPIC_BYTES_MAX } = this.#limits
+    assert(this.#socketType.endsWith('SUB') && this.ready, 'only a SUB can subscribe when ready')
+    assert(subscription.topic.length <= topicBytesMax, 'a topic is too long')
     const asMessage = this.#minor === 0
     const body = encodeSubscription(subscription, { asMessage })
     this.#writer().frame(asMessage ? 0 : COMMAND, body)
@@ -418,8 +437,10 @@ export class ZmtpConnection {
     if (state.type === 'greeting') {
       if (!this.#readGreeting(input, mechanism)) return 'starved'
       this.#state = { type: 'handshake', mechanism }
-      this.#sendCommands(mechanism)
     }
+    // A mechanism may have waited for a decision of its owner (zmtp.md 4.11).
+    this.#sendCommands(mechanism)
+    if (mechanism.peer !== undefined) return this.#finishHandshake(mechanism.peer)
     if (!input.next(COMMAND_BYTES_MAX)) return 'starved'
     if ((input.flags & COMMAND) === 0) {
       throw new WireError('zmtp.md 4.1', 'the peer sent a message before the end of the handshake')
@@ -548,9 +569,9 @@ export class ZmtpConnection {
       this.#handlePing(body, now)
     } else if (begins(body, ERROR)) {
       throw refusal(body.subarray(ERROR.length))
-    } else if (this.#socketType === 'PUB') {
-      return subscriptionInCommand(body)
-    } else if (this.#socketType !== 'SUB') {
+    } else if (this.#publishes) {
+      return subscriptionInCommand(body, this.#limits.topicBytesMax)
+    } else if (this.#socketType === 'ROUTER' || this.#socketType === 'DEALER') {
       if (begins(body, ROLL)) return decodeRollCommand('roll', body.subarray(ROLL.length))
       if (begins(body, ROLL_CALL))
         return decodeRollCommand('roll-call', body.subarray(ROLL_CALL.length))
@@ -574,7 +595,9 @@ export class ZmtpConnection {
 
   /** Tells the peer why it is refused, for the log on its side (zmtp.md 4.9). */
   #sendError(error: WireError): void {
-    const reason = utf8(error.message).subarray(0, 255)
+    const text = error instanceof Refusal ? error.reason : error.message
+    if (text === undefined) return
+    const reason = utf8(text).subarray(0, 255)
     const command = new Writer().bytes(ERROR).u8(reason.length).bytes(reason)
     this.#writer().frame(COMMAND, command.finish())
   }
@@ -602,5 +625,5 @@ function decodeHandshakeCommand(body: Uint8Array): Command {
 /** Creates the error that closes the connection after an ERROR of the peer. */
 function refusal(data: Uint8Array): WireError {
   const reason = new Reader(data, REFUSED).text1()
-  return new WireError(REFUSED, `the peer refused the connection: ${printable(reason)}`)
+  return new Refusal(REFUSED, `the peer refused the connection: ${printable(reason)}`, reason)
 }

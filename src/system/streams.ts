@@ -52,7 +52,8 @@ export const systemStreams: Streams = {
 
 const CLOSED_BY_US = new Error('closed by us')
 
-class SystemStream implements Stream {
+/** A connection of node:net as a Stream. */
+export class SystemStream implements Stream {
   #socket!: Socket
   #handlers: StreamHandlers | undefined
   /** The address of the other side. It is kept here, because asking a socket for it makes Node.js keep a larger object. */
@@ -200,7 +201,7 @@ function handleRead(this: unknown, count: number): boolean {
 }
 
 /** A socket that passes its events to its stream without listeners, so that an idle one takes 1 KiB less. */
-class Tcp extends Socket {
+export class Tcp extends Socket {
   readonly stream: SystemStream
 
   constructor(stream: SystemStream, options: SocketConstructorOpts) {
@@ -226,7 +227,7 @@ class Tcp extends Socket {
  * up to 100 KiB, and twice as long at 1 MiB.
  * @returns undefined if this version of Node.js has no such handle. Then the socket is read in the usual way.
  */
-function takeOver(socket: Socket, stream: SystemStream): Tcp | undefined {
+export function takeOver(socket: Socket, stream: SystemStream): Tcp | undefined {
   const owner = socket as unknown as { _handle?: { readonly useUserBuffer?: unknown } | null }
   const handle = owner._handle
   if (typeof handle?.useUserBuffer !== 'function') return undefined
