@@ -184,7 +184,9 @@ export class Broker {
           this.requests.push(`${id} subscribe ${filter}`)
           answer('suback', done, filter)
           if (isDenied(filter)) return
-          client.subscriptions.set(filter, given)
+          // mosquitto does not change this option of a subscription.
+          const { rap } = client.subscriptions.get(filter) ?? given
+          client.subscriptions.set(filter, { ...given, rap })
           if (given.rh === 2 || (!this.sendsForWildcards && /[+#]/.test(filter))) return
           for (const message of this.#stored(filter)) {
             if (lets('stored', message.topic)) this.#send(client, message, given, true)

@@ -3,10 +3,9 @@
 
 import { NO_BYTES } from '../../../protocol/base/bytes.ts'
 import { hashOfMessage } from '../../../protocol/mqtt/digest.ts'
-import { ROOT } from '../../../protocol/mqtt/topics.ts'
 import type { Reader } from './reader.ts'
 import type { Following, Message, Repair } from './session.ts'
-import type { Subscription, Subscriptions } from './subscriptions.ts'
+import { isAllRetained, type Subscription, type Subscriptions } from './subscriptions.ts'
 
 /** What each remembered topic takes beside its characters, about. */
 const TOPIC_BYTES = 80
@@ -32,8 +31,6 @@ export class Mirror implements Following {
   readonly #filter: string
   readonly #handler: (message: Message) => void
   readonly #subscription: Subscription
-  /** Lyre retains all its state. Other clients may publish with and without the flag, also on one topic. */
-  readonly #isAllRetained: boolean
   /** What the handler last got of each retained topic. */
   readonly #hashes = new Map<string, number>()
   /** During a read: the topics that have not come again. */
@@ -46,7 +43,6 @@ export class Mirror implements Following {
     this.#place = place
     this.#filter = filter
     this.#handler = handler
-    this.#isAllRetained = filter.startsWith(`${ROOT}/`)
     this.#subscription = place.subscriptions.open(filter, (message, isRetained) =>
       this.#handle(message, isRetained),
     )
@@ -68,11 +64,10 @@ export class Mirror implements Following {
     this.#place.handleClose(this)
   }
 
-  #handle(message: Message, isRetained: boolean | undefined): void {
+  #handle(message: Message, isRetained: boolean): void {
     const { topic, payload, isStored } = message
-    this.#unseen?.delete(topic)
-    // During a read, new messages lack their flag.
-    if (isRetained ?? (this.#isAllRetained || this.#hashes.has(topic))) {
+    if (isRetained) {
+      this.#unseen?.delete(topic)
       const hash = payload.length === 0 ? undefined : hashOfMessage(topic, message)
       if (isStored && hash === this.#hashes.get(topic)) return
       this.#hasChanged ||= isStored
@@ -99,7 +94,7 @@ export class Mirror implements Following {
     this.#hasChanged = false
     const reading = await reader.read(this.#subscription)
     let isClean = reading === 'whole'
-    if (!this.#isAllRetained) this.#subscription.request('live')
+    if (!isAllRetained(this.#filter)) this.#subscription.request('live')
     if (isClean && !this.#isClosed) {
       const results = await Promise.all([...unseen].map((topic) => this.#readAlone(topic, unseen)))
       isClean = results.every(Boolean)

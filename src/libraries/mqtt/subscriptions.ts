@@ -3,7 +3,7 @@
 
 import { WireError } from '../../../protocol/base/errors.ts'
 import { PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
-import { matches } from '../../../protocol/mqtt/topics.ts'
+import { matches, ROOT } from '../../../protocol/mqtt/topics.ts'
 import { UsageError } from '../kit.ts'
 import type { BrokerLimits, Client, Packet } from './client.ts'
 import type { Reports } from './reports.ts'
@@ -11,15 +11,15 @@ import type { Message } from './session.ts'
 
 /** Both have No Local. They have QoS 0, because a broker drops messages of QoS 1 too, and then waits for their confirmations. */
 const MODES = {
-  /** Stored messages come first, and only they have the retain flag. */
-  stored: { qos: 0, nl: true, rap: false, rh: 0 },
-  /** Stored messages stay with the broker, and new ones keep their retain flag. */
-  live: { qos: 0, nl: true, rap: true, rh: 2 },
+  /** Stored messages come first. */
+  stored: { qos: 0, nl: true, rh: 0 },
+  /** Stored messages stay with the broker. */
+  live: { qos: 0, nl: true, rh: 2 },
 }
 const ID_MAX = 134_217_727
 
-/** @param isRetained whether the broker keeps the message; undefined if that is not known. */
-export type Handler = (message: Message, isRetained: boolean | undefined) => void
+/** @param isRetained whether the broker keeps the message. */
+export type Handler = (message: Message, isRetained: boolean) => void
 
 /** One use of a filter. */
 export interface Subscription {
@@ -34,6 +34,14 @@ interface Filter {
   readonly handlers: Set<Handler>
   /** Undefined until it is requested. */
   mode?: keyof typeof MODES
+}
+
+/**
+ * Lyre retains all its state. Other clients may publish with and without the flag, also on one topic, so their new messages have to
+ * keep it. During a read, such a message then counts as stored.
+ */
+export function isAllRetained(filter: string): boolean {
+  return filter.startsWith(`${ROOT}/`)
 }
 
 /** The incoming half of a connection. */
@@ -86,7 +94,7 @@ export class Subscriptions {
   }
 
   /** Calls a handler. If it throws a WireError or a UsageError, the message is counted as dropped, with a warning. */
-  deliver(handler: Handler, message: Message, isRetained: boolean | undefined): void {
+  deliver(handler: Handler, message: Message, isRetained: boolean): void {
     if (this.#isClosed) return
     try {
       handler(message, isRetained)
@@ -109,8 +117,10 @@ export class Subscriptions {
     const { id, text } = filter
     const subscriptionIdentifier = 2 * id + Number(mode === 'live')
     const properties = this.#hasIds && { properties: { subscriptionIdentifier } }
+    // mosquitto keeps this option from the first request of a filter.
+    const rap = mode === 'live' || !isAllRetained(text)
     filter.mode = mode
-    this.#client.subscribe(text, { ...MODES[mode], ...properties }, (error) => {
+    this.#client.subscribe(text, { ...MODES[mode], rap, ...properties }, (error) => {
       if (this.#isClosed || error?.message === 'Connection closed') return
       done?.()
       if (!error) return
@@ -139,16 +149,16 @@ export class Subscriptions {
       this.storedCount++
       this.storedBytes += topic.length + payload.length
     }
-    const handlers = this.#byId.get(id >> 1)?.handlers
-    if (handlers === undefined) return
+    const filter = this.#byId.get(id >> 1)
+    if (filter === undefined) return
     if (payload.length > PAYLOAD_BYTES_MAX) {
       const cause = `it is too large: it has ${payload.length} bytes, and a bridge takes ${PAYLOAD_BYTES_MAX}`
       this.#drop(topic, cause, 'size')
       return
     }
     const message = { topic, payload, properties, isStored }
-    const isRetained = retain || (isLive ? false : undefined)
-    for (const handler of handlers) this.deliver(handler, message, isRetained)
+    const isRetained = retain || (!isLive && isAllRetained(filter.text))
+    for (const handler of filter.handlers) this.deliver(handler, message, isRetained)
   }
 
   #drop(topic: string, cause: string, kind: string): void {
