@@ -3,6 +3,7 @@
 
 import { NO_BYTES } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
+import type { MemoryBudget } from './memory-budget.ts'
 
 // The bits of a frame's first byte. Other bits are ignored, as by libzmq (zmtp.md 3.1).
 /** More frames of the same message follow. */
@@ -30,13 +31,6 @@ const QUIET_BYTES_MAX = 512
 /** An incomplete body of at least this size gets memory of its own. A smaller one stays in the input until the rest arrives. */
 const GATHER_BYTES_MIN = 512
 /**
- * Memory for an incomplete body grows with the bytes that arrived, so a stranger who only announces a large body gets no more
- * than this.
- */
-const GATHER_BYTES_STEP = 65_536
-/** The same for a peer that we know. Its bodies are read directly into their final memory. */
-const TRUSTED_BYTES_STEP = 1_048_576
-/**
  * Allocates memory with a buffer of its own. The bytes may have any value until they are written: clearing them first made
  * messages of 1 KiB to 1 MiB take 3 to 8 % longer.
  */
@@ -49,6 +43,8 @@ interface Gathered {
   readonly size: number
   body: Uint8Array
   have: number
+  /** Its part of the budget. */
+  aheadBytes: number
 }
 
 /**
@@ -84,7 +80,7 @@ export class FrameReader {
   #target: Gathered | undefined
   #isQuiet = false
   #bodyStart = 0
-  #stepBytes = GATHER_BYTES_STEP
+  #budget: MemoryBudget | undefined
   #windowBytesMax = WINDOW_BYTES_MIN
   readonly #allocate: Allocate
 
@@ -117,12 +113,11 @@ export class FrameReader {
    */
   room(): Uint8Array | undefined {
     const gathered = this.#gathered
-    // Unread bytes have to be moved before new ones arrive.
-    if (gathered !== undefined && gathered.have < gathered.size && this.#from === this.#to) {
+    // Unread bytes have to be moved before new ones arrive. Only next() lets a body grow, because that can fail.
+    if (gathered !== undefined && gathered.have < gathered.body.length && this.#from === this.#to) {
       this.#target = gathered
       this.#isLent = true
-      const { body, have } = this.#reach(gathered, 1)
-      return new Uint8Array(body.buffer, have)
+      return new Uint8Array(gathered.body.buffer, gathered.have)
     }
     this.#target = undefined
     const left = this.#to - this.#from
@@ -164,9 +159,15 @@ export class FrameReader {
     return this.#memory.subarray(this.#from, this.#to)
   }
 
-  /** Memory of everything that waits here: unread bytes, and the memory of an incomplete frame. */
+  /**
+   * Memory of everything that waits here: unread bytes, and the memory of an incomplete frame. Memory from the budget counts only
+   * once it is filled, so that a peer cannot use up other limits by an announcement.
+   */
   get size(): number {
-    return this.#to - this.#from + (this.#gathered?.body.length ?? 0)
+    const unreadBytes = this.#to - this.#from
+    const gathered = this.#gathered
+    if (gathered === undefined) return unreadBytes
+    return unreadBytes + (gathered.aheadBytes > 0 ? gathered.have : gathered.body.length)
   }
 
   /** Whether the reader can be freed: it is empty, room() lent no memory, and little arrived last. */
@@ -179,10 +180,16 @@ export class FrameReader {
     this.#from += count
   }
 
-  /** The peer is known, so a large body gets its memory as soon as it is announced. */
-  trust(): void {
-    this.#stepBytes = TRUSTED_BYTES_STEP
+  /** The peer is known, so its window may grow. @param budget lets a large body get its final memory as soon as it is announced. */
+  trust(budget?: MemoryBudget): void {
+    this.#budget = budget
     this.#windowBytesMax = WINDOW_BYTES_MAX
+  }
+
+  /** Drops the incomplete frame, and gives its memory back to the budget. */
+  dropFrame(): void {
+    this.#budget?.giveBack(this.#gathered?.aheadBytes ?? 0)
+    this.#gathered = undefined
   }
 
   /** The body of the frame that was found: a view of what arrived, or memory of its own if it arrived in pieces. */
@@ -195,7 +202,7 @@ export class FrameReader {
   /**
    * Finds the next frame. @returns false if more bytes are needed.
    * @throws WireError if the frame is longer than `bytesMax`, or a command longer than COMMAND_BYTES_MAX. It allocates nothing
-   * for such a frame (zmtp.md 3.3).
+   * for such a frame (zmtp.md 3.3). It also throws if there is no memory for a frame (zmtp.md 3.12).
    */
   next(bytesMax: number): boolean {
     if (this.#gathered !== undefined) return this.#gather(this.#gathered)
@@ -229,8 +236,7 @@ export class FrameReader {
       this.#wantedBytes = headerBytes + size
       return this.#rest()
     }
-    const body = this.#allocate(Math.min(size, this.#stepBytes))
-    this.#gathered = { flags, size, body, have: 0 }
+    this.#gathered = { flags, size, body: NO_BYTES, have: 0, aheadBytes: 0 }
     this.#from = start + headerBytes
     return this.#gather(this.#gathered)
   }
@@ -298,18 +304,17 @@ export class FrameReader {
   #gather(gathered: Gathered): boolean {
     const { flags, size } = gathered
     const count = Math.min(size - gathered.have, this.#to - this.#from)
+    const have = gathered.have + count
+    const { length } = gathered.body
+    // A full body grows before the next read, so that room() can offer it.
+    if (have >= length && length < size) this.#grow(gathered, have)
     if (count > 0) {
-      const { body, have } = this.#reach(gathered, count)
-      body.set(this.#memory.subarray(this.#from, this.#from + count), have)
-      gathered.have += count
+      gathered.body.set(this.#memory.subarray(this.#from, this.#from + count), gathered.have)
+      gathered.have = have
       this.#from += count
     }
-    if (gathered.have < size) {
-      // Grow now and not in room(), so that `size` includes this memory.
-      this.#reach(gathered, 1)
-      return this.#rest()
-    }
-    this.#gathered = undefined
+    if (have < size) return this.#rest()
+    this.dropFrame()
     this.flags = flags
     this.octets = gathered.body
     this.start = 0
@@ -317,15 +322,19 @@ export class FrameReader {
     return true
   }
 
-  /** Makes room for `count` more bytes of the frame. */
-  #reach(gathered: Gathered, count: number): Gathered {
+  /** Gives a frame its final memory if the budget allows that, and otherwise twice as much as has arrived (zmtp.md 3.8, 3.11). */
+  #grow(gathered: Gathered, arrivedBytes: number): void {
     const { size, have, body } = gathered
-    if (have + count > body.length) {
-      const larger = this.#allocate(Math.min(size, 2 * (have + count)))
-      larger.set(body.subarray(0, have))
-      gathered.body = larger
+    const earnedBytes = Math.max(2 * arrivedBytes, this.#windowBytes, WINDOW_BYTES_MIN)
+    const missingBytes = size - arrivedBytes
+    const isAhead = size > earnedBytes && this.#budget?.take(missingBytes) === true
+    if (isAhead) gathered.aheadBytes = missingBytes
+    try {
+      gathered.body = this.#allocate(isAhead ? size : Math.min(size, earnedBytes))
+    } catch {
+      throw new WireError('zmtp.md 3.12', `this process has no memory for a frame of ${size} bytes`)
     }
-    return gathered
+    if (have > 0) gathered.body.set(body.subarray(0, have))
   }
 }
 

@@ -1,6 +1,7 @@
 // Passes the traffic of a connection through a mechanism that encrypts or otherwise changes it.
 // Spec: zmtp.md 4.10.
 
+import { WireError } from '../base/errors.ts'
 import type { FrameWriter } from './frame-writer.ts'
 import type { FrameReader } from './frames.ts'
 import type { Seal } from './mechanism.ts'
@@ -90,8 +91,14 @@ export class SealedTraffic {
   /** Passes the next frames to the input, which has read all others. @returns false if there are none. @throws WireError */
   open(input: FrameReader, frameBytesMax: number): boolean {
     if (this.#isHandshake) return false
-    const frames = this.#seal.open(frameBytesMax)
-    if (frames !== undefined) input.add(frames)
-    return frames !== undefined
+    try {
+      const frames = this.#seal.open(frameBytesMax)
+      if (frames !== undefined) input.add(frames)
+      return frames !== undefined
+    } catch (error) {
+      // JavaScript reports a failed allocation as a RangeError.
+      if (!(error instanceof RangeError)) throw error
+      throw new WireError('zmtp.md 3.12', 'this process has no memory to decrypt a frame')
+    }
   }
 }

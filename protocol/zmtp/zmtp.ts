@@ -21,6 +21,7 @@ import {
   printable,
   Refusal,
 } from './mechanism.ts'
+import { MemoryBudget } from './memory-budget.ts'
 import { decodeRollCommand, encodeRollCommand, type Roll, type RollCall } from './rolls.ts'
 import { SealedTraffic } from './sealed-traffic.ts'
 import {
@@ -133,9 +134,11 @@ export class ZmtpMessage {
 type State =
   | { readonly type: 'greeting' | 'handshake'; readonly mechanism: Mechanism }
   | { readonly type: 'ready' }
-  | { readonly type: 'closed'; readonly error: WireError }
+  /** `error` is undefined if the owner needs no event. */
+  | { readonly type: 'closed'; readonly error: WireError | undefined }
 
 const READY_STATE: State = { type: 'ready' }
+const ENDED_STATE: State = { type: 'closed', error: undefined }
 
 /** A message object for the next connection that reads. Quiet connections have none. */
 let spareMessage: ZmtpMessage | undefined
@@ -146,13 +149,14 @@ export class ZmtpConnection {
   readonly #limits: ZmtpLimits
   #messageBytesMax: number
   #isTrusted = false
+  readonly #budget: MemoryBudget | undefined
   readonly #allocate: Allocate | undefined
   #input: FrameReader | undefined
   #output: FrameWriter | undefined
   /** Undefined unless the mechanism changes the traffic, for instance by encryption. */
   readonly #sealed: SealedTraffic | undefined
   #state: State
-  #reported = false
+  #isReady = false
   #minor = 0
   /** The message that is arriving. */
   #message: ZmtpMessage | undefined
@@ -170,7 +174,8 @@ export class ZmtpConnection {
 
   /**
    * Queues our greeting.
-   * @param options our side of the connection. The mechanism sends our properties. `allocate` returns memory to read into.
+   * @param options our side of the connection. The mechanism sends our properties. `allocate` returns memory to read into. Connections
+   * with the same `allocate` share one budget for announced frames (zmtp.md 3.11). Without it, memory only grows with the bytes.
    */
   constructor(
     options: {
@@ -188,13 +193,14 @@ export class ZmtpConnection {
     this.#limits = options.limits
     this.#messageBytesMax = options.limits.messageBytesMax
     this.#allocate = options.allocate
+    this.#budget = options.allocate && MemoryBudget.of(options.allocate)
     this.#deadline = now + options.limits.handshakeTimeoutMs
     this.#writer().raw(greetingOf(options.mechanism.name))
   }
 
   /** Whether messages can be sent. */
   get ready(): boolean {
-    return this.#state.type === 'ready'
+    return this.#isReady
   }
 
   /** Whether the other side knows PING, which is part of ZMTP since 3.1. */
@@ -216,6 +222,7 @@ export class ZmtpConnection {
 
   /** Returns memory for the next bytes. Write them to its beginning, and pass their number to filled(). Undefined while little arrives. */
   room(): Uint8Array | undefined {
+    if (this.#state.type === 'closed') return undefined
     return this.#sealed === undefined ? this.#input?.room() : this.#sealed.room()
   }
 
@@ -236,7 +243,7 @@ export class ZmtpConnection {
   /** Closes the connection if the handshake is late, or if nothing arrived within the TTL of the other side. */
   handleTimeout(now: number): void {
     if (now < this.pollTimeout()) return
-    this.#close(
+    this.#fail(
       this.ready
         ? new WireError('zmtp.md 5.4', 'the peer sent nothing within the time that it promised')
         : new WireError('zmtp.md 4.5', `no handshake within ${this.#limits.handshakeTimeoutMs} ms`),
@@ -275,11 +282,24 @@ export class ZmtpConnection {
     } catch (error) {
       if (!(error instanceof WireError)) throw error
       if (this.#state.type === 'handshake' && error.rule !== REFUSED) this.#sendError(error)
-      this.#close(error)
+      this.#fail(error)
     }
-    if (this.#state.type !== 'closed' || this.#reported) return undefined
-    this.#reported = true
-    return { type: 'closed', error: this.#state.error }
+    if (this.#state.type !== 'closed') return undefined
+    const { error } = this.#state
+    this.#state = ENDED_STATE
+    return error && { type: 'closed', error }
+  }
+
+  /**
+   * Stops reading, and frees the memory of an incomplete message. Call it when the stream ends or you drop the connection, or that
+   * memory stays missing from the budget (zmtp.md 3.11). No event follows. It is idempotent, and changes neither `ready` nor the output.
+   */
+  close(): void {
+    this.#state = ENDED_STATE
+    this.#input?.dropFrame()
+    this.#input = undefined
+    // The owner may still be reading a complete message.
+    if (this.#framesCount > 0) this.#forget()
   }
 
   /**
@@ -392,7 +412,7 @@ export class ZmtpConnection {
   allowMessages(messageBytesMax: number): void {
     this.#messageBytesMax = messageBytesMax
     this.#isTrusted = true
-    this.#input?.trust()
+    this.#input?.trust(this.#budget)
   }
 
   /** Approximate memory of everything that arrived and was not returned by pollEvent(). */
@@ -424,7 +444,7 @@ export class ZmtpConnection {
   #reader(): FrameReader {
     if (this.#input !== undefined) return this.#input
     this.#input = new FrameReader(this.#allocate)
-    if (this.#isTrusted) this.#input.trust()
+    if (this.#isTrusted) this.#input.trust(this.#budget)
     return this.#input
   }
 
@@ -491,6 +511,7 @@ export class ZmtpConnection {
       throw new WireError('zmtp.md 4.4', `the identity is too long: ${identity.length} bytes`)
     }
     this.#state = READY_STATE
+    this.#isReady = true
     this.#deadline = undefined
     this.#sealed?.begin(this.#reader(), this.#output)
     return { type: 'ready', identity, metadata }
@@ -603,10 +624,11 @@ export class ZmtpConnection {
   }
 
   /** Closes without an ERROR. After an ERROR, libzmq never connects again, and a late peer may only be slow (zmtp.md 6.1). */
-  #close(error: WireError): void {
-    this.#state = { type: 'closed', error }
-    this.#input = undefined
+  #fail(error: WireError): void {
+    this.close()
     this.#forget()
+    this.#state = { type: 'closed', error }
+    this.#isReady = false
   }
 }
 

@@ -286,6 +286,9 @@ export abstract class Link implements StreamHandlers, Wire, KeptMessages {
     this.known = true
   }
 
+  /** Frees the memory of an unfinished message, because the link has left the mesh. */
+  stopReading(): void {}
+
   /** Queues a message and counts it. All sent messages pass through here. */
   send(command: ZreCommand, sequence: number): void {
     const bytes = this.queue(command, sequence)

@@ -375,6 +375,7 @@ export class Mesh {
       this.#failures.add(link.stream.remoteAddress, this.#host.clock.now())
     }
     this.#unread.remove(link)
+    link.stopReading()
     if (this.#stopped !== undefined && !this.#hasMailboxes()) this.#stopped()
   }
 

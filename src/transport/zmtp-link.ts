@@ -239,6 +239,10 @@ class ZmtpLink extends Link {
     this.zmtp.excuse(now)
   }
 
+  override stopReading(): void {
+    this.zmtp.close()
+  }
+
   override trust(): void {
     super.trust()
     this.zmtp.allowMessages(this.#messageBytesMax)

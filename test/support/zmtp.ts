@@ -1,6 +1,7 @@
 /** Helpers for all tests of ZMTP: connections, their events, and pairs of connections. */
 
 import { readFileSync } from 'node:fs'
+import type { Allocate } from '../../protocol/zmtp/frames.ts'
 import {
   NullMechanism,
   type SocketType,
@@ -27,13 +28,17 @@ export type ConnectionOptions = {
   readonly socketType?: SocketType
   readonly identity?: Uint8Array
   readonly limits?: Partial<ZmtpLimits>
+  readonly allocate?: Allocate
 }
 
 /** A connection that begins at time 0 with mechanism NULL, by default a ROUTER without identity. */
 export function connectionOf(options: ConnectionOptions = {}): ZmtpConnection {
-  const { socketType = 'ROUTER', identity = new Uint8Array(0), limits } = options
+  const { socketType = 'ROUTER', identity = new Uint8Array(0), limits, ...rest } = options
   const mechanism = new NullMechanism({ socketType, identity })
-  return new ZmtpConnection({ socketType, mechanism, limits: { ...ZMTP_LIMITS, ...limits } }, 0)
+  return new ZmtpConnection(
+    { socketType, mechanism, limits: { ...ZMTP_LIMITS, ...limits }, ...rest },
+    0,
+  )
 }
 
 /** A copy of an event, because a message is valid only until the next one. */

@@ -6,6 +6,7 @@ import t from 'tap'
 import { WireError } from '../../../protocol/base/errors.ts'
 import { FrameWriter } from '../../../protocol/zmtp/frame-writer.ts'
 import { COMMAND, FrameReader, LONG, MORE } from '../../../protocol/zmtp/frames.ts'
+import { MemoryBudget } from '../../../protocol/zmtp/memory-budget.ts'
 import { feedThree } from '../../support/feed.ts'
 import { holds } from '../../support/holds.ts'
 import { memory } from '../../support/memory.ts'
@@ -92,24 +93,23 @@ t.test('a frame above the limit is refused before it gets memory (zmtp.md 3.3)',
   t.ok(memory('arrayBuffers') - before < MIB)
 })
 
-t.test('memory for announced bytes is limited, less for strangers (zmtp.md 3.8)', async (t) => {
-  for (const [isTrusted, bytes] of [
-    [false, 65_536],
-    [true, MIB],
-  ] as const) {
+t.test('without a budget, memory grows with the bytes that arrive (zmtp.md 3.8)', async (t) => {
+  const bytes = WINDOW_BYTES_MIN
+  for (const isTrusted of [false, true]) {
     const reader = new FrameReader(allocate)
     if (isTrusted) reader.trust()
     fill(reader, fromHex('0200000000 04000000'), () => t.notOk(reader.next(LIMIT)))
     t.equal(reader.size, bytes)
-    t.equal(reader.room()?.length, bytes, 'which is where its octets are read to')
+    t.equal(reader.room()?.length, bytes, 'which is where its bytes are read to')
     fill(reader, pattern(bytes), () => t.notOk(reader.next(LIMIT)), bytes)
-    t.equal(reader.room()?.length, bytes + 2, 'and then as much as came, and one octet')
-    t.equal(reader.size, 2 * (bytes + 1))
+    t.equal(reader.room()?.length, bytes, 'and then as much as came')
+    t.equal(reader.size, 2 * bytes)
   }
 })
 
 t.test('a large body is read in place, a small one is a view', async (t) => {
   const reader = new FrameReader(allocate)
+  reader.trust(new MemoryBudget())
   const octets = octetsOf([{ flags: 0, size: 60_000 }])
   fill(reader, octets.subarray(0, 100), () => t.notOk(reader.next(LIMIT)))
   const room = reader.room()

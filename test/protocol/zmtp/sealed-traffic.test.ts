@@ -93,6 +93,17 @@ t.test('a changed record closes the connection (zmtp.md 4.10)', async (t) => {
   t.match(eventsOf(bob), [{ type: 'closed', error: { message: /a record was changed/ } }])
 })
 
+t.test('a seal without memory closes the connection (zmtp.md 3.12)', async (t) => {
+  const mechanism = new Records({ socketType: 'ROUTER' })
+  const ada = connectionWith(new Records({ socketType: 'DEALER' }), 'DEALER')
+  const bob = connectionWith(mechanism, 'ROUTER')
+  carry(ada, bob)
+  carry(bob, ada)
+  carry(ada, bob)
+  mechanism.seal.open = () => new Uint8Array(Number.MAX_SAFE_INTEGER)
+  t.match(eventsOf(bob), [{ type: 'closed', error: { rule: 'zmtp.md 3.12' } }])
+})
+
 t.test(
   'a seal knows the limit for frames, and what it keeps is counted (zmtp.md 3.3)',
   async (t) => {

@@ -260,21 +260,23 @@ t.test('waiting messages stay until they are taken', async (t) => {
 })
 
 t.test('an idle connection keeps no memory (zmtp.md 3.9)', async (t) => {
-  const connection = connectionOf({ limits: { messageBytesMax: 2 } })
+  const allocate = (bytes: number) => new Uint8Array(bytes)
+  const connection = connectionOf({ limits: { messageBytesMax: 2 }, allocate })
   feed(connection, concat(GREETING, READY))
   t.same([connection.room(), connection.unreadBytes], [undefined, 0])
   connection.allowMessages(2 ** 22)
   t.same(feed(connection, fromHex('02 0000000000400000')), [])
-  t.equal(connection.unreadBytes, 2 ** 20, 'as much as of anybody who is known')
+  t.equal(connection.room()?.length, 2 ** 22, 'as much as of anybody who is known')
   outputOf(connection)
   connection.release(true)
   connection.release(true) // There is nothing left to release.
   t.equal(connection.outputBytes, 0)
-  const [, busy] = pairOf()
+  const busy = connectionOf({ allocate })
+  feed(busy, concat(GREETING, READY))
   t.same(feed(busy, fromHex('02 00000000')), [])
   busy.allowMessages(2 ** 22)
   t.same(feed(busy, fromHex('00200000')), [])
-  t.equal(busy.unreadBytes, 2 ** 20, 'also in the middle of what it says')
+  t.equal(busy.room()?.length, 2 ** 21, 'also in the middle of what it says')
 })
 
 t.test(

@@ -19,7 +19,8 @@ import {
   Mailbox,
   type QueuedMessage,
 } from '../../../protocol/peers/mailbox.ts'
-import type { Stream } from '../../../src/host.ts'
+import { AHEAD_BYTES_MAX, MemoryBudget } from '../../../protocol/zmtp/memory-budget.ts'
+import type { Host, Stream } from '../../../src/host.ts'
 import type { MeshOptions } from '../../../src/transport/mesh.ts'
 import { Mesh } from '../../../src/transport/mesh.ts'
 import { createTraffic } from '../../../src/transport/traffic.ts'
@@ -45,6 +46,7 @@ const HELLO: ZreCommand = {
 
 /** A mesh, and its events as text. */
 class Tested {
+  readonly host: Host
   readonly mesh: Mesh
   readonly told: string[] = []
   readonly changes: LinkChange[] = []
@@ -67,8 +69,9 @@ class Tested {
       keptBytesMax: 2 ** 26,
       progressMs: 1_000,
     }
+    this.host = world.host()
     this.mesh = new Mesh(
-      world.host(),
+      this.host,
       { uuid, zmtp: ZMTP_LIMITS, ...OPEN, traffic: this.traffic, ...limits, ...options },
       {
         link: (connection, change) => {
@@ -305,7 +308,7 @@ inAllWays('a connection held while others are read continues later', async (t, w
 })
 
 inAllWays('unfinished messages are limited, and the largest loses', async (t, world) => {
-  const { alice, bob, mailbox } = await pair({ unreadBytesMax: 1_500_000 }, world)
+  const { alice, bob, mailbox } = await pair({ unreadBytesMax: 1_100_000 }, world)
   bob.greet(1)
   await world.settle()
   const port = await bob.mesh.listen(ADDRESS, ANY)
@@ -320,14 +323,14 @@ inAllWays('unfinished messages are limited, and the largest loses', async (t, wo
   t.notMatch(alice.told.at(-1), /refused/)
   mailbox.write(pattern(200_000))
   await world.settle()
-  t.match(alice.told, [/up/, /hello/, /up/, /^-1 refused: 2\d{6} bytes of unfinished messages/])
+  t.match(alice.told, [/up/, /hello/, /up/, /^-1 refused: 1\d{6} bytes of unfinished messages/])
   t.match(alice.mesh.diagnostics().counters, { 'refused: harmony.md 7.9': 1 })
 })
 
 inAllWays(
   'unfinished messages of strangers are dropped first (harmony.md 7.9)',
   async (t, world) => {
-    const { port, alice, bob, mailbox } = await pair({ unreadBytesMax: 1_100_000 }, world)
+    const { port, alice, bob, mailbox } = await pair({ unreadBytesMax: 75_000 }, world)
     const eve = new Tested(world, 'e'.repeat(32))
     eve.mesh.dial(1, `tcp://${ADDRESS}:${port}`)
     await world.settle()
@@ -340,9 +343,27 @@ inAllWays(
     world.streams[2]?.write(Uint8Array.of(2, 0, 0, 0, 0, 0, 1, 0, 0))
     world.streams[2]?.write(pattern(10_000))
     await world.settle()
-    t.match(alice.told.at(-1), /^-2 refused: 65536 bytes/)
+    t.match(alice.told.at(-1), /^-2 refused: \d+ bytes/)
   },
 )
+
+t.test('a connection gives its budget back in each way that it ends (zmtp.md 3.11)', async (t) => {
+  for (const way of ['lost', 'closed', 'stopped'] as const) {
+    const { world, alice, bob, mailbox } = await pair({ unreadBytesMax: 1_000 })
+    const budget = MemoryBudget.of(alice.host.allocate)
+    bob.greet(1)
+    await world.settle()
+    mailbox.write(Uint8Array.of(2, 0, 0, 0, 0, 0, 0x10, 0, 0))
+    await world.settle()
+    t.notOk(budget.take(AHEAD_BYTES_MAX), 'an announcement takes from the budget')
+    t.match(alice.told.at(-1), /hello/, 'and does not count as unread bytes')
+    if (way === 'lost') mailbox.destroy()
+    else if (way === 'closed') alice.mesh.close(-1)
+    else void alice.mesh.stop(0)
+    await world.settle()
+    t.ok(budget.take(AHEAD_BYTES_MAX), way)
+  }
+})
 
 inAllWays('small and large messages arrive unchanged', async (t, world) => {
   const { alice, bob } = await pair({}, world)
@@ -439,7 +460,7 @@ inAllWays('an accepted connection may send large messages without HELLO', async 
 })
 
 inAllWays('a large message that arrives quickly is not dropped', async (t, world) => {
-  const { port, alice, bob, mailbox } = await pair({ unreadBytesMax: 2_000_000 }, world)
+  const { port, alice, bob, mailbox } = await pair({ unreadBytesMax: 200_000 }, world)
   const carol = new Tested(world, 'c'.repeat(32))
   carol.mesh.dial(1, `tcp://${ADDRESS}:${port}`)
   await world.settle()
@@ -454,7 +475,7 @@ inAllWays('a large message that arrives quickly is not dropped', async (t, world
   world.streams[2]?.write(large)
   world.streams[2]?.write(pattern(160_000))
   await world.settle()
-  t.match(alice.told.at(-1), /^-1 refused: 1048576 bytes/)
+  t.match(alice.told.at(-1), /^-1 refused: 60000 bytes/)
   t.equal(alice.mesh.diagnostics().connections, 1)
 })
 
