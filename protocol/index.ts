@@ -289,6 +289,7 @@ export type { Allocate } from './zmtp/frames.ts'
 export type { JamCause, JamClaim } from './zmtp/jam-claim.ts'
 export type { Roll, RollCall } from './zmtp/rolls.ts'
 export {
+  type AnySocketType,
   type Command,
   IDENTITY_BYTES_MAX,
   type Mechanism,

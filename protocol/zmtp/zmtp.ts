@@ -33,6 +33,7 @@ import {
 } from './subscriptions.ts'
 
 export {
+  type AnySocketType,
   type Command,
   IDENTITY_BYTES_MAX,
   type Mechanism,

@@ -3,8 +3,9 @@
 import { readFileSync } from 'node:fs'
 import type { Allocate } from '../../protocol/zmtp/frames.ts'
 import {
+  type AnySocketType,
+  type Mechanism,
   NullMechanism,
-  type SocketType,
   ZMTP_LIMITS,
   ZmtpConnection,
   type ZmtpEvent,
@@ -25,7 +26,8 @@ export function loadZmtpVectors(): Vectors {
 }
 
 export type ConnectionOptions = {
-  readonly socketType?: SocketType
+  readonly socketType?: AnySocketType
+  readonly mechanism?: Mechanism
   readonly identity?: Uint8Array
   readonly limits?: Partial<ZmtpLimits>
   readonly allocate?: Allocate
