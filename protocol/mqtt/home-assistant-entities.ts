@@ -5,6 +5,7 @@ import { utf8 } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import { isObject } from '../base/plain-data.ts'
 import { type Hint, isControl, type Platform, rangeOf, readHint } from './home-assistant-hints.ts'
+import { listedMethods } from './mqtt.ts'
 import type { NodeInfo } from './payloads.ts'
 import { HOME_ASSISTANT, topicOf } from './topics.ts'
 
@@ -55,6 +56,24 @@ export function idOf(...names: readonly string[]): string {
   return [...slugs, hash.toString(16).padStart(16, '0')].join('_')
 }
 
+/** The listed methods that hints name. A node that sleeps cannot tell which ones it serves. */
+export function methodsInHints(
+  hints: DescribedNode['hints'],
+  calls: readonly string[],
+): NodeInfo['methods'] {
+  const named = new Map<string, string[]>()
+  for (const hint of hints.values()) {
+    const [, service, method = ''] = /^(.+)\.([^.]+)$/.exec(callIn(hint)) ?? []
+    if (service !== undefined) named.set(service, [...(named.get(service) ?? []), method])
+  }
+  return listedMethods(calls, [...named.keys()], Object.fromEntries(named))
+}
+
+function callIn(hint: unknown): string {
+  const { call } = Object(hint)
+  return typeof call === 'string' ? call : ''
+}
+
 /** The entities of a node. */
 export function describe(node: DescribedNode): Description {
   const found: Description = {
@@ -67,6 +86,12 @@ export function describe(node: DescribedNode): Description {
     const { key, value } = source
     const path = pathOf(source)
     const id = idOf(path)
+    if (source.field !== undefined && node.values.has(path)) {
+      found.problems.push(
+        `the field ${source.field} of the value ${key} of ${node.name} is no entity, because the value ${path} has its name: rename one`,
+      )
+      continue
+    }
     const given = node.hints.get(path)
     if (given === false || node.hints.get(key) === false) {
       found.hidden.add(id)

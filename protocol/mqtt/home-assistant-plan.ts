@@ -12,6 +12,7 @@ import {
 } from './home-assistant.ts'
 import { type DescribedNode, describe } from './home-assistant-entities.ts'
 import { type Arrangement, arrange, isSame, type PartOptions } from './home-assistant-parts.ts'
+import { parseTopic } from './topics.ts'
 
 /** How long an entity outlives its value. A removal loses what its user has set, and a node that restarts measures only later. */
 export const GRACE_MS = 600_000
@@ -24,8 +25,10 @@ export interface PlanOptions extends PartOptions {
   readonly prefix: string
   /** False while only the kept values of the node are here; then no entity is due for removal. */
   readonly isHere: boolean
-  /** False if the bridge has seen only the kept values, which do not say all about a node. */
-  readonly wasHere: boolean
+  /** False if the bridge has never met the node; then no entity changes, but new ones are added. */
+  readonly hasHints: boolean
+  /** An entity stays if its value is not listed, because the bridge cannot see whether the node still has it. */
+  isListed(key: string): boolean
 }
 
 /** The result of planDiscovery(). */
@@ -42,13 +45,16 @@ export function planDiscovery(
   former: Announced,
   options: PlanOptions,
 ): DiscoveryPlan {
-  const { now, isHere, wasHere } = options
+  const { now, isHere, hasHints, isListed } = options
   const { entities, hidden, held, problems } = describe(node)
   const all = new Map<string, AnnouncedEntity>()
   for (const [id, entity] of entities) all.set(id, { entity })
   for (const [id, { entity, missedAt = now }] of former) {
-    if (entities.has(id) || hidden.has(id)) continue
-    if (!isHere || held.has(id)) all.set(id, { entity })
+    if (hasHints && (entities.has(id) || hidden.has(id))) continue
+    const { state_topic: topic } = entity
+    const state = parseTopic(String(topic))
+    const isUnseen = !isHere || (state?.kind === 'value' && !isListed(state.key))
+    if (isUnseen || held.has(id)) all.set(id, { entity })
     else if (now < missedAt + GRACE_MS) all.set(id, { entity, missedAt })
   }
   if (entities.size > ENTITIES_MAX) {
@@ -56,7 +62,7 @@ export function planDiscovery(
       `${node.name} has too many values and fields for Home Assistant: hide some with hints`,
     )
   }
-  const wanted = new Map(wasHere || former.size === 0 ? [...all].slice(0, ENTITIES_MAX) : former)
+  const wanted = new Map([...all].slice(0, ENTITIES_MAX))
   problems.push(...dropTooLarge(node, former, wanted, options))
   const missed = Array.from(wanted.values(), ({ missedAt = NEVER }) => missedAt)
   const dueAt = Math.min(NEVER, ...missed) + GRACE_MS

@@ -20,13 +20,18 @@ export function visitorIdOf(site: string, random: Uuid): string {
   return `${clientIdOf(site)}-${random.slice(0, 12)}`
 }
 
-/** Which of the nodes with one name crosses, so that a restarted node is back at once (mqtt.md 2.5). @param nodes oldest first. */
+/**
+ * Which of the nodes with one name crosses, so that a restarted node is back at once, and a visitor displaces none (mqtt.md 2.5).
+ * @param nodes oldest first.
+ * @param isIdle whether a node has nothing that is listed.
+ */
 export function ownerAmong<Node>(
   nodes: readonly Node[],
   presenceOf: (node: Node) => Presence,
+  isIdle: (node: Node) => boolean,
 ): Node | undefined {
-  const latest = (presence: Presence) => nodes.findLast((node) => presenceOf(node) === presence)
-  return latest('answering') ?? latest('silent') ?? nodes.at(-1)
+  const answering = nodes.filter((node) => presenceOf(node) === 'answering')
+  return answering.findLast((node) => !isIdle(node)) ?? answering.at(-1) ?? nodes.at(-1)
 }
 
 /** A sensor that sleeps stays online while its values are kept (mqtt.md 2.6). */

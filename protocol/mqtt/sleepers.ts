@@ -1,61 +1,78 @@
 // The status of a node whose values outlive it, and how a later bridge goes on with those values.
-// Spec: mqtt.md 2.7.
+// Spec: mqtt.md 2.7, 2.8.
 
+import type { Uuid } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
 import {
   type Body,
   type BridgedValue,
+  bridgeOf,
   countOf,
   decodeValue,
+  encodeJson,
   encodeStatus,
+  ONLINE_REPEAT_MS,
   withProperties,
 } from './payloads.ts'
 
-/** Five years. A broker counts the expiry down, which tells how long it has kept the message without any time of day. */
+/** Five years. A broker counts the expiry down, which tells how long it has kept the message. */
 const STOPWATCH_SECONDS = 157_680_000
 
-/** What the broker has kept of a node that sleeps. */
+/** What is known of a node that sleeps. */
 export interface Sleeper {
   /** How long the node has been gone. */
   readonly goneMs: number
-  /** The values whose `keepMs` has not ended, by key. */
+  /** Its values by key. */
   readonly values: ReadonlyMap<string, BridgedValue>
+}
+
+/** The last sign of a bridge. Only the time after it is measured by the clock of the broker. @param now as for encodeValue(). */
+export function encodeClock(bridge: Uuid, now: number): Body {
+  const { payload } = encodeJson(Math.round(now))
+  const properties = { messageExpiryInterval: STOPWATCH_SECONDS }
+  return withProperties({ payload, properties }, { bridge, 'sent-at': `${Math.round(now)}` })
 }
 
 /**
  * The `online` of a node that has values with `keepMs`.
  * @param goneMs undefined while the node is here.
- * @param now as for encodeValue().
  */
-export function encodeKeptStatus(goneMs: number | undefined, now: number): Body {
-  const properties = { messageExpiryInterval: STOPWATCH_SECONDS }
-  return withProperties(
-    { ...encodeStatus(true), properties },
-    {
-      'sent-at': `${Math.round(now)}`,
-      ...(goneMs !== undefined && { 'gone-ms': `${Math.round(goneMs)}` }),
-    },
-  )
+export function encodeKeptStatus(bridge: Uuid, goneMs: number | undefined, now: number): Body {
+  return withProperties(encodeStatus(true), {
+    bridge,
+    'sent-at': `${Math.round(now)}`,
+    ...(goneMs !== undefined && { 'gone-ms': `${Math.round(goneMs)}` }),
+  })
 }
 
-/** Reads the stored `online` and the stored values of a node that is not here. */
-export function decodeSleeper(status: Body, stored: ReadonlyMap<string, Body>): Sleeper {
-  const leftSeconds = status.properties?.messageExpiryInterval ?? STOPWATCH_SECONDS
+/** Whether a node is `online` only because of its kept values. */
+export function isAsleep(status: Body): boolean {
+  return countOf(status, 'gone-ms') !== undefined
+}
+
+/** Reads the stored `online` and the stored values of a node that is not here. @param clock the stored clock of its site. */
+export function decodeSleeper(
+  status: Body,
+  stored: ReadonlyMap<string, Body>,
+  clock: Body,
+): Sleeper {
+  const saidAt = countOf(status, 'sent-at') ?? 0
+  const tickAt = bridgeOf(clock) === bridgeOf(status) ? countOf(clock, 'sent-at') : undefined
+  const leftSeconds = clock.properties?.messageExpiryInterval ?? STOPWATCH_SECONDS
   const storedMs = 1_000 * Math.max(0, STOPWATCH_SECONDS - leftSeconds)
-  const sentAt = countOf(status, 'sent-at')
-  const all = new Map<string, BridgedValue>()
-  for (const [key, body] of stored) {
-    const value = tryValue(body, sentAt === undefined ? undefined : sentAt + storedMs)
-    if (value !== undefined) all.set(key, value)
-  }
+  const now = tickAt === undefined ? saidAt : Math.max(saidAt, tickAt + storedMs)
   const saidMs = countOf(status, 'gone-ms')
-  // If the node was here when its bridge ended, its youngest value is the last sign of it.
-  const youngestMs = [...all.values()].reduce((ms, { ageMs }) => Math.min(ms, ageMs), Infinity)
-  const goneMs = saidMs === undefined ? youngestMs : saidMs + storedMs
-  return { goneMs, values: new Map([...all].filter(([, { keepMs }]) => keepMs > goneMs)) }
+  // A node that was here may have stayed until its bridge missed a tick.
+  const goneAt = saidMs === undefined ? (tickAt ?? saidAt) + ONLINE_REPEAT_MS : saidAt - saidMs
+  const values = new Map<string, BridgedValue>()
+  for (const [key, body] of stored) {
+    const value = tryValue(body, now)
+    if (value !== undefined) values.set(key, value)
+  }
+  return { goneMs: Math.max(0, now - goneAt), values }
 }
 
-function tryValue(body: Body, now: number | undefined): BridgedValue | undefined {
+function tryValue(body: Body, now: number): BridgedValue | undefined {
   try {
     return decodeValue(body, now)
   } catch (error) {

@@ -10,7 +10,7 @@ export const BRIDGED_HEADER = 'lyre-bridged'
 
 /** What a topic below `lyre/` is about. All names are decoded. */
 export type Topic = { readonly site: string } & (
-  | { readonly kind: 'site-status' | 'resend' }
+  | { readonly kind: 'site-status' | 'resend' | 'clock' }
   | { readonly kind: 'site-shout'; readonly group: string }
   | { readonly kind: 'reply'; readonly id: string }
   | { readonly kind: 'status' | 'info'; readonly node: string }
@@ -59,7 +59,8 @@ function levelsOf(topic: Topic): string[] {
     case 'site-status':
       return ['status']
     case 'resend':
-      return ['resend']
+    case 'clock':
+      return [topic.kind]
     case 'site-shout':
       return ['shout', topic.group]
     case 'reply':
@@ -87,6 +88,8 @@ export function parseTopic(text: string): Topic | undefined {
       return { kind: 'site-status', site }
     case '3 resend ':
       return { kind: 'resend', site }
+    case '3 clock ':
+      return { kind: 'clock', site }
     case '4 shout ':
       return { kind: 'site-shout', site, group: node }
     case '4 reply ':

@@ -18,6 +18,10 @@ export class Broker {
   limits = { receiveMaximum: 20 }
   /** A payload above it ends the connection. It does not announce this limit. */
   payloadBytesMax = Infinity
+  /** If it is set, it replaces each client id, as mosquitto's `use_username_as_clientid` does. */
+  onlyId: string | undefined
+  /** By how much its clock has jumped. */
+  jumpMs = 0
   /** Whether it sends stored messages for a filter with a wildcard. RabbitMQ does not. */
   sendsForWildcards = true
   /** Whether messages keep their properties. Between two brokers with MQTT 3.1.1, they do not. */
@@ -43,7 +47,7 @@ export class Broker {
     // Packets that are due together keep their order.
     const due = []
     this.#clock = {
-      now: clock.now,
+      now: () => clock.now() + this.jumpMs,
       soon(act) {
         due.push(act)
         clock.schedule(1, () => due.shift()())
@@ -137,7 +141,7 @@ export class Broker {
       else clock.schedule(1, () => inbox.shift()())
     }
     const emit = (...args) => tell(() => emitter.emit(...args))
-    const id = options.clientId
+    const id = this.onlyId ?? options.clientId
     const lets = (kind, topic) =>
       inbox.length < this.queueMax && !this.drops({ to: id, kind, topic })
     const client = { id, will: options.will, subscriptions: new Map(), emit, lets }

@@ -25,7 +25,7 @@ import {
   encodeValue,
 } from '../../protocol/mqtt/payloads.ts'
 import { decodeSiteStatus } from '../../protocol/mqtt/sites.ts'
-import { decodeSleeper, encodeKeptStatus } from '../../protocol/mqtt/sleepers.ts'
+import { decodeSleeper, encodeClock, encodeKeptStatus } from '../../protocol/mqtt/sleepers.ts'
 import {
   isFilter,
   isResponseTopic,
@@ -50,7 +50,8 @@ const TOPICS = [
 const BODIES: readonly Body[] = [
   encodeSiteOnline(UUID, 7, encodeDigest(PARTS)),
   encodeResend([0, 16]),
-  encodeKeptStatus(5, 7),
+  encodeKeptStatus(UUID, 5, 7),
+  encodeClock(UUID, 7),
   encodeJson({ uuid: UUID, groups: ['g'], methods: { valve: ['open'] } }),
   encodeJson({ result: [Uint8Array.of(1, 2)] }),
   encodeJson({ error: { code: 'timeout', message: 'late' } }),
@@ -91,7 +92,7 @@ export const mqttTarget = statelessTarget('mqtt', (random, tally) => {
   if (rule !== undefined) checkDevice(rule, topic, body.payload)
   const { ageMs = 0, keepMs = 0 } = attempt(() => decodeValue(body, 9)) ?? {}
   expect(ageMs >= 0 && keepMs >= 0 && Number.isFinite(ageMs + keepMs), 'times are numbers from 0')
-  const { goneMs } = decodeSleeper(body, new Map([['key', body]]))
+  const { goneMs } = decodeSleeper(body, new Map([['key', body]]), body)
   expect(goneMs >= 0, 'a node is gone for a time from 0')
   const frames = attempt(() => decodeShout(body)) ?? [body.payload]
   const bytes = frames.reduce((sum, { length }) => sum + length, 0)

@@ -3,13 +3,7 @@
 
 import { WireError } from '../../../protocol/base/errors.ts'
 import { isListedCall } from '../../../protocol/mqtt/mqtt.ts'
-import {
-  type Answer,
-  type Body,
-  decodeCall,
-  encodeJson,
-  PAYLOAD_BYTES_MAX,
-} from '../../../protocol/mqtt/payloads.ts'
+import { type Answer, type Body, decodeCall, encodeJson } from '../../../protocol/mqtt/payloads.ts'
 import {
   ANY,
   isResponseTopic,
@@ -19,6 +13,7 @@ import {
 } from '../../../protocol/mqtt/topics.ts'
 import { CallError, defineService, methodOf, use } from '../calls/index.ts'
 import { type Lyre, onAbort, TimeoutError } from '../kit.ts'
+import { excessOf } from './connection.ts'
 import type { Message, Session } from './session.ts'
 
 /** The payloads of all running calls. Each counts at least a thousandth of it. */
@@ -84,9 +79,13 @@ class RunningCalls {
     cancel.abort()
     const { responseTopic, correlationData } = message.properties ?? {}
     if (responseTopic !== undefined) {
-      const { payload, properties } = encodeAnswer(outcome)
-      const correlation = correlationData && { correlationData }
-      session.publish(responseTopic, { payload, properties: { ...properties, ...correlation } })
+      const correlated = ({ payload, properties }: Body): Body => ({
+        payload,
+        properties: { ...properties, ...(correlationData && { correlationData }) },
+      })
+      const body = correlated(encodeAnswer(outcome))
+      const excess = await excessOf(session, responseTopic, body)
+      session.publish(responseTopic, excess === undefined ? body : correlated(refusalOf(excess)))
     } else if ('error' in outcome) {
       const { code, message: cause } = outcome.error
       session.warn(
@@ -148,15 +147,14 @@ function errorOf(error: unknown): Answer {
 }
 
 function encodeAnswer(answer: Answer): Body {
-  const refuse = (cause: string) =>
-    encodeJson({ error: { code: 'result', message: `the result cannot cross to MQTT: ${cause}` } })
   try {
-    const body = encodeJson(answer)
-    const { length } = body.payload
-    return length > PAYLOAD_BYTES_MAX
-      ? refuse(`it has ${length} bytes, and a bridge takes ${PAYLOAD_BYTES_MAX}`)
-      : body
+    return encodeJson(answer)
   } catch (error) {
-    return refuse(Object(error).message)
+    return refusalOf(Object(error).message)
   }
+}
+
+function refusalOf(cause: string): Body {
+  const message = `the result cannot cross to MQTT: ${cause}`
+  return encodeJson({ error: { code: 'result', message } })
 }

@@ -135,6 +135,7 @@ class Bridge implements MqttBridge {
       begin: (scope, connection, hurry) => this.#begin(scope, connection, hurry),
       handleOnline: () => this.#enter('connected'),
       handleFailure: (failure) => this.#handleFailure(failure),
+      hasKeptValues: () => this.#nodes.hasKeptValues,
       hasStandby: () => hasStandby(lyre, this.site),
     }
     try {

@@ -177,6 +177,16 @@ export function evictionOf({ url, site }: Broker): Failure {
   }
 }
 
+/** The connection has ended while a visitor tried a size. */
+export function lossInTrial({ url }: Broker): Failure {
+  const advice =
+    'if that happens again, let its user connect twice (use_username_as_clientid false)'
+  return {
+    kind: 'lost',
+    text: `the connection to the broker at ${url} has ended while a second one tried the size of a message: ${advice}`,
+  }
+}
+
 const REASONS: Readonly<Record<number, string>> = {
   135: 'this client is not authorized',
   139: 'it shuts down',

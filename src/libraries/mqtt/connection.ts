@@ -22,7 +22,7 @@ import { Outbox } from './outbox.ts'
 import { Reports } from './reports.ts'
 import { RoundTrips } from './round-trips.ts'
 import type { Connection, Following, Message, SubscribeOptions } from './session.ts'
-import { SizeLimit, type Trials } from './size-limit.ts'
+import { describeExcess, SizeLimit, type Trials } from './size-limit.ts'
 import { type Handler, type Subscription, Subscriptions } from './subscriptions.ts'
 
 const CONNECT_MS = 10_000
@@ -41,6 +41,7 @@ export interface Context {
 export interface OpenConnection extends Connection {
   /** Why it has ended. */
   readonly ended: Promise<Failure>
+  readonly size: SizeLimit
   /** Retains a small message before all state that waits. */
   retainNow(topic: string, body: Body): void
   /** Sends what waits, but not for long, and disconnects. */
@@ -50,12 +51,14 @@ export interface OpenConnection extends Connection {
 /**
  * Connects to the broker.
  * @param role `bridge` has the one client id of the site and its will (mqtt.md 2.1). A `visitor` disturbs no bridge.
- * @param signal ends the attempt, but not the open connection.
+ * @param signal ends the attempt and trials of sizes, but not the open connection.
+ * @param measured the limit of the broker, if it was just measured.
  */
 export function openConnection(
   context: Context,
   role: 'bridge' | 'visitor',
   signal: AbortSignal | undefined,
+  measured?: SizeLimit,
 ): Promise<OpenConnection | Failure> {
   const { lyre, broker } = context
   const status = topicOf({ kind: 'site-status', site: broker.site })
@@ -93,8 +96,8 @@ export function openConnection(
       if (scope.isClosed) return
       attempt.close()
       client.stream?.setNoDelay?.(true)
-      const trials = role === 'bridge' ? () => openTrials(context, scope.signal) : undefined
-      const size = new SizeLimit(properties, trials)
+      const trials = role === 'bridge' ? () => openTrials(context, signal) : undefined
+      const size = measured ?? new SizeLimit(properties, trials)
       const destroy = () => failWith(new Error('no answer'))
       open = new Accepted(scope, context, { client, limits: properties, size, destroy })
       resolve(open)
@@ -104,7 +107,7 @@ export function openConnection(
 }
 
 /** Sends trial messages as a visitor, which connects again after each that the broker has refused. */
-function openTrials({ lyre, broker }: Context, signal: AbortSignal): Trials {
+function openTrials({ lyre, broker }: Context, signal: AbortSignal | undefined): Trials {
   const scope = Scope.overRestarts(lyre, signal)
   // Trials are not counted with the messages of the site.
   const context = { lyre, broker, reports: new Reports(scope, broker.site) }
@@ -135,6 +138,7 @@ class Accepted implements OpenConnection {
   readonly ended: Promise<Failure>
   readonly signal: AbortSignal
   readonly ledger: Ledger
+  readonly size: SizeLimit
   readonly #scope: Scope
   readonly #accepting: Accepting
   readonly #roundTrips: RoundTrips
@@ -150,6 +154,7 @@ class Accepted implements OpenConnection {
     scope.own(() => progress.close())
     const roundTrips = new RoundTrips(scope, client, unused, progress)
     this.signal = scope.signal
+    this.size = size
     this.#scope = scope
     this.#accepting = accepting
     this.#roundTrips = roundTrips
@@ -182,11 +187,11 @@ class Accepted implements OpenConnection {
   }
 
   payloadBytesMax(topic: string, body: Body): number {
-    return this.#accepting.size.payloadBytesMax(topic, body)
+    return this.size.payloadBytesMax(topic, body)
   }
 
   measure(topic: string, body: Body): Promise<void> {
-    return this.#accepting.size.measure(topic, body)
+    return this.size.measure(topic, body)
   }
 
   subscribe(
@@ -238,6 +243,18 @@ class Accepted implements OpenConnection {
     await new Promise<void>((resolve) => this.#outbox.afterState(this.#scope.own(resolve)))
     await this.#roundTrips.make()
   }
+}
+
+/** Says why the broker would not take a message. Undefined if it would. */
+export async function excessOf(
+  connection: Connection,
+  topic: string,
+  body: Body,
+): Promise<string | undefined> {
+  await connection.measure(topic, body)
+  const { length } = body.payload
+  const limit = connection.payloadBytesMax(topic, body)
+  return length > limit ? describeExcess(length, limit) : undefined
 }
 
 /** The messages that the broker keeps for some filters, by topic. */

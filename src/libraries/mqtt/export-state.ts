@@ -1,7 +1,6 @@
 // Publishes the status, the info and the values of each node.
 // Spec: mqtt.md.
 
-import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { PARTS, partOf, ROSTER } from '../../../protocol/mqtt/digest.ts'
 import {
@@ -21,16 +20,12 @@ import type { ExportedNode, Session } from './session.ts'
 const DEPARTURE_MS = 600_000
 const DEPARTURES_MAX = 1_024
 const PRUNE_MS = 60_000
-/** A sensor that wakes has this time to set its kept values again. Subscribers would otherwise see `null` at each reading. */
-const WAKING_MS = 2_000
 
 /** What was published about a node. */
 interface Said {
-  uuid?: Uuid
-  /** Since when it has this uuid. */
-  uuidAt?: number
   info?: string
-  status?: 'offline' | 'online' | 'kept' | 'asleep'
+  status?: 'offline' | 'online' | 'kept'
+  goneAt?: number | undefined
   readonly values: Map<string, BridgedValue>
 }
 
@@ -54,15 +49,21 @@ export class Published {
 export class StateExport {
   readonly #session: Session
   readonly #published: Published
+  #isStarted = false
 
   constructor(session: Session, published: Published) {
-    const { scope, nodes } = session
+    this.#session = session
+    this.#published = published
+  }
+
+  /** Nothing is published before this, so that the sleeping nodes of another bridge can be read first. */
+  start(): void {
+    const { scope, nodes } = this.#session
     const prune = scope.alarm(() => {
       prune.within(PRUNE_MS)
       this.#prune()
     })
-    this.#session = session
-    this.#published = published
+    this.#isStarted = true
     prune.within(PRUNE_MS)
     this.repeat()
     scope.own(nodes.watch((node) => this.#update(node)))
@@ -82,7 +83,8 @@ export class StateExport {
 
   /** Publishes `offline` for a node that the broker has as online, unless this bridge knows it. */
   dismissNode(node: string): void {
-    if (!this.#published.nodes.has(node)) this.#sayGone(node)
+    const { nodes, goneNodes } = this.#published
+    if (!nodes.has(node) && !goneNodes.has(node)) this.#sayGone(node)
   }
 
   /** Deletes a value that the broker has, unless this bridge has published it. @returns whether it is deleted. */
@@ -94,10 +96,21 @@ export class StateExport {
 
   /** Somebody has deleted the status of a node, so it must not come back. */
   handleForgotten(node: string): void {
-    this.#published.goneNodes.delete(node)
+    const { nodes, goneNodes } = this.#published
+    const said = nodes.get(node)
+    goneNodes.delete(node)
+    if (said === undefined) return
+    nodes.delete(node)
+    this.#session.retain(
+      topicOf({ kind: 'status', site: this.#session.settings.site, node }),
+      EMPTY,
+    )
+    for (const key of said.values.keys()) this.#delete(node, key)
+    this.#session.hurry()
   }
 
   #repeat(names: readonly string[], parts: readonly number[]): void {
+    if (!this.#isStarted) return
     const { goneNodes, goneValues } = this.#published
     const hasRoster = parts.includes(ROSTER)
     const nodes = new Set(names)
@@ -133,35 +146,30 @@ export class StateExport {
   #updatePresence(now: ExportedNode, said: Said, isAgain: boolean): void {
     const session = this.#session
     const { clock } = session.lyre
-    const { name: node, uuid, groups, methods, goneMs } = now
+    const { name: node, uuid, groups, methods, goneAt } = now
     const { site } = session.settings
     const info = JSON.stringify([uuid, groups, methods])
     const status = statusOf(now)
-    if (uuid !== said.uuid && [...said.values.values()].some(({ keepMs }) => keepMs > 0)) {
-      said.uuidAt = clock.now()
-      session.scope.after(WAKING_MS, () => {
-        if (said.uuid === uuid) delete said.uuidAt
-        this.#update(node)
-      })
-    }
     if (isAgain || info !== said.info) {
       session.retain(topicOf({ kind: 'info', site, node }), encodeJson({ uuid, groups, methods }))
     }
-    if (isAgain || status !== said.status) {
-      const isKept = status === 'kept' || status === 'asleep'
-      const body = isKept ? encodeKeptStatus(goneMs, clock.uptime()) : encodeStatus(now.isOnline)
+    if (isAgain || status !== said.status || goneAt !== said.goneAt) {
+      const goneMs = goneAt === undefined ? undefined : clock.now() - goneAt
+      const body =
+        status === 'kept'
+          ? encodeKeptStatus(session.lyre.uuid, goneMs, clock.uptime())
+          : encodeStatus(now.isOnline)
       session.retain(topicOf({ kind: 'status', site, node }), body)
     }
     if (info !== said.info || status !== said.status) session.hurry()
-    Object.assign(said, { uuid, info, status })
+    Object.assign(said, { info, status, goneAt })
   }
 
   #updateValues({ name: node, values }: ExportedNode, said: Said, isAgain: boolean): void {
     const session = this.#session
     const { clock } = session.lyre
-    const isWaking = clock.now() < (said.uuidAt ?? -Infinity) + WAKING_MS && !isAgain
-    for (const [key, { keepMs }] of said.values) {
-      if (values.has(key) || (isWaking && keepMs > 0)) continue
+    for (const key of said.values.keys()) {
+      if (values.has(key)) continue
       said.values.delete(key)
       this.#delete(node, key)
     }
@@ -211,8 +219,7 @@ export class StateExport {
   }
 }
 
-function statusOf({ isOnline, isHere, values }: ExportedNode): NonNullable<Said['status']> {
+function statusOf({ isOnline, values }: ExportedNode): NonNullable<Said['status']> {
   if (!isOnline) return 'offline'
-  if (!isHere) return 'asleep'
   return [...values.values()].some(({ keepMs }) => keepMs > 0) ? 'kept' : 'online'
 }

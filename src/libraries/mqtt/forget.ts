@@ -2,6 +2,7 @@
 // Spec: mqtt.md.
 
 import { EMPTY, isOnline } from '../../../protocol/mqtt/payloads.ts'
+import { isAsleep } from '../../../protocol/mqtt/sleepers.ts'
 import { ANY, topicOf } from '../../../protocol/mqtt/topics.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import {
@@ -78,12 +79,15 @@ async function forget(
     topicOf({ kind: 'value', site, node, key: ANY }),
   ])
   const parts = await readParts(connection, { site, name: node }, prefix)
-  if (statuses.every((topic) => isOnline(stored.get(topic) ?? EMPTY))) {
+  const said = statuses.map((topic) => stored.get(topic) ?? EMPTY)
+  if (said.every(isOnline) && !said.some(isAsleep)) {
     throw new UsageError(`${node} is online at ${site}: stop it first`)
   }
   // The last part goes first, so that another attempt finds what an interrupted one has left.
   const configs = Array.from(parts.values(), ({ topic }) => topic).reverse()
-  const topics = [...stored.keys(), ...configs].filter((topic) => topic !== statuses[0])
+  // The status goes first, or a running bridge would publish the values of a sleeping node again.
+  const own = new Set([...statuses.filter((topic) => stored.has(topic)), ...stored.keys()])
+  const topics = [...own, ...configs].filter((topic) => topic !== statuses[0])
   for (const topic of topics) connection.retain(topic, EMPTY)
   await connection.settled()
   return topics.length

@@ -8,12 +8,16 @@ import {
   MIGRATE,
   readAnnounced,
 } from '../../../protocol/mqtt/home-assistant.ts'
-import type { DescribedNode } from '../../../protocol/mqtt/home-assistant-entities.ts'
+import {
+  type DescribedNode,
+  methodsInHints,
+} from '../../../protocol/mqtt/home-assistant-entities.ts'
 import {
   type DiscoveryPlan,
   ENTITIES_MAX,
   planDiscovery,
 } from '../../../protocol/mqtt/home-assistant-plan.ts'
+import { isListedValue } from '../../../protocol/mqtt/mqtt.ts'
 import { isOnline } from '../../../protocol/mqtt/payloads.ts'
 import { Alarm, pause } from '../kit.ts'
 import { DIGEST_MS, Pace } from './home-assistant-pace.ts'
@@ -67,9 +71,8 @@ class Device {
   readonly #session: Session
   readonly #pace: Pace
   readonly #alarm: Alarm
-  /** The node when it was last here. A sensor that sleeps has lost its hints and methods. */
   #node: DescribedNode
-  #wasHere = false
+  #hasHints = false
   #isHere = false
   /** Undefined until the stored messages are read. */
   #announced: Announced | undefined
@@ -90,8 +93,8 @@ class Device {
     // The hints of a node that returns follow a moment after it.
     if (node.isHere && !this.#isHere) this.#alarm.clear()
     this.#isHere = node.isHere
-    if (this.#isHere || !this.#wasHere) this.#node = this.#copy(node)
-    this.#wasHere ||= this.#isHere
+    this.#hasHints = node.hints !== undefined
+    this.#node = this.#copy(node)
     this.#alarm.within(GATHER_MS)
   }
 
@@ -144,7 +147,8 @@ class Device {
       prefix: session.settings.discoveryPrefix,
       bytesMax,
       isHere: this.#isHere,
-      wasHere: this.#wasHere,
+      hasHints: this.#hasHints,
+      isListed: (key) => isListedValue(session.settings, key, undefined),
       isRepeated,
     })
     for (const body of [...plan.messages.values()].flat()) await session.measure(longestTopic, body)
@@ -177,8 +181,9 @@ class Device {
     return configTopic(site, this.#node.name, discoveryPrefix, part)
   }
 
-  #copy({ name, methods, values, hints }: ExportedNode): DescribedNode {
-    const { site } = this.#session.settings
-    return { site, name, methods, values: new Map(values), hints: new Map(hints) }
+  #copy({ name, isHere, methods, values, hints = new Map() }: ExportedNode): DescribedNode {
+    const { site, calls } = this.#session.settings
+    const served = isHere ? methods : methodsInHints(hints, calls)
+    return { site, name, methods: served, values: new Map(values), hints: new Map(hints) }
   }
 }

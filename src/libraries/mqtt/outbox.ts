@@ -4,13 +4,13 @@
 import { utf8 } from '../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { Ledger } from '../../../protocol/mqtt/digest.ts'
-import { type Body, EMPTY, PAYLOAD_BYTES_MAX, VALUE_GONE } from '../../../protocol/mqtt/payloads.ts'
+import { type Body, EMPTY, VALUE_GONE } from '../../../protocol/mqtt/payloads.ts'
 import { parseTopic } from '../../../protocol/mqtt/topics.ts'
 import { BATCHED_BYTES_MAX, Batch } from './batch.ts'
 import { asBuffer, propertiesOf } from './client.ts'
 import { Confirmations, type Outcome, type Wire } from './confirmations.ts'
 import type { Reports } from './reports.ts'
-import type { SizeLimit } from './size-limit.ts'
+import { describeExcess, type SizeLimit } from './size-limit.ts'
 
 /** A burst may wait. A lasting backlog may not: on a slow uplink, the keepalive behind it would come too late. */
 const BACKLOG = { bytesMin: 65_536, bytesMax: 8_388_608, msMax: 3_000 }
@@ -264,9 +264,8 @@ export class Outbox {
     const { length } = body.payload
     const limit = this.#size.payloadBytesMax(topic, body)
     if (length <= limit) return true
-    const whose = limit < PAYLOAD_BYTES_MAX ? 'the broker' : 'a bridge'
     this.#reports.out.dropped++
-    const text = `a message to ${topic} is too large: it has ${length} bytes, and ${whose} takes ${Math.max(0, limit)}`
+    const text = `a message to ${topic} is too large: ${describeExcess(length, limit)}`
     this.#reports.warn('mqtt-dropped', text, topic)
     return false
   }

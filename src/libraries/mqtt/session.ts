@@ -45,12 +45,12 @@ export interface ExportedNode extends NodeInfo {
   readonly isOnline: boolean
   /** False if the node is gone, and only its values with `keepMs` are left. */
   readonly isHere: boolean
-  /** For how long it has been gone. */
-  readonly goneMs?: number | undefined
+  /** When it has exited, if it is not here. */
+  readonly goneAt?: number
   /** Its listed values by key. */
   readonly values: ReadonlyMap<string, BridgedValue>
-  /** With the option `homeAssistant`, its values below `homeassistant/`, by the rest of their keys. */
-  readonly hints: ReadonlyMap<string, unknown>
+  /** With the option `homeAssistant`, its values below `homeassistant/`, by the rest of their keys. Undefined if this bridge has never met it. */
+  readonly hints: ReadonlyMap<string, unknown> | undefined
 }
 
 /** The named nodes of this site that are here, or whose values are still kept. */

@@ -19,25 +19,29 @@ import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import type { NodeStatus } from '../../../protocol/status/status.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import { type Server, watchServers } from '../calls/index.ts'
-import { type Lyre, Scope, type ValueEvent } from '../kit.ts'
+import type { Lyre, Scope, ValueEvent } from '../kit.ts'
+import { KeptValues, type Setter } from './kept-values.ts'
 import type { Crossing } from './options.ts'
 import type { Reports } from './reports.ts'
 import type { ExportedNode, ExportedNodes } from './session.ts'
 
-/** A node that is here, or whose values are still kept. */
-interface Member {
-  readonly uuid: Uuid
-  readonly name: string
+/** A sensor that wakes has this time to set its kept values again. Subscribers would otherwise see `null` at each reading. */
+const WAKING_MS = 10_000
+/** A broker counts in whole seconds. */
+const STORED_DOUBT_MS = 1_000
+
+/** A node that is here. */
+interface Member extends Setter {
   readonly values: Map<string, BridgedValue>
   readonly hints: Map<string, unknown>
   methods: NodeInfo['methods']
   /** Undefined until it has told them. */
   problems?: BridgedValue
-  /** When it has exited. */
-  goneAt?: number
-  /** Set if it was adopted: ends the timers of its values. */
-  release?: () => void
+  /** Ends the timer of its waking. */
+  cancel?: () => void
 }
+
+type State = Pick<ExportedNode, 'values' | 'hints'>
 
 /** Follows the peers of the node by which a bridge listens. */
 export class SiteNodes implements ExportedNodes {
@@ -48,6 +52,7 @@ export class SiteNodes implements ExportedNodes {
   readonly #byUuid = new Map<Uuid, Member>()
   /** In the order in which they entered. */
   readonly #byName = new Map<string, Member[]>()
+  readonly #kept: KeptValues
   readonly #changed = new Set<string>()
   readonly #watchers = new Set<(name: string) => void>()
   readonly #checks = new Map<string, () => void>()
@@ -57,12 +62,10 @@ export class SiteNodes implements ExportedNodes {
     this.#listener = listener
     this.#settings = settings
     this.#reports = reports
+    this.#kept = new KeptValues(scope, reports, (name) => this.#touch({ name }))
     listener.on('enter', ({ peer }) => this.#handleEnter(peer))
-    listener.on('exit', ({ peer }) => {
-      const member = this.#byUuid.get(peer.uuid)
-      if (member !== undefined) member.goneAt = listener.clock.now()
-    })
-    for (const type of ['join', 'leave', 'silent', 'heard', 'exit'] as const) {
+    listener.on('exit', ({ peer }) => this.#handleExit(peer))
+    for (const type of ['join', 'leave', 'silent', 'heard'] as const) {
       listener.on(type, ({ peer }: { readonly peer: Peer }) =>
         this.#touch(this.#byUuid.get(peer.uuid)),
       )
@@ -76,21 +79,33 @@ export class SiteNodes implements ExportedNodes {
     })
   }
 
+  get hasKeptValues(): boolean {
+    return !this.#kept.isEmpty
+  }
+
   names(): string[] {
-    return [...this.#byName.keys()]
+    return [...new Set([...this.#byName.keys(), ...this.#kept.names()])]
   }
 
   get(name: string): ExportedNode | undefined {
     const member = this.#ownerOf(name)
-    if (member === undefined) return undefined
-    const { uuid, methods, goneAt } = member
+    const kept = this.#kept.get(name)
+    if (member === undefined) {
+      return kept && { ...kept, name, isOnline: true, isHere: false, groups: [], methods: {} }
+    }
+    const { uuid, methods } = member
     const peer = this.#listener.peer(uuid)
-    const { values, hints } = withProblems(member, peer)
-    const isOnline = isNodeOnline(this.#presenceOf(member), values.values())
+    const presence = this.#presenceOf(member)
+    // A node that is silent may be the earlier run of one that has come and gone since.
+    const layers = presence === 'answering' ? [kept, member] : [member, kept]
+    const isWaking = kept !== undefined && kept.uuid !== uuid && member.hints.size === 0
+    const { values, hints } = withProblems(member.problems, peer, {
+      values: kept ? new Map(layers.flatMap((layer) => [...(layer?.values ?? [])])) : member.values,
+      hints: isWaking ? kept.hints : member.hints,
+    })
+    const isOnline = isNodeOnline(presence, values.values())
     const groups = this.#settings.groups.filter((group) => peer?.groups.includes(group))
-    const isHere = peer !== undefined
-    const goneMs = goneAt === undefined ? undefined : this.#listener.clock.now() - goneAt
-    return { name, uuid, isOnline, isHere, goneMs, groups, methods, values, hints }
+    return { name, uuid, isOnline, isHere: true, groups, methods, values, hints }
   }
 
   watch(watcher: (name: string) => void): () => void {
@@ -98,31 +113,25 @@ export class SiteNodes implements ExportedNodes {
     return () => void this.#watchers.delete(watcher)
   }
 
-  /** Takes the values of a sleeping node that the listener has not got, until they end or the node is back. */
-  adopt({ uuid, name }: Pick<Peer, 'uuid' | 'name'>, { goneMs, values }: Sleeper): void {
-    const known = this.#byUuid.get(uuid)
-    const listed = [...values].filter(
-      ([key, { group, keepMs }]) => keepMs > goneMs && isListedValue(this.#settings, key, group),
+  /** Takes the values of a node that has come and gone, and that the listener may not have met. */
+  handleVisit(setter: Setter, { goneMs, values }: Sleeper): void {
+    const hints = new Map<string, unknown>()
+    for (const [key, { value }] of values) this.#handleHint(hints, key, value)
+    const listed = [...values].filter(([key, { group }]) =>
+      isListedValue(this.#settings, key, group),
     )
-    if (listed.length === 0 || (known?.values.size ?? 0) > 0) return
-    if (known !== undefined) this.#remove(known)
-    const { lyre, signal } = this.#scope
-    const timers = Scope.overRestarts(lyre, signal)
-    const member: Member = {
-      ...{ uuid, name, values: new Map(), hints: new Map(), methods: {} },
-      goneAt: lyre.clock.now() - goneMs,
-      release: () => timers.close(),
-    }
-    for (const [key, { value }] of values) this.#handleHint(member, key, value)
-    for (const [key, value] of listed) {
-      member.values.set(key, this.#ageing(value))
-      timers.after(value.keepMs - goneMs, () => {
-        member.values.delete(key)
-        this.#touch(member)
-      })
-    }
-    this.#add(member)
-    this.#tell()
+    this.#offer(setter, { goneMs, values: new Map(listed) }, 0)
+    if (!this.#byUuid.has(setter.uuid)) this.#kept.handleExit(setter, hints)
+  }
+
+  /** Takes the values that another bridge has left at the broker, also if they are not listed now: they may exist nowhere else. */
+  adopt(setter: Setter, sleeper: Sleeper): void {
+    this.#offer(setter, sleeper, STORED_DOUBT_MS)
+  }
+
+  /** Deletes the kept values of a node. */
+  forget(name: string): void {
+    this.#kept.drop(name)
   }
 
   /** Warns of a peer whose values, shouts or methods are listed, but which has no name. */
@@ -140,11 +149,18 @@ export class SiteNodes implements ExportedNodes {
     return false
   }
 
+  #offer(setter: Setter, { goneMs, values }: Sleeper, doubtMs: number): void {
+    const goneAt = this.#listener.clock.now() - goneMs
+    for (const [key, value] of values) {
+      this.#kept.offer(setter, key, this.#ageing(value), goneAt, doubtMs)
+    }
+  }
+
   #ownerOf(name: string): Member | undefined {
     const members = this.#byName.get(name) ?? []
     // Each shout asks this.
     if (members.length === 1) return members[0]
-    return ownerAmong(members, (member) => this.#presenceOf(member))
+    return ownerAmong(members, (member) => this.#presenceOf(member), isIdle)
   }
 
   #presenceOf({ uuid }: Member): Presence {
@@ -155,26 +171,27 @@ export class SiteNodes implements ExportedNodes {
   #handleEnter(peer: Peer): void {
     const { uuid, name, headers } = peer
     if (isUnnamed(peer) || Object.hasOwn(headers, BRIDGED_HEADER)) return
-    const known = this.#byUuid.get(uuid)
-    if (known !== undefined) this.#remove(known)
-    const member = {
-      uuid,
-      name,
-      values: (known?.release ? undefined : known?.values) ?? new Map(),
-      hints: known?.hints ?? new Map(),
-      methods: {},
-    }
-    this.#touch(known)
-    this.#add(member)
-    if (this.#byName.get(name)?.length !== 1) this.#checkLater(name)
+    const member: Member = { uuid, name, values: new Map(), hints: new Map(), methods: {} }
+    const namesakes = this.#byName.get(name) ?? []
+    this.#byUuid.set(uuid, member)
+    this.#byName.set(name, [...namesakes, member])
+    this.#touch(member)
+    if (namesakes.length > 0) this.#checkLater(name)
+    member.cancel = this.#scope.after(WAKING_MS, () => {
+      const isAwake = this.#ownerOf(name) === member && this.#presenceOf(member) === 'answering'
+      if (isAwake) this.#kept.drop(name, member.values)
+    })
   }
 
-  /** The new member replaces adopted ones with its name. */
-  #add(member: Member): void {
-    const { uuid, name } = member
-    for (const other of this.#byName.get(name) ?? []) if (other.release) this.#remove(other)
-    this.#byUuid.set(uuid, member)
-    this.#byName.set(name, [...(this.#byName.get(name) ?? []), member])
+  #handleExit({ uuid }: Peer): void {
+    const member = this.#byUuid.get(uuid)
+    if (member === undefined) return
+    const rest = this.#byName.get(member.name)?.filter((other) => other !== member) ?? []
+    member.cancel?.()
+    this.#byUuid.delete(uuid)
+    if (rest.length > 0) this.#byName.set(member.name, rest)
+    else this.#byName.delete(member.name)
+    this.#kept.handleExit(member, member.hints)
     this.#touch(member)
   }
 
@@ -199,13 +216,16 @@ export class SiteNodes implements ExportedNodes {
       if (isListed) this.skip(peer)
       return
     }
-    if (isListed) member.values.set(key, this.#ageing({ value, group, keepMs, ageMs }))
-    else member.values.delete(key)
-    this.#handleHint(member, key, value)
+    if (this.#presenceOf(member) === 'gone') return
+    const listed = isListed ? this.#ageing({ value, group, keepMs, ageMs }) : undefined
+    if (listed !== undefined || member.values.has(key)) this.#kept.set(member, key, listed)
+    if (listed === undefined) member.values.delete(key)
+    else member.values.set(key, listed)
+    this.#handleHint(member.hints, key, value)
     this.#touch(member)
   }
 
-  #handleHint({ hints }: Member, key: string, value: unknown): void {
+  #handleHint(hints: Map<string, unknown>, key: string, value: unknown): void {
     if (!this.#settings.homeAssistant || !key.startsWith(HINT_PREFIX)) return
     if (value === undefined) hints.delete(key.slice(HINT_PREFIX.length))
     else hints.set(key.slice(HINT_PREFIX.length), value)
@@ -250,7 +270,7 @@ export class SiteNodes implements ExportedNodes {
     }
   }
 
-  #touch(member: Member | undefined): void {
+  #touch(member: Pick<Member, 'name'> | undefined): void {
     if (member === undefined) return
     if (this.#changed.size === 0) this.#listener.clock.defer(() => this.#tell())
     this.#changed.add(member.name)
@@ -259,32 +279,19 @@ export class SiteNodes implements ExportedNodes {
   #tell(): void {
     const names = [...this.#changed]
     this.#changed.clear()
-    for (const name of names) {
-      for (const member of this.#byName.get(name) ?? []) {
-        if (member.values.size === 0 && this.#listener.peer(member.uuid) === undefined)
-          this.#remove(member)
-      }
-      for (const watcher of this.#watchers) watcher(name)
-    }
-  }
-
-  #remove(member: Member): void {
-    const rest = this.#byName.get(member.name)?.filter((other) => other !== member) ?? []
-    member.release?.()
-    this.#byUuid.delete(member.uuid)
-    if (rest.length > 0) this.#byName.set(member.name, rest)
-    else this.#byName.delete(member.name)
+    for (const name of names) for (const watcher of this.#watchers) watcher(name)
   }
 }
 
+function isIdle({ values, methods }: Member): boolean {
+  return values.size + Object.keys(methods).length === 0
+}
+
 /** Adds the problems of a node that is here, unless it only visits: it has no state folder, no listed value and no hint. */
-function withProblems(
-  member: Member,
-  peer: Peer | undefined,
-): Pick<ExportedNode, 'values' | 'hints'> {
-  const { values, hints, problems } = member
-  if (peer === undefined || problems === undefined) return member
-  if (values.size + hints.size === 0 && !Object.hasOwn(peer.headers, ID_HEADER)) return member
+function withProblems(problems: Member['problems'], peer: Peer | undefined, state: State): State {
+  const { values, hints } = state
+  if (peer === undefined || problems === undefined || hints === undefined) return state
+  if (values.size + hints.size === 0 && !Object.hasOwn(peer.headers, ID_HEADER)) return state
   return {
     values: new Map(values).set(PROBLEMS_KEY, problems),
     hints: new Map([...PROBLEM_HINTS, ...hints]),

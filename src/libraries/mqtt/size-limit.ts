@@ -19,7 +19,7 @@ export interface Trials {
   close(): void
 }
 
-/** The limit for one connection. */
+/** The limit of a broker. A later connection measures it again, because it can change. */
 export class SizeLimit {
   readonly #openTrials: (() => Trials) | undefined
   #packetBytesMax: number
@@ -35,6 +35,10 @@ export class SizeLimit {
     this.#openTrials = openTrials
     this.#packetBytesMax = limits.maximumPacketSize ?? Infinity
     this.#isMeasured = openTrials === undefined
+  }
+
+  get isMeasuring(): boolean {
+    return this.#measuring !== undefined
   }
 
   /** See Connection.payloadBytesMax(). */
@@ -54,11 +58,20 @@ export class SizeLimit {
   async measure(topic: string, body: Body): Promise<void> {
     while (!this.isKnown(topic, body)) {
       const bytes = body.payload.length + headerBytesOf(topic, body)
-      this.#measuring ??= this.#tryUpTo(Math.max(FIRST_TRIAL_BYTES, 2 * bytes)).finally(() => {
-        this.#measuring = undefined
-      })
-      await this.#measuring
+      await this.#try(Math.max(FIRST_TRIAL_BYTES, 2 * bytes))
     }
+  }
+
+  /** Resolves when isKnown() is true for all messages. */
+  async measureAll(): Promise<void> {
+    while (!this.#isMeasured) await this.#try(PAYLOAD_BYTES_MAX)
+  }
+
+  #try(bytes: number): Promise<void> {
+    this.#measuring ??= this.#tryUpTo(bytes).finally(() => {
+      this.#measuring = undefined
+    })
+    return this.#measuring
   }
 
   async #tryUpTo(wantedBytes: number): Promise<void> {
@@ -77,6 +90,12 @@ export class SizeLimit {
     }
     trials.close()
   }
+}
+
+/** A part of a sentence about a message above its limit. */
+export function describeExcess(bytes: number, limit: number): string {
+  const whose = limit < PAYLOAD_BYTES_MAX ? 'the broker' : 'a bridge'
+  return `it has ${bytes} bytes, and ${whose} takes ${Math.max(0, limit)}`
 }
 
 async function largestTaken(trials: Trials, bytes: number): Promise<number> {

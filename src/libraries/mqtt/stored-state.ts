@@ -5,10 +5,17 @@
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import { decodeResend, partOf, ROSTER } from '../../../protocol/mqtt/digest.ts'
-import { type Body, decodeInfo, EMPTY, isOnline } from '../../../protocol/mqtt/payloads.ts'
+import {
+  type Body,
+  bridgeOf,
+  decodeInfo,
+  EMPTY,
+  isOnline,
+} from '../../../protocol/mqtt/payloads.ts'
 import { decodeSleeper } from '../../../protocol/mqtt/sleepers.ts'
 import { ANY, encodeLevel, parseTopic, ROOT, topicOf } from '../../../protocol/mqtt/topics.ts'
 import { forEachAtOnce, pause } from '../kit.ts'
+import { readStored } from './connection.ts'
 import type { StateExport } from './export-state.ts'
 import type { Message, Session } from './session.ts'
 import type { SiteNodes } from './site-nodes.ts'
@@ -51,6 +58,9 @@ class StoredState {
       for (const part of decodeResend(message)) this.#doubt(part)
     })
     const statuses = await this.#readStatuses()
+    await this.#adoptAll(statuses)
+    if (session.signal.aborted) return
+    this.#state.start()
     const online = new Set([...session.nodes.names(), ...onlineAmong(statuses)])
     await this.#sweep([...online], statuses)
     // Former nodes can be thousands, and nobody takes their values for present ones.
@@ -64,10 +74,13 @@ class StoredState {
     const topic = parseTopic(message.topic)
     if (topic === undefined || !('node' in topic)) return
     const { node, kind } = topic
-    if (this.#session.nodes.get(node) !== undefined) {
+    const known = this.#nodes.get(node)
+    if (kind === 'status' && message.payload.length === 0 && !known?.isHere) {
+      this.#state.handleForgotten(node)
+      this.#nodes.forget(node)
+    } else if (known !== undefined) {
       if (!this.#session.ledger.has(node, message.topic, message)) this.#doubt(node)
-    } else if (kind === 'status' && message.payload.length === 0) this.#state.handleForgotten(node)
-    else if (kind === 'status' && isOnline(message)) this.#doubt(node)
+    } else if (kind === 'status' && isOnline(message)) this.#doubt(node)
   }
 
   #doubt(what: number | string): void {
@@ -108,9 +121,6 @@ class StoredState {
   async #sweepNode(node: string, status: Body): Promise<void> {
     const session = this.#session
     const filter = topicOf({ kind: 'value', site: session.settings.site, node, key: ANY })
-    if (isOnline(status) && session.nodes.get(node) === undefined) {
-      await this.#adopt(node, status, await this.#read(filter))
-    }
     if (isOnline(status) && !session.signal.aborted) this.#state.dismissNode(node)
     const deleted = new Set<string>()
     // A read that the broker has cut short can look whole. The rest comes when the first ones are deleted.
@@ -123,15 +133,28 @@ class StoredState {
     }
   }
 
-  async #adopt(node: string, status: Body, values: ReadonlyMap<string, Body>): Promise<void> {
-    const { nodes, settings } = this.#session
-    const sleeper = decodeSleeper(status, values)
-    if (sleeper.values.size === 0) return
-    const infos = await this.#read(topicOf({ kind: 'info', site: settings.site, node }))
+  /** Goes on with the kept values that other bridges have published. */
+  async #adoptAll(statuses: ReadonlyMap<string, Body>): Promise<void> {
+    const { lyre, settings } = this.#session
+    const foreign = [...statuses].filter(
+      ([, status]) => (bridgeOf(status) ?? lyre.uuid) !== lyre.uuid,
+    )
+    if (foreign.length === 0) return
+    const topic = topicOf({ kind: 'clock', site: settings.site })
+    const clock = (await readStored(this.#session, [topic])).get(topic) ?? EMPTY
+    await forEachAtOnce(foreign, ([node, status]) => this.#adopt(node, status, clock))
+  }
+
+  async #adopt(node: string, status: Body, clock: Body): Promise<void> {
+    const { site } = this.#session.settings
+    if (this.#nodes.get(node)?.isHere) return
+    const [values, infos] = await Promise.all([
+      this.#read(topicOf({ kind: 'value', site, node, key: ANY })),
+      this.#read(topicOf({ kind: 'info', site, node })),
+    ])
     const uuid = uuidIn(infos.get(node) ?? EMPTY)
-    if (uuid !== undefined && nodes.get(node) === undefined) {
-      this.#nodes.adopt({ uuid, name: node }, sleeper)
-    }
+    if (uuid === undefined) return
+    this.#nodes.adopt({ uuid, name: node }, decodeSleeper(status, values, clock))
   }
 
   /** @returns stored values by their keys, and other messages by their nodes. */

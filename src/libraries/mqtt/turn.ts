@@ -9,12 +9,14 @@ import {
   isOnline,
   ONLINE_REPEAT_MS,
 } from '../../../protocol/mqtt/payloads.ts'
+import { encodeClock } from '../../../protocol/mqtt/sleepers.ts'
 import { topicOf } from '../../../protocol/mqtt/topics.ts'
 import { onAbort, pause, Scope } from '../kit.ts'
 import { checkStored } from './broker-check.ts'
-import { evictionOf, type Failure } from './client.ts'
+import { evictionOf, type Failure, lossInTrial } from './client.ts'
 import { type Context, type OpenConnection, openConnection, readStored } from './connection.ts'
 import type { Connection } from './session.ts'
+import type { SizeLimit } from './size-limit.ts'
 
 const RETRY_MS = { first: 250, max: 4_000 }
 /** After this long without a connection, a standby may have more luck. A connection that lasts as long has proven itself. */
@@ -33,6 +35,7 @@ export interface TurnHandlers {
   begin(scope: Scope, connection: Connection, hurry: () => void): Promise<void>
   handleOnline(): void
   handleFailure(failure: Failure): void
+  hasKeptValues(): boolean
   hasStandby(): boolean
 }
 
@@ -46,13 +49,18 @@ export async function takeTurn(
   const { clock } = lyre
   let workedAt = clock.now()
   let retryMs = RETRY_MS.first
+  let size: SizeLimit | undefined
   while (!signal.aborted) {
-    const opened = await openConnection(context, 'bridge', signal)
+    const opened = await openConnection(context, 'bridge', signal, size)
     const openedAt = clock.now()
-    const failure = 'kind' in opened ? opened : await runSession(context, handlers, opened, signal)
+    const ending = 'kind' in opened ? opened : await runSession(context, handlers, opened, signal)
     if (signal.aborted) return
+    // A broker may allow one connection for each user. The trials then end before the next connection, which needs none.
+    size = 'kind' in opened || !opened.size.isMeasuring ? undefined : opened.size
+    const failure = size === undefined ? ending : lossInTrial(context.broker)
     const hasLasted = clock.now() - openedAt >= PATIENCE_MS && !('kind' in opened)
     handlers.handleFailure(failure)
+    await size?.measureAll()
     const isEvicted =
       failure.kind === 'evicted' || (!('kind' in opened) && (await isTakenOver(context, signal)))
     if (isEvicted) {
@@ -79,7 +87,13 @@ function runSession(
   const status = topicOf({ kind: 'site-status', site: broker.site })
   const scope = Scope.overRestarts(lyre, open.signal)
   const { signal } = scope
+  const tick = () => {
+    if (!handlers.hasKeptValues()) return
+    const topic = topicOf({ kind: 'clock', site: broker.site })
+    open.retain(topic, encodeClock(lyre.uuid, lyre.clock.uptime()))
+  }
   const leave = () => {
+    if (repetition.isSet) tick()
     scope.close()
     open.retain(status, encodeStatus(false))
     void open.close()
@@ -87,6 +101,7 @@ function runSession(
   const sayOnline = () => {
     const digest = encodeDigest(open.ledger.digest())
     open.retainNow(status, encodeSiteOnline(lyre.uuid, lyre.clock.uptime(), digest))
+    tick()
     repetition.within(ONLINE_REPEAT_MS)
   }
   const repetition = scope.alarm(sayOnline)

@@ -186,3 +186,11 @@ t.test('a command has a method, a topic and a payload (devices.md 4.1, 4.2, 4.3)
     ['ON', '', '5', 'false', '{"state":"ON"}', 'raw'],
   )
 })
+
+t.test('an object in Latin-1 keeps its fields (devices.md 1.2)', async (t) => {
+  const payload = Buffer.from('{"heat":21,"unit":"°C"}', 'latin1')
+  t.same(Object.fromEntries(decodeReport(parseValuesRule('+'), 'a', payload).values), {
+    heat: 21,
+    unit: '°C',
+  })
+})

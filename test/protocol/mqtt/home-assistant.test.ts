@@ -3,6 +3,7 @@
 import t from 'tap'
 import { fromUtf8, utf8 } from '../../../protocol/base/bytes.ts'
 import { birthTopics, configTopic, readAnnounced } from '../../../protocol/mqtt/home-assistant.ts'
+import { methodsInHints } from '../../../protocol/mqtt/home-assistant-entities.ts'
 import {
   ENTITIES_MAX,
   GRACE_MS,
@@ -22,7 +23,8 @@ const USUAL = {
   prefix: 'ha',
   bytesMax: PAYLOAD_BYTES_MAX,
   isHere: true,
-  wasHere: true,
+  hasHints: true,
+  isListed: () => true,
   isRepeated: false,
 }
 
@@ -207,7 +209,7 @@ t.test('a bridge goes on from the retained message (home-assistant.md 4.3)', asy
   const { bodies, announced } = plan({ b: 1, on: true }, { on: SWITCH })
   const former = readAnnounced(new Map([...bodies, ...bodies].entries()))
   t.same(former, announced, 'of two parts with one entity, the first counts')
-  t.same(plan({ b: 'kept' }, {}, { former, isHere: false, wasHere: false }).messages, [])
+  t.same(plan({ b: 'kept' }, {}, { former, isHere: false, hasHints: false }).messages, [])
   t.same(plan({ on: false, b: 2 }, { on: SWITCH }, { former }).messages, [])
   const components = {
     'a-sensor': { platform: 'sensor' },
@@ -346,3 +348,21 @@ t.test(
     t.same(valueOfProblems([]), { isFailing: false, text: 'ok', list: [] })
   },
 )
+
+t.test('an entity stays while its value is not listed (home-assistant.md 4.2)', async (t) => {
+  const options = { former: plan({ a: 1 }).announced, isListed: () => false }
+  t.has(plan({}, {}, options), { dueAt: Infinity, announced: options.former })
+})
+
+t.test('a field with the name of another value is left out (home-assistant.md 2.1)', async (t) => {
+  const { entities, problems } = plan({ 'room/heat': 1, room: { heat: 2 } })
+  t.match(entities, [{ state_topic: /value\/room%2Fheat$/ }])
+  t.match(problems, [/the field heat of the value room of kitchen is no entity/])
+})
+
+t.test('a node that sleeps has the listed methods that its hints name', async (t) => {
+  const hints = new Map(
+    Object.entries({ a: SWITCH, b: { call: 'lamp.dim' }, c: false, d: { call: 'lamp' } }),
+  )
+  t.same(methodsInHints(hints, ['lamp.set']), { lamp: ['set'] })
+})

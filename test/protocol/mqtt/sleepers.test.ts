@@ -1,12 +1,16 @@
 import t from 'tap'
 import { utf8 } from '../../../protocol/base/bytes.ts'
-import { encodeStatus, encodeValue } from '../../../protocol/mqtt/payloads.ts'
-import { decodeSleeper, encodeKeptStatus } from '../../../protocol/mqtt/sleepers.ts'
+import { EMPTY, encodeValue } from '../../../protocol/mqtt/payloads.ts'
+import {
+  decodeSleeper,
+  encodeClock,
+  encodeKeptStatus,
+  isAsleep,
+} from '../../../protocol/mqtt/sleepers.ts'
 
-/** Both were sent at 1,000 on the clock of their bridge, half a second old. */
+/** It was sent at 1,000 on the clock of their bridge, half a second old. */
 const STORED = new Map([
   ['long', encodeValue({ value: 1, group: undefined, keepMs: 60_000, ageMs: 500 }, 1_000)],
-  ['short', encodeValue({ value: 2, group: undefined, keepMs: 9_000, ageMs: 500 }, 1_000)],
   ['broken', { payload: utf8('{') }],
 ])
 
@@ -15,19 +19,33 @@ function storedFor(seconds, { payload, properties }) {
   return { payload, properties: { ...properties, messageExpiryInterval } }
 }
 
-function read(status) {
-  const { goneMs, values } = decodeSleeper(status, STORED)
+function read(status, clock) {
+  const { goneMs, values } = decodeSleeper(status, STORED, clock)
   return [goneMs, ...Array.from(values, ([key, { ageMs }]) => `${key} ${ageMs}`)]
 }
 
-t.test('the expiry of its status tells how long a node has slept (mqtt.md 2.7)', async (t) => {
-  t.same(read(storedFor(10, encodeKeptStatus(100, 3_000))), [10_100, 'long 12500'])
-})
+const ASLEEP = encodeKeptStatus('a', 100, 3_000)
+const AWAKE = encodeKeptStatus('a', undefined, 3_000)
 
-t.test('a node that was here counts as gone since its youngest value (mqtt.md 2.7)', async (t) => {
-  t.same(read(storedFor(10, encodeKeptStatus(undefined, 3_000))), [12_500, 'long 12500'])
-})
+t.test(
+  'the clock of its site tells how long a node has slept (mqtt.md 2.7, mqtt.md 2.8)',
+  async (t) => {
+    t.same(read(ASLEEP, storedFor(10, encodeClock('a', 5_000))), [12_100, 'long 14500'])
+    t.same([isAsleep(ASLEEP), isAsleep(AWAKE)], [true, false])
+  },
+)
 
-t.test('the values of an earlier bridge go on with the age that they were sent with', async (t) => {
-  t.same(read(encodeStatus(true)), [500, 'long 500', 'short 500'])
-})
+t.test(
+  'a node that was here counts as gone since the first missed tick (mqtt.md 2.8)',
+  async (t) => {
+    t.same(read(AWAKE, storedFor(30, encodeClock('a', 5_000))), [10_000, 'long 34500'])
+  },
+)
+
+t.test(
+  'without the clock of its bridge, no time has passed for a node (mqtt.md 2.8)',
+  async (t) => {
+    t.same(read(ASLEEP, storedFor(10, encodeClock('b', 5_000))), [100, 'long 2500'])
+    t.same(read(AWAKE, EMPTY), [0, 'long 2500'])
+  },
+)

@@ -121,11 +121,20 @@ t.test('a site has one client id (mqtt.md 2.1)', async (t) => {
   t.equal(clientIdOf('a+b'), 'lyre-a%2Bb')
 })
 
-t.test('of nodes with one name, the latest that answers crosses (mqtt.md 2.5)', async (t) => {
-  const owner = (...presences) => ownerAmong([...presences.keys()], (index) => presences[index])
+t.test('of namesakes, the latest that answers and is not idle crosses (mqtt.md 2.5)', async (t) => {
+  const owner = (...kinds) =>
+    ownerAmong(
+      [...kinds.keys()],
+      (index) => (kinds[index] === 'silent' ? 'silent' : 'answering'),
+      (index) => kinds[index] === 'idle',
+    )
   t.same(
-    [owner('answering', 'answering', 'silent'), owner('silent', 'gone'), owner('gone', 'gone')],
-    [1, 0, 1],
+    [
+      owner('busy', 'busy', 'silent', 'idle'),
+      owner('idle', 'idle', 'silent'),
+      owner('silent', 'silent'),
+    ],
+    [1, 1, 1],
   )
 })
 

@@ -13,7 +13,7 @@ import type { ProxyNode } from './proxy-node.ts'
 
 /** The name of the proxy for inbound shouts, and the first part of the names of devices. */
 export const BROKER_NAME = 'mqtt'
-/** How many names of absent devices are kept. */
+/** How many names of absent devices are kept, and of refused ones. */
 const ABSENT_MAX = 4_096
 /** A name is a slice of its topic, and keeps all of it in memory. */
 const ABSENT_TOPIC_MAX = 1_024
@@ -26,20 +26,18 @@ interface Device {
   readonly timeout: Alarm
 }
 
-/** A device or a gateway that has said that it is offline. */
-interface Absence {
-  /** Whether stored values were left out, which are due when it returns. */
-  hasMissed: boolean
-}
-
 /** The devices of one session. */
 export class Devices {
   readonly #session: Session
   readonly #proxies: Proxies
   /** By the name at the broker, as in `#absent`. */
   readonly #devices = new Map<string, Device>()
-  readonly #absent = new Map<string, Absence>()
-  readonly #absentGateways = new Map<DeviceRule, Absence & { readonly behind: DeviceRule[] }>()
+  /** The devices that have said that they are offline. */
+  readonly #absent = new Set<string>()
+  /** The same for gateways, with the rules of their devices. */
+  readonly #absentGateways = new Map<DeviceRule, DeviceRule[]>()
+  /** The devices for which there was no room. */
+  readonly #refused = new Set<string>()
   /** Whether the first stored messages have arrived. Those come in any order. */
   #isSettled = false
 
@@ -55,10 +53,11 @@ export class Devices {
       session.subscribe(filterOf(rule.levels), { retained: true }, (message) => {
         const report = this.#decode(rule, message)
         if (report === undefined) return
-        if (rule.role === 'gateway') this.#readGateway(rule, message, report)
+        if (rule.role === 'gateway') this.#readGateway(rule, report)
         else this.#read(rule, message, report)
       })
     }
+    this.#proxies.onRoom(() => void this.#admitNext())
     session.scope.own(() => {
       for (const node of this.#devices.keys()) this.#remove(node)
     })
@@ -81,63 +80,66 @@ export class Devices {
     else if (type === 'offline') this.#markAbsent(node, message)
     else {
       // A later stored `online` repairs a message that the broker has dropped.
-      if (!isStored || (type === 'online' && this.#isSettled)) this.#markPresent(node)
+      if (!isStored || (type === 'online' && this.#isSettled)) this.#absent.delete(node)
+      const former = this.#devices.get(node)
       this.#update(rule, message, report, isStored && !this.#isSettled)
+      const isNew = ![former, undefined].includes(this.#devices.get(node))
+      if (isNew && (this.#isSettled || !isStored)) void this.#readDevice(node)
     }
   }
 
-  #readGateway(gateway: DeviceRule, { isStored }: Message, { type }: DeviceReport): void {
-    const absence = this.#absentGateways.get(gateway)
+  #readGateway(gateway: DeviceRule, { type }: DeviceReport): void {
     const behind = rulesBehind(this.#session.settings.devices, gateway)
     if (type === 'offline') {
-      this.#absentGateways.set(gateway, absence ?? { hasMissed: isStored, behind })
+      this.#absentGateways.set(gateway, behind)
       for (const [node, { rules }] of this.#devices) {
         if (behind.some((rule) => rules.has(rule))) this.#remove(node)
       }
-    } else if (absence !== undefined) {
-      this.#absentGateways.delete(gateway)
-      if (absence.hasMissed) for (const rule of behind) this.#readAgain(rule, filterOf(rule.levels))
+    } else if (this.#absentGateways.delete(gateway)) {
+      for (const rule of behind) void this.#readStored(rule, filterOf(rule.levels))
     }
   }
 
-  #markAbsent(node: string, { topic, isStored }: Message): void {
+  #markAbsent(node: string, { topic }: Message): void {
     this.#remove(node)
-    if (this.#absent.has(node) || topic.length > ABSENT_TOPIC_MAX) return
-    if (this.#absent.size >= ABSENT_MAX) this.#absent.delete(this.#absent.keys().next().value ?? '')
-    this.#absent.set(node, { hasMissed: isStored })
+    this.#refused.delete(node)
+    remember(this.#absent, node, topic)
   }
 
-  #markPresent(node: string): void {
-    const absence = this.#absent.get(node)
-    this.#absent.delete(node)
-    if (!absence?.hasMissed) return
-    for (const rule of this.#session.settings.devices) {
-      const levels = rule.role === 'values' ? withNode(rule.levels, node) : undefined
-      if (levels !== undefined) this.#readAgain(rule, filterOf(levels))
+  /** A device that has only retained messages would never ask for room again. */
+  async #admitNext(): Promise<void> {
+    for (const node of [...this.#refused]) {
+      if (!this.#proxies.hasRoom || this.#session.signal.aborted) return
+      if (this.#refused.delete(node)) await this.#readDevice(node)
     }
   }
 
-  /** Asks the broker for the stored values that were left out. */
-  #readAgain(rule: DeviceRule, filter: string): void {
-    const unsubscribe = this.#session.subscribe(filter, { retained: true }, (message) => {
+  /** A device that enters gets what the broker has retained of it, as it would from a bridge that starts. */
+  async #readDevice(node: string): Promise<void> {
+    const reads = this.#session.settings.devices.map((rule) => {
+      const levels = rule.role === 'values' ? withNode(rule.levels, node) : undefined
+      return levels && this.#readStored(rule, filterOf(levels))
+    })
+    await Promise.all(reads)
+  }
+
+  async #readStored(rule: DeviceRule, filter: string): Promise<void> {
+    const following = this.#session.follow(filter, (message) => {
       const report = message.isStored ? this.#decode(rule, message) : undefined
       if (report?.type === 'values' || report?.type === 'online') {
         this.#update(rule, message, report, true)
       }
     })
-    void this.#session.settled().then(unsubscribe)
+    await following.ready
+    following.close()
   }
 
   #update(rule: DeviceRule, message: Message, report: DeviceReport, mayBeOutdated: boolean): void {
     const { node, values, source, hasFields } = report
     const { topic, isStored } = message
-    const absence = isStored ? this.#absenceOf(node, rule) : undefined
-    if (absence !== undefined) {
-      absence.hasMissed = true
-      return
-    }
+    if (isStored && this.#isAbsent(node, rule)) return
     if (this.#devices.get(node)?.proxy.isLeaving) this.#remove(node)
-    const device = this.#devices.get(node) ?? this.#add(node)
+    const device = this.#devices.get(node) ?? this.#add(node, topic)
     if (device === undefined) return
     const { lyre, settings } = this.#session
     device.timeout.set(lyre.clock.now() + settings.deviceTimeoutMs)
@@ -145,15 +147,18 @@ export class Devices {
     device.values.update(values, { rule, topic, source, hasFields, isStored }, mayBeOutdated)
   }
 
-  #absenceOf(node: string, rule: DeviceRule): Absence | undefined {
-    const gateways = [...this.#absentGateways.values()]
-    return this.#absent.get(node) ?? gateways.find(({ behind }) => behind.includes(rule))
+  #isAbsent(node: string, rule: DeviceRule): boolean {
+    return this.#absent.has(node) || [...this.#absentGateways.values()].flat().includes(rule)
   }
 
-  #add(node: string): Device | undefined {
+  #add(node: string, topic: string): Device | undefined {
     const session = this.#session
     const proxy = this.#proxies.create(`${BROKER_NAME}/${node}`)
-    if (proxy === undefined) return undefined
+    if (proxy === undefined) {
+      if (!this.#proxies.hasRoom) remember(this.#refused, node, topic)
+      return undefined
+    }
+    this.#refused.delete(node)
     const timeout = new Alarm(session.lyre.clock, () => this.#remove(node))
     const values = new DeviceValues(session, proxy)
     const device: Device = { proxy, values, rules: new Set(), timeout }
@@ -175,4 +180,10 @@ export class Devices {
     device?.timeout.close()
     device?.proxy.leave()
   }
+}
+
+function remember(names: Set<string>, node: string, topic: string): void {
+  if (names.has(node) || topic.length > ABSENT_TOPIC_MAX) return
+  if (names.size >= ABSENT_MAX) names.delete(names.values().next().value ?? '')
+  names.add(node)
 }

@@ -37,6 +37,11 @@ export class Proxies {
     })
   }
 
+  /** Whether `proxiesMax` allows one more. */
+  get hasRoom(): boolean {
+    return this.#counted.size < this.#session.settings.proxiesMax
+  }
+
   /** Whether a proxy has this name and is not leaving. */
   has(name: string): boolean {
     return this.#byName.get(name)?.isLeaving === false
@@ -56,7 +61,7 @@ export class Proxies {
       session.warn('mqtt-skipped', text)
       return undefined
     }
-    if (isCounted && !this.#counted.has(name) && this.#counted.size >= proxiesMax) {
+    if (isCounted && !this.#counted.has(name) && !this.hasRoom) {
       const text = `${name} does not appear, because ${proxiesMax} devices and nodes of other sites are here already: raise proxiesMax (--proxies-max)`
       session.warn('mqtt-limit', text, 'proxiesMax')
       return undefined

@@ -2,15 +2,11 @@
 // Spec: sites.md.
 
 import { bytesToUuid, fromUtf8, NO_BYTES, utf8 } from '../../../../protocol/base/bytes.ts'
-import {
-  type Body,
-  CALL_MS,
-  decodeAnswer,
-  encodeCall,
-  PAYLOAD_BYTES_MAX,
-} from '../../../../protocol/mqtt/payloads.ts'
+import { type Body, CALL_MS, decodeAnswer, encodeCall } from '../../../../protocol/mqtt/payloads.ts'
 import { topicOf } from '../../../../protocol/mqtt/topics.ts'
 import { CallError } from '../../calls/index.ts'
+import { onAbort } from '../../kit.ts'
+import { excessOf } from '../connection.ts'
 import type { Session } from '../session.ts'
 
 /** The open calls of one session. */
@@ -39,7 +35,13 @@ export class RemoteCalls {
     const id = `${++this.#count}`
     const address = { responseTopic: this.#responseTopic, correlationData: utf8(id) }
     const { payload, properties } = encodeArguments(args)
-    if (!session.publish(topic, { payload, properties: { ...properties, ...address } })) {
+    const call = { payload, properties: { ...properties, ...address } }
+    // It is published before its size is tried, so that a later call cannot overtake it.
+    const isSent =
+      payload.length <= session.payloadBytesMax(topic, call) && session.publish(topic, call)
+    const excess = await excessOf(session, topic, call)
+    if (excess !== undefined) throw refusalOf(excess)
+    if (!isSent) {
       throw new CallError(
         'busy',
         'the broker is not connected or too slow, so the call has not run',
@@ -47,7 +49,8 @@ export class RemoteCalls {
     }
     const body = await new Promise<Body | undefined>((resolve) => {
       this.#open.set(id, resolve)
-      signal.addEventListener('abort', () => resolve(undefined))
+      onAbort(signal, () => resolve(undefined))
+      if (signal.aborted) resolve(undefined)
     })
     this.#open.delete(id)
     if (body !== undefined) return resultOf(body)
@@ -60,13 +63,14 @@ function encodeArguments(args: readonly unknown[]): Body {
   // JSON would turn an argument that the caller left out into null.
   const given = args.slice(0, args.findLastIndex((argument) => argument !== undefined) + 1)
   try {
-    const body = encodeCall({ args: given, timeoutMs: CALL_MS.max })
-    if (body.payload.length <= PAYLOAD_BYTES_MAX) return body
-    throw new RangeError(`they have ${body.payload.length} bytes, of at most ${PAYLOAD_BYTES_MAX}`)
+    return encodeCall({ args: given, timeoutMs: CALL_MS.max })
   } catch (error) {
-    const reason = (error as Error).message
-    throw new CallError('arguments', `the arguments cannot cross the broker: ${reason}`)
+    throw refusalOf((error as Error).message)
   }
+}
+
+function refusalOf(cause: string): CallError {
+  return new CallError('arguments', `the arguments cannot cross the broker: ${cause}`)
 }
 
 function resultOf(body: Body): unknown {

@@ -1,32 +1,10 @@
 import t from 'tap'
 import { defineService, serve, use } from '../../../../src/libraries/calls/index.ts'
-import { proxiesAt, Region, valuesOf } from './inbound/region.ts'
+import { linked, proxiesAt, Region, valuesOf } from './inbound/region.ts'
 
 const STABLE = 'lyre/barn/node/stable'
 /** A site repeats its digest every 20 s. */
 const CHECK_MS = 21_000
-
-/** The house links the barn. Ada is in the house, and the stable in the barn. */
-async function linked(t, prepare = (_broker) => {}) {
-  const region = new Region(t)
-  const { broker } = region
-  prepare(broker)
-  const ada = await region.node('house', 'ada')
-  const stable = await region.node('barn', 'stable')
-  stable.set('door', 'closed')
-  stable.set('hay', 3)
-  const barn = await region.bridge('barn')
-  const house = await region.bridge('house', { sites: ['barn'] })
-  await region.run(3_000)
-  /** Drops all packets to the house while `act` runs. */
-  const unheard = async (act) => {
-    broker.drops = ({ to }) => to === 'lyre-house'
-    await act()
-    await region.run(2_500)
-    broker.drops = () => false
-  }
-  return { region, broker, ada, stable, barn, house, unheard }
-}
 
 const codesOf = ({ lyre }) => lyre.problems().map(({ code }) => code)
 
@@ -261,70 +239,6 @@ t.test('a message above a limit that the broker does not announce harms only its
 })
 
 t.test(
-  'a sleeping sensor outlasts restarts of its bridge, with its age, until its keepMs ends',
-  async (t) => {
-    const { region, broker, ada, stable, barn } = await linked(t)
-    stable.set('door', 'open', { keepMs: 30_000 })
-    await region.run(5_000)
-    await region.until(stable.stop())
-    const endsAt = region.simulation.now + 30_000
-    let bridge = barn
-    for (const _ of [1, 2]) {
-      await region.until(bridge.lyre.stop())
-      await region.run(5_000)
-      bridge = await region.bridge('barn')
-    }
-    await region.run(endsAt - region.simulation.now - 1_000)
-    t.same(valuesOf(ada, 'barn/stable'), { door: 'open' })
-    t.ok(Math.abs(ada.values('door')[0].ageMs - 34_000) < 2_500)
-    await region.run(4_000)
-    t.same([valuesOf(ada, 'barn/stable'), broker.retained(`${STABLE}/value/+`)], [{}, {}])
-    t.equal(
-      broker.texts(`${STABLE}/status`).indexOf('offline'),
-      broker.texts(`${STABLE}/status`).length - 1,
-    )
-  },
-)
-
-t.test('a sensor that wakes replaces its kept value without a null between', async (t) => {
-  const { region, broker, stable } = await linked(t)
-  stable.set('door', 'open', { keepMs: 30_000 })
-  await region.run(100)
-  await region.until(stable.stop())
-  const awake = await region.node('barn', 'stable')
-  await region.run(500)
-  awake.set('door', 'ajar', { keepMs: 30_000 })
-  await region.run(3_000)
-  t.same(broker.texts(`${STABLE}/value/door`), ['"closed"', '"open"', '"ajar"'])
-})
-
-t.test(
-  'a sensor that stops at its first peer reaches the broker, and the program sees no value of it',
-  async (t) => {
-    const region = new Region(t)
-    const { lyre } = await region.bridge('barn', { homeAssistant: true })
-    lyre.on('value', ({ key }) => key.startsWith('lyre/') || t.fail(`it sees ${key}`))
-    for (const moisture of [31, 32]) {
-      const garden = region.simulation.createLyre({ name: 'garden', want: [] }, { subnet: 'barn' })
-      garden.set('moisture', moisture, { keepMs: 10_000 })
-      garden.set('homeassistant/moisture', { unit_of_measurement: '%' })
-      await region.until(
-        garden
-          .start()
-          .then(() => garden.waitForPeers(1))
-          .then(() => garden.stop()),
-      )
-      await region.run(3_000)
-    }
-    t.same(region.broker.texts('lyre/barn/node/garden/value/+').at(-1), '32')
-    t.notOk(region.broker.texts('lyre/barn/node/garden/value/+').includes('null'))
-    t.match(region.broker.texts('homeassistant/#').at(-1), /"unit_of_measurement":"%"/)
-    await region.run(8_000)
-    t.same(region.broker.retained('lyre/barn/node/garden/value/+'), {})
-  },
-)
-
-t.test(
   'Home Assistant gets a large node and its problems below a limit that the broker does not announce',
   async (t) => {
     const region = new Region(t)
@@ -362,4 +276,74 @@ t.test('a device state that came during a read is repaired like any other', asyn
   broker.drops = () => false
   await region.run(11_000)
   t.same(valuesOf(ada, 'mqtt/door'), { isOpen: false })
+})
+
+t.test(
+  'a site with large values comes online at a broker that allows one connection',
+  async (t) => {
+    const region = new Region(t)
+    const { broker } = region
+    Object.assign(broker, { onlyId: 'barn', payloadBytesMax: 9_000 })
+    const stable = await region.node('barn', 'stable')
+    stable.set('plan', 'x'.repeat(1_000))
+    const bridge = await region.bridge('barn')
+    await region.run(3_000)
+    stable.set('map', 'x'.repeat(8_000))
+    await region.run(10_000)
+    t.same(
+      [bridge.state, Object.keys(broker.retained(`${STABLE}/value/+`)).length],
+      ['connected', 2],
+    )
+    t.match(region.warnings, [/use_username_as_clientid/])
+    t.equal(region.warnings.length, 1)
+  },
+)
+
+t.test('a call above the limit of the broker fails at once, and names the size', async (t) => {
+  const { region, ada, stable } = await linked(t, (broker) => {
+    broker.payloadBytesMax = 2_048
+  })
+  serve(stable, defineService('lamp'), { echo: (text) => text + text })
+  await region.run(500)
+  const echo = (length) =>
+    region.until(use(ada, defineService('barn/lamp')).echo('x'.repeat(length)), 1_000)
+  await t.rejects(echo(3_000), {
+    code: 'arguments',
+    message: /3004 bytes, and the broker takes 2048/,
+  })
+  await t.rejects(echo(1_500), { code: 'result', message: /3013 bytes, and the broker takes 2048/ })
+})
+
+t.test('a visitor with the name of a node leaves its values alone', async (t) => {
+  const { region, broker } = await linked(t)
+  await region.node('barn', 'stable')
+  await region.run(15_000)
+  t.same(broker.texts(`${STABLE}/value/door`), ['"closed"'])
+})
+
+t.test('a device that returns has its retained readings again', async (t) => {
+  const region = new Region(t)
+  const ada = await region.node('house', 'ada')
+  const say = async (topic, text) => {
+    region.broker.publish(topic, text, { retain: true })
+    await region.run(1_000)
+  }
+  await say('zb/door', '{"isOpen":true}')
+  await region.bridge('house', { devices: ['zb/+'], deviceOffline: ['zb/+/up', 'zb/bridge/state'] })
+  for (const topic of ['zb/door/up', 'zb/bridge/state']) {
+    await say(topic, 'offline')
+    t.same(proxiesAt(ada), [])
+    await say(topic, 'online')
+    t.has(valuesOf(ada, 'mqtt/door'), { isOpen: true })
+  }
+})
+
+t.test('a retained device for which there was no room enters when another one exits', async (t) => {
+  const region = new Region(t)
+  const ada = await region.node('house', 'ada')
+  for (const name of 'ab') region.broker.publish(`home/${name}`, '{"n":1}', { retain: true })
+  await region.bridge('house', { devices: ['home/+'], proxiesMax: 1 })
+  region.broker.publish('home/a', 'offline')
+  await region.run(3_000)
+  t.same(proxiesAt(ada), ['mqtt/b'])
 })

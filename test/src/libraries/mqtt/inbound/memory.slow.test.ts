@@ -12,7 +12,8 @@ t.test('nothing remains of proxies that have left', async (t) => {
   serve(stable, defineService('lamp'), { set: () => new Promise(() => {}) })
   stable.set('door', 'open')
   await region.bridge('barn')
-  const { lyre } = await region.bridge('house', { sites: ['barn'], devices: ['tele/+/+'] })
+  const bridge = await region.bridge('house', { sites: ['barn'], devices: ['tele/+/+'] })
+  const { lyre } = bridge
   const created = []
   const createSibling = lyre.createSibling.bind(lyre)
   lyre.createSibling = (options) => {
@@ -21,6 +22,7 @@ t.test('nothing remains of proxies that have left', async (t) => {
     return sibling
   }
   const listenerCount = () => LibraryListeners.of(lyre)?.count
+  await region.run(5_000)
   const [listeners, filters] = [listenerCount(), broker.filters.length]
   for (let round = 0; round < 10; round++) {
     for (let index = 0; index < 5; index++)
@@ -33,6 +35,8 @@ t.test('nothing remains of proxies that have left', async (t) => {
     for (let index = 0; index < 3; index++) broker.publish(`tele/${round}-${index}/LWT`, 'Offline')
     await region.run(500)
     broker.cut('lyre-house')
+    await region.until(() => bridge.state !== 'connected')
+    await region.until(() => bridge.state === 'connected')
     await region.run(5_000)
   }
   t.same([listenerCount(), broker.filters.length], [listeners, filters])

@@ -58,6 +58,28 @@ export class Region {
   }
 }
 
+/** The house links the barn. Ada is in the house, and the stable in the barn. */
+export async function linked(t, prepare = (_broker) => {}) {
+  const region = new Region(t)
+  const { broker } = region
+  prepare(broker)
+  const ada = await region.node('house', 'ada')
+  const stable = await region.node('barn', 'stable')
+  stable.set('door', 'closed')
+  stable.set('hay', 3)
+  const barn = await region.bridge('barn')
+  const house = await region.bridge('house', { sites: ['barn'] })
+  await region.run(3_000)
+  /** Drops all packets to the house while `act` runs. */
+  const unheard = async (act) => {
+    broker.drops = ({ to }) => to === 'lyre-house'
+    await act()
+    await region.run(2_500)
+    broker.drops = () => false
+  }
+  return { region, broker, ada, stable, barn, house, unheard }
+}
+
 const isProxy = ({ name, headers }) => 'lyre-bridged' in headers && !name.endsWith('/bridge')
 
 /** The sorted names of the proxies that a node sees. */

@@ -1,0 +1,162 @@
+// The values with `keepMs`. They belong to the name of a node, because a sensor is a new node each time it wakes.
+// Spec: mqtt.md.
+
+import { isEqual, type Uuid } from '../../../protocol/base/bytes.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
+import { type BridgedValue, encodeValue } from '../../../protocol/mqtt/payloads.ts'
+import type { Alarm, Scope } from '../kit.ts'
+import type { Reports } from './reports.ts'
+
+const BYTES_MAX = 16_777_216
+/** What each value takes beside its key and its payload, about. */
+const VALUE_BYTES = 512
+
+/** The kept values of one name. */
+export interface Kept {
+  /** The node that has last set one. */
+  readonly uuid: Uuid
+  /** When the last of its nodes has exited; NEVER while one is here. */
+  readonly goneAt: number
+  readonly values: ReadonlyMap<string, BridgedValue>
+  /** Undefined if the values were read from the broker. */
+  readonly hints: ReadonlyMap<string, unknown> | undefined
+}
+
+/** The node that has set a value. */
+export interface Setter {
+  readonly uuid: Uuid
+  readonly name: string
+}
+
+interface Entry {
+  readonly value: BridgedValue
+  readonly uuid: Uuid
+  readonly bytes: number
+  goneAt: number
+}
+
+interface Holder {
+  uuid: Uuid
+  hints?: ReadonlyMap<string, unknown>
+  readonly entries: Map<string, Entry>
+}
+
+/** The kept values of a site. */
+export class KeptValues {
+  readonly #scope: Scope
+  readonly #reports: Reports
+  readonly #onChange: (name: string) => void
+  /** In the order in which they were last set. */
+  readonly #holders = new Map<string, Holder>()
+  readonly #expiry: Alarm
+  #bytes = 0
+
+  constructor(scope: Scope, reports: Reports, onChange: (name: string) => void) {
+    this.#scope = scope
+    this.#reports = reports
+    this.#onChange = onChange
+    this.#expiry = scope.alarm(() => this.#expire())
+  }
+
+  get isEmpty(): boolean {
+    return this.#holders.size === 0
+  }
+
+  names(): Iterable<string> {
+    return this.#holders.keys()
+  }
+
+  get(name: string): Kept | undefined {
+    const holder = this.#holders.get(name)
+    if (holder === undefined) return undefined
+    const { uuid, hints, entries } = holder
+    const values = new Map(Array.from(entries, ([key, { value }]) => [key, value]))
+    return { uuid, hints, values, goneAt: goneAtOf(holder) }
+  }
+
+  /** Replaces the value of a key. One without `keepMs` only ends the former one. */
+  set({ uuid, name }: Setter, key: string, value: BridgedValue | undefined, goneAt = NEVER): void {
+    const former = this.#holders.get(name)
+    this.#delete(name, key)
+    if (value === undefined || value.keepMs === 0) return
+    const holder = former ?? { uuid, entries: new Map() }
+    const bytes = VALUE_BYTES + key.length + payloadOf(value).length
+    holder.uuid = uuid
+    holder.entries.set(key, { value, uuid, bytes, goneAt })
+    this.#holders.delete(name)
+    this.#holders.set(name, holder)
+    this.#bytes += bytes
+    this.#expiry.by(goneAt + value.keepMs)
+    this.#onChange(name)
+    this.#makeRoom()
+  }
+
+  /**
+   * Sets a value that has come by another way than from its node, unless a later one is here.
+   * @param doubtMs by how much its age may be too low.
+   */
+  offer(setter: Setter, key: string, value: BridgedValue, goneAt: number, doubtMs: number): void {
+    const known = this.#holders.get(setter.name)?.entries.get(key)
+    if (known !== undefined && known.value.ageMs < value.ageMs + doubtMs) return
+    if (known?.uuid === setter.uuid && isEqual(payloadOf(known.value), payloadOf(value))) return
+    if (goneAt + value.keepMs > this.#scope.lyre.clock.now()) this.set(setter, key, value, goneAt)
+  }
+
+  /** The time of the values of this node begins to run. It has taken its hints with it, so they stay here. */
+  handleExit({ uuid, name }: Setter, hints: ReadonlyMap<string, unknown>): void {
+    const holder = this.#holders.get(name)
+    if (holder === undefined) return
+    if (holder.uuid === uuid) holder.hints = hints
+    for (const entry of holder.entries.values()) {
+      if (entry.uuid !== uuid || entry.goneAt !== NEVER) continue
+      entry.goneAt = this.#scope.lyre.clock.now()
+      this.#expiry.by(entry.goneAt + entry.value.keepMs)
+    }
+    this.#onChange(name)
+  }
+
+  /** Deletes the values of a name, except those with these keys. */
+  drop(name: string, except: Pick<ReadonlySet<string>, 'has'> = new Set()): void {
+    for (const key of this.#holders.get(name)?.entries.keys() ?? []) {
+      if (!except.has(key)) this.#delete(name, key)
+    }
+  }
+
+  #delete(name: string, key: string): void {
+    const entries = this.#holders.get(name)?.entries
+    const entry = entries?.get(key)
+    if (entries === undefined || entry === undefined) return
+    entries.delete(key)
+    this.#bytes -= entry.bytes
+    if (entries.size === 0) this.#holders.delete(name)
+    this.#onChange(name)
+  }
+
+  #expire(): void {
+    const now = this.#scope.lyre.clock.now()
+    for (const [name, { entries }] of this.#holders) {
+      for (const [key, { goneAt, value }] of entries) {
+        if (goneAt + value.keepMs <= now) this.#delete(name, key)
+        else this.#expiry.by(goneAt + value.keepMs)
+      }
+    }
+  }
+
+  #makeRoom(): void {
+    for (const [name, holder] of this.#holders) {
+      if (this.#bytes <= BYTES_MAX) return
+      if (goneAtOf(holder) === NEVER) continue
+      this.drop(name)
+      const text = `the values of ${name} are deleted before their keepMs ends, because kept values take more than 16 MiB: shorten keepMs, and give each sensor a name that stays`
+      this.#reports.warn('mqtt-limit', text, 'kept values')
+    }
+  }
+}
+
+function goneAtOf({ entries }: Holder): number {
+  return [...entries.values()].reduce((at, { goneAt }) => Math.max(at, goneAt), -Infinity)
+}
+
+function payloadOf(value: BridgedValue): Uint8Array {
+  return encodeValue(value, 0).payload
+}
