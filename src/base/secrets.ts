@@ -5,7 +5,7 @@ const HIDDEN = '[hidden: may be a secret]'
 
 /** A value behind a label that says what it is. */
 const LABELLED =
-  /((?:secret-key\s*=\s*[\\"'“”]*)|token=|Bearer )(?!\[hidden:)[^\s"'“”\\][^\s"'“”]*/gi
+  /((?:secret-key\s*=\s*[\\"'\u201c\u201d]*)|token=|Bearer )(?!\[hidden:)[^\s"'\u201c\u201d\\][^\s"'\u201c\u201d]*/gi
 /** Base64 and hexadecimal digits as tools print them: full lines, and a last one of any length. */
 const WRAPPED =
   /(?<![\w+/])[A-Za-z\d+/]{60,76}(?:(?:\r?\n| |\\n)[A-Za-z\d+/]{60,76}){2,64}(?:(?:\r?\n| |\\n)[A-Za-z\d+/=]+)?/g

@@ -69,7 +69,7 @@ function unescaped(text: string): string {
         ? (ESCAPES.get(letter) ?? '')
         : String.fromCharCode(Number.parseInt(code, 16)),
     )
-    .replace(/[“”„‘’]/g, '"')
+    .replace(/[\u2018\u2019\u201c-\u201e]/g, '"')
 }
 
 /** Empty if the text is not base64 or base64url. */

@@ -143,3 +143,12 @@ t.test('package linters find no problem', async (t) => {
     t.match(ended, { code: 0, stdout: praise }, path)
   }
 })
+
+t.test('the code of a node is Latin-1, because V8 would keep it in twice the memory', async (t) => {
+  const chunks = packed.filter((path) => /^dist\/chunks\/(src-node|protocol)-.*\.js$/.test(path))
+  t.ok(chunks.includes('dist/chunks/src-node-lyre.js'))
+  t.same(
+    chunks.filter((path) => /[\u0100-\uffff]/.test(read(path))),
+    [],
+  )
+})

@@ -5,7 +5,10 @@ import { isBuiltin } from 'node:module'
 import { posix, resolve } from 'node:path'
 import { transform } from 'esbuild'
 
-/** Removes the types. Of package.json, the command only needs the version. */
+/**
+ * Removes the types. Of package.json, the command only needs the version. V8 keeps the source of each file, and with one character
+ * beyond Latin-1, that takes twice the memory.
+ */
 export function typeScript({ version }) {
   return {
     name: 'typescript',
@@ -13,7 +16,7 @@ export function typeScript({ version }) {
       id === resolve('package.json') ? `export default { version: '${version}' }` : null,
     transform: (code, id) =>
       id.endsWith('.ts')
-        ? transform(code, { loader: 'ts', target: 'node20.19', sourcemap: true, charset: 'utf8' })
+        ? transform(code, { loader: 'ts', target: 'node20.19', sourcemap: true, charset: 'ascii' })
         : null,
   }
 }
