@@ -7,9 +7,9 @@
 const ORDER = {
   '': 'protocol < src < sim < web < cli < test < tools',
   'protocol/':
-    'base < zre < zmtp, channels, calls, feeds, files, leaders, logging, status < mqtt, security, peers < discovery, values < former-names.ts < index.ts',
+    'base < zre < zmtp, channels, calls, feeds, files, leaders, logging, status < mqtt, security, peers, sockets < discovery, values < former-names.ts < index.ts',
   'src/':
-    'host.ts + errors.ts + base < disk < system, security < transport < discovery < channels < log, values < observation < problems < node < collector, pairing, prometheus, libraries < index.ts < json',
+    'host.ts + socket-host.ts + errors.ts + base < disk < system, security, sockets < transport < discovery < channels < log, values < observation < problems < node < collector, pairing, prometheus, libraries < index.ts, zeromq < json',
   'sim/':
     'world < loop.ts + node-creator.ts + options.ts + simulation.ts < judge < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',
@@ -18,14 +18,17 @@ const ORDER = {
 
 const LIBRARY_ENTRIES = 'src/libraries/*/index.ts'
 /** These give a node the real machine, or need Node.js. */
-const REAL = `src/index.ts src/system/ src/json/ ${LIBRARY_ENTRIES}`
+const REAL = `src/index.ts src/system/ src/json/ src/zeromq/ ${LIBRARY_ENTRIES}`
 
 /** The options of a node with their flags and variables. */
 const TEXT_OPTIONS = 'src/node/text-options.ts'
 
 /** Of Lyre, these folders import only their own files and what is listed. */
 const IMPORTS_ONLY = {
-  'src/system/': 'src/host.ts src/errors.ts src/disk/',
+  'src/system/': 'src/host.ts src/socket-host.ts src/errors.ts src/disk/',
+  // A program that imports only sockets loads no node.
+  'src/sockets/': 'protocol/ src/host.ts src/socket-host.ts',
+  'src/zeromq/': 'protocol/ src/sockets/ src/system/',
   'src/json/': `protocol/base/ src/index.ts ${LIBRARY_ENTRIES}`,
   'sim/world/disk/': 'protocol/ src/host.ts src/errors.ts src/base/ src/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',
@@ -46,7 +49,8 @@ const IMPORTS_NONE = {
 const IMPORTED_ONLY_BY = {
   'protocol/index.ts': 'sim/ web/',
   'src/disk/': 'src/system/ sim/',
-  'src/system/': `src/index.ts ${LIBRARY_ENTRIES} web/server/`,
+  'src/sockets/': 'src/zeromq/ sim/',
+  'src/system/': `src/index.ts src/zeromq/ ${LIBRARY_ENTRIES} web/server/`,
 }
 
 /** The packages that a folder may import. Other folders of the source import none. docs/adr/0001 has the reasons. */
@@ -55,7 +59,7 @@ const PACKAGES = {
   'src/base/ src/channels/ src/log/ src/problems/ src/collector/ src/pairing/': 'eventemitter3',
   'src/node/': 'eventemitter3 uuid',
   'src/libraries/': 'eventemitter3 ignore mqtt yjs y-protocols @automerge/automerge-repo',
-  'src/json/': 'node:*',
+  'src/json/ src/zeromq/': 'node:*',
   'sim/world/digest.ts': 'node:*',
   'sim/scenarios/ sim/sweeps/': 'node:*',
   'web/server/': 'node:* mrmime uqr',

@@ -24,10 +24,13 @@ const LIBRARIES = {
   'src/services/feeds/index': 'src/libraries/feeds/index.ts',
   'src/services/leaders/index': 'src/libraries/leaders/index.ts',
   'src/services/mqtt/index': 'src/libraries/mqtt/index.ts',
+  'src/zeromq/index': 'src/zeromq/index.ts',
   'src/web/index': 'web/server/index.ts',
   'protocol/index': 'protocol/index.ts',
   'sim/index': 'sim/index.ts',
 }
+/** They stand in for a CommonJS package, so programs may also import them by default. */
+const STAND_INS = ['src/zeromq/index']
 /** They import a package of the user, and have to get the copy that the user imports. So they are also built as ES modules. */
 const ADAPTERS = {
   'src/services/documents/yjs': 'src/libraries/documents/yjs.ts',
@@ -75,7 +78,7 @@ const commonJs = {
     optionalPackages(),
     nodeResolve({ exportConditions: ['node'] }),
     commonjs({ include: /node_modules/ }),
-    entryFiles({ libraries: LIBRARIES, adapters: ADAPTERS, version }),
+    entryFiles({ libraries: LIBRARIES, standIns: STAND_INS, adapters: ADAPTERS, version }),
     licences(),
   ],
   output: {

@@ -76,7 +76,7 @@ const record: Cipher = {
 const privateKeys = new WeakMap<Uint8Array, KeyObject>()
 
 /** Not generateKeyPairSync(): on Node.js 20, a garbage collection during the export of such a key freezes the process. */
-function createKeyPair(): KeyPair {
+export function createKeyPair(): KeyPair {
   return keyPairOf(randomFillSync(new Uint8Array(32)))
 }
 

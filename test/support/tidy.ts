@@ -7,11 +7,12 @@ export type File = { readonly path: string; readonly text: string }
 
 const SOURCE = /^(protocol|src|sim|web|cli)\//
 /** Code that gets time and random numbers from the Host. biome.json denies the same files their globals. */
-const PURE = /^(protocol|src(?!\/(system|json)\/)|sim(?!\/(scenarios|sweeps)\/)|web\/shared)\//
+const PURE =
+  /^(protocol|src(?!\/(system|json|zeromq)\/)|sim(?!\/(scenarios|sweeps)\/)|web\/shared)\//
 
 /** The files from which the build starts. */
 const ENTRY =
-  /^((protocol|sim|src|src\/libraries\/[^/]+|web\/(server|client))\/index|(cli|web\/page)\/main|web\/client\/worker|sim\/sweeps\/thread-main|src\/libraries\/documents\/(yjs|automerge))\.tsx?$/
+  /^((protocol|sim|src|src\/zeromq|src\/libraries\/[^/]+|web\/(server|client))\/index|(cli|web\/page)\/main|web\/client\/worker|sim\/sweeps\/thread-main|src\/libraries\/documents\/(yjs|automerge))\.tsx?$/
 
 /** Biome denies whole globals only, and the other members of these are harmless. */
 const BANNED: Readonly<Record<string, string>> = {

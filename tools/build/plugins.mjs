@@ -59,7 +59,7 @@ export function optionalPackages() {
  * Writes what package.json names beside the CommonJS entries. The ES module of a library hands on the CommonJS one, so that a process
  * has one Lyre, however it is loaded.
  */
-export function entryFiles({ libraries, adapters, version }) {
+export function entryFiles({ libraries, standIns, adapters, version }) {
   return {
     name: 'entry-files',
     generateBundle(_, bundle) {
@@ -68,8 +68,11 @@ export function entryFiles({ libraries, adapters, version }) {
       emit('package.json', JSON.stringify({ type: 'commonjs', sideEffects: false, version }))
       for (const [name, source] of Object.entries(libraries)) {
         const { exports } = bundle[`${name}.js`]
-        emit(`${name}.mjs`, `export { ${exports.join(', ')} } from './index.js'\n`)
-        emit(`${name}.d.mts`, "export * from './index.js'\n")
+        const hasDefault = standIns.includes(name)
+        const names = hasDefault ? [...exports, 'default'] : exports
+        const whole = hasDefault ? "export * as default from './index.js'\n" : ''
+        emit(`${name}.mjs`, `export { ${names.join(', ')} } from './index.js'\n`)
+        emit(`${name}.d.mts`, `export * from './index.js'\n${whole}`)
         if (source !== `${name}.ts`) emit(`${name}.d.ts`, handOn(name, source, 'js'))
       }
       for (const [name, source] of Object.entries(adapters)) {

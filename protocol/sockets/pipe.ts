@@ -1,0 +1,145 @@
+// The two queues that a socket has for one peer.
+// Spec: sockets.md 2.
+
+import { Queue } from '../base/queue.ts'
+import type { Subscription } from '../zmtp/subscriptions.ts'
+
+/** A message: at least one frame. */
+export type Frames = Uint8Array[]
+
+/** The connection that serves a pipe at the moment. */
+export interface Carrier {
+  /** @returns false if it cannot take the message now. Then it calls `flush()` of the pipe later. */
+  offer(frames: Frames): boolean
+  /** Sends a subscription, whatever waits. */
+  subscribe(subscription: Subscription): void
+  /** The pipe has room for received messages again. */
+  resume(): void
+}
+
+/** The most messages in each queue, or 0 for no limit. They may change at any time. */
+export interface Marks {
+  readonly sendHighWaterMark: number
+  readonly receiveHighWaterMark: number
+}
+
+/** Programs may use a buffer of up to this size again as soon as they have sent it (sockets.md 2.4). */
+export const COPIED_BYTES_MAX = 128
+/** Copies share memory of this size, because an ArrayBuffer for each would take several times as long. */
+const SLAB_BYTES = 8_192
+let slab = new ArrayBuffer(0)
+let slabUsed = SLAB_BYTES
+
+/** A message that can wait, because its small frames are copies. */
+export function keepFrames(frames: Frames): Frames {
+  return frames.map(keepFrame)
+}
+
+function keepFrame(frame: Uint8Array): Uint8Array {
+  const { length } = frame
+  if (length > COPIED_BYTES_MAX) return frame
+  if (slabUsed + length >= SLAB_BYTES) {
+    slab = new ArrayBuffer(SLAB_BYTES)
+    slabUsed = 0
+  }
+  const copy = new Uint8Array(slab, slabUsed, length)
+  copy.set(frame)
+  slabUsed += length
+  return copy
+}
+
+export class Pipe {
+  carrier: Carrier | undefined
+  /** The name by which a ROUTER or STREAM knows the peer. */
+  routingId: Uint8Array | undefined
+  /** Whether the pipe waits for its turn to be read. */
+  isInTurn = false
+  /** Whether the pipe has left its pattern, so that new messages of the peer are dropped. */
+  isDetached = false
+  /** The routing id that the program gave in `connect()`. */
+  readonly fixedId: Uint8Array | undefined
+  readonly #marks: Marks
+  readonly #conflates: boolean
+  readonly #handleRoom: () => void
+  #inbox = new Queue<Frames>()
+  #outbox = new Queue<Frames>()
+  #isPaused = false
+
+  /** @param handleRoom is called when waiting messages have left. */
+  constructor(marks: Marks, conflates: boolean, handleRoom: () => void, fixedId?: Uint8Array) {
+    this.#marks = marks
+    this.#conflates = conflates
+    this.#handleRoom = handleRoom
+    this.fixedId = fixedId
+  }
+
+  get unsentCount(): number {
+    return this.#outbox.length
+  }
+
+  get canWrite(): boolean {
+    const mark = this.#marks.sendHighWaterMark
+    return this.#outbox.length < mark || mark === 0 || this.#conflates
+  }
+
+  /** Sends or queues a message, also above the mark. */
+  write(frames: Frames): void {
+    if (this.#outbox.length === 0 && this.carrier?.offer(frames)) return
+    if (this.#conflates) this.#outbox.shift()
+    this.#outbox.push(keepFrames(frames))
+  }
+
+  /** Gives the carrier as many waiting messages as it takes. */
+  flush(): void {
+    const outbox = this.#outbox
+    if (outbox.length === 0) return
+    while (outbox.length > 0 && this.carrier?.offer(outbox.first as Frames)) outbox.shift()
+    this.#handleRoom()
+  }
+
+  /** Removes all waiting messages. */
+  *takeUnsent(): Iterable<Frames> {
+    while (this.#outbox.length > 0) yield this.#outbox.shift() as Frames
+    this.#handleRoom()
+  }
+
+  dropUnsent(): void {
+    this.#outbox = new Queue()
+  }
+
+  /** Whether the carrier has to stop reading. If so, it is resumed later (sockets.md 2.2). */
+  mustPause(): boolean {
+    const mark = this.#marks.receiveHighWaterMark
+    if (this.#inbox.length < mark || mark === 0 || this.#conflates || this.isDetached) return false
+    this.#isPaused = true
+    return true
+  }
+
+  /** The oldest received message, which stays. */
+  get first(): Frames | undefined {
+    return this.#inbox.first
+  }
+
+  /** Keeps a received message, also above the mark. */
+  put(frames: Frames): void {
+    if (this.#conflates) this.#inbox.shift()
+    this.#inbox.push(frames)
+  }
+
+  /** Removes the oldest received message. Call wake() afterwards. */
+  take(): Frames | undefined {
+    return this.#inbox.shift()
+  }
+
+  dropUnread(): void {
+    this.#inbox = new Queue()
+  }
+
+  /** Resumes a paused carrier once the queue is half empty. New messages may arrive during this call. */
+  wake(): void {
+    if (!this.#isPaused) return
+    if (!this.isDetached && 2 * this.#inbox.length > this.#marks.receiveHighWaterMark) return
+    this.#isPaused = false
+    this.carrier?.resume()
+  }
+}

@@ -1,0 +1,18 @@
+// What the sockets of one context share.
+
+import type { SocketHost } from '../socket-host.ts'
+import { InprocTransport } from './inproc.ts'
+import { CONTEXT_SETTINGS } from './options.ts'
+import { Sessions } from './sessions.ts'
+import { ipcTransport, tcpTransport } from './stream-transports.ts'
+import type { Surroundings, Transport } from './types.ts'
+
+export function createSurroundings(host: SocketHost): Surroundings {
+  const settings = { ...CONTEXT_SETTINGS }
+  const transports = new Map<string, Transport>([
+    ['tcp', tcpTransport],
+    ['inproc', new InprocTransport()],
+  ])
+  if (host.freePath !== undefined) transports.set('ipc', ipcTransport(host.freePath))
+  return { host, settings, transports, sessions: new Sessions(host, settings), socketCount: 0 }
+}

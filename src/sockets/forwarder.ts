@@ -1,0 +1,83 @@
+// Passes messages between two sockets, in both directions and without a promise for each.
+
+import { SocketError } from '../../protocol/sockets/errors.ts'
+import type { Frames } from '../../protocol/sockets/pipe.ts'
+import { CALLS_IN_A_TURN, type CoreSocket } from './socket.ts'
+
+interface Direction {
+  readonly from: CoreSocket
+  readonly to: CoreSocket
+  /** The message that `to` has not taken yet. */
+  held: Frames | undefined
+}
+
+/** It runs from the start, and keeps the process alive until it ends. It also ends when one of the sockets is closed. */
+export class Forwarder {
+  readonly #front: CoreSocket
+  readonly #directions: readonly Direction[]
+  readonly #handleEnd: (error: SocketError | undefined) => void
+  #isPaused = false
+  #isEnded = false
+  /** The messages since the last pause for I/O. */
+  #count = 0
+
+  constructor(
+    front: CoreSocket,
+    back: CoreSocket,
+    handleEnd: (error: SocketError | undefined) => void,
+  ) {
+    this.#front = front
+    this.#handleEnd = handleEnd
+    this.#directions = [{ from: front, to: back, held: undefined }].concat(
+      front === back ? [] : [{ from: back, to: front, held: undefined }],
+    )
+    front.context.host.hold()
+    for (const { from } of this.#directions) from.watch(() => this.#pump())
+    front.handleChange()
+  }
+
+  pause(): void {
+    this.#isPaused = true
+  }
+
+  resume(): void {
+    this.#isPaused = false
+    this.#front.handleChange()
+  }
+
+  /** Closes both sockets. */
+  end(error?: SocketError): void {
+    if (this.#isEnded) return
+    this.#isEnded = true
+    for (const { from } of this.#directions) {
+      from.watch(undefined)
+      from.close()
+    }
+    this.#front.context.host.release()
+    this.#handleEnd(error)
+  }
+
+  #pump(): void {
+    if (this.#directions.some(({ from }) => from.isClosed)) this.end()
+    if (this.#isPaused || this.#count >= CALLS_IN_A_TURN) return
+    for (let hasMoved = true; hasMoved && this.#count < CALLS_IN_A_TURN; ) {
+      hasMoved = false
+      for (const direction of this.#directions) hasMoved = this.#move(direction) || hasMoved
+    }
+    if (this.#count < CALLS_IN_A_TURN) return
+    this.#front.context.host.clock.defer(() => {
+      this.#count = 0
+      this.#pump()
+    })
+  }
+
+  #move(direction: Direction): boolean {
+    const frames = direction.held ?? direction.from.tryReceive()
+    if (frames === undefined) return false
+    const result = direction.to.trySend(frames)
+    direction.held = result === 'sent' ? undefined : frames
+    if (result === 'sent') this.#count++
+    else if (!direction.to.mayPass(result)) this.end(new SocketError(result))
+    return result === 'sent'
+  }
+}

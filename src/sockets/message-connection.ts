@@ -1,0 +1,263 @@
+// A connection that speaks ZMTP: its handshake, its messages and its heartbeats.
+// Spec: zmtp.md.
+
+import { NO_BYTES } from '../../protocol/base/bytes.ts'
+import type { WireError } from '../../protocol/base/errors.ts'
+import type { Frames } from '../../protocol/sockets/pipe.ts'
+import { SOCKET_TOPIC_BYTES_MAX } from '../../protocol/sockets/topics.ts'
+import {
+  type AnySocketType,
+  NullMechanism,
+  type Subscription,
+  ZmtpConnection,
+  type ZmtpEvent,
+  type ZmtpLimits,
+} from '../../protocol/zmtp/zmtp.ts'
+import type { StreamHandlers, Timer } from '../host.ts'
+import { brokenHandshake, failedHandshake } from './failures.ts'
+import { StreamConnection } from './stream-connection.ts'
+import { NEVER, patientTimer } from './timers.ts'
+import type { EndpointOwner, Handshake } from './types.ts'
+
+const MESSAGE_FRAMES_MAX = 1_000_000
+/** The most parts in one call of write(), because each is an argument. */
+const WRITE_PARTS_MAX = 1_024
+
+export class MessageConnection extends StreamConnection {
+  /** Undefined while the ciphers are loaded. */
+  #zmtp: ZmtpConnection | undefined
+  /** What has arrived meanwhile. */
+  #early: Uint8Array[] = []
+  #zap: Handshake['zap']
+  #cancelZap: (() => void) | undefined
+  #hasFailed = false
+  readonly #timer: Timer = patientTimer(this.host, () => this.#handleTimeout())
+  #timerAt = NEVER
+  #pingAt = NEVER
+  /** When the peer counts as gone, unless something arrives. */
+  #silentAt = NEVER
+
+  override get handlers(): StreamHandlers {
+    return {
+      ...super.handlers,
+      room: () => this.#zmtp?.room(),
+      filled: (count) => {
+        if (this.isClosed) return
+        this.#zmtp?.filled(count, this.host.clock.now())
+        this.#handleArrival()
+      },
+    }
+  }
+
+  protected get outputBytes(): number {
+    return this.#zmtp?.outputBytes ?? 0
+  }
+
+  start(): void {
+    const { type, settings } = this.owner
+    const socketType = type as AnySocketType
+    const handshake = this.owner.secure(
+      new NullMechanism({ socketType, identity: settings.routingId }),
+    )
+    if (!(handshake instanceof Promise)) this.#begin(handshake)
+    else {
+      handshake.then(
+        (loaded) => this.#begin(loaded),
+        (error: unknown) => {
+          this.host.warn(`A socket cannot secure its connection: ${error}`)
+          this.outcome = 'refused'
+          this.abort()
+        },
+      )
+    }
+  }
+
+  subscribe({ type, topic }: Subscription): void {
+    this.#zmtp?.[type](topic)
+    this.writeSoon()
+  }
+
+  protected receive(bytes: Uint8Array): void {
+    if (this.#zmtp === undefined) {
+      this.#early.push(bytes)
+      this.pause()
+      return
+    }
+    this.#zmtp.handleBytes(bytes, this.host.clock.now())
+    this.#handleArrival()
+  }
+
+  protected encode(frames: Frames): void {
+    this.#zmtp?.send(frames)
+  }
+
+  protected write(): boolean {
+    const zmtp = this.#zmtp
+    let part = zmtp?.pollOutput()
+    if (zmtp === undefined || part === undefined) return true
+    let hasLeft = true
+    while (part !== undefined) {
+      const parts = [part]
+      for (part = zmtp.pollOutput(); part && parts.length < WRITE_PARTS_MAX; ) {
+        parts.push(part)
+        part = zmtp.pollOutput()
+      }
+      hasLeft = this.stream.write(...parts)
+    }
+    zmtp.release(hasLeft)
+    return hasLeft
+  }
+
+  protected drained(): void {
+    this.#zmtp?.drained()
+  }
+
+  protected read(isLast: boolean): void {
+    const zmtp = this.#zmtp
+    if (zmtp === undefined) return
+    const { session } = this
+    const now = this.host.clock.now()
+    const outputBytes = zmtp.outputBytes
+    while (!this.isClosed) {
+      if (!isLast && zmtp.ready && session.pipe?.mustPause()) {
+        this.pause()
+        break
+      }
+      const event = zmtp.pollEvent(now)
+      if (event === undefined) break
+      if (event.type === 'message') {
+        const first = event.octets.subarray(event.start, event.end)
+        session.deliver(event.rest.length === 0 ? [first] : [first].concat(event.rest))
+      } else this.#handleEvent(event, now)
+    }
+    if (this.isClosed || isLast) return
+    if (zmtp.outputBytes > outputBytes) this.flush()
+    this.#askHandler()
+    this.#setTimer(zmtp)
+  }
+
+  override resume(): void {
+    // A paused stream is not silent.
+    this.#zmtp?.excuse(this.host.clock.now())
+    this.#silentAt = NEVER
+    super.resume()
+  }
+
+  protected stop(): void {
+    this.#timer.set(NEVER)
+    this.#cancelZap?.()
+    this.#zmtp?.close()
+    if (this.outcome === 'worked' || this.#hasFailed || this.session.isEnded) return
+    this.owner.report(brokenHandshake(this.address))
+  }
+
+  #begin({ mechanism, zap }: Handshake): void {
+    if (this.isClosed) return
+    const { clock, allocate } = this.host
+    const socketType = this.owner.type as AnySocketType
+    const options = { socketType, mechanism, limits: limitsOf(this.owner), allocate }
+    this.#zmtp = new ZmtpConnection(options, clock.now())
+    this.#zap = zap
+    this.flush()
+    for (const bytes of this.#early.splice(0)) this.#zmtp.handleBytes(bytes, clock.now())
+    this.#setTimer(this.#zmtp)
+    this.resume()
+  }
+
+  #handleArrival(): void {
+    this.#silentAt = NEVER
+    if (!this.isPaused) this.read(false)
+  }
+
+  #handleEvent(event: ZmtpEvent, now: number): void {
+    if (event.type === 'ready') this.#handleReady(event.identity, now)
+    else if (event.type === 'closed') this.#handleFailure(event.error)
+    else if (event.type === 'subscribe' || event.type === 'cancel') {
+      if (!this.session.subscribe(event)) this.abort()
+    }
+  }
+
+  #handleReady(identity: Uint8Array, now: number): void {
+    const zmtp = this.#zmtp as ZmtpConnection
+    const { heartbeatInterval } = this.owner.settings
+    this.#zap = undefined
+    this.outcome = 'worked'
+    this.owner.report({ type: 'handshake', address: this.address })
+    if (!this.session.admit(identity)) {
+      this.close()
+      return
+    }
+    zmtp.allowMessages(limitsOf(this.owner).messageBytesMax)
+    if (heartbeatInterval > 0 && zmtp.heartbeats) this.#pingAt = now + heartbeatInterval
+    this.session.start()
+  }
+
+  #handleFailure(error: WireError): void {
+    this.#hasFailed = true
+    if (this.outcome === 'worked') {
+      this.abort()
+      return
+    }
+    const event = failedHandshake(error, this.address)
+    if (event.type !== 'handshake:error:other') this.outcome = 'refused'
+    this.owner.report(event)
+    this.close()
+  }
+
+  #askHandler(): void {
+    const zap = this.#zap
+    const credentials = zap?.mechanism.pollCredentials()
+    if (zap === undefined || credentials === undefined) return
+    this.#cancelZap = zap.ask(credentials, this.stream.remoteAddress, (verdict) => {
+      zap.mechanism.decide(verdict)
+      this.read(false)
+    })
+  }
+
+  /** The timer may be early, so that reads need not move it. */
+  #setTimer(zmtp: ZmtpConnection): void {
+    const at = Math.min(zmtp.pollTimeout(), this.#pingAt, this.#silentAt)
+    if (at >= this.#timerAt) return
+    this.#timerAt = at
+    this.#timer.set(at)
+  }
+
+  #handleTimeout(): void {
+    const zmtp = this.#zmtp
+    if (zmtp === undefined || this.isClosed) return
+    const now = this.host.clock.now()
+    this.#timerAt = NEVER
+    if (this.isPaused) {
+      zmtp.excuse(now)
+      this.#silentAt = NEVER
+    }
+    if (now >= this.#silentAt) {
+      this.abort()
+      return
+    }
+    if (now >= this.#pingAt) this.#ping(zmtp, now)
+    zmtp.handleTimeout(now)
+    if (this.isPaused) this.#setTimer(zmtp)
+    else this.read(false)
+  }
+
+  #ping(zmtp: ZmtpConnection, now: number): void {
+    const { heartbeatInterval, heartbeatTimeout, heartbeatTimeToLive } = this.owner.settings
+    const timeoutMs = heartbeatTimeout < 0 ? heartbeatInterval : heartbeatTimeout
+    this.#pingAt = now + heartbeatInterval
+    if (timeoutMs > 0) this.#silentAt = Math.min(this.#silentAt, now + timeoutMs)
+    if (this.isBlocked && zmtp.outputBytes > 0) return
+    zmtp.ping(NO_BYTES, heartbeatTimeToLive)
+    this.flush()
+  }
+}
+
+function limitsOf({ settings, context }: EndpointOwner): ZmtpLimits {
+  const { maxMessageSize, handshakeInterval } = settings
+  return {
+    handshakeTimeoutMs: handshakeInterval > 0 ? handshakeInterval : NEVER,
+    messageBytesMax: maxMessageSize < 0 ? context.settings.maxMessageSize : maxMessageSize,
+    messageFramesMax: MESSAGE_FRAMES_MAX,
+    topicBytesMax: SOCKET_TOPIC_BYTES_MAX,
+  }
+}

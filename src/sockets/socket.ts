@@ -1,0 +1,266 @@
+// A socket on a SocketHost. The entries in src/zeromq/ give it the API of a package.
+
+import { SocketError } from '../../protocol/sockets/errors.ts'
+import type { Pattern, SendResult } from '../../protocol/sockets/pattern.ts'
+import { type Frames, keepFrames } from '../../protocol/sockets/pipe.ts'
+import { createPattern, type PatternType } from '../../protocol/sockets/sockets.ts'
+import { SubscribingPattern } from '../../protocol/sockets/subscribing.ts'
+import type { Subscription } from '../../protocol/zmtp/subscriptions.ts'
+import type { Event } from './events.ts'
+import { SOCKET_SETTINGS, type SocketSettings } from './options.ts'
+import { secure } from './security.ts'
+import { SocketEndpoints } from './socket-endpoints.ts'
+import type { EndpointOwner, Surroundings } from './types.ts'
+import { Waiting } from './waiting.ts'
+
+/** Of so many promises, one resolves in the next turn. Otherwise, a loop with `await` would stop all I/O and timers. */
+export const CALLS_IN_A_TURN = 512
+const DONE = Promise.resolve()
+const BUSY_WRITING =
+  'Socket is busy writing; only one send operation may be in progress at any time'
+const BUSY_READING =
+  'Socket is busy reading; only one receive operation may be in progress at any time'
+
+/** Its methods throw a SocketError. Frames that it returns may be views of shared memory. */
+export class CoreSocket {
+  readonly type: PatternType
+  readonly context: Surroundings
+  /** The caller checks the values. Endpoints keep those that they began with. */
+  readonly settings: SocketSettings
+  /** They get the events during the work of the socket, so they must only queue them. */
+  readonly monitors: Set<(event: Event) => void> = new Set()
+  readonly #pattern: Pattern
+  readonly #endpoints: SocketEndpoints
+  readonly #sending: Waiting
+  readonly #receiving: Waiting
+  #watcher: (() => void) | undefined
+  #isWaking = false
+  #callCount = 0
+  #state: 'open' | 'binding' | 'closing' | 'closed' = 'open'
+
+  constructor(type: PatternType, context: Surroundings) {
+    const { blocky, ipv6, maxSockets } = context.settings
+    if (context.socketCount >= maxSockets) throw new SocketError('EMFILE')
+    context.socketCount++
+    this.type = type
+    this.context = context
+    this.settings = { ...SOCKET_SETTINGS, ipv6, linger: blocky && type !== 'SUB' ? -1 : 0 }
+    this.#pattern = createPattern(type, this.settings, {
+      change: () => this.handleChange(),
+      dismiss: (pipe) => context.sessions.dismiss(pipe),
+    })
+    this.#endpoints = new SocketEndpoints(context.transports)
+    this.#sending = new Waiting(context.host)
+    this.#receiving = new Waiting(context.host)
+  }
+
+  get isClosed(): boolean {
+    return this.#state === 'closed'
+  }
+
+  get isReadable(): boolean {
+    return !this.isClosed && this.#pattern.isReadable
+  }
+
+  get isWritable(): boolean {
+    return !this.isClosed && this.#pattern.isWritable
+  }
+
+  /** Whether it is bound or connected. */
+  get hasEndpoints(): boolean {
+    return !this.#endpoints.isEmpty
+  }
+
+  get lastEndpoint(): string | undefined {
+    return this.#endpoints.lastAddress
+  }
+
+  /** Whether a call waits, or a watcher has the socket. */
+  get isInUse(): boolean {
+    return this.#sending.isBusy || this.#receiving.isBusy || this.#watcher !== undefined
+  }
+
+  checkOpen(): void {
+    if (this.isClosed) throw new SocketError('EBADF')
+  }
+
+  bind(address: string): Promise<void> {
+    return this.#exclusively(() => this.#endpoints.bind(address, this.#owner(), false))
+  }
+
+  /** A failure that the host reports later is only the event `bind:error`, and a warning. */
+  bindSync(address: string): void {
+    this.#checkIdle()
+    this.#endpoints.bind(address, this.#owner(), true).catch((error: Error) => {
+      this.context.host.warn(`bindSync() could not bind ${address}: ${error.message}`)
+    })
+  }
+
+  unbind(address: string): Promise<void> {
+    return this.#exclusively(() => this.#endpoints.remove(address, true))
+  }
+
+  unbindSync(address: string): void {
+    this.#checkIdle()
+    this.#endpoints.remove(address, true)
+  }
+
+  /** @param peerId the routing id that the peer gets in a ROUTER or STREAM. */
+  connect(address: string, peerId?: Uint8Array): void {
+    this.checkOpen()
+    this.#endpoints.connect(address, { ...this.#owner(), peerId })
+  }
+
+  disconnect(address: string): void {
+    this.checkOpen()
+    this.#endpoints.remove(address, false)
+  }
+
+  subscribe(subscription: Subscription): void {
+    this.checkOpen()
+    if (!(this.#pattern instanceof SubscribingPattern)) throw new SocketError('EINVAL')
+    this.#pattern.subscribe(subscription)
+  }
+
+  /** Sends without waiting. See mayPass() for the other results. */
+  trySend(frames: Frames): SendResult {
+    return this.isClosed ? 'EAGAIN' : this.#pattern.send(frames)
+  }
+
+  tryReceive(): Frames | undefined {
+    return this.isClosed ? undefined : this.#pattern.receive()
+  }
+
+  /** Whether waiting can help after trySend() has failed. As in `zeromq`, a ROUTER that has no peer with room waits for one. */
+  mayPass(result: SendResult): boolean {
+    if (result === 'EHOSTUNREACH') return !this.#pattern.isWritable
+    return result === 'EAGAIN' || result === 'EFSM'
+  }
+
+  send(frames: Frames): Promise<void> {
+    this.checkOpen()
+    if (this.#sending.isBusy) this.#sending.retry()
+    if (this.#sending.isBusy) throw new SocketError('EBUSY', BUSY_WRITING)
+    const result = this.#pattern.send(frames)
+    if (result === 'sent') return this.#mustYield() ? this.#later(undefined) : DONE
+    if (!this.mayPass(result)) return Promise.reject(new SocketError(result))
+    return this.#awaitSend(keepFrames(frames), result)
+  }
+
+  /** @param convert makes the result, which saves a second promise. */
+  receive<Result>(convert: (frames: Frames) => Result): Promise<Result> {
+    this.checkOpen()
+    if (this.#receiving.isBusy) this.#receiving.retry()
+    if (this.#receiving.isBusy) throw new SocketError('EBUSY', BUSY_READING)
+    const frames = this.#pattern.receive()
+    if (frames === undefined) return this.#awaitReceive(convert)
+    return this.#mustYield() ? this.#later(convert(frames)) : Promise.resolve(convert(frames))
+  }
+
+  /** Calls back in a microtask when trySend() or tryReceive() may succeed again, and after close(). It does not keep the process alive. */
+  watch(watcher: (() => void) | undefined): void {
+    this.#watcher = watcher
+  }
+
+  /** Lets waiting calls and the watcher try again. Call it after a change of the settings. */
+  handleChange(): void {
+    if (this.#isWaking || !this.isInUse) return
+    this.#isWaking = true
+    void DONE.then(this.#wake)
+  }
+
+  /** During a bind or unbind, the socket closes when that has ended. It is idempotent. */
+  close(): void {
+    if (this.#state === 'binding') this.#state = 'closing'
+    if (this.#state !== 'open') return
+    this.#state = 'closed'
+    this.context.socketCount--
+    this.#sending.giveUp()
+    this.#receiving.giveUp()
+    this.#endpoints.close()
+    this.#report({ type: 'end' })
+    this.monitors.clear()
+    this.handleChange()
+  }
+
+  readonly #wake = (): void => {
+    this.#isWaking = false
+    this.#receiving.retry()
+    this.#sending.retry()
+    this.#watcher?.()
+  }
+
+  #awaitSend(frames: Frames, firstFailure: Exclude<SendResult, 'sent'>): Promise<void> {
+    let failure = firstFailure
+    return new Promise((resolve, reject) => {
+      const attempt = (): boolean => {
+        const result = this.#pattern.send(frames)
+        if (result === 'sent') resolve(this.#mustYield() ? this.#later(undefined) : undefined)
+        else if (!this.mayPass(result)) reject(new SocketError(result))
+        else {
+          failure = result
+          return false
+        }
+        return true
+      }
+      this.#sending.begin({ attempt, failure: () => failure, reject }, this.settings.sendTimeout)
+    })
+  }
+
+  #awaitReceive<Result>(convert: (frames: Frames) => Result): Promise<Result> {
+    const pattern = this.#pattern
+    return new Promise((resolve, reject) => {
+      const attempt = (): boolean => {
+        const frames = pattern.receive()
+        if (frames === undefined) return false
+        resolve(this.#mustYield() ? this.#later(convert(frames)) : convert(frames))
+        return true
+      }
+      const call = { attempt, failure: () => pattern.receiveFailure, reject }
+      this.#receiving.begin(call, this.settings.receiveTimeout)
+    })
+  }
+
+  #mustYield(): boolean {
+    this.#callCount = (this.#callCount + 1) % CALLS_IN_A_TURN
+    return this.#callCount === 0
+  }
+
+  #later<Result>(result: Result): Promise<Result> {
+    return new Promise((resolve) => this.context.host.clock.defer(() => resolve(result)))
+  }
+
+  #checkIdle(): void {
+    this.checkOpen()
+    if (this.#state !== 'open') throw new SocketError('EBUSY')
+  }
+
+  #exclusively(work: () => Promise<void> | void): Promise<void> {
+    this.#checkIdle()
+    this.#state = 'binding'
+    const run = async (): Promise<void> => work()
+    return run().finally(() => {
+      const isClosing = this.#state === 'closing'
+      this.#state = 'open'
+      if (isClosing) this.close()
+    })
+  }
+
+  #owner(): EndpointOwner {
+    const { context, type } = this
+    const settings = { ...this.settings }
+    return {
+      context,
+      type,
+      pattern: this.#pattern,
+      settings,
+      lingerMs: () => this.settings.linger,
+      secure: (inner) => secure(inner, settings, context),
+      report: (event) => this.#report(event),
+    }
+  }
+
+  #report(event: Event): void {
+    for (const monitor of this.monitors) monitor(event)
+  }
+}

@@ -1,0 +1,169 @@
+// One connection over a stream: when it writes, when it pauses, and how it ends. Subclasses add the format.
+
+import type { Frames } from '../../protocol/sockets/pipe.ts'
+import type { Subscription } from '../../protocol/zmtp/subscriptions.ts'
+import type { Stream, StreamHandlers, Timer } from '../host.ts'
+import type { SocketHost } from '../socket-host.ts'
+import type { Connection, Session } from './session.ts'
+import { deadlineOf, NEVER, weakTimer } from './timers.ts'
+import type { EndpointOwner } from './types.ts'
+
+/** So many messages of a turn are written one by one, because the program may be busy for long after each of them. */
+const PROMPT_MESSAGES_MAX = 16
+/** Gathered messages are written when they reach this size. */
+const GATHERED_BYTES_MAX = 65_536
+/** How long we read on after our end. Closing with unread bytes would reset the connection, and drop what the system has not sent. */
+const PARTING_MS = 1_000
+
+/** `refused`: the handshake has failed, and would probably fail again. */
+export type Outcome = 'refused' | 'lost' | 'worked'
+
+export abstract class StreamConnection implements Connection {
+  protected readonly session: Session
+  protected readonly owner: EndpointOwner
+  protected readonly host: SocketHost
+  protected readonly stream: Stream
+  /** The address in events. */
+  protected readonly address: string
+  protected outcome: Outcome = 'lost'
+  protected isClosed = false
+  /** Whether the stream has bytes that have not left. */
+  protected isBlocked = false
+  protected isPaused = false
+  readonly #handleEnd: (outcome: Outcome) => void
+  #turnMessages = 0
+  #isGathering = false
+  #parting: Timer | undefined
+
+  constructor(
+    session: Session,
+    stream: Stream,
+    address: string,
+    handleEnd: (outcome: Outcome) => void,
+  ) {
+    this.session = session
+    this.owner = session.owner
+    this.host = session.owner.context.host
+    this.stream = stream
+    this.address = address
+    this.#handleEnd = handleEnd
+    session.begin(this)
+  }
+
+  /** The callbacks for the stream, which is open already. */
+  get handlers(): StreamHandlers {
+    return {
+      open: () => {},
+      receive: (bytes) => {
+        if (!this.isClosed) this.receive(bytes)
+      },
+      drain: () => this.#handleDrain(),
+      close: () => this.#handleClose(),
+    }
+  }
+
+  get hasUnsent(): boolean {
+    const isWriting = this.outcome === 'worked' && (this.isBlocked || this.outputBytes > 0)
+    return isWriting || (this.session.pipe?.unsentCount ?? 0) > 0
+  }
+
+  /** Bytes that wait for write(). */
+  protected abstract get outputBytes(): number
+
+  /** Begins to talk. */
+  abstract start(): void
+  abstract subscribe(subscription: Subscription): void
+  protected abstract receive(bytes: Uint8Array): void
+  protected abstract encode(frames: Frames): void
+  /** Passes all output to the stream. @returns whether it has left. */
+  protected abstract write(): boolean
+  /** Handles what has arrived. @param isLast whether the stream has ended, so that marks no longer count. */
+  protected abstract read(isLast: boolean): void
+  /** The stream no longer needs what was written. */
+  protected abstract drained(): void
+  /** Frees everything, because the connection has ended. */
+  protected abstract stop(): void
+
+  offer(frames: Frames): boolean {
+    if (this.isBlocked) return false
+    this.encode(frames)
+    this.writeSoon()
+    return true
+  }
+
+  resume(): void {
+    if (this.isClosed || !this.isPaused) return
+    this.isPaused = false
+    this.read(false)
+    if (!this.isPaused && !this.isClosed) this.stream.resume()
+  }
+
+  flush(): void {
+    if (!this.isBlocked && !this.isClosed) this.isBlocked = !this.write()
+  }
+
+  close(): void {
+    this.flush()
+    if (this.isClosed) return
+    if (this.isBlocked) this.stream.destroy()
+    else {
+      this.#parting = weakTimer(this.host, () => this.stream.destroy())
+      this.#parting.set(deadlineOf(this.host, PARTING_MS))
+      this.stream.resume()
+      this.stream.end()
+    }
+    this.#finish()
+  }
+
+  /** Closes a connection whose peer does not answer. */
+  protected abort(): void {
+    if (this.isClosed) return
+    this.stream.destroy()
+    this.#finish()
+  }
+
+  protected pause(): void {
+    this.isPaused = true
+    this.stream.pause()
+  }
+
+  /** Writes the first messages of a turn at once. After a turn with more of them, it gathers until a turn has fewer. */
+  protected writeSoon(): void {
+    if (this.#turnMessages++ === 0 && !this.#isGathering) this.host.clock.defer(this.#endTurn)
+    const isPrompt = !this.#isGathering && this.#turnMessages <= PROMPT_MESSAGES_MAX
+    if (isPrompt || this.outputBytes >= GATHERED_BYTES_MAX) this.flush()
+  }
+
+  readonly #endTurn = (): void => {
+    this.#isGathering = this.#turnMessages > PROMPT_MESSAGES_MAX
+    this.#turnMessages = 0
+    if (this.#isGathering) this.host.clock.defer(this.#endTurn)
+    if (this.isClosed || this.outputBytes === 0) return
+    this.flush()
+    this.session.pump()
+  }
+
+  #handleDrain(): void {
+    if (this.isClosed) return
+    this.isBlocked = false
+    this.drained()
+    this.flush()
+    this.session.pump()
+  }
+
+  #handleClose(): void {
+    // The stream takes nothing more, so later messages stay in the pipe.
+    this.isBlocked = true
+    if (!this.isClosed) this.read(true)
+    this.#parting?.set(NEVER)
+    if (!this.isClosed) this.#finish()
+  }
+
+  #finish(): void {
+    this.isClosed = true
+    this.stop()
+    this.owner.report({ type: 'disconnect', address: this.address })
+    this.session.lose()
+    this.#handleEnd(this.outcome)
+  }
+}

@@ -1,0 +1,72 @@
+// The interfaces between a socket, its context and its transports.
+
+import type { ZapMechanism, ZapVerdict } from '../../protocol/security/zap.ts'
+import type { Pattern } from '../../protocol/sockets/pattern.ts'
+import type { PatternType } from '../../protocol/sockets/sockets.ts'
+import type { Mechanism } from '../../protocol/zmtp/mechanism.ts'
+import type { SocketHost } from '../socket-host.ts'
+import type { Event } from './events.ts'
+import type { ContextSettings, SocketSettings } from './options.ts'
+import type { Sessions } from './sessions.ts'
+
+/** What the parts of a socket use of its context. */
+export interface Surroundings {
+  readonly host: SocketHost
+  readonly settings: ContextSettings
+  /** By the name before `://`. */
+  readonly transports: Map<string, Transport>
+  readonly sessions: Sessions
+  socketCount: number
+}
+
+/** Its functions get what follows `://`, and throw a SocketError. */
+export interface Transport {
+  /** @param isUrgent whether the address or the failure is needed at once. */
+  bind(path: string, owner: EndpointOwner, isUrgent: boolean): Binding
+  connect(path: string, owner: EndpointOwner): Endpoint
+  /** Whether a socket has bound this name. ZAP asks `inproc` for its handler. */
+  isBound?(path: string): boolean | Promise<boolean>
+}
+
+/** The result of one `bind()` or `connect()`. */
+export interface Endpoint {
+  /** The whole address, without wildcards. */
+  readonly address: string
+  /** Takes no more peers, and lets all sessions leave. */
+  close(): void
+}
+
+export interface Binding extends Endpoint {
+  /** Settles when the address is final. Undefined if it is so from the start. */
+  readonly listening?: Promise<void>
+}
+
+/** A socket, as one of its endpoints sees it. A transport may pass on a changed copy. */
+export interface EndpointOwner {
+  readonly context: Surroundings
+  readonly type: PatternType
+  readonly pattern: Pattern
+  /** As they were at `bind()` or `connect()`. */
+  readonly settings: Readonly<SocketSettings>
+  /** The id that a ROUTER or STREAM gave to this peer in `connect()`. */
+  readonly peerId?: Uint8Array | undefined
+  /** The present value of the option `linger`. */
+  lingerMs(): number
+  /** Creates the security of one connection. @param inner has our properties. */
+  secure(inner: Mechanism): Handshake | Promise<Handshake>
+  report(event: Event): void
+}
+
+export interface Handshake {
+  readonly mechanism: Mechanism
+  /** Only if a ZAP handler has to be asked. */
+  readonly zap?: {
+    readonly mechanism: ZapMechanism
+    /** Calls back later. @returns a function that gives up. */
+    ask(
+      credentials: readonly Uint8Array[],
+      address: string,
+      answer: (verdict: ZapVerdict) => void,
+    ): () => void
+  }
+}

@@ -1,0 +1,59 @@
+// The host of sockets for Node.js.
+
+import { randomFillSync, randomUUID } from 'node:crypto'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import timers from 'node:timers'
+import type { ProgramHandlers, SocketHost } from '../socket-host.ts'
+import { interfaces, resolve } from './addresses.ts'
+import { allocate } from './allocate.ts'
+import { loadCiphers } from './ciphers.ts'
+import { systemClock } from './clock.ts'
+import { connect, listen } from './socket-streams.ts'
+
+// Test frameworks may replace it later, as clock.ts explains.
+const { setInterval } = timers
+const DELAY_MAX_MS = 2 ** 31 - 1
+
+/** Keeps the process alive while it is referenced. It is never cleared, because each wait for a message would need a new one. */
+let anchor: NodeJS.Timeout | undefined
+let holdCount = 0
+const watchers = new Set<ProgramHandlers>()
+
+export const systemSocketHost: SocketHost = {
+  clock: systemClock,
+  resolve,
+  interfaces,
+  allocate,
+  random: (count) => randomFillSync(new Uint8Array(count)),
+  ciphers: loadCiphers,
+  ...(process.platform !== 'win32' && {
+    freePath: () => join(tmpdir(), `lyre-${randomUUID().slice(-12)}`),
+  }),
+  listen,
+  connect,
+  hold() {
+    anchor ??= setInterval(() => {}, DELAY_MAX_MS)
+    if (holdCount++ === 0) anchor.ref()
+  },
+  release() {
+    if (--holdCount === 0) anchor?.unref()
+  },
+  watchProgram(handlers) {
+    if (watchers.size === 0) process.on('beforeExit', tellIdle).on('exit', tellExit)
+    watchers.add(handlers)
+    return () => {
+      watchers.delete(handlers)
+      if (watchers.size === 0) process.off('beforeExit', tellIdle).off('exit', tellExit)
+    }
+  },
+  warn: (message) => process.emitWarning(message, 'WARNING'),
+}
+
+function tellIdle(): void {
+  for (const watcher of watchers) watcher.idle()
+}
+
+function tellExit(): void {
+  for (const watcher of watchers) watcher.exit()
+}

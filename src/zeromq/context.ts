@@ -1,0 +1,85 @@
+// The class Context, and the context that sockets use by default.
+
+import { SocketError } from '../../protocol/sockets/errors.ts'
+import { createSurroundings } from '../sockets/context.ts'
+import type { ContextSettings } from '../sockets/options.ts'
+import type { Surroundings } from '../sockets/types.ts'
+import { systemSocketHost } from '../system/socket-host.ts'
+import {
+  assignOptions,
+  checkOptions,
+  defineProperties,
+  ignored,
+  type Property,
+  toBoolean,
+  toNumber,
+} from './properties.ts'
+
+/** The options of `new Context()`. */
+export type ContextOptions = Partial<Omit<Context, 'maxSocketsLimit'>>
+
+const SOCKETS_MAX = 65_535
+const surroundings = new WeakMap<Context, Surroundings>()
+
+/** A group of sockets that share the names of `inproc` and a ZAP handler. Most programs need only the default one, `context`. */
+export class Context {
+  /** Whether new sockets have a `linger` of -1, so that the program ends only after their messages have left. Otherwise it is 0. Default: true. */
+  declare blocky: boolean
+  /** The option `ipv6` of new sockets. Default: false. */
+  declare ipv6: boolean
+  /** The most bytes of a message that sockets without their own `maxMessageSize` receive. Default: 2,147,483,647. */
+  declare maxMessageSize: number
+  /** The most open sockets. Default: 1,023. */
+  declare maxSockets: number
+  /** The highest value of `maxSockets`. */
+  declare readonly maxSocketsLimit: number
+  /** Ignored. */
+  declare ioThreads: number
+  /** Ignored. */
+  declare threadPriority: number
+  /** Ignored. */
+  declare threadSchedulingPolicy: number
+
+  constructor(options: ContextOptions = {}) {
+    checkOptions(options)
+    surroundings.set(this, createSurroundings(systemSocketHost))
+    assignOptions(this, options)
+  }
+}
+
+/** @internal @throws SocketError if this is no context. */
+export function surroundingsOf(context: Context): Surroundings {
+  const found = surroundings.get(context)
+  if (found === undefined) throw new SocketError('EINVAL')
+  return found
+}
+
+function setting<Name extends keyof ContextSettings>(
+  name: Name,
+  check: (value: unknown) => ContextSettings[Name],
+): Property<Surroundings> {
+  return {
+    get: ({ settings }) => settings[name],
+    set({ settings }, value) {
+      settings[name] = check(value)
+    },
+  }
+}
+
+defineProperties(
+  Context,
+  {
+    blocky: setting('blocky', toBoolean),
+    ipv6: setting('ipv6', toBoolean),
+    maxMessageSize: setting('maxMessageSize', toNumber(0)),
+    maxSockets: setting('maxSockets', toNumber(1, SOCKETS_MAX)),
+    maxSocketsLimit: { get: () => SOCKETS_MAX },
+    ioThreads: ignored(1, toNumber(0)),
+    threadPriority: ignored(-1, toNumber(-1)),
+    threadSchedulingPolicy: ignored(-1, toNumber(-1)),
+  },
+  surroundingsOf,
+)
+
+/** The context of all sockets that name no other. */
+export const context: Context = new Context()
