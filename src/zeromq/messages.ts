@@ -3,8 +3,12 @@
 import type { Frames } from '../../protocol/sockets/pipe.ts'
 import { IDENTITY_BYTES_MAX } from '../../protocol/zmtp/mechanism.ts'
 
-/** One received frame. It has its own `ArrayBuffer`. */
-export type Message = Buffer
+/** One received frame: a `Buffer` with its own `ArrayBuffer`. In a project without the types of Node.js, its type is `Uint8Array`. */
+export type Message = typeof globalThis extends {
+  Buffer: { isBuffer(value: unknown): value is infer NodeBuffer }
+}
+  ? NodeBuffer
+  : Uint8Array
 
 /** One frame to send. `null` is an empty frame, and a number is sent as text. Do not change more than 128 bytes after sending them. */
 export type MessageLike = ArrayBufferView | ArrayBuffer | SharedArrayBuffer | string | number | null

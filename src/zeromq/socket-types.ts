@@ -49,12 +49,12 @@ export class Subscriber extends ReceivingSocket {
   }
 
   /** Asks for the messages whose first frame begins with one of the topics. Without a topic, it asks for all. */
-  subscribe(...topics: (Buffer | string)[]): void {
+  subscribe(...topics: (Uint8Array | string)[]): void {
     changeTopics(this, 'subscribe', topics)
   }
 
   /** Ends one `subscribe()` for each topic. */
-  unsubscribe(...topics: (Buffer | string)[]): void {
+  unsubscribe(...topics: (Uint8Array | string)[]): void {
     changeTopics(this, 'cancel', topics)
   }
 }

@@ -25,6 +25,15 @@ const FILES = {
       const names = Object.keys(imported)
       console.log(names.length > 0 && names.every((key) => imported[key] === required[key]))
     }`,
+  'sockets.mjs': `import zmq, { Reply, Request } from 'lyre/zeromq'
+    const [server, client] = [zmq.curveKeyPair(), zmq.curveKeyPair()]
+    const reply = new Reply({ curveServer: true, curveSecretKey: server.secretKey })
+    const request = new Request({ curveServerKey: server.publicKey, curveSecretKey: client.secretKey })
+    await reply.bind('tcp://127.0.0.1:*')
+    request.connect(reply.lastEndpoint)
+    await request.send('hello')
+    await reply.send(await reply.receive())
+    console.log(String(await request.receive()), zmq.Reply === Reply)`,
   'sim.cjs': `const { Simulation } = require('lyre/sim')
     const { encodeBeacon } = require('lyre/protocol')
     console.log(typeof Simulation, typeof encodeBeacon)`,
@@ -101,6 +110,7 @@ for (const command of [[process.execPath], ...commandsIn(LYRE_OTHER_NODEJS)]) {
       'require() in an ESM project',
     )
     quiet(t, await run(commonjs, command, ['sim.cjs']), 'function function\n', 'other entries')
+    quiet(t, await run(module, command, ['sockets.mjs']), 'hello true\n', 'sockets')
     const both = await run(module, command, ['both.mjs'])
     quiet(t, both, 'true\n'.repeat(9), 'import and require() give the same module')
   })

@@ -229,6 +229,7 @@ t.test('each value that require() returns has a type', async (t) => {
     'lyre/feeds',
     'lyre/leaders',
     'lyre/mqtt',
+    'lyre/zeromq',
     'lyre/web',
     'lyre/sim',
   ]) {
