@@ -138,7 +138,7 @@ export abstract class StreamConnection implements Connection {
     this.#isGathering = this.#turnMessages > PROMPT_MESSAGES_MAX
     this.#turnMessages = 0
     if (this.#isGathering) this.host.clock.defer(this.#endTurn)
-    if (this.isClosed || this.outputBytes === 0) return
+    if (this.isClosed) return
     this.flush()
     this.session.pump()
   }
