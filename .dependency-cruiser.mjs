@@ -9,7 +9,7 @@ const ORDER = {
   'protocol/':
     'base < zre < zmtp, channels, calls, feeds, files, leaders, logging, status < mqtt, security, peers, sockets < discovery, values < former-names.ts < index.ts',
   'src/':
-    'host.ts + socket-host.ts + errors.ts + base < disk < system, security, sockets < transport < discovery < channels < log, values < observation < problems < node < collector, pairing, prometheus, libraries < index.ts, zeromq < json',
+    'host.ts + socket-host.ts + socket-node.ts + errors.ts + base < disk < system, security, sockets < transport < discovery < channels < log, values < observation < problems < node < collector, pairing, prometheus, libraries < index.ts, zeromq < json',
   'sim/':
     'world < loop.ts + node-creator.ts + options.ts + simulation.ts < judge < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',
@@ -27,8 +27,8 @@ const TEXT_OPTIONS = 'src/node/text-options.ts'
 const IMPORTS_ONLY = {
   'src/system/': 'src/host.ts src/socket-host.ts src/errors.ts src/disk/',
   // A program that imports only sockets loads no node.
-  'src/sockets/': 'protocol/ src/host.ts src/socket-host.ts',
-  'src/zeromq/': 'protocol/ src/sockets/ src/system/',
+  'src/sockets/': 'protocol/ src/host.ts src/socket-host.ts src/socket-node.ts',
+  'src/zeromq/': 'protocol/ src/socket-host.ts src/socket-node.ts src/sockets/ src/system/',
   'src/json/': `protocol/base/ src/index.ts ${LIBRARY_ENTRIES}`,
   'sim/world/disk/': 'protocol/ src/host.ts src/errors.ts src/base/ src/disk/ sim/world/',
   'sim/world/wifi/': 'src/errors.ts src/base/copy-options.ts sim/world/',

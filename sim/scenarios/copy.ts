@@ -93,7 +93,7 @@ export class Copy implements ProgramCopy<unknown> {
     if (lyre === undefined) return
     const restarts = ++this.restarts
     const random = simulation.random.fork(`start ${restarts} of ${name}`)
-    const realm = new Realm({ name, clock: lyre.clock, random }, handlers)
+    const realm = new Realm({ name, clock: lyre.clock, random, lyre }, handlers)
     const record = simulation.node(lyre) as SimulatedNodeRecord
     const life: Life = { lyre, record, realm, ended: new AbortController() }
     record.process.application = realm

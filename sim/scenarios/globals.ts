@@ -9,6 +9,7 @@ import os from 'node:os'
 import timers, { type TimerOptions } from 'node:timers'
 import promises from 'node:timers/promises'
 import zlib from 'node:zlib'
+import { findCallersWith } from '../../src/socket-node.ts'
 import { currentRealm, outside, type Realm } from './realm.ts'
 import { Timeout, ticks, wait } from './timers.ts'
 
@@ -31,6 +32,7 @@ export function installVirtualGlobals(): void {
   replaceThreadWork()
   replaceProcess()
   noticeRealWork()
+  findCallersWith(() => currentRealm()?.lyre)
   syncBuiltinESMExports()
 }
 

@@ -52,6 +52,8 @@ export class Realm {
   readonly clock: RealmClock
   readonly random: Random
   readonly handlers: RealmHandlers
+  /** The node of its program. Undefined for the body and the checks of a scenario. */
+  readonly lyre: object | undefined
   readonly pid: number
   /** The time of its clock when it began. */
   readonly beganAt: number
@@ -61,12 +63,13 @@ export class Realm {
   #spinShare = 0
 
   constructor(
-    { name, clock, random }: Pick<Realm, 'name' | 'clock' | 'random'>,
+    { name, clock, random, lyre }: Pick<Realm, 'name' | 'clock' | 'random'> & { lyre?: object },
     handlers: RealmHandlers,
   ) {
     this.name = name
     this.clock = clock
     this.random = random
+    this.lyre = lyre
     this.handlers = handlers
     this.pid = PID_MIN + random.fork('pid').below(PID_MIN)
     this.beganAt = clock.now()

@@ -42,6 +42,8 @@ export interface WarningEvent {
    * broker is too slow. `mqtt-skipped`: a node, a device or a hint cannot cross. `mqtt-limit`: there are too many proxies or values.
    * `mqtt-broker`: the broker lacks something that a bridge needs. `mqtt-unlinked`: a linked site is missing. `mqtt-incomplete`: a part of
    * a linked site does not arrive.
+   *
+   * Of `lyre/zeromq`: `socket-unbound`: no socket has bound a name. `socket-unreachable`: a socket cannot listen, or cannot reach one that has.
    */
   readonly code:
     | 'nobody-heard'
@@ -87,6 +89,8 @@ export interface WarningEvent {
     | 'mqtt-broker'
     | 'mqtt-unlinked'
     | 'mqtt-incomplete'
+    | 'socket-unreachable'
+    | 'socket-unbound'
   /** The problem in a sentence. */
   readonly text: string
   /** Possible causes, the likeliest first. Empty if the node sees none. */

@@ -50,6 +50,7 @@ import { type ReportOptions, reportOwn } from '../problems/own-problems.ts'
 import { StatusTeller } from '../problems/status-teller.ts'
 import { type StatusWatch, StatusWatches } from '../problems/status-watch.ts'
 import { Membership } from '../security/membership.ts'
+import { offerToSockets } from '../socket-node.ts'
 import { OWN_CHANGE } from '../values/own-value-listeners.ts'
 import { checkWishes } from '../values/own-wishes.ts'
 import { offerUnseenWishes } from '../values/unseen-wishes.ts'
@@ -69,6 +70,7 @@ import {
   stableIdOf,
 } from './siblings.ts'
 import type { SimulationHooks } from './simulation-hooks.ts'
+import { openSocketDoor } from './socket-door.ts'
 import { State } from './state.ts'
 import type { StopHook } from './stop-hooks.ts'
 
@@ -177,6 +179,9 @@ export class Lyre extends EventEmitter<LyreEvents> {
       },
     })
     this.#metricSources.add(this.#pump.status.samples)
+    const values = () => this.#openValues()
+    const homes = () => this.#pump.homes
+    offerToSockets(this, () => openSocketDoor(this, { membership, values, homes, woke }))
     this.#teller = new StatusTeller({
       clock: this.clock,
       messageBytesMax,

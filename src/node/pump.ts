@@ -157,6 +157,11 @@ export class Pump {
     return this.#session?.watcher.situation.endpoint
   }
 
+  /** The endpoints of all inboxes. Undefined unless started. */
+  get homes(): Situation['homes'] | undefined {
+    return this.phase === 'started' ? this.#session?.watcher.situation.homes : undefined
+  }
+
   /** The current time. Harmony gets it too. */
   now(): number {
     this.#toldAt = this.#node.host.clock.now()

@@ -1,17 +1,21 @@
 // What the sockets of one context share.
 
 import type { SocketHost } from '../socket-host.ts'
+import type { SocketNode } from '../socket-node.ts'
 import { InprocTransport } from './inproc.ts'
+import { nameTransport } from './names/transport.ts'
 import { CONTEXT_SETTINGS } from './options.ts'
 import { Sessions } from './sessions.ts'
 import { ipcTransport, tcpTransport } from './stream-transports.ts'
 import type { Surroundings, Transport } from './types.ts'
 
-export function createSurroundings(host: SocketHost): Surroundings {
+/** @param node finds the names of `lyre://`. */
+export function createSurroundings(host: SocketHost, node?: SocketNode): Surroundings {
   const settings = { ...CONTEXT_SETTINGS }
   const transports = new Map<string, Transport>([
     ['tcp', tcpTransport],
     ['inproc', new InprocTransport()],
+    ['lyre', nameTransport(node)],
   ])
   if (host.freePath !== undefined) transports.set('ipc', ipcTransport(host.freePath))
   return { host, settings, transports, sessions: new Sessions(host, settings), socketCount: 0 }

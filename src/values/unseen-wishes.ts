@@ -10,7 +10,7 @@ export function offerUnseenWishes(node: object, openValues: () => Values): void 
   openersOf.set(node, openValues)
 }
 
-/** The listener gets the changes of these keys. @returns a function that ends this. @throws UsageError if a limit is exceeded. */
+/** The listener gets the values of these keys that peers have now, and each change. @returns a function that ends this. @throws UsageError if a limit is exceeded. */
 export function wantUnseen(
   node: object,
   wishes: readonly string[],

@@ -201,6 +201,9 @@ export class Values {
     const withdraw = this.#ownWishes.add(wishes, { isSeen: false })
     const hear = (change: ValueChange) => isWanted(wishes, change.key) && listener(change)
     this.#unseenListeners.add(hear)
+    for (const { isOld, ...known } of this.#theirs.list(undefined, this.#node.clock.now())) {
+      if (!isOld) hear({ ...known, previous: undefined })
+    }
     return () => {
       withdraw()
       this.#unseenListeners.delete(hear)

@@ -1,10 +1,14 @@
 // The class Context, and the context that sockets use by default.
 
 import { SocketError } from '../../protocol/sockets/errors.ts'
+import type { SocketHost } from '../socket-host.ts'
+import { callingLyre, type SocketNode, socketNodeOf } from '../socket-node.ts'
 import { createSurroundings } from '../sockets/context.ts'
+import { socketHostOf } from '../sockets/node-host.ts'
 import type { ContextSettings } from '../sockets/options.ts'
 import type { Surroundings } from '../sockets/types.ts'
 import { systemSocketHost } from '../system/socket-host.ts'
+import { systemStreams } from '../system/streams.ts'
 import {
   assignOptions,
   checkOptions,
@@ -16,10 +20,15 @@ import {
 } from './properties.ts'
 
 /** The options of `new Context()`. */
-export type ContextOptions = Partial<Omit<Context, 'maxSocketsLimit'>>
+export type ContextOptions = Partial<Omit<Context, 'maxSocketsLimit'>> & {
+  /** A node of Lyre. Its sockets can then use addresses such as `lyre://jobs`, and they run in a simulation if the node does. */
+  readonly lyre?: { readonly uuid: string } | undefined
+}
 
 const SOCKETS_MAX = 65_535
 const surroundings = new WeakMap<Context, Surroundings>()
+/** For each context without a node, what it is to each simulated process. */
+const simulated = new WeakMap<Context, WeakMap<object, Surroundings>>()
 
 /** A group of sockets that share the names of `inproc` and a ZAP handler. Most programs need only the default one, `context`. */
 export class Context {
@@ -42,8 +51,14 @@ export class Context {
 
   constructor(options: ContextOptions = {}) {
     checkOptions(options)
-    surroundings.set(this, createSurroundings(systemSocketHost))
-    assignOptions(this, options)
+    const { lyre, ...others } = options
+    const node = socketNodeOf(lyre)
+    if (lyre !== undefined && node === undefined) {
+      throw new TypeError('The option lyre must be a node of this copy of Lyre: await startLyre()')
+    }
+    surroundings.set(this, createSurroundings(node ? hostOf(node) : systemSocketHost, node))
+    if (node === undefined) simulated.set(this, new WeakMap())
+    assignOptions(this, others)
   }
 }
 
@@ -51,7 +66,21 @@ export class Context {
 export function surroundingsOf(context: Context): Surroundings {
   const found = surroundings.get(context)
   if (found === undefined) throw new SocketError('EINVAL')
-  return found
+  const byProcess = simulated.get(context)
+  const lyre = callingLyre()
+  if (byProcess === undefined || lyre === undefined) return found
+  let own = byProcess.get(lyre)
+  if (own === undefined) {
+    // It gets no names, because it has none when it is deployed.
+    own = createSurroundings(hostOf(socketNodeOf(lyre) as SocketNode))
+    Object.assign(own.settings, found.settings)
+    byProcess.set(lyre, own)
+  }
+  return own
+}
+
+function hostOf(node: SocketNode): SocketHost {
+  return node.host.streams === systemStreams ? systemSocketHost : socketHostOf(node)
 }
 
 function setting<Name extends keyof ContextSettings>(
