@@ -44,6 +44,7 @@ const BENCHMARKS = new Map<string, Benchmark>(
         '--max-semi-space-size=64',
       ],
     },
+    sockets: { about: 'lyre/zeromq beside zeromq.js, pyzmq and libzmq in C', takes: OPTIONS },
     values: { about: 'live values of 100 nodes' },
     wifi: {
       about: 'the load of many nodes on a simulated WiFi, and how many fit',

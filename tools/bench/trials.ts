@@ -80,18 +80,26 @@ export function rival(name: string): Contestant | string {
   return { ...contestant, broker: [process.execPath, programPath('mqtt'), 'broker'] }
 }
 
-/** The contender in C, if there are a compiler and libzmq. */
-function compileLibzmq(): Contestant | string {
-  const binary = join(ROOT, 'dist-bench/libzmq')
-  const source = join(ROOT, 'tools/bench/libzmq.c')
+/** Compiles the program in C of that name, if there are a compiler and libzmq. @returns also the version of libzmq, or what is missing. */
+export function compile(name: string): { binary: string; version: string } | string {
+  const binary = join(ROOT, 'dist-bench', name)
+  const source = join(ROOT, `tools/bench/${name}.c`)
   const { status, stderr, error } = spawnSync('cc', ['-O2', '-o', binary, source, '-lzmq'])
   if (status !== 0) {
     const reason = error?.message ?? String(stderr).trim()
     return `libzmq needs cc and the headers of libzmq; on Debian run \`apt-get install gcc libzmq3-dev\`\n${reason}`
   }
+  return { binary, version: spawnSync(binary, ['version'], { encoding: 'utf8' }).stdout.trim() }
+}
+
+/** The contender in C. */
+function compileLibzmq(): Contestant | string {
+  const compiled = compile('libzmq')
+  if (typeof compiled === 'string') return compiled
+  const { binary, version } = compiled
   return {
     name: 'libzmq',
-    versions: { libzmq: spawnSync(binary, ['version'], { encoding: 'utf8' }).stdout.trim() },
+    versions: { libzmq: version },
     command: ({ role, bytes, loaded, sealed, addresses }) => [
       binary,
       role,
