@@ -105,6 +105,8 @@ export const REFUSED = 'zmtp.md 4.6'
 const NO_FRAMES: Uint8Array[] = []
 // Encoded once, because large networks send PING and PONG more often than anything else.
 const ERROR = commandName('ERROR')
+/** A refusal of PLAIN in libzmq: an escape in its source swallows the length and the E (zmtp.md 6.2, 6.4). */
+const MISSPELT_ERROR = utf8('\x5eRROR')
 const PING = commandName('PING')
 /** A PING with a TTL of 0 (zmtp.md 5.1). */
 const OUR_PING = new Writer().bytes(PING).u16(0).finish()
@@ -282,7 +284,9 @@ export class ZmtpConnection {
       }
     } catch (error) {
       if (!(error instanceof WireError)) throw error
-      if (this.#state.type === 'handshake' && error.rule !== REFUSED) this.#sendError(error)
+      if (this.#state.type === 'handshake' && error.rule !== REFUSED) {
+        this.#sendError(error, this.#state.mechanism)
+      }
       this.#fail(error)
     }
     if (this.#state.type !== 'closed') return undefined
@@ -616,11 +620,13 @@ export class ZmtpConnection {
   }
 
   /** Tells the peer why it is refused, for the log on its side (zmtp.md 4.9). */
-  #sendError(error: WireError): void {
+  #sendError(error: WireError, mechanism: Mechanism): void {
     const text = error instanceof Refusal ? error.reason : error.message
     if (text === undefined) return
     const reason = utf8(text).subarray(0, 255)
-    const command = new Writer().bytes(ERROR).u8(reason.length).bytes(reason)
+    const isMisspelt = mechanism.name === 'PLAIN' && error instanceof Refusal
+    const name = isMisspelt ? MISSPELT_ERROR : ERROR
+    const command = new Writer().bytes(name).u8(reason.length).bytes(reason)
     this.#writer().frame(COMMAND, command.finish())
   }
 
@@ -634,9 +640,8 @@ export class ZmtpConnection {
 }
 
 function decodeHandshakeCommand(body: Uint8Array): Command {
-  // libzmq's PLAIN refusal begins with 5E 'RROR': an escape in its source swallows the length and the E (zmtp.md 6.2).
-  if (body[0] === 0x5e && fromUtf8(body.subarray(1, 5)) === 'RROR') {
-    return { name: 'ERROR', data: body.subarray(5) }
+  if (begins(body, MISSPELT_ERROR)) {
+    return { name: 'ERROR', data: body.subarray(MISSPELT_ERROR.length) }
   }
   const command = decodeCommand(body)
   if (command === undefined || command.name === '') {

@@ -9,7 +9,7 @@ import {
 import { type Mechanism, NullMechanism } from '../../../protocol/zmtp/zmtp.ts'
 import { clientOf, serverOf } from '../../support/curve.ts'
 import { bytesOf, framesOf, textOf } from '../../support/patterns.ts'
-import { connectionOf, exchange, plain } from '../../support/zmtp.ts'
+import { connectionOf, exchange, outputOf, plain } from '../../support/zmtp.ts'
 
 const inner = () => new NullMechanism({ socketType: 'PAIR' })
 const plainClient = () => new PlainClient(inner(), bytesOf('bob'), bytesOf('pw'))
@@ -120,6 +120,13 @@ t.test('only a final refusal is sent, as three digits (zap.md 2.4)', async (t) =
     const reasons = exchange(pair).right.map((event) => Reflect.get(event, 'error').reason)
     t.same(reasons, verdict === '400' || verdict === '500' ? [verdict] : [])
   }
+})
+
+t.test('PLAIN spells its refusal as libzmq reads it (zmtp.md 6.4)', async (t) => {
+  const { zap, pair } = guardedPlain()
+  zap.decide('400')
+  pair[0].pollEvent(0)
+  t.equal(textOf([outputOf(pair[0])]), '\x04\x09^RROR\x03400')
 })
 
 t.test('mechanism and domain decide whether a handler is needed (zap.md 2.5)', async (t) => {
