@@ -25,12 +25,13 @@ const LIBRARIES = {
   'src/services/leaders/index': 'src/libraries/leaders/index.ts',
   'src/services/mqtt/index': 'src/libraries/mqtt/index.ts',
   'src/zeromq/index': 'src/zeromq/index.ts',
+  'src/zeromq/v5-compat/index': 'src/zeromq/v5-compat/index.ts',
   'src/web/index': 'web/server/index.ts',
   'protocol/index': 'protocol/index.ts',
   'sim/index': 'sim/index.ts',
 }
 /** They stand in for a CommonJS package, so programs may also import them by default. */
-const STAND_INS = ['src/zeromq/index']
+const STAND_INS = ['src/zeromq/index', 'src/zeromq/v5-compat/index']
 /** They import a package of the user, and have to get the copy that the user imports. So they are also built as ES modules. */
 const ADAPTERS = {
   'src/services/documents/yjs': 'src/libraries/documents/yjs.ts',

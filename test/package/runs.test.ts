@@ -34,6 +34,10 @@ const FILES = {
     await request.send('hello')
     await reply.send(await reply.receive())
     console.log(String(await request.receive()), zmq.Reply === Reply)`,
+  'sockets-5.mjs': `import zmq, { socket } from 'lyre/zeromq/v5-compat'
+    const pull = zmq.socket('pull').bindSync('tcp://127.0.0.1:*')
+    const push = socket('push').connect(pull.last_endpoint).send('hello')
+    pull.on('message', (frame) => console.log(String(frame), pull.close().closed, push.close().closed))`,
   'sim.cjs': `const { Simulation } = require('lyre/sim')
     const { encodeBeacon } = require('lyre/protocol')
     console.log(typeof Simulation, typeof encodeBeacon)`,
@@ -111,6 +115,7 @@ for (const command of [[process.execPath], ...commandsIn(LYRE_OTHER_NODEJS)]) {
     )
     quiet(t, await run(commonjs, command, ['sim.cjs']), 'function function\n', 'other entries')
     quiet(t, await run(module, command, ['sockets.mjs']), 'hello true\n', 'sockets')
+    quiet(t, await run(module, command, ['sockets-5.mjs']), 'hello true true\n', 'version 5')
     const both = await run(module, command, ['both.mjs'])
     quiet(t, both, 'true\n'.repeat(9), 'import and require() give the same module')
   })

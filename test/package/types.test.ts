@@ -219,6 +219,20 @@ t.test('AbortSignal has the type of DOM or of @types/node', async (t) => {
   }
 })
 
+t.test('version 5 of the sockets has types in a project with @types/node', async (t) => {
+  const use = `export const push: zmq.Socket = zmq.socket('push', { linger: 0 }).send('a', zmq.ZMQ_SNDMORE)
+    // @ts-expect-error
+    zmq.socket('nothing')`
+  const programs = {
+    'five.mts': `import zmq from 'lyre/zeromq/v5-compat'\n${use}`,
+    'five.cts': `import zmq = require('lyre/zeromq/v5-compat')\n${use}`,
+  }
+  write(project, programs)
+  const typeRoots = [join(ROOT, 'node_modules/@types')]
+  const options = { lib: ['es2022'], types: ['node'], typeRoots, module: 'node16' }
+  t.same(await compile(TYPESCRIPT, options, Object.keys(programs)), { code: 0, stdout: '' })
+})
+
 t.test('each value that require() returns has a type', async (t) => {
   const programs: Record<string, string> = {}
   for (const entry of [

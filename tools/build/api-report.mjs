@@ -10,7 +10,7 @@ const isCheck = process.argv.includes('--check')
 const { exports } = JSON.parse(readFileSync('package.json', 'utf8'))
 const entries = [
   ...Object.entries(exports).flatMap(([path, { types }]) =>
-    types === undefined ? [] : [[path === '.' ? 'lyre' : path.slice(2), resolve(types)]],
+    types === undefined ? [] : [[path.slice(2).replace('/', '-') || 'lyre', resolve(types)]],
   ),
   ['browser', resolve('dist/web/client/index.d.ts')],
 ]
