@@ -16,6 +16,9 @@ import { mdnsTarget } from './mdns.ts'
 import { mqttTarget } from './mqtt.ts'
 import { nodeTarget } from './node.ts'
 import { Random } from './random.ts'
+import { addressesTarget, plainTarget, topicsTarget, zapTarget } from './socket-formats.ts'
+import { patternsTarget } from './socket-patterns.ts'
+import { socketsTarget } from './sockets.ts'
 import { statusTarget } from './status.ts'
 import { newTally, type Tally, type Target } from './trial.ts'
 import { zmtpTarget } from './zmtp.ts'
@@ -44,6 +47,12 @@ export const TARGETS: readonly Target[] = [
   mqttTarget,
   statusTarget,
   logBatchesTarget,
+  addressesTarget,
+  topicsTarget,
+  plainTarget,
+  zapTarget,
+  patternsTarget,
+  socketsTarget,
 ]
 
 /** The most runs for reducing one failure. */

@@ -10,6 +10,8 @@
  *
  * `npm run soak -- mqtt --runs 200 --seed 1` hits two bridges, their nodes and a real mosquitto with faults, and fails unless each value and
  * each presence is right 30 s later (mqtt.ts).
+ *
+ * `npm run soak -- sockets --minutes 5 --seed 7` lets the sockets of `lyre/zeromq` talk among broken connections and bad peers (sockets.ts).
  */
 
 import { parseArgs } from 'node:util'
@@ -164,6 +166,18 @@ async function mqttOnly(): Promise<string[]> {
   return faults
 }
 
+async function socketsOnly(): Promise<string[]> {
+  const { socketsSoak } = await import('./sockets.ts')
+  print(`seed ${seed}`)
+  const options = { seed, roundsMin: 1, minutes: Number(values.minutes) }
+  const faults = await socketsSoak(options, ({ round, messageCount, cutCount, ...use }) => {
+    const memory = `buffers ${mib(use.troubledBytes)} with bad peers, all ${mib(use.calmBytes)} after them`
+    print(`round ${round}: ${messageCount} messages and ${cutCount} cuts so far; ${memory}`)
+  })
+  for (const fault of faults) printFault(fault)
+  return faults
+}
+
 async function main(): Promise<string[]> {
   const ends: (() => unknown)[] = []
   const end = () => Promise.all(ends.map((act) => act()))
@@ -207,7 +221,8 @@ async function main(): Promise<string[]> {
   return faults
 }
 
-const run = { cuts: cutsOnly, memory: memoryOnly, mqtt: mqttOnly }[positionals[0] ?? ''] ?? main
+const parts = { cuts: cutsOnly, memory: memoryOnly, mqtt: mqttOnly, sockets: socketsOnly }
+const run = new Map(Object.entries(parts)).get(positionals[0] ?? '') ?? main
 const faults = await run().catch((error: unknown) => {
   printFault(String(error))
   return [String(error)]
