@@ -11,6 +11,8 @@ export interface SocketHost
   readonly clock: Pick<Clock, 'now' | 'timer' | 'defer'>
   /** Returns a path for `ipc://*`. A host without this function has no paths as addresses. */
   readonly freePath?: () => string
+  /** A host without it has `inproc` only within a thread. */
+  readonly threads?: SocketThreads
   /** Starts a server. @throws Error with the `code` of the system if `isUrgent` is set and the failure is known at once. */
   listen(
     at: StreamAddress,
@@ -47,6 +49,30 @@ export interface SocketServer {
   readonly port: number
   /** Accepts no more connections. Existing ones stay. */
   close(): void
+}
+
+/** Gets a stream that is open already. */
+export type StreamTaker = (stream: Stream) => StreamHandlers
+
+/** Opens a stream to the thread that has a name. The stream closes if the name is gone meanwhile. */
+export type ThreadDial = (take: StreamTaker) => void
+
+/** The names that the threads of a process share. */
+export interface SocketThreads {
+  /** Whether the process goes on when this thread ends. */
+  isWorker(): boolean
+  /** Lets other threads dial a name. @returns a function that ends this. Existing streams stay. */
+  offer(name: string, take: StreamTaker): () => void
+  /**
+   * Calls back later whenever another thread turns out to have the name.
+   * @param find gets undefined if the host cannot reach that thread. The host warns of it.
+   * @returns a function that ends the calls.
+   */
+  seek(name: string, find: (dial: ThreadDial | undefined) => void): () => void
+  /** Says that this thread has a ZAP handler. @returns a function that takes it back. */
+  claimHandler(): () => void
+  /** Whether another thread has a ZAP handler. It may wait for a busy thread. */
+  hasHandler(): Promise<boolean>
 }
 
 export interface ProgramHandlers {

@@ -20,3 +20,8 @@ export function createSurroundings(host: SocketHost, node?: SocketNode): Surroun
   if (host.freePath !== undefined) transports.set('ipc', ipcTransport(host.freePath))
   return { host, settings, transports, sessions: new Sessions(host, settings), socketCount: 0 }
 }
+
+/** Lets `inproc` reach the other threads of the host. One context of a thread may do so, before it has sockets. */
+export function shareWithThreads({ host, transports }: Surroundings): void {
+  transports.set('inproc', new InprocTransport(host.threads))
+}

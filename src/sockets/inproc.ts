@@ -1,10 +1,13 @@
-// The transport `inproc` within one thread. It passes frames from pipe to pipe, without a handshake.
+// The transport `inproc`. Within one thread, it passes frames from pipe to pipe, without a handshake.
 
+import { ZAP_NAME } from '../../protocol/security/zap.ts'
 import { SocketError } from '../../protocol/sockets/errors.ts'
 import { type Frames, keepFrames } from '../../protocol/sockets/pipe.ts'
 import type { Subscription } from '../../protocol/zmtp/subscriptions.ts'
 import type { Timer } from '../host.ts'
+import type { SocketThreads } from '../socket-host.ts'
 import { type Connection, Session } from './session.ts'
+import { bindForThreads, ThreadDialler, threadOwnerOf } from './threads.ts'
 import { deadlineOf, NEVER, weakTimer } from './timers.ts'
 import type { Binding, Endpoint, EndpointOwner, Transport } from './types.ts'
 
@@ -21,20 +24,31 @@ export class InprocTransport implements Transport {
   readonly #binders = new Map<string, Binder>()
   /** The attempts of the diallers that have no connection, by name. */
   readonly #pending = new Map<string, Set<() => void>>()
+  readonly #threads: SocketThreads | undefined
 
-  isBound(name: string): boolean {
-    return this.#binders.has(name)
+  /** @param threads shares the names with other threads. */
+  constructor(threads?: SocketThreads) {
+    this.#threads = threads
+  }
+
+  /** Of the names in other threads, it knows only that of ZAP. */
+  isBound(name: string): boolean | Promise<boolean> {
+    if (this.#binders.has(name)) return true
+    if (name !== ZAP_NAME || this.#threads === undefined) return false
+    return this.#threads.hasHandler().then((isHeld) => isHeld || this.#binders.has(name))
   }
 
   bind(name: string, owner: EndpointOwner): Binding {
     if (this.#binders.has(name)) throw new SocketError('EADDRINUSE')
     const binder: Binder = { owner, sessions: new Set() }
     this.#binders.set(name, binder)
+    const unbind = this.#threads && bindForThreads(this.#threads, name, owner)
     for (const attempt of Array.from(this.#pending.get(name) ?? [])) attempt()
     return {
       address: `inproc://${name}`,
       close: () => {
         this.#binders.delete(name)
+        unbind?.()
         for (const session of binder.sessions) session.leave()
       },
     }
@@ -44,6 +58,7 @@ export class InprocTransport implements Transport {
     const { host } = owner.context
     const unlist = (): void => {
       retry.set(NEVER)
+      remote?.stop()
       this.#pending.get(name)?.delete(attempt)
       if (this.#pending.get(name)?.size === 0) this.#pending.delete(name)
     }
@@ -51,6 +66,7 @@ export class InprocTransport implements Transport {
       if (session.isEnded) return
       this.#pending.set(name, (this.#pending.get(name) ?? new Set()).add(attempt))
       if (this.#binders.has(name)) retry.set(deadlineOf(host, RETRY_MS))
+      remote?.start()
     }
     const attempt = (): void => {
       const binder = this.#binders.get(name)
@@ -59,8 +75,17 @@ export class InprocTransport implements Transport {
       else join(session, binder, wait)
     }
     const retry: Timer = weakTimer(host, attempt)
-    // After the end of the program, no socket of this thread could read its messages.
-    const session = new Session(owner, { kind: 'lasting', delaysExit: false, handleEnd: unlist })
+    const threads = this.#threads
+    const session: Session = new Session(threads ? threadOwnerOf(owner) : owner, {
+      kind: 'lasting',
+      // After the end of the program, no socket of this thread could read its messages.
+      get delaysExit(): boolean {
+        return remote?.delaysExit ?? false
+      },
+      handleEnd: unlist,
+    })
+    const remote: ThreadDialler | undefined =
+      threads && new ThreadDialler(threads, name, session, { connect: unlist, lose: wait })
     attempt()
     return { address: `inproc://${name}`, close: () => session.leave() }
   }

@@ -10,6 +10,7 @@ import { allocate } from './allocate.ts'
 import { loadCiphers } from './ciphers.ts'
 import { systemClock } from './clock.ts'
 import { connect, listen } from './socket-streams.ts'
+import { systemThreads } from './socket-threads.ts'
 
 // Test frameworks may replace it later, as clock.ts explains.
 const { setInterval } = timers
@@ -30,6 +31,7 @@ export const systemSocketHost: SocketHost = {
   ...(process.platform !== 'win32' && {
     freePath: () => join(tmpdir(), `lyre-${randomUUID().slice(-12)}`),
   }),
+  threads: systemThreads(),
   listen,
   connect,
   hold() {

@@ -3,7 +3,7 @@
 import { SocketError } from '../../protocol/sockets/errors.ts'
 import type { SocketHost } from '../socket-host.ts'
 import { callingLyre, type SocketNode, socketNodeOf } from '../socket-node.ts'
-import { createSurroundings } from '../sockets/context.ts'
+import { createSurroundings, shareWithThreads } from '../sockets/context.ts'
 import { socketHostOf } from '../sockets/node-host.ts'
 import type { ContextSettings } from '../sockets/options.ts'
 import type { Surroundings } from '../sockets/types.ts'
@@ -110,5 +110,6 @@ defineProperties(
   surroundingsOf,
 )
 
-/** The context of all sockets that name no other. */
+/** The context of all sockets that name no other. All threads share its names of `inproc`, and its ZAP handler. */
 export const context: Context = new Context()
+shareWithThreads(surroundings.get(context) as Surroundings)

@@ -1,0 +1,126 @@
+// Tells whether any thread has a ZAP handler. A busy thread cannot answer, so silence must not mean that there is none.
+
+import { randomInt, randomUUID } from 'node:crypto'
+import timers from 'node:timers'
+import type { BroadcastChannel } from 'node:worker_threads'
+import { CHANNEL_PREFIX, openChannel, workerThreads } from './socket-channels.ts'
+
+const { setImmediate, setTimeout } = timers
+/** Each claim keeps this channel open, and answers the questions on it. */
+const CLAIMS = 'claims'
+const ANSWERS = 'answers'
+/** A question is repeated after a random time, so that two threads do not keep finding each other's question. */
+const REPEAT_MAX_MS = 50
+/** How long the first question waits on a runtime that cannot count listeners. */
+const FIRST_ANSWER_MS = 100
+
+interface Answer {
+  readonly id: string
+  readonly isHeld: boolean
+}
+
+let answers: BroadcastChannel | undefined
+/** The claims that have answered. Only runtimes that cannot count listeners need them. */
+const heard = new Set<string>()
+let firstQuestion: Promise<void> | undefined
+let canCount: boolean | undefined
+/** The callers that wait for the next question, and those whose question was sent. */
+const unasked: ((isHeld: boolean) => void)[] = []
+const asked: ((isHeld: boolean) => void)[] = []
+let isAskingSoon = false
+let repetition: NodeJS.Timeout | undefined
+
+/** See `SocketThreads.claimHandler()`. */
+export function claimHandler(): () => void {
+  const id = randomUUID()
+  const tell = (isHeld: boolean): void => answerChannel().postMessage({ id, isHeld })
+  const channel = openChannel(CLAIMS, () => tell(true))
+  Atomics.add(inheritedCount(), 0, 1)
+  tell(true)
+  return () => {
+    channel.close()
+    Atomics.sub(inheritedCount(), 0, 1)
+    tell(false)
+  }
+}
+
+/** See `SocketThreads.hasHandler()`. */
+export async function hasHandler(): Promise<boolean> {
+  answerChannel()
+  canCount ??= countsListeners()
+  if (canCount) {
+    return new Promise((resolve) => {
+      unasked.push(resolve)
+      askSoon()
+    })
+  }
+  firstQuestion ??= new Promise((resolve) => {
+    post(CLAIMS)
+    setTimeout(() => setImmediate(resolve), FIRST_ANSWER_MS).unref()
+  })
+  await firstQuestion
+  return heard.size > 0 || Atomics.load(inheritedCount(), 0) > 0
+}
+
+/** The number of claims, in memory that is shared with all threads that this thread starts afterwards. */
+export function inheritedCount(): Int32Array {
+  const { getEnvironmentData, setEnvironmentData } = workerThreads()
+  const key = CHANNEL_PREFIX + CLAIMS
+  const memory = (getEnvironmentData(key) ?? new SharedArrayBuffer(4)) as SharedArrayBuffer
+  setEnvironmentData(key, memory)
+  return new Int32Array(memory)
+}
+
+function answerChannel(): BroadcastChannel {
+  answers ??= openChannel<Answer>(ANSWERS, ({ id, isHeld }) => {
+    if (isHeld) for (const resolve of asked.splice(0)) resolve(true)
+    if (isHeld && !canCount) heard.add(id)
+    else heard.delete(id)
+  })
+  return answers
+}
+
+/** The channel of a question closes at the end of the turn. Until then it counts as a listener, so a turn has one question, near its end. */
+function askSoon(): void {
+  if (isAskingSoon) return
+  isAskingSoon = true
+  setImmediate(() => {
+    isAskingSoon = false
+    asked.push(...unasked.splice(0))
+    if (asked.length === 0) return
+    if (post(CLAIMS) === false) for (const resolve of asked.splice(0)) resolve(false)
+    else repeatLater()
+  })
+}
+
+/** The listener may have been the question of another thread, or a thread that is terminated before it answers. */
+function repeatLater(): void {
+  repetition ??= setTimeout(
+    () => {
+      repetition = undefined
+      askSoon()
+    },
+    randomInt(1, REPEAT_MAX_MS),
+  ).unref()
+}
+
+/**
+ * Sends an empty message. The private port of a channel of Node.js returns whether any thread listens, also a busy one.
+ * @returns undefined if the runtime has no such port.
+ */
+function post(name: string): unknown {
+  const channel = openChannel(name, () => {})
+  const key = Object.getOwnPropertySymbols(channel).find((one) => one.description === 'kHandle')
+  const hasListener: unknown = ((key && Reflect.get(channel, key)) ?? channel).postMessage(null)
+  channel.close()
+  return hasListener
+}
+
+/** Tries both answers of post(), because it relies on private behaviour. */
+function countsListeners(): boolean {
+  const name = randomUUID()
+  const listener = openChannel(name, () => {})
+  const isCounted = post(name) === true && post(randomUUID()) === false
+  listener.close()
+  return isCounted
+}
