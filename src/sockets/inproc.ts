@@ -72,7 +72,10 @@ export class InprocTransport implements Transport {
       const binder = this.#binders.get(name)
       unlist()
       if (binder === undefined) wait()
-      else join(session, binder, wait)
+      else {
+        remote?.expectNobody()
+        join(session, binder, wait)
+      }
     }
     const retry: Timer = weakTimer(host, attempt)
     const threads = this.#threads

@@ -68,7 +68,7 @@ export class ThreadDialler {
   readonly #retry: Timer
   readonly #patience: Timer
   #endSearch: (() => void) | undefined
-  /** `first`: it has never had a binder in another thread. `alone`: it expects none. */
+  /** `first`: it has never had a binder. `alone`: it expects none in another thread. */
   #state: 'first' | 'connected' | 'lost' | 'alone' = 'first'
   #isSeeking = false
 
@@ -84,7 +84,7 @@ export class ThreadDialler {
     this.#session = session
     this.#handlers = handlers
     this.#retry = weakTimer(host, () => this.#search())
-    this.#patience = weakTimer(host, () => this.#expectNobody())
+    this.#patience = weakTimer(host, () => this.expectNobody())
   }
 
   /** Whether another thread may read the messages of the session. When the main thread ends, no binder can come. */
@@ -107,16 +107,17 @@ export class ThreadDialler {
     this.#endSearch = undefined
   }
 
-  #search(): void {
-    this.#endSearch = this.#threads.seek(this.#name, (dial) => {
-      if (dial === undefined) this.#expectNobody()
-      else this.#connect(dial)
-    })
+  /** The end of the thread no longer waits for a binder. The search goes on. */
+  expectNobody(): void {
+    this.#state = 'alone'
+    this.#session.owner.context.sessions.handleProgress(this.#session)
   }
 
-  #expectNobody(): void {
-    this.#state = 'alone'
-    this.#session.pump()
+  #search(): void {
+    this.#endSearch = this.#threads.seek(this.#name, (dial) => {
+      if (dial === undefined) this.expectNobody()
+      else this.#connect(dial)
+    })
   }
 
   #connect(dial: ThreadDial): void {

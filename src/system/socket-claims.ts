@@ -5,7 +5,7 @@ import timers from 'node:timers'
 import type { BroadcastChannel } from 'node:worker_threads'
 import { CHANNEL_PREFIX, openChannel, workerThreads } from './socket-channels.ts'
 
-const { setImmediate, setTimeout } = timers
+const { clearTimeout, setImmediate, setTimeout } = timers
 /** Each claim keeps this channel open, and answers the questions on it. */
 const CLAIMS = 'claims'
 const ANSWERS = 'answers'
@@ -95,13 +95,8 @@ function askSoon(): void {
 
 /** The listener may have been the question of another thread, or a thread that is terminated before it answers. */
 function repeatLater(): void {
-  repetition ??= setTimeout(
-    () => {
-      repetition = undefined
-      askSoon()
-    },
-    randomInt(1, REPEAT_MAX_MS),
-  ).unref()
+  clearTimeout(repetition)
+  repetition = setTimeout(askSoon, randomInt(1, REPEAT_MAX_MS)).unref()
 }
 
 /**
