@@ -10,7 +10,7 @@ async function run(t: Test, name: string, warning = /^$/): Promise<unknown[]> {
   const child = startChild(t, PROGRAMS, [name])
   t.equal(await child.exited, 0)
   t.match(child.errors.replace(WAITING, ''), warning)
-  return [...child.heard.all]
+  return child.heard.items
 }
 
 t.test('a worker that sends and ends delivers everything, also before the bind', async (t) => {
@@ -18,7 +18,7 @@ t.test('a worker that sends and ends delivers everything, also before the bind',
 })
 
 t.test('a dialler finds a binder that comes later, and then its successor', async (t) => {
-  t.same(await run(t, 'successor'), ['ann has a question', 'bob has a question'])
+  t.same(await run(t, 'successor'), ['ann', 'bob'])
 })
 
 t.test('two workers talk while the main thread has not loaded Lyre', async (t) => {
