@@ -13,6 +13,11 @@ const ANSWERS = 'answers'
 const REPEAT_MAX_MS = 50
 /** How long the first question waits on a runtime that cannot count listeners. */
 const FIRST_ANSWER_MS = 100
+const COUNT = 0
+const IS_FROM_MAIN = 1
+const CUT_OFF =
+  'This runtime cannot tell whether a busy thread has a ZAP handler, so servers in this worker admit no client without one. ' +
+  "Import 'lyre/zeromq' in the main thread before it starts workers."
 
 interface Answer {
   readonly id: string
@@ -28,6 +33,7 @@ let canCount: boolean | undefined
 const unasked: ((isHeld: boolean) => void)[] = []
 const asked: ((isHeld: boolean) => void)[] = []
 let isAskingSoon = false
+let hasWarned = false
 let repetition: NodeJS.Timeout | undefined
 
 /** See `SocketThreads.claimHandler()`. */
@@ -35,11 +41,12 @@ export function claimHandler(): () => void {
   const id = randomUUID()
   const tell = (isHeld: boolean): void => answerChannel().postMessage({ id, isHeld })
   const channel = openChannel(CLAIMS, () => tell(true))
-  Atomics.add(inheritedCount(), 0, 1)
+  Atomics.add(inheritedClaims(), COUNT, 1)
+  isCutOff()
   tell(true)
   return () => {
     channel.close()
-    Atomics.sub(inheritedCount(), 0, 1)
+    Atomics.sub(inheritedClaims(), COUNT, 1)
     tell(false)
   }
 }
@@ -54,21 +61,33 @@ export async function hasHandler(): Promise<boolean> {
       askSoon()
     })
   }
+  if (isCutOff()) return true
   firstQuestion ??= new Promise((resolve) => {
     post(CLAIMS)
     setTimeout(() => setImmediate(resolve), FIRST_ANSWER_MS).unref()
   })
   await firstQuestion
-  return heard.size > 0 || Atomics.load(inheritedCount(), 0) > 0
+  return heard.size > 0 || Atomics.load(inheritedClaims(), COUNT) > 0
 }
 
-/** The number of claims, in memory that is shared with all threads that this thread starts afterwards. */
-export function inheritedCount(): Int32Array {
-  const { getEnvironmentData, setEnvironmentData } = workerThreads()
+/** Memory that is shared with all threads that this thread starts afterwards. It has COUNT and IS_FROM_MAIN. */
+export function inheritedClaims(): Int32Array {
+  const { getEnvironmentData, setEnvironmentData, isMainThread } = workerThreads()
   const key = CHANNEL_PREFIX + CLAIMS
-  const memory = (getEnvironmentData(key) ?? new SharedArrayBuffer(4)) as SharedArrayBuffer
+  const memory = (getEnvironmentData(key) ?? new SharedArrayBuffer(8)) as SharedArrayBuffer
+  const cells = new Int32Array(memory)
   setEnvironmentData(key, memory)
-  return new Int32Array(memory)
+  if (isMainThread) Atomics.store(cells, IS_FROM_MAIN, 1)
+  return cells
+}
+
+/** Whether this thread can neither count listeners nor shares its claims with the main thread. It warns once. */
+function isCutOff(): boolean {
+  canCount ??= countsListeners()
+  if (canCount || Atomics.load(inheritedClaims(), IS_FROM_MAIN) === 1) return false
+  if (!hasWarned) process.emitWarning(CUT_OFF)
+  hasWarned = true
+  return true
 }
 
 function answerChannel(): BroadcastChannel {

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto'
 import type { BroadcastChannel, MessagePort } from 'node:worker_threads'
 import type { SocketThreads, StreamTaker, ThreadDial } from '../socket-host.ts'
 import { openChannel, workerThreads } from './socket-channels.ts'
-import { claimHandler, hasHandler, inheritedCount } from './socket-claims.ts'
+import { claimHandler, hasHandler, inheritedClaims } from './socket-claims.ts'
 import { PortStream } from './socket-ports.ts'
 
 /** One copy of Lyre in one thread. */
@@ -33,8 +33,8 @@ let here: Place | undefined
 let hasWarned = false
 
 export function systemThreads(): SocketThreads {
-  // These runtimes cannot count the listeners of a channel, so workers have to inherit the count from the start.
-  if ('bun' in process.versions || 'deno' in process.versions) inheritedCount()
+  // These runtimes cannot count the listeners of a channel, so workers have to inherit the claims from the start.
+  if ('bun' in process.versions || 'deno' in process.versions) inheritedClaims()
   return { isWorker: () => !workerThreads().isMainThread, offer, seek, claimHandler, hasHandler }
 }
 

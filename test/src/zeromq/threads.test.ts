@@ -6,8 +6,8 @@ const PROGRAMS = new URL('../../fixtures/socket-threads.mjs', import.meta.url)
 const WAITING = /.*(Waiting for queued ZeroMQ messages|--trace-warnings).*\n/g
 
 /** Runs a program to its end. @returns its lines. */
-async function run(t: Test, name: string, warning = /^$/): Promise<unknown[]> {
-  const child = startChild(t, PROGRAMS, [name])
+async function run(t: Test, args: string, warning = /^$/): Promise<unknown[]> {
+  const child = startChild(t, PROGRAMS, args.split(' '))
   t.equal(await child.exited, 0)
   t.match(child.errors.replace(WAITING, ''), warning)
   return child.heard.items
@@ -43,6 +43,15 @@ t.test('zap.md 2.5: a server waits for a busy handler in another thread', async 
   t.equal(busy, 'handshake:error:other')
   t.equal(working, 'handshake:error:auth')
   t.equal(terminated, 'handshake')
+})
+
+t.test('a runtime that cannot count listeners admits nobody past a busy handler', async (t) => {
+  const [inherited, cutOff] = await Promise.all([
+    run(t, 'inherited uncounted'),
+    run(t, 'busy uncounted', /Import 'lyre\/zeromq' in the main thread/),
+  ])
+  t.same(inherited, ['handshake', 'handshake:error:other'])
+  t.same(cutOff, ['handshake:error:other'])
 })
 
 t.test('two copies of Lyre in one thread share their names and the ZAP handler', async (t) => {
