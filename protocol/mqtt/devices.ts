@@ -33,6 +33,9 @@ const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"?|[\w.+-]+/g
 /** What firmware prints for a number, though JSON has no such form. */
 const NO_JSON_NUMBER = /^[+-]?(nan|inf|infinity|0\d[\d.]*)$/i
 
+/** The id of a tag that JSON would read as a power of ten. Firmware prints those with a sign or a point. */
+const HEXADECIMAL = /^\d+e\d+$/i
+
 /** The last level of a topic, without regard to a slash at its end. */
 export function lastLevelOf(topic: string): string {
   return topic.replace(/\/$/, '').split('/').at(-1) as string
@@ -127,6 +130,7 @@ function decodeData(payload: Uint8Array): unknown {
 }
 
 function decodeText(text: string): unknown {
+  if (HEXADECIMAL.test(text)) return text
   const isMeantAsObject = /^\s*\{/.test(text)
   try {
     const data = decodeJson({ payload: utf8(text) })

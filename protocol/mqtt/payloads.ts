@@ -21,6 +21,7 @@ const JSON_TYPE = 'application/json'
 const BYTES_TYPE = 'application/octet-stream'
 /** The most frames of a shout, because a property is a text of at most 65,535 bytes. */
 export const FRAMES_MAX = 8_192
+const LITERALS_MAX = FRAMES_MAX
 
 /** The properties of MQTT 5 that Lyre uses, with the names that mqtt.js gives them. */
 export interface Properties {
@@ -43,10 +44,32 @@ export const EMPTY: Body = { payload: NO_BYTES }
 
 /** Any data as JSON. Bytes become `{"base64":...}`. @throws TypeError if JSON would lose a part of it. */
 export function encodeJson(data: unknown): Body {
-  const plain = toPlainData(data, (bytes) => ({
-    base64: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')),
-  }))
+  return jsonOf(toPlainData(data, base64Of))
+}
+
+function jsonOf(plain: unknown): Body {
   return { payload: utf8(JSON.stringify(plain ?? null)), properties: { contentType: JSON_TYPE } }
+}
+
+function base64Of(bytes: Uint8Array): Base64 {
+  return { base64: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')) }
+}
+
+/** Like encodeJson(), and a property tells which objects only look like bytes (mqtt.md 5.5). */
+export function encodeExactly(data: unknown, userProperties: Record<string, string> = {}): Body {
+  const real = new Set<Base64>()
+  const plain = toPlainData(data, (bytes) => {
+    const field = base64Of(bytes)
+    real.add(field)
+    return field
+  })
+  const literals: number[] = []
+  mapBase64(plain, (field, place) => real.has(field) || literals.push(place))
+  if (literals.length > LITERALS_MAX) {
+    throw new TypeError(`more than ${LITERALS_MAX} objects have only the field base64`)
+  }
+  const all = { ...userProperties, ...(literals.length > 0 && { literal: literals.join() }) }
+  return Object.keys(all).length > 0 ? withProperties(jsonOf(plain), all) : jsonOf(plain)
 }
 
 /** Parses foreign JSON within limits. */
@@ -62,18 +85,38 @@ export function decodeJson({ payload }: Body): unknown {
   }
 }
 
-function withBytes(data: unknown): unknown {
-  if (!isObject(data)) return data
-  if (Array.isArray(data)) return data.map(withBytes)
-  const { base64 } = data as { readonly base64?: unknown }
-  if (typeof base64 !== 'string' || Object.keys(data).length > 1) {
-    return mapFields(data, (_, field) => withBytes(field))
+interface Base64 {
+  readonly base64: string
+}
+
+/** Replaces each object that looks like bytes. `place` counts them from 0, in the order of the text. */
+function mapBase64(whole: unknown, replace: (field: Base64, place: number) => unknown): unknown {
+  let count = 0
+  const map = (data: unknown): unknown => {
+    if (!isObject(data)) return data
+    if (Array.isArray(data)) return data.map(map)
+    const isBase64 =
+      typeof (data as Partial<Base64>).base64 === 'string' &&
+      Object.values(data).filter((field) => field !== undefined).length === 1
+    return isBase64 ? replace(data as Base64, count++) : mapFields(data, (_, field) => map(field))
   }
-  try {
-    return Uint8Array.from(atob(base64), (character) => character.charCodeAt(0))
-  } catch {
-    throw new WireError('mqtt.md 5.3', 'the value of "base64" is no base64')
-  }
+  return map(whole)
+}
+
+function withBytes(data: unknown, body: Body): unknown {
+  const literals = placesIn(body, 'literal')
+  return mapBase64(data, (field, place) => {
+    if (literals.has(place)) return field
+    try {
+      return Uint8Array.from(atob(field.base64), (character) => character.charCodeAt(0))
+    } catch {
+      throw new WireError('mqtt.md 5.3', 'the value of "base64" is no base64')
+    }
+  })
+}
+
+function placesIn(body: Body, name: string): Set<number> {
+  return new Set(propertyOf(body, name)?.match(/\d+/g)?.map(Number))
 }
 
 /** A user property. */
@@ -221,7 +264,8 @@ export interface BridgedCall {
 /** The caller adds `responseTopic` and `correlationData`. @throws TypeError as encodeJson() does. */
 export function encodeCall({ args, timeoutMs }: BridgedCall): Body {
   const ms = Math.ceil(Math.min(timeoutMs, CALL_MS.max))
-  return withProperties(encodeJson(args), { 'timeout-ms': `${ms}` })
+  const missing = [...args.keys()].filter((place) => args[place] === undefined).join()
+  return encodeExactly(args, { 'timeout-ms': `${ms}`, ...(missing !== '' && { missing }) })
 }
 
 /** Reads a call (mqtt.md 5.2). */
@@ -230,12 +274,14 @@ export function decodeCall(body: Body): BridgedCall {
   if (body.payload.length === 0) {
     throw new WireError('mqtt.md 5.2', 'it is empty: send [] for no arguments')
   }
-  const args = withBytes(decodeJson(body))
-  if (!Array.isArray(args)) throw new WireError('mqtt.md 5.2', 'it is no JSON array')
+  const given = withBytes(decodeJson(body), body)
+  if (!Array.isArray(given)) throw new WireError('mqtt.md 5.2', 'it is no JSON array')
+  const missing = placesIn(body, 'missing')
+  const args = given.map((argument, place) => (missing.has(place) ? undefined : argument))
   return { args, timeoutMs: Math.min(countOf(body, 'timeout-ms') ?? CALL_MS.usual, CALL_MS.max) }
 }
 
-/** The answer to a call, which encodeJson() writes. The code of a timeout is `timeout`. */
+/** The answer to a call, which encodeExactly() writes. The code of a timeout is `timeout`. */
 export type Answer =
   | { readonly result?: unknown }
   | { readonly error: { readonly code: string; readonly message: string } }
@@ -245,7 +291,7 @@ export function decodeAnswer(body: Body): Answer {
   const answer = decodeJson(body)
   if (!isObject(answer)) throw new WireError('mqtt.md 5.3', 'it is no JSON object')
   const { result, error } = answer as { readonly result?: unknown; readonly error?: unknown }
-  if (error === undefined) return { result: withBytes(result) }
+  if (error === undefined) return { result: withBytes(result, body) }
   const { code, message } = Object(error)
   if (typeof code === 'string' && typeof message === 'string') return { error: { code, message } }
   throw new WireError('mqtt.md 5.3', 'its error needs the fields code and message')

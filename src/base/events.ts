@@ -40,6 +40,7 @@ export interface WarningEvent {
    * Of `lyre/mqtt`: `mqtt-disconnected`: the bridge has no connection to its broker. `mqtt-evicted`: another bridge has taken over
    * the site. `mqtt-refused`: the broker refuses a topic. `mqtt-dropped`: a message is too large, broken or a retained command, or the
    * broker is too slow. `mqtt-skipped`: a node, a device or a hint cannot cross. `mqtt-limit`: there are too many proxies or values.
+   * `mqtt-differs`: another bridge of the site has other flags.
    * `mqtt-broker`: the broker lacks something that a bridge needs. `mqtt-unlinked`: a linked site is missing. `mqtt-incomplete`: a part of
    * a linked site does not arrive.
    *
@@ -86,6 +87,7 @@ export interface WarningEvent {
     | 'mqtt-dropped'
     | 'mqtt-skipped'
     | 'mqtt-limit'
+    | 'mqtt-differs'
     | 'mqtt-broker'
     | 'mqtt-unlinked'
     | 'mqtt-incomplete'

@@ -3,7 +3,13 @@
 
 import { WireError } from '../../../protocol/base/errors.ts'
 import { isListedCall } from '../../../protocol/mqtt/mqtt.ts'
-import { type Answer, type Body, decodeCall, encodeJson } from '../../../protocol/mqtt/payloads.ts'
+import {
+  type Answer,
+  type Body,
+  decodeCall,
+  encodeExactly,
+  encodeJson,
+} from '../../../protocol/mqtt/payloads.ts'
 import {
   ANY,
   isResponseTopic,
@@ -148,7 +154,7 @@ function errorOf(error: unknown): Answer {
 
 function encodeAnswer(answer: Answer): Body {
   try {
-    return encodeJson(answer)
+    return encodeExactly(answer)
   } catch (error) {
     return refusalOf(Object(error).message)
   }

@@ -7,7 +7,7 @@ import type { Broker } from './options.ts'
 import type { MqttConnect } from './types.ts'
 
 /** The broker sends the will after one and a half times this. */
-const KEEPALIVE_SECONDS = 10
+export const KEEPALIVE_SECONDS = 10
 /** The broker drops larger packets without a word. Smaller ones that are too large for a bridge get a warning. */
 const PACKET_BYTES_MAX = 16_777_216
 const SESSION_TAKEN_OVER = 142
@@ -15,6 +15,7 @@ const SESSION_TAKEN_OVER = 142
 /** What a broker says about itself when it accepts a connection. */
 export interface BrokerLimits {
   readonly receiveMaximum?: number
+  readonly serverKeepAlive?: number
   readonly maximumPacketSize?: number
   readonly subscriptionIdentifiersAvailable?: boolean
 }
@@ -37,7 +38,9 @@ export interface Client {
   end(force: boolean): void
   getLastMessageId?(): number
   removeOutgoingMessage?(messageId: number): void
+  readonly options?: { keepalive?: number }
   readonly stream?: {
+    on?(event: 'data', listener: () => void): void
     readonly writableLength: number
     write?(bytes: Uint8Array): void
     setNoDelay?(isOn: boolean): void
@@ -51,6 +54,8 @@ type Done = (error?: Error | null) => void
 export interface Failure {
   /** `refused`: trying again does not help until a person changes something. `evicted`: another client has taken the id. */
   readonly kind: 'refused' | 'lost' | 'evicted'
+  /** Whether we have ended it, because the broker did not answer. */
+  readonly isSilence?: boolean
   /** A sentence that names the broker, and has no password. */
   readonly text: string
 }
@@ -96,7 +101,10 @@ export function createClient(broker: Broker, clientId: string, will?: string): C
     properties: { maximumPacketSize: PACKET_BYTES_MAX },
     will: will && { topic: will, payload: 'offline', qos: 1, retain: true },
   }
-  return broker.connect(url, options) as unknown as Client
+  const client = broker.connect(url, options) as unknown as Client
+  // Its CONNECT is written. keepalive.ts sends the pings.
+  if (client.options && client.stream?.write && client.stream.on) client.options.keepalive = 0
+  return client
 }
 
 /** A view that mqtt.js accepts. */

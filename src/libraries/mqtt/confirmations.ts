@@ -6,6 +6,8 @@ import { asBuffer, type BrokerLimits, type Client, propertiesOf } from './client
 import type { RoundTrips } from './round-trips.ts'
 
 const UNCONFIRMED_MAX = 64
+/** What is written can no longer be replaced or overtaken, and a slow link takes seconds for this much. */
+const UNCONFIRMED_BYTES_MAX = 32_768
 /** A confirmation counts as dropped if it is still missing this long after the answer to a later request. */
 const PATIENCE_MS = 1_000
 
@@ -14,6 +16,7 @@ export type Outcome = 'confirmed' | 'unconfirmed' | 'closed' | Error
 
 interface Pending {
   readonly sentAt: number
+  readonly bytes: number
   readonly done: (outcome: Outcome) => void
   messageId?: number | undefined
 }
@@ -30,6 +33,8 @@ export interface Wire {
 
 /** The unconfirmed messages of one connection. */
 export class Confirmations {
+  /** Of their payloads. */
+  bytes = 0
   readonly #wire: Wire
   readonly #countMax: number
   readonly #pending = new Set<Pending>()
@@ -47,13 +52,14 @@ export class Confirmations {
 
   /** Whether the broker takes another message of QoS 1 now. mqtt.js does not keep to that limit. */
   get hasRoom(): boolean {
-    return this.#pending.size < this.#countMax
+    return this.#pending.size < this.#countMax && this.bytes < UNCONFIRMED_BYTES_MAX
   }
 
   /** Publishes with QoS 1, and calls back once. */
   send(topic: string, body: Body, retain: boolean, done: (outcome: Outcome) => void): void {
     const { scope, client, progress } = this.#wire
-    const pending: Pending = { sentAt: scope.lyre.clock.now(), done }
+    const pending: Pending = { sentAt: scope.lyre.clock.now(), bytes: body.payload.length, done }
+    this.bytes += pending.bytes
     this.#pending.add(pending)
     progress.begin()
     this.#look.by(pending.sentAt + PATIENCE_MS)
@@ -66,6 +72,7 @@ export class Confirmations {
 
   #end(pending: Pending, outcome: Outcome): void {
     if (!this.#pending.delete(pending)) return
+    this.bytes -= pending.bytes
     this.#wire.progress.end()
     if (this.#pending.size === 0) this.#look.clear()
     pending.done(outcome)

@@ -16,6 +16,7 @@ import {
   failureOfReason,
   secretsOf,
 } from './client.ts'
+import { keepAlive } from './keepalive.ts'
 import { Mirrors } from './mirrors.ts'
 import type { Broker } from './options.ts'
 import { Outbox } from './outbox.ts'
@@ -99,7 +100,16 @@ export function openConnection(
       const trials = role === 'bridge' ? () => openTrials(context, signal) : undefined
       const size = measured ?? new SizeLimit(properties, trials)
       const destroy = () => failWith(new Error('no answer'))
-      open = new Accepted(scope, context, { client, limits: properties, size, destroy })
+      const accepted = new Accepted(scope, context, { client, limits: properties, size, destroy })
+      open = accepted
+      keepAlive(scope, {
+        ...{ client, serverKeepAlive: properties.serverKeepAlive },
+        unconfirmedBytes: () => accepted.unconfirmedBytes,
+        handleSilence(ms) {
+          const error = new Error(`nothing has arrived for ${ms / 1_000} s`)
+          fail({ ...failureOf(broker, error, true), isSilence: true })
+        },
+      })
       resolve(open)
     })
     if (signal?.aborted) failWith(signal.reason)
@@ -120,8 +130,8 @@ function openTrials({ lyre, broker }: Context, signal: AbortSignal | undefined):
       if (!('kind' in opened)) scope.own(() => void opened.close())
     }
     await visitor?.deliver(topic, body).catch(() => {})
-    // Without a visitor, the bridge has to try the size itself.
-    return scope.isClosed || visitor?.signal.aborted !== true
+    // Without a visitor or its answer, the bridge has to try the size itself.
+    return scope.isClosed || !visitor?.signal.aborted || (await visitor.ended).isSilence === true
   }
   return { topic, send, close: () => scope.close() }
 }
@@ -170,12 +180,16 @@ class Accepted implements OpenConnection {
     })
   }
 
+  get unconfirmedBytes(): number {
+    return this.#outbox.unconfirmedBytes
+  }
+
   publish(topic: string, body: Body): boolean {
     return this.#outbox.publish(topic, body)
   }
 
-  deliver(topic: string, body: Body): Promise<void> {
-    return this.#outbox.deliver(topic, body)
+  deliver(topic: string, body: Body, signal?: AbortSignal): Promise<void> {
+    return this.#outbox.deliver(topic, body, signal)
   }
 
   retain(topic: string, ...bodies: readonly Body[]): boolean {

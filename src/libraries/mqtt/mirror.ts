@@ -43,8 +43,10 @@ export class Mirror implements Following {
     this.#place = place
     this.#filter = filter
     this.#handler = handler
-    this.#subscription = place.subscriptions.open(filter, (message, isRetained) =>
-      this.#handle(message, isRetained),
+    this.#subscription = place.subscriptions.open(
+      filter,
+      (message, isRetained) => this.#handle(message, isRetained),
+      { isState: true },
     )
     this.ready = this.repair()
   }

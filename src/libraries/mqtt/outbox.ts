@@ -6,6 +6,7 @@ import { RecentMap } from '../../../protocol/base/recent-map.ts'
 import { Ledger } from '../../../protocol/mqtt/digest.ts'
 import { type Body, EMPTY, VALUE_GONE } from '../../../protocol/mqtt/payloads.ts'
 import { parseTopic } from '../../../protocol/mqtt/topics.ts'
+import { onAbort } from '../kit.ts'
 import { BATCHED_BYTES_MAX, Batch } from './batch.ts'
 import { asBuffer, propertiesOf } from './client.ts'
 import { Confirmations, type Outcome, type Wire } from './confirmations.ts'
@@ -26,9 +27,14 @@ const ATTEMPTS_MAX = 3
 interface Waiting {
   readonly topic: string
   readonly bodies: Body[]
-  /** Set for a message that is not retained. */
-  readonly done?: (outcome: Outcome) => void
   readonly attempt?: number
+}
+
+/** A message of deliver(). */
+interface Delivery {
+  readonly topic: string
+  readonly body: Body
+  done(outcome: Outcome): void
 }
 
 /** The messages of publish() while a size is tried. They wait together, so that they keep their order. */
@@ -45,8 +51,11 @@ export class Outbox {
   readonly #reports: Reports
   readonly #size: SizeLimit
   readonly #confirmations: Confirmations
-  /** State by topic, and between it the messages of deliver() and the callbacks of afterState(). */
+  /** State by topic, and between it the callbacks of afterState(). */
   readonly #waiting = new Map<string | object, Waiting | (() => void)>()
+  /** The same for state whose size is tried. Other state overtakes it. */
+  readonly #unmeasured = new Map<string | object, Waiting | (() => void)>()
+  readonly #deliveries = new Set<Delivery>()
   /** The latest state of each topic, until it is confirmed. */
   readonly #unconfirmed = new Map<string, Body>()
   /** With their UTF-8. */
@@ -54,9 +63,8 @@ export class Outbox {
   /** Undefined if the client has no socket. */
   readonly #batch: Batch | undefined
   #held: Held | undefined
-  /** Set while the first message that waits has a size that is tried. */
+  /** Set while the size of state or of a delivery is tried. */
   #measuring: Promise<void> | undefined
-  #deliveryCount = 0
   #backlogAt: number | undefined
   #isClosed = false
 
@@ -69,6 +77,10 @@ export class Outbox {
     this.#reports = reports
     this.#size = size
     this.#confirmations = new Confirmations(wire)
+  }
+
+  get unconfirmedBytes(): number {
+    return this.#confirmations.bytes
   }
 
   /** See Connection.publish(). */
@@ -112,17 +124,22 @@ export class Outbox {
   }
 
   /** See Connection.deliver(). */
-  deliver(topic: string, body: Body): Promise<void> {
+  deliver(topic: string, body: Body, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) throw errorOf(topic, 'closed')
-      if (this.#deliveryCount >= DELIVERIES_MAX) throw new Error('the broker reads too slowly')
+      if (this.#deliveries.size >= DELIVERIES_MAX) throw new Error('the broker reads too slowly')
+      signal?.throwIfAborted()
       const done = (outcome: Outcome) => {
-        this.#deliveryCount--
+        unlisten()
         if (outcome === 'confirmed') resolve()
         else reject(errorOf(topic, outcome))
       }
-      this.#deliveryCount++
-      this.#waiting.set(done, { topic, bodies: [body], done })
+      const delivery = { topic, body, done }
+      const unlisten = onAbort(signal, () => {
+        this.#deliveries.delete(delivery)
+        reject(signal?.reason)
+      })
+      this.#deliveries.add(delivery)
       this.#sendWaiting()
     })
   }
@@ -132,6 +149,7 @@ export class Outbox {
     if (this.#isClosed) return true
     const isFitting = bodies.every((body) => this.#fits(topic, body))
     const sent = isFitting ? [...bodies] : substituteFor(topic)
+    if (sent.length > 0) this.#unmeasured.delete(topic)
     if (sent.length > 0) this.#waiting.set(topic, { topic, bodies: sent })
     this.#sendWaiting()
     return isFitting
@@ -155,10 +173,8 @@ export class Outbox {
   /** Forgets what waits. */
   close(): void {
     this.#isClosed = true
-    for (const waiting of this.#waiting.values()) {
-      if (typeof waiting === 'object') waiting.done?.('closed')
-    }
-    this.#waiting.clear()
+    for (const { done } of this.#deliveries) done('closed')
+    for (const waiting of [this.#deliveries, this.#waiting, this.#unmeasured]) waiting.clear()
   }
 
   /** Holds all messages back if the broker may not take this one, until that is known. */
@@ -176,7 +192,11 @@ export class Outbox {
   #waitsForSize(topic: string, body: Body): boolean {
     if (this.#size.isKnown(topic, body)) return false
     this.#measuring ??= this.#size.measure(topic, body).then(() => {
+      const later = [...this.#unmeasured, ...this.#waiting]
       this.#measuring = undefined
+      this.#unmeasured.clear()
+      this.#waiting.clear()
+      for (const [key, waiting] of later) this.#waiting.set(key, waiting)
       this.#sendWaiting()
     })
     return true
@@ -195,27 +215,43 @@ export class Outbox {
   }
 
   #sendWaiting(): void {
+    if (!this.#sendDeliveries()) return
     for (const [key, waiting] of this.#waiting) {
-      if (typeof waiting === 'object' && !this.#sendAll(waiting)) return
+      const isState = typeof waiting === 'object'
+      if (isState && !this.#sendAll(waiting)) return
       this.#waiting.delete(key)
-      if (typeof waiting === 'object') continue
-      this.#batch?.flush()
-      waiting()
+      if (isState ? waiting.bodies.length > 0 : this.#unmeasured.size > 0) {
+        this.#unmeasured.set(key, waiting)
+      } else if (!isState) {
+        this.#batch?.flush()
+        waiting()
+      }
     }
   }
 
-  /** @returns false if some have to wait. */
-  #sendAll({ topic, bodies, done, attempt = 1 }: Waiting): boolean {
+  /** A command must not wait behind state where its caller can no longer take it back. @returns false if further state has to wait. */
+  #sendDeliveries(): boolean {
+    for (const delivery of this.#deliveries) {
+      const { topic, body, done } = delivery
+      if (this.#waitsForSize(topic, body)) return true
+      if (this.#unconfirmed.size > 0 || !this.#confirmations.hasRoom) return false
+      this.#deliveries.delete(delivery)
+      if (this.#fits(topic, body)) this.#sendConfirmed(topic, body, false, done)
+      else done(new Error('it is too large'))
+    }
+    return true
+  }
+
+  /** It leaves the bodies from the first one on whose size is tried. @returns false if there is no room. */
+  #sendAll({ topic, bodies, attempt = 1 }: Waiting): boolean {
     for (let body = bodies[0]; body !== undefined; body = bodies[0]) {
-      if (!this.#confirmations.hasRoom || this.#waitsForSize(topic, body)) return false
+      if (this.#waitsForSize(topic, body)) return true
+      if (!this.#confirmations.hasRoom) return false
       bodies.shift()
-      if (!this.#fits(topic, body)) {
-        done?.(new Error('it is too large'))
-        // A topic can be so long that even the substitute does not fit.
-        const isSubstituted = !done && body !== VALUE_GONE && body !== EMPTY
-        bodies.splice(0, Infinity, ...(isSubstituted ? substituteFor(topic) : []))
-      } else if (done) this.#sendConfirmed(topic, body, false, done)
-      else this.#sendState(topic, body, attempt)
+      // A topic can be so long that even the substitute does not fit.
+      const isSubstitute = body === VALUE_GONE || body === EMPTY
+      if (this.#fits(topic, body)) this.#sendState(topic, body, attempt)
+      else bodies.splice(0, Infinity, ...(isSubstitute ? [] : substituteFor(topic)))
     }
     return true
   }
@@ -228,7 +264,8 @@ export class Outbox {
       if (this.#unconfirmed.get(topic) !== body) return
       this.#unconfirmed.delete(topic)
       if (outcome instanceof Error) this.ledger.handleRetained(topic, EMPTY)
-      if (outcome !== 'unconfirmed' || this.#waiting.has(topic)) return
+      if (outcome !== 'unconfirmed' || this.#waiting.has(topic) || this.#unmeasured.has(topic))
+        return
       if (attempt < ATTEMPTS_MAX) {
         this.#waiting.set(topic, { topic, bodies: [body], attempt: attempt + 1 })
       } else {

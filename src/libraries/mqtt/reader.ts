@@ -9,6 +9,8 @@ import type { Subscription, Subscriptions } from './subscriptions.ts'
 const BATCH_MESSAGES = 256
 const BATCH_FILTERS_MAX = 32
 const ATTEMPTS_MAX = 3
+/** A device that retains ever new topics would prolong a read for ever. */
+const ROUND_TRIPS_MAX = 8
 
 /** The queue of a broker begins to fill only when the buffers of the socket are full, and those hold more than this. */
 export const BURST_BYTES = 16_384
@@ -89,7 +91,7 @@ export class Reader {
     }
     let isClean = await this.#roundTrips.make()
     // MQTT has no mark for the last stored message, and some brokers send them beside their answers.
-    while (count !== subscriptions.storedCount) {
+    for (let trip = 1; count !== subscriptions.storedCount && trip < ROUND_TRIPS_MAX; trip++) {
       count = subscriptions.storedCount
       isClean = (await this.#roundTrips.make()) && isClean
     }

@@ -66,8 +66,11 @@ export interface Connection {
   readonly signal: AbortSignal
   /** Sends a shout, a call or an answer, at most once. @returns false if it was dropped and counted. */
   publish(topic: string, body: Body): boolean
-  /** The same, but it waits for the confirmation. @throws Error that says why, if the broker refuses it or does not confirm it. */
-  deliver(topic: string, body: Body): Promise<void>
+  /**
+   * The same, but it waits for the confirmation. It is written when no state is ahead of it on the link, unless `signal` is aborted before.
+   * @throws Error that says why, if the broker refuses it or does not confirm it.
+   */
+  deliver(topic: string, body: Body, signal?: AbortSignal): Promise<void>
   /**
    * Sends state, which the broker keeps; EMPTY deletes it. Several bodies are sent in their order. While the broker is slow, a later
    * call for the topic replaces them.

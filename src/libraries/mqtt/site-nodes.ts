@@ -20,6 +20,7 @@ import type { NodeStatus } from '../../../protocol/status/status.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
 import { type Server, watchServers } from '../calls/index.ts'
 import type { Lyre, Scope, ValueEvent } from '../kit.ts'
+import { type Fellows, meetFellows } from './fellows.ts'
 import { KeptValues, type Setter } from './kept-values.ts'
 import type { Crossing } from './options.ts'
 import type { Reports } from './reports.ts'
@@ -39,6 +40,8 @@ interface Member extends Setter {
   problems?: BridgedValue
   /** Ends the timer of its waking. */
   cancel?: () => void
+  /** Whether that time is over. */
+  isAwake?: boolean
 }
 
 type State = Pick<ExportedNode, 'values' | 'hints'>
@@ -53,6 +56,7 @@ export class SiteNodes implements ExportedNodes {
   /** In the order in which they entered. */
   readonly #byName = new Map<string, Member[]>()
   readonly #kept: KeptValues
+  readonly #fellows: Fellows
   readonly #changed = new Set<string>()
   readonly #watchers = new Set<(name: string) => void>()
   readonly #checks = new Map<string, () => void>()
@@ -63,6 +67,7 @@ export class SiteNodes implements ExportedNodes {
     this.#settings = settings
     this.#reports = reports
     this.#kept = new KeptValues(scope, reports, (name) => this.#touch({ name }))
+    this.#fellows = meetFellows(scope, settings, (name) => this.#kept.drop(name))
     listener.on('enter', ({ peer }) => this.#handleEnter(peer))
     listener.on('exit', ({ peer }) => this.#handleExit(peer))
     for (const type of ['join', 'leave', 'silent', 'heard'] as const) {
@@ -126,12 +131,19 @@ export class SiteNodes implements ExportedNodes {
 
   /** Takes the values that another bridge has left at the broker, also if they are not listed now: they may exist nowhere else. */
   adopt(setter: Setter, sleeper: Sleeper): void {
-    this.#offer(setter, sleeper, STORED_DOUBT_MS)
+    if (!this.isAwake(setter.name)) this.#offer(setter, sleeper, STORED_DOUBT_MS)
   }
 
-  /** Deletes the kept values of a node. */
+  /** Whether a node is back for good, so that its own values are all that it has. */
+  isAwake(name: string): boolean {
+    const owner = this.#ownerOf(name)
+    return owner?.isAwake === true && this.#presenceOf(owner) === 'answering'
+  }
+
+  /** Deletes the kept values of a node that is gone, also at the other bridges of the site. */
   forget(name: string): void {
     this.#kept.drop(name)
+    this.#fellows.tellForgotten(name)
   }
 
   /** Warns of a peer whose values, shouts or methods are listed, but which has no name. */
@@ -178,8 +190,8 @@ export class SiteNodes implements ExportedNodes {
     this.#touch(member)
     if (namesakes.length > 0) this.#checkLater(name)
     member.cancel = this.#scope.after(WAKING_MS, () => {
-      const isAwake = this.#ownerOf(name) === member && this.#presenceOf(member) === 'answering'
-      if (isAwake) this.#kept.drop(name, member.values)
+      member.isAwake = true
+      if (this.isAwake(name) && this.#ownerOf(name) === member) this.#kept.drop(name, member.values)
     })
   }
 

@@ -77,7 +77,7 @@ class StoredState {
     const known = this.#nodes.get(node)
     if (kind === 'status' && message.payload.length === 0 && !known?.isHere) {
       this.#state.handleForgotten(node)
-      this.#nodes.forget(node)
+      if (known !== undefined) this.#nodes.forget(node)
     } else if (known !== undefined) {
       if (!this.#session.ledger.has(node, message.topic, message)) this.#doubt(node)
     } else if (kind === 'status' && isOnline(message)) this.#doubt(node)
@@ -147,7 +147,7 @@ class StoredState {
 
   async #adopt(node: string, status: Body, clock: Body): Promise<void> {
     const { site } = this.#session.settings
-    if (this.#nodes.get(node)?.isHere) return
+    if (this.#nodes.isAwake(node)) return
     const [values, infos] = await Promise.all([
       this.#read(topicOf({ kind: 'value', site, node, key: ANY })),
       this.#read(topicOf({ kind: 'info', site, node })),

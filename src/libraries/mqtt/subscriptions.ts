@@ -1,6 +1,7 @@
 // What a connection receives: its subscriptions, and the checks of each message.
 // Spec: mqtt.md.
 
+import { NO_BYTES } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import { PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
 import { matches, ROOT } from '../../../protocol/mqtt/topics.ts'
@@ -8,6 +9,7 @@ import { UsageError } from '../kit.ts'
 import type { BrokerLimits, Client, Packet } from './client.ts'
 import type { Reports } from './reports.ts'
 import type { Message } from './session.ts'
+import { describeExcess } from './size-limit.ts'
 
 /** Both have No Local. They have QoS 0, because a broker drops messages of QoS 1 too, and then waits for their confirmations. */
 const MODES = {
@@ -16,6 +18,7 @@ const MODES = {
   /** Stored messages stay with the broker. */
   live: { qos: 0, nl: true, rh: 2 },
 }
+const READ_TOPICS_MAX = 65_536
 const ID_MAX = 134_217_727
 
 /** @param isRetained whether the broker keeps the message. */
@@ -32,13 +35,17 @@ interface Filter {
   readonly id: number
   readonly text: string
   readonly handlers: Set<Handler>
+  /** Whether its messages are state, so that one that is too large takes back the former one. */
+  readonly isState: boolean
   /** Undefined until it is requested. */
   mode?: keyof typeof MODES
+  /** During a read of foreign topics: those that have come. */
+  read?: Set<string> | undefined
 }
 
 /**
  * Lyre retains all its state. Other clients may publish with and without the flag, also on one topic, so their new messages have to
- * keep it. During a read, such a message then counts as stored.
+ * keep it. During a read, only the first such message of each topic counts as stored.
  */
 export function isAllRetained(filter: string): boolean {
   return filter.startsWith(`${ROOT}/`)
@@ -74,9 +81,14 @@ export class Subscriptions {
   }
 
   /** The handler gets the messages of the filter from the first request() on. */
-  open(text: string, handler: Handler): Subscription {
+  open(text: string, handler: Handler, { isState = false } = {}): Subscription {
     this.#lastId = (this.#lastId % ID_MAX) + 1
-    const filter = this.#byText.get(text) ?? { id: this.#lastId, text, handlers: new Set() }
+    const filter = this.#byText.get(text) ?? {
+      id: this.#lastId,
+      text,
+      isState,
+      handlers: new Set(),
+    }
     const { id, handlers } = filter
     this.#byId.set(id, filter)
     this.#byText.set(text, filter)
@@ -120,8 +132,10 @@ export class Subscriptions {
     // mosquitto keeps this option from the first request of a filter.
     const rap = mode === 'live' || !isAllRetained(text)
     filter.mode = mode
+    if (mode === 'stored' && !isAllRetained(text)) filter.read = new Set()
     this.#client.subscribe(text, { ...MODES[mode], rap, ...properties }, (error) => {
       if (this.#isClosed || error?.message === 'Connection closed') return
+      if (filter.mode === 'live' && mode === 'live') filter.read = undefined
       done?.()
       if (!error) return
       const warning = `the broker refuses a subscription to ${text} (${error.message}): check its access rules`
@@ -144,19 +158,20 @@ export class Subscriptions {
 
   #handle(id: number, topic: string, payload: Uint8Array, { retain, properties }: Packet): void {
     const isLive = id % 2 === 1
-    const isStored = retain && !isLive
+    const filter = this.#byId.get(id >> 1)
+    const isStored = retain && !isLive && isFirst(topic, filter?.read)
     if (isStored) {
       this.storedCount++
       this.storedBytes += topic.length + payload.length
     }
-    const filter = this.#byId.get(id >> 1)
     if (filter === undefined) return
-    if (payload.length > PAYLOAD_BYTES_MAX) {
-      const cause = `it is too large: it has ${payload.length} bytes, and a bridge takes ${PAYLOAD_BYTES_MAX}`
+    const isTooLarge = payload.length > PAYLOAD_BYTES_MAX
+    if (isTooLarge) {
+      const cause = `it is too large: ${describeExcess(payload.length, PAYLOAD_BYTES_MAX)}`
       this.#drop(topic, cause, 'size')
-      return
+      if (!filter.isState) return
     }
-    const message = { topic, payload, properties, isStored }
+    const message = { topic, payload: isTooLarge ? NO_BYTES : payload, properties, isStored }
     const isRetained = retain || (!isLive && isAllRetained(filter.text))
     for (const handler of filter.handlers) this.deliver(handler, message, isRetained)
   }
@@ -166,4 +181,10 @@ export class Subscriptions {
     const text = `a message from ${topic.slice(0, 300)} is dropped, because ${cause}`
     this.#reports.warn('mqtt-dropped', text, `${kind} ${topic}`)
   }
+}
+
+function isFirst(topic: string, read: Set<string> | undefined): boolean {
+  if (read?.has(topic)) return false
+  if (read !== undefined && read.size < READ_TOPICS_MAX) read.add(topic)
+  return true
 }

@@ -129,7 +129,7 @@ function until(signal: AbortSignal, open: OpenConnection): Connection {
     signal,
     ledger: open.ledger,
     publish: (topic, body) => !signal.aborted && open.publish(topic, body),
-    deliver: (topic, body) => (signal.aborted ? late() : open.deliver(topic, body)),
+    deliver: (...args) => (signal.aborted ? late() : open.deliver(...args)),
     retain: (topic, ...bodies) => signal.aborted || open.retain(topic, ...bodies),
     payloadBytesMax: (topic, body) => open.payloadBytesMax(topic, body),
     measure: (topic, body) => open.measure(topic, body),

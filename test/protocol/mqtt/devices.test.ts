@@ -194,3 +194,7 @@ t.test('an object in Latin-1 keeps its fields (devices.md 1.2)', async (t) => {
     unit: '°C',
   })
 })
+
+t.test('the id of a tag is no power of ten (devices.md 1.5)', async (t) => {
+  t.strictSame(['1234E5', '1e+05', '1.5e3'].map(dataOf), ['1234E5', 100_000, 1_500])
+})

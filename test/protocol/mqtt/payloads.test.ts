@@ -10,6 +10,7 @@ import {
   decodeValue,
   EMPTY,
   encodeCall,
+  encodeExactly,
   encodeJson,
   encodeShout,
   encodeSiteOnline,
@@ -102,3 +103,16 @@ t.test('unreadable JSON is refused without its content (mqtt.md 6.1)', async (t)
   t.throws(() => decodeJson(body('secret')), { message: 'it is no JSON (mqtt.md 6.1)' })
   t.throws(() => decodeJson(body('['.repeat(2_000))), /levels of nesting/)
 })
+
+t.test(
+  'objects that look like bytes and missing arguments cross as they are (mqtt.md 5.5)',
+  async (t) => {
+    const args = [undefined, [Uint8Array.of(1), { base64: 'aGk=' }], null, { base64: 'data:,' }]
+    const call = encodeCall({ args, timeoutMs: 1 })
+    t.has(call.properties.userProperties, { literal: '1,2', missing: '0' })
+    t.strictSame(decodeCall(call).args, args)
+    const result = [{ base64: 'aGk=', other: undefined }, Uint8Array.of(2)]
+    t.strictSame(decodeAnswer(encodeExactly({ result })).result, [{ base64: 'aGk=' }, result[1]])
+    t.throws(() => encodeExactly(Array(9_000).fill({ base64: '' })), /more than 8192 objects/)
+  },
+)

@@ -9,7 +9,7 @@ import {
 } from '../../../../protocol/mqtt/device-patterns.ts'
 import { encodeCommand } from '../../../../protocol/mqtt/devices.ts'
 import { BRIDGED_HEADER } from '../../../../protocol/mqtt/topics.ts'
-import { CallError, defineService, serve } from '../../calls/index.ts'
+import { CallError, callContext, defineService, serve } from '../../calls/index.ts'
 import type { Lyre } from '../../kit.ts'
 import type { Session } from '../session.ts'
 
@@ -50,7 +50,7 @@ async function send(
   }
   const payload = payloadOf(args[keyCount])
   checkUnique(session, name)
-  await session.deliver(topic, { payload })
+  await session.deliver(topic, { payload }, callContext().signal)
 }
 
 function isKey(key: unknown): boolean {

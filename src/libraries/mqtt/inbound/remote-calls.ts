@@ -60,7 +60,7 @@ export class RemoteCalls {
 }
 
 function encodeArguments(args: readonly unknown[]): Body {
-  // JSON would turn an argument that the caller left out into null.
+  // An earlier bridge would turn an argument that the caller left out into null.
   const given = args.slice(0, args.findLastIndex((argument) => argument !== undefined) + 1)
   try {
     return encodeCall({ args: given, timeoutMs: CALL_MS.max })

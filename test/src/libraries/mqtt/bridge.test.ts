@@ -389,7 +389,7 @@ t.test(
   'a standby does not evict, and takes over within ten seconds of a power cut (mqtt.md 2.1)',
   async (t) => {
     const { simulation, broker, pi, kitchen, node, bridge, run, warnings } = await startHouse(t)
-    const standby = await bridge(await node('pi-2'), { groups: ['CHAT'] })
+    const standby = await bridge(await node('pi-2'), { values: ['*'], groups: ['CHAT'] })
     await run(7_000)
     kitchen.shout('CHAT', 'once')
     await run()
@@ -439,7 +439,7 @@ t.test(
   async (t) => {
     const { simulation, broker, pi, running, node, bridge, run, warnings } = await startHouse(t)
     const other = await node('pi-2')
-    const standby = await bridge(other)
+    const standby = await bridge(other, { values: ['*'], groups: ['CHAT'] })
     const heal = simulation.partition([[pi], [other]])
     await run(50_000)
     const speakers = broker.texts(STATUS).filter((text) => text === 'offline')

@@ -347,3 +347,76 @@ t.test('a retained device for which there was no room enters when another one ex
   await region.run(3_000)
   t.same(proxiesAt(ada), ['mqtt/b'])
 })
+
+t.test('a device that retains without a pause holds up no read, and stays fresh', async (t) => {
+  const region = new Region(t)
+  const ada = await region.node('house', 'ada')
+  const [ages, say] = [[], () => region.broker.publish('home/meter', '{"n":1}', { retain: true })]
+  const repeat = () => say() ?? ada.clock.schedule(0.5, repeat)
+  repeat()
+  await region.bridge('house', { devices: ['home/+'] })
+  ada.on('value', ({ ageMs }) => ages.push(ageMs))
+  await region.run(100)
+  t.ok(ages.at(-1) < 100)
+})
+
+t.test('a command overtakes state, and is never sent after its call has ended', async (t) => {
+  const region = new Region(t)
+  const { broker } = region
+  const ada = await region.node('house', 'ada')
+  broker.publish('tele/plug/LWT', 'Online', { retain: true })
+  await region.bridge('house', { devices: ['tele/+/LWT'], deviceCommands: ['cmnd/{node}/POWER'] })
+  await region.run(1_000)
+  const power = (word) => use(ada, defineService('mqtt/plug'), { timeoutMs: 2_000 }).POWER(word)
+  broker.freeze()
+  for (let key = 0; key < 100; key++) ada.set(`k${key}`, key)
+  await region.run(100)
+  await t.rejects(region.until(power('LATE')), { code: 'ERR_LYRE_TIMEOUT' })
+  const call = power('ON')
+  await region.run(100)
+  broker.thaw()
+  await region.until(call)
+  await region.run(100)
+  t.same(broker.texts('cmnd/#'), ['ON'])
+  t.match(broker.log.at(-1).topic, /value\/k99$/)
+})
+
+t.test('small state overtakes a value whose size is tried', async (t) => {
+  const { region, broker, stable } = await linked(t)
+  broker.drops = ({ to }) => to.startsWith('lyre-barn-')
+  stable.set('picture', 'x'.repeat(9_000))
+  stable.set('door', 'open')
+  await region.run(1_000)
+  t.same(Object.values(broker.retained(`${STABLE}/value/+`)), ['"open"', '3'])
+  broker.drops = () => false
+  await region.run(5_000)
+  t.equal(broker.texts(`${STABLE}/value/picture`).length, 1)
+})
+
+t.test('a device payload that is too large takes back the former one', async (t) => {
+  const region = new Region(t)
+  const ada = await region.node('house', 'ada')
+  await region.bridge('house', { devices: ['cam/{node}/{key}'] })
+  for (const [key, payload] of [
+    ['n', '1'],
+    ['image', 'old'],
+    ['image', new Uint8Array(300_000)],
+  ]) {
+    region.broker.publish(`cam/door/${key}`, payload)
+  }
+  await region.run(1_000)
+  t.same(valuesOf(ada, 'mqtt/door'), { n: 1 })
+})
+
+t.test('two bridges of a site with different flags say so, until one goes', async (t) => {
+  const region = new Region(t)
+  const first = await region.bridge('barn', { values: ['a', 'b'] })
+  await region.bridge('barn', { values: ['b', 'a'] })
+  const odd = await region.bridge('barn', { values: [] })
+  t.match(first.lyre.problems(), [
+    { code: 'mqtt-differs', text: /differs from this one in --value,/ },
+  ])
+  await region.until(odd.stop())
+  await region.run(100)
+  t.same(codesOf(first), [])
+})

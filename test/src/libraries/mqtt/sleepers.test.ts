@@ -177,12 +177,26 @@ t.test('an old kept value outlasts a node that stops while no bridge runs', asyn
   t.same(storedOf(region), ['1'])
 })
 
-t.test('a sleeping sensor can be forgotten while its bridge runs', async (t) => {
-  const { region, broker, ada } = await linked(t)
+t.test('a bridge that starts while a sensor is awake keeps its other values', async (t) => {
+  const region = new Region(t)
+  const bridge = await region.bridge('barn')
+  await wake(region, { moisture: 1, battery: 88 })
+  await region.until(bridge.lyre.stop())
+  const garden = await region.node('barn', 'garden')
+  garden.set('moisture', 2, { keepMs: HOUR_MS })
+  await region.bridge('barn')
+  t.same(storedOf(region).sort(), ['2', '88'])
+})
+
+t.test('a sleeping sensor can be forgotten while its bridge and a standby run', async (t) => {
+  const { region, broker, ada, barn } = await linked(t)
+  await region.bridge('barn')
   await wake(region, { moisture: 1 })
   const options = { url: 'mqtt://127.0.0.1', site: 'barn', connect: broker.connect }
   await region.until(forgetMqttNode(ada, 'garden', options))
-  await region.run(60_000)
+  await region.run(30_000)
+  await region.until(barn.stop())
+  await region.run(30_000)
   t.same([broker.retained(`${GARDEN}/#`), region.warnings], [{}, []])
   t.same(ada.peersByName('barn/garden'), [])
 })

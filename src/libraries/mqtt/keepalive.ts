@@ -1,0 +1,43 @@
+// Notices a broker that no longer answers. mqtt.js would also end a connection whose PINGRESP only waits behind other bytes, and
+// a slow link would then never get further.
+
+import type { Scope } from '../kit.ts'
+import { type Client, KEEPALIVE_SECONDS } from './client.ts'
+
+const PINGREQ = Uint8Array.of(0xc0, 0)
+const TICK_MS = 1_000
+/** The system does not tell how far it has got with sending. So unconfirmed bytes get the time that the slowest links need. */
+const MS_PER_BYTE = 1
+
+/** What the keepalive needs of its connection. */
+export interface Watched {
+  readonly client: Client
+  /** The keepalive that the broker demands, in seconds. */
+  readonly serverKeepAlive: number | undefined
+  unconfirmedBytes(): number
+  handleSilence(silentMs: number): void
+}
+
+/** Sends pings until `scope` closes, unless the client does that itself. */
+export function keepAlive(scope: Scope, watched: Watched): void {
+  const { stream, options } = watched.client
+  if (options?.keepalive !== 0) return
+  const pingMs = 1_000 * Math.min(KEEPALIVE_SECONDS, watched.serverKeepAlive || Infinity)
+  // Counting ticks leaves out the time in which this process was blocked.
+  let [silentMs, unpingedMs] = [0, 0]
+  const tick = scope.alarm(() => {
+    tick.within(TICK_MS)
+    silentMs += TICK_MS
+    unpingedMs += TICK_MS
+    if (unpingedMs >= pingMs) {
+      unpingedMs = 0
+      stream?.write?.(PINGREQ)
+    }
+    const patienceMs = 1_500 * KEEPALIVE_SECONDS + MS_PER_BYTE * watched.unconfirmedBytes()
+    if (silentMs > patienceMs) watched.handleSilence(silentMs)
+  })
+  tick.within(TICK_MS)
+  stream?.on?.('data', () => {
+    silentMs = 0
+  })
+}
