@@ -1,8 +1,8 @@
-/** A sample of `npm run soak -- mqtt`. */
+/** A sample of `npm run soak -- mqtt`. It needs mosquitto, and runs with test/mqtt/. */
 
 import t from 'tap'
-import { mqttSoak } from '../../tools/soak/mqtt.ts'
-import { freePort } from '../support/nodes.ts'
+import { freePort } from '../../test/support/nodes.ts'
+import { mqttSoak } from './mqtt.ts'
 
 t.test(
   'after floods, cuts and restarts, the broker and both sites have the true state',
