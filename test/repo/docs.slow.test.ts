@@ -11,7 +11,7 @@ import { execFile } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import t from 'tap'
+import t, { type Test } from 'tap'
 import ts from 'typescript'
 import { EVENT_TYPES } from '../../src/base/events.ts'
 import { freePort } from '../support/nodes.ts'
@@ -95,7 +95,7 @@ function promisesOf({ text }: Program): string[] {
 }
 
 /** Runs a program as a user of the package would. @returns its output. */
-async function run({ text }: Program): Promise<string[]> {
+async function run(t: Test, { text }: Program): Promise<string[]> {
   const networks = new Map<string, number>()
   for (const [, port = ''] of text.matchAll(/beaconPort: (567\d)/g)) {
     if (!networks.has(port)) networks.set(port, await freePort())
@@ -103,7 +103,7 @@ async function run({ text }: Program): Promise<string[]> {
   const own = text.replaceAll(/(?<=beaconPort: )567\d/g, (port) => String(networks.get(port)))
   const options = { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext }
   const { outputText } = ts.transpileModule(own, { compilerOptions: options })
-  const args = ['--input-type=module', '--eval', outputText]
+  const args = [`${t.testdir({ 'program.mjs': outputText })}/program.mjs`]
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: ROOT })
   return stdout.trimEnd().split('\n')
 }
@@ -157,7 +157,7 @@ t.test('the programs of all pages compile', async (t) => {
 
 for (const program of programs.filter((program) => promisesOf(program).length > 0)) {
   t.test(`${program.path} prints the stated output`, async (t) => {
-    t.same(await run(program), promisesOf(program))
+    t.same(await run(t, program), promisesOf(program))
   })
 }
 
