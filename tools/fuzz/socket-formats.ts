@@ -3,7 +3,11 @@
 import { fromUtf8, NO_BYTES, utf8 } from '../../protocol/base/bytes.ts'
 import { PlainClient, PlainServer } from '../../protocol/security/plain.ts'
 import { decodeZapReply } from '../../protocol/security/zap.ts'
-import { formatTcpAddress, parseTcpAddress, splitAddress } from '../../protocol/sockets/addresses.ts'
+import {
+  formatTcpAddress,
+  parseTcpAddress,
+  splitAddress,
+} from '../../protocol/sockets/addresses.ts'
 import { SocketError } from '../../protocol/sockets/errors.ts'
 import { TopicTree } from '../../protocol/sockets/topics.ts'
 import { decodeCommand, type Mechanism, NullMechanism } from '../../protocol/zmtp/mechanism.ts'
@@ -11,7 +15,18 @@ import { inputOf, statelessTarget } from './decoders.ts'
 import type { Random } from './random.ts'
 import { expect, hex, ruleOf, same, type Tally, type Target } from './trial.ts'
 
-const HOSTS = ['*', '127.0.0.1', 'lo', 'a.example', '[::1]', '::1', '[fe80::1%lo]', '[::ffff:127.0.0.1]', '[]', '']
+const HOSTS = [
+  '*',
+  '127.0.0.1',
+  'lo',
+  'a.example',
+  '[::1]',
+  '::1',
+  '[fe80::1%lo]',
+  '[::ffff:127.0.0.1]',
+  '[]',
+  '',
+]
 const PORTS = ['*', '0', '1', '5555', '65535', '65536', '-1', '']
 
 export const addressesTarget: Target = statelessTarget('addresses', (random, tally) => {
@@ -52,7 +67,10 @@ export const topicsTarget: Target = {
       const found: string[] = []
       tree.some(topic, (value) => found.push(value) < 0)
       const matching = [...model].filter((other) => key.startsWith(other)).sort()
-      expect(found.length === matching.length && found.join() === matching.join(), 'each topic that matches is found once')
+      expect(
+        found.length === matching.length && found.join() === matching.join(),
+        'each topic that matches is found once',
+      )
       if (random.once(2)) {
         tree.set(topic, key)
         model.add(key)
@@ -93,7 +111,8 @@ export const zapTarget: Target = statelessTarget('zap', (random, tally) => {
   const status = random.pick(['200', '300', '400', '500'])
   const reply = ['', '1.0', '1', status, 'text', 'user', '\x01a\0\0\0\x01b'].map(utf8)
   const frames = reply.map((frame) => inputOf(random, tally, frame, 8))
-  if (random.once(8)) frames.splice(random.below(7), random.below(2), ...reply.slice(random.below(8)))
+  if (random.once(8))
+    frames.splice(random.below(7), random.below(2), ...reply.slice(random.below(8)))
   const verdict = decodeZapReply(frames)
   const hasHead = [0, 1, 2].every((at) => same(frames[at] ?? utf8('?'), reply[at] as Uint8Array))
   const isAccepting = hasHead && frames.length === 7 && same(frames[3] as Uint8Array, utf8('200'))

@@ -63,7 +63,10 @@ class PatternTrial implements Trial {
   constructor(random: Random, tally: Tally) {
     this.#tally = tally
     this.#type = random.pick(PATTERN_TYPES)
-    this.#options = { ...patternOptionsOf(random), conflate: this.#type === 'DEALER' && random.once(4) }
+    this.#options = {
+      ...patternOptionsOf(random),
+      conflate: this.#type === 'DEALER' && random.once(4),
+    }
     const dismiss = (pipe: Pipe): void => expect(pipe.isDetached, 'a dismissed pipe has left')
     this.#pattern = createPattern(this.#type, this.#options, { change() {}, dismiss })
   }
@@ -77,8 +80,12 @@ class PatternTrial implements Trial {
     if (kind < 4) this.#send(random, peer, present)
     else if (kind < 7) this.#receive()
     else if (kind === 7 && this.#pattern instanceof SubscribingPattern) {
-      this.#pattern.subscribe({ type: random.once(3) ? 'cancel' : 'subscribe', topic: topicOf(random) })
-    } else if (peer === undefined || (kind === 8 && present.length < PEERS_MAX)) this.#attach(random)
+      this.#pattern.subscribe({
+        type: random.once(3) ? 'cancel' : 'subscribe',
+        topic: topicOf(random),
+      })
+    } else if (peer === undefined || (kind === 8 && present.length < PEERS_MAX))
+      this.#attach(random)
     else if (peer.pipe.carrier === undefined) this.#connect(random, peer)
     else if (kind === 9) this.#lose(random, peer)
     else if (kind === 10) {
@@ -87,7 +94,8 @@ class PatternTrial implements Trial {
     } else if (kind < 13 && this.#type.endsWith('PUB')) this.#subscribe(random, peer)
     else this.#say(random, peer)
     const mark = this.#options.sendHighWaterMark || Number.POSITIVE_INFINITY
-    for (const { pipe } of present) expect(pipe.unsentCount <= mark, 'a queue stays within its mark')
+    for (const { pipe } of present)
+      expect(pipe.unsentCount <= mark, 'a queue stays within its mark')
   }
 
   end(): void {
@@ -146,7 +154,10 @@ class PatternTrial implements Trial {
     const [word, addressee, number] = fromUtf8(frames.at(-1) as Uint8Array).split(' ')
     if (word !== 'to') return true
     expect(Number(number) > peer.got, 'a peer gets messages once and in their order')
-    expect(addressee === 'any' || Number(addressee) === peer.number, 'a routed message reaches its peer')
+    expect(
+      addressee === 'any' || Number(addressee) === peer.number,
+      'a routed message reaches its peer',
+    )
     peer.got = Number(number)
     peer.envelope = frames.slice(0, -1)
     return true
@@ -157,7 +168,9 @@ class PatternTrial implements Trial {
     const first = (isRouted ? peer?.pipe.routingId : undefined) ?? topicOf(random)
     const body = utf8(`to ${isRouted ? peer?.number : 'any'} ${++this.#count}`)
     const { isWritable } = this.#pattern
-    const open = present.filter(({ pipe, isBlocked }) => pipe.carrier && !isBlocked && pipe.unsentCount === 0)
+    const open = present.filter(
+      ({ pipe, isBlocked }) => pipe.carrier && !isBlocked && pipe.unsentCount === 0,
+    )
     const result = this.#pattern.send([first, random.once(32) ? NO_BYTES : body])
     if (!isRouted && !this.#options.noDrop) {
       expect((result === 'sent') === isWritable, 'only a writable socket sends')

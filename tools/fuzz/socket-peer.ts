@@ -3,7 +3,13 @@
 import { concatenate, fromUtf8, NO_BYTES, utf8 } from '../../protocol/base/bytes.ts'
 import { PlainClient, PlainServer } from '../../protocol/security/plain.ts'
 import type { Frames } from '../../protocol/sockets/pipe.ts'
-import { type AnySocketType, NullMechanism, PARTNERS, ZMTP_LIMITS, ZmtpConnection } from '../../protocol/zmtp/zmtp.ts'
+import {
+  type AnySocketType,
+  NullMechanism,
+  PARTNERS,
+  ZMTP_LIMITS,
+  ZmtpConnection,
+} from '../../protocol/zmtp/zmtp.ts'
 import type { CoreSocket } from '../../src/sockets/socket.ts'
 import { inputOf } from './decoders.ts'
 import { Draft, writeCommand } from './draft.ts'
@@ -29,14 +35,23 @@ export class SocketPeer {
   #sentCount = 0
   #got = 0
 
-  constructor(random: Random, tally: Tally, number: number, socket: CoreSocket, stream: MockStream) {
+  constructor(
+    random: Random,
+    tally: Tally,
+    number: number,
+    socket: CoreSocket,
+    stream: MockStream,
+  ) {
     const { mechanism: name, isServer } = socket.settings
     this.stream = stream
     this.#number = number
     this.#tally = tally
     this.#isRaw = socket.type === 'STREAM'
-    this.#kind = isServer && random.once(4) ? 'intruder' : random.pick(['honest', 'broken'] as const)
-    const socketType = random.pick(socket.type === 'STREAM' ? ['PAIR'] : PARTNERS[socket.type]) as AnySocketType
+    this.#kind =
+      isServer && random.once(4) ? 'intruder' : random.pick(['honest', 'broken'] as const)
+    const socketType = random.pick(
+      socket.type === 'STREAM' ? ['PAIR'] : PARTNERS[socket.type],
+    ) as AnySocketType
     this.#type = socketType
     const identity = random.once(2) ? NO_BYTES : utf8(`id${random.below(3)}`)
     const inner = new NullMechanism({ socketType, identity })
@@ -59,7 +74,8 @@ export class SocketPeer {
     if (zmtp.ready) this.#tally.ready++
     const count = random.once(4) ? random.below(bytes.length) : bytes.length
     let rest = bytes.subarray(0, count)
-    while (rest.length > 0 && !this.stream.isPaused && !this.stream.isClosed) rest = this.stream.deliver(rest)
+    while (rest.length > 0 && !this.stream.isPaused && !this.stream.isClosed)
+      rest = this.stream.deliver(rest)
     this.#unsent = bytes.subarray(count - rest.length)
   }
 
@@ -70,7 +86,10 @@ export class SocketPeer {
       zmtp[random.once(3) ? 'cancel' : 'subscribe'](topicOf(random))
     } else {
       const head = random.pick([this.#envelope, [topicOf(random)], [NO_BYTES, new Uint8Array(300)]])
-      zmtp.send([...head, utf8(`${this.#kind === 'honest' ? 'honest' : '-'} ${this.#number} ${++this.#sentCount}`)])
+      zmtp.send([
+        ...head,
+        utf8(`${this.#kind === 'honest' ? 'honest' : '-'} ${this.#number} ${++this.#sentCount}`),
+      ])
     }
   }
 
@@ -78,7 +97,11 @@ export class SocketPeer {
     draft.clear()
     if (this.#kind === 'intruder') draft.u8(1).u8(0).u8(0).text1('intruder')
     else if (random.once(2)) writeCommand(draft, random)
-    else draft.u8(2 + random.below(2)).u32(Number(random.once(8))).u32(random.pick(ANNOUNCED_BYTES))
+    else
+      draft
+        .u8(2 + random.below(2))
+        .u32(Number(random.once(8)))
+        .u32(random.pick(ANNOUNCED_BYTES))
     return draft.take()
   }
 

@@ -89,7 +89,10 @@ export class SocketWorld {
         defer: this.#defer,
         timer: (callback) => {
           const timer = { callback }
-          return { set: (at) => void (at === NEVER ? this.#timers.delete(timer) : this.#timers.set(timer, at)) }
+          return {
+            set: (at) =>
+              void (at === NEVER ? this.#timers.delete(timer) : this.#timers.set(timer, at)),
+          }
         },
       },
       // Each function has its own budget.

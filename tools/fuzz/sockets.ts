@@ -74,7 +74,10 @@ class SocketTrial implements Trial {
     this.#handler.close()
     for (let count = 0; count < 3; count++) await world.pass(LONG_MS)
     const streams = [...world.dialled, ...this.#peers.map(({ stream }) => stream)]
-    expect(streams.every(({ isClosed }) => isClosed), 'a closed socket closes its streams')
+    expect(
+      streams.every(({ isClosed }) => isClosed),
+      'a closed socket closes its streams',
+    )
     expect(world.timerCount === 0 && world.holdCount === 0, 'a closed socket leaves no timer')
     expect(MemoryBudget.of(world.host.allocate).take(AHEAD_BYTES_MAX), 'the budget is whole again')
   }
@@ -89,7 +92,10 @@ class SocketTrial implements Trial {
     else if (kind === 10) this.#change(random)
     else if (peer === undefined || (kind < 13 && present.length < PEERS_MAX)) {
       const stream = this.#world.open()
-      if (stream) this.#peers.push(new SocketPeer(random, this.#tally, this.#peers.length, this.#socket, stream))
+      if (stream)
+        this.#peers.push(
+          new SocketPeer(random, this.#tally, this.#peers.length, this.#socket, stream),
+        )
     } else if (kind === 13 && random.once(2)) peer.stream.destroy()
     else if (kind === 14) peer.stream.isFull = true
     else if (kind < 17) peer.stream.drain()
@@ -108,7 +114,10 @@ class SocketTrial implements Trial {
   #change(random: Random): void {
     const socket = this.#socket
     if (socket.type.endsWith('SUB')) {
-      socket.subscribe({ type: random.once(4) ? 'cancel' : 'subscribe', topic: topicOf(random).subarray(2) })
+      socket.subscribe({
+        type: random.once(4) ? 'cancel' : 'subscribe',
+        topic: topicOf(random).subarray(2),
+      })
     } else if (socket.lastEndpoint === DIALLED && random.once(4)) {
       socket.disconnect(DIALLED)
       socket.connect(DIALLED)
@@ -116,7 +125,10 @@ class SocketTrial implements Trial {
   }
 
   #send(random: Random): void {
-    const frames: Frames = [this.#routingId ?? topicOf(random), utf8(`program ${++this.#sentCount}`)]
+    const frames: Frames = [
+      this.#routingId ?? topicOf(random),
+      utf8(`program ${++this.#sentCount}`),
+    ]
     this.#socket.trySend(frames)
   }
 
@@ -129,7 +141,10 @@ class SocketTrial implements Trial {
     const [word, sender, number] = fromUtf8(frames.at(-1) as Uint8Array).split(' ')
     expect(word !== 'intruder', 'a peer without the password delivers nothing')
     if (word !== 'honest') return
-    expect(Number(number) > (this.#read.get(sender) ?? 0), 'an honest peer is read once and in order')
+    expect(
+      Number(number) > (this.#read.get(sender) ?? 0),
+      'an honest peer is read once and in order',
+    )
     this.#read.set(sender, Number(number))
   }
 }

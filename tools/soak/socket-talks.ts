@@ -37,7 +37,8 @@ export class Ledger {
     const [, sender = 0, number = 0, bytes = 0] = String(head).split(' ').map(Number)
     const before = last.get(sender) ?? 0
     if (number <= before) this.faults.push(`message ${number} came after ${before}`)
-    if (!body?.equals(Buffer.alloc(bytes, number))) this.faults.push(`message ${number} has changed`)
+    if (!body?.equals(Buffer.alloc(bytes, number)))
+      this.faults.push(`message ${number} has changed`)
     last.set(sender, number)
     this.count++
   }
@@ -61,14 +62,22 @@ export function createTalks(): Talk[] {
 
 function pipeline(): Talk {
   const server = new zmq.Push({ ...SERVER, sendHighWaterMark: 50 })
-  return { name: 'push and pull', partner: 'PULL', server, serve: (ledger) => feed(server, ledger),
+  return {
+    name: 'push and pull',
+    partner: 'PULL',
+    server,
+    serve: (ledger) => feed(server, ledger),
     join: (ledger) => listen(new zmq.Pull({ ...CLIENT, ...RECEIVER }), ledger),
   }
 }
 
 function publishing(): Talk {
   const server = new zmq.Publisher({ ...SERVER, sendHighWaterMark: 50 })
-  return { name: 'publish and subscribe', partner: 'SUB', server, serve: (ledger) => feed(server, ledger),
+  return {
+    name: 'publish and subscribe',
+    partner: 'SUB',
+    server,
+    serve: (ledger) => feed(server, ledger),
     join(ledger) {
       const client = new zmq.Subscriber({ ...CLIENT, ...RECEIVER })
       client.subscribe('honest')
@@ -80,9 +89,19 @@ function publishing(): Talk {
 function routing(mechanism: 'NULL' | 'CURVE'): Talk {
   const { publicKey, secretKey } = zmq.curveKeyPair()
   const isCurve = mechanism === 'CURVE'
-  const server = new zmq.Router({ ...SERVER, ...(isCurve && { curveServer: true, curveSecretKey: secretKey }) })
-  const keys = isCurve && { curveServerKey: publicKey, curveSecretKey: zmq.curveKeyPair().secretKey }
-  return { name: `dealer and router with ${mechanism}`, partner: 'DEALER', server, serve: () => echo(server),
+  const server = new zmq.Router({
+    ...SERVER,
+    ...(isCurve && { curveServer: true, curveSecretKey: secretKey }),
+  })
+  const keys = isCurve && {
+    curveServerKey: publicKey,
+    curveSecretKey: zmq.curveKeyPair().secretKey,
+  }
+  return {
+    name: `dealer and router with ${mechanism}`,
+    partner: 'DEALER',
+    server,
+    serve: () => echo(server),
     join(ledger, number) {
       const client = new zmq.Dealer({ ...CLIENT, ...SENDER, ...RECEIVER, ...keys })
       const last = new Map<number, number>()
@@ -98,9 +117,19 @@ function routing(mechanism: 'NULL' | 'CURVE'): Talk {
 
 function requests(): Talk {
   const server = new zmq.Reply(SERVER)
-  return { name: 'request and reply', partner: 'REQ', server, serve: () => echo(server),
+  return {
+    name: 'request and reply',
+    partner: 'REQ',
+    server,
+    serve: () => echo(server),
     join(ledger, number) {
-      const client = new zmq.Request({ ...CLIENT, ...SENDER, ...RECEIVER, relaxed: true, correlate: true })
+      const client = new zmq.Request({
+        ...CLIENT,
+        ...SENDER,
+        ...RECEIVER,
+        relaxed: true,
+        correlate: true,
+      })
       const last = new Map<number, number>()
       const act = async (): Promise<void> => {
         const request = ledger.write(number)

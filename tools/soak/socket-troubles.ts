@@ -6,7 +6,10 @@ import { type AnySocketType, NullMechanism } from '../../protocol/zmtp/mechanism
 import type { Random } from '../fuzz/random.ts'
 
 const MIB = 2 ** 20
-const GREETING = Buffer.concat([Buffer.from('ff00000000000000007f0301', 'hex'), Buffer.from('NULL')], 64)
+const GREETING = Buffer.concat(
+  [Buffer.from('ff00000000000000007f0301', 'hex'), Buffer.from('NULL')],
+  64,
+)
 const PING = Buffer.from('\x04\x17\x04PING\0\0sixteen bytes...', 'latin1')
 const SUBSCRIBE = Buffer.from('\x04\x0a\x09SUBSCRIBE', 'latin1')
 const ANNOUNCED_BYTES = [8 * MIB, 24 * MIB, 48 * MIB, 1_024 * MIB, 2 ** 40]
@@ -22,7 +25,10 @@ function noise(random: Random): Uint8Array {
 
 function announcement(random: Random): Uint8Array {
   const bytes = random.pick(ANNOUNCED_BYTES)
-  const header = new Writer().u8(2).u32(Math.floor(bytes / 2 ** 32)).u32(bytes % 2 ** 32)
+  const header = new Writer()
+    .u8(2)
+    .u32(Math.floor(bytes / 2 ** 32))
+    .u32(bytes % 2 ** 32)
   return header.bytes(new Uint8Array(random.below(20_000))).finish()
 }
 

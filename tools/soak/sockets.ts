@@ -61,20 +61,31 @@ export async function socketsSoak(
   const serving = stages.map(({ talk, ledger }) =>
     talk.serve(ledger).catch((error) => faults.push(`${talk.name}: ${error}`)),
   )
-  const sum = (countOf: (stage: Stage) => number) => stages.reduce((all, stage) => all + countOf(stage), 0)
+  const sum = (countOf: (stage: Stage) => number) =>
+    stages.reduce((all, stage) => all + countOf(stage), 0)
   const firstBytes = remainingMemory().arrayBuffers
   let warmBytes = Number.POSITIVE_INFINITY
   try {
-    for (let round = 1; faults.length === 0 && (round <= roundsMin || performance.now() < endAt); round++) {
+    for (
+      let round = 1;
+      faults.length === 0 && (round <= roundsMin || performance.now() < endAt);
+      round++
+    ) {
       const troubledBytes = (await playRound(stages, random)) - firstBytes
       await eventually('the budget is whole again', isBudgetWhole)
       const { heapUsed, arrayBuffers } = remainingMemory()
       const calmBytes = heapUsed + arrayBuffers
       if (round === WARM_ROUNDS) warmBytes = calmBytes
-      if (calmBytes > warmBytes + GROWTH_BYTES_MAX) faults.push(`memory has grown by ${calmBytes - warmBytes} bytes`)
-      if (troubledBytes > AHEAD_BYTES_MAX + WORKING_BYTES_MAX) faults.push(`peers made the sockets take ${troubledBytes} bytes`)
-      for (const { talk, ledger } of stages) faults.push(...ledger.faults.slice(0, 3).map((fault) => `${talk.name}: ${fault}`))
-      const counts = { messageCount: sum(({ ledger }) => ledger.count), cutCount: sum(({ relay }) => relay.cutCount) }
+      if (calmBytes > warmBytes + GROWTH_BYTES_MAX)
+        faults.push(`memory has grown by ${calmBytes - warmBytes} bytes`)
+      if (troubledBytes > AHEAD_BYTES_MAX + WORKING_BYTES_MAX)
+        faults.push(`peers made the sockets take ${troubledBytes} bytes`)
+      for (const { talk, ledger } of stages)
+        faults.push(...ledger.faults.slice(0, 3).map((fault) => `${talk.name}: ${fault}`))
+      const counts = {
+        messageCount: sum(({ ledger }) => ledger.count),
+        cutCount: sum(({ relay }) => relay.cutCount),
+      }
       report({ round, ...counts, troubledBytes, calmBytes })
     }
   } finally {
@@ -103,7 +114,8 @@ async function playRound(stages: readonly Stage[], random: Random): Promise<numb
       const [client, act] = talk.join(ledger, random.u32())
       try {
         client.connect(relay.address)
-        for (let left = random.below(CLIENT_ACTS_MAX); left > 0 && isDue(); left--) await act().catch(allowTimeout)
+        for (let left = random.below(CLIENT_ACTS_MAX); left > 0 && isDue(); left--)
+          await act().catch(allowTimeout)
       } finally {
         client.close()
       }
@@ -113,7 +125,9 @@ async function playRound(stages: readonly Stage[], random: Random): Promise<numb
   try {
     await Promise.all(
       stages.flatMap((stage) =>
-        Array.from({ length: CLIENTS_AT_ONCE }, () => visit(stage, stage.ledger.count + ROUND_MESSAGES)),
+        Array.from({ length: CLIENTS_AT_ONCE }, () =>
+          visit(stage, stage.ledger.count + ROUND_MESSAGES),
+        ),
       ),
     )
     return remainingMemory().arrayBuffers
