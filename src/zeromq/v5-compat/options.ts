@@ -37,12 +37,9 @@ export interface NamedOptions {
 }
 
 const MECHANISMS = ['NULL', 'PLAIN', 'CURVE']
-const VERSION_6: Readonly<Record<string, Property<CoreSocket>>> = {
-  ...COMMON_OPTIONS,
-  ...RECEIVE_OPTIONS,
-  ...SEND_OPTIONS,
-  ...TYPE_OPTIONS,
-}
+const VERSION_6 = new Map<string, Property<CoreSocket>>(
+  Object.entries({ ...COMMON_OPTIONS, ...RECEIVE_OPTIONS, ...SEND_OPTIONS, ...TYPE_OPTIONS }),
+)
 
 /** An option of version 6 whose values are converted in each direction. */
 function converted(
@@ -50,7 +47,7 @@ function converted(
   read: (value: unknown) => unknown,
   write: (value: unknown) => unknown,
 ): Option {
-  const { get, set } = VERSION_6[name] as Property<CoreSocket>
+  const { get, set } = VERSION_6.get(name) as Property<CoreSocket>
   return {
     get: (socket) => read(get(socket)),
     ...(set && { set: (socket, value) => set(socket, write(value)) }),
@@ -58,7 +55,7 @@ function converted(
 }
 
 function same(name: string): Option {
-  return VERSION_6[name] as Option
+  return VERSION_6.get(name) as Option
 }
 
 function flag(name: string): Option {
