@@ -248,7 +248,7 @@ class Accepted implements OpenConnection {
 
   #subscribeLive(filter: string, handler: Handler): Subscription {
     const subscription = this.#subscriptions.open(filter, handler)
-    subscription.request('live')
+    this.#subscriptions.request(filter, 'live')
     return subscription
   }
 

@@ -5,7 +5,7 @@ import { NO_BYTES } from '../../../protocol/base/bytes.ts'
 import { hashOfMessage } from '../../../protocol/mqtt/digest.ts'
 import type { Reader } from './reader.ts'
 import type { Following, Message, Repair } from './session.ts'
-import { isAllRetained, type Subscription, type Subscriptions } from './subscriptions.ts'
+import type { Subscription, Subscriptions } from './subscriptions.ts'
 
 /** What each remembered topic takes beside its characters, about. */
 const TOPIC_BYTES = 80
@@ -96,7 +96,6 @@ export class Mirror implements Following {
     this.#hasChanged = false
     const reading = await reader.read(this.#subscription)
     let isClean = reading === 'whole'
-    if (!isAllRetained(this.#filter)) this.#subscription.request('live')
     if (isClean && !this.#isClosed) {
       const results = await Promise.all([...unseen].map((topic) => this.#readAlone(topic, unseen)))
       isClean = results.every(Boolean)

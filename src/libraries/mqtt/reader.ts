@@ -3,7 +3,7 @@
 
 import type { Scope } from '../kit.ts'
 import type { RoundTrips } from './round-trips.ts'
-import type { Subscription, Subscriptions } from './subscriptions.ts'
+import { isAllRetained, type Subscription, type Subscriptions } from './subscriptions.ts'
 
 /** A batch aims at as many messages as one node can have values. */
 const BATCH_MESSAGES = 256
@@ -19,11 +19,9 @@ export const BURST_BYTES = 16_384
 export type Reading = 'whole' | 'crowded' | 'dropped'
 
 interface Job {
-  readonly subscription: Subscription
   readonly isProof: boolean
   readonly resolve: (reading: Reading) => void
   attemptCount: number
-  isAnswered: boolean
 }
 
 /** The reads of one connection. */
@@ -31,7 +29,8 @@ export class Reader {
   readonly #scope: Scope
   readonly #subscriptions: Subscriptions
   readonly #roundTrips: RoundTrips
-  readonly #jobs: Job[] = []
+  /** By filter. Its jobs share one request, because a second copy of a stored message would pass for a new one. */
+  readonly #jobs = new Map<string, Job[]>()
   #batchSize = 4
   #isRunning = false
 
@@ -48,9 +47,23 @@ export class Reader {
    */
   read(subscription: Subscription, { isProof = false } = {}): Promise<Reading> {
     return new Promise((resolve) => {
-      this.#jobs.push({ subscription, isProof, resolve, attemptCount: 0, isAnswered: false })
+      this.#add(subscription.filter, { isProof, resolve, attemptCount: 0 })
       if (!this.#isRunning) void this.#run()
     })
+  }
+
+  #add(filter: string, job: Job): void {
+    this.#jobs.set(filter, [...(this.#jobs.get(filter) ?? []), job])
+  }
+
+  #takeBatch(): Map<string, Job[]> {
+    const batch = new Map<string, Job[]>()
+    for (const [filter, jobs] of this.#jobs) {
+      if (batch.size === this.#batchSize) break
+      batch.set(filter, jobs)
+      this.#jobs.delete(filter)
+    }
+    return batch
   }
 
   async #run(): Promise<void> {
@@ -59,36 +72,38 @@ export class Reader {
     this.#isRunning = true
     // The reads of one turn make one batch.
     await undefined
-    while (this.#jobs.length > 0 && !signal.aborted) {
-      const batch = this.#jobs.splice(0, this.#batchSize)
+    while (this.#jobs.size > 0 && !signal.aborted) {
+      const batch = this.#takeBatch()
       const { storedCount, liveBytes, bytes } = subscriptions
-      const isClean = await this.#request(batch)
-      const perFilter = (subscriptions.storedCount - storedCount) / batch.length
+      const answered = await this.#request([...batch.keys()])
+      const perFilter = (subscriptions.storedCount - storedCount) / batch.size
       const size = Math.min(BATCH_MESSAGES / perFilter, 2 * this.#batchSize, BATCH_FILTERS_MAX)
       this.#batchSize = Math.max(1, Math.floor(size))
-      for (const job of batch) {
-        const isShared = job.isProof && batch.length > 1
-        const crowd = isShared ? subscriptions.bytes - bytes : subscriptions.liveBytes - liveBytes
-        const unlessDropped = crowd < BURST_BYTES ? 'whole' : 'crowded'
-        const reading = isClean && job.isAnswered ? unlessDropped : 'dropped'
-        if (reading === 'dropped' || (isShared && reading === 'crowded')) this.#batchSize = 1
-        if (reading === 'whole' || ++job.attemptCount === ATTEMPTS_MAX) job.resolve(reading)
-        else this.#jobs.push(job)
+      for (const [filter, jobs] of batch) {
+        if (!isAllRetained(filter)) subscriptions.request(filter, 'live')
+        for (const job of jobs) {
+          const isShared = job.isProof && batch.size > 1
+          const crowd = isShared ? subscriptions.bytes - bytes : subscriptions.liveBytes - liveBytes
+          const unlessDropped = crowd < BURST_BYTES ? 'whole' : 'crowded'
+          const reading = answered.has(filter) ? unlessDropped : 'dropped'
+          if (reading === 'dropped' || (isShared && reading === 'crowded')) this.#batchSize = 1
+          if (reading === 'whole' || ++job.attemptCount === ATTEMPTS_MAX) job.resolve(reading)
+          else this.#add(filter, job)
+        }
       }
     }
-    for (const { resolve } of this.#jobs.splice(0)) resolve('crowded')
+    for (const { resolve } of [...this.#jobs.values()].flat()) resolve('crowded')
+    this.#jobs.clear()
     this.#isRunning = false
   }
 
-  async #request(batch: readonly Job[]): Promise<boolean> {
+  /** @returns the filters whose requests the broker has answered; none if it has dropped the answer to a round trip. */
+  async #request(filters: readonly string[]): Promise<ReadonlySet<string>> {
     const subscriptions = this.#subscriptions
+    const answered = new Set<string>()
     let count = subscriptions.storedCount
-    for (const job of batch) {
-      job.isAnswered = false
-      job.subscription.request('stored', () => {
-        job.isAnswered = true
-      })
-    }
+    for (const filter of filters)
+      subscriptions.request(filter, 'stored', () => answered.add(filter))
     let isClean = await this.#roundTrips.make()
     // MQTT has no mark for the last stored message, and some brokers send them beside their answers.
     for (let trip = 1; count !== subscriptions.storedCount && trip < ROUND_TRIPS_MAX; trip++) {
@@ -97,6 +112,6 @@ export class Reader {
     }
     // mqtt.js reports the answer to a subscription a moment after that to a later request.
     await new Promise<void>((resolve) => this.#scope.lyre.clock.defer(resolve))
-    return isClean
+    return isClean ? answered : new Set()
   }
 }

@@ -26,8 +26,7 @@ export type Handler = (message: Message, isRetained: boolean) => void
 
 /** One use of a filter. */
 export interface Subscription {
-  /** Subscribes at the broker, or changes the mode. Calls back when the broker has answered, or at once after close(). */
-  request(mode: keyof typeof MODES, done?: () => void): void
+  readonly filter: string
   close(): void
 }
 
@@ -80,7 +79,7 @@ export class Subscriptions {
     return this.bytes - this.storedBytes
   }
 
-  /** The handler gets the messages of the filter from the first request() on. */
+  /** The handler gets the messages of the filter from the first request() for it on. */
   open(text: string, handler: Handler, { isState = false } = {}): Subscription {
     this.#lastId = (this.#lastId % ID_MAX) + 1
     const filter = this.#byText.get(text) ?? {
@@ -94,8 +93,7 @@ export class Subscriptions {
     this.#byText.set(text, filter)
     handlers.add(handler)
     return {
-      request: (mode, done) =>
-        handlers.has(handler) ? this.#request(filter, mode, done) : done?.(),
+      filter: text,
       close: () => {
         if (!handlers.delete(handler) || handlers.size > 0 || this.#isClosed) return
         this.#byId.delete(id)
@@ -124,10 +122,14 @@ export class Subscriptions {
     this.#byText.clear()
   }
 
-  #request(filter: Filter, mode: keyof typeof MODES, done?: () => void): void {
-    if (this.#isClosed) return
-    const { id, text } = filter
-    const subscriptionIdentifier = 2 * id + Number(mode === 'live')
+  /** Subscribes at the broker for all uses of a filter, or changes its mode. Calls back when the broker has answered, or at once if it has no use. */
+  request(text: string, mode: keyof typeof MODES, done?: () => void): void {
+    const filter = this.#byText.get(text)
+    if (filter === undefined || this.#isClosed) {
+      done?.()
+      return
+    }
+    const subscriptionIdentifier = 2 * filter.id + Number(mode === 'live')
     const properties = this.#hasIds && { properties: { subscriptionIdentifier } }
     // mosquitto keeps this option from the first request of a filter.
     const rap = mode === 'live' || !isAllRetained(text)
@@ -144,10 +146,19 @@ export class Subscriptions {
   }
 
   #receive(topic: string, payload: Uint8Array, packet: Packet): void {
-    const ids = packet.properties?.subscriptionIdentifier
+    const given = packet.properties?.subscriptionIdentifier
+    const ids = typeof given === 'number' ? [given] : (given ?? this.#idsOf(topic))
+    // The answer to the read of one filter is as old for all others that it matches.
+    const isStored =
+      packet.retain &&
+      ids.some((id) => !isLive(id) && isFirst(topic, this.#byId.get(id >> 1)?.read))
     this.bytes += topic.length + payload.length
-    if (typeof ids === 'number') this.#handle(ids, topic, payload, packet)
-    else for (const id of ids ?? this.#idsOf(topic)) this.#handle(id, topic, payload, packet)
+    if (isStored) {
+      this.storedCount++
+      this.storedBytes += topic.length + payload.length
+    }
+    const message = { topic, payload, properties: packet.properties, isStored }
+    for (const id of ids) this.#handle(id, message, packet.retain)
   }
 
   #idsOf(topic: string): number[] {
@@ -156,14 +167,9 @@ export class Subscriptions {
       .map(({ id, mode }) => 2 * id + Number(mode === 'live'))
   }
 
-  #handle(id: number, topic: string, payload: Uint8Array, { retain, properties }: Packet): void {
-    const isLive = id % 2 === 1
+  #handle(id: number, whole: Message, hasRetainFlag: boolean): void {
+    const { topic, payload } = whole
     const filter = this.#byId.get(id >> 1)
-    const isStored = retain && !isLive && isFirst(topic, filter?.read)
-    if (isStored) {
-      this.storedCount++
-      this.storedBytes += topic.length + payload.length
-    }
     if (filter === undefined) return
     const isTooLarge = payload.length > PAYLOAD_BYTES_MAX
     if (isTooLarge) {
@@ -171,8 +177,8 @@ export class Subscriptions {
       this.#drop(topic, cause, 'size')
       if (!filter.isState) return
     }
-    const message = { topic, payload: isTooLarge ? NO_BYTES : payload, properties, isStored }
-    const isRetained = retain || (!isLive && isAllRetained(filter.text))
+    const message = isTooLarge ? { ...whole, payload: NO_BYTES } : whole
+    const isRetained = hasRetainFlag || (!isLive(id) && isAllRetained(filter.text))
     for (const handler of filter.handlers) this.deliver(handler, message, isRetained)
   }
 
@@ -181,6 +187,10 @@ export class Subscriptions {
     const text = `a message from ${topic.slice(0, 300)} is dropped, because ${cause}`
     this.#reports.warn('mqtt-dropped', text, `${kind} ${topic}`)
   }
+}
+
+function isLive(id: number): boolean {
+  return id % 2 === 1
 }
 
 function isFirst(topic: string, read: Set<string> | undefined): boolean {

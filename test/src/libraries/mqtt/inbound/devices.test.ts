@@ -313,3 +313,30 @@ t.test('a proxy that finds no port gets a warning, and a later try', async (t) =
   await region.run(10_000)
   t.same([proxiesAt(ada), valuesOf(ada, 'mqtt/b')], [['mqtt/b'], { Power: 1 }])
 })
+
+for (const hasIds of [true, false]) {
+  const kind = hasIds ? 'with' : 'without'
+  t.test(`patterns that share topics replay nothing, ${kind} subscription ids`, async (t) => {
+    const { region, ada, publish } = await house(t, optionsOfGuide(), (broker) => {
+      broker.limits.subscriptionIdentifiersAvailable = hasIds
+      broker.publish('zigbee2mqtt/button', '{"action":"single"}', { retain })
+      broker.publish('zigbee2mqtt/door', '{"contact":true}', { retain })
+    })
+    const isOld = () => ada.values('action').map(({ ageMs }) => ageMs >= 2 ** 32 - 1)
+    const readAgain = async () => {
+      await publish('zigbee2mqtt/bridge/devices', 'x'.repeat(20_000))
+      await region.run(10_000)
+    }
+    t.same(isOld(), [true])
+    await publish('zigbee2mqtt/door', '{"contact":false}')
+    await readAgain()
+    t.same([isOld(), valuesOf(ada, 'mqtt/door')], [[true], { contact: false }])
+    await publish('zigbee2mqtt/bridge/state', 'offline', { retain })
+    await readAgain()
+    t.same(proxiesAt(ada), [])
+    await publish('zigbee2mqtt/bridge/state', 'online', { retain })
+    t.same([isOld(), proxiesAt(ada)], [[true], ['mqtt/button', 'mqtt/door']])
+    for (const word of ['offline', 'online']) await publish('zigbee2mqtt/button/availability', word)
+    t.same(isOld(), [true], 'a device that returns is read with a filter of its own')
+  })
+}
