@@ -136,6 +136,16 @@ export function withProperties(body: Body, userProperties: Record<string, string
   return { payload: body.payload, properties: { ...body.properties, userProperties } }
 }
 
+/** A message that is sent later than it was made, with the ages that it has then. @param now as for encodeValue(). */
+export function restamp(body: Body, now: number): Body {
+  const sentAt = countOf(body, 'sent-at')
+  const ages = ['age-ms', 'gone-ms'].filter((name) => countOf(body, name) !== undefined)
+  if (sentAt === undefined || ages.length === 0) return body
+  const lateMs = Math.round(now) - sentAt
+  const later = ['sent-at', ...ages].map((name) => [name, `${(countOf(body, name) ?? 0) + lateMs}`])
+  return withProperties(body, { ...body.properties?.userProperties, ...Object.fromEntries(later) })
+}
+
 /** The status of a site or a node. */
 export function encodeStatus(isOnline: boolean): Body {
   return { payload: utf8(isOnline ? 'online' : 'offline') }

@@ -7,8 +7,10 @@ import type { Connection } from './session.ts'
 
 /** Some brokers store a message a moment after they have confirmed it. */
 const STORE_MS = 2_000
+/** How often a bridge looks whether the access rules were repaired. */
+const LOOK_MS = 60_000
 
-/** Raises a problem until `scope` closes, if the `online` of this bridge does not come back. */
+/** Raises a problem while the `online` of this bridge does not come back, at most until `scope` closes. */
 export async function checkStored(
   scope: Scope,
   connection: Connection,
@@ -24,13 +26,22 @@ export async function checkStored(
     following.close()
     return !isFound && repair !== 'incomplete' && !scope.isClosed
   }
+  const raise = (cause: string) => {
+    const text = `the broker at ${url} ${cause}. So devices appear only when they publish, and nodes that left while no bridge ran stay online`
+    scope.raise('mqtt-broker', text, { subject: site, topic: site, severity: 'warning' })
+  }
+  const wildcard = status.replace(/[^/]+$/, '+')
   await pause(scope.lyre.clock, STORE_MS, scope.signal)
-  if (scope.isClosed || !(await isMissing(status.replace(/[^/]+$/, '+')))) return
-  const cause = (await isMissing(status))
-    ? `sends no retained messages of this site: let this user read and write all below ${ROOT}/ and the name of the site`
-    : 'sends no retained messages for wildcards, as RabbitMQ does not'
-  const effect =
-    'So devices appear only when they publish, and nodes that left while no bridge ran stay online'
-  const text = `the broker at ${url} ${cause}. ${effect}`
-  scope.raise('mqtt-broker', text, { subject: site, topic: site, severity: 'warning' })
+  if (scope.isClosed || !(await isMissing(wildcard))) return
+  if (await isMissing(status)) {
+    raise(
+      `sends no retained messages of this site: let this user read and write all below ${ROOT}/ and the name of the site`,
+    )
+    do await pause(scope.lyre.clock, LOOK_MS, scope.signal)
+    while (!scope.isClosed && (await isMissing(status)))
+    if (scope.isClosed) return
+    scope.clear('mqtt-broker', site)
+    if (!(await isMissing(wildcard))) return
+  }
+  if (!scope.isClosed) raise('sends no retained messages for wildcards, as RabbitMQ does not')
 }

@@ -11,6 +11,7 @@ import { BATCHED_BYTES_MAX, Batch } from './batch.ts'
 import { asBuffer, propertiesOf } from './client.ts'
 import { Confirmations, type Outcome, type Wire } from './confirmations.ts'
 import type { Reports } from './reports.ts'
+import { Retries } from './retries.ts'
 import { describeExcess, type SizeLimit } from './size-limit.ts'
 
 /** A burst may wait. A lasting backlog may not: on a slow uplink, the keepalive behind it would come too late. */
@@ -20,13 +21,15 @@ const HELD_OVERHEAD_BYTES = 256
 const TRIED_TOPICS_MAX = 4_096
 /** How many messages of deliver() wait at most. */
 const DELIVERIES_MAX = 1_024
-/** How often state is sent if the broker does not confirm it. */
+/** How often state is sent in a row if the broker does not confirm it. */
 const ATTEMPTS_MAX = 3
 
 /** The messages of one topic that wait for room. */
 interface Waiting {
   readonly topic: string
+  /** Those that are not written yet. */
   readonly bodies: Body[]
+  readonly all: readonly Body[]
   readonly attempt?: number
 }
 
@@ -51,6 +54,7 @@ export class Outbox {
   readonly #reports: Reports
   readonly #size: SizeLimit
   readonly #confirmations: Confirmations
+  readonly #retries: Retries
   /** State by topic, and between it the callbacks of afterState(). */
   readonly #waiting = new Map<string | object, Waiting | (() => void)>()
   /** The same for state whose size is tried. Other state overtakes it. */
@@ -77,6 +81,9 @@ export class Outbox {
     this.#reports = reports
     this.#size = size
     this.#confirmations = new Confirmations(wire)
+    this.#retries = new Retries(wire.scope, (topic, bodies) => {
+      if (!this.#isOnItsWay(topic)) this.retain(topic, bodies)
+    })
   }
 
   get unconfirmedBytes(): number {
@@ -150,7 +157,7 @@ export class Outbox {
     const isFitting = bodies.every((body) => this.#fits(topic, body))
     const sent = isFitting ? [...bodies] : substituteFor(topic)
     if (sent.length > 0) this.#unmeasured.delete(topic)
-    if (sent.length > 0) this.#waiting.set(topic, { topic, bodies: sent })
+    if (sent.length > 0) this.#waiting.set(topic, { topic, bodies: sent, all: [...sent] })
     this.#sendWaiting()
     return isFitting
   }
@@ -161,7 +168,13 @@ export class Outbox {
     this.#waiting.delete(topic)
     this.#unconfirmed.delete(topic)
     if (!this.#confirmations.hasRoom) this.#sendUnconfirmed(topic, body, true)
-    else this.#sendConfirmed(topic, body, true, (outcome) => this.#warnOfRefusal(topic, outcome))
+    else {
+      this.#sendConfirmed(topic, body, true, (outcome) => {
+        this.#warnOfRefusal(topic, outcome)
+        if (outcome instanceof Error) this.#retries.handleFailure(topic, [])
+        else if (outcome === 'confirmed') this.#retries.handleSuccess(topic)
+      })
+    }
   }
 
   /** Calls back when the state that waits now is written. */
@@ -243,20 +256,21 @@ export class Outbox {
   }
 
   /** It leaves the bodies from the first one on whose size is tried. @returns false if there is no room. */
-  #sendAll({ topic, bodies, attempt = 1 }: Waiting): boolean {
+  #sendAll(waiting: Waiting): boolean {
+    const { topic, bodies } = waiting
     for (let body = bodies[0]; body !== undefined; body = bodies[0]) {
       if (this.#waitsForSize(topic, body)) return true
       if (!this.#confirmations.hasRoom) return false
       bodies.shift()
       // A topic can be so long that even the substitute does not fit.
       const isSubstitute = body === VALUE_GONE || body === EMPTY
-      if (this.#fits(topic, body)) this.#sendState(topic, body, attempt)
+      if (this.#fits(topic, body)) this.#sendState(waiting, body)
       else bodies.splice(0, Infinity, ...(isSubstitute ? [] : substituteFor(topic)))
     }
     return true
   }
 
-  #sendState(topic: string, body: Body, attempt: number): void {
+  #sendState({ topic, all, attempt = 1 }: Waiting, body: Body): void {
     this.ledger.handleRetained(topic, body)
     this.#unconfirmed.set(topic, body)
     this.#sendConfirmed(topic, body, true, (outcome) => {
@@ -264,15 +278,21 @@ export class Outbox {
       if (this.#unconfirmed.get(topic) !== body) return
       this.#unconfirmed.delete(topic)
       if (outcome instanceof Error) this.ledger.handleRetained(topic, EMPTY)
-      if (outcome !== 'unconfirmed' || this.#waiting.has(topic) || this.#unmeasured.has(topic))
-        return
-      if (attempt < ATTEMPTS_MAX) {
-        this.#waiting.set(topic, { topic, bodies: [body], attempt: attempt + 1 })
+      if (outcome === 'closed' || this.#isOnItsWay(topic)) return
+      if (outcome === 'confirmed') this.#retries.handleSuccess(topic)
+      else if (outcome instanceof Error) this.#retries.handleFailure(topic, all)
+      else if (attempt < ATTEMPTS_MAX) {
+        this.#waiting.set(topic, { topic, bodies: [body], all, attempt: attempt + 1 })
       } else {
         const text = `the broker has not confirmed a message to ${topic}: check its load and its limits`
         this.#reports.warn('mqtt-dropped', text, 'unconfirmed')
+        this.#retries.handleFailure(topic, all)
       }
     })
+  }
+
+  #isOnItsWay(topic: string): boolean {
+    return this.#waiting.has(topic) || this.#unmeasured.has(topic) || this.#unconfirmed.has(topic)
   }
 
   #sendConfirmed(topic: string, body: Body, retain: boolean, done: (outcome: Outcome) => void) {

@@ -420,3 +420,47 @@ t.test('two bridges of a site with different flags say so, until one goes', asyn
   await region.run(100)
   t.same(codesOf(first), [])
 })
+
+t.test('state that the broker has refused arrives when it is allowed, with its age', async (t) => {
+  const { region, broker, ada, stable } = await linked(t)
+  broker.denied = [`${STABLE}/value/+`]
+  stable.set('door', 'open')
+  stable.set('hay', undefined)
+  await region.run(2_000)
+  broker.denied = []
+  await region.run(4_000)
+  t.same(valuesOf(ada, 'barn/stable'), { door: 'open' })
+  t.ok(Math.abs(ada.values('door')[0].ageMs - 6_000) < 100)
+  t.same(broker.texts(`${STABLE}/value/hay`), ['3', 'null', ''])
+})
+
+t.test(
+  'refused state is tried once a minute, and at once when the site gets through',
+  async (t) => {
+    const region = new Region(t)
+    const { broker } = region
+    const stable = await region.node('barn', 'stable')
+    for (let key = 0; key < 40; key++) stable.set(`k${key}`, key)
+    broker.denied = ['#']
+    await region.bridge('barn', { homeAssistant: true })
+    await region.run(80_000)
+    broker.requests.length = 0
+    await region.run(60_000)
+    t.equal(broker.requests.filter((line) => /publish .*\/(node|device)\//.test(line)).length, 16)
+    broker.denied = []
+    await region.run(CHECK_MS)
+    t.equal(Object.keys(broker.retained(`${STABLE}/#`)).length, 42)
+    t.equal(Object.keys(broker.retained('homeassistant/#')).length, 1)
+  },
+)
+
+t.test('a broker that hides the topics of a site is a problem until it shows them', async (t) => {
+  const region = new Region(t)
+  region.broker.drops = ({ kind }) => kind === 'stored'
+  const bridge = await region.bridge('barn')
+  await region.run(3_000)
+  t.same(codesOf(bridge), ['mqtt-broker'])
+  region.broker.drops = () => false
+  await region.run(60_000)
+  t.same(codesOf(bridge), [])
+})

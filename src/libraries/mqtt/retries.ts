@@ -1,0 +1,56 @@
+// State that the broker has refused or has not confirmed. MQTT does not tell when access rules change, so it is tried again.
+// Spec: mqtt.md.
+
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { type Body, restamp } from '../../../protocol/mqtt/payloads.ts'
+import type { Alarm, Scope } from '../kit.ts'
+
+const PAUSE_MS = { first: 5_000, max: 60_000 }
+/** How many topics are tried after each pause. They take turns. */
+const PROBES_MAX = 16
+/** By then, the broker has answered the other probes. */
+const GATHER_MS = 500
+const TOPICS_MAX = 65_536
+
+/** The topics of one connection whose latest state the broker lacks. */
+export class Retries {
+  readonly #scope: Scope
+  readonly #resend: (topic: string, bodies: readonly Body[]) => void
+  /** The topic that was tried longest ago comes first. */
+  readonly #failed = new RecentMap<string, readonly Body[]>(TOPICS_MAX)
+  readonly #alarm: Alarm
+  #pauseMs = PAUSE_MS.first
+  /** Whether the broker has taken a topic that had failed, so that all others are worth a try. */
+  #hasRecovered = false
+
+  constructor(scope: Scope, resend: (topic: string, bodies: readonly Body[]) => void) {
+    this.#scope = scope
+    this.#resend = resend
+    this.#alarm = scope.alarm(() => this.#retry())
+  }
+
+  /** @param bodies none if the topic is repeated anyway. */
+  handleFailure(topic: string, bodies: readonly Body[]): void {
+    this.#failed.set(topic, bodies)
+    this.#alarm.within(this.#pauseMs)
+  }
+
+  handleSuccess(topic: string): void {
+    if (!this.#failed.delete(topic)) return
+    this.#hasRecovered = true
+    this.#pauseMs = PAUSE_MS.first
+    this.#alarm.within(GATHER_MS)
+  }
+
+  #retry(): void {
+    const failed = [...this.#failed].filter(([, bodies]) => bodies.length > 0)
+    const due = this.#hasRecovered ? failed : failed.slice(0, PROBES_MAX)
+    const now = this.#scope.lyre.clock.uptime()
+    this.#hasRecovered = false
+    if (due.length > 0) this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS.max)
+    for (const [topic, bodies] of due) {
+      const stamped = bodies.map((body) => restamp(body, now))
+      this.#resend(topic, stamped)
+    }
+  }
+}
