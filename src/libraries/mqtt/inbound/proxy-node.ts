@@ -71,8 +71,16 @@ export class ProxyNode {
     )
   }
 
-  /** Sets a value, or takes it back. @returns false, after a warning, if the value is left out. */
-  set(key: string, { value, ...options }: Partial<BridgedValue>): boolean {
+  /**
+   * Sets a value, or takes it back.
+   * @param options `isTentative`: the caller will try again, so a limit is no reason for a warning yet.
+   * @returns false, after a warning, if the value is left out.
+   */
+  set(
+    key: string,
+    { value, ...options }: Partial<BridgedValue>,
+    { isTentative = false } = {},
+  ): boolean {
     const { name } = this.lyre
     // With them, a proxy would contend for roles, and offer files and feeds that it does not have.
     if (key.startsWith(`${ROOT}/`)) {
@@ -86,7 +94,7 @@ export class ProxyNode {
     } catch (error) {
       if (!(error instanceof UsageError)) throw error
       const text = `${name} lacks the value ${key.slice(0, 255)}: ${error.message.replace(/: take one back.*/, '')}`
-      this.#session.warn('mqtt-limit', text, `values of ${name}`)
+      if (!isTentative) this.#session.warn('mqtt-limit', text, `values of ${name}`)
       // The former value would pass for the present one.
       if (this.lyre.ownValues().some((own) => own.key === key)) this.lyre.set(key, undefined)
       return false

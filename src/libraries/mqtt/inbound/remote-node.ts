@@ -2,13 +2,14 @@
 // Spec: sites.md.
 
 import type { Uuid } from '../../../../protocol/base/bytes.ts'
-import { decodeValue, type NodeInfo } from '../../../../protocol/mqtt/payloads.ts'
+import type { NodeInfo } from '../../../../protocol/mqtt/payloads.ts'
 import { ANY, parseTopic, topicOf } from '../../../../protocol/mqtt/topics.ts'
 import { CallError, callContext, defineService, type Serving, serve } from '../../calls/index.ts'
 import { UsageError } from '../../kit.ts'
 import type { Following, Session } from '../session.ts'
 import type { ProxyNode } from './proxy-node.ts'
 import type { RemoteCalls } from './remote-calls.ts'
+import { RemoteValues } from './remote-values.ts'
 
 /** Which node a proxy stands for. */
 export interface Origin {
@@ -28,6 +29,7 @@ export class RemoteNode {
   readonly values: Following
   readonly #session: Session
   readonly #calls: RemoteCalls
+  readonly #closeValues: () => void
   /** By the name at the other site. `methods` is their list as JSON. */
   readonly #services = new Map<string, { readonly methods: string; readonly serving: Serving }>()
 
@@ -37,12 +39,14 @@ export class RemoteNode {
     this.proxy = proxy
     this.#session = session
     this.#calls = calls
+    const values = new RemoteValues(proxy)
+    this.#closeValues = session.scope.own(() => values.close())
     const filter = topicOf({ kind: 'value', site: origin.site, node: origin.node, key: ANY })
     this.values = session.follow(filter, (message) => {
       const topic = parseTopic(message.topic)
       if (topic?.kind !== 'value') return
       const time = message.isStored ? origin.time() : undefined
-      proxy.set(topic.key, decodeValue(message, time) ?? { value: undefined })
+      values.handle(topic.key, message, time)
     })
   }
 
@@ -67,6 +71,7 @@ export class RemoteNode {
 
   leave(): void {
     this.values.close()
+    this.#closeValues()
     this.proxy.leave()
   }
 

@@ -283,3 +283,43 @@ t.test('sealed sites with different keys are linked, and stay sealed', async (t)
   t.same(proxiesAt(ada), ['barn/silo', 'barn/stable'])
   t.same([eve.peers(), eve.values()], [[], []])
 })
+
+t.test(
+  'a value that overtakes the one that makes room for it arrives, without a warning',
+  async (t) => {
+    const { region, ada, stable } = await linked(t)
+    const [front, back] = ['f', 'b'].map((letter) => letter.repeat(40_000))
+    stable.set('front', '')
+    stable.set('back', back)
+    await region.run(500)
+    stable.set('back', '')
+    stable.set('front', front)
+    await region.run(1_500)
+    t.same([ada.values('front')[0]?.value === front, region.warnings], [true, []])
+  },
+)
+
+t.test('a value that does not fit gets a warning, and arrives when there is room', async (t) => {
+  const { region, ada } = await linked(t)
+  const say = async (key, length) => {
+    const topic = `lyre/barn/node/bell/value/${key}`
+    region.broker.publish(topic, length ? `"${'x'.repeat(length)}"` : '', { retain: true })
+    await region.run(1_500)
+  }
+  announce(region.broker, 'bell')
+  for (const key of 'abc') await say(key, 40_000)
+  t.match(region.warnings, [/^mqtt-limit: barn\/bell lacks the value b/])
+  for (const key of 'ba') await say(key, 0)
+  t.same(Object.keys(valuesOf(ada, 'barn/bell')), ['c'])
+  t.ok(ada.values('c')[0].ageMs >= 4_400)
+})
+
+t.test('the problems that a linked site lists for Home Assistant cause no warning', async (t) => {
+  const region = new Region(t)
+  const stable = await region.node('barn', 'stable')
+  stable.set('door', 'open')
+  await region.bridge('barn', { values: ['*', 'lyre/problems'] })
+  await region.bridge('house', { sites: ['barn'] })
+  await region.run(1_500)
+  t.same([region.broker.texts('lyre/barn/node/stable/value/+').length, region.warnings], [2, []])
+})
