@@ -153,10 +153,10 @@ export class SiteNodes implements ExportedNodes {
     this.#reports.warn('mqtt-skipped', text)
   }
 
-  /** Whether the shouts of a peer cross. Watchers first learn of all changes, so that a node is announced before it shouts. */
+  /** Whether the shouts of a peer cross; those of namesakes do. Watchers first learn of all changes, so that a node is announced before it shouts. */
   admitsShout(peer: Peer): boolean {
     if (this.#changed.size > 0) this.#tell()
-    if (this.#byUuid.has(peer.uuid)) return this.#ownerOf(peer.name)?.uuid === peer.uuid
+    if (this.#byUuid.has(peer.uuid)) return true
     this.skip(peer)
     return false
   }
@@ -170,8 +170,6 @@ export class SiteNodes implements ExportedNodes {
 
   #ownerOf(name: string): Member | undefined {
     const members = this.#byName.get(name) ?? []
-    // Each shout asks this.
-    if (members.length === 1) return members[0]
     return ownerAmong(members, (member) => this.#presenceOf(member), isIdle)
   }
 
@@ -214,7 +212,7 @@ export class SiteNodes implements ExportedNodes {
       this.#checks.delete(name)
       const count = listener.peersByName(name).filter(({ state }) => state === 'entered').length
       if (count < 2) return
-      const text = `${count} nodes have the name ${name}, and only the latest crosses to MQTT: give each a name of its own`
+      const text = `${count} nodes have the name ${name}, and the values and methods of only one cross to MQTT: give each a name of its own`
       this.#reports.warn('mqtt-skipped', text)
     }
     this.#checks.get(name)?.()

@@ -154,7 +154,7 @@ t.test(
 )
 
 t.test(
-  'unnamed nodes and namesakes are skipped with a warning, bridged nodes without one (mqtt.md 2.4, 2.5)',
+  'unnamed nodes and the values of namesakes are skipped with a warning, bridged nodes without one (mqtt.md 2.4, 2.5)',
   async (t) => {
     const { broker, kitchen, node, run, warnings } = await startHouse(t)
     const others = [
@@ -169,8 +169,8 @@ t.test(
     }
     await run(8_000)
     t.same(
-      [broker.texts('lyre/house/node/+/value/t'), broker.texts('lyre/house/node/+/shout/+')],
-      [['1'], ['1']],
+      [broker.texts('lyre/house/node/+/value/t'), broker.texts('lyre/house/node/+/shout/+').sort()],
+      [['1'], ['0', '1']],
     )
     t.match(warnings, [
       /mqtt-skipped: the node \w{6} has no name/,

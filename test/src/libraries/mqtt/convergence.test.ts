@@ -314,10 +314,13 @@ t.test('a call above the limit of the broker fails at once, and names the size',
   await t.rejects(echo(1_500), { code: 'result', message: /3013 bytes, and the broker takes 2048/ })
 })
 
-t.test('a visitor with the name of a node leaves its values alone', async (t) => {
-  const { region, broker } = await linked(t)
-  await region.node('barn', 'stable')
+t.test('a visitor with the name of a node leaves its values alone, and is heard', async (t) => {
+  const { region, broker, ada } = await linked(t)
+  const visitor = await region.node('barn', 'stable')
+  await region.run(500)
+  visitor.shout('CHAT', 'hello')
   await region.run(15_000)
+  t.same(ada.heard, ['barn/stable hello'])
   t.same(broker.texts(`${STABLE}/value/door`), ['"closed"'])
 })
 
