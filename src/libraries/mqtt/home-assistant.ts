@@ -91,8 +91,8 @@ class Device {
   handleChange(node: ExportedNode): void {
     this.#forget = undefined
     // The hints of a node that returns follow a moment after it.
-    if (node.isHere && !this.#isHere) this.#alarm.clear()
-    this.#isHere = node.isHere
+    if (isBack(node) && !this.#isHere) this.#alarm.clear()
+    this.#isHere = isBack(node)
     this.#hasHints = node.hints !== undefined
     this.#node = this.#copy(node)
     this.#alarm.within(GATHER_MS)
@@ -181,9 +181,15 @@ class Device {
     return configTopic(site, this.#node.name, discoveryPrefix, part)
   }
 
-  #copy({ name, isHere, methods, values, hints = new Map() }: ExportedNode): DescribedNode {
+  #copy(node: ExportedNode): DescribedNode {
+    const { name, methods, values, hints = new Map() } = node
     const { site, calls } = this.#session.settings
-    const served = isHere ? methods : methodsInHints(hints, calls)
+    const served = isBack(node) ? methods : methodsInHints(hints, calls)
     return { site, name, methods: served, values: new Map(values), hints: new Map(hints) }
   }
+}
+
+/** Whether what a node lacks now is really missing. */
+function isBack({ isHere, isVisitor }: ExportedNode): boolean {
+  return isHere && !isVisitor
 }

@@ -45,6 +45,8 @@ export interface ExportedNode extends NodeInfo {
   readonly isOnline: boolean
   /** False if the node is gone, and only its values with `keepMs` are left. */
   readonly isHere: boolean
+  /** Whether it is here, but has had no listed value or method, and no hint. It may only share the name of a node that is gone. */
+  readonly isVisitor?: boolean
   /** When it has exited, if it is not here. */
   readonly goneAt?: number
   /** Its listed values by key. */

@@ -38,7 +38,7 @@ interface Member extends Setter {
   methods: NodeInfo['methods']
   /** Undefined until it has told them. */
   problems?: BridgedValue
-  /** Ends the timer of its waking. */
+  /** Ends the timer of its waking. Undefined while it only visits: it has had no listed value or method, and no hint. */
   cancel?: () => void
   /** Whether that time is over. */
   isAwake?: boolean
@@ -110,7 +110,8 @@ export class SiteNodes implements ExportedNodes {
     })
     const isOnline = isNodeOnline(presence, values.values())
     const groups = this.#settings.groups.filter((group) => peer?.groups.includes(group))
-    return { name, uuid, isOnline, isHere: true, groups, methods, values, hints }
+    const isVisitor = member.cancel === undefined
+    return { name, uuid, isOnline, isHere: true, isVisitor, groups, methods, values, hints }
   }
 
   watch(watcher: (name: string) => void): () => void {
@@ -187,7 +188,14 @@ export class SiteNodes implements ExportedNodes {
     this.#byName.set(name, [...namesakes, member])
     this.#touch(member)
     if (namesakes.length > 0) this.#checkLater(name)
-    member.cancel = this.#scope.after(WAKING_MS, () => {
+  }
+
+  /** Commands such as `lyre chat` may have the name of a sensor, so only a node that has shown something can end kept values. */
+  #handleChange(member: Member): void {
+    const { name } = member
+    this.#touch(member)
+    if (isIdle(member) && member.hints.size === 0) return
+    member.cancel ??= this.#scope.after(WAKING_MS, () => {
       member.isAwake = true
       if (this.isAwake(name) && this.#ownerOf(name) === member) this.#kept.drop(name, member.values)
     })
@@ -232,7 +240,7 @@ export class SiteNodes implements ExportedNodes {
     if (listed === undefined) member.values.delete(key)
     else member.values.set(key, listed)
     this.#handleHint(member.hints, key, value)
-    this.#touch(member)
+    this.#handleChange(member)
   }
 
   #handleHint(hints: Map<string, unknown>, key: string, value: unknown): void {
@@ -272,7 +280,7 @@ export class SiteNodes implements ExportedNodes {
       const listed = listedMethods(this.#settings.calls, services, methods)
       if (JSON.stringify(listed) === JSON.stringify(member.methods)) continue
       member.methods = listed
-      this.#touch(member)
+      this.#handleChange(member)
     }
     for (const { peer, services, methods } of servers) {
       const listed = isUnnamed(peer) ? listedMethods(this.#settings.calls, services, methods) : {}

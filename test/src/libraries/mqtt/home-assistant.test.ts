@@ -295,3 +295,15 @@ t.test('a user who may not touch discovery can forget the rest', async (t) => {
   broker.denied = ['homeassistant/#']
   t.equal(await simulation.runUntil(forgetMqttNode(pi, 'lamp', login)), 2)
 })
+
+t.test('a visitor with the name of a node that is gone removes no entity', async (t) => {
+  const { simulation, lamp, run, take } = await startHouse(t)
+  lamp.set('watts', 1)
+  await lamp.start()
+  await run()
+  await simulation.runUntil(lamp.stop())
+  take()
+  await simulation.createLyre({ name: 'lamp', want: [], beaconIntervalMs: 2_000 }).start()
+  await run(GRACE_MS + 2_000)
+  t.same(take(), [])
+})

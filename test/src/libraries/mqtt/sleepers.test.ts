@@ -225,3 +225,23 @@ t.test('the oldest sleepers make room, with a warning, when kept values fill 16 
   t.same([...kept.names()], ['awake', 'new'])
   t.match(warnings, [/the values of old are deleted/])
 })
+
+t.test(
+  'a visitor with the name of a sensor ends no kept value, also at a later bridge',
+  async (t) => {
+    const region = new Region(t)
+    const bridge = await region.bridge('barn')
+    await wake(region, { moisture: 1 })
+    const visitor = await region.node('barn', 'garden')
+    const standby = await region.bridge('barn')
+    await region.run(11_000)
+    await region.until(bridge.lyre.stop())
+    await region.until(() => standby.state === 'connected')
+    t.same(storedOf(region), ['1'])
+    visitor.set('battery', 88)
+    await region.run(9_000)
+    t.same(storedOf(region), ['1', '88'])
+    await region.run(2_000)
+    t.same(storedOf(region), ['88'], 'a node with a listed value is no visitor')
+  },
+)
