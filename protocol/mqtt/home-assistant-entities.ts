@@ -7,14 +7,17 @@ import { isObject } from '../base/plain-data.ts'
 import { type Hint, isControl, type Platform, rangeOf, readHint } from './home-assistant-hints.ts'
 import { listedMethods } from './mqtt.ts'
 import type { NodeInfo } from './payloads.ts'
-import { HOME_ASSISTANT, topicOf } from './topics.ts'
+import { encodeLevel, HOME_ASSISTANT, topicOf } from './topics.ts'
 
 /** A node as Home Assistant gets to know it. */
 export interface DescribedNode extends Pick<NodeInfo, 'methods'> {
   readonly site: string
   readonly name: string
   /** Its listed values by key. */
-  readonly values: ReadonlyMap<string, { readonly value: unknown }>
+  readonly values: ReadonlyMap<
+    string,
+    { readonly value: unknown; readonly group?: string | undefined }
+  >
   /** Its values below `homeassistant/`, by the rest of their keys. */
   readonly hints: ReadonlyMap<string, unknown>
 }
@@ -22,6 +25,8 @@ export interface DescribedNode extends Pick<NodeInfo, 'methods'> {
 /** The configuration of an entity, except its `unique_id`. */
 export interface Entity {
   readonly platform: Platform
+  /** The group of its value, encoded as a level. It is for later bridges; Home Assistant ignores options that it does not know. */
+  readonly lyre_group?: string
   readonly [option: string]: unknown
 }
 
@@ -171,6 +176,7 @@ function entityOf(
   const type = platform === 'button' ? undefined : stateTypeOf(hint, value, report)
   const isGraph = platform === 'sensor' && type === 'number' && !('device_class' in options)
   const method = findMethod(node, call)
+  const group = node.values.get(key)?.group
   if (call !== undefined && method === undefined) {
     report(`names ${call}: the node has to serve it, and the bridge to list it in calls (--call)`)
     return undefined
@@ -188,6 +194,7 @@ function entityOf(
     }),
     ...(method && { command_topic: topicOf({ kind: 'call', ...place, ...method }) }),
     ...PAYLOADS[platform],
+    ...(group !== undefined && { lyre_group: encodeLevel(group) }),
   }
 }
 

@@ -12,7 +12,7 @@ import {
 } from './home-assistant.ts'
 import { type DescribedNode, describe } from './home-assistant-entities.ts'
 import { type Arrangement, arrange, isSame, type PartOptions } from './home-assistant-parts.ts'
-import { parseTopic } from './topics.ts'
+import { decodeLevel, parseTopic } from './topics.ts'
 
 /** How long an entity outlives its value. A removal loses what its user has set, and a node that restarts measures only later. */
 export const GRACE_MS = 600_000
@@ -28,7 +28,7 @@ export interface PlanOptions extends PartOptions {
   /** False if the bridge has never met the node; then no entity changes, but new ones are added. */
   readonly hasHints: boolean
   /** An entity stays if its value is not listed, because the bridge cannot see whether the node still has it. */
-  isListed(key: string): boolean
+  isListed(key: string, group: string | undefined): boolean
 }
 
 /** The result of planDiscovery(). */
@@ -51,9 +51,10 @@ export function planDiscovery(
   for (const [id, entity] of entities) all.set(id, { entity })
   for (const [id, { entity, missedAt = now }] of former) {
     if (hasHints && (entities.has(id) || hidden.has(id))) continue
-    const { state_topic: topic } = entity
+    const { state_topic: topic, lyre_group: level } = entity
+    const group = typeof level === 'string' ? decodeLevel(level) : undefined
     const state = parseTopic(String(topic))
-    const isUnseen = !isHere || (state?.kind === 'value' && !isListed(state.key))
+    const isUnseen = !isHere || (state?.kind === 'value' && !isListed(state.key, group))
     if (isUnseen || held.has(id)) all.set(id, { entity })
     else if (now < missedAt + GRACE_MS) all.set(id, { entity, missedAt })
   }

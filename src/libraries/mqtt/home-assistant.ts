@@ -148,7 +148,7 @@ class Device {
       bytesMax,
       isHere: this.#isHere,
       hasHints: this.#hasHints,
-      isListed: (key) => isListedValue(session.settings, key, undefined),
+      isListed: (key, group) => isListedValue(session.settings, key, group),
       isRepeated,
     })
     for (const body of [...plan.messages.values()].flat()) await session.measure(longestTopic, body)

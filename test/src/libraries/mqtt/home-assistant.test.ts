@@ -24,7 +24,8 @@ async function startHouse(t, options = {}) {
   await pi.start()
   const login = { url: 'mqtt://broker', site: 'house', connect: broker.connect }
   const lists = { values: ['*'], calls: ['lamp.set'], homeAssistant: true, ...options }
-  const bridge = () => simulation.runUntil(bridgeMqtt(pi, { ...login, ...lists }))
+  const bridge = (other = {}) =>
+    simulation.runUntil(bridgeMqtt(pi, { ...login, ...lists, ...other }))
   const run = (ms = 2_000) => simulation.run(ms)
   /** The components of each discovery message since the last call. */
   const take = () => {
@@ -306,4 +307,20 @@ t.test('a visitor with the name of a node that is gone removes no entity', async
   await simulation.createLyre({ name: 'lamp', want: [], beaconIntervalMs: 2_000 }).start()
   await run(GRACE_MS + 2_000)
   t.same(take(), [])
+})
+
+t.test('an entity stays while the bridge does not list the group of its value', async (t) => {
+  const { simulation, lamp, run, take, first, bridge } = await startHouse(t, { groups: ['A', 'B'] })
+  lamp.set('plain', 1)
+  for (const group of 'AB') lamp.set(group, 1, { group })
+  await lamp.start()
+  await run()
+  await simulation.runUntil(first.stop())
+  lamp.set('B', undefined)
+  await bridge({ groups: ['B'] })
+  await run(GRACE_MS + 2_000)
+  const names = take()
+    .at(-1)
+    .map(({ name }) => name)
+  t.same(names, ['A', 'plain'])
 })
