@@ -95,7 +95,11 @@ export function rulesFor(rules: readonly DeviceRule[], topic: string): DeviceRul
   }
   const rankOf = ({ levels, role }: DeviceRule): number =>
     ROLES.length * countLevels(levels, 'fixed') - ROLES.indexOf(role)
-  return matching.sort((a, b) => rankOf(b) - rankOf(a)).slice(0, 1)
+  const firstFixedOf = ({ levels }: DeviceRule): number =>
+    levels.findIndex(({ kind }) => kind === 'fixed')
+  return matching
+    .sort((a, b) => rankOf(b) - rankOf(a) || firstFixedOf(a) - firstFixedOf(b))
+    .slice(0, 1)
 }
 
 /** The rules for the devices behind a gateway: those that share the most first levels with its topic (devices.md 3.3). */

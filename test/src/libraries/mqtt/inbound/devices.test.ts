@@ -167,6 +167,7 @@ t.test('the lines of the guide read and switch their devices, also in one bridge
     'shellies/one/relay/0 on',
     'shellies/one/relay/0/power 1800.00',
     'shellies/one/relay/0/command off',
+    'shellies/one/sensor/state open',
     'plus/status/switch:0 {"id":0,"output":true}',
     'plus/status/switch:1 {"id":1,"output":false}',
     'zigbee2mqtt/bridge/state {"state":"online"}',
@@ -175,6 +176,7 @@ t.test('the lines of the guide read and switch their devices, also in one bridge
     'zigbee2mqtt/kitchen/lamp/set {"state":"ON"}',
     'zigbee2mqtt/kitchen/lamp/set/state ON',
     'zigbee2mqtt/kitchen/lamp/get {"state":""}',
+    'zigbee2mqtt/kitchen/lamp/get/state x',
     'rtl_433/pi/events {"model":"Nexus-TH","id":7,"channel":1,"temperature_C":3.5}',
     'rtl_433/pi/events {"model":"Nexus-TH","id":9,"temperature_C":20}',
   ]) {
@@ -184,7 +186,7 @@ t.test('the lines of the guide read and switch their devices, also in one bridge
   t.same(Object.fromEntries(proxiesAt(ada).map((name) => [name.slice(5), valuesOf(ada, name)])), {
     plug: { LWT: 'Online', Time: '10:01', ENERGY: { Power: 45 }, POWER: 'OFF' },
     attic: { heat: 21.5, printer: 'offline', bulb: { state: 'ON', brightness: 255 } },
-    one: { 'relay/0': 'on', 'relay/0/power': 1800 },
+    one: { 'relay/0': 'on', 'relay/0/power': 1800, 'sensor/state': 'open' },
     plus: { 'switch:0': { id: 0, output: true }, 'switch:1': { id: 1, output: false } },
     'kitchen/lamp': { state: 'OFF' },
     'Nexus-TH/1/7': { model: 'Nexus-TH', id: 7, channel: 1, temperature_C: 3.5 },
