@@ -42,6 +42,9 @@ export interface Body {
 /** Retained, it deletes what the broker keeps of a topic. */
 export const EMPTY: Body = { payload: NO_BYTES }
 
+/** Deletes the status of a node for good (mqtt.md 2.9). */
+export const FORGOTTEN: Body = withProperties(EMPTY, { forgotten: 'true' })
+
 /** Any data as JSON. Bytes become `{"base64":...}`. @throws TypeError if JSON would lose a part of it. */
 export function encodeJson(data: unknown): Body {
   return jsonOf(toPlainData(data, base64Of))

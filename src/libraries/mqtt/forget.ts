@@ -1,7 +1,7 @@
 // Deletes what the broker keeps of a node that will not come back.
 // Spec: mqtt.md.
 
-import { EMPTY, isOnline } from '../../../protocol/mqtt/payloads.ts'
+import { EMPTY, FORGOTTEN, isOnline } from '../../../protocol/mqtt/payloads.ts'
 import { isAsleep } from '../../../protocol/mqtt/sleepers.ts'
 import { ANY, topicOf } from '../../../protocol/mqtt/topics.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
@@ -88,7 +88,7 @@ async function forget(
   // The status goes first, or a running bridge would publish the values of a sleeping node again.
   const own = new Set([...statuses.filter((topic) => stored.has(topic)), ...stored.keys()])
   const topics = [...own, ...configs].filter((topic) => topic !== statuses[0])
-  for (const topic of topics) connection.retain(topic, EMPTY)
+  for (const topic of topics) connection.retain(topic, topic === statuses[1] ? FORGOTTEN : EMPTY)
   await connection.settled()
   return topics.length
 }

@@ -54,10 +54,14 @@ export async function startHomeAssistant(session: Session): Promise<void> {
   for (const topic of birthTopics(session.settings.discoveryPrefix)) {
     session.subscribe(topic, { retained: true }, (message) => {
       if (message.isStored || !isOnline(message)) return
-      for (const device of devices.values()) device.handleBirth()
+      for (const device of devices.values()) device.repeat()
       pace.repeat()
     })
   }
+  session.watch(`${session.settings.discoveryPrefix}/device/+/config`, ({ topic, isStored }) => {
+    if (isStored) return
+    for (const device of devices.values()) if (topic.startsWith(device.topicStart)) device.repeat()
+  })
   for (const name of session.nodes.names()) update(name)
   for (const [name, device] of devices) device.confirmed = announcedBy.get(session.nodes)?.get(name)
   announcedBy.delete(session.nodes)
@@ -68,6 +72,8 @@ export async function startHomeAssistant(session: Session): Promise<void> {
 class Device {
   /** The entities whose messages the broker has last confirmed. */
   confirmed: Announced | undefined
+  /** What the topics of all its parts begin with. */
+  readonly topicStart: string
   readonly #session: Session
   readonly #pace: Pace
   readonly #alarm: Alarm
@@ -86,6 +92,7 @@ class Device {
     this.#pace = pace
     this.#alarm = new Alarm(session.lyre.clock, () => void this.publish())
     this.#node = this.#copy(node)
+    this.topicStart = this.#topicOf(0).replace(/\/config$/, '')
   }
 
   handleChange(node: ExportedNode): void {
@@ -105,9 +112,8 @@ class Device {
     this.#alarm.within(GATHER_MS)
   }
 
-  handleBirth(): void {
-    // A node that is gone may have been forgotten.
-    if (this.#forget !== undefined) return
+  /** Publishes all parts again in a moment. */
+  repeat(): void {
     this.#isRepeated = true
     this.#alarm.within(GATHER_MS)
   }
@@ -122,7 +128,8 @@ class Device {
     if (this.#isBusy) return this.#alarm.within(GATHER_MS)
     this.#isBusy = true
     let announced = this.#announced ?? (await this.#readStored())
-    const isRepeated = this.#isRepeated
+    // A node that is gone may have been forgotten.
+    const isRepeated = this.#isRepeated && this.#forget === undefined
     this.#isRepeated = false
     for (let isUnfinished = true; isUnfinished && !session.signal.aborted; ) {
       const plan = await this.#plan(announced, isRepeated)

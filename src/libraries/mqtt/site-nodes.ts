@@ -42,6 +42,8 @@ interface Member extends Setter {
   cancel?: () => void
   /** Whether that time is over. */
   isAwake?: boolean
+  /** Whether it was forgotten while it was silent, and has not been heard since. */
+  isForgotten?: boolean
 }
 
 type State = Pick<ExportedNode, 'values' | 'hints'>
@@ -67,10 +69,11 @@ export class SiteNodes implements ExportedNodes {
     this.#settings = settings
     this.#reports = reports
     this.#kept = new KeptValues(scope, reports, (name) => this.#touch({ name }))
-    this.#fellows = meetFellows(scope, settings, (name) => this.#kept.drop(name))
+    this.#fellows = meetFellows(scope, settings, (name) => this.#handleForgotten(name))
     listener.on('enter', ({ peer }) => this.#handleEnter(peer))
     listener.on('exit', ({ peer }) => this.#handleExit(peer))
-    for (const type of ['join', 'leave', 'silent', 'heard'] as const) {
+    listener.on('heard', ({ peer }) => this.#handleHeard(peer))
+    for (const type of ['join', 'leave', 'silent'] as const) {
       listener.on(type, ({ peer }: { readonly peer: Peer }) =>
         this.#touch(this.#byUuid.get(peer.uuid)),
       )
@@ -89,7 +92,8 @@ export class SiteNodes implements ExportedNodes {
   }
 
   names(): string[] {
-    return [...new Set([...this.#byName.keys(), ...this.#kept.names()])]
+    const here = [...this.#byName.keys()].filter((name) => this.#ownerOf(name) !== undefined)
+    return [...new Set([...here, ...this.#kept.names()])]
   }
 
   get(name: string): ExportedNode | undefined {
@@ -141,9 +145,9 @@ export class SiteNodes implements ExportedNodes {
     return owner?.isAwake === true && this.#presenceOf(owner) === 'answering'
   }
 
-  /** Deletes the kept values of a node that is gone, also at the other bridges of the site. */
+  /** Forgets a node that is gone or silent, with its kept values, also at the other bridges of the site. */
   forget(name: string): void {
-    this.#kept.drop(name)
+    this.#handleForgotten(name)
     this.#fellows.tellForgotten(name)
   }
 
@@ -170,7 +174,7 @@ export class SiteNodes implements ExportedNodes {
   }
 
   #ownerOf(name: string): Member | undefined {
-    const members = this.#byName.get(name) ?? []
+    const members = this.#byName.get(name)?.filter(({ isForgotten }) => !isForgotten) ?? []
     return ownerAmong(members, (member) => this.#presenceOf(member), isIdle)
   }
 
@@ -199,6 +203,20 @@ export class SiteNodes implements ExportedNodes {
       member.isAwake = true
       if (this.isAwake(name) && this.#ownerOf(name) === member) this.#kept.drop(name, member.values)
     })
+  }
+
+  #handleHeard({ uuid }: Peer): void {
+    const member = this.#byUuid.get(uuid)
+    if (member !== undefined) member.isForgotten = false
+    this.#touch(member)
+  }
+
+  #handleForgotten(name: string): void {
+    this.#kept.drop(name)
+    for (const member of this.#byName.get(name) ?? []) {
+      member.isForgotten = this.#presenceOf(member) === 'silent'
+    }
+    this.#touch({ name })
   }
 
   #handleExit({ uuid }: Peer): void {

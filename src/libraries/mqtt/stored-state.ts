@@ -11,6 +11,7 @@ import {
   decodeInfo,
   EMPTY,
   isOnline,
+  propertyOf,
 } from '../../../protocol/mqtt/payloads.ts'
 import { decodeSleeper } from '../../../protocol/mqtt/sleepers.ts'
 import { ANY, encodeLevel, parseTopic, ROOT, topicOf } from '../../../protocol/mqtt/topics.ts'
@@ -75,7 +76,11 @@ class StoredState {
     if (topic === undefined || !('node' in topic)) return
     const { node, kind } = topic
     const known = this.#nodes.get(node)
-    if (kind === 'status' && message.payload.length === 0 && !known?.isHere) {
+    // A client that deletes all topics does not mean this node.
+    const isMeant = known === undefined || propertyOf(message, 'forgotten') !== undefined
+    const isAnswering = known?.isHere && known.isOnline
+    if (kind === 'status' && message.payload.length === 0 && isMeant && !isAnswering) {
+      this.#doubted.delete(node)
       this.#state.handleForgotten(node)
       if (known !== undefined) this.#nodes.forget(node)
     } else if (known !== undefined) {

@@ -245,3 +245,36 @@ t.test(
     t.same(storedOf(region), ['88'], 'a node with a listed value is no visitor')
   },
 )
+
+t.test(
+  'a bridge restores sleepers and discovery after a client has deleted all topics',
+  async (t) => {
+    const region = new Region(t)
+    const { broker } = region
+    await region.bridge('barn', { homeAssistant: true })
+    await wake(region, { moisture: 1 })
+    const { 'lyre/barn/clock': _, ...before } = broker.retained()
+    for (const topic of Object.keys(before)) broker.publish(topic, '', { retain: true })
+    await region.run(5_000)
+    t.has(broker.retained(), before)
+  },
+)
+
+t.test('a node without power stays forgotten, until it is heard again', async (t) => {
+  const region = new Region(t)
+  const { broker, simulation } = region
+  const { lyre } = await region.bridge('barn', { homeAssistant: true })
+  const garden = await region.node('barn', 'garden')
+  garden.set('moisture', 1)
+  await region.run(3_000)
+  const before = broker.retained()
+  simulation.unplug(garden)
+  await region.run(8_000)
+  const options = { url: 'mqtt://127.0.0.1', site: 'barn', connect: broker.connect }
+  await region.until(forgetMqttNode(lyre, 'garden', options))
+  await region.run(5_000)
+  t.same(Object.keys(broker.retained()), ['lyre/barn/status'])
+  simulation.plug(garden)
+  await region.run(10_000)
+  t.same(broker.retained(), before)
+})
