@@ -1,7 +1,8 @@
 // How large a message the broker takes. Many brokers do not announce their limit, and end the connection of a client that exceeds
 // it. So a size that is new is first tried on a connection of its own.
 
-import { type Body, PAYLOAD_BYTES_MAX } from '../../../protocol/mqtt/payloads.ts'
+import { utf8 } from '../../../protocol/base/bytes.ts'
+import { type Body, PAYLOAD_BYTES_MAX, type Properties } from '../../../protocol/mqtt/payloads.ts'
 import type { BrokerLimits } from './client.ts'
 
 /** Payloads up to this size are sent without a trial. */
@@ -9,6 +10,9 @@ const SMALL_BYTES = 256
 /** The first trial covers most messages. */
 const FIRST_TRIAL_BYTES = 4_096
 const PADDING_BYTES = 256
+/** The type of a packet, its id, the length of its topic, and at most three bytes each for its own length and that of its properties. */
+const FIXED_BYTES = 11
+const NOT_ASCII = /[^ -~]/
 
 /** Sends trial messages. */
 export interface Trials {
@@ -118,7 +122,25 @@ function trialOf(bytes: number): Body {
   return { payload: new Uint8Array(bytes).fill(0x20).fill(0x30, 0, 1) }
 }
 
-/** An estimate that is never too low. */
+/** The bytes of a PUBLISH beside its payload. It is never too low, and at most six bytes too high. */
 function headerBytesOf(topic: string, { properties }: Partial<Body>): number {
-  return 16 + 3 * topic.length + (properties ? JSON.stringify(properties).length : 0)
+  return FIXED_BYTES + bytesOf(topic) + (properties ? propertyBytesOf(properties) : 0)
+}
+
+/** Each property has one byte for its kind, and each string two for its length. */
+function propertyBytesOf(properties: Properties): number {
+  const { contentType, responseTopic, correlationData, userProperties = {} } = properties
+  let bytes = properties.messageExpiryInterval === undefined ? 0 : 5
+  if (correlationData !== undefined) bytes += 3 + correlationData.length
+  for (const text of [contentType, responseTopic])
+    if (text !== undefined) bytes += 3 + bytesOf(text)
+  for (const [name, texts] of Object.entries(userProperties)) {
+    for (const text of [texts].flat()) bytes += 5 + bytesOf(name) + bytesOf(text)
+  }
+  return bytes
+}
+
+/** Each shout asks this, so it encodes only a text that needs it. */
+function bytesOf(text: string): number {
+  return NOT_ASCII.test(text) ? utf8(text).length : text.length
 }

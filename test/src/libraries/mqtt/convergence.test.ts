@@ -467,3 +467,14 @@ t.test('a broker that hides the topics of a site is a problem until it shows the
   await region.run(60_000)
   t.same(codesOf(bridge), [])
 })
+
+t.test('a small limit for packets leaves room for small values', async (t) => {
+  const { region, ada, stable } = await linked(t, (broker) => {
+    broker.limits.maximumPacketSize = 140
+  })
+  t.same(valuesOf(ada, 'barn/stable'), { door: 'closed', hay: 3 })
+  t.same(region.warnings, [])
+  stable.set('ü'.repeat(30), 1)
+  await region.run(100)
+  t.match(region.warnings, [/ü is too large/], 'the bytes of a topic count')
+})
