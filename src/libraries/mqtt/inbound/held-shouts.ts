@@ -29,12 +29,14 @@ interface Line {
 export class HeldShouts {
   readonly #session: Session
   readonly #late: (name: string) => void
+  readonly #holdMs: number
   readonly #lines = new Map<string, Line>()
   #bytes = 0
 
-  /** @param late is called when the first shout of a name has waited for HOLD_MS. It has to call take(). */
-  constructor(session: Session, late: (name: string) => void) {
+  /** @param late is called when the first shout of a name has waited for `holdMs`. It has to call take(). */
+  constructor(session: Session, late: (name: string) => void, holdMs: number = HOLD_MS) {
     this.#session = session
+    this.#holdMs = holdMs
     this.#late = late
   }
 
@@ -70,7 +72,7 @@ export class HeldShouts {
   }
 
   #open(name: string): Line {
-    const cancel = this.#session.lyre.clock.schedule(HOLD_MS, () => this.#late(name))
+    const cancel = this.#session.lyre.clock.schedule(this.#holdMs, () => this.#late(name))
     const line = { shouts: [], cancel, bytes: 0 }
     this.#lines.set(name, line)
     this.#weigh(line, NAME_BYTES + 2 * name.length)

@@ -6,6 +6,7 @@ import { SiteRoster } from '../../../../protocol/mqtt/sites.ts'
 import { ANY, parseTopic, topicOf } from '../../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import type { Message, Session } from '../session.ts'
+import { HeldShouts, type Shout } from './held-shouts.ts'
 import { LinkStatus } from './link-status.ts'
 import type { Neighbours } from './neighbours.ts'
 import type { Proxies } from './proxies.ts'
@@ -34,6 +35,8 @@ export class LinkedSite {
   readonly #local = new Set<string>()
   /** The nodes that may be local, each with the function that ends its timer. */
   readonly #doubtful = new Map<string, () => void>()
+  /** The shouts of those nodes, by the names of their proxies. Local nodes may have got them directly. */
+  readonly #undecided: HeldShouts
   readonly #status: LinkStatus
   readonly #check: SiteCheck
 
@@ -41,6 +44,10 @@ export class LinkedSite {
     this.#session = session
     this.#site = site
     this.#shared = shared
+    this.#undecided = new HeldShouts(session, (name) => this.#dropUndecided(name), 2 * DOUBT_MS)
+    session.scope.own(() => {
+      for (const name of this.#undecided.names()) this.#undecided.take(name)
+    })
     const follow = (kind: 'info' | 'status') =>
       session.follow(topicOf({ kind, site, node: ANY }), (message) => this.#readNode(message))
     this.#check = new SiteCheck(session, site, {
@@ -87,12 +94,24 @@ export class LinkedSite {
     const topic = parseTopic(message.topic)
     if (topic?.kind !== 'shout') return
     const { node, group } = topic
+    if (!this.#local.has(node)) this.#pass(node, { group, content: decodeShout(message) })
+  }
+
+  #pass(node: string, shout: Shout): void {
     const { proxies, neighbours } = this.#shared
-    if (this.#local.has(node) || this.#doubtful.has(node)) return
     const name = this.#nameOf(node)
     const uuid = this.#present.get(node)?.origin.uuid
-    if (uuid !== undefined && !neighbours.speaksFor(name, uuid, group)) return
-    proxies.shout(name, { group, content: decodeShout(message) })
+    if (this.#doubtful.has(node)) this.#undecided.add(name, shout)
+    else if (uuid === undefined || neighbours.speaksFor(name, uuid, shout.group)) {
+      proxies.shout(name, shout)
+    }
+  }
+
+  #dropUndecided(name: string): void {
+    const { length } = this.#undecided.take(name)
+    if (length === 0) return
+    const text = `shouts of ${name} were dropped (${length}), because it left within ${DOUBT_MS / 1_000} s and its site shares nodes with this network, so they may have arrived directly: let it stay longer`
+    this.#session.warn('mqtt-dropped', text, `shouts of ${name}`)
   }
 
   #handlePeer({ uuid, name }: Peer): void {
@@ -126,7 +145,7 @@ export class LinkedSite {
     const isLocal = this.#local.has(node)
     const isWanted = this.#status.isOnline && this.#roster.isOnline(node) && !isLocal
     const info = isWanted ? this.#roster.infoOf(node) : undefined
-    if (isLocal) this.#shared.proxies.discard(this.#nameOf(node))
+    if (isLocal) this.#shared.proxies.takeShouts(this.#nameOf(node))
     const remote = this.#present.get(node)
     // A node says offline only when its own site has stopped keeping its values (mqtt.md 2.6).
     if (!this.#roster.isOnline(node)) remote?.proxy.takeBackKept()
@@ -136,16 +155,27 @@ export class LinkedSite {
       this.#doubtful.get(node)?.()
       this.#doubtful.delete(node)
     }
+    if (info === undefined) this.#handleUnwanted(node)
     if (info === undefined || this.#doubtful.has(node)) return
     if (this.#present.has(node)) this.#present.get(node)?.update(info)
     else if (hasNeighbours && !isCertain) this.#doubt(node)
-    else this.#add(node, info)
+    else {
+      this.#add(node, info)
+      for (const shout of this.#undecided.take(this.#nameOf(node))) this.#pass(node, shout)
+    }
+  }
+
+  #handleUnwanted(node: string): void {
+    const uuid = this.#roster.infoOf(node)?.uuid
+    const wasHeard = this.#local.has(node) || (uuid && this.#shared.neighbours.wasLocal(uuid))
+    if (wasHeard) this.#undecided.take(this.#nameOf(node))
+    else this.#dropUndecided(this.#nameOf(node))
   }
 
   #doubt(node: string): void {
     const decide = () => this.#review(node, { isCertain: true })
     this.#doubtful.set(node, this.#session.scope.after(DOUBT_MS, decide))
-    this.#shared.proxies.discard(this.#nameOf(node))
+    for (const shout of this.#shared.proxies.takeShouts(this.#nameOf(node))) this.#pass(node, shout)
   }
 
   #add(node: string, info: NodeInfo): void {

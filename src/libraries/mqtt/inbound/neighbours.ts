@@ -2,14 +2,19 @@
 // Spec: sites.md.
 
 import type { Uuid } from '../../../../protocol/base/bytes.ts'
+import { RecentMap } from '../../../../protocol/base/recent-map.ts'
 import { BRIDGED_HEADER } from '../../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import type { Session } from '../session.ts'
+
+const RECENT_MAX = 1_024
 
 /** The local network, and the other linked sites, as one linked site sees them. */
 export class Neighbours {
   readonly #session: Session
   readonly #listeners: ((peer: Peer) => void)[] = []
+  /** The peers that have last entered or exited. */
+  readonly #recent = new RecentMap<Uuid, true>(RECENT_MAX)
   /** For each node that shouts, the proxy that passes on each group. */
   readonly #speakers = new Map<Uuid, Map<string, string>>()
 
@@ -18,6 +23,7 @@ export class Neighbours {
     const { lyre, scope } = session
     const tell = ({ peer }: { readonly peer: Peer }) => {
       if (peer.headers[BRIDGED_HEADER] === session.settings.site) return
+      this.#recent.set(peer.uuid, true)
       for (const listener of this.#listeners) listener(peer)
     }
     scope.on(lyre, 'enter', tell)
@@ -33,6 +39,11 @@ export class Neighbours {
   isLocal(uuid: Uuid): boolean {
     const { lyre } = this.#session
     return uuid === lyre.uuid || lyre.peer(uuid) !== undefined
+  }
+
+  /** Whether this node was in the local network a short time ago. */
+  wasLocal(uuid: Uuid): boolean {
+    return this.#recent.has(uuid)
   }
 
   /** Whether the bridge of another site has a proxy with this name here, and goes first. */

@@ -84,9 +84,9 @@ export class Proxies {
     else proxy.shout(shout)
   }
 
-  /** Drops the shouts that wait for this name, because they have arrived in another way. */
-  discard(name: string): void {
-    this.#held.take(name)
+  /** Removes the shouts that wait for this name. @returns them in their order. */
+  takeShouts(name: string): readonly Shout[] {
+    return this.#held.take(name)
   }
 
   #occupy(proxy: ProxyNode): boolean {

@@ -323,3 +323,24 @@ t.test('the problems that a linked site lists for Home Assistant cause no warnin
   await region.run(1_500)
   t.same([region.broker.texts('lyre/barn/node/stable/value/+').length, region.warnings], [2, []])
 })
+
+t.test('the shouts of a node that may be local wait, and none is lost in silence', async (t) => {
+  const { region, ada } = await linked(t)
+  const { broker } = region
+  const bob = await region.node('house', 'bob')
+  await region.run(100)
+  await region.until(bob.stop())
+  await region.run(100)
+  announce(broker, 'ada', { uuid: ada.uuid })
+  const visitors = { bob: bob.uuid, bell: 'b'.repeat(32) }
+  for (const [name, uuid] of Object.entries({ ...visitors, door: 'd'.repeat(32) })) {
+    broker.publish(`lyre/barn/node/${name}/shout/CHAT`, 'one')
+    announce(broker, name, { uuid })
+    broker.publish(`lyre/barn/node/${name}/shout/CHAT`, 'two')
+    if (name in visitors) announce(broker, name, { uuid, status: 'offline' })
+  }
+  await region.run(5_500)
+  t.same(ada.heard, ['barn/door one', 'barn/door two'])
+  t.match(region.warnings, [/^mqtt-dropped: shouts of barn\/bell were dropped \(2\)/])
+  t.equal(region.warnings.length, 1, 'bob was here, so his shouts came directly')
+})
