@@ -38,8 +38,7 @@ export class RemoteValues {
     // A bridge makes this value for clients of the broker. No node has set it.
     if (key === PROBLEMS_KEY) return
     const proxy = this.#proxy
-    // A view would keep all that was read with it in memory.
-    const value = decodeValue({ ...message, payload: new Uint8Array(message.payload) }, time)
+    const value = decodeValue(message, time)
     const bytes = OVERHEAD_BYTES + message.topic.length + message.payload.length
     this.#release(key)
     if (value === undefined || this.#bytes + bytes > WAITING_BYTES_MAX) {

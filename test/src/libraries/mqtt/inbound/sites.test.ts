@@ -284,23 +284,34 @@ t.test('sealed sites with different keys are linked, and stay sealed', async (t)
   t.same([eve.peers(), eve.values()], [[], []])
 })
 
-t.test(
-  'a value that overtakes the one that makes room for it arrives, without a warning',
-  async (t) => {
-    const { region, ada, stable } = await linked(t)
-    const [front, back] = ['f', 'b'].map((letter) => letter.repeat(40_000))
-    stable.set('front', '')
-    stable.set('back', back)
-    await region.run(500)
-    stable.set('back', '')
-    stable.set('front', front)
-    await region.run(1_500)
-    t.same([ada.values('front')[0]?.value === front, region.warnings], [true, []])
-  },
-)
+/** The barn has no bridge, which would correct what a test publishes. */
+async function linkedToMock(t) {
+  const region = new Region(t)
+  const ada = await region.node('house', 'ada')
+  const properties = { userProperties: { bridge: 'b'.repeat(32) } }
+  region.broker.publish('lyre/barn/status', 'online', { retain: true, properties })
+  await region.bridge('house', { sites: ['barn'] })
+  return { region, ada }
+}
+
+t.test('a value that comes before its room arrives without a warning', async (t) => {
+  const { region, ada } = await linkedToMock(t)
+  const large = JSON.stringify('x'.repeat(40_000))
+  announce(region.broker, 'bell')
+  for (const [key, text] of [
+    ['back', large],
+    ['front', large],
+    ['back', '0'],
+  ]) {
+    region.broker.publish(`lyre/barn/node/bell/value/${key}`, text, { retain: true })
+    await region.run(100)
+  }
+  await region.run(1_000)
+  t.same([ada.values('front').length, region.warnings], [1, []])
+})
 
 t.test('a value that does not fit gets a warning, and arrives when there is room', async (t) => {
-  const { region, ada } = await linked(t)
+  const { region, ada } = await linkedToMock(t)
   const say = async (key, length) => {
     const topic = `lyre/barn/node/bell/value/${key}`
     region.broker.publish(topic, length ? `"${'x'.repeat(length)}"` : '', { retain: true })
@@ -325,7 +336,7 @@ t.test('the problems that a linked site lists for Home Assistant cause no warnin
 })
 
 t.test('the shouts of a node that may be local wait, and none is lost in silence', async (t) => {
-  const { region, ada } = await linked(t)
+  const { region, ada } = await linkedToMock(t)
   const { broker } = region
   const bob = await region.node('house', 'bob')
   await region.run(100)
