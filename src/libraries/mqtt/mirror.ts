@@ -75,7 +75,7 @@ export class Mirror implements Following {
       this.#hasChanged ||= isStored
       this.#remember(topic, hash)
     }
-    this.#handler(message)
+    this.#handler({ ...message, isRetained })
   }
 
   #remember(topic: string, hash: number | undefined): void {

@@ -11,6 +11,8 @@ export interface Message extends Body {
   readonly topic: string
   /** Whether the broker had stored it before the subscription, so that it may be old. */
   readonly isStored: boolean
+  /** In follow(): whether the broker keeps it, so that a later stored message of its topic is not older. */
+  readonly isRetained?: boolean
 }
 
 /** The options of a subscription. */

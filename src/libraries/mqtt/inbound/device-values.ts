@@ -18,6 +18,7 @@ export interface Origin extends Pick<DeviceReport, 'source' | 'hasFields'> {
   readonly rule: DeviceRule
   readonly topic: string
   readonly isStored: boolean
+  readonly isRetained: boolean
 }
 
 /** What a key has told so far. */
@@ -56,7 +57,7 @@ export class DeviceValues {
       this.#separate(key, use, origin)
       const long = longKeyOf(key, origin)
       for (const holder of { short: [key], both: [key, long], long: [long] }[use.form]) {
-        if (mayBeOutdated && use.holders.get(holder)?.isStored === false) continue
+        if (mayBeOutdated && isNewer(use.holders.get(holder), origin)) continue
         const ageMs = origin.isStored ? UNKNOWN_AGE_MS : 0
         if (!this.#set(use, holder, { value, ageMs }, origin)) refusedCount++
       }
@@ -116,6 +117,12 @@ export class DeviceValues {
     const advice = `several devices overwrite each other's values at ${name}: end the entry for ${topic} in devices (--device) with ={model}/{channel}/{id}`
     this.#session.warn('mqtt-skipped', advice, `senders of ${name}`)
   }
+}
+
+/** Whether a value may be newer than a stored one. The broker stores only the latest retained message of a topic. */
+function isNewer(held: Origin | undefined, stored: Origin): boolean {
+  if (held === undefined || held.isStored) return false
+  return !held.isRetained || !stored.isRetained || held.topic !== stored.topic
 }
 
 function longKeyOf(key: string, { source, hasFields }: Origin): string {

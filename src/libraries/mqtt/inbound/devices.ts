@@ -127,7 +127,8 @@ export class Devices {
     const following = this.#session.follow(filter, (message) => {
       const report = message.isStored ? this.#decode(rule, message) : undefined
       if (report?.type === 'values' || report?.type === 'online') {
-        this.#update(rule, message, report, true)
+        // This may be a copy of the message by which the device has entered, so it replaces nothing.
+        this.#update(rule, { ...message, isRetained: false }, report, true)
       }
     })
     await following.ready
@@ -136,7 +137,7 @@ export class Devices {
 
   #update(rule: DeviceRule, message: Message, report: DeviceReport, mayBeOutdated: boolean): void {
     const { node, values, source, hasFields } = report
-    const { topic, isStored } = message
+    const { topic, isStored, isRetained = false } = message
     if (isStored && this.#isAbsent(node, rule)) return
     if (this.#devices.get(node)?.proxy.isLeaving) this.#remove(node)
     const device = this.#devices.get(node) ?? this.#add(node, topic)
@@ -144,7 +145,11 @@ export class Devices {
     const { lyre, settings } = this.#session
     device.timeout.set(lyre.clock.now() + settings.deviceTimeoutMs)
     device.rules.add(rule)
-    device.values.update(values, { rule, topic, source, hasFields, isStored }, mayBeOutdated)
+    device.values.update(
+      values,
+      { rule, topic, source, hasFields, isStored, isRetained },
+      mayBeOutdated,
+    )
   }
 
   #isAbsent(node: string, rule: DeviceRule): boolean {

@@ -478,3 +478,22 @@ t.test('a small limit for packets leaves room for small values', async (t) => {
   await region.run(100)
   t.match(region.warnings, [/ü is too large/], 'the bytes of a topic count')
 })
+
+t.test('a first read that is made again repairs a retained reading that was dropped', async (t) => {
+  const region = new Region(t)
+  const { broker } = region
+  const ada = await region.node('house', 'ada')
+  const say = (power) => broker.publish('home/plug', JSON.stringify({ power }), { retain: true })
+  say(0)
+  broker.drops = ({ kind }) => {
+    if (kind !== 'unsuback' || !broker.filters.includes('home/+')) return false
+    broker.drops = ({ topic }) => topic === 'home/plug' && broker.texts(topic).length === 3
+    broker.publish('lyre/house/shout/CHAT', new Uint8Array(20_000))
+    for (const power of [1, 2]) say(power)
+    broker.drops = () => false
+    return false
+  }
+  await region.bridge('house', { devices: ['home/+'] })
+  await region.run(11_000)
+  t.same(valuesOf(ada, 'mqtt/plug'), { power: 2 })
+})
