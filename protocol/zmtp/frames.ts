@@ -26,6 +26,12 @@ export const LONG_HEADER_BYTES = 9
  */
 const WINDOW_BYTES_MIN = 4_096
 const WINDOW_BYTES_MAX = 131_072
+/**
+ * After a frame of this size the window is small again, so that the next one is read to its final place and not copied there. That
+ * takes one more read, so it pays off sooner for a program that would copy a view anyway.
+ */
+const LARGE_BYTES = WINDOW_BYTES_MAX
+const LARGE_COPIED_BYTES = 32_768
 /** A read that brings no more than this leaves the link quiet. */
 const QUIET_BYTES_MAX = 512
 /** An incomplete body of at least this size gets memory of its own. A smaller one stays in the input until the rest arrives. */
@@ -83,9 +89,12 @@ export class FrameReader {
   #budget: MemoryBudget | undefined
   #windowBytesMax = WINDOW_BYTES_MIN
   readonly #allocate: Allocate
+  readonly #largeBytes: number
 
-  constructor(allocate = allocateClear) {
+  /** @param copiesViews whether the program gives each body memory of its own. */
+  constructor(allocate = allocateClear, copiesViews = false) {
     this.#allocate = allocate
+    this.#largeBytes = copiesViews ? LARGE_COPIED_BYTES : LARGE_BYTES
   }
 
   /** Takes the next bytes. They belong to the reader from now on. */
@@ -222,6 +231,7 @@ export class FrameReader {
     if (size > sizeMax) {
       throw new WireError('zmtp.md 3.3', `a frame of ${size} bytes, limit ${sizeMax}`)
     }
+    if (size >= this.#largeBytes) this.#windowBytes = WINDOW_BYTES_MIN
     if (left - headerBytes >= size) {
       this.flags = flags
       this.octets = memory

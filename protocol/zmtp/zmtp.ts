@@ -154,6 +154,7 @@ export class ZmtpConnection {
   #isTrusted = false
   readonly #budget: MemoryBudget | undefined
   readonly #allocate: Allocate | undefined
+  readonly #copiesViews: boolean | undefined
   #input: FrameReader | undefined
   #output: FrameWriter | undefined
   /** Undefined unless the mechanism changes the traffic, for instance by encryption. */
@@ -179,6 +180,7 @@ export class ZmtpConnection {
    * Queues our greeting.
    * @param options our side of the connection. The mechanism sends our properties. `allocate` returns memory to read into. Connections
    * with the same `allocate` share one budget for announced frames (zmtp.md 3.11). Without it, memory only grows with the bytes.
+   * `copiesViews` says that the program gives each frame memory of its own, so that large ones are better read into such memory.
    */
   constructor(
     options: {
@@ -186,6 +188,7 @@ export class ZmtpConnection {
       readonly mechanism: Mechanism
       readonly limits: ZmtpLimits
       readonly allocate?: Allocate
+      readonly copiesViews?: boolean
     },
     now: number,
   ) {
@@ -196,6 +199,7 @@ export class ZmtpConnection {
     this.#limits = options.limits
     this.#messageBytesMax = options.limits.messageBytesMax
     this.#allocate = options.allocate
+    this.#copiesViews = options.copiesViews
     this.#budget = options.allocate && MemoryBudget.of(options.allocate)
     this.#deadline = now + options.limits.handshakeTimeoutMs
     this.#writer().raw(greetingOf(options.mechanism.name))
@@ -448,7 +452,7 @@ export class ZmtpConnection {
 
   #reader(): FrameReader {
     if (this.#input !== undefined) return this.#input
-    this.#input = new FrameReader(this.#allocate)
+    this.#input = new FrameReader(this.#allocate, this.#copiesViews)
     if (this.#isTrusted) this.#input.trust(this.#budget)
     return this.#input
   }

@@ -155,7 +155,13 @@ export class MessageConnection extends StreamConnection {
     if (this.isClosed) return
     const { clock, allocate } = this.host
     const socketType = this.owner.type as AnySocketType
-    const options = { socketType, mechanism, limits: limitsOf(this.owner), allocate }
+    const options = {
+      socketType,
+      mechanism,
+      limits: limitsOf(this.owner),
+      allocate,
+      copiesViews: true,
+    }
     this.#zmtp = new ZmtpConnection(options, clock.now())
     this.#zap = zap
     this.flush()

@@ -422,3 +422,27 @@ t.test('many connections with short messages need little memory', async (t) => {
   const before = memory('arrayBuffers')
   t.ok(say() - before < MIB, 'though all they said before was taken at once')
 })
+
+t.test('in a stream of large frames, at most a small window of each is copied', async (t) => {
+  for (const [size, copiesViews] of [
+    [MIB, false],
+    [65_536, true],
+  ] as const) {
+    const allocated: number[] = []
+    const reader = new FrameReader((bytes) => {
+      allocated.push(bytes)
+      return allocate(bytes)
+    }, copiesViews)
+    reader.trust(MemoryBudget.of(allocate))
+    const octets = octetsOf(Array.from({ length: 12 }, () => ({ flags: 0, size })))
+    let count = 0
+    const heard = () => {
+      while (reader.next(LIMIT)) count++
+    }
+    put(reader, octets.subarray(0, 1_000))
+    heard()
+    fill(reader, octets.subarray(1_000), heard)
+    t.equal(count, 12)
+    t.same(new Set(allocated), new Set([size, WINDOW_BYTES_MIN]))
+  }
+})
