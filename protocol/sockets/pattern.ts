@@ -93,6 +93,12 @@ export class Pattern {
     pipe.wake()
   }
 
+  /** A withdrawn pipe gets no new jobs or requests. It still gets replies, and its messages are read. */
+  setWithdrawn(pipe: Pipe, isWithdrawn: boolean): void {
+    pipe.isWithdrawn = isWithdrawn
+    this.handlers.change()
+  }
+
   /** Drops the received messages of a pipe. */
   discard(pipe: Pipe): void {
     pipe.dropUnread()

@@ -37,7 +37,7 @@ export class FairQueue {
   }
 }
 
-/** Chooses pipes in turn, and skips full ones. */
+/** Chooses pipes in turn, and skips full and withdrawn ones. */
 export class RoundRobin {
   readonly #pipes: Pipe[] = []
   #index = 0
@@ -47,7 +47,7 @@ export class RoundRobin {
   }
 
   get hasRoom(): boolean {
-    return this.#pipes.some((pipe) => pipe.canWrite)
+    return this.#pipes.some(takesTurn)
   }
 
   add(pipe: Pipe): void {
@@ -65,8 +65,12 @@ export class RoundRobin {
     for (let count = pipes.length; count > 0; count--) {
       if (this.#index >= pipes.length) this.#index = 0
       const pipe = pipes[this.#index++] as Pipe
-      if (pipe.canWrite) return pipe
+      if (takesTurn(pipe)) return pipe
     }
     return undefined
   }
+}
+
+function takesTurn(pipe: Pipe): boolean {
+  return pipe.canWrite && !pipe.isWithdrawn
 }

@@ -168,6 +168,7 @@ export class ZmtpConnection {
   #framesBytes = 0
   /** How many PONGs wait. */
   #pongs = 0
+  #hasPinged = false
   /** Whether messages are kept until they are confirmed. */
   #keeps = false
   /** The position at which the present writer began. */
@@ -208,6 +209,11 @@ export class ZmtpConnection {
   /** Whether messages can be sent. */
   get ready(): boolean {
     return this.#isReady
+  }
+
+  /** Whether the other side has sent a PING. */
+  get hasPinged(): boolean {
+    return this.#hasPinged
   }
 
   /** Whether the other side knows PING, which is part of ZMTP since 3.1. */
@@ -614,6 +620,7 @@ export class ZmtpConnection {
     reader.skip(PING.length)
     const ttlDeciseconds = reader.u16()
     const context = reader.bytes(Math.min(reader.left, PING_CONTEXT_BYTES_MAX))
+    this.#hasPinged = true
     this.#ttlMs = ttlDeciseconds === 0 ? undefined : ttlDeciseconds * 100
     this.#deadline = this.#ttlMs === undefined ? undefined : now + this.#ttlMs
     this.#pong(context)

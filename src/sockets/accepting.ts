@@ -30,7 +30,8 @@ export class Acceptor {
     return connection.handlers
   }
 
+  /** Received messages stay readable. */
   close(): void {
-    for (const session of this.#sessions) session.leave()
+    for (const session of this.#sessions) session.linger()
   }
 }

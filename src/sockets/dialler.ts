@@ -36,6 +36,7 @@ export class Dialler implements Endpoint {
     this.#session = new Session(owner, {
       kind: owner.settings.immediate ? 'immediate' : 'lasting',
       delaysExit: true,
+      handleExpiry: () => this.#opening?.destroy(),
       handleEnd: () => {
         this.#retry.set(NEVER)
         this.#opening?.destroy()
@@ -46,6 +47,11 @@ export class Dialler implements Endpoint {
 
   close(): void {
     this.#session.leave()
+  }
+
+  /** See `Session.setWithdrawn()`. It holds for the present connection. */
+  setWithdrawn(isWithdrawn: boolean): void {
+    this.#session.setWithdrawn(isWithdrawn)
   }
 
   /** Ends at once. Received messages can still be read, and unsent ones are lost. */

@@ -2,7 +2,8 @@
 
 import { SocketError } from '../../protocol/sockets/errors.ts'
 import type { Frames } from '../../protocol/sockets/pipe.ts'
-import { CALLS_IN_A_TURN, type CoreSocket } from './socket.ts'
+import { Pace } from './pace.ts'
+import type { CoreSocket } from './socket.ts'
 
 interface Direction {
   readonly from: CoreSocket
@@ -16,10 +17,11 @@ export class Forwarder {
   readonly #front: CoreSocket
   readonly #directions: readonly Direction[]
   readonly #handleEnd: (error: SocketError | undefined) => void
+  readonly #pace: Pace
   #isPaused = false
   #isEnded = false
-  /** The messages since the last pause for I/O. */
-  #count = 0
+  /** Whether it waits for the next turn. */
+  #isYielding = false
 
   constructor(
     front: CoreSocket,
@@ -27,6 +29,7 @@ export class Forwarder {
     handleEnd: (error: SocketError | undefined) => void,
   ) {
     this.#front = front
+    this.#pace = new Pace(front.context.host)
     this.#handleEnd = handleEnd
     this.#directions = [{ from: front, to: back, held: undefined }].concat(
       front === back ? [] : [{ from: back, to: front, held: undefined }],
@@ -59,14 +62,15 @@ export class Forwarder {
 
   #pump(): void {
     if (this.#directions.some(({ from }) => from.isClosed)) this.end()
-    if (this.#isPaused || this.#count >= CALLS_IN_A_TURN) return
-    for (let hasMoved = true; hasMoved && this.#count < CALLS_IN_A_TURN; ) {
-      hasMoved = false
+    if (this.#isPaused || this.#isYielding) return
+    do {
+      let hasMoved = false
       for (const direction of this.#directions) hasMoved = this.#move(direction) || hasMoved
-    }
-    if (this.#count < CALLS_IN_A_TURN) return
-    this.#front.context.host.clock.defer(() => {
-      this.#count = 0
+      if (!hasMoved) return
+    } while (!this.#pace.step())
+    this.#isYielding = true
+    void this.#pace.nextTurn().then(() => {
+      this.#isYielding = false
       this.#pump()
     })
   }
@@ -76,8 +80,7 @@ export class Forwarder {
     if (frames === undefined) return false
     const result = direction.to.trySend(frames)
     direction.held = result === 'sent' ? undefined : frames
-    if (result === 'sent') this.#count++
-    else if (!direction.to.mayPass(result)) this.end(new SocketError(result))
+    if (result !== 'sent' && !direction.to.mayPass(result)) this.end(new SocketError(result))
     return result === 'sent'
   }
 }

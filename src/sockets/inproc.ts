@@ -49,7 +49,7 @@ export class InprocTransport implements Transport {
       close: () => {
         this.#binders.delete(name)
         unbind?.()
-        for (const session of binder.sessions) session.leave()
+        for (const session of binder.sessions) session.linger()
       },
     }
   }
@@ -128,6 +128,7 @@ function join(dialled: Session, binder: Binder, handleEnd: () => void): void {
 function connectionTo(other: Session, close: () => void): Connection {
   return {
     hasUnsent: false,
+    hasSent: false,
     offer(frames: Frames): boolean {
       if (other.pipe?.isDetached !== false || other.pipe.mustPause()) return false
       other.deliver(keepFrames(frames))
@@ -138,6 +139,7 @@ function connectionTo(other: Session, close: () => void): Connection {
     },
     resume: () => other.pump(),
     flush: () => {},
+    part: close,
     close,
   }
 }

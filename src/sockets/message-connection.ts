@@ -42,6 +42,7 @@ export class MessageConnection extends StreamConnection {
       ...super.handlers,
       room: () => this.#zmtp?.room(),
       filled: (count) => {
+        this.noteArrival()
         if (this.isClosed) return
         this.#zmtp?.filled(count, this.host.clock.now())
         this.#handleArrival()
@@ -73,6 +74,7 @@ export class MessageConnection extends StreamConnection {
   }
 
   subscribe({ type, topic }: Subscription): void {
+    if (this.isClosed) return
     this.#zmtp?.[type](topic)
     this.writeSoon()
   }
@@ -88,6 +90,7 @@ export class MessageConnection extends StreamConnection {
   }
 
   protected encode(frames: Frames): void {
+    this.hasSent = true
     this.#zmtp?.send(frames)
   }
 
@@ -195,6 +198,8 @@ export class MessageConnection extends StreamConnection {
     }
     zmtp.allowMessages(limitsOf(this.owner).messageBytesMax)
     if (heartbeatInterval > 0 && zmtp.heartbeats) this.#pingAt = now + heartbeatInterval
+    // So the peer knows from the start that silence means death.
+    if (this.owner.hasDefaultHeartbeats && zmtp.heartbeats) zmtp.ping(NO_BYTES)
     this.session.start()
   }
 
@@ -233,10 +238,8 @@ export class MessageConnection extends StreamConnection {
     if (zmtp === undefined || this.isClosed) return
     const now = this.host.clock.now()
     this.#timerAt = NEVER
-    if (this.isPaused) {
-      zmtp.excuse(now)
-      this.#silentAt = NEVER
-    }
+    if (this.isPaused) zmtp.excuse(now)
+    if (this.isPaused || this.#mayBeFull(zmtp)) this.#silentAt = NEVER
     if (now >= this.#silentAt) {
       this.abort()
       return
@@ -245,6 +248,11 @@ export class MessageConnection extends StreamConnection {
     zmtp.handleTimeout(now)
     if (this.isPaused) this.#setTimer(zmtp)
     else this.read(false)
+  }
+
+  /** A peer with a full queue reads no PINGs. If it sends none itself, it is silent for as long as its program is busy. */
+  #mayBeFull(zmtp: ZmtpConnection): boolean {
+    return this.owner.hasDefaultHeartbeats === true && this.hasSent && !zmtp.hasPinged
   }
 
   #ping(zmtp: ZmtpConnection, now: number): void {

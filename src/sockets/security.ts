@@ -14,10 +14,19 @@ import { askHandler } from './zap-client.ts'
 type Settings = Readonly<SocketSettings>
 type Credentials = () => readonly Uint8Array[] | undefined
 
+const NO_DOMAIN =
+  'A socket with zapEnforceDomain but no zapDomain asks no ZAP handler, and admits every client. Set zapDomain.'
+
 const loadedCiphers = new WeakMap<SocketHost, Promise<Ciphers>>()
 
-/** Without a secret key, libzmq uses zeros, which everybody knows. We use a random key. @throws SocketError if a client knows no server. */
+/**
+ * Warns of options that protect less than they seem to. Without a secret key, libzmq uses zeros, which everybody knows. We use a random key.
+ * @throws SocketError if a client knows no server.
+ */
 export function checkKeys({ settings, context }: EndpointOwner): void {
+  if (settings.zapEnforceDomain && settings.zapDomain.length === 0) {
+    if (settings.mechanism !== 'PLAIN') context.host.warn(NO_DOMAIN)
+  }
   if (settings.mechanism !== 'CURVE') return
   if (settings.curveSecretKey.length === 0) {
     context.host.warn('A socket with CURVE has a key that no peer knows. Set curveSecretKey.')

@@ -10,8 +10,12 @@ import type { EndpointOwner } from './types.ts'
 export interface Connection extends Carrier {
   /** Whether messages, also those in the pipe, would be lost by close(). */
   readonly hasUnsent: boolean
+  /** Whether it has sent messages, and so has to part(). */
+  readonly hasSent: boolean
   /** Writes what was gathered. */
   flush(): void
+  /** Ends our side. It calls `lose()` of its session later, when the peer has read everything. It is idempotent. */
+  part(): void
   /** It calls `lose()` of its session before it returns. */
   close(): void
 }
@@ -21,9 +25,16 @@ export interface SessionOptions {
   readonly kind: 'accepted' | 'lasting' | 'immediate'
   /** Whether the end of the program waits for its messages. */
   readonly delaysExit: boolean
+  /** The end of the program waits no longer, so nothing of this session may keep the process alive. */
+  handleExpiry?(): void
   /** Called once, and never by the constructor. */
   handleEnd(): void
 }
+
+const TAKEN_ID =
+  'A Router has refused a peer whose routingId is in use, and its messages are lost. Give each peer its own id, or set handover.'
+const TOO_MANY_TOPICS =
+  'A publisher has refused a subscriber with too many topics. Subscribe to prefixes, or use several subscribers.'
 
 export class Session {
   readonly owner: EndpointOwner
@@ -32,6 +43,8 @@ export class Session {
   #connection: Connection | undefined
   #state: 'working' | 'lingering' | 'ended' = 'working'
   #timer: Timer | undefined
+  /** Whether the program has nothing left to do but to wait for this session. */
+  #isExiting = false
 
   constructor(owner: EndpointOwner, options: SessionOptions) {
     this.owner = owner
@@ -50,7 +63,11 @@ export class Session {
 
   /** Whether the end of the program has to wait for this session. */
   get isAwaited(): boolean {
-    return this.#options.delaysExit && this.#hasUnsent
+    return this.#options.delaysExit && !this.#isDelivered
+  }
+
+  get #isDelivered(): boolean {
+    return !this.#hasUnsent && this.#connection?.hasSent !== true
   }
 
   get #hasUnsent(): boolean {
@@ -67,7 +84,10 @@ export class Session {
   admit(identity: Uint8Array): boolean {
     const pipe = this.#pipe ?? this.#attach()
     if (pipe === undefined) return false
-    if (!pipe.isDetached && !this.owner.pattern.admit(pipe, identity)) return false
+    if (!pipe.isDetached && !this.owner.pattern.admit(pipe, identity)) {
+      this.owner.warn(TAKEN_ID)
+      return false
+    }
     pipe.carrier = this.#connection
     return true
   }
@@ -82,7 +102,11 @@ export class Session {
   /** The connection takes messages again, or has sent all of them. */
   pump(): void {
     this.#pipe?.flush()
-    if (this.#state === 'lingering' && !this.#hasUnsent) this.end()
+    const isLingering = this.#state === 'lingering'
+    if (isLingering && this.#isDelivered) this.end()
+    else if ((isLingering || this.#isExiting) && !this.#hasUnsent && !this.#isDelivered) {
+      this.#connection?.part()
+    }
     this.owner.context.sessions.handleProgress(this)
   }
 
@@ -94,7 +118,10 @@ export class Session {
   /** @returns false if the connection has to be closed. */
   subscribe(subscription: Subscription): boolean {
     const pipe = this.#pipe
-    return pipe?.isDetached !== false || this.owner.pattern.handleSubscription(pipe, subscription)
+    if (pipe?.isDetached !== false) return true
+    if (this.owner.pattern.handleSubscription(pipe, subscription)) return true
+    this.owner.warn(TOO_MANY_TOPICS)
+    return false
   }
 
   /** The connection has ended. */
@@ -114,6 +141,11 @@ export class Session {
     this.#connection?.flush()
   }
 
+  /** The peer gets no new jobs or requests while this is set. See sockets.md 3.2. */
+  setWithdrawn(isWithdrawn: boolean): void {
+    if (this.#pipe !== undefined) this.owner.pattern.setWithdrawn(this.#pipe, isWithdrawn)
+  }
+
   /** The program gives up this peer, with the messages that it has not read. */
   leave(): void {
     if (this.#pipe !== undefined) this.owner.pattern.discard(this.#pipe)
@@ -126,21 +158,19 @@ export class Session {
     this.#state = 'lingering'
     if (this.#pipe !== undefined) this.owner.pattern.detach(this.#pipe)
     this.flush()
-    const lingerMs = this.owner.lingerMs()
-    if (lingerMs === 0 || !this.#hasUnsent) this.end()
-    else this.endAfterLinger()
+    if (this.owner.lingerMs() === 0) this.end()
+    else this.#deliver()
   }
 
-  /** Starts the time of `linger`, unless it runs. */
-  endAfterLinger(): void {
-    if (this.#timer !== undefined || this.#state === 'ended') return
-    const { host } = this.owner.context
-    this.#timer = weakTimer(host, () => this.end())
-    this.#timer.set(deadlineOf(host, this.owner.lingerMs()))
+  /** The program has nothing left to do. The messages get the time of `linger`. */
+  exit(): void {
+    this.#isExiting = true
+    this.#deliver()
   }
 
-  /** The program goes on after all, so an open socket keeps its peer. */
+  /** The end of the program waits no longer. The program may go on after all, so an open socket keeps its peer. */
   stay(): void {
+    this.#isExiting = false
     if (this.#state !== 'working') return
     this.#timer?.set(NEVER)
     this.#timer = undefined
@@ -155,6 +185,25 @@ export class Session {
     this.#dropPipe()
     this.owner.context.sessions.remove(this)
     this.#options.handleEnd()
+  }
+
+  #deliver(): void {
+    const { host } = this.owner.context
+    if (this.#timer === undefined) {
+      this.#timer = weakTimer(host, () => this.#expire())
+      this.#timer.set(deadlineOf(host, this.owner.lingerMs()))
+    }
+    this.pump()
+  }
+
+  #expire(): void {
+    if (this.#state === 'lingering') this.end()
+    else {
+      this.#pipe?.dropUnsent()
+      this.#options.handleExpiry?.()
+      this.#connection?.close()
+      this.pump()
+    }
   }
 
   #attach(): Pipe | undefined {

@@ -70,7 +70,7 @@ export class Sessions {
       if (this.#awaited.size === 0) this.#warning.set(deadlineOf(this.#host, WARNING_MS))
       this.#awaited.add(session)
       this.#host.hold()
-      session.endAfterLinger()
+      session.exit()
     }
   }
 }

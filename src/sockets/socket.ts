@@ -6,15 +6,15 @@ import { type Frames, keepFrames } from '../../protocol/sockets/pipe.ts'
 import { createPattern, type PatternType } from '../../protocol/sockets/sockets.ts'
 import { SubscribingPattern } from '../../protocol/sockets/subscribing.ts'
 import type { Subscription } from '../../protocol/zmtp/subscriptions.ts'
+import { Backlog } from './backlog.ts'
 import type { Event } from './events.ts'
 import { SOCKET_SETTINGS, type SocketSettings } from './options.ts'
+import { Pace } from './pace.ts'
 import { secure } from './security.ts'
 import { SocketEndpoints } from './socket-endpoints.ts'
 import type { EndpointOwner, Surroundings } from './types.ts'
 import { Waiting } from './waiting.ts'
 
-/** Of so many promises, one resolves in the next turn. Otherwise, a loop with `await` would stop all I/O and timers. */
-export const CALLS_IN_A_TURN = 512
 const DONE = Promise.resolve()
 const BUSY_WRITING =
   'Socket is busy writing; only one send operation may be in progress at any time'
@@ -33,9 +33,11 @@ export class CoreSocket {
   readonly #endpoints: SocketEndpoints
   readonly #sending: Waiting
   readonly #receiving: Waiting
+  readonly #pace: Pace
+  readonly #backlog: Backlog
+  readonly #warnings = new Set<string>()
   #watcher: (() => void) | undefined
   #isWaking = false
-  #callCount = 0
   #state: 'open' | 'binding' | 'closing' | 'closed' = 'open'
 
   constructor(type: PatternType, context: Surroundings) {
@@ -52,6 +54,8 @@ export class CoreSocket {
     this.#endpoints = new SocketEndpoints(context.transports)
     this.#sending = new Waiting(context.host)
     this.#receiving = new Waiting(context.host)
+    this.#pace = new Pace(context.host)
+    this.#backlog = new Backlog(context.host, () => this.handleChange())
   }
 
   get isClosed(): boolean {
@@ -142,8 +146,8 @@ export class CoreSocket {
     if (this.#sending.isBusy) this.#sending.retry()
     if (this.#sending.isBusy) throw new SocketError('EBUSY', BUSY_WRITING)
     const result = this.#pattern.send(frames)
-    if (result === 'sent') return this.#mustYield() ? this.#later(undefined) : DONE
-    if (!this.mayPass(result)) return Promise.reject(new SocketError(result))
+    if (result === 'sent') return this.#pace.step() ? this.#pace.nextTurn() : DONE
+    if (!this.mayPass(result)) return this.#refuse(new SocketError(result))
     return this.#awaitSend(keepFrames(frames), result)
   }
 
@@ -152,9 +156,9 @@ export class CoreSocket {
     this.checkOpen()
     if (this.#receiving.isBusy) this.#receiving.retry()
     if (this.#receiving.isBusy) throw new SocketError('EBUSY', BUSY_READING)
-    const frames = this.#pattern.receive()
+    const frames = this.#take(this.settings.receiveTimeout === 0)
     if (frames === undefined) return this.#awaitReceive(convert)
-    return this.#mustYield() ? this.#later(convert(frames)) : Promise.resolve(convert(frames))
+    return Promise.resolve(this.#paced(convert(frames)))
   }
 
   /** Calls back in a microtask when trySend() or tryReceive() may succeed again, and after close(). It does not keep the process alive. */
@@ -192,10 +196,11 @@ export class CoreSocket {
 
   #awaitSend(frames: Frames, firstFailure: Exclude<SendResult, 'sent'>): Promise<void> {
     let failure = firstFailure
-    return new Promise((resolve, reject) => {
+    return new Promise((resolve) => {
+      const reject = (error: SocketError): void => resolve(this.#refuse(error))
       const attempt = (): boolean => {
         const result = this.#pattern.send(frames)
-        if (result === 'sent') resolve(this.#mustYield() ? this.#later(undefined) : undefined)
+        if (result === 'sent') resolve(this.#paced(undefined))
         else if (!this.mayPass(result)) reject(new SocketError(result))
         else {
           failure = result
@@ -208,26 +213,35 @@ export class CoreSocket {
   }
 
   #awaitReceive<Result>(convert: (frames: Frames) => Result): Promise<Result> {
-    const pattern = this.#pattern
-    return new Promise((resolve, reject) => {
-      const attempt = (): boolean => {
-        const frames = pattern.receive()
+    return new Promise((resolve) => {
+      const reject = (error: SocketError): void => resolve(this.#refuse(error))
+      const attempt = (isLast: boolean): boolean => {
+        const frames = this.#take(isLast)
         if (frames === undefined) return false
-        resolve(this.#mustYield() ? this.#later(convert(frames)) : convert(frames))
+        resolve(this.#paced(convert(frames)))
         return true
       }
-      const call = { attempt, failure: () => pattern.receiveFailure, reject }
+      const call = { attempt, failure: () => this.#pattern.receiveFailure, reject }
       this.#receiving.begin(call, this.settings.receiveTimeout)
     })
   }
 
-  #mustYield(): boolean {
-    this.#callCount = (this.#callCount + 1) % CALLS_IN_A_TURN
-    return this.#callCount === 0
+  /** @param isUrgent whether the call cannot wait for a newer message. */
+  #take(isUrgent: boolean): Frames | undefined {
+    const pattern = this.#pattern
+    if (!this.settings.conflate) return pattern.receive()
+    if (!pattern.isReadable || !(isUrgent || this.#backlog.isRead())) return undefined
+    this.#backlog.handleTaken()
+    return pattern.receive()
   }
 
-  #later<Result>(result: Result): Promise<Result> {
-    return new Promise((resolve) => this.context.host.clock.defer(() => resolve(result)))
+  #paced<Result>(result: Result): Result | Promise<Result> {
+    return this.#pace.step() ? this.#pace.nextTurn().then(() => result) : result
+  }
+
+  /** A loop that tries again after each failure has to let the event loop run, too. */
+  #refuse(error: SocketError): Promise<never> {
+    return Promise.resolve(this.#paced(undefined)).then(() => Promise.reject(error))
   }
 
   #checkIdle(): void {
@@ -257,6 +271,11 @@ export class CoreSocket {
       lingerMs: () => this.settings.linger,
       secure: (inner) => secure(inner, settings, context),
       report: (event) => this.#report(event),
+      handleArrival: () => this.#backlog.handleArrival(),
+      warn: (message) => {
+        if (!this.#warnings.has(message)) context.host.warn(message)
+        this.#warnings.add(message)
+      },
     }
   }
 

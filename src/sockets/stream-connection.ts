@@ -12,13 +12,16 @@ import type { EndpointOwner } from './types.ts'
 const PROMPT_MESSAGES_MAX = 16
 /** Gathered messages are written when they reach this size. */
 const GATHERED_BYTES_MAX = 65_536
-/** How long we read on after our end. Closing with unread bytes would reset the connection, and drop what the system has not sent. */
-const PARTING_MS = 1_000
+/** How long we read on after close(). Closing with unread bytes would reset the connection, and drop what the system has not sent. */
+const CLOSING_MS = 1_000
+/** How long part() waits for a silent peer. The system delivers the rest by itself, unless the peer sends again. */
+const SILENCE_MS = 10_000
 
 /** `refused`: the handshake has failed, and would probably fail again. */
 export type Outcome = 'refused' | 'lost' | 'worked'
 
 export abstract class StreamConnection implements Connection {
+  hasSent = false
   protected readonly session: Session
   protected readonly owner: EndpointOwner
   protected readonly host: SocketHost
@@ -33,7 +36,10 @@ export abstract class StreamConnection implements Connection {
   readonly #handleEnd: (outcome: Outcome) => void
   #turnMessages = 0
   #isGathering = false
-  #parting: Timer | undefined
+  /** Destroys the stream after our end. */
+  #ending: Timer | undefined
+  /** Whether the connection is closed, but the session has not been told. */
+  #isParting = false
 
   constructor(
     session: Session,
@@ -55,6 +61,7 @@ export abstract class StreamConnection implements Connection {
     return {
       open: () => {},
       receive: (bytes) => {
+        this.noteArrival()
         if (!this.isClosed) this.receive(bytes)
       },
       drain: () => this.#handleDrain(),
@@ -102,16 +109,19 @@ export abstract class StreamConnection implements Connection {
     if (!this.isBlocked && !this.isClosed) this.isBlocked = !this.write()
   }
 
+  part(): void {
+    if (this.isClosed) return
+    this.#isParting = true
+    this.#end(this.#silenceMs)
+    this.#stop()
+  }
+
   close(): void {
     this.flush()
-    if (this.isClosed) return
-    if (this.isBlocked) this.stream.destroy()
-    else {
-      this.#parting = weakTimer(this.host, () => this.stream.destroy())
-      this.#parting.set(deadlineOf(this.host, PARTING_MS))
-      this.stream.resume()
-      this.stream.end()
-    }
+    if (this.#isParting) this.#ending?.set(deadlineOf(this.host, CLOSING_MS))
+    else if (this.isClosed) return
+    else if (this.isBlocked) this.stream.destroy()
+    else this.#end(CLOSING_MS)
     this.#finish()
   }
 
@@ -120,6 +130,11 @@ export abstract class StreamConnection implements Connection {
     if (this.isClosed) return
     this.stream.destroy()
     this.#finish()
+  }
+
+  protected noteArrival(): void {
+    if (this.#isParting) this.#ending?.set(deadlineOf(this.host, this.#silenceMs))
+    else this.owner.handleArrival()
   }
 
   protected pause(): void {
@@ -155,14 +170,31 @@ export abstract class StreamConnection implements Connection {
     // The stream takes nothing more, so later messages stay in the pipe.
     this.isBlocked = true
     if (!this.isClosed) this.read(true)
-    this.#parting?.set(NEVER)
-    if (!this.isClosed) this.#finish()
+    this.#ending?.set(NEVER)
+    if (!this.isClosed || this.#isParting) this.#finish()
   }
 
-  #finish(): void {
+  get #silenceMs(): number {
+    return Math.max(SILENCE_MS, 2 * this.owner.settings.heartbeatInterval)
+  }
+
+  #end(patienceMs: number): void {
+    this.isBlocked = true
+    this.#ending = weakTimer(this.host, () => this.stream.destroy())
+    this.#ending.set(deadlineOf(this.host, patienceMs))
+    this.stream.resume()
+    this.stream.end()
+  }
+
+  #stop(): void {
     this.isClosed = true
     this.stop()
     this.owner.report({ type: 'disconnect', address: this.address })
+  }
+
+  #finish(): void {
+    if (!this.#isParting) this.#stop()
+    this.#isParting = false
     this.session.lose()
     this.#handleEnd(this.outcome)
   }

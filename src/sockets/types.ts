@@ -50,11 +50,17 @@ export interface EndpointOwner {
   readonly settings: Readonly<SocketSettings>
   /** The id that a ROUTER or STREAM gave to this peer in `connect()`. */
   readonly peerId?: Uint8Array | undefined
+  /** Whether the heartbeats are a default of Lyre, which must not cost the messages of a peer that has none. */
+  readonly hasDefaultHeartbeats?: boolean
   /** The present value of the option `linger`. */
   lingerMs(): number
   /** Creates the security of one connection. @param inner has our properties. */
   secure(inner: Mechanism): Handshake | Promise<Handshake>
   report(event: Event): void
+  /** A connection has read some bytes. */
+  handleArrival(): void
+  /** Tells the person who runs the program, once for each message and socket. */
+  warn(message: string): void
 }
 
 export interface Handshake {

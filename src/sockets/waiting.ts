@@ -7,8 +7,8 @@ import { deadlineOf, NEVER, patientTimer } from './timers.ts'
 
 /** A call that could not finish at once. */
 export interface Call {
-  /** Tries again. @returns whether the call has settled. */
-  attempt(): boolean
+  /** Tries again. @param isLast whether its time is over. @returns whether the call has settled. */
+  attempt(isLast: boolean): boolean
   /** The code with which it fails if it waits no longer. */
   failure(): SocketErrorCode
   reject(error: SocketError): void
@@ -42,7 +42,7 @@ export class Waiting {
   }
 
   retry(): void {
-    if (this.#call?.attempt()) this.#end()
+    if (this.#call?.attempt(false)) this.#end()
   }
 
   giveUp(): void {
@@ -53,9 +53,9 @@ export class Waiting {
   }
 
   #handleTimeout(): void {
-    this.retry()
-    if (this.#host.clock.now() >= this.#deadline) this.giveUp()
-    else this.#timer.set(this.#deadline)
+    if (this.#host.clock.now() < this.#deadline) this.#timer.set(this.#deadline)
+    else if (this.#call?.attempt(true)) this.#end()
+    else this.giveUp()
   }
 
   #end(): void {

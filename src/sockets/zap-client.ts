@@ -48,6 +48,8 @@ export function askHandler(
       lingerMs: () => 0,
       secure: (mechanism) => ({ mechanism }),
       report: () => {},
+      handleArrival: () => {},
+      warn: context.host.warn,
     })
     pattern.send(encodeZapRequest(request))
   })

@@ -1,10 +1,10 @@
 // Servers and connections of sockets, over TCP and Unix sockets. None of them keeps the process alive.
 
-import { lstatSync, unlinkSync } from 'node:fs'
 import { createServer, isIP, type Server } from 'node:net'
 import type { Address, Stream, StreamHandlers } from '../host.ts'
 import type { ListenOptions, SocketServer, StreamAddress, StreamOptions } from '../socket-host.ts'
 import { interfaces } from './addresses.ts'
+import { listenAtFile } from './socket-files.ts'
 import { SystemStream, Tcp, takeOver } from './streams.ts'
 
 /** The private method by which a server of Node.js listens without waiting for a lookup. */
@@ -36,7 +36,8 @@ export function listen(
     server.once('listening', resolve).on('error', reject)
   })
   listening.catch(() => {})
-  if ('path' in at) listenAtPath(server, at.path, options)
+  let removeFile: (() => void) | undefined
+  if ('path' in at) removeFile = listenAtPath(server, at.path, options)
   else if (!options.isUrgent || !listenNow(server, at, backlog)) {
     server.listen({ host: at.address, port: at.port, backlog, exclusive: true })
   }
@@ -47,7 +48,10 @@ export function listen(
       if (typeof bound === 'object' && bound !== null) return bound.port
       return 'port' in at ? at.port : 0
     },
-    close: () => void server.close(),
+    close(): void {
+      removeFile?.()
+      server.close()
+    },
   }
 }
 
@@ -72,16 +76,17 @@ function systemPath(path: string): string {
   return process.platform === 'linux' ? path.replace(/^@/, '\0') : path
 }
 
-/** Like libzmq, it replaces a Unix socket that is at the path, because a killed process leaves one behind. Other files stay. */
-function listenAtPath(server: Server, path: string, { backlog, isUrgent }: ListenOptions): void {
+/** @returns a function that removes its file, if it has one. */
+function listenAtPath(
+  server: Server,
+  path: string,
+  { backlog, isUrgent }: ListenOptions,
+): (() => void) | undefined {
+  const listenAt = (at: string): void => void server.listen({ path: at, backlog, exclusive: true })
   const isFile = systemPath(path) === path
-  const found = isFile ? lstatSync(path, { throwIfNoEntry: false }) : undefined
-  if (found?.isSocket()) unlinkSync(path)
-  // Node.js would read a path of digits as a port.
-  const safePath = Number.isNaN(Number(path)) ? systemPath(path) : `./${path}`
-  server.listen({ path: safePath, backlog, exclusive: true })
-  if (!isUrgent || server.listening || !IS_NODE_JS) return
-  throw failure(!isFile || found?.isSocket() === false ? 'EADDRINUSE' : 'EACCES')
+  const remove = isFile ? listenAtFile(server, path, listenAt) : void listenAt(systemPath(path))
+  if (!isUrgent || server.listening || !IS_NODE_JS) return remove
+  throw failure(isFile ? 'EACCES' : 'EADDRINUSE')
 }
 
 /**

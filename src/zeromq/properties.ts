@@ -80,10 +80,8 @@ export function checkOptions(options: unknown): void {
   }
 }
 
-/** Sets the options of a constructor, except those that are undefined. From now on, a misspelt option is a TypeError. */
+/** From now on, a misspelt option is a TypeError. So is `undefined`, because a key from a missing variable must not switch off security. */
 export function assignOptions(instance: object, options: object): void {
   Object.preventExtensions(instance)
-  for (const [name, value] of Object.entries(options)) {
-    if (value !== undefined) Object.assign(instance, { [name]: value })
-  }
+  Object.assign(instance, options)
 }

@@ -71,21 +71,29 @@ function choosing(
   })
 }
 
+/** Unlike in libzmq, `false` ends only this role. It would otherwise switch off the security that other options have chosen. */
 function server(mechanism: 'PLAIN' | 'CURVE'): Option {
-  return choosing(
-    {
-      set: live('isServer', toBoolean).set,
-      get: ({ settings }) => settings.isServer && settings.mechanism === mechanism,
+  const get = ({ settings }: CoreSocket): boolean =>
+    settings.isServer && settings.mechanism === mechanism
+  return early({
+    get,
+    set(socket, value) {
+      socket.checkOpen()
+      const isServer = toBoolean(value)
+      if (isServer === get(socket)) return
+      Object.assign(socket.settings, { isServer, mechanism: isServer ? mechanism : 'NULL' })
     },
-    ({ isServer }) => ({ mechanism: isServer ? mechanism : 'NULL' }),
-  )
+  })
 }
 
+/** An empty login also ends only its own role. */
 function login(name: 'plainUsername' | 'plainPassword'): Option {
-  return choosing(text(name), ({ plainUsername, plainPassword }) => ({
-    mechanism: plainUsername.length + plainPassword.length > 0 ? 'PLAIN' : 'NULL',
-    isServer: false,
-  }))
+  return choosing(text(name), ({ plainUsername, plainPassword, mechanism, isServer }) => {
+    if (plainUsername.length + plainPassword.length > 0) {
+      return { mechanism: 'PLAIN', isServer: false }
+    }
+    return mechanism === 'PLAIN' && !isServer ? { mechanism: 'NULL' } : {}
+  })
 }
 
 function key(name: 'curvePublicKey' | 'curveSecretKey' | 'curveServerKey'): Option {

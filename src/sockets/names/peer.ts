@@ -23,73 +23,102 @@ export interface Target extends Announcement {
 const CONNECT_MS = 5_000
 
 export class NamedPeer {
-  readonly port: number
+  readonly #node: SocketNode
   readonly #dialler: Dialler
   readonly #unreachable: Overdue
   readonly #handleEnd: () => void
-  /** Whether a stream is open. */
+  /** The announcements of this socket, with the newest last. Two runs of `lyre set` can name one socket, for example. */
+  readonly #targets = new Set<Target>()
+  /** The newest of them, or the last one that has gone. */
+  #target: Target
+  /** The address of the last dial. */
+  #host: string | undefined
+  /** Whether a handshake has ended, and its connection has not. */
   #isConnected = false
-  #isRetired = false
+  #isClosed = false
   #handshakeFailure: Error | undefined
 
-  /** @param handleEnd is called when it is retired and has no connection. */
+  /** @param handleEnd is called when it has no announcement and no connection. */
   constructor(node: SocketNode, owner: EndpointOwner, target: Target, handleEnd: () => void) {
-    const { name, uuid, nodeName, port } = target
+    const { name, port } = target
     const address = `lyre://${name}`
-    this.port = port
+    this.#node = node
+    this.#target = target
     this.#handleEnd = handleEnd
     this.#unreachable = new Overdue(owner.context.host, () => {
+      const { uuid, nodeName } = this.#target
       const at = formatTcpAddress({ host: node.addressOf(uuid) ?? nodeName, port })
-      const cause = causeOf(owner.type, target, this.#handshakeFailure)
+      const cause = causeOf(owner.type, this.#target, this.#handshakeFailure)
       const text = `a socket cannot reach ${address} of ${nodeName} at ${at}: ${cause}`
       return node.raise('socket-unreachable', text, name)
     })
-    this.#unreachable.set(true)
     const own: EndpointOwner = {
       ...owner,
       settings: { ...owner.settings, connectTimeout: owner.settings.connectTimeout || CONNECT_MS },
       ...(node.isSealed && {
-        secure: (inner) => ({ mechanism: node.secure(inner, `${uuid} ${port}`) }),
+        secure: (inner) => ({ mechanism: node.secure(inner, `${this.#target.uuid} ${port}`) }),
       }),
       report: (event) => {
         owner.report(event)
-        this.#handleEvent(event, owner)
+        if (this.#handleEvent(event)) owner.context.host.clock.defer(() => this.#update())
       },
     }
+    this.#targets.add(target)
     this.#dialler = new Dialler(own, address, async () => {
-      const host = node.addressOf(uuid)
-      if (host === undefined || this.#isRetired) throw new SocketError('EHOSTUNREACH')
-      return dialOf({ address: host, port }, own)
+      this.#host = node.addressOf(this.#target.uuid)
+      if (this.#host === undefined || this.#targets.size === 0) {
+        throw new SocketError('EHOSTUNREACH')
+      }
+      return dialOf({ address: this.#host, port }, own)
     })
+    this.#update()
     node.woke()
   }
 
-  /** It is no longer announced. Its connection may still bring the messages that linger at the other side. */
-  retire(): void {
-    this.#isRetired = true
+  /** Whether an announcement names this socket. A second connection would get each message of a publisher again. */
+  isAt({ uuid, port }: Target): boolean {
+    if (port !== this.#target.port) return false
+    if (uuid === this.#target.uuid) return true
+    const host = this.#node.addressOf(this.#target.uuid) ?? this.#host
+    return host !== undefined && host === this.#node.addressOf(uuid)
+  }
+
+  add(target: Target): void {
+    this.#targets.add(target)
+    this.#update()
+  }
+
+  /** After the last announcement, the connection may still bring the messages that linger at the other side. */
+  remove(target: Target): void {
+    this.#targets.delete(target)
+    this.#update()
+  }
+
+  close(): void {
+    this.#isClosed = true
     this.#unreachable.set(false)
-    if (this.#isConnected) return
+    this.#targets.clear()
+    this.#dialler.close()
+  }
+
+  #update(): void {
+    if (this.#isClosed) return
+    const isAnnounced = this.#targets.size > 0
+    this.#target = Array.from(this.#targets).at(-1) ?? this.#target
+    this.#unreachable.set(isAnnounced && !this.#isConnected)
+    this.#dialler.setWithdrawn(!isAnnounced)
+    if (isAnnounced || this.#isConnected) return
     this.#dialler.end()
     this.#handleEnd()
   }
 
-  close(): void {
-    this.#isRetired = true
-    this.#unreachable.set(false)
-    this.#dialler.close()
-  }
-
-  #handleEvent(event: Event, { context }: EndpointOwner): void {
+  /** @returns whether the state has changed. */
+  #handleEvent(event: Event): boolean {
     if ('error' in event) this.#handshakeFailure = event.error
-    else if (event.type === 'connect') this.#isConnected = true
-    else if (event.type === 'handshake') {
-      this.#handshakeFailure = undefined
-      this.#unreachable.set(false)
-    } else if (event.type === 'disconnect') {
-      this.#isConnected = false
-      if (this.#isRetired) context.host.clock.defer(() => this.retire())
-      else this.#unreachable.set(true)
-    }
+    if (event.type !== 'handshake' && event.type !== 'disconnect') return false
+    this.#isConnected = event.type === 'handshake'
+    if (this.#isConnected) this.#handshakeFailure = undefined
+    return true
   }
 }
 

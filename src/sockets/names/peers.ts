@@ -6,7 +6,7 @@ import { isKeyOf, NAME_PREFIX, readAnnouncement } from '../../../protocol/socket
 import type { FollowedValue, SocketNode } from '../../socket-node.ts'
 import type { Endpoint, EndpointOwner } from '../types.ts'
 import { Overdue } from './overdue.ts'
-import { NamedPeer } from './peer.ts'
+import { NamedPeer, type Target } from './peer.ts'
 
 /** A neighbour with a bug must not take all file descriptors. */
 const PEERS_MAX = 1_024
@@ -17,7 +17,7 @@ export class NamedPeers implements Endpoint {
   readonly #owner: EndpointOwner
   readonly #name: string
   /** By the uuid of its node and the key of its value. */
-  readonly #announced = new Map<string, NamedPeer>()
+  readonly #announced = new Map<string, { readonly target: Target; readonly peer: NamedPeer }>()
   /** Also those that are no longer announced, but still connected. */
   readonly #all = new Set<NamedPeer>()
   readonly #unbound: Overdue
@@ -56,18 +56,26 @@ export class NamedPeers implements Endpoint {
     const id = `${owner.uuid} ${key}`
     const announcement = readAnnouncement(value)
     const known = this.#announced.get(id)
-    if (known?.port === announcement?.port) return
+    if (known?.target.port === announcement?.port) return
     this.#announced.delete(id)
-    known?.retire()
-    if (announcement !== undefined && this.#hasRoom()) {
+    known?.peer.remove(known.target)
+    if (announcement !== undefined) {
       const target = { ...announcement, uuid: owner.uuid, nodeName: owner.name, name: this.#name }
-      const peer: NamedPeer = new NamedPeer(this.#node, this.#owner, target, () =>
-        this.#all.delete(peer),
-      )
-      this.#announced.set(id, peer)
-      this.#all.add(peer)
+      const peer = this.#peerFor(target)
+      if (peer !== undefined) this.#announced.set(id, { target, peer })
     }
     this.#unbound.set(this.#announced.size === 0)
+  }
+
+  #peerFor(target: Target): NamedPeer | undefined {
+    const known = Array.from(this.#all).find((peer) => peer.isAt(target))
+    known?.add(target)
+    if (known !== undefined || !this.#hasRoom()) return known
+    const peer: NamedPeer = new NamedPeer(this.#node, this.#owner, target, () =>
+      this.#all.delete(peer),
+    )
+    this.#all.add(peer)
+    return peer
   }
 
   #hasRoom(): boolean {

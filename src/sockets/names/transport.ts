@@ -35,12 +35,14 @@ function ownerOn(node: SocketNode, owner: EndpointOwner): EndpointOwner {
     const text = 'In a sealed network, lyre:// uses the key of the network'
     throw new SocketError('EINVAL', `${text}: remove the options plain*, curve* and zapDomain`)
   }
-  const heartbeats = settings.heartbeatInterval === 0 && {
+  const hasDefaultHeartbeats = settings.heartbeatInterval === 0
+  const heartbeats = hasDefaultHeartbeats && {
     heartbeatInterval: evasiveTimeoutMs,
     heartbeatTimeout: Math.max(evasiveTimeoutMs, expiredTimeoutMs - evasiveTimeoutMs),
   }
   return {
     ...owner,
+    hasDefaultHeartbeats,
     settings: { ...settings, ...heartbeats, immediate: true },
     ...(node.isSealed && { secure: (inner) => ({ mechanism: node.secure(inner) }) }),
   }

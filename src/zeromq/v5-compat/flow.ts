@@ -5,7 +5,8 @@ import { Queue } from '../../../protocol/base/queue.ts'
 import { SocketError, type SocketErrorCode } from '../../../protocol/sockets/errors.ts'
 import { type Frames, keepFrames } from '../../../protocol/sockets/pipe.ts'
 import type { Event } from '../../sockets/events.ts'
-import { CALLS_IN_A_TURN, type CoreSocket } from '../../sockets/socket.ts'
+import { Pace } from '../../sockets/pace.ts'
+import type { CoreSocket } from '../../sockets/socket.ts'
 import { messagesOf } from '../messages.ts'
 import { emissionOf } from './monitor.ts'
 
@@ -21,6 +22,7 @@ interface Outgoing {
 export class Flow {
   readonly core: CoreSocket
   readonly #emitter: EventEmitter
+  readonly #pace: Pace
   readonly #unsent = new Queue<Outgoing>()
   /** The message whose last frame has not been sent yet. */
   #partial: Outgoing | undefined
@@ -32,6 +34,7 @@ export class Flow {
   constructor(core: CoreSocket, emitter: EventEmitter) {
     this.core = core
     this.#emitter = emitter
+    this.#pace = new Pace(core.context.host)
     core.watch(() => this.#planTurn())
     this.keepAlive(true)
   }
@@ -98,6 +101,8 @@ export class Flow {
 
   close(): void {
     if (this.#isClosed) return
+    // The queue lingers with the other messages, if there is a peer for it.
+    this.core.settings.sendHighWaterMark = 0
     this.#write()
     this.keepAlive(false)
     this.#isClosed = true
@@ -127,13 +132,14 @@ export class Flow {
   /** An error of a listener ends the turn, so that the program learns of it before the next message. */
   readonly #takeTurn = (): void => {
     let hasMore = true
+    this.#pace.beginTurn()
     try {
-      for (let count = 0; hasMore && count < CALLS_IN_A_TURN; count++) {
+      do {
         this.#write()
         const message = this.#isPaused ? null : this.read()
         if (message === null) hasMore = false
         else this.#emitter.emit('message', ...message)
-      }
+      } while (hasMore && !this.#pace.step())
     } catch (error) {
       this.#fail(error)
     }

@@ -1,27 +1,50 @@
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
 import t from 'tap'
 import * as zmq from '../../../src/zeromq/index.ts'
-import { ANY_PORT, join, read, socketsOf } from '../../support/sockets.ts'
+import { ANY_PORT, compute, join, read, socketsOf } from '../../support/sockets.ts'
 
 t.test('the entry has the twenty names of the package zeromq', async (t) => {
   t.equal(Object.keys(zmq).length, 20)
   t.equal(zmq.version, '4.3.5')
 })
 
-t.test('a loop of calls that never wait lets the event loop turn', async (t) => {
+/** How often a call is made before the event loop turns. */
+async function callsInATurn(call) {
+  let hasTurned = false
+  setImmediate().then(() => {
+    hasTurned = true
+  })
+  let count = 0
+  for (; !hasTurned; count++) await call()
+  return count
+}
+
+t.test('a loop of calls that never wait lets the event loop turn, also if they fail', async (t) => {
+  const open = socketsOf(t)
+  const [push, pull] = [open(zmq.Push), open(zmq.Pull, { receiveTimeout: 0 })]
+  const [alone, router] = [
+    open(zmq.Push, { sendTimeout: 0 }),
+    open(zmq.Router, { mandatory: true }),
+  ]
+  await join('inproc://a', pull, push)
+  await join('inproc://b', router, open(zmq.Dealer))
+  for (const call of [
+    () => pull.receive().catch(() => {}),
+    () => alone.send('a').catch(() => {}),
+    () => router.send(['nobody', 'a']).catch(() => {}),
+    () => push.send('a'),
+  ]) {
+    t.ok((await callsInATurn(call)) <= 512)
+  }
+})
+
+t.test('a loop that works on each message lets the event loop turn between them', async (t) => {
   const open = socketsOf(t)
   const [push, pull] = [open(zmq.Push), open(zmq.Pull)]
   await join('inproc://a', pull, push)
-  for (const call of [() => push.send('a'), () => pull.receive()]) {
-    let hasTurned = false
-    setImmediate().then(() => {
-      hasTurned = true
-    })
-    let count = 0
-    for (; !hasTurned; count++) await call()
-    t.equal(count, 512)
-  }
+  for (const job of 'abcde') await push.send(job)
+  t.ok((await callsInATurn(() => pull.receive().then(() => compute(6)))) <= 2)
 })
 
 t.test('only a call that really waits makes the socket busy', async (t) => {
@@ -105,6 +128,19 @@ t.test('ipc removes no file that is not a socket', { skip: !zmq.capability.ipc }
   t.throws(() => open(zmq.Pull).bindSync(`ipc://${path}`), { code: 'EADDRINUSE' })
   t.equal(readFileSync(path, 'utf8'), 'data')
   await t.rejects(open(zmq.Pull).bind(`ipc://${path}${'a'.repeat(108)}`), { code: 'ENAMETOOLONG' })
+})
+
+t.test('an ipc server removes only its own file', { skip: !zmq.capability.ipc }, async (t) => {
+  const open = socketsOf(t)
+  const [first, second, push] = [open(zmq.Pull), open(zmq.Pull), open(zmq.Push)]
+  await first.bind('ipc://*')
+  await second.bind(first.lastEndpoint!)
+  first.close()
+  push.connect(second.lastEndpoint!)
+  await push.send('a')
+  t.equal(await read(second), 'a')
+  second.close()
+  t.notOk(existsSync(second.lastEndpoint!.slice('ipc://'.length)))
 })
 
 t.test('options are honoured, ignored or refused, and never misspelt', async (t) => {

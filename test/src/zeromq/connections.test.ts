@@ -138,3 +138,48 @@ t.test('messages wait for a late peer, unless immediate is set', async (t) => {
   await second.bind(first.lastEndpoint!)
   t.equal(await read(second), 'a')
 })
+
+for (const address of [ANY_PORT, 'inproc://a']) {
+  t.test(`unbind() keeps the messages that have arrived at ${address}`, async (t) => {
+    const open = socketsOf(t)
+    const [push, pull] = [open(zmq.Push), open(zmq.Pull)]
+    await join(address, pull, push)
+    await push.send('a')
+    while (!pull.readable) await setImmediate()
+    await pull.unbind(pull.lastEndpoint!)
+    t.ok(pull.readable)
+  })
+}
+
+t.test('with conflate, receive() first reads what waits in the system', async (t) => {
+  const open = socketsOf(t)
+  const [push, pull] = [open(zmq.Push), open(zmq.Pull, { conflate: true })]
+  await join(ANY_PORT, pull, push)
+  await push.send('first')
+  await pull.receive()
+  await push.send('old')
+  while (!pull.readable) await setImmediate()
+  await push.send('new')
+  compute(100)
+  t.equal(await read(pull), 'new')
+})
+
+t.test('a socket warns once of a peer that it refuses again and again', async (t) => {
+  const warnings: string[] = []
+  const host = { ...systemSocketHost, warn: (message: string) => warnings.push(message) }
+  const router = new CoreSocket('ROUTER', createSurroundings(host))
+  t.teardown(() => router.close())
+  await router.bind(ANY_PORT)
+  // It keeps the process alive.
+  router.receive(String).catch(() => {})
+  let refusedCount = 0
+  await new Promise<void>((resolve) => {
+    router.monitors.add(({ type }) => type === 'disconnect' && ++refusedCount === 2 && resolve())
+    for (const _ of 'ab') {
+      socketsOf(t)(zmq.Dealer, { routingId: 'a', reconnectInterval: 1 }).connect(
+        router.lastEndpoint!,
+      )
+    }
+  })
+  t.match(warnings.join('|'), /^[^|]*routingId is in use[^|]*$/)
+})

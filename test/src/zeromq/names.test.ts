@@ -3,7 +3,7 @@
 import t from 'tap'
 import { Simulation } from '../../../sim/index.ts'
 import { runScenario } from '../../../sim/scenarios/run.ts'
-import { Context, Publisher, Pull, Push } from '../../../src/zeromq/index.ts'
+import { Context, Publisher, Pull, Push, Subscriber } from '../../../src/zeromq/index.ts'
 import { pirate } from '../../fixtures/scenarios/pirate.ts'
 import { fault, play } from '../../support/scenarios.ts'
 
@@ -90,6 +90,59 @@ t.test(
     t.same([countsOf(pull), problemsOf(ada)], [[3], []])
   },
 )
+
+t.test('a socket that is announced again, or twice, has one connection', async (t) => {
+  const { simulation, until, node } = network(t)
+  const [ada, bob] = [await node('ada'), await node('bob')]
+  const twin = bob.createSibling({ name: 'twin' })
+  const publisher = new Publisher({ context: bob.context })
+  const subscriber = new Subscriber({ context: ada.context })
+  await until(Promise.all([twin.start(), publisher.bind('tcp://*:5556')]))
+  subscriber.connect('lyre://news')
+  subscriber.subscribe()
+  for (const [lyre, value] of [
+    [bob, { port: 5556 }],
+    [bob, null],
+    [bob, { port: 5556 }],
+    [twin, { port: 5556 }],
+  ]) {
+    lyre.set('lyre/zeromq/news', value)
+    await simulation.run(3_000)
+  }
+  await until(publisher.send('once'))
+  await simulation.run(100)
+  t.same([String(await until(subscriber.receive())), subscriber.readable], ['once', false])
+})
+
+/** A worker without heartbeats, as a Python program is that `lyre set` announces. */
+async function foreignWorker({ until, node, boss }) {
+  const [ada, bob] = [await node('ada'), await node('bob')]
+  const pull = new Pull({ context: bob.context, receiveHighWaterMark: 1 })
+  await until(pull.bind('tcp://*:5556'))
+  bob.set('lyre/zeromq/jobs', { port: 5556 })
+  return { bob, pull, push: boss(ada) }
+}
+
+t.test('a worker gets jobs only while it is announced', async (t) => {
+  const { simulation, ...rest } = network(t)
+  const { bob, push } = await foreignWorker(rest)
+  const writable = []
+  for (const value of [{ port: 5556 }, null, { port: 5556 }]) {
+    bob.set('lyre/zeromq/jobs', value)
+    await simulation.run(3_000)
+    writable.push(push.writable)
+  }
+  t.same(writable, [true, false, true])
+})
+
+t.test('a busy worker without heartbeats loses no job', async (t) => {
+  const { simulation, ...rest } = network(t)
+  const { pull, push } = await foreignWorker(rest)
+  for (let count = 0; count < 50; count++) await rest.until(push.send(new Uint8Array(100_000)))
+  await simulation.run(120_000)
+  for (let count = 0; count < 50; count++) await rest.until(pull.receive())
+  t.equal(pull.readable, false)
+})
 
 t.test('a worker without power gets no jobs once it has expired', async (t) => {
   const { simulation, node, worker, boss, deal } = network(t)

@@ -1,6 +1,7 @@
 /** What keeps a program with sockets alive, and what it loads. The programs use the build. */
 
-import { execFile } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
@@ -85,4 +86,42 @@ t.test('a program waits for a peer that takes nothing only within linger', async
     const sentAt = performance.now()
     process.on('exit', () => console.log(performance.now() - sentAt > 25))`
   t.equal((await run(t, program)).stdout, 'true\n')
+})
+
+for (const ending of ['', 'push.close()']) {
+  t.test(
+    `a program waits until its peer has read all, ${ending || 'without close()'}`,
+    async (t) => {
+      const pull = socketsOf(t)(zmq.Pull, { receiveHighWaterMark: 1, heartbeatInterval: 1 })
+      Object.assign(pull, { heartbeatTimeout: 0 })
+      await pull.bind(ANY_PORT)
+      const program = `const push = new (require('lyre/zeromq').Push)()
+      push.connect('${pull.lastEndpoint}')
+      for (let count = 0; count < 100; count++) push.send(Buffer.alloc(10_000))
+      process.on('warning', () => console.log('waits'))
+      ${ending}`
+      const child = spawn(process.execPath, ['--no-warnings', '-e', program], { cwd: ROOT })
+      t.teardown(() => void child.kill())
+      const exited = once(child, 'exit')
+      t.equal(String(await Promise.race([once(child.stdout, 'data'), exited])), 'waits\n')
+      for (let count = 0; count < 100; count++) await pull.receive()
+      t.same(await exited, [0, null])
+    },
+  )
+}
+
+t.test('an open socket still works if the program goes on after its linger', async (t) => {
+  const program = `const { Pull, Push } = require('lyre/zeromq')
+    const [pull, push] = [new Pull(), new Push({ linger: 1, reconnectInterval: 1 })]
+    pull.bindSync('${ANY_PORT}')
+    const address = pull.lastEndpoint
+    pull.unbindSync(address)
+    push.connect(address)
+    push.send('early')
+    process.once('beforeExit', () => process.once('beforeExit', async () => {
+      await pull.bind(address)
+      await push.send('late')
+      console.log(String(await pull.receive()))
+    }))`
+  t.equal((await run(t, program)).stdout, 'late\n')
 })

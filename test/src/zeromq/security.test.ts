@@ -83,3 +83,12 @@ t.test('another mechanism or server key is an error of the protocol', async (t) 
     t.equal((await failed).error.code, code)
   }
 })
+
+t.test('an empty or missing option does not switch security off', async (t) => {
+  const open = socketsOf(t)
+  for (const side of SIDES.CURVE) {
+    const others = { plainServer: false, plainUsername: null, curveServer: 'curveServer' in side }
+    t.equal(open(zmq.Push, { ...side, ...others }).securityMechanism, 'curve')
+  }
+  t.throws(() => open(zmq.Push, { curveServerKey: undefined }), TypeError)
+})

@@ -102,6 +102,13 @@ t.test('a failure goes to the callback, or else to the error event', async (t) =
   t.match(await once(router.bind('nowhere'), 'error'), [{ code: 'EINVAL' }])
 })
 
+t.test('close() lets the messages beyond the high-water marks linger', async (t) => {
+  const [push, pull] = [open(t, 'push', { hwm: 1, linger: -1 }), open(t, 'pull')]
+  join(pull, push, ANY_PORT)
+  push.send('a').send('b').send('c').close()
+  t.same(await collect(pull, 3), ['a', 'b', 'c'])
+})
+
 t.test('close() fails the callbacks of waiting and later messages', async (t) => {
   const push = open(t, 'push')
   const waiting = send(push, ['a'])
