@@ -1,19 +1,8 @@
 // The cryptography of encrypted connections: boxes by the package tweetnacl, everything else by Node.js (docs/adr/0013).
 
-import {
-  createCipheriv,
-  createDecipheriv,
-  createHash,
-  createHmac,
-  createPrivateKey,
-  createPublicKey,
-  diffieHellman,
-  getCiphers,
-  type JsonWebKey,
-  type KeyObject,
-  randomFillSync,
-} from 'node:crypto'
+import type { JsonWebKey, KeyObject } from 'node:crypto'
 import type { Cipher, Ciphers, KeyPair } from '../host.ts'
+import { nodeCrypto } from './lazy-crypto.ts'
 
 const RECORD = 'chacha20-poly1305'
 const TAG_BYTES = 16
@@ -25,8 +14,9 @@ const PKCS8 = Buffer.from('302e020100300506032b656e04220420', 'hex')
 export async function loadCiphers(): Promise<Ciphers> {
   const { box, boxKeyOf } = await import('./boxes.ts')
   return {
-    random: (count) => randomFillSync(new Uint8Array(count)),
-    prove: (key, data) => new Uint8Array(createHmac('sha256', key).update(data).digest()),
+    random: (count) => nodeCrypto().randomFillSync(new Uint8Array(count)),
+    prove: (key, data) =>
+      new Uint8Array(nodeCrypto().createHmac('sha256', key).update(data).digest()),
     createKeyPair,
     keyPairOf,
     agree(ours, theirs) {
@@ -34,22 +24,22 @@ export async function loadCiphers(): Promise<Ciphers> {
       return product && boxKeyOf(product)
     },
     multiply,
-    digest: (data) => new Uint8Array(createHash('sha512').update(data).digest()),
+    digest: (data) => new Uint8Array(nodeCrypto().createHash('sha512').update(data).digest()),
     box,
     // Some builds of Node.js, such as that of Electron, do not have this cipher.
-    ...(getCiphers().includes(RECORD) && { record }),
+    ...(nodeCrypto().getCiphers().includes(RECORD) && { record }),
   }
 }
 
 const record: Cipher = {
   sealParts(message, nonce, key) {
-    const cipher = createCipheriv(RECORD, key, nonce, OPTIONS)
+    const cipher = nodeCrypto().createCipheriv(RECORD, key, nonce, OPTIONS)
     const sealed = cipher.update(message)
     cipher.final()
     return [sealed, cipher.getAuthTag()]
   },
   seal(message, nonce, key) {
-    const cipher = createCipheriv(RECORD, key, nonce, OPTIONS)
+    const cipher = nodeCrypto().createCipheriv(RECORD, key, nonce, OPTIONS)
     // Clearing the memory first would take time, and every byte is written.
     const sealed = new Uint8Array(Buffer.allocUnsafeSlow(message.length + TAG_BYTES).buffer)
     sealed.set(cipher.update(message))
@@ -60,7 +50,7 @@ const record: Cipher = {
   open(sealed, nonce, key) {
     const size = sealed.length - TAG_BYTES
     if (size < 0) return undefined
-    const decipher = createDecipheriv(RECORD, key, nonce, OPTIONS)
+    const decipher = nodeCrypto().createDecipheriv(RECORD, key, nonce, OPTIONS)
     decipher.setAuthTag(sealed.subarray(size))
     const { buffer, byteOffset } = decipher.update(sealed.subarray(0, size))
     try {
@@ -77,13 +67,13 @@ const privateKeys = new WeakMap<Uint8Array, KeyObject>()
 
 /** Not generateKeyPairSync(): on Node.js 20, a garbage collection during the export of such a key freezes the process. */
 export function createKeyPair(): KeyPair {
-  return keyPairOf(randomFillSync(new Uint8Array(32)))
+  return keyPairOf(nodeCrypto().randomFillSync(new Uint8Array(32)))
 }
 
 function keyPairOf(given: Uint8Array): KeyPair {
   const key = Buffer.concat([PKCS8, given])
-  const privateKey = createPrivateKey({ key, format: 'der', type: 'pkcs8' })
-  const { x = '' } = createPublicKey(privateKey).export({ format: 'jwk' })
+  const privateKey = nodeCrypto().createPrivateKey({ key, format: 'der', type: 'pkcs8' })
+  const { x = '' } = nodeCrypto().createPublicKey(privateKey).export({ format: 'jwk' })
   const secretKey = given.slice()
   privateKeys.set(secretKey, privateKey)
   return { publicKey: fromBase64(x), secretKey }
@@ -93,10 +83,13 @@ function keyPairOf(given: Uint8Array): KeyPair {
 function multiply({ publicKey, secretKey }: KeyPair, theirs: Uint8Array): Uint8Array | undefined {
   const privateKey =
     privateKeys.get(secretKey) ??
-    createPrivateKey({ key: { ...jwkOf(publicKey), d: toBase64(secretKey) }, format: 'jwk' })
-  const other = createPublicKey({ key: jwkOf(theirs), format: 'jwk' })
+    nodeCrypto().createPrivateKey({
+      key: { ...jwkOf(publicKey), d: toBase64(secretKey) },
+      format: 'jwk',
+    })
+  const other = nodeCrypto().createPublicKey({ key: jwkOf(theirs), format: 'jwk' })
   try {
-    return new Uint8Array(diffieHellman({ privateKey, publicKey: other }))
+    return new Uint8Array(nodeCrypto().diffieHellman({ privateKey, publicKey: other }))
   } catch {
     return undefined
   }

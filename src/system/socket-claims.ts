@@ -1,8 +1,8 @@
 // Tells whether any thread has a ZAP handler. A busy thread cannot answer, so silence must not mean that there is none.
 
-import { randomInt, randomUUID } from 'node:crypto'
 import timers from 'node:timers'
 import type { BroadcastChannel } from 'node:worker_threads'
+import { nodeCrypto } from './lazy-crypto.ts'
 import { CHANNEL_PREFIX, openChannel, workerThreads } from './socket-channels.ts'
 
 const { clearTimeout, setImmediate, setTimeout } = timers
@@ -38,7 +38,7 @@ let repetition: NodeJS.Timeout | undefined
 
 /** See `SocketThreads.claimHandler()`. */
 export function claimHandler(): () => void {
-  const id = randomUUID()
+  const id = nodeCrypto().randomUUID()
   const tell = (isHeld: boolean): void => answerChannel().postMessage({ id, isHeld })
   const channel = openChannel(CLAIMS, () => tell(true))
   Atomics.add(inheritedClaims(), COUNT, 1)
@@ -115,7 +115,7 @@ function askSoon(): void {
 /** The listener may have been the question of another thread, or a thread that is terminated before it answers. */
 function repeatLater(): void {
   clearTimeout(repetition)
-  repetition = setTimeout(askSoon, randomInt(1, REPEAT_MAX_MS)).unref()
+  repetition = setTimeout(askSoon, nodeCrypto().randomInt(1, REPEAT_MAX_MS)).unref()
 }
 
 /**
@@ -132,9 +132,9 @@ function post(name: string): unknown {
 
 /** Tries both answers of post(), because it relies on private behaviour. */
 function countsListeners(): boolean {
-  const name = randomUUID()
+  const name = nodeCrypto().randomUUID()
   const listener = openChannel(name, () => {})
-  const isCounted = post(name) === true && post(randomUUID()) === false
+  const isCounted = post(name) === true && post(nodeCrypto().randomUUID()) === false
   listener.close()
   return isCounted
 }

@@ -1,6 +1,5 @@
 // The host of sockets for Node.js.
 
-import { randomFillSync, randomUUID } from 'node:crypto'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import timers from 'node:timers'
@@ -9,6 +8,7 @@ import { interfaces, resolve } from './addresses.ts'
 import { allocate } from './allocate.ts'
 import { loadCiphers } from './ciphers.ts'
 import { systemClock } from './clock.ts'
+import { nodeCrypto } from './lazy-crypto.ts'
 import { connect, listen } from './socket-streams.ts'
 import { systemThreads } from './socket-threads.ts'
 
@@ -26,10 +26,10 @@ export const systemSocketHost: SocketHost = {
   resolve,
   interfaces,
   allocate,
-  random: (count) => randomFillSync(new Uint8Array(count)),
+  random: (count) => nodeCrypto().randomFillSync(new Uint8Array(count)),
   ciphers: loadCiphers,
   ...(process.platform !== 'win32' && {
-    freePath: () => join(tmpdir(), `lyre-${randomUUID().slice(-12)}`),
+    freePath: () => join(tmpdir(), `lyre-${nodeCrypto().randomUUID().slice(-12)}`),
   }),
   threads: systemThreads(),
   listen,

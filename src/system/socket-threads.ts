@@ -1,8 +1,8 @@
 // Finds the thread that has bound a name of `inproc`, and hands it one end of a MessageChannel.
 
-import { randomUUID } from 'node:crypto'
 import type { BroadcastChannel, MessagePort } from 'node:worker_threads'
 import type { SocketThreads, StreamTaker, ThreadDial } from '../socket-host.ts'
+import { nodeCrypto } from './lazy-crypto.ts'
 import { openChannel, workerThreads } from './socket-channels.ts'
 import { claimHandler, hasHandler, inheritedClaims } from './socket-claims.ts'
 import { PortStream } from './socket-ports.ts'
@@ -55,7 +55,7 @@ function seek(name: string, find: (dial: ThreadDial | undefined) => void): () =>
 
 function announce(name: string): void {
   if (here === undefined) {
-    here = { threadId: workerThreads().threadId, copyId: randomUUID() }
+    here = { threadId: workerThreads().threadId, copyId: nodeCrypto().randomUUID() }
     process.on('workerMessage', handleHandover)
   }
   broadcast({ name, place: here })
