@@ -1,9 +1,9 @@
 # shellcheck shell=bash disable=SC2154
 # Types, the linter, the report and the reference of the API, and the workflow with the scripts that it calls.
 
-plain 300 npm run check
-meanwhile plain 1200 npm run api -- --check
-meanwhile plain 1200 npm run docs
+on_newest plain 300 npm run check
+on_newest meanwhile plain 1200 npm run api -- --check
+on_newest meanwhile plain 1200 npm run docs
 
 if command -v micromamba >/dev/null; then
   linters=$temporary/linters

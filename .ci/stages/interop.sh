@@ -4,6 +4,6 @@
 # The tests compile a hub and a client of czmq.
 debian gcc pkg-config libczmq-dev python3-zmq
 npm_packages test/interop
-meanwhile plain 1200 npx tsc -p test/interop
+on_newest meanwhile plain 1200 npx tsc -p test/interop
 bun=$(runtime Bun "$(npm_binary @oven/bun-linux-x64 1 bun)")
 tests no-skips 900 env LYRE_OTHER_RUNTIMES="$bun" "${tap[@]}" test/interop/*.test.ts

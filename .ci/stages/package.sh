@@ -14,4 +14,6 @@ runtimes=$(
 patient=(test/package/{contents,install,types}.test.ts)
 mapfile -t others < <(printf '%s\n' test/package/*.test.ts "${patient[@]}" | sort | uniq --unique)
 tests no-skips 900 env LYRE_OTHER_RUNTIMES="$runtimes" "${tap[@]}" "${others[@]}"
-for file in "${patient[@]}"; do meanwhile tests no-skips 1200 "${one_file[@]}" "$file"; done
+meanwhile tests no-skips 1200 "${one_file[@]}" test/package/install.test.ts
+meanwhile tests no-skips 1200 "${one_file[@]}" test/package/contents.test.ts
+on_newest meanwhile tests no-skips 1200 "${one_file[@]}" test/package/types.test.ts

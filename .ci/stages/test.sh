@@ -5,7 +5,7 @@
 debian zsh fish prometheus
 use_other_nodes
 
-PATH=$(path_with_node "$newest_node") tests may-skip 900 npm test -- --reporter=tap
+on_newest tests may-skip 900 npm test -- --reporter=tap
 
 # Root may write every file and bind every port, so the other run is that of a user without privileges. That user may be unable to
 # read or write this folder, and gets a copy.
