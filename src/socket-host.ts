@@ -11,6 +11,8 @@ export interface SocketHost
   readonly clock: Pick<Clock, 'now' | 'timer' | 'defer'>
   /** Returns a path for `ipc://*`. A host without this function has no paths as addresses. */
   readonly freePath?: () => string
+  /** Says why this host cannot use a path, or returns undefined if it can. */
+  readonly faultOfPath?: (path: string) => string | undefined
   /** A host without it has `inproc` only within a thread. */
   readonly threads?: SocketThreads
   /** Starts a server. @throws Error with the `code` of the system if `isUrgent` is set and the failure is known at once. */

@@ -79,8 +79,10 @@ export class Forwarder {
     const frames = direction.held ?? direction.from.tryReceive()
     if (frames === undefined) return false
     const result = direction.to.trySend(frames)
-    direction.held = result === 'sent' ? undefined : frames
-    if (result !== 'sent' && !direction.to.mayPass(result)) this.end(new SocketError(result))
-    return result === 'sent'
+    // A side that cannot send drops the message. A Subscriber has no use for the topics of an XPublisher, for example.
+    const isGone = result === 'sent' || result === 'ENOTSUP'
+    direction.held = isGone ? undefined : frames
+    if (!isGone && !direction.to.mayPass(result)) this.end(new SocketError(result))
+    return isGone
   }
 }

@@ -19,7 +19,9 @@ import { StreamConnection } from './stream-connection.ts'
 import { NEVER, patientTimer } from './timers.ts'
 import type { EndpointOwner, Handshake } from './types.ts'
 
-const MESSAGE_FRAMES_MAX = 1_000_000
+/** An empty frame takes memory, too. So a message may have one frame for this many bytes of its limit, within this range. */
+const FRAME_COST_BYTES = 16
+const MESSAGE_FRAMES = { min: 256, max: 1_000_000 }
 /** The most parts in one call of write(), because each is an argument. */
 const WRITE_PARTS_MAX = 1_024
 
@@ -268,10 +270,12 @@ export class MessageConnection extends StreamConnection {
 
 function limitsOf({ settings, context }: EndpointOwner): ZmtpLimits {
   const { maxMessageSize, handshakeInterval } = settings
+  const messageBytesMax = maxMessageSize < 0 ? context.settings.maxMessageSize : maxMessageSize
+  const frameCount = Math.floor(messageBytesMax / FRAME_COST_BYTES)
   return {
     handshakeTimeoutMs: handshakeInterval > 0 ? handshakeInterval : NEVER,
-    messageBytesMax: maxMessageSize < 0 ? context.settings.maxMessageSize : maxMessageSize,
-    messageFramesMax: MESSAGE_FRAMES_MAX,
+    messageBytesMax,
+    messageFramesMax: Math.min(Math.max(frameCount, MESSAGE_FRAMES.min), MESSAGE_FRAMES.max),
     topicBytesMax: SOCKET_TOPIC_BYTES_MAX,
   }
 }

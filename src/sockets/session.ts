@@ -33,6 +33,8 @@ export interface SessionOptions {
 
 const TAKEN_ID =
   'A Router has refused a peer whose routingId is in use, and its messages are lost. Give each peer its own id, or set handover.'
+const UNBOUND =
+  'A thread ends with unsent messages for an inproc address that no socket reads, and they are lost. Keep the other socket open, or set linger to 0.'
 const TOO_MANY_TOPICS =
   'A publisher has refused a subscriber with too many topics. Subscribe to prefixes, or use several subscribers.'
 
@@ -160,6 +162,11 @@ export class Session {
     this.flush()
     if (this.owner.lingerMs() === 0) this.end()
     else this.#deliver()
+  }
+
+  /** The program has nothing left to do, and does not wait for this session. */
+  abandon(): void {
+    if (this.#hasUnsent && this.owner.lingerMs() !== 0) this.owner.warn(UNBOUND)
   }
 
   /** The program has nothing left to do. The messages get the time of `linger`. */

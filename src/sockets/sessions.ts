@@ -66,6 +66,7 @@ export class Sessions {
 
   #awaitAll(): void {
     for (const session of this.#all) {
+      if (!session.isAwaited) session.abandon()
       if (!session.isAwaited || this.#awaited.has(session)) continue
       if (this.#awaited.size === 0) this.#warning.set(deadlineOf(this.#host, WARNING_MS))
       this.#awaited.add(session)

@@ -16,6 +16,8 @@ const GATHERED_BYTES_MAX = 65_536
 const CLOSING_MS = 1_000
 /** How long part() waits for a silent peer. The system delivers the rest by itself, unless the peer sends again. */
 const SILENCE_MS = 10_000
+const UNCONFIRMED =
+  'A socket has closed before a silent peer had read all its messages, and the last ones may be lost. If that peer is only slow, give it a heartbeatInterval.'
 
 /** `refused`: the handshake has failed, and would probably fail again. */
 export type Outcome = 'refused' | 'lost' | 'worked'
@@ -180,7 +182,10 @@ export abstract class StreamConnection implements Connection {
 
   #end(patienceMs: number): void {
     this.isBlocked = true
-    this.#ending = weakTimer(this.host, () => this.stream.destroy())
+    this.#ending = weakTimer(this.host, () => {
+      if (this.#isParting) this.owner.warn(UNCONFIRMED)
+      this.stream.destroy()
+    })
     this.#ending.set(deadlineOf(this.host, patienceMs))
     this.stream.resume()
     this.stream.end()

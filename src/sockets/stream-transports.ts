@@ -20,6 +20,9 @@ export const tcpTransport: Transport = {
   },
 
   connect(path, owner) {
+    if (path.includes(';')) {
+      throw new SocketError('EINVAL', 'Lyre does not support a source address before `;`')
+    }
     const { host, port } = parseTcpAddress(path, 'connect')
     let attemptCount = 0
     return new Dialler(owner, `tcp://${path}`, async () => {
@@ -37,9 +40,9 @@ export const tcpTransport: Transport = {
 export function ipcTransport(freePath: () => string): Transport {
   return {
     bind: (path, owner, isUrgent) =>
-      listenAt(checkPath(path === '*' ? freePath() : path), owner, isUrgent),
+      listenAt(checkPath(path === '*' ? freePath() : path, owner), owner, isUrgent),
     connect(path, owner) {
-      const dial = dialOf(checkPath(path), owner)
+      const dial = dialOf(checkPath(path, owner), owner)
       return new Dialler(owner, `ipc://${path}`, async () => dial)
     },
   }
@@ -100,7 +103,9 @@ function ownAddress(host: string, { settings, context }: EndpointOwner): string 
   return found.address
 }
 
-function checkPath(path: string): StreamAddress {
+function checkPath(path: string, { context }: EndpointOwner): StreamAddress {
+  const fault = context.host.faultOfPath?.(path)
+  if (fault !== undefined) throw new SocketError('EPROTONOSUPPORT', fault)
   if (utf8(path).length > PATH_BYTES_MAX) throw new SocketError('ENAMETOOLONG')
   return { path }
 }

@@ -9,7 +9,7 @@ import { allocate } from './allocate.ts'
 import { loadCiphers } from './ciphers.ts'
 import { systemClock } from './clock.ts'
 import { nodeCrypto } from './lazy-crypto.ts'
-import { connect, listen } from './socket-streams.ts'
+import { connect, faultOfPath, listen } from './socket-streams.ts'
 import { systemThreads } from './socket-threads.ts'
 
 // Test frameworks may replace it later, as clock.ts explains.
@@ -31,6 +31,7 @@ export const systemSocketHost: SocketHost = {
   ...(process.platform !== 'win32' && {
     freePath: () => join(tmpdir(), `lyre-${nodeCrypto().randomUUID().slice(-12)}`),
   }),
+  faultOfPath,
   threads: systemThreads(),
   listen,
   connect,

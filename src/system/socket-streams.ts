@@ -5,7 +5,8 @@ import type { Address, Stream, StreamHandlers } from '../host.ts'
 import type { ListenOptions, SocketServer, StreamAddress, StreamOptions } from '../socket-host.ts'
 import { interfaces } from './addresses.ts'
 import { listenAtFile } from './socket-files.ts'
-import { SystemStream, Tcp, takeOver } from './streams.ts'
+import { SocketStream } from './socket-stream.ts'
+import { Tcp, takeOver } from './streams.ts'
 
 /** The private method by which a server of Node.js listens without waiting for a lookup. */
 type ListenNow = (address: string, port: number, family: number, backlog: number) => void
@@ -23,7 +24,7 @@ export function listen(
   const { backlog, keepaliveMs } = options
   // Connections start paused, so that nothing is read before they have handlers.
   const server = createServer({ pauseOnConnect: true, noDelay: true }, (accepted) => {
-    const stream = new SystemStream()
+    const stream = new SocketStream()
     const socket = takeOver(accepted, stream) ?? accepted
     socket.unref()
     if (keepaliveMs !== undefined) socket.setKeepAlive(true, keepaliveMs)
@@ -61,7 +62,7 @@ export function connect(
   { keepaliveMs }: StreamOptions,
   handlers: StreamHandlers,
 ): Stream {
-  const stream = new SystemStream('path' in to ? '' : to.address)
+  const stream = new SocketStream('path' in to ? '' : to.address)
   const socket = new Tcp(stream, {})
   stream.attach(socket)
   stream.start(handlers)
@@ -69,6 +70,13 @@ export function connect(
   socket.connect('path' in to ? { path: systemPath(to.path) } : { host: to.address, port: to.port })
   socket.unref()
   return stream
+}
+
+/** See `SocketHost.faultOfPath`. An old libuv pads an abstract name with zeros, which makes it another name. */
+export function faultOfPath(path: string): string | undefined {
+  const isPadded = IS_NODE_JS && /^1\.4[0-7]\./.test(process.versions.uv)
+  if (!isPadded || systemPath(path) === path) return undefined
+  return 'Abstract names of ipc need Node.js 22 or later. Use the path of a file'
 }
 
 /** ZeroMQ writes the abstract names of Linux with `@`. */

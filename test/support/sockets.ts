@@ -58,7 +58,8 @@ export async function mutePeer(
   bound: Socket,
   socketType: AnySocketType,
 ): Promise<Tcp> {
-  const tcp = connect(Number(bound.lastEndpoint!.split(':').at(-1)), '127.0.0.1')
+  const [transport, path, port] = bound.lastEndpoint!.split(/:\/\/|:/)
+  const tcp = transport === 'ipc' ? connect(path!) : connect(Number(port), '127.0.0.1')
   t.teardown(() => void tcp.on('error', () => {}).destroy())
   const mechanism = new NullMechanism({ socketType })
   const zmtp = new ZmtpConnection({ socketType, mechanism, limits: ZMTP_LIMITS }, 0)

@@ -23,6 +23,8 @@ export class Flow {
   readonly core: CoreSocket
   readonly #emitter: EventEmitter
   readonly #pace: Pace
+  /** For a loop that awaits the callback of each send(). */
+  readonly #callbackPace: Pace
   readonly #unsent = new Queue<Outgoing>()
   /** The message whose last frame has not been sent yet. */
   #partial: Outgoing | undefined
@@ -35,6 +37,7 @@ export class Flow {
     this.core = core
     this.#emitter = emitter
     this.#pace = new Pace(core.context.host)
+    this.#callbackPace = new Pace(core.context.host)
     core.watch(() => this.#planTurn())
     this.keepAlive(true)
   }
@@ -67,7 +70,7 @@ export class Flow {
     if (callback) message.callbacks.push(callback)
     this.#partial = hasMore ? message : undefined
     if (this.#isClosed && !hasMore) this.#drop(message, 'EBADF')
-    else if (hasMore || this.#isPaused || this.#unsent.length > 0 || !this.#offer(message)) {
+    else if (hasMore || this.#isPaused || this.#unsent.length > 0 || !this.#offer(message, true)) {
       message.frames = keepFrames(message.frames)
       if (!hasMore) this.#unsent.push(message)
     }
@@ -155,10 +158,13 @@ export class Flow {
     }
   }
 
-  /** @returns false if the message has to wait. */
-  #offer(message: Outgoing): boolean {
+  /** @param mayThrow whether the program's call of send() is running. @returns false if the message has to wait. */
+  #offer(message: Outgoing, mayThrow = false): boolean {
     const result = message.frames.length > 0 ? this.core.trySend(message.frames) : 'sent'
     if (result === 'EAGAIN' || result === 'EFSM') return false
+    if (mayThrow && result !== 'sent' && message.callbacks.length === 0) {
+      if (this.#emitter.listenerCount('error') === 0) throw new SocketError(result)
+    }
     this.#settle(message, result === 'sent' ? undefined : result)
     // A REP can read its next request now.
     if (this.core.isReadable) this.#planTurn()
@@ -173,7 +179,11 @@ export class Flow {
   #settle({ callbacks }: Outgoing, code: SocketErrorCode | undefined): void {
     const error = code && new SocketError(code)
     if (error && callbacks.length === 0) this.#fail(error)
-    for (const callback of callbacks) process.nextTick(() => callback.call(this.#emitter, error))
+    for (const callback of callbacks) {
+      const call = (): void => process.nextTick(() => callback.call(this.#emitter, error))
+      if (this.#callbackPace.step()) void this.#callbackPace.nextTurn().then(call)
+      else call()
+    }
   }
 
   /** Without a listener, the error is an uncaught exception. It must not interrupt the work of the socket. */

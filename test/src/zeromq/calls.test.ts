@@ -2,6 +2,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
 import t from 'tap'
 import * as zmq from '../../../src/zeromq/index.ts'
+import { NEEDS_PROC } from '../../support/platform.ts'
 import { ANY_PORT, compute, join, read, socketsOf } from '../../support/sockets.ts'
 
 t.test('the entry has the twenty names of the package zeromq', async (t) => {
@@ -128,6 +129,16 @@ t.test('ipc removes no file that is not a socket', { skip: !zmq.capability.ipc }
   t.throws(() => open(zmq.Pull).bindSync(`ipc://${path}`), { code: 'EADDRINUSE' })
   t.equal(readFileSync(path, 'utf8'), 'data')
   await t.rejects(open(zmq.Pull).bind(`ipc://${path}${'a'.repeat(108)}`), { code: 'ENAMETOOLONG' })
+})
+
+t.test('an abstract name of ipc is that of libzmq, or refused', NEEDS_PROC, async (t) => {
+  const name = `@lyre-${process.pid}`
+  await socketsOf(t)(zmq.Pull)
+    .bind(`ipc://${name}`)
+    .then(
+      () => t.match(readFileSync('/proc/net/unix', 'utf8'), ` ${name}\n`),
+      (error) => t.match(error, { code: 'EPROTONOSUPPORT', message: /Node\.js 22/ }),
+    )
 })
 
 t.test('an ipc server removes only its own file', { skip: !zmq.capability.ipc }, async (t) => {

@@ -4,6 +4,7 @@ import t, { type Test } from 'tap'
 import { createSurroundings } from '../../../src/sockets/context.ts'
 import { CoreSocket } from '../../../src/sockets/socket.ts'
 import { systemSocketHost } from '../../../src/system/socket-host.ts'
+import { SocketStream } from '../../../src/system/socket-stream.ts'
 import * as zmq from '../../../src/zeromq/index.ts'
 import {
   ANY_PORT,
@@ -182,4 +183,44 @@ t.test('a socket warns once of a peer that it refuses again and again', async (t
     }
   })
   t.match(warnings.join('|'), /^[^|]*routingId is in use[^|]*$/)
+})
+
+for (const address of [ANY_PORT, ...(zmq.capability.ipc ? ['ipc://*'] : [])]) {
+  t.test(
+    `a failed write to ${address} loses nothing that has arrived`,
+    { skip: process.platform !== 'linux' },
+    async (t) => {
+      const dealer = socketsOf(t)(zmq.Dealer, { receiveHighWaterMark: 1 })
+      const dropped = eventOf(dealer, 'disconnect')
+      await dealer.bind(address)
+      const peer = await mutePeer(t, dealer, 'DEALER')
+      peer.write('\0\x01a')
+      while (!dealer.readable) await setImmediate()
+      await once(peer.end('\0\x01b'), 'finish')
+      await once(peer.destroy(), 'close')
+      for (const reply of 'xyz') await dealer.send(reply)
+      await dropped
+      t.same([await read(dealer), dealer.readable], ['a', true])
+    },
+  )
+}
+
+t.test('empty frames count against maxMessageSize', async (t) => {
+  const open = socketsOf(t)
+  const [push, pull] = [open(zmq.Push), open(zmq.Pull, { maxMessageSize: 16_000 })]
+  const dropped = eventOf(pull, 'disconnect')
+  await join(ANY_PORT, pull, push)
+  for (const count of [1_000, 1_001]) await push.send(Array(count).fill(''))
+  await dropped
+  t.same([(await pull.receive()).length, pull.readable], [1_000, false])
+})
+
+t.test('a dial that meets itself is no connection', async (t) => {
+  const seen: string[] = []
+  const self = { localPort: 7, remotePort: 7, localAddress: '::1', remoteAddress: '::1' }
+  const stream = new SocketStream()
+  stream.attach({ ...self, on() {}, resume() {}, resetAndDestroy: () => seen.push('reset') })
+  stream.start({ open: () => seen.push('open') })
+  stream.handleEvent('connect', undefined)
+  t.same(seen, ['reset'])
 })

@@ -118,3 +118,17 @@ t.test('a STREAM talks plain TCP, and closes after its last bytes', async (t) =>
   const [[bytes]] = await Promise.all([once(tcp, 'data'), once(tcp, 'close')])
   t.equal(String(bytes), 'pong')
 })
+
+t.test('a proxy drops the topics that its front end cannot pass on', async (t) => {
+  const open = socketsOf(t)
+  const proxy = new zmq.Proxy(open(zmq.Pull), open(zmq.XPublisher))
+  const [push, subscriber] = [open(zmq.Push), open(zmq.Subscriber)]
+  await join('inproc://in', proxy.frontEnd, push)
+  await join('inproc://out', proxy.backEnd, subscriber)
+  const running = proxy.run()
+  subscriber.subscribe()
+  await push.send('a')
+  t.equal(await read(subscriber), 'a')
+  proxy.terminate()
+  await t.resolves(running)
+})

@@ -35,7 +35,7 @@ t.test('a sender waits when the marks and the window of 1 MiB are full', async (
 })
 
 t.test('bound, connected and searching sockets keep no thread alive', async (t) => {
-  t.same(await run(t, 'idle'), [[0]])
+  t.same(await run(t, 'idle', /^.*unsent messages for an inproc address.*\n$/), [[0]])
 })
 
 t.test('zap.md 2.5: a server waits for a busy handler in another thread', async (t) => {

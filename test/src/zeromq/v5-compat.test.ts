@@ -97,9 +97,24 @@ t.test('a listener that throws causes an error event, and later messages arrive'
 t.test('a failure goes to the callback, or else to the error event', async (t) => {
   const router = open(t, 'router').setsockopt(zmq.ZMQ_ROUTER_MANDATORY, 1)
   t.match(await send(router, ['nobody', 'a']), { code: 'EHOSTUNREACH' })
-  t.match(await once(router.send(['nobody', 'a']), 'error'), [{ code: 'EHOSTUNREACH' }])
+  const failed = once(router, 'error')
+  router.send(['nobody', 'a'])
+  t.match(await failed, [{ code: 'EHOSTUNREACH' }])
   t.match(await new Promise((done) => router.bind('nowhere', done)), { code: 'EINVAL' })
   t.match(await once(router.bind('nowhere'), 'error'), [{ code: 'EINVAL' }])
+})
+
+t.test('send() throws a failure that has neither a callback nor a listener', async (t) => {
+  const router = open(t, 'router').setsockopt(zmq.ZMQ_ROUTER_MANDATORY, 1)
+  t.throws(() => router.send(['nobody', 'a']), { code: 'EHOSTUNREACH' })
+})
+
+t.test('a loop that awaits the callback of send() lets the event loop turn', async (t) => {
+  const publisher = open(t, 'pub')
+  let count = 0
+  const turned = new Promise((resolve) => setImmediate(() => resolve(count)))
+  for (; count < 600; count++) await send(publisher, ['a'])
+  t.ok((await turned) < 600)
 })
 
 t.test('close() lets the messages beyond the high-water marks linger', async (t) => {

@@ -1,0 +1,42 @@
+// One connection of a socket. Unlike a node, a socket never sends a message again, so it must not lose what has arrived.
+
+import type { Socket } from 'node:net'
+import { SystemStream } from './streams.ts'
+
+type Done = (error?: Error | null) => void
+
+export class SocketStream extends SystemStream {
+  #socket!: Socket
+  /** Whether a write has failed. The system may still have bytes of the peer, and they are read without a pause. */
+  #isBroken = false
+
+  override attach(socket: Socket): void {
+    super.attach(socket)
+    this.#socket = socket
+    const { _write: write, _writev: writeAll } = socket
+    socket._write = (part, encoding, done) => write.call(socket, part, encoding, this.#guard(done))
+    if (writeAll) socket._writev = (parts, done) => writeAll.call(socket, parts, this.#guard(done))
+  }
+
+  /** TCP lets a dial meet itself, if the system happens to choose the dialled port as ours. That would keep the server from its port. */
+  override handleEvent(event: string, about: unknown): void {
+    const socket = this.#socket
+    const hasOnePort = event === 'connect' && (socket.localPort ?? -1) === socket.remotePort
+    if (hasOnePort && socket.localAddress === socket.remoteAddress) socket.resetAndDestroy()
+    else super.handleEvent(event, about)
+  }
+
+  override pause(): void {
+    if (!this.#isBroken) super.pause()
+  }
+
+  /** Node.js destroys a socket when a write fails, with all that is unread. So it gets the error only after the last byte. */
+  #guard(done: Done): Done {
+    return (error) => {
+      const socket = this.#socket
+      if (!error || !socket.readable) return done(error)
+      this.#isBroken = true
+      socket.once('end', () => done(error)).resume()
+    }
+  }
+}
