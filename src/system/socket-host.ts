@@ -7,12 +7,12 @@ import type { ProgramHandlers, SocketHost } from '../socket-host.ts'
 import { interfaces, resolve } from './addresses.ts'
 import { allocate } from './allocate.ts'
 import { loadCiphers } from './ciphers.ts'
-import { systemClock } from './clock.ts'
 import { nodeCrypto } from './lazy-crypto.ts'
 import { connect, faultOfPath, listen } from './socket-streams.ts'
 import { systemThreads } from './socket-threads.ts'
+import { systemTimers } from './timers.ts'
 
-// Test frameworks may replace it later, as clock.ts explains.
+// Test frameworks may replace it later, as timers.ts explains.
 const { setInterval } = timers
 const DELAY_MAX_MS = 2 ** 31 - 1
 
@@ -22,7 +22,7 @@ let holdCount = 0
 const watchers = new Set<ProgramHandlers>()
 
 export const systemSocketHost: SocketHost = {
-  clock: systemClock,
+  clock: systemTimers,
   resolve,
   interfaces,
   allocate,

@@ -58,9 +58,9 @@ t.test('the clock runs if performance was replaced before Lyre was loaded', asyn
   // Jest replaces `performance` in each file with `fakeTimers: { enableGlobally: true }`.
   t.intercept(globalThis, 'performance', { value: { now: () => 0 }, configurable: true })
   // The query loads the module again. t.mockImport() never returns on Node.js 22 with tsx.
-  const { systemClock } = await import('../../../src/system/clock.ts?again')
-  t.not(systemClock, systemHost.clock)
-  t.ok(systemClock.now() > 0)
+  const { systemTimers } = await import('../../../src/system/timers.ts?again')
+  t.not(systemTimers.now, systemHost.clock.now)
+  t.ok(systemTimers.now() > 0)
 })
 
 t.test('loopback has broadcast, except on macOS and the BSDs', async (t) => {
