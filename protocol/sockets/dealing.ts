@@ -35,8 +35,12 @@ export class PushPattern extends DealerPattern {
 }
 
 export class PairPattern extends DealerPattern {
+  override get takesPeer(): boolean {
+    return this.outgoing.size === 0
+  }
+
   protected override add(pipe: Pipe): boolean {
-    return this.outgoing.size === 0 && super.add(pipe)
+    return this.takesPeer && super.add(pipe)
   }
 }
 

@@ -54,6 +54,11 @@ export class Pattern {
     return false
   }
 
+  /** Whether attach() would succeed for an accepted peer. */
+  get takesPeer(): boolean {
+    return true
+  }
+
   /** Why receive() returns nothing. */
   get receiveFailure(): 'EAGAIN' | 'EFSM' {
     return 'EAGAIN'

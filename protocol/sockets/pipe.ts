@@ -56,6 +56,8 @@ export class Pipe {
   isInTurn = false
   /** Whether the pipe has left its pattern, so that new messages of the peer are dropped. */
   isDetached = false
+  /** Whether the program has connected to this peer. */
+  isDialled = false
   /** Whether it is skipped when pipes get messages in turn. */
   isWithdrawn = false
   /** The routing id that the program gave in `connect()`. */

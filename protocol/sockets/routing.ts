@@ -49,6 +49,8 @@ export class ReplyPattern extends Pattern {
 
 export class RouterPattern extends Pattern {
   readonly #pipes = new Map<string, Pipe>()
+  /** Connected pipes whose id another one has taken. They are still read (sockets.md 5.3). */
+  readonly #displaced = new Set<Pipe>()
   #idCount = 0
 
   override get isWritable(): boolean {
@@ -58,9 +60,14 @@ export class RouterPattern extends Pattern {
   }
 
   override admit(pipe: Pipe, identity: Uint8Array): boolean {
-    if (pipe.fixedId !== undefined) return true
+    if (pipe.fixedId !== undefined) return this.name(pipe, pipe.fixedId)
     if (identity.length === 0) return pipe.routingId !== undefined || this.name(pipe, this.newId())
     return this.name(pipe, identity.slice())
+  }
+
+  override handleLoss(pipe: Pipe): void {
+    if (this.#displaced.has(pipe)) this.#unname(pipe)
+    else this.#passOn(pipe)
   }
 
   override handleMessage(pipe: Pipe, frames: Frames): void {
@@ -79,8 +86,10 @@ export class RouterPattern extends Pattern {
     return pipe.fixedId === undefined || this.name(pipe, pipe.fixedId)
   }
 
-  protected override remove({ routingId }: Pipe): void {
-    if (routingId !== undefined) this.#pipes.delete(keyOf(routingId))
+  protected override remove(pipe: Pipe): void {
+    const wasDisplaced = this.#displaced.has(pipe)
+    this.#forget(pipe)
+    if (!wasDisplaced) this.#passOn(pipe)
   }
 
   protected find(id: Uint8Array): Pipe | undefined {
@@ -94,15 +103,13 @@ export class RouterPattern extends Pattern {
     if (holder !== undefined) {
       const isAbsent = holder.carrier === undefined && holder.fixedId === undefined
       if (!isAbsent && !this.options.handover) return false
-      if (isAbsent) this.#unname(holder)
-      else {
-        this.detach(holder)
-        this.handlers.dismiss(holder)
-      }
+      if (holder.carrier === undefined) this.#unname(holder)
+      else this.#displaced.add(holder)
     }
-    this.#unname(pipe)
+    if (!this.#displaced.delete(pipe)) this.#unname(pipe)
     pipe.routingId = id
     this.#pipes.set(keyOf(id), pipe)
+    if (holder !== undefined) this.#dismissDisplaced()
     this.handlers.change()
     return true
   }
@@ -117,9 +124,37 @@ export class RouterPattern extends Pattern {
 
   /** The waiting messages were for the peer with the earlier id. */
   #unname(pipe: Pipe): void {
-    this.remove(pipe)
+    this.#forget(pipe)
     pipe.routingId = undefined
     pipe.dropUnsent()
+  }
+
+  #forget(pipe: Pipe): void {
+    const { routingId } = pipe
+    this.#displaced.delete(pipe)
+    if (routingId !== undefined && this.find(routingId) === pipe) {
+      this.#pipes.delete(keyOf(routingId))
+    }
+  }
+
+  /** A pipe with unread messages may have more in its connection. A dialled one would dial again, and take the id back. */
+  #dismissDisplaced(): void {
+    for (const pipe of this.#displaced) {
+      if (pipe.isDialled || pipe.first !== undefined) continue
+      this.detach(pipe)
+      this.handlers.dismiss(pipe)
+    }
+  }
+
+  /** Returns the id of a peer that is gone to a dialled pipe that had it before. */
+  #passOn({ routingId: id }: Pipe): void {
+    if (id === undefined) return
+    for (const pipe of this.#displaced) {
+      if (pipe.isDialled && keyOf(pipe.routingId as Uint8Array) === keyOf(id)) {
+        this.name(pipe, id)
+        return
+      }
+    }
   }
 }
 

@@ -3,7 +3,7 @@
 import type { Stream, StreamHandlers } from '../host.ts'
 import { MessageConnection } from './message-connection.ts'
 import { RawConnection } from './raw-connection.ts'
-import { Session } from './session.ts'
+import { SECOND_PEER, Session } from './session.ts'
 import type { EndpointOwner } from './types.ts'
 
 export class Acceptor {
@@ -26,7 +26,12 @@ export class Acceptor {
     owner.report({ type: 'accept', address })
     const Connection = owner.type === 'STREAM' ? RawConnection : MessageConnection
     const connection = new Connection(session, stream, address, () => {})
-    connection.start()
+    if (owner.pattern.takesPeer) connection.start()
+    else {
+      // Without a handshake, the peer keeps its messages for its next attempt.
+      owner.warn(SECOND_PEER)
+      connection.close()
+    }
     return connection.handlers
   }
 

@@ -131,7 +131,7 @@ function connectionTo(other: Session, close: () => void): Connection {
     hasSent: false,
     offer(frames: Frames): boolean {
       if (other.pipe?.isDetached !== false || other.pipe.mustPause()) return false
-      other.deliver(keepFrames(frames))
+      other.deliver(passOn(frames, other))
       return true
     },
     subscribe(subscription: Subscription): void {
@@ -144,8 +144,14 @@ function connectionTo(other: Session, close: () => void): Connection {
   }
 }
 
+/** Large frames are shared with the sender, as in libzmq. But each of several subscribers may change or transfer its own. */
+function passOn(frames: Frames, { owner }: Session): Frames {
+  if (!owner.type.endsWith('SUB')) return keepFrames(frames)
+  return frames.map((frame) => new Uint8Array(frame))
+}
+
 /** The waiting messages of a side that closes stay readable, whatever its `linger` is. */
 function handOver({ pipe, isEnded }: Session, to: Session): void {
   if (!isEnded || pipe?.carrier === undefined || to.pipe?.carrier === undefined) return
-  for (const frames of pipe.takeUnsent()) to.deliver(frames)
+  for (const frames of pipe.takeUnsent()) to.deliver(passOn(frames, to))
 }

@@ -33,6 +33,8 @@ export interface SessionOptions {
 
 const TAKEN_ID =
   'A Router has refused a peer whose routingId is in use, and its messages are lost. Give each peer its own id, or set handover.'
+export const SECOND_PEER =
+  'A socket has refused a further peer. A Pair has only one, and so has each routingId of connect().'
 const UNBOUND =
   'A thread ends with unsent messages for an inproc address that no socket reads, and they are lost. Keep the other socket open, or set linger to 0.'
 const TOO_MANY_TOPICS =
@@ -216,7 +218,11 @@ export class Session {
   #attach(): Pipe | undefined {
     const pipe = this.owner.pattern.attach(this.owner.peerId)
     this.#pipe = pipe
-    if (pipe !== undefined) this.owner.context.sessions.link(pipe, this)
+    if (pipe === undefined) this.owner.warn(SECOND_PEER)
+    else {
+      pipe.isDialled = this.#options.kind !== 'accepted'
+      this.owner.context.sessions.link(pipe, this)
+    }
     return pipe
   }
 

@@ -16,6 +16,8 @@ import type { EndpointOwner, Surroundings } from './types.ts'
 import { Waiting } from './waiting.ts'
 
 const DONE = Promise.resolve()
+const TOO_MANY =
+  'A context has reached its maxSockets. Call close() on each socket that you no longer need, or raise that option.'
 const BUSY_WRITING =
   'Socket is busy writing; only one send operation may be in progress at any time'
 const BUSY_READING =
@@ -42,7 +44,10 @@ export class CoreSocket {
 
   constructor(type: PatternType, context: Surroundings) {
     const { blocky, ipv6, maxSockets } = context.settings
-    if (context.socketCount >= maxSockets) throw new SocketError('EMFILE')
+    if (context.socketCount >= maxSockets) {
+      context.host.warn(TOO_MANY)
+      throw new SocketError('EMFILE')
+    }
     context.socketCount++
     this.type = type
     this.context = context

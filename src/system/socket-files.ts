@@ -1,9 +1,9 @@
 // The files of Unix sockets. When a server of Node.js closes, it removes its path, also if a later server has taken that path
 // meanwhile. So a server listens at a passing name, and its file is then renamed.
 
-import { lstatSync, renameSync, unlinkSync } from 'node:fs'
+import { lstatSync, renameSync, statSync, unlinkSync } from 'node:fs'
 import type { Server } from 'node:net'
-import { basename, resolve } from 'node:path'
+import { basename, dirname, resolve } from 'node:path'
 
 /** The longest path of a Unix socket on macOS. Linux allows four bytes more. */
 const PATH_BYTES_MAX = 103
@@ -14,7 +14,7 @@ const removers = new Set<() => void>()
 /**
  * Like libzmq, it replaces a Unix socket that is at the path, because a killed process leaves one behind.
  * @returns a function that removes the file if it is still ours. The end of the process calls it, too.
- * @throws Error with the code EADDRINUSE if another kind of file is at the path.
+ * @throws Error with the code EADDRINUSE if another kind of file is at the path, or ENOENT if its folder is missing.
  */
 export function listenAtFile(
   server: Server,
@@ -24,6 +24,8 @@ export function listenAtFile(
   if (lstatSync(path, { throwIfNoEntry: false })?.isSocket() === false) {
     throw Object.assign(new Error('EADDRINUSE'), { code: 'EADDRINUSE' })
   }
+  // Node.js would report a missing folder as EACCES.
+  statSync(dirname(path))
   const passing = passingPathOf(path)
   const [from, to] = [resolve(passing), resolve(path)]
   let inode: bigint | undefined

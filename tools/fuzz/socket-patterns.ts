@@ -107,6 +107,7 @@ class PatternTrial implements Trial {
   #attach(random: Random): void {
     const pipe = this.#pattern.attach(random.once(8) ? utf8(`id${random.below(3)}`) : undefined)
     if (pipe === undefined) return
+    pipe.isDialled = random.once(2)
     const state = { isBlocked: false, isPaused: false, got: 0, read: 0, envelope: [] }
     this.#peers.push({ number: this.#peers.length, pipe, topics: new Set(), ...state })
   }
@@ -166,7 +167,10 @@ class PatternTrial implements Trial {
   #send(random: Random, peer: Peer | undefined, present: readonly Peer[]): void {
     const isRouted = this.#type === 'ROUTER' || this.#type === 'STREAM'
     const first = (isRouted ? peer?.pipe.routingId : undefined) ?? topicOf(random)
-    const body = utf8(`to ${isRouted ? peer?.number : 'any'} ${++this.#count}`)
+    // After a handover, an earlier peer with this id may still be read.
+    const namesakes = present.filter(({ pipe }) => `${pipe.routingId}` === `${first}`)
+    const addressee = isRouted && namesakes.length < 2 ? peer?.number : 'any'
+    const body = utf8(`to ${addressee} ${++this.#count}`)
     const { isWritable } = this.#pattern
     const open = present.filter(
       ({ pipe, isBlocked }) => pipe.carrier && !isBlocked && pipe.unsentCount === 0,

@@ -100,6 +100,12 @@ t.test('pipes get messages in turn, unless they are full (sockets.md 3.2)', asyn
   t.equal(c.got.at(-1), '8')
 })
 
+t.test('a withdrawn pipe gets no turn (sockets.md 3.2)', async (t) => {
+  const { pattern, peer, send } = patternOf('PUSH')
+  pattern.setWithdrawn(peer().pipe, true)
+  t.same([send('1'), pattern.isWritable, pattern.takesPeer], ['EAGAIN', false, true])
+})
+
 t.test('a PAIR has one peer at a time (sockets.md 3.3)', async (t) => {
   const { pattern, peer, tryPeer } = patternOf('PAIR')
   const { pipe } = peer()

@@ -91,6 +91,36 @@ t.test('an id stays with its peer, unless there is handover (sockets.md 5.3)', a
   t.equal(dismissed[0], first.pipe)
 })
 
+t.test('after a handover, a peer is read to its end (sockets.md 5.3)', async (t) => {
+  const { peer, receiveAll, dismissed } = patternOf('ROUTER', { handover: true })
+  const first = peer('bob')
+  first.say('a')
+  peer('bob')
+  first.say('b')
+  t.same([receiveAll(), dismissed.length], [['bob|a', 'bob|b'], 0])
+  peer('bob')
+  t.equal(dismissed.length, 2)
+})
+
+t.test('a dialled peer gets its id back after a handover (sockets.md 5.3)', async (t) => {
+  const { pattern, peer, send, dismissed } = patternOf('ROUTER', { handover: true })
+  const [ann, dialled] = [peer('ann'), peer('bob')]
+  ann.pipe.isDialled = dialled.pipe.isDialled = true
+  peer('ann')
+  peer('bob')
+  const second = peer('bob')
+  send('bob|first')
+  t.same(second.got, ['first'])
+  second.lose()
+  pattern.detach(second.pipe)
+  send('bob|a')
+  peer('bob')
+  dialled.lose()
+  const again = peer('bob', dialled.pipe)
+  send('bob|b')
+  t.same([ann.got, dialled.got, again.got, dismissed.length], [[], ['a'], ['b'], 2])
+})
+
 t.test('unsent messages reach only the peer that they name (sockets.md 5.4)', async (t) => {
   const { peer, send } = patternOf('ROUTER')
   const { pipe, lose } = peer('bob')

@@ -132,3 +132,29 @@ t.test('a proxy drops the topics that its front end cannot pass on', async (t) =
   proxy.terminate()
   await t.resolves(running)
 })
+
+t.test('the second peer of a PAIR keeps its messages until the first has gone', async (t) => {
+  const open = socketsOf(t)
+  const [bound, first, second] = [open(zmq.Pair), open(zmq.Pair), open(zmq.Pair)]
+  await join(ANY_PORT, bound, first)
+  await first.send('a')
+  await bound.receive()
+  const [refused, next] = [eventOf(second, 'disconnect'), read(bound)]
+  second.connect(bound.lastEndpoint!)
+  await second.send('b')
+  await refused
+  first.close()
+  t.equal(await next, 'b')
+})
+
+t.test('subscribers over inproc share no large frame', async (t) => {
+  const open = socketsOf(t)
+  const [publisher, ...subscribers] = [zmq.Publisher, zmq.Subscriber, zmq.Subscriber].map((Type) =>
+    open(Type),
+  )
+  await join('inproc://a', publisher, ...subscribers)
+  for (const subscriber of subscribers) subscriber.subscribe()
+  await publisher.send(new Uint8Array(200))
+  const [[first], [second]] = await Promise.all(subscribers.map((one) => one.receive()))
+  t.ok(first.buffer !== second.buffer)
+})

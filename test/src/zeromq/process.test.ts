@@ -34,7 +34,8 @@ async function sourcesOf(t: Test, entry: string): Promise<string[]> {
 t.test('sockets load no node and no ciphers, and a node loads no sockets', async (t) => {
   const [sockets, node] = await Promise.all([sourcesOf(t, 'lyre/zeromq'), sourcesOf(t, 'lyre')])
   t.match(sockets.join(), /sockets\/pipe\.ts/)
-  const ofNodes = /(src\/(node|transport|discovery)|protocol\/(peers|zre))\/|node_modules|curve|system\/boot/
+  const ofNodes =
+    /(src\/(node|transport|discovery)|protocol\/(peers|zre))\/|node_modules|curve|system\/boot/
   t.same(
     sockets.filter((source) => ofNodes.test(source)),
     [],
