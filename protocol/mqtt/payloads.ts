@@ -45,6 +45,10 @@ export const EMPTY: Body = { payload: NO_BYTES }
 /** Deletes the status of a node for good (mqtt.md 2.9). */
 export const FORGOTTEN: Body = withProperties(EMPTY, { forgotten: 'true' })
 
+export function isForgotten(body: Body): boolean {
+  return propertyOf(body, 'forgotten') !== undefined
+}
+
 /** Any data as JSON. Bytes become `{"base64":...}`. @throws TypeError if JSON would lose a part of it. */
 export function encodeJson(data: unknown): Body {
   return jsonOf(toPlainData(data, base64Of))

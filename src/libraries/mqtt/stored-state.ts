@@ -10,8 +10,8 @@ import {
   bridgeOf,
   decodeInfo,
   EMPTY,
+  isForgotten,
   isOnline,
-  propertyOf,
 } from '../../../protocol/mqtt/payloads.ts'
 import { decodeSleeper } from '../../../protocol/mqtt/sleepers.ts'
 import { ANY, encodeLevel, parseTopic, ROOT, topicOf } from '../../../protocol/mqtt/topics.ts'
@@ -77,7 +77,7 @@ class StoredState {
     const { node, kind } = topic
     const known = this.#nodes.get(node)
     // A client that deletes all topics does not mean this node.
-    const isMeant = known === undefined || propertyOf(message, 'forgotten') !== undefined
+    const isMeant = known === undefined || isForgotten(message)
     const isAnswering = known?.isHere && known.isOnline
     if (kind === 'status' && message.payload.length === 0 && isMeant && !isAnswering) {
       this.#doubted.delete(node)

@@ -317,7 +317,7 @@ t.test('a part that no longer fits migrates (home-assistant.md 4.4)', async (t) 
 })
 
 t.test(
-  'a repetition has all parts, and changes nothing (home-assistant.md 5.1, 5.2, 5.3)',
+  'a repetition has all parts, and changes nothing (home-assistant.md 5.1, 5.2, 5.3, 5.4)',
   async (t) => {
     const first = plan(many(9), {}, { bytesMax: 1_700 })
     const again = plan(many(9), {}, { former: first.announced, bytesMax: 1_700, isRepeated: true })

@@ -16,7 +16,10 @@ import {
   encodeSiteOnline,
   encodeStatus,
   encodeValue,
+  FORGOTTEN,
+  isForgotten,
   isOnline,
+  restamp,
   VALUE_GONE,
 } from '../../../protocol/mqtt/payloads.ts'
 
@@ -116,3 +119,17 @@ t.test(
     t.throws(() => encodeExactly(Array(9_000).fill({ base64: '' })), /more than 8192 objects/)
   },
 )
+
+t.test(
+  'a status that is forgotten differs from one that is only deleted (mqtt.md 2.9)',
+  async (t) => {
+    t.same([FORGOTTEN.payload.length, isForgotten(FORGOTTEN), isForgotten(EMPTY)], [0, true, false])
+  },
+)
+
+t.test('a value that is sent again has its present age', async (t) => {
+  const value = { value: 1, group: undefined, keepMs: 0 }
+  const first = encodeValue({ ...value, ageMs: 5 }, 100)
+  t.same(restamp(first, 130), encodeValue({ ...value, ageMs: 35 }, 130))
+  t.equal(restamp(EMPTY, 130), EMPTY)
+})
