@@ -200,7 +200,7 @@ export class MessageConnection extends StreamConnection {
     }
     zmtp.allowMessages(limitsOf(this.owner).messageBytesMax)
     if (heartbeatInterval > 0 && zmtp.heartbeats) this.#pingAt = now + heartbeatInterval
-    // So the peer knows from the start that silence means death.
+    // The peer judges our silence only after it has seen a PING, so the first one goes at once.
     if (this.owner.hasDefaultHeartbeats && zmtp.heartbeats) zmtp.ping(NO_BYTES)
     this.session.start()
   }

@@ -1,5 +1,5 @@
 // The files of Unix sockets. When a server of Node.js closes, it removes its path, also if a later server has taken that path
-// meanwhile. So a server listens at a passing name, and its file is then renamed.
+// meanwhile. So a server listens at a temporary name, and its file is then renamed.
 
 import { lstatSync, renameSync, statSync, unlinkSync } from 'node:fs'
 import type { Server } from 'node:net'
@@ -26,8 +26,8 @@ export function listenAtFile(
   }
   // Node.js would report a missing folder as EACCES.
   statSync(dirname(path))
-  const passing = passingPathOf(path)
-  const [from, to] = [resolve(passing), resolve(path)]
+  const temporary = temporaryPathOf(path)
+  const [from, to] = [resolve(temporary), resolve(path)]
   let inode: bigint | undefined
   const remove = (): void => {
     server.off('listening', move)
@@ -50,14 +50,14 @@ export function listenAtFile(
     if (removers.size === 0) process.on('exit', removeAll)
     removers.add(remove)
   }
-  listenAt(passing)
+  listenAt(temporary)
   if (server.listening) move()
   else server.prependOnceListener('listening', move)
   return remove
 }
 
 /** A random name in the same folder, which keeps the path within its limit. It begins with a letter, so that it is no port. */
-function passingPathOf(path: string): string {
+function temporaryPathOf(path: string): string {
   const name = basename(path)
   const folder = path.slice(0, path.lastIndexOf(name))
   const room = Math.max(Buffer.byteLength(name), PATH_BYTES_MAX - Buffer.byteLength(folder))

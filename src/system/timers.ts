@@ -1,4 +1,4 @@
-// The part of the clock that sockets need, too. It is apart, so that they do not load what finds the id of a boot.
+// The timers of Node.js. Sockets import them without clock.ts, which also loads node:crypto and node:child_process.
 
 import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
