@@ -28,6 +28,8 @@ class SentMessages {
   readonly messages: SentMessage[] = []
   /** The index of the first message that can still arrive. */
   next = 0
+  /** The index of an equal message of a later contact. The last message that arrived may have been that one. */
+  twin: number | undefined
   missingCount = 0
   /** The sum of `lost` in the exits of the receiver. */
   lostCount = 0
@@ -192,16 +194,25 @@ export class MessageChecks {
     }
     const contact = node.contacts.get(uuid)
     const isSameContact = contact !== undefined && contact === conversation.contact
-    for (const skipped of messages.slice(next, index)) {
-      if (this.#isMissing(conversation, skipped, node) && isSameContact) {
-        this.#reportGap(node, peer, skipped)
-      }
+    for (const skipped of this.#countMissing(conversation, index, node)) {
+      if (isSameContact) this.#reportGap(node, peer, skipped)
     }
     this.#accountOf(message.sender).arrivedCount++
     if (index === next) this.#checkDelay(node, message)
+    // Channels also repeat it in each contact. Only later messages show which of them has arrived.
+    const isAmbiguous = !isSameContact || conversation.twin !== undefined
+    conversation.twin = isAmbiguous ? findTwin(messages, message) : undefined
     conversation.next = index + 1
     conversation.contact = contact
     conversation.arrivedAt = this.#clock.now
+  }
+
+  /** Counts the messages before `end` that did not arrive. @returns those that may be a gap in a contact. */
+  #countMissing(conversation: SentMessages, end: number, receiver: JudgedNode): SentMessage[] {
+    const { messages, next, twin = -1 } = conversation
+    return messages
+      .slice(next, end)
+      .filter((one, offset) => this.#isMissing(conversation, one, receiver) && next + offset > twin)
   }
 
   /** Counts a message that did not arrive. @returns false if the receiver did not have to report it. */
@@ -277,10 +288,12 @@ export class MessageChecks {
   #checkRest(from: Uuid, to: Uuid, conversation: SentMessages): void {
     const sender = this.#nodes.withUuid(from)
     const receiver = this.#nodes.withUuid(to)
-    for (const message of conversation.messages.slice(conversation.next)) {
-      // It is unknown what a program without Lyre received.
-      if (receiver === undefined) this.#accountOf(message.sender).excusedCount++
-      else if (this.#isMissing(conversation, message, receiver)) {
+    const { messages, next } = conversation
+    // It is unknown what a program without Lyre received.
+    if (receiver === undefined) {
+      for (const message of messages.slice(next)) this.#accountOf(message.sender).excusedCount++
+    } else {
+      for (const message of this.#countMissing(conversation, messages.length, receiver)) {
         const contact = receiver.contacts.get(from)
         const goesOn = message.sender.contacts.get(to) === message.contact
         if (message.contact && contact && goesOn && message.at >= contact.at) {
@@ -288,7 +301,7 @@ export class MessageChecks {
         }
       }
     }
-    const { messages, missingCount, lostCount, mayDrop, hasStopped } = conversation
+    const { missingCount, lostCount, mayDrop, hasStopped } = conversation
     // An earlier node with the same uuid crashed without reporting its losses.
     if (messages.some((message) => message.sender !== sender)) return
     if (hasStopped || this.#conditions.hasShortQueues || missingCount <= lostCount) return
@@ -357,6 +370,12 @@ export class MessageChecks {
 
 function isMessage(message: SentMessage | undefined, hash: number, group: string): boolean {
   return message?.hash === hash && message.group === group
+}
+
+/** The index of the last message that equals this one, if the sender had another contact by then. */
+function findTwin(messages: readonly SentMessage[], message: SentMessage): number | undefined {
+  const index = messages.findLastIndex((one) => isMessage(one, message.hash, message.group))
+  return messages[index]?.contact === message.contact ? undefined : index
 }
 
 function hashOf(content: Frames): number {
