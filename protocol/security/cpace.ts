@@ -1,8 +1,8 @@
 // CPace, which turns a short code that two sides know into a strong key. A listener learns nothing about the code, and somebody who
 // talks to one of the sides can test one guess in each exchange.
 // Spec: pairing.md 3, after CPACE-X25519-SHA512 of draft-irtf-cfrg-cpace.
-// The arithmetic below takes a little more or less time for different codes. Each code is used once, and each exchange has its own
-// session, so that these times cannot be collected.
+// The arithmetic below takes a little more or less time for different codes. One code serves at most ten exchanges
+// (pairing.md 4.5), so that few of these times can be collected.
 
 import { assert } from '../base/assert.ts'
 import { NO_BYTES, utf8, Writer } from '../base/bytes.ts'

@@ -44,6 +44,8 @@ interface Guest {
 }
 
 const FAILURES_MAX = 10
+/** The time of an exchange depends on the code, so one code serves only this many (pairing.md 4.5). */
+const EXCHANGES_MAX = 10
 const CODES = 1_000_000
 const CODE_DIGITS = 6
 
@@ -54,6 +56,8 @@ export class PairingMember {
   readonly #guests = new Map<Uuid, Guest>()
   #code: string
   #failureCount = 0
+  /** With the current code. */
+  #exchangeCount = 0
   /** The newcomer to which we sent the key. */
   #served: Uuid | undefined
   #isOver = false
@@ -121,6 +125,11 @@ export class PairingMember {
   ): void {
     // A second offer would cost us time, and the newcomer knows nothing new.
     if (guest.secrets !== undefined) return
+    if (this.#exchangeCount === EXCHANGES_MAX) {
+      this.#fail()
+      if (this.#isOver) return
+    }
+    this.#exchangeCount++
     const { ciphers, uuid: member } = this.#options
     const inputs = { code: this.#code, newcomer, member, invited: guest.invited, offered }
     const exchange = new PairingExchange(ciphers, inputs)
@@ -141,6 +150,11 @@ export class PairingMember {
       this.#whisper(uuid, encodePairing('key', secrets.memberTag, sealed))
       return
     }
+    this.#fail()
+  }
+
+  /** Gives up the code. */
+  #fail(): void {
     this.#failureCount++
     this.#refuseAll()
     if (this.#failureCount === FAILURES_MAX) this.#end({ type: 'guessed' })
@@ -163,6 +177,7 @@ export class PairingMember {
   }
 
   #replaceCode(): void {
+    this.#exchangeCount = 0
     this.#code = drawCode(this.#options.ciphers)
     this.#effects.push({ type: 'code', code: this.#code })
   }

@@ -35,7 +35,7 @@ export type PairingOutcome =
   | { readonly type: 'paired'; readonly text: string }
   /** The code was wrong. The member accepts this many more wrong ones, and shows a new code unless it is 0. */
   | { readonly type: 'refused'; readonly guessesLeft: number }
-  /** The member ended the pairing. */
+  /** The member ended the pairing, or sent a weak point. */
   | { readonly type: 'left' }
   /** Several members invited us, and none was named. */
   | { readonly type: 'several'; readonly names: readonly string[] }
@@ -139,9 +139,9 @@ export class PairingNewcomer {
       this.#end({ type: 'refused', guessesLeft: first[0] as number })
     } else if (type === 'answer' && this.#exchange !== undefined) {
       this.#secrets = this.#exchange.finish(first, 'newcomer')
-      if (this.#secrets === undefined) return
       this.#exchange = undefined
-      this.#whisper(uuid, encodePairing('proof', this.#secrets.newcomerTag))
+      if (this.#secrets === undefined) this.#end({ type: 'left' })
+      else this.#whisper(uuid, encodePairing('proof', this.#secrets.newcomerTag))
     } else if (type === 'key' && this.#secrets !== undefined) {
       const { memberTag, keyBox, nameBox } = this.#secrets
       const text = isEqual(memberTag, first) ? keyBox.open(second) : undefined
