@@ -123,6 +123,9 @@ export class CurveMessages implements Seal {
     if (boxed === undefined || first === undefined) {
       throw new TamperError('curve.md 5.4', 'an encrypted message was changed on its way')
     }
+    if (first > (BOXED_MORE | BOXED_COMMAND)) {
+      throw new WireError('curve.md 5.2', 'the peer set a reserved flag of a message')
+    }
     this.#received = count
     const flags = (first & BOXED_MORE && MORE) | (first & BOXED_COMMAND && COMMAND)
     return { flags, content: boxed.subarray(1) }
