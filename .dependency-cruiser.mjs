@@ -7,16 +7,16 @@
 const ORDER = {
   '': 'protocol < src < sim < web < cli < test < tools',
   'protocol/':
-    'base < zre < zmtp, channels, calls, feeds, files, leaders, logging, status < mqtt, security, peers, sockets < discovery, values < former-names.ts < index.ts',
+    'base < zre < zmtp, channels, calls, feeds, files, leaders, logging, status < devices < mqtt, security, peers, sockets < discovery, values < former-names.ts < index.ts',
   'src/':
-    'host.ts + socket-host.ts + socket-node.ts + errors.ts + base < disk < system, security, sockets < transport < discovery < channels < log, values < observation < problems < node < collector, pairing, prometheus, libraries < index.ts, zeromq < json',
+    'host.ts + socket-host.ts + socket-node.ts + errors.ts + base < disk < system, security, sockets < transport < discovery < channels < log, values < observation < problems < node < collector, pairing, prometheus, libraries < devices < index.ts, zeromq < json',
   'sim/':
     'world < loop.ts + node-creator.ts + options.ts + simulation.ts < judge < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',
   'cli/': 'terminal < shared < verbs < program.ts < main.ts',
 }
 
-const LIBRARY_ENTRIES = 'src/libraries/*/index.ts'
+const LIBRARY_ENTRIES = 'src/libraries/*/index.ts src/devices/index.ts'
 /** These give a node the real machine, or need Node.js. */
 const REAL = `src/index.ts src/system/ src/json/ src/zeromq/ ${LIBRARY_ENTRIES}`
 

@@ -24,6 +24,7 @@ const LIBRARIES = {
   'src/services/feeds/index': 'src/libraries/feeds/index.ts',
   'src/services/leaders/index': 'src/libraries/leaders/index.ts',
   'src/services/mqtt/index': 'src/libraries/mqtt/index.ts',
+  'src/devices/index': 'src/devices/index.ts',
   'src/zeromq/index': 'src/zeromq/index.ts',
   'src/zeromq/v5-compat/index': 'src/zeromq/v5-compat/index.ts',
   'src/web/index': 'web/server/index.ts',

@@ -229,6 +229,8 @@ export interface Folder {
    * @returns undefined if the file is absent, and an empty text if it is larger than 1 MiB. A link that leads nowhere is an error.
    */
   read(name: string): string | undefined
+  /** The names in the folder: none if it is absent. Hosts of users may lack it. */
+  list?(): readonly string[]
   /** When a file was written, in milliseconds since 1970. Undefined if it is absent or no regular file. */
   writtenAt(name: string): number | undefined
   /**

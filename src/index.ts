@@ -27,6 +27,7 @@ import { userKeyFile, userVariables } from './system/user.ts'
 
 export type { Uuid } from '../protocol/base/bytes.ts'
 export { WireError } from '../protocol/base/errors.ts'
+export type { Device, Via } from '../protocol/devices/device.ts'
 export type {
   GossipKind,
   HeardTuple,

@@ -62,6 +62,9 @@ export const OWN_WARNINGS: readonly string[] = [
   'scan-refused',
   'not-dialled',
   'stop-hook-failed',
+  'forbidden',
+  'device-refused',
+  'devices-unsaved',
 ]
 /** All peers have been found if no new one came for this time. */
 const QUIET_MS = 300

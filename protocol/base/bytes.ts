@@ -27,11 +27,7 @@ export function isUuid(text: unknown): text is Uuid {
 
 /** The 16 bytes of a uuid. */
 export function uuidToBytes(uuid: Uuid): Uint8Array {
-  const bytes = new Uint8Array(16)
-  for (let index = 0; index < 16; index++) {
-    bytes[index] = Number.parseInt(uuid.slice(2 * index, 2 * index + 2), 16)
-  }
-  return bytes
+  return fromHex(uuid)
 }
 
 /** The text of 16 bytes. */
@@ -44,6 +40,22 @@ export function bytesToUuid(bytes: Uint8Array): Uuid {
   }
   // A string that is joined from parts would be flattened again at each lookup in a map, for each beacon.
   return String.fromCharCode(...units)
+}
+
+/** Two lower-case hexadecimal digits for each byte. For short arrays. */
+export function toHex(bytes: Uint8Array): string {
+  const units: number[] = []
+  for (const octet of bytes) units.push(hexDigit(octet >> 4), hexDigit(octet & 0xf))
+  return String.fromCharCode(...units)
+}
+
+/** The bytes of valid hexadecimal digits. */
+export function fromHex(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length / 2)
+  for (let index = 0; index < bytes.length; index++) {
+    bytes[index] = Number.parseInt(text.slice(2 * index, 2 * index + 2), 16)
+  }
+  return bytes
 }
 
 /** Makes a uuid of version 4 (RFC 9562, section 5.4). @param random 16 random bytes. */

@@ -6,6 +6,7 @@ import type { Uuid } from '../base/bytes.ts'
 import { parseEndpoint } from '../base/endpoints.ts'
 import { FairSlots } from '../base/fair-slots.ts'
 import { RecentMap } from '../base/recent-map.ts'
+import type { Claim } from '../devices/device.ts'
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import type { Hello, ZreMessage } from '../zre/zre.ts'
 import type { ConnectionId } from './peer-record.ts'
@@ -19,6 +20,7 @@ export interface Visitor {
   readonly reportsProgress: boolean
   readonly keepsRoll: boolean
   readonly tellsStatus: boolean
+  readonly claim?: Claim | undefined
 }
 
 /** An accepted connection without a HELLO, or one that waits until its peer has been asked. */

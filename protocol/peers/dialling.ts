@@ -4,6 +4,7 @@
 import type { Uuid } from '../base/bytes.ts'
 import { parseEndpoint } from '../base/endpoints.ts'
 import { NEVER } from '../base/time.ts'
+import { isMarked } from '../devices/device.ts'
 import type { Outcome } from './address-book.ts'
 import type { Core } from './core.ts'
 import { DIAL, shareOf } from './dials.ts'
@@ -231,6 +232,8 @@ export function markUnreachable(core: Core, peer: PeerRecord, reason: string): v
 export function inherit(core: Core, peer: PeerRecord): boolean {
   const owner = core.connections.ownerOf(peer.endpoint)
   if (owner === undefined || !isAtHome(peer) || !isUnclaimed(owner)) return false
+  // That connection has proved nothing (devices.md 4.5).
+  if (isMarked(peer.uuid)) return false
   if (owner.mailbox.waiting.messages + peer.mailbox.waiting.messages > 0) return false
   core.connections.handOver(owner, peer)
   peer.inheritGreeting(owner)

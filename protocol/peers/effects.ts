@@ -1,6 +1,7 @@
 // The inputs of the peer machine about connections, and its outputs.
 
 import type { Uuid } from '../base/bytes.ts'
+import type { Claim } from '../devices/device.ts'
 import type { ContactToken } from '../zmtp/contact-mechanism.ts'
 import type { JamClaim } from '../zmtp/jam-claim.ts'
 import type { Roll, RollCall } from '../zmtp/rolls.ts'
@@ -42,6 +43,8 @@ export type LinkChange =
       /** This node's own address on the connection, if known. */
       readonly localAddress?: string
       readonly contact?: ContactOffer | undefined
+      /** The device key that the other side has proved. */
+      readonly claim?: Claim | undefined
     }
   | {
       readonly type: 'lost'

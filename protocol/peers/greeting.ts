@@ -4,6 +4,7 @@
 import { helloEndpoint, ownEndpointFor, parseEndpoint } from '../base/endpoints.ts'
 import type { Hello } from '../zre/zre.ts'
 import type { Core } from './core.ts'
+import { identifyPeer } from './identifying.ts'
 import { handshakeMs } from './liveness.ts'
 import type { PeerRecord } from './peer-record.ts'
 import { expectAnswer } from './probing.ts'
@@ -39,4 +40,5 @@ export function toldEndpoint(core: Core, { endpoint, link }: PeerRecord): string
 export function learn(core: Core, peer: PeerRecord, hello: Hello): void {
   core.strangers.handleHello(peer)
   peer.handleHello(hello)
+  identifyPeer(core, peer)
 }

@@ -1,12 +1,13 @@
 // The peer machine: one node's view of its peers and groups. Its inputs are events of connections and the messages on them; its
 // outputs are effects. It has no clock, no randomness and no socket: the same inputs give the same effects. This file has the
 // inputs, the commands of the application and the outputs. The rules are in the files beside it: dialling, meeting, greeting,
-// sharing, hearing, speaking, watching, suspecting, calling, probing, parting.
+// sharing, hearing, speaking, watching, suspecting, calling, probing, identifying, parting.
 // Spec: harmony.md, after 36/ZRE and the Harmony pattern of the ZeroMQ guide, chapter 8.
 
 import { isAddress } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { type OwnEndpoint, parseEndpoint } from '../base/endpoints.ts'
+import type { Claim } from '../devices/device.ts'
 import type { KnownContact } from '../zmtp/contact-mechanism.ts'
 import type { Roll, RollCall } from '../zmtp/rolls.ts'
 import type { Frames, ZreMessage } from '../zre/zre.ts'
@@ -18,6 +19,7 @@ import { abandon, forget } from './disconnecting.ts'
 import type { Effect, LinkChange } from './effects.ts'
 import { toldEndpoint } from './greeting.ts'
 import { handleCommand } from './hearing.ts'
+import { reconsider } from './identifying.ts'
 import type { Jam } from './jams.ts'
 import { sweepIntervalMs } from './liveness.ts'
 import type { Mailbox, MessageCounts, Withdrawal } from './mailbox.ts'
@@ -200,6 +202,12 @@ export class Harmony {
     // A forged datagram must not discard the messages that wait for a peer.
     if (peer.present) startProbe(core, peer, 'goodbye')
     else if (!peer.heard && peer.mailbox.waiting.messages === 0) forget(core, peer, 'said goodbye')
+    this.#finish()
+  }
+
+  /** The option `identify` may give other answers now. */
+  reconsider(now: number): void {
+    reconsider(this.#begin(now))
     this.#finish()
   }
 
@@ -492,6 +500,11 @@ export class Harmony {
           present && liveness.state === 'entered' && sinceAt <= at,
       )
       .map(({ uuid }) => uuid)
+  }
+
+  /** The device key that a peer has proved, whether or not it is listed. */
+  claimOf(uuid: Uuid): Claim | undefined {
+    return this.#core.peers.get(uuid)?.claim
   }
 
   /** Whether a peer tells its status when it is asked. */

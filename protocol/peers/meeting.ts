@@ -5,6 +5,7 @@ import { isLoopback } from '../base/addresses.ts'
 import type { Uuid } from '../base/bytes.ts'
 import { formatEndpoint, type OwnEndpoint, parseEndpoint, reachable } from '../base/endpoints.ts'
 import { NEVER } from '../base/time.ts'
+import { isMarked } from '../devices/device.ts'
 import {
   type Headers,
   type Hello,
@@ -58,7 +59,7 @@ export function handleReached(
 ): void {
   const { uuid, contact } = up
   if (peer.isSeed && uuid !== undefined && !identify(core, peer, uuid)) return
-  if (uuid !== peer.uuid && (uuid !== undefined || peer.named)) {
+  if (uuid !== peer.uuid && (uuid !== undefined || peer.named || isMarked(peer.uuid))) {
     core.count('wrong-owner')
     leaveEndpoint(core, peer, { reason: 'another node is at its endpoint', nobodyListens: true })
     return
@@ -72,6 +73,7 @@ export function handleReached(
     return
   }
   if (isContinued) core.jams.handleContinued(peer, contact, core.now)
+  peer.claim = up.claim
   core.connections.handleReached(peer, connection, up)
   peer.resumption.handleReached(contact)
   peer.addressBook.handleReached()
@@ -103,7 +105,7 @@ function leaveEndpoint(core: Core, peer: PeerRecord, failure: DialFailure): void
 
 /** A connection was accepted. */
 export function handleArrival(core: Core, connection: ConnectionId, up: Up): void {
-  const { uuid, address, contact } = up
+  const { uuid, address, contact, claim } = up
   if (uuid === undefined || uuid === core.options.uuid) {
     core.count('arrival-identity')
     core.connections.close(connection, 'it did not identify itself as another ZRE node')
@@ -127,7 +129,7 @@ export function handleArrival(core: Core, connection: ConnectionId, up: Up): voi
   const former = contact?.continues ? core.arrivals.withToken(token) : undefined
   if (former !== undefined) closeArrival(core, former, 'its node continues over a new connection')
   const { reportsProgress = false, keepsRoll = false, tellsStatus = false } = contact ?? {}
-  const visitor = { uuid, address, token, reportsProgress, keepsRoll, tellsStatus }
+  const visitor = { uuid, address, token, reportsProgress, keepsRoll, tellsStatus, claim }
   const { arrival, evicted } = core.arrivals.add(connection, visitor, core.now)
   if (arrival === undefined || evicted !== undefined) {
     const reason = 'too many connections without a HELLO, and most come from its address'
@@ -236,6 +238,7 @@ export function accept(core: Core, arrival: Arrival, hello: Hello): void {
     return
   }
   core.connections.accept(peer, connection)
+  peer.claim = arrival.claim
   peer.backoff.hasTimedOut = false
   peer.liveness.handleData(core.now)
   peer.addressBook.handleAccepted(address)
@@ -375,10 +378,16 @@ function identify(core: Core, seed: PeerRecord, uuid: Uuid): boolean {
  * The seed that sent this HELLO. The HELLO comes from the address that we connected to, so no other node can claim the seed
  * (harmony.md 8.2).
  */
-function seedOf(core: Core, { address }: Arrival, { endpoint }: Hello): PeerRecord | undefined {
+function seedOf(
+  core: Core,
+  { address, uuid }: Arrival,
+  { endpoint }: Hello,
+): PeerRecord | undefined {
   const { port } = parseEndpoint(endpoint) as { readonly port: number }
   for (const host of [address, '127.0.0.1', '::1']) {
     const owner = core.connections.ownerOf(formatEndpoint(host, port))
+    // A seed that is connected has not named itself, and so has not proved a marked uuid.
+    if (owner?.isUp && isMarked(uuid)) continue
     if (owner?.isSeed && leadsTo(core, address, owner)) return owner
   }
   return undefined
@@ -401,6 +410,8 @@ function endFormer(core: Core, successor: PeerRecord): void {
   if (successor.headers[ID_HEADER] === undefined) return
   for (const peer of core.peers.values()) {
     if (peer === successor || !peer.present) continue
+    // Anybody can copy a stable id, but not a device key (devices.md 4.6).
+    if (peer.claim !== undefined && peer.claim.id !== successor.claim?.id) continue
     const isFormer = isSuccessor(successor.headers, peer.headers)
     if (!isFormer && !isSameStart(successor.headers, peer.headers)) continue
     core.count('superseded')

@@ -1,6 +1,7 @@
 // Options of the peer machine.
 
 import type { Uuid } from '../base/bytes.ts'
+import type { Claim, Identity } from '../devices/device.ts'
 import type { Headers } from '../zre/zre.ts'
 import type { OutboxLimits, OverflowPolicy } from './outbox.ts'
 
@@ -43,4 +44,9 @@ export interface HarmonyOptions {
   readonly limits: HarmonyLimits
   /** For each group, which shouts to leave out when the queue of a member is half full. */
   readonly overflow: ReadonlyMap<string, OverflowPolicy>
+  /**
+   * For a node with a device key: who a peer is, by what it has proved and the name in its HELLO. Call reconsider() when the answers
+   * change. @returns undefined if the peer is refused.
+   */
+  readonly identify?: ((claim: Claim | undefined, name: string) => Identity | undefined) | undefined
 }

@@ -4,6 +4,7 @@
 import type { Uuid } from '../base/bytes.ts'
 import { NEVER } from '../base/time.ts'
 import { publicGroups } from '../channels/channels.ts'
+import type { Claim, Device } from '../devices/device.ts'
 import { type Headers, type Hello, NO_HEADERS, type ZreMessage } from '../zre/zre.ts'
 import { AddressBook } from './address-book.ts'
 import { Backoff } from './backoff.ts'
@@ -42,8 +43,10 @@ export type LinkState = 'down' | 'dialling' | 'asking' | 'up'
 /** A snapshot of another node. It does not change: get a new one by `lyre.peer(uuid)`. */
 export interface Peer {
   readonly uuid: Uuid
-  /** Names need not be unique. */
+  /** Names need not be unique. They are verified only in a network that enforces its list of devices. */
   readonly name: string
+  /** The machine that the peer has proved to be. Missing unless both nodes have a device key, and the peer's is listed. */
+  readonly device?: Device | undefined
   /** The endpoint that this node connects to, `tcp://HOST:PORT`. */
   readonly endpoint: string
   readonly headers: Headers
@@ -55,7 +58,7 @@ export interface Peer {
 /**
  * Why a peer exited (harmony.md 6.1). `goodbye`: it stopped. `expired`: it was silent for `expiredTimeoutMs`. `restart`: it
  * started again. `link`: a connection broke and did not come back. `sequence`: messages were missing. `limit`: its queue was too
- * long, because it read too slowly. `refused`: it broke the protocol or joined too many groups. `stop`: this node stopped.
+ * long, because it read too slowly. `refused`: it broke the protocol, joined too many groups, or its device was revoked. `stop`: this node stopped.
  */
 export type ExitCause =
   | 'goodbye'
@@ -103,6 +106,11 @@ export class PeerRecord {
   /** Why it cannot be reached, if a reason is known. */
   unreachable: string | undefined = undefined
 
+  /** The device key that it has proved. Its uuid belongs to that key, so all its connections prove the same. */
+  claim: Claim | undefined = undefined
+  device: Device | undefined = undefined
+  /** The name in its HELLO. */
+  givenName = ''
   name = ''
   headers: Headers = NO_HEADERS
   /** Its own count of its joins and leaves, modulo 256. */
@@ -202,6 +210,7 @@ export class PeerRecord {
       headers: this.headers,
       groups: this.#groups === undefined ? NO_GROUPS : Object.freeze(publicGroups(this.groups)),
       state,
+      ...(this.device && { device: this.device }),
     })
     return this.#view
   }
@@ -268,6 +277,7 @@ export class PeerRecord {
 
   handleHello({ name, headers, groups, status }: Hello): void {
     this.proven = true
+    this.givenName = name
     this.name = name
     this.headers = headers
     this.status = status
@@ -276,6 +286,13 @@ export class PeerRecord {
     this.#isExtended = false
     this.#view = undefined
     this.resumption.handleHello()
+  }
+
+  /** The list of devices says who the peer is. */
+  handleIdentity(name: string, device: Device | undefined): void {
+    this.name = name
+    this.device = device
+    this.#view = undefined
   }
 
   /** @returns false if a message does not have the next sequence. Some nodes count modulo 65,535 (harmony.md 4.2). */

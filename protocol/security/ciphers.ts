@@ -1,6 +1,7 @@
 // The cryptography that encrypted connections need. It is passed in, because fast implementations depend on the platform, and
 // simulations need neither speed nor secrecy.
 
+import type { Signatures } from '../devices/signatures.ts'
 import type { Prove } from '../zmtp/contact-mechanism.ts'
 
 /** An X25519 key pair. Both keys have 32 bytes. */
@@ -19,8 +20,8 @@ export interface Cipher {
   open(sealed: Uint8Array, nonce: Uint8Array, key: Uint8Array): Uint8Array | undefined
 }
 
-/** The operations. None of them keeps or changes its arguments. */
-export interface Ciphers {
+/** The operations. None of them keeps or changes its arguments. Only machines with a device key need the signatures. */
+export interface Ciphers extends Partial<Signatures> {
   /** Random bytes that cannot be guessed. */
   random(count: number): Uint8Array
   readonly prove: Prove

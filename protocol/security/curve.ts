@@ -5,7 +5,7 @@
 import { assert } from '../base/assert.ts'
 import { concatenate, fromUtf8, isEqual, Reader, utf8, Writer } from '../base/bytes.ts'
 import { TamperError, WireError } from '../base/errors.ts'
-import type { Allocate } from '../zmtp/frames.ts'
+import { type Allocate, COMMAND } from '../zmtp/frames.ts'
 import {
   begins,
   type Command,
@@ -17,7 +17,7 @@ import {
   type Seal,
 } from '../zmtp/mechanism.ts'
 import type { Cipher, Ciphers, KeyPair } from './ciphers.ts'
-import { CurveMessages, type CurveSession, nonceOf } from './curve-messages.ts'
+import { CurveMessages, type CurveSession, nonceOf, writeHeader } from './curve-messages.ts'
 import {
   CurveRecords,
   RECORDS_PROPERTY,
@@ -37,8 +37,10 @@ export interface CurveOptions {
   readonly records?: boolean
   /** Returns memory to read into. */
   readonly allocate?: Allocate | undefined
-  /** Whether the permanent keys are still valid. Checked whenever traffic arrives. Default: they always are. */
+  /** Whether the keys are still valid. Checked whenever traffic arrives or leaves. Default: they always are. */
   readonly isValid?: (() => boolean) | undefined
+  /** Gets the transient public keys of the client and the server, before `inner` creates or reads properties. */
+  readonly bind?: ((transientKeys: Uint8Array) => void) | undefined
 }
 
 /** Options of the side that dials. */
@@ -80,6 +82,8 @@ const HELLO_COUNT = 1
 const INITIATE_COUNT = 2
 const READY_COUNT = 1
 
+const LAPSED = 'the key of the connection is no longer valid'
+
 /** The keys and counters of a connection. */
 type Session = CurveSession & RecordSession
 
@@ -87,6 +91,7 @@ type Session = CurveSession & RecordSession
 class LateSeal implements Seal {
   traffic: Seal | undefined
   readonly #isValid: (() => boolean) | undefined
+  #hasLapsed = false
 
   constructor(isValid: (() => boolean) | undefined) {
     this.#isValid = isValid
@@ -96,8 +101,17 @@ class LateSeal implements Seal {
     return this.traffic?.unreadBytes ?? 0
   }
 
+  /** It stays so, because frames that were left out would be a gap. */
+  get hasLapsed(): boolean {
+    this.#hasLapsed ||= this.#isValid?.() === false
+    return this.#hasLapsed
+  }
+
   seal(frames: Uint8Array): readonly Uint8Array[] {
-    return this.#ready.seal(frames)
+    if (!this.hasLapsed) return this.#ready.seal(frames)
+    // The other side closes the connection when it gets a frame without encryption.
+    const error = new Writer().text1('ERROR').text1(LAPSED).finish()
+    return [writeHeader(new Writer(), COMMAND, error.length).bytes(error).finish()]
   }
 
   add(bytes: Uint8Array): void {
@@ -113,10 +127,8 @@ class LateSeal implements Seal {
   }
 
   open(frameBytesMax: number): Uint8Array | undefined {
-    if (this.#isValid?.() === false) {
-      // The peer may have another key by now, so only the connection ends.
-      throw new TamperError('curve.md 7', 'the network key of the connection is no longer valid')
-    }
+    // The peer may have another key by now, so only the connection ends.
+    if (this.hasLapsed) throw new TamperError('curve.md 7', LAPSED)
     return this.#ready.open(frameBytesMax)
   }
 
@@ -156,7 +168,16 @@ abstract class CurveMechanism implements Mechanism {
     return this.#seal
   }
 
-  abstract handleCommand(command: Command): void
+  handleCommand(command: Command): void {
+    if (this.messages === undefined) this.handleOwnCommand(command)
+    else {
+      const data = dataOf(command, 'MESSAGE', 'curve.md 4.6')
+      this.inner.handleCommand(this.messages.openCommand(data))
+    }
+  }
+
+  /** Handles a command of CURVE itself. */
+  protected abstract handleOwnCommand(command: Command): void
 
   pollCommand(): Uint8Array | undefined {
     const { next } = this
@@ -237,7 +258,7 @@ export class CurveClient extends CurveMechanism {
       .finish()
   }
 
-  handleCommand(command: Command): void {
+  protected handleOwnCommand(command: Command): void {
     if (this.#session !== undefined) {
       this.#handleReady(dataOf(command, 'READY', 'curve.md 4.5'), this.#session)
     } else {
@@ -254,6 +275,7 @@ export class CurveClient extends CurveMechanism {
     const { ciphers, keyPair, serverKey } = this.#options
     const theirs = welcome.subarray(0, KEY_BYTES)
     const key = this.agree(this.#transient, theirs)
+    this.#options.bind?.(concatenate([this.#transient.publicKey, theirs]))
     const vouch = concatenate([this.#transient.publicKey, serverKey])
     const content = new Writer()
       .bytes(keyPair.publicKey)
@@ -299,11 +321,8 @@ export class CurveServer extends CurveMechanism {
     this.#options = options
   }
 
-  handleCommand(command: Command): void {
-    if (this.messages !== undefined) {
-      const last = this.messages.openCommand(dataOf(command, 'MESSAGE', 'curve.md 4.6'))
-      this.inner.handleCommand(last)
-    } else if (this.#welcomed === undefined) {
+  protected handleOwnCommand(command: Command): void {
+    if (this.#welcomed === undefined) {
       this.#handleHello(dataOf(command, 'HELLO', 'curve.md 4.1'))
     } else {
       this.#handleInitiate(dataOf(command, 'INITIATE', 'curve.md 4.3'), this.#welcomed)
@@ -324,7 +343,11 @@ export class CurveServer extends CurveMechanism {
     const signature = reader.bytes(reader.left)
     for (const keyPair of this.#options.keyPairs) {
       const key = this.agree(keyPair, theirs)
-      if (ciphers.box.open(signature, nonce, key)?.length !== SIGNATURE.length) continue
+      const zeros = ciphers.box.open(signature, nonce, key)
+      if (zeros === undefined) continue
+      if (!isEqual(zeros, SIGNATURE)) {
+        throw new WireError('curve.md 4.1', 'the box of HELLO does not contain 64 zeros')
+      }
       const transient = ciphers.createKeyPair()
       const cookieKey = ciphers.random(KEY_BYTES)
       const cookie = this.box(OF_COOKIE, cookieKey, concatenate([theirs, transient.secretKey]))
@@ -360,6 +383,7 @@ export class CurveServer extends CurveMechanism {
     if (!this.#accepts(clientKey)) {
       throw new WireError('curve.md 4.4', 'the peer has a key that this node does not accept')
     }
+    this.#options.bind?.(concatenate([theirs, transient.publicKey]))
     const keys = { key, clientKey: theirs, serverKey: transient.publicKey }
     const session: Session = { side: 'server', ...keys, sent: READY_COUNT, received }
     this.#sendReady(initiate.bytes(initiate.left), session)

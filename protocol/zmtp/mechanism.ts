@@ -48,6 +48,8 @@ export interface Seal {
   open(frameBytesMax: number): Uint8Array | undefined
   /** Memory of the bytes that arrived and were not opened. Default: 0. */
   readonly unreadBytes?: number
+  /** Whether the other side has lost its permission since the handshake. No traffic passes then. Default: false. */
+  readonly hasLapsed?: boolean
 }
 
 /**

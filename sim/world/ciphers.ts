@@ -1,6 +1,7 @@
 // The cryptography of simulated nodes. It is fast and not secure: no simulated program tries to break it. But a wrong key or a
 // changed byte fails here, too.
 
+import { concatenate, isEqual } from '../../protocol/base/bytes.ts'
 import type { Cipher, Ciphers, KeyPair } from '../../src/host.ts'
 import { drawNetworkKey, type NetworkKey } from '../../src/security/network-key.ts'
 import type { Random } from './random.ts'
@@ -23,6 +24,9 @@ export function createCiphers(random: (count: number) => Uint8Array): Ciphers {
     agree,
     multiply,
     digest,
+    publicKeyOf: inverted,
+    sign: ({ publicKey }, message) => signatureOf(publicKey, message),
+    verify: (publicKey, message, signature) => isEqual(signatureOf(publicKey, message), signature),
     box: cipher,
     record: cipher,
   }
@@ -59,11 +63,20 @@ function multiply({ secretKey }: KeyPair, point: Uint8Array): Uint8Array | undef
 
 /** Replaces SHA-512 and has its size. */
 function digest(data: Uint8Array): Uint8Array {
-  const half = mix(new Uint8Array(0), data)
-  const hash = new Uint8Array(2 * half.length)
-  hash.set(half)
-  hash.set(mix(half, half), half.length)
-  return hash
+  const lanes = new Uint32Array(mix(new Uint8Array(0), data).buffer)
+  // Each word of mix() depends on an eighth of the bytes only.
+  const words = new Uint32Array(16).map((_, index) =>
+    lanes.reduce((word, lane) => {
+      const product = Math.imul(word ^ lane, 0x9e3779b1)
+      return product ^ (product >>> 15)
+    }, index),
+  )
+  return new Uint8Array(words.buffer)
+}
+
+/** Replaces Ed25519 and has its size. */
+function signatureOf(publicKey: Uint8Array, message: Uint8Array): Uint8Array {
+  return digest(concatenate([publicKey, message]))
 }
 
 function inverted(key: Uint8Array): Uint8Array {

@@ -134,6 +134,8 @@ class MessageLink extends Link {
     if (!membership.sharesKeyWith(theirs.membership)) {
       return closed('curve.md 4.4', 'the peer has a key that this node does not accept')
     }
+    const { claim, refusal } = membership.gate?.meet(theirs.membership.gate) ?? {}
+    if (refusal !== undefined) return { type: 'closed', error: refusal }
     this.#isReady = true
     this.#deadline = undefined
     const { uuid } = theirs
@@ -147,7 +149,7 @@ class MessageLink extends Link {
       token === undefined
         ? undefined
         : { continues, token, told, read, ...PROMISES, jam: theirs.jam }
-    return { type: 'ready', uuid, sequence: undefined, agreement }
+    return { type: 'ready', uuid, sequence: undefined, agreement, claim }
   }
 
   #answer({ uuid, token, continues }: Greeting): void {

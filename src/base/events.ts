@@ -26,6 +26,10 @@ export interface WarningEvent {
    * `not-dialled`: multicast DNS or gossip reports a node that is not safe to dial, and that has not entered.
    * `round-stuck`: a round of every() does not end. `contact-stuck`: messages to or from a peer do not get through.
    *
+   * Of a network with a key for each device: `forbidden`: a node lacks a right. `would-refuse`: it would, if the list were enforced.
+   * `device-refused`: this machine or another one is revoked or not listed. `device-copied`: two machines have the same device key.
+   * `device-renamed`: peers know this node by another name than at its start. `devices-unsaved`: the list cannot be saved.
+   *
    * Of `lyre/feeds`: `feed-waiting`: a reader waits for entries that no present node has. `feed-damaged`: entries or a position on
    * this node's disk are damaged. `feed-unwritten`: the disk refuses a copy, a position or a sync. `feed-refused`: a peer sent
    * something unreadable or too large for a limit. `feed-gap`: a reader will never get some entries. `feed-full`: a feed refuses
@@ -67,6 +71,12 @@ export interface WarningEvent {
     | 'log-unsent'
     | 'value-unwanted'
     | 'option-unknown'
+    | 'forbidden'
+    | 'would-refuse'
+    | 'device-refused'
+    | 'device-copied'
+    | 'device-renamed'
+    | 'devices-unsaved'
     | 'feed-waiting'
     | 'feed-damaged'
     | 'feed-gap'

@@ -196,7 +196,8 @@ export class Collector extends EventEmitter<CollectorEvents> {
   async #open(signal: AbortSignal | undefined): Promise<void> {
     if (this.#session !== undefined) return
     const { clock } = this.#host
-    const membership = new Membership(this.#host, this.#node.networkKey)
+    const { networkKey, deviceKey } = this.#node
+    const membership = new Membership(this.#host, networkKey, undefined, deviceKey)
     await membership.prepare()
     const options = {
       holdMs: this.#holdMs,
@@ -219,7 +220,7 @@ export class Collector extends EventEmitter<CollectorEvents> {
     // The headers of a node cannot change, so the node is created only now that the port is known.
     const headers = { ...this.#node.headers, [LOG_HEADER]: endpoint, [LOG_CHANNEL_HEADER]: '1' }
     try {
-      const lyre = this.#createLyre({ ...this.#node, headers })
+      const lyre = this.#createLyre({ ...this.#node, headers, networkKey: membership.lendKey() })
       this.#session = { lyre, receiver, timer }
       receiver.attach(LogExchange.of(lyre) as LogExchange, { keeps: this.#keeps })
       lyre.beforeStop(() => receiver.finish())

@@ -39,6 +39,10 @@ function folderOf(fs: FileSystem, given: string): Folder {
         if (text === undefined) checkLinks(fs, path)
         return text
       }),
+    list: () =>
+      attempt(`cannot read ${folder}`, () =>
+        statOf(fs, pinned) ? fs.call('readdir', pinned) : [],
+      ),
     writtenAt: (name) =>
       at('read', name, (path) => {
         const status = statOf(fs, path)

@@ -2,6 +2,7 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { Harmony } from '../../protocol/peers/harmony.ts'
+import type { NodePart } from '../base/part.ts'
 import type { Problems } from '../base/problems.ts'
 import type { Host } from '../host.ts'
 import type { Membership } from '../security/membership.ts'
@@ -22,4 +23,6 @@ export interface NodeContext {
   readonly harmony: Harmony
   /** What is wrong right now. */
   readonly problems: Problems
+  /** The parts that only a node with a device key has. */
+  readonly deviceParts?: readonly NodePart[] | undefined
 }

@@ -5,6 +5,7 @@ import { v4 } from 'uuid'
 import { bytesToUuid, isUuid, type Uuid, utf8 } from '../../protocol/base/bytes.ts'
 import { canonicalEndpoint } from '../../protocol/base/endpoints.ts'
 import { channelOfGroup, LOG_CHANNEL, publicGroups } from '../../protocol/channels/channels.ts'
+import type { Device } from '../../protocol/devices/device.ts'
 import type { LogFields, LogLevel } from '../../protocol/logging/log.ts'
 import { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
@@ -34,6 +35,7 @@ import {
 import { codeOf } from '../base/files.ts'
 import { LibraryListeners } from '../base/library-listeners.ts'
 import { clockOf, lendClock, type NodeClock } from '../base/node-clock.ts'
+import type { NodePart } from '../base/part.ts'
 import { Problems } from '../base/problems.ts'
 import { finishWork } from '../base/running-work.ts'
 import { warnOfUnknownOptions } from '../base/unknown-options.ts'
@@ -49,13 +51,16 @@ import type { Metrics } from '../observation/metrics.ts'
 import { type ReportOptions, reportOwn } from '../problems/own-problems.ts'
 import { StatusTeller } from '../problems/status-teller.ts'
 import { type StatusWatch, StatusWatches } from '../problems/status-watch.ts'
+import type { Gate } from '../security/gate.ts'
 import { Membership } from '../security/membership.ts'
+import { Rights } from '../security/rights.ts'
 import { offerToSockets } from '../socket-node.ts'
 import { OWN_CHANGE } from '../values/own-value-listeners.ts'
 import { checkWishes } from '../values/own-wishes.ts'
 import { offerUnseenWishes } from '../values/unseen-wishes.ts'
 import type { OwnValue, ValueOptions } from '../values/values.ts'
 import { Values } from '../values/values.ts'
+import { createDeviceParts } from './devices/parts.ts'
 import type { LyreLimits, LyreOptions } from './options.ts'
 import { LINGER_MS, Pump, WORK_MS } from './pump.ts'
 import { QuietPeers } from './quiet-peers.ts'
@@ -92,6 +97,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
   readonly #harmony: Harmony
   readonly #pump: Pump
   readonly #membership: Membership
+  readonly #rights: Rights
   readonly #quietPeers: QuietPeers
   /** Undefined until the first sibling is created. */
   #siblings: Siblings | undefined
@@ -142,16 +148,22 @@ export class Lyre extends EventEmitter<LyreEvents> {
       this.#identity = new State(host.storage, { path, remember, keepUuid, fresh })
     }
     const identity = this.#identity
-    const uuid = keepUuid ? (identity?.uuid ?? drawn) : drawn
-    const name = settings.name ?? uuid.slice(0, 6)
-    const harmony = new Harmony({ ...settings, uuid, name })
+    const membership = new Membership(host, settings.networkKey, identity, settings.deviceKey)
+    const { gate } = membership
+    const plainUuid = keepUuid ? (identity?.uuid ?? drawn) : drawn
+    const uuid = gate?.takeSalt(plainUuid) ?? plainUuid
+    const givenName = settings.name ?? uuid.slice(0, 6)
+    const harmony = new Harmony({ ...settings, uuid, name: givenName, identify: gate?.identify })
     this.#uuid = uuid
-    this.#name = name
+    this.#name = givenName
     this.#harmony = harmony
     const waiters = this.#waiters
-    const membership = new Membership(host, settings.networkKey, identity)
+    const name = gate?.ownName(givenName) ?? givenName
     const problems = new Problems(this, () => host.clock.now())
-    const node = { host, settings, uuid, name, identity, membership, harmony, problems }
+    this.#rights = new Rights(this, gate, woke)
+    const deviceParts = gate && this.#createDeviceParts(gate)
+    const core = { host, settings, uuid, name, identity, membership, harmony, problems }
+    const node = { ...core, deviceParts }
     this.#problems = problems
     this.#membership = membership
     this.#quietPeers = new QuietPeers(
@@ -182,14 +194,31 @@ export class Lyre extends EventEmitter<LyreEvents> {
     const values = () => this.#openValues()
     const homes = () => this.#pump.homes
     offerToSockets(this, () => openSocketDoor(this, { membership, values, homes, woke }))
-    this.#teller = new StatusTeller({
+    this.#teller = this.#createTeller()
+  }
+
+  #createTeller(): StatusTeller {
+    return new StatusTeller({
       clock: this.clock,
-      messageBytesMax,
+      messageBytesMax: this.#settings.limits.messageBytesMax,
       statusFor: (uuid) => this.#pump.status.of(uuid),
-      tellsStatus: (uuid) => harmony.tellsStatus(uuid),
+      tellsStatus: (uuid) => this.#harmony.tellsStatus(uuid),
       send: (uuid, message) => this.#openChannels().answer(uuid, STATUS_CHANNEL, message),
       congested: (options) => this.congested(options),
       drained: (options) => this.drained(options),
+    })
+  }
+
+  #createDeviceParts(gate: Gate): readonly NodePart[] {
+    return createDeviceParts(this, {
+      ...{ gate, givenName: this.#name, harmony: this.#harmony },
+      openChannel: (channel) => this.#openChannels().open(channel, { joins: false }),
+      send: (to, channel, message) => this.#openChannels().answer(to, channel, message),
+      reconsider: () => {
+        this.#harmony.reconsider(this.#pump.now())
+        this.#pump.run()
+      },
+      woke: () => this.#hooks?.handleWake(),
     })
   }
 
@@ -200,9 +229,17 @@ export class Lyre extends EventEmitter<LyreEvents> {
     return this.#uuid
   }
 
-  /** The name that peers see: the option `name`, or the first six digits of the uuid. */
+  /**
+   * The name that peers see: the option `name`, or the first six digits of the uuid. In a network that enforces its list of devices, a
+   * name that the list does not give to this machine has `DEVICE/` before it.
+   */
   get name(): string {
-    return this.#name
+    return this.#membership.gate?.ownName(this.#name) ?? this.#name
+  }
+
+  /** This machine in the list of devices. Undefined without a device key, or if that is not listed. */
+  get device(): Device | undefined {
+    return this.#membership.gate?.own
   }
 
   /**
@@ -375,7 +412,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
    */
   createSibling(options: SiblingOptions = {}): Lyre {
     const sibling = new Lyre(
-      optionsOfSibling(options, this.#settings, this.#membership.key),
+      optionsOfSibling(options, this.#settings, this.#membership.lendKey(options.via)),
       options.host ?? this.#host,
       this.#hooks && hooksOfSibling(this.#hooks),
       stableIdOf(options),
@@ -507,13 +544,21 @@ export class Lyre extends EventEmitter<LyreEvents> {
    * Sends a message to all peers in a group. The node itself need not be in the group.
    * @param content do not change a Uint8Array after this call: it is sent without a copy.
    * @returns the number of peers for which the message was queued. Peers that miss it because of the option `overflow` do not
-   * count.
+   * count. 0 if this device lacks the right `shout` for the group, which is also the warning `forbidden`.
    * @throws UsageError if the name of the group is wrong, or if the content exceeds a limit, as in whisper().
    */
   shout(group: string, content: Content): number {
     const frames = framesOf(content, this.#settings.limits)
     // Invalid UTF-8 from a peer can decode to a name that is too long or empty, so that such a group has members.
     if (group === '' || group?.length > TEXT_BYTES_MAX / 3) checkGroup(group)
+    if (
+      this.#rights.hasDevices &&
+      typeof group === 'string' &&
+      this.#rights.refusal(this, 'shout', group)
+    ) {
+      checkGroup(group)
+      return 0
+    }
     const count = this.#shout(group, frames)
     if (count === 0) checkGroup(group)
     return count
@@ -963,12 +1008,17 @@ export class Lyre extends EventEmitter<LyreEvents> {
       this.#teller.handleEvent(given)
       this.#watches?.handleEvent(given)
     }
-    if (event === undefined || isOfChannel(event)) {
+    if (event === undefined || isOfChannel(event) || this.#isForbidden(event)) {
       this.#hooks?.handleWake()
       this.#waiters.settle()
       return
     }
     this.#tell(event)
+  }
+
+  #isForbidden(event: LyreEvent): boolean {
+    if (!this.#rights.hasDevices || event.type !== 'shout') return false
+    return this.#rights.refusal(event.peer, 'shout', event.group) !== undefined
   }
 
   /** For the events that stay out of events(). */

@@ -49,6 +49,11 @@ export interface LyreOptions {
    */
   readonly networkKey?: string | NetworkKey | undefined
   /**
+   * The path of this machine's own key, in a network with a key for each device. Default: the file of `networkKey` with `.device` at
+   * its end, if that exists.
+   */
+  readonly deviceKey?: string | undefined
+  /**
    * Whether to send beacons and listen to those of others. Default: true. Without beacons, nodes find each other by
    * seed addresses, gossip and `requirePeer()` only.
    */

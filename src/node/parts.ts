@@ -73,6 +73,7 @@ export class NodeParts {
       new FindingProblems(problems, handlers),
       new ContactProblems(problems, () => harmony.jams(), handlers.warn),
       missing,
+      ...(node.deviceParts ?? []),
       // After the state folder, which they need from their start to their stop.
       identity && new ExpectedPeers(identity, missing, handlers.clock),
       this.status,

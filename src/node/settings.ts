@@ -69,6 +69,7 @@ export interface Settings {
   readonly keepUuid: boolean
   readonly remember: boolean
   readonly networkKey: string | NetworkKey | undefined
+  readonly deviceKey: string | undefined
   readonly beacon: boolean
   readonly beaconPort: number
   readonly beaconIntervalMs: number
@@ -124,6 +125,7 @@ export function resolveOptions(given: LyreOptions, stableId?: string): Settings 
     seeds: resolveSeeds(options.seeds),
     ...resolveState(options),
     networkKey: resolveNetworkKey(options.networkKey),
+    deviceKey: resolveDeviceKey(options.deviceKey),
     beacon: checkType('beacon', options.beacon, 'boolean') ?? true,
     beaconPort: checkInteger('beaconPort', options.beaconPort ?? BEACON_PORT, {
       min: 1,
@@ -166,6 +168,7 @@ const OPTIONS: OptionNames<LyreOptions> = {
   keepUuid: true,
   remember: true,
   networkKey: true,
+  deviceKey: true,
   beacon: true,
   beaconPort: true,
   beaconIntervalMs: true,
@@ -277,6 +280,12 @@ function resolveNetworkKey(given: LyreOptions['networkKey']): Settings['networkK
   // Never show what was given: it may be a secret.
   if (typeof given === 'string' && given !== '') return given
   throw new UsageError('networkKey has to be the path of a key file, its text, or a NetworkKey')
+}
+
+function resolveDeviceKey(given: unknown): string | undefined {
+  if (given === undefined) return undefined
+  if (typeof given === 'string' && /^[^{\n\0][^\n\0]*$/.test(given)) return given
+  throw new UsageError('deviceKey has to be the path of a file, and not its text')
 }
 
 const SEEDS_MAX = 64

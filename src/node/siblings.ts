@@ -3,6 +3,7 @@
 import { NIL, v5 } from 'uuid'
 import { type Uuid, utf8 } from '../../protocol/base/bytes.ts'
 import { NEVER } from '../../protocol/base/time.ts'
+import { VIAS, type Via } from '../../protocol/devices/device.ts'
 import { type OptionNames, refuseUnknownOptions } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
 import type { Clock, Host, Timer } from '../host.ts'
@@ -23,6 +24,11 @@ export interface SiblingOptions extends Pick<LyreOptions, 'name' | 'headers' | '
    * Whether it sends no beacons and does not dial the other siblings, so that many siblings need few sockets. Default: false.
    */
   readonly lightweight?: boolean | undefined
+  /**
+   * In a network with a key for each device: the sibling has only those rights of this machine that the role of this name has too,
+   * and cannot use the listed names of its nodes. Default: it has all rights of its parent.
+   */
+  readonly via?: Via | undefined
   /** A wrapper of `lyre.host`, for example one that holds back timers and data. Default: the host of the parent. */
   readonly host?: Host | undefined
 }
@@ -59,6 +65,7 @@ const OPTIONS: OptionNames<SiblingOptions> = {
   want: true,
   identity: true,
   lightweight: true,
+  via: true,
   host: true,
 }
 
@@ -131,7 +138,10 @@ export function optionsOfSibling(
   networkKey: NetworkKey | undefined,
 ): LyreOptions {
   refuseUnknownOptions('a sibling', options, OPTIONS)
-  const { name, headers, want, lightweight = false } = options
+  const { name, headers, want, lightweight = false, via } = options
+  if (via !== undefined && !VIAS.includes(via)) {
+    throw new UsageError(`via has to be ${VIAS.join(' or ')}, not ${String(via)}`)
+  }
   if (typeof lightweight !== 'boolean') {
     throw new UsageError(`lightweight has to be a boolean, not ${String(lightweight)}`)
   }

@@ -118,6 +118,13 @@ export const TEXT_OPTIONS = {
     what: 'key of a sealed network; by default that of lyre secure',
     parse: String,
   },
+  deviceKey: {
+    option: 'deviceKey',
+    flag: '--device-key <file>',
+    variable: 'LYRE_DEVICE_KEY',
+    what: 'key of this device; by default beside that of --key',
+    parse: String,
+  },
   mdns: {
     option: 'mdns',
     flag: '--mdns',

@@ -42,7 +42,7 @@ export function withVariables(
   // An option such as `remember` may need a variable, so only an error that a variable brings is its fault.
   let fault = faultOf(options)
   for (const row of Object.values<TextOption>(TEXT_OPTIONS)) {
-    if (isOpen && row === TEXT_OPTIONS.key) continue
+    if (isOpen && (row === TEXT_OPTIONS.key || row === TEXT_OPTIONS.deviceKey)) continue
     const { variable, parse = parseSwitch, repeats } = row
     take(variable, (text) => {
       options = withOption(options, row, repeats ? parseList(text, parse) : parse(text))

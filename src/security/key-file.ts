@@ -52,7 +52,15 @@ export function asOfNow(machine: Machine, key: NetworkKey, earliest = 0): Networ
   const [, former] = secretsOf(key)
   if (former === undefined || Math.max(machine.clock.wall(), earliest) < former.until) return key
   saveEnd(machine, key)
-  return withoutFormer(key)
+  const current = withoutFormer(key)
+  const path = paths.get(key)
+  if (path !== undefined) paths.set(current, path)
+  return current
+}
+
+/** The regular file from which a key was read. */
+export function pathOfKey(key: NetworkKey): string | undefined {
+  return paths.get(key)
 }
 
 /** Removes the former key from the file that `key` came from, so that a clock that goes back cannot revive it. */

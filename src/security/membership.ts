@@ -3,15 +3,25 @@
 // Spec: curve.md 7.
 
 import { isEqual } from '../../protocol/base/bytes.ts'
+import type { Via } from '../../protocol/devices/device.ts'
 import { decodeZ85, encodeZ85 } from '../../protocol/security/certificate.ts'
 import type { Ciphers, KeyPair } from '../../protocol/security/ciphers.ts'
 import { CurveClient, CurveServer } from '../../protocol/security/curve.ts'
 import type { Mechanism } from '../../protocol/zmtp/zmtp.ts'
 import { type Headers, PUBLIC_KEY_HEADER } from '../../protocol/zre/zre.ts'
 import type { NodePart } from '../base/part.ts'
+import { UsageError } from '../errors.ts'
 import type { Host } from '../host.ts'
-import { findKey, saveEnd } from './key-file.ts'
-import { type DatedKey, FORMER_MAX_MS, type NetworkKey, secretsOf } from './network-key.ts'
+import { Gate, type Terms } from './gate.ts'
+import { findKey, pathOfKey, saveEnd } from './key-file.ts'
+import {
+  copyOfKey,
+  type DatedKey,
+  FORMER_MAX_MS,
+  type NetworkKey,
+  secretsOf,
+} from './network-key.ts'
+import { OwnDevice } from './own-device.ts'
 
 /** The security of a node. */
 export interface SecurityDiagnostics {
@@ -29,6 +39,8 @@ export type OutsiderKind = 'open' | 'sealed' | 'other-key'
 
 /** Remembers over restarts that a former key has ended. The state folder of a node does that. */
 export interface EndedKeyStore {
+  /** Where the disk has the folder. It also keeps the list of devices. */
+  readonly diskPath?: string
   /** The public half of the last former key that has ended. */
   readonly endedKey: string | undefined
   endKey(publicKey: string): void
@@ -44,9 +56,18 @@ type DatedPair = KeyPair & Pick<DatedKey, 'until'>
 
 const ATTEMPTS_MAX = 4_096
 
+/** By the result of lendKey(): the membership that has lent it, and what the borrower stands for. */
+const lenders = new WeakMap<
+  NetworkKey,
+  { readonly lender: Membership; readonly via: Via | undefined }
+>()
+
 /** What the connections of a node need to know about its network. */
 export class Membership implements NodePart<{ readonly security: SecurityDiagnostics | null }> {
+  /** Undefined unless the machine has a device key. */
+  readonly gate: Gate | undefined
   readonly #host: Host
+  readonly #lender: Membership | undefined
   readonly #key: NetworkKey | undefined
   /** Set by prepare() in a sealed network. */
   #ciphers: Ciphers | undefined
@@ -60,17 +81,39 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
   /**
    * @param networkKey the key, the text of a key file, or its path. Undefined: the network is open.
    * @param state the state folder of the node, if it has one.
+   * @param deviceKey the path of the device key. Default: the one beside the file of the network key, if there is one.
    * @throws UsageError if there is no key.
    */
-  constructor(host: Host, networkKey: string | NetworkKey | undefined, state?: EndedKeyStore) {
+  constructor(
+    host: Host,
+    networkKey: string | NetworkKey | undefined,
+    state?: EndedKeyStore,
+    deviceKey?: string,
+  ) {
+    const key = typeof networkKey === 'string' ? findKey(host, networkKey) : networkKey
+    const { lender, via } = (key && lenders.get(key)) ?? {}
     this.#host = host
     this.#state = state
-    this.#key = typeof networkKey === 'string' ? findKey(host, networkKey) : networkKey
+    this.#key = key
+    this.#lender = lender
+    if (key === undefined) {
+      if (deviceKey === undefined) return
+      throw new UsageError('deviceKey needs the option networkKey (--key)')
+    }
+    const device =
+      lender?.gate?.device ?? OwnDevice.find(host, pathOfKey(key), deviceKey, state?.diskPath)
+    this.gate =
+      device && new Gate(host, device, { via: lender?.gate?.via ?? via, state: state?.diskPath })
   }
 
-  /** The key as it was when the node was created. Undefined in an open network. */
-  get key(): NetworkKey | undefined {
-    return this.#key
+  /**
+   * The key for another node in this process. That node is the same device, shares its list, and ends a former key with this one.
+   * @returns undefined in an open network.
+   */
+  lendKey(via?: Via): NetworkKey | undefined {
+    const key = this.#key && copyOfKey(this.#key)
+    if (key !== undefined) lenders.set(key, { lender: this, via })
+    return key
   }
 
   get isSealed(): boolean {
@@ -98,6 +141,7 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
   async prepare(): Promise<void> {
     if (this.#key === undefined || this.#ciphers !== undefined) return
     const ciphers = await this.#host.ciphers()
+    this.gate?.device.prepare(ciphers)
     this.#ciphers = ciphers
     this.#pairs = secretsOf(this.#key).map(({ secretKey, until }) => {
       return { ...ciphers.keyPairOf(secretKey), until }
@@ -134,7 +178,7 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
   }
 
   /** The mechanism of a connection that we dial. @param inner the mechanism that an open network uses. */
-  dial(inner: Mechanism, endpoint: string): Mechanism {
+  dial(inner: Mechanism, endpoint: string, terms?: Terms): Mechanism {
     if (this.#key === undefined) return inner
     const ciphers = this.#prepared()
     const pairs = this.#valid()
@@ -144,7 +188,8 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
     const keyPair = pairs[index % pairs.length] as DatedPair
     const isValid = pairs.length > 1 ? () => this.#isValid(keyPair) : undefined
     const client = new CurveClient({
-      ...{ ciphers, inner, allocate: this.#host.allocate, isValid },
+      ...{ ciphers, allocate: this.#host.allocate },
+      ...(this.gate?.guard({ inner, isValid }, 'client', terms) ?? { inner, isValid }),
       ...{ keyPair, serverKey: keyPair.publicKey },
     })
     if (pairs.length > 1) {
@@ -155,7 +200,7 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
   }
 
   /** The mechanism of a connection that we accept. */
-  accept(inner: Mechanism): Mechanism {
+  accept(inner: Mechanism, terms?: Terms): Mechanism {
     if (this.#key === undefined) return inner
     const ciphers = this.#prepared()
     const keyPairs = this.#valid()
@@ -164,10 +209,11 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
       theirs = this.#valid().find((pair) => isEqual(pair.publicKey, publicKey))
       return theirs !== undefined
     }
-    const isValid = () => theirs === undefined || this.#isValid(theirs)
+    const isValid =
+      keyPairs.length > 1 ? () => theirs === undefined || this.#isValid(theirs) : undefined
     return new CurveServer({
-      ...{ ciphers, inner, allocate: this.#host.allocate, keyPairs, clients },
-      ...(keyPairs.length > 1 && { isValid }),
+      ...{ ciphers, allocate: this.#host.allocate, keyPairs, clients },
+      ...(this.gate?.guard({ inner, isValid }, 'server', terms) ?? { inner, isValid }),
     })
   }
 
@@ -203,6 +249,7 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
 
   #msLeftOf({ until }: DatedPair): number {
     const { clock } = this.#host
+    if (this.#lender !== undefined && this.#lender.#valid().length === 1) return 0
     return Math.min(until - clock.wall(), this.#formerEndsAt - clock.now())
   }
 }

@@ -80,6 +80,11 @@ export class NetworkKey {
   }
 }
 
+/** The same key as another object. */
+export function copyOfKey(key: NetworkKey): NetworkKey {
+  return keyOf(secretsOf(key))
+}
+
 /** The key without a former one. */
 export function withoutFormer(key: NetworkKey): NetworkKey {
   return keyOf(secretsOf(key).slice(0, 1))

@@ -3,6 +3,7 @@
 import type { JsonWebKey, KeyObject } from 'node:crypto'
 import type { Cipher, Ciphers, KeyPair } from '../host.ts'
 import { nodeCrypto } from './lazy-crypto.ts'
+import { signatures } from './signatures.ts'
 
 const RECORD = 'chacha20-poly1305'
 const TAG_BYTES = 16
@@ -26,6 +27,7 @@ export async function loadCiphers(): Promise<Ciphers> {
     multiply,
     digest: (data) => new Uint8Array(nodeCrypto().createHash('sha512').update(data).digest()),
     box,
+    ...signatures,
     // Some builds of Node.js, such as that of Electron, do not have this cipher.
     ...(nodeCrypto().getCiphers().includes(RECORD) && { record }),
   }

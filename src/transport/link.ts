@@ -4,6 +4,7 @@
 
 import type { Uuid } from '../../protocol/base/bytes.ts'
 import type { WireError } from '../../protocol/base/errors.ts'
+import type { Claim } from '../../protocol/devices/device.ts'
 import type { ContactOffer, Continuation } from '../../protocol/peers/effects.ts'
 import type { KeptMessages, Mailbox, Mark, Wire } from '../../protocol/peers/mailbox.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
@@ -53,6 +54,7 @@ export type LinkEvent =
       readonly uuid: Uuid | undefined
       readonly sequence: number | undefined
       readonly agreement: (Agreement & ContactOffer) | undefined
+      readonly claim?: Claim | undefined
     }
   /** The answer to the ping() with this number. */
   | { readonly type: 'pong'; readonly number: number | undefined }

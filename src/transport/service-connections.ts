@@ -9,6 +9,7 @@ import { FairSlots } from '../../protocol/base/fair-slots.ts'
 import { NEVER } from '../../protocol/base/time.ts'
 import {
   type Mechanism,
+  type Seal,
   type SocketType,
   ZmtpConnection,
   type ZmtpEvent,
@@ -108,6 +109,7 @@ class KeptTarget implements Target {
 
 interface OwnLine extends ServiceConnection {
   readonly target: KeptTarget | undefined
+  readonly seal: Seal | undefined
   stream: Stream
   counts: boolean
   isOpen: boolean
@@ -140,6 +142,8 @@ export class ServiceConnections {
   /** Streams that have not reported their end. */
   #streamCount = 0
   #allClosed: (() => void) | undefined
+  /** Set while the list of devices is watched. */
+  #unwatch: (() => void) | undefined
 
   constructor(host: Host, options: LinesOptions, handlers: LinesHandlers) {
     this.#host = host
@@ -298,6 +302,8 @@ export class ServiceConnections {
   /** Closes all connections when their data has left, or after `lingerMs`, and waits until they have ended. */
   async stop(lingerMs = 0): Promise<void> {
     this.#targets.clear()
+    this.#unwatch?.()
+    this.#unwatch = undefined
     for (const line of [...this.#lines.values()]) {
       if (!this.#leaving.has(line)) this.#leave(line, lingerMs)
     }
@@ -353,11 +359,19 @@ export class ServiceConnections {
     const connection = ++this.#lineCount
     const stream = undefined as unknown as Stream
     const state = { counts: true, isOpen: false, isProven: false, resting: false }
-    const line: OwnLine = { connection, target, zmtp, stream, ...state, lingerTimer: undefined }
+    const parts = { connection, target, zmtp, seal: mechanism.seal, stream }
+    const line: OwnLine = { ...parts, ...state, lingerTimer: undefined }
+    this.#unwatch ??= membership.gate?.watch(() => this.#closeLapsed())
     this.#lines.set(connection, line)
     this.#wakeBy(zmtp.pollTimeout())
     this.#streamCount++
     return line
+  }
+
+  #closeLapsed(): void {
+    const lapsed = [...this.#lines.values()].filter(({ seal }) => seal?.hasLapsed)
+    for (const { connection } of lapsed) this.close(connection, 'its device is refused')
+    if (lapsed.length > 0) this.#handlers.settle(this.#host.clock.now())
   }
 
   #handlersOf(line: OwnLine): StreamHandlers {

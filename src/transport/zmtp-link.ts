@@ -3,6 +3,7 @@
 
 import { WireError } from '../../protocol/base/errors.ts'
 import { isOfLog } from '../../protocol/channels/channels.ts'
+import type { Claim } from '../../protocol/devices/device.ts'
 import type { KeptMessages } from '../../protocol/peers/mailbox.ts'
 import type { ConnectionId } from '../../protocol/peers/peer-record.ts'
 import {
@@ -25,6 +26,7 @@ import {
   type ZreMessage,
 } from '../../protocol/zre/zre.ts'
 import type { Host, Stream } from '../host.ts'
+import type { Terms } from '../security/gate.ts'
 import {
   type ContactWith,
   type CreateLink,
@@ -54,23 +56,41 @@ export function zmtpLinks(
   const accepted = { ...zmtp, messageBytesMax }
   const dialled = { ...accepted, handshakeTimeoutMs: dialTimeoutMs(zmtp) }
   const handshake = { identity, prove, random, contactWith }
-  const begin = (dial: Dial | undefined) => {
+  const begin = (dial: Dial | undefined, terms: Terms) => {
     if (dial === undefined) {
       const contact = new AcceptingMechanism(handshake)
-      const mechanism = membership.accept(contact)
+      const mechanism = membership.accept(contact, terms)
       return { contact, options: { socketType: 'ROUTER', mechanism, limits: accepted } } as const
     }
     const { continues, endpoint } = dial
     const known = continues && { ...continues, token: continues.kept.token }
     const contact = new DiallingMechanism(handshake, known)
-    const mechanism = membership.dial(contact, endpoint)
+    const mechanism = membership.dial(contact, endpoint, terms)
     return { contact, options: { socketType: 'DEALER', mechanism, limits: dialled } } as const
   }
   return (owner, connection, dial) => {
-    const { contact, options } = begin(dial)
+    const terms = new ContactTerms()
+    const { contact, options } = begin(dial, terms)
     const connected = new ZmtpConnection({ ...options, allocate }, clock.now())
-    return new ZmtpLink(owner, connection, { zmtp: connected, contact }, zmtp.messageBytesMax)
+    const parts = { zmtp: connected, contact, terms }
+    return new ZmtpLink(owner, connection, parts, zmtp.messageBytesMax)
   }
+}
+
+/** Keeps what the handshake has proved. */
+class ContactTerms implements Terms {
+  readonly isContact = true
+  claim: Claim | undefined
+
+  handleAccepted(claim: Claim | undefined): void {
+    this.claim = claim
+  }
+}
+
+interface LinkParts {
+  readonly zmtp: ZmtpConnection
+  readonly contact: ContactMechanism
+  readonly terms: ContactTerms
 }
 
 type ContactMechanism = DiallingMechanism | AcceptingMechanism
@@ -79,17 +99,19 @@ class ZmtpLink extends Link {
   readonly zmtp: ZmtpConnection
   /** Undefined after the handshake. */
   #contact: ContactMechanism | undefined
+  #terms: ContactTerms | undefined
   readonly #messageBytesMax: number
 
   constructor(
     owner: LinkOwner,
     connection: ConnectionId,
-    { zmtp, contact }: { readonly zmtp: ZmtpConnection; readonly contact: ContactMechanism },
+    { zmtp, contact, terms }: LinkParts,
     messageBytesMax: number,
   ) {
     super(owner, connection)
     this.zmtp = zmtp
     this.#contact = contact
+    this.#terms = terms
     this.#messageBytesMax = messageBytesMax
   }
 
@@ -143,8 +165,10 @@ class ZmtpLink extends Link {
         const sequence = decodeSequence(event.metadata.get(SEQUENCE_PROPERTY.toLowerCase()))
         const agreed = this.#contact?.agreement
         const agreement = agreed && { ...agreed, ...promisesOf(event.metadata) }
+        const claim = this.#terms?.claim
         this.#contact = undefined
-        return { type: 'ready', uuid, sequence, agreement }
+        this.#terms = undefined
+        return { type: 'ready', uuid, sequence, agreement, claim }
       }
       case 'pong':
         return { type: 'pong', number: decodeNumber(event.context) }

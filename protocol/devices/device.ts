@@ -1,0 +1,65 @@
+// What a node knows about the device of another one, and the uuids that belong to a device.
+// Spec: devices.md 4.
+
+import { toHex, type Uuid } from '../base/bytes.ts'
+import type { Prove } from '../zmtp/contact-mechanism.ts'
+
+/** What a node stands for, if it has less rights than its machine: a tab of a browser, or something behind an MQTT bridge. */
+export type Via = 'tab' | 'bridge'
+
+/** In the order of their numbers on the wire, from 1. */
+export const VIAS: readonly Via[] = ['tab', 'bridge']
+
+/** A machine with a key of its own, as the list of devices describes it. */
+export interface Device {
+  /** Its public key: 64 hexadecimal digits. */
+  readonly id: string
+  readonly name: string
+  /** Owners have the role `owner`. With `via`, that is the only role. */
+  readonly roles: readonly string[]
+  /** Set if the node stands for something else, and has only some rights of the machine. */
+  readonly via: Via | undefined
+}
+
+/** What a node has proved in a handshake. Its key need not be listed. */
+export interface Claim {
+  /** Its public key: 64 hexadecimal digits. */
+  readonly id: string
+  readonly via: Via | undefined
+  /** The same for all nodes of a machine until it boots again. */
+  readonly boot: string
+  /** The hash of our own list that we told it. */
+  readonly toldHash: string
+}
+
+/** Who a peer is. */
+export interface Identity {
+  readonly name: string
+  readonly device: Device | undefined
+}
+
+/** The last four bytes of each uuid that belongs to a device: `LYRE`. */
+const MARK = '4c595245'
+const UNMARKED_BYTES = 12
+
+/** Whether a uuid is valid only with the proof of its device. */
+export function isMarked(uuid: Uuid): boolean {
+  return uuid.endsWith(MARK)
+}
+
+/** The number of `via` on the wire. */
+export function numberOfVia(via: Via | undefined): number {
+  return via === undefined ? 0 : VIAS.indexOf(via) + 1
+}
+
+/** The uuid of a node. No other device finds a salt that gives the same one. */
+export function uuidOfDevice(
+  prove: Prove,
+  publicKey: Uint8Array,
+  salt: Uint8Array,
+  via: Via | undefined,
+): Uuid {
+  const hash = prove(publicKey, Uint8Array.of(...salt, numberOfVia(via)))
+  // A joined string would be flattened again at each lookup in a map.
+  return [toHex(hash.subarray(0, UNMARKED_BYTES)), MARK].join('')
+}

@@ -1,0 +1,153 @@
+// The list of devices: the entries that count.
+// Spec: devices.md 3.2, 3.3 and 3.7.
+
+import { concatenate, fromHex, toHex } from '../base/bytes.ts'
+import { WireError } from '../base/errors.ts'
+import type { Prove } from '../zmtp/contact-mechanism.ts'
+import { type Base, decodeEntry, type Entry, isGenuine } from './entries.ts'
+import type { Notary } from './signatures.ts'
+import { Standing } from './standing.ts'
+
+/** The most entries of one owner that the base does not keep, and how many of them may be anything but revocations. */
+const SIGNED_MAX = 4_096
+const CHANGES_MAX = 3_072
+
+/** Decides which entries count under a base. */
+class Jury {
+  readonly base: Entry<Base> | undefined
+  readonly #owners: ReadonlySet<string>
+  readonly #kept: ReadonlySet<string>
+  /** By signer. */
+  readonly #counts = new Map<string, { all: number; changes: number }>()
+
+  constructor(base: Entry<Base> | undefined) {
+    this.base = base
+    this.#owners = new Set(base?.content.owners)
+    this.#kept = new Set(base?.content.kept)
+  }
+
+  /** Whether an entry counts. If so, it takes one of the places of its signer. */
+  take({ id, signer, content }: Entry): boolean {
+    if (content.type === 'base') return id === this.base?.id
+    if (this.#kept.has(id)) return true
+    if (!this.#owners.has(signer)) return false
+    const count = this.#counts.get(signer) ?? { all: 0, changes: 0 }
+    const isChange = content.type !== 'revoke'
+    if (count.all >= SIGNED_MAX || (isChange && count.changes >= CHANGES_MAX)) return false
+    this.#counts.set(signer, { all: count.all + 1, changes: count.changes + Number(isChange) })
+    return true
+  }
+}
+
+/** The entries of one network that count. */
+export class DeviceList {
+  /** The public half of the recovery key. */
+  readonly network: string
+  /** Called after each change, also during a handshake. */
+  onChange: () => void = () => {}
+  readonly #prove: Prove
+  #entries: ReadonlyMap<string, Entry> = new Map()
+  #base: Entry<Base> | undefined
+  #standing = new Standing(undefined, [])
+  #hash: string
+
+  constructor(prove: Prove, network: string) {
+    this.#prove = prove
+    this.network = network
+    this.#hash = this.#hashOf([])
+  }
+
+  /** By their ids, the base first. */
+  get entries(): ReadonlyMap<string, Entry> {
+    return this.#entries
+  }
+
+  get base(): Entry<Base> | undefined {
+    return this.#base
+  }
+
+  get standing(): Standing {
+    return this.#standing
+  }
+
+  /** The same for two lists with the same entries. */
+  get hash(): string {
+    return this.#hash
+  }
+
+  /** @throws WireError if the bytes are no entry. */
+  decode(bytes: Uint8Array): Entry {
+    return decodeEntry(this.#prove, this.network, bytes)
+  }
+
+  /** Adds entries whose signatures were checked, all at once. @returns whether the list has changed. */
+  add(given: Iterable<Entry>): boolean {
+    const fresh = [...given].filter(({ id }) => !this.#entries.has(id))
+    if (fresh.length === 0) return false
+    const base = fresh.reduce(
+      (best, entry) => (this.outranks(entry, best) ? entry : best),
+      this.#base,
+    )
+    const jury = new Jury(base)
+    const entries = new Map<string, Entry>(base && [[base.id, base]])
+    // The entries that we have come first, so that none is evicted.
+    for (const entry of [...this.#entries.values(), ...fresh]) {
+      if (!entries.has(entry.id) && jury.take(entry)) entries.set(entry.id, entry)
+    }
+    if (base === this.#base && entries.size === this.#entries.size) return false
+    const sorted = [...entries.values()].sort((one, other) => (one.id < other.id ? -1 : 1))
+    this.#entries = entries
+    this.#base = base
+    this.#standing = new Standing(base?.content, sorted)
+    this.#hash = this.#hashOf(sorted)
+    this.onChange()
+    return true
+  }
+
+  /** Whether an entry is a base of this network that counts in place of another one. */
+  outranks(entry: Entry, base: Entry<Base> | undefined): entry is Entry<Base> {
+    if (entry.content.type !== 'base' || entry.signer !== this.network) return false
+    const lead = entry.content.generation - (base?.content.generation ?? -1)
+    return lead > 0 || (lead === 0 && entry.id > (base?.id ?? ''))
+  }
+
+  #hashOf(sorted: readonly Entry[]): string {
+    const ids = concatenate(sorted.map(({ id }) => fromHex(id)))
+    return toHex(this.#prove(fromHex(this.network), ids))
+  }
+}
+
+/**
+ * Collects the entries that another node sends, the base first. It keeps only those that are new and would count, so a stranger
+ * cannot make it grow.
+ */
+export class Intake {
+  readonly #list: DeviceList
+  readonly #notary: Notary
+  readonly #taken = new Map<string, Entry>()
+  #jury: Jury
+
+  constructor(list: DeviceList, notary: Notary) {
+    this.#list = list
+    this.#notary = notary
+    this.#jury = new Jury(list.base)
+  }
+
+  /** @throws WireError if the bytes are no entry, or the signature is wrong. */
+  take(bytes: Uint8Array): void {
+    const entry = this.#list.decode(bytes)
+    if (this.#list.entries.has(entry.id) || this.#taken.has(entry.id)) return
+    const jury = this.#list.outranks(entry, this.#jury.base) ? new Jury(entry) : this.#jury
+    if (!jury.take(entry)) return
+    if (!isGenuine(this.#notary, entry)) {
+      throw new WireError('devices.md 5.4', 'an entry of the list of devices has a wrong signature')
+    }
+    this.#jury = jury
+    this.#taken.set(entry.id, entry)
+  }
+
+  /** Adds everything to the list at once, so that a grant never counts without its revocation. */
+  finish(): void {
+    this.#list.add(this.#taken.values())
+  }
+}

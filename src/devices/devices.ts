@@ -1,0 +1,135 @@
+// Reads and changes the list of devices through a node.
+
+import type { Right } from '../../protocol/devices/rights.ts'
+import { checkInteger, checkSignal } from '../base/checks.ts'
+import { refuseUnknownOptions } from '../base/unknown-options.ts'
+import { TimeoutError, UsageError } from '../errors.ts'
+import { type DeviceNode, deviceNodeOf } from '../node/devices/parts.ts'
+import type { Lyre } from '../node/lyre.ts'
+import { ListEditor } from '../security/list-editor.ts'
+import { type DeviceListing, listingOf } from './listing.ts'
+import { awaitSpread, SPREAD_MS, type Spread, type SpreadOptions } from './spread.ts'
+
+/** What set() changes. Fields that are left out stay as they are. */
+export interface DeviceChanges {
+  readonly name?: string | undefined
+  /** All its roles. */
+  readonly roles?: readonly string[] | undefined
+  /** All names that its nodes may have without a prefix. */
+  readonly nodes?: readonly string[] | undefined
+}
+
+/**
+ * The list of devices, as one node has it. Only owners can change it, and their node has to be started.
+ *
+ * Each change is saved on this machine at once. Its promise resolves when all present devices have answered and one of them has it
+ * on its disk, so that it spreads without this machine. It rejects with a TimeoutError if no other device has saved it in time; the
+ * change stays, and spreads when a node of this machine meets one. It rejects with a UsageError if nothing was changed.
+ */
+export class Devices {
+  readonly #lyre: Lyre
+  readonly #node: DeviceNode
+
+  /** Use devices(). */
+  constructor(lyre: Lyre) {
+    const node = deviceNodeOf(lyre)
+    if (node === undefined) {
+      throw new UsageError(
+        'this node has no device key: begin a list with lyre devices init, or let an owner run lyre pair --as NAME',
+      )
+    }
+    this.#lyre = lyre
+    this.#node = node
+  }
+
+  list(): DeviceListing {
+    return listingOf(this.#node.gate.standing)
+  }
+
+  /** Calls back after each change of the list. @returns a function that ends this. */
+  onChange(listener: () => void): () => void {
+    return this.#node.gate.watch(listener)
+  }
+
+  /** Asks the present devices whether they have saved the list. It never waits for absent ones. */
+  async spread(options: SpreadOptions = {}): Promise<Spread> {
+    return awaitSpread(this.#lyre, this.#node, checkSpreadOptions(options), false)
+  }
+
+  /** Changes a device. @param device its name, or at least eight digits of its id. */
+  set(device: string, changes: DeviceChanges, options: SpreadOptions = {}): Promise<Spread> {
+    return this.#change(options, (editor) => {
+      refuseUnknownOptions('a device', changes, { name: true, roles: true, nodes: true })
+      const before = editor.find(device)
+      const { name = before.name, roles = before.roles, nodes = before.nodes } = changes
+      editor.grant(before.id, { name, roles, nodes, invitation: before.invitation })
+    })
+  }
+
+  /** Gives a role a right. @param pattern the names for which it holds, in which `*` stands for any text. `join` needs none. */
+  allow(
+    role: string,
+    right: Right,
+    pattern?: string,
+    options: SpreadOptions = {},
+  ): Promise<Spread> {
+    return this.#change(options, (editor) => editor.allow(role, right, pattern ?? ''))
+  }
+
+  /** Removes a rule of a role, and all its narrower rules. */
+  disallow(
+    role: string,
+    right: Right,
+    pattern?: string,
+    options: SpreadOptions = {},
+  ): Promise<Spread> {
+    return this.#change(options, (editor) => editor.disallow(role, right, pattern ?? ''))
+  }
+
+  /** Locks a device out for good. For one that is revoked already, it only waits. @param device as for set(). */
+  revoke(device: string, options: SpreadOptions = {}): Promise<Spread> {
+    return this.#change(options, (editor) => {
+      const isRevoked = [...editor.standing.revoked.values()].includes(device)
+      if (!isRevoked || editor.isTaken(device)) editor.revoke(editor.find(device))
+    })
+  }
+
+  /** From now on, nodes refuse what no rule allows, and verify names. This cannot be undone. */
+  enforce(options: SpreadOptions = {}): Promise<Spread> {
+    return this.#change(options, (editor) => editor.enforce())
+  }
+
+  async #change(given: SpreadOptions, edit: (editor: ListEditor) => void): Promise<Spread> {
+    const options = checkSpreadOptions(given)
+    const { gate } = this.#node
+    if (gate.via !== undefined)
+      throw new UsageError(`a ${gate.via} cannot change the list of devices`)
+    if (this.#lyre.state !== 'started')
+      throw new UsageError('call start() before you change the list of devices')
+    edit(new ListEditor(gate.device))
+    return confirm(this.#lyre, this.#node, options)
+  }
+}
+
+/** @throws TimeoutError unless another device has saved the list, or there is none. */
+export async function confirm(
+  lyre: Lyre,
+  node: DeviceNode,
+  options: SpreadOptions,
+): Promise<Spread> {
+  const spread = await awaitSpread(lyre, node, options, true)
+  const lacking = [...spread.unsaved, ...spread.behind, ...spread.absent]
+  if (spread.saved.length > 0 || lacking.length === 0) return spread
+  const names = lacking.slice(0, 20).join(', ') + (lacking.length > 20 ? ', ...' : '')
+  throw new TimeoutError(
+    `the change is saved on this machine only, and not on ${names}. To pass it on, run lyre devices here while a program runs on one of them`,
+  )
+}
+
+/** @throws UsageError if an option is wrong; the reason of the signal. */
+export function checkSpreadOptions(options: SpreadOptions): SpreadOptions {
+  refuseUnknownOptions('the list of devices', options, { timeoutMs: true, signal: true })
+  const { timeoutMs = SPREAD_MS, signal } = options
+  checkSignal(signal)?.throwIfAborted()
+  return { timeoutMs: checkInteger('timeoutMs', timeoutMs, { min: 0, max: 86_400_000 }), signal }
+}

@@ -1,0 +1,149 @@
+// Reports what the list of devices means for this node: refusals, a new name, and copies of a key.
+
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { NEVER } from '../../../protocol/base/time.ts'
+import type { Claim } from '../../../protocol/devices/device.ts'
+import { SHORT_ID_DIGITS } from '../../../protocol/devices/standing.ts'
+import type { NodePart, PeerChange } from '../../base/part.ts'
+import { Warnings } from '../../base/warnings.ts'
+import type { Gate } from '../../security/gate.ts'
+import { quoted, Rights } from '../../security/rights.ts'
+import type { Lyre } from '../lyre.ts'
+import type { DeviceContext } from './parts.ts'
+
+const DAY_MS = 86_400_000
+/** Refused nodes dial at least once a minute. */
+const REFUSED_MS = 150_000
+const MET_MAX = 4_096
+/** How often the keys of the peers are compared. */
+const LOOK_MS = 10_000
+
+/** The problems of one node with a device key. */
+export class DeviceProblems implements NodePart {
+  /** The devices with which this node has compared its list, also those that it has refused. */
+  readonly met = new RecentMap<string, true>(MET_MAX)
+  readonly #lyre: Lyre
+  readonly #context: DeviceContext
+  readonly #gate: Gate
+  readonly #warnings: Warnings
+  /** The name that libraries and the program have read. */
+  readonly #firstName: string
+  #lookAt = NEVER
+  /** The devices that had several boots at the last look. */
+  #doubled: ReadonlySet<string> = new Set()
+
+  constructor(lyre: Lyre, context: DeviceContext) {
+    this.#lyre = lyre
+    this.#context = context
+    this.#gate = context.gate
+    this.#warnings = new Warnings(lyre)
+    this.#firstName = context.gate.ownName(context.givenName)
+    context.gate.onMet = (claim) => this.#handleMet(claim)
+  }
+
+  start(): void {
+    this.handleChange()
+  }
+
+  stop(): void {
+    this.#lookAt = NEVER
+    for (const code of ['device-refused', 'device-renamed', 'device-copied', 'would-refuse']) {
+      this.#warnings.clear(code)
+    }
+  }
+
+  handleChange(): void {
+    const { standing, holder, device, via } = this.#gate
+    if (via !== undefined) return
+    const { givenName } = this.#context
+    const own = standing.devices.get(holder.id)
+    let refusal: string | undefined
+    if (standing.isRevoked(holder)) {
+      refusal = `this machine is revoked, so no device talks with it. An owner admits it again with lyre pair --as NAME`
+    } else if (device.list.base === undefined) {
+      refusal = `${device.folder.path} has no list of devices, so this node accepts nobody until a device sends it one`
+    } else if (!standing.admits(holder)) {
+      refusal = `this machine is not in the list of devices, so no device talks with it. An owner admits it with lyre pair --as NAME`
+    }
+    this.#set('device-refused', refusal)
+    const name = this.#gate.ownName(givenName)
+    const isRenamed = refusal === undefined && name !== this.#firstName
+    this.#set(
+      'device-renamed',
+      isRenamed
+        ? `the list of devices has renamed this node from ${this.#firstName} to ${name}: restart its program`
+        : undefined,
+    )
+    const later = standing.nameOf(holder, givenName)
+    const isChosen = !this.#lyre.uuid.startsWith(givenName) && !givenName.includes('/')
+    if (standing.isEnforced || own === undefined || later === givenName || !isChosen) {
+      this.#warnings.clear('would-refuse')
+    } else {
+      const text = `after lyre devices enforce, this node is called ${later}. To keep its name, an owner runs: lyre devices set ${quoted(own.name)} --node ${quoted(givenName)}`
+      this.#warnings.raise('would-refuse', text, {
+        severity: 'warning',
+        subject: givenName,
+        quietMs: DAY_MS,
+      })
+    }
+  }
+
+  handlePeer({ type }: PeerChange, now: number): void {
+    if (type === 'enter' || type === 'exit') this.#lookAt = Math.min(this.#lookAt, now + LOOK_MS)
+  }
+
+  pollTimeout(): number {
+    return this.#lookAt
+  }
+
+  handleTimeout(now: number): void {
+    if (now < this.#lookAt) return
+    const doubled = this.#findDoubled()
+    for (const id of this.#doubled) if (!doubled.has(id)) this.#warnings.clear('device-copied', id)
+    for (const id of doubled) {
+      // The node of a machine that has just booted again looks present for a few seconds.
+      if (!this.#doubled.has(id)) continue
+      const name = this.#gate.standing.devices.get(id)?.name ?? id.slice(0, SHORT_ID_DIGITS)
+      const text = `two machines have the device key of ${name}, as after cloning an SD card: run lyre revoke ${quoted(name)}, and pair both again`
+      this.#warnings.raise('device-copied', text, { subject: name, topic: id, quietMs: DAY_MS })
+    }
+    this.#doubled = doubled
+    const { evasiveTimeoutMs } = this.#lyre.timeouts
+    this.#lookAt = doubled.size === 0 ? NEVER : now + Math.max(LOOK_MS, 2 * evasiveTimeoutMs)
+  }
+
+  /** The keys that answer from machines with different boots. */
+  #findDoubled(): ReadonlySet<string> {
+    const boots = new Map([[this.#gate.holder.id, this.#gate.boot]])
+    const doubled = new Set<string>()
+    for (const { uuid, state } of this.#lyre.peers()) {
+      const claim = this.#context.harmony.claimOf(uuid)
+      if (claim === undefined || state !== 'entered') continue
+      if ((boots.get(claim.id) ?? claim.boot) !== claim.boot) doubled.add(claim.id)
+      boots.set(claim.id, claim.boot)
+    }
+    return doubled
+  }
+
+  #handleMet(claim: Claim | undefined): void {
+    const { standing, holder } = this.#gate
+    if (claim !== undefined) this.met.set(claim.id, true)
+    if (!standing.admits(holder)) return
+    const revoked = claim && standing.revoked.get(claim.id)
+    if (revoked === undefined) {
+      Rights.of(this.#lyre).refusal({ device: claim }, 'join', '')
+    } else {
+      const text = `${revoked} is revoked, and still tries to connect: switch it off, or pair it again`
+      this.#warnings.note('device-refused', text, {
+        subject: revoked,
+        severity: 'warning',
+        lastsMs: REFUSED_MS,
+      })
+    }
+  }
+
+  #set(code: 'device-refused' | 'device-renamed', text: string | undefined): void {
+    if (text === undefined) this.#warnings.clear(code, '')
+    else this.#warnings.raise(code, text, { topic: '', quietMs: DAY_MS })
+  }
+}

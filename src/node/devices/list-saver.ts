@@ -1,0 +1,98 @@
+// Saves the list of devices beside the device key and in the state folder. One of the two is enough.
+// Spec: devices.md 8.2 and 8.4.
+
+import { Alarm } from '../../base/alarm.ts'
+import type { NodePart } from '../../base/part.ts'
+import { Warnings } from '../../base/warnings.ts'
+import type { Gate } from '../../security/gate.ts'
+import type { ListFolder } from '../../security/list-folder.ts'
+import type { Lyre } from '../lyre.ts'
+
+const RETRY_MS = 30_000
+
+/** Keeps the disk of one node up to date. */
+export class ListSaver implements NodePart {
+  readonly #gate: Gate
+  /** None for a tab or a proxy, because its parent saves the list. */
+  readonly #folders: readonly ListFolder[]
+  readonly #warnings: Warnings
+  readonly #retry: Alarm
+  readonly #settled: () => void
+  /** The last list that has reached the disk. */
+  #savedHash: string | undefined
+  #triedHash: string | undefined
+  #saving: Promise<void> | undefined
+  #isStarted = false
+
+  /** @param settled called when the list was saved, or that has failed. */
+  constructor(lyre: Lyre, gate: Gate, settled: () => void) {
+    this.#gate = gate
+    const folders = gate.via === undefined ? [gate.device.folder, gate.stateFolder] : []
+    this.#folders = folders.filter((folder) => folder !== undefined)
+    this.#warnings = new Warnings(lyre)
+    this.#retry = new Alarm(lyre.clock, () => this.handleChange())
+    this.#settled = settled
+  }
+
+  /** Whether the present list would survive a power cut. */
+  get isSaved(): boolean {
+    return this.#savedHash === this.#gate.device.list.hash
+  }
+
+  /** Whether the present list was saved, or that has failed. */
+  get isSettled(): boolean {
+    return this.#folders.length === 0 || this.#triedHash === this.#gate.device.list.hash
+  }
+
+  prepare(): void {
+    this.#isStarted = true
+    // Other programs of this machine may have saved changes since the node was created.
+    this.#gate.device.list.add(this.#folders.flatMap((folder) => folder.read()))
+    const damage = this.#folders.find((folder) => folder.damage !== undefined)?.damage
+    if (damage !== undefined) this.#warnings.warn('devices-unsaved', damage)
+    this.handleChange()
+  }
+
+  async stop(): Promise<void> {
+    if (this.#isStarted) this.handleChange()
+    this.#isStarted = false
+    await this.#saving
+    this.#retry.clear()
+    this.#warnings.clear('devices-unsaved')
+  }
+
+  handleChange(): void {
+    if (this.isSaved || this.#saving !== undefined || this.#folders.length === 0) return
+    this.#saving = this.#save()
+  }
+
+  async #save(): Promise<void> {
+    const { list } = this.#gate.device
+    for (let hash = ''; hash !== list.hash; ) {
+      hash = list.hash
+      const failures = await Promise.all(this.#folders.map((folder) => this.#saveIn(folder)))
+      this.#triedHash = hash
+      if (failures.includes(undefined)) {
+        this.#savedHash = hash
+        this.#warnings.clear('devices-unsaved', 'disk')
+      } else {
+        const text = `${failures.at(-1)}. This node forgets changes of the list of devices, such as revocations, when it restarts: give it a state folder that it can write (--state)`
+        this.#warnings.raise('devices-unsaved', text, { topic: 'disk', quietMs: 86_400_000 })
+        this.#retry.within(RETRY_MS)
+      }
+    }
+    this.#saving = undefined
+    this.#settled()
+  }
+
+  /** @returns why it has failed. */
+  async #saveIn(folder: ListFolder): Promise<string | undefined> {
+    try {
+      this.#gate.device.list.add(folder.read())
+      await folder.save()
+      return undefined
+    } catch (error) {
+      return (error as Error).message
+    }
+  }
+}

@@ -1,0 +1,166 @@
+// Spreads changes of the list of devices among the peers that are here. New connections compare their lists in the handshake.
+// Spec: devices.md 5.5 to 5.7.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { WireError } from '../../../protocol/base/errors.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import {
+  DEVICES_CHANNEL,
+  decodeListNews,
+  encodeListNews,
+  ListExchange,
+  type ListReport,
+} from '../../../protocol/devices/exchange.ts'
+import type { DeviceList } from '../../../protocol/devices/list.ts'
+import { Alarm } from '../../base/alarm.ts'
+import type { NodePart, PeerChange } from '../../base/part.ts'
+import type { Lyre } from '../lyre.ts'
+import type { ListSaver } from './list-saver.ts'
+import type { DeviceContext } from './parts.ts'
+
+/** How many peers hear of a change each second. Each of them passes it on. */
+const PEERS_PER_SECOND = 10
+const SECOND_MS = 1_000
+const FORMER_HASHES_MAX = 64
+
+/** The list of one node among its peers. */
+export class ListSpreader implements NodePart {
+  /** Of present peers. */
+  readonly reports = new Map<Uuid, ListReport>()
+  readonly #lyre: Lyre
+  readonly #context: DeviceContext
+  readonly #saver: ListSaver
+  readonly #list: DeviceList
+  readonly #exchanges = new Map<Uuid, ListExchange>()
+  /** The peers that have not heard our present hash. */
+  readonly #untold = new Set<Uuid>()
+  /** The peers that want to know when we have saved the list. */
+  readonly #askers = new Set<Uuid>()
+  /** A peer with one of these has nothing new. */
+  readonly #formerHashes = new RecentMap<string, true>(FORMER_HASHES_MAX)
+  readonly #listeners = new Set<() => void>()
+  readonly #alarm: Alarm
+  /** How many more peers may be told before `#secondEndsAt`. */
+  #allowance = 0
+  #secondEndsAt = Number.NEGATIVE_INFINITY
+  #isOpen = false
+
+  constructor(lyre: Lyre, context: DeviceContext, saver: ListSaver) {
+    this.#lyre = lyre
+    this.#context = context
+    this.#saver = saver
+    this.#list = context.gate.device.list
+    this.#alarm = new Alarm(lyre.clock, () => this.#tellSome())
+  }
+
+  prepare(): void {
+    this.#formerHashes.set(this.#list.hash, true)
+    if (this.#isOpen) return
+    this.#isOpen = true
+    this.#context.openChannel(DEVICES_CHANNEL).on('message', ({ peer, content: [message] }) => {
+      if (message !== undefined && this.#takesPart(peer.uuid))
+        this.#handleMessage(peer.uuid, message)
+    })
+  }
+
+  stop(): void {
+    this.#alarm.clear()
+  }
+
+  handlePeer({ type, peer: { uuid } }: PeerChange): void {
+    if (type === 'exit') {
+      for (const book of [this.reports, this.#exchanges, this.#untold, this.#askers])
+        book.delete(uuid)
+    } else if (type === 'enter' && this.#takesPart(uuid)) {
+      if (this.#context.harmony.claimOf(uuid)?.toldHash === this.#list.hash) return
+      this.#untold.add(uuid)
+      this.#alarm.within(0)
+    }
+  }
+
+  handleChange(): void {
+    this.#formerHashes.set(this.#list.hash, true)
+    const peers = this.#lyre.peers().filter(({ uuid }) => this.#takesPart(uuid))
+    // If all nodes told the same peers first, the others would have to wait.
+    const drawn = peers.map(({ uuid }) => ({ uuid, place: this.#lyre.random() }))
+    for (const { uuid } of drawn.sort((one, other) => one.place - other.place))
+      this.#untold.add(uuid)
+    this.#tellSome()
+  }
+
+  handleSaved(): void {
+    for (const uuid of [...this.#askers]) this.#answer(uuid)
+    this.#context.woke()
+  }
+
+  /** Tells a peer our hash now, and asks for its own once it has saved its list. */
+  ask(uuid: Uuid): void {
+    if (!this.#takesPart(uuid)) return
+    this.#tell(uuid)
+    this.#send(uuid, encodeListNews({ type: 'ask' }))
+  }
+
+  /** Calls back after each report. @returns a function that ends this. */
+  watch(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  #takesPart(uuid: Uuid): boolean {
+    return this.#context.harmony.claimOf(uuid) !== undefined
+  }
+
+  #tellSome(): void {
+    const now = this.#lyre.clock.now()
+    if (now >= this.#secondEndsAt) {
+      this.#allowance = PEERS_PER_SECOND
+      this.#secondEndsAt = now + SECOND_MS
+    }
+    for (const uuid of [...this.#untold].slice(0, this.#allowance)) {
+      this.#allowance--
+      this.#tell(uuid)
+    }
+    if (this.#untold.size > 0) this.#alarm.within(this.#secondEndsAt - now)
+  }
+
+  /** The answer waits until it can say whether the list of the asker is on the disk. */
+  #answer(uuid: Uuid): void {
+    if (this.#exchanges.get(uuid)?.isPulling || !this.#saver.isSettled) return
+    this.#askers.delete(uuid)
+    this.#tell(uuid)
+  }
+
+  #tell(uuid: Uuid): void {
+    this.#untold.delete(uuid)
+    const { hash } = this.#list
+    const { isSaved, isSettled: isFinal } = this.#saver
+    this.#send(uuid, encodeListNews({ type: 'hash', hash, isSaved, isFinal }))
+  }
+
+  #handleMessage(uuid: Uuid, message: Uint8Array): void {
+    const exchange =
+      this.#exchanges.get(uuid) ?? new ListExchange(this.#list, this.#context.gate.device.notary)
+    this.#exchanges.set(uuid, exchange)
+    try {
+      const news = decodeListNews(message)
+      if (news === undefined) exchange.handleMessage(message)
+      else if (news.type === 'ask') this.#askers.add(uuid)
+      else {
+        if (!this.#formerHashes.has(news.hash) && news.hash !== this.#list.hash) exchange.pull()
+        this.reports.set(uuid, news)
+        for (const listener of [...this.#listeners]) listener()
+      }
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error
+      this.#exchanges.delete(uuid)
+      this.#context.harmony.count(`refused: ${error.rule}`)
+    }
+    for (let next = exchange.pollMessage(); next; next = exchange.pollMessage())
+      this.#send(uuid, next)
+    if (this.#askers.has(uuid)) this.#answer(uuid)
+  }
+
+  #send(uuid: Uuid, message: Uint8Array): void {
+    if (this.#lyre.peer(uuid) !== undefined) this.#context.send(uuid, DEVICES_CHANNEL, message)
+  }
+}

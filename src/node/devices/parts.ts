@@ -1,0 +1,68 @@
+// The parts that a node has because its machine has a device key.
+
+import type { Uuid } from '../../../protocol/base/bytes.ts'
+import type { Harmony } from '../../../protocol/peers/harmony.ts'
+import type { NodePart } from '../../base/part.ts'
+import type { Channel } from '../../channels/channel.ts'
+import type { Gate } from '../../security/gate.ts'
+import { Rights } from '../../security/rights.ts'
+import type { Lyre } from '../lyre.ts'
+import { DeviceProblems } from './device-problems.ts'
+import { ListSaver } from './list-saver.ts'
+import { ListSpreader } from './list-spreader.ts'
+
+/** What these parts need beside the public API of their node. */
+export interface DeviceContext {
+  readonly gate: Gate
+  /** The option `name`. */
+  readonly givenName: string
+  readonly harmony: Harmony
+  /** Opens a channel without joining its group. */
+  openChannel(name: string): Channel
+  send(to: Uuid, channel: string, message: Uint8Array): void
+  /** Applies the list to the peers. */
+  reconsider(): void
+  /** Tells a simulation that a promise may have been settled. */
+  woke(): void
+}
+
+/** What `lyre/devices` uses of a node. */
+export interface DeviceNode {
+  readonly gate: Gate
+  readonly harmony: Harmony
+  readonly saver: ListSaver
+  readonly spreader: ListSpreader
+  readonly problems: DeviceProblems
+  woke(): void
+}
+
+const nodes = new WeakMap<object, DeviceNode>()
+
+/** Undefined unless this is a node with a device key. */
+export function deviceNodeOf(lyre: object): DeviceNode | undefined {
+  return nodes.get(lyre)
+}
+
+export function createDeviceParts(lyre: Lyre, context: DeviceContext): readonly NodePart[] {
+  const { gate, harmony, woke } = context
+  const saver = new ListSaver(lyre, gate, () => spreader.handleSaved())
+  const spreader: ListSpreader = new ListSpreader(lyre, context, saver)
+  const problems = new DeviceProblems(lyre, context)
+  nodes.set(lyre, { gate, harmony, saver, spreader, problems, woke })
+  const handleChange = (): void => {
+    context.reconsider()
+    Rights.of(lyre).reconsider()
+    saver.handleChange()
+    spreader.handleChange()
+    problems.handleChange()
+    woke()
+  }
+  let unwatch = (): void => {}
+  const follower: NodePart = {
+    prepare() {
+      unwatch = gate.watch(handleChange)
+    },
+    leave: () => unwatch(),
+  }
+  return [follower, saver, spreader, problems]
+}

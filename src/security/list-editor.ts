@@ -1,0 +1,237 @@
+// The changes that an owner makes to the list of devices. Each is on the disk before it counts.
+// Spec: devices.md 3.
+
+import { VIAS } from '../../protocol/devices/device.ts'
+import {
+  ENTRY_BYTES_MAX,
+  type Entry,
+  type Grant,
+  type Statement,
+  signEntry,
+} from '../../protocol/devices/entries.ts'
+import {
+  covers,
+  EVERYONE,
+  KEY_ONLY,
+  OWNER,
+  RIGHTS,
+  type Right,
+  type Rule,
+} from '../../protocol/devices/rights.ts'
+import { type Granted, SHORT_ID_DIGITS, type Standing } from '../../protocol/devices/standing.ts'
+import { fits, TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
+import { shown } from '../base/checks.ts'
+import { UsageError } from '../errors.ts'
+import type { OwnDevice } from './own-device.ts'
+import { quoted } from './rights.ts'
+
+/** What an owner says about a device. */
+export type Description = Pick<Grant, 'name' | 'roles' | 'nodes' | 'invitation'>
+
+/** No grant gives these roles, and no device has these names. */
+const BUILT_IN: readonly string[] = [OWNER, EVERYONE, KEY_ONLY, ...VIAS]
+const WORD = /^[\p{L}\p{N}][\p{L}\p{M}\p{N}_.@-]{0,62}$/u
+
+/** Signs changes with the key of this machine. All methods throw a UsageError if the machine is no owner, or its disk fails. */
+export class ListEditor {
+  readonly #device: OwnDevice
+
+  /** @param device has to be prepared. */
+  constructor(device: OwnDevice) {
+    this.#device = device
+  }
+
+  /** The list with everything that programs of this machine have saved. @throws UsageError unless this machine is an owner. */
+  get standing(): Standing {
+    this.#device.refresh()
+    const { standing } = this.#device.list
+    if (standing.devices.get(this.#device.id)?.isOwner) return standing
+    const owners = [...standing.devices.values()].filter(({ isOwner }) => isOwner)
+    const names = owners.map(({ name }) => name).join(' or ')
+    throw new UsageError(
+      `only an owner can change the list of devices: do this on ${names || 'its machine'}, or make this machine an owner with lyre devices recover`,
+    )
+  }
+
+  /** The listed device with a name, or with an id that begins so. */
+  find(word: string): Granted {
+    return findDevice(this.standing, word)
+  }
+
+  /** Admits a device, or changes it. */
+  grant(id: string, description: Description): void {
+    const { devices } = this.standing
+    const before = devices.get(id)
+    const { name, roles, nodes, invitation } = description
+    checkDeviceName(name)
+    if (name !== before?.name && this.isTaken(name)) {
+      throw new UsageError(
+        `another device is called ${name}: choose another name, or first run lyre revoke ${quoted(name)}`,
+      )
+    }
+    const fields = { name, roles: checkRoles(roles), nodes: checkNodes(nodes), invitation }
+    const isSame = (field: 'name' | 'roles' | 'nodes'): boolean =>
+      JSON.stringify(before?.[field]) === JSON.stringify(fields[field])
+    if (before?.heads.length === 1 && isSame('name') && isSame('roles') && isSame('nodes')) return
+    this.#sign({ type: 'grant', device: id, ...fields, replaces: before?.heads ?? [] })
+  }
+
+  isTaken(name: string): boolean {
+    return [...this.#device.list.standing.devices.values()].some((device) => device.name === name)
+  }
+
+  revoke({ id, name, isOwner }: Granted): void {
+    if (isOwner) {
+      throw new UsageError(
+        `${name} is an owner, which only the recovery key removes: run lyre devices recover --without ${quoted(name)} on another machine`,
+      )
+    }
+    this.#sign({ type: 'revoke', device: id })
+  }
+
+  allow(role: string, right: Right, pattern: string): void {
+    const rule = checkRule(role, right, pattern)
+    const { rules = [], heads = [] } = this.standing.roles.get(role) ?? {}
+    const others = rules.filter((other) => !isSameRule(other, rule))
+    if (others.length < rules.length && heads.length === 1) return
+    this.#sign({ type: 'role', name: role, rules: [...others, rule], replaces: heads })
+  }
+
+  /** Removes a rule, and all that it includes. @throws UsageError if a wider rule would still allow it, or there is no such rule. */
+  disallow(role: string, right: Right, pattern: string): void {
+    const rule = checkRule(role, right, pattern)
+    const { rules = [], heads = [] } = this.standing.roles.get(role) ?? {}
+    const others = rules.filter((other) => !covers([rule], other.right, other.pattern))
+    const wider = others.find((other) => covers([other], right, rule.pattern))
+    if (wider !== undefined) {
+      throw new UsageError(
+        `${role} also has the rule ${right} ${quoted(wider.pattern)}, and rules only allow: remove that one, and allow what should stay`,
+      )
+    }
+    if (others.length === rules.length && heads.length < 2) {
+      throw new UsageError(
+        `the role ${role} has no rule ${right} ${quoted(pattern)}: lyre devices lists all rules`,
+      )
+    }
+    this.#sign({ type: 'role', name: role, rules: others, replaces: heads })
+  }
+
+  enforce(): void {
+    if (!this.standing.isEnforced) this.#sign({ type: 'enforce' })
+  }
+
+  #sign(content: Statement): void {
+    const { list, folder, notary } = this.#device
+    const bytes = signEntry(notary, this.#device.pair(), content)
+    if (bytes.length > ENTRY_BYTES_MAX) {
+      throw new UsageError(
+        `a role or a device can have ${ENTRY_BYTES_MAX} bytes of rules or names: use patterns with *, or several roles`,
+      )
+    }
+    const entry: Entry = list.decode(bytes)
+    folder.write([...list.entries.values(), entry])
+    if (list.add([entry])) return
+    throw new UsageError(
+      'this owner has signed the most changes that it may: lyre devices recover keeps them all, and makes room for more',
+    )
+  }
+}
+
+/** @throws UsageError unless exactly one listed device has this name, or an id that begins so. */
+export function findDevice({ devices, revoked }: Standing, word: string): Granted {
+  const all = [...devices.values()]
+  const isId = typeof word === 'string' && word.length >= SHORT_ID_DIGITS
+  const [found, ...others] = all.filter(
+    ({ id, name }) => name === word || (isId && id.startsWith(word)),
+  )
+  if (found !== undefined && others.length === 0) return found
+  if (found !== undefined) {
+    const ids = [found, ...others].map(({ id }) => id.slice(0, SHORT_ID_DIGITS))
+    throw new UsageError(
+      `several devices are called ${word}: use one of their ids, ${ids.join(' or ')}`,
+    )
+  }
+  if ([...revoked.values()].includes(word)) {
+    throw new UsageError(`${word} is revoked: admit it again with lyre pair --as ${quoted(word)}`)
+  }
+  const names = all.map(({ name }) => name).sort()
+  const some = names.slice(0, 20).join(', ') + (names.length > 20 ? ', ...' : '')
+  throw new UsageError(`no device is called ${String(word)}. The devices are: ${some}`)
+}
+
+/** @throws UsageError unless a device can have this name. */
+export function checkDeviceName(name: string): string {
+  if (!BUILT_IN.includes(checkWord('the name of a device', name))) return name
+  throw new UsageError(`${name} is a built-in role, and cannot be the name of a device`)
+}
+
+/** A name for a device that is made from any text, such as the name of a host. */
+export function deviceNameFrom(text: string): string {
+  const word = text.replace(/[^\p{L}\p{M}\p{N}_.@-]+/gu, '-').replace(/^[^\p{L}\p{N}]+/u, '')
+  const name = [...word].slice(0, 50).join('')
+  return name === '' || BUILT_IN.includes(name) ? 'device' : name
+}
+
+/** @throws UsageError unless a grant can give these roles. */
+export function checkRoles(roles: readonly string[]): string[] {
+  if (!Array.isArray(roles)) throw new UsageError(`roles has to be a list, not ${shown(roles)}`)
+  const wrong = roles.find((role) => BUILT_IN.includes(checkWord('a role', role)))
+  if (wrong === undefined) return [...new Set(roles)]
+  const advice =
+    wrong === OWNER ? 'lyre devices recover makes a machine an owner' : 'choose another name'
+  throw new UsageError(`${wrong} is a built-in role, which a device cannot be given: ${advice}`)
+}
+
+/** @throws UsageError unless a grant can list these names of nodes. */
+export function checkNodes(nodes: readonly string[]): string[] {
+  if (!Array.isArray(nodes)) throw new UsageError(`nodes has to be a list, not ${shown(nodes)}`)
+  for (const node of nodes) {
+    if (typeof node === 'string' && /^[^/*\p{Cc}]+$/u.test(node) && fits(node, TEXT_BYTES_MAX))
+      continue
+    throw new UsageError(
+      `the listed name of a node has 1 to 255 bytes, without / and *, not ${shown(node)}`,
+    )
+  }
+  return [...new Set(nodes)]
+}
+
+function checkWord(what: string, word: string): string {
+  if (typeof word === 'string' && WORD.test(word) && fits(word, TEXT_BYTES_MAX)) return word
+  throw new UsageError(
+    `${what} has 1 to 63 letters, digits and _.@-, and begins with a letter or digit, not ${shown(word)}`,
+  )
+}
+
+function checkRule(role: string, right: Right, pattern: string): Rule {
+  if (checkWord('a role', role) === OWNER)
+    throw new UsageError('owners have all rights, and no rules')
+  if (!RIGHTS.includes(right)) {
+    throw new UsageError(`there is no right ${shown(right)}. The rights are: ${RIGHTS.join(', ')}`)
+  }
+  if (right === 'join') {
+    if (role === KEY_ONLY) return { right, pattern: '*' }
+    throw new UsageError(
+      `all listed devices may join, so only the role ${KEY_ONLY} can have that right`,
+    )
+  }
+  if (
+    typeof pattern !== 'string' ||
+    !/^\P{Cc}+$/u.test(pattern) ||
+    !fits(pattern, TEXT_BYTES_MAX)
+  ) {
+    throw new UsageError(`the right ${right} needs a name of 1 to 255 bytes, or a pattern with *`)
+  }
+  // cmd.exe passes single quotes on, and the rule would never match.
+  if (/^'.*'$/.test(pattern))
+    throw new UsageError(`${pattern} still has its quotes: use double quotes`)
+  if (right === 'call' && !/[.*]/.test(pattern)) {
+    throw new UsageError(
+      `a rule for calls names a service and a method, such as ${quoted(`${pattern}.*`)}`,
+    )
+  }
+  return { right, pattern }
+}
+
+function isSameRule(one: Rule, other: Rule): boolean {
+  return one.right === other.right && one.pattern === other.pattern
+}

@@ -1,0 +1,82 @@
+/** A network with a key for each device, whose machines are admitted without a pairing. It works in a simulation and on this machine. */
+
+import { toHex } from '../../protocol/base/bytes.ts'
+import type { Right } from '../../protocol/devices/rights.ts'
+import type { Simulation } from '../../sim/index.ts'
+import { initDevicesAt } from '../../src/devices/founding.ts'
+import type { Host } from '../../src/host.ts'
+import { createLyre, type Lyre, type LyreOptions } from '../../src/index.ts'
+import { devicePathOf, signingPairOf, writeDeviceKey } from '../../src/security/device-key.ts'
+import { findKey, writeKeyFile } from '../../src/security/key-file.ts'
+import { ListEditor } from '../../src/security/list-editor.ts'
+import { OwnDevice } from '../../src/security/own-device.ts'
+import { systemHost } from '../../src/system/index.ts'
+
+interface Machines {
+  hostOf(machine: string): Host
+  keyPathOf(machine: string): string
+  createLyre(options: LyreOptions, machine: string): Lyre
+}
+
+export type DeviceNetwork = Awaited<ReturnType<typeof found>>
+
+/** Each device is a machine of the simulation with its name. The owner is `laptop`. */
+export function simulatedDevices(simulation: Simulation, { enforce = true } = {}) {
+  const hosts = new Map<string, Host>()
+  const hostOf = (machine: string) => {
+    if (!hosts.has(machine)) hosts.set(machine, simulation.createHost({ machine }))
+    return hosts.get(machine) as Host
+  }
+  const create = (options: LyreOptions, machine: string) =>
+    simulation.createLyre(options, { machine })
+  return found({ hostOf, keyPathOf: () => '/etc/lyre/network.key', createLyre: create }, enforce)
+}
+
+/** Each device has a folder with its name in `folder`. Pass `interface` and `beaconPort` to its nodes. */
+export function realDevices(folder: string, { enforce = true } = {}) {
+  const keyPathOf = (machine: string) => `${folder}/${machine}/network.key`
+  return found(
+    { hostOf: () => systemHost, keyPathOf, createLyre: (options) => createLyre(options) },
+    enforce,
+  )
+}
+
+async function found(machines: Machines, enforce: boolean) {
+  const { hostOf, keyPathOf } = machines
+  const host = hostOf('laptop')
+  const ciphers = await host.ciphers()
+  const { recoveryKey } = await initDevicesAt(host, {
+    networkKey: keyPathOf('laptop'),
+    name: 'laptop',
+    enforce,
+  })
+  const owner = OwnDevice.find(host, keyPathOf('laptop'), undefined) as OwnDevice
+  owner.prepare(ciphers)
+  const editor = new ListEditor(owner)
+  const giveKey = (machine: string) =>
+    writeKeyFile(hostOf(machine).storage, keyPathOf(machine), findKey(host, keyPathOf('laptop')))
+  return {
+    recoveryKey,
+    keyPathOf,
+    hostOf,
+    /** Gives a machine only the network key. */
+    giveKey,
+    /** Admits a machine, which gets the list as it is now. @returns its id. */
+    admit(name: string, { roles = [] as string[], nodes = [] as string[] } = {}): string {
+      const pair = signingPairOf(ciphers)
+      const path = devicePathOf(keyPathOf(name))
+      editor.grant(toHex(pair.publicKey), { name, roles, nodes, invitation: '' })
+      const { network, entries } = owner.list
+      giveKey(name)
+      new OwnDevice(hostOf(name), path, pair, network).folder.write(entries.values())
+      writeDeviceKey(hostOf(name).storage, path, { ...pair, network })
+      return toHex(pair.publicKey)
+    },
+    /** Changes the list on the disk of the laptop. For running nodes, use devices() with a node of the laptop. */
+    allow: (role: string, right: Right, pattern = '*') => editor.allow(role, right, pattern),
+    disallow: (role: string, right: Right, pattern = '*') => editor.disallow(role, right, pattern),
+    /** Creates a node on a machine. By default it has the name of the machine. */
+    node: (machine: string, options: LyreOptions = {}): Lyre =>
+      machines.createLyre({ name: machine, networkKey: keyPathOf(machine), ...options }, machine),
+  }
+}
