@@ -30,7 +30,7 @@ export { NetworkError, TimeoutError, UsageError } from '../errors.ts'
 export type { Disk, DiskFile, DiskFlags, DiskStats, Host, Storage } from '../host.ts'
 export type { MetricSource } from '../observation/library-metrics.ts'
 export { Histogram, type MetricSample, type Metrics } from '../observation/metrics.ts'
-export { type Actor, Rights, type Signed } from '../security/rights.ts'
+export { type Actor, quoted, Rights, type Signed } from '../security/rights.ts'
 export { wantUnseen } from '../values/unseen-wishes.ts'
 export { Scope } from './scope.ts'
 export type { Lyre }

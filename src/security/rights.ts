@@ -69,6 +69,12 @@ export class Rights {
     return this.#gate?.standing.isEnforced ?? false
   }
 
+  /** The ids of the listed devices, and of the revoked ones. */
+  get deviceIds(): string[] {
+    const standing = this.#gate?.standing
+    return standing === undefined ? [] : [...standing.devices.keys(), ...standing.revoked.keys()]
+  }
+
   /** Whether an actor may do something. Until the list is enforced, all may that are not revoked. It never warns. */
   allows({ device }: Actor, right: Right, name: string): boolean {
     const standing = this.#gate?.standing
