@@ -28,6 +28,7 @@ interface PeerFlagOptions {
 const SHORT_UUID = /^(?:(.*)#)?([0-9a-f]{6,32})$/s
 /** How long to look for the peer with a uuid, to learn its name. */
 const NAME_WAIT_MS = 2_000
+const UNPROVED = 'is a stable id, which any device can claim: use the name of the peer'
 
 /** Adds --peer, for one peer. */
 export function withPeer(verb: Command, what: string, options: PeerFlagOptions = {}): Command {
@@ -94,7 +95,8 @@ export function isNameChosen(lyre: Lyre, name: string, settings: PeerFilterSetti
 /** The peers that a word stands for. A whole name or id wins over digits of a uuid, and a program over a tab with its name. */
 export function peersCalled(lyre: Lyre, word: string): Peer[] {
   const exact = peersOf(lyre, word)
-  const peers = exact.length > 0 ? exact : lyre.peers().filter((peer) => isCalled(peer, word))
+  const hasDigits = ({ name, uuid }: Peer) => isCalled({ name, uuid }, word)
+  const peers = exact.length > 0 ? exact : lyre.peers().filter(hasDigits)
   return (peers.every(isTab) ? peers : peers.filter((peer) => !isTab(peer))).toSorted(comparePeers)
 }
 
@@ -110,7 +112,9 @@ export async function findPeer(
   }
   const { peer, others } = await find({ timeoutMs, poll }).catch((error: unknown) => {
     if (!(error instanceof TimeoutError)) throw error
-    throw new TimeoutError(describeAbsent([word]) + describeHere(lyre))
+    const isClaimed = lyre.peerByStableId(word) !== undefined
+    const what = isClaimed ? `${clean(word)} ${UNPROVED}` : describeAbsent([word])
+    throw new TimeoutError(what + describeHere(lyre))
   })
   if (others.length === 0) return peer
   const uuids = [peer, ...others].map(({ uuid }) => uuid)

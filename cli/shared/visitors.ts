@@ -25,6 +25,11 @@ export function isVisitor({ headers }: Pick<Peer, 'headers'>): boolean {
   return headers[HEADER] === 'yes'
 }
 
+/** Whether a peer has only the first digits of its uuid as its name. A list of devices may put a prefix before them. */
+export function isNameless({ uuid, name }: Pick<Peer, 'uuid' | 'name'>): boolean {
+  return name.slice(name.lastIndexOf('/') + 1) === uuid.slice(0, 6)
+}
+
 /** Whether a peer is the tab of a browser, which can take any name. */
 export function isTab({ headers }: Pick<Peer, 'headers'>): boolean {
   return Object.hasOwn(headers, TAB_HEADER)

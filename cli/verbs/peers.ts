@@ -73,7 +73,7 @@ function listPeers(settings: PeersSettings, surroundings: Surroundings): Promise
       .map((peer) => ({ ...peer, groups: sorted(peer.groups) }))
       .sort(comparePeers)
     tell({ reply: 'peers', peers })
-    if (peers.length > 0) say(tableOf(HEADS, peers.map(cellsOf)))
+    if (peers.length > 0) say(tableOfPeers(peers))
     if (peers.length >= (count ?? 1)) return 0
     const called = settings.peer === undefined ? '' : ` called ${clean(settings.peer.join(' or '))}`
     const seconds = `${wait / 1_000} s`
@@ -87,14 +87,23 @@ function listPeers(settings: PeersSettings, surroundings: Surroundings): Promise
   })
 }
 
-const HEADS = ['NAME', 'UUID', 'STATE', 'ENDPOINT', 'GROUPS', 'HEADERS']
+const HEADS = ['NAME', 'DEVICE', 'ROLES', 'UUID', 'STATE', 'ENDPOINT', 'GROUPS', 'HEADERS']
+
+function tableOfPeers(peers: readonly Peer[]): string {
+  const hasDevices = peers.some(({ device }) => device !== undefined)
+  const shown = (cells: readonly string[]) => (hasDevices ? [...cells] : cells.toSpliced(1, 2))
+  return tableOf(shown(HEADS), peers.map(cellsOf).map(shown))
+}
 
 function cellsOf(peer: Peer): string[] {
-  const { name, uuid, state, endpoint, groups } = peer
+  const { name, device, uuid, state, endpoint, groups } = peer
+  const who = [name, device?.name ?? '-', device?.roles.join(', ') || '-'].map((cell) =>
+    clean(cell, CELL_LENGTH_MAX),
+  )
   const shown = [groups.join(', '), headersOf(peer).join(', ')].map((cell) =>
     clean(cell, CELL_LENGTH_MAX),
   )
-  return [clean(name, CELL_LENGTH_MAX), uuid, state, clean(endpoint), ...shown]
+  return [...who, uuid, state, clean(endpoint), ...shown]
 }
 
 function ignoreLate(error: unknown): void {

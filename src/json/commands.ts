@@ -1,6 +1,7 @@
 // The commands that `lyre pipe` and browsers give to a node, as JSON.
 // The format is documented in docs/guide/pipe.md.
 
+import { devices, hasDevices } from '../devices/index.ts'
 import { type Lyre, type Peer, UsageError, type ValueOptions } from '../index.ts'
 import { contentFromJson, type JsonLine, peerValueToJson, valueFromJson } from './json.ts'
 import { ANY, type Command, DURATION, type Field, NAME, type Shape, TEXT, TRUE } from './shapes.ts'
@@ -101,8 +102,11 @@ function whisper(lyre: Lyre, to: string, content: (string | Uint8Array)[]): Json
   return { reply: 'whisper', to, uuid: peer.uuid, count: lyre.whisper(peer, content) }
 }
 
-/** The peer with this uuid or stable id, or all peers with this name. */
+/** The peer with this uuid or stable id, or all peers with this name. If names are verified, stable ids do not count. */
 export function peersOf(lyre: Lyre, to: string): Peer[] {
-  const known = lyre.peer(to) ?? lyre.peerByStableId(to)
+  const claimant = lyre.peerByStableId(to)
+  // Any device can claim any stable id, also one that equals the name of another node.
+  const isUnproved = claimant !== undefined && hasDevices(lyre) && devices(lyre).list().isEnforced
+  const known = lyre.peer(to) ?? (isUnproved ? undefined : claimant)
   return known === undefined ? lyre.peersByName(to) : [known]
 }

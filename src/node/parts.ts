@@ -58,7 +58,11 @@ export class NodeParts {
     this.wire = wire && new WireReporter(host.clock, { uuid, harmony }, guarded(host, wire))
     identity?.reportTo(handlers.warn, problems)
     this.status = new Status(node, handlers.clock, handlers)
-    const missing = new MissingPeers(problems, harmony, { ...settings, name: node.name })
+    const missing = new MissingPeers(problems, harmony, {
+      ...settings,
+      name: node.name,
+      isRevoked: (device) => membership.gate?.standing.revoked.has(device) ?? false,
+    })
     const list = [
       // First, because the others use it.
       membership,

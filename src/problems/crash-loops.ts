@@ -5,6 +5,7 @@ import { RecentMap } from '../../protocol/base/recent-map.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import { ID_HEADER } from '../../protocol/zre/zre.ts'
 import type { Problems } from '../base/problems.ts'
+import { ownedId } from './recognition.ts'
 
 /** So many new starts after a crash within this time are a loop. */
 const [RESTARTS_MAX, RESTARTS_MS] = [3, 600_000]
@@ -15,7 +16,7 @@ const NODES_MAX = 256
 /** Counts the restarts of the peers of one node. */
 export class CrashLoops {
   readonly #problems: Problems
-  /** By stable id, or else by name. The last time is last. */
+  /** By stable id and device, or else by name. The last time is last. */
   readonly #restartAts = new RecentMap<string, readonly number[]>(NODES_MAX)
 
   constructor(problems: Problems) {
@@ -24,15 +25,20 @@ export class CrashLoops {
 
   /** A peer has taken the place of one that has gone without a goodbye. */
   handleReturn(
-    former: { readonly uuid: Uuid | undefined; readonly id: string | undefined },
-    { uuid, name, headers }: Peer,
+    former: {
+      readonly uuid: Uuid | undefined
+      readonly id: string | undefined
+      readonly device?: string | undefined
+    },
+    { uuid, name, headers, device }: Peer,
     now: number,
   ): void {
     if (uuid === former.uuid) return
     const id = headers[ID_HEADER]
-    const topic = id ?? name
+    const topic = id === undefined ? name : ownedId(id, device?.id)
     // A container may have a new state folder after each start.
-    const before = this.#restartAts.get(former.id ?? name) ?? []
+    const formerTopic = former.id === undefined ? name : ownedId(former.id, former.device)
+    const before = this.#restartAts.get(formerTopic) ?? []
     const ats = [...before.filter((at) => now - at < RESTARTS_MS), now]
     this.#restartAts.set(topic, ats.slice(-RESTARTS_MAX))
     if (ats.length < RESTARTS_MAX) return

@@ -9,6 +9,7 @@ import { BROWSER_HEADER, ID_HEADER, VISITOR_HEADER } from '../../protocol/zre/zr
 import type { NodePart, PeerChange } from '../base/part.ts'
 import { KIND_ENTRIES_MAX, LOSS_MS, type Problems } from '../base/problems.ts'
 import { CrashLoops } from './crash-loops.ts'
+import { isNameless, ownedId } from './recognition.ts'
 
 /** A service manager starts a program again within this time. */
 const MISSING_AFTER_MS = 10_000
@@ -26,6 +27,8 @@ export interface Expected {
   readonly name: string
   /** Its stable id. A node that has one is installed, and others may be laptops. */
   readonly id: string | undefined
+  /** The id of its device, if it has one. */
+  readonly device?: string | undefined
   readonly isVisitor: boolean
   /** Whether other nodes have its name. */
   readonly isTwin: boolean
@@ -33,7 +36,7 @@ export interface Expected {
   readonly missingMs: number | null
 }
 
-type Identity = Pick<Expected, 'name' | 'id' | 'isVisitor'>
+type Identity = Pick<Expected, 'name' | 'id' | 'device' | 'isVisitor'>
 
 interface Absence extends Omit<Expected, 'missingMs'> {
   /** Undefined if only an earlier start has seen the node. */
@@ -53,6 +56,8 @@ export interface Witness {
 interface Own {
   readonly name: string
   readonly silentTimeoutMs: number
+  /** Whether the device with this id is revoked. */
+  isRevoked(device: string): boolean
 }
 
 /** Watches the peers that have a name or a stable id. */
@@ -61,7 +66,7 @@ export class MissingPeers implements NodePart {
   readonly #node: Witness
   readonly #own: Own
   readonly #loops: CrashLoops
-  /** By stable id, or else by uuid. */
+  /** By stable id and device, or else by uuid. */
   readonly #absences = new Map<string, Absence>()
   /** When each peer entered, unless its id was known or it has taken the place of another one. */
   readonly #newcomers = new Map<Uuid, number>()
@@ -137,6 +142,9 @@ export class MissingPeers implements NodePart {
       this.#silent.delete(uuid)
       this.#end(key)
     }
+    for (const [key, { device }] of this.#absences) {
+      if (device !== undefined && this.#own.isRevoked(device)) this.#end(key)
+    }
     if (now < this.#overAt) return
     this.#overAt = NEVER
     for (const [key, { beganAt }] of this.#absences) {
@@ -148,15 +156,15 @@ export class MissingPeers implements NodePart {
   #handleEnter(peer: Peer, now: number): void {
     const identity = identityOf(peer)
     const own = this.#absences.get(keyOf(peer))
-    const isKnown = identity.id !== undefined && this.#ids.has(identity.id)
-    if (identity.id !== undefined) this.#ids.set(identity.id, true)
+    const isKnown = identity.id !== undefined && this.#ids.has(keyOf(peer))
+    if (identity.id !== undefined) this.#ids.set(keyOf(peer), true)
     const others = isKnown ? [] : [...this.#absences.values()]
     const absence = own ?? others.find((one) => canReplace(identity, one))
     if (absence?.isVisitor !== identity.isVisitor) {
       if (!isKnown) this.#newcomers.set(peer.uuid, now)
       return
     }
-    this.#end(absence.id ?? (absence.uuid as Uuid))
+    this.#end(keyOfAbsence(absence))
     if (absence.uuid !== undefined) this.#loops.handleReturn(absence, peer, now)
   }
 
@@ -165,8 +173,7 @@ export class MissingPeers implements NodePart {
     const others = this.#node.peers().filter((other) => other.uuid !== uuid && isWatched(other))
     const heir = this.#silent.has(uuid) ? undefined : this.#heirOf(peer, others, now)
     const known = this.#absences.get(keyOf(peer))
-    if (heir !== undefined)
-      this.#loops.handleReturn({ uuid, id: peer.headers[ID_HEADER] }, heir, now)
+    if (heir !== undefined) this.#loops.handleReturn({ uuid, ...identityOf(peer) }, heir, now)
     // Its place was taken, now or while it was silent.
     if (heir !== undefined || (this.#silent.has(uuid) && known === undefined)) {
       this.#silent.set(uuid, uuid)
@@ -196,7 +203,7 @@ export class MissingPeers implements NodePart {
     const heir = others.findLast((other) => {
       const its = identityOf(other)
       if (its.isVisitor !== isVisitor) return false
-      if (id !== undefined && its.id === id) return true
+      if (id !== undefined && keyOf(other) === keyOf(peer)) return true
       const isNew = (this.#newcomers.get(other.uuid) ?? -NEVER) > since
       return isNew && canReplace(its, { name, id, isVisitor, isTwin: false })
     })
@@ -210,8 +217,8 @@ export class MissingPeers implements NodePart {
     { afterMs, now }: { readonly afterMs: number; readonly now: number },
   ): void {
     const { name, id, uuid, isTwin, beganAt } = absence
-    const topic = id ?? (uuid as Uuid)
-    const subject = isTwin ? taggedName(name, topic) : name
+    const topic = keyOfAbsence(absence)
+    const subject = isTwin ? taggedName(name, id ?? (uuid as Uuid)) : name
     const ageMs = now - beganAt
     const severity = id === undefined ? 'warning' : 'problem'
     const options = { subject, topic, severity, afterMs, ageMs } as const
@@ -228,22 +235,31 @@ export class MissingPeers implements NodePart {
 /** Tabs come and go with their server, and a node with neither a name nor an id is another one after each start. */
 function isWatched({ uuid, name, headers }: Peer): boolean {
   if (Object.hasOwn(headers, BROWSER_HEADER)) return false
-  return name !== uuid.slice(0, 6) || Object.hasOwn(headers, ID_HEADER)
+  return !isNameless({ uuid, name }) || Object.hasOwn(headers, ID_HEADER)
 }
 
-function identityOf({ name, headers }: Peer): Identity {
-  return { name, id: headers[ID_HEADER], isVisitor: Object.hasOwn(headers, VISITOR_HEADER) }
+function identityOf({ name, headers, device }: Peer): Identity {
+  const isVisitor = Object.hasOwn(headers, VISITOR_HEADER)
+  return { name, id: headers[ID_HEADER], ...(device && { device: device.id }), isVisitor }
 }
 
-function keyOf({ uuid, headers }: Peer): string {
-  return headers[ID_HEADER] ?? uuid
+function keyOf({ uuid, headers, device }: Peer): string {
+  const id = headers[ID_HEADER]
+  return id === undefined ? uuid : ownedId(id, device?.id)
 }
 
-/** An installed node with a new card has another id. Among twins, that cannot be told from the restart of another one. */
+function keyOfAbsence({ uuid, id, device }: Absence): string {
+  return id === undefined ? (uuid as Uuid) : ownedId(id, device)
+}
+
+/**
+ * An installed node with a new card has another id. Among twins, that cannot be told from the restart of another one. A node whose
+ * machine was paired meanwhile has the same id on another device.
+ */
 function canReplace(
   { name, id, isVisitor }: Identity,
   absence: Omit<Expected, 'missingMs'>,
 ): boolean {
   if (name !== absence.name || isVisitor !== absence.isVisitor) return false
-  return absence.id === undefined || (id !== undefined && !absence.isTwin)
+  return absence.id === undefined || id === absence.id || (id !== undefined && !absence.isTwin)
 }

@@ -1,6 +1,6 @@
 // `lyre status`: what is wrong in the whole installation, in one table and in the exit code.
 
-import type { Problem } from '../../../src/index.ts'
+import { type Problem, UsageError } from '../../../src/index.ts'
 import {
   type NodeSettings,
   parseText,
@@ -17,11 +17,14 @@ import { commaSeparated } from '../../shared/verb.ts'
 import { type Visit, visit } from '../../shared/visit.ts'
 import { clean } from '../../terminal/controls.ts'
 import { tableOf } from '../../terminal/table.ts'
+import { type DeviceRow, listingOf } from './roll-call.ts'
 import { type Row, type Survey, surveyOf } from './survey.ts'
 
 /** The flags of `lyre status`. */
 interface StatusSettings extends NodeSettings, WaitSettings {
   readonly expect?: readonly string[]
+  /** Devices and roles that may be missing. */
+  readonly optional?: readonly string[]
   /** Show each change until a signal arrives. */
   readonly watch?: true
 }
@@ -32,7 +35,7 @@ const LISTEN_MS = 1_200
 const POLL_MS = 100
 const WATCH_MS = 1_000
 const NAME_LENGTH_MAX = 40
-const HEADS = ['NODE', 'UP', 'VERSION', 'STATE']
+const HEADS = ['NODE', 'DEVICE', 'UP', 'VERSION', 'STATE']
 const WORDS: Readonly<Partial<Record<Row['state'], string>>> = {
   ok: 'ok',
   missing: 'missing',
@@ -53,6 +56,11 @@ export function declare(verb: Verb): void {
       'fail if one of these names or uuids is not here: pi1,pi2',
       commaSeparated(parseText),
     )
+    .option(
+      '--optional <devices>',
+      'listed devices, or their roles, that may be missing: tablet,guest',
+      commaSeparated(parseText),
+    )
     .option('--watch', 'show the table again after each change, until Ctrl-C')
   withWait(verb, 'how long to wait for missing nodes and answers', { ms: WAIT_MS })
   withNetwork(withJson(withName(verb))).addHelpText(
@@ -61,6 +69,9 @@ export function declare(verb: Verb): void {
 The exit code is 0 if all is well. It is 1 if a node has a problem or is
 missing, or if the answer may be incomplete. Warnings and unknown nodes fail
 nothing.
+
+With a list of devices, each device except the owners has to be here. Once that
+list is enforced, --expect takes only names and whole uuids.
 
 Examples:
   lyre status
@@ -73,16 +84,24 @@ Examples:
 function showStatus(settings: StatusSettings, surroundings: Surroundings): Promise<number> {
   return visit(settings, surroundings, async (visit) => {
     const { lyre, network, pause } = visit
-    const { expect = [], wait } = settings
+    const { expect = [], optional = [], wait } = settings
     const watch = lyre.watchStatus()
-    const look = () => surveyOf(lyre, watch.list(), expect)
-    const isFinal = ({ doubts, nodes }: Survey) =>
-      doubts.length === 0 && !nodes.some(({ uuid, name }) => uuid === null && expect.includes(name))
+    const look = () => surveyOf(lyre, watch.list(), expect, optional)
+    const isFinal = ({ doubts, nodes, devices = [] }: Survey) =>
+      doubts.length === 0 &&
+      !devices.some(isMissing) &&
+      !nodes.some(({ uuid, name }) => uuid === null && expect.includes(name))
+    if (optional.length > 0 && listingOf(lyre) === undefined) {
+      throw new UsageError('--optional needs a list of devices, and this machine has no device key')
+    }
     await lyre.start({ signal: visit.signal })
     const endAt = network.now + wait
     await pause(Math.min(LISTEN_MS, wait))
     while (!isFinal(look()) && network.now < endAt) await pause(POLL_MS)
     let survey = look()
+    const known = survey.devices?.flatMap(({ name, roles }) => [name, ...roles]) ?? []
+    for (const word of optional.filter((one) => !known.includes(one)))
+      visit.warn(`--optional names ${clean(word)}, but no device has that name or role`)
     show(visit, survey)
     while (settings.watch) {
       await pause(WATCH_MS).catch(() => {})
@@ -99,30 +118,44 @@ function showStatus(settings: StatusSettings, surroundings: Surroundings): Promi
 }
 
 function show({ lyre, say, tell, warn }: Visit, survey: Survey): void {
-  const { nodes, doubts } = survey
+  const { nodes, devices, doubts } = survey
   tell({ reply: 'status', ...survey })
   // The table is not divided: the terminal breaks the long texts of its last column.
   const layout = { widthMax: Number.POSITIVE_INFINITY }
-  if (nodes.length > 0) say(tableOf(HEADS, nodes.flatMap(linesOf), layout))
+  const lines = [...nodes.flatMap(linesOf), ...(devices ?? []).filter(isMissing).map(lineOfMissing)]
+  const shown = (cells: readonly string[]) =>
+    cells.filter((_, index) => devices !== undefined || HEADS[index] !== 'DEVICE')
+  if (lines.length > 0) say(tableOf(shown(HEADS), lines.map(shown), layout))
   if (doubts.length === 0) return
   const hints = lyre.peers().length === 0 ? hintsOfSearch(lyre) : ['give it more time: --wait 30s']
   warn([`this may be incomplete: ${clean(doubts.join('; '))}`, ...hints].join('\n  '))
 }
 
 /** What has to change for a new table. Times do not. */
-function essenceOf({ nodes }: Survey): string {
-  return JSON.stringify(
-    nodes.map(({ name, uuid, state, version, problems }) => [
-      ...[name, uuid, state, version],
+function essenceOf({ nodes, devices }: Survey): string {
+  return JSON.stringify([
+    devices?.filter(isMissing),
+    nodes.map(({ name, uuid, device, state, version, problems }) => [
+      ...[name, uuid, device?.name, state, version],
       problems.map(({ code, subject, severity, count, text }) => [
         ...[code, subject, severity, count],
         text,
       ]),
     ]),
-  )
+  ])
 }
 
-function linesOf({ name, state, uptimeMs, version, problems, omittedCount }: Row): string[][] {
+function isMissing({ state }: DeviceRow): boolean {
+  return state === 'missing'
+}
+
+function lineOfMissing({ name }: DeviceRow): string[] {
+  const text = `missing: no node of this device is here. If it is gone for good: lyre revoke ${name}`
+  return ['-', clean(name, NAME_LENGTH_MAX), '-', '-', clean(text)]
+}
+
+function linesOf(row: Row): string[][] {
+  const { name, device, state, uptimeMs, version, problems, omittedCount } = row
   const [word, told] = [WORDS[state], problems.map(describe)]
   const states = [
     ...(word === undefined || (state === 'missing' && told.length > 0) ? [] : [word]),
@@ -130,8 +163,10 @@ function linesOf({ name, state, uptimeMs, version, problems, omittedCount }: Row
     ...(omittedCount > 0 ? [`and ${omittedCount} more`] : []),
   ]
   const up = uptimeMs === null ? '-' : durationOf(uptimeMs)
-  const node = [clean(name, NAME_LENGTH_MAX), up, clean(version ?? '-', NAME_LENGTH_MAX)]
-  return states.map((line, index) => [...(index === 0 ? node : ['', '', '']), line])
+  const node = [name, device?.name ?? '-', up, version ?? '-'].map((cell) =>
+    clean(cell, NAME_LENGTH_MAX),
+  )
+  return states.map((line, index) => [...(index === 0 ? node : node.map(() => '')), line])
 }
 
 function describe({ code, subject, text, severity, ageMs, count }: Problem): string {

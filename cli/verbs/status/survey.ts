@@ -1,15 +1,18 @@
 // Puts the answers of all peers together: a row for each node, also for those that are missing, and whether somebody was left out.
 
-import type { Lyre, Peer, PeerStatus, Problem } from '../../../src/index.ts'
+import type { Device, Lyre, Peer, PeerStatus, Problem } from '../../../src/index.ts'
 import { compareTexts, sorted } from '../../shared/order.ts'
 import { isCalled } from '../../shared/peer-flags.ts'
-import { isTab, isVisitor } from '../../shared/visitors.ts'
+import { isNameless, isTab, isVisitor } from '../../shared/visitors.ts'
+import { callRoll, type DeviceRow, deviceOfName, listingOf } from './roll-call.ts'
 
 /** One node. */
 export interface Row {
   readonly name: string
   /** Null if it is missing. */
   readonly uuid: string | null
+  /** For a missing node, the device that the list names for it. */
+  readonly device?: Device
   /** `unknown`: it cannot tell. `pending`: it has not answered. */
   readonly state: 'ok' | 'warning' | 'problem' | 'missing' | 'pending' | 'unknown'
   readonly uptimeMs: number | null
@@ -24,6 +27,8 @@ export interface Survey {
   /** Why nodes or their problems may be missing. Empty if the answer is complete. */
   readonly doubts: readonly string[]
   readonly nodes: readonly Row[]
+  /** All listed devices, if this machine has a list. */
+  readonly devices?: readonly DeviceRow[]
 }
 
 const ABSENT = { uuid: null, uptimeMs: null, version: null, omittedCount: 0 }
@@ -31,12 +36,14 @@ const ABSENT = { uuid: null, uptimeMs: null, version: null, omittedCount: 0 }
 const APPROACHING: readonly string[] = ['discovered', 'dialling', 'greeted']
 const NAMES_MAX = 5
 
-/** @param expected the names or uuids that have to be here. */
+/** @param expected the names or uuids that have to be here. @param optional the devices and roles that need not be. */
 export function surveyOf(
   lyre: Lyre,
   all: readonly PeerStatus[],
   expected: readonly string[],
+  optional: readonly string[] = [],
 ): Survey {
+  const listing = listingOf(lyre)
   const nodesHere = all.map(({ peer }) => peer).filter((peer) => !isTab(peer))
   const programs = nodesHere.filter((peer) => peer.state === 'entered' && !isVisitor(peer))
   const here = new Set(programs.map(({ name }) => name))
@@ -50,12 +57,15 @@ export function surveyOf(
   const reports = crashes.filter((crash) => !isLoopHere(crash))
   const loopsOf = (peer: Peer) =>
     crashes.filter((crash) => isLoopHere(crash) && crash.subject === peer.name && !isTab(peer))
-  const unseen = expected.filter((word) => !nodesHere.some((peer) => isCalled(peer, word)))
+  const answersTo = listing?.isEnforced ? isProvablyCalled : isCalled
+  const unseen = expected.filter((word) => !nodesHere.some((peer) => answersTo(peer, word)))
   const absent = [...new Set([...unseen, ...reports.map(({ subject }) => subject)])].map(
     (name): Row => {
       const problems = reports.filter(({ subject }) => subject === name)
       const isNeeded = unseen.includes(name) || problems.some(isSevere)
-      return { name, ...ABSENT, state: isNeeded ? 'missing' : 'warning', problems }
+      const device = listing && deviceOfName(listing, name)
+      const state = isNeeded ? 'missing' : 'warning'
+      return { name, ...ABSENT, ...(device && { device }), state, problems }
     },
   )
   const isMissed = (peer: Peer) =>
@@ -66,18 +76,23 @@ export function surveyOf(
       ...status,
       problems: [...loopsOf(status.peer), ...status.problems.filter((one) => !isAboutOther(one))],
     }))
-    .filter(
-      ({ peer, problems }) =>
-        !isVisitor(peer) || peer.name !== peer.uuid.slice(0, 6) || problems.length > 0,
-    )
+    .filter(({ peer, problems }) => !isVisitor(peer) || !isNameless(peer) || problems.length > 0)
     .map(rowOf)
   const nodes = [...present, ...absent].sort(
     (one, other) =>
       compareTexts(one.name, other.name) || compareTexts(one.uuid ?? '', other.uuid ?? ''),
   )
   const doubts = doubtsOf(lyre, all)
-  const isBad = ({ state }: Row) => state === 'problem' || state === 'missing'
-  return { isWell: doubts.length === 0 && !nodes.some(isBad), doubts, nodes }
+  const devices = listing && callRoll(lyre, listing, optional)
+  const isBad = ({ state }: Row | DeviceRow) => state === 'problem' || state === 'missing'
+  const isWell = doubts.length === 0 && !nodes.some(isBad) && !devices?.some(isBad)
+  return { isWell, doubts, nodes, ...(devices && { devices }) }
+}
+
+/** Any device can claim a stable id, or draw uuids until one begins with the right digits. */
+function isProvablyCalled({ name, uuid }: Peer, word: string): boolean {
+  if (word === name || word === uuid) return true
+  return word.startsWith(`${name}#`) && isCalled({ name, uuid }, word)
 }
 
 function isSevere({ severity }: Problem): boolean {
@@ -87,10 +102,19 @@ function isSevere({ severity }: Problem): boolean {
 function rowOf({ peer, state, uptimeMs, version, problems, omittedCount }: PeerStatus): Row {
   const worst = problems.length === 0 || problems.some(isSevere) ? 'problem' : 'warning'
   const known = problems.length + omittedCount === 0 ? 'ok' : worst
-  const { name, uuid } = peer
+  const { name, uuid, device } = peer
   const isSilent = peer.state !== 'entered'
   const shown = isSilent ? 'pending' : state === 'known' || problems.length > 0 ? known : state
-  return { name, uuid, state: shown, uptimeMs, version, problems, omittedCount }
+  return {
+    name,
+    uuid,
+    ...(device && { device }),
+    state: shown,
+    uptimeMs,
+    version,
+    problems,
+    omittedCount,
+  }
 }
 
 function doubtsOf(lyre: Lyre, all: readonly PeerStatus[]): string[] {

@@ -1,0 +1,39 @@
+// Which devices of the list have a node here.
+
+import { type DeviceListing, devices, hasDevices } from '../../../src/devices/index.ts'
+import type { Device, Lyre } from '../../../src/index.ts'
+
+/** One listed device. */
+export interface DeviceRow extends Omit<Device, 'via'> {
+  /** `away`: no node of it is here, which is no fault. */
+  readonly state: 'here' | 'missing' | 'away'
+}
+
+/** Undefined without a device key. */
+export function listingOf(lyre: Lyre): DeviceListing | undefined {
+  return hasDevices(lyre) ? devices(lyre).list() : undefined
+}
+
+/** Owners are laptops, which leave. @param optional the names and roles of other devices that may be away. */
+export function callRoll(
+  lyre: Lyre,
+  listing: DeviceListing,
+  optional: readonly string[],
+): DeviceRow[] {
+  const answering = lyre.peers().filter(({ state }) => state !== 'silent')
+  const here = new Set([lyre, ...answering].map(({ device }) => device?.id))
+  const mayLeave = (word: string): boolean => word === 'owner' || optional.includes(word)
+  return listing.devices.map(({ id, name, roles }) => {
+    const absence = [name, ...roles].some(mayLeave) ? 'away' : 'missing'
+    return { id, name, roles, state: here.has(id) ? 'here' : absence }
+  })
+}
+
+/** The one device that may run a node with this name. */
+export function deviceOfName(listing: DeviceListing, node: string): Device | undefined {
+  const [found, other] = listing.devices.filter(
+    ({ name, nodes }) => name === node || nodes.includes(node) || node.startsWith(`${name}/`),
+  )
+  if (found === undefined || other !== undefined) return undefined
+  return { id: found.id, name: found.name, roles: found.roles, via: undefined }
+}
