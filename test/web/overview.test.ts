@@ -3,10 +3,12 @@
 import t from 'tap'
 import { statusKey } from '../../protocol/files/fleet.ts'
 import { Problems } from '../../src/base/problems.ts'
+import { devices } from '../../src/devices/index.ts'
 import { publish } from '../../src/libraries/files/index.ts'
 import { whileLeader } from '../../src/libraries/leaders/index.ts'
 import { troublesOf } from '../../web/page/overview/troubles.ts'
 import { LiveView } from '../../web/server/scenes/live-view.ts'
+import { simulatedDevices } from '../support/devices.ts'
 import { startNodes } from '../support/simulation.ts'
 
 /** The view of the node `host`, whose peers are ada and bob. */
@@ -188,4 +190,27 @@ t.test('the node of the server has an uptime and a version, like its peers', asy
   await simulation.run(60_000)
   const { now, statuses } = view.scene({})
   t.same([Math.round((now - statuses[0].startedAt) / 1_000), statuses[0].version], [60, 'c0ffee'])
+})
+
+t.test('nodes have their devices, and a device without a node is wrong', async (t) => {
+  const { simulation } = await startNodes(t)
+  const network = await simulatedDevices(simulation)
+  for (const name of ['shed', 'host', 'door']) network.admit(name, { roles: [`${name}s`] })
+  const [host, door, laptop] = ['host', 'door', 'laptop'].map((name) => network.node(name))
+  const view = new LiveView(host)
+  t.teardown(() => view.close())
+  const wrong = () => troublesOf(view.scene({}), undefined).map(({ who, text }) => `${who} ${text}`)
+  await Promise.all([host.start(), door.start()])
+  t.same(wrong(), [], 'the others have had no time to answer')
+  await simulation.run(5_000)
+  const { nodes, details, missingDevices } = view.scene({ node: door.uuid })
+  t.has(nodes, [{ device: { name: 'host' } }, { device: { name: 'door', roles: ['doors'] } }])
+  t.has(Object.fromEntries(details.Device), { Name: 'door', Roles: 'doors' })
+  t.same(wrong(), ['shed is missing: no node of this device is here. It has the role sheds'])
+  view.dismiss(missingDevices[0].id)
+  await laptop.start()
+  await simulation.runUntil(devices(laptop).revoke('door'))
+  await simulation.run(1_000)
+  t.notMatch(wrong().join(), /shed|door is (gone|missing)/)
+  t.match(view.scene({ node: door.uuid }).events[0], { text: /^is locked out/ })
 })

@@ -94,3 +94,9 @@ export function groupsOf(nodes: readonly SceneNode[], countMax: number): [string
   const largest = [...counts].sort((one, other) => other[1] - one[1]).slice(0, countMax)
   return largest.sort(([one], [other]) => inOrder(one, other))
 }
+
+/** The roles of a device: `no role`, `the role pump`, `the roles sensor, voter`. */
+export function rolesOf(roles: readonly string[]): string {
+  if (roles.length === 0) return 'no role'
+  return `the ${roles.length === 1 ? 'role' : 'roles'} ${plain(roles.join(', '), 200)}`
+}

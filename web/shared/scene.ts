@@ -26,6 +26,13 @@ export interface SceneQuery {
   readonly withMessages?: boolean | undefined
 }
 
+/** A machine in the list of devices. */
+export interface SceneDevice {
+  readonly id: string
+  readonly name: string
+  readonly roles: readonly string[]
+}
+
 /** A node in the picture. */
 export interface SceneNode {
   readonly id: string
@@ -34,6 +41,7 @@ export interface SceneNode {
   /** `host` serves the page. */
   readonly kind: 'program' | 'browser' | 'host'
   readonly groups: readonly string[]
+  readonly device?: SceneDevice
   /** In a real network, a dead node stays until it returns or is dismissed. `hasLeft`: it said goodbye. */
   readonly death?: { readonly at: number; readonly hasLeft: boolean }
 }
@@ -151,6 +159,8 @@ export interface Scene {
   readonly crashes?: readonly SceneProblem[]
   /** A run has none. */
   readonly failedUpdates?: readonly FailedUpdate[]
+  /** The listed devices without a node, except owners and dismissed ones. The id dismisses one. */
+  readonly missingDevices?: readonly SceneDevice[]
   readonly nodes: readonly SceneNode[]
   readonly links: readonly SceneLink[]
   /** The latest first. */

@@ -21,7 +21,7 @@ const TITLES: Readonly<Record<Topic, string>> = {
 /** What is missing, and the code that makes it. */
 const EMPTY: Readonly<Record<Topic, readonly [text: string, code: string]>> = {
   services: ['No node serves anything. Programs offer methods with', 'lyre/services'],
-  roles: ['No node takes part in a role. Programs elect a leader with', 'lyre/leaders'],
+  roles: ['No node takes part in a leader role. Programs elect a leader with', 'lyre/leaders'],
   feeds: ['No node has a feed open. Programs keep entries for absent readers with', 'lyre/feeds'],
   offers: ['No files are offered in the groups of this node. Try', 'lyre share FILE --group GROUP'],
 }

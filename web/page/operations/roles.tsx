@@ -1,4 +1,4 @@
-// The roles of the network, and who leads each.
+// The leader roles of the network, and who leads each.
 
 import type { VNode } from 'preact'
 import type { RoleStatus } from '../../../src/libraries/leaders/types.ts'
@@ -13,7 +13,7 @@ export function Roles({ rows }: { readonly rows: readonly RoleStatus[] }): VNode
   return (
     <Rows
       rows={rows}
-      find="Find a role or a contender"
+      find="Find a leader role or a contender"
       textOf={({ role, contenders }) => [role, ...contenders].join(' ')}
       troubleOf={troubleOfRole}
     >

@@ -11,7 +11,7 @@ import type { Trouble } from './troubles.ts'
 /** A card has so many readings. The view Values has the others. */
 export const READINGS_MAX = 4
 
-/** A part that a node has in a role, a feed or an offer. */
+/** A part that a node has in a leader role, a feed or an offer. */
 export interface Duty {
   readonly text: string
   readonly isLeading: boolean

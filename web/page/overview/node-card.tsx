@@ -4,7 +4,7 @@ import type { VNode } from 'preact'
 import type { ValueRow } from '../../shared/values.ts'
 import { operatorOf } from '../operations/operator.ts'
 import { Clipped, Dot, Icon, type PaneProps, Quantity } from '../parts.tsx'
-import { age, CONDITIONS, counted, formatted, label, plain } from '../words.ts'
+import { age, CONDITIONS, counted, formatted, label, plain, rolesOf } from '../words.ts'
 import { type Card, READINGS_MAX } from './cards.ts'
 
 /** The details of a node have the others. */
@@ -54,7 +54,15 @@ export function NodeCard(props: CardProps): VNode {
         </button>
       )}
       <Chips {...props} />
-      <small class="facts">{factsOf(props).join(' · ')}</small>
+      <small class="facts">
+        {node.device && (
+          <span class="device">
+            device <bdi>{label(node.device.name)}</bdi>, with{' '}
+            <bdi>{rolesOf(node.device.roles)}</bdi>{' '}
+          </span>
+        )}
+        {factsOf(props).join(' · ')}
+      </small>
     </li>
   )
 }

@@ -25,7 +25,9 @@ export function OverviewPane(props: PaneProps): VNode {
   const troubles = troublesOf(scene, overview)
   const wanted = search.trim().toLowerCase()
   const found = cardsOf(scene, { overview, troubles, readings }).filter(({ node }) =>
-    node.name.toLowerCase().includes(wanted),
+    [node.name, node.device?.name, ...(node.device?.roles ?? [])].some((word) =>
+      word?.toLowerCase().includes(wanted),
+    ),
   )
   const cards = found.slice(0, countMax)
   trends.wanted = cards

@@ -6,12 +6,12 @@ import type { Scene, SceneNode, SceneProblem } from '../../shared/scene.ts'
 import { troubleOfFeed } from '../operations/feeds.tsx'
 import { rowsOf, type Topic } from '../operations/operator.ts'
 import { troubleOfRole, whyNoLeader } from '../operations/roles.tsx'
-import { counted, inOrder } from '../words.ts'
+import { counted, inOrder, rolesOf } from '../words.ts'
 
 /** One line of the list. */
 export interface Trouble {
   readonly kind: 'bad' | 'warn'
-  /** The name of its node or its role. */
+  /** The name of its node, its device or its leader role. */
   readonly who: string
   readonly text: string
   readonly node?: SceneNode | undefined
@@ -31,6 +31,7 @@ export function troublesOf(scene: Scene, overview: Overview | undefined): Troubl
   const rank = ({ kind }: Trouble): number => Number(kind === 'warn')
   return [
     ...scene.nodes.flatMap(absenceOf),
+    ...missingDevicesOf(scene),
     ...reportedTroubles(scene),
     ...seenTroubles(scene, overview),
   ].sort((one, other) => rank(one) - rank(other) || inOrder(one.who, other.who))
@@ -45,6 +46,22 @@ function absenceOf(node: SceneNode): Trouble | [] {
   // Phones sleep all the time.
   if (kind === 'browser' || condition !== 'silent') return []
   return { kind: 'warn', who, node, text: 'does not answer' }
+}
+
+/** A device with the name of its node needs no second line. */
+function missingDevicesOf({ nodes, crashes = [], missingDevices = [] }: Scene): Trouble[] {
+  const told = new Set([
+    ...nodes.flatMap(({ name, death }) => (death ? name : [])),
+    ...crashes.map(({ subject }) => subject),
+  ])
+  return missingDevices
+    .filter(({ name }) => !told.has(name))
+    .map(({ id, name, roles }) => ({
+      kind: 'bad',
+      who: name,
+      text: `is missing: no node of this device is here. It has ${rolesOf(roles)}`,
+      dismissal: id,
+    }))
 }
 
 /** The problems, crashes and failed updates that the nodes report. */
@@ -90,7 +107,7 @@ function lineOf({
   return { kind, beganAt, text: wholeTextOf({ subject, text }), isPast: count !== null }
 }
 
-/** What the server sees of roles and feeds. Nodes with an earlier Lyre do not report it themselves. */
+/** What the server sees of leader roles and feeds. Nodes with an earlier Lyre do not report it themselves. */
 function seenTroubles({ nodes, statuses = [] }: Scene, overview: Overview | undefined): Trouble[] {
   if (overview?.isEarly !== false) return []
   const problems = statuses.flatMap(({ problems }) => problems)

@@ -2,10 +2,12 @@
 
 import { BROWSER_HEADER, ID_HEADER, VISITOR_HEADER } from '../../../protocol/zre/zre.ts'
 import type { Peer } from '../../../src/index.ts'
+import { ownedId } from '../../../src/problems/recognition.ts'
 
 /** What a node is recognized by. */
 export interface Marks {
   readonly name: string
+  /** Its stable id together with its device. */
   readonly id: string | undefined
   readonly role: 'program' | 'visitor' | 'browser'
   /** Another machine has its name, so the name alone does not identify it. */
@@ -14,10 +16,12 @@ export interface Marks {
   isClone: boolean
 }
 
-export function marksOf({ name, headers }: Peer): Marks {
+export function marksOf({ name, headers, device }: Peer): Marks {
   const isVisitor = headers[VISITOR_HEADER] !== undefined
   const role = headers[BROWSER_HEADER] !== undefined ? 'browser' : isVisitor ? 'visitor' : 'program'
-  return { name, id: headers[ID_HEADER], role, isTwin: false, isClone: false }
+  const claimed = headers[ID_HEADER]
+  const id = claimed === undefined ? undefined : ownedId(claimed, device?.id)
+  return { name, id, role, isTwin: false, isClone: false }
 }
 
 /** Two nodes are different machines. Notes what they share. */

@@ -8,11 +8,13 @@ import {
   type ExitCause,
   type Lyre,
   type LyreEvent,
+  type Peer,
   text,
   type ValueEvent,
 } from '../../../src/index.ts'
 import { hubOf } from '../../../src/libraries/calls/hub.ts'
 import { servers, watchServers } from '../../../src/libraries/calls/index.ts'
+import { Rights } from '../../../src/security/rights.ts'
 import { listenToOwnValues } from '../../../src/values/own-value-listeners.ts'
 import {
   BARS,
@@ -30,6 +32,7 @@ import { Absences } from './absences.ts'
 import { Elections } from './elections.ts'
 import { Gaps } from './gaps.ts'
 import { cut, isInternal, show } from './readings.ts'
+import { deviceDetails, RollCall } from './roll-call.ts'
 import { groupsShown, Roster } from './roster.ts'
 import { Statuses } from './statuses.ts'
 import { UpdateLog } from './update-log.ts'
@@ -82,6 +85,7 @@ export class LiveView {
   readonly #bars = new RecentMap<number, [number, number]>(BARS)
   readonly #table = new ValueTable(() => this.#roster.makeRoom())
   readonly #roster: Roster
+  readonly #rollCall: RollCall
   readonly #gaps: Gaps
   readonly #elections: Elections
   readonly #statuses: Statuses
@@ -98,6 +102,7 @@ export class LiveView {
     const now = lyre.clock.uptime()
     this.#lyre = lyre
     this.#roster = new Roster(lyre, this.#table)
+    this.#rollCall = new RollCall(lyre, (revoked) => this.#roster.dismissDevices(revoked))
     this.#gaps = new Gaps(lyre, this.#table)
     this.#statuses = new Statuses(lyre)
     this.#elections = new Elections(lyre, (news) => this.#add(news))
@@ -108,6 +113,7 @@ export class LiveView {
     this.#withdrawWish = lyre.want('*')
     this.#unlistens = [
       ...TYPES.map((type) => listen(lyre, type, this.#handle.bind(this))),
+      listen(lyre, 'start', () => this.#rollCall.handleStart(lyre.clock.uptime())),
       listenToOwnValues(lyre, (own) => this.#takeOwnValue(own)),
     ]
     for (const own of lyre.ownValues()) this.#takeOwnValue(own)
@@ -121,13 +127,15 @@ export class LiveView {
     this.#cancelLook()
     this.#elections.close()
     this.#statuses.close()
+    this.#rollCall.close()
     this.#unwatchServers()
     this.#withdrawWish()
     for (const unlisten of this.#unlistens) unlisten()
   }
 
-  /** Forgets a dead node, or all of them for `*`. A node that only its peers miss has its name as its id. */
+  /** Forgets a dead node or a missing device, or all of them for `*`. A node that only its peers miss has its name as its id. */
   dismiss(id: string): void {
+    this.#rollCall.dismiss(id)
     const byName = { subjects: [id.slice(0, NAME_LENGTH_MAX)], enteredAt: Number.NEGATIVE_INFINITY }
     for (const absence of [...this.#roster.dismiss(id), byName])
       this.#absences.dismiss(absence, this.#lyre.clock.uptime())
@@ -149,6 +157,7 @@ export class LiveView {
     const bootAt = Math.round(clock.wall() - now)
     if (Math.abs(bootAt - this.#bootAt) > CLOCK_JUMP_MS) this.#bootAt = bootAt
     const { statuses, crashes } = this.#statuses.get(now)
+    const missingDevices = this.#rollCall.missing(now)
     return {
       now,
       ...(query.table && { table: this.#table.changes(query.table) }),
@@ -156,6 +165,7 @@ export class LiveView {
       statuses,
       crashes: this.#absences.select(crashes, this.#roster.absences()),
       failedUpdates: this.#updates.failures(),
+      ...(missingDevices.length > 0 && { missingDevices }),
       nodes,
       links: peers.map(({ id, condition }) => [uuid, id, condition === 'here' ? 'up' : 'weak']),
       events: [this.#changes, this.#messages, this.#values]
@@ -189,12 +199,16 @@ export class LiveView {
     if (event.type === 'enter') {
       this.#gaps.handleEnter(event.peer.uuid)
       this.#roster.handleEnter(event.peer, now)
+      this.#rollCall.handleEnter(event.peer.device)
     }
     if (event.type === 'evasive') {
       this.#gaps.handleEvasive(event.peer.uuid, now)
       this.#roster.handleQuiet(event.peer.uuid, now - this.#lyre.timeouts.evasiveTimeoutMs)
     }
-    if (event.type === 'exit') this.#roster.handleExit(event.peer, event.cause, now)
+    if (event.type === 'exit') {
+      this.#roster.handleExit(event.peer, event.cause, now)
+      if (isLockedOut(event.peer, this.#lyre)) this.#roster.dismiss(event.peer.uuid)
+    }
     const isShown =
       event.type === 'value'
         ? this.#takeValue(event) && !isDeepStrictEqual(event.value, event.previous)
@@ -254,11 +268,18 @@ function isReading(key: string): boolean {
   return !isInternal(key) && !key.startsWith(HINT_PREFIX)
 }
 
+/** Such a peer is gone because an owner wants that. */
+function isLockedOut(peer: Peer, host: Lyre): boolean {
+  return !Rights.of(host).allows(peer, 'join', '')
+}
+
 function describe(event: WatchedEvent, host: Lyre): SceneNews {
   switch (event.type) {
     case 'enter':
       return { kind: 'change', text: 'is here' }
     case 'exit':
+      if (isLockedOut(event.peer, host))
+        return { kind: 'change', text: 'is locked out by the list of devices' }
       return { kind: event.cause === 'goodbye' ? 'change' : 'trouble', text: EXITS[event.cause] }
     case 'join':
     case 'leave':
@@ -311,6 +332,7 @@ function detailsOf(lyre: Lyre, uuid: string): SceneDetails | null {
     Values: values
       .filter(({ key }) => isReading(key))
       .map(({ key, value }) => [key, show(value, VALUE_LENGTH_MAX)]),
+    ...deviceDetails(node.device),
     Services: (services ?? []).map((name) => [name, '']),
     Groups: groupsShown('groups' in node ? node.groups : node.ownGroups()).map((name) => [
       name,

@@ -3,10 +3,12 @@
 import { taggedName } from '../../../protocol/status/status.ts'
 import { BROWSER_HEADER, ID_HEADER } from '../../../protocol/zre/zre.ts'
 import type { ExitCause, Lyre, Peer } from '../../../src/index.ts'
+import { isNameless } from '../../../src/problems/recognition.ts'
 import type { SceneDetails, SceneNode } from '../../shared/scene.ts'
 import type { Absence } from './absences.ts'
 import { likeness, type Marks, marksOf, passOn, tellApart } from './kinship.ts'
 import { cut, isInternal } from './readings.ts'
+import { deviceDetails, deviceField } from './roll-call.ts'
 import type { ValueTable } from './value-table.ts'
 
 const DEAD_MAX = 250
@@ -56,10 +58,10 @@ export class Roster {
 
   /** The node that serves the page comes first. */
   nodes(now: number): SceneNode[] {
-    const { uuid: id, name } = this.#lyre
+    const { uuid: id, name, device } = this.#lyre
     const groups = groupsShown(this.#lyre.ownGroups()).slice(0, LISTED_MAX)
     const nodes: SceneNode[] = [
-      { id, name, groups, kind: 'host', condition: 'here' },
+      { id, name, groups, kind: 'host', condition: 'here', ...deviceField(device) },
       ...this.#leaving.flatMap(({ node, at }) => (now - at < LINGER_MS ? node : [])),
       ...[...this.#dead.values()].flatMap(({ node, absence }) => (absence ? node : [])),
       ...this.#lyre.peers().map(nodeOf),
@@ -157,6 +159,13 @@ export class Roster {
     })
   }
 
+  /** Forgets the dead nodes of these devices. */
+  dismissDevices(ids: ReadonlySet<string>): void {
+    for (const { node } of [...this.#dead.values()]) {
+      if (node.device !== undefined && ids.has(node.device.id)) this.dismiss(node.id)
+    }
+  }
+
   /** Takes the rows of a dead node out of the table, because the living need them more. The node stays. */
   makeRoom(): void {
     const least = leastOf([...this.#dead.values()].filter(({ node }) => this.#table.has(node.id)))
@@ -202,12 +211,11 @@ function absenceOf({ uuid, name, headers }: Peer, { enteredAt }: Life): Absence 
 }
 
 /** Whether people want to know that a node is gone, or what it has set. */
-function isKept({ uuid, name }: Peer, { node, has, formerMs, marks }: Dead): boolean {
+function isKept(peer: Peer, { node, has, formerMs, marks }: Dead): boolean {
   if (node.kind === 'browser') return false
   if (marks.role === 'visitor' && has !== 'values') return false
   if (!node.death?.hasLeft) return true
-  const isNameless = name === uuid.slice(0, 6)
-  return has !== 'nothing' && !(isNameless && formerMs < TRIAL_MS)
+  return has !== 'nothing' && !(isNameless(peer) && formerMs < TRIAL_MS)
 }
 
 /** The groups of applications. */
@@ -215,14 +223,16 @@ export function groupsShown(groups: readonly string[]): string[] {
   return groups.filter((group) => !isInternal(group))
 }
 
-function nodeOf({ uuid, name, state, headers, groups }: Peer): SceneNode {
+function nodeOf({ uuid, name, state, headers, groups, device }: Peer): SceneNode {
   const condition = state === 'evasive' || state === 'silent' ? state : 'here'
   const kind = headers[BROWSER_HEADER] === undefined ? 'program' : 'browser'
-  return { id: uuid, name, condition, kind, groups: groupsShown(groups).slice(0, LISTED_MAX) }
+  const shown = groupsShown(groups).slice(0, LISTED_MAX)
+  return { id: uuid, name, condition, kind, groups: shown, ...deviceField(device) }
 }
 
 function lastDetailsOf(peer: Peer): SceneDetails {
   return {
+    ...deviceDetails(peer.device),
     Groups: nodeOf(peer).groups.map((name) => [name, '']),
     Connection: Object.entries({ Endpoint: peer.endpoint, Uuid: peer.uuid }),
     Headers: Object.entries(peer.headers)

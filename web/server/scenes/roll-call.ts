@@ -1,0 +1,77 @@
+// Compares the list of devices with the nodes that are here.
+
+import { OWNER } from '../../../protocol/devices/rights.ts'
+import { SHORT_ID_DIGITS } from '../../../protocol/devices/standing.ts'
+import { type DeviceListing, devices, hasDevices } from '../../../src/devices/index.ts'
+import type { Lyre } from '../../../src/index.ts'
+import type { SceneDetails, SceneDevice } from '../../shared/scene.ts'
+
+/** A node that has just started meets its peers within this time. */
+const MEET_MS = 4_000
+
+/** The devices of the network of one node. Without a device key, there are none. Times are on `clock.uptime()`. */
+export class RollCall {
+  readonly #lyre: Lyre
+  readonly #unwatch: () => void = () => {}
+  /** The ids of devices, until they are here again. */
+  readonly #dismissed = new Set<string>()
+  #listing: DeviceListing | undefined
+  #readyAt: number
+
+  /** @param handleRevoked called with the ids of all revoked devices after each change of the list. */
+  constructor(lyre: Lyre, handleRevoked: (ids: ReadonlySet<string>) => void) {
+    this.#lyre = lyre
+    this.#readyAt = lyre.clock.uptime() + MEET_MS
+    if (!hasDevices(lyre)) return
+    this.#listing = devices(lyre).list()
+    this.#unwatch = devices(lyre).onChange(() => {
+      this.#listing = devices(lyre).list()
+      handleRevoked(new Set(this.#listing.revoked.map(({ id }) => id)))
+    })
+  }
+
+  close(): void {
+    this.#unwatch()
+  }
+
+  handleStart(now: number): void {
+    this.#readyAt = now + MEET_MS
+  }
+
+  handleEnter(device: SceneDevice | undefined): void {
+    if (device !== undefined) this.#dismissed.delete(device.id)
+  }
+
+  /** Hides a missing device, or all of them for `*`. */
+  dismiss(id: string): void {
+    for (const device of this.#absent()) {
+      if (id === '*' || id === device.id) this.#dismissed.add(device.id)
+    }
+  }
+
+  missing(now: number): SceneDevice[] {
+    return now < this.#readyAt ? [] : this.#absent().filter(({ id }) => !this.#dismissed.has(id))
+  }
+
+  /** Owners are laptops, which leave. */
+  #absent(): SceneDevice[] {
+    if (this.#listing === undefined) return []
+    const here = new Set([this.#lyre, ...this.#lyre.peers()].map(({ device }) => device?.id))
+    return this.#listing.devices
+      .filter(({ id, roles }) => !here.has(id) && !roles.includes(OWNER))
+      .map(({ id, name, roles }) => ({ id, name, roles }))
+  }
+}
+
+/** The device of a node as a field of its scene. */
+export function deviceField(device: SceneDevice | undefined): { readonly device?: SceneDevice } {
+  return device ? { device: { id: device.id, name: device.name, roles: device.roles } } : {}
+}
+
+/** The device of a node as a part of its details. */
+export function deviceDetails(device: SceneDevice | undefined): SceneDetails {
+  if (device === undefined) return {}
+  const { id, name, roles } = device
+  const rows = { Name: name, Roles: roles.join(', ') || 'none', Id: id.slice(0, SHORT_ID_DIGITS) }
+  return { Device: Object.entries(rows) }
+}
