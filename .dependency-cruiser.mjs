@@ -11,7 +11,7 @@ const ORDER = {
   'src/':
     'host.ts + socket-host.ts + socket-node.ts + errors.ts + base < disk < system, security, sockets < transport < discovery < channels < log, values < observation < problems < node < collector, pairing, prometheus, libraries < devices < index.ts, zeromq < json',
   'sim/':
-    'world < loop.ts + node-creator.ts + options.ts + simulation.ts < judge < runs < scenarios < sweeps < former-names.ts < index.ts',
+    'world < devices.ts + loop.ts + node-creator.ts + options.ts + simulation.ts < judge < runs < scenarios < sweeps < former-names.ts < index.ts',
   'web/': 'shared < client, server < page',
   'cli/': 'terminal < shared < verbs < program.ts < main.ts',
 }

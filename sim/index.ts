@@ -1,5 +1,6 @@
 // The exports of `lyre/sim`: a simulated network for tests of programs that use Lyre.
 
+export type { Right } from '../protocol/devices/rights.ts'
 export type { LogLevel } from '../protocol/logging/log.ts'
 export type {
   Collector,
@@ -47,6 +48,7 @@ export type {
 } from '../src/observation/moments.ts'
 export type { WireEvent } from '../src/observation/wire.ts'
 export type { NetworkKey } from '../src/security/network-key.ts'
+export type { SimulatedDevice, SimulatedDevices, SimulatedDevicesOptions } from './devices.ts'
 export type { Link, Observer, Place, Whereabouts } from './former-names.ts'
 export type { ChainRecord, Finding, Invariant } from './judge/findings.ts'
 export type { NodePlace, SimulationOptions } from './options.ts'

@@ -12,6 +12,7 @@ import type { Lyre } from '../src/node/lyre.ts'
 import type { LyreOptions } from '../src/node/options.ts'
 import { copyNodeOptions } from '../src/node/settings.ts'
 import type { NetworkKey } from '../src/security/network-key.ts'
+import { createDevices, type SimulatedDevices, type SimulatedDevicesOptions } from './devices.ts'
 import { SimulationLoop } from './loop.ts'
 import { NodeCreator } from './node-creator.ts'
 import {
@@ -192,6 +193,14 @@ export class Simulation {
    */
   async createNetworkKey(): Promise<NetworkKey> {
     return drawSimulatedKey(this.#keys)
+  }
+
+  /**
+   * Begins a list of devices, like `lyre devices init`. Its keys come from the seed, so use them only in simulations.
+   * @throws UsageError if an option is wrong, or if the machine of the owner is a device already.
+   */
+  createDevices(options: SimulatedDevicesOptions = {}): Promise<SimulatedDevices> {
+    return createDevices((machine) => this.disk(machine), this.#keys, options)
   }
 
   /**

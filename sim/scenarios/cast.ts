@@ -4,7 +4,6 @@ import { checkInteger } from '../../src/base/checks.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
 import type { SparedFault } from '../runs/faults/schedule.ts'
-import { drawSimulatedKey } from '../world/ciphers.ts'
 import { type Broken, Checks } from './checks.ts'
 import { Copy, type CopySettings, type Surroundings } from './copy.ts'
 import type { Realm } from './realm.ts'
@@ -106,7 +105,7 @@ export class Cast {
   }
 
   #tools(): ScenarioTools {
-    const { simulation } = this.#surroundings
+    const { simulation, admission } = this.#surroundings
     const early =
       <Args extends unknown[], Result>(name: string, add: (...args: Args) => Result) =>
       (...args: Args): Result => {
@@ -119,13 +118,15 @@ export class Cast {
       })
     return {
       program: early('program', this.#add.bind(this)) as ScenarioTools['program'],
+      allow: early('allow', admission.change.bind(admission, 'allow')),
+      disallow: early('disallow', admission.change.bind(admission, 'disallow')),
       always: check('always'),
       eventually: check('eventually'),
       sometimes: check('sometimes'),
       problems: () => this.problems(),
       now: () => simulation.now,
       get networkKey() {
-        return drawSimulatedKey(simulation.random.fork('network key'))
+        return admission.networkKey
       },
     }
   }
@@ -140,7 +141,13 @@ export class Cast {
         "program() needs a name and a function: program('name', ({ lyre }) => ...)",
       )
     }
-    refuseUnknownOptions('a program', options, { count: true, node: true, spare: true })
+    refuseUnknownOptions('a program', options, {
+      count: true,
+      node: true,
+      roles: true,
+      nodes: true,
+      spare: true,
+    })
     const spared = sparedOf(options)
     const copies = namesOf(program, program === this.#trial?.program ? this.#trial : options).map(
       (name, index) => {
@@ -154,6 +161,7 @@ export class Cast {
         if (typeof node !== 'object' || node === null) {
           throw new UsageError(`node has to be the options of createLyre(), not ${String(node)}`)
         }
+        this.#surroundings.admission.addCopy(name, node, options)
         const copy = new Copy({ program, name, index, main, node, spared }, this.#surroundings)
         this.copies.set(name, copy)
         return copy

@@ -9,6 +9,7 @@ import type { SparedFault } from '../runs/faults/schedule.ts'
 import type { Comeback, Repair } from '../runs/player.ts'
 import type { Simulation } from '../simulation.ts'
 import type { SimulatedNodeRecord } from '../world/simulated-node.ts'
+import type { Admission } from './admission.ts'
 import { outside, Realm, type RealmHandlers } from './realm.ts'
 import type { ProgramContext, ProgramCopy } from './scenario.ts'
 import { describeError } from './stacks.ts'
@@ -27,6 +28,7 @@ export interface CopySettings {
 /** What all copies of a run share. */
 export interface Surroundings {
   readonly simulation: Simulation
+  readonly admission: Admission
   readonly handlers: RealmHandlers
   calm(): boolean
 }
@@ -132,12 +134,16 @@ export class Copy implements ProgramCopy<unknown> {
   }
 
   #createNode(kept: Comeback | undefined): Lyre | undefined {
-    const { simulation } = this.#surroundings
+    const { simulation, admission } = this.#surroundings
     const { name, node } = this.settings
     const crashed = this.#crashed
     this.#crashed = undefined
     try {
-      const options = { ...copyNodeOptions(node), name: node.name ?? name }
+      const options = {
+        ...copyNodeOptions(node),
+        ...admission.keyOf(name, node),
+        name: node.name ?? name,
+      }
       if (crashed === undefined) return simulation.createLyre(options, { machine: name })
       // A process reads its settings when it starts, and an operator may have changed them.
       Object.assign((simulation.node(crashed) as SimulatedNodeRecord).options, options)

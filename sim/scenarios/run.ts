@@ -11,6 +11,7 @@ import { Simulation } from '../simulation.ts'
 import { MachineClock } from '../world/machines.ts'
 import { Random } from '../world/random.ts'
 import { turn } from '../world/turn.ts'
+import { Admission } from './admission.ts'
 import { Ambushes, addAmbushes, isAmbush } from './ambush.ts'
 import { Cast } from './cast.ts'
 import type { Broken } from './checks.ts'
@@ -118,6 +119,7 @@ class ScenarioRun {
   readonly #reporter: Reporter
   /** The realm of the scenario's own function and of its checks. */
   readonly #realm: Realm
+  readonly #admission: Admission
   readonly #cast: Cast
   #calmAt: number
   /** When each copy starts in a trial of the capacity. */
@@ -145,7 +147,14 @@ class ScenarioRun {
     const random = simulation.random.fork('scenario')
     this.#realm = new Realm({ name: 'scenario', clock: trueClock(simulation), random }, handlers)
     const calm = () => simulation.now >= this.#calmAt
-    this.#cast = new Cast(scenario, { simulation, handlers, calm }, this.#realm, plan.capacity)
+    const admission = new Admission(simulation)
+    this.#admission = admission
+    this.#cast = new Cast(
+      scenario,
+      { simulation, admission, handlers, calm },
+      this.#realm,
+      plan.capacity,
+    )
     this.#startsAt = drawStarts(plan.capacity ? this.#cast.copies.size : 0, random.fork('starts'))
     const stormAt = plan.capacity ? (this.#startsAt.at(-1) as number) + SETTLE_MS : 0
     this.#calmAt = Math.max(stormAt + plan.stormMs, endOf(plan.schedule))
@@ -160,6 +169,7 @@ class ScenarioRun {
     const unwatch = watchRealIo()
     try {
       checkSchedule(schedule, [...this.#cast.copies.keys()])
+      if (this.#admission.isWanted) await this.#admission.install([...this.#cast.copies.keys()])
       if (this.#plan.capacity !== undefined) await this.#playTrial()
       else for (const copy of this.copies) copy.start()
       await turn()

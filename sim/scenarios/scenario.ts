@@ -1,5 +1,6 @@
 // What the author of a scenario writes: programs, and the checks that they have to pass under random faults.
 
+import type { Right } from '../../protocol/devices/rights.ts'
 import type { Problem } from '../../protocol/status/status.ts'
 import { refuseUnknownOptions } from '../../src/base/unknown-options.ts'
 import { UsageError } from '../../src/errors.ts'
@@ -52,6 +53,13 @@ export interface ProgramOptions {
     | LyreOptions
     | ((copy: { readonly name: string; readonly index: number }) => LyreOptions)
     | undefined
+  /**
+   * Makes the machine of each copy a device with its name and these roles. With `owner`, it may change the list of devices. With only
+   * `key-only`, it has the network key and no device key.
+   */
+  readonly roles?: readonly string[] | undefined
+  /** The names that the list gives to its node, beside the name of the copy. */
+  readonly nodes?: readonly string[] | undefined
   /** The faults that never hit it, or true for all. Default: none. */
   readonly spare?: boolean | readonly SparedFault[] | undefined
 }
@@ -96,6 +104,10 @@ export interface ScenarioTools {
     main: (context: ProgramContext) => State,
     options?: ProgramOptions,
   ): Programs<Awaited<State>>
+  /** Gives a role of devices a right, as `lyre allow` does. @param pattern names, in which `*` stands for any text. `join` needs none. */
+  allow(role: string, right: Right, pattern?: string): void
+  /** Removes a rule, such as `set *` of the role `everyone`. */
+  disallow(role: string, right: Right, pattern?: string): void
   /** Adds a check that has to be true each time that programs have done something. */
   always(name: string, check: () => boolean): void
   /** Adds a check that has to be true at the end of the calm, or within five seconds after it. */
@@ -106,7 +118,7 @@ export interface ScenarioTools {
   problems(): ProgramProblem[]
   /** The virtual milliseconds since the run began. No fault changes this clock. */
   now(): number
-  /** A key for the option `networkKey` of nodes, to seal their network. */
+  /** A key for the option `networkKey` of nodes, to seal their network. In a scenario with roles or rules, each program with it is a device. */
   readonly networkKey: NetworkKey
 }
 

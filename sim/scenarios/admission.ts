@@ -1,0 +1,92 @@
+// The list of devices of a scenario. It has one if a program has roles, or if it states a rule.
+
+import { KEY_ONLY, OWNER, type Right } from '../../protocol/devices/rights.ts'
+import { UsageError } from '../../src/errors.ts'
+import type { LyreOptions } from '../../src/node/options.ts'
+import { checkNodes } from '../../src/security/list-editor.ts'
+import type { NetworkKey } from '../../src/security/network-key.ts'
+import { grantedRoles, type SimulatedDevice } from '../devices.ts'
+import type { Simulation } from '../simulation.ts'
+import { drawSimulatedKey } from '../world/ciphers.ts'
+
+type Change = readonly [verb: 'allow' | 'disallow', role: string, right: Right, pattern?: string]
+
+/** Gathers what the function of a scenario says about devices, and then prepares the disks. */
+export class Admission {
+  readonly #simulation: Simulation
+  readonly #changes: Change[] = []
+  /** By their names: the copies that belong to the sealed network of the scenario. */
+  readonly #members = new Map<string, SimulatedDevice>()
+  /** By the names of the copies that are devices. */
+  readonly #keyPaths = new Map<string, string>()
+  #isWanted = false
+
+  constructor(simulation: Simulation) {
+    this.#simulation = simulation
+  }
+
+  /** Whether the scenario has a list. */
+  get isWanted(): boolean {
+    return this.#isWanted
+  }
+
+  /** It is equal at each call. */
+  get networkKey(): NetworkKey {
+    return drawSimulatedKey(this.#simulation.random.fork('network key'))
+  }
+
+  change(...change: Change): void {
+    this.#isWanted = true
+    this.#changes.push(change)
+  }
+
+  /** @throws UsageError if the options do not fit. */
+  addCopy(name: string, node: LyreOptions, { roles, nodes }: SimulatedDevice): void {
+    if (roles === undefined && nodes === undefined) {
+      if (this.#hasKey(node)) this.#members.set(name, {})
+      return
+    }
+    if (node.networkKey !== undefined && !this.#hasKey(node)) {
+      throw new UsageError(`${name} has roles, so it needs the networkKey of the scenario, or none`)
+    }
+    if (!isKeyOnly({ roles, nodes })) grantedRoles(roles ?? [])
+    checkNodes(nodes ?? [])
+    this.#isWanted = true
+    this.#members.set(name, { roles, nodes })
+  }
+
+  /** Puts keys and lists on the disks. @param taken the names of all copies. @throws UsageError if a rule or a name is wrong. */
+  async install(taken: readonly string[]): Promise<void> {
+    const members = [...this.#members].filter(([, device]) => !isKeyOnly(device))
+    let laptop = 'laptop'
+    while (taken.includes(laptop)) laptop += '_'
+    const [owner = laptop] = members.find(([, { roles }]) => roles?.includes(OWNER)) ?? []
+    try {
+      const devices = await this.#simulation.createDevices({ owner, networkKey: this.networkKey })
+      for (const [verb, role, right, pattern] of this.#changes) devices[verb](role, right, pattern)
+      for (const [name, device] of members) {
+        devices.admit(name, device)
+        this.#keyPaths.set(name, devices.networkKey)
+      }
+    } catch (error) {
+      if (!(error instanceof UsageError)) throw error
+      throw new UsageError(`the scenario is wrong: ${error.message}`, { cause: error })
+    }
+  }
+
+  /** The key with which a copy starts. A node finds its device key beside the file of its network key. */
+  keyOf(name: string, node: LyreOptions): Pick<LyreOptions, 'networkKey'> {
+    if (!this.#isWanted || !this.#members.has(name)) return {}
+    // The scenario may have given it another key meanwhile.
+    if (node.networkKey !== undefined && !this.#hasKey(node)) return {}
+    return { networkKey: this.#keyPaths.get(name) ?? this.networkKey }
+  }
+
+  #hasKey({ networkKey }: LyreOptions): boolean {
+    return typeof networkKey === 'object' && networkKey?.publicKey === this.networkKey.publicKey
+  }
+}
+
+function isKeyOnly({ roles, nodes }: SimulatedDevice): boolean {
+  return roles?.length === 1 && roles[0] === KEY_ONLY && nodes === undefined
+}
