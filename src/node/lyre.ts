@@ -5,7 +5,7 @@ import { v4 } from 'uuid'
 import { bytesToUuid, isUuid, type Uuid, utf8 } from '../../protocol/base/bytes.ts'
 import { canonicalEndpoint } from '../../protocol/base/endpoints.ts'
 import { channelOfGroup, LOG_CHANNEL, publicGroups } from '../../protocol/channels/channels.ts'
-import type { Device } from '../../protocol/devices/device.ts'
+import { type Device, isMarked } from '../../protocol/devices/device.ts'
 import type { LogFields, LogLevel } from '../../protocol/logging/log.ts'
 import { Harmony } from '../../protocol/peers/harmony.ts'
 import type { Peer } from '../../protocol/peers/peer-record.ts'
@@ -746,14 +746,19 @@ export class Lyre extends EventEmitter<LyreEvents> {
 
   /**
    * The peer with this stable id, which stays the same when the peer restarts with another uuid. If several peers claim the
-   * id, this returns the one with the most starts. An id is no proof of identity: any node can claim it.
+   * id, this returns the one with the most starts. An id is no proof of identity: any node can claim it. With an enforced list
+   * of devices, an id that several devices claim finds no peer.
    */
   peerByStableId(id: string): Peer | undefined {
     const startsOf = ({ headers }: Peer) => Number(headers[INCARNATION_HEADER]) || 0
+    const peers = this.peersByHeader(ID_HEADER, id)
+    if (this.#rights.isEnforced) {
+      // Callers take one word for a name, a uuid or an id, so an id must not look like the other two.
+      const holders = new Set(peers.map(({ device }) => `${device?.id} ${device?.via}`))
+      if (!isUuid(id) || isMarked(id) || holders.size > 1) return undefined
+    }
     // Of equal starts the later peer wins, because a node on a read-only card cannot count.
-    return this.peersByHeader(ID_HEADER, id)
-      .sort((a, b) => startsOf(a) - startsOf(b))
-      .at(-1)
+    return peers.sort((a, b) => startsOf(a) - startsOf(b)).at(-1)
   }
 
   /** All peers in this group. The node itself need not be in it. */
