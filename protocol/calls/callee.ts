@@ -12,6 +12,7 @@ import {
   CREDIT_BYTES,
   CREDIT_VALUES,
   encodeCallMessage,
+  forbiddenOf,
   OPEN_CALLS_MAX,
   SMALL_CALL_BYTES,
 } from './calls.ts'
@@ -192,6 +193,18 @@ export class Callee {
       if (call.isAborted) continue
       if (isLasting) this.#orphan(call)
       else this.#abort(call)
+    }
+  }
+
+  /** Ends the calls that are no longer allowed, with the error `forbidden`. @param refusalOf returns its text for such a call. */
+  forbid(refusalOf: (call: IncomingCall) => string | undefined): void {
+    for (const { calls } of this.#callers.values()) {
+      for (const call of calls.values()) {
+        const text = call.isAborted ? undefined : refusalOf(call)
+        if (text === undefined) continue
+        this.#send(call, encodeCallMessage(forbiddenOf(call.id, this.#running - 1, text)))
+        this.#abort(call)
+      }
     }
   }
 

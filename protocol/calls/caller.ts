@@ -12,6 +12,7 @@ import {
   decodeCallMessage,
   encodeCallMessage,
   encodeCallValue,
+  forbiddenOf,
   measureCallMessage,
   SMALL_CALL_BYTES,
 } from './calls.ts'
@@ -256,6 +257,26 @@ export class Caller {
       if (isRepeatable && call.exitCount < EXITS_MAX) this.#moveOn(call, now)
       else this.#fail(call, { type: 'exit', uuid })
     }
+  }
+
+  /**
+   * The rights have changed, and `servers` has the services that peers may serve now. Calls leave the peers that have lost that right.
+   * @param refusalOf returns the text of the error for such a peer.
+   */
+  reconsider(refusalOf: (uuid: Uuid, service: string) => string | undefined, now: number): void {
+    for (const call of [...this.#calls.values()]) {
+      for (const uuid of call.places) {
+        const text = call.aborted ? undefined : refusalOf(uuid, call.request.service)
+        if (text === undefined) continue
+        this.#cancelAt(call, uuid)
+        call.places = call.places.filter((place) => place !== uuid)
+        if (call.places.length > 0) continue
+        if (call.request.isIdempotent && !call.isStream) this.#moveOn(call, now)
+        else this.#fail(call, { ...forbiddenOf(call.id, 0, text), uuid })
+      }
+    }
+    this.handleRoom(now)
+    this.#lookAgain(now)
   }
 
   /** This node has stopped. */

@@ -122,6 +122,15 @@ const NO_JSON: JsonSize = { bytes: 0, values: 0, depth: 0 }
 
 const writer = new Writer()
 
+/** The end of a call for which a right is missing (calls.md 6). */
+export function forbiddenOf(
+  id: number,
+  running: number,
+  text: string,
+): CalleeMessage & { readonly type: 'error' | 'refusal' } {
+  return { type: 'error', id, running, code: 'forbidden', text }
+}
+
 /** A value as the frames behind a head. */
 export interface EncodedValue {
   /** The end of the first frame. */

@@ -13,6 +13,7 @@ import {
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
 import { type Frames, fits } from '../../../protocol/zre/zre.ts'
 import type { Alarm, Channel, Lyre, Scope } from '../kit.ts'
+import type { CallRights } from './call-rights.ts'
 
 /** How often a node says at most how busy it is. Answers say it as well. */
 const LOAD_MS = 1_000
@@ -31,7 +32,10 @@ export class Announcements {
   readonly #look: Alarm
   readonly #channel: Channel
   readonly #roomBytes: number
+  readonly #rights: CallRights
   readonly #services = new Map<string, CatalogEntry>()
+  readonly #announced = new Map<Uuid, readonly string[]>()
+  /** Those of the announced services that each peer may serve. */
   readonly #theirServices = new Map<Uuid, readonly string[]>()
   readonly #theirCatalogs = new Map<Uuid, Catalog>()
   #said = 0
@@ -40,12 +44,15 @@ export class Announcements {
   #lowest = 0
 
   /** @param roomBytes the room of each caller at this node. */
-  constructor(scope: Scope, channel: Channel, roomBytes: number) {
+  constructor(scope: Scope, channel: Channel, roomBytes: number, rights: CallRights) {
+    this.#rights = rights
     this.#roomBytes = roomBytes
     this.#look = scope.alarm(() => this.#sayLoad())
     this.#channel = channel
     this.#lyre = scope.lyre
     scope.on(scope.lyre, 'stop', () => this.#rest())
+    // A problem ends after a minute, and a peer such as `lyre status` has to see it.
+    if (rights.hasDevices) scope.on(scope.lyre, 'enter', () => this.checkOwn())
   }
 
   /** The last catalog of a peer. */
@@ -53,10 +60,20 @@ export class Announcements {
     return this.#theirCatalogs.get(uuid)
   }
 
+  /** The services that a peer announces, and may serve. */
+  servicesOf(uuid: Uuid): readonly string[] {
+    return this.#theirServices.get(uuid) ?? []
+  }
+
+  /** Warns of each service that this node serves without the right. */
+  checkOwn(): void {
+    for (const service of this.#services.keys()) this.#rights.refusalToServe(this.#lyre, service)
+  }
+
   /** All peers that serve something. */
   servers(): Server[] {
     return this.#channel.peers().flatMap((peer) => {
-      const services = this.#theirServices.get(peer.uuid) ?? []
+      const services = this.servicesOf(peer.uuid)
       const listed = services.flatMap((name) => {
         const methods = this.catalogOf(peer.uuid)?.services.get(name)?.methods
         return methods ? [[name, methods] as const] : []
@@ -83,21 +100,32 @@ export class Announcements {
   }
 
   /** @returns whether the services differ from the last ones. Often only the load does. */
-  handleServices(uuid: Uuid, services: readonly string[]): boolean {
-    const before = this.#theirServices.get(uuid) ?? []
+  handleServices(peer: Peer, announced: readonly string[]): boolean {
+    const { uuid } = peer
+    const before = this.servicesOf(uuid)
+    const services = this.#rights.sift(peer, announced)
+    this.#announced.set(uuid, announced)
     this.#theirServices.set(uuid, services)
     return before.length !== services.length || before.some((name, at) => name !== services[at])
   }
 
+  /** The list of devices has changed. @returns whether the peer now has other services. */
+  reconsider(peer: Peer): boolean {
+    return this.handleServices(peer, this.#announced.get(peer.uuid) ?? [])
+  }
+
   /** @returns whether the peer served something. */
-  handleExit(uuid: Uuid): boolean {
-    const hasServed = this.handleServices(uuid, [])
+  handleExit(peer: Peer): boolean {
+    const { uuid } = peer
+    const hasServed = this.handleServices(peer, [])
+    this.#announced.delete(uuid)
     this.#theirServices.delete(uuid)
     this.#theirCatalogs.delete(uuid)
     return hasServed
   }
 
   add(entry: CatalogEntry): void {
+    this.#rights.refusalToServe(this.#lyre, entry.name)
     const methods = entry.methods?.filter((name) => fits(name, NAME_BYTES_MAX)) ?? []
     let count = methods.length
     for (const other of this.#services.values()) count += other.methods?.length ?? 0

@@ -92,10 +92,12 @@ export class Call implements CallReceiver {
     const uuid = ('uuid' in failure ? failure.uuid : undefined) ?? this.#target.uuid
     if (uuid !== undefined) this.#peer = this.#hub.peer(uuid)
     else if (name !== undefined) this.#peer = this.#hub.peerNamed(name)
+    const refusal =
+      failure.type === 'unserved' ? this.#hub.rights.refusalOfServers(this.#target) : undefined
     const error =
       failure.type === 'timeout' && this.#call?.isHeld
         ? slowValidator('arguments', this.#target)
-        : errorOf(failure, this.#target, this.#peer)
+        : errorOf(failure, this.#target, this.#peer, refusal)
     const outcome = failure.type === 'error' || failure.type === 'refusal' ? 'failed' : failure.type
     this.#atLast(() => this.#fail(error, outcome))
   }

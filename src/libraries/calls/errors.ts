@@ -8,7 +8,7 @@ import { type CallSite, TimeoutError, UsageError, withSite } from '../kit.ts'
  * A call failed. If the handler threw an error, `code` is the code of that error; without a code, it is `failed`.
  * Other codes: `unserved`: no peer serves it. `exit`: the peer exited, and may have run it or not. `stop`: this node stopped.
  * `lost`: it ran, but its answer was lost. `busy`: the peer has too many calls. `method`: the peer has no such method. `arguments`,
- * `result`: a validator refused them, they cannot travel, or they exceed a limit.
+ * `result`: a validator refused them, they cannot travel, or they exceed a limit. `forbidden`: the list of devices lacks a rule.
  */
 export class CallError extends Error {
   override readonly name = 'CallError'
@@ -49,20 +49,21 @@ export function withOrigin(error: Error, { request, peer, site }: CallOrigin): E
   return withSite(Object.assign(error, { service, method, peer, message }), site, title)
 }
 
-/** Creates the error for an application. */
+/** Creates the error for an application. @param refusal why a peer that announces the service may not serve it. */
 export function errorOf(
   failure: CallFailure,
   { service, method, timeoutMs }: CallRequest,
   peer: Peer | undefined,
+  refusal?: string,
 ): Error {
   const what = `${service}.${method}`
   const name = peer?.name ?? 'a peer that has exited'
   switch (failure.type) {
-    case 'unserved':
-      return new CallError(
-        'unserved',
-        peer === undefined ? `no peer serves ${what}` : `${name} does not serve ${what}`,
-      )
+    case 'unserved': {
+      const text = peer === undefined ? `no peer serves ${what}` : `${name} does not serve ${what}`
+      const cause = refusal === undefined ? '' : ` with the right to do so: ${refusal}`
+      return new CallError('unserved', text + cause)
+    }
     case 'timeout':
       return new TimeoutError(
         failure.uuid === undefined

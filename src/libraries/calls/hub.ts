@@ -3,19 +3,21 @@
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
-import { Callee } from '../../../protocol/calls/callee.ts'
+import { Callee, type IncomingCall } from '../../../protocol/calls/callee.ts'
 import { Caller, type CallRequest, type OutgoingCall } from '../../../protocol/calls/caller.ts'
 import {
   CALLS_CHANNEL,
+  type CallerMessage,
   type CallHead,
   type CallMessage,
   type CatalogEntry,
   decodeCallMessage,
   encodeCallMessage,
+  forbiddenOf,
   measureCallMessage,
 } from '../../../protocol/calls/calls.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { type Frames, ID_HEADER } from '../../../protocol/zre/zre.ts'
+import type { Frames } from '../../../protocol/zre/zre.ts'
 import {
   type Alarm,
   type Channel,
@@ -26,6 +28,7 @@ import {
   type SlowPeers,
 } from '../kit.ts'
 import { Announcements, type Server } from './announcements.ts'
+import { CallRights } from './call-rights.ts'
 import { JsonGuard } from './json-guard.ts'
 import { CallMeter, NAMELESS } from './meter.ts'
 import { Runner } from './runner.ts'
@@ -42,6 +45,7 @@ export const hubOf = perNode((lyre) => new Hub(lyre))
 export class Hub {
   readonly lyre: Lyre
   readonly runner: Runner
+  readonly rights: CallRights
   readonly meter = new CallMeter()
   /** How many bytes of one stream may wait for the application. */
   readonly streamBytesMax: number
@@ -63,6 +67,7 @@ export class Hub {
     const { clock, limits } = lyre
     const scope = Scope.overRestarts(lyre)
     this.lyre = lyre
+    this.rights = new CallRights(scope, () => this.#reconsider())
     this.#alarm = scope.alarm(() => this.#handleTimeout())
     this.#slowPeers = scope.slowPeers(() => this.#handleRoom())
     this.streamBytesMax = Math.max(limits.unreadBytesMax, 2 * limits.messageBytesMax)
@@ -71,13 +76,14 @@ export class Hub {
     this.#caller = new Caller(
       { uuid: lyre.uuid, firstId: clock.wall() * IDS_PER_MS },
       {
-        send: (uuid, content, call) => this.#send(uuid, content, call),
+        send: (uuid, content, call) =>
+          (call !== undefined && this.#holdsBack(uuid, call)) || this.#send(uuid, content, call),
         // It goes to nobody, but its size is checked.
         check: (content) => this.#sendChecked(lyre.uuid, content),
         catalogOf: (uuid) => this.#announcements.catalogOf(uuid),
         isCongested: (uuid) => this.#slowPeers.mustWait(uuid),
         isQuiet: (uuid) => lyre.peer(uuid)?.state !== 'entered',
-        isNamed: (uuid, name) => isNamed(lyre.peer(uuid), name),
+        isNamed: (uuid, name) => this.rights.isNamed(lyre.peer(uuid), name),
       },
     )
     this.#callee = new Callee(
@@ -90,9 +96,14 @@ export class Hub {
       limits.unreadBytesMax,
     )
     this.runner = new Runner(scope, this.#callee, this.meter, () => this.#handleCalleeChange())
-    this.#announcements = new Announcements(scope, this.#channel, this.#callee.roomBytes)
+    this.#announcements = new Announcements(
+      scope,
+      this.#channel,
+      this.#callee.roomBytes,
+      this.rights,
+    )
     scope.addMetrics(() => this.#samples())
-    this.#channel.on('message', ({ peer, content }) => this.#receive(peer.uuid, content))
+    this.#channel.on('message', ({ peer, content }) => this.#receive(peer, content))
     this.#channel.on('enter', ({ peer }) => this.#announcements.handleEnter(peer.uuid))
     this.#channel.on('exit', ({ peer }) => this.#handleExit(peer))
     scope.on(lyre, 'evasive', ({ peer }) => {
@@ -168,7 +179,7 @@ export class Hub {
 
   /** A peer with this uuid, name or stable id. */
   peerNamed(name: string): Peer | undefined {
-    return this.lyre.peers().find((peer) => isNamed(peer, name))
+    return this.lyre.peers().find((peer) => this.rights.isNamed(peer, name))
   }
 
   /** Calls back whenever the servers have changed. @returns a function that ends this. */
@@ -182,18 +193,19 @@ export class Hub {
   }
 
   /** Parses a message only if its size allows that. */
-  #receive(uuid: Uuid, content: Frames): void {
+  #receive(peer: Peer, content: Frames): void {
+    const { uuid } = peer
     const head = measureCallMessage(content)
     if (head === undefined) return
     const { type, id } = head
     if (type === 'value') {
-      this.#handle(uuid, { type, id, value: this.#guard.keep(content, head) }, head)
+      this.#handle(peer, { type, id, value: this.#guard.keep(content, head) }, head)
       return
     }
     const text = this.#guard.problemOf(head)
     if (text !== undefined) {
       const error = { type: 'error', id, running: 0, text } as const
-      if (type === 'result') this.#handle(uuid, { ...error, code: 'result' }, head)
+      if (type === 'result') this.#handle(peer, { ...error, code: 'result' }, head)
       if (type !== 'call') return
       this.meter.count('in', NAMELESS, 'failed')
       this.#send(uuid, encodeCallMessage({ ...error, code: 'arguments' }))
@@ -201,13 +213,15 @@ export class Hub {
       this.meter.count('in', NAMELESS, 'busy')
     } else {
       const message = decodeCallMessage(content)
-      if (message !== undefined) this.#handle(uuid, message, head)
+      if (message !== undefined) this.#handle(peer, message, head)
     }
   }
 
-  #handle(uuid: Uuid, message: CallMessage, { memoryBytes }: CallHead): void {
+  #handle(peer: Peer, message: CallMessage, { memoryBytes }: CallHead): void {
+    const { uuid } = peer
     switch (message.type) {
       case 'call':
+        if (this.#turnsAway(peer, message)) return
         this.#callee.handleMessage(uuid, message, memoryBytes)
         this.#startSoon()
         return
@@ -215,9 +229,9 @@ export class Hub {
         this.#announcements.handleCatalog(uuid, message)
         return
       case 'services': {
-        const { value: services, running } = message
-        const isNews = this.#announcements.handleServices(uuid, services)
-        this.#caller.handleServices(uuid, { services, running }, this.lyre.clock.now())
+        const isNews = this.#announcements.handleServices(peer, message.value)
+        const news = { services: this.#announcements.servicesOf(uuid), running: message.running }
+        this.#caller.handleServices(uuid, news, this.lyre.clock.now())
         if (isNews) this.#tellWatchers()
         break
       }
@@ -231,9 +245,65 @@ export class Hub {
     this.#arm()
   }
 
+  /** Answers a call that arrives, if a right is missing (calls.md 6.1 and 6.5). */
+  #turnsAway(peer: Peer, call: CallerMessage & { readonly type: 'call' }): boolean {
+    const { rights } = this
+    if (!rights.hasDevices) return false
+    const ofCaller = rights.refusalToCall(peer, call)
+    const isServed = this.runner.services.has(call.service)
+    const text = ofCaller ?? (isServed ? rights.refusalToServe(this.lyre, call.service) : undefined)
+    if (text === undefined) return false
+    const error = forbiddenOf(call.id, this.#callee.running, text)
+    const refusal = { ...error, type: 'refusal', text: `refuses the call: ${text}` } as const
+    this.meter.count('in', NAMELESS, 'failed')
+    this.#send(peer.uuid, encodeCallMessage(ofCaller === undefined ? refusal : error))
+    return true
+  }
+
+  /** Warns of missing rights for a call that is about to leave. It ends the call only if its callee cannot check it (calls.md 6.5). */
+  #holdsBack(uuid: Uuid, { id, request }: OutgoingCall): boolean {
+    const { rights, lyre } = this
+    const peer = rights.hasDevices ? lyre.peer(uuid) : undefined
+    if (peer === undefined) return false
+    rights.refusalToServe(peer, request.service)
+    rights.refusalOfServers(request)
+    const text = rights.refusalToCall(lyre, request)
+    if (text === undefined || peer.device !== undefined) return false
+    lyre.clock.defer(() => {
+      this.#caller.handleMessage(uuid, forbiddenOf(id, 0, text), lyre.clock.now())
+      this.#arm()
+    })
+    return true
+  }
+
+  /** The list of devices has changed (calls.md 6.3 and 6.4). */
+  #reconsider(): void {
+    const { rights, lyre } = this
+    this.#announcements.checkOwn()
+    const changed = this.#channel.peers().filter((peer) => this.#announcements.reconsider(peer))
+    const { servers } = this.#caller
+    for (const { uuid } of changed) {
+      const { others = 0, open = 0 } = servers.get(uuid) ?? {}
+      servers.announce(uuid, this.#announcements.servicesOf(uuid), others + open)
+    }
+    this.#caller.reconsider((uuid, service) => {
+      const peer = lyre.peer(uuid)
+      return peer && rights.refusalToServe(peer, service)
+    }, lyre.clock.now())
+    this.#callee.forbid((call) => this.#refusalOf(call))
+    if (changed.length > 0) this.#tellWatchers()
+    this.#handleCalleeChange()
+  }
+
+  #refusalOf(call: IncomingCall): string | undefined {
+    const caller = this.runner.callerOf(call)
+    const ofCaller = caller && this.rights.refusalToCall(caller, call)
+    return ofCaller ?? this.rights.refusalToServe(this.lyre, call.service)
+  }
+
   #handleExit(peer: Peer): void {
     this.#exiting = peer
-    const hasServed = this.#announcements.handleExit(peer.uuid)
+    const hasServed = this.#announcements.handleExit(peer)
     this.#callee.handleExit(peer.uuid)
     this.#caller.handleExit(peer.uuid, this.lyre.clock.now())
     this.#exiting = undefined
@@ -312,8 +382,4 @@ export class Hub {
     const forgetAt = this.lyre.state === 'stopped' ? NEVER : this.#callee.pollTimeout()
     this.#alarm.by(Math.min(this.#caller.pollTimeout(), forgetAt))
   }
-}
-
-function isNamed(peer: Peer | undefined, name: string): boolean {
-  return peer !== undefined && [peer.uuid, peer.name, peer.headers[ID_HEADER]].includes(name)
 }

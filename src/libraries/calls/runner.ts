@@ -84,6 +84,11 @@ export class Runner {
     this.#lyre.clock.defer(() => this.#order.settle(call, () => this.#finish(run, { type: 'end' })))
   }
 
+  /** The peer that has made a call, also if it has exited since the call began. */
+  callerOf(call: IncomingCall): Peer | undefined {
+    return this.#lyre.peer(call.uuid) ?? this.#runs.get(call)?.context.peer
+  }
+
   resume(call: IncomingCall): void {
     this.#runs.get(call)?.wake?.()
   }

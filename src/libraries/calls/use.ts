@@ -109,7 +109,7 @@ export function all<Methods extends object>(
   ) as RemoteOfAll<Methods>
 }
 
-/** The peers that serve something, as far as this node knows. It learns of them a moment after it starts or first uses services. */
+/** The peers that serve something and have the right to, as far as this node knows. It learns of them a moment after it starts or first uses services. */
 export function servers(lyre: Lyre): Server[] {
   return hubOf(lyre).servers()
 }
@@ -176,6 +176,8 @@ function callAll(
     const uuids = hub.serversOf(target.service)
     if (uuids.length === 0) return false
     search?.close()
+    // It warns of a server that is left out.
+    hub.rights.refusalOfServers(target)
     begin(uuids)
     return true
   }
@@ -188,7 +190,7 @@ function callAll(
   const fail = (type: 'unserved' | 'stop') => {
     scope.close()
     hub.meter.count('out', target, type)
-    const error = errorOf({ type }, target, undefined)
+    const error = errorOf({ type }, target, undefined, hub.rights.refusalOfServers(target))
     replies.fail(withOrigin(error, { request: target, peer: undefined, site }))
   }
   scope.after(Math.min(findMs, timeoutMs), () => fail('unserved'))
