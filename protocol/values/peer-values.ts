@@ -42,6 +42,8 @@ interface StoredValue {
   readonly at: number
   readonly group: string | undefined
   readonly keepMs: number
+  /** Whether its owner may not set it. It is kept, because a later rule may allow it. */
+  isRefused: boolean
 }
 
 interface Owner {
@@ -72,6 +74,12 @@ export class PeerValues {
   #oldBytes = 0
   /** How many values were ignored because their owner exceeds the limits. */
   refusedCount = 0
+  readonly #allows: (owner: Peer, key: string) => boolean
+
+  /** @param allows whether a peer may set a key. Other values are in no list and no change (values.md 6.1). */
+  constructor(allows: (owner: Peer, key: string) => boolean = () => true) {
+    this.#allows = allows
+  }
 
   /** A message arrived in the channel. @throws WireError if it is wrong; then no value has changed (values.md 3.1). */
   handleMessage(peer: Peer, content: Frames, now: number): ValueChange[] {
@@ -88,7 +96,13 @@ export class PeerValues {
     const arrived = entries.map(({ key, data: view, ageMs, keepMs }, index) => {
       // The view would keep the whole receive buffer in memory.
       const data = view && new Uint8Array(view)
-      const stored = data && { data, at: now - ageMs, group: groups?.get(index), keepMs }
+      const stored = data && {
+        data,
+        at: now - ageMs,
+        group: groups?.get(index),
+        keepMs,
+        isRefused: !this.#allows(peer, key),
+      }
       return { key, stored, value: data && decodeValue(data), ageMs }
     })
     const changes = isAll ? this.#replaceFormer(peer) : []
@@ -98,7 +112,7 @@ export class PeerValues {
     if (isAll) changes.push(...removeAll(owner))
     for (const [index, { key, stored, value, ageMs }] of arrived.entries()) {
       const removal = removals[index]
-      if (stored !== undefined && this.#add(owner, key, stored)) {
+      if (stored !== undefined && this.#add(owner, key, stored) && !stored.isRefused) {
         changes.push({ peer, key, value, previous: removal?.previous, ageMs, ...termsOf(stored) })
       } else if (removal !== undefined) changes.push(removal)
     }
@@ -117,9 +131,28 @@ export class PeerValues {
     this.#former.set(uuid, former)
     this.#oldBytes += memoryOf(former)
     const changes = this.#expire(former, now)
-    for (const oldest of this.#former.values()) {
+    if (this.#oldBytes <= OLD_BYTES_MAX) return changes
+    for (const oldest of this.#orderOfEviction()) {
       if (this.#oldBytes <= OLD_BYTES_MAX) break
       changes.push(...this.#forget(oldest))
+    }
+    return changes
+  }
+
+  /** The rights have changed. @returns the values that appear or go because of that. */
+  reconsider(now: number): ValueChange[] {
+    const changes: ValueChange[] = []
+    for (const { peer, values } of [...this.#owners.values(), ...this.#former.values()]) {
+      for (const [key, stored] of values) {
+        const isRefused = !this.#allows(peer, key)
+        if (isRefused === stored.isRefused) continue
+        stored.isRefused = isRefused
+        const gone = goneOf(peer, key, stored)
+        const ageMs = Math.max(0, Math.round(now - stored.at))
+        changes.push(
+          isRefused ? gone : { ...gone, value: gone.previous, previous: undefined, ageMs },
+        )
+      }
     }
     return changes
   }
@@ -162,7 +195,7 @@ export class PeerValues {
       for (const { peer, values } of owners.values()) {
         for (const name of key === undefined ? values.keys() : [key]) {
           const stored = values.get(name)
-          if (stored === undefined) continue
+          if (stored === undefined || stored.isRefused) continue
           const ageMs = Math.max(0, Math.round(now - stored.at))
           const value = decodeValue(stored.data)
           found.push({ peer, key: name, value, ageMs, isOld, ...termsOf(stored) })
@@ -190,22 +223,30 @@ export class PeerValues {
   }
 
   /** A device that restarts has a new uuid, unless `keepUuid` is set. Its stable id shows that the old values are its own. */
-  #replaceFormer({ uuid, headers }: Peer): ValueChange[] {
-    const id = headers[ID_HEADER]
-    if (id === undefined) return []
+  #replaceFormer(peer: Peer): ValueChange[] {
+    if (peer.headers[ID_HEADER] === undefined) return []
     return [...this.#former.values()].flatMap((former) =>
-      former.peer.uuid !== uuid && former.peer.headers[ID_HEADER] === id
-        ? this.#forget(former)
-        : [],
+      former.peer.uuid !== peer.uuid && isRunOf(peer, former.peer) ? this.#forget(former) : [],
     )
   }
 
   /** A device that restarts quickly is back before its earlier run has exited. */
   #hasSuccessor(owner: Owner): boolean {
-    const id = owner.peer.headers[ID_HEADER]
-    if (id === undefined) return false
-    const runs = [...this.#owners.values()].filter(({ peer }) => peer.headers[ID_HEADER] === id)
+    if (owner.peer.headers[ID_HEADER] === undefined) return false
+    const runs = [...this.#owners.values()].filter(({ peer }) => isRunOf(peer, owner.peer))
     return runs.at(-1) !== owner
+  }
+
+  /** The owners that are gone, oldest first. Those of the device that takes the most memory come before all others (values.md 6.4). */
+  #orderOfEviction(): FormerOwner[] {
+    const all = [...this.#former.values()]
+    const sums = new Map<string | undefined, number>()
+    for (const former of all) {
+      const id = former.peer.device?.id
+      sums.set(id, (sums.get(id) ?? 0) + memoryOf(former))
+    }
+    const [largest] = [...sums].reduce((one, other) => (other[1] > one[1] ? other : one))
+    return [...new Set([...all.filter(({ peer }) => peer.device?.id === largest), ...all])]
   }
 
   #add(owner: Owner, key: string, value: StoredValue): boolean {
@@ -223,16 +264,16 @@ export class PeerValues {
   #expire(former: FormerOwner, now: number): ValueChange[] {
     const { peer, leftAt, values } = former
     this.#oldBytes -= memoryOf(former)
-    const changes: ValueChange[] = []
+    const changes: (ValueChange | undefined)[] = []
     former.expiresAt = Number.POSITIVE_INFINITY
     for (const [key, { keepMs }] of values) {
       const expiresAt = leftAt + keepMs
       if (expiresAt > now) former.expiresAt = Math.min(former.expiresAt, expiresAt)
-      else changes.push(remove(former, key) as ValueChange)
+      else changes.push(remove(former, key))
     }
     if (values.size === 0) this.#former.delete(peer.uuid)
     else this.#oldBytes += memoryOf(former)
-    return changes
+    return changes.filter((change) => change !== undefined)
   }
 
   #forget(former: FormerOwner): ValueChange[] {
@@ -242,18 +283,29 @@ export class PeerValues {
   }
 }
 
-function removeAll(owner: Owner): ValueChange[] {
-  return [...owner.values.keys()].map((key) => remove(owner, key) as ValueChange)
+/** Whether a peer is a run of the same node as an earlier one. Anybody can copy a stable id, but not a device key (values.md 6.3). */
+function isRunOf({ headers, device }: Peer, earlier: Peer): boolean {
+  if (headers[ID_HEADER] !== earlier.headers[ID_HEADER]) return false
+  const { device: former } = earlier
+  return former === undefined || (former.id === device?.id && former.via === device.via)
 }
 
-/** Removes a value. @returns undefined if there was none. */
+function removeAll(owner: Owner): ValueChange[] {
+  return [...owner.values.keys()].flatMap((key) => remove(owner, key) ?? [])
+}
+
+/** Removes a value. @returns undefined if there was none, or if it was refused. */
 function remove(owner: Owner, key: string): ValueChange | undefined {
   const stored = owner.values.get(key)
   if (stored === undefined) return undefined
   owner.values.delete(key)
   owner.bytes -= sizeOf(key, stored)
+  return stored.isRefused ? undefined : goneOf(owner.peer, key, stored)
+}
+
+function goneOf(peer: Peer, key: string, stored: StoredValue): ValueChange {
   const previous = decodeValue(stored.data)
-  return { peer: owner.peer, key, value: undefined, previous, ageMs: 0, ...termsOf(stored) }
+  return { peer, key, value: undefined, previous, ageMs: 0, ...termsOf(stored) }
 }
 
 /** A value for all peers has no field `group`, because programs tell events apart by `'group' in event`. */

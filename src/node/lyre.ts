@@ -217,6 +217,7 @@ export class Lyre extends EventEmitter<LyreEvents> {
       reconsider: () => {
         this.#harmony.reconsider(this.#pump.now())
         this.#pump.run()
+        this.#values?.reconsider()
       },
       woke: () => this.#hooks?.handleWake(),
     })
@@ -681,6 +682,8 @@ export class Lyre extends EventEmitter<LyreEvents> {
       clock: this.#host.clock,
       messageBytesMax: this.#settings.limits.messageBytesMax,
       wishes: this.#settings.want ?? [EVERY_KEY],
+      rights: this.#rights,
+      self: this,
       channel: (name) => this.channel(name),
       join: (group) => this.#join(group),
       leave: (group) => this.#leave(group),

@@ -21,6 +21,7 @@ import { type Queues, SlowPeers } from '../base/slow-peers.ts'
 import type { Channel } from '../channels/channel.ts'
 import { UsageError } from '../errors.ts'
 import type { Clock, Timer } from '../host.ts'
+import type { Actor, Rights } from '../security/rights.ts'
 import type { OwnChange } from './own-value-listeners.ts'
 import { OwnWishes, type WishesNode } from './own-wishes.ts'
 
@@ -55,6 +56,9 @@ export interface ValuesNode extends WishesNode, Queues {
   readonly messageBytesMax: number
   /** The option `want`. */
   readonly wishes: readonly string[]
+  readonly rights: Rights
+  /** The node, as the rights know it. */
+  readonly self: Actor
   channel(name: string): Channel
   /** All groups that peers are in, also those that the application does not see. */
   peerGroups(): string[]
@@ -75,6 +79,8 @@ export interface ValuesNode extends WishesNode, Queues {
 /** What a message has beside its content: the header of a WHISPER and the mark of the channel. */
 const HEADER_BYTES_MAX = 512
 const CHANNEL = 'lyre/values'
+/** The beginning of the keys of Lyre's libraries. */
+const LIBRARY_PREFIX = 'lyre/'
 /** How long a stop waits for new peers to open the channel. It is half of the usual time of a stop. */
 const OPENING_MS = 500
 /** Seven days. */
@@ -85,7 +91,7 @@ export class Values {
   readonly #node: ValuesNode
   readonly #channel: Channel
   readonly #own: OwnValues
-  readonly #theirs = new PeerValues()
+  readonly #theirs = new PeerValues((owner, key) => this.#allows(owner, key))
   readonly #timer: Timer
   readonly #ownWishes: OwnWishes
   readonly #peerWishes = new PeerWishes()
@@ -161,6 +167,7 @@ export class Values {
         `the value of ${key} is too large: all values of a node together can have ${exceeded.max} bytes`,
       )
     }
+    if (data !== undefined) this.#maySet(this.#node.self, key)
     this.#changeCounts.out++
     this.#node.tellOwn({ key, data, ageMs })
     this.#writeAll()
@@ -175,7 +182,7 @@ export class Values {
 
   list(key: string | undefined): PeerValue[] {
     // Libraries look for their keys also where no part of them wants these.
-    const isOfProgram = typeof key === 'string' && !key.startsWith('lyre/')
+    const isOfProgram = typeof key === 'string' && !key.startsWith(LIBRARY_PREFIX)
     if (isOfProgram && !this.#hasWarned && !isWanted(this.#ownWishes.list(), key)) {
       this.#hasWarned = true
       const text = `values('${key}') is always empty, because this node does not want that key: add it to the option want, or call want()`
@@ -224,6 +231,32 @@ export class Values {
       if (this.#own.isPending(uuid)) this.#write(uuid)
     } else if (event.type === 'exit') this.#peerWishes.handleExit(event.peer.uuid)
     else if (event.type === 'stop') this.#forget(this.#theirs.clear())
+    // A problem ends after a minute, and a peer such as `lyre status` has to see it.
+    else if (event.type === 'enter' && this.#node.rights.hasDevices) this.#checkOwn()
+  }
+
+  /** The list of devices has changed. */
+  reconsider(): void {
+    this.#checkOwn()
+    this.#tell(this.#theirs.reconsider(this.#node.clock.now()))
+  }
+
+  /** Warns of each value that peers refuse. They get it all the same, and show it when a rule allows it. */
+  #checkOwn(): void {
+    for (const { key } of this.#own.list()) this.#maySet(this.#node.self, key)
+  }
+
+  /** values.md 6.1 and 6.2. */
+  #allows(owner: Peer, key: string): boolean {
+    const { rights } = this.#node
+    if (!rights.hasDevices) return true
+    const actor = this.#node.peer(owner.uuid) ?? owner
+    const isMember = rights.allows(actor, 'join', '')
+    return isMember && rights.nameOf(actor, owner.name) === owner.name && this.#maySet(actor, key)
+  }
+
+  #maySet(actor: Actor, key: string): boolean {
+    return key.startsWith(LIBRARY_PREFIX) || !this.#node.rights.refusal(actor, 'set', key)
   }
 
   /** Tells the application of the values that a new wish shows, and of those that a withdrawn one hides (values.md 4.6). */
