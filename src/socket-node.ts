@@ -1,5 +1,6 @@
 // What sockets use of a node. Both sides know only this file, so that a program loads only the side that it imports.
 
+import type { Holder } from '../protocol/devices/standing.ts'
 import type { Mechanism } from '../protocol/zmtp/mechanism.ts'
 import type { Host } from './host.ts'
 
@@ -17,8 +18,19 @@ export interface SocketNode {
   watch(listener: () => void): () => void
   /** The address of a peer, or of the node itself. */
   addressOf(uuid: string): string | undefined
-  /** The mechanism of the network. @param dialled the endpoint, unless the connection was accepted. */
-  secure(inner: Mechanism, dialled?: string): Mechanism
+  /**
+   * The mechanism of the network. It lets a connection live only while its two sides have the rights `bind` and `connect` for the name.
+   * @param dialled the endpoint, unless the connection was accepted.
+   */
+  secure(inner: Mechanism, name: string, dialled?: string): Mechanism
+  /** Warns if a right is missing. @param actor default: this node. @returns a text that names the missing rule, if that is refused. */
+  refusal(
+    right: 'bind' | 'connect',
+    name: string,
+    actor?: FollowedValue['owner'],
+  ): string | undefined
+  /** Calls back after each change of the list of devices. @returns a function that ends this. */
+  watchRights(listener: () => void): () => void
   /** Sets a live value. @throws UsageError if a limit is exceeded. */
   set(key: string, value: unknown): void
   has(key: string): boolean
@@ -31,7 +43,7 @@ export interface SocketNode {
 }
 
 export interface FollowedValue {
-  readonly owner: { readonly uuid: string; readonly name: string }
+  readonly owner: { readonly uuid: string; readonly name: string; readonly device?: Holder }
   readonly key: string
   /** Undefined if it is gone. */
   readonly value: unknown

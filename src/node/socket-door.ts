@@ -3,7 +3,9 @@
 import { type OwnEndpoint, parseEndpoint } from '../../protocol/base/endpoints.ts'
 import { listen } from '../base/library-listeners.ts'
 import { Warnings } from '../base/warnings.ts'
+import type { Terms } from '../security/gate.ts'
 import type { Membership } from '../security/membership.ts'
+import { Rights } from '../security/rights.ts'
 import type { FollowedValue, SocketNode } from '../socket-node.ts'
 import { listenToOwnValues } from '../values/own-value-listeners.ts'
 import type { Values } from '../values/values.ts'
@@ -23,14 +25,27 @@ export function openSocketDoor(lyre: Lyre, parts: DoorParts): SocketNode {
   const { uuid, host, isSealed, timeouts } = lyre
   const warnings = new Warnings(lyre)
   const addresses = () => homes()?.flatMap(({ endpoint }) => hostOf(endpoint) ?? [])
+  const rights = Rights.of(lyre)
+  // The handshake proves a device, and no uuid. Each side checks both rights, so that both name the missing rule.
+  const termsOf = (name: string, own: 'bind' | 'connect', other: 'bind' | 'connect'): Terms => ({
+    permits(device) {
+      const refusals = [rights.refusal({ device }, other, name), rights.refusal(lyre, own, name)]
+      return refusals.every((refusal) => refusal === undefined)
+    },
+  })
   let problemCount = 0
   return {
     ...{ uuid, host, isSealed, timeouts, woke, addresses },
     watch: (listener) => all([listen(lyre, 'start', listener), listen(lyre, 'stop', listener)]),
     addressOf: (other) =>
       other === uuid ? addresses()?.[0] : hostOf(lyre.peer(other)?.endpoint ?? ''),
-    secure: (inner, dialled) =>
-      dialled === undefined ? membership.accept(inner) : membership.dial(inner, dialled),
+    secure: (inner, name, dialled) =>
+      dialled === undefined
+        ? membership.accept(inner, termsOf(name, 'bind', 'connect'))
+        : membership.dial(inner, dialled, termsOf(name, 'connect', 'bind')),
+    refusal: (right, name, actor = lyre) =>
+      rights.refusal(lyre.peer(actor.uuid) ?? actor, right, name),
+    watchRights: (listener) => rights.watch(listener),
     set: (key, value) => lyre.set(key, value),
     has: (wanted) => lyre.ownValues().some(({ key }) => key === wanted),
     follow(prefix, listener) {

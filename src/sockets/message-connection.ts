@@ -32,6 +32,7 @@ export class MessageConnection extends StreamConnection {
   #early: Uint8Array[] = []
   #zap: Handshake['zap']
   #cancelZap: (() => void) | undefined
+  #unwatch: (() => void) | undefined
   #hasFailed = false
   readonly #timer: Timer = patientTimer(this.host, () => this.#handleTimeout())
   #timerAt = NEVER
@@ -151,12 +152,13 @@ export class MessageConnection extends StreamConnection {
   protected stop(): void {
     this.#timer.set(NEVER)
     this.#cancelZap?.()
+    this.#unwatch?.()
     this.#zmtp?.close()
     if (this.outcome === 'worked' || this.#hasFailed || this.session.isEnded) return
     this.owner.report(brokenHandshake(this.address))
   }
 
-  #begin({ mechanism, zap }: Handshake): void {
+  #begin({ mechanism, zap, watch }: Handshake): void {
     if (this.isClosed) return
     const { clock, allocate } = this.host
     const socketType = this.owner.type as AnySocketType
@@ -169,6 +171,7 @@ export class MessageConnection extends StreamConnection {
     }
     this.#zmtp = new ZmtpConnection(options, clock.now())
     this.#zap = zap
+    this.#unwatch = watch?.(() => mechanism.seal?.hasLapsed && this.abort())
     this.flush()
     for (const bytes of this.#early.splice(0)) this.#zmtp.handleBytes(bytes, clock.now())
     this.#setTimer(this.#zmtp)

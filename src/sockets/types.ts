@@ -65,6 +65,8 @@ export interface EndpointOwner {
 
 export interface Handshake {
   readonly mechanism: Mechanism
+  /** Calls back when the seal of the mechanism may have lapsed. @returns a function that ends this. */
+  readonly watch?: (listener: () => void) => () => void
   /** Only if a ZAP handler has to be asked. */
   readonly zap?: {
     readonly mechanism: ZapMechanism

@@ -38,7 +38,12 @@ export class NamedBinding implements Binding {
     this.#owner = owner
     this.#name = at.name
     this.#wantedPort = at.port
-    this.#acceptor = new Acceptor(owner)
+    this.#acceptor = new Acceptor({
+      ...owner,
+      ...(node.isSealed && {
+        secure: (inner) => ({ mechanism: node.secure(inner, at.name), watch: node.watchRights }),
+      }),
+    })
     this.#timer = weakTimer(owner.context.host, () => this.#look())
     this.#unwatch = node.watch(() => this.#look())
     this.listening = this.#follow().then(
@@ -85,6 +90,8 @@ export class NamedBinding implements Binding {
     const addresses = this.#node.addresses()
     this.#leaveAllBut(addresses ?? [])
     if (addresses === undefined) return this.#acceptor.close()
+    // It only warns. The socket listens all the same, because a later rule may allow it.
+    this.#node.refusal('bind', this.#name)
     this.#timer.set(deadlineOf(this.#owner.context.host, LOOK_MS))
     const failures: unknown[] = []
     for (const address of addresses) {

@@ -48,7 +48,8 @@ export class NamedPeer {
     this.#unreachable = new Overdue(owner.context.host, () => {
       const { uuid, nodeName } = this.#target
       const at = formatTcpAddress({ host: node.addressOf(uuid) ?? nodeName, port })
-      const cause = causeOf(owner.type, this.#target, this.#handshakeFailure)
+      const cause =
+        node.refusal('connect', name) ?? causeOf(owner.type, this.#target, this.#handshakeFailure)
       const text = `a socket cannot reach ${address} of ${nodeName} at ${at}: ${cause}`
       return node.raise('socket-unreachable', text, name)
     })
@@ -56,7 +57,12 @@ export class NamedPeer {
       ...owner,
       settings: { ...owner.settings, connectTimeout: owner.settings.connectTimeout || CONNECT_MS },
       ...(node.isSealed && {
-        secure: (inner) => ({ mechanism: node.secure(inner, `${this.#target.uuid} ${port}`) }),
+        secure: (inner) => {
+          // The other side refuses first, and its error names no rule.
+          node.refusal('connect', name)
+          const mechanism = node.secure(inner, name, `${this.#target.uuid} ${port}`)
+          return { mechanism, watch: node.watchRights }
+        },
       }),
       report: (event) => {
         owner.report(event)

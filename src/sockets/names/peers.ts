@@ -20,7 +20,10 @@ export class NamedPeers implements Endpoint {
   readonly #announced = new Map<string, { readonly target: Target; readonly peer: NamedPeer }>()
   /** Also those that are no longer announced, but still connected. */
   readonly #all = new Set<NamedPeer>()
+  /** The values for this name, by the same ids. The list of devices decides which of them count. */
+  readonly #values = new Map<string, FollowedValue>()
   readonly #unbound: Overdue
+  readonly #unwatch: () => void
   readonly #unfollow: () => void
   #endExcess: (() => void) | undefined
 
@@ -30,10 +33,14 @@ export class NamedPeers implements Endpoint {
     this.#owner = owner
     this.#name = name
     this.#unbound = new Overdue(owner.context.host, () => {
+      const [refusal] = Array.from(this.#values.values()).flatMap(
+        (value) => node.refusal('bind', name, value.owner) ?? [],
+      )
       const cause =
         node.addresses() === undefined
           ? 'the node of its context is not started: call start()'
-          : 'no socket in the network has bound that name: check its spelling, and that the other program runs'
+          : (refusal ??
+            'no socket in the network has bound that name: check its spelling, and that the other program runs')
       return node.raise('socket-unbound', `a socket waits for ${this.address}, but ${cause}`, name)
     })
     try {
@@ -41,20 +48,28 @@ export class NamedPeers implements Endpoint {
     } catch (error) {
       throw new SocketError('EMFILE', `The node cannot look for the name: ${Object(error).message}`)
     }
+    this.#unwatch = node.watchRights(() => {
+      for (const value of this.#values.values()) this.#handleValue(value)
+    })
     this.#unbound.set(this.#announced.size === 0)
   }
 
   close(): void {
+    this.#unwatch()
     this.#unfollow()
     this.#unbound.set(false)
     this.#endExcess?.()
     for (const peer of this.#all) peer.close()
   }
 
-  #handleValue({ owner, key, value }: FollowedValue): void {
+  #handleValue(followed: FollowedValue): void {
+    const { owner, key, value } = followed
     if (!isKeyOf(this.#name, key)) return
     const id = `${owner.uuid} ${key}`
-    const announcement = readAnnouncement(value)
+    if (value === undefined) this.#values.delete(id)
+    else this.#values.set(id, followed)
+    let announcement = readAnnouncement(value)
+    if (announcement && this.#node.refusal('bind', this.#name, owner)) announcement = undefined
     const known = this.#announced.get(id)
     if (known?.target.port === announcement?.port) return
     this.#announced.delete(id)

@@ -21,7 +21,7 @@ export function nameTransport(node: SocketNode | undefined): Transport {
   }
 }
 
-/** The socket with the heartbeats and the key of its node. */
+/** The socket with the heartbeats of its node. @throws SocketError if it cannot use the key of that node. */
 function ownerOn(node: SocketNode, owner: EndpointOwner): EndpointOwner {
   const { settings, type } = owner
   const { evasiveTimeoutMs, expiredTimeoutMs } = node.timeouts
@@ -44,6 +44,5 @@ function ownerOn(node: SocketNode, owner: EndpointOwner): EndpointOwner {
     ...owner,
     hasDefaultHeartbeats,
     settings: { ...settings, ...heartbeats, immediate: true },
-    ...(node.isSealed && { secure: (inner) => ({ mechanism: node.secure(inner) }) }),
   }
 }
