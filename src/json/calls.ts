@@ -3,7 +3,7 @@
 import { UsageError } from '../index.ts'
 import type { Server } from '../libraries/calls/index.ts'
 import { dataFromJson } from './data.ts'
-import type { JsonLine } from './json.ts'
+import { identityOf, type JsonLine } from './json.ts'
 import { isName } from './shapes.ts'
 
 /** Many more would exceed the stack. */
@@ -32,6 +32,6 @@ export function parseArguments(json: unknown): unknown[] {
 }
 
 /** A peer and what it serves, as JSON. */
-export function serverToJson({ peer: { uuid, name }, services, methods }: Server): JsonLine {
-  return { uuid, name, services, methods }
+export function serverToJson({ peer, services, methods }: Server): JsonLine {
+  return { ...identityOf(peer), services, methods }
 }

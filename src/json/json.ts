@@ -101,8 +101,13 @@ function termsToJson({ group, keepMs }: Pick<PeerValue, 'group' | 'keepMs'>): Js
   return { ...(group !== undefined && { group }), ...(keepMs > 0 && { keepMs }) }
 }
 
-function identityOf({ uuid, name }: Peer): JsonLine {
-  return { uuid, name }
+/** The fields that tell who a node is. */
+export function identityOf({
+  uuid,
+  name,
+  device,
+}: Pick<Peer, 'uuid' | 'name' | 'device'>): JsonLine {
+  return device === undefined ? { uuid, name } : { uuid, name, device }
 }
 
 /** The bytes of all frames. */

@@ -3,7 +3,7 @@
 
 import { type Lyre, UsageError } from '../../../src/index.ts'
 import { bytesOfData, dataFromJson, valueToJson } from '../../../src/json/data.ts'
-import type { JsonLine } from '../../../src/json/json.ts'
+import { identityOf, type JsonLine } from '../../../src/json/json.ts'
 import { Room, STALL_MS } from '../../../src/json/room.ts'
 import {
   ANY,
@@ -216,8 +216,7 @@ export class IncomingCalls {
     })
     this.#open.set(id, call)
     signal.addEventListener('abort', abort)
-    const { uuid, name } = peer
-    const event = { event: 'call', time: Date.now(), id, uuid, name, ...target }
+    const event = { event: 'call', time: Date.now(), id, ...identityOf(peer), ...target }
     this.#output.write({ ...event, args: valueToJson(args) }, this.#unread)
     return call.result
   }

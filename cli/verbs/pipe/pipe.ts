@@ -5,7 +5,7 @@
 
 import type { Readable, Writable } from 'node:stream'
 import { type Lyre, UsageError } from '../../../src/index.ts'
-import { eventToJson } from '../../../src/json/json.ts'
+import { eventToJson, identityOf } from '../../../src/json/json.ts'
 import { LINE_BYTES_MAX } from '../../../src/json/json-reader.ts'
 import { Room } from '../../../src/json/room.ts'
 import { serveMetrics } from '../../shared/exporter.ts'
@@ -99,8 +99,8 @@ async function pipe(settings: PipeSettings, surroundings: Surroundings): Promise
   const events = lyre.events()
   await lyre.start()
   if (signal.aborted) leave()
-  const { uuid, name, endpoint, headers } = lyre
-  const start = { event: 'start', time: Date.now(), uuid, name, endpoint, headers }
+  const { endpoint, headers } = lyre
+  const start = { event: 'start', time: Date.now(), ...identityOf(lyre), endpoint, headers }
   output.writeLine(start)
   const write: ProgramOutput['write'] = (line, room) => {
     corkForTurn(surroundings.output)
