@@ -70,7 +70,11 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
   /** The groups and values, to say them again after a long sleep. */
   readonly #groups: Set<string>
   readonly #values = new Map<string, TabLine>()
-  #self = { uuid: '', name: '', isReadOnly: false }
+  #self: Pick<Peer, 'uuid' | 'name' | 'device'> & { isReadOnly: boolean } = {
+    uuid: '',
+    name: '',
+    isReadOnly: false,
+  }
   /** Lines that wait until the caller of join() has added its handlers. */
   #early: TabLine[] | undefined = []
   #isConnected = true
@@ -116,6 +120,11 @@ export class BrowserLyre extends EventEmitter<BrowserEvents> {
 
   get name(): string {
     return this.#self.name
+  }
+
+  /** The machine of the server, with `via: 'tab'`. Undefined unless it is in a list of devices. */
+  get device(): Peer['device'] {
+    return this.#self.device
   }
 
   /** Whether the server refuses to send, set, call and serve for this tab. */

@@ -43,13 +43,19 @@ export class PeerBook {
       name,
       endpoint,
       headers,
+      device,
       ...fields
     } = line as unknown as EventLine
     if (type === 'warning' || type === 'overrun') return { type, ...fields } as unknown as LyreEvent
-    if (type === 'value') return this.#readValue(uuid, fields)
     if (type === 'enter')
       this.peers.set(uuid, { uuid, name, endpoint, headers, groups: [], state: 'entered' })
     let peer = this.peers.get(uuid)
+    // Each line tells the device, because its roles can change.
+    if (peer !== undefined && device !== undefined) {
+      peer = { ...peer, device }
+      this.peers.set(uuid, peer)
+    }
+    if (type === 'value') return this.#readValue(uuid, fields)
     if (peer === undefined) return undefined
     const { group, content } = fields
     if (type === 'join') peer = { ...peer, groups: [...peer.groups, group] }

@@ -15,7 +15,10 @@ interface OpenCall {
   values?: AsyncIterator<unknown> | undefined
 }
 
-/** A node cannot call itself. So while its own services are being called, a second node runs beside it. */
+/**
+ * A second node that runs beside that of the server while it has calls. A node cannot call itself, and with a device key, the page must
+ * have only the rights of a tab.
+ */
 export class OwnCaller {
   readonly #lyre: Lyre
   #sibling: { readonly lyre: Lyre; readonly started: Promise<unknown> } | undefined
@@ -25,11 +28,15 @@ export class OwnCaller {
     this.#lyre = lyre
   }
 
-  /** @param signal ends the loan. */
-  async borrow(signal: AbortSignal): Promise<Lyre> {
+  /** The node that makes a call. @param callee its uuid, if the person chose one. @param signal ends the loan. */
+  async borrow(callee: string | undefined, signal: AbortSignal): Promise<Lyre> {
+    const isDevice = this.#lyre.device !== undefined
+    if (!isDevice && callee !== this.#lyre.uuid) return this.#lyre
     if (this.#sibling === undefined) {
       const headers = { [BROWSER_HEADER]: this.#lyre.uuid, [VISITOR_HEADER]: 'yes' }
-      const lyre = this.#lyre.createSibling({ name: 'page', headers, lightweight: true })
+      // A lightweight node would not meet the proxies of a bridge in this process.
+      const lightweight = !isDevice
+      const lyre = this.#lyre.createSibling({ name: 'page', headers, lightweight, via: 'tab' })
       this.#sibling = { lyre, started: lyre.start() }
     }
     const { lyre, started } = this.#sibling
@@ -69,7 +76,7 @@ export class PageCalls {
     this.#open.set(id, call)
     signal.addEventListener('abort', () => this.#open.delete(id))
     return this.#step(call, async () => {
-      const caller = node === this.#lyre.uuid ? await this.#ownCaller.borrow(signal) : this.#lyre
+      const caller = await this.#ownCaller.borrow(node, signal)
       const options = { peer: node, signal, timeoutMs: Number.POSITIVE_INFINITY }
       const result = await methodOf(use(caller, defineService(service), options), method)(...args)
       if (isStream(result)) return pull(call, result[Symbol.asyncIterator]())

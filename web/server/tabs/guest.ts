@@ -12,7 +12,7 @@ import {
 } from '../../../src/index.ts'
 import { type CommandReply, runCommand } from '../../../src/json/commands.ts'
 import { bytesToJson } from '../../../src/json/data.ts'
-import { bytesOfContent, eventToJson } from '../../../src/json/json.ts'
+import { bytesOfContent, eventToJson, identityOf } from '../../../src/json/json.ts'
 import { longText } from '../../../src/json/json-writer.ts'
 import type { Command } from '../../../src/json/shapes.ts'
 import type { CallStep } from '../../shared/call-bridge.ts'
@@ -71,7 +71,7 @@ export class Guest {
     this.#host = new SleepingHost(parent.host)
     this.#ages = new ValueAges(parent)
     const identity = { name, headers: { ...headers, [BROWSER_HEADER]: parent.uuid } }
-    this.#lyre = parent.createSibling({ ...identity, host: this.#host.host })
+    this.#lyre = parent.createSibling({ ...identity, via: 'tab', host: this.#host.host })
     this.#calls = new GuestCalls(this.#lyre, (line) => lines.send(withLongData(line)))
     for (const type of EVENT_TYPES) this.#lyre.on(type, this.#forward, this)
     this.#lyre.on('heard', this.#forwardHeard, this)
@@ -79,8 +79,8 @@ export class Guest {
 
   async start(): Promise<TabLine> {
     await this.#lyre.start({ signal: this.#leaving.signal })
-    const { uuid, name, endpoint, headers } = this.#lyre
-    return { uuid, name, endpoint, headers, isReadOnly: this.#isReadOnly }
+    const { endpoint, headers } = this.#lyre
+    return { ...identityOf(this.#lyre), endpoint, headers, isReadOnly: this.#isReadOnly }
   }
 
   /** Commands take effect in their order. The reply to a message waits while the queues for it are long. */
