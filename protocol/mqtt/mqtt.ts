@@ -44,7 +44,9 @@ export function isNodeOnline(
 
 /** Whether Lyre or Zyre has made up the name of a node (mqtt.md 2.4). */
 export function isUnnamed({ name, uuid }: { readonly name: string; readonly uuid: Uuid }): boolean {
-  return name === '' || name.toLowerCase() === uuid.slice(0, 6)
+  // A list of devices puts `DEVICE/` before such a name.
+  const own = name.slice(name.lastIndexOf('/') + 1)
+  return name === '' || own.toLowerCase() === uuid.slice(0, 6)
 }
 
 /** Whether a value leaves the site (mqtt.md 3.1). */

@@ -95,6 +95,8 @@ class Bridge implements MqttBridge {
       headers: { [BRIDGED_HEADER]: site },
       want,
       lightweight: true,
+      // It makes the calls of the broker's clients.
+      via: 'bridge',
     })
     const nodes = new SiteNodes(scope, listener, settings, reports)
     catchBriefVisits(scope, want, nodes)

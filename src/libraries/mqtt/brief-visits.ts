@@ -38,7 +38,8 @@ export function catchBriefVisits(scope: Scope, wishes: readonly string[], nodes:
         return [key, { value, group, keepMs, ageMs: ageMs + lyre.clock.now() - at }] as const
       })
       if (isUnnamed(peer)) nodes.skip(peer)
-      else nodes.handleVisit(peer, { goneMs: SETTLE_MS, values: new Map(values) })
+      else
+        nodes.handleVisit({ ...peer, actor: peer }, { goneMs: SETTLE_MS, values: new Map(values) })
     })
   })
 }

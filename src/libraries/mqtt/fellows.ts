@@ -4,8 +4,9 @@
 import { fromUtf8 } from '../../../protocol/base/bytes.ts'
 import { idOf } from '../../../protocol/mqtt/home-assistant-entities.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import type { Scope } from '../kit.ts'
+import { Rights, type Scope } from '../kit.ts'
 import type { Crossing } from './options.ts'
+import { roleOf } from './standby.ts'
 
 /** The flags that decide what crosses, by the names of their settings. */
 const FLAGS = {
@@ -40,6 +41,8 @@ export function meetFellows(
   scope.on(channel, 'enter', ({ peer }) => greet(peer))
   scope.on(channel, 'exit', ({ peer }) => scope.clear('mqtt-differs', peer.uuid))
   scope.on(channel, 'message', ({ peer, content }) => {
+    // Any member can open the channel, and could delete the kept values of others.
+    if (Rights.of(scope.lyre).refusal(peer, 'lead', roleOf(site)) !== undefined) return
     const [kind, ...texts] = content.slice(0, 1 + flags.length).map(fromUtf8)
     if (kind === 'forgotten') forget(texts[0] ?? '')
     const others = flags.filter(({ hash }, index) => hash !== texts[index]).map(({ flag }) => flag)

@@ -4,7 +4,8 @@
 import { isEqual, type Uuid } from '../../../protocol/base/bytes.ts'
 import { NEVER } from '../../../protocol/base/time.ts'
 import { type BridgedValue, encodeValue } from '../../../protocol/mqtt/payloads.ts'
-import type { Alarm, Scope } from '../kit.ts'
+import { ROOT } from '../../../protocol/mqtt/topics.ts'
+import { type Actor, type Alarm, Rights, type Scope } from '../kit.ts'
 import type { Reports } from './reports.ts'
 
 const BYTES_MAX = 16_777_216
@@ -26,9 +27,12 @@ export interface Kept {
 export interface Setter {
   readonly uuid: Uuid
   readonly name: string
+  /** Its device, for the rights. Missing if the value was read from the broker, which knows no devices. */
+  readonly actor?: Actor
 }
 
 interface Entry {
+  readonly actor: Actor | undefined
   readonly value: BridgedValue
   readonly uuid: Uuid
   readonly bytes: number
@@ -56,6 +60,7 @@ export class KeptValues {
     this.#reports = reports
     this.#onChange = onChange
     this.#expiry = scope.alarm(() => this.#expire())
+    scope.own(Rights.of(scope.lyre).watch(() => this.#dropForbidden()))
   }
 
   get isEmpty(): boolean {
@@ -75,14 +80,19 @@ export class KeptValues {
   }
 
   /** Replaces the value of a key. One without `keepMs` only ends the former one. */
-  set({ uuid, name }: Setter, key: string, value: BridgedValue | undefined, goneAt = NEVER): void {
+  set(
+    { uuid, name, actor }: Setter,
+    key: string,
+    value: BridgedValue | undefined,
+    goneAt = NEVER,
+  ): void {
     const former = this.#holders.get(name)
     this.#delete(name, key)
-    if (value === undefined || value.keepMs === 0) return
+    if (value === undefined || value.keepMs === 0 || !this.#allows(actor, key)) return
     const holder = former ?? { uuid, entries: new Map() }
     const bytes = VALUE_BYTES + key.length + payloadOf(value).length
     holder.uuid = uuid
-    holder.entries.set(key, { value, uuid, bytes, goneAt })
+    holder.entries.set(key, { value, uuid, actor, bytes, goneAt })
     this.#holders.delete(name)
     this.#holders.set(name, holder)
     this.#bytes += bytes
@@ -130,6 +140,17 @@ export class KeptValues {
     this.#bytes -= entry.bytes
     if (entries.size === 0) this.#holders.delete(name)
     this.#onChange(name)
+  }
+
+  #allows(actor: Actor | undefined, key: string): boolean {
+    const right = key.startsWith(`${ROOT}/`) ? 'join' : 'set'
+    return actor === undefined || Rights.of(this.#scope.lyre).allows(actor, right, key)
+  }
+
+  #dropForbidden(): void {
+    for (const [name, { entries }] of this.#holders) {
+      for (const [key, { actor }] of entries) if (!this.#allows(actor, key)) this.#delete(name, key)
+    }
   }
 
   #expire(): void {

@@ -186,7 +186,14 @@ export class SiteNodes implements ExportedNodes {
   #handleEnter(peer: Peer): void {
     const { uuid, name, headers } = peer
     if (isUnnamed(peer) || Object.hasOwn(headers, BRIDGED_HEADER)) return
-    const member: Member = { uuid, name, values: new Map(), hints: new Map(), methods: {} }
+    const member: Member = {
+      uuid,
+      name,
+      actor: peer,
+      values: new Map(),
+      hints: new Map(),
+      methods: {},
+    }
     const namesakes = this.#byName.get(name) ?? []
     this.#byUuid.set(uuid, member)
     this.#byName.set(name, [...namesakes, member])

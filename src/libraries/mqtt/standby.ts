@@ -17,7 +17,8 @@ export interface Candidate {
   handleStandby(): void
 }
 
-const roleOf = (site: string): string => `mqtt/${site}`
+/** The leader role of the bridges of a site. */
+export const roleOf = (site: string): string => `mqtt/${site}`
 
 /** Whether another bridge of the site is here. */
 export function hasStandby(lyre: Lyre, site: string): boolean {

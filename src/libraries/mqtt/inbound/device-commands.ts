@@ -8,15 +8,15 @@ import {
   withNode,
 } from '../../../../protocol/mqtt/device-patterns.ts'
 import { encodeCommand } from '../../../../protocol/mqtt/devices.ts'
-import { BRIDGED_HEADER } from '../../../../protocol/mqtt/topics.ts'
 import { CallError, callContext, defineService, serve } from '../../calls/index.ts'
-import type { Lyre } from '../../kit.ts'
 import type { Session } from '../session.ts'
+import { sitesShowing } from './neighbours.ts'
+import type { ProxyNode } from './proxy-node.ts'
 
 type Handler = (...args: unknown[]) => Promise<void>
 
 /** The service has the name of the proxy, so that a call without a peer cannot reach another device (devices.md 4.1). */
-export function serveCommands(session: Session, proxy: Lyre, node: string): void {
+export function serveCommands(session: Session, proxy: ProxyNode, node: string): void {
   const methods: [string, Handler][] = []
   for (const rule of session.settings.devices) {
     if (rule.role !== 'command') continue
@@ -27,7 +27,7 @@ export function serveCommands(session: Session, proxy: Lyre, node: string): void
   if (methods.length === 0) return
   const handlers = Object.fromEntries(methods)
   // The caller gets each error.
-  serve(proxy, defineService<typeof handlers>(proxy.name), handlers, { onError() {} })
+  serve(proxy.lyre, defineService<typeof handlers>(proxy.name), handlers, { onError() {} })
 }
 
 async function send(
@@ -67,8 +67,7 @@ function payloadOf(argument: unknown): Uint8Array {
 
 /** A network can have a bridge to each of two brokers, and a call by name would go to either. */
 function checkUnique({ lyre, settings }: Session, name: string): void {
-  for (const { headers } of lyre.peersByName(name)) {
-    const site = headers[BRIDGED_HEADER] ?? settings.site
+  for (const site of sitesShowing(lyre, name)) {
     if (site === settings.site) continue
     const text = `the sites ${settings.site} and ${site} both show ${name} here: rename one device, or leave it out with deviceIgnore (--device-ignore)`
     throw new CallError('ambiguous', text)

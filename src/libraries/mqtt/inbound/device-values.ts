@@ -113,7 +113,7 @@ export class DeviceValues {
     const text = JSON.stringify(['model', 'channel', 'id'].map((name) => fields.get(name)))
     this.#identity = { topic, text }
     if (former?.topic !== topic || former.text === text) return
-    const { name } = this.#proxy.lyre
+    const { name } = this.#proxy
     const advice = `several devices overwrite each other's values at ${name}: end the entry for ${topic} in devices (--device) with ={model}/{channel}/{id}`
     this.#session.warn('mqtt-skipped', advice, `senders of ${name}`)
   }

@@ -168,7 +168,7 @@ export class Devices {
     const values = new DeviceValues(session, proxy)
     const device: Device = { proxy, values, rules: new Set(), timeout }
     this.#devices.set(node, device)
-    serveCommands(session, proxy.lyre, node)
+    serveCommands(session, proxy, node)
     if (this.#isSettled) proxy.start()
     return device
   }

@@ -8,7 +8,7 @@ import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import type { Message, Session } from '../session.ts'
 import { HeldShouts, type Shout } from './held-shouts.ts'
 import { LinkStatus } from './link-status.ts'
-import type { Neighbours } from './neighbours.ts'
+import { isCalled, type Neighbours } from './neighbours.ts'
 import type { Proxies } from './proxies.ts'
 import type { RemoteCalls } from './remote-calls.ts'
 import { RemoteNode } from './remote-node.ts'
@@ -114,10 +114,10 @@ export class LinkedSite {
     this.#session.warn('mqtt-dropped', text, `shouts of ${name}`)
   }
 
-  #handlePeer({ uuid, name }: Peer): void {
+  #handlePeer(peer: Peer): void {
     for (const node of this.#roster.names()) {
-      if (this.#roster.infoOf(node)?.uuid === uuid || this.#nameOf(node) === name)
-        this.#review(node)
+      const isNamesake = isCalled(this.#session.lyre, peer, this.#nameOf(node))
+      if (this.#roster.infoOf(node)?.uuid === peer.uuid || isNamesake) this.#review(node)
     }
   }
 

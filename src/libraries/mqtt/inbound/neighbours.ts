@@ -5,9 +5,27 @@ import type { Uuid } from '../../../../protocol/base/bytes.ts'
 import { RecentMap } from '../../../../protocol/base/recent-map.ts'
 import { BRIDGED_HEADER } from '../../../../protocol/mqtt/topics.ts'
 import type { Peer } from '../../../../protocol/peers/peer-record.ts'
+import { type Lyre, Rights } from '../../kit.ts'
 import type { Session } from '../session.ts'
+import { roleOf } from '../standby.ts'
 
 const RECENT_MAX = 1_024
+
+/** Whether a peer has this name, apart from the prefix that a list of devices gives it. */
+export function isCalled(lyre: Lyre, peer: Peer, name: string): boolean {
+  return peer.name === Rights.of(lyre).nameOf(peer, name)
+}
+
+/** The sites whose bridges have a proxy with this name in the local network. */
+export function sitesShowing(lyre: Lyre, name: string): string[] {
+  return lyre.peers().flatMap((peer) => {
+    const site = peer.headers[BRIDGED_HEADER]
+    if (site === undefined || !isCalled(lyre, peer, name)) return []
+    // Any member can set the header, so it counts only if its machine may bridge that site.
+    const device = peer.device && { id: peer.device.id, via: undefined }
+    return Rights.of(lyre).allows({ device }, 'lead', roleOf(site)) ? [site] : []
+  })
+}
 
 /** The local network, and the other linked sites, as one linked site sees them. */
 export class Neighbours {
@@ -49,8 +67,7 @@ export class Neighbours {
   /** Whether the bridge of another site has a proxy with this name here, and goes first. */
   isProxied(name: string): boolean {
     const { lyre, settings } = this.#session
-    const siteOf = ({ headers }: Peer) => headers[BRIDGED_HEADER] ?? settings.site
-    return lyre.peersByName(name).some((peer) => siteOf(peer) < settings.site)
+    return sitesShowing(lyre, name).some((site) => site < settings.site)
   }
 
   /** Whether the proxy `name` passes on this shout. Two linked sites on one network both export it. */

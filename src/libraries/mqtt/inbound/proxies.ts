@@ -90,13 +90,13 @@ export class Proxies {
   }
 
   #occupy(proxy: ProxyNode): boolean {
-    if (this.#occupants.has(proxy.lyre.name)) return false
-    this.#occupants.set(proxy.lyre.name, proxy)
+    if (this.#occupants.has(proxy.name)) return false
+    this.#occupants.set(proxy.name, proxy)
     return true
   }
 
   #vacate(proxy: ProxyNode): void {
-    const { name } = proxy.lyre
+    const { name } = proxy
     if (this.#occupants.get(name) === proxy) this.#occupants.delete(name)
     const latest = this.#byName.get(name)
     latest?.proceed()

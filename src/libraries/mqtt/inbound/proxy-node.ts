@@ -22,6 +22,8 @@ export interface ProxyPlace {
 
 /** One proxy, from its creation to its exit. Its values, groups and services can be set before it starts. */
 export class ProxyNode {
+  /** The name that the bridge gives it. A list of devices puts `DEVICE/bridge/` before the name of its node. */
+  readonly name: string
   readonly lyre: Lyre
   readonly #session: Session
   readonly #place: ProxyPlace
@@ -33,6 +35,7 @@ export class ProxyNode {
 
   constructor(session: Session, name: string, place: ProxyPlace) {
     const { site } = session.settings
+    this.name = name
     this.lyre = session.lyre.createSibling({
       name,
       headers: { [BRIDGED_HEADER]: site },
@@ -40,6 +43,11 @@ export class ProxyNode {
       identity: JSON.stringify([BRIDGED_HEADER, site, name]),
       want: [],
       lightweight: true,
+      via: 'bridge',
+    })
+    // The program cannot listen to a proxy.
+    this.lyre.on('warning', ({ code, text }) => {
+      if (code === 'forbidden' || code === 'would-refuse') session.scope.tell(code, text)
     })
     this.#session = session
     this.#place = place
@@ -81,7 +89,7 @@ export class ProxyNode {
     { value, ...options }: Partial<BridgedValue>,
     { isTentative = false } = {},
   ): boolean {
-    const { name } = this.lyre
+    const { name } = this
     // With them, a proxy would contend for roles, and offer files and feeds that it does not have.
     if (key.startsWith(`${ROOT}/`)) {
       const text = `${name} lacks the value ${key.slice(0, 255)}: Lyre's own values below ${ROOT}/ hold only in their own network`
@@ -110,7 +118,7 @@ export class ProxyNode {
   /** Shouts at once, or when the proxy has met its peers. */
   shout(shout: Shout): void {
     if (this.#state === 'ready') this.lyre.shout(shout.group, shout.content)
-    else this.#place.held.add(this.lyre.name, shout)
+    else this.#place.held.add(this.name, shout)
   }
 
   /** Sends the shouts that wait to the peers that it has now. @returns false if it has not started. */
@@ -118,12 +126,12 @@ export class ProxyNode {
     if (this.#state !== 'meeting') return false
     this.#state = 'ready'
     this.#wait.close()
-    for (const { group, content } of this.#place.held.take(this.lyre.name)) {
+    for (const { group, content } of this.#place.held.take(this.name)) {
       try {
         this.lyre.shout(group, content)
       } catch (error) {
-        const text = `a shout of ${this.lyre.name} was dropped: ${(error as Error).message}`
-        this.#session.warn('mqtt-dropped', text, `shouts of ${this.lyre.name}`)
+        const text = `a shout of ${this.name} was dropped: ${(error as Error).message}`
+        this.#session.warn('mqtt-dropped', text, `shouts of ${this.name}`)
       }
     }
     if (this.#isLeaving) this.#stop()
@@ -135,7 +143,7 @@ export class ProxyNode {
     this.#isLeaving = true
     if (this.#state === 'starting' || this.#state === 'failed') return
     const willShout = this.#state === 'waiting' || this.#state === 'meeting'
-    if (!(willShout && this.#place.held.has(this.lyre.name))) this.#stop()
+    if (!(willShout && this.#place.held.has(this.name))) this.#stop()
   }
 
   #meet(): void {
@@ -160,7 +168,7 @@ export class ProxyNode {
     this.#wait.after(signal.aborted ? 0 : RETRY_MS, () => this.#stop())
     this.#wait.own(onAbort(signal, () => this.#stop()))
     if (signal.aborted) return
-    const text = `${this.lyre.name} cannot appear: ${(error as Error).message}`
+    const text = `${this.name} cannot appear: ${(error as Error).message}`
     this.#session.warn('mqtt-skipped', text, 'start of a proxy')
   }
 
