@@ -6,6 +6,7 @@
 import { syncBuiltinESMExports } from 'node:module'
 import threads from 'node:worker_threads'
 import processOnSpawn from 'process-on-spawn'
+import './fast-promises.mjs'
 // tap sets NODE_OPTIONS while it loads, so it has to load first.
 import 'tap'
 
