@@ -11,6 +11,7 @@ import {
   servers,
   use,
 } from '../../../../src/libraries/calls/index.ts'
+import { skipDigest } from '../../../support/digest.ts'
 import { startNodes } from '../../../support/simulation.ts'
 
 const LAMP = defineService('lamp')
@@ -111,6 +112,7 @@ t.test('a wrong command still ends its call', async (t) => {
 })
 
 t.test('calls beyond the limit wait for room, and fail if none comes', async (t) => {
+  skipDigest(t)
   const { send } = await start(t)
   const calls = (call) => Array(10).fill({ call, args: ['x'.repeat(2_100_000)] })
   const echoes = await send(...calls('store.echo'))
@@ -183,6 +185,7 @@ t.test('a caller does not wait for an answer that is wrong or never comes', asyn
 })
 
 t.test('callers are refused while the program does not read', async (t) => {
+  skipDigest(t)
   const { simulation, ada, program, send } = await start(t)
   await send({ serve: 'lamp', methods: ['set'] })
   program.isReading = false
@@ -196,6 +199,7 @@ t.test('callers are refused while the program does not read', async (t) => {
 })
 
 t.test('a stream waits for a slow caller, and ends if that one stalls', async (t) => {
+  skipDigest(t)
   const { simulation, ada, send } = await start(t)
   await send({ serve: 'lamp', methods: ['level'] })
   const read = collect(use(ada, LAMP).level())

@@ -12,6 +12,7 @@ import {
   service,
   use,
 } from '../../../../src/libraries/calls/index.ts'
+import { skipDigest } from '../../../support/digest.ts'
 import { FIDELITIES } from '../../../support/simulation.ts'
 
 interface Lamp {
@@ -243,6 +244,7 @@ t.test('errors arrive as a code and a text', async (t) => {
 })
 
 t.test('a node serves at most 1,024 services', async (t) => {
+  skipDigest(t)
   const { simulation, nodes } = await createNodes(t, ['ada', 'bob'])
   const [ada, bob] = nodes
   const serveNumber = (number) => serve(bob, service(`${'x'.repeat(251)}${number}`), {})
@@ -317,6 +319,7 @@ t.test('validators check arguments on both sides, and results where they arrive'
 })
 
 t.test('large results wait until there is room for them', async (t) => {
+  skipDigest(t)
   const { simulation, nodes } = await createNodes(t, ['ada', 'bob'], {
     links: { bandwidthBytes: 10_000_000 },
   })

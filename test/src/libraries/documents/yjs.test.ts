@@ -10,6 +10,7 @@ import {
 import { Doc, encodeStateAsUpdate, Map as YMap } from 'yjs'
 import { type Lyre, Simulation } from '../../../../sim/index.ts'
 import { shareYjs, type YjsProvider } from '../../../../src/libraries/documents/yjs.ts'
+import { skipDigest } from '../../../support/digest.ts'
 import { FIDELITIES } from '../../../support/simulation.ts'
 
 interface Author {
@@ -136,6 +137,7 @@ t.test('a change that only some got before its author crashed reaches the others
 })
 
 t.test('a large document arrives over a slow link, and nobody is dropped', async (t) => {
+  skipDigest(t)
   const simulation = new Simulation({ seed: 5, fidelity: 'message' })
   t.teardown(() => simulation.stop())
   const limits = { messageBytesMax: 2 ** 20, queueBytesMax: 2 ** 20 }
@@ -162,6 +164,7 @@ t.test('a large document arrives over a slow link, and nobody is dropped', async
 })
 
 t.test('a newcomer gets the document from two members, not from all', async (t) => {
+  skipDigest(t)
   const simulation = new Simulation({ seed: 9, fidelity: 'message' })
   const names = Array.from({ length: 20 }, (_, index) => `${index}`)
   const authors = createAuthors(t, simulation, ...names)

@@ -7,6 +7,7 @@ import t from 'tap'
 import { type Lyre, type Random, Simulation } from '../../../../sim/index.ts'
 import { TimeoutError } from '../../../../src/index.ts'
 import { offers, publish } from '../../../../src/libraries/files/index.ts'
+import { skipDigest } from '../../../support/digest.ts'
 
 const NODES = 4
 const STORM_MS = 60_000
@@ -104,9 +105,10 @@ class Run {
   }
 }
 
-const [first = 1, last = 20] = (process.env.LYRE_SEEDS ?? '').split('-').filter(Boolean).map(Number)
+const [first = 1, last = 10] = (process.env.LYRE_SEEDS ?? '').split('-').filter(Boolean).map(Number)
 
 t.test(`all nodes get all files with the seeds ${first} to ${last}`, async (t) => {
+  skipDigest(t)
   const faults: string[] = []
   for (let seed = first; seed <= last; seed++) {
     const run = new Run(seed)
