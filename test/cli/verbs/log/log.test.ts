@@ -1,7 +1,7 @@
 /** `lyre log` between processes on loopback: records are shown, saved and found again. */
 
 import { execFileSync } from 'node:child_process'
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import type { LogFields, LogLine } from '../../../../src/index.ts'
@@ -452,6 +452,8 @@ t.test('a damaged last line is named on standard error, and JSON stays as it is'
 
 t.test('wrong usage causes an error with advice', async (t) => {
   const folder = past(t)
+  const program = join(newFolder(t), 'program')
+  writeFileSync(program, readFileSync(process.execPath).subarray(0, 1_000_000))
   for (const [args, code, message] of [
     [['query', join(folder, 'no')], 2, /there is no /],
     [['stats'], 2, /missing required argument 'path'/],
@@ -461,7 +463,7 @@ t.test('wrong usage causes an error with advice', async (t) => {
     [['query', folder, '--event', 'party'], 2, /Events are join, leave/],
     [['query', folder, '--level', 'loud'], 2, /Allowed choices are error/],
     [['query', folder, '--since', '10m', '--until', '20m'], 2, /--since is after --until/],
-    [['query', process.execPath], 2, /is not a log/],
+    [['query', program], 2, /is not a log/],
     [['--rotate-size', '5'], 2, /A size is a number of bytes/],
     [['--rotate-time', '0s'], 2, /The shortest time is 1s/],
     [['import', folder], 2, /name the database/],
