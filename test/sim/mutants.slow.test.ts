@@ -27,9 +27,9 @@ function passes(options: RunOptions): Promise<boolean> {
 
 for (const mutant of MUTANTS) {
   t.test(`a node that ${mutant.name} is found`, async (t) => {
-    for (const seed of SEEDS) t.ok(await passes(optionsOf(mutant, seed)), `unbroken, seed ${seed}`)
     const found: string[] = []
     for (const seed of SEEDS) {
+      t.ok(await passes(optionsOf(mutant, seed)), `unbroken, seed ${seed}`)
       const restore = mutant.make()
       const { findings = [] } = await run(planRun(optionsOf(mutant, seed))).finally(restore)
       found.push(...findings.map(({ invariant }) => invariant))

@@ -23,6 +23,8 @@ const SMALL = ['--nodes', '3', '--minutes', '0.5'] as const
 const HASTY = ['--nodes', '4', '--minutes', '1', '--calm', '10ms'] as const
 /** At least one of these seeds fails, and at least one passes. */
 const HASTY_SEEDS = '3..6'
+/** The first of these seeds that fails has few steps, so it is cheap to repeat. */
+const SHORT_SEEDS = '5..6'
 const SAMPLE = new URL('../../../fixtures/samples/repro', import.meta.url)
 
 interface End {
@@ -60,7 +62,7 @@ async function failed(t: Test) {
   const { json, lines } = await sim(
     t,
     ...HASTY,
-    ...['--seeds', HASTY_SEEDS, '--json', '--repro', repro],
+    ...['--seeds', SHORT_SEEDS, '--json', '--repro', repro],
   )
   t.ok(json.failed.length > 0, 'one of them fails')
   const line = lines.map((text) => JSON.parse(text)).find(({ seed }) => seed === json.failed[0])

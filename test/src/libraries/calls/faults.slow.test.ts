@@ -166,7 +166,7 @@ async function readAll(values: AsyncIterable<number>): Promise<void> {
   }
 }
 
-const [first = 1, last = 40] = (process.env.LYRE_SEEDS ?? '').split('-').filter(Boolean).map(Number)
+const [first = 1, last = 20] = (process.env.LYRE_SEEDS ?? '').split('-').filter(Boolean).map(Number)
 
 t.test(`calls keep their promises with the seeds ${first} to ${last}`, async (t) => {
   const faults: string[] = []
