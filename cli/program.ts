@@ -105,6 +105,18 @@ const TASKS: Readonly<Record<string, Readonly<Record<string, VerbEntry>>>> = {
       what: 'let another machine join a sealed network',
       load: () => import('./verbs/pair.ts'),
     },
+    devices: {
+      what: 'give each machine its own key, and list devices and rules',
+      load: () => import('./verbs/devices/devices.ts'),
+    },
+    allow: {
+      what: 'give a role of devices a right',
+      load: () => import('./verbs/devices/allow.ts'),
+    },
+    revoke: {
+      what: 'lock a device out',
+      load: () => import('./verbs/devices/revoke.ts'),
+    },
     completion: {
       what: 'print a script that completes lyre in a shell',
       load: () => import('./verbs/completion.ts'),

@@ -39,11 +39,12 @@ export class TimeoutError extends DiscreetError {
 
 /**
  * Why two machines did not pair. `wrong-code`: ask for the new code that the other machine shows. `several`: choose one of `names`
- * with the option `from`. `ended`: the other machine closed its pairing. `guesses`: there were ten wrong codes.
+ * with the option `from`. `ended`: the other machine closed its pairing. `guesses`: there were ten wrong codes. `failed`: the
+ * other machine could not admit this one as a device, or could not become one; the message has its reason.
  */
-export type PairingFailure = 'wrong-code' | 'several' | 'ended' | 'guesses'
+export type PairingFailure = 'wrong-code' | 'several' | 'ended' | 'guesses' | 'failed'
 
-/** Two machines did not pair. No key was given away. */
+/** Two machines did not pair. No key was given to a machine that did not know the code. */
 export class PairingError extends DiscreetError {
   override readonly name = 'PairingError'
   readonly code = 'ERR_LYRE_PAIRING'

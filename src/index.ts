@@ -155,6 +155,7 @@ export type {
   WireMessage,
   WireMoment,
 } from './observation/wire.ts'
+export type { Admitted, OwnerKeys } from './pairing/admitting.ts'
 export type {
   JoinedMachine,
   Pairing,

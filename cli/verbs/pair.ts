@@ -1,18 +1,20 @@
 // `lyre pair`: shows a code on a machine that has the key of a sealed network. `lyre pair --join` gets the key with that code on
 // another machine.
 
+import { existsSync } from 'node:fs'
 import type { WriteStream } from 'node:tty'
 import { InvalidArgumentError } from 'commander'
 import {
+  type Admitted,
   hideSecrets,
   looksLikeKey,
   type NetworkKey,
   openPairing,
   PairingError,
   type PairingNetwork,
+  type PairWithOptions,
   pairWith,
   readNetworkKey,
-  saveNetworkKey,
   TimeoutError,
   UsageError,
   userKeyFile,
@@ -23,7 +25,15 @@ import {
   TEXT_OPTIONS,
   type TextSettings,
 } from '../../src/node/text-options.ts'
-import { formatDuration, ownCommand, parseDuration, withJson, withName } from '../shared/flags.ts'
+import {
+  formatDuration,
+  ownCommand,
+  parseDuration,
+  parsePath,
+  parseText,
+  withJson,
+  withName,
+} from '../shared/flags.ts'
 import { KEY_FLAG, withKeyFile } from '../shared/key-flags.ts'
 import { keyFileOf, sealingAdvice } from '../shared/key-use.ts'
 import { sorted } from '../shared/order.ts'
@@ -34,16 +44,25 @@ import { NodeFlag, repeated, type Verb } from '../shared/verb.ts'
 import { perform, type VisitHooks } from '../shared/visit.ts'
 import { clean, control } from '../terminal/controls.ts'
 import { Questions } from '../terminal/questions.ts'
+import { withDescription, withDeviceKey } from './devices/flags.ts'
+import { acceptInvited, describeAdmitted, serveInvitation } from './devices/invitation.ts'
 
 /** The flags of `lyre pair`. */
 interface PairSettings
-  extends Pick<TextSettings, 'name' | 'interface' | 'port' | 'mailboxPort' | 'connect' | 'scan'> {
+  extends Pick<
+    TextSettings,
+    'name' | 'interface' | 'port' | 'mailboxPort' | 'connect' | 'scan' | 'deviceKey'
+  > {
   readonly join?: true
   /** The name that the other machine shows. */
   readonly peer?: string
   /** The same, if it was given as --from. */
   readonly from?: string
   readonly replace?: true
+  readonly as?: string
+  readonly role?: readonly string[]
+  readonly node?: readonly string[]
+  readonly invitation?: string
   readonly key?: string
   /** Milliseconds. */
   readonly wait?: number
@@ -56,6 +75,13 @@ const WAIT_MAX_MS = 3_600_000
 /** Adds the flags of `lyre pair`, and what it does. */
 export function declare(verb: Verb): void {
   verb.option('--join', 'get the key from a machine that shows a code')
+  verb.option('--as <name>', 'admit the other machine as a device with this name', parseText)
+  withDescription(verb, 'with --as: ')
+  verb.option(
+    '--invitation <file>',
+    'pair without a code, by a file of lyre devices invite',
+    parsePath,
+  )
   withPeer(verb, 'with --join: the name that the other machine shows beside its code', {
     alias: '--from <peer>',
   })
@@ -74,17 +100,23 @@ export function declare(verb: Verb): void {
       repeated(parseEndpoint),
     )
     .addOption(new NodeFlag(TEXT_OPTIONS.scan))
-  withKeyFile(verb, KEY_FLAG)
+  withDeviceKey(withKeyFile(verb, KEY_FLAG))
   withJson(
-    withName(verb, 'with --join: what the other machine calls this one (default user@host)'),
+    withName(
+      verb,
+      'with --join: what the other machine calls this one (default user@host, or host)',
+    ),
   ).addHelpText(
     'after',
     `
 A code works once. After a wrong one there is a new one, and ten wrong codes end
-the pairing. Without a terminal, --join reads the code from standard input.
+the pairing. Without a terminal, --join reads the code from standard input. With
+--invitation, an owner waits for an hour, and --join until it is admitted.
 
 Examples:
   lyre pair
+  lyre pair --as pi-1 --role controller
+  lyre pair --invitation cards.invite
   lyre pair --join
   lyre pair --join --peer heron-violin --key /etc/lyre/network.key`,
   )
@@ -92,16 +124,30 @@ Examples:
 }
 
 async function pair(settings: PairSettings, surroundings: Surroundings): Promise<number> {
-  const { join, peer, from, replace } = settings
+  const { join, peer, from, replace, invitation } = settings
   // A member only reads its key, which may be the text of a variable.
   const key = (join ? undefined : settings.key) ?? keyFileOf(settings, surroundings)
   if (!join && (peer !== undefined || replace)) {
     const flag = from === undefined ? '--peer' : '--from'
     throw new UsageError(`${replace ? '--replace' : flag} goes with --join`)
   }
+  const described = (['as', 'role', 'node'] as const).find((flag) => settings[flag] !== undefined)
+  if (described !== undefined && (join || invitation !== undefined)) {
+    throw new UsageError(
+      join
+        ? `--${described} is for the machine of the owner, which shows the code: leave it out here`
+        : `the invitation says what its machines become: give --${described} to ${ownCommand()} devices invite`,
+    )
+  }
   return perform(settings, surroundings, async (stage) => {
     try {
-      return await (join ? receive : offer)({ ...settings, key }, stage, surroundings)
+      if (invitation === undefined)
+        return await (join ? receive : offer)({ ...settings, key }, stage, surroundings)
+      const { deviceKey, wait, name } = settings
+      const options = { networkKey: key, deviceKey, signal: stage.signal, ...networkOf(settings) }
+      return await (join
+        ? acceptInvited(invitation, { ...options, name, replace, timeoutMs: wait }, stage)
+        : serveInvitation(invitation, { ...options, forMs: wait }, stage))
     } catch (error) {
       if (!(error instanceof PairingError || error instanceof TimeoutError)) throw error
       stage.complain(error.message)
@@ -129,7 +175,15 @@ async function offer(
     )
   }
   const endsAt = network.now + forMs
-  const pairing = await openPairing({ networkKey: key, forMs, signal, ...networkOf(settings) })
+  const { as, role: roles, node: nodes, deviceKey } = settings
+  const device = { as, roles, nodes, deviceKey }
+  const pairing = await openPairing({
+    networkKey: key,
+    forMs,
+    signal,
+    ...device,
+    ...networkOf(settings),
+  })
   const { name } = pairing
   const isLive = !settings.json && (surroundings.output as Partial<WriteStream>).isTTY === true
   let cancel = () => {}
@@ -149,6 +203,9 @@ async function offer(
     cancel()
     if (isLive) output.write('\n')
   }
+  if (as === undefined && hasDeviceFile(settings)) {
+    say('Without --as, the other machine gets only the network key, and does not become a device.')
+  }
   say('Run lyre pair --join on the other machine, and type this code there.')
   say(`If it asks which machine shows the code, answer ${name}.`)
   show()
@@ -159,8 +216,17 @@ async function offer(
   })
   const joined = await pairing.done.finally(endLine)
   const joinedName = clean(joined.name) || 'the other machine'
-  tell({ event: 'joined', time: Date.now(), name: joinedName })
-  say(`${joinedName} has the key now.`)
+  tell({
+    event: 'joined',
+    time: Date.now(),
+    name: joinedName,
+    ...(joined.device && { device: joined.device }),
+  })
+  say(
+    joined.device
+      ? `${describeAdmitted(joined.device)} is a device now.`
+      : `${joinedName} has the key now.`,
+  )
   return 0
 }
 
@@ -172,21 +238,36 @@ async function receive(
 ): Promise<number> {
   const { key: file, replace } = settings
   const questions = new Questions(surroundings, signal)
+  const { isThere, formerKey } = lookInto(file)
+  let device: Admitted | undefined
   try {
-    const { isThere, formerKey } = lookInto(file)
     if (isThere && !replace && !(await mayReplace(file, questions))) return 1
-    const key = await getKey({ ...settings, formerKey }, questions, signal)
-    saveNetworkKey(file, key)
-    tell({ event: 'paired', time: Date.now(), file, publicKey: key.publicKey })
+    const onAdmitted = (admitted: Admitted): void => {
+      device = admitted
+    }
+    const { publicKey } = await getKey({ ...settings, formerKey, onAdmitted }, questions, signal)
+    tell({ event: 'paired', time: Date.now(), file, publicKey, ...(device && { device }) })
   } finally {
     questions.close()
+  }
+  if (device !== undefined) say(`This machine is the device ${describeAdmitted(device)} now.`)
+  else if (hasDeviceFile(settings)) {
+    say(
+      'This machine keeps its device key. In another network, an owner has to admit it with lyre pair --as NAME.',
+    )
   }
   const isOwn = file === userKeyFile(surroundings.variables)
   const shown = hideSecrets(file)
   const use = isOwn ? 'All verbs use it from now on' : `Other verbs use it with --key ${shown}`
   say(`This machine has the key of the network now, in ${shown}. ${use}: try lyre peers.`)
   say(sealingAdvice(file, surroundings))
+  if (isThere)
+    say('Restart the programs of this machine: until then, they use the keys that they had.')
   return 0
+}
+
+function hasDeviceFile({ key, deviceKey = `${key}.device` }: Found): boolean {
+  return existsSync(deviceKey)
 }
 
 /** Whether the person agrees to lose the key that is there. */
@@ -211,17 +292,24 @@ function lookInto(file: string): {
 
 /** Pairs. A person can correct a wrong code, and choose between several machines. */
 async function getKey(
-  settings: Found & { readonly formerKey: NetworkKey | undefined },
+  settings: Found & Pick<PairWithOptions, 'formerKey' | 'onAdmitted'>,
   questions: Questions,
   signal: AbortSignal,
 ): Promise<NetworkKey> {
-  const { name = defaultName(), wait: timeoutMs, formerKey } = settings
+  const {
+    name = defaultName(),
+    wait: timeoutMs,
+    formerKey,
+    key: saveTo,
+    deviceKey,
+    onAdmitted,
+  } = settings
   let { peer: from } = settings
   let code = await askCode(questions, 'Code on the other machine: ')
   for (;;) {
     try {
       const options = { name, timeoutMs, formerKey, signal, ...networkOf(settings) }
-      return await pairWith(code, { ...options, from })
+      return await pairWith(code, { ...options, from, saveTo, deviceKey, onAdmitted })
     } catch (error) {
       if (!(error instanceof PairingError)) throw error
       const { reason, names } = error

@@ -49,7 +49,7 @@ export type Statement =
   | Base
   | Grant
   | RoleRules
-  | { readonly type: 'revoke'; readonly device: string }
+  | { readonly type: 'revoke'; readonly device: string; readonly name: string }
   | { readonly type: 'enforce' }
   | { readonly type: 'unknown' }
 
@@ -97,7 +97,7 @@ export function signEntry(notary: Notary, pair: SigningPair, content: Statement)
     list(content.rules, ({ right, pattern }) => text(right).text1(pattern))
     list(content.replaces, id)
   } else if (content.type === 'revoke') {
-    id(content.device)
+    id(content.device).text1(content.name)
   }
   const signed = writer.finish()
   return concatenate([signed, notary.sign(pair, LABEL, signed)])
@@ -177,7 +177,7 @@ function readStatement(reader: Reader): Statement {
       return { type, name, rules, replaces: list(readId) }
     }
     case 'revoke':
-      return { type, device: readId(reader) }
+      return { type, device: readId(reader), name: readName(reader) }
     case 'enforce':
       return { type }
     default:

@@ -32,7 +32,7 @@ export class Standing {
   /** Also true without a base, so that a node without a list accepts nobody. */
   readonly isEnforced: boolean
   readonly devices = new Map<string, Granted>()
-  /** With the last name of each, or the beginning of its id. */
+  /** With the last name of each. */
   readonly revoked = new Map<string, string>()
   readonly roles = new Map<string, Role>()
   /** How many devices each invitation has admitted, revoked ones too. */
@@ -51,7 +51,7 @@ export class Standing {
       else if (content.type === 'role') add(roles, content.name, entry as Entry<RoleRules>)
       else if (content.type === 'enforce') isEnforced = true
       else if (content.type === 'revoke' && !owners.has(content.device)) {
-        this.revoked.set(content.device, content.device.slice(0, SHORT_ID_DIGITS))
+        this.revoked.set(content.device, content.name)
       }
     }
     this.isEnforced = isEnforced

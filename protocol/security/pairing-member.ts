@@ -23,6 +23,8 @@ export interface PairingMemberOptions {
   readonly keyText: string
   /** When the pairing ends if no machine joined. */
   readonly until: number
+  /** Whether the newcomer becomes a device. The effect `proved` then takes the place of the key. Default: false. */
+  readonly admits?: boolean | undefined
 }
 
 /** A task for the owner. After `joined`, `late` or `guessed` the pairing is over. */
@@ -32,6 +34,8 @@ export type PairingMemberEffect =
   | { readonly type: 'code'; readonly code: string }
   /** A machine has the key. `name` is what it calls itself. */
   | { readonly type: 'joined'; readonly name: string }
+  /** With `admits`: a newcomer knows the code. The owner goes on with the admission, whose messages this key seals. */
+  | { readonly type: 'proved'; readonly uuid: Uuid; readonly key: Uint8Array }
   | { readonly type: 'late' }
   /** There were too many wrong codes. */
   | { readonly type: 'guessed' }
@@ -144,13 +148,18 @@ export class PairingMember {
 
   #handleProof(uuid: Uuid, { secrets }: Guest, tag: Uint8Array): void {
     if (secrets === undefined) return
-    if (isEqual(secrets.newcomerTag, tag)) {
-      this.#served = uuid
-      const sealed = secrets.keyBox.seal(utf8(this.#options.keyText))
-      this.#whisper(uuid, encodePairing('key', secrets.memberTag, sealed))
+    if (!isEqual(secrets.newcomerTag, tag)) {
+      this.#fail()
       return
     }
-    this.#fail()
+    this.#served = uuid
+    if (this.#options.admits) {
+      this.#whisper(uuid, encodePairing('admit', secrets.memberTag))
+      this.#effects.push({ type: 'proved', uuid, key: secrets.admissionKey })
+    } else {
+      const sealed = secrets.keyBox.seal(utf8(this.#options.keyText))
+      this.#whisper(uuid, encodePairing('key', secrets.memberTag, sealed))
+    }
   }
 
   /** Gives up the code. */

@@ -33,6 +33,8 @@ export interface PairingNewcomerOptions {
 export type PairingOutcome =
   /** `text` is the content of a key file. */
   | { readonly type: 'paired'; readonly text: string }
+  /** The member is an owner that admits this machine as a device. The key seals the messages of the admission, which follow. */
+  | { readonly type: 'proved'; readonly uuid: Uuid; readonly key: Uint8Array }
   /** The code was wrong. The member accepts this many more wrong ones, and shows a new code unless it is 0. */
   | { readonly type: 'refused'; readonly guessesLeft: number }
   /** The member ended the pairing, or sent a weak point. */
@@ -142,6 +144,8 @@ export class PairingNewcomer {
       this.#exchange = undefined
       if (this.#secrets === undefined) this.#end({ type: 'left' })
       else this.#whisper(uuid, encodePairing('proof', this.#secrets.newcomerTag))
+    } else if (type === 'admit' && this.#secrets && isEqual(this.#secrets.memberTag, first)) {
+      this.#end({ type: 'proved', uuid, key: this.#secrets.admissionKey })
     } else if (type === 'key' && this.#secrets !== undefined) {
       const { memberTag, keyBox, nameBox } = this.#secrets
       const text = isEqual(memberTag, first) ? keyBox.open(second) : undefined

@@ -18,6 +18,8 @@ const TAG_BYTES = 32
 const SEAL_BYTES = 16
 const KEY_TEXT_BYTES_MAX = 4_096
 const NAME_BYTES_MAX = 255
+/** One message has the whole list of devices. */
+const ADMISSION_BYTES_MAX = 33_554_432
 
 /** The number of each message, the sizes of its parts, and the most bytes of a last part whose size varies. */
 const LAYOUTS = {
@@ -28,6 +30,9 @@ const LAYOUTS = {
   key: { number: 5, sizes: [TAG_BYTES], restBytesMax: KEY_TEXT_BYTES_MAX + SEAL_BYTES },
   joined: { number: 6, sizes: [], restBytesMax: NAME_BYTES_MAX + SEAL_BYTES },
   refusal: { number: 7, sizes: [1], restBytesMax: 0 },
+  admit: { number: 8, sizes: [TAG_BYTES], restBytesMax: 0 },
+  admission: { number: 9, sizes: [], restBytesMax: ADMISSION_BYTES_MAX },
+  invitation: { number: 10, sizes: [RANDOM_BYTES], restBytesMax: 0 },
 } as const
 
 type PairingType = keyof typeof LAYOUTS
@@ -84,6 +89,8 @@ export interface PairingSecrets {
   readonly keyBox: PairingBox
   /** Seals the name of the newcomer. */
   readonly nameBox: PairingBox
+  /** Seals the messages of an admission (devices.md 9). */
+  readonly admissionKey: Uint8Array
 }
 
 /** Seals or opens one message. */
@@ -128,6 +135,7 @@ export class PairingExchange {
       memberTag: prove(tagKey, withLengths(second, NO_BYTES)),
       keyBox: this.#boxOf(prove(shared, utf8('LYRE-PAIRING KEY'))),
       nameBox: this.#boxOf(prove(shared, utf8('LYRE-PAIRING NAME'))),
+      admissionKey: prove(shared, utf8('LYRE-PAIRING ADMISSION')),
     }
   }
 

@@ -6,8 +6,8 @@ import { refuseUnknownOptions } from '../base/unknown-options.ts'
 import { TimeoutError, UsageError } from '../errors.ts'
 import { type DeviceNode, deviceNodeOf } from '../node/devices/parts.ts'
 import type { Lyre } from '../node/lyre.ts'
-import { ListEditor } from '../security/list-editor.ts'
-import { type DeviceListing, listingOf } from './listing.ts'
+import { findDevice, ListEditor, type Some } from '../security/list-editor.ts'
+import { type DeviceListing, type ListedDevice, listingOf } from './listing.ts'
 import { awaitSpread, SPREAD_MS, type Spread, type SpreadOptions } from './spread.ts'
 
 /** What set() changes. Fields that are left out stay as they are. */
@@ -46,6 +46,12 @@ export class Devices {
     return listingOf(this.#node.gate.standing)
   }
 
+  /** @param device its name, or at least eight digits of its id. @throws UsageError unless that is one listed device. */
+  device(device: string): ListedDevice {
+    const { id } = findDevice(this.#node.gate.standing, device)
+    return this.list().devices.find((one) => one.id === id) as ListedDevice
+  }
+
   /** Calls back after each change of the list. @returns a function that ends this. */
   onChange(listener: () => void): () => void {
     return this.#node.gate.watch(listener)
@@ -53,7 +59,10 @@ export class Devices {
 
   /** Asks the present devices whether they have saved the list. It never waits for absent ones. */
   async spread(options: SpreadOptions = {}): Promise<Spread> {
-    return awaitSpread(this.#lyre, this.#node, checkSpreadOptions(options), false)
+    return awaitSpread(this.#lyre, this.#node, checkSpreadOptions(options), {
+      needsOne: false,
+      expected: [],
+    })
   }
 
   /** Changes a device. @param device its name, or at least eight digits of its id. */
@@ -69,8 +78,8 @@ export class Devices {
   /** Gives a role a right. @param pattern the names for which it holds, in which `*` stands for any text. `join` needs none. */
   allow(
     role: string,
-    right: Right,
-    pattern?: string,
+    right: Some<Right>,
+    pattern?: Some<string>,
     options: SpreadOptions = {},
   ): Promise<Spread> {
     return this.#change(options, (editor) => editor.allow(role, right, pattern ?? ''))
@@ -79,8 +88,8 @@ export class Devices {
   /** Removes a rule of a role, and all its narrower rules. */
   disallow(
     role: string,
-    right: Right,
-    pattern?: string,
+    right: Some<Right>,
+    pattern?: Some<string>,
     options: SpreadOptions = {},
   ): Promise<Spread> {
     return this.#change(options, (editor) => editor.disallow(role, right, pattern ?? ''))
@@ -111,13 +120,14 @@ export class Devices {
   }
 }
 
-/** @throws TimeoutError unless another device has saved the list, or there is none. */
+/** @param expected the ids of devices that are about to connect. @throws TimeoutError unless another device has saved the list, or there is none. */
 export async function confirm(
   lyre: Lyre,
   node: DeviceNode,
   options: SpreadOptions,
+  expected: readonly string[] = [],
 ): Promise<Spread> {
-  const spread = await awaitSpread(lyre, node, options, true)
+  const spread = await awaitSpread(lyre, node, options, { needsOne: true, expected })
   const lacking = [...spread.unsaved, ...spread.behind, ...spread.absent]
   if (spread.saved.length > 0 || lacking.length === 0) return spread
   const names = lacking.slice(0, 20).join(', ') + (lacking.length > 20 ? ', ...' : '')

@@ -30,19 +30,19 @@ export const SPREAD_MS = 10_000
 
 /**
  * Asks all peers until each present device has answered.
- * @param needsOne whether to go on until another device has saved the list, if there is any.
+ * @param goal `needsOne`: whether to go on until another device has saved the list, if there is any. `expected`: the ids of devices that count as present.
  * @throws the reason of the signal.
  */
 export function awaitSpread(
   lyre: Lyre,
   node: DeviceNode,
   { timeoutMs = SPREAD_MS, signal }: SpreadOptions,
-  needsOne: boolean,
+  { needsOne, expected }: { readonly needsOne: boolean; readonly expected: readonly string[] },
 ): Promise<Spread> {
   const { spreader, gate } = node
   const scope = new Scope(lyre, signal)
   return new Promise((resolve, reject) => {
-    let spread = spreadOf(lyre, node)
+    let spread = spreadOf(lyre, node, expected)
     let askedHash = ''
     const ask = ({ uuid, device }: Peer): void => {
       if (device === undefined || device.via !== undefined) return
@@ -54,7 +54,7 @@ export function awaitSpread(
         askedHash = gate.device.list.hash
         for (const peer of lyre.peers()) ask(peer)
       }
-      spread = spreadOf(lyre, node)
+      spread = spreadOf(lyre, node, expected)
       const { saved, unsaved, behind, absent } = spread
       const mayCome = needsOne && saved.length === 0 && unsaved.length + absent.length > 0
       if (behind.length === 0 && !mayCome) scope.close()
@@ -77,7 +77,7 @@ export function awaitSpread(
   })
 }
 
-function spreadOf(lyre: Lyre, { gate, spreader }: DeviceNode): Spread {
+function spreadOf(lyre: Lyre, { gate, spreader }: DeviceNode, expected: readonly string[]): Spread {
   // The worst program of a device counts, because each may have its own folders.
   const states = new Map<string, keyof Spread>()
   for (const { uuid, device } of lyre.peers()) {
@@ -93,7 +93,11 @@ function spreadOf(lyre: Lyre, { gate, spreader }: DeviceNode): Spread {
     [...gate.standing.devices.values()].filter(({ id }) => id !== gate.holder.id),
   )
   const namesOf = (state: keyof Spread): string[] =>
-    others.filter(({ id }) => (states.get(id) ?? 'absent') === state).map(({ name }) => name)
+    others
+      .filter(
+        ({ id }) => (states.get(id) ?? (expected.includes(id) ? 'behind' : 'absent')) === state,
+      )
+      .map(({ name }) => name)
   const [saved, unsaved] = [namesOf('saved'), namesOf('unsaved')]
   return { saved, unsaved, behind: namesOf('behind'), absent: namesOf('absent') }
 }

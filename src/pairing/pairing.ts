@@ -15,8 +15,18 @@ import { PairingError, TimeoutError, UsageError } from '../errors.ts'
 import type { Host } from '../host.ts'
 import type { Lyre } from '../node/lyre.ts'
 import type { LyreOptions } from '../node/options.ts'
-import { asOfNow, findKey } from '../security/key-file.ts'
+import { readKeyFile, writeKeyFile } from '../security/key-file.ts'
+import { checkDeviceName, checkNodes, checkRoles } from '../security/list-editor.ts'
 import { formatForNewcomer, NetworkKey, parseAsNewcomer } from '../security/network-key.ts'
+import {
+  type Admitted,
+  Admitter,
+  type Describe,
+  networkKeyOf,
+  type OwnerKeys,
+} from './admitting.ts'
+import { Conversation, type PairingSide } from './conversation.ts'
+import { joinAsDevice } from './joining.ts'
 import { pairingName } from './pairing-names.ts'
 import { PairingNode } from './pairing-node.ts'
 
@@ -32,9 +42,13 @@ export interface PairingNetwork
 }
 
 /** Options of openPairing(). */
-export interface PairingOptions extends PairingNetwork {
-  /** The key of the network, the text of its file, or its path. A former key that the network still accepts is not passed on. */
-  readonly networkKey: NetworkKey | string
+export interface PairingOptions extends PairingNetwork, OwnerKeys {
+  /** Admits the other machine as a device with this name. Only an owner can. Default: it gets the network key alone. */
+  readonly as?: string | undefined
+  /** With `as`: its roles. Default: none, or those that it has already. */
+  readonly roles?: readonly string[] | undefined
+  /** With `as`: the names that its nodes may have without a prefix. Default: as for `roles`. */
+  readonly nodes?: readonly string[] | undefined
   /** How long to wait for a machine, in milliseconds, 1 to 3,600,000. Default: 300,000, which is 5 minutes. */
   readonly forMs?: number | undefined
 }
@@ -50,6 +64,15 @@ export interface PairWithOptions extends PairingNetwork {
    * touch with machines that do not have the new key yet.
    */
   readonly formerKey?: NetworkKey | undefined
+  /**
+   * The path of the file in which to save the network key. A machine needs it to become a device, because it then also saves its own
+   * key and the list. Default: nothing is saved.
+   */
+  readonly saveTo?: string | undefined
+  /** The path of the device key. Default: `saveTo` with `.device` at its end. */
+  readonly deviceKey?: string | undefined
+  /** Called if this machine has become a device. */
+  readonly onAdmitted?: ((device: Admitted) => void) | undefined
   /** How long to try, in milliseconds, 1 to 3,600,000. Default: 30,000, and with `scan` 120,000. */
   readonly timeoutMs?: number | undefined
 }
@@ -72,7 +95,7 @@ const JOIN_MS = 30_000
 const SCAN_JOIN_MS = 120_000
 /** Errors name at most this many machines. */
 const NAMES_MAX = 10
-const NETWORK_OPTIONS: OptionNames<Omit<PairingNetwork, 'signal'>> = {
+export const NETWORK_OPTIONS: OptionNames<Omit<PairingNetwork, 'signal'>> = {
   interface: true,
   mailboxPort: true,
   scan: true,
@@ -84,7 +107,12 @@ const NETWORK_OPTIONS: OptionNames<Omit<PairingNetwork, 'signal'>> = {
 export interface JoinedMachine {
   /** What it calls itself: the option `name` of pairWith(). */
   readonly name: string
+  /** Set if it was admitted as a device. */
+  readonly device?: Admitted
 }
+
+/** Admits the newcomer that has proved the code. */
+type Admit = (talk: Conversation) => Promise<Admitted>
 
 /** Not a method, because programs get a pairing that has started. */
 let startPairing: (pairing: Pairing) => Promise<void>
@@ -104,6 +132,8 @@ export class Pairing extends EventEmitter<PairingEvents> {
   #resolve: (joined: JoinedMachine) => void = () => {}
   #reject: (error: unknown) => void = () => {}
   #ended: Promise<void> | undefined
+  readonly #side: PairingSide
+  readonly #admit: Admit | undefined
   /** Its async frames lead to the program that awaits openPairing(). */
   readonly #site: CallSite = captureSite()
 
@@ -117,11 +147,14 @@ export class Pairing extends EventEmitter<PairingEvents> {
 
   /** Use openPairing(). @internal */
   constructor(
-    node: { readonly lyre: Lyre; readonly host: Host },
+    node: PairingSide & { readonly host: Host },
     member: PairingMember,
     signal: AbortSignal | undefined,
+    admit?: Admit,
   ) {
     super()
+    this.#side = node
+    this.#admit = admit
     this.name = node.lyre.name
     this.#member = member
     this.#signal = signal
@@ -164,11 +197,27 @@ export class Pairing extends EventEmitter<PairingEvents> {
       this.emit('code', effect.code)
       return
     }
+    if (effect.type === 'proved') {
+      void this.#handleProved(new Conversation(this.#side, effect.uuid, 'owner'), effect.key)
+      return
+    }
     void this.#end(() => {
       if (effect.type === 'joined') this.#resolve({ name: effect.name })
       else if (effect.type === 'late') this.#fail(new TimeoutError('no machine joined in time'))
       else this.#fail(new PairingError('guesses', 'the pairing ended after ten wrong codes'))
     })
+  }
+
+  async #handleProved(talk: Conversation, key: Uint8Array): Promise<void> {
+    talk.useKey(key)
+    try {
+      const device = await talk.run(() => (this.#admit as Admit)(talk))
+      await this.#end(() => this.#resolve({ name: device.name, device }))
+    } catch (error) {
+      // If the newcomer has left, it can try again with the next code.
+      if (error instanceof PairingError && error.reason === 'ended') return
+      await this.#end(() => this.#fail(error as Error))
+    }
   }
 
   /** Settles `done` after the node has stopped, so that the program can exit then. */
@@ -188,22 +237,61 @@ export async function openPairingAt(
   options: PairingOptions,
 ): Promise<Pairing> {
   refuseUnknownOptions('openPairing()', options, {
-    networkKey: true,
+    ...{ networkKey: true, deviceKey: true, as: true, roles: true, nodes: true },
     forMs: true,
     ...NETWORK_OPTIONS,
     signal: true,
   })
-  const { networkKey, forMs = 300_000, signal } = options
+  const { forMs = 300_000, signal } = options
   checkSignal(signal)?.throwIfAborted()
   checkInteger('forMs', forMs, DURATION)
-  const keyText = textOf(networkKey, place.host)
-  const node = await createNode(place, options)
+  const keyText = formatForNewcomer(networkKeyOf(place.host, options))
+  const admit = await admitOf(place.host, options)
+  const node = await createPairingNode(place, options)
   const { ciphers, host, lyre } = node
   const until = host.clock.now() + forMs
-  const member = new PairingMember({ ciphers, uuid: lyre.uuid, keyText, until })
-  const pairing = new Pairing(node, member, signal)
+  const member = new PairingMember({
+    ciphers,
+    uuid: lyre.uuid,
+    keyText,
+    until,
+    admits: admit !== undefined,
+  })
+  const pairing = new Pairing(node, member, signal, admit)
   await startPairing(pairing)
   return pairing
+}
+
+/** @returns undefined unless the newcomer is to become a device. */
+async function admitOf(host: Host, options: PairingOptions): Promise<Admit | undefined> {
+  const { as: name, roles, nodes } = options
+  if (name === undefined) {
+    if (roles === undefined && nodes === undefined) return undefined
+    throw new UsageError(
+      'roles and nodes are for a device: give it a name with the option as (--as)',
+    )
+  }
+  checkDeviceName(name)
+  checkRoles(roles ?? [])
+  checkNodes(nodes ?? [])
+  const admitter = await Admitter.open(host, options)
+  const describe: Describe = (listed) => {
+    if (listed?.isOwner && listed.name !== name) {
+      throw new UsageError(
+        `that machine has the key of the owner ${listed.name}: delete its device key there if it is a copy`,
+      )
+    }
+    // A clone of another device must not take over that one's entry.
+    if (listed !== undefined && listed.name !== name) return undefined
+    const before = listed ?? { roles: [], nodes: [], invitation: '' }
+    return {
+      name,
+      roles: roles ?? before.roles,
+      nodes: nodes ?? before.nodes,
+      invitation: before.invitation,
+    }
+  }
+  return (talk) => admitter.admit(talk, describe)
 }
 
 /** Implements pairWith(). */
@@ -216,6 +304,7 @@ export async function pairAt(
     from: true,
     name: true,
     formerKey: true,
+    ...{ saveTo: true, deviceKey: true, onAdmitted: true },
     timeoutMs: true,
     ...NETWORK_OPTIONS,
     signal: true,
@@ -233,26 +322,64 @@ export async function pairAt(
   if (formerKey !== undefined && !(formerKey instanceof NetworkKey)) {
     throw new UsageError('formerKey has to be a NetworkKey')
   }
-  const node = await createNode(place, options)
+  const node = await createPairingNode(place, options)
   const { ciphers, host, lyre } = node
   const newcomer = new PairingNewcomer({
     ...{ ciphers, uuid: lyre.uuid, code, from },
     name: name ?? lyre.name,
     until: host.clock.now() + timeoutMs,
   })
-  return parseAsNewcomer(textIn(await outcomeOf(node, newcomer, signal), from), formerKey)
+  const { saveTo: keyPath, deviceKey } = options
+  const join = async (talk: Conversation): Promise<NetworkKey> => {
+    if (keyPath === undefined) {
+      throw new UsageError(
+        'pairWith() needs the option saveTo, because this machine is to become a device',
+      )
+    }
+    const { key, device } = await joinAsDevice(node, talk, {
+      keyPath,
+      deviceKey,
+      formerKey,
+      name: name ?? lyre.name,
+    })
+    options.onAdmitted?.(device)
+    return key
+  }
+  const outcome = await outcomeOf(node, newcomer, { signal, join })
+  if (outcome instanceof NetworkKey) return outcome
+  const key = parseAsNewcomer(textIn(outcome, from), formerKey)
+  if (keyPath === undefined) return key
+  writeKeyFile(host.storage, keyPath, key)
+  return readKeyFile(host, keyPath) ?? key
 }
 
-/** Runs a newcomer to its end, and stops its node. */
+/** The end of a pairing that is no admission. */
+type PlainOutcome = Exclude<PairingOutcome, { readonly type: 'proved' }>
+
+/** Runs a newcomer to its end, and stops its node. @returns the key if the machine has become a device. */
 function outcomeOf(
-  node: { readonly lyre: Lyre; readonly host: Host },
+  node: PairingSide & { readonly host: Host },
   newcomer: PairingNewcomer,
-  signal: AbortSignal | undefined,
-): Promise<PairingOutcome> {
+  {
+    signal,
+    join,
+  }: {
+    readonly signal: AbortSignal | undefined
+    readonly join: (talk: Conversation) => Promise<NetworkKey>
+  },
+): Promise<PlainOutcome | NetworkKey> {
   return new Promise((resolve, reject) => {
-    const run = new PairingNode<PairingOutcome>(node, newcomer, (outcome) =>
-      end(() => resolve(outcome)),
-    )
+    const run = new PairingNode<PairingOutcome>(node, newcomer, (outcome) => {
+      if (outcome.type !== 'proved') return end(() => resolve(outcome))
+      const talk = new Conversation(node, outcome.uuid, 'newcomer')
+      talk.useKey(outcome.key)
+      talk
+        .run(() => join(talk))
+        .then(
+          (key) => end(() => resolve(key)),
+          (error: unknown) => end(() => reject(signal?.aborted ? signal.reason : error)),
+        )
+    })
     const abort = () => end(() => reject(signal?.reason))
     const end = (settle: () => void) => {
       signal?.removeEventListener('abort', abort)
@@ -263,27 +390,19 @@ function outcomeOf(
 }
 
 /** Creates a node that tells nothing about its machine. */
-async function createNode(
+export async function createPairingNode(
   { host, createLyre }: PairingPlace,
   { interface: wanted, beaconPort = PAIRING_PORT, mailboxPort, scan, seeds }: PairingNetwork,
+  more: LyreOptions = {},
 ): Promise<{ readonly lyre: Lyre; readonly host: Host; readonly ciphers: Ciphers }> {
   const name = pairingName(host.random(2))
   const network = { interface: wanted, beaconPort, mailboxPort, scan, seeds }
-  const lyre = createLyre({ name, ...network, lonelyAfterMs: 0 })
+  const lyre = createLyre({ name, ...network, lonelyAfterMs: 0, ...more })
   return { lyre, host, ciphers: await host.ciphers() }
 }
 
-/** The key file for the newcomer. */
-function textOf(networkKey: NetworkKey | string, host: Host): string {
-  const key = typeof networkKey === 'string' ? findKey(host, networkKey) : networkKey
-  if (!(key instanceof NetworkKey)) {
-    throw new UsageError('networkKey has to be a NetworkKey, or the path or text of a key file')
-  }
-  return formatForNewcomer(asOfNow(host, key))
-}
-
 /** @throws PairingError or TimeoutError if the newcomer got no key. */
-function textIn(outcome: PairingOutcome, from: string | undefined): string {
+function textIn(outcome: PlainOutcome, from: string | undefined): string {
   switch (outcome.type) {
     case 'paired':
       return outcome.text

@@ -26,7 +26,7 @@ export function readDeviceKey(storage: Storage, path: string): DeviceKey | undef
   const { folder, name } = placeOf(storage, path)
   const text = folder.read(name)
   if (text === undefined) return undefined
-  const { lyre, network, publicKey, secretKey } = parse(text)
+  const { lyre, network, publicKey, secretKey } = fieldsOfJson(text)
   const keys = [publicKey, secretKey, network ?? publicKey]
   if (lyre !== 'device' || !keys.every((key) => typeof key === 'string' && HEX.test(key))) {
     throw new UsageError(
@@ -56,9 +56,10 @@ export function signaturesOf({ publicKeyOf, sign, verify }: Ciphers): Signatures
   throw new UsageError('a device key needs a host whose ciphers have publicKeyOf, sign and verify')
 }
 
-function parse(text: string): Record<string, unknown> {
+/** None if the text is no JSON. Editors add a byte order mark, and PowerShell writes UTF-16. */
+export function fieldsOfJson(text: string): Record<string, unknown> {
   try {
-    return Object(JSON.parse(text.replace(/^\ufeff/, '')))
+    return Object(JSON.parse(text.replace(/^[\ufeff\ufffd]+|\0/g, '')))
   } catch {
     return {}
   }

@@ -28,6 +28,9 @@ import { quoted } from './rights.ts'
 /** What an owner says about a device. */
 export type Description = Pick<Grant, 'name' | 'roles' | 'nodes' | 'invitation'>
 
+/** One, or a list. */
+export type Some<Item> = Item | readonly Item[]
+
 /** No grant gives these roles, and no device has these names. */
 const BUILT_IN: readonly string[] = [OWNER, EVERYONE, KEY_ONLY, ...VIAS]
 const WORD = /^[\p{L}\p{N}][\p{L}\p{M}\p{N}_.@-]{0,62}$/u
@@ -43,9 +46,14 @@ export class ListEditor {
 
   /** The list with everything that programs of this machine have saved. @throws UsageError unless this machine is an owner. */
   get standing(): Standing {
+    this.checkOwner()
+    return this.#device.list.standing
+  }
+
+  checkOwner(): void {
     this.#device.refresh()
     const { standing } = this.#device.list
-    if (standing.devices.get(this.#device.id)?.isOwner) return standing
+    if (standing.devices.get(this.#device.id)?.isOwner) return
     const owners = [...standing.devices.values()].filter(({ isOwner }) => isOwner)
     const names = owners.map(({ name }) => name).join(' or ')
     throw new UsageError(
@@ -80,38 +88,49 @@ export class ListEditor {
     return [...this.#device.list.standing.devices.values()].some((device) => device.name === name)
   }
 
+  /** Whether a device has or had this name, or may give it to a node. A machine must not choose such a name for itself. */
+  isUsed(name: string): boolean {
+    const { devices, revoked } = this.#device.list.standing
+    const isNode = [...devices.values()].some(({ nodes }) => nodes.includes(name))
+    return isNode || this.isTaken(name) || [...revoked.values()].includes(name)
+  }
+
   revoke({ id, name, isOwner }: Granted): void {
     if (isOwner) {
       throw new UsageError(
         `${name} is an owner, which only the recovery key removes: run lyre devices recover --without ${quoted(name)} on another machine`,
       )
     }
-    this.#sign({ type: 'revoke', device: id })
+    this.#sign({ type: 'revoke', device: id, name })
   }
 
-  allow(role: string, right: Right, pattern: string): void {
-    const rule = checkRule(role, right, pattern)
+  /** Gives a role each of the rights for each of the patterns, in one change. */
+  allow(role: string, rights: Some<Right>, patterns: Some<string>): void {
+    const added = checkRules(role, rights, patterns)
     const { rules = [], heads = [] } = this.standing.roles.get(role) ?? {}
-    const others = rules.filter((other) => !isSameRule(other, rule))
-    if (others.length < rules.length && heads.length === 1) return
-    this.#sign({ type: 'role', name: role, rules: [...others, rule], replaces: heads })
+    const fresh = added.filter((rule) => !rules.some((other) => isSameRule(other, rule)))
+    if (fresh.length === 0 && heads.length === 1) return
+    this.#sign({ type: 'role', name: role, rules: [...rules, ...fresh], replaces: heads })
   }
 
-  /** Removes a rule, and all that it includes. @throws UsageError if a wider rule would still allow it, or there is no such rule. */
-  disallow(role: string, right: Right, pattern: string): void {
-    const rule = checkRule(role, right, pattern)
+  /** Removes rules, and all that they include. @throws UsageError if a wider rule would still allow one, or one never existed. */
+  disallow(role: string, rights: Some<Right>, patterns: Some<string>): void {
+    const removed = checkRules(role, rights, patterns)
     const { rules = [], heads = [] } = this.standing.roles.get(role) ?? {}
-    const others = rules.filter((other) => !covers([rule], other.right, other.pattern))
-    const wider = others.find((other) => covers([other], right, rule.pattern))
-    if (wider !== undefined) {
-      throw new UsageError(
-        `${role} also has the rule ${right} ${quoted(wider.pattern)}, and rules only allow: remove that one, and allow what should stay`,
-      )
-    }
-    if (others.length === rules.length && heads.length < 2) {
-      throw new UsageError(
-        `the role ${role} has no rule ${right} ${quoted(pattern)}: lyre devices lists all rules`,
-      )
+    const others = rules.filter((other) => !covers(removed, other.right, other.pattern))
+    for (const rule of removed) {
+      const { right, pattern } = rule
+      const wider = others.find((other) => covers([other], right, pattern))
+      if (wider !== undefined) {
+        throw new UsageError(
+          `${role} also has the rule ${right} ${quoted(wider.pattern)}, and rules only allow: remove that one, and allow what should stay`,
+        )
+      }
+      if (heads.length < 2 && !rules.some((other) => covers([rule], other.right, other.pattern))) {
+        throw new UsageError(
+          `the role ${role} has no rule ${right} ${quoted(pattern)}: lyre devices lists all rules`,
+        )
+      }
     }
     this.#sign({ type: 'role', name: role, rules: others, replaces: heads })
   }
@@ -199,6 +218,15 @@ function checkWord(what: string, word: string): string {
   if (typeof word === 'string' && WORD.test(word) && fits(word, TEXT_BYTES_MAX)) return word
   throw new UsageError(
     `${what} has 1 to 63 letters, digits and _.@-, and begins with a letter or digit, not ${shown(word)}`,
+  )
+}
+
+function checkRules(role: string, rights: Some<Right>, patterns: Some<string>): Rule[] {
+  const [allRights, allPatterns] = [new Set([rights].flat()), new Set([patterns].flat())]
+  if (allRights.size === 0) throw new UsageError(`name a right: ${RIGHTS.join(', ')}`)
+  if (allPatterns.size === 0) allPatterns.add('')
+  return [...allRights].flatMap((right) =>
+    [...allPatterns].map((pattern) => checkRule(role, right, pattern)),
   )
 }
 

@@ -56,11 +56,22 @@ type DatedPair = KeyPair & Pick<DatedKey, 'until'>
 
 const ATTEMPTS_MAX = 4_096
 
-/** By the result of lendKey(): the membership that has lent it, and what the borrower stands for. */
-const lenders = new WeakMap<
-  NetworkKey,
-  { readonly lender: Membership; readonly via: Via | undefined }
->()
+/** What a key brings beside its secrets. */
+interface Loan {
+  readonly device: OwnDevice | undefined
+  readonly lender?: Membership
+  /** What the borrower stands for. */
+  readonly via?: Via | undefined
+}
+
+const loans = new WeakMap<NetworkKey, Loan>()
+
+/** A key whose nodes are a certain device, whatever their files say. */
+export function keyOfDevice(key: NetworkKey, device: OwnDevice): NetworkKey {
+  const copy = copyOfKey(key)
+  loans.set(copy, { device })
+  return copy
+}
 
 /** What the connections of a node need to know about its network. */
 export class Membership implements NodePart<{ readonly security: SecurityDiagnostics | null }> {
@@ -91,7 +102,7 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
     deviceKey?: string,
   ) {
     const key = typeof networkKey === 'string' ? findKey(host, networkKey) : networkKey
-    const { lender, via } = (key && lenders.get(key)) ?? {}
+    const { lender, via, device: lent } = (key && loans.get(key)) ?? {}
     this.#host = host
     this.#state = state
     this.#key = key
@@ -100,8 +111,7 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
       if (deviceKey === undefined) return
       throw new UsageError('deviceKey needs the option networkKey (--key)')
     }
-    const device =
-      lender?.gate?.device ?? OwnDevice.find(host, pathOfKey(key), deviceKey, state?.diskPath)
+    const device = lent ?? OwnDevice.find(host, pathOfKey(key), deviceKey, state?.diskPath)
     this.gate =
       device && new Gate(host, device, { via: lender?.gate?.via ?? via, state: state?.diskPath })
   }
@@ -112,7 +122,7 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
    */
   lendKey(via?: Via): NetworkKey | undefined {
     const key = this.#key && copyOfKey(this.#key)
-    if (key !== undefined) lenders.set(key, { lender: this, via })
+    if (key !== undefined) loans.set(key, { lender: this, via, device: this.gate?.device })
     return key
   }
 

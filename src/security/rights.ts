@@ -151,9 +151,21 @@ export class Rights {
       const isOutdated = code === 'would-refuse' && standing?.isEnforced
       if (!isOutdated && !standing?.isRevoked(holder) && !standing?.allows(holder, right, name))
         continue
-      this.#complaints?.delete(topic)
-      this.#warnings?.clear(code, topic)
+      this.#forget(topic, code)
     }
+  }
+
+  /** The last node without a device key has left, so nothing of such nodes would be refused. */
+  forgetKeyOnly(): void {
+    for (const [topic, { holder, code }] of this.#complaints ?? []) {
+      if (code === 'would-refuse' && this.#gate?.standing.deviceOf(holder) === undefined)
+        this.#forget(topic, code)
+    }
+  }
+
+  #forget(topic: string, code: Complaint['code']): void {
+    this.#complaints?.delete(topic)
+    this.#warnings?.clear(code, topic)
   }
 
   #complain(topic: string, { holder, code, text }: Complaint): void {

@@ -79,7 +79,7 @@ export class DeviceProblems implements NodePart {
     if (standing.isEnforced || own === undefined || later === givenName || !isChosen) {
       this.#warnings.clear('would-refuse')
     } else {
-      const text = `after lyre devices enforce, this node is called ${later}. To keep its name, an owner runs: lyre devices set ${quoted(own.name)} --node ${quoted(givenName)}`
+      const text = `after lyre devices enforce, the node ${givenName} of ${own.name} is called ${later}. To keep its name, an owner runs: lyre devices set ${quoted(own.name)} --node ${quoted(givenName)}`
       this.#warnings.raise('would-refuse', text, {
         severity: 'warning',
         subject: givenName,
@@ -88,7 +88,10 @@ export class DeviceProblems implements NodePart {
     }
   }
 
-  handlePeer({ type }: PeerChange, now: number): void {
+  handlePeer({ type, peer }: PeerChange, now: number): void {
+    if (type === 'exit' && !peer.device && this.#lyre.peers().every(({ device }) => device)) {
+      Rights.of(this.#lyre).forgetKeyOnly()
+    }
     if (type === 'enter' || type === 'exit') this.#lookAt = Math.min(this.#lookAt, now + LOOK_MS)
   }
 

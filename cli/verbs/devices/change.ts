@@ -1,0 +1,82 @@
+// Changes the list of devices with a node that visits, and says where the change has arrived.
+
+import {
+  type Devices,
+  devices,
+  type Spread,
+  type SpreadOptions,
+} from '../../../src/devices/index.ts'
+import { TimeoutError, UsageError } from '../../../src/index.ts'
+import { LOOK_MS, ownCommand } from '../../shared/flags.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import { type Visit, type VisitHooks, visit } from '../../shared/visit.ts'
+import type { ListSettings } from './flags.ts'
+
+/** A visit with the list of devices. */
+export interface ListVisit extends Visit {
+  readonly list: Devices
+  /** For each wait. */
+  readonly waiting: SpreadOptions
+}
+
+/** Starts a node, and meets the devices that are here. Their changes come first, so that ours does not compete with them. */
+export function visitDevices(
+  settings: ListSettings,
+  surroundings: Surroundings,
+  act: (visit: ListVisit) => Promise<number>,
+): Promise<number> {
+  if (settings.key === undefined) {
+    throw new UsageError(
+      `this machine has no keys: begin with ${ownCommand()} devices init, or let an owner run ${ownCommand()} pair --as NAME`,
+    )
+  }
+  return visit(settings, surroundings, async (stage) => {
+    const { lyre, signal } = stage
+    const list = devices(lyre)
+    await lyre.start({ signal })
+    const poll = (): true | undefined =>
+      lyre.peers().some(({ device }) => device !== undefined) || undefined
+    if (list.list().devices.length !== 1) {
+      await stage
+        .find({ timeoutMs: settings.scan ? settings.wait : Math.min(LOOK_MS, settings.wait), poll })
+        .catch(ignoreTimeout)
+    }
+    return act({ ...stage, list, waiting: { timeoutMs: settings.wait, signal } })
+  })
+}
+
+/**
+ * Waits for a change, and reports it.
+ * @param done what has happened, as a sentence. @param reply the field of the JSON line.
+ * @returns the exit code: 1 unless another device has saved the change, and all that are here have confirmed it.
+ */
+export async function report(
+  stage: VisitHooks,
+  changing: Promise<Spread>,
+  { done, reply }: { readonly done: string; readonly reply: string },
+): Promise<number> {
+  try {
+    const spread = await changing
+    stage.tell({ reply, ...spread })
+    stage.say(done)
+    sayWhere(stage, spread)
+    return spread.behind.length === 0 ? 0 : 1
+  } catch (error) {
+    if (!(error instanceof TimeoutError)) throw error
+    stage.complain(error.message, [])
+    return 1
+  }
+}
+
+function sayWhere({ say }: VisitHooks, { saved, unsaved, behind, absent }: Spread): void {
+  if (saved.length > 0)
+    say(`Saved on ${saved.length > 5 ? `${saved.length} devices` : saved.join(', ')}.`)
+  if (unsaved.length > 0) say(`Cannot save it, and forget it at a restart: ${unsaved.join(', ')}.`)
+  if (behind.length > 0) say(`Here, but did not confirm it: ${behind.join(', ')}.`)
+  if (absent.length > 0)
+    say(`Not here, and get it from the first device that they meet: ${absent.join(', ')}.`)
+}
+
+export function ignoreTimeout(error: unknown): void {
+  if (!(error instanceof TimeoutError)) throw error
+}

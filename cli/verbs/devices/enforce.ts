@@ -1,0 +1,99 @@
+// `lyre devices enforce`: lists what would break, and then makes the list count.
+
+import type { PeerStatus } from '../../../src/index.ts'
+import type { Surroundings } from '../../shared/surroundings.ts'
+import type { Verb } from '../../shared/verb.ts'
+import { Questions } from '../../terminal/questions.ts'
+import { ignoreTimeout, type ListVisit, report, visitDevices } from './change.ts'
+import { type ListSettings, withList } from './flags.ts'
+
+interface EnforceSettings extends ListSettings {
+  readonly force?: true
+}
+
+export function declareEnforce(verb: Verb): void {
+  verb.option('--force', 'do it although something would break')
+  withList(verb).addHelpText(
+    'after',
+    `
+This cannot be undone. It first lists what nodes would have refused in the last
+day, so let your programs do all their work once before.`,
+  )
+  verb.performs(enforce)
+}
+
+function enforce(settings: EnforceSettings, surroundings: Surroundings): Promise<number> {
+  return visitDevices(settings, surroundings, async (stage) => {
+    const { list, lyre, waiting, say, tell, complain } = stage
+    const isDue = !list.list().isEnforced && lyre.device?.roles.includes('owner')
+    const breaks = isDue ? await findBreaks(stage, settings.wait) : []
+    if (breaks.length > 0) {
+      tell({ event: 'would-break', time: Date.now(), texts: breaks })
+      say(
+        ['This would break, or could not be checked:', ...breaks.map((text) => `- ${text}`)].join(
+          '\n',
+        ),
+      )
+      if (!settings.force && !(await isWanted(surroundings, stage.signal))) {
+        complain('nothing has changed: mend this first, or add --force', [])
+        return 1
+      }
+    }
+    const done = 'The list is enforced: nodes refuse what no rule allows, and verify names.'
+    return report(stage, list.enforce(waiting), { done, reply: 'enforce' })
+  })
+}
+
+async function findBreaks(
+  { lyre, list, waiting, find }: ListVisit,
+  timeoutMs: number,
+): Promise<string[]> {
+  const watch = lyre.watchStatus()
+  const { absent, behind, unsaved } = await list.spread(waiting)
+  const hasAll = (): boolean => watch.list().every(({ state }) => state !== 'pending')
+  await find({ timeoutMs, poll: () => hasAll() || undefined }).catch(ignoreTimeout)
+  const statuses = watch.list()
+  const mayJoin = list
+    .list()
+    .roles.some(
+      ({ name, rules }) => name === 'key-only' && rules.some(({ right }) => right === 'join'),
+    )
+  const lines = [
+    ...statuses.flatMap((status) => linesOf(status, mayJoin)),
+    ...unsaved.map(
+      (name) =>
+        `${name} cannot save the list, and would forget revocations: give its programs a state folder`,
+    ),
+    ...[...behind, ...absent].map(
+      (name) => `${name} has not answered, so nothing is known about its programs`,
+    ),
+  ]
+  return [...new Set(lines)]
+}
+
+function linesOf({ peer, state, problems, omittedCount }: PeerStatus, mayJoin: boolean): string[] {
+  if (peer.device === undefined) {
+    return [
+      mayJoin
+        ? `${peer.name} has only the network key: devices will call it key-only/${peer.name}, and it obeys no rule itself`
+        : `${peer.name} has only the network key, and would be locked out: pair its machine and restart it, or run lyre allow key-only join`,
+    ]
+  }
+  const texts = problems
+    .filter(({ code, text }) => code === 'would-refuse' && !text.includes(' may not join.'))
+    .map(({ text }) => text.replace(/^after lyre devices enforce, /, ''))
+  const isPartial = state === 'pending' || omittedCount > 0
+  return isPartial ? [...texts, `${peer.name} has not told all its problems`] : texts
+}
+
+async function isWanted(surroundings: Surroundings, signal: AbortSignal): Promise<boolean> {
+  const questions = new Questions(surroundings, signal)
+  try {
+    return (
+      questions.isPerson &&
+      /^y(es)?$/i.test(await questions.ask('Enforce the list all the same? (y/n) '))
+    )
+  } finally {
+    questions.close()
+  }
+}

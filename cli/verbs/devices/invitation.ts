@@ -1,0 +1,73 @@
+// `lyre pair --invitation`, on the machine of an owner and on the invited ones.
+
+import {
+  type AcceptOptions,
+  type AdmitOptions,
+  acceptInvitation,
+  admitInvited,
+} from '../../../src/devices/index.ts'
+import type { Admitted } from '../../../src/index.ts'
+import type { VisitHooks } from '../../shared/visit.ts'
+import { machineName } from './flags.ts'
+
+/** Such as `pi-1 (door, light)`. */
+export function describeAdmitted({ name, roles }: Admitted): string {
+  return `${name} (${roles.join(', ') || 'no role'})`
+}
+
+/** Admits machines until all places are taken. @returns 1 if the time ends before. */
+export async function serveInvitation(
+  path: string,
+  options: AdmitOptions,
+  { say, tell, warn, complain }: VisitHooks,
+): Promise<number> {
+  const { count, takenCount, unconfirmed } = await admitInvited(path, {
+    ...options,
+    onProgress(places, device) {
+      const taken = `${places.takenCount} of ${places.count} places are taken`
+      tell({
+        event: device ? 'joined' : 'invitation',
+        time: Date.now(),
+        ...places,
+        ...(device && { name: device.name, device }),
+      })
+      say(
+        device
+          ? `${describeAdmitted(device)} is a device now: ${taken}.`
+          : `Waiting for the invited machines: ${taken}.`,
+      )
+    },
+    onFailure: ({ message }) => warn(`a machine was not admitted: ${message}`),
+  })
+  if (takenCount >= count && unconfirmed.length === 0) return 0
+  const open = unconfirmed.length === 0 ? '' : `, and ${unconfirmed.join(', ')} did not finish`
+  complain(
+    `the time is over: ${takenCount} of ${count} places are taken${open}. Run this again for the others`,
+  )
+  return 1
+}
+
+/** Waits until this machine is admitted. */
+export async function acceptInvited(
+  path: string,
+  {
+    name = machineName(),
+    ...options
+  }: Omit<AcceptOptions, 'name'> & { readonly name: string | undefined },
+  { say, tell, warn, network }: VisitHooks,
+): Promise<number> {
+  const cancel = network.schedule(3_000, () =>
+    say('Waiting until an owner runs lyre pair --invitation.'),
+  )
+  const accepting = acceptInvitation(path, {
+    ...options,
+    name,
+    onFailure: ({ message }) => warn(message),
+  })
+  const device = await accepting.finally(cancel)
+  tell({ event: 'paired', time: Date.now(), file: options.networkKey, device })
+  say(
+    `This machine is the device ${describeAdmitted(device)}. Programs that started before it was admitted need a restart.`,
+  )
+  return 0
+}

@@ -1,0 +1,45 @@
+// `lyre revoke`: locks a device out.
+
+import type { Surroundings } from '../../shared/surroundings.ts'
+import type { Verb } from '../../shared/verb.ts'
+import { report, visitDevices } from './change.ts'
+import { type ListSettings, withList } from './flags.ts'
+
+/** Adds the flags of `lyre revoke`, and what it does. */
+export function declare(verb: Verb): void {
+  verb.argument('<device>', 'its name, or eight digits of its id')
+  withList(verb).addHelpText(
+    'after',
+    `
+Only an owner can do this, and it cannot be undone: the machine needs a new
+pairing. It succeeds once another device has saved the change, which then
+spreads without this machine.
+
+Example:
+  lyre revoke bed-7`,
+  )
+  verb.performs(revoke)
+}
+
+function revoke(
+  settings: ListSettings,
+  surroundings: Surroundings,
+  device: string,
+): Promise<number> {
+  return visitDevices(settings, surroundings, async (stage) => {
+    const { list, waiting, warn } = stage
+    const code = await report(stage, list.revoke(device, waiting), {
+      done: `${device} is revoked.`,
+      reply: 'revoke',
+    })
+    const { isEnforced, roles } = list.list()
+    const mayJoin = roles.some(
+      ({ name, rules }) => name === 'key-only' && rules.some(({ right }) => right === 'join'),
+    )
+    const back = `${device} still has the network key, and can return without its device key`
+    if (!isEnforced) warn(`${back}, with all rights: run lyre devices enforce`)
+    else if (mayJoin)
+      warn(`${back}, because key-only may join: remove that rule, or run lyre secure rotate --now`)
+    return code
+  })
+}

@@ -1,0 +1,86 @@
+// The newcomer's side of an admission: it proves a device key, and saves what the owner sends.
+// Spec: devices.md 9.
+
+import { cut } from '../../protocol/base/bytes.ts'
+import { unpackEntries } from '../../protocol/devices/entries.ts'
+import { Intake } from '../../protocol/devices/list.ts'
+import { TEXT_BYTES_MAX } from '../../protocol/zre/zre.ts'
+import { UsageError } from '../errors.ts'
+import type { Ciphers, Host } from '../host.ts'
+import {
+  type DeviceKey,
+  devicePathOf,
+  readDeviceKey,
+  signingPairOf,
+  writeDeviceKey,
+} from '../security/device-key.ts'
+import { readKeyFile, writeKeyFile } from '../security/key-file.ts'
+import { type NetworkKey, parseAsNewcomer } from '../security/network-key.ts'
+import { OwnDevice } from '../security/own-device.ts'
+import type { Admitted } from './admitting.ts'
+import type { Conversation } from './conversation.ts'
+
+/** What a newcomer brings. */
+export interface Joining {
+  /** The path of the file for the network key. */
+  readonly keyPath: string
+  /** The path of the device key. Default: beside that file. */
+  readonly deviceKey: string | undefined
+  /** The name that it would like. */
+  readonly name: string
+  /** The network key that it had before. */
+  readonly formerKey: NetworkKey | undefined
+  /** Checks the public half of the recovery key, and later the network key. @throws UsageError to refuse them. */
+  check?(network: string, key?: NetworkKey): void
+}
+
+/** A machine that has been admitted, and its network key. */
+export interface Joined {
+  readonly key: NetworkKey
+  readonly device: Admitted
+}
+
+/** Resolves when everything is on the disk. @throws PairingError or TimeoutError if the owner fails; UsageError if this side does. */
+export async function joinAsDevice(
+  { host, ciphers }: { readonly host: Host; readonly ciphers: Ciphers },
+  talk: Conversation,
+  joining: Joining,
+): Promise<Joined> {
+  const { keyPath, deviceKey: path = devicePathOf(keyPath) } = joining
+  let message: Awaited<ReturnType<typeof talk.receive<'ask' | 'grant'>>> = await talk.receive('ask')
+  const { network } = message
+  joining.check?.(network)
+  let device: OwnDevice
+  do {
+    device = new OwnDevice(host, path, keyFor(host, ciphers, path, message.isRenewal), network)
+    device.prepare(ciphers)
+    const signature = device.notary.sign(device.pair(), 'ADMISSION', talk.challenge)
+    talk.send({ type: 'device', id: device.id, signature, name: cut(joining.name, TEXT_BYTES_MAX) })
+    message = await talk.receive('ask', 'grant')
+  } while (message.type === 'ask')
+  const key = parseAsNewcomer(message.keyText, joining.formerKey)
+  joining.check?.(network, key)
+  const intake = new Intake(device.list, device.notary)
+  for (const bytes of unpackEntries(message.entries)) intake.take(bytes)
+  intake.finish()
+  const granted = device.list.standing.devices.get(device.id)
+  if (granted === undefined) {
+    throw new UsageError('the other machine is no owner any more, so its grant does not count')
+  }
+  // The network key comes last, because with it alone the programs of this machine would obey no rule.
+  device.folder.write(device.list.entries.values())
+  writeDeviceKey(host.storage, path, { ...device.pair(), network })
+  writeKeyFile(host.storage, keyPath, key)
+  talk.send({ type: 'saved' })
+  const { id, name, roles } = granted
+  return { key: readKeyFile(host, keyPath) ?? key, device: { id, name, roles } }
+}
+
+/** The key is on the disk before it is sent, so that a pairing that is repeated after a power cut gives the same device. */
+function keyFor(host: Host, ciphers: Ciphers, path: string, isRenewal: boolean): DeviceKey {
+  const saved = readDeviceKey(host.storage, path)
+  if (saved !== undefined && !isRenewal) return saved
+  const key = { ...signingPairOf(ciphers), network: saved?.network }
+  writeDeviceKey(host.storage, path, key)
+  return key
+}
