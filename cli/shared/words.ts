@@ -37,7 +37,7 @@ const CAUSES: Readonly<Record<ExitCause, string>> = {
   link: 'the connection to it was lost',
   sequence: 'some of its messages were lost',
   limit: 'it read too slowly and its queue was full',
-  refused: 'it broke the protocol',
+  refused: 'it broke the protocol, or its device is refused',
   stop: 'this node stopped',
 }
 

@@ -1,5 +1,5 @@
 // The messages with which an owner admits a machine, after both have proved that they know a code.
-// Spec: devices.md 9.
+// Spec: device.md 9.
 
 import { fromHex, fromUtf8, Reader, toHex, utf8, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
@@ -23,7 +23,7 @@ export type AdmissionMessage =
 
 /** In the order of their numbers, from 1. */
 const TYPES = ['ask', 'device', 'grant', 'saved', 'failed'] as const
-const RULE = 'devices.md 9.1'
+const RULE = 'device.md 9.1'
 const KEY_TEXT = { bytesMax: 4_096, rule: RULE }
 
 export function encodeAdmission(message: AdmissionMessage): Uint8Array {

@@ -1,6 +1,6 @@
 // The part of a handshake in which both sides prove their device keys and compare their lists. It runs inside CURVE, around the
 // mechanism that an open network uses.
-// Spec: devices.md 4 and 5.
+// Spec: device.md 4 and 5.
 
 import { assert } from '../base/assert.ts'
 import { concatenate, fromHex, NO_BYTES, Reader, toHex, Writer } from '../base/bytes.ts'
@@ -52,7 +52,7 @@ export interface DeviceMechanismOptions {
 
 const PROPERTY = 'X-LYRE-DEVICE'
 const LIST = commandName('LIST')
-const RULE = 'devices.md 4.2'
+const RULE = 'device.md 4.2'
 export const SALT_BYTES = 16
 export const BOOT_BYTES = 8
 /** More than the largest lists need. Each command renews the deadline of the handshake. */
@@ -102,7 +102,7 @@ export class DeviceMechanism implements Mechanism {
     } else {
       // A second READY could replace the identity that was checked.
       throw new WireError(
-        'devices.md 5.1',
+        'device.md 5.1',
         'the peer sent a command that the handshake does not have',
       )
     }
@@ -147,7 +147,7 @@ export class DeviceMechanism implements Mechanism {
     const uuid = isContact ? decodeIdentity(metadata.get('identity') ?? NO_BYTES) : undefined
     if (proof === undefined) {
       if (uuid === undefined || !isMarked(uuid)) return
-      throw new WireError('devices.md 4.4', 'the peer uses the uuid of a device without its proof')
+      throw new WireError('device.md 4.4', 'the peer uses the uuid of a device without its proof')
     }
     const fields = proof.subarray(0, Math.max(0, proof.length - SIGNATURE_BYTES))
     const reader = new Reader(fields, RULE)
@@ -163,7 +163,7 @@ export class DeviceMechanism implements Mechanism {
       throw new WireError(RULE, 'the peer does not own the device key that it names')
     }
     if (isContact && uuid !== uuidOfDevice(prover.prove, key, salt, via)) {
-      throw new WireError('devices.md 4.4', 'the uuid of the peer does not belong to its device')
+      throw new WireError('device.md 4.4', 'the uuid of the peer does not belong to its device')
     }
     this.#hasTheirProof = true
     if (network !== prover.notary.network) return

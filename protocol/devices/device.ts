@@ -1,5 +1,5 @@
 // What a node knows about the device of another one, and the uuids that belong to a device.
-// Spec: devices.md 4.
+// Spec: device.md 4.
 
 import { toHex, type Uuid } from '../base/bytes.ts'
 import type { Prove } from '../zmtp/contact-mechanism.ts'

@@ -1,5 +1,5 @@
 // The signed entries of the list of devices.
-// Spec: devices.md 3.
+// Spec: device.md 3.
 
 import { concatenate, fromHex, Reader, toHex, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
@@ -69,7 +69,7 @@ export const KEPT_MAX = 15_000
 export const BASE_BYTES_MAX = ENTRY_BYTES_MAX + KEPT_MAX * ID_BYTES
 
 const LABEL = 'ENTRY'
-const RULE = 'devices.md 3.1'
+const RULE = 'device.md 3.1'
 /** In the order of their numbers, from 1. */
 const TYPES = ['base', 'grant', 'role', 'revoke', 'enforce'] as const
 
@@ -192,7 +192,7 @@ function readId(reader: Reader): string {
 
 function readKey(reader: Reader): string {
   const key = readId(reader)
-  if (isWeakKey(key)) throw new WireError('devices.md 2.2', 'an entry names a weak key')
+  if (isWeakKey(key)) throw new WireError('device.md 2.2', 'an entry names a weak key')
   return key
 }
 

@@ -1,5 +1,5 @@
 // Two nodes compare their lists of devices: one sends its ids, and the other answers with the entries that these lack.
-// Spec: devices.md 5.
+// Spec: device.md 5.
 
 import { concatenate, fromHex, NO_BYTES, Reader, toHex, Writer } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
@@ -19,7 +19,7 @@ const PIECE = 3
 const HASH = 4
 const ASK = 5
 
-const RULE = 'devices.md 5.2'
+const RULE = 'device.md 5.2'
 /** With the overhead of CURVE, a message fits into a command of the handshake. */
 const CONTENT_BYTES_MAX = 16_000
 /** How many exchanges of one list may be in the middle of a large entry, whose signature cannot be checked yet. */

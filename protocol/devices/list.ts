@@ -1,5 +1,5 @@
 // The list of devices: the entries that count.
-// Spec: devices.md 3.2, 3.3 and 3.7.
+// Spec: device.md 3.2, 3.3 and 3.7.
 
 import { concatenate, fromHex, toHex } from '../base/bytes.ts'
 import { WireError } from '../base/errors.ts'
@@ -140,7 +140,7 @@ export class Intake {
     const jury = this.#list.outranks(entry, this.#jury.base) ? new Jury(entry) : this.#jury
     if (!jury.take(entry)) return
     if (!isGenuine(this.#notary, entry)) {
-      throw new WireError('devices.md 5.4', 'an entry of the list of devices has a wrong signature')
+      throw new WireError('device.md 5.4', 'an entry of the list of devices has a wrong signature')
     }
     this.#jury = jury
     this.#taken.set(entry.id, entry)

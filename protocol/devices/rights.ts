@@ -1,5 +1,5 @@
 // The rights that a role can have, and the roles that no grant gives.
-// Spec: devices.md 7.
+// Spec: device.md 7.
 
 /** All rights. */
 export const RIGHTS = [

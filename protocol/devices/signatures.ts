@@ -1,5 +1,5 @@
 // Signatures of devices. Each covers a label and the network, so that it is valid for one purpose in one network.
-// Spec: devices.md 2.
+// Spec: device.md 2.
 
 import { fromHex, toHex, Writer } from '../base/bytes.ts'
 

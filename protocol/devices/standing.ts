@@ -1,5 +1,5 @@
 // What a set of entries means: the devices, their names and their rights. The same set always gives the same result.
-// Spec: devices.md 3.4 to 3.6, 6 and 7.
+// Spec: device.md 3.4 to 3.6, 6 and 7.
 
 import { cut } from '../base/bytes.ts'
 import type { Device, Via } from './device.ts'

@@ -232,7 +232,7 @@ export function markUnreachable(core: Core, peer: PeerRecord, reason: string): v
 export function inherit(core: Core, peer: PeerRecord): boolean {
   const owner = core.connections.ownerOf(peer.endpoint)
   if (owner === undefined || !isAtHome(peer) || !isUnclaimed(owner)) return false
-  // That connection has proved nothing (devices.md 4.5).
+  // That connection has proved nothing (device.md 4.5).
   if (isMarked(peer.uuid)) return false
   if (owner.mailbox.waiting.messages + peer.mailbox.waiting.messages > 0) return false
   core.connections.handOver(owner, peer)

@@ -1,5 +1,5 @@
 // Applies the list of devices to peers: who they are, and whether they may stay.
-// Spec: devices.md 4 and 6.
+// Spec: device.md 4 and 6.
 
 import type { Core } from './core.ts'
 import { forget } from './disconnecting.ts'

@@ -410,7 +410,7 @@ function endFormer(core: Core, successor: PeerRecord): void {
   if (successor.headers[ID_HEADER] === undefined) return
   for (const peer of core.peers.values()) {
     if (peer === successor || !peer.present) continue
-    // Anybody can copy a stable id, but not a device key (devices.md 4.6).
+    // Anybody can copy a stable id, but not a device key (device.md 4.6).
     if (peer.claim !== undefined && peer.claim.id !== successor.claim?.id) continue
     const isFormer = isSuccessor(successor.headers, peer.headers)
     if (!isFormer && !isSameStart(successor.headers, peer.headers)) continue

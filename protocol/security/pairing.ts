@@ -89,7 +89,7 @@ export interface PairingSecrets {
   readonly keyBox: PairingBox
   /** Seals the name of the newcomer. */
   readonly nameBox: PairingBox
-  /** Seals the messages of an admission (devices.md 9). */
+  /** Seals the messages of an admission (device.md 9). */
   readonly admissionKey: Uint8Array
 }
 

@@ -47,6 +47,7 @@ export type FindingCode =
   | 'peer-unreachable'
   | 'inbound-blocked'
   | 'one-way'
+  | 'device-refused'
   | 'malformed-messages'
   | 'peers-there'
 

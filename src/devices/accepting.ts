@@ -1,5 +1,5 @@
 // The newcomer's side of an invitation: it waits until an owner admits it.
-// Spec: devices.md 9.5.
+// Spec: device.md 9.
 
 import { isEqual, type Uuid } from '../../protocol/base/bytes.ts'
 import { decodePairing, PairingExchange, RANDOM_BYTES } from '../../protocol/security/pairing.ts'

@@ -1,5 +1,5 @@
 // An invitation: a file that lets many machines pair without a person. It has a long code, and no network key.
-// Spec: devices.md 9.5.
+// Spec: device.md 9.
 
 import { toHex, utf8 } from '../../protocol/base/bytes.ts'
 import { checkInteger } from '../base/checks.ts'

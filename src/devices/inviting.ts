@@ -1,5 +1,5 @@
 // The owner's side of an invitation: it admits all machines that know the code, until their places are taken.
-// Spec: devices.md 9.5 and 9.6.
+// Spec: device.md 9.
 
 import { isEqual, type Uuid } from '../../protocol/base/bytes.ts'
 import type { Granted } from '../../protocol/devices/standing.ts'

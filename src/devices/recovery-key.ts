@@ -1,5 +1,5 @@
 // The recovery key as people write it on paper: base32 of Crockford, which forgives the usual mistakes of handwriting.
-// Spec: devices.md 8.5.
+// Spec: device.md 8.
 
 import { isEqual } from '../../protocol/base/bytes.ts'
 import { ID_BYTES } from '../../protocol/devices/signatures.ts'

@@ -1,5 +1,5 @@
 // Appoints this machine as an owner with the recovery key, and removes owners that are lost.
-// Spec: devices.md 3.8.
+// Spec: device.md 11.
 
 import { toHex } from '../../protocol/base/bytes.ts'
 import { KEPT_MAX, type Statement, signEntry } from '../../protocol/devices/entries.ts'

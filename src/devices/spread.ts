@@ -1,5 +1,5 @@
 // Finds out which devices have the present list on their disks.
-// Spec: devices.md 5.7.
+// Spec: device.md 10.
 
 import type { Peer } from '../../protocol/peers/peer-record.ts'
 import { Scope } from '../libraries/kit.ts'

@@ -6,6 +6,7 @@ import type { WarningEvent } from '../base/events.ts'
 import type { ConnectionChange, NodePart } from '../base/part.ts'
 import type { Problems } from '../base/problems.ts'
 import { ofOutsider } from '../observation/findings/outsiders.ts'
+import { isRefusalOfList, REFUSED_MS } from '../security/gate.ts'
 import type { Membership, OutsiderKind } from '../security/membership.ts'
 import type { NodeContext } from './context.ts'
 
@@ -62,11 +63,23 @@ export class OutsiderWarning implements NodePart {
   handleLink(_: ConnectionId, change: ConnectionChange): void {
     if (change.type !== 'refused' || change.address === undefined) return
     const { rule = '', reason, address } = change
+    if (isRefusalOfList(reason) && this.#membership.gate === undefined) this.#handleKeyOnly()
     // If the other side refuses us, its reason is part of ours.
     if (`${rule} ${reason}`.includes('curve.md 4')) this.handleOutsider('other-key', address)
     else if (rule === 'zmtp.md 2.4') {
       this.handleOutsider(this.#membership.isSealed ? 'open' : 'sealed', address)
     }
+  }
+
+  /** A node with a device key has the list, and knows why it is refused. */
+  #handleKeyOnly(): void {
+    const text =
+      'the devices of this network refuse this node, because it has only the network key, and it obeys none of their rules. If the machine is a device, give the node the path of the key file or deviceKey (--device-key); otherwise an owner admits it with lyre pair --as NAME'
+    this.#problems.raise(this, 'device-refused', text, { lastsMs: REFUSED_MS })
+    if (this.#known.has('device')) return
+    this.#known.add('device')
+    this.#waiting.push({ type: 'warning', code: 'device-refused', text, causes: [] })
+    this.#handlers.sooner()
   }
 
   pollTimeout(): number {

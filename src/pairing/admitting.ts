@@ -1,5 +1,5 @@
 // The owner's side of an admission: it grants the key of a newcomer, and gives it the network key and the list.
-// Spec: devices.md 9.
+// Spec: device.md 9.
 
 import { packEntries } from '../../protocol/devices/entries.ts'
 import type { Granted } from '../../protocol/devices/standing.ts'

@@ -1,5 +1,5 @@
 // The messages between the two nodes of one admission: first those of a pairing, then encrypted ones.
-// Spec: devices.md 9.
+// Spec: device.md 9.
 
 import { type Uuid, utf8, Writer } from '../../protocol/base/bytes.ts'
 import {

@@ -1,5 +1,5 @@
 // The newcomer's side of an admission: it proves a device key, and saves what the owner sends.
-// Spec: devices.md 9.
+// Spec: device.md 9.
 
 import { cut } from '../../protocol/base/bytes.ts'
 import { unpackEntries } from '../../protocol/devices/entries.ts'

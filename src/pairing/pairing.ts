@@ -132,6 +132,7 @@ export class Pairing extends EventEmitter<PairingEvents> {
   #resolve: (joined: JoinedMachine) => void = () => {}
   #reject: (error: unknown) => void = () => {}
   #ended: Promise<void> | undefined
+  #admitting: Promise<void> | undefined
   readonly #side: PairingSide
   readonly #admit: Admit | undefined
   /** Its async frames lead to the program that awaits openPairing(). */
@@ -194,11 +195,16 @@ export class Pairing extends EventEmitter<PairingEvents> {
 
   #handle(effect: Outcome): void {
     if (effect.type === 'code') {
-      this.emit('code', effect.code)
+      // A newcomer leaves as soon as it has sent its last message, which the admission may not have read yet.
+      if (this.#admitting === undefined) this.emit('code', effect.code)
+      else void this.#admitting.then(() => this.#ended ?? this.emit('code', effect.code))
       return
     }
     if (effect.type === 'proved') {
-      void this.#handleProved(new Conversation(this.#side, effect.uuid, 'owner'), effect.key)
+      this.#admitting = this.#handleProved(
+        new Conversation(this.#side, effect.uuid, 'owner'),
+        effect.key,
+      )
       return
     }
     void this.#end(() => {

@@ -1,5 +1,5 @@
 // The file with the secret key of this machine. It is apart from the network key, because people copy that file to other machines.
-// Spec: devices.md 8.1.
+// Spec: device.md 8.
 
 import { fromHex, toHex } from '../../protocol/base/bytes.ts'
 import { ID_BYTES, type Signatures, type SigningPair } from '../../protocol/devices/signatures.ts'

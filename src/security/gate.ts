@@ -1,5 +1,5 @@
 // Decides for the connections of one node who the other side is, and whether the list of devices lets it in.
-// Spec: devices.md 4 and 6.
+// Spec: device.md 4 and 6.
 
 import { fromHex, toHex, type Uuid } from '../../protocol/base/bytes.ts'
 import {
@@ -32,10 +32,18 @@ export interface Terms {
 }
 
 /** The rule of all refusals by the list. */
-export const GATE_RULE = 'devices.md 6.1'
+const GATE_RULE = 'device.md 6.1'
 
 /** The ERROR of a refusal is not encrypted, so it names nobody. */
 const REASON = 'the list of devices refuses this connection'
+
+/** Whether the reason for the end of a connection is that either side has refused it by the list. */
+export function isRefusalOfList(reason: string | null): boolean {
+  return reason?.includes(REASON) ?? false
+}
+
+/** For how long a refusal is a problem. Refused nodes dial at least once a minute. */
+export const REFUSED_MS = 150_000
 
 type Guarded = Pick<CurveOptions, 'inner' | 'isValid' | 'bind'>
 

@@ -1,5 +1,5 @@
 // The changes that an owner makes to the list of devices. Each is on the disk before it counts.
-// Spec: devices.md 3.
+// Spec: device.md 3.
 
 import { VIAS } from '../../protocol/devices/device.ts'
 import {

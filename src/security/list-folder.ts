@@ -1,6 +1,6 @@
 // A folder with entries of the list of devices. Each file has the entries of one change, is named by its content, and never changes.
 // So all programs of a machine can write the folder without a lock, and a power cut leaves a change whole or absent.
-// Spec: devices.md 8.2 and 8.3.
+// Spec: device.md 8.
 
 import { fromHex, toHex, utf8 } from '../../protocol/base/bytes.ts'
 import { WireError } from '../../protocol/base/errors.ts'

@@ -1,5 +1,5 @@
 // The rights of peers and of the node itself, for everything that checks them. Without a device key, everything is allowed.
-// Spec: devices.md 7.
+// Spec: device.md 7.
 
 import { fromHex, toHex } from '../../protocol/base/bytes.ts'
 import { RecentMap } from '../../protocol/base/recent-map.ts'

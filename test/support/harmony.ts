@@ -54,6 +54,7 @@ export type MachineOptions = {
   readonly limits?: Partial<HarmonyLimits>
   readonly overflow?: HarmonyOptions['overflow']
   readonly headers?: Headers
+  readonly identify?: HarmonyOptions['identify']
   readonly evasiveTimeoutMs?: number
   readonly silentTimeoutMs?: number
   readonly expiredTimeoutMs?: number

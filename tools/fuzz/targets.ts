@@ -5,6 +5,7 @@ import { certificateTarget } from './certificate.ts'
 import { beaconTarget, framesTarget, zreTarget } from './codecs.ts'
 import { pipeTarget, tabTarget } from './commands.ts'
 import { curveTarget } from './curve.ts'
+import { devicesTarget } from './devices.ts'
 import { feedFilesTarget, feedsTarget } from './feeds.ts'
 import { gossipTarget } from './gossip.ts'
 import { harmonyTarget } from './harmony.ts'
@@ -46,6 +47,7 @@ export const TARGETS: readonly Target[] = [
   leadersTarget,
   mqttTarget,
   statusTarget,
+  devicesTarget,
   logBatchesTarget,
   addressesTarget,
   topicsTarget,

@@ -6,14 +6,12 @@ import type { Claim } from '../../../protocol/devices/device.ts'
 import { SHORT_ID_DIGITS } from '../../../protocol/devices/standing.ts'
 import type { NodePart, PeerChange } from '../../base/part.ts'
 import { Warnings } from '../../base/warnings.ts'
-import type { Gate } from '../../security/gate.ts'
+import { type Gate, REFUSED_MS } from '../../security/gate.ts'
 import { quoted, Rights } from '../../security/rights.ts'
 import type { Lyre } from '../lyre.ts'
 import type { DeviceContext } from './parts.ts'
 
 const DAY_MS = 86_400_000
-/** Refused nodes dial at least once a minute. */
-const REFUSED_MS = 150_000
 const MET_MAX = 4_096
 /** How often the keys of the peers are compared. */
 const LOOK_MS = 10_000

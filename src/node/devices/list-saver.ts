@@ -1,5 +1,5 @@
 // Saves the list of devices beside the device key and in the state folder. One of the two is enough.
-// Spec: devices.md 8.2 and 8.4.
+// Spec: device.md 8.
 
 import { Alarm } from '../../base/alarm.ts'
 import type { NodePart } from '../../base/part.ts'

@@ -1,5 +1,5 @@
 // Spreads changes of the list of devices among the peers that are here. New connections compare their lists in the handshake.
-// Spec: devices.md 5.5 to 5.7.
+// Spec: device.md 10.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'

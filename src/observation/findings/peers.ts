@@ -2,18 +2,21 @@
 
 import type { PeerDiagnostics } from '../../../protocol/peers/peer-record.ts'
 import type { Finding } from '../../base/finding.ts'
+import { isRefusalOfList } from '../../security/gate.ts'
 import { type CodedEvidence, type CodedPeer, isMalformed } from './codes.ts'
 import { countOf, fine, isThere, listOf, peerName } from './words.ts'
 
 /** Findings about peers that are here, and about those that cannot be reached. */
 export function ofPeers({ peers, endpoint, counters = {} }: CodedEvidence): Finding[] {
-  const lost = peers.filter(({ unreachable }) => unreachable !== null)
+  const refusing = peers.filter(({ unreachable }) => isRefusalOfList(unreachable))
+  const lost = peers.filter((peer) => peer.unreachable !== null && !refusing.includes(peer))
   const oneWay = lost.filter(({ state }) => state === 'greeted')
   const unreachable = lost.filter(({ state }) => state !== 'greeted')
   const there = peers.filter(isThere)
   const full = lost.filter(({ unreachableCode }) => unreachableCode === 'files-exhausted')
   const broken = Object.entries(counters).filter(([reason]) => isMalformed(reason))
   const found: Finding[] = []
+  if (refusing.length > 0) found.push(ofRefusing(refusing))
   if (broken.length > 0) found.push(ofMalformed(broken, lost))
   if (full.length > 0) found.push(ofFiles(full, there.length))
   else if (unreachable.length > 0) found.push(ofUnreachable(unreachable))
@@ -41,6 +44,16 @@ export function ofPeers({ peers, endpoint, counters = {} }: CodedEvidence): Find
     )
   }
   return found
+}
+
+function ofRefusing(peers: readonly PeerDiagnostics[]): Finding {
+  return {
+    code: 'device-refused',
+    severity: 'warning',
+    seen: `the list of devices keeps this node apart from ${listOf(peers.map(peerName))}`,
+    why: 'one of the two machines is revoked, or has no device key that the list knows',
+    remedy: 'lyre devices shows the list, and an owner admits a machine with lyre pair --as NAME',
+  }
 }
 
 function ofOneWay(peers: readonly PeerDiagnostics[]): Finding {

@@ -74,6 +74,18 @@ t.test('a person can correct a wrong code, and replace a key', async (t) => {
   t.equal(await member.exited, 0)
 })
 
+t.test('a machine whose key is replaced is told to restart its programs', async (t) => {
+  const { network, memberKey } = await begin(t)
+  const member = callCommand(t, ['pair', ...network, '--key', memberKey, '--json'])
+  const input = `${JSON.parse(await member.next('code')).code}\n`
+  writeFileSync(`${memberKey}.new`, OTHER_KEY)
+  const joined = await lyre(
+    ['pair', '--join', '--replace', ...network, '--key', `${memberKey}.new`],
+    { input },
+  )
+  t.match(joined, { code: 0, text: 'Restart the programs of this machine' })
+})
+
 t.test('where several machines are pairing, a person chooses one', async (t) => {
   const { network, variables, memberKey, userKey } = await begin(t)
   const args = ['pair', ...network, '--key', memberKey, '--json']

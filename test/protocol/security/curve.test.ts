@@ -354,3 +354,42 @@ t.test('two connections speak through CURVE, and a refused one learns why', asyn
   late.handleTimeout(ZMTP_LIMITS.handshakeTimeoutMs)
   t.equal(late.pollEvent(0)?.type, 'closed')
 })
+
+t.test(
+  'a HELLO without zeros, and reserved flags, are refused (curve.md 4.1 and 5.2)',
+  async (t) => {
+    const changing = (purpose: string, change: (content: Uint8Array) => Uint8Array): Ciphers => {
+      const seal: Ciphers['box']['seal'] = (content, nonce, key) =>
+        testCiphers.box.seal(
+          Buffer.from(nonce).includes(purpose) ? change(content) : content,
+          nonce,
+          key,
+        )
+      return { ...testCiphers, box: { ...testCiphers.box, seal } }
+    }
+    const sevens = changing('HELLO', (content) => content.map(() => 7))
+    t.throws(() => shake(clientOf({ ciphers: sevens }), serverOf()), /64 zeros/)
+    const flagged = changing('MESSAGE', (content) => Uint8Array.of(4, ...content.subarray(1)))
+    const [client, server] = [clientOf({ ciphers: flagged, records: false }), serverOf()]
+    shake(client, server)
+    t.throws(() => joining(server.seal).open(joining(client.seal).seal(Uint8Array.of(0, 1, 42))), {
+      rule: 'curve.md 5.2',
+    })
+  },
+)
+
+t.test(
+  'nothing is written to a connection whose key has ended, even if it comes back',
+  async (t) => {
+    let isValid = true
+    const [client, server] = [clientOf({ isValid: () => isValid }), serverOf()]
+    shake(client, server)
+    isValid = false
+    t.ok(client.seal.hasLapsed)
+    isValid = true
+    const written = joining(client.seal).seal(Uint8Array.of(0, 1, 42))
+    t.match(Buffer.from(written).toString('latin1'), /ERROR.the key of the connection/)
+    t.throws(() => joining(server.seal).open(written), { name: 'WireError' })
+    t.throws(() => client.seal.open(100), /no longer valid/)
+  },
+)

@@ -194,10 +194,10 @@ t.test('a newcomer that leaves without a word needs a new code (pairing.md 4.4)'
   t.not(member.code, before)
 })
 
-t.test('weak shares are ignored by both sides (pairing.md 3.4)', async (t) => {
+t.test('a weak share ends the exchange on both sides (pairing.md 3.4)', async (t) => {
   const weak = new Uint8Array(32)
   for (const [type, forged, outcome] of [
-    ['answer', encodePairing('answer', weak), JOINED],
+    ['answer', encodePairing('answer', weak), [{ type: 'left' }]],
     ['offer', encodePairing('offer', pattern(16), weak), []],
   ] as const) {
     const member = memberOf()
@@ -336,4 +336,36 @@ t.test('somebody without the code cannot pass for a member (pairing.md 3.3)', as
   t.equal(decodePairing(messagesIn(effectsOf(newcomer)))?.type, 'proof')
   newcomer.handleWhisper(MEMBER, [key], 0)
   t.same(effectsOf(newcomer), [])
+})
+
+t.test('one code serves ten exchanges, and one pairing a hundred (pairing.md 4.5)', async (t) => {
+  const member = memberOf()
+  const answered = new Map<string, number>()
+  const ends: string[] = []
+  for (let number = 0; number < 120; number++) {
+    const uuid = String(number).padStart(32, '0')
+    member.handleEnter(uuid)
+    member.handleWhisper({ uuid }, [encodePairing('offer', pattern(16), pattern(32))])
+    const effects = effectsOf(member)
+    ends.push(...effects.filter(({ type }) => type === 'guessed').map(({ type }) => type))
+    const answers = messagesIn(effects).filter(
+      (content) => decodePairing([content])?.type === 'answer',
+    )
+    answered.set(member.code, (answered.get(member.code) ?? 0) + answers.length)
+    member.handleExit(uuid)
+  }
+  t.same([[...answered.values()], ends], [new Array(10).fill(10), ['guessed']])
+})
+
+t.test('an owner gives no key, and both sides get one for the admission', async (t) => {
+  const member = new PairingMember({
+    ciphers: testCiphers,
+    uuid: MEMBER.uuid,
+    keyText: KEY_TEXT,
+    until: UNTIL,
+    admits: true,
+  })
+  const [ours, theirs] = pair(member, newcomerOf(member.code))
+  t.match(ours, { type: 'proved', uuid: NEWCOMER })
+  t.same(theirs, { ...ours, uuid: MEMBER.uuid })
 })

@@ -58,7 +58,7 @@ const EXITS: Readonly<Record<ExitCause, string>> = {
   link: 'is gone: the connection was lost',
   sequence: 'is gone: some of its messages were lost',
   limit: 'is gone: it read too slowly',
-  refused: 'is gone: it broke the protocol',
+  refused: 'is gone: it broke the protocol, or its device is refused',
 }
 const TYPES = [
   'enter',

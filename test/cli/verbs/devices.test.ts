@@ -1,0 +1,132 @@
+/** `lyre devices`, `allow`, `revoke` and the pairing of devices, on loopback. */
+
+import { copyFileSync, existsSync } from 'node:fs'
+import { join } from 'node:path'
+import t, { type Test } from 'tap'
+import { callCommand, ended, lyre } from '../../support/command.ts'
+import { realDevices } from '../../support/devices.ts'
+import { newFolder } from '../../support/folders.ts'
+import { freePort } from '../../support/nodes.ts'
+import { assertPrivate } from '../../support/platform.ts'
+
+async function begin(t: Test) {
+  const folder = newFolder(t)
+  const beaconPort = await freePort()
+  const flags = ['--interface', '127.0.0.1', '--port', String(beaconPort)]
+  const key = (machine: string) => ['--key', join(folder, machine, 'network.key')]
+  const on = (machine: string, words: string, input = '') =>
+    lyre([...words.split(' '), ...key(machine), ...flags], { input })
+  const found = async (enforce = true) => {
+    const network = await realDevices(folder, { enforce })
+    const start = async (machine: string, name = machine) => {
+      const node = network.node(machine, { name, interface: '127.0.0.1', beaconPort })
+      t.teardown(() => node.stop())
+      await node.start()
+      return node
+    }
+    return { ...network, start }
+  }
+  return { folder, flags, key, on, found }
+}
+
+t.test(
+  'an owner begins a list, gives rules, and admits by a code and by an invitation',
+  async (t) => {
+    const { folder, flags, key, on } = await begin(t)
+    const init = () => lyre(['devices', 'init', '--name', 'laptop', ...key('laptop')])
+    t.match(await init(), { code: 0, text: /(\w{4}-){13}\w{4}/ })
+    assertPrivate(t, join(folder, 'laptop', 'network.key.device'))
+    t.match(await init(), { code: 2, errors: 'is a device already' })
+    t.match(await on('laptop', 'allow door serve,keep door'), { code: 0 })
+    const owner = callCommand(t, [
+      'pair',
+      '--as',
+      'door-1',
+      '--role',
+      'door,light',
+      '--json',
+      ...key('laptop'),
+      ...flags,
+    ])
+    const { code } = JSON.parse(await owner.next('code'))
+    t.match(await on('door', 'pair --join', `${code}\n`), {
+      code: 0,
+      text: 'the device door-1 (door, light)',
+    })
+    t.match(await ended(owner), { code: 0, lines: { length: 2 } })
+    const [file, copy] = [join(folder, 'cards.invite'), join(folder, 'copy')]
+    await lyre(['devices', 'invite', file, '--as', 'bed', ...key('laptop')])
+    copyFileSync(file, copy)
+    const both = await Promise.all([
+      lyre(['pair', '--invitation', file, ...key('laptop'), ...flags]),
+      lyre(['pair', '--join', '--invitation', copy, ...key('bed'), ...flags]),
+    ])
+    t.match(both, [
+      { code: 0, text: '1 of 1 places' },
+      { code: 0, text: 'the device bed (no role)' },
+    ])
+    t.notOk(existsSync(copy))
+    t.match(await on('bed', 'devices --wait 10ms'), {
+      code: 0,
+      text: /door-1 +\w{8} +door, light +not here[^$]*door +keep +door/,
+    })
+  },
+)
+
+t.test('a change succeeds only once another device has saved it', async (t) => {
+  const { on, found } = await begin(t)
+  const network = await found()
+  for (const name of ['door', 'reader', 'hall']) network.admit(name)
+  t.match(await on('laptop', 'revoke reader --wait 10ms'), {
+    code: 1,
+    errors: 'saved on this machine only, and not on door, hall',
+  })
+  const door = await network.start('door')
+  t.match(await on('laptop', 'revoke reader'), {
+    code: 0,
+    text: /Saved on door\.\nNot here.*: hall\./,
+  })
+  t.match(await on('laptop', 'devices set door --role a,b --node front'), { code: 0 })
+  t.match(await on('laptop', 'devices set door --role a --remove'), { code: 0 })
+  t.same(door.device?.roles, ['b'])
+})
+
+t.test('enforce lists what would break, and changes nothing without --force', async (t) => {
+  const { on, found } = await begin(t)
+  const network = await found(false)
+  network.admit('door')
+  network.giveKey('old')
+  const [door] = await Promise.all([network.start('door', 'front'), network.start('old')])
+  await door.waitForPeers(1)
+  const refused = await on('laptop', 'devices enforce')
+  t.match(refused, { code: 1, text: 'lyre devices set door --node front' })
+  t.match(refused.text, 'old has only the network key, and would be locked out')
+  t.equal(door.name, 'front')
+  t.match(await on('laptop', 'devices enforce --force'), { code: 0 })
+  t.equal(door.name, 'door/front')
+})
+
+t.test('recover shows the changes of the lost owner, and needs a decision', async (t) => {
+  const { on, found } = await begin(t)
+  const network = await found()
+  network.admit('thief')
+  network.admit('door')
+  network.giveKey('new')
+  const door = await network.start('door')
+  const recover = (more: string) =>
+    on(
+      'new',
+      `devices recover --without laptop --name new --wait 2s${more}`,
+      `${network.recoveryKey}\n`,
+    )
+  const undecided = await recover('')
+  t.match(undecided, { code: 1, text: 'Not reached: thief.', errors: 'nothing has changed' })
+  const [, id] = /(\w{8}) {2}admits thief/.exec(undecided.text) ?? []
+  t.match(await recover(` --drop ${id}`), { code: 0, text: 'Saved on door.' })
+  await door.stop()
+  const { devices, revoked } = JSON.parse((await on('door', 'devices --json --wait 10ms')).text)
+  t.match(
+    [devices, revoked],
+    [[{ name: 'door' }, { name: 'new', roles: ['owner'] }], [{ name: 'laptop' }]],
+  )
+})

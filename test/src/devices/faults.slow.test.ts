@@ -1,0 +1,176 @@
+/** The list of devices under random faults, and in a crowd. `LYRE_RUNS` plays more seeds. */
+
+import t from 'tap'
+import { Simulation } from '../../../sim/index.ts'
+import { Random } from '../../../sim/world/random.ts'
+import { acceptInvitationAt } from '../../../src/devices/accepting.ts'
+import { devices } from '../../../src/devices/index.ts'
+import { createInvitationAt } from '../../../src/devices/invitation-file.ts'
+import { admitInvitedAt } from '../../../src/devices/inviting.ts'
+import { openRecoveryAt } from '../../../src/devices/recovery.ts'
+import { type Lyre, text } from '../../../src/index.ts'
+import { type DeviceNetwork, simulatedDevices } from '../../support/devices.ts'
+
+const RUNS = Number(process.env.LYRE_RUNS ?? 12)
+const FIRST = Number(process.env.LYRE_SEED ?? 1)
+const KEY = '/etc/lyre/network.key'
+const PIS = ['a', 'b', 'c', 'd', 'e']
+const numbered = (count: number) => Array.from({ length: count }, (_, index) => `pi-${index}`)
+
+function placeOf(simulation: Simulation, machine: string) {
+  return {
+    host: simulation.createHost({ machine }),
+    createLyre: (options = {}) => simulation.createLyre(options, { machine }),
+  }
+}
+
+/** Makes a machine an owner, and drops all revocations of the lost ones. */
+async function recover(
+  simulation: Simulation,
+  { recoveryKey, giveKey }: DeviceNetwork,
+  name: string,
+  without: string[] = [],
+) {
+  giveKey(name)
+  const options = { networkKey: KEY, recoveryKey, name, without, gatherMs: 3_000 }
+  const recovery = await simulation.runUntil(openRecoveryAt(placeOf(simulation, name), options))
+  const drop = recovery.changes.filter(({ kind }) => kind === 'revocation').map(({ id }) => id)
+  await simulation.runUntil(recovery.commit({ drop }).catch(() => {}))
+  await simulation.runUntil(recovery.close())
+}
+
+/** Two owners change the list during partitions, power cuts and restored backups. The laptop may be stolen. @returns what is wrong. */
+async function play(seed: number): Promise<string[]> {
+  const random = new Random(seed)
+  const simulation = new Simulation({ seed, fidelity: seed % 4 === 0 ? 'wire' : 'message' })
+  const network = await simulatedDevices(simulation)
+  for (const name of PIS) network.admit(name)
+  const nodes = new Map<string, Lyre>()
+  const boot = (name: string) =>
+    simulation.runUntil((nodes.set(name, network.node(name)).get(name) as Lyre).start())
+  for (const name of [...PIS, 'laptop']) await boot(name)
+  await recover(simulation, network, 'desktop')
+  await boot('desktop')
+  const backups = new Map(PIS.map((name) => [name, simulation.disk(name).snapshot()]))
+  const confirmed: string[] = []
+  const isStolen = random.chance(0.6)
+  for (let step = 0; step < 14; step++) {
+    const [pi, owner] = [random.pick(PIS), random.pick(['laptop', 'desktop'])]
+    const list = devices(nodes.get(owner) as Lyre)
+    const action = random.pick(['revoke', 'set', 'allow', 'split', 'heal', 'cut', 'restore'])
+    const stays = owner === 'desktop' || !isStolen
+    if (action === 'revoke')
+      list.revoke(pi).then(
+        () => stays && confirmed.push(pi),
+        () => {},
+      )
+    else if (action === 'set') list.set(pi, { roles: [`role-${step}`] }).catch(() => {})
+    else if (action === 'allow') list.allow('pump', 'set', `key-${step}`).catch(() => {})
+    else if (action === 'heal') simulation.heal()
+    else if (action === 'split') {
+      const side = [...nodes.keys()].filter(() => random.chance(0.5))
+      simulation.partition([side, [...nodes.keys()].filter((name) => !side.includes(name))])
+    } else {
+      const machine = action === 'cut' ? random.pick([pi, owner]) : pi
+      simulation.cutPower(machine)
+      if (action === 'restore') simulation.disk(pi).restore(backups.get(pi) as never)
+      await boot(machine)
+    }
+    await simulation.run(random.pick([0, 5, 300, 4_000]))
+  }
+  if (isStolen) {
+    // A partition may hide all devices.
+    await recover(simulation, network, 'new', ['laptop']).catch(async () => {
+      simulation.heal()
+      await recover(simulation, network, 'new', ['laptop'])
+    })
+    await boot('new')
+  }
+  simulation.heal()
+  await simulation.run(100_000)
+  const lists = [...nodes.values()].map((node) => devices(node).list())
+  const { revoked = [], devices: listed = [] } = lists[0] ?? {}
+  const admitted = [...nodes].filter(([name]) => listed.some((device) => device.name === name))
+  const wrong = [
+    ...(new Set(lists.map((list) => JSON.stringify(list))).size > 1 ? ['the lists differ'] : []),
+    ...confirmed
+      .filter((pi) => !revoked.some(({ name }) => name === pi))
+      .map((pi) => `${pi} is back`),
+    ...admitted
+      .filter(([, node]) => node.peers().length !== admitted.length - 1)
+      .map(([name]) => `${name} has other peers`),
+  ]
+  await simulation.stop()
+  return wrong.map((what) => `seed ${seed}: ${what}`)
+}
+
+t.test(
+  'lists agree after the faults, and confirmed revocations of remaining owners stay',
+  async (t) => {
+    const wrong: string[] = []
+    for (let seed = FIRST; seed < FIRST + RUNS; seed++) wrong.push(...(await play(seed)))
+    t.same(wrong, [])
+  },
+)
+
+t.test('a revoked device is out at 100 nodes within two seconds', async (t) => {
+  const simulation = new Simulation({ seed: 1, fidelity: 'message' })
+  t.teardown(() => simulation.stop())
+  const network = await simulatedDevices(simulation)
+  for (const name of numbered(99)) network.admit(name)
+  const nodes = ['laptop', ...numbered(99)].map((name) => network.node(name))
+  const [laptop, lost, ...others] = nodes as [Lyre, Lyre, ...Lyre[]]
+  for (const node of nodes) await node.start()
+  await simulation.runUntil(() => nodes.every((node) => node.peers().length === 99))
+  await simulation.run(12_000)
+  const revoking = devices(laptop).revoke('pi-0', { timeoutMs: 2_000 })
+  const beganAt = simulation.now
+  await simulation.runUntil(() => others.every((node) => node.peer(lost.uuid) === undefined), {
+    timeoutMs: 2_000,
+  })
+  t.comment(`out after ${simulation.now - beganAt} ms`)
+  t.equal((await simulation.runUntil(revoking)).saved.length, 98)
+})
+
+t.test('fifty cards join within two minutes', async (t) => {
+  const simulation = new Simulation({ seed: 1, fidelity: 'message' })
+  t.teardown(() => simulation.stop())
+  await simulatedDevices(simulation)
+  const laptop = placeOf(simulation, 'laptop')
+  await createInvitationAt(laptop.host, '/invite', { networkKey: KEY, count: 50 })
+  const accepting = numbered(50).map((name) => {
+    simulation.disk(name).writeFile('/invite', simulation.disk('laptop').readFile('/invite') ?? '')
+    return acceptInvitationAt(placeOf(simulation, name), '/invite', { networkKey: KEY, name: 'pi' })
+  })
+  const all = Promise.all([
+    Promise.all(accepting),
+    admitInvitedAt(laptop, '/invite', { networkKey: KEY }),
+  ])
+  const [admitted] = await simulation.runUntil(all, { timeoutMs: 120_000 })
+  t.comment(`all joined after ${simulation.now} ms`)
+  t.equal(new Set(admitted.map(({ name }) => name)).size, 50)
+})
+
+t.test('300 broken connections lose and double nothing', async (t) => {
+  const simulation = new Simulation({ seed: 1, fidelity: 'wire' })
+  t.teardown(() => simulation.stop())
+  const network = await simulatedDevices(simulation)
+  network.admit('door')
+  const [laptop, door] = [network.node('laptop'), network.node('door')]
+  const heard: number[] = []
+  door.on('whisper', ({ content }) => heard.push(Number(text(content))))
+  for (const node of [laptop, door]) await node.start()
+  await simulation.runUntil(laptop.waitForPeers(1))
+  for (let number = 0; number < 3_000; number++) {
+    laptop.whisper(door.uuid, String(number))
+    if (number % 10 === 0) simulation.reset(laptop, door)
+    if (number % 250 === 0)
+      devices(laptop)
+        .allow('door', 'set', String(number))
+        .catch(() => {})
+    await simulation.run(30)
+  }
+  await simulation.run(10_000)
+  t.ok(heard.length === 3_000 && heard.every((number, index) => number === index))
+  t.equal(devices(door).list().roles[0]?.rules.length, 12)
+})
