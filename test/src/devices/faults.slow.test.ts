@@ -27,11 +27,10 @@ function placeOf(simulation: Simulation, machine: string) {
 /** Makes a machine an owner, and drops all revocations of the lost ones. */
 async function recover(
   simulation: Simulation,
-  { recoveryKey, giveKey }: DeviceNetwork,
+  { recoveryKey }: DeviceNetwork,
   name: string,
   without: string[] = [],
 ) {
-  giveKey(name)
   const options = { networkKey: KEY, recoveryKey, name, without, gatherMs: 3_000 }
   const recovery = await simulation.runUntil(openRecoveryAt(placeOf(simulation, name), options))
   const drop = recovery.changes.filter(({ kind }) => kind === 'revocation').map(({ id }) => id)
@@ -45,6 +44,7 @@ async function play(seed: number): Promise<string[]> {
   const simulation = new Simulation({ seed, fidelity: seed % 4 === 0 ? 'wire' : 'message' })
   const network = await simulatedDevices(simulation)
   for (const name of PIS) network.admit(name)
+  for (const name of ['desktop', 'new']) network.giveKey(name)
   const nodes = new Map<string, Lyre>()
   const boot = (name: string) =>
     simulation.runUntil((nodes.set(name, network.node(name)).get(name) as Lyre).start())
@@ -87,11 +87,21 @@ async function play(seed: number): Promise<string[]> {
     await boot('new')
   }
   simulation.heal()
-  await simulation.run(100_000)
+  // Nodes that have refused each other dial at least once a minute.
+  let wrong = ['nothing was checked']
+  for (let waitedMs = 0; wrong.length > 0 && waitedMs < 120_000; waitedMs += 4_000) {
+    await simulation.run(4_000)
+    wrong = faultsOf(nodes, confirmed)
+  }
+  await simulation.stop()
+  return wrong.map((what) => `seed ${seed}: ${what}`)
+}
+
+function faultsOf(nodes: ReadonlyMap<string, Lyre>, confirmed: readonly string[]): string[] {
   const lists = [...nodes.values()].map((node) => devices(node).list())
   const { revoked = [], devices: listed = [] } = lists[0] ?? {}
   const admitted = [...nodes].filter(([name]) => listed.some((device) => device.name === name))
-  const wrong = [
+  return [
     ...(new Set(lists.map((list) => JSON.stringify(list))).size > 1 ? ['the lists differ'] : []),
     ...confirmed
       .filter((pi) => !revoked.some(({ name }) => name === pi))
@@ -100,8 +110,6 @@ async function play(seed: number): Promise<string[]> {
       .filter(([, node]) => node.peers().length !== admitted.length - 1)
       .map(([name]) => `${name} has other peers`),
   ]
-  await simulation.stop()
-  return wrong.map((what) => `seed ${seed}: ${what}`)
 }
 
 t.test(
