@@ -8,6 +8,7 @@ import {
 } from '../../../protocol/leaders/leaders.ts'
 import { fits, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import { checkInteger, checkSignal, type Lyre, UsageError, warnOfUnknownOptions } from '../kit.ts'
+import { intendedVoterOf } from './eligibility.ts'
 import type { LeaderOptions } from './types.ts'
 
 const DEFAULT_LEASE_MS = 5_000
@@ -30,7 +31,7 @@ export function charterOf(lyre: Lyre, call: string, options: LeaderOptions | und
   checkSignal(signal)
   if (voters === 'none') return { voters: [], leaseMs }
   checkVoters(voters)
-  if (voters.includes(lyre.name) && lyre.stableId === undefined) {
+  if (intendedVoterOf(lyre, voters) !== undefined && lyre.stableId === undefined) {
     throw new UsageError(
       `${lyre.name} is a voter and has to remember its votes: set the option state (--state)`,
     )

@@ -21,9 +21,11 @@ import {
   type ChannelMessage,
   type MetricSource,
   perNode,
+  Rights,
   Scope,
   UsageError,
 } from '../kit.ts'
+import { Eligibility } from './eligibility.ts'
 import { type Roster, rosterOf } from './roster.ts'
 import { Vacancy } from './vacancy.ts'
 import { Voting } from './voting.ts'
@@ -54,9 +56,13 @@ export class Role {
   readonly #scope: Scope
   readonly #roster: Roster
   readonly #channel: Channel
-  readonly #voting: Voting | undefined
+  readonly #eligibility: Eligibility
+  /** Resolves when the previous voter of the role no longer writes. */
+  readonly #after: Promise<void> | undefined
   readonly #lookout: Lookout
   readonly #vacancy: Vacancy
+  /** It stays when the node may no longer vote, so that it keeps its promise. */
+  #voting: Voting | undefined
   #census: Census
   /** The term in its standing. */
   #publishedTerm = 0
@@ -90,21 +96,20 @@ export class Role {
     this.charter = charter
     this.#scope = scope
     this.#roster = rosterOf(lyre)
+    this.#eligibility = new Eligibility(scope, name, charter)
+    this.#after = after
     this.#lookout = new Lookout(charter)
     this.#vacancy = new Vacancy(scope, name, charter)
     scope.own(() => this.#roster.publish(name, undefined))
     this.#channel = scope.channel(ROLE_PREFIX + name)
     this.publish()
     this.#census = this.#count()
-    if (charter.voters.includes(lyre.name)) {
-      const send = (to: Uuid, message: LeaderMessage) => this.#send(to, message)
-      const changed = () => this.publish()
-      this.#voting = new Voting(scope, { name, leaseMs: charter.leaseMs, send, changed }, after)
-    }
+    this.#followList()
     this.#channel.on('message', (event) => this.#read(event))
     const warnings = new RoleWarnings(scope, name, charter)
     const check = scope.alarm(() => {
       check.within(CHECK_MS)
+      this.#eligibility.check()
       const { outlook } = this
       const ignored = this.#roster.terms(name).find(({ term }) => !isInReach(term, outlook.term))
       warnings.check(this.#census, this.#voting?.isStarting === true, ignored)
@@ -123,11 +128,19 @@ export class Role {
       else this.#contender?.handleOutlook()
     }
     scope.own(this.#roster.watch(name, recount))
+    scope.own(
+      Rights.of(lyre).watch(() => {
+        this.#followList()
+        this.publish()
+      }),
+    )
   }
 
   /** What the other nodes allow this one now. */
   get outlook(): Outlook {
-    return this.#lookout.outlookAt(this.#scope.lyre.clock.uptime())
+    const outlook = this.#lookout.outlookAt(this.#scope.lyre.clock.uptime())
+    // A missing right has the effect of a rival: it ends the lease, and bars new terms.
+    return this.#eligibility.mayLead ? outlook : { ...outlook, isBarred: true, hasRival: true }
   }
 
   /** Passes the messages of the role to a contender. @returns a function that ends this. @throws UsageError if it has one. */
@@ -159,7 +172,7 @@ export class Role {
   /** Tells peers what this node is in the role. */
   publish(): void {
     if (this.#scope.isClosed) return
-    const votes = this.#voting?.isAble === true
+    const votes = this.#voting?.isAble === true && this.#eligibility.mayVote
     const contends = this.#contender !== undefined
     const leads = this.#contender?.leads ?? 0
     this.#lookout.handleOwnTerm(this.#voting?.term ?? 0)
@@ -174,6 +187,15 @@ export class Role {
     this.#lingering?.close()
     this.#lingering = new Scope(this.#scope.lyre, signal)
     this.#addUser(this.#lingering)
+  }
+
+  #followList(): void {
+    const { name, charter } = this
+    this.#eligibility.check()
+    if (this.#voting !== undefined || !this.#eligibility.mayVote) return
+    const send = (to: Uuid, message: LeaderMessage): void => this.#send(to, message)
+    const role = { name, leaseMs: charter.leaseMs, send, changed: () => this.publish() }
+    this.#voting = new Voting(this.#scope, role, this.#after)
   }
 
   #addUser(user: Scope): void {
@@ -193,6 +215,7 @@ export class Role {
   }
 
   #read({ peer, content }: ChannelMessage): void {
+    if (Rights.of(this.#scope.lyre).refusal(peer, 'lead', this.name) !== undefined) return
     try {
       const { charter, message } = decodeLeaderMessage(content[0] ?? NO_BYTES)
       if (canShareRole(charter, this.charter)) this.#deliver(peer, message)
@@ -207,7 +230,8 @@ export class Role {
     const { term, isBarred } = this.outlook
     // A contender that has just started may not have met the nodes with another charter yet.
     const isPremature = isBarred && (message.type === 'probe' || message.type === 'ask')
-    if (!(isPremature || doubled.includes(this.#scope.lyre.name)) || message.type === 'release') {
+    const mayAnswer = this.#eligibility.mayVote && !doubled.includes(this.#scope.lyre.name)
+    if ((mayAnswer && !isPremature) || message.type === 'release') {
       this.#voting?.handleMessage(from.uuid, message, term)
     }
     if (!(isAnswer && doubled.includes(from.name))) this.#contender?.handleMessage(from, message)

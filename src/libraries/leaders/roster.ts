@@ -8,7 +8,7 @@ import {
   type Standing,
   termIn,
 } from '../../../protocol/leaders/members.ts'
-import { type Lyre, listen, perNode, UsageError, type ValueEvent } from '../kit.ts'
+import { type Lyre, listen, perNode, Rights, UsageError, type ValueEvent } from '../kit.ts'
 
 /** The roster of a node. From the first call on, the node wants the values of all roles. */
 export const rosterOf = perNode((lyre) => new Roster(lyre))
@@ -22,9 +22,16 @@ export interface NamedTerm {
   readonly term: number
 }
 
+/** A node, and its live value for a role. */
+interface Said {
+  readonly peer: Pick<Lyre, 'uuid' | 'name'>
+  readonly value: unknown
+}
+
 /** The members of all roles that one node sees. */
 export class Roster {
   readonly #lyre: Lyre
+  readonly #rights: Rights
   readonly #own = new Map<string, OwnStanding>()
   /** By role: the highest term that fence() has let pass. */
   readonly #fenced = new Map<string, number>()
@@ -32,9 +39,13 @@ export class Roster {
 
   constructor(lyre: Lyre) {
     this.#lyre = lyre
+    this.#rights = Rights.of(lyre)
     lyre.want(`${ROLE_PREFIX}*`)
-    listen(lyre, 'value', ({ key }: ValueEvent) => {
-      if (key.startsWith(ROLE_PREFIX)) this.#tell(key.slice(ROLE_PREFIX.length))
+    listen(lyre, 'value', ({ peer, key, value }: ValueEvent) => {
+      if (!key.startsWith(ROLE_PREFIX)) return
+      const role = key.slice(ROLE_PREFIX.length)
+      if (value !== undefined) this.#rights.refusal(peer, 'lead', role)
+      this.#tell(role)
     })
     for (const type of ['silent', 'heard', 'stop'] as const) listen(lyre, type, () => this.#tell())
   }
@@ -51,6 +62,7 @@ export class Roster {
   publishFence(role: string, term: number): void {
     if (term <= (this.#fenced.get(role) ?? 0)) return
     this.#fenced.set(role, term)
+    this.#rights.refusal(this.#lyre, 'lead', role)
     try {
       this.publish(role, this.#own.get(role))
     } catch (error) {
@@ -62,8 +74,7 @@ export class Roster {
 
   /** The terms of a role that members and fences name, from the lowest to the highest. */
   terms(role: string): NamedTerm[] {
-    const own = { peer: this.#lyre, value: this.#valueOf(role, this.#own.get(role)) }
-    return [...this.#lyre.values(ROLE_PREFIX + role), own]
+    return this.#saidOf(role, this.#valueOf(role, this.#own.get(role)))
       .map(({ peer, value }) => ({ name: peer.name, term: termIn(value) }))
       .sort((one, other) => one.term - other.term)
   }
@@ -78,11 +89,8 @@ export class Roster {
 
   /** The members of a role with this node, sorted by name. Silent peers are left out, because they may be without power. */
   members(role: string): Member[] {
-    const lyre = this.#lyre
-    const said = lyre
-      .values(ROLE_PREFIX + role)
-      .filter(({ peer }) => lyre.peer(peer.uuid)?.state !== 'silent')
-    return [...said, { peer: lyre, value: this.#own.get(role) }]
+    return this.#saidOf(role, this.#own.get(role))
+      .filter(({ peer }) => this.#lyre.peer(peer.uuid)?.state !== 'silent')
       .flatMap(({ peer: { uuid, name }, value }) => {
         const standing = readStanding(value)
         return standing === undefined ? [] : [{ uuid, name, ...standing, term: termIn(value) }]
@@ -94,7 +102,19 @@ export class Roster {
   watch(role: string, changed: () => void): () => void {
     const watcher = { role, changed }
     this.#watchers.add(watcher)
-    return () => void this.#watchers.delete(watcher)
+    const unwatch = this.#rights.watch(changed)
+    return () => {
+      this.#watchers.delete(watcher)
+      unwatch()
+    }
+  }
+
+  /** The values of the nodes that may take part in a role now. */
+  #saidOf(role: string, own: unknown): Said[] {
+    const lyre = this.#lyre
+    return [...lyre.values(ROLE_PREFIX + role), { peer: lyre, value: own }].filter(({ peer }) =>
+      this.#rights.allows(peer, 'lead', role),
+    )
   }
 
   #valueOf(role: string, standing: OwnStanding | undefined): object | undefined {

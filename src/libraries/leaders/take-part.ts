@@ -3,6 +3,7 @@
 import type { Charter } from '../../../protocol/leaders/leaders.ts'
 import { type Lyre, onAbort, Scope, UsageError } from '../kit.ts'
 import { Campaign } from './campaign.ts'
+import { intendedVoterOf } from './eligibility.ts'
 import { charterOf, checkRole } from './options.ts'
 import { Role } from './role.ts'
 import type { LeaderOptions, Leadership, VoteOptions } from './types.ts'
@@ -45,7 +46,7 @@ export async function vote(lyre: Lyre, role: string, options: VoteOptions): Prom
   checkRole(role)
   const charter = charterOf(lyre, 'vote()', options)
   if (charter.voters.length === 0) throw new UsageError(`a role with voters 'none' needs no votes`)
-  if (!charter.voters.includes(lyre.name)) {
+  if (intendedVoterOf(lyre, charter.voters) === undefined) {
     throw new UsageError(
       `this node has the name ${lyre.name}, but the voters are ${charter.voters.join(', ')}: set the option name (--name)`,
     )

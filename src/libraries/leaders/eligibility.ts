@@ -1,0 +1,48 @@
+// What the list of devices allows this node in one role.
+// Spec: leaders.md.
+
+import type { Charter } from '../../../protocol/leaders/leaders.ts'
+import { type Lyre, quoted, Rights, type Scope } from '../kit.ts'
+
+/** The voter that a node is meant to be. Its name differs from that if the list of devices does not give it to the machine. */
+export function intendedVoterOf(lyre: Lyre, voters: readonly string[]): string | undefined {
+  if (voters.includes(lyre.name)) return lyre.name
+  return voters.find((voter) => Rights.of(lyre).nameOf(lyre, voter) === lyre.name)
+}
+
+/** The part that this node may take in a role. It changes with the list. */
+export class Eligibility {
+  readonly #scope: Scope
+  readonly #rights: Rights
+  readonly #role: string
+  readonly #charter: Charter
+
+  constructor(scope: Scope, role: string, charter: Charter) {
+    this.#scope = scope
+    this.#rights = Rights.of(scope.lyre)
+    this.#role = role
+    this.#charter = charter
+  }
+
+  get mayLead(): boolean {
+    return this.#rights.allows(this.#scope.lyre, 'lead', this.#role)
+  }
+
+  get mayVote(): boolean {
+    return this.mayLead && this.#charter.voters.includes(this.#scope.lyre.name)
+  }
+
+  /** Reports what the node lacks. Call it at a steady pace, because a refusal is a problem only for a while. */
+  check(): void {
+    const [{ lyre }, role] = [this.#scope, this.#role]
+    this.#rights.refusal(lyre, 'lead', role)
+    const voter = intendedVoterOf(lyre, this.#charter.voters)
+    if (voter === undefined || voter === lyre.name) {
+      this.#scope.clear('forbidden')
+      return
+    }
+    const device = quoted(lyre.device?.name ?? 'DEVICE')
+    const text = `this node does not vote for ${role}: it is called ${lyre.name}, because its machine may not use the name ${voter}. An owner allows that with: lyre devices set ${device} --node ${quoted(voter)}`
+    this.#scope.raise('forbidden', text, { subject: role })
+  }
+}
