@@ -39,7 +39,7 @@ interface Listener {
   told: Map<string, HeldLog> | undefined
   /** Whether it waits for its first HAVE. */
   isNew: boolean
-  readonly sent: WeakSet<Receipt>
+  sent: WeakSet<Receipt>
   /** The audience of this node as the peer knows it. */
   toldAudience: readonly Uuid[]
   /** Whether a node of `toldAudience` has left, so that the peer has to carry receipts there. */
@@ -72,6 +72,12 @@ export class Announcer {
     this.#listeners.set(peer, { ...before, told, isNew: isPuller })
     this.#audience = undefined
     if (!isPuller) this.#endAudience(peer)
+  }
+
+  /** The peer may have ignored receipts, and gets all of them again. */
+  repeatReceipts(peer: Uuid): void {
+    const listener = this.#listeners.get(peer)
+    if (listener !== undefined) listener.sent = new WeakSet()
   }
 
   /** Call this before the receipt is among those that this node carries. */

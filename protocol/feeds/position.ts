@@ -36,6 +36,8 @@ export type Finish = (range: Range, isPassed: boolean) => void
 export interface PositionWatcher {
   /** Whether a present node holds entries of the origin. */
   readonly isPresent: (origin: string) => boolean
+  /** Names the device of an origin. The device with the most gives way first (feeds.md 9.6). */
+  readonly authorOf?: ((origin: string) => string) | undefined
   /** The position has forgotten an origin whose entries may come again. */
   readonly onDrop: (origin: string) => void
 }
@@ -46,6 +48,8 @@ export class Position {
   /** Origins and their trails are in the order of their last use. */
   readonly #trails = new Map<string, OpenTrail[]>()
   readonly #weights = new Map<string, number>()
+  /** Finding an author is dear, and a full position needs all of them for each new origin. */
+  readonly #authors = new Map<string, string>()
   readonly #changed = new Set<string>()
   readonly #transient: Set<string>
   #weight = 0
@@ -174,14 +178,30 @@ export class Position {
       return undefined
     }
     const ended = findAbsent(this.#transient)
-    const origin =
-      ended ?? findAbsent(this.#trails.keys()) ?? (this.#trails.keys().next().value as string)
+    const payers = ended === undefined ? this.#payers(spared) : []
+    const origin = ended ?? findAbsent(payers) ?? (payers[0] as string)
     this.#forget(origin)
     this.#transient.delete(origin)
     if (ended === undefined) this.watcher?.onDrop(origin)
   }
 
+  /** The origins of which one has to give way, oldest first. */
+  #payers(spared: string): string[] {
+    const origins = [...this.#trails.keys()].filter((origin) => origin !== spared)
+    const authorOf = this.watcher?.authorOf
+    if (authorOf === undefined) return origins
+    const shares = new Map<string, number>()
+    for (const origin of origins) {
+      const author = this.#authors.get(origin) ?? authorOf(origin)
+      this.#authors.set(origin, author)
+      shares.set(author, (shares.get(author) ?? 0) + (this.#weights.get(origin) as number))
+    }
+    const [heaviest] = [...shares].reduce((most, it) => (it[1] > most[1] ? it : most))
+    return origins.filter((origin) => this.#authors.get(origin) === heaviest)
+  }
+
   #forget(origin: string): void {
+    this.#authors.delete(origin)
     this.#weight -= this.#weights.get(origin) ?? 0
     this.#weights.delete(origin)
     this.#trails.delete(origin)

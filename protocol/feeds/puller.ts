@@ -6,7 +6,7 @@ import { RecentMap } from '../base/recent-map.ts'
 import { NEVER } from '../base/time.ts'
 import { type Batch, isOlder, markOf } from './batch.ts'
 import { Deliveries, type Delivery } from './deliveries.ts'
-import { type Answer, CREDIT_BYTES, type Have, type Want } from './feeds.ts'
+import { type Answer, CREDIT_BYTES, type Have, type HeldLog, type Want } from './feeds.ts'
 import { gapOf, missingOf } from './gaps.ts'
 import { type Trail, tipOf } from './history.ts'
 import type { Mark } from './marks.ts'
@@ -119,6 +119,13 @@ export class Puller {
 
   handleExit(peer: Uuid, now: number): void {
     for (const source of this.#sources.at(peer)) this.#remove(source, now)
+  }
+
+  /** Forgets the logs of a holder that no longer count. */
+  retain(peer: Uuid, counts: (log: HeldLog) => boolean, now: number): void {
+    for (const source of this.#sources.at(peer)) {
+      if (!counts(source.remote.log)) this.#remove(source, now)
+    }
   }
 
   /** Answers that were not asked for are ignored. */

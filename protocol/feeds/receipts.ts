@@ -27,12 +27,17 @@ export class Receipts {
   /** The keys of the receipts that keep no entry from deletion, the oldest first. They give way first (feeds.md 7.1). */
   readonly #spare = new Set<string>()
   readonly #dropped: ((receipt: Receipt) => void) | undefined
+  readonly #ownerOf: ((receipt: Receipt) => string) | undefined
   #watcher: ((receipt: Receipt) => void) | undefined
   #weight = 0
 
-  /** @param dropped called when the receipt of an expected reader has to give way. */
-  constructor(dropped?: (receipt: Receipt) => void) {
+  /**
+   * @param dropped called when the receipt of an expected reader has to give way.
+   * @param ownerOf names the device of a receipt. The device with the most gives way first (feeds.md 9.6).
+   */
+  constructor(dropped?: (receipt: Receipt) => void, ownerOf?: (receipt: Receipt) => string) {
     this.#dropped = dropped
+    this.#ownerOf = ownerOf
   }
 
   /** The oldest first. A receipt is the same object until it is replaced. */
@@ -96,11 +101,23 @@ export class Receipts {
       if (this.#weight <= RECEIPTS_WEIGHT_MAX) return
       if (key !== newest) this.#remove(key)
     }
-    for (const [key, oldest] of this.#receipts) {
-      if (this.#weight <= RECEIPTS_WEIGHT_MAX) return
-      this.#remove(key)
-      this.#dropped?.(oldest)
+    while (this.#weight > RECEIPTS_WEIGHT_MAX) {
+      const victim = this.#chooseVictim()
+      this.#remove(keyOf(victim))
+      this.#dropped?.(victim)
     }
+  }
+
+  #chooseVictim(): Receipt {
+    if (this.#ownerOf === undefined) return this.#receipts.values().next().value as Receipt
+    const shares = new Map<string, { readonly oldest: Receipt; weight: number }>()
+    for (const receipt of this.all) {
+      const owner = this.#ownerOf(receipt)
+      const share = shares.get(owner) ?? { oldest: receipt, weight: 0 }
+      share.weight += RECEIPT_WEIGHT + weightOf(receipt.trails)
+      shares.set(owner, share)
+    }
+    return [...shares.values()].reduce((most, it) => (it.weight > most.weight ? it : most)).oldest
   }
 
   #remove(key: string): void {

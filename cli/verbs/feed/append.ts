@@ -14,6 +14,7 @@ import {
   type FeedSettings,
   feedOptions,
   isFolderInUse,
+  isForbidden,
   KEEPER_FLAG,
   parseWait,
   visitFeeds,
@@ -69,8 +70,8 @@ Examples:
   vmstat 5 | lyre feed append load - --state server --sync 30s
   lyre feed append farm open --peer valve --expires 10m --confirm --state panel
 
-Exit codes: 0: all is stored; 1: an entry is not stored, not confirmed, or was
-deleted before it left; 2: wrong usage.`,
+Exit codes: 0: all is stored; 1: an entry is not stored, not confirmed, not
+allowed, or was deleted before it left; 2: wrong usage.`,
   )
   verb.performs(appendValues)
 }
@@ -106,6 +107,10 @@ async function appendValues(
       }
       if (!isFetched && memory) {
         complain('no reader or keeper has fetched the entries, and --memory does not keep them')
+        return 1
+      }
+      if (!isFetched && isForbidden(lyre)) {
+        complain('the entries are stored in --state, and wait there for the missing right', [])
         return 1
       }
       if (!isFetched && !signal.aborted) {

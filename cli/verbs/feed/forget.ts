@@ -14,7 +14,7 @@ import type { Surroundings } from '../../shared/surroundings.ts'
 import type { Verb } from '../../shared/verb.ts'
 import { type Visit, visit } from '../../shared/visit.ts'
 import { clean } from '../../terminal/controls.ts'
-import { isFolderInUse } from './settings.ts'
+import { isFolderInUse, isForbidden } from './settings.ts'
 
 /** The flags of `lyre feed forget`. */
 type ForgetSettings = NodeSettings & WaitSettings
@@ -93,7 +93,8 @@ async function forgetAt(
       `no running node lists an absent reader ${clean(word)} of the feed ${clean(name)}: see lyre feed status, or add the --state of a writer`,
     )
   } else if (left.length > 0) {
-    complain(`${clean(word)} is still listed by ${left.join(', ')}: update Lyre there`, [])
+    const advice = isForbidden(lyre) ? 'this machine needs the right keep' : 'update Lyre there'
+    complain(`${clean(word)} is still listed by ${left.join(', ')}: ${advice}`, [])
   }
   return before.length > 0 && left.length === 0 ? 0 : 1
 }

@@ -1,7 +1,7 @@
 // The flags that the verbs of `lyre feed` share, and the node and the feed that they describe.
 
 import type { Command } from 'commander'
-import { type LyreOptions, UsageError } from '../../../src/index.ts'
+import { type Lyre, type LyreOptions, UsageError } from '../../../src/index.ts'
 import type { FeedOptions } from '../../../src/libraries/feeds/index.ts'
 import {
   type NodeSettings,
@@ -122,6 +122,12 @@ export function visitFeeds(
     )
     return act(visit)
   })
+}
+
+/** Whether the list of devices has refused something that this node has tried. The warning has named the rule. */
+export function isForbidden(lyre: Lyre): boolean {
+  const own = lyre.device?.name
+  return lyre.problems().some(({ code, subject }) => code === 'forbidden' && subject === own)
 }
 
 /** Whether an error says that another process has the state folder. */

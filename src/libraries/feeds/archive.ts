@@ -1,7 +1,6 @@
 // The files of saveFeed(): lines of JSON that people and other programs can read. Each entry is in them once, and old files are deleted.
 
 import { defaultBytesFor } from '../../../protocol/feeds/retention.ts'
-import { SavedIds } from '../../../protocol/feeds/saved-ids.ts'
 import {
   Alarm,
   checkNumber,
@@ -12,6 +11,7 @@ import {
   type Storage,
   UsageError,
 } from '../kit.ts'
+import { ArchiveIds } from './archive-ids.ts'
 import { loadLimit, saveLimit } from './archive-limit.ts'
 import { ArchiveLock } from './archive-lock.ts'
 import { handlerOf } from './bulk.ts'
@@ -84,7 +84,7 @@ class Archive {
   readonly #lock: ArchiveLock
   readonly #entries: LineFiles
   readonly #gaps: LineFiles
-  readonly #ids = new SavedIds()
+  readonly #ids: ArchiveIds
   readonly #gapLines: string[] = []
   readonly #watchAlarm: Alarm
   #bytesMax = 0
@@ -99,6 +99,7 @@ class Archive {
     this.#lock = lock
     this.#lyre = lyre
     this.#folder = folder
+    this.#ids = new ArchiveIds(lyre)
     this.#entries = new LineFiles(lyre, folder, '', ID_OF_LINE)
     this.#gaps = new LineFiles(lyre, folder, 'gaps-', GAP_LINE)
     this.#watchAlarm = new Alarm(lyre.clock, () => void this.save([]).catch(() => {}))
@@ -112,7 +113,8 @@ class Archive {
     await this.#gaps.load()
     await this.#entries.load((line, file) => {
       const [, epoch, number] = ID_OF_LINE.exec(line) ?? []
-      if (epoch !== undefined) this.#ids.add(epoch, Number(number), file)
+      if (epoch !== undefined)
+        this.#ids.add({ epoch, number: Number(number), writer: writerOf(line) }, file)
       if (!isAgain) return
       this.#savedUntil = Math.max(this.#savedUntil, Number(TIME_OF_LINE.exec(line)?.[1] ?? 0))
     })
@@ -153,10 +155,12 @@ class Archive {
     const fileBytesMax = Math.min(bytesMax * FILE_SHARE, FILE_BYTES_MAX)
     for (const files of [this.#gaps, this.#entries]) await files.rescue()
     await this.#gaps.append(this.#gapLines.splice(0), bytesMax * GAPS_SHARE, fileBytesMax / 4)
-    const waiting = new Map(entries.map((entry) => [entry, parseId(entry.id)]))
+    const waiting = new Map(
+      entries.map((entry) => [entry, { ...parseId(entry.id), writer: entry.writer }]),
+    )
     // When a feed is read again, its old entries can push out the file that has the next ones.
     for (;;) {
-      const fresh = [...waiting].filter(([, { epoch, number }]) => !this.#ids.has(epoch, number))
+      const fresh = [...waiting].filter(([, written]) => !this.#ids.has(written))
       if (fresh.length === 0) break
       const lines = fresh.map(([entry]) => `${JSON.stringify(recordOf(entry))}\n`)
       const { deletedUpTo } = this.#entries
@@ -164,8 +168,8 @@ class Archive {
       const hasDeleted = this.#entries.deletedUpTo > deletedUpTo
       if (hasDeleted && fresh.some(([{ writtenAt }]) => writtenAt <= this.#savedUntil)) this.#warn()
       this.#ids.handleDeleted(this.#entries.deletedUpTo)
-      for (const [index, [entry, { epoch, number }]] of fresh.entries()) {
-        this.#ids.add(epoch, number, files[index] as number)
+      for (const [index, [entry, written]] of fresh.entries()) {
+        this.#ids.add(written, files[index] as number)
         waiting.delete(entry)
       }
     }
@@ -195,8 +199,19 @@ class Archive {
 
 /** The epoch and the number of the id, at the beginning of a line of recordOf(). */
 const ID_OF_LINE = /^\{"id":"([\da-f]{16})-(\d+)[@"]/
+const WRITER_OF_LINE = /,"writer":("(?:[^"\\]|\\.)*")/
 const TIME_OF_LINE = /,"writtenAt":(\d+)/
 const GAP_LINE = /^\{"version":\d+,"writer":/
+
+/** Empty if somebody has edited the line. */
+function writerOf(line: string): string {
+  const text = WRITER_OF_LINE.exec(line)?.[1] ?? '""'
+  try {
+    return text.includes('\\') ? JSON.parse(text) : text.slice(1, -1)
+  } catch {
+    return ''
+  }
+}
 
 function recordOf({ id, writer, writtenAt, value }: FeedEntry): object {
   if (!(value instanceof Uint8Array)) return { id, writer, writtenAt, value }

@@ -83,9 +83,11 @@ export class Confirmations {
     const site = captureSite()
     await appends
     const appended = this.#unjudged
-    const goals = this.#ownLogs().flatMap(({ id, since, marks, ranges }) => {
+    const { scope, authority } = this.#context
+    const logs = this.#ownLogs().filter(({ origin }) => !authority.isForeign(scope.lyre, origin))
+    const goals = logs.flatMap(({ id, origin, since, marks, ranges }) => {
       const tip = tipOf(marks)
-      const addressed = [...this.#addressed]
+      const addressed = (this.#isEnded(origin) ? [] : [...this.#addressed])
         .map(([to, { last }]) => [to, last] as const)
         .filter(([, at]) => at >= since && at <= tip)
       const all = ranges.length === 0 ? [] : [[undefined, tip] as const, ...addressed]
@@ -139,7 +141,7 @@ export class Confirmations {
     const addressed = to === undefined ? undefined : this.#addressed.get(to)
     // A reader that goes on with a later epoch still lacks the entries behind damage.
     const held = to === undefined ? ledger.losses.withheldIn(log)[0]?.first : undefined
-    const own = addressed?.first ?? this.#firstAppended
+    const own = this.#isEnded(log.origin) ? last : (addressed?.first ?? this.#firstAppended)
     const first = Math.max(known + 1, Math.min(last, own, held ?? last))
     const needed = first > last ? [] : intersect(log.ranges, [{ first, last }])
     const receipts = ledger.receipts
@@ -296,6 +298,11 @@ export class Confirmations {
       return { logId: id, marks, expiresAt: Math.max(clock.now(), expiresAt) + RECEIPT_MS }
     }
     return undefined
+  }
+
+  /** Whether an origin is from before the device key, so that the entries of this opening are not in it. */
+  #isEnded(origin: string): boolean {
+    return this.#context.authority.origins?.has(origin) === false
   }
 
   #ownLogs(): LogSummary[] {

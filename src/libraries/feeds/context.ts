@@ -1,6 +1,7 @@
 // What the parts of an open feed share.
 
 import type { NodeClock, Scope } from '../kit.ts'
+import type { Authority } from './authority.ts'
 import type { Ledger } from './ledger.ts'
 import type { Links } from './links.ts'
 import type { FeedSettings } from './options.ts'
@@ -25,6 +26,7 @@ export interface FeedContext {
   readonly random: () => number
   readonly settings: FeedSettings
   readonly reports: Reports
+  readonly authority: Authority
   readonly store: Store
   readonly ledger: Ledger
   readonly links: Links

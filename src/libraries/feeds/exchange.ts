@@ -2,7 +2,8 @@
 // Spec: feeds.md.
 
 import type { Uuid } from '../../../protocol/base/bytes.ts'
-import type { FeedMessage } from '../../../protocol/feeds/feeds.ts'
+import { mayOffer, stillCounts } from '../../../protocol/feeds/admission.ts'
+import type { FeedMessage, HeldLog } from '../../../protocol/feeds/feeds.ts'
 import { NO_ORIGIN } from '../../../protocol/feeds/roster.ts'
 import type { SavedPeers } from '../../../protocol/feeds/saved.ts'
 import type { FeedContext } from './context.ts'
@@ -12,6 +13,9 @@ import { Ledger } from './ledger.ts'
 import { Links, type Member } from './links.ts'
 import type { Pulling } from './pulling.ts'
 import { StatusValue } from './status.ts'
+
+/** A refusal is a problem for a minute, so a lasting one is repeated. */
+const RIGHTS_MS = 30_000
 
 /** All that a feed does with its peers. */
 export class Exchange {
@@ -24,7 +28,7 @@ export class Exchange {
 
   /** @param changed called when something has happened for which a promise may wait. */
   constructor(
-    base: Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'store'>,
+    base: Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'authority' | 'store'>,
     saved: SavedPeers | undefined,
     changed: () => void,
   ) {
@@ -32,7 +36,7 @@ export class Exchange {
     const { lyre } = scope
     const { clock } = lyre
     const ledger = new Ledger(base, saved)
-    const links = new Links(scope, base.reports, base.settings.memory, {
+    const links = new Links(base, base.settings.memory, {
       message: (member, message) => this.#handleMessage(member, message),
       exit: (uuid) => this.#handleExit(uuid),
       free: (uuid) => this.holder.tell([uuid]),
@@ -51,6 +55,15 @@ export class Exchange {
     scope.own(() => {
       for (const pulling of this.#pullings) pulling.end()
     })
+    const { rights } = base.authority
+    if (!rights.hasDevices) return
+    scope.own(rights.watch(() => this.#handleList()))
+    const alarm = scope.alarm(() => check())
+    const check = (): void => {
+      this.#checkOwnRights()
+      alarm.within(RIGHTS_MS)
+    }
+    check()
   }
 
   /** A reader begins, or ends. */
@@ -82,6 +95,31 @@ export class Exchange {
 
   get #pullings(): Pulling[] {
     return [this.#keeper?.pulling, this.#reader].filter((pulling) => pulling !== undefined)
+  }
+
+  /** Reports what peers refuse of this node. */
+  #checkOwnRights(): void {
+    const { scope, settings, authority, store } = this.context
+    if (settings.keeper) authority.tries(scope.lyre, 'keep')
+    const self = authority.senderOf(scope.lyre)
+    for (const log of store.logs()) mayOffer(self, log)
+  }
+
+  /** The list of devices has changed (feeds.md 9.7). */
+  #handleList(): void {
+    const { scope, clock, authority, links, ledger } = this.context
+    authority.handleChange()
+    this.#checkOwnRights()
+    for (const member of links.members) {
+      const sender = authority.senderOf(scope.lyre.peer(member.uuid) ?? {})
+      const counts = (log: HeldLog): boolean => stillCounts(sender, log)
+      for (const { puller } of this.#pullings) puller.retain(member.uuid, counts, clock.uptime())
+      ledger.handleHello(member)
+    }
+    for (const pulling of this.#pullings) pulling.proceed()
+    this.holder.handleList()
+    links.greetAgain()
+    this.#changed()
   }
 
   #handleMessage(member: Member, message: FeedMessage): void {

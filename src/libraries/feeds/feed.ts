@@ -8,7 +8,7 @@ import { Alarm, onAbort, UsageError, Waiters, warnOfUnknownOptions } from '../ki
 import { Confirmations } from './confirmations.ts'
 import type { FeedContext, HandlerCalls } from './context.ts'
 import { Exchange } from './exchange.ts'
-import { entryOf, formatId, readSettingsOf } from './options.ts'
+import { entryOf, formatId, type ReadSettings, readSettingsOf } from './options.ts'
 import { PositionFile } from './position-file.ts'
 import { Reading } from './reading.ts'
 import { statusOf } from './status.ts'
@@ -29,7 +29,8 @@ const LINGER_MS = 500
 const WAIT_OPTIONS = { signal: true, timeoutMs: true }
 
 /** What openFeed() has read from the disk. */
-export interface Opening extends Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'store'> {
+export interface Opening
+  extends Pick<FeedContext, 'scope' | 'settings' | 'reports' | 'authority' | 'store'> {
   readonly peers: SavedPeers | undefined
   readonly position: SavedPosition | undefined
   readonly calls: HandlerCalls
@@ -101,7 +102,11 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
   async append(value: unknown, options: AppendOptions = {}): Promise<string> {
     this.#checkOpen()
     const entry = entryOf(value, options)
-    const appending = this.#context.store.append(entry)
+    const { scope, authority, store } = this.#context
+    // Without the right, the entry is stored and waits for it, so that a missing rule costs no reading.
+    authority.tries(scope.lyre, 'append')
+    if (entry.to !== undefined) authority.checkRecipient(entry.to)
+    const appending = store.append(entry)
     this.#lastAppend = appending
     const { epoch, number } = await this.#context.reports.watchAppend(appending)
     const id = { epoch, number, to: entry.to }
@@ -119,15 +124,42 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
     if (this.#reading !== undefined) {
       throw new UsageError(`the feed ${this.name} has one position: await the read() before first`)
     }
+    let isRenamed = await this.#readUnderName(handler, settings)
+    while (isRenamed && this.#mayGoOn(signal)) {
+      isRenamed = await this.#readUnderName(handler, { ...settings, from: undefined })
+    }
+  }
+
+  #mayGoOn(signal: AbortSignal | undefined): boolean {
+    const isOpen = !this.#isStopping && this.#closing === undefined && !this.#context.scope.isClosed
+    return isOpen && !signal?.aborted && this.#reading === undefined
+  }
+
+  /** A position and its receipts belong to one name. @returns true if it has ended because a list of devices has changed that. */
+  async #readUnderName(
+    handler: (entry: FeedEntry) => unknown,
+    settings: ReadSettings,
+  ): Promise<boolean> {
+    const { links, authority } = this.#context
+    links.followName()
     const gap = (gap: FeedGap): void => void this.emit('gap', gap)
     const handlers = { entry: handler, gap, calls: this.#calls }
     const reading = new Reading(this.#context, this.#file, handlers, settings)
     this.#reading = reading
     this.#exchange.setReader(reading.pulling)
-    const stopListening = onAbort(signal, () => reading.pulling.end())
+    const stopListening = onAbort(settings.signal, () => reading.pulling.end())
+    let isRenamed = false
+    const unwatch = authority.rights.watch(() => {
+      // A peek would lose its position, and has no receipts.
+      if (!links.isRenamed || settings.peek || reading.pulling.hasEnded) return
+      isRenamed = true
+      reading.pulling.end()
+    })
     try {
       await reading.run()
+      return isRenamed
     } finally {
+      unwatch()
       stopListening()
       reading.pulling.end()
       await this.#file.save()
@@ -156,7 +188,8 @@ export class OpenFeed extends EventEmitter<FeedEvents> implements Feed {
     if (typeof word !== 'string' || word === '' || !fits(word, TEXT_BYTES_MAX)) {
       throw new UsageError('forgetReader() takes the name or the id of a reader, as in status()')
     }
-    const { ledger, links } = this.#context
+    const { scope, ledger, links, authority } = this.#context
+    authority.tries(scope.lyre, 'keep')
     const receipt = { reader: '', name: word, origin: '', trails: [], isForgotten: true }
     for (const { uuid } of links.members)
       links.send(uuid, { type: 'done', isCarried: false, receipt })

@@ -22,6 +22,8 @@ export class Holder {
   readonly #alarm: Alarm
   /** Peers for which the store is being read. One answer at a time bounds the memory. */
   readonly #serving = new Set<Uuid>()
+  /** The last WANT for each own log, of keepers that lack the right. It counts once they have that. */
+  readonly #uncounted = new Map<Uuid, Map<string, Want>>()
 
   /** @param declared called when the wait for absent keepers has ended. */
   constructor(context: FeedContext, declared: () => void, roleOf: AnnouncerOptions['roleOf']) {
@@ -62,6 +64,8 @@ export class Holder {
   handleHello({ uuid, isReader, isKeeper }: Member): void {
     const isSelf = uuid === this.#context.links.self.uuid
     this.#announcer.handleHello(uuid, isReader || (isKeeper && !isSelf))
+    // A peer repeats its HELLO after a change of the list of devices (feeds.md 9.7).
+    if (this.#context.authority.rights.hasDevices) this.#announcer.repeatReceipts(uuid)
     if (!isReader && !isKeeper) this.#wants.handleExit(uuid)
     this.tell([uuid])
     // A keeper that has entered may end the wait for damaged entries.
@@ -72,10 +76,20 @@ export class Holder {
     const { store, links, clock } = this.#context
     const log = store.logs().find(({ id }) => id === want.log)
     if (log?.isOwn && uuid !== links.self.uuid && want.from <= tipOf(log.marks) + 1) {
-      this.progress.handleWant(uuid, name, want)
+      this.#count(uuid, name, want)
     }
     this.#wants.handleWant(uuid, want, clock.uptime())
     void this.#serve(uuid)
+  }
+
+  /** The list of devices has changed. */
+  handleList(): void {
+    for (const { uuid, name } of this.#context.links.members) {
+      const wants = this.#uncounted.get(uuid)
+      this.#uncounted.delete(uuid)
+      for (const want of wants?.values() ?? []) this.#count(uuid, name, want)
+    }
+    this.tell()
   }
 
   handleDone({ uuid }: Member, done: Done): void {
@@ -83,6 +97,7 @@ export class Holder {
   }
 
   handleExit(peer: Uuid): void {
+    this.#uncounted.delete(peer)
     this.#wants.handleExit(peer)
     this.#announcer.handleExit(peer)
   }
@@ -100,6 +115,12 @@ export class Holder {
     this.#announcer.tellReceipts(peers, isLast)
     this.#pace()
     for (const peer of peers ?? []) void this.#serve(peer)
+  }
+
+  #count(uuid: Uuid, name: string, want: Want): void {
+    if (!want.isKeeper || this.#context.authority.isKeeper(uuid)) {
+      this.progress.handleWant(uuid, name, want)
+    } else this.#uncounted.set(uuid, (this.#uncounted.get(uuid) ?? new Map()).set(want.log, want))
   }
 
   #pace(): void {

@@ -9,7 +9,9 @@ import { Receipts } from '../../../protocol/feeds/receipts.ts'
 import { admit, NO_ORIGIN, Roster } from '../../../protocol/feeds/roster.ts'
 import { decodePeers, encodePeers, type SavedPeers } from '../../../protocol/feeds/saved.ts'
 import { ID_HEADER } from '../../../protocol/zre/zre.ts'
-import type { Alarm, Lyre, Scope } from '../kit.ts'
+import type { Alarm, Lyre } from '../kit.ts'
+import type { Authority } from './authority.ts'
+import type { FeedContext } from './context.ts'
 import { keyOf, type Member } from './links.ts'
 import type { FeedSettings } from './options.ts'
 import type { Reports } from './reports.ts'
@@ -23,7 +25,7 @@ const SPARE_BYTES_MAX = 262_144
 
 /** What one feed remembers of other nodes. */
 export class Ledger {
-  readonly receipts = new Receipts((receipt) => this.#handleDrop(receipt))
+  readonly receipts: Receipts
   readonly losses: Losses
   /** Called when somebody asks to forget a reader, which may be that of this folder. */
   onForget: (word: string) => void = () => {}
@@ -32,6 +34,7 @@ export class Ledger {
   readonly #store: Store
   readonly #settings: FeedSettings
   readonly #reports: Reports
+  readonly #authority: Authority
   readonly #alarm: Alarm
   readonly #lyre: Lyre
   /** The time of the folder minus clock.now(). */
@@ -45,13 +48,16 @@ export class Ledger {
   }
 
   constructor(
-    context: { scope: Scope; store: Store; settings: FeedSettings; reports: Reports },
+    context: Pick<FeedContext, 'scope' | 'store' | 'settings' | 'reports' | 'authority'>,
     saved: SavedPeers | undefined,
   ) {
+    const { hasDevices } = context.authority.rights
+    this.receipts = new Receipts((it) => this.#handleDrop(it), hasDevices ? deviceOf : undefined)
     this.#lyre = context.scope.lyre
     this.#store = context.store
     this.#settings = context.settings
     this.#reports = context.reports
+    this.#authority = context.authority
     this.#alarm = context.scope.alarm(() => void this.save())
     this.#timeOffset = this.#store.time - this.#lyre.clock.now()
     const waitEndsAt = (saved?.waitEndsAt ?? NEVER) - this.#timeOffset
@@ -88,7 +94,9 @@ export class Ledger {
   }
 
   handleHello({ uuid, key, isKeeper }: Member): void {
-    if (isKeeper && this.losses.handleKeeper(key, uuid)) this.#saveLater(true)
+    if (!isKeeper) return
+    if (!this.#authority.isKeeper(uuid)) this.losses.handleExit(uuid)
+    else if (this.losses.handleKeeper(key, uuid)) this.#saveLater(true)
   }
 
   /** A keeper remembers what is gone. @returns whether there was something. */
@@ -102,6 +110,11 @@ export class Ledger {
   handleDone({ receipt, isCarried }: Done): boolean {
     const { origin, reader, name, isForgotten } = receipt
     if (isForgotten && reader === '') return this.forget(name)
+    const isBare = origin !== NO_ORIGIN && receipt.trails.length === 0
+    // Of a former name, only the word counts that it is given up (feeds.md 9.5).
+    if (isForgotten && isBare && this.#authority.rights.isEnforced) {
+      return this.#retire(this.receipts.of(origin).filter((it) => it.reader === reader))
+    }
     const isHeld = origin === NO_ORIGIN || this.#store.logs().some((log) => log.origin === origin)
     const own = this.#own.get(ownKeyOf(receipt))
     if (!isHeld || (own !== undefined && !own.isForgotten)) return false
@@ -116,13 +129,11 @@ export class Ledger {
   /** Forgets the absent readers with this name or id. @returns whether there was one. */
   forget(word: string): boolean {
     const keys = this.#lyre.peers().map((peer) => readerKeyOf(keyOf(peer), peer.headers[ID_HEADER]))
-    const receipts = this.others.filter(
-      (it) => isCalled(it, word) && !it.isForgotten && !keys.includes(it.reader),
+    const hasForgotten = this.#retire(
+      this.others.filter((it) => isCalled(it, word) && !keys.includes(it.reader)),
     )
-    for (const receipt of receipts) this.#put({ ...receipt, isForgotten: true }, false)
-    if (receipts.length > 0) this.#saveLater(true)
     this.onForget(word)
-    return receipts.length > 0
+    return hasForgotten
   }
 
   /** Saves what has changed, with the next sync if there is `syncMs`. It never rejects. */
@@ -145,6 +156,14 @@ export class Ledger {
     }
   }
 
+  /** The readers of these receipts are no longer expected. @returns whether one was. */
+  #retire(receipts: readonly Receipt[]): boolean {
+    const expected = receipts.filter((it) => !it.isForgotten && !this.isOwn(it))
+    for (const receipt of expected) this.#put({ ...receipt, isForgotten: true }, false)
+    if (expected.length > 0) this.#saveLater(true)
+    return expected.length > 0
+  }
+
   #put(receipt: Receipt, isCarried: boolean): boolean {
     const known = this.receipts
       .of(receipt.origin, receipt.name)
@@ -165,6 +184,11 @@ export class Ledger {
     this.#isChanged = true
     this.#alarm.within(isSoon ? SOON_MS : syncMs > 0 ? SPARING_MS : SAVE_MS)
   }
+}
+
+/** A device can invent any number of names, but all of them have its prefix. */
+function deviceOf({ name }: Receipt): string {
+  return name.split('/', 1)[0] as string
 }
 
 function ownKeyOf({ origin, reader }: Receipt): string {

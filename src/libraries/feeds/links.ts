@@ -1,7 +1,7 @@
 // Carries the messages of a feed over its channel. The node is also its own peer, so that it reads its logs like any others.
 // Spec: feeds.md.
 
-import type { Uuid } from '../../../protocol/base/bytes.ts'
+import { cut, type Uuid } from '../../../protocol/base/bytes.ts'
 import { WireError } from '../../../protocol/base/errors.ts'
 import {
   decodeFeedMessage,
@@ -13,8 +13,10 @@ import {
 import { Assembler, PART_BYTES_MIN, splitMessage } from '../../../protocol/feeds/parts.ts'
 import { readerKeyOf } from '../../../protocol/feeds/reader-keys.ts'
 import type { Peer } from '../../../protocol/peers/peer-record.ts'
-import { ID_HEADER } from '../../../protocol/zre/zre.ts'
+import { ID_HEADER, TEXT_BYTES_MAX } from '../../../protocol/zre/zre.ts'
 import type { Channel, Scope, SlowPeers } from '../kit.ts'
+import type { Authority } from './authority.ts'
+import type { FeedContext } from './context.ts'
 import type { Reports } from './reports.ts'
 
 /** The header of a whisper, the mark of the channel and the flags of a part. */
@@ -48,15 +50,21 @@ interface Link {
   readonly parts: Uint8Array[]
 }
 
-/** What names a node over its restarts: its name, unless that is only the beginning of its uuid. */
+/**
+ * What names a node over its restarts: its name, unless that is only the beginning of its uuid. Then it is its stable id, behind the
+ * prefix that a list of devices has given to the name.
+ */
 export function keyOf({ uuid, name, headers }: Pick<Peer, 'uuid' | 'name' | 'headers'>): string {
-  return name === uuid.slice(0, 6) ? (headers[ID_HEADER]?.slice(0, 32) ?? name) : name
+  const prefix = name.slice(0, name.lastIndexOf('/') + 1)
+  const id = name === prefix + uuid.slice(0, 6) ? headers[ID_HEADER]?.slice(0, 32) : undefined
+  return id === undefined ? name : cut(prefix + id, TEXT_BYTES_MAX)
 }
 
 /** The peers of one feed. */
 export class Links {
   readonly #scope: Scope
   readonly #reports: Reports
+  readonly #authority: Authority
   readonly #handlers: LinkHandlers
   readonly #channel: Channel
   readonly #slowPeers: SlowPeers
@@ -65,10 +73,15 @@ export class Links {
   #self: Member
 
   /** @throws UsageError if the node is in too many groups. */
-  constructor(scope: Scope, reports: Reports, isTransient: boolean, handlers: LinkHandlers) {
+  constructor(
+    { scope, reports, authority }: Pick<FeedContext, 'scope' | 'reports' | 'authority'>,
+    isTransient: boolean,
+    handlers: LinkHandlers,
+  ) {
     const { lyre } = scope
     this.#scope = scope
     this.#reports = reports
+    this.#authority = authority
     this.#handlers = handlers
     const { uuid, name, limits } = lyre
     this.#self = { uuid, name, key: keyOf(lyre), isReader: false, isKeeper: false, isTransient }
@@ -108,6 +121,23 @@ export class Links {
   setRoles(roles: Partial<Pick<Member, 'isReader' | 'isKeeper'>>): void {
     this.#self = { ...this.#self, ...roles }
     for (const uuid of [this.#self.uuid, ...this.#links.keys()]) this.#greet(uuid)
+  }
+
+  /** Whether a list of devices has given the node another name than that of `self`. */
+  get isRenamed(): boolean {
+    return this.#scope.lyre.name !== this.#self.name
+  }
+
+  /** Takes the present name of the node. A running reader must not see that happen. */
+  followName(): void {
+    const { lyre } = this.#scope
+    this.#self = { ...this.#self, name: lyre.name, key: keyOf(lyre) }
+  }
+
+  /** Makes peers repeat the logs and the carried receipts that this node may have ignored (feeds.md 9.7). */
+  greetAgain(): void {
+    const isPuller = this.#self.isReader || this.#self.isKeeper
+    for (const { uuid, isKeeper } of this.members) if (isPuller || isKeeper) this.#greet(uuid)
   }
 
   /** Whether a message would leave soon. Large messages wait for this. */
@@ -163,6 +193,7 @@ export class Links {
       if (!(error instanceof WireError)) throw error
       this.#reports.refuse(peer.name, error.message)
     }
+    message &&= this.#authority.admit(peer, message)
     if (message?.type === 'hello') {
       const { isReader, isKeeper, isTransient = false, partBytesMax } = message
       const { uuid, name } = peer

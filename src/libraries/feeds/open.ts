@@ -1,6 +1,7 @@
 // Opens a feed: starts the node, and reads the store.
 
 import { type Lyre, perNode, Scope, UsageError } from '../kit.ts'
+import { Authority } from './authority.ts'
 import type { HandlerCalls } from './context.ts'
 import { OpenFeed } from './feed.ts'
 import { Ledger } from './ledger.ts'
@@ -58,16 +59,19 @@ async function open(
   release: () => void,
 ): Promise<OpenFeed> {
   const reports = new Reports(scope, name)
+  const authority = new Authority(scope, reports)
   let feed: OpenFeed | undefined
   const store = await openStore(scope.lyre, name, {
     ...settings,
+    origins: authority.origins,
     onChange: () => feed?.handleChange(),
     readOf: (log) => feed?.readOf(log) ?? [],
     onProblem: (problem) => reports.handleStoreProblem(problem),
   })
   try {
     const [peers, position] = [await Ledger.load(store, name), await PositionFile.load(store, name)]
-    feed = new OpenFeed({ scope, settings, reports, store, peers, position, calls, release })
+    const base = { scope, settings, reports, authority, store }
+    feed = new OpenFeed({ ...base, peers, position, calls, release })
     return feed
   } catch (error) {
     await store.close().catch(() => {})

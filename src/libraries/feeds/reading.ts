@@ -64,7 +64,7 @@ export class Reading {
     handlers: ReadingHandlers,
     { from, peek, orderWaitMs, idleMs = Number.POSITIVE_INFINITY }: ReadSettings,
   ) {
-    const { clock, links } = context
+    const { clock, links, authority } = context
     this.#context = context
     this.#file = peek ? undefined : file
     this.#file?.use()
@@ -88,6 +88,7 @@ export class Reading {
     })
     position.watcher = {
       isPresent: (origin) => this.pulling.puller.isPresent(origin),
+      authorOf: authority.rights.hasDevices ? (origin) => authority.authorOf(origin) : undefined,
       onDrop: () => this.#file && context.reports.handleDroppedWriter(),
     }
     this.pulling.onHave = (have, { isTransient }) => {
@@ -219,7 +220,7 @@ export class Reading {
             this.#handledAt = clock.now()
           } else if (isDue) this.#handleUseless(remote, number)
           const isForOther = to !== undefined && to !== links.self.name
-          if (isForOther) this.#bookmark.handleSkip(to)
+          if (isForOther) this.#skip(to)
           const wasHandled = to === undefined && rangeAt(handled, number) !== undefined
           finish({ first: number, last: number }, !(given || isForOther || wasHandled))
           if (isDue && to !== undefined && inBulk === undefined) await this.#file?.save()
@@ -229,6 +230,11 @@ export class Reading {
     }
     // The files of saveFeed() show repeats only until somebody moves them away.
     if (inBulk !== undefined) await this.#file?.save([...inBulk.values()].some(({ to }) => to))
+  }
+
+  #skip(to: string): void {
+    this.#bookmark.handleSkip(to)
+    this.#context.authority.checkSkip(to)
   }
 
   /** Whether an entry is for the handler, unless it has expired. @param former what the folder has finished under other names. */

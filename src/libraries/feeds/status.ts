@@ -5,7 +5,7 @@ import { isObject } from '../../../protocol/base/plain-data.ts'
 import { FEED_PREFIX } from '../../../protocol/feeds/feeds.ts'
 import { countOf } from '../../../protocol/feeds/ranges.ts'
 import { splitReaderKey } from '../../../protocol/feeds/reader-keys.ts'
-import { type Alarm, type Lyre, perNode, UsageError } from '../kit.ts'
+import { type Alarm, type Lyre, perNode, Rights, UsageError } from '../kit.ts'
 import type { FeedContext } from './context.ts'
 import type { FeedStatus, PeerFeedStatus } from './types.ts'
 
@@ -15,6 +15,7 @@ const PUBLISH_MS = 1_000
 /** How many readers a status has, and how many of them its live value has. */
 const [READERS_MAX, PUBLISHED_READERS_MAX] = [256, 32]
 const ROLES = ['writer', 'reader', 'keeper'] as const
+const RIGHT_OF_ROLE = { writer: 'append', keeper: 'keep' } as const
 
 const watchStatuses = perNode((lyre) => {
   lyre.want(`${FEED_PREFIX}*`)
@@ -103,9 +104,15 @@ export class StatusValue {
  */
 export function listFeeds(lyre: Lyre): PeerFeedStatus[] {
   watchStatuses(lyre)
+  const rights = Rights.of(lyre)
   return lyre.values().flatMap(({ peer, key, value }) => {
     const status = key.startsWith(FEED_PREFIX) ? readStatus(value) : undefined
-    return status === undefined ? [] : { peer, name: key.slice(FEED_PREFIX.length), ...status }
+    if (status === undefined) return []
+    const name = key.slice(FEED_PREFIX.length)
+    const roles = status.roles.filter(
+      (role) => role === 'reader' || rights.allows(peer, RIGHT_OF_ROLE[role], name),
+    )
+    return { peer, name, ...status, roles }
   })
 }
 

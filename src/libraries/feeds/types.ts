@@ -128,7 +128,8 @@ export interface Feed<Value = unknown> extends EventEmitter<FeedEvents> {
   /** The name under which this folder has last read the feed. Undefined if it never has. */
   readonly readerName: string | undefined
   /**
-   * Adds an entry. It resolves when the entry is on the disk, whether or not a reader is here.
+   * Adds an entry. It resolves when the entry is on the disk, whether or not a reader is here. If the machine lacks the right `append`,
+   * the node warns with `forbidden`, and the entry waits for that right.
    * @param value a Uint8Array, or data that JSON can hold, of at most 256 KiB.
    * @returns the id of the entry.
    * @throws UsageError if an argument is wrong or the feed is closed; FeedFullError; the error of the disk.
@@ -157,7 +158,7 @@ export interface Feed<Value = unknown> extends EventEmitter<FeedEvents> {
   fetched(options?: FeedWaitOptions): Promise<void>
   /**
    * Makes this node and all present ones forget an absent reader: it has no backlog, and no feed keeps entries for it. Keepers pass
-   * that on to absent writers. A reader that returns counts again.
+   * that on to absent writers. A reader that returns counts again. Other nodes obey only if the machine has the right `keep`.
    * @param reader its name or its id, as status() has them. A name stands for all absent readers that have it.
    */
   forgetReader(reader: string): Promise<void>

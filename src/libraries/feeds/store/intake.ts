@@ -26,9 +26,9 @@ interface Copy extends Waiter<void> {
 }
 
 /** What an intake needs from its store. */
-export interface IntakeContext extends Pick<ShelfContext, 'segmentBytes' | 'drawName'> {
-  /** The name of this node. */
-  readonly writer: string
+export interface IntakeContext extends Pick<ShelfContext, 'segmentBytes' | 'drawName' | 'origins'> {
+  /** The name of this node, which a list of devices can change. */
+  readonly writer: () => string
   readonly wall: () => number
 }
 
@@ -84,10 +84,11 @@ export class Intake {
   }
 
   async #writeOwn(): Promise<void> {
-    const { writer, drawName, wall } = this.#context
+    const { drawName, wall, origins } = this.#context
+    const writer = this.#context.writer()
     const entries = this.#entries.splice(0, countFitting(this.#entries, 0, this.#stepBytes))
     const appenders = this.#appenders.splice(0, entries.length)
-    const { origin = drawName(), tip } = this.#shelf.own ?? {}
+    const { origin = origins?.make(drawName()) ?? drawName(), tip } = this.#shelf.own ?? {}
     const first = (tip?.last ?? 0) + 1
     this.#epoch ??= { epoch: drawName(), epochFirst: first, parent: tip?.epoch }
     const { epoch } = this.#epoch

@@ -16,7 +16,7 @@ const UNSYNCED_BYTES_MAX = 1_024 * 1_024
 const DISK_FULL: readonly unknown[] = ['ENOSPC', 'EDQUOT']
 
 /** What a shelf needs from its store. */
-export interface ShelfContext extends LogContext, Pick<StoreOptions, 'readOf'> {
+export interface ShelfContext extends LogContext, Pick<StoreOptions, 'readOf' | 'origins'> {
   readonly feed: string
   readonly syncMs: number
   readonly drawName: () => string
@@ -41,7 +41,10 @@ export class Shelf {
 
   /** The log that takes own entries. Undefined if they begin a new origin. */
   get own(): Log | undefined {
-    return this.#logs.find(({ isOwn, tip }) => isOwn && tip !== undefined)
+    const { origins } = this.#context
+    return this.#logs.find(
+      ({ isOwn, tip, origin }) => isOwn && tip !== undefined && (origins?.has(origin) ?? true),
+    )
   }
 
   get isPinned(): boolean {

@@ -37,7 +37,7 @@ export async function openStore(lyre: Lyre, name: string, options: StoreOptions)
 
 class FileStore implements Store {
   readonly #name: string
-  readonly #writer: string
+  readonly #writer: () => string
   readonly #clock: NodeClock
   readonly #context: ShelfContext
   readonly #changes = new Turns()
@@ -61,7 +61,7 @@ class FileStore implements Store {
 
   constructor(lyre: Lyre, name: string, options: StoreOptions) {
     this.#name = name
-    this.#writer = lyre.name
+    this.#writer = () => lyre.name
     this.#clock = lyre.clock
     this.#syncAlarm = new Alarm(lyre.clock, () => void this.#attempt('save', () => this.#sync()))
     this.#expiryAlarm = new Alarm(lyre.clock, () => {

@@ -26,6 +26,13 @@ export interface GivenLimits {
   readonly whenFull?: 'delete' | 'refuse' | undefined
 }
 
+/** The origins under which a device writes (feeds.md 9.1). */
+export interface OwnOrigins {
+  /** Makes one from a random name. */
+  make(name: string): string
+  has(origin: string): boolean
+}
+
 /** The options of a store. The caller has checked them. */
 export interface StoreOptions extends GivenLimits {
   /** Whether the files are in memory, and end with the store. */
@@ -37,6 +44,8 @@ export interface StoreOptions extends GivenLimits {
   readonly onProblem: (problem: StoreProblem) => void
   /** The numbers of a log that all its readers have finished. */
   readonly readOf: (log: LogSummary) => readonly Range[]
+  /** Default: any origin. */
+  readonly origins?: OwnOrigins | undefined
 }
 
 /** One history of one origin, as this node holds it. */

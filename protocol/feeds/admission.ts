@@ -1,0 +1,83 @@
+// Decides what counts of the messages of a peer in a network of devices.
+// Spec: feeds.md.
+
+import { cut } from '../base/bytes.ts'
+import { TEXT_BYTES_MAX } from '../zre/zre.ts'
+import type { Done, FeedMessage, HeldLog } from './feeds.ts'
+import { readerKeyOf, splitReaderKey } from './reader-keys.ts'
+
+/** The rights in a feed. */
+export type FeedRight = 'append' | 'keep'
+
+/** What the list of devices says about a node in one feed. */
+export interface Sender {
+  /** Whether it has a listed key. */
+  readonly hasDevice: boolean
+  allows(right: FeedRight): boolean
+  /** The same, but a refusal is reported. */
+  tries(right: FeedRight): boolean
+  /** The name itself if the node may use it, and otherwise with the prefix of its device. */
+  nameOf(name: string): string
+  /** Whether an origin belongs to another device. */
+  isForeign(origin: string): boolean
+  /** Whether no node may use a name. */
+  isVacant(name: string): boolean
+}
+
+/** @returns what counts of a message, with verified names. */
+export function admitMessage(sender: Sender, message: FeedMessage): FeedMessage | undefined {
+  if (message.type === 'done') return admitReceipt(sender, message)
+  if (message.type === 'have') {
+    const logs = message.logs
+      .filter((log) => mayOffer(sender, log))
+      .map((log) => ({ ...log, writer: writerOf(sender, log.writer) }))
+    return { ...message, logs }
+  }
+  if (message.type !== 'batch') return message
+  // A puller ignores entries that it has not asked for, so only their names need a check.
+  const batches = message.batches.map((batch) =>
+    batch.writer === undefined ? batch : { ...batch, writer: writerOf(sender, batch.writer) },
+  )
+  return { ...message, batches }
+}
+
+/** Whether a node may offer a log: its own with `append`, and that of another with `keep` (feeds.md 9.2). */
+export function mayOffer(
+  sender: Sender,
+  { origin, isOwn, ranges }: Pick<HeldLog, 'origin' | 'isOwn' | 'ranges'>,
+): boolean {
+  // The header of a log stays for ever, and is worth no warning.
+  const may = (right: FeedRight): boolean =>
+    ranges.length > 0 ? sender.tries(right) : sender.allows(right)
+  if (!isOwn) return may('keep')
+  return may('append') && (!sender.isForeign(origin) || may('keep'))
+}
+
+/** Whether a log that has been admitted would pass again as it is (feeds.md 9.7). */
+export function stillCounts(sender: Sender, log: HeldLog): boolean {
+  return mayOffer(sender, log) && writerOf(sender, log.writer) === log.writer
+}
+
+/** A writer may have stored its name before the list was enforced, and may claim any (feeds.md 9.3). */
+function writerOf(sender: Sender, name: string): string {
+  return sender.allows('keep') ? name : sender.nameOf(name)
+}
+
+/** See feeds.md 9.4 and 9.5. */
+function admitReceipt(sender: Sender, done: Done): Done | undefined {
+  const { receipt, isCarried } = done
+  const asKeeper = (): Done | undefined => (sender.tries('keep') ? done : undefined)
+  if (isCarried || receipt.reader === '') return asKeeper()
+  const { node, folder } = splitReaderKey(receipt.reader)
+  if ([node, receipt.name].every((name) => sender.nameOf(name) === name)) return done
+  if (!sender.hasDevice) {
+    // It does not know of its prefix, and skips the entries for that name. So it must not confirm them.
+    const name = cut(`${sender.nameOf(receipt.name)} (unverified)`, TEXT_BYTES_MAX)
+    const reader = readerKeyOf(sender.nameOf(node), folder)
+    return { ...done, receipt: { ...receipt, reader, name } }
+  }
+  // With a line feed, the name could be the whole key of another reader.
+  if (!sender.isVacant(node) || node.includes('\n')) return asKeeper()
+  // A renamed reader repeats all its receipts under its new name, and gives up the former one.
+  return receipt.isForgotten ? { ...done, receipt: { ...receipt, trails: [] } } : undefined
+}

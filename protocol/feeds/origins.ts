@@ -1,0 +1,22 @@
+// Origins that belong to a device. Positions, copies and receipts are kept by origin, so no other device may write under one.
+// Spec: feeds.md.
+
+import { concatenate, fromHex, toHex, utf8 } from '../base/bytes.ts'
+import type { Prove } from '../zmtp/contact-mechanism.ts'
+import { NAME_BYTES } from './marks.ts'
+
+/** Two origins of one device that have the same salt are only two branches of one history. */
+const SALT_BYTES = 3
+const LABEL = 'LYRE-ORIGIN'
+
+/** The origin of a device that begins like this random name (feeds.md 9.1). @param device its id. */
+export function originOfDevice(prove: Prove, device: string, name: string): string {
+  const salt = name.slice(0, 2 * SALT_BYTES)
+  const hash = prove(fromHex(device), concatenate([utf8(LABEL), fromHex(salt)]))
+  return salt + toHex(hash.subarray(0, NAME_BYTES - SALT_BYTES))
+}
+
+/** Whether an origin belongs to a device. */
+export function isOriginOf(prove: Prove, device: string, origin: string): boolean {
+  return originOfDevice(prove, device, origin) === origin
+}

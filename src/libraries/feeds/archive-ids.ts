@@ -1,0 +1,66 @@
+// Tells which entries saveFeed() has written. In a network of devices, one writer must not hide the entries of another by using their ids.
+// Spec: storage.md.
+
+import { toHex, utf8 } from '../../../protocol/base/bytes.ts'
+import { RecentMap } from '../../../protocol/base/recent-map.ts'
+import { NAME_BYTES } from '../../../protocol/feeds/marks.ts'
+import { SavedIds } from '../../../protocol/feeds/saved-ids.ts'
+import { type Lyre, Rights } from '../kit.ts'
+
+const KEYS_MAX = 64
+
+/** An entry by its id and its writer. */
+export interface Written {
+  readonly epoch: string
+  readonly number: number
+  readonly writer: string
+}
+
+/** The entries in the files of one folder. */
+export class ArchiveIds {
+  readonly #lyre: Lyre
+  readonly #hasDevices: boolean
+  readonly #ids = new SavedIds()
+  readonly #keys = new RecentMap<string, string>(KEYS_MAX)
+
+  constructor(lyre: Lyre) {
+    this.#lyre = lyre
+    this.#hasDevices = Rights.of(lyre).hasDevices
+  }
+
+  /** An entry may have been saved before its writer got the prefix of its device. */
+  has({ epoch, number, writer }: Written): boolean {
+    if (this.#ids.has(this.#keyOf(epoch, writer), number)) return true
+    if (!this.#hasDevices || !writer.includes('/')) return false
+    return this.#ids.has(this.#keyOf(epoch, writer.slice(writer.indexOf('/') + 1)), number)
+  }
+
+  /** @param file the number of the file that has the line. */
+  add({ epoch, number, writer }: Written, file: number): void {
+    this.#ids.add(this.#keyOf(epoch, writer), number, file)
+  }
+
+  /** Forgets the entries in the files up to this number. */
+  handleDeleted(upTo: number): void {
+    this.#ids.handleDeleted(upTo)
+  }
+
+  /** A writer chooses its epochs, but finds none that gives the key of another writer. */
+  #keyOf(epoch: string, writer: string): string {
+    if (!this.#hasDevices) return epoch
+    // Both may be parts of a file's text, which they would keep in memory. JSON makes a copy.
+    const text = JSON.stringify([epoch, writer])
+    const key = this.#keys.get(text) ?? shorten(this.#lyre.host.prove(utf8(epoch), utf8(writer)))
+    this.#keys.set(text, key)
+    return key
+  }
+}
+
+/** It uses all bytes, because each part of the hash of a simulation depends only on a part of the input. */
+function shorten(hash: Uint8Array): string {
+  const short = new Uint8Array(NAME_BYTES)
+  for (const [index, byte] of hash.entries()) {
+    short[index % NAME_BYTES] = (short[index % NAME_BYTES] as number) ^ byte
+  }
+  return toHex(short)
+}

@@ -1,0 +1,185 @@
+/** Feeds in a network with a key for each device. */
+
+import t from 'tap'
+import { decodeFeedMessage, encodeFeedMessage } from '../../../../protocol/feeds/feeds.ts'
+import { splitMessage } from '../../../../protocol/feeds/parts.ts'
+import { readerKeyOf } from '../../../../protocol/feeds/reader-keys.ts'
+import { devices } from '../../../../src/devices/index.ts'
+import { listFeeds, saveFeed } from '../../../../src/libraries/feeds/index.ts'
+import { simulatedDevices } from '../../../support/devices.ts'
+import { Farm } from './farm.ts'
+
+/** Each device has a role with its name. */
+async function farmOf(t, names, { enforce = true } = {}) {
+  const farm = new Farm()
+  t.teardown(() => farm.simulation.stop())
+  const network = await simulatedDevices(farm.simulation, { enforce })
+  for (const name of names) network.admit(name, { roles: [name] })
+  const laptop = network.node('laptop')
+  await farm.until(laptop.start())
+  const keyed = { networkKey: network.keyPathOf('laptop') }
+  const open = (name, options = {}, more = {}) => farm.open(name, options, { ...keyed, ...more })
+  const read = (name, more = {}) => farm.reader(name, {}, { ...keyed, ...more })
+  return { farm, network, laptop, owner: devices(laptop), open, read }
+}
+
+const textsOf = ({ lyre }, code) =>
+  lyre.problems().flatMap((it) => (it.code === code ? it.text : []))
+
+/** A faulty member that sends messages of its own making. It answers the first WANT for each log with three entries. */
+async function faultyMember({ farm, network }) {
+  const lyre = network.node('faulty')
+  const channel = lyre.channel('lyre/feeds/farm')
+  const [seen, offered] = [[], new Map()]
+  const sendTo = (peer, message) =>
+    channel.send(peer, splitMessage(encodeFeedMessage(message), 65_536)[0])
+  const hello = { type: 'hello', isReader: true, isKeeper: false, partBytesMax: 65_536 }
+  channel.on('enter', ({ peer }) => sendTo(peer, hello))
+  channel.on('message', ({ peer, content }) => {
+    const message = decodeFeedMessage(content[0].subarray(1))
+    if (message.type === 'have') seen.push(...message.logs)
+    const log = message.type === 'want' && message.from === 1 && offered.get(message.log)
+    if (!log) return
+    const entries = [1, 2, 3].map(() => ({ value: Uint8Array.of(48), isJson: true }))
+    const age = { ms: 0, isExact: true }
+    const batch = { epoch: log.marks[0].epoch, epochFirst: 1, first: 1, entries, writtenAt: 0, age }
+    const batches = [{ ...batch, writer: log.writer }]
+    sendTo(peer, { type: 'batch', id: message.id, heldMs: 0, batches })
+  })
+  await farm.until(lyre.start())
+  await farm.until(() => seen.length > 0)
+  const send = (message) => {
+    for (const peer of channel.peers()) sendTo(peer, message)
+  }
+  const all = { first: 1, last: 3 }
+  const marks = [{ ...seen[0].marks[0], ...all }]
+  const offer = (changes) => {
+    const log = { ...seen[0], marks, ranges: [all], ...changes }
+    offered.set(log.id, log)
+    send({ type: 'have', logs: [log], removed: [] })
+  }
+  return { send, offer, origin: seen[0].origin, trails: [{ marks, ranges: [all], passed: [] }] }
+}
+
+t.test('feeds.md 9.2, 9.3: no member writes as another, or hides its entries', async (t) => {
+  const world = await farmOf(t, ['door', 'logger', 'faulty'])
+  const { farm, open } = world
+  const [door, logger] = [await open('door'), await open('logger')]
+  void saveFeed(logger.lyre, logger.feed, { to: '/saved' })
+  await door.append(1)
+  const faulty = await faultyMember(world)
+  await farm.run(2_000)
+  faulty.offer({})
+  faulty.offer({ id: '1'.repeat(16), origin: '1'.repeat(16), isOwn: false })
+  faulty.offer({ id: '2'.repeat(16), origin: '2'.repeat(16) })
+  await farm.run(1_000)
+  await door.appendEach([2, 3])
+  await farm.run(1_000)
+  const lines = Buffer.from(farm.disk('logger').readFile('/saved/00000001.ndjson')).toString()
+  const saved = lines
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line))
+  t.same(
+    saved.map(({ writer, value }) => `${writer} ${value}`),
+    ['door 1', ...Array(2).fill('faulty/door 0'), 'door 2', 'door 3'],
+  )
+  t.match(textsOf(logger, 'forbidden'), [/faulty may not keep farm/])
+})
+
+t.test('feeds.md 9.4: no member confirms or forgets for another reader', async (t) => {
+  const world = await farmOf(t, ['panel', 'valve', 'faulty'])
+  const { farm, open, read } = world
+  const [panel, valve] = [await open('panel'), await read('valve')]
+  await farm.run(2_000)
+  const reader = readerKeyOf('valve', valve.lyre.stableId)
+  await valve.stop()
+  const id = await panel.append('open', { to: 'valve' })
+  const { send, origin, trails } = await faultyMember(world)
+  const receipt = { reader, name: 'valve', origin, trails }
+  const forgotten = { ...receipt, origin: '0'.repeat(16), trails: [], isForgotten: true }
+  for (const [isCarried, each] of [
+    [false, receipt],
+    [true, receipt],
+    [false, { ...receipt, reader: 'faulty' }],
+    [false, { ...receipt, reader: 'nobody', isForgotten: true }],
+    [false, forgotten],
+    [false, { ...forgotten, reader: '' }],
+    [false, { ...forgotten, reader: readerKeyOf(reader, '1'.repeat(16)) }],
+  ]) {
+    send({ type: 'done', isCarried, receipt: each })
+  }
+  const delivery = panel.feed.delivered(id, { timeoutMs: 1_000 })
+  await t.rejects(farm.until(delivery), { name: 'TimeoutError' })
+  t.match(
+    panel.feed.status().readers.find(({ name }) => name === 'valve'),
+    { backlog: 1 },
+  )
+})
+
+t.test('feeds.md 9.7: entries wait while their writer lacks the right', async (t) => {
+  const { farm, owner, laptop, open, read } = await farmOf(t, ['bed', 'logger'])
+  const [bed, logger] = [await open('bed'), await read('logger')]
+  listFeeds(laptop)
+  await bed.append(1)
+  await logger.has(1)
+  await farm.until(owner.disallow('everyone', 'append', '*'))
+  await bed.append(2)
+  await farm.run(2_000)
+  t.same(logger.values, [1])
+  for (const node of [bed, logger]) t.match(textsOf(node, 'forbidden'), [/allow bed append farm/])
+  t.same(
+    listFeeds(laptop).flatMap(({ roles }) => roles),
+    ['reader'],
+  )
+  await farm.until(owner.allow('bed', 'append', 'farm'))
+  await logger.has(2)
+  t.same(logger.values, [1, 2])
+})
+
+t.test('a keeper counts once it has the right, and its copies outlive a revocation', async (t) => {
+  const { farm, owner, open, read } = await farmOf(t, ['bed', 'nas', 'logger'])
+  const [bed, nas] = [await open('bed'), await open('nas', { keeper: true })]
+  await bed.append(1)
+  await t.rejects(farm.until(bed.feed.fetched({ timeoutMs: 2_000 })), { name: 'TimeoutError' })
+  for (const node of [bed, nas]) t.match(textsOf(node, 'forbidden'), [/allow nas keep farm/])
+  await farm.until(owner.allow('nas', 'keep', 'farm'))
+  await bed.fetched()
+  await farm.until(owner.disallow('nas', 'keep', 'farm'))
+  await farm.until(owner.revoke('bed'))
+  const logger = await read('logger')
+  await farm.run(2_000)
+  t.same(logger.values, [])
+  await farm.until(owner.allow('nas', 'keep', 'farm'))
+  await logger.has(1)
+  t.match(logger.entries, [{ writer: 'bed', value: 1 }])
+})
+
+t.test('feeds.md 9.1, 9.5: the way to an enforced list loses and doubles nothing', async (t) => {
+  const { farm, owner, open, read } = await farmOf(t, ['pi', 'nas'], { enforce: false })
+  const [sensor, logger] = [{ name: 'sensor' }, { name: 'logger' }]
+  const before = [await farm.open('pi', {}, sensor), await farm.reader('nas', {}, logger)]
+  await before[0].append(1)
+  await before[1].has(1)
+  await before[1].stop()
+  await before[0].append(2)
+  await before[0].stop()
+  const [writer, reader] = [await open('pi', {}, sensor), await read('nas', logger)]
+  await writer.append(3)
+  await reader.has(2)
+  await farm.until(owner.enforce())
+  await writer.append(4)
+  await farm.until(writer.feed.delivered(await writer.append(5, { to: 'nas/logger' })))
+  await writer.fetched()
+  t.same(reader.values.toSorted(), [2, 3, 4, 5])
+  t.equal(reader.entries.at(-1).writer, 'pi/sensor')
+  t.match(writer.feed.status().readers, { length: 1, 0: { name: 'nas/logger', backlog: 0 } })
+
+  const order = await writer.append(6, { to: 'logger' })
+  await farm.run(500)
+  t.match(textsOf(writer, 'feed-waiting'), [/--node logger$/])
+  t.match(textsOf(reader, 'feed-waiting'), [/lyre devices set nas --node logger$/])
+  await farm.until(owner.set('nas', { nodes: ['logger'] }))
+  await farm.until(writer.feed.delivered(order))
+  t.same(reader.values.toSorted(), [2, 3, 4, 5, 6])
+})
