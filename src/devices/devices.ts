@@ -95,12 +95,9 @@ export class Devices {
     return this.#change(options, (editor) => editor.disallow(role, right, pattern ?? ''))
   }
 
-  /** Locks a device out for good. For one that is revoked already, it only waits. @param device as for set(). */
+  /** Locks a device out for good. It can be repeated. @param device as for set(). */
   revoke(device: string, options: SpreadOptions = {}): Promise<Spread> {
-    return this.#change(options, (editor) => {
-      const isRevoked = [...editor.standing.revoked.values()].includes(device)
-      if (!isRevoked || editor.isTaken(device)) editor.revoke(editor.find(device))
-    })
+    return this.#change(options, (editor) => editor.revoke(device))
   }
 
   /** From now on, nodes refuse what no rule allows, and verify names. This cannot be undone. */

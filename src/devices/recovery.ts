@@ -121,7 +121,13 @@ export class Recovery {
       network: list.network,
     })
     list.add(entries)
-    return confirm(this.#lyre, this.#node, checked, [...this.#node.problems.met.keys()])
+    const spread = await confirm(this.#lyre, this.#node, checked, [
+      ...this.#node.problems.met.keys(),
+    ])
+    if (list.base === entries[0]) return spread
+    throw new UsageError(
+      'a device has brought another recovery, which counts in place of this one: recover again',
+    )
   }
 
   /** Stops its node. */

@@ -95,7 +95,15 @@ export class ListEditor {
     return isNode || this.isTaken(name) || [...revoked.values()].includes(name)
   }
 
-  revoke({ id, name, isOwner }: Granted): void {
+  /** Also signs for a device that another owner has revoked, because a recovery can void that owner's revocation. */
+  revoke(word: string): void {
+    const { revoked } = this.standing
+    const earlier = this.isTaken(word)
+      ? []
+      : [...revoked].filter(([id, name]) => isCalled({ id, name }, word))
+    for (const [id, name] of earlier) this.#sign({ type: 'revoke', device: id, name })
+    if (earlier.length > 0) return
+    const { id, name, isOwner } = this.find(word)
     if (isOwner) {
       throw new UsageError(
         `${name} is an owner, which only the recovery key removes: run lyre devices recover --without ${quoted(name)} on another machine`,
@@ -149,7 +157,7 @@ export class ListEditor {
     }
     const entry: Entry = list.decode(bytes)
     folder.write([...list.entries.values(), entry])
-    if (list.add([entry])) return
+    if (list.add([entry]) || list.entries.has(entry.id)) return
     throw new UsageError(
       'this owner has signed the most changes that it may: lyre devices recover keeps them all, and makes room for more',
     )
@@ -159,10 +167,7 @@ export class ListEditor {
 /** @throws UsageError unless exactly one listed device has this name, or an id that begins so. */
 export function findDevice({ devices, revoked }: Standing, word: string): Granted {
   const all = [...devices.values()]
-  const isId = typeof word === 'string' && word.length >= SHORT_ID_DIGITS
-  const [found, ...others] = all.filter(
-    ({ id, name }) => name === word || (isId && id.startsWith(word)),
-  )
+  const [found, ...others] = all.filter((device) => isCalled(device, word))
   if (found !== undefined && others.length === 0) return found
   if (found !== undefined) {
     const ids = [found, ...others].map(({ id }) => id.slice(0, SHORT_ID_DIGITS))
@@ -176,6 +181,10 @@ export function findDevice({ devices, revoked }: Standing, word: string): Grante
   const names = all.map(({ name }) => name).sort()
   const some = names.slice(0, 20).join(', ') + (names.length > 20 ? ', ...' : '')
   throw new UsageError(`no device is called ${String(word)}. The devices are: ${some}`)
+}
+
+function isCalled({ id, name }: Pick<Granted, 'id' | 'name'>, word: string): boolean {
+  return name === word || (String(word).length >= SHORT_ID_DIGITS && id.startsWith(word))
 }
 
 /** @throws UsageError unless a device can have this name. */

@@ -20,7 +20,7 @@ const FILES = {
   'dynamic.cjs': `import('lyre').then(require('./conversation.cjs').tell)`,
   'both.mjs': `import { createRequire } from 'node:module'
     const require = createRequire(import.meta.url)
-    for (const name of ['lyre', 'lyre/protocol', 'lyre/services', 'lyre/files', 'lyre/feeds', 'lyre/leaders', 'lyre/mqtt', 'lyre/web', 'lyre/sim']) {
+    for (const name of ['lyre', 'lyre/protocol', 'lyre/services', 'lyre/files', 'lyre/feeds', 'lyre/leaders', 'lyre/devices', 'lyre/mqtt', 'lyre/web', 'lyre/sim']) {
       const [imported, required] = [await import(name), require(name)]
       const names = Object.keys(imported)
       console.log(names.length > 0 && names.every((key) => imported[key] === required[key]))

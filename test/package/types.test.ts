@@ -242,6 +242,7 @@ t.test('each value that require() returns has a type', async (t) => {
     'lyre/files',
     'lyre/feeds',
     'lyre/leaders',
+    'lyre/devices',
     'lyre/mqtt',
     'lyre/zeromq',
     'lyre/web',
