@@ -38,6 +38,7 @@ const QUIET_MS = 10_000
 /** For how long a refusal is a problem. What would be refused stays for a day, so that `lyre devices enforce` can list it. */
 const LASTS_MS = { forbidden: 60_000, 'would-refuse': LOSS_MS }
 
+/** By the clock of each node, which a wrapper or a proxy of the node passes on. */
 const rightsOf = new WeakMap<object, Rights>()
 
 /** The rights in the network of one node. */
@@ -52,7 +53,7 @@ export class Rights {
 
   /** An object that is no node, such as a mock, has all rights. */
   static of(node: WarningNode): Rights {
-    return rightsOf.get(node) ?? new Rights(node, undefined, () => {})
+    return rightsOf.get(node.clock) ?? new Rights(node, undefined, () => {})
   }
 
   /** @param woke tells a simulation that a promise may have been settled. */
@@ -61,7 +62,7 @@ export class Rights {
     this.#node = node
     this.#gate = gate
     this.#woke = woke
-    rightsOf.set(node, this)
+    if (gate !== undefined) rightsOf.set(node.clock, this)
   }
 
   /** Whether missing rights are refused, and names are verified. Once it is true, it stays so. */

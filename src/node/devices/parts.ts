@@ -36,11 +36,12 @@ export interface DeviceNode {
   woke(): void
 }
 
+/** By the clock of each node, which a wrapper or a proxy of the node passes on. */
 const nodes = new WeakMap<object, DeviceNode>()
 
 /** Undefined unless this is a node with a device key. */
-export function deviceNodeOf(lyre: object): DeviceNode | undefined {
-  return nodes.get(lyre)
+export function deviceNodeOf(lyre: Lyre): DeviceNode | undefined {
+  return nodes.get(lyre?.clock)
 }
 
 export function createDeviceParts(lyre: Lyre, context: DeviceContext): readonly NodePart[] {
@@ -48,7 +49,7 @@ export function createDeviceParts(lyre: Lyre, context: DeviceContext): readonly 
   const saver = new ListSaver(lyre, gate, () => spreader.handleSaved())
   const spreader: ListSpreader = new ListSpreader(lyre, context, saver)
   const problems = new DeviceProblems(lyre, context)
-  nodes.set(lyre, { gate, harmony, saver, spreader, problems, woke })
+  nodes.set(lyre.clock, { gate, harmony, saver, spreader, problems, woke })
   const handleChange = (): void => {
     context.reconsider()
     Rights.of(lyre).reconsider()

@@ -5,6 +5,7 @@ import { Simulation } from '../../../sim/index.ts'
 import { devices } from '../../../src/devices/index.ts'
 import { openRecoveryAt } from '../../../src/devices/recovery.ts'
 import type { Lyre } from '../../../src/index.ts'
+import { Rights } from '../../../src/security/rights.ts'
 import { simulatedDevices } from '../../support/devices.ts'
 import { FIDELITIES } from '../../support/simulation.ts'
 
@@ -240,4 +241,10 @@ t.test('after a stolen laptop has revoked everybody, the recovery key restores t
   await simulation.runUntil(recovery.close())
   await simulation.run(70_000)
   t.same([namesOf(door), namesOf(reader), namesOf(thief)], [['reader'], ['door'], []])
+})
+
+t.test('a wrapper of a node has the rights of that node', async (t) => {
+  const door = (await begin(t)).node('door')
+  const wrapper = new Proxy(door, { get: (target, key) => Reflect.get(target, key) })
+  t.notOk(Rights.of(wrapper).allows(door, 'call', 'pump.open'))
 })
