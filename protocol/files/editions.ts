@@ -6,12 +6,14 @@ import type { OfferValue } from './files.ts'
 import { type Edition, joinLineages } from './lineage.ts'
 import type { Stop } from './machines.ts'
 import { laterOf, type Release } from './releases.ts'
+import { laterSigned, type SignedFacts } from './signatures.ts'
 
 const KNOWN_MAX = 1_024
 
 /** An edition, with the facts of its deploy if it has one. */
 export interface ReleasedEdition extends Edition {
   readonly release?: Release | undefined
+  readonly signed?: SignedFacts | undefined
 }
 
 type Facts = Omit<ReleasedEdition, 'id' | 'plain'>
@@ -21,11 +23,17 @@ export class Editions {
   readonly #facts = new RecentMap<string, Facts>(KNOWN_MAX)
   /** By their mark. */
   readonly #stops = new RecentMap<string, Stop>(KNOWN_MAX)
+  readonly #isEnforced: () => boolean
+
+  /** @param isEnforced whether the facts of a signed version come from its signer alone (signatures.md 2.3). */
+  constructor(isEnforced = (): boolean => false) {
+    this.#isEnforced = isEnforced
+  }
 
   /** A holder has described a version. */
   learn(key: string, edition: ReleasedEdition): void {
-    const { at, replaces, release } = this.complete(key, edition)
-    this.#facts.set(nameOf(key, edition), { at, replaces, release })
+    const { at, replaces, release, signed } = this.complete(key, edition)
+    this.#facts.set(this.#nameOf(key, edition), { at, replaces, release, signed })
   }
 
   /** A machine has said that a release has failed there (releases.md 3.4). */
@@ -35,16 +43,17 @@ export class Editions {
 
   /** The version with all that is known about it. */
   complete<Given extends ReleasedEdition>(key: string, given: Given): Given {
-    const known = this.#facts.get(nameOf(key, given))
+    const known = this.#facts.get(this.#nameOf(key, given))
+    const signed = given.signed ? laterSigned(given.signed, known?.signed) : known?.signed
+    if (signed && this.#isEnforced()) return this.#withStop(withSignedFacts(given, signed))
     const { replaces, release } = given
-    const stop = release && this.#stops.get(release.mark)
-    const stopped = stop && ({ ...release, stage: 'stopped', reason: stop.reason } as const)
-    return {
+    return this.#withStop({
       ...given,
       at: Math.max(given.at, known?.at ?? 0),
       ...(replaces && known?.replaces && { replaces: joinLineages([replaces, known.replaces]) }),
-      ...(release && { release: laterOf(laterOf(release, known?.release), stopped) }),
-    }
+      ...(release && { release: laterOf(release, known?.release) }),
+      ...(signed && { signed }),
+    })
   }
 
   /** Completes what peers say. It leaves out what an earlier Lyre passes on, if that is known better (releases.md 3.5). */
@@ -56,6 +65,36 @@ export class Editions {
       better.some((one) => isSameContent(one, value) && one.at >= value.at)
     return all.filter((value) => value.replaces !== undefined || !isKnown(value))
   }
+
+  #withStop<Given extends ReleasedEdition>(given: Given): Given {
+    const { release } = given
+    const stop = release && this.#stops.get(release.mark)
+    if (release === undefined || stop === undefined) return given
+    return {
+      ...given,
+      release: laterOf(release, { ...release, stage: 'stopped', reason: stop.reason }),
+    }
+  }
+
+  #nameOf(key: string, edition: ReleasedEdition): string {
+    return this.#isEnforced()
+      ? `${edition.signed?.signer} ${nameOf(key, edition)}`
+      : nameOf(key, edition)
+  }
+}
+
+/** A version with the facts that its publisher has signed, whatever its holder says. */
+export function withSignedFacts<Given extends ReleasedEdition>(
+  given: Given,
+  signed: SignedFacts,
+): Given {
+  const { at, replaces, stage = 'stopped', reason = '' } = signed
+  const release = given.release && {
+    ...given.release,
+    stage,
+    reason: stage === 'stopped' ? reason : undefined,
+  }
+  return { ...given, at, replaces, signed, ...(release && { release }) }
 }
 
 /** Whether two versions have the same id, or one is the plain version of the other. */

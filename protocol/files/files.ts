@@ -8,6 +8,7 @@ import { foldersOf, isFileName, isSafeName, parentOf, sortOutPlain } from './fil
 import { type Lineage, readLineage } from './lineage.ts'
 import type { PieceSet } from './piece-set.ts'
 import { type Release, readRelease, TURN_MAX } from './releases.ts'
+import { readSigned, type SignedFacts } from './signatures.ts'
 
 /** The channel in which nodes exchange files. */
 export const FILES_CHANNEL = 'lyre/files'
@@ -142,6 +143,8 @@ export interface OfferValue {
   readonly release?: Release | undefined
   /** The uuids of the machines that may take a release now. Only its publisher says this. */
   readonly turn?: readonly string[] | undefined
+  /** Present if the publisher has a device key. Reading an offer does not verify it. */
+  readonly signed?: SignedFacts | undefined
 }
 
 /** A message between two nodes. */
@@ -344,17 +347,19 @@ export function readOffer(said: unknown): OfferValue | undefined {
   const value: unknown = Object(said).hidden ?? said
   const offer = readOpenOffer(value)
   if (offer === undefined) return undefined
-  const given: { replaces?: unknown; release?: unknown; turn?: unknown } = Object(value)
+  const given: Partial<Record<'replaces' | 'release' | 'turn' | 'signed', unknown>> = Object(value)
   const [replaces, release] = [readLineage(given.replaces), readRelease(given.release)]
   // It may be in a stage that a later Lyre knows.
   if (release === undefined && value !== said) return undefined
   const isTurn = offer.source && release !== undefined && Array.isArray(given.turn)
   const turn = isTurn && (given.turn as unknown[]).filter(isTitle).slice(0, TURN_MAX)
+  const signed = readSigned(given.signed)
   return {
     ...offer,
     ...(replaces && { replaces }),
     ...(release && { release }),
     ...(turn && { turn }),
+    ...(signed && { signed }),
   }
 }
 

@@ -3,6 +3,7 @@
 
 import { type OfferId, type OfferValue, readOffer, type SeriesId } from './files.ts'
 import { isData, isMark, readReason, type Stage } from './releases.ts'
+import { type Proof, readProof } from './signatures.ts'
 
 /** It begins like the key of an offer, so all nodes with files get the value. Earlier ones ignore it. */
 const KEY = /^lyre\/files\/machine-[\da-f]{8}\/(.+)$/s
@@ -21,7 +22,9 @@ const ASIDE_MAX = 3
 export type MachineState = 'refused' | 'waiting' | 'fetching' | 'trying' | 'done' | 'failed'
 
 /** A version that a machine has on its disk. */
-export type KeptVersion = Pick<OfferValue, 'id' | 'at' | 'files' | 'bytes' | 'pieces' | 'plain'>
+export type KeptVersion = Pick<OfferValue, 'id' | 'at' | 'files' | 'bytes' | 'pieces' | 'plain'> & {
+  readonly proof?: Proof | undefined
+}
 
 /** A release that has failed its trial. */
 export interface Stop {
@@ -66,6 +69,8 @@ export interface MachineValue {
   readonly data?: readonly string[] | undefined
   readonly answer?: Answer | undefined
   readonly stop?: Stop | undefined
+  /** What a new version has to exceed. */
+  readonly floor?: Proof | undefined
 }
 
 /** @param place a number for the folder, as from placeOf(). */
@@ -91,6 +96,7 @@ export function readMachine(value: unknown): MachineValue | undefined {
     data,
     answer,
     stop,
+    floor,
   }: Record<string, unknown> = Object(value)
   if (typeof series !== 'string' || !SERIES.test(series) || typeof name !== 'string')
     return undefined
@@ -99,17 +105,19 @@ export function readMachine(value: unknown): MachineValue | undefined {
     ...{ current: readKept(current), previous: readKept(previous) },
     ...{ offered: readKept(offered), data: isData(data) ? data : undefined },
     ...{ answer: readAnswer(answer), stop: readStop(stop) },
+    ...(floor !== undefined && { floor: readProof(floor) }),
   }
 }
 
 function readKept(value: unknown): KeptVersion | undefined {
-  const { at, plain }: Record<string, unknown> = Object(value)
+  const { at, plain, proof }: Record<string, unknown> = Object(value)
   const own = { ...Object(value), held: 0 }
   const versions = plain === undefined ? own : { ...Object(plain), held: 0, whole: own }
   const offer = readOffer({ ...versions, at, name: '', from: '' })
   if (offer === undefined) return undefined
   const { id, files, bytes, pieces } = offer
-  return { id, at: offer.at, files, bytes, pieces, plain: offer.plain }
+  const kept = { id, at: offer.at, files, bytes, pieces, plain: offer.plain }
+  return proof === undefined ? kept : { ...kept, proof: readProof(proof) }
 }
 
 function readAnswer(value: unknown): Answer | undefined {

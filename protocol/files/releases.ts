@@ -44,10 +44,20 @@ export function readReason(value: unknown): string | undefined {
   return typeof value === 'string' ? value.slice(0, REASON_LENGTH_MAX) : undefined
 }
 
+/** @returns undefined if the value is no stage. */
+export function readStage(value: unknown): Stage | undefined {
+  return STAGES.find((one) => one === value)
+}
+
+/** Whether one stage comes after another. */
+export function isLaterStage(one: Stage, other: Stage): boolean {
+  return STAGES.indexOf(one) > STAGES.indexOf(other)
+}
+
 /** @returns undefined if the value is no release (releases.md 3.1). */
 export function readRelease(value: unknown): Release | undefined {
   const { mark, data, notData, probationMs, stage, reason }: Record<string, unknown> = Object(value)
-  const known = STAGES.find((one) => one === stage)
+  const known = readStage(stage)
   if (!isMark(mark) || known === undefined || !isData(data)) return undefined
   if (typeof probationMs !== 'number' || !(probationMs >= 0 && probationMs <= PROBATION_MS_MAX)) {
     return undefined
@@ -58,7 +68,7 @@ export function readRelease(value: unknown): Release | undefined {
 
 /** Of two reports about one release, that with the later stage (releases.md 3.3). */
 export function laterOf(one: Release, other: Release | undefined): Release {
-  return other && STAGES.indexOf(other.stage) > STAGES.indexOf(one.stage) ? other : one
+  return other && isLaterStage(other.stage, one.stage) ? other : one
 }
 
 /** Whether a value is a list of data paths within the limits. Each lies below a folder at the top. */

@@ -140,6 +140,11 @@ function fetch(
       // A trial that was interrupted is repeated also if no peer is there.
       if (found.length === 0) await work.done()
       signal.throwIfAborted()
+      const refusal = lyre.problems().findLast(({ code }) => code === 'forbidden')
+      if (found.length === 0 && refusal !== undefined) {
+        complain(`no offer to ${clean(group)} can be taken: ${clean(refusal.text)}`, [])
+        return 1
+      }
       if (found.length === 0) {
         const called = names.length === 0 ? '' : ` called ${clean(names.join(' or '))}`
         const flag = settings.from === undefined ? '--peer' : '--from'

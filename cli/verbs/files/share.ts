@@ -1,6 +1,6 @@
 // `lyre share`: offers files to a group, and shows who has them.
 
-import { UsageError } from '../../../src/index.ts'
+import { TimeoutError, UsageError } from '../../../src/index.ts'
 import { type FleetMember, publish, type Share } from '../../../src/libraries/files/index.ts'
 import {
   formatDuration,
@@ -31,6 +31,8 @@ import { listOf } from './words.ts'
 const NAME = `${USER_NAME}; a new version needs the same one`
 /** How often it looks for a new version. */
 const TICK_MS = 2_000
+/** A peer that is here has entered within this time. */
+const MEETING_MS = 2_000
 /** The time limit of --expect. */
 const WAIT_MS = 600_000
 
@@ -97,6 +99,7 @@ function share(
         state === 'failed' && text.startsWith(`${peer.name} has not got `)
       if (settings.json || !share?.fleet.some(isAbout)) complain(clean(text), [])
     })
+    if (lyre.device !== undefined) await learnRules(visit)
     const { onProgress, clear } = showReading(visit)
     share = await publish(lyre, group, paths, { signal, name: as, exclude, onProgress }).finally(
       clear,
@@ -115,6 +118,14 @@ function share(
     }
     report.tellResult(fleet, standing)
     return isSuccess ? 0 : 1
+  })
+}
+
+/** The right may have been given while this machine was off. Its first peer brings the latest list of devices. */
+async function learnRules({ lyre, signal }: Visit): Promise<void> {
+  await lyre.start({ signal })
+  await lyre.waitForPeers(1, { signal, timeoutMs: MEETING_MS }).catch((error: unknown) => {
+    if (!(error instanceof TimeoutError)) throw error
   })
 }
 

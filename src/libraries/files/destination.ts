@@ -5,6 +5,7 @@ import type { Manifest, OfferId, SeriesId } from '../../../protocol/files/files.
 import { leavingLinks } from '../../../protocol/files/links.ts'
 import { PieceSet } from '../../../protocol/files/piece-set.ts'
 import type { PieceTable } from '../../../protocol/files/piece-table.ts'
+import type { Proof } from '../../../protocol/files/signatures.ts'
 import { forEachAtOnce, UsageError } from '../kit.ts'
 import type { FileStore } from './store.ts'
 import { AttributeWriter } from './target/attributes.ts'
@@ -13,7 +14,7 @@ import { concernsEntry, Failures, type Insist, inTheWay } from './target/failure
 import { Folders } from './target/folders.ts'
 import { isWithin, misfitOf, twinsAmong } from './target/names.ts'
 import { Placing, type Schedule, type WantedFile } from './target/placing.ts'
-import { type EntryState, fileStateOf } from './target/record.ts'
+import { type EntryState, fileStateOf, type WriteRecord } from './target/record.ts'
 import { removeFormer } from './target/removal.ts'
 import type { Site } from './target/site.ts'
 import { type Finding, Survey } from './target/survey.ts'
@@ -30,8 +31,13 @@ export interface DestinationOptions {
   readonly id: OfferId
   /** When the version was published. */
   readonly at: number
-  /** Called if the folder has a later version. It throws unless this one may replace that. */
-  readonly checkGoingBack: () => void
+  /** Of the offer. A node with a device key records it, and the proof of the version. */
+  readonly name?: string | undefined
+  readonly proof?: Proof | undefined
+  /** Whether it continues what offers of that name have written in other series. */
+  readonly inherits?: boolean | undefined
+  /** Throws unless this version may replace the one that the folder has. */
+  readonly checkOrder: (record: WriteRecord) => void
   readonly manifest: Manifest
   /** Whether files of the user may be replaced. */
   readonly overwrite: boolean
@@ -94,15 +100,15 @@ export class Destination {
    * @throws UsageError if something is in the way, or the folder has a later version.
    */
   async check(): Promise<void> {
-    const { folder, id, at, checkGoingBack } = this.#options
+    const { folder, name, inherits, checkOrder } = this.#options
     const { store, survey, like, failures } = this.#site
     // The user may name a link to a folder.
     if ((await store.look(folder))?.kind === 'file') {
       throw new UsageError(`${folder} is a file: name a folder`)
     }
     await survey.record.load()
-    const { latest } = survey.record
-    if (latest !== undefined && latest.id !== id && at < latest.at) checkGoingBack()
+    if (inherits && name !== undefined) await survey.record.inherit(name)
+    checkOrder(survey.record)
     await like?.record.load()
     this.#wanted = this.#describe()
     for (const wanted of this.#wanted) {

@@ -28,12 +28,15 @@ import type { Holder, Holding } from './holding.ts'
 import { Machines } from './machines.ts'
 import { FileMetrics } from './metrics.ts'
 import { Outbox } from './outbox.ts'
+import { type OfferRight, OfferSignatures } from './signatures.ts'
 import { Transfer, type TransferOptions, type TransferPeers } from './transfer.ts'
 import { Uploads } from './uploads.ts'
 import { PeerProblems, warnOfOffer } from './warnings.ts'
 
 /** How many fetched offers a node serves. Each takes one of its live values. */
 const FETCHED_MAX = 64
+/** A signature doubles the size of a live value. */
+const SIGNED_FETCHED_MAX = 32
 /** The key of a live value has at most 255 bytes, and the series is in it. */
 const GROUP_BYTES_MAX = 255 - offerKey('0'.repeat(32), '').length
 
@@ -52,7 +55,8 @@ export interface HolderRecord {
 export class FilesHub {
   readonly lyre: Lyre
   readonly problems: PeerProblems
-  readonly editions = new Editions()
+  readonly signatures: OfferSignatures
+  readonly editions = new Editions(() => this.signatures.isEnforced)
   readonly machines = new Machines()
   readonly #scope: Scope
   readonly #channel: Channel
@@ -63,6 +67,10 @@ export class FilesHub {
   /** The lineage and the stage with which each holding was last offered. */
   readonly #saidFacts = new WeakMap<Holding, string>()
   readonly #holders = new Map<string, Map<Uuid, HolderRecord>>()
+  /** The offers that do not count, because their signer lacks a right or is unknown. */
+  readonly #refused = new Map<string, Map<Uuid, HolderRecord>>()
+  /** Each says whether this node installs an offer as an update. */
+  readonly #installers = new Set<(group: string, name: string) => boolean>()
   /** The version that each transfer fetches. */
   readonly #transfers = new Map<Transfer, { readonly key: string; readonly version: OfferValue }>()
   readonly #watchers = new Set<(key: string) => void>()
@@ -76,6 +84,7 @@ export class FilesHub {
     const { lyre } = scope
     this.lyre = lyre
     this.#scope = scope
+    this.signatures = new OfferSignatures(scope)
     this.problems = new PeerProblems(scope)
     this.#channel = scope.channel(FILES_CHANNEL)
     this.#outbox = new Outbox(lyre.clock, this.#channel)
@@ -93,6 +102,68 @@ export class FilesHub {
     scope.own(lyre.want(OFFERS_WISH))
     scope.on(lyre, 'value', ({ peer, key, value }) => this.#handleValue(peer, key, value))
     for (const { peer, key, value } of lyre.values()) this.#handleValue(peer, key, value)
+    if (!this.signatures.rights.hasDevices) return
+    scope.own(this.signatures.rights.watch(() => this.reconsider()))
+    // A node can sign from its first start on.
+    scope.on(lyre, 'start', () => this.reconsider())
+  }
+
+  /** Says which offers need the right `update` here. Call reconsider() when that changes. @returns a function that ends this. */
+  addInstaller(installs: (group: string, name: string) => boolean): () => void {
+    this.#installers.add(installs)
+    return () => {
+      this.#installers.delete(installs)
+      this.#scope.defer(() => this.reconsider())
+    }
+  }
+
+  /** The right that the signer of an offer needs. */
+  rightFor(key: string, { name, release }: OfferValue): OfferRight {
+    const group = groupOfOffer(key) ?? ''
+    const isUpdate = release ?? [...this.#installers].some((installs) => installs(group, name))
+    return isUpdate ? 'update' : 'share'
+  }
+
+  /** Why this node does not take a version, if it does not. It warns as Rights.refusal() does. */
+  refusal(key: string, value: OfferValue): string | undefined {
+    return this.signatures.refusal(key, value, this.rightFor(key, value))
+  }
+
+  /** The error for a version that no longer counts. */
+  #errorOfRefusal(key: string, value: OfferValue): Error {
+    // The publisher offers it again with the key that it has in an enforced list.
+    const hasMoved = this.signatures.presentKey(key, value.name) !== key
+    if (hasMoved)
+      return new OfferEndedError(`${value.name} was offered before lyre devices enforce`)
+    return new UsageError(`${this.refusal(key, value)}`)
+  }
+
+  /** @throws UsageError or OfferEndedError unless a version counts. */
+  checkRight(key: string, value: OfferValue): void {
+    if (!this.#counts(key, value)) throw this.#errorOfRefusal(key, value)
+  }
+
+  /** Judges all offers again, also those of this node. */
+  reconsider(): void {
+    if (!this.signatures.rights.hasDevices) return
+    if (this.signatures.isEnforced) this.signatures.forgetUnsigned()
+    const said = this.lyre.values().filter(({ key }) => groupOfOffer(key) !== undefined)
+    for (const { peer, key, value } of said) this.#record(peer, key, value)
+    for (const holding of this.#holdings.values()) this.say(holding)
+    for (const transfer of this.#transfers.keys()) this.#checkVersion(transfer)
+    for (const { peer } of said) this.#tellTransfers(peer.uuid)
+    for (const key of new Set([...said.map(({ key }) => key), ...this.ownKeys()]))
+      this.#handleNews(key)
+  }
+
+  /** The offers of peers with a key that do not count. */
+  refused(key: string): HolderRecord[] {
+    return [...(this.#refused.get(key)?.values() ?? [])]
+  }
+
+  /** The keys of such offers. */
+  refusedKeys(): string[] {
+    return [...this.#refused.keys()]
   }
 
   /** Joins a group, because only its members learn of its offers. @throws UsageError if its name is wrong. */
@@ -108,8 +179,8 @@ export class FilesHub {
    * @throws UsageError above 256 live values.
    */
   add(holding: Holding): void {
-    const { key, value } = holding
-    this.editions.learn(key, value)
+    const { key } = holding
+    this.editions.learn(key, this.#signedOf(holding))
     this.#set(holding)
     // The order of the map says which holding is the oldest.
     this.#holdings.delete(key)
@@ -121,7 +192,8 @@ export class FilesHub {
     const fetched = [...this.#holdings.values()].filter(
       ({ held, value, isKept }) => held.isComplete && !value.source && !isKept,
     )
-    for (const holding of fetched.slice(0, -FETCHED_MAX)) this.remove(holding)
+    const countMax = this.signatures.rights.hasDevices ? SIGNED_FETCHED_MAX : FETCHED_MAX
+    for (const holding of fetched.slice(0, -countMax)) this.remove(holding)
   }
 
   /** Tells peers what a holding has. */
@@ -147,8 +219,13 @@ export class FilesHub {
 
   /** What this node offers with a key. */
   own(key: string): OfferValue | undefined {
-    const value = this.#holdings.get(key)?.value
-    return value && this.editions.complete(key, value)
+    const holding = this.#holdings.get(key)
+    return holding && this.#offerOf(holding)
+  }
+
+  /** Whether this node publishes with a key, also if it cannot offer that now. */
+  isSource(key: string): boolean {
+    return this.#holdings.get(key)?.value.source === true
   }
 
   /** The pieces that this node has of a version. */
@@ -306,22 +383,44 @@ export class FilesHub {
 
   #handleValue(peer: Peer, key: string, value: unknown): void {
     const machine = this.machines.handleValue(peer, key, value)
-    if (machine?.value.stop !== undefined) this.editions.stop(machine.value.stop)
+    // Any member can claim a failure, so in an enforced list only the publisher stops a release.
+    const stop = this.signatures.isEnforced ? undefined : machine?.value.stop
+    if (stop !== undefined) this.editions.stop(stop)
     if (machine !== undefined) this.#handleNews(machine.offerKey)
     if (groupOfOffer(key) === undefined) return
-    const offer = readOffer(value)
-    if (offer !== undefined) this.editions.learn(key, offer)
-    const holders = this.#holders.get(key) ?? new Map<Uuid, HolderRecord>()
-    if (offer === undefined) holders.delete(peer.uuid)
-    else holders.set(peer.uuid, { peer, value: offer })
-    if (holders.size === 0) this.#holders.delete(key)
-    else this.#holders.set(key, holders)
+    this.#record(peer, key, value)
     for (const [transfer, wanted] of this.#transfers) {
       if (wanted.key !== key) continue
       this.#tell(transfer, peer.uuid)
       this.#checkVersion(transfer)
     }
     this.#handleNews(key)
+  }
+
+  #record(peer: Peer, key: string, said: unknown): void {
+    const read = readOffer(said)
+    const value = read && this.signatures.verify(peer, key, read)
+    const counts = value !== undefined && this.#counts(key, value)
+    if (counts) this.editions.learn(key, value)
+    if (counts && value.signed) this.signatures.forgetUnsigned(value.name)
+    putRecord(this.#holders, key, peer, counts ? value : undefined)
+    putRecord(this.#refused, key, peer, counts ? undefined : value)
+  }
+
+  #counts(key: string, value: OfferValue): boolean {
+    const { signatures } = this
+    return !signatures.rights.hasDevices || signatures.allows(key, value, this.rightFor(key, value))
+  }
+
+  #signedOf({ key, value }: Holding): OfferValue {
+    const signed = value.source ? this.signatures.sign(key, value) : undefined
+    return signed === undefined ? value : { ...value, signed }
+  }
+
+  /** What this node says about a holding. Undefined if the version may not spread. */
+  #offerOf(holding: Holding): OfferValue | undefined {
+    const value = this.editions.complete(holding.key, this.#signedOf(holding))
+    return this.#counts(holding.key, value) ? value : undefined
   }
 
   /** Repeats what peers have said about the version that this node has, so that it outlives them. */
@@ -333,20 +432,24 @@ export class FilesHub {
   }
 
   #set(holding: Holding): void {
-    const { key, value, held } = holding
-    const said = writeOffer(this.editions.complete(key, value), held)
-    this.lyre.set(key, said, { group: groupOfOffer(key) })
+    const { key, held } = holding
+    const value = this.#offerOf(holding)
+    this.lyre.set(key, value && writeOffer(value, held), { group: groupOfOffer(key) })
     this.#saidFacts.set(holding, this.#factsOf(holding))
   }
 
-  #factsOf({ key, value }: Holding): string {
-    const { at, replaces, release } = this.editions.complete(key, value)
-    return JSON.stringify([at, replaces, release])
+  #factsOf(holding: Holding): string {
+    const { at, replaces, release, signed } = this.#offerOf(holding) ?? {}
+    return JSON.stringify([at, replaces, release, signed?.signature])
   }
 
   /** The former version ends, also if somebody still has it: the user wants the latest. */
   #checkVersion(transfer: Transfer): void {
     const wanted = this.#transfers.get(transfer)
+    if (wanted !== undefined && !this.#counts(wanted.key, wanted.version)) {
+      transfer.fail(this.#errorOfRefusal(wanted.key, wanted.version))
+      return
+    }
     const newest = wanted && this.newest(wanted.key)
     if (newest === undefined || newest.id === wanted?.version.id) return
     if (wanted !== undefined && !isNewer(newest, wanted.version)) return
@@ -418,6 +521,7 @@ export class FilesHub {
     for (const [key, holding] of this.#holdings) {
       const { value } = holding
       if ((value.id !== id && value.plain?.id !== id) || holding.manifest.length === 0) continue
+      if (this.signatures.rights.hasDevices && this.#offerOf(holding) === undefined) continue
       if (groups.includes(groupOfOffer(key) ?? '')) return holding
     }
     return undefined
@@ -434,4 +538,18 @@ export class FilesHub {
       throw new UsageError(`files need limits.messageBytesMax of at least ${needed} bytes`)
     }
   }
+}
+
+/** @param value undefined removes the record of the peer. */
+function putRecord(
+  records: Map<string, Map<Uuid, HolderRecord>>,
+  key: string,
+  peer: Peer,
+  value: OfferValue | undefined,
+): void {
+  const holders = records.get(key) ?? new Map<Uuid, HolderRecord>()
+  if (value === undefined) holders.delete(peer.uuid)
+  else holders.set(peer.uuid, { peer, value })
+  if (holders.size === 0) records.delete(key)
+  else records.set(key, holders)
 }

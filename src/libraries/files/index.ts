@@ -50,7 +50,8 @@ export type { Updates } from './updates/updates.ts'
 /**
  * Offers files and folders to a group, also to peers that join it later. This node joins the group.
  * @returns after all files were read once.
- * @throws UsageError if a path is missing, or nothing can be offered; the signal's reason.
+ * @throws UsageError if a path is missing, nothing can be offered, or the node is started and its device lacks the right `share`; the
+ * signal's reason.
  */
 export async function publish(
   lyre: Lyre,
@@ -104,8 +105,8 @@ export function updates(lyre: Lyre, group: string, options: UpdateOptions): Upda
  * Brings a folder, as it is now, to the machines of a group that run updates(): to one first, and then in batches. A failure stops
  * the rollout. This node joins the group.
  * @returns when all machines have the version.
- * @throws RolloutError if one has not; UsageError if an option is wrong, the folder has entries that cannot be sent, or another deploy is
- * under way; TimeoutError if the group stays empty, or the node stops; the signal's reason.
+ * @throws RolloutError if one has not; UsageError if an option is wrong, the folder has entries that cannot be sent, this device lacks
+ * the right `update`, or another deploy is under way; TimeoutError if the group stays empty, or the node stops; the signal's reason.
  */
 export async function deploy(
   lyre: Lyre,

@@ -41,8 +41,13 @@ export class Machines {
     return [...this.#records.values()]
   }
 
+  /** The values of the machines that follow an offer. */
+  following(key: string): MachineValue[] {
+    return this.list().flatMap(({ offerKey, value }) => (offerKey === key ? value : []))
+  }
+
   /** The versions that machines run. They may be unable to offer them. */
   currentOf(key: string): KeptVersion[] {
-    return this.list().flatMap(({ offerKey, value }) => (offerKey === key && value.current) || [])
+    return this.following(key).flatMap(({ current }) => current ?? [])
   }
 }

@@ -36,6 +36,7 @@ import type { FilesHub } from './hub.ts'
 import { explain, problemOf } from './problems.ts'
 import { FileReader } from './reading.ts'
 import type { FileStore } from './store.ts'
+import type { WriteRecord } from './target/record.ts'
 
 /** 16 GiB. */
 const BYTES_MAX = 17_179_869_184
@@ -300,6 +301,7 @@ export class Offer {
   ): Promise<FetchedFile[]> {
     const { to: folder, signal, onProgress, bytesMax = BYTES_MAX } = options
     const total = this.bytes
+    this.#hub.checkRight(this.#key, this.#version)
     if (total > bytesMax) {
       throw new TooLargeError(
         `${this.name} has ${total} bytes, and the limit is ${bytesMax}: set bytesMax (--max)`,
@@ -307,6 +309,7 @@ export class Offer {
     }
     const { encoded, decoded } = await this.#load(signal)
     const holders = this.peers.length
+    const { rights } = this.#hub.signatures
     const where = {
       folder,
       like: options.like,
@@ -314,7 +317,9 @@ export class Offer {
       // It numbers the pieces alike, and earlier versions of Lyre know only that id.
       id: this.#version.plain?.id ?? this.id,
       at: this.#version.at,
-      checkGoingBack: () => this.#checkGoingBack(options),
+      ...(isInPlace && rights.hasDevices && { name: this.name, proof: this.#version.signed }),
+      inherits: isInPlace && rights.isEnforced,
+      checkOrder: (record: WriteRecord) => this.#checkOrder(options, record),
       manifest: decoded,
       overwrite: isOn(options.overwrite),
       delete: options.delete === true,
@@ -346,13 +351,21 @@ export class Offer {
   }
 
   /** A peer that was switched off may come back with an old version. */
-  #checkGoingBack({ to, overwrite }: FetchOptions): void {
-    if (isOn(overwrite) || this.#hub.hasPublisher(this.#key, this.id)) return
+  #checkOrder({ to, overwrite }: FetchOptions, { latest, proofs }: WriteRecord): void {
+    const { signatures } = this.#hub
+    const { isEnforced } = signatures
+    const { at, plain } = this.#hub.editions.complete(this.#key, this.#version)
+    if (latest === undefined || latest.id === (plain?.id ?? this.id)) return
+    const right = this.#hub.rightFor(this.#key, this.#version)
+    const floor = signatures.floorOf(this.name, right, proofs)
+    if (isEnforced ? at > (floor?.at ?? -1) : at >= latest.at || isOn(overwrite)) return
+    if (this.#hub.hasPublisher(this.#key, this.id)) return
     if (isNewer(this.#hub.newest(this.#key) ?? this.#version, this.#version)) {
       throw new OfferEndedError(`there is a newer version of ${this.name}`)
     }
+    const otherwise = isEnforced ? '' : ', or set overwrite (--overwrite) to go back'
     throw new UsageError(
-      `${to} has a later version than the peers: start the publisher, or set overwrite (--overwrite) to go back`,
+      `${to} has a later version than the peers: start the publisher${otherwise}`,
     )
   }
 

@@ -67,7 +67,9 @@ export class OwnSeries {
   }
 
   /** The key for a version that is offered now, in the same turn. */
-  key(group: string, id: string): string {
+  key(group: string, name: string, id: string): string {
+    const enforced = this.#hub.signatures.keyOf(group, name)
+    if (enforced !== undefined) return enforced
     const key = offerKey(this.#chosen?.series ?? '', group)
     return this.#cloneAt(key, id) === undefined ? key : this.#giveWay(group)
   }
@@ -80,7 +82,7 @@ export class OwnSeries {
   /** @param isLate the clone has had its time. */
   #look(isLate = false): void {
     const own = this.#offer.holding()
-    if (own === undefined || !this.#hub.has(own)) return
+    if (own === undefined || !this.#hub.has(own) || this.#hub.signatures.isEnforced) return
     const theirs = this.#cloneAt(own.key, own.value.id)
     const awaited = this.#awaited
     if (theirs !== undefined && !isLate && isNewer(theirs, own.value)) {

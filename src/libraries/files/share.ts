@@ -26,7 +26,7 @@ import { OwnSeries } from './series.ts'
 import { SourceTree } from './source-tree.ts'
 import { EmptyShareError, type ReadProgress, type Snapshot } from './sources.ts'
 import type { FileStore } from './store.ts'
-import { Succession } from './succession.ts'
+import { rivalsOf, Succession } from './succession.ts'
 import { listOf, shortId } from './title.ts'
 import { Versions } from './versions.ts'
 import { tellOfOffer, warnOfOffer } from './warnings.ts'
@@ -182,6 +182,9 @@ export class Share {
         if (!(error instanceof EmptyShareError && isOn(this.#options.mayBeEmpty))) throw error
       })
       this.#name = this.#options.name ?? this.#versions.title
+      const refusal = this.#checkRight()
+      // A node that has not started may have missed the rule, and learns of it from its first peer.
+      if (refusal !== undefined && this.#hub.lyre.state === 'started') throw new UsageError(refusal)
       for (const doubt of this.#tree.doubts()) tellOfOffer(this.#scope, `${this.#name}: ${doubt}`)
       await this.#series.load(this.#name)
       if (snapshot !== undefined) this.#offer(snapshot)
@@ -191,7 +194,27 @@ export class Share {
     }
     this.#series.open()
     this.#scope.own(this.#hub.watch((key) => this.#handleHolders(key)))
+    this.#scope.own(this.#hub.signatures.rights.watch(() => this.#handleList()))
     this.#versions.follow()
+  }
+
+  /** @returns why this node may not offer the files. That is a problem until the list of devices changes. */
+  #checkRight(): string | undefined {
+    const refusal = this.#hub.signatures.ownRefusal('share', this.#name)
+    const text = refusal && `${this.#name} cannot be offered: ${refusal}`
+    if (text === undefined) this.#scope.clear('forbidden')
+    else this.#scope.note('forbidden', text, { subject: this.#name })
+    return text
+  }
+
+  /** Once the list is enforced, the offer has another key. */
+  #handleList(): void {
+    const own = this.#holding
+    this.#checkRight()
+    if (own === undefined || !this.#hub.has(own)) return
+    const key = this.#hub.signatures.presentKey(own.key, this.#name)
+    if (key !== own.key) this.#replace({ ...own, key })
+    this.#outdo()
   }
 
   /** What this node says. Undefined also if it has published again under the same name. */
@@ -202,7 +225,7 @@ export class Share {
   /** Whether this node has published again under the same name. */
   get #isReplaced(): boolean {
     const own = this.#holding
-    return own !== undefined && !this.#hub.has(own) && this.#hub.own(own.key)?.source === true
+    return own !== undefined && !this.#hub.has(own) && this.#hub.isSource(own.key)
   }
 
   /** A newer version that a peer has. */
@@ -230,10 +253,15 @@ export class Share {
     this.#snapshot = snapshot
     if (version.id === this.#value?.id) return
     const now = { at: clock.wall(), source: true, held: version.pieces, full: false }
-    const key = this.#series.key(this.group, version.id)
+    const key = this.#series.key(this.group, name, version.id)
     const value = { ...version, name, from: from.slice(0, TITLE_LENGTH_MAX), ...now }
     const own = this.#holding?.key === key ? this.#holding.value : undefined
-    const earlier = [own, this.#hub.own(key)].flatMap((one) => one ?? [])
+    const { signatures } = this.#hub
+    const earlier = [own, this.#hub.own(key)]
+      .flatMap((one) => one ?? [])
+      .filter(
+        ({ signed }) => !signatures.isEnforced || !signed || signatures.mayExceed(name, signed),
+      )
     const holding: Holding = {
       key,
       manifest,
@@ -242,7 +270,7 @@ export class Share {
       release: (content) => this.#disk.release(content),
       value: outdo(value, [
         ...earlier,
-        ...(this.#succession?.successor ? this.#hub.versions(key) : []),
+        ...(this.#succession?.successor ? rivalsOf(this.#hub, key, false) : []),
       ]),
     }
     this.#succession = new Succession(this.#hub)

@@ -3,8 +3,27 @@
 
 import { isSameContent } from '../../../protocol/files/editions.ts'
 import { isNewer, type OfferValue } from '../../../protocol/files/files.ts'
-import { type Edition, namedAt, outdo, replaces } from '../../../protocol/files/lineage.ts'
+import {
+  type Edition,
+  joinLineages,
+  namedAt,
+  outdo,
+  replaces,
+} from '../../../protocol/files/lineage.ts'
 import type { FilesHub } from './hub.ts'
+
+/** The versions of peers that a publisher has to replace (signatures.md 3.2). @param isRelease whether it deploys. */
+export function rivalsOf(hub: FilesHub, key: string, isRelease: boolean): OfferValue[] {
+  const { signatures, machines, lyre } = hub
+  const versions = hub.versions(key)
+  if (!signatures.isEnforced) return versions
+  const isFollowed = machines.following(key).length > 0
+  return versions.filter((one) => {
+    const isUpdate = isRelease || (isFollowed && signatures.rights.allows(lyre, 'update', one.name))
+    if (isUpdate && !signatures.allows(key, one, 'update')) return false
+    return one.signed !== undefined && signatures.mayExceed(one.name, one.signed)
+  })
+}
 
 /** The place of one own version among those of its series. */
 export class Succession {
@@ -32,20 +51,54 @@ export class Succession {
     this.#ats.add(own.at)
     const isOwn = (one: OfferValue): boolean =>
       isSameContent(one, own) && one.release?.mark === own.release?.mark
-    const offered = keys.flatMap((key) => this.#hub.versions(key))
+    const offered = keys.flatMap((key) => rivalsOf(this.#hub, key, own.release !== undefined))
     const others = offered.filter((one) => !isOwn(one) && !this.#isPassedOn(one, own))
     this.#wasTaken ||= offered.some((one) => isOwn(one) && !one.source && this.#ats.has(one.at))
     this.#successor ??= others.find((one) => this.#isSuccessor(one, own))
     // The other publisher names this version in a moment.
     const hasRival = others.some((one) => one.source && isNewer(one, own))
     if (this.#successor !== undefined || hasRival) return undefined
-    const kept = keys.flatMap((key) => this.#hub.machines.currentOf(key))
+    const { isEnforced } = this.#hub.signatures
+    const raised = isEnforced ? this.#raise(own, keys, offered.filter(isOwn)) : own
+    // A machine cannot prove each version that it has, so its word does not raise `at`.
+    const kept = keys
+      .flatMap((key) => this.#hub.machines.currentOf(key))
+      .filter(({ at }) => !isEnforced || at < raised.at)
     // A peer that does not say the lineage of its version may still have one.
     const unnamed = [...others, ...kept.filter((one) => !this.#isPassedOn(one, own))].filter(
-      (one: Edition) => !replaces(own, { ...one, replaces: {} }),
+      (one: Edition) => !replaces(raised, { ...one, replaces: {} }),
     )
-    const renewed = outdo(own, unnamed)
+    const renewed = outdo(raised, unnamed)
     return JSON.stringify(renewed) === JSON.stringify(own) ? undefined : renewed
+  }
+
+  /**
+   * Raises `at` above what machines have proved (signatures.md 3.2).
+   * @param copies what peers offer of the same version, which may have been signed before.
+   */
+  #raise<Own extends OfferValue>(
+    own: Own,
+    keys: readonly string[],
+    copies: readonly OfferValue[],
+  ): Own {
+    const { machines, signatures } = this.#hub
+    const needed = keys
+      .flatMap((key) => machines.following(key))
+      .map(({ floor, current }) => {
+        if (!signatures.isProof(own.name, floor) || !signatures.mayExceed(own.name, floor)) return 0
+        const runsIt =
+          floor.id === own.id && current?.id === own.id && current.proof?.at === floor.at
+        const isThis = runsIt && (own.release === undefined || this.#ats.has(floor.at))
+        return isThis ? floor.at : floor.at + 1
+      })
+    return {
+      ...own,
+      at: [...needed, ...copies.map(({ at }) => at)].reduce(
+        (one, other) => Math.max(one, other),
+        own.at,
+      ),
+      replaces: joinLineages([own, ...copies].map(({ replaces = {} }) => replaces)),
+    }
   }
 
   /** Whether a peer has this very version, and does not say where it came from. */

@@ -5,6 +5,7 @@ import { groupOfOffer, isNewer, type OfferValue } from '../../../protocol/files/
 import { FLEET_WISH } from '../../../protocol/files/fleet.ts'
 import { type Lyre, perNode, Scope, TimeoutError } from '../kit.ts'
 import { OfferEndedError } from './errors.ts'
+import { fleetOf } from './fleet.ts'
 import { filesOf } from './hub.ts'
 import { Offer } from './offer.ts'
 import type { FileStore } from './store.ts'
@@ -36,7 +37,34 @@ export function watchOffers(
   const scope = Scope.overRestarts(lyre)
   /** The last version of each offer that the handler got. */
   const known = new RecentMap<string, string>(KNOWN_MAX)
+  /** The keys of the offers that are refused, and why. */
+  const refusals = new Map<string, string>()
   let stopCount = 0
+  /** Each deploy of the same files counts as a version, and in an enforced list each signer. */
+  const nameOf = ({ id, release, signed }: OfferValue): string =>
+    id + (release?.mark ?? '') + (hub.signatures.isEnforced ? signed?.signer : '')
+  const showRefusal = (key: string): void => {
+    const refused = hub.refused(key).map(({ value }) => value)
+    // The handler gets it again if its signer gets the right.
+    if (refused.some((one) => nameOf(one) === known.get(key))) known.delete(key)
+    // A peer that merely lacks the signature of a version is no reason to complain.
+    const value = refused.find((one) => {
+      const present = hub.signatures.presentKey(key, one.name)
+      return hub.holders(present, one.id).length === 0 && hub.own(present)?.id !== one.id
+    })
+    const text = value && hub.refusal(key, value)
+    if (text === refusals.get(key)) return
+    if (value === undefined || text === undefined) {
+      refusals.delete(key)
+      scope.clear('forbidden', key)
+      return
+    }
+    refusals.set(key, text)
+    scope.note('forbidden', text, { subject: value.name, topic: key })
+    // A publisher without a device key does not know the list.
+    if (hub.signatures.presentKey(key, value.name) === key || !value.source) return
+    fleetOf(lyre).say(key, { state: 'failed', id: value.id, reason: text, isFinal: true })
+  }
   const handle = async (key: string, value: OfferValue) => {
     const offer = new Offer(disk, hub, { key, value })
     const stopsBefore = stopCount
@@ -60,26 +88,24 @@ export function watchOffers(
   }
   const look = (key: string) => {
     if (scope.isClosed || lyre.state !== 'started' || groupOfOffer(key) !== group) return
+    showRefusal(key)
     const newest = pick(key)
     const own = hub.own(key)
     if (newest === undefined || known.get(key) === nameOf(newest)) return
     if (own !== undefined && !hub.holding(key, own.id)?.isKept && !isNewer(newest, own)) return
     known.set(key, nameOf(newest))
+    // Until the list of devices is enforced, this warns of what it would refuse.
+    hub.refusal(key, newest)
     void handle(key, newest)
   }
   scope.own(hub.watch(look))
   // The caller has the result of offers() or start() before its handler is called.
   const lookAtAll = () =>
     scope.defer(() => {
-      for (const key of hub.keys()) look(key)
+      for (const key of new Set([...hub.keys(), ...hub.refusedKeys()])) look(key)
     })
   scope.on(lyre, 'stop', () => stopCount++)
   scope.on(lyre, 'start', lookAtAll)
   lookAtAll()
   return { close: () => scope.close() }
-}
-
-/** Each deploy of the same files counts as a version. */
-function nameOf({ id, release }: OfferValue): string {
-  return id + (release?.mark ?? '')
 }

@@ -54,6 +54,8 @@ export async function runDeploy(
     await lookAround(scope, order)
     const name =
       order.name ?? snapshot?.name.slice(0, TITLE_LENGTH_MAX) ?? Past.onlyNameIn(hub, group)
+    const refusal = hub.signatures.ownRefusal('update', name)
+    if (refusal !== undefined) throw new UsageError(`${name} cannot be deployed: ${refusal}`)
     const past = new Past(hub, group, name)
     past.refuseRival()
     const paths = dataOf(past, snapshot)

@@ -4,6 +4,7 @@
 import type { OfferValue } from '../../../../protocol/files/files.ts'
 import { PieceSet } from '../../../../protocol/files/piece-set.ts'
 import type { Release, Stage } from '../../../../protocol/files/releases.ts'
+import type { Peer } from '../../../../protocol/peers/peer-record.ts'
 import { ID_HEADER } from '../../../../protocol/zre/zre.ts'
 import type { Alarm, Scope } from '../../kit.ts'
 import { FleetView } from '../fleet-view.ts'
@@ -62,7 +63,11 @@ export class Deployment {
     this.#hub = hub
     this.#options = options
     this.#group = group
-    this.#roster = new Roster({ id, name, mark: value.release.mark, batch: options.batch ?? BATCH })
+    const { isEnforced } = hub.signatures
+    const { expect = [], batch = BATCH } = options
+    const isExpected = (peer: Peer): boolean => expect.some((one) => this.#isCalled(peer, one))
+    const isVouched = isEnforced && expect.length > 0 ? isExpected : undefined
+    this.#roster = new Roster({ id, name, mark: value.release.mark, batch, isEnforced, isVouched })
     this.#succession = new Succession(hub)
     this.#alarm = scope.alarm(() => this.#step())
     this.#fleet = new FleetView(hub, () => ({
@@ -111,7 +116,7 @@ export class Deployment {
     const { data, stage } = this.#release
     const { machines } = this.#roster
     const missing = [...new Set(this.#options.expect)].filter(
-      (one) => !machines.some((machine) => isCalled(machine, one)),
+      (one) => !machines.some(({ peer }) => this.#isCalled(peer, one)),
     )
     return { id, name, files, bytes, data, stage, machines, missing }
   }
@@ -159,10 +164,12 @@ export class Deployment {
     if (successor !== undefined) {
       this.#obstacle ??= `version ${shortId(successor.id)} of ${successor.from} has replaced it`
     }
+    this.#obstacle ??= this.#refusal()
     let release = this.#release
     // The failure of a machine that takes no turns may be from an earlier deploy of the same files.
     const failed = roster.machines.find(
-      ({ state, isStaged }) => state === 'failed' && (isStaged || release.stage === 'open'),
+      ({ peer, state, isStaged }) =>
+        state === 'failed' && (isStaged || release.stage === 'open') && roster.isHeard(peer),
     )
     const reason = failed && `it has failed on ${failed.peer.name}: ${failed.reason}`
     const isQuiet = now >= this.#stirredAt + QUIET_MS
@@ -181,6 +188,22 @@ export class Deployment {
     this.#hub.add(this.#holding)
   }
 
+  /** The list of devices may change during a rollout. */
+  #refusal(): string | undefined {
+    const { signatures } = this.#hub
+    const { key, value } = this.#holding
+    const hasMoved = signatures.presentKey(key, value.name) !== key
+    if (hasMoved) return 'the list of devices is enforced now: deploy again'
+    return signatures.ownRefusal('update', value.name)
+  }
+
+  /** A node chooses its headers, and can try uuids until one begins as it likes. */
+  #isCalled({ name: own, uuid, headers, device }: Peer, name: string): boolean {
+    if (own === name || uuid === name) return true
+    if (this.#hub.signatures.isEnforced) return device?.name === name && device.via === undefined
+    return headers[ID_HEADER] === name || (name.length >= UUID_DIGITS_MIN && uuid.startsWith(name))
+  }
+
   #isOver({ stage, machines, missing }: Rollout, now: number): boolean {
     if (this.#obstacle !== undefined) return true
     if (stage === 'stopped') {
@@ -189,7 +212,8 @@ export class Deployment {
     }
     const { expect = [] } = this.#options
     const isAwaited = (machine: RolloutMachine): boolean =>
-      isOpen(machine.state) && (machine.isHere || expect.some((name) => isCalled(machine, name)))
+      isOpen(machine.state) &&
+      (machine.isHere || expect.some((name) => this.#isCalled(machine.peer, name)))
     if (machines.length === 0 || missing.length > 0 || machines.some(isAwaited)) return false
     return (
       this.#roster.isThrough && this.#roster.hasStored(stage) && now >= this.#stirredAt + QUIET_MS
@@ -231,12 +255,4 @@ export class Deployment {
     this.#alarm.within(0)
     return undefined
   }
-}
-
-function isCalled({ peer }: RolloutMachine, name: string): boolean {
-  return (
-    peer.name === name ||
-    peer.headers[ID_HEADER] === name ||
-    (name.length >= UUID_DIGITS_MIN && peer.uuid.startsWith(name))
-  )
 }

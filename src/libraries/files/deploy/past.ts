@@ -2,10 +2,11 @@
 
 import type { ReleasedEdition } from '../../../../protocol/files/editions.ts'
 import { groupOfOffer, type OfferValue } from '../../../../protocol/files/files.ts'
-import type { KeptVersion } from '../../../../protocol/files/machines.ts'
+import type { KeptVersion, MachineValue } from '../../../../protocol/files/machines.ts'
 import { UsageError } from '../../kit.ts'
 import type { FilesHub } from '../hub.ts'
 import type { MachineRecord } from '../machines.ts'
+import { rivalsOf } from '../succession.ts'
 import { shortId } from '../title.ts'
 
 /** One application, as the peers show it now. */
@@ -14,25 +15,32 @@ export class Past {
   /** Of its offers. That which most peers follow comes first. */
   readonly keys: readonly string[]
   readonly #offered: readonly OfferValue[]
+  readonly #hub: FilesHub
   readonly #machines: readonly MachineRecord[]
+  /** Those whose word counts. In an enforced list none does, because the publisher would sign it. */
+  readonly #believed: readonly MachineRecord[]
 
   constructor(hub: FilesHub, group: string, name: string) {
     const keys = hub.keys().filter((key) => groupOfOffer(key) === group)
     const offered = keys.flatMap((key) =>
-      hub.versions(key).flatMap((value) => (value.name === name ? { key, value } : [])),
+      rivalsOf(hub, key, true).flatMap((value) => (value.name === name ? { key, value } : [])),
     )
+    const enforced = hub.signatures.keyOf(group, name)
     this.name = name
+    this.#hub = hub
     this.#offered = offered.map(({ value }) => value)
     this.#machines = hub.machines
       .list()
       .filter((one) => one.group === group && one.value.name === name)
+    this.#believed = enforced === undefined ? this.#machines : []
     // Machines with an earlier Lyre only offer, and cannot change their series. Others can, so they count less.
     const votes = new Map<string, number>()
     for (const { key } of offered) votes.set(key, (votes.get(key) ?? 0) + 1)
     for (const { offerKey: key } of this.#machines) votes.set(key, (votes.get(key) ?? 0) - 0.5)
-    this.keys = [...votes]
+    const keysByVotes = [...votes]
       .sort(([one, ones], [other, others]) => others - ones || (one < other ? -1 : 1))
       .map(([key]) => key)
+    this.keys = enforced === undefined ? keysByVotes : [enforced]
   }
 
   /** The only application that machines of the group have. @throws UsageError if there is none, or several. */
@@ -52,7 +60,7 @@ export class Past {
 
   /** All versions that are or were offered, run, or have failed. */
   get editions(): ReleasedEdition[] {
-    const kept = this.#machines.flatMap(({ value }) =>
+    const kept = this.#believed.flatMap(({ value }) =>
       [value.current ?? [], value.offered ?? [], value.stop ?? []].flat(),
     )
     return [...this.#offered, ...kept]
@@ -62,7 +70,7 @@ export class Past {
   get data(): string[] {
     return [
       ...this.#offered.flatMap(({ release }) => release?.data ?? []),
-      ...this.#machines.flatMap(({ value }) => value.data ?? []),
+      ...this.#believed.flatMap(({ value }) => value.data ?? []),
     ]
   }
 
@@ -73,7 +81,7 @@ export class Past {
     // A later release may have named a path again, although it has not reached all machines.
     const again = [
       ...this.#offered.flatMap((one) => (one.at > at && one.release?.data) || []),
-      ...this.#machines.flatMap(({ value }) => ((value.current?.at ?? 0) > at && value.data) || []),
+      ...this.#believed.flatMap(({ value }) => ((value.current?.at ?? 0) > at && value.data) || []),
     ]
     const bare = (path: string): string => path.replace(/\/$/, '')
     return release?.notData?.filter((path) => !again.map(bare).includes(bare(path))) ?? []
@@ -95,21 +103,46 @@ export class Past {
    * @throws UsageError if no machine has it.
    */
   previous(): KeptVersion {
-    const values = this.#machines.map(({ value }) => value)
+    const { isEnforced } = this.#hub.signatures
+    const values = this.#machines.map(({ value }) => (isEnforced ? this.#provenOf(value) : value))
     const latest = latestOf(
       values.flatMap(({ current, offered, stop }) =>
         [current ?? [], offered ?? [], stop ?? []].flat(),
       ),
     )
     const before = values.flatMap(
-      ({ current, previous }) => (current?.id === latest?.id ? previous : current) ?? [],
+      ({ current, previous }) =>
+        (current?.id === latest?.id || (isEnforced && !current) ? previous : current) ?? [],
     )
     const { id } = latestOf(before) ?? {}
     const whole = before.find((one) => one.id === id && one.files > 0)
-    if (whole !== undefined) return whole
+    if (whole !== undefined) {
+      const { proof: _, ...version } = whole
+      return version
+    }
+    const signed = isEnforced ? ' with the signature of a device that may update' : ''
     throw new UsageError(
-      `no machine that is here has the previous version of ${this.name}: deploy its folder`,
+      `no machine that is here has the previous version of ${this.name}${signed}: deploy its folder`,
     )
+  }
+
+  /** The versions of a machine that a device with the right has signed. */
+  #provenOf({
+    current,
+    previous,
+    offered,
+  }: MachineValue): Pick<MachineValue, 'current' | 'previous' | 'offered' | 'stop'> {
+    const prove = (kept: KeptVersion | undefined): KeptVersion | undefined => {
+      if (kept?.proof?.id !== kept?.id || kept === undefined) return undefined
+      const { proof } = kept
+      const isProven = this.#hub.signatures.isProof(
+        this.name,
+        proof,
+        kept.files > 0 ? kept : undefined,
+      )
+      return isProven ? { ...kept, at: proof.at } : undefined
+    }
+    return { current: prove(current), previous: prove(previous), offered: prove(offered) }
   }
 }
 

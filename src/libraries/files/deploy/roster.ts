@@ -18,6 +18,10 @@ export interface RosterSubject {
   readonly mark: string
   readonly name: string
   readonly batch: number
+  /** Whether the list of devices is enforced. */
+  readonly isEnforced?: boolean
+  /** If it is given, the machines for which it holds go first, and no other one can hurry or stop them. */
+  readonly isVouched?: ((peer: Peer) => boolean) | undefined
 }
 
 interface Row extends RolloutMachine {
@@ -75,12 +79,17 @@ export class Roster {
 
   /** Whether a machine has passed, or ran the version before. */
   get hasPassed(): boolean {
-    return this.#all.some(({ state }) => state === 'done')
+    return this.#front.some(({ state }) => state === 'done')
   }
 
   /** Whether a machine that is here has still to answer. */
   get isAsking(): boolean {
-    return this.#all.some(({ isHere, hasAnswered }) => isHere && !hasAnswered)
+    return this.#front.some(({ isHere, hasAnswered }) => isHere && !hasAnswered)
+  }
+
+  /** Whether the failure of a machine can stop the rollout now. */
+  isHeard(peer: Peer): boolean {
+    return !this.#isGuarded || this.#subject.isVouched?.(peer) === true
   }
 
   /** Whether all machines that run the version, and are here, would remember this stage after a power cut. */
@@ -134,7 +143,7 @@ export class Roster {
   /** Begins the next batch if the last one has passed. The first has one machine. */
   advance(): void {
     if (this.#busy.some(({ turn }) => turn === 'given')) return
-    const waiting = this.#all.filter(
+    const waiting = this.#front.filter(
       (row) => row.isHere && row.hasAnswered && row.state === 'waiting' && !row.turn,
     )
     // A machine that only switches proves nothing for those that test.
@@ -160,7 +169,8 @@ export class Roster {
           gone.turn === 'given' && turn !== 'given' && state !== 'waiting' && state !== 'refused'
         // One that was on trial would go on with it, so a namesake that waits is another machine.
         const isNamesake = peer.name === gone.peer.name && gone.state !== 'trying'
-        return isHere && number > gone.countAtTurn && (hasBegun || isNamesake)
+        const isSameDevice = !this.#subject.isEnforced || peer.device?.id === gone.peer.device?.id
+        return isHere && isSameDevice && number > gone.countAtTurn && (hasBegun || isNamesake)
       })
       if (heir === undefined) continue
       if (gone.turn === 'given') heir.turn = 'given'
@@ -172,9 +182,26 @@ export class Roster {
     return [...this.#rows.values()]
   }
 
+  /** Whether the machines that the user has named still have to go first. */
+  get #isGuarded(): boolean {
+    const { isVouched } = this.#subject
+    if (isVouched === undefined) return false
+    const named = this.#all.filter(({ peer }) => isVouched(peer))
+    const isAwaited = ({ isHere, state, turn }: Row): boolean =>
+      isOpen(state) && (isHere || turn === 'given')
+    return !named.some(({ state }) => state === 'done') || named.some(isAwaited)
+  }
+
+  /** The machines that can get a turn now. */
+  get #front(): Row[] {
+    return this.#isGuarded
+      ? this.#all.filter(({ peer }) => this.#subject.isVouched?.(peer))
+      : this.#all
+  }
+
   /** A machine that leaves in its turn stays busy, because the version may have taken it down. */
   get #busy(): Row[] {
-    return this.#all.filter(
+    return this.#front.filter(
       ({ turn, state, isHere }) =>
         turn !== undefined && isOpen(state) && (isHere || turn === 'given'),
     )

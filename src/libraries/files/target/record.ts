@@ -3,11 +3,14 @@
 // The file is JSON lines: `{"version":1}` with the `latest` version of the offer, and then one line for each state.
 
 import { bytesToId, type FileEntry, type SeriesId } from '../../../../protocol/files/files.ts'
+import { type Proof, readProofs, withProof } from '../../../../protocol/files/signatures.ts'
 import { closeAfter, isMissing, UsageError } from '../../kit.ts'
 import type { FileStore } from '../store.ts'
+import { titleOf } from '../title.ts'
 
 const VERSION = 1
 const HASH_BYTES = 32
+const RECORD = /^\.lyre-([\da-f]{8})\.files$/
 const TEXT_LENGTH = 32_768
 
 /** What we have made of an entry, or are about to. Its attributes are the publisher's. Without a mode, it has that of new entries. */
@@ -80,6 +83,9 @@ export class WriteRecord {
   /** Whether it may differ from what is safely on the disk. A crash may have come before the sync of a file that was loaded. */
   #isChanged = true
   #latest: Edition | undefined
+  /** Of the offer. */
+  #name: string | undefined
+  #proofs: readonly Proof[] = []
 
   constructor(store: FileStore, folder: string, series: SeriesId) {
     this.#store = store
@@ -98,7 +104,32 @@ export class WriteRecord {
     }
     const { id, at } = Object(head?.latest)
     if (typeof id === 'string' && typeof at === 'number') this.#latest = { id, at }
+    if (typeof head?.name === 'string') this.#name = head.name
+    this.#proofs = readProofs(head?.proofs)
     for (const state of lines) if (isState(state)) this.expect(state)
+  }
+
+  /** Without a record of its own, the offer continues those of its name in other series. Call it after load(). */
+  async inherit(name: string): Promise<void> {
+    if (this.#latest !== undefined) return
+    for (const file of await this.#store.list(this.#folder).catch(() => [])) {
+      const [, mark] = RECORD.exec(file) ?? []
+      if (mark === undefined) continue
+      const other = new WriteRecord(this.#store, this.#folder, mark)
+      // The record of another user cannot be read, and its files are then in the way.
+      await other.load().catch(() => undefined)
+      const files = other.names().filter((one) => other.statesOf(one, 'file').length > 0)
+      // An offer is called after its files by default.
+      if ((other.#name ?? titleOf(files)) !== name) continue
+      for (const one of other.names()) this.adopt(other, one)
+      this.#proofs = other.#proofs.reduce(withProof, this.#proofs)
+      if ((other.#latest?.at ?? -1) > (this.latest?.at ?? -1)) this.#latest = other.#latest
+    }
+  }
+
+  /** The highest proof of each device whose versions were written here. */
+  get proofs(): readonly Proof[] {
+    return this.#proofs
   }
 
   /** The version that the last fetch has begun to write. */
@@ -114,7 +145,14 @@ export class WriteRecord {
   }
 
   /** A fetch begins to write a version. */
-  begin({ id, at }: Edition): void {
+  begin({
+    id,
+    at,
+    name,
+    proof,
+  }: Edition & { name?: string | undefined; proof?: Proof | undefined }): void {
+    this.#name = name ?? this.#name
+    this.#proofs = withProof(this.#proofs, proof)
     if (id !== this.#latest?.id || at > this.#latest.at) this.#latest = { id, at }
     this.#isChanged = true
   }
@@ -207,7 +245,9 @@ export class WriteRecord {
 
   /** The file in parts, because all of it would take much memory. */
   *#texts(): Iterable<string> {
-    let text = `${JSON.stringify({ version: VERSION, latest: this.#latest })}\n`
+    const proofs = this.#proofs.length > 0 ? this.#proofs : undefined
+    const head = { version: VERSION, latest: this.#latest, name: this.#name, proofs }
+    let text = `${JSON.stringify(head)}\n`
     for (const name of this.#states.keys()) {
       for (const state of this.#allOf(name)) text += `${JSON.stringify(state)}\n`
       if (text.length < TEXT_LENGTH) continue
@@ -218,7 +258,7 @@ export class WriteRecord {
   }
 }
 
-type Line = { readonly version?: unknown; readonly latest?: unknown } | undefined
+type Line = Partial<Record<'version' | 'latest' | 'name' | 'proofs', unknown>> | undefined
 
 function* parseLines(text: string): Generator<Line, undefined> {
   for (const [line] of text.matchAll(/[^\n]+/g)) yield parse(line)

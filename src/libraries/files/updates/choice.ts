@@ -11,8 +11,17 @@ import { isSame } from './versions.ts'
 /**
  * `same`: the machine has these files. `failed`: they have failed here. `outdated`: its own version replaces them. `conflict`: neither
  * of two versions replaces the other. `foreign`: another publisher has shared them. `held`: it is not the turn of this machine.
+ * `refused`: their signer lacks the right.
  */
-export type Verdict = 'take' | 'same' | 'failed' | 'outdated' | 'conflict' | 'foreign' | 'held'
+export type Verdict =
+  | 'take'
+  | 'same'
+  | 'failed'
+  | 'outdated'
+  | 'conflict'
+  | 'foreign'
+  | 'held'
+  | 'refused'
 
 /** A verdict, with the other version of a conflict. */
 export interface Choice {
@@ -30,6 +39,27 @@ export interface Candidate {
 export function editionOf(hub: FilesHub, key: string, version: Version): Version & ReleasedEdition {
   const { plainId: id } = version
   return hub.editions.complete(key, { ...version, plain: id === undefined ? undefined : { id } })
+}
+
+/** Whether a stored version is unsigned in an enforced list, or its signer has lost the right. It then orders no other version. */
+export function hasLapsed(
+  hub: FilesHub,
+  { key, name, from }: UpdateState,
+  version: Version | undefined,
+): boolean {
+  return (
+    version !== undefined &&
+    !hub.signatures.allows(key, { name, from, signed: version.signed }, 'update')
+  )
+}
+
+/** The `at` that a new version has to exceed in an enforced list. Undefined in other networks. */
+export function floorAt(
+  { signatures }: FilesHub,
+  { name, proofs }: UpdateState,
+): number | undefined {
+  if (!signatures.isEnforced) return undefined
+  return signatures.floorOf(name, 'update', proofs)?.at ?? -1
 }
 
 /** The failure of a version on this machine. A new deploy of the same files tries them again. */
@@ -50,12 +80,15 @@ export function choose(
   overwrite: boolean,
 ): Choice {
   const value = hub.editions.complete(key, said)
+  if (!hub.signatures.allows(key, value, 'update')) return { verdict: 'refused' }
+  const floor = floorAt(hub, state) ?? -1
   const current = state.current && editionOf(hub, state.key, state.current)
   const hasPublisher = hub.hasPublisher(key, value.id)
   const isHere = isSame(state.current, value)
   if (failureIn(state, value) !== undefined && !isHere) return { verdict: 'failed' }
   const isKnown = isHere && value.release?.mark === current?.release?.mark
   if (!isKnown && !hasTurn(hub, key, value)) return { verdict: 'held' }
+  if (!isKnown && value.at <= floor) return { verdict: 'outdated' }
   if (isHere) return { verdict: 'same' }
   if (value.id === current?.plainId) return { verdict: 'outdated' }
   // The versions of two shares have no order, so only a publisher that is here can replace the folder.
@@ -66,8 +99,15 @@ export function choose(
   // The state is lost, so the version that is visible may be the later one.
   const isUnknown = current?.at === 0 && current.id !== FOUND.id && idOf(current) === undefined
   if (isUnknown && !hasPublisher) return { verdict: 'conflict', rival: current }
-  if (current !== undefined && replaces(current, value)) return { verdict: 'outdated' }
-  const others: Edition[] = [...(current ? [current] : []), ...hub.admitted(key)]
+  const valid = hasLapsed(hub, state, state.current) ? undefined : current
+  if (valid !== undefined && replaces(valid, value)) return { verdict: 'outdated' }
+  // This machine may never have had the versions that its own has replaced, and so has no proof of them.
+  const isNamed = current !== undefined && value.at <= (namedAt(current, value) ?? -1)
+  if (valid !== current && isNamed && !hasPublisher) return { verdict: 'outdated' }
+  const others: Edition[] = [
+    ...(valid ? [valid] : []),
+    ...hub.admitted(key).filter(({ at }) => at > floor),
+  ]
   const rival = others.find((one) => !isSameContent(one, value) && !replaces(value, one))
   return rival === undefined ? { verdict: 'take' } : { verdict: 'conflict', rival }
 }

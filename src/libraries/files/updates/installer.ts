@@ -18,6 +18,7 @@ import {
   versionOf,
   visibleIn,
   withData,
+  withProofs,
 } from './state.ts'
 import { type Arrival, Trees } from './trees.ts'
 import { triesVersions, tryOnce, tryVersion } from './trial.ts'
@@ -38,6 +39,8 @@ export interface InstallerContext {
   readonly options: UpdateOptions
   /** Its closing ends all work. */
   readonly scope: Scope
+  /** The `at` that a version has to exceed, if that is not the one of the current version. */
+  floorAt?(state: UpdateState): number | undefined
   /** A step of the version that is being installed. */
   report(state: Update['state'], error?: Error, putAside?: Update['putAside']): void
 }
@@ -104,7 +107,7 @@ export class Installer {
     const version = versionOf(internalsOf(offer).version)
     const { current, data = [] } = this.#state
     const { release } = version
-    const isLater = version.at > (current?.at ?? 0)
+    const isLater = version.at > (this.#context.floorAt?.(this.#state) ?? current?.at ?? 0)
     const isNewDeploy = isLater && release !== undefined && release.mark !== current?.release?.mark
     const byHand = await trees.linkedByHand(this.#state)
     if (byHand !== undefined && !isNewDeploy) {
@@ -382,7 +385,8 @@ export class Installer {
     this.#context.report(state, error, putAside.length > 0 ? putAside : undefined)
   }
 
-  async #save(state: UpdateState, confirm?: Confirm): Promise<void> {
+  async #save(given: UpdateState, confirm?: Confirm): Promise<void> {
+    const state = withProofs(given)
     await this.#insist(() => this.#versions.save(state), confirm)
     this.#state = state
   }

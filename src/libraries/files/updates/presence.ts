@@ -21,6 +21,7 @@ import { type Scope, UsageError } from '../../kit.ts'
 import type { Holding } from '../holding.ts'
 import type { FilesHub } from '../hub.ts'
 import type { FileStore } from '../store.ts'
+import { hasLapsed } from './choice.ts'
 import { idOf, type UpdateState, type Version } from './state.ts'
 import type { Versions } from './versions.ts'
 
@@ -57,7 +58,8 @@ export class Presence {
   }
 
   /** Offers the current version, unless the node does so already. Errors of the disk only mean that it cannot. */
-  async serve({ key, name, from, current, previous }: UpdateState): Promise<void> {
+  async serve(state: UpdateState): Promise<void> {
+    const { key, name, from, current, previous } = state
     const { hub, scope } = this.#context
     const sizes = new Map<string, Size>()
     for (const version of [current, previous]) {
@@ -67,12 +69,13 @@ export class Presence {
     this.#sizes = sizes
     if (key !== this.#holding?.key) this.#withdraw()
     const [size, own] = [current && sizes.get(current.id), hub.own(key)]
-    if (current === undefined || size === undefined || own?.source) return
+    if (current === undefined || size === undefined || hub.isSource(key)) return
+    if (hasLapsed(hub, state, current)) return
     if (own?.id === current.id && own.release?.mark === current.release?.mark) return
     const content = await this.#versions.serve(current).catch(() => undefined)
     if (content === undefined || scope.isClosed) return
-    const { at, replaces, release } = current
-    const facts = { name, from, at, replaces, release, source: false, full: false }
+    const { at, replaces, release, signed } = current
+    const facts = { name, from, at, replaces, release, signed, source: false, full: false }
     const value = { ...size, ...facts, held: content.held.size }
     const holding: Holding = {
       ...{ key, value, manifest: content.manifest, held: content.held, isKept: true },
@@ -94,7 +97,11 @@ export class Presence {
       // Without its manifest, a version can still be replaced.
       const none = { files: 0, bytes: 0, pieces: 0 }
       const plain = version.plainId === undefined ? undefined : { id: version.plainId, ...none }
-      return { ...(this.#sizes.get(id) ?? { id, ...none, plain }), at: version.at }
+      return {
+        ...(this.#sizes.get(id) ?? { id, ...none, plain }),
+        at: version.at,
+        proof: version.signed,
+      }
     }
     const stop = stopOf(state, hub.lyre.name)
     if (stop !== undefined) hub.editions.stop(stop)
@@ -102,6 +109,7 @@ export class Presence {
       ...{ series: seriesOf(state.key), name: state.name, hasCheck, hasTrial, answer, stop },
       ...{ current: keptOf(state.current), previous: keptOf(state.previous) },
       ...{ offered: keptOf(state.offered), data: state.data },
+      floor: hub.signatures.floorOf(state.name, 'update', state.proofs),
     })
     const said = { key: machineKey(this.#place, group), text: JSON.stringify(value) }
     if (said.text === this.#said?.text) return

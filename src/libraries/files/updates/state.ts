@@ -4,6 +4,13 @@
 import { groupOfOffer, type OfferId, type OfferValue } from '../../../../protocol/files/files.ts'
 import { type Lineage, readLineage } from '../../../../protocol/files/lineage.ts'
 import { type Release, readRelease } from '../../../../protocol/files/releases.ts'
+import {
+  type Proof,
+  readProofs,
+  readSigned,
+  type SignedFacts,
+  withProof,
+} from '../../../../protocol/files/signatures.ts'
 import { UsageError } from '../../kit.ts'
 
 const FORMAT_VERSION = 1
@@ -20,11 +27,12 @@ export interface Version {
   readonly at: number
   readonly replaces?: Lineage | undefined
   readonly release?: Release | undefined
+  readonly signed?: SignedFacts | undefined
 }
 
 /** What is stored of an offer. */
-export function versionOf({ id, plain, at, replaces, release }: OfferValue): Version {
-  return { id, plainId: plain?.id, at, replaces, release }
+export function versionOf({ id, plain, at, replaces, release, signed }: OfferValue): Version {
+  return { id, plainId: plain?.id, at, replaces, release, ...(signed && { signed }) }
 }
 
 /** Only a version that came with an offer has a whole id. */
@@ -74,6 +82,8 @@ export interface UpdateState {
   readonly inherits?: true | undefined
   /** Set from before missing files come back until the version has been started and checked with them. */
   readonly needsStart?: true | undefined
+  /** The highest proof of each device whose versions have run here. */
+  readonly proofs?: readonly Proof[] | undefined
   /** The oldest first. */
   readonly failed: readonly (Version & { readonly reason: string })[]
 }
@@ -103,6 +113,12 @@ export function withData(state: UpdateState, data: readonly string[] | undefined
   if (data === undefined) return state
   const retired = (state.data ?? []).filter((path) => !data.includes(path))
   return { ...state, data: unlessEmpty(data), retired: unlessEmpty(retired) }
+}
+
+/** The state with the proof of its current version. */
+export function withProofs(state: UpdateState): UpdateState {
+  const signed = state.current?.signed
+  return signed ? { ...state, proofs: withProof(state.proofs ?? [], signed) } : state
 }
 
 /** The state stores no empty lists of paths. */
@@ -192,6 +208,7 @@ export function decodeState(text: string, path: string): UpdateState | undefined
         failed,
         ...repair,
         ...heritage,
+        ...(stored.proofs && { proofs: readProofs(stored.proofs) }),
       }
     : undefined
 }
@@ -212,8 +229,9 @@ function isPending(pending: Pending | null): boolean {
 
 function isVersion(version: Version | null): boolean {
   if (typeof version?.at !== 'number' || !isText(version.id) || !ID.test(version.id)) return false
-  const { replaces, release } = version
+  const { replaces, release, signed } = version
   return (
+    (signed === undefined || readSigned(signed) !== undefined) &&
     (replaces === undefined || readLineage(replaces) !== undefined) &&
     (release === undefined || readRelease(release) !== undefined)
   )

@@ -4,7 +4,7 @@ import type { OfferValue } from '../../../../protocol/files/files.ts'
 import type { Scope } from '../../kit.ts'
 import { shortId } from '../title.ts'
 import type { Update } from './options.ts'
-import type { UpdateState } from './state.ts'
+import { idOf, type UpdateState } from './state.ts'
 
 /** A publisher finishes a file, or comes back, within this time. */
 const WAITING_MS = 60_000
@@ -116,6 +116,18 @@ export class FolderStatus {
     }
     if (text === undefined) this.#scope.clear('update-unfinished', this.#topic)
     else this.#scope.note('update-unfinished', text, options)
+  }
+
+  /** @param hasLapsed whether the current version lacks the signature of a device that may update. */
+  handleSigner({ name, current }: UpdateState, hasLapsed: boolean): void {
+    const topic = `${this.#topic} signer`
+    if (!hasLapsed || current === undefined || idOf(current) === undefined) {
+      this.#scope.clear('update-unfinished', topic)
+      return
+    }
+    const why = current.signed ? 'its signer has lost the right update' : 'no device has signed it'
+    const text = `version ${shortId(current.id)} runs here, but does not reach other machines, because ${why}. Publish ${name} again`
+    this.#scope.note('update-unfinished', text, { subject: name, topic })
   }
 
   /** @returns whether a version after the current one has failed. */

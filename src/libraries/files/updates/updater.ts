@@ -8,7 +8,7 @@ import { internalsOf, type Offer } from '../offer.ts'
 import { explain } from '../problems.ts'
 import { listOf, shortId } from '../title.ts'
 import { Answers } from './answers.ts'
-import { type Choice, choose, editionOf, failureIn } from './choice.ts'
+import { type Choice, choose, editionOf, failureIn, floorAt, hasLapsed } from './choice.ts'
 import { Installer } from './installer.ts'
 import type { Update, UpdateOptions } from './options.ts'
 import { Presence, type PresenceContext } from './presence.ts'
@@ -67,7 +67,11 @@ export class Updater {
     this.#signal = context.scope.signal
     this.#retry = context.scope.alarm(() => this.start())
     this.#installer = new Installer(
-      { ...context, report: this.#report.bind(this) },
+      {
+        ...context,
+        report: this.#report.bind(this),
+        floorAt: (state) => floorAt(context.hub, state),
+      },
       versions,
       state,
     )
@@ -75,8 +79,8 @@ export class Updater {
     const { name, from, pending, current } = state
     this.#subject = { id: pending?.version.id ?? '', name, from, offer: undefined }
     this.#answers = new Answers(state)
-    if (current !== undefined)
-      context.hub.editions.learn(state.key, editionOf(context.hub, state.key, current))
+    const { key } = this.state
+    if (current !== undefined) context.hub.editions.learn(key, editionOf(context.hub, key, current))
   }
 
   /** What it is doing, if anything. It never rejects. */
@@ -84,8 +88,11 @@ export class Updater {
     return this.#work
   }
 
+  /** With the key that the offer has now. */
   get state(): UpdateState {
-    return this.#installer.state
+    const { state } = this.#installer
+    const key = this.#context.hub.signatures.presentKey(state.key, state.name)
+    return key === state.key ? state : { ...state, key }
   }
 
   /** Finishes a pending switch, and then turns to the offer. */
@@ -131,6 +138,14 @@ export class Updater {
     }
     // A retry has its own time.
     if (this.#retryMs === RETRY_MS[0] && this.#news() !== undefined) this.#wake()
+  }
+
+  /** The list of devices has changed. */
+  handleList(): void {
+    // A version whose signer has lost its right says nothing about later ones.
+    this.#handledAt = -1
+    this.handleHolders(this.state.key)
+    this.#wake()
   }
 
   /** Call it after the scope has closed. */
@@ -217,11 +232,12 @@ export class Updater {
   #news(): Pick<UpdateState, 'current' | 'offered'> | undefined {
     const { key, current, offered: stored } = this.state
     if (current === undefined) return undefined
-    const { at, replaces, release } = editionOf(this.#context.hub, key, current)
+    const { at, replaces, release, signed } = editionOf(this.#context.hub, key, current)
     const offered = this.#offered ?? stored
     const known = JSON.stringify([current.at, current.replaces, current.release, stored?.at])
-    if (JSON.stringify([at, replaces, release, offered?.at]) === known) return undefined
-    return { current: { ...current, at, replaces, release }, offered }
+    const isKnown = JSON.stringify([at, replaces, release, offered?.at]) === known
+    if (isKnown && signed?.signature === current.signed?.signature) return undefined
+    return { current: { ...current, at, replaces, release, ...(signed && { signed }) }, offered }
   }
 
   /** @returns why the offer is not taken for now. */
@@ -257,7 +273,8 @@ export class Updater {
       this.#report('failed', new Error(`${name} has failed before: ${failure}. ${advice}`))
       return undefined
     }
-    if (verdict === 'outdated') this.#report('outdated')
+    if (verdict === 'refused') this.#report('outdated', new Error(this.#refusalOf(offer)))
+    else if (verdict === 'outdated') this.#report('outdated')
     else if (rival === undefined)
       this.#report('outdated', new Error(`the rollout of ${name} has stopped`))
     else {
@@ -296,19 +313,21 @@ export class Updater {
     if (stored !== undefined) internals.setManifest(stored)
     await this.#list(offer)
     const confirm = (): void => {
-      if (this.#choose(offer).verdict === 'held') {
+      const { verdict } = this.#choose(offer)
+      if (verdict === 'refused') throw new TurnEndedError(this.#refusalOf(offer))
+      if (verdict === 'held') {
         throw new TurnEndedError(`the rollout of ${offer.name} has stopped`)
       }
       this.#refuseEnded(offer)
     }
     if (verdict === 'same') return await installer.keep(offer, confirm)
     await this.#waitUntilWhole(offer)
-    const { failed } = this.state
-    if (failureOf(this.state, offer.id) !== undefined) {
-      await installer.amend({
-        failed: failed.filter(({ id, plainId }) => ![id, plainId].includes(offer.id)),
-      })
-    }
+    const { state } = this
+    const failed = state.failed.filter(
+      (one) =>
+        ![one.id, one.plainId].includes(offer.id) && !hasLapsed(this.#context.hub, state, one),
+    )
+    if (failed.length < state.failed.length) await installer.amend({ failed })
     await installer.replace(offer, confirm)
   }
 
@@ -358,6 +377,11 @@ export class Updater {
     this.#signal.throwIfAborted()
   }
 
+  #refusalOf(offer: Offer): string | undefined {
+    const { key, version } = internalsOf(offer)
+    return this.#context.hub.signatures.refusal(key, version, 'update')
+  }
+
   #choose(offer: Offer): Choice {
     const { key, version: value } = internalsOf(offer)
     const { hub, options } = this.#context
@@ -375,6 +399,8 @@ export class Updater {
 
   async #show(): Promise<void> {
     await this.#presence.serve(this.state)
+    const { state } = this
+    this.#context.status.handleSigner(state, hasLapsed(this.#context.hub, state, state.current))
     this.#context.status.handleRelease(this.state, this.#hasPublisher())
     this.#tellPeers()
   }

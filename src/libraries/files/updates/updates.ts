@@ -1,5 +1,6 @@
 // Keeps a folder at the latest version of the offers in a group, all or nothing.
 
+import { RecentMap } from '../../../../protocol/base/recent-map.ts'
 import {
   groupOfOffer,
   newestOf,
@@ -32,6 +33,7 @@ import { homeOf, homesIn, Versions, type VersionsDisk } from './versions.ts'
 
 /** Peers can invent offers without end, and each takes a folder. */
 const SERIES_MAX = 64
+const ACCEPTED_MAX = 1_024
 /** Timers have this limit. */
 const TRIAL_MS_MAX = 2 ** 31 - 1
 
@@ -41,6 +43,10 @@ interface Run {
   readonly status: UpdatesStatus
   /** By the name of their folder. */
   readonly updaters: Map<string, Updater>
+  /** The folders whose stored offer the program no longer accepts, by the name of that offer. */
+  readonly dormant: Map<string, { readonly home: string; readonly state: UpdateState }>
+  /** The names of the offers that the program has accepted. */
+  readonly accepted: RecentMap<string, true>
   /** The answers of `accept` that are awaited, by the key of their offer. Only that for the latest version counts. */
   readonly choices: Map<string, Promise<unknown>>
   /** Resolves when the run before has ended, and interrupted trials have begun again. */
@@ -114,10 +120,21 @@ export class Updates {
       scope,
       status: new UpdatesStatus(scope),
       updaters: new Map(),
+      dormant: new Map(),
+      accepted: new RecentMap(ACCEPTED_MAX),
       choices: new Map(),
       ready: this.#turns.take(() => this.#resume(run)),
     }
     this.#run = run
+    const { rights } = this.#hub.signatures
+    if (!rights.hasDevices) return
+    const installs = (group: string, name: string): boolean =>
+      group === this.#group && (run.accepted.has(name) || namesakeOf(run, name) !== undefined)
+    const handleList = (): void => {
+      for (const updater of run.updaters.values()) updater.handleList()
+    }
+    scope.own(this.#hub.addInstaller(installs))
+    scope.own(rights.watch(handleList))
   }
 
   #end(): void {
@@ -149,8 +166,12 @@ export class Updates {
       )
       if (run.scope.isClosed) return
       if (isAccepted) this.#add(run, home, state).start()
-      else run.status.of(home, state)
+      else {
+        run.status.of(home, state)
+        run.dormant.set(name, { home, state })
+      }
     }
+    this.#hub.reconsider()
   }
 
   /**
@@ -160,9 +181,14 @@ export class Updates {
   #pick(key: string): OfferValue | undefined {
     const isLive = ({ source, release }: OfferValue): boolean =>
       source && release?.stage === 'staged'
-    const all = this.#hub.versions(key)
+    const offered = this.#hub.versions(key)
+    // A device that may only share must not hide an update of the same name.
+    const isUpdate = (one: OfferValue): boolean => this.#hub.signatures.allows(key, one, 'update')
+    const all = offered.filter(isUpdate)
+    if (all.length === 0) return newestOf(offered)
     const fallback = this.#hub.own(key) === undefined ? all : []
-    return newestOf([...this.#hub.admitted(key), ...all.filter(isLive)]) ?? newestOf(fallback)
+    const admitted = this.#hub.admitted(key).filter(isUpdate)
+    return newestOf([...admitted, ...all.filter(isLive)]) ?? newestOf(fallback)
   }
 
   async #choose(run: Run, offer: Offer): Promise<void> {
@@ -186,6 +212,8 @@ export class Updates {
 
   /** The updater that has the folder of an offer. An application keeps its folder, and so its data, if its series changes. */
   async #updaterOf(run: Run, offer: Offer, isAccepted: boolean): Promise<Updater | undefined> {
+    // The right is for one name, so an offer never gets the folder of another one.
+    if (this.#hub.signatures.isEnforced) return namesakeOf(run, offer.name)
     const { version, manifest } = internalsOf(offer)
     const mayTakeOver =
       isAccepted && (isOn(this.#options.overwrite) || version.release !== undefined)
@@ -232,19 +260,47 @@ export class Updates {
   #handleOffer(run: Run, offer: Offer, owner: Updater | undefined): void {
     if (run.scope.isClosed) return
     const { id, name, from } = offer
-    const { key } = internalsOf(offer)
-    const home = homeOf(seriesOf(key))
-    // Another offer may have made the updater meanwhile.
-    const known = owner ?? followerOf(run, offer) ?? run.updaters.get(home)
-    if (known !== undefined || run.updaters.size < SERIES_MAX) {
-      const updater = known ?? this.#add(run, home, { key, name, from, failed: [] })
-      updater.start(offer)
+    const { key, version } = internalsOf(offer)
+    const { signatures } = this.#hub
+    const { isEnforced } = signatures
+    const refuse = (text: string): void =>
+      this.#report({
+        state: 'failed',
+        id,
+        name,
+        from,
+        has: undefined,
+        offer,
+        error: new UsageError(text),
+      })
+    if (signatures.rights.hasDevices && !run.accepted.has(name)) {
+      run.accepted.set(name, true)
+      run.scope.defer(() => this.#hub.reconsider())
+    }
+    const refusal = signatures.refusal(key, version, 'update')
+    if (refusal !== undefined) {
+      refuse(refusal)
       return
     }
-    const error = new UsageError(
-      `${name} is refused, because a folder takes the updates of ${SERIES_MAX} offers: choose offers by their name`,
-    )
-    this.#report({ state: 'failed', id, name, from, has: undefined, offer, error })
+    const dormant = isEnforced ? run.dormant.get(name) : undefined
+    const { home, state } = dormant ?? {
+      home: homeOf(seriesOf(key)),
+      state: { key, name, from, failed: [] },
+    }
+    // Another offer may have made the updater meanwhile.
+    const known =
+      owner ??
+      (isEnforced ? namesakeOf(run, name) : (followerOf(run, offer) ?? run.updaters.get(home)))
+    if (known !== undefined) known.start(offer)
+    else if (run.updaters.has(home))
+      refuse(
+        `${name} is refused, because another offer has its folder ${home}: give it another name`,
+      )
+    else if (run.updaters.size < SERIES_MAX) this.#add(run, home, state).start(offer)
+    else
+      refuse(
+        `${name} is refused, because a folder takes the updates of ${SERIES_MAX} offers: choose offers by their name`,
+      )
   }
 
   #add(run: Run, home: string, state: UpdateState): Updater {
@@ -279,6 +335,10 @@ export class Updates {
       })
     }
   }
+}
+
+function namesakeOf({ updaters }: Run, name: string): Updater | undefined {
+  return [...updaters.values()].find(({ state }) => state.name === name)
 }
 
 /** The updater of the series of an offer. Where releases are involved, the name is enough. */

@@ -6,6 +6,7 @@ import t, { type Test } from 'tap'
 import { ChatFiles } from '../../../../cli/verbs/chat/files.ts'
 import { Simulation } from '../../../../sim/index.ts'
 import type { Lyre } from '../../../../src/index.ts'
+import { simulatedDevices } from '../../../support/devices.ts'
 import { Heard } from '../../../support/heard.ts'
 import { createNodes } from '../../../support/nodes.ts'
 import { IS_WINDOWS } from '../../../support/platform.ts'
@@ -116,4 +117,17 @@ t.test('the question says that a file replaces one with the same name', async (t
   await new Promise((resolve) => bob.lyre.once('value', resolve))
   bob.files.get('CHAT', folder)
   t.match(await bob.shows('from ada'), 'it replaces the one that you saved')
+})
+
+t.test('a person whose device may not share learns the missing rule', NEEDS_SLASHES, async (t) => {
+  const simulation = new Simulation({ seed: 1 })
+  t.teardown(() => simulation.stop())
+  const network = await simulatedDevices(simulation)
+  network.admit('kiosk', { roles: ['guest'] })
+  const { lyre, files, shows } = open(network.node('kiosk'))
+  simulation.disk(lyre).writeFile('/a.txt', 'hello')
+  await lyre.start()
+  files.send('CHAT', '/a.txt')
+  const line = await simulation.runUntil(shows('a.txt cannot be offered'))
+  t.match(line, 'lyre allow guest share a.txt')
 })

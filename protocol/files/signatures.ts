@@ -1,0 +1,147 @@
+// The signature of a publisher, which travels with its offer, and the proofs by which a fetcher remembers what it has had.
+// Spec: signatures.md.
+
+import { utf8 } from '../base/bytes.ts'
+import { joinLineages, type Lineage, readLineage } from './lineage.ts'
+import { isLaterStage, type Release, readReason, readStage, type Stage } from './releases.ts'
+
+/** The label of the signatures of offers. */
+export const OFFER_LABEL = 'OFFER'
+/** How many digits a digest has. */
+export const DIGEST_DIGITS = 32
+const SIGNERS_MAX = 64
+const FROM_LENGTH_MAX = 100
+/** Half of all numbers stay free above this one. */
+const AT_FREE = 2 ** 52
+
+/** Shows that a device has signed a version of an offer with a certain name. */
+export interface Proof {
+  /** The id of the device. */
+  readonly signer: string
+  readonly signature: string
+  /** Of the version. */
+  readonly id: string
+  readonly at: number
+  /** The digest of contentOf(). */
+  readonly content: string
+  /** The digest of termsOf(). */
+  readonly terms: string
+}
+
+/** A proof with the facts that change while a version is offered, as they were signed. */
+export interface SignedFacts extends Proof {
+  readonly from: string
+  readonly replaces: Lineage
+  readonly stage?: Stage | undefined
+  readonly reason?: string | undefined
+}
+
+interface Size {
+  readonly id: string
+  readonly files: number
+  readonly bytes: number
+  readonly pieces: number
+}
+
+/** The files of a version. */
+export interface Content extends Size {
+  readonly plain?: Size | undefined
+}
+
+/** @returns undefined if the value is no proof (signatures.md 2.1). */
+export function readProof(value: unknown): Proof | undefined {
+  const { signer, signature, id, at, content, terms }: Record<string, unknown> = Object(value)
+  const isRight =
+    isHex(signer, 64) &&
+    isHex(signature, 128) &&
+    isHex(id, 64) &&
+    isHex(content, DIGEST_DIGITS) &&
+    isHex(terms, DIGEST_DIGITS) &&
+    typeof at === 'number' &&
+    Number.isSafeInteger(at) &&
+    at >= 0
+  return isRight ? { signer, signature, id, at, content, terms } : undefined
+}
+
+/** @returns undefined if the value is no field `signed` (signatures.md 2.1). */
+export function readSigned(value: unknown): SignedFacts | undefined {
+  const given: Partial<Record<keyof SignedFacts, unknown>> = Object(value)
+  const [proof, replaces, { from }] = [readProof(value), readLineage(given.replaces), given]
+  if (proof === undefined || replaces === undefined) return undefined
+  if (typeof from !== 'string' || from.length > FROM_LENGTH_MAX) return undefined
+  const [stage, reason] = [readStage(given.stage), readReason(given.reason)]
+  return { ...proof, from, replaces, ...(stage && { stage }), ...(reason && { reason }) }
+}
+
+/** The proofs in a stored list. */
+export function readProofs(value: unknown): Proof[] {
+  return Array.isArray(value) ? value.flatMap((one) => readProof(one) ?? []) : []
+}
+
+/** The bytes that are signed (signatures.md 2.2). */
+export function statementOf(
+  name: string,
+  { id, at, content, terms }: Omit<Proof, 'signer' | 'signature'>,
+): Uint8Array {
+  return utf8(JSON.stringify([name, id, at, content, terms]))
+}
+
+/** The bytes that describe the files of a version. */
+export function contentOf(version: Content): Uint8Array {
+  const listOf = ({ id, files, bytes, pieces }: Size): unknown[] => [id, files, bytes, pieces]
+  return utf8(JSON.stringify([listOf(version), version.plain ? listOf(version.plain) : null]))
+}
+
+/** The bytes that say where and when a version is installed. */
+export function termsOf(
+  group: string,
+  { from, replaces, stage, reason }: Omit<SignedFacts, keyof Proof>,
+  release: Release | undefined,
+): Uint8Array {
+  const lineage = Object.entries(joinLineages([replaces])).sort(([one], [other]) =>
+    one < other ? -1 : 1,
+  )
+  const deploy = release && [release.mark, release.data, release.notData ?? [], release.probationMs]
+  return utf8(JSON.stringify([group, from, lineage, deploy ?? null, stage ?? '', reason ?? '']))
+}
+
+/** Of two signatures of one device for one version, the later one (signatures.md 2.3). */
+export function laterSigned(one: SignedFacts, other: SignedFacts | undefined): SignedFacts {
+  if (other?.signer !== one.signer) return one
+  if (one.stage && other.stage && one.stage !== other.stage) {
+    return isLaterStage(other.stage, one.stage) ? other : one
+  }
+  if (one.at !== other.at) return other.at > one.at ? other : one
+  const namesAll = Object.entries(other.replaces).every(
+    ([start, at]) => at <= Math.max(one.replaces[start] ?? -1, one.replaces[''] ?? -1),
+  )
+  return namesAll ? one : other
+}
+
+/** The highest proof of each signer, after a fetcher has taken another version (signatures.md 3.1). */
+export function withProof(proofs: readonly Proof[], taken: Proof | undefined): readonly Proof[] {
+  const proof = readProof(taken)
+  if (proof === undefined) return proofs
+  if (proofs.some(({ signer, at }) => signer === proof.signer && at >= proof.at)) return proofs
+  return [...proofs.filter(({ signer }) => signer !== proof.signer), proof].slice(-SIGNERS_MAX)
+}
+
+/** The proof that a new version has to exceed (signatures.md 3.1). */
+export function floorOf(
+  proofs: readonly Proof[],
+  isAllowed: (proof: Proof) => boolean,
+): Proof | undefined {
+  return proofs.filter(isAllowed).sort((one, other) => other.at - one.at)[0]
+}
+
+/**
+ * Whether a publisher may go above the `at` of another device. A thief could otherwise lead it to the last number, which nobody can
+ * exceed after the revocation. The limit grows, so that two publishers can take turns above it (signatures.md 3.2).
+ */
+export function isWithinReach(at: number, wallMs: number): boolean {
+  return at <= AT_FREE + Math.max(0, wallMs)
+}
+
+function isHex(value: unknown, digits: number): value is string {
+  return typeof value === 'string' && value.length === digits && /^[\da-f]*$/.test(value)
+}
