@@ -16,6 +16,7 @@ import { logBatchesTarget } from './log-batches.ts'
 import { mdnsTarget } from './mdns.ts'
 import { mqttTarget } from './mqtt.ts'
 import { nodeTarget } from './node.ts'
+import { offersTarget } from './offers.ts'
 import { Random } from './random.ts'
 import { addressesTarget, plainTarget, topicsTarget, zapTarget } from './socket-formats.ts'
 import { patternsTarget } from './socket-patterns.ts'
@@ -48,6 +49,7 @@ export const TARGETS: readonly Target[] = [
   mqttTarget,
   statusTarget,
   devicesTarget,
+  offersTarget,
   logBatchesTarget,
   addressesTarget,
   topicsTarget,
