@@ -1,5 +1,5 @@
 // Runs the whole greenhouse on this machine, with the page: node demo.mjs [--port BEACON_PORT] [--listen HTTP_PORT]
-// Each program is a process. Their key and their state are in a temporary folder, which Ctrl-C deletes.
+// Each program is a process. Their keys and their state are in a temporary folder, which Ctrl-C deletes.
 import { spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
@@ -9,11 +9,21 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { createLyre, createNetworkKey, saveNetworkKey } from 'lyre'
+import { createLyre, openPairing, pairWith } from 'lyre'
+import { devices, initDevices } from 'lyre/devices'
 import { serveWeb } from 'lyre/web'
-import { voters } from './shared.mjs'
+import { rules, withdrawn } from './rules.mjs'
 
-const NAMES = ['sensor-1', 'sensor-2', 'sensor-3', 'pump', 'logger', ...voters]
+/** The devices of the tutorial. Each has a folder with its keys here. */
+const PIS = [
+  { as: 'pi-1', roles: ['sensor', 'controller', 'voter'], nodes: ['sensor-1', 'controller-1'] },
+  { as: 'pi-2', roles: ['sensor', 'controller', 'voter'], nodes: ['sensor-2', 'controller-2'] },
+  {
+    as: 'pi-3',
+    roles: ['sensor', 'voter', 'pump', 'logger'],
+    nodes: ['sensor-3', 'voter', 'pump', 'logger'],
+  },
+]
 const MAIN = fileURLToPath(new URL('main.mjs', import.meta.url))
 const RESTART_MS = 30_000
 
@@ -21,14 +31,12 @@ const { values: flags } = parseArgs({
   options: { port: { type: 'string' }, listen: { type: 'string' } },
 })
 const beaconPort = Number(flags.port ?? randomInt(20_000, 30_000))
-const networkKey = await createNetworkKey()
-const lyre = createLyre({ name: 'page', interface: '127.0.0.1', beaconPort, networkKey })
-lyre.join('LOGS')
-await lyre.start()
-const page = await serveWeb(lyre, flags.listen ? { port: Number(flags.listen) } : {})
+const network = { interface: '127.0.0.1', beaconPort }
 
 /** @type {Map<string, import('node:child_process').ChildProcess>} */
 const running = new Map()
+/** The node of the page. @type {import('lyre').Lyre | undefined} */
+let lyre
 const folder = mkdtempSync(join(tmpdir(), 'greenhouse-'))
 process.on('exit', () => {
   for (const child of running.values()) child.kill('SIGKILL')
@@ -36,25 +44,51 @@ process.on('exit', () => {
 })
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, end)
 process.stdout.on('error', end)
-const keyFile = join(folder, 'network.key')
-saveNetworkKey(keyFile, networkKey)
+
+/** @param {string} device */
+const keyFileOf = (device) => join(folder, device, 'network.key')
+const networkKey = keyFileOf('laptop')
+await initDevices({ networkKey, name: 'laptop' })
+await giveRules()
+for (const pi of PIS) await pair(pi)
+lyre = createLyre({ name: 'page', ...network, networkKey })
+lyre.join('LOGS')
+await lyre.start()
+const page = await serveWeb(lyre, flags.listen ? { port: Number(flags.listen) } : {})
+
+/** Does what `lyre allow` does. */
+async function giveRules() {
+  const owner = createLyre({ ...network, networkKey })
+  await owner.start()
+  const list = devices(owner)
+  for (const right of withdrawn) await list.disallow('everyone', right, '*')
+  for (const [role, right, ...names] of rules)
+    for (const name of names) await list.allow(role, right, name)
+  await owner.stop()
+}
+
+/** Plays both sides of `lyre pair`. @param {(typeof PIS)[number]} pi */
+async function pair(pi) {
+  const { code, name, done } = await openPairing({ ...network, networkKey, ...pi })
+  await Promise.all([done, pairWith(code, { ...network, from: name, saveTo: keyFileOf(pi.as) })])
+}
 
 // The variables of the user must not lead a program to another network, key or state.
 const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('LYRE_'))
-const own = { LYRE_INTERFACE: '127.0.0.1', LYRE_PORT: String(beaconPort), LYRE_KEY_FILE: keyFile }
+const own = { LYRE_INTERFACE: '127.0.0.1', LYRE_PORT: String(beaconPort) }
 const env = { ...Object.fromEntries(inherited), ...own }
 
-/** Starts a program, and again after each end, as systemd would. @param {string} name */
-function start(name) {
+/** Starts a program, and again after each end, as systemd would. @param {string} name @param {string} device */
+function start(name, device) {
   const child = spawn(process.execPath, [MAIN, name], {
     cwd: folder,
-    env,
+    env: { ...env, LYRE_KEY_FILE: keyFileOf(device) },
     stdio: ['ignore', 'inherit', 'inherit'],
   })
   running.set(name, child)
   child.on('exit', () => {
     running.delete(name)
-    setTimeout(start, RESTART_MS, name)
+    setTimeout(start, RESTART_MS, name, device)
   })
 }
 
@@ -62,11 +96,11 @@ async function end() {
   const children = [...running.values()]
   // Their state is deleted anyway, so they need no time to save it.
   for (const child of children) child.kill('SIGKILL')
-  await Promise.all([...children.map((child) => once(child, 'exit')), lyre.stop()])
+  await Promise.all([...children.map((child) => once(child, 'exit')), lyre?.stop()])
   process.exit(0)
 }
 
-console.log(`The greenhouse runs on this machine, sealed with a key of its own. Ctrl-C ends it.
+console.log(`The greenhouse runs on this machine, as three devices with their own keys. Ctrl-C ends it.
 
   Open ${page.url}
 
@@ -76,9 +110,10 @@ Type a name and Enter to kill that program for ${RESTART_MS / 1_000} seconds:
   logger                      the sensors keep its readings, and it catches up
   pump                        the soil dries out, and the controller warns
 Call pump.water under Operate, or in another terminal:
-  npx lyre call pump.water --interface 127.0.0.1 --port ${beaconPort} --key "${keyFile}"
+  npx lyre call pump.water --interface 127.0.0.1 --port ${beaconPort} --key "${networkKey}"
+The same flags work for lyre status, lyre devices, and lyre revoke pi-1.
 `)
-for (const name of NAMES) start(name)
+for (const { as, nodes } of PIS) for (const name of nodes) start(name, as)
 
 for await (const line of createInterface({ input: process.stdin, terminal: false })) {
   const name = line.trim()

@@ -5,17 +5,25 @@ import { scenario } from 'lyre/sim'
 import controller from './controller.mjs'
 import logger from './logger.mjs'
 import pump from './pump.mjs'
+import { rules, withdrawn } from './rules.mjs'
 import sensor from './sensor.mjs'
 import { pumpService } from './shared.mjs'
 import voter from './voter.mjs'
 
 export default scenario(
   (tools) => {
+    for (const right of withdrawn) tools.disallow('everyone', right, '*')
+    for (const [role, right, ...names] of rules)
+      for (const name of names) tools.allow(role, right, name)
     const node = { networkKey: tools.networkKey, state: 'state' }
-    tools.program('controller', ({ lyre }) => controller(lyre), { node, count: 2 })
-    tools.program('voter', ({ lyre }) => voter(lyre), { node })
+    const roles = ['controller', 'voter']
+    tools.program('controller', ({ lyre }) => controller(lyre), { node, roles, count: 2 })
+    tools.program('voter', ({ lyre }) => voter(lyre), { node, roles: ['voter'] })
     testWatering(tools, node)
     testLog(tools, node)
+    tools.always('no rule is missing', () =>
+      tools.problems().every(({ code }) => code !== 'forbidden'),
+    )
   },
   { faults: 'everyday,full', stormMs: 90_000 },
 )
@@ -36,14 +44,14 @@ function testWatering({ program, always, eventually, sometimes, now }, node) {
       if (isOn) truth.callers.add(callContext().peer.name)
     },
   }
-  program('sensor', ({ lyre }) => sensor(lyre, hardware), { node, count: 2 })
+  program('sensor', ({ lyre }) => sensor(lyre, hardware), { node, roles: ['sensor'], count: 2 })
   program(
     'pump',
     ({ lyre, signal }) => {
       signal.onabort = () => hardware.switchPump(false)
       pump(lyre, hardware)
     },
-    { node, spare: ['pause'] }, // only hardware can stop the pump of a frozen process
+    { node, roles: ['pump', 'voter'], spare: ['pause'] }, // only hardware can stop the pump of a frozen process
   )
   const blindMs = () => now() - Math.max(truth.readAt, truth.switchedAt)
   always('the pump stops without fresh readings', () => !truth.isOn || blindMs() < 18_000)
@@ -59,7 +67,7 @@ function testWatering({ program, always, eventually, sometimes, now }, node) {
         const call = use(lyre, pumpService).water(1)
         answers.add(await call.catch((error) => error.code))
       }),
-    { node, spare: true },
+    { node, roles: ['controller', 'voter'], spare: true },
   )
   always('the pump obeys no deposed leader', () => !answers.has(undefined))
   sometimes('the pump refuses a term', () => answers.has('ERR_LYRE_TERM'))
@@ -89,7 +97,7 @@ function testLog({ program, always, eventually, sometimes }, node) {
         logged = lines.match(/(?<="id":")[^"]+(?=".*\n)/g) ?? []
       })
     },
-    { node },
+    { node, roles: ['logger'] },
   )
   always('no reading is logged twice', () => new Set(logged).size === logged.length)
   eventually('each reading is logged', () => [...appended].every((id) => logged.includes(id)))

@@ -9,6 +9,7 @@ import t from 'tap'
 import controller from '../../examples/greenhouse/controller.mjs'
 import { connectHardware } from '../../examples/greenhouse/hardware.mjs'
 import pump from '../../examples/greenhouse/pump.mjs'
+import { rules, withdrawn } from '../../examples/greenhouse/rules.mjs'
 import sensor from '../../examples/greenhouse/sensor.mjs'
 import voter from '../../examples/greenhouse/voter.mjs'
 import { NEEDS_SIGNALS } from '../support/platform.ts'
@@ -73,11 +74,19 @@ t.test('the tutorial shows each program whole, and no other code than the exampl
   const names = readdirSync(FOLDER).filter((name) => name.endsWith('.mjs'))
   t.same(
     names.filter((name) => !blocks.includes(read(name))),
-    ['demo.mjs', 'greenhouse.scenario.mjs'],
+    ['demo.mjs', 'greenhouse.scenario.mjs', 'rules.mjs'],
   )
   t.same(
     blocks.filter((code) => !names.some((name) => read(name).includes(code))),
     [],
+  )
+})
+
+t.test('the tutorial gives the rules that the scenario tests', async (t) => {
+  const lines = read('../../docs/guide/greenhouse.md').matchAll(/^lyre allow (.*?) *(#.*)?$/gm)
+  t.same(
+    Array.from(lines, ([, words]) => words),
+    [`everyone ${withdrawn.join()} '*' --remove`, ...rules.map((rule) => rule.join(' '))],
   )
 })
 
@@ -109,6 +118,7 @@ t.test('systemd accepts the units', { skip }, async (t) => {
   }
   for (const name of ['greenhouse@.service', 'greenhouse-updates.service']) {
     t.same(verify(name, read(name)), { status: 0, complaints: '' }, name)
+    t.match(read(name), /^Environment=.*LYRE_DEVICE_KEY=/m, 'it never runs without rules')
   }
   const wrong = read('greenhouse@.service').replace('Restart=always', 'Restart=sometimes')
   t.match(verify('wrong@.service', wrong).complaints, /sometimes/, 'it would have said so')

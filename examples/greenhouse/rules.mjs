@@ -1,0 +1,16 @@
+// What the devices of each role may do, for the demo and the scenario. The tutorial gives the same rules with lyre allow.
+
+/** @type {[role: string, right: import('lyre/devices').Right, ...patterns: string[]][]} */
+export const rules = [
+  ['sensor', 'set', 'moisture', 'homeassistant/moisture'],
+  ['sensor', 'append', 'readings'],
+  ['pump', 'serve', 'pump'],
+  ['pump', 'set', 'watering'],
+  ['controller', 'call', 'pump.water'],
+  ['voter', 'lead', 'gardener'],
+  ['logger', 'share', 'readings'],
+  ['tab', 'call', 'pump.water'],
+]
+
+/** A new list gives these rights to everyone. @type {import('lyre/devices').Right[]} */
+export const withdrawn = ['set', 'append', 'shout']
