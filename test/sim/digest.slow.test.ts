@@ -45,14 +45,20 @@ async function digestOf(command: string, run: string): Promise<string> {
   return `${verdict} ${digest}`
 }
 
+const ownDigests = new Map<string, Promise<string>>()
+
+/** The digest with this Node.js. Each run is played once for all tests. */
+function ownDigestOf(run: string): Promise<string> {
+  const digest = ownDigests.get(run) ?? digestOf(process.execPath, run)
+  ownDigests.set(run, digest)
+  return digest
+}
+
 t.setTimeout(TIMEOUT_MS)
 
 t.test('another process has the same digests', async (t) => {
   for (const run of RUNS) {
-    const [one, other] = await Promise.all([
-      digestOf(process.execPath, run),
-      digestOf(process.execPath, run),
-    ])
+    const [one, other] = await Promise.all([ownDigestOf(run), digestOf(process.execPath, run)])
     t.equal(one, other, run)
   }
 })
@@ -62,15 +68,17 @@ t.test(
   { skip: others.length === 0 && 'LYRE_OTHER_NODEJS names no other Node.js' },
   async (t) => {
     const emulators = others.filter(isEmulator)
-    const natives = others.filter((command) => !isEmulator(command))
+    // The first test has compared this Node.js with itself.
+    const natives = others.filter((command) => !isEmulator(command) && command !== process.execPath)
     const tasks = [
       ...RUNS.map((run) => ({ run, commands: natives })),
       ...SHORT_RUNS.map((run) => ({ run, commands: emulators })),
     ]
     for (const { run, commands } of tasks) {
-      const [here, ...there] = await Promise.all(
-        [process.execPath, ...commands].map((command) => digestOf(command, run)),
-      )
+      const [here, ...there] = await Promise.all([
+        ownDigestOf(run),
+        ...commands.map((command) => digestOf(command, run)),
+      ])
       for (const [index, command] of commands.entries()) {
         t.equal(there[index], here, `${command}: ${run}`)
       }
