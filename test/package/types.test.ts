@@ -128,7 +128,9 @@ t.setTimeout(TIMEOUT_MS)
 const project = await createProject(t, 'commonjs', FILES)
 
 async function compile(compiler: string, options: object, files: readonly string[]) {
-  const compilerOptions = { noEmit: true, strict: true, skipLibCheck: false, target: 'es2022' }
+  // All declarations are checked, except those that come with the compiler.
+  const libraries = { skipLibCheck: false, skipDefaultLibCheck: true }
+  const compilerOptions = { noEmit: true, strict: true, target: 'es2022', ...libraries }
   write(project, {
     'tsconfig.json': JSON.stringify({ files, compilerOptions: { ...compilerOptions, ...options } }),
   })
