@@ -34,6 +34,8 @@ export interface Survey {
 const ABSENT = { uuid: null, uptimeMs: null, version: null, omittedCount: 0 }
 /** States of a node that was heard, and has not entered yet. */
 const APPROACHING: readonly string[] = ['discovered', 'dialling', 'greeted']
+/** Such a node is no member, so no answer is missing. */
+const LOCKED_OUT = 'the list of devices refuses'
 const NAMES_MAX = 5
 
 /** @param expected the names or uuids that have to be here. @param optional the devices and roles that need not be. */
@@ -126,6 +128,7 @@ function doubtsOf(lyre: Lyre, all: readonly PeerStatus[]): string[] {
   const unmet = lyre
     .diagnostics()
     .peers.filter(({ state, source }) => APPROACHING.includes(state) && source !== 'gossip')
+    .filter(({ unreachable }) => !unreachable?.includes(LOCKED_OUT))
   if (unmet.length > 0)
     doubts.push(`no contact yet with ${listOf(unmet.map(({ endpoint }) => endpoint))}`)
   const widest = all.reduce((one, other) => (other.peerCount > one.peerCount ? other : one))

@@ -81,6 +81,13 @@ t.test('no device can stand in for a missing node, and a revoked one is not miss
   t.match(await command('status'), { code: 0 })
 })
 
+t.test('a revoked device that still runs is only a warning', async (t) => {
+  const { simulation, start, command } = await house(t)
+  await simulation.runUntil(devices(await start('laptop')).revoke('reader'))
+  await simulation.run(3_000)
+  t.match(await command('status'), { code: 0, text: /warning: reader is revoked/ })
+})
+
 t.test('peers shows devices and roles', async (t) => {
   const { command } = await house(t)
   t.match((await command('peers')).lines, [/^NAME +DEVICE +ROLES +UUID/, /^lock +door +door +\w/])
