@@ -31,7 +31,6 @@ export function troublesOf(scene: Scene, overview: Overview | undefined): Troubl
   const rank = ({ kind }: Trouble): number => Number(kind === 'warn')
   return [
     ...scene.nodes.flatMap(absenceOf),
-    ...missingDevicesOf(scene),
     ...reportedTroubles(scene),
     ...seenTroubles(scene, overview),
   ].sort((one, other) => rank(one) - rank(other) || inOrder(one.who, other.who))
@@ -64,7 +63,7 @@ function missingDevicesOf({ nodes, crashes = [], missingDevices = [] }: Scene): 
     }))
 }
 
-/** The problems, crashes and failed updates that the nodes report. */
+/** The problems, crashes and failed updates that the nodes report, and the devices that are missing. */
 export function reportedTroubles(scene: Scene): Trouble[] {
   const { nodes, statuses = [], crashes = [], failedUpdates = [] } = scene
   const byId = new Map(nodes.map((node) => [node.id, node]))
@@ -72,7 +71,7 @@ export function reportedTroubles(scene: Scene): Trouble[] {
     const node = byId.get(id)
     return { node, who: node?.name ?? '' }
   }
-  const troubles: Trouble[] = []
+  const troubles = missingDevicesOf(scene)
   for (const { node, problems, omittedCount } of statuses) {
     for (const problem of problems)
       troubles.push({ ...about(node), ...lineOf(problem), isQuote: true })
