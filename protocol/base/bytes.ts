@@ -53,7 +53,8 @@ export function toHex(bytes: Uint8Array): string {
 export function fromHex(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length / 2)
   for (let index = 0; index < bytes.length; index++) {
-    bytes[index] = Number.parseInt(text.slice(2 * index, 2 * index + 2), 16)
+    bytes[index] =
+      16 * hexValue(text.charCodeAt(2 * index)) + hexValue(text.charCodeAt(2 * index + 1))
   }
   return bytes
 }
@@ -140,6 +141,10 @@ function isText(octets: Uint8Array, start: number, text: string): boolean {
     if (octets[start + index] !== text.charCodeAt(index)) return false
   }
   return true
+}
+
+function hexValue(digit: number): number {
+  return (digit & 0xf) + (digit > 0x39 ? 9 : 0)
 }
 
 function hexDigit(value: number): number {
