@@ -197,7 +197,8 @@ export class Pairing extends EventEmitter<PairingEvents> {
     if (effect.type === 'code') {
       // A newcomer leaves as soon as it has sent its last message, which the admission may not have read yet.
       if (this.#admitting === undefined) this.emit('code', effect.code)
-      else void this.#admitting.then(() => this.#ended ?? this.emit('code', effect.code))
+      else
+        void this.#admitting.then(() => this.#ended !== undefined || this.emit('code', effect.code))
       return
     }
     if (effect.type === 'proved') {

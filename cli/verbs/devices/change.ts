@@ -6,7 +6,7 @@ import {
   type Spread,
   type SpreadOptions,
 } from '../../../src/devices/index.ts'
-import { TimeoutError, UsageError } from '../../../src/index.ts'
+import { type PeerDiagnostics, TimeoutError, UsageError } from '../../../src/index.ts'
 import { LOOK_MS, ownCommand } from '../../shared/flags.ts'
 import type { Surroundings } from '../../shared/surroundings.ts'
 import { type Visit, type VisitHooks, visit } from '../../shared/visit.ts'
@@ -41,6 +41,13 @@ export function visitDevices(
         .find({ timeoutMs: settings.scan ? settings.wait : Math.min(LOOK_MS, settings.wait), poll })
         .catch(ignoreTimeout)
     }
+    // On a busy network, handshakes take longer than the pause that ends the search.
+    const isApproaching = ({ uuid, unreachable }: PeerDiagnostics): boolean =>
+      lyre.peer(uuid) === undefined && unreachable === null
+    const isSettled = (): true | undefined =>
+      !lyre.diagnostics().peers.some(isApproaching) || undefined
+    if (!isSettled())
+      await stage.find({ timeoutMs: settings.wait, poll: isSettled }).catch(ignoreTimeout)
     return act({ ...stage, list, waiting: { timeoutMs: settings.wait, signal } })
   })
 }
