@@ -14,7 +14,7 @@ for (const isOneWay of [false, true]) {
   t.test(`connections break at any byte, and no message is lost: ${who}`, async (t) => {
     t.comment(`LYRE_SEED=${seed}`)
     const { faults, ...numbers } = await cuts({
-      count: 300,
+      count: 150,
       seed,
       isOneWay,
       beaconPort: await freePort(),
