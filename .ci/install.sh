@@ -87,9 +87,10 @@ path_with_node() {
   echo "${node:+${node%/*}:}$PATH"
 }
 
-# on_newest FUNCTION...: runs a step on the newest Node.js, on which compilers need a quarter less time.
+# on_newest FUNCTION...: runs a step on the newest Node.js, on which compilers need a quarter less time. Its processes
+# share their compiled code, so they start sooner.
 on_newest() {
-  PATH=$(path_with_node "$newest_node") "$@"
+  NODE_COMPILE_CACHE=$temporary/compiled PATH=$(path_with_node "$newest_node") "$@"
 }
 
 # Prints the commands of other versions of Node.js and of other processors. For 32-bit ARM, npm has nothing newer than 20.11.
