@@ -2,8 +2,10 @@
 // Spec: feeds.md.
 
 import { concatenate, fromHex, toHex, utf8 } from '../base/bytes.ts'
-import type { Prove } from '../zmtp/contact-mechanism.ts'
 import { NAME_BYTES } from './marks.ts'
+
+/** HMAC-SHA256. */
+type Prove = (key: Uint8Array, data: Uint8Array) => Uint8Array
 
 /** Two origins of one device that have the same salt are only two branches of one history. */
 const SALT_BYTES = 3

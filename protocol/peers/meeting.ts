@@ -73,7 +73,7 @@ export function handleReached(
     return
   }
   if (isContinued) core.jams.handleContinued(peer, contact, core.now)
-  peer.claim = up.claim
+  peer.handleClaim(up.claim)
   core.connections.handleReached(peer, connection, up)
   peer.resumption.handleReached(contact)
   peer.addressBook.handleReached()
@@ -238,7 +238,7 @@ export function accept(core: Core, arrival: Arrival, hello: Hello): void {
     return
   }
   core.connections.accept(peer, connection)
-  peer.claim = arrival.claim
+  peer.handleClaim(arrival.claim)
   peer.backoff.hasTimedOut = false
   peer.liveness.handleData(core.now)
   peer.addressBook.handleAccepted(address)

@@ -288,6 +288,10 @@ export class PeerRecord {
     this.resumption.handleHello()
   }
 
+  handleClaim(claim: Claim | undefined): void {
+    this.claim = claim
+  }
+
   /** The list of devices says who the peer is. */
   handleIdentity(name: string, device: Device | undefined): void {
     this.name = name

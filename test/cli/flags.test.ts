@@ -22,7 +22,16 @@ const PAIRS = [
 /** One of them suits each flag that takes a value. */
 const VALUES = '2 2048 2s 1..2 a=1 exit info n book wire refuse'.split(' ')
 /** These take a list also on the command line. */
-const LISTS = ['--expect', '--voters']
+const LISTS = [
+  '--optional',
+  '--role',
+  '--node',
+  '--without',
+  '--drop',
+  '--keep',
+  '--expect',
+  '--voters',
+]
 
 async function verbAt(path: readonly string[], variables = {}): Promise<Verb> {
   const call = { surroundings: { variables }, exitCode: 0 }
@@ -88,7 +97,9 @@ t.test('the variable of each flag that repeats is a list', async (t) => {
 t.test('a flag that takes one value for each use is not split', async (t) => {
   for (const flag of FLAGS.filter(({ repeats }) => repeats)) {
     const { length = 1 } = (await typed(flag, 'a=1, b=2')) ?? {}
-    t.equal(length, LISTS.includes(flag.option.long) ? 2 : 1, flag.variable)
+    // In `lyre log`, --node is another name of --peer.
+    const isList = LISTS.includes(flag.option.long) && flag.variable !== 'LYRE_LOG_NODE'
+    t.equal(length, isList ? 2 : 1, flag.variable)
   }
   t.same(await set(flagOf('LYRE_SEND_GROUP'), 'a, b'), ['a, b'])
 })

@@ -20,6 +20,7 @@ const ALL = {
   LYRE_GOSSIP_CONNECT: '10.0.0.4:7',
   LYRE_BEACON_INTERVAL: '1.5s',
   LYRE_KEY_FILE: 'network.key',
+  LYRE_DEVICE_KEY: 'device.key',
   LYRE_MDNS: 'true',
   LYRE_SCAN: 'ON',
   LYRE_IPV6: '1',

@@ -44,6 +44,7 @@ async function fetch(disk, tree, { manifest: more = {}, ...options } = {}) {
     ...{ folder: '/in', series: 'a'.repeat(32), id: '1'.repeat(64), manifest },
     ...{ signal: new AbortController().signal, insist: (act) => act(), onCheck: () => {} },
     schedule: () => () => {},
+    checkOrder: () => {},
     ...options,
   })
   try {
