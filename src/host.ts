@@ -231,6 +231,8 @@ export interface Folder {
   read(name: string): string | undefined
   /** The names in the folder: none if it is absent. Hosts of users may lack it. */
   list?(): readonly string[]
+  /** The path of a file without links. Undefined if it is absent. Hosts of users may lack it. */
+  realPathOf?(name: string): string | undefined
   /** When a file was written, in milliseconds since 1970. Undefined if it is absent or no regular file. */
   writtenAt(name: string): number | undefined
   /**

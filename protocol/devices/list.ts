@@ -104,6 +104,15 @@ export class DeviceList {
     return true
   }
 
+  /** Whether an entry that is no base counts, or would if it were added. */
+  hasRoomFor(entry: Entry): boolean {
+    const jury = new Jury(this.#base)
+    return (
+      this.#entries.has(entry.id) ||
+      [...this.#entries.values(), entry].every((one) => jury.take(one))
+    )
+  }
+
   /** Whether an entry is a base of this network that counts in place of another one. */
   outranks(entry: Entry, base: Entry<Base> | undefined): entry is Entry<Base> {
     if (entry.content.type !== 'base' || entry.signer !== this.network) return false

@@ -17,7 +17,7 @@ import {
   type PairingNetwork,
   type PairingPlace,
 } from '../pairing/pairing.ts'
-import { devicePathOf, readDeviceKey } from '../security/device-key.ts'
+import { findDevicePath, readDeviceKey } from '../security/device-key.ts'
 import { placeOf, readKeyFile } from '../security/key-file.ts'
 import { type NetworkKey, secretsOf } from '../security/network-key.ts'
 import { OwnDevice } from '../security/own-device.ts'
@@ -79,7 +79,11 @@ function presentDevice(
   options: AcceptOptions,
   invitation: Invitation | undefined,
 ): Admitted | undefined {
-  const { networkKey, deviceKey: path = devicePathOf(networkKey), replace } = options
+  const {
+    networkKey,
+    deviceKey: path = findDevicePath(host.storage, networkKey),
+    replace,
+  } = options
   const key = readDeviceKey(host.storage, path)
   if (key?.network === undefined) return undefined
   if (invitation !== undefined && key.network !== invitation.network) {

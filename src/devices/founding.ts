@@ -8,7 +8,7 @@ import { refuseUnknownOptions } from '../base/unknown-options.ts'
 import { UsageError } from '../errors.ts'
 import type { Host } from '../host.ts'
 import {
-  devicePathOf,
+  findDevicePath,
   readDeviceKey,
   signingPairOf,
   writeDeviceKey,
@@ -51,7 +51,7 @@ export async function initDevicesAt(host: Host, options: InitOptions): Promise<F
   const name = checkDeviceName(options.name)
   const ciphers = await host.ciphers()
   const networkKey = readKeyFile(host, options.networkKey)
-  const path = options.deviceKey ?? devicePathOf(options.networkKey)
+  const path = options.deviceKey ?? findDevicePath(host.storage, options.networkKey)
   if (readDeviceKey(host.storage, path)?.network !== undefined) {
     throw new UsageError(
       `this machine is a device already, with the key in ${path}: lyre devices shows its list. To begin another list, delete that file, and pair all machines again`,

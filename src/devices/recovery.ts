@@ -13,7 +13,7 @@ import type { Lyre } from '../node/lyre.ts'
 import type { LyreOptions } from '../node/options.ts'
 import type { PairingPlace } from '../pairing/pairing.ts'
 import {
-  devicePathOf,
+  findDevicePath,
   readDeviceKey,
   signingPairOf,
   writeDeviceKey,
@@ -193,7 +193,11 @@ export async function openRecoveryAt(
     signal: true,
   }
   refuseUnknownOptions('openRecovery()', options, { networkKey: true, deviceKey: true, ...own })
-  const { gatherMs = 10_000, signal, deviceKey: path = devicePathOf(options.networkKey) } = options
+  const {
+    gatherMs = 10_000,
+    signal,
+    deviceKey: path = findDevicePath(host.storage, options.networkKey),
+  } = options
   checkSignal(signal)?.throwIfAborted()
   checkInteger('gatherMs', gatherMs, { min: 0, max: 86_400_000 })
   checkDeviceName(options.name)

@@ -43,6 +43,7 @@ function folderOf(fs: FileSystem, given: string): Folder {
       attempt(`cannot read ${folder}`, () =>
         statOf(fs, pinned) ? fs.call('readdir', pinned) : [],
       ),
+    realPathOf: (name) => at('read', name, (path) => statOf(fs, path) && fs.call('realpath', path)),
     writtenAt: (name) =>
       at('read', name, (path) => {
         const status = statOf(fs, path)

@@ -9,7 +9,7 @@ import { UsageError } from '../errors.ts'
 import type { Ciphers, Host } from '../host.ts'
 import {
   type DeviceKey,
-  devicePathOf,
+  findDevicePath,
   readDeviceKey,
   signingPairOf,
   writeDeviceKey,
@@ -46,7 +46,7 @@ export async function joinAsDevice(
   talk: Conversation,
   joining: Joining,
 ): Promise<Joined> {
-  const { keyPath, deviceKey: path = devicePathOf(keyPath) } = joining
+  const { keyPath, deviceKey: path = findDevicePath(host.storage, keyPath) } = joining
   let message: Awaited<ReturnType<typeof talk.receive<'ask' | 'grant'>>> = await talk.receive('ask')
   const { network } = message
   joining.check?.(network)

@@ -21,6 +21,14 @@ export function devicePathOf(networkKeyPath: string): string {
   return `${networkKeyPath}.device`
 }
 
+/** The same, unless the network key is a link, and only its target has a device key beside it. */
+export function findDevicePath(storage: Storage, networkKeyPath: string): string {
+  const beside = devicePathOf(networkKeyPath)
+  const { folder, name } = placeOf(storage, networkKeyPath)
+  const target = devicePathOf(folder.realPathOf?.(name) ?? networkKeyPath)
+  return [beside, target].find((path) => readDeviceKey(storage, path) !== undefined) ?? beside
+}
+
 /** @returns undefined if the file is absent. @throws UsageError if it cannot be read, or has no key. */
 export function readDeviceKey(storage: Storage, path: string): DeviceKey | undefined {
   const { folder, name } = placeOf(storage, path)

@@ -156,11 +156,13 @@ export class ListEditor {
       )
     }
     const entry: Entry = list.decode(bytes)
+    if (!list.hasRoomFor(entry)) {
+      throw new UsageError(
+        'this owner has signed the most changes that it may: lyre devices recover keeps them all, and makes room for more',
+      )
+    }
     folder.write([...list.entries.values(), entry])
-    if (list.add([entry]) || list.entries.has(entry.id)) return
-    throw new UsageError(
-      'this owner has signed the most changes that it may: lyre devices recover keeps them all, and makes room for more',
-    )
+    list.add([entry])
   }
 }
 

@@ -5,7 +5,7 @@ import { DeviceList } from '../../protocol/devices/list.ts'
 import { Notary, type SigningPair } from '../../protocol/devices/signatures.ts'
 import { UsageError } from '../errors.ts'
 import type { Ciphers } from '../host.ts'
-import { devicePathOf, readDeviceKey, signaturesOf } from './device-key.ts'
+import { findDevicePath, readDeviceKey, signaturesOf } from './device-key.ts'
 import { hasListFiles, ListFolder, type ListMachine, STATE_LIST } from './list-folder.ts'
 
 /** The key and the list of this machine. */
@@ -33,7 +33,8 @@ export class OwnDevice {
     given: string | undefined,
     state?: string,
   ): OwnDevice | undefined {
-    const path = given ?? (keyPath === undefined ? undefined : devicePathOf(keyPath))
+    const path =
+      given ?? (keyPath === undefined ? undefined : findDevicePath(machine.storage, keyPath))
     const key = path === undefined ? undefined : readDeviceKey(machine.storage, path)
     if (path !== undefined && key?.network !== undefined) {
       return new OwnDevice(machine, path, key, key.network)

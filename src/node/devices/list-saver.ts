@@ -1,14 +1,19 @@
-// Saves the list of devices beside the device key and in the state folder. One of the two is enough.
+// Saves the list of devices beside the device key and in the state folder. One of the two is enough. It also reads what other programs save.
 // Spec: device.md 8.
 
+import { NEVER } from '../../../protocol/base/time.ts'
 import { Alarm } from '../../base/alarm.ts'
 import type { NodePart } from '../../base/part.ts'
 import { Warnings } from '../../base/warnings.ts'
+import { UsageError } from '../../errors.ts'
+import type { Host } from '../../host.ts'
 import type { Gate } from '../../security/gate.ts'
 import type { ListFolder } from '../../security/list-folder.ts'
 import type { Lyre } from '../lyre.ts'
 
 const RETRY_MS = 30_000
+/** A watch of a folder can miss changes. */
+const READ_MS = 30_000
 
 /** Keeps the disk of one node up to date. */
 export class ListSaver implements NodePart {
@@ -23,10 +28,14 @@ export class ListSaver implements NodePart {
   #triedHash: string | undefined
   #saving: Promise<void> | undefined
   #isStarted = false
+  readonly #host: Host
+  #unwatch: (() => void) | undefined
+  #readAt = 0
 
   /** @param settled called when the list was saved, or that has failed. */
   constructor(lyre: Lyre, gate: Gate, settled: () => void) {
     this.#gate = gate
+    this.#host = lyre.host
     const folders = gate.via === undefined ? [gate.device.folder, gate.stateFolder] : []
     this.#folders = folders.filter((folder) => folder !== undefined)
     this.#warnings = new Warnings(lyre)
@@ -51,9 +60,44 @@ export class ListSaver implements NodePart {
     const damage = this.#folders.find((folder) => folder.damage !== undefined)?.damage
     if (damage !== undefined) this.#warnings.warn('devices-unsaved', damage)
     this.handleChange()
+    this.#readAt = 0
+  }
+
+  handleTimeout(now: number): void {
+    if (now < this.#readAt || this.#folders.length === 0) return
+    this.#readAt = now + READ_MS
+    this.#watch()
+    this.#read()
+  }
+
+  pollTimeout(): number {
+    return this.#folders.length === 0 ? NEVER : this.#readAt
+  }
+
+  #watch(): void {
+    const { path } = this.#gate.device.folder
+    try {
+      this.#unwatch ??= this.#host.disk?.watch(this.#host.storage.folder(path).path ?? path, () =>
+        this.#read(),
+      )
+    } catch {
+      // The folder may not exist yet, or the system has no more watches. The regular reads go on.
+    }
+  }
+
+  /** Another program of this machine may have peers that this node never meets. */
+  #read(): void {
+    try {
+      this.#gate.device.refresh()
+    } catch (error) {
+      if (!(error instanceof UsageError)) throw error
+      this.#warnings.warn('devices-unsaved', error.message)
+    }
   }
 
   async stop(): Promise<void> {
+    this.#unwatch?.()
+    this.#unwatch = undefined
     if (this.#isStarted) this.handleChange()
     this.#isStarted = false
     await this.#saving

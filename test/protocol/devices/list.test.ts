@@ -163,6 +163,10 @@ t.test('an owner that has used its changes can still revoke (device.md 3.7)', as
       id: `${content.type.length}${index}`.padEnd(64, 'f'),
     }))
   const list = listOf(BASE, ...copies(3_072, roleOf('some', [])))
+  t.same(
+    [grantOf(DOOR, 'door'), revocationOf(DOOR), BASE].map((entry) => list.hasRoomFor(entry)),
+    [false, true, true],
+  )
   t.notOk(list.add([grantOf(DOOR, 'door')]))
   t.ok(list.add([grantOf(DOOR, 'door', { by: DESKTOP })]))
   t.ok(list.add(copies(1_024, revocationOf(READER))))
