@@ -245,7 +245,7 @@ export class Hub {
     this.#arm()
   }
 
-  /** Answers a call that arrives, if a right is missing (calls.md 6.1 and 6.5). */
+  /** Answers a call that arrives, if a right is missing (calls.md 6). */
   #turnsAway(peer: Peer, call: CallerMessage & { readonly type: 'call' }): boolean {
     const { rights } = this
     if (!rights.hasDevices) return false
@@ -260,7 +260,7 @@ export class Hub {
     return true
   }
 
-  /** Warns of missing rights for a call that is about to leave. It ends the call only if its callee cannot check it (calls.md 6.5). */
+  /** Warns of missing rights for a call that is about to leave. It ends the call only if its callee cannot check it (calls.md 6). */
   #holdsBack(uuid: Uuid, { id, request }: OutgoingCall): boolean {
     const { rights, lyre } = this
     const peer = rights.hasDevices ? lyre.peer(uuid) : undefined
@@ -276,7 +276,7 @@ export class Hub {
     return true
   }
 
-  /** The list of devices has changed (calls.md 6.3 and 6.4). */
+  /** The list of devices has changed (calls.md 6.1 and 6.2). */
   #reconsider(): void {
     const { rights, lyre } = this
     this.#announcements.checkOwn()

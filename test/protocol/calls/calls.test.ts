@@ -618,3 +618,30 @@ t.test(
     t.same(bob.take(), ['abort 1'])
   },
 )
+
+t.test('a callee ends the calls that have lost their right (calls.md 6.1)', async (t) => {
+  const bob = new TestCallee()
+  bob.hear(1, 'set')
+  bob.hear(2, 'read')
+  bob.start()
+  const refusalOf = ({ id }) => (id === 1 ? 'no rule' : undefined)
+  bob.callee.forbid(refusalOf)
+  t.same(bob.take(), ['forbidden 1 to bob', 'abort 1'])
+  bob.callee.forbid(refusalOf)
+  t.same(bob.take(), [], 'once')
+})
+
+t.test('calls leave a callee that has lost its right (calls.md 6.2)', async (t) => {
+  const ada = new TestCaller(BOB)
+  ada.call(REQUEST)
+  ada.call(AGAIN)
+  ada.serve(EVE)
+  ada.take()
+  ada.caller.reconsider(() => undefined, 0)
+  t.same(ada.take(), [])
+  ada.serve(BOB, 0, [])
+  ada.caller.reconsider((uuid) => (uuid === BOB ? 'no rule' : undefined), 0)
+  t.same(ada.take(), ['cancel 1 to bob', 'cancel 2 to bob', 'call 2 to eve'])
+  ada.hear(BOB, result(2))
+  t.same(ada.ended, ['error'])
+})

@@ -8,8 +8,8 @@ import {
   serve,
   servers,
   use,
-} from '../../../src/libraries/calls/index.ts'
-import { household } from '../../support/rights.ts'
+} from '../../../../src/libraries/calls/index.ts'
+import { household } from '../../../support/rights.ts'
 
 const lock = defineService('lock', { hold: { idempotent: true }, turn: { oneAtATime: true } })
 const RULES = ['door serve lock', 'panel call lock.*']
@@ -37,7 +37,7 @@ function serveLock(lyre, definition = lock): string[] {
 
 const first = (stream) => stream[Symbol.asyncIterator]().next()
 
-t.test('a call without the right reaches no validator (calls.md 6.1)', async (t) => {
+t.test('a call without the right reaches no validator', async (t) => {
   const { node, outcome, change } = await household(t, ['door', 'panel', 'reader'], RULES)
   const [door, panel, reader] = [await node('door'), await node('panel'), await node('reader')]
   const validate = (value) => story.push('validate') && { value }
@@ -56,7 +56,7 @@ t.test('a call without the right reaches no validator (calls.md 6.1)', async (t)
   t.equal(await outcome(use(reader, lock).open()), 'door for reader')
 })
 
-t.test('a caller leaves out a server without the right (calls.md 6.2)', async (t) => {
+t.test('a caller leaves out a server without the right', async (t) => {
   const { node, outcome, until, change } = await household(t, ['door', 'panel', 'reader'], RULES)
   const [panel, reader] = [await node('panel'), await node('reader')]
   const stolen = serveLock(reader)
@@ -91,7 +91,7 @@ t.test('a stable id that two devices claim names no server', async (t) => {
   t.match(await claim('gate'), /^unserved/)
 })
 
-t.test('open calls end with their rule, or their device (calls.md 6.3)', async (t) => {
+t.test('open calls end with their rule, or their device', async (t) => {
   const { simulation, node, outcome, change, revoke } = await household(t, ['door', 'panel'], RULES)
   const [door, panel] = [await node('door'), await node('panel')]
   const story = serveLock(door)
@@ -110,7 +110,7 @@ t.test('open calls end with their rule, or their device (calls.md 6.3)', async (
   t.same(story, ['hold', 'hold aborted'])
 })
 
-t.test('calls leave a server that loses its right (calls.md 6.4)', async (t) => {
+t.test('calls leave a server that loses its right', async (t) => {
   const { simulation, node, outcome, change } = await household(
     t,
     ['door', 'gate', 'panel'],
@@ -128,7 +128,7 @@ t.test('calls leave a server that loses its right (calls.md 6.4)', async (t) => 
   t.same(story, ['hold'])
 })
 
-t.test('a node checks its own rights for a peer without a list (calls.md 6.5)', async (t) => {
+t.test('a node checks its own rights for a peer without a list', async (t) => {
   const rules = ['key-only join', 'key-only serve lock', 'key-only call lock.*']
   const { network, node, outcome } = await household(t, ['reader'], rules)
   network.giveKey('old')
