@@ -75,6 +75,8 @@ export {
   isChannelName,
   publicGroups,
 } from './channels/channels.ts'
+export type { Claim, Identity } from './devices/device.ts'
+export type { SigningPair } from './devices/signatures.ts'
 export {
   BEACON_BYTES,
   BEACON_MULTICAST,

@@ -10,6 +10,19 @@ import t, { type Test } from 'tap'
 import { freePort } from '../support/nodes.ts'
 import { createProject, type Ended, ROOT, runProgram, SPOKEN, TIMEOUT_MS } from './project.ts'
 
+const ENTRIES = [
+  'lyre',
+  'lyre/protocol',
+  'lyre/services',
+  'lyre/files',
+  'lyre/feeds',
+  'lyre/leaders',
+  'lyre/devices',
+  'lyre/mqtt',
+  'lyre/web',
+  'lyre/sim',
+]
+
 const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
 const FILES = {
   'conversation.cjs': readFileSync(new URL('conversation.cjs', import.meta.url), 'utf8'),
@@ -20,7 +33,7 @@ const FILES = {
   'dynamic.cjs': `import('lyre').then(require('./conversation.cjs').tell)`,
   'both.mjs': `import { createRequire } from 'node:module'
     const require = createRequire(import.meta.url)
-    for (const name of ['lyre', 'lyre/protocol', 'lyre/services', 'lyre/files', 'lyre/feeds', 'lyre/leaders', 'lyre/devices', 'lyre/mqtt', 'lyre/web', 'lyre/sim']) {
+    for (const name of ${JSON.stringify(ENTRIES)}) {
       const [imported, required] = [await import(name), require(name)]
       const names = Object.keys(imported)
       console.log(names.length > 0 && names.every((key) => imported[key] === required[key]))
@@ -117,7 +130,7 @@ for (const command of [[process.execPath], ...commandsIn(LYRE_OTHER_NODEJS)]) {
     quiet(t, await run(module, command, ['sockets.mjs']), 'hello true\n', 'sockets')
     quiet(t, await run(module, command, ['sockets-5.mjs']), 'hello true true\n', 'version 5')
     const both = await run(module, command, ['both.mjs'])
-    quiet(t, both, 'true\n'.repeat(9), 'import and require() give the same module')
+    quiet(t, both, 'true\n'.repeat(ENTRIES.length), 'import and require() give the same module')
   })
 
   t.test(`the command works on ${name}`, { buffered: true }, async (t) => {
