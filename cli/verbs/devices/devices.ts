@@ -4,6 +4,7 @@ import {
   createInvitation,
   type DeviceListing,
   initDevices,
+  type ListedDevice,
   type Spread,
 } from '../../../src/devices/index.ts'
 import { hideSecrets, UsageError } from '../../../src/index.ts'
@@ -139,10 +140,8 @@ function rulesOf({ roles }: DeviceListing): string[][] {
   )
 }
 
-function notesOf(
-  { devices, roles, revoked, isEnforced }: DeviceListing,
-  keyOnly: readonly string[],
-): string[] {
+function notesOf(listing: DeviceListing, keyOnly: readonly string[]): string[] {
+  const { devices, roles, revoked, isEnforced } = listing
   const contested = [...devices, ...roles]
     .filter(({ isContested }) => isContested)
     .map(({ name }) => name)
@@ -154,7 +153,25 @@ function notesOf(
     !isEnforced &&
       `Nothing is refused yet, except revoked devices. When all machines are devices, run ${ownCommand()} devices enforce.`,
   ]
-  return notes.filter((note) => note !== false)
+  const doubts = new Set(devices.flatMap((device) => doubtsOf(listing, device)))
+  return [...notes.filter((note) => note !== false), ...doubts]
+}
+
+/** What may be a typing mistake in the roles and names of a device. */
+function doubtsOf(
+  { devices, roles }: DeviceListing,
+  own: Pick<ListedDevice, 'roles' | 'nodes'>,
+): string[] {
+  const isEmpty = (role: string): boolean =>
+    role !== 'owner' && !roles.some(({ name, rules }) => name === role && rules.length > 0)
+  const shared = own.nodes.flatMap((node) => {
+    const users = devices.filter(({ name, nodes }) => name === node || nodes.includes(node))
+    const names = users.map(({ name }) => name).join(', ')
+    return users.length > 1
+      ? [`Each of these devices can pass for the node ${node}: ${names}.`]
+      : []
+  })
+  return [...own.roles.filter(isEmpty).map((role) => `The role ${role} has no rules.`), ...shared]
 }
 
 function begin(settings: InitSettings, surroundings: Surroundings): Promise<number> {
@@ -188,7 +205,7 @@ function change(settings: SetSettings, surroundings: Surroundings, word: string)
   if (role === undefined && node === undefined && name === undefined) {
     throw new UsageError('say what to change, with --role, --node or --rename')
   }
-  return visitDevices(settings, surroundings, (stage) => {
+  return visitDevices(settings, surroundings, async (stage) => {
     const { list, waiting } = stage
     const before = list.device(word)
     const edit = (present: readonly string[], given: readonly string[] = []): string[] => {
@@ -207,10 +224,10 @@ function change(settings: SetSettings, surroundings: Surroundings, word: string)
     )
     const nodes = edit(before.nodes, node)
     const done = `${name ?? before.name} has the roles: ${roles.join(', ') || 'none'}; and the names of nodes: ${nodes.join(', ') || 'none'}.`
-    return report(stage, list.set(before.id, { name, roles, nodes }, waiting), {
-      done,
-      reply: 'set',
-    })
+    const changing = list.set(before.id, { name, roles, nodes }, waiting)
+    const code = await report(stage, changing, { done, reply: 'set' })
+    for (const doubt of doubtsOf(list.list(), { roles, nodes })) stage.warn(doubt)
+    return code
   })
 }
 

@@ -91,6 +91,17 @@ t.test('a change succeeds only once another device has saved it', async (t) => {
   t.same(door.device?.roles, ['b'])
 })
 
+t.test('a role without rules, and a name that two devices can use, are pointed out', async (t) => {
+  const { on, found } = await begin(t)
+  const network = await found()
+  for (const name of ['door', 'reader']) network.admit(name)
+  await network.start('door')
+  t.match(await on('laptop', 'devices set reader --role raeder --node door'), {
+    code: 0,
+    errors: /The role raeder has no rules.*\n.*can pass for the node door: door, reader/,
+  })
+})
+
 t.test('enforce lists what would break, and changes nothing without --force', async (t) => {
   const { on, found } = await begin(t)
   const network = await found(false)
