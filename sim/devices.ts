@@ -75,7 +75,7 @@ export async function createDevices(
   const { recoveryKey } = await initDevicesAt(host, { networkKey: KEY_PATH, name, enforce })
   writeKeyFile(home.storage, KEY_PATH, networkKey)
   const recovery = signingPairOf(ciphers, parseRecoveryKey(ciphers, recoveryKey))
-  const owner = OwnDevice.find(home, KEY_PATH, undefined) as OwnDevice
+  const owner = OwnDevice.find(home, networkKey, devicePathOf(KEY_PATH)) as OwnDevice
   owner.prepare(ciphers)
   const editor = new ListEditor(owner)
   const pairs = new Map([[name, owner.pair()]])

@@ -65,6 +65,8 @@ export interface Entry<Content extends Statement = Statement> {
 export const ENTRY_BYTES_MAX = 15_000
 /** The most entries that a base keeps. */
 export const KEPT_MAX = 15_000
+/** The most bytes of these entries. */
+export const KEPT_BYTES_MAX = 12_582_912
 /** The largest base. */
 export const BASE_BYTES_MAX = ENTRY_BYTES_MAX + KEPT_MAX * ID_BYTES
 

@@ -11,6 +11,8 @@ import { Standing } from './standing.ts'
 /** The most entries of one owner that the base does not keep, and how many of them may be anything but revocations. */
 const SIGNED_MAX = 4_096
 const CHANGES_MAX = 3_072
+/** The most bytes of those that are no revocations. A whole list has to fit into the send queue of a peer. */
+const CHANGE_BYTES_MAX = 4_194_304
 
 /** Decides which entries count under a base. */
 class Jury {
@@ -18,7 +20,7 @@ class Jury {
   readonly #owners: ReadonlySet<string>
   readonly #kept: ReadonlySet<string>
   /** By signer. */
-  readonly #counts = new Map<string, { all: number; changes: number }>()
+  readonly #counts = new Map<string, { all: number; changes: number; bytes: number }>()
 
   constructor(base: Entry<Base> | undefined) {
     this.base = base
@@ -27,14 +29,19 @@ class Jury {
   }
 
   /** Whether an entry counts. If so, it takes one of the places of its signer. */
-  take({ id, signer, content }: Entry): boolean {
+  take({ id, signer, content, bytes }: Entry): boolean {
     if (content.type === 'base') return id === this.base?.id
     if (this.#kept.has(id)) return true
     if (!this.#owners.has(signer)) return false
-    const count = this.#counts.get(signer) ?? { all: 0, changes: 0 }
-    const isChange = content.type !== 'revoke'
-    if (count.all >= SIGNED_MAX || (isChange && count.changes >= CHANGES_MAX)) return false
-    this.#counts.set(signer, { all: count.all + 1, changes: count.changes + Number(isChange) })
+    const count = { all: 0, changes: 0, bytes: 0, ...this.#counts.get(signer) }
+    count.all++
+    if (content.type !== 'revoke') {
+      count.changes++
+      count.bytes += bytes.length
+    }
+    if (count.all > SIGNED_MAX || count.changes > CHANGES_MAX || count.bytes > CHANGE_BYTES_MAX)
+      return false
+    this.#counts.set(signer, count)
     return true
   }
 }

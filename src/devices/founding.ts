@@ -15,7 +15,7 @@ import {
 } from '../security/device-key.ts'
 import { readKeyFile, writeKeyFile } from '../security/key-file.ts'
 import { checkDeviceName } from '../security/list-editor.ts'
-import { drawNetworkKey } from '../security/network-key.ts'
+import { copyOfKey, drawNetworkKey, needsDeviceKey } from '../security/network-key.ts'
 import { OwnDevice } from '../security/own-device.ts'
 import { formatRecoveryKey } from './recovery-key.ts'
 
@@ -73,8 +73,10 @@ export async function initDevicesAt(host: Host, options: InitOptions): Promise<F
     signEntry(notary, recovery, base),
     ...first.map((one) => signEntry(notary, pair, one)),
   ]
-  if (networkKey === undefined)
-    writeKeyFile(host.storage, options.networkKey, drawNetworkKey(ciphers))
+  if (networkKey === undefined || needsDeviceKey(networkKey) !== isEnforced) {
+    const key = copyOfKey(networkKey ?? drawNetworkKey(ciphers), isEnforced)
+    writeKeyFile(host.storage, options.networkKey, key)
+  }
   // Nodes ignore a key without a network, so the list counts only once all of it is on the disk.
   writeDeviceKey(host.storage, path, { ...pair, network: undefined })
   device.folder.write(signed.map((bytes) => list.decode(bytes)))

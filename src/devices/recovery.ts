@@ -2,7 +2,12 @@
 // Spec: device.md 11.
 
 import { toHex } from '../../protocol/base/bytes.ts'
-import { KEPT_MAX, type Statement, signEntry } from '../../protocol/devices/entries.ts'
+import {
+  KEPT_BYTES_MAX,
+  KEPT_MAX,
+  type Statement,
+  signEntry,
+} from '../../protocol/devices/entries.ts'
 import type { SigningPair } from '../../protocol/devices/signatures.ts'
 import { type Granted, SHORT_ID_DIGITS } from '../../protocol/devices/standing.ts'
 import { checkInteger, checkSignal } from '../base/checks.ts'
@@ -121,6 +126,7 @@ export class Recovery {
       network: list.network,
     })
     list.add(entries)
+    device.vouch()
     const spread = await confirm(this.#lyre, this.#node, checked, [
       ...this.#node.problems.met.keys(),
     ])
@@ -150,9 +156,10 @@ export class Recovery {
         return false
       return stays.has(id) || !lost.includes(signer)
     })
-    if (kept.length > KEPT_MAX) {
+    const keptBytes = kept.reduce((sum, { bytes }) => sum + bytes.length, 0)
+    if (kept.length > KEPT_MAX || keptBytes > KEPT_BYTES_MAX) {
       throw new UsageError(
-        `a recovery keeps at most ${KEPT_MAX} changes: drop more of them, or begin a new list`,
+        `a recovery keeps at most ${KEPT_MAX} changes and ${KEPT_BYTES_MAX} bytes: drop more of them, or begin a new list`,
       )
     }
     const { generation = 0, owners = [] } = list.base?.content ?? {}

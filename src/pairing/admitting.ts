@@ -5,7 +5,7 @@ import { packEntries } from '../../protocol/devices/entries.ts'
 import type { Granted } from '../../protocol/devices/standing.ts'
 import { PairingError, UsageError } from '../errors.ts'
 import type { Host } from '../host.ts'
-import { asOfNow, findKey, pathOfKey } from '../security/key-file.ts'
+import { asOfNow, findKey } from '../security/key-file.ts'
 import { type Description, ListEditor } from '../security/list-editor.ts'
 import { formatForNewcomer, NetworkKey } from '../security/network-key.ts'
 import { OwnDevice } from '../security/own-device.ts'
@@ -52,7 +52,7 @@ export class Admitter {
   /** @throws UsageError unless this machine is an owner. */
   static async open(host: Host, keys: OwnerKeys): Promise<Admitter> {
     const key = networkKeyOf(host, keys)
-    const device = OwnDevice.find(host, pathOfKey(key), keys.deviceKey)
+    const device = OwnDevice.find(host, key, keys.deviceKey)
     if (device === undefined) {
       throw new UsageError('this machine has no list of devices: begin one with lyre devices init')
     }

@@ -15,7 +15,7 @@ import {
   writeDeviceKey,
 } from '../security/device-key.ts'
 import { readKeyFile, writeKeyFile } from '../security/key-file.ts'
-import { type NetworkKey, parseAsNewcomer } from '../security/network-key.ts'
+import { copyOfKey, type NetworkKey, parseAsNewcomer } from '../security/network-key.ts'
 import { OwnDevice } from '../security/own-device.ts'
 import type { Admitted } from './admitting.ts'
 import type { Conversation } from './conversation.ts'
@@ -69,8 +69,9 @@ export async function joinAsDevice(
   }
   // The network key comes last, because with it alone the programs of this machine would obey no rule.
   device.folder.write(device.list.entries.values())
+  if (device.folder.damaged.size > 0) await device.folder.save()
   writeDeviceKey(host.storage, path, { ...device.pair(), network })
-  writeKeyFile(host.storage, keyPath, key)
+  writeKeyFile(host.storage, keyPath, copyOfKey(key, device.list.standing.isEnforced))
   talk.send({ type: 'saved' })
   const { id, name, roles } = granted
   return { key: readKeyFile(host, keyPath) ?? key, device: { id, name, roles } }

@@ -19,7 +19,7 @@ import type { Holder, Standing } from '../../protocol/devices/standing.ts'
 import type { CurveOptions } from '../../protocol/security/curve.ts'
 import { Refusal } from '../../protocol/zmtp/mechanism.ts'
 import type { Host } from '../host.ts'
-import { ListFolder, STATE_LIST } from './list-folder.ts'
+import { type ListFolder, STATE_LIST } from './list-folder.ts'
 import type { OwnDevice } from './own-device.ts'
 
 /** What the owner of a connection adds to its handshake. Only nodes with a device key use it. */
@@ -70,11 +70,7 @@ export class Gate {
     this.device = device
     this.via = via
     this.holder = { id: device.id, via }
-    if (state === undefined) return
-    this.stateFolder = new ListFolder(host, device.list, `${state}/${STATE_LIST}`)
-    // One folder may have entries that count only with the base in the other.
-    const beside = new ListFolder(host, device.list, device.folder.path)
-    device.list.add([...beside.read(), ...this.stateFolder.read()])
+    if (state !== undefined) this.stateFolder = device.addFolder(`${state}/${STATE_LIST}`)
   }
 
   get standing(): Standing {
@@ -97,9 +93,9 @@ export class Gate {
     return uuidOfDevice(this.#host.prove, fromHex(this.device.id), this.#salt, this.via)
   }
 
-  /** The name by which peers know this node. */
+  /** The name by which peers know this node. It has no peers while the list refuses it. */
   ownName(given: string): string {
-    return this.#nameOf(this.holder, given)
+    return this.standing.admits(this.holder) ? this.#nameOf(this.holder, given) : given
   }
 
   /** @returns undefined if the peer is refused. */
@@ -140,7 +136,7 @@ export class Gate {
     const mechanism = new DeviceMechanism({
       ...{ inner, side, prover, isContact: terms.isContact ?? false },
       judge: (claim) => {
-        this.onMet(claim)
+        this.#handleMet(claim)
         if (!pass.issue(claim)) throw new Refusal(GATE_RULE, REASON, REASON)
         terms.handleAccepted?.(claim)
       },
@@ -165,15 +161,22 @@ export class Gate {
       if (theirs.hash !== list.hash) list.add(theirs.entries.values())
       if (theirs.hash !== list.hash) theirs.add(list.entries.values())
     }
-    this.onMet(claim)
+    this.#handleMet(claim)
     if (this.#admits(claim)) return { claim }
     // The other side gets no answer, and would have judged too.
-    other?.onMet(claim && { ...this.holder, boot: this.boot, toldHash: list.hash })
+    if (other !== undefined)
+      other.#handleMet(claim && { ...this.holder, boot: this.boot, toldHash: list.hash })
     return { refusal: new Refusal(GATE_RULE, REASON, REASON) }
+  }
+
+  #handleMet(claim: Claim | undefined): void {
+    if (claim !== undefined) this.device.handleCompared(claim.id)
+    this.onMet(claim)
   }
 
   /** A refused machine also refuses, so that both sides of a handshake come to the same result. */
   #admits(holder: Holder): boolean {
+    if (holder?.id !== this.holder.id && this.device.doubt !== undefined) return false
     return this.standing.admits(holder) && this.standing.admits(this.holder)
   }
 

@@ -10,6 +10,9 @@ import { UsageError } from '../errors.ts'
 const FIELD = /(?:(curve|former)\s*)?(public-key|secret-key|until)\s*=\s*["']*([^\s"']*)/g
 const KEY_FIELD = /(?:public|secret)-key\s*=/
 
+/** The field of a key whose nodes need a device key too. */
+export const DEVICE_FIELD = 'lyre/device-key'
+
 /** The fields of a key file, by section and name: `curve/public-key`. */
 export function fieldsOf(given: string): ReadonlyMap<string, string> {
   const text = plainOf(given)
@@ -25,6 +28,7 @@ export function fieldsOf(given: string): ReadonlyMap<string, string> {
     section = begun ?? section
     fields.set(`${section}/${name}`, value)
   }
+  if (/device-key ?=/.test(words)) fields.set(DEVICE_FIELD, 'needed')
   return fields
 }
 

@@ -52,7 +52,11 @@ export class ListEditor {
 
   checkOwner(): void {
     this.#device.refresh()
-    const { standing } = this.#device.list
+    const {
+      doubt,
+      list: { standing },
+    } = this.#device
+    if (doubt !== undefined) throw new UsageError(doubt)
     if (standing.devices.get(this.#device.id)?.isOwner) return
     const owners = [...standing.devices.values()].filter(({ isOwner }) => isOwner)
     const names = owners.map(({ name }) => name).join(' or ')
@@ -158,7 +162,7 @@ export class ListEditor {
     const entry: Entry = list.decode(bytes)
     if (!list.hasRoomFor(entry)) {
       throw new UsageError(
-        'this owner has signed the most changes that it may: lyre devices recover keeps them all, and makes room for more',
+        'this owner has signed the most changes or bytes that it may: lyre devices recover keeps them all, and makes room for more',
       )
     }
     folder.write([...list.entries.values(), entry])

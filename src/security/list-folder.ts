@@ -33,8 +33,10 @@ export function hasListFiles({ storage }: Pick<Host, 'storage'>, path: string): 
 /** One folder of one list. */
 export class ListFolder {
   readonly path: string
-  /** Why some files could not be read at the last attempt. */
-  damage: string | undefined
+  /** The paths of the files that were damaged at the last read. */
+  readonly damaged = new Set<string>()
+  /** Whether a file has a base, without which there is no list. */
+  hasBase = false
   readonly #machine: ListMachine
   readonly #list: DeviceList
   readonly #folder: Folder
@@ -54,7 +56,7 @@ export class ListFolder {
    * @throws UsageError if the folder cannot be read.
    */
   read(): Entry[] {
-    this.damage = undefined
+    this.damaged.clear()
     const names = (this.#folder.list?.() ?? []).filter((name) => FILE_NAME.test(name))
     return names.flatMap((name) => (this.#readNames.has(name) ? [] : this.#readFile(name)))
   }
@@ -67,7 +69,7 @@ export class ListFolder {
     }
   }
 
-  /** Writes the whole list without stopping the process. @throws UsageError, or an error of the disk. */
+  /** Writes the whole list without stopping the process, and then deletes the damaged files. @throws UsageError, or an error of the disk. */
   async save(): Promise<void> {
     const folder = this.#folder
     const files = this.#filesOf(this.#list.entries.values())
@@ -77,8 +79,14 @@ export class ListFolder {
         : folder.writeSoon(name, text))
       this.#note(name, group)
     }
-    // Another program has written the files, and may not have synced their names yet.
-    if (files.length === 0) await this.#machine.disk?.sync(folder.path ?? this.path)
+    const { disk } = this.#machine
+    const damaged = [...this.damaged]
+    for (const path of damaged) {
+      await disk?.rm(path, { force: true })
+      this.damaged.delete(path)
+    }
+    // Another program may have written the files, and not have synced their names yet.
+    if (files.length === 0 || damaged.length > 0) await disk?.sync(folder.path ?? this.path)
   }
 
   #filesOf(entries: Iterable<Entry>): { name: string; text: string; group: Entry[] }[] {
@@ -94,7 +102,8 @@ export class ListFolder {
   }
 
   #readFile(name: string): Entry[] {
-    const text = (this.#folder.read(name) ?? '').replaceAll('\r', '')
+    const text = this.#folder.read(name)?.replaceAll('\r', '')
+    if (text === undefined) return []
     const [first = '', ...lines] = text.trimEnd().split('\n')
     const isOfOtherNetwork =
       /^lyre-devices 1 [\da-f]{64}$/.test(first) && first !== this.#firstLine()
@@ -106,14 +115,20 @@ export class ListFolder {
       return entries
     } catch (error) {
       if (!(error instanceof UsageError || error instanceof WireError)) throw error
-      this.damage = `a file in ${this.path} is damaged, so the list of devices may lack entries until a peer sends them`
+      this.damaged.add(this.#pathOf(name))
       return []
     }
   }
 
   #note(name: string, entries: readonly Entry[]): void {
     this.#readNames.add(name)
+    this.damaged.delete(this.#pathOf(name))
     for (const { id } of entries) this.#ids.add(id)
+    this.hasBase ||= entries.some(({ content }) => content.type === 'base')
+  }
+
+  #pathOf(name: string): string {
+    return `${this.#folder.path ?? this.path}/${name}`
   }
 
   #firstLine(): string {

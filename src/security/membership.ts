@@ -13,7 +13,7 @@ import type { NodePart } from '../base/part.ts'
 import { UsageError } from '../errors.ts'
 import type { Host } from '../host.ts'
 import { Gate, type Terms } from './gate.ts'
-import { findKey, pathOfKey, saveEnd } from './key-file.ts'
+import { findKey, saveEnd } from './key-file.ts'
 import {
   copyOfKey,
   type DatedKey,
@@ -111,7 +111,7 @@ export class Membership implements NodePart<{ readonly security: SecurityDiagnos
       if (deviceKey === undefined) return
       throw new UsageError('deviceKey needs the option networkKey (--key)')
     }
-    const device = lent ?? OwnDevice.find(host, pathOfKey(key), deviceKey, state?.diskPath)
+    const device = lent ?? OwnDevice.find(host, key, deviceKey, state?.diskPath)
     this.gate =
       device && new Gate(host, device, { via: lender?.gate?.via ?? via, state: state?.diskPath })
   }

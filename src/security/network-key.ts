@@ -10,7 +10,7 @@ import {
 import type { Ciphers, KeyPair } from '../../protocol/security/ciphers.ts'
 import { KEY_BYTES } from '../../protocol/security/curve.ts'
 import { UsageError } from '../errors.ts'
-import { fieldsOf, isBareKey } from './key-text.ts'
+import { DEVICE_FIELD, fieldsOf, isBareKey } from './key-text.ts'
 
 /** A key pair that members use until a moment in milliseconds since 1970. */
 export interface DatedKey {
@@ -29,23 +29,28 @@ const COMMENTS = [
 
 /** The secrets of a key, the current one first. A key itself never shows them, for example in a log. */
 export let secretsOf: (key: NetworkKey) => readonly DatedKey[]
-let keyOf: (keys: readonly DatedKey[]) => NetworkKey
+/** Whether the key is that of a device in an enforced list. Copies of its text keep this, so that no node obeys no rule by mistake. */
+export let needsDeviceKey: (key: NetworkKey) => boolean
+let keyOf: (keys: readonly DatedKey[], isOfDevice?: boolean) => NetworkKey
 
 /** The key of a sealed network: `createLyre({ networkKey: NetworkKey.parse(text) })`. */
 export class NetworkKey {
   /** The public half as 40 characters. Every beacon of the network tells it. */
   readonly publicKey: string
   readonly #keys: readonly DatedKey[]
+  readonly #isOfDevice: boolean
 
   static {
     secretsOf = (key) => key.#keys
-    keyOf = (keys) => new NetworkKey(keys)
+    needsDeviceKey = (key) => key.#isOfDevice
+    keyOf = (keys, isOfDevice = false) => new NetworkKey(keys, isOfDevice)
   }
 
   /** Use createNetworkKey(), NetworkKey.parse() or pairWith(). */
-  private constructor(keys: readonly DatedKey[]) {
+  private constructor(keys: readonly DatedKey[], isOfDevice: boolean) {
     this.publicKey = keyFields(keys[0] as DatedKey)['public-key'] as string
     this.#keys = keys
+    this.#isOfDevice = isOfDevice
   }
 
   /**
@@ -65,13 +70,14 @@ export class NetworkKey {
     const until = Number(fields.get('former/until'))
     const keys = [{ ...current, until: NEVER }]
     if (former !== undefined && until > 0) keys.push({ ...former, until })
-    return new NetworkKey(keys)
+    return new NetworkKey(keys, fields.has(DEVICE_FIELD))
   }
 
   /** The content of a key file for NetworkKey.parse(). It contains the secret. */
   format(): string {
     const [current, former] = this.#keys
     return encodeCertificate(COMMENTS, {
+      ...(this.#isOfDevice && { lyre: { 'device-key': 'needed' } }),
       curve: keyFields(current as DatedKey),
       ...(former && {
         former: { ...keyFields(former), until: String(former.until) },
@@ -80,14 +86,14 @@ export class NetworkKey {
   }
 }
 
-/** The same key as another object. */
-export function copyOfKey(key: NetworkKey): NetworkKey {
-  return keyOf(secretsOf(key))
+/** The same key as another object. @param isOfDevice whether its nodes need a device key. */
+export function copyOfKey(key: NetworkKey, isOfDevice = needsDeviceKey(key)): NetworkKey {
+  return keyOf(secretsOf(key), isOfDevice)
 }
 
 /** The key without a former one. */
 export function withoutFormer(key: NetworkKey): NetworkKey {
-  return keyOf(secretsOf(key).slice(0, 1))
+  return keyOf(secretsOf(key).slice(0, 1), needsDeviceKey(key))
 }
 
 /** The public certificate of CZMQ's pair of files. */
@@ -129,7 +135,7 @@ export function drawNetworkKey(ciphers: Ciphers): NetworkKey {
 export function succeed(ciphers: Ciphers, key: NetworkKey, until: number): NetworkKey {
   const [current] = secretsOf(key)
   const next = { ...drawPair(ciphers), until: NEVER }
-  return keyOf([next, { ...(current as DatedKey), until }])
+  return keyOf([next, { ...(current as DatedKey), until }], needsDeviceKey(key))
 }
 
 /** C Zyre ignores public keys that begin with a zero. */

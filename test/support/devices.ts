@@ -9,6 +9,7 @@ import { createLyre, type Lyre, type LyreOptions } from '../../src/index.ts'
 import { devicePathOf, signingPairOf, writeDeviceKey } from '../../src/security/device-key.ts'
 import { findKey, writeKeyFile } from '../../src/security/key-file.ts'
 import { ListEditor } from '../../src/security/list-editor.ts'
+import { copyOfKey } from '../../src/security/network-key.ts'
 import { OwnDevice } from '../../src/security/own-device.ts'
 import { systemHost } from '../../src/system/index.ts'
 
@@ -50,11 +51,12 @@ async function found(machines: Machines, enforce: boolean) {
     name: 'laptop',
     enforce,
   })
-  const owner = OwnDevice.find(host, keyPathOf('laptop'), undefined) as OwnDevice
+  const networkKey = findKey(host, keyPathOf('laptop'))
+  const owner = OwnDevice.find(host, networkKey, undefined) as OwnDevice
   owner.prepare(ciphers)
   const editor = new ListEditor(owner)
   const giveKey = (machine: string) =>
-    writeKeyFile(hostOf(machine).storage, keyPathOf(machine), findKey(host, keyPathOf('laptop')))
+    writeKeyFile(hostOf(machine).storage, keyPathOf(machine), copyOfKey(networkKey, false))
   return {
     recoveryKey,
     keyPathOf,

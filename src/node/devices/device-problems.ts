@@ -58,8 +58,8 @@ export class DeviceProblems implements NodePart {
     let refusal: string | undefined
     if (standing.isRevoked(holder)) {
       refusal = `this machine is revoked, so no device talks with it. An owner admits it again with lyre pair --as NAME`
-    } else if (device.list.base === undefined) {
-      refusal = `${device.folder.path} has no list of devices, so this node accepts nobody until a device sends it one`
+    } else if (device.doubt !== undefined) {
+      refusal = device.doubt
     } else if (!standing.admits(holder)) {
       refusal = `this machine is not in the list of devices, so no device talks with it. An owner admits it with lyre pair --as NAME`
     }

@@ -56,9 +56,7 @@ export class ListSaver implements NodePart {
   prepare(): void {
     this.#isStarted = true
     // Other programs of this machine may have saved changes since the node was created.
-    this.#gate.device.list.add(this.#folders.flatMap((folder) => folder.read()))
-    const damage = this.#folders.find((folder) => folder.damage !== undefined)?.damage
-    if (damage !== undefined) this.#warnings.warn('devices-unsaved', damage)
+    this.#gate.device.refresh(this.#folders)
     this.handleChange()
     this.#readAt = 0
   }
@@ -88,7 +86,7 @@ export class ListSaver implements NodePart {
   /** Another program of this machine may have peers that this node never meets. */
   #read(): void {
     try {
-      this.#gate.device.refresh()
+      this.#gate.device.refresh(this.#folders)
     } catch (error) {
       if (!(error instanceof UsageError)) throw error
       this.#warnings.warn('devices-unsaved', error.message)
@@ -107,7 +105,8 @@ export class ListSaver implements NodePart {
 
   handleChange(): void {
     if (this.isSaved || this.#saving !== undefined || this.#folders.length === 0) return
-    this.#saving = this.#save()
+    // After a restart, a saved list would count as whole.
+    if (this.#gate.device.doubt === undefined) this.#saving = this.#save()
   }
 
   async #save(): Promise<void> {
@@ -132,7 +131,7 @@ export class ListSaver implements NodePart {
   /** @returns why it has failed. */
   async #saveIn(folder: ListFolder): Promise<string | undefined> {
     try {
-      this.#gate.device.list.add(folder.read())
+      this.#gate.device.refresh([folder])
       await folder.save()
       return undefined
     } catch (error) {

@@ -173,6 +173,16 @@ t.test('an owner that has used its changes can still revoke (device.md 3.7)', as
   t.notOk(list.add([revocationOf(DOOR)]))
 })
 
+t.test('the changes of an owner have at most 4 MiB (device.md 3.7)', async (t) => {
+  const large = (bytes: number) => ({ ...roleOf('some', []), bytes: new Uint8Array(bytes) })
+  t.notOk(listOf(BASE).hasRoomFor(large(4_194_305)))
+  const list = listOf(BASE, large(4_194_304))
+  t.same(
+    [grantOf(DOOR, 'door'), revocationOf(DOOR)].map((entry) => list.hasRoomFor(entry)),
+    [false, true],
+  )
+})
+
 t.test('a node has a listed name, or one with its device before it (device.md 6.2)', async (t) => {
   const { standing } = listOf(
     BASE,

@@ -3,6 +3,7 @@
 import t, { type Test } from 'tap'
 import { Simulation } from '../../../sim/index.ts'
 import { devices } from '../../../src/devices/index.ts'
+import { findKey } from '../../../src/security/key-file.ts'
 import { ListEditor } from '../../../src/security/list-editor.ts'
 import { OwnDevice } from '../../../src/security/own-device.ts'
 import { simulatedDevices } from '../../support/devices.ts'
@@ -20,7 +21,7 @@ async function begin(t: Test) {
 t.test('a change that is refused at the limit leaves nothing on the disk', async (t) => {
   const { simulation, network } = await begin(t)
   const host = network.hostOf('laptop')
-  const owner = OwnDevice.find(host, KEY, undefined) as OwnDevice
+  const owner = OwnDevice.find(host, findKey(host, KEY), undefined) as OwnDevice
   owner.prepare(await host.ciphers())
   const role = [...owner.list.entries.values()].find(({ content }) => content.type === 'role')
   owner.list.add(
@@ -52,4 +53,49 @@ t.test('a program on another port obeys a revocation that its machine has saved'
   await simulation.runUntil(devices(laptop).revoke('reader'))
   await simulation.run(1_000)
   t.same(apart?.peers(), [])
+})
+
+const LOSSES = {
+  'has a damaged file': (disk, path) => disk.damage(path),
+  'has lost its list': (_, __, host) => host.disk.rm(`${KEY}.device-list`, { recursive: true }),
+}
+
+for (const [loss, lose] of Object.entries(LOSSES)) {
+  t.test(`a door that ${loss} does not believe the revoked device alone`, async (t) => {
+    const { simulation, network } = await begin(t)
+    network.admit('lamp')
+    const disk = simulation.disk('door')
+    const boot = async (name: string) => {
+      const node = network.node(name)
+      await node.start()
+      await simulation.run(3_000)
+      return node
+    }
+    const [door, lamp, laptop] = [await boot('door'), await boot('lamp'), await boot('laptop')]
+    const before = disk.paths()
+    await simulation.runUntil(devices(laptop).revoke('reader'))
+    for (const node of [door, lamp, laptop]) await simulation.runUntil(node.stop())
+    const revocation = disk.paths().find((path) => !before.includes(path))
+    await simulation.runUntil(Promise.resolve(lose(disk, revocation, network.hostOf('door'))))
+    const thief = await boot('reader')
+    const first = await boot('door')
+    await simulation.runUntil(first.stop())
+    const second = await boot('door')
+    t.same([second.peers(), thief.peers()], [[], []], 'also after a restart')
+    t.match(second.problems(), [{ code: 'device-refused', text: /an owner or with two devices/ }])
+    await boot('lamp')
+    t.match([second.peers().length, second.peers()], [1, [{ name: 'lamp' }]])
+    await simulation.runUntil(second.stop())
+    t.match((await boot('door')).peers(), [{ name: 'lamp' }], 'its disk is whole again')
+  })
+}
+
+t.test('a copy of the network key, in any form, needs the device key too', async (t) => {
+  const { network } = await begin(t)
+  const text = findKey(network.hostOf('laptop'), KEY).format()
+  for (const networkKey of [text, text.replaceAll('\n', ' '), btoa(text)]) {
+    t.throws(() => network.node('door', { networkKey }), /a key for each device.*deviceKey/)
+    const node = network.node('door', { networkKey, deviceKey: `${KEY}.device` })
+    t.equal(node.device?.name, 'door')
+  }
 })

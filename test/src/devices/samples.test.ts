@@ -10,6 +10,7 @@ import { readInvitation } from '../../../src/devices/invitation-file.ts'
 import { parseRecoveryKey } from '../../../src/devices/recovery-key.ts'
 import { createLyre } from '../../../src/index.ts'
 import { signingPairOf } from '../../../src/security/device-key.ts'
+import { findKey } from '../../../src/security/key-file.ts'
 import { OwnDevice } from '../../../src/security/own-device.ts'
 import { systemHost } from '../../../src/system/index.ts'
 import { newFolder } from '../../support/folders.ts'
@@ -28,7 +29,7 @@ t.test('a device key, its list, an invitation and a recovery key of version 1 op
     revoked: [{ name: 'lost' }],
   })
   const ciphers = await systemHost.ciphers()
-  const device = OwnDevice.find(systemHost, networkKey, undefined) as OwnDevice
+  const device = OwnDevice.find(systemHost, findKey(systemHost, networkKey), undefined) as OwnDevice
   device.prepare(ciphers)
   const { entries, network } = device.list
   t.ok([...entries.values()].every((entry) => isGenuine(device.notary, entry)))
